@@ -1,5 +1,5 @@
-// Package forge reads the environment of a CI job, and talks to GitHub, GitLab, Gitea and Forgejo through one interface.
-// A GitLab merge request is called a pull request here.
+// Package forge reads the environment of a CI job, and accesses GitHub, GitLab, Gitea and Forgejo through one
+// interface. It calls a GitLab merge request a pull request.
 package forge
 
 import (
@@ -11,51 +11,58 @@ import (
 	"time"
 )
 
-// Client is the API of one Git repository on a forge.
+// Client accesses one Git repository through the API of a forge, such as GitHub.
 type Client interface {
 	DefaultBranch(ctx context.Context) (Branch, error)
 	PullRequest(ctx context.Context, number int64) (PullRequest, error)
-	// RecentlyMerged returns the merged ones among the closed pull requests that were updated last.
+	// RecentlyMerged returns the merged pull requests among the most recently updated closed ones.
 	RecentlyMerged(ctx context.Context) ([]PullRequest, error)
 	// ChangedFiles returns the files that a pull request adds, edits, renames or deletes.
 	ChangedFiles(ctx context.Context, number int64) ([]ChangedFile, error)
-	// Approvals returns those that are not withdrawn, by users with write access.
+	// Approvals returns a pull request's approvals by users with write access, except withdrawn ones.
 	Approvals(ctx context.Context, number int64) ([]Approval, error)
 
-	// Comments returns all comments of a pull request, the oldest first.
+	// Comments returns all comments of a pull request, oldest first.
 	Comments(ctx context.Context, number int64) ([]Comment, error)
 	CreateComment(ctx context.Context, number int64, body string) (id int64, err error)
 	EditComment(ctx context.Context, number, id int64, body string) error
 
-	// CommitNotes returns the texts that AddCommitNote has attached to a commit, among others.
+	// CommitNotes returns the texts that AddCommitNote has attached to a commit. It may also return texts of other
+	// origin.
 	CommitNotes(ctx context.Context, commit string) ([]string, error)
 	AddCommitNote(ctx context.Context, commit, text string) error
 
-	// ServerTime returns the time of the last response by the forge's clock, which also dates the approvals.
+	// ServerTime returns the time of the last response according to the forge's clock, which also dates the approvals.
 	ServerTime() time.Time
 }
 
-// Branch is a branch with its newest commit.
+// Branch is the name of a Git branch and the hash of its newest commit.
 type Branch struct{ Name, Commit string }
 
 // PullRequest is a pull request or a merge request.
 type PullRequest struct {
-	Number      int64
-	Author      string
-	Head        string // the newest commit of the source branch
-	Target      string // the name of the target branch
-	IsOpen      bool
-	MergeCommit string    // the newest commit of the target branch after the merge
-	MergedAt    time.Time // zero unless merged
+	Number int64
+	Author string
+	// Head is the newest commit of the source branch.
+	Head string
+	// Target is the name of the target branch.
+	Target string
+	IsOpen bool
+	// MergeCommit is the newest commit of the target branch right after the merge.
+	MergeCommit string
+	// MergedAt is zero unless the pull request is merged.
+	MergedAt time.Time
 }
 
 func (p PullRequest) isMerged() bool { return !p.MergedAt.IsZero() }
 
-// ChangedFile is a file of a pull request. Its paths are relative to the root of the repository.
+// ChangedFile is a file that a pull request changes. Its paths are relative to the root of the repository.
 type ChangedFile struct {
-	Path          string
-	PreviousPath  string // differs from Path, and is not empty, after a rename
-	HasNewContent bool   // false if the file is deleted or only renamed
+	Path string
+	// PreviousPath is the path before a rename. Without a rename, it is empty or equal to Path.
+	PreviousPath string
+	// HasNewContent is false if the file is deleted or only renamed.
+	HasNewContent bool
 }
 
 // Approval is a user's approval of one commit.
@@ -66,16 +73,19 @@ type Approval struct {
 
 // Comment is a comment on a pull request.
 type Comment struct {
-	ID       int64
-	Body     string
-	IsOwn    bool      // the author is known to be the account that jobs use
-	EditedAt time.Time // zero if the forge can't tell an edit from a reaction
+	ID   int64
+	Body string
+	// IsOwn reports whether the author is known to be the account that CI jobs use.
+	IsOwn bool
+	// EditedAt is the time of the comment's last update. It is zero if the forge can't distinguish an edit from a
+	// reaction.
+	EditedAt time.Time
 }
 
-// statusContext names the commit statuses that hold commit notes on GitHub and Gitea.
+// statusContext is the context name of the commit statuses in which commit notes are stored on GitHub and Gitea.
 const statusContext = "requeen/digest"
 
-// pageSize is the largest page that all forges serve by default.
+// pageSize is the largest number of items per page that all forges allow by default.
 const pageSize = 50
 
 // Connect returns a client for the job's repository. It sends no request. Retries are reported to log.
@@ -98,7 +108,7 @@ func connect(job Job, token string, t *transport) (Client, error) {
 	return newGitHub(job, address, token, t), nil
 }
 
-// allPages calls list until it returns 0 as the next page.
+// allPages returns the items of all pages. It calls list with page 1, and then with each next page until that is 0.
 func allPages[T any](list func(page int) (items []T, next int, err error)) ([]T, error) {
 	var all []T
 	for page := 1; page != 0; {
@@ -111,7 +121,7 @@ func allPages[T any](list func(page int) (items []T, next int, err error)) ([]T,
 	return all, nil
 }
 
-// valueOf returns the zero value for a field that a response leaves out.
+// valueOf dereferences pointer. It returns the zero value for nil, which is a field that an API response omits.
 func valueOf[T any](pointer *T) (value T) {
 	if pointer != nil {
 		value = *pointer

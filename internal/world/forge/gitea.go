@@ -10,7 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// giteaActionsUser is the ID of the built-in account that a job's token belongs to, also on Forgejo.
+// giteaActionsUser is the ID of the built-in account that owns a CI job's token, on both Gitea and Forgejo.
 const giteaActionsUser = -2
 
 type giteaClient struct {
@@ -20,8 +20,9 @@ type giteaClient struct {
 }
 
 func newGitea(job Job, token string, t *transport) (Client, error) {
-	// The empty version turns off the SDK's version checks: Forgejo has its own numbers.
-	sdk, err := gitea.NewClient(job.URL, gitea.SetToken(token), gitea.SetHTTPClient(t.client()), gitea.SetGiteaVersion(""))
+	// The empty version turns off the SDK's version checks, because Forgejo has its own version numbers.
+	sdk, err := gitea.NewClient(job.URL,
+		gitea.SetToken(token), gitea.SetHTTPClient(t.client()), gitea.SetGiteaVersion(""))
 	owner, name, _ := strings.Cut(job.Repository, "/")
 	return &giteaClient{transport: t, sdk: sdk, owner: owner, name: name}, err
 }
@@ -31,15 +32,19 @@ func (c *giteaClient) api(ctx context.Context) *gitea.Client {
 	return c.sdk
 }
 
-// giteaPages reads until a page has no new item. Some endpoints send no Link header, and some ignore the page.
-func giteaPages[T any, K comparable](key func(T) K, list func(gitea.ListOptions) ([]T, *gitea.Response, error)) ([]T, error) {
+// giteaPages returns the items of all pages, and identifies each item by key. It stops at the first page without a new
+// item, because some endpoints send no Link header and some ignore the page number.
+func giteaPages[T any, K comparable](
+	key func(T) K, list func(gitea.ListOptions) ([]T, *gitea.Response, error),
+) ([]T, error) {
 	seen := map[K]bool{}
 	return allPages(func(page int) (added []T, next int, err error) {
 		items, _, err := list(gitea.ListOptions{Page: page, PageSize: pageSize})
 		for _, item := range items {
 			if !seen[key(item)] {
 				seen[key(item)] = true
-				added, next = append(added, item), page+1
+				added = append(added, item)
+				next = page + 1
 			}
 		}
 		return added, next, err
@@ -81,7 +86,8 @@ func (c *giteaClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error)
 func (c *giteaClient) ChangedFiles(ctx context.Context, number int64) (changed []ChangedFile, err error) {
 	files, err := giteaPages(func(file *gitea.ChangedFile) string { return file.Filename },
 		func(page gitea.ListOptions) ([]*gitea.ChangedFile, *gitea.Response, error) {
-			return c.api(ctx).ListPullRequestFiles(c.owner, c.name, number, gitea.ListPullRequestFilesOptions{ListOptions: page})
+			options := gitea.ListPullRequestFilesOptions{ListOptions: page}
+			return c.api(ctx).ListPullRequestFiles(c.owner, c.name, number, options)
 		})
 	for _, file := range files {
 		isOnlyRenamed := file.Status == "renamed" && file.Changes == 0
@@ -93,13 +99,14 @@ func (c *giteaClient) ChangedFiles(ctx context.Context, number int64) (changed [
 	return changed, err
 }
 
-// Approvals relies on a review's field official, since a job's token may not read a user's permissions.
+// Approvals returns a pull request's current approvals by users with write access. It relies on each review's
+// "official" field, because a job's token may not read a user's permissions.
 func (c *giteaClient) Approvals(ctx context.Context, number int64) (approvals []Approval, err error) {
 	reviews, err := giteaPages(func(review *gitea.PullReview) int64 { return review.ID },
 		func(page gitea.ListOptions) ([]*gitea.PullReview, *gitea.Response, error) {
 			return c.api(ctx).ListPullReviews(c.owner, c.name, number, gitea.ListPullReviewsOptions{ListOptions: page})
 		})
-	for _, review := range reviews { // in chronological order
+	for _, review := range reviews { // The reviews are in chronological order.
 		if review.State != gitea.ReviewStateApproved && review.State != gitea.ReviewStateRequestChanges {
 			continue
 		}

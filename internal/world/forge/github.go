@@ -14,8 +14,8 @@ import (
 
 type gitHubClient struct {
 	*transport
-	// api returns a new client for each request. One that has seen the rate limit run out would fail the next
-	// request by itself, where the transport waits.
+	// api returns a new GitHub client for each request. A client that has seen the rate limit run out would fail the
+	// next request itself, instead of letting the transport wait.
 	api         func() *github.Client
 	owner, name string
 }
@@ -47,7 +47,8 @@ func (c *gitHubClient) DefaultBranch(ctx context.Context) (Branch, error) {
 
 func fromGitHub(p *github.PullRequest) PullRequest {
 	return PullRequest{
-		Number: int64(p.GetNumber()), Author: p.GetUser().GetLogin(), Head: p.GetHead().GetSHA(), Target: p.GetBase().GetRef(),
+		Number: int64(p.GetNumber()), Author: p.GetUser().GetLogin(),
+		Head: p.GetHead().GetSHA(), Target: p.GetBase().GetRef(),
 		IsOpen: p.GetState() == "open", MergeCommit: p.GetMergeCommitSHA(), MergedAt: p.GetMergedAt().Time,
 	}
 }
@@ -86,7 +87,7 @@ func (c *gitHubClient) Approvals(ctx context.Context, number int64) (approvals [
 		return nil, err
 	}
 	current := map[string]Approval{}
-	for _, review := range reviews { // in chronological order
+	for _, review := range reviews { // The reviews are in chronological order.
 		switch user := review.GetUser().GetLogin(); review.GetState() {
 		case "APPROVED":
 			current[user] = Approval{User: user, Commit: review.GetCommitID(), At: review.GetSubmittedAt().Time}
@@ -108,7 +109,8 @@ func (c *gitHubClient) Approvals(ctx context.Context, number int64) (approvals [
 
 func (c *gitHubClient) Comments(ctx context.Context, number int64) ([]Comment, error) {
 	comments, err := gitHubPages(func(page github.ListOptions) ([]*github.IssueComment, *github.Response, error) {
-		return c.api().Issues.ListComments(ctx, c.owner, c.name, int(number), &github.IssueListCommentsOptions{ListOptions: page})
+		options := &github.IssueListCommentsOptions{ListOptions: page}
+		return c.api().Issues.ListComments(ctx, c.owner, c.name, int(number), options)
 	})
 	return lists.Map(comments, func(comment *github.IssueComment) Comment {
 		return Comment{

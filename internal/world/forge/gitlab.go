@@ -14,11 +14,13 @@ type gitLabClient struct {
 	*transport
 	api     *gitlab.Client
 	project string
-	ownID   int64 // the token's user; 0 until it is needed
+	// ownID is the ID of the user who owns the API token. It is 0 until Comments looks it up.
+	ownID int64
 }
 
 func newGitLab(job Job, token string, t *transport) (Client, error) {
-	api, err := gitlab.NewClient(token, gitlab.WithBaseURL(job.URL), gitlab.WithHTTPClient(t.client()), gitlab.WithoutRetries())
+	api, err := gitlab.NewClient(token,
+		gitlab.WithBaseURL(job.URL), gitlab.WithHTTPClient(t.client()), gitlab.WithoutRetries())
 	return &gitLabClient{transport: t, api: api, project: job.Repository}, err
 }
 
@@ -42,7 +44,7 @@ func fromGitLab(m *gitlab.BasicMergeRequest) PullRequest {
 	return PullRequest{
 		Number: m.IID, Author: valueOf(m.Author).Username, Head: m.SHA, Target: m.TargetBranch,
 		IsOpen: m.State == "opened", MergedAt: valueOf(m.MergedAt),
-		MergeCommit: cmp.Or(m.MergeCommitSHA, m.SquashCommitSHA, m.SHA), // a fast-forward has no merge commit
+		MergeCommit: cmp.Or(m.MergeCommitSHA, m.SquashCommitSHA, m.SHA), // A fast-forward has no merge commit.
 	}
 }
 
@@ -56,14 +58,15 @@ func (c *gitLabClient) PullRequest(ctx context.Context, number int64) (PullReque
 
 func (c *gitLabClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error) {
 	requests, _, err := c.api.MergeRequests.ListProjectMergeRequests(c.project, &gitlab.ListProjectMergeRequestsOptions{
-		State: new("merged"), OrderBy: new("updated_at"), Sort: new("desc"), ListOptions: gitlab.ListOptions{PerPage: pageSize},
+		State: new("merged"), OrderBy: new("updated_at"), Sort: new("desc"),
+		ListOptions: gitlab.ListOptions{PerPage: pageSize},
 	}, gitlab.WithContext(ctx))
 	return lists.Filter(lists.Map(requests, fromGitLab), PullRequest.isMerged), err
 }
 
 func (c *gitLabClient) ChangedFiles(ctx context.Context, number int64) (changed []ChangedFile, err error) {
 	files, err := gitLabPages(func(page gitlab.ListOptions) ([]*gitlab.MergeRequestDiff, *gitlab.Response, error) {
-		page.PerPage = 0 // the default: some releases fail on larger pages of diffs
+		page.PerPage = 0 // Use the default, because some GitLab releases fail on larger pages of diffs.
 		options := &gitlab.ListMergeRequestDiffsOptions{ListOptions: page}
 		return c.api.MergeRequests.ListMergeRequestDiffs(c.project, number, options, gitlab.WithContext(ctx))
 	})
@@ -77,7 +80,8 @@ func (c *gitLabClient) ChangedFiles(ctx context.Context, number int64) (changed 
 	return changed, err
 }
 
-// Approvals takes the time of an approval from its system note, and its commit from the diff version of that time.
+// Approvals returns a merge request's current approvals by users with write access. It takes an approval's time from
+// GitLab's system note about it, and the approved commit from the diff version that was current at that time.
 func (c *gitLabClient) Approvals(ctx context.Context, number int64) (approvals []Approval, err error) {
 	current, _, err := c.api.MergeRequestApprovals.GetConfiguration(c.project, number, gitlab.WithContext(ctx))
 	if err != nil {
@@ -113,6 +117,7 @@ func (c *gitLabClient) Approvals(ctx context.Context, number int64) (approvals [
 	return approvals, nil
 }
 
+// headAt returns the head commit of the newest diff version that existed at the given time, or "" if there was none.
 func headAt(versions []*gitlab.MergeRequestDiffVersion, at time.Time) string {
 	var newest gitlab.MergeRequestDiffVersion
 	for _, version := range versions {
@@ -130,7 +135,8 @@ func (c *gitLabClient) notes(ctx context.Context, number int64) ([]*gitlab.Note,
 	})
 }
 
-// Comments leaves EditedAt zero: a reaction also changes the updated_at of a note.
+// Comments returns the comments of a merge request, without system notes. It leaves EditedAt zero, because a reaction
+// also changes a note's updated_at.
 func (c *gitLabClient) Comments(ctx context.Context, number int64) (comments []Comment, err error) {
 	if c.ownID == 0 {
 		user, _, err := c.api.Users.CurrentUser(gitlab.WithContext(ctx))
@@ -160,7 +166,8 @@ func (c *gitLabClient) EditComment(ctx context.Context, number, id int64, body s
 	return err
 }
 
-// CommitNotes are commit comments, since a status on a protected branch needs the right to push to that branch.
+// CommitNotes returns the texts of a commit's comments. Notes are stored as comments on GitLab, because a commit status
+// on a protected branch needs the right to push to that branch.
 func (c *gitLabClient) CommitNotes(ctx context.Context, commit string) ([]string, error) {
 	comments, err := gitLabPages(func(page gitlab.ListOptions) ([]*gitlab.CommitComment, *gitlab.Response, error) {
 		options := &gitlab.GetCommitCommentsOptions{ListOptions: page}
@@ -169,7 +176,8 @@ func (c *gitLabClient) CommitNotes(ctx context.Context, commit string) ([]string
 	return lists.Map(comments, func(comment *gitlab.CommitComment) string { return comment.Note }), err
 }
 
-// AddCommitNote starts a discussion, since the library's PostCommitComment always sends a line, even a null one.
+// AddCommitNote attaches text to a commit by starting a discussion. The library's PostCommitComment can't be used,
+// because it always sends a line number, even a null one.
 func (c *gitLabClient) AddCommitNote(ctx context.Context, commit, text string) error {
 	options := &gitlab.CreateCommitDiscussionOptions{Body: &text}
 	_, _, err := c.api.Discussions.CreateCommitDiscussion(c.project, commit, options, gitlab.WithContext(ctx))

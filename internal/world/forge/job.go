@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// Kind is the product that hosts the repository.
+// Kind names the product that hosts the Git repository, such as GitHub.
 type Kind string
 
 // The supported forges. Forgejo has Gitea's API.
@@ -20,7 +20,7 @@ const (
 	Gitea  Kind = "Gitea"
 )
 
-// Event is what started a job.
+// Event is the kind of trigger that started a CI job.
 type Event string
 
 // The supported events. A merge arrives as a push.
@@ -33,20 +33,26 @@ const (
 
 // Job describes the running CI job.
 type Job struct {
-	Forge      Kind
-	URL        string // of the API; on Gitea, of the server
-	Repository string // OWNER/NAME; on GitLab, the project's ID
-	Workspace  string // the root of the checkout
-	Event      Event
-	Branch     string
-	Commit     string // for a pull request, its head
-	Number     int64  // of the pull request
-	IsFork     bool
-	// IsDependabot reports that Dependabot started the job of a pull request, which then gets no secrets.
+	Forge Kind
+	// URL is the base URL of the forge's API. On Gitea, it is the URL of the server.
+	URL string
+	// Repository is OWNER/NAME. On GitLab, it is the project's ID.
+	Repository string
+	// Workspace is the root directory of the checkout.
+	Workspace string
+	Event     Event
+	Branch    string
+	// Commit is the commit that the job runs for. For a pull request, it is the head of the source branch.
+	Commit string
+	// Number is the number of the pull request, or 0 for other events.
+	Number int64
+	// IsFork reports whether the pull request comes from another repository.
+	IsFork bool
+	// IsDependabot reports whether Dependabot started the job of a pull request. Such a job gets no secrets.
 	IsDependabot bool
 }
 
-// Detect reads the runner's standard variables.
+// Detect returns the running CI job, as the runner's standard environment variables describe it.
 func Detect(getenv func(string) string) (Job, error) {
 	env := &environment{get: getenv}
 	var job Job
@@ -64,7 +70,7 @@ func Detect(getenv func(string) string) (Job, error) {
 	return job, env.err
 }
 
-// environment reads variables, and keeps the first error.
+// environment reads the environment variables of a CI job, and keeps the first error that occurs.
 type environment struct {
 	get func(string) string
 	err error
@@ -72,6 +78,7 @@ type environment struct {
 
 func (e *environment) fail(err error) { e.err = cmp.Or(e.err, err) }
 
+// require returns the value of an environment variable, and records an error if the value is empty.
 func (e *environment) require(name string) string {
 	if e.get(name) == "" {
 		e.fail(fmt.Errorf("the runner has not set %s", name))
@@ -102,7 +109,8 @@ func (e *environment) gitLabJob() Job {
 	number, err := strconv.ParseInt(e.require("CI_MERGE_REQUEST_IID"), 10, 64)
 	e.fail(err)
 	job.Number = number
-	job.Commit = cmp.Or(e.get("CI_MERGE_REQUEST_SOURCE_BRANCH_SHA"), job.Commit) // set in merged results pipelines
+	// In a merged results pipeline, CI_COMMIT_SHA is a temporary merge, and this variable has the head.
+	job.Commit = cmp.Or(e.get("CI_MERGE_REQUEST_SOURCE_BRANCH_SHA"), job.Commit)
 	job.IsFork = e.require("CI_MERGE_REQUEST_SOURCE_PROJECT_ID") != e.require("CI_MERGE_REQUEST_PROJECT_ID")
 	return job
 }

@@ -15,14 +15,17 @@ const (
 	maxAttempts     = 5
 	maxRetryDelay   = 5 * time.Minute
 	responseTimeout = time.Minute
-	requestTimeout  = 15 * time.Minute // with all retries
+	// requestTimeout limits the duration of one request, including all its retries.
+	requestTimeout = 15 * time.Minute
 )
 
-// Error is a request that has failed for good.
+// Error describes an API request that has failed and is not retried any more.
 type Error struct {
-	Forge         Kind
-	Request       string // the method and the path
-	Status        int    // 0 without a response
+	Forge Kind
+	// Request is the HTTP method, followed by the URL's host and path.
+	Request string
+	// Status is the HTTP status code, or 0 if no response arrived.
+	Status        int
 	IsRateLimited bool
 	Reason        string
 }
@@ -39,7 +42,8 @@ func isNotFound(err error) bool {
 	return errors.As(err, &failure) && failure.Status == http.StatusNotFound
 }
 
-// transport gives the three client libraries the same retries and errors. It serves one request at a time.
+// transport is an http.RoundTripper that gives the three forges' client libraries the same retries and errors. It is
+// not safe for concurrent use.
 type transport struct {
 	forge      Kind
 	host       string
@@ -81,7 +85,10 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 			return nil, ctx.Err()
 		}
 		mayHaveCreated := request.Method == http.MethodPost && !failure.IsRateLimited
-		if !failure.IsTemporary() || mayHaveCreated || attempt == maxAttempts || delay > maxRetryDelay {
+		if !failure.IsTemporary() || mayHaveCreated {
+			return nil, failure
+		}
+		if attempt == maxAttempts || delay > maxRetryDelay {
 			return nil, failure
 		}
 		delay = max(delay, time.Second<<attempt)
@@ -103,7 +110,7 @@ func withBody(ctx context.Context, request *http.Request, body string) *http.Req
 	return clone
 }
 
-// send makes one attempt. With a failure it returns the delay that the forge asks for.
+// send makes one attempt at a request. After a failure, it also returns how long the forge asks to wait before a retry.
 func (t *transport) send(request *http.Request) (*http.Response, time.Duration, *Error) {
 	failure := &Error{Forge: t.forge, Request: request.Method + " " + request.URL.Host + request.URL.Path}
 	response, err := t.next.RoundTrip(request)
@@ -130,7 +137,8 @@ func (t *transport) send(request *http.Request) (*http.Response, time.Duration, 
 	return nil, delay, failure
 }
 
-// rateLimitDelay returns 0 if the response does not report a rate limit.
+// rateLimitDelay returns how long to wait until the rate limit is lifted, or 0 if the response reports no rate limit.
+// message is the beginning of the response's body.
 func (t *transport) rateLimitDelay(response *http.Response, message string) time.Duration {
 	if response.StatusCode != http.StatusForbidden && response.StatusCode != http.StatusTooManyRequests {
 		return 0

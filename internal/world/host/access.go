@@ -17,21 +17,25 @@ import (
 	"github.com/requeen/requeen/internal/world/host/systemd"
 )
 
-// AccessOf names the schedule whose logins are changed, and has the guards for one host.
+// AccessOf identifies a schedule whose SSH access is to be changed, and holds the values that the host checks first.
 type AccessOf struct {
-	Cluster, Backup string // the labels of the blocks
-	MachineID       string
-	Token           uint64
+	// Cluster and Backup are the labels of the schedule's cluster and backup blocks.
+	Cluster, Backup string
+	// MachineID is the machine ID that the host must have.
+	MachineID string
+	// Token is the run token. The host refuses the change if it has seen a higher one.
+	Token uint64
 }
 
-// What hosts answer goes into files of ssh on other hosts, so nothing else may pass.
+// These patterns validate the keys and user names that hosts report. The values are written to SSH files on other
+// hosts, so nothing else may pass.
 var (
 	publicKey = regexp.MustCompile(`^[a-z][A-Za-z0-9@.-]* [A-Za-z0-9+/]+=*`)
 	loginName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@-]*$`)
 )
 
-// ownConfig is the ssh configuration of a schedule's runs. Root's own applies behind the routes.
-// An IdentityFile hides ssh's default keys, so they are named again.
+// ownConfig is the format string of the ssh_config file that a schedule's runs use. The routes to nodes take precedence
+// over root's own configuration. An IdentityFile hides ssh's default keys, so the file names them again.
 const ownConfig = `# Of requeen: it is replaced and removed by the plan.
 Include "%[1]s/nodes/*.conf"
 Include ~/.ssh/config /etc/ssh/ssh_config /usr/etc/ssh/ssh_config
@@ -45,7 +49,8 @@ Match all
   IdentityFile "%[1]s/key"
 `
 
-// routeConfig is the part of it for one node. The probe reads its first line.
+// routeConfig is the format string of a route: the ssh_config Host block with which a schedule reaches one node or SFTP
+// server. The host probe parses its first line.
 const routeConfig = `# %[2]s %[3]s %[4]s %[5]d
 Host %[6]s
   HostName %[3]s
@@ -64,7 +69,8 @@ Host %[6]s
 
 func routeAlias(node string) string { return "requeen." + node }
 
-// OwnSSHConfig returns the ssh configuration of the schedule in dir on this machine, or "" if it has none.
+// OwnSSHConfig returns the path of the ssh_config file of the schedule that is installed in dir on this machine. It
+// returns "" if the schedule has no such file.
 func OwnSSHConfig(dir string) string {
 	config := filepath.Join(dir, "ssh", "config")
 	if _, err := os.Stat(config); err != nil {
@@ -73,7 +79,8 @@ func OwnSSHConfig(dir string) string {
 	return config
 }
 
-// OwnRoute returns the name that a node has in that configuration, or "" if it has none.
+// OwnRoute returns the Host alias that a schedule's ssh_config file, at the path config, defines for a node. It returns
+// "" if the file defines none.
 func OwnRoute(config, node string) string {
 	if _, err := os.Stat(filepath.Join(filepath.Dir(config), "nodes", node+".conf")); err != nil {
 		return ""
@@ -85,6 +92,8 @@ func (h *Host) ownKeyDir(a AccessOf) string {
 	return h.pool.stateDir() + "/schedules/" + systemd.ScheduleName(a.Cluster, a.Backup) + "/ssh"
 }
 
+// changeAccess runs a script that changes a schedule's SSH access, and returns its output. The script gets the
+// schedule's name and guard values before args.
 func (h *Host) changeAccess(ctx context.Context, script string, a AccessOf, args ...string) (string, error) {
 	if !scheduleLabel.MatchString(a.Cluster) || !scheduleLabel.MatchString(a.Backup) {
 		return "", fmt.Errorf("host: %q and %q are not the labels of a schedule", a.Cluster, a.Backup)
@@ -92,12 +101,15 @@ func (h *Host) changeAccess(ctx context.Context, script string, a AccessOf, args
 	if err := checkToken(a.Token); err != nil {
 		return "", err
 	}
-	guards := []string{h.pool.stateDir(), systemd.ScheduleName(a.Cluster, a.Backup), a.Cluster, strconv.FormatUint(a.Token, 10), a.MachineID}
+	guards := []string{
+		h.pool.stateDir(), systemd.ScheduleName(a.Cluster, a.Backup),
+		a.Cluster, strconv.FormatUint(a.Token, 10), a.MachineID,
+	}
 	out, err := h.Output(ctx, ssh.Command{Script: script, Args: append(guards, args...), Root: true})
 	return out, h.refused(err)
 }
 
-// MakeKey makes the ssh key of a schedule unless it is there, and returns its public half.
+// MakeKey creates a schedule's SSH key on the host unless it exists, and returns the public key.
 func (h *Host) MakeKey(ctx context.Context, a AccessOf) (string, error) {
 	out, err := h.changeAccess(ctx, scripts.OwnKey, a, "make", fmt.Sprintf(ownConfig, h.ownKeyDir(a)))
 	public := publicKey.FindString(out)
@@ -107,16 +119,18 @@ func (h *Host) MakeKey(ctx context.Context, a AccessOf) (string, error) {
 	return public, err
 }
 
-// RemoveKey removes the ssh key of a schedule, and its routes.
+// RemoveKey removes a schedule's SSH key from the host, along with the schedule's ssh_config entries.
 func (h *Host) RemoveKey(ctx context.Context, a AccessOf) error {
 	_, err := h.changeAccess(ctx, scripts.OwnKey, a, "remove")
 	return err
 }
 
-// PutRoute lets the runs of a schedule on this host reach a node, which must show one of hostKeys.
-// It tries the login, and keeps no route that fails.
+// PutRoute adds an ssh_config entry with which a schedule's runs on this host reach a node. The node must present one
+// of hostKeys. PutRoute tries the login, and does not keep an entry that fails.
 func (h *Host) PutRoute(ctx context.Context, a AccessOf, r state.Route, hostKeys []string) error {
-	if _, err := netip.ParseAddr(r.Address); err != nil || !scheduleLabel.MatchString(r.Node) || !loginName.MatchString(r.User) {
+	_, err := netip.ParseAddr(r.Address)
+	hasValidNames := scheduleLabel.MatchString(r.Node) && loginName.MatchString(r.User)
+	if err != nil || !hasValidNames {
 		return fmt.Errorf("host: %q at %q as %q can't be written to ssh's configuration", r.Node, r.Address, r.User)
 	}
 	var known strings.Builder
@@ -124,11 +138,11 @@ func (h *Host) PutRoute(ctx context.Context, a AccessOf, r state.Route, hostKeys
 		known.WriteString(r.Address + " " + key + "\n")
 	}
 	config := fmt.Sprintf(routeConfig, h.ownKeyDir(a), r.Node, r.Address, r.User, r.Port, routeAlias(r.Node))
-	_, err := h.changeAccess(ctx, scripts.OwnKey, a, "route", r.Node, routeAlias(r.Node), config, known.String())
+	_, err = h.changeAccess(ctx, scripts.OwnKey, a, "route", r.Node, routeAlias(r.Node), config, known.String())
 	return err
 }
 
-// RemoveRoute removes the route to a node.
+// RemoveRoute removes the ssh_config entry with which a schedule's runs on this host reach a node.
 func (h *Host) RemoveRoute(ctx context.Context, a AccessOf, node string) error {
 	if !scheduleLabel.MatchString(node) {
 		return fmt.Errorf("host: %q is not the name of a node", node)
@@ -137,7 +151,8 @@ func (h *Host) RemoveRoute(ctx context.Context, a AccessOf, node string) error {
 	return err
 }
 
-// Grant lets a schedule's key log in here as user, from one address. It returns the public keys of the host's sshd.
+// Grant adds a schedule's public key to the authorized_keys of user on this host, restricted to the address from. It
+// returns the public host keys of the host's sshd.
 func (h *Host) Grant(ctx context.Context, a AccessOf, user, from, public string) ([]string, error) {
 	if _, err := netip.ParseAddr(from); err != nil || !loginName.MatchString(user) {
 		return nil, fmt.Errorf("host: no key can be authorized for the user %q from %q", user, from)
@@ -152,13 +167,14 @@ func (h *Host) Grant(ctx context.Context, a AccessOf, user, from, public string)
 	return hostKeys, err
 }
 
-// Revoke removes the line that Grant has added.
+// Revoke removes a schedule's key from authorized_keys on this host.
 func (h *Host) Revoke(ctx context.Context, a AccessOf) error {
 	_, err := h.changeAccess(ctx, scripts.Grant, a, "", "")
 	return err
 }
 
-// parseAccess reads the lines of list_access in the text of a probe.
+// parseAccess returns the host's SSH login and the schedules' keys, routes and authorized_keys lines. It reads them
+// from the lines that the shell function list_access prints as part of a probe's output.
 func parseAccess(text string) (a state.Access) {
 	for line := range strings.SplitSeq(text, "\n") {
 		key, value, _ := strings.Cut(line, "=")
@@ -177,7 +193,9 @@ func parseAccess(text string) (a state.Access) {
 			if f := strings.Fields(value); len(f) >= 4 && len(a.Keys) > 0 {
 				port, _ := strconv.Atoi(f[3])
 				k := &a.Keys[len(a.Keys)-1]
-				k.Routes = append(k.Routes, state.Route{Node: f[0], Address: f[1], User: f[2], Port: port, HostKeys: ssh.Fingerprints(f[4:])})
+				k.Routes = append(k.Routes, state.Route{
+					Node: f[0], Address: f[1], User: f[2], Port: port, HostKeys: ssh.Fingerprints(f[4:]),
+				})
 			}
 		}
 	}

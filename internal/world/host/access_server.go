@@ -11,28 +11,33 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// ServerLogin is an ssh login at an SFTP server.
+// ServerLogin describes how to log in to an SFTP server with SSH.
 type ServerLogin struct {
-	Alias      string // the host in a repository's URL
+	// Alias is the host name as it is written in the repository's URL.
+	Alias      string
 	Host, User string
 	Port       int
-	HostKey    string // the type and the key that the server must show
-	IsCA       bool   // HostKey must have signed the server's certificate
+	// HostKey is the key type and the public key that the server must present, separated by a space.
+	HostKey string
+	// IsCA reports whether HostKey belongs to a certificate authority, which must have signed the server's certificate.
+	IsCA bool
 }
 
 var serverName = regexp.MustCompile(`^[\w:][\w.:-]*$`)
 
-// ServerRoute returns the name of the route to an SFTP server. No node has such a name.
+// ServerRoute returns the name under which a schedule stores its ssh_config entry for an SFTP server. The name can't
+// collide with a node's name.
 func ServerRoute(alias string) string { return "sftp:" + alias }
 
-// PutServerRoute lets the runs of a schedule on this host reach an SFTP server. It tries the login, and keeps
-// no route that fails: root's own ssh configuration applies then.
+// PutServerRoute adds an ssh_config entry with which a schedule's runs on this host reach an SFTP server. It tries the
+// login, and does not keep an entry that fails. The runs then use root's own SSH configuration.
 func (h *Host) PutServerRoute(ctx context.Context, a AccessOf, l ServerLogin) error {
 	isKey := l.HostKey != "" && publicKey.FindString(l.HostKey) == l.HostKey
-	if !serverName.MatchString(l.Alias) || !serverName.MatchString(l.Host) || !loginName.MatchString(l.User) || !isKey {
+	hasValidNames := serverName.MatchString(l.Alias) && serverName.MatchString(l.Host) && loginName.MatchString(l.User)
+	if !hasValidNames || !isKey {
 		return fmt.Errorf("%q at %q as %q can't be written to ssh's configuration", l.Alias, l.Host, l.User)
 	}
-	known := "* " + l.HostKey + "\n" // only this route reads the file
+	known := "* " + l.HostKey + "\n" // The wildcard is safe, because only this route reads the file.
 	if l.IsCA {
 		known = "@cert-authority " + known
 	}
@@ -42,16 +47,19 @@ func (h *Host) PutServerRoute(ctx context.Context, a AccessOf, l ServerLogin) er
 	return err
 }
 
-// SFTPTrial is how far root on a host gets at an SFTP server.
+// SFTPTrial is the result of an attempt by a host's root user to log in to an SFTP server.
 type SFTPTrial struct {
-	Failure  string // ssh's last message, "" if the login works
-	Answered bool   // the server was reached
+	// Failure is ssh's last error message, or "" if the login works.
+	Failure string
+	// Answered reports whether the server was reached, even if the login or the host key check then failed.
+	Answered bool
 }
 
 const sftpTrialScript = `timeout 30 ssh -n -s -o BatchMode=yes -o StrictHostKeyChecking=yes -o UpdateHostKeys=no -o ControlPath=none \
 	-o ConnectTimeout=10 -o LogLevel=ERROR "$@" sftp 2>&1 >/dev/null && echo works || true`
 
-// TrySFTP logs in to a server with root's own keys and ssh configuration. It changes nothing.
+// TrySFTP tries to log in from the host to an SFTP server, with root's own keys and SSH configuration. It changes
+// nothing.
 func (h *Host) TrySFTP(ctx context.Context, server ssh.Target) (SFTPTrial, error) {
 	var args []string
 	if server.User != "" {

@@ -11,12 +11,15 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// asideTime is how long a host may take to count the data that are set aside.
+// asideTime is how long a host may take to measure the former data that restores have set aside.
 const asideTime = 2 * time.Second
 
-// MeasureAsides sets the sizes of the data that finished restores have set aside, by a host's Sizes. The directories of
-// an unfinished restore share files with the application, so their size says nothing about the room that they take.
-func MeasureAsides(ctx context.Context, asides []state.SetAside, sizes func(context.Context, []string, time.Duration) map[string]int64) {
+// MeasureAsides sets Bytes for the directories of former data that finished restores have set aside. It measures them
+// with the function sizes. It skips unfinished restores, because their directories share files with the application, so
+// their size does not show how much disk space they take.
+func MeasureAsides(
+	ctx context.Context, asides []state.SetAside, sizes func(context.Context, []string, time.Duration) map[string]int64,
+) {
 	finished := lists.Filter(asides, func(a state.SetAside) bool { return a.DataOf != "" && !a.Unfinished })
 	if len(finished) == 0 {
 		return
@@ -29,10 +32,16 @@ func MeasureAsides(ctx context.Context, asides []state.SetAside, sizes func(cont
 	}
 }
 
-// roomRemedy returns the remedy for data that don't fit on the host.
+// roomRemedy returns the advice for an error about too little disk space on the host. The advice mentions any data that
+// earlier restores have set aside.
 func (h *Host) roomRemedy(ctx context.Context) string {
-	lines := h.linesUntil(ctx, ssh.Command{Script: scripts.List + "dir=$1; list_data_asides", Args: []string{h.pool.stateDir()}, Root: true})
-	asides := parseDataAsides(lists.Map(lines, func(line string) string { return strings.TrimPrefix(line, "data_aside=") })) // the other lines have fewer fields
+	lines := h.linesUntil(ctx, ssh.Command{
+		Script: scripts.List + "dir=$1; list_data_asides", Args: []string{h.pool.stateDir()}, Root: true,
+	})
+	// Lines without the prefix have fewer fields, so parseDataAsides skips them.
+	asides := parseDataAsides(lists.Map(lines, func(line string) string {
+		return strings.TrimPrefix(line, "data_aside=")
+	}))
 	MeasureAsides(ctx, asides, h.Sizes)
 	return state.WithAsideAdvice("Free some space there.", asides)
 }

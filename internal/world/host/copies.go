@@ -18,54 +18,70 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// Copy is one that a host keeps of a source for a move.
+// Copy is a copy of a volume or directory that a move transfers to its target host in advance, while the application
+// still runs.
 type Copy = fill.Copy
 
-// CopyOrder returns the order for the copy that a restore is to take.
+// CopyOrder returns the request for the advance copy, stored under key, that the restore is to use as its data.
 func (r DataRestore) CopyOrder(key string) Copy {
 	return Copy{Key: key, Place: r.place(), Replaces: !r.Fill}
 }
 
-// CopyKeys returns the keys of a cluster's copies. It needs no helper, and changes nothing.
+// copyKeysScript prints "keys" and the names of the JSON files in a directory, without their extension.
+const copyKeysScript = `printf '\nkeys'; for f in "$1"/*.json; do f=${f%.json}; ! [ -f "$f.json" ] || printf ' %s' "${f##*/}"; done; echo`
+
+// CopyKeys returns the keys of the copies that moves of a cluster have transferred to the host in advance. It needs no
+// helper binary, and changes nothing.
 func (h *Host) CopyKeys(ctx context.Context, cluster string) ([]string, error) {
 	if err := checkName("cluster", cluster); err != nil {
 		return nil, err
 	}
-	out, err := h.Output(ctx, ssh.Command{Script: `printf '\nkeys'; for f in "$1"/*.json; do f=${f%.json}; ! [ -f "$f.json" ] || printf ' %s' "${f##*/}"; done; echo`,
-		Args: []string{path.Join(h.pool.stateDir(), fill.CopiesDir, cluster)}, Root: true})
+	dir := path.Join(h.pool.stateDir(), fill.CopiesDir, cluster)
+	out, err := h.Output(ctx, ssh.Command{Script: copyKeysScript, Args: []string{dir}, Root: true})
 	return strings.Fields(strings.TrimPrefix(words.LastLine(out), "keys")), err
 }
 
-// KeepCopies removes all of the cluster's copies but some.
+// KeepCopies removes the copies that moves of the guard's cluster have transferred to the host in advance, except those
+// with the given keys.
 func (h *Host) KeepCopies(ctx context.Context, g Guard, keys []string) error {
-	_, err := h.onCopies(ctx, g, fill.Request{Act: fill.KeepCopies, Copies: lists.Map(keys, func(key string) Copy { return Copy{Key: key} })})
+	kept := lists.Map(keys, func(key string) Copy { return Copy{Key: key} })
+	_, err := h.onCopies(ctx, g, fill.Request{Act: fill.KeepCopies, Copies: kept})
 	return err
 }
 
-// AdoptCopies makes copies the unpacked data of their restores, and returns the IDs of those. It removes the copies
-// that it can't adopt.
+// AdoptCopies turns copies that a move has transferred in advance into the unpacked data of their restores, and returns
+// the IDs of those restores. It removes the copies that it can't use.
 func (h *Host) AdoptCopies(ctx context.Context, g Guard, orders []Copy) ([]string, error) {
 	adopted, err := h.onCopies(ctx, g, fill.Request{Act: fill.AdoptCopies, Copies: orders})
 	return lists.Map(adopted, func(c Copy) string { return c.Place.ID }), err
 }
 
-// buildsAtOnce is how many copies one host builds side by side.
+// buildsAtOnce is the number of a move's copies that one host builds concurrently.
 const buildsAtOnce = 4
 
-// CopyUpdate is the order for a copy with the files that it is to hold, and the outcome.
+// CopyUpdate is a request to update one of a move's advance copies. UpdateCopies stores the result in IsCurrent and
+// Transfer.
 type CopyUpdate struct {
 	Copy
+	// Source provides the files that the copy is to hold.
 	Source staging.Source
 
+	// IsCurrent reports whether the copy holds the wanted files after the update.
 	IsCurrent bool
-	Transfer  staging.Transfer
+	// Transfer counts the files and bytes that the update has written.
+	Transfer staging.Transfer
 }
 
-// UpdateCopies brings copies to what is wanted. None is made of a place into which it could not be renamed. isLast
-// reports that their adoption follows. The total of the progress is the growth of the copies.
-func (h *Host) UpdateCopies(ctx context.Context, g Guard, updates []*CopyUpdate, isLast bool, progress func(bytes, total int64)) error {
+// UpdateCopies creates or updates a move's advance copies, so that they hold the wanted files. It makes no copy that
+// could not be renamed to its restore target later. isLast means that AdoptCopies follows. progress gets the bytes
+// transferred so far, and the total by which the copies are expected to grow.
+func (h *Host) UpdateCopies(
+	ctx context.Context, g Guard, updates []*CopyUpdate, isLast bool, progress func(bytes, total int64),
+) error {
 	orders := lists.Map(updates, func(u *CopyUpdate) Copy { return u.Copy })
-	prepared, err := h.onCopies(ctx, g, fill.Request{Act: fill.PrepareCopies, Attempt: rand.Text(), Copies: orders, IsLast: isLast})
+	prepared, err := h.onCopies(ctx, g, fill.Request{
+		Act: fill.PrepareCopies, Attempt: rand.Text(), Copies: orders, IsLast: isLast,
+	})
 	var (
 		builds     errgroup.Group
 		mu         sync.Mutex
@@ -79,28 +95,33 @@ func (h *Host) UpdateCopies(ctx context.Context, g Guard, updates []*CopyUpdate,
 	}
 	builds.SetLimit(buildsAtOnce)
 	for _, c := range prepared {
-		u, counted := updateOf(c), int64(0)
-		if u.IsCurrent = c.Holds != nil; u.IsCurrent {
+		u := updateOf(c)
+		counted := int64(0)
+		u.IsCurrent = c.Holds != nil
+		if u.IsCurrent {
 			continue
 		}
 		tree := &Tree{Source: u.Source, Progress: func(bytes int64) {
 			mu.Lock()
 			defer mu.Unlock()
-			sum, counted = sum+max(bytes-counted, 0), max(bytes, counted)
+			sum += max(bytes-counted, 0)
+			counted = max(bytes, counted)
 			progress(sum, total)
 		}}
 		builds.Go(func() error {
 			command, err := h.fillCommand(ctx, g, fill.Request{Act: fill.BuildCopy, Copies: []Copy{c}})
 			if err == nil {
-				u.Transfer, err = h.runBuild(ctx, command, staging.Request{Version: string(c.Wanted), IsFile: c.Place.IsFile, IsLast: isLast}, tree)
+				request := staging.Request{Version: string(c.Wanted), IsFile: c.Place.IsFile, IsLast: isLast}
+				u.Transfer, err = h.runBuild(ctx, command, request, tree)
 			}
-			tree.Progress(u.Transfer.Bytes) // a short build reports none
+			tree.Progress(u.Transfer.Bytes) // A short build reports no progress itself.
 			u.IsCurrent = err == nil
 			return err
 		})
 	}
 	err = cmp.Or(err, builds.Wait())
-	if built := lists.Filter(prepared, func(c Copy) bool { return c.Holds == nil && updateOf(c).IsCurrent }); len(built) > 0 {
+	built := lists.Filter(prepared, func(c Copy) bool { return c.Holds == nil && updateOf(c).IsCurrent })
+	if len(built) > 0 {
 		_, failure := h.onCopies(ctx, g, fill.Request{Act: fill.FinishCopies, Copies: built})
 		return cmp.Or(err, failure)
 	}

@@ -17,28 +17,37 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// Databases are the databases of a host, and those in one of its directories.
+// Databases lists the database processes on a host, and the database files in one of its directories.
 type Databases struct {
-	Servers []state.LocalDatabase // that run in containers
-	// Savers are the processes in containers that have a database.Kind's Saver as their name. Only Kind and Container are set.
+	// Servers are the database servers that run in containers.
+	Servers []state.LocalDatabase
+	// Savers are the processes in containers, such as Mosquitto, that are only asked to save their data before their
+	// files are read. Only Kind and Container are set.
 	Savers []state.LocalDatabase
-	// Directory is the one that was asked for, without links.
+	// Directory is the directory that was searched, with symbolic links resolved.
 	Directory string
-	SQLite    []string  // files in it, such as ./app/main.db; "." where it is such a file itself
-	Markers   []string  // files in it that mark a store, whether or not that runs
-	At        time.Time // when the directory was searched, by the host's clock
+	// SQLite lists the SQLite files in Directory, such as ./app/main.db. It contains "." if the searched path is itself
+	// an SQLite file.
+	SQLite []string
+	// Markers lists the files in Directory that identify a database's data directory, whether or not its server runs.
+	Markers []string
+	// At is the time at which Directory was searched, by the host's clock.
+	At time.Time
 }
 
-// Databases finds the servers by their processes and their files. directory may be "".
+// Databases finds the database servers among the host's processes, and the database files in directory. If directory is
+// "", it searches no files.
 func (h *Host) Databases(ctx context.Context, directory string) (Databases, error) {
 	var out strings.Builder
-	if err := h.Run(ctx, ssh.Command{Script: scripts.Databases, Args: databasesArgs(directory), Stdout: &out, Root: true}); err != nil {
+	command := ssh.Command{Script: scripts.Databases, Args: databasesArgs(directory), Stdout: &out, Root: true}
+	if err := h.Run(ctx, command); err != nil {
 		return Databases{}, h.refused(err)
 	}
 	return parseDatabases(out.String())
 }
 
-// databasesArgs returns the arguments of scripts.Databases, which has no names of its own.
+// databasesArgs returns the arguments for the script databases.sh. They pass all process and file names, because the
+// script itself knows no kind of database.
 func databasesArgs(directory string) []string {
 	var processes, tests []string
 	probes := ""
@@ -48,7 +57,8 @@ func databasesArgs(directory string) []string {
 			address = "address"
 		}
 		processes = append(processes, p.Process)
-		probes += ";" + strings.Join(append([]string{p.Process, cmp.Or(p.Lock, "-"), cmp.Or(p.Log, "-"), address}, p.Entries...), " ")
+		fields := append([]string{p.Process, cmp.Or(p.Lock, "-"), cmp.Or(p.Log, "-"), address}, p.Entries...)
+		probes += ";" + strings.Join(fields, " ")
 	}
 	markers := database.Markers()
 	for _, pattern := range markers {
@@ -60,19 +70,24 @@ func databasesArgs(directory string) []string {
 	for _, suffix := range database.SQLiteLogs {
 		tests = append(tests, "-o", "-name", "*"+suffix)
 	}
-	return append([]string{directory, strings.Join(processes, "\n"), probes, strings.Join(markers, " "), strings.Join(database.SQLiteLogs, " "),
-		database.SQLiteHeader}, tests[1:]...)
+	return append([]string{
+		directory, strings.Join(processes, "\n"), probes, strings.Join(markers, " "),
+		strings.Join(database.SQLiteLogs, " "), database.SQLiteHeader,
+	}, tests[1:]...)
 }
 
-// serverProcess is a process that has the name of a database's server.
+// serverProcess holds the facts about a process whose name matches a known database server.
 type serverProcess struct {
-	state.LocalDatabase // without its kind
-	name                string
-	entries             database.Directory
-	mounts              []mountEntry
-	sockets             []string // that it has open, as socket:[INODE]
-	mounted             []string // some files of each mount below its directory, relative to that
-	listeners           []listener
+	// LocalDatabase has no Kind until the process is recognised as a server.
+	state.LocalDatabase
+	name    string
+	entries database.Directory
+	mounts  []mountEntry
+	// sockets are the sockets that the process has open, in the form socket:[INODE].
+	sockets []string
+	// mounted lists a sample of the files in each mount below the process's data directory, relative to that directory.
+	mounted   []string
+	listeners []listener
 }
 
 func parseDatabases(text string) (found Databases, err error) {
@@ -80,18 +95,22 @@ func parseDatabases(text string) (found Databases, err error) {
 		return found, errors.New("the host's list of databases is incomplete")
 	}
 	var processes []*serverProcess
-	host := &serverProcess{entries: database.Directory{}} // takes the lines before the first process: the host's own mounts
+	// host receives the lines before the first process, which list the host's own mounts.
+	host := &serverProcess{entries: database.Directory{}}
 	last := host
 	for line := range strings.Lines(text) {
 		switch word, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " "); word {
 		case "process":
 			fields := append(strings.SplitN(rest, " ", 3), "", "")
-			last = &serverProcess{name: fields[0], entries: database.Directory{}, LocalDatabase: state.LocalDatabase{User: fields[1], Directory: fields[2]}}
+			last = &serverProcess{
+				name: fields[0], entries: database.Directory{},
+				LocalDatabase: state.LocalDatabase{User: fields[1], Directory: fields[2]},
+			}
 			processes = append(processes, last)
 		case "top":
 			found.Directory = rest
 		case "time":
-			nanoseconds, _ := strconv.ParseInt(rest, 10, 64) // without a time every store counts as changed
+			nanoseconds, _ := strconv.ParseInt(rest, 10, 64) // Without a time, every database counts as changed.
 			found.At = time.Unix(0, nanoseconds)
 		case "marker":
 			found.Markers = append(found.Markers, rest)
@@ -103,7 +122,9 @@ func parseDatabases(text string) (found Databases, err error) {
 	}
 	for _, p := range processes {
 		if kind, isServer := database.Recognise(p.name, p.Title, p.entries); isServer && p.Container != "" {
-			p.Kind, p.Spread, p.Addresses = kind.Name, kind.IsSpread(p.entries, p.mounted), p.addresses()
+			p.Kind = kind.Name
+			p.Spread = kind.IsSpread(p.entries, p.mounted)
+			p.Addresses = p.addresses()
 			p.LinkedLog = kind.HasOnlyLinkedLog(p.entries, p.mounted)
 			found.Servers = append(found.Servers, located(p.LocalDatabase, p.mounts, host.mounts))
 		} else if kind, isSaver := database.SaverNamed(p.name); isSaver && p.Container != "" {
@@ -140,8 +161,8 @@ func (p *serverProcess) addFact(word, value string) {
 	}
 }
 
-// located adds the paths at which the host sees a server's directory. Both mount tables say where in which
-// file system their mounts begin.
+// located returns s with the host paths of its data directory added to Paths. It matches the server's mount table
+// against the host's: both show which directory of which file system each mount starts at.
 func located(s state.LocalDatabase, own, hosts []mountEntry) state.LocalDatabase {
 	on := mountOf(s.Directory, own)
 	inside := path.Join(on.root, strings.TrimPrefix(s.Directory, on.point))
@@ -153,33 +174,45 @@ func located(s state.LocalDatabase, own, hosts []mountEntry) state.LocalDatabase
 	return s
 }
 
-// ChangedFiles returns the entries of dirs that have changed after a time of the host's clock. All paths are relative
-// to top, and begin with a dot.
+// ChangedFiles returns the files and directories in dirs that have changed after the given time, by the host's clock.
+// Both dirs and the returned paths are relative to top, and begin with a dot.
 func (h *Host) ChangedFiles(ctx context.Context, top string, dirs []string, after time.Time) ([]string, error) {
 	const script = `cd -- "$1" && after=$2 && shift 2 && find "$@" -xdev -name '*.requeen-*' -prune -o -newerct "$after" -print0`
 	var out strings.Builder
-	err := h.Run(ctx, ssh.Command{Script: script, Args: append([]string{top, after.UTC().Format(time.RFC3339Nano)}, dirs...), Stdout: &out, Root: true})
+	args := append([]string{top, after.UTC().Format(time.RFC3339Nano)}, dirs...)
+	err := h.Run(ctx, ssh.Command{Script: script, Args: args, Stdout: &out, Root: true})
 	return strings.FieldsFunc(out.String(), func(r rune) bool { return r == 0 }), h.refused(err)
 }
 
-// PausedCopy is files of a directory that are copied while containers are paused.
+// PausedCopy describes files to copy from a directory while the containers that write to them are paused.
 type PausedCopy struct {
-	Directory  string
-	Paths      []string // relative to it, such as ./mysql
-	Exclude    []string // as in a DataSource
+	Directory string
+	// Paths are the files and directories to copy, relative to Directory, such as ./mysql.
+	Paths []string
+	// Exclude holds the patterns of the files that are not copied.
+	Exclude    []string
 	Containers []string
-	Limit      time.Duration // of the pause
-	MostBytes  int64         // for which it is tried
+	// Limit is the longest time for which the containers may be paused.
+	Limit time.Duration
+	// MostBytes is the largest total size for which the copy is attempted.
+	MostBytes int64
 }
 
-// OpenPaused streams the files as a tar archive. The pause is over before the first byte comes.
+// OpenPaused copies files on the host while their containers are paused, and streams the copy as a tar archive. The
+// containers run again before the first byte arrives.
 func (h *Host) OpenPaused(ctx context.Context, machineID string, c PausedCopy) (io.ReadCloser, error) {
-	args := []string{machineID, h.pool.stateDir(), c.Directory, h.knownSocket(), strconv.Itoa(int(c.Limit.Seconds())), strconv.FormatInt(c.MostBytes, 10),
-		strings.Join(c.Containers, " "), strings.Join(c.Paths, "\n")}
-	return h.openStream(ctx, ssh.Command{Script: scripts.DataPaused, Args: append(args, excludeOptions(c.Exclude)...), Root: true})
+	args := []string{
+		machineID, h.pool.stateDir(), c.Directory, h.knownSocket(),
+		strconv.Itoa(int(c.Limit.Seconds())), strconv.FormatInt(c.MostBytes, 10),
+		strings.Join(c.Containers, " "), strings.Join(c.Paths, "\n"),
+	}
+	args = append(args, excludeOptions(c.Exclude)...)
+	return h.openStream(ctx, ssh.Command{Script: scripts.DataPaused, Args: args, Root: true})
 }
 
-// HasRoom is an error where a directory's disk has not so many bytes free.
+// HasRoom returns an error if the file system of dir has fewer than the given number of bytes free.
 func (h *Host) HasRoom(ctx context.Context, dir string, bytes int64) error {
-	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.Guard + `need_room "$1" "$2" 1`, Args: []string{dir, strconv.FormatInt(bytes, 10)}, Root: true}))
+	return h.refused(h.Run(ctx, ssh.Command{
+		Script: scripts.Guard + `need_room "$1" "$2" 1`, Args: []string{dir, strconv.FormatInt(bytes, 10)}, Root: true,
+	}))
 }

@@ -6,30 +6,32 @@ import (
 	"strings"
 )
 
-// setAsidePatterns match what restores of data have set aside or unpacked, beside a place or inside it,
-// and the clone that a backup of an earlier release may have left.
+// setAsidePatterns match the directories that data restores create next to or inside their target, for former and for
+// unpacked data. They also match the clone that a backup by an earlier release may have left.
 var setAsidePatterns = []string{"*.requeen-*.volume.*", "*.requeen-*.directory.*", "*.requeen-clone"}
 
-// excludeOptions returns the options of GNU tar that leave out the files which patterns name, and
-// set-asides. A pattern with a slash starts at the top, any other matches a name at any depth.
+// excludeOptions returns the GNU tar options that exclude the files matching patterns, and the directories that
+// restores have set aside. A pattern with a slash is anchored at the archive's root. Any other pattern matches a name
+// at any depth.
 func excludeOptions(patterns []string) []string {
 	options := []string{"--wildcards", "--no-wildcards-match-slash"}
 	for _, pattern := range append(append([]string{}, setAsidePatterns...), patterns...) {
 		if pattern = portable(pattern); strings.Contains(pattern, "/") {
 			options = append(options, "--anchored", "--exclude=."+path.Clean("/"+pattern))
-		} else { // with a directory before it, so that .* does not match the top, which tar calls "."
+		} else { // The leading directory keeps .* from matching the root, which tar calls ".".
 			options = append(options, "--no-anchored", "--exclude=*/"+pattern)
 		}
 	}
 	return options
 }
 
+// dialect matches the parts of a glob that tar, restic and Go interpret differently, and escaped characters.
 var dialect = regexp.MustCompile(`\\.|\[!|\*+`)
 
-// portable returns a pattern that means to restic and to Go what it does to tar: they don't know [!x], and
-// restic takes ** for any number of directories.
+// portable rewrites a tar glob so that restic and Go's path.Match interpret it as tar does. Neither of them knows [!x],
+// and restic takes ** for any number of directories.
 func portable(pattern string) string {
-	if !strings.Contains(pattern, "[!") && !strings.Contains(pattern, "**") { // it is called for each file
+	if !strings.Contains(pattern, "[!") && !strings.Contains(pattern, "**") { // This fast path runs for each file.
 		return pattern
 	}
 	return dialect.ReplaceAllStringFunc(pattern, func(part string) string {
@@ -43,13 +45,14 @@ func portable(pattern string) string {
 	})
 }
 
-// renameOption returns the option of GNU tar that stores a single file under the name that its path ends
-// in, wherever a link leads.
+// renameOption returns the GNU tar option that stores a single file under the base name of the given path, even if that
+// path is a symbolic link to a file with another name.
 func renameOption(file string) string {
 	return "--transform=s|.*|./" + strings.NewReplacer(`\`, `\\`, `&`, `\&`, `|`, `\|`).Replace(path.Base(file)) + "|"
 }
 
-// IsExcluded reports whether patterns leave out a path below the top, or a directory above it.
+// IsExcluded reports whether any of the exclude patterns matches a path or one of its parent directories. The path is
+// relative to the root of the backed-up directory.
 func IsExcluded(relative string, patterns []string) bool {
 	for p := path.Join("/", relative); p != "/"; p = path.Dir(p) {
 		for _, pattern := range patterns {
@@ -65,12 +68,13 @@ func IsExcluded(relative string, patterns []string) bool {
 	return false
 }
 
-// LiteralPattern returns the pattern that matches a path and nothing else.
+// LiteralPattern escapes the glob characters in p, so that the returned pattern matches only that path.
 func LiteralPattern(p string) string {
 	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(p)
 }
 
-// PatternsBelow returns the patterns that leave out the same files with a folder as the top. The folder is relative, and not excluded.
+// PatternsBelow rewrites the exclude patterns of a directory for one of its subdirectories, folder, so that they
+// exclude the same files there. folder is a relative path, and must not be excluded itself.
 func PatternsBelow(patterns []string, folder string) (below []string) {
 	folder = path.Join("/", folder)
 	depth := strings.Count(folder, "/")

@@ -13,8 +13,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// dialScript connects to each IP address and port at once, with bash, which most hosts
-// have, and tells of each what came of it; nothing of one that could not be tried.
+// dialScript connects to all given IP addresses and ports concurrently, and prints the result for each. It prints
+// nothing for an address that it could not try. It needs bash, which most hosts have.
 const dialScript = `command -v bash >/dev/null 2>&1 && command -v timeout >/dev/null 2>&1 || exit 127
 seconds=$1
 shift
@@ -39,9 +39,9 @@ while [ $# -gt 1 ]; do
 done
 wait`
 
-// DialTCP tells whether addr, an IP address with a port, accepts a TCP connection
-// that comes from the host, within five seconds or until ctx ends. An error comes
-// with TCPUnknown only: the host could not be asked, or can't tell.
+// DialTCP reports whether addr, an IP address with a port, accepts a TCP connection from the host. It waits five
+// seconds at most, or until ctx ends. It returns an error only together with TCPUnknown, when the host is unreachable
+// or can't determine the answer.
 func (h *Host) DialTCP(ctx context.Context, addr string) (ssh.TCPAnswer, error) {
 	answers, err := h.DialAll(ctx, []string{addr})
 	if answer, tried := answers[addr]; tried {
@@ -50,8 +50,9 @@ func (h *Host) DialTCP(ctx context.Context, addr string) (ssh.TCPAnswer, error) 
 	return ssh.TCPUnknown, err
 }
 
-// DialAll is DialTCP of several addresses at once. Those of which the host can't tell
-// are TCPUnknown, and the error says why; without an answer none was tried.
+// DialAll tests TCP connections from the host to several addresses concurrently, and returns the result by address. An
+// address whose result the host can't determine gets TCPUnknown, and the error gives the reason. A nil map means that
+// no address was tried.
 func (h *Host) DialAll(ctx context.Context, addrs []string) (map[string]ssh.TCPAnswer, error) {
 	args := []string{strconv.Itoa(int(ssh.DialWait / time.Second))}
 	for _, addr := range addrs {
@@ -76,7 +77,7 @@ func (h *Host) DialAll(ctx context.Context, addrs []string) (map[string]ssh.TCPA
 		return nil, err
 	}
 	told := map[string]ssh.TCPAnswer{}
-	for _, line := range strings.Split(out, "\n") { // a login shell's rc files may print before
+	for _, line := range strings.Split(out, "\n") { // A login shell's rc files may print other lines first.
 		words := strings.Fields(line)
 		if len(words) != 3 || !strings.HasPrefix(words[0], "dialled=") {
 			continue
@@ -90,8 +91,11 @@ func (h *Host) DialAll(ctx context.Context, addrs []string) (map[string]ssh.TCPA
 	return h.probePorts(ctx, addrs, told)
 }
 
-// probePorts dials at once those addresses of which nothing is told yet.
-func (h *Host) probePorts(ctx context.Context, addrs []string, told map[string]ssh.TCPAnswer) (map[string]ssh.TCPAnswer, error) {
+// probePorts returns the TCP result for each address. It takes the results that are already known from the given map,
+// and dials the other addresses concurrently with ProbePort.
+func (h *Host) probePorts(
+	ctx context.Context, addrs []string, told map[string]ssh.TCPAnswer,
+) (map[string]ssh.TCPAnswer, error) {
 	answers, errs := parallel.Try(addrs, parallel.All, func(addr string) (ssh.TCPAnswer, error) {
 		if told[addr] != "" {
 			return told[addr], nil

@@ -11,8 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// Ready puts the helper on the host where it relays the sockets, so that no dial waits for a slow
-// line. Elsewhere it does nothing.
+// Ready uploads the helper binary if the host needs it to relay socket connections, so that a later dial does not wait
+// for a slow upload. On other hosts it does nothing.
 func (h *Host) Ready(ctx context.Context) error {
 	if h.Target().Become == "" && !h.relayed.Load() {
 		return nil
@@ -21,9 +21,8 @@ func (h *Host) Ready(ctx context.Context) error {
 	return err
 }
 
-// DialSocket connects to a unix socket on the host: through the connection where
-// the login may reach the socket itself, through a relaying root helper where it
-// has to become root.
+// DialSocket connects to a Unix socket on the host. It uses SSH forwarding if the login user can reach the socket. If
+// the user has to become root, or sshd forwards nothing, the helper binary relays the connection as root.
 func (h *Host) DialSocket(ctx context.Context, path string) (net.Conn, error) {
 	if !filepath.IsAbs(path) || strings.ContainsAny(path, ":\n") {
 		return nil, fmt.Errorf("%s: %q is not the path of a socket", h.Target().Name, path)
@@ -39,17 +38,21 @@ func (h *Host) DialSocket(ctx context.Context, path string) (net.Conn, error) {
 	h.relayed.Store(true)
 	conn, err = h.dialHelper(ctx, path)
 	if err != nil {
-		return nil, fmt.Errorf("sshd on %s forwards no connection to %s (AllowTcpForwarding, AllowStreamLocalForwarding or DisableForwarding in sshd_config, or restrict in authorized_keys), and without: %w",
+		return nil, fmt.Errorf("sshd on %s forwards no connection to %s (AllowTcpForwarding, "+
+			"AllowStreamLocalForwarding or DisableForwarding in sshd_config, or restrict in authorized_keys), "+
+			"and without: %w",
 			h.Target().Name, path, err)
 	}
 	return conn, nil
 }
 
-// dialHelper connects through "HELPER host-helper dial-socket PATH" run as root.
+// dialHelper connects to a Unix socket on the host through "HELPER host-helper dial-socket PATH", which runs as root.
 func (h *Host) dialHelper(ctx context.Context, path string) (net.Conn, error) {
 	helper, err := h.EnsureHelper(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return h.DialCommand(ctx, ssh.Command{Script: `exec "$1" host-helper dial-socket "$2"`, Args: []string{helper, path}, Root: true})
+	return h.DialCommand(ctx, ssh.Command{
+		Script: `exec "$1" host-helper dial-socket "$2"`, Args: []string{helper, path}, Root: true,
+	})
 }

@@ -12,20 +12,24 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// ContainerPath is a path of the host, without links, that a running container mounts.
+// ContainerPath pairs a running container's ID with a host path that it mounts. The path has its symbolic links
+// resolved.
 type ContainerPath struct{ Container, Path string }
 
-// DirectoryReport is what a host says of directories.
+// DirectoryReport holds the identities of directories on a host, and the container mounts that are out of date.
 type DirectoryReport struct {
-	// Identities has no entry for a path that the host has not answered for.
+	// Identities holds the inode and birth time of each directory, by path. It has no entry for a path that the host
+	// has not reported.
 	Identities map[string]state.DirectoryIdentity
-	// MountedLate are the mounts whose containers lack the file system that the host has at the path now.
+	// MountedLate lists the mounts whose container does not have the file system that the host now has at that path, as
+	// when the host mounted a disk after the container had started.
 	MountedLate []ContainerPath
-	// HasMounts reports that all mount tables have arrived. Otherwise MountedLate is empty.
+	// HasMounts reports whether all mount tables have arrived. If not, no mount was checked, and none is listed.
 	HasMounts bool
 }
 
-// Directories identifies directories on the host's own disks, and checks which file systems containers have.
+// Directories returns the inode and birth time of the directories at paths, which are on the host's local disks. It
+// also checks whether the container of each mount has the file system that the host has at that path now.
 func (h *Host) Directories(ctx context.Context, paths []string, mounts []ContainerPath) DirectoryReport {
 	command := ssh.Command{Script: scripts.Directories, Stdin: pathLines(paths), Root: true}
 	for _, m := range mounts {
@@ -55,42 +59,50 @@ func parseDirectories(lines []string, mounts []ContainerPath) DirectoryReport {
 	return report
 }
 
-// birthTime parses stat's %.9W. It returns the zero time if the file system or stat knows none.
+// birthTime parses the output of stat's format %.9W. It returns the zero time if the file system or stat has no birth
+// time.
 func birthTime(text string) time.Time {
 	whole, fraction, _ := strings.Cut(text, ".")
 	seconds, err := strconv.ParseInt(whole, 10, 64)
 	if err != nil || seconds <= 0 {
 		return time.Time{}
 	}
-	nanoseconds, _ := strconv.ParseInt(fraction, 10, 64) // not every stat prints them
+	nanoseconds, _ := strconv.ParseInt(fraction, 10, 64) // Not every stat prints a fraction.
 	return time.Unix(seconds, nanoseconds).UTC()
 }
 
-// lacksFileSystem reports whether a container's mount table shows that it does not have a file system of the host.
+// lacksFileSystem reports whether a container's mount table proves that the container does not have the file system of
+// the host's mount wanted.
 func lacksFileSystem(table []mountEntry, wanted mountEntry) bool {
-	// The table of a sandboxed runtime, such as a virtual machine, says nothing about the container's mounts.
+	// The table of a sandboxed runtime, such as a virtual machine, does not show the container's mounts.
 	isOfContainer := slices.ContainsFunc(table, func(m mountEntry) bool { return m.point == "/etc/hostname" })
 	isWanted := func(m mountEntry) bool {
 		isMountedAgain := slices.Contains(networkSystems, m.kind) && m.kind == wanted.kind && m.source == wanted.source
 		return m.device == wanted.device || isMountedAgain
 	}
-	return isOfContainer && wanted.point != "" && !slices.ContainsFunc(table, isWanted)
+	if !isOfContainer || wanted.point == "" {
+		return false
+	}
+	return !slices.ContainsFunc(table, isWanted)
 }
 
-// ListedFile is a regular file below a directory.
+// ListedFile describes a regular file that ListFiles has found below a directory.
 type ListedFile struct {
-	Path     string // relative to the directory
+	// Path is relative to the listed directory.
+	Path     string
 	Size     int64
 	Modified time.Time
 }
 
-// mostListedFiles bounds the memory of one listing.
+// mostListedFiles is the largest number of files in one listing. It limits the memory that a listing takes.
 const mostListedFiles = 50_000
 
-// ListFiles lists the regular files below a directory, as far as the host gets within the limit.
+// ListFiles lists the regular files below a directory. isComplete is false if the listing failed, ran out of time or
+// reached the maximum number of files; the files found until then are still returned.
 func (h *Host) ListFiles(ctx context.Context, dir string, limit time.Duration) (files []ListedFile, isComplete bool) {
 	args := []string{strconv.FormatFloat(limit.Seconds(), 'f', 3, 64), strconv.Itoa(mostListedFiles), dir}
-	out, _ := h.Output(ctx, ssh.Command{Script: scripts.ListFiles, Args: args, Root: true}) // it is incomplete then
+	// After an error, the output lacks the record "complete".
+	out, _ := h.Output(ctx, ssh.Command{Script: scripts.ListFiles, Args: args, Root: true})
 	records := strings.Split(out, "\x00")
 	for _, record := range records[:len(records)-1] {
 		isComplete = record == "complete"

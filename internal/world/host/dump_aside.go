@@ -12,31 +12,36 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// DumpRecord is what a host keeps of the restore of a dump.
+// DumpRecord gives access to the record that a host keeps while a database is restored from a dump. The record holds
+// the restore's phase and a dump of the database's former data.
 type DumpRecord struct {
-	Host     *Host
-	Guard    Guard
-	ID, Name string // of the restore with its source, and of the database block
+	Host  *Host
+	Guard Guard
+	// ID identifies the restore and its source. Name is the label of the database block.
+	ID, Name string
 }
 
-// DumpRecord returns the host's record of the restore of a dump.
+// DumpRecord returns a handle for the host's record of one database restore from a dump. It does not contact the host.
 func (h *Host) DumpRecord(g Guard, id, name string) DumpRecord {
 	return DumpRecord{Host: h, Guard: g, ID: id, Name: name}
 }
 
-// DumpProgress is how far such a restore has come.
+// DumpProgress describes how far the restore of a database from a dump has come.
 type DumpProgress struct {
-	// Phase is state.RestoreSwapping from when the database may have been changed, then state.RestoreDone; "" before.
-	Phase  state.RestorePhase
-	Asides []string // the dump of the former data, if there is one
+	// Phase is "" while the database is untouched, state.RestoreSwapping once it may have been changed, and
+	// state.RestoreDone at the end.
+	Phase state.RestorePhase
+	// Asides holds the path of the dump of the database's former data, if one was saved.
+	Asides []string
 }
 
-// Progress changes nothing.
+// Progress returns how far the restore has come, according to the host's record. It changes nothing.
 func (r DumpRecord) Progress(ctx context.Context) (DumpProgress, error) {
 	return r.run(ctx, nil, "phase")
 }
 
-// Save writes a dump of the current data, of about so many bytes. Replace then keeps it.
+// Save writes a dump of the database's current data to the host. bytes is the dump's estimated size. The dump is kept
+// only once the replacement of the data is recorded.
 func (r DumpRecord) Save(ctx context.Context, dump io.Reader, bytes int64) error {
 	_, err := r.run(ctx, nil, "begin")
 	if err == nil {
@@ -45,7 +50,8 @@ func (r DumpRecord) Save(ctx context.Context, dump io.Reader, bytes int64) error
 	return err
 }
 
-// Replace records that the database is about to be changed. isSaved reports that Save has got a whole dump.
+// Replace records that the database is about to be changed. isSaved means that a complete dump of its current data has
+// been saved.
 func (r DumpRecord) Replace(ctx context.Context, isSaved bool) error {
 	saved := "0"
 	if isSaved {
@@ -55,23 +61,29 @@ func (r DumpRecord) Replace(ctx context.Context, isSaved bool) error {
 	return err
 }
 
-// Finish records that the database has taken the whole dump.
+// Finish records that the database has loaded the whole dump.
 func (r DumpRecord) Finish(ctx context.Context) (DumpProgress, error) {
 	return r.run(ctx, nil, "finish")
 }
 
-// Forget removes all of a restore that has not changed the database, and nothing of any other.
+// Forget removes the restore's record and files if the restore has not changed the database yet. Otherwise it removes
+// nothing.
 func (r DumpRecord) Forget(ctx context.Context) (DumpProgress, error) {
 	return r.run(ctx, nil, "forget")
 }
 
 func (r DumpRecord) run(ctx context.Context, stdin io.Reader, act ...string) (DumpProgress, error) {
-	if err := errors.Join(checkName("restore ID", r.ID), checkName("database", r.Name), checkName("cluster", r.Guard.Cluster)); err != nil {
+	err := errors.Join(
+		checkName("restore ID", r.ID), checkName("database", r.Name), checkName("cluster", r.Guard.Cluster))
+	if err != nil {
 		return DumpProgress{}, err
 	}
 	var out strings.Builder
-	args := []string{r.Host.pool.stateDir(), r.ID, r.Guard.Cluster, strconv.FormatUint(r.Guard.Token, 10), r.Guard.MachineID, r.Name}
-	if err := r.Host.Run(ctx, ssh.Command{Script: scripts.DumpAside, Args: append(args, act...), Stdin: stdin, Stdout: &out, Root: true}); err != nil {
+	args := []string{
+		r.Host.pool.stateDir(), r.ID, r.Guard.Cluster, strconv.FormatUint(r.Guard.Token, 10), r.Guard.MachineID, r.Name,
+	}
+	command := ssh.Command{Script: scripts.DumpAside, Args: append(args, act...), Stdin: stdin, Stdout: &out, Root: true}
+	if err := r.Host.Run(ctx, command); err != nil {
 		return DumpProgress{}, r.Host.refused(err)
 	}
 	phase, asides := parseRestored(out.String())

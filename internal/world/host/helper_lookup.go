@@ -15,47 +15,58 @@ import (
 	"sync"
 )
 
-// LinkedVersion is the version that the linker gave this program, "" for none.
+// LinkedVersion is the version string that was set at link time, or "" if none was set.
 var LinkedVersion string
 
-// Helpers finds the requeen program for each system of the hosts. Its methods may be called at once.
+// Helpers finds the requeen binary to upload to a host, for each operating system and architecture. It is safe for
+// concurrent use.
 type Helpers struct {
-	named   string           // files and directories, listed as in PATH
-	running *helperFile      // this program, with symbolic links resolved
-	system  string           // that it runs on
-	build   *debug.BuildInfo // its own
-	linked  string           // its LinkedVersion
+	// named is the value of RQ_HELPER: a list of files and directories in the format of PATH.
+	named string
+	// running is the running binary, with symbolic links resolved.
+	running *helperFile
+	// system is the platform of the running binary, such as linux/amd64.
+	system string
+	// build is the build information of the running binary.
+	build *debug.BuildInfo
+	// linked is the LinkedVersion of the running binary.
+	linked string
 
-	mu    sync.Mutex
-	found map[string]*helperFile // by system
+	mu sync.Mutex
+	// found caches the binaries by platform.
+	found map[string]*helperFile
 }
 
 var runningProgram = sync.OnceValue(func() *helperFile {
-	path, _ := os.Executable() // without it, reading the file fails
+	path, _ := os.Executable() // After an error the path is empty, and reading the file fails later.
 	if resolved, err := filepath.EvalSymlinks(path); err == nil {
 		path = resolved
 	}
 	return &helperFile{path: path}
 })
 
-// PrepareHelper computes this program's digest in the background, so that EnsureHelper need not wait for it.
+// PrepareHelper computes the running binary's digest in the background, so that EnsureHelper need not wait for it.
 func PrepareHelper() {
-	go func() { _ = runningProgram().load() }() // EnsureHelper reports the error
+	go func() { _ = runningProgram().load() }() // EnsureHelper reports the error.
 }
 
-// NewHelpers returns the lookup of this program. named is the value of RQ_HELPER.
+// NewHelpers returns a finder of requeen binaries that match the running one. Its argument is the value of RQ_HELPER.
 func NewHelpers(named string) *Helpers {
 	build, ok := debug.ReadBuildInfo()
 	if !ok {
 		build = new(debug.BuildInfo)
 	}
-	return &Helpers{named: named, running: runningProgram(), system: runtime.GOOS + "/" + runtime.GOARCH, build: build, linked: LinkedVersion}
+	return &Helpers{
+		named: named, running: runningProgram(), system: runtime.GOOS + "/" + runtime.GOARCH,
+		build: build, linked: LinkedVersion,
+	}
 }
 
-// helperName is the name of the program's file for a system: requeen-linux-arm64.
+// helperName returns the file name of the requeen binary for a platform, such as requeen-linux-arm64 for linux/arm64.
 func helperName(system string) string { return "requeen-" + strings.ReplaceAll(system, "/", "-") }
 
-// Lack returns why there is no program for a system such as linux/arm64, or nil if there is one.
+// Lack returns an error that explains why no requeen binary is available for a platform such as linux/arm64. It returns
+// nil if one is available.
 func (hs *Helpers) Lack(system string) *HelperError {
 	_, lack := hs.find(system)
 	return lack
@@ -75,8 +86,9 @@ func (hs *Helpers) find(system string) (*helperFile, *HelperError) {
 	return f, lack
 }
 
-// search takes the first of: what RQ_HELPER names, this program, and a file beside it or in ../lib/requeen.
-// A file that RQ_HELPER names itself is the operator's choice, and may be of any version.
+// search returns the first binary for the platform among: the paths in RQ_HELPER, the running binary, and the files
+// next to the running binary or in ../lib/requeen. A file that RQ_HELPER names directly is the operator's choice, so it
+// may be of any version.
 func (hs *Helpers) search(system string) (*helperFile, *HelperError) {
 	home := filepath.Dir(hs.running.path)
 	lack := &HelperError{Want: system, Helper: filepath.Join(home, helperName(system))}
@@ -114,7 +126,8 @@ func (hs *Helpers) search(system string) (*helperFile, *HelperError) {
 	return nil, lack
 }
 
-// namedPaths splits a list, unless it is the name of one file with a colon.
+// namedPaths splits a list of paths in the format of PATH. If the whole string names an existing file, it is returned
+// as one path, even if it contains a colon.
 func namedPaths(named string) []string {
 	if _, err := os.Stat(named); err == nil {
 		return []string{named}
@@ -122,11 +135,11 @@ func namedPaths(named string) []string {
 	return strings.FieldsFunc(named, func(r rune) bool { return r == filepath.ListSeparator })
 }
 
-// systemOf returns the system that a file is a program for.
+// systemOf returns the platform that the ELF binary at path is built for, such as linux/amd64.
 func systemOf(path string) (string, error) {
 	file, err := os.Open(path)
 	if err != nil {
-		return "", errors.Unwrap(err) // without the path
+		return "", errors.Unwrap(err) // Unwrapping drops the path from the message.
 	}
 	defer file.Close()
 	binary, err := elf.NewFile(file)
@@ -136,7 +149,7 @@ func systemOf(path string) (string, error) {
 	return elfSystem(binary), nil
 }
 
-// check returns an error unless the file is this requeen, built for the system.
+// check returns an error unless the file at path is the running version of requeen, built for the given platform.
 func (hs *Helpers) check(path, system string) error {
 	have, err := systemOf(path)
 	if err != nil {
@@ -155,7 +168,8 @@ func (hs *Helpers) check(path, system string) error {
 	if hs.linked == "" {
 		return nil
 	}
-	// With -trimpath, Go notes no flag of the linker. What -X sets is in the file, with a zero byte after it.
+	// With -trimpath, Go records no linker flags in the build information. But the value that -X sets is in the file,
+	// followed by a zero byte.
 	content, err := os.ReadFile(path)
 	if err == nil && !bytes.Contains(content, []byte(hs.linked+"\x00")) {
 		return errors.New("it is another version of requeen than " + hs.linked)
@@ -163,5 +177,6 @@ func (hs *Helpers) check(path, system string) error {
 	return err
 }
 
-// sourceOf names what a program was built from: a release, or a commit with "+dirty" where files were changed.
+// sourceOf returns the version that a binary was built from: a release, or a commit with "+dirty" if files were
+// changed.
 func sourceOf(build *debug.BuildInfo) string { return strings.TrimPrefix(build.Main.Version, "v") }

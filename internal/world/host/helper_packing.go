@@ -8,10 +8,13 @@ import (
 	"os"
 )
 
-// packer compresses a program for its way to a host: the line may be slow, and a recovery waits for it.
+// packer describes how a binary is compressed for its upload to a host. The connection may be slow, and a recovery
+// waits for the upload.
 type packer struct {
-	unpack string                           // the host's command
-	pack   func(io.Writer, io.Reader) error // nil where the program is sent as it is
+	// unpack is the shell command that decompresses the binary on the host.
+	unpack string
+	// pack compresses the binary. It is nil if the binary is sent uncompressed.
+	pack func(io.Writer, io.Reader) error
 }
 
 func (h *Host) packer(hasZstd bool) packer {
@@ -25,12 +28,12 @@ func (h *Host) packer(hasZstd bool) packer {
 }
 
 func packGzip(to io.Writer, from io.Reader) error {
-	w, _ := gzip.NewWriterLevel(to, gzip.BestSpeed) // the level is valid
+	w, _ := gzip.NewWriterLevel(to, gzip.BestSpeed) // The level is valid.
 	_, err := io.Copy(w, from)
 	return cmp.Or(err, w.Close())
 }
 
-// open returns the program as a packer sends it.
+// open returns a reader of the binary, compressed with p. Each compressed form is made only once.
 func (f *helperFile) open(p packer) (io.ReadCloser, error) {
 	if p.pack == nil {
 		return os.Open(f.path)
@@ -48,7 +51,8 @@ func (f *helperFile) open(p packer) (io.ReadCloser, error) {
 	return io.NopCloser(io.NewSectionReader(packed, 0, packed.Size())), nil
 }
 
-// pack compresses the program into a file without a name, since in memory it would add a third to a run's peak.
+// pack compresses the binary into an unlinked temporary file. Keeping the result in memory would add a third to a run's
+// peak memory use.
 func (f *helperFile) pack(p packer) (*io.SectionReader, error) {
 	file, err := os.Open(f.path)
 	if err != nil {

@@ -11,23 +11,28 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// Options are what all hosts of a Pool share.
+// Options holds the settings that all hosts of a Pool share.
 type Options struct {
-	SSHConfig string // ssh -F; empty: ssh's own
-	Helper    string // requeen binaries for the hosts, or their directories, listed as in PATH; see Helpers
-	Restic    string // the restic of this machine; empty: the one in PATH
-	// Zstd reads what a host has packed by zstd, in half of the time of gzip; nil: none does.
+	// SSHConfig is the file for ssh's option -F. If it is empty, ssh reads its default files.
+	SSHConfig string
+	// Helper lists requeen binaries for the hosts, or directories that contain them, in the format of PATH.
+	Helper string
+	// Restic is the path of restic on this machine. If it is empty, restic is looked up in PATH.
+	Restic string
+	// Zstd decompresses output that a host has compressed with zstd, which takes half the time of gzip. If it is nil,
+	// hosts do not use zstd for their output.
 	Zstd func(io.Reader) (io.ReadCloser, error)
-	// PackZstd compresses programs for hosts that have zstd; nil: gzip does.
+	// PackZstd compresses the binaries that are uploaded to hosts that have zstd. If it is nil, gzip is used.
 	PackZstd func(io.Writer, io.Reader) error
 
-	isOwn bool // of a helper
+	// isOwn is set for the pool of a helper process, which contains only the host that the helper runs on.
+	isOwn bool
 
-	// These take the places of the ssh client, of /var/lib/requeen and of /run/requeen.
+	// testOnlySSH, testOnlyDir and testOnlyRun replace the ssh client, /var/lib/requeen and /run/requeen in tests.
 	testOnlySSH, testOnlyDir, testOnlyRun string
 }
 
-// Pool holds one Host for each target, connected at its first use.
+// Pool holds one Host for each target. Each Host connects when it is first used.
 type Pool struct {
 	*ssh.Pool
 	o       Options
@@ -36,24 +41,34 @@ type Pool struct {
 	restic  func() localRestic
 }
 
-// Host is one machine. Its methods may be called at once from many goroutines.
+// Host runs requeen's operations on one machine. It is safe for concurrent use.
 type Host struct {
 	*ssh.Host
 	pool *Pool
 
-	relayed atomic.Bool // its sshd forwards no socket, so that the helper relays them
-	took    atomic.Pointer[time.Time]
-	socket  atomic.Pointer[engineSocket] // as the last Probe found it
-	putting chan struct{}                // held while helper or restic is read, or its program is put there
-	helper  string                       // where EnsureHelper has put it
-	restic  string                       // where Restic has found or put it
+	// relayed is set once the host's sshd has refused to forward a socket, so that the helper binary has to relay
+	// sockets.
+	relayed atomic.Bool
+	// took is the time at which the host last accepted data during the upload of a binary.
+	took atomic.Pointer[time.Time]
+	// socket is the engine's API socket as the last Probe found it.
+	socket atomic.Pointer[engineSocket]
+	// putting is a lock. It is held while the path of the helper or of restic is read, and while their binaries are
+	// uploaded.
+	putting chan struct{}
+	// helper is the path of the helper binary on the host. It is "" until EnsureHelper has succeeded.
+	helper string
+	// restic is the path of a usable restic on the host. It is "" until one has been found or uploaded.
+	restic string
 
 	lastProbe atomic.Pointer[probeOutput]
 }
 
-// NewPool checks the targets. It contacts nobody.
+// NewPool validates the targets, and returns a pool with a Host for each. It opens no connection.
 func NewPool(targets []ssh.Target, o Options) (*Pool, error) {
-	connections, err := ssh.NewPool(targets, ssh.Options{SSHConfig: o.SSHConfig, Program: o.testOnlySSH, Describe: scripts.Describe, IsLocalOnly: o.isOwn})
+	connections, err := ssh.NewPool(targets, ssh.Options{
+		SSHConfig: o.SSHConfig, Program: o.testOnlySSH, Describe: scripts.Describe, IsLocalOnly: o.isOwn,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -66,14 +81,14 @@ func NewPool(targets []ssh.Target, o Options) (*Pool, error) {
 	return p, nil
 }
 
-// Host finds a host by its node's name.
+// Host returns the host of the node with the given name, and whether the pool has it.
 func (p *Pool) Host(name string) (*Host, bool) {
 	h, ok := p.hosts[name]
 	return h, ok
 }
 
-// stateDir is where requeen keeps what it has on a host.
+// stateDir returns the directory in which requeen stores its files on a host.
 func (p *Pool) stateDir() string { return cmp.Or(p.o.testOnlyDir, "/var/lib/requeen") }
 
-// runDir is where FIFOs are: a tmpfs, gone after a reboot.
+// runDir returns the directory for requeen's FIFOs on a host. It is on a tmpfs, so a reboot clears it.
 func (p *Pool) runDir() string { return cmp.Or(p.o.testOnlyRun, "/run/requeen") }

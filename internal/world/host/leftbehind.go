@@ -7,19 +7,23 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// SetDataAside restores an empty tree with the place's own owner and mode, and returns the directories that hold what
-// was there. It leaves a file, and an empty or missing place, as they are. It also finishes an interrupted call with
-// another ID. Of r it reads the names, the guard, the place and Unused.
+// SetDataAside moves the contents of the directory r.Place aside, and returns the directories that now hold them. It
+// does so by restoring an empty tree with the same owner and mode. It leaves a single file, an empty directory and a
+// missing path unchanged. It also finishes an interrupted call that had another ID. It uses only the names, the guard
+// values, Place and Unused of r.
 func (h *Host) SetDataAside(ctx context.Context, r DataRestore) (asides []string, err error) {
-	r.Backup = state.LeftBehindNode // the scripts recognise the record by it
+	r.Backup = state.LeftBehindNode // The scripts recognise the record by this value.
 	if err := r.validate(); err != nil {
 		return nil, err
 	}
 	attempt := newAttempt()
 	before, after := r.meta()
 	said, asides, err := h.dataCommand(ctx, r, nil, "vacate", attempt, before, after)
-	if err != nil || said == "restored" || said == "kept" {
+	if err != nil {
 		return asides, err
+	}
+	if said == "restored" || said == "kept" {
+		return asides, nil
 	}
 	var used error
 	unused := r.Unused
@@ -28,7 +32,7 @@ func (h *Host) SetDataAside(ctx context.Context, r DataRestore) (asides []string
 		return used
 	}
 	_, own, err := h.finishData(ctx, r, attempt, digit(false))
-	if used != nil { // the empty tree is not to stay
+	if used != nil { // The directory is in use, so the staged empty tree has to be removed.
 		_, notForgotten := h.ForgetData(ctx, r)
 		err = errors.Join(err, notForgotten)
 	}

@@ -12,19 +12,20 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// listenScript accepts connections at a port until its input ends, and for 30 s at most: the engine
-// needs that port next. It needs no root, and leaves no unit behind.
+// listenScript accepts TCP connections on a port until its standard input ends. It runs for 30 s at most, because the
+// engine needs the port next. It needs no root, and leaves no systemd unit behind.
 const listenScript = `command -v systemd-socket-activate >/dev/null 2>&1 || { echo 'Failed to find systemd-socket-activate'; exit 0; }
 LC_ALL=C SYSTEMD_LOG_LEVEL=info SYSTEMD_LOG_TARGET=console timeout 30 systemd-socket-activate --accept --listen "$1" sh -c : 2>&1 </dev/null &
 read -r _
 kill $! 2>/dev/null
 wait`
 
-// listenWait is how long a host may take to listen.
+// listenWait is how long a host may take to start listening on a port.
 const listenWait = 15 * time.Second
 
-// WhileListening calls f while something on the host accepts TCP connections at a port, be it a program that
-// had the port before. A port that was free is free again when it returns. f is not called where nothing listens.
+// WhileListening calls f while the host accepts TCP connections on port. It starts a temporary listener unless another
+// program already has the port, and stops that listener before it returns. If nothing can listen, it returns an error
+// without calling f.
 func (h *Host) WhileListening(ctx context.Context, port string, f func()) error {
 	input, endInput := io.Pipe()
 	output, written := io.Pipe()
@@ -54,11 +55,14 @@ func (h *Host) WhileListening(ctx context.Context, port string, f func()) error 
 
 var errNoListener = errors.New("systemd-socket-activate did not start")
 
-// awaitListening reads until the port is taken. A login shell's rc files may print before.
+// awaitListening reads the output of listenScript until it shows that something listens on the port. It skips other
+// lines, which a login shell's rc files may print.
 func awaitListening(output io.Reader) error {
 	for lines := bufio.NewScanner(output); lines.Scan(); {
 		switch line := lines.Text(); {
-		case strings.Contains(line, "Listening on"), strings.Contains(line, "Address already in use"), strings.Contains(line, "Address in use"):
+		case strings.Contains(line, "Listening on"),
+			strings.Contains(line, "Address already in use"),
+			strings.Contains(line, "Address in use"):
 			return nil
 		case strings.HasPrefix(line, "Failed to "):
 			return errors.New(line)

@@ -10,15 +10,19 @@ import (
 	"strings"
 )
 
-// listener is a listening socket in the network of a process. It may be another process's.
+// listener describes a listening socket in the network namespace of a process. The socket may belong to another
+// process.
 type listener struct {
-	inode   string
-	path    string // of a Unix socket
+	inode string
+	// path is the path of a Unix socket, or "" for a TCP socket.
+	path    string
 	address netip.AddrPort
-	isLocal bool // it is bound to loopback
+	// isLocal reports whether the socket is bound to a loopback address.
+	isLocal bool
 }
 
-// parseListener reads a line of /proc/net/unix, tcp or tcp6.
+// parseListener parses a line of /proc/net/unix, /proc/net/tcp or /proc/net/tcp6. ok is false for a malformed line and
+// for an abstract Unix socket. A wildcard address is returned as the loopback address.
 func parseListener(line string) (l listener, ok bool) {
 	fields := strings.Fields(line)
 	if len(fields) < 8 {
@@ -35,7 +39,10 @@ func parseListener(line string) (l listener, ok bool) {
 	}
 	address, isValid := netip.AddrFromSlice(octets)
 	port, err := strconv.ParseUint(portDigits, 16, 16)
-	if !isValid || err != nil || len(fields) < 10 {
+	if !isValid || err != nil {
+		return l, false
+	}
+	if len(fields) < 10 {
 		return l, false
 	}
 	isLocal := address.IsLoopback()
@@ -48,7 +55,8 @@ func parseListener(line string) (l listener, ok bool) {
 	return listener{inode: fields[9], address: netip.AddrPortFrom(address, uint16(port)), isLocal: isLocal}, true
 }
 
-// addresses returns where the process listens: the paths of its sockets first, then ADDRESS:PORT by rising port.
+// addresses returns the addresses on which the process listens: first the paths of its Unix sockets, then ADDRESS:PORT
+// in ascending order of port.
 func (p *serverProcess) addresses() (list []string) {
 	slices.SortStableFunc(p.listeners, func(a, b listener) int { return cmp.Compare(a.address.Port(), b.address.Port()) })
 	for _, l := range p.listeners {

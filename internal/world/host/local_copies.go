@@ -11,15 +11,16 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// MeasureCopies returns what each of the directories holds, without IDs. The result is zero for one that the host
-// can't read, or can't count within the limit.
+// MeasureCopies returns the size and the newest modification time of the files in each directory, in the order of dirs.
+// It leaves the IDs empty. The entry is zero for a directory that the host can't read, or can't measure within limit.
 func (h *Host) MeasureCopies(ctx context.Context, dirs []string, limit time.Duration) []state.LocalCopy {
 	seconds := strconv.FormatFloat(limit.Seconds(), 'f', 3, 64)
 	copies := make([]state.LocalCopy, len(dirs))
-	for _, line := range h.linesUntil(ctx, ssh.Command{Script: scripts.LocalCopies, Args: []string{seconds}, Stdin: pathLines(dirs), Root: true}) {
+	command := ssh.Command{Script: scripts.LocalCopies, Args: []string{seconds}, Stdin: pathLines(dirs), Root: true}
+	for _, line := range h.linesUntil(ctx, command) {
 		index, rest, _ := strings.Cut(line, " ")
-		number, err := strconv.Atoi(index)
-		if err != nil || number < 0 || number >= len(dirs) {
+		number, ok := parseIndex(index, len(dirs))
+		if !ok {
 			continue
 		}
 		c := &copies[number]

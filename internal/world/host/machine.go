@@ -11,14 +11,14 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// Machines are the hosts of one command. Pool implements the interface with ssh.
+// Machines provides the hosts that one command works with. Pool implements it with SSH.
 type Machines interface {
 	Machine(node string) (Machine, bool)
 	LocalRestic() state.Restic
 	Close() error
 }
 
-// Machine finds a host by its node's name.
+// Machine returns the host of the node with the given name, and whether the pool has it.
 func (p *Pool) Machine(node string) (Machine, bool) {
 	if h, ok := p.hosts[node]; ok {
 		return h, true
@@ -26,7 +26,7 @@ func (p *Pool) Machine(node string) (Machine, bool) {
 	return nil, false
 }
 
-// Machine is everything that other packages do with a host. The methods are documented on Host.
+// Machine combines all operations that other packages perform on a host. Its methods are documented on Host.
 type Machine interface {
 	Connection
 	Inspector
@@ -39,7 +39,7 @@ type Machine interface {
 	CommandRunner
 }
 
-// Connection is the login to a host, and what is reached through it.
+// Connection covers the SSH login to a host, and the sockets and ports that are reached through it.
 type Connection interface {
 	Target() ssh.Target
 	Connect(ctx context.Context) error
@@ -58,7 +58,7 @@ type Connection interface {
 	Guarded(ctx context.Context, g Guard, f func(context.Context) error) error
 }
 
-// Inspector reads a host, and changes nothing.
+// Inspector reads facts and files from a host. None of its methods changes the host.
 type Inspector interface {
 	Probe(ctx context.Context, o ProbeOptions) (Facts, error)
 	SwarmFiles(ctx context.Context, swarmDir string) ([]string, error)
@@ -83,7 +83,7 @@ type Inspector interface {
 	HasRoom(ctx context.Context, dir string, bytes int64) error
 }
 
-// SwarmCopier copies a manager's swarm directory for a backup, and keeps its copy of the state record.
+// SwarmCopier copies a manager's swarm directory for a backup, and writes the host's copy of the state record.
 type SwarmCopier interface {
 	BeginBackup(ctx context.Context, b BackupRun) error
 	BackupStatus(ctx context.Context, id string) (run state.HostRun, found bool, err error)
@@ -120,7 +120,9 @@ type DataReader interface {
 // DataWriter replaces the applications' data.
 type DataWriter interface {
 	ReadyData(ctx context.Context, r DataRestore) error
-	RestoreData(ctx context.Context, r DataRestore, open func(context.Context) (io.ReadCloser, error)) (DataRestored, error)
+	RestoreData(
+		ctx context.Context, r DataRestore, open func(context.Context) (io.ReadCloser, error),
+	) (DataRestored, error)
 	LookData(ctx context.Context, r DataRestore) (DataPlace, error)
 	ForgetData(ctx context.Context, r DataRestore) (replaced bool, err error)
 	RestoreFiles(ctx context.Context, r FilesRestore) (FilesRestored, error)
@@ -152,10 +154,12 @@ type HelperRunner interface {
 	CopyKeys(ctx context.Context, cluster string) ([]string, error)
 	KeepCopies(ctx context.Context, g Guard, keys []string) error
 	AdoptCopies(ctx context.Context, g Guard, orders []Copy) ([]string, error)
-	UpdateCopies(ctx context.Context, g Guard, updates []*CopyUpdate, isLast bool, progress func(bytes, total int64)) error
+	UpdateCopies(
+		ctx context.Context, g Guard, updates []*CopyUpdate, isLast bool, progress func(bytes, total int64),
+	) error
 }
 
-// Scheduler installs schedules and their ssh keys.
+// Scheduler installs and removes scheduled backups on a host, along with their SSH keys.
 type Scheduler interface {
 	PutSchedule(ctx context.Context, s Schedule) error
 	TakeSchedule(ctx context.Context, cluster, backup, machineID string, token uint64) error

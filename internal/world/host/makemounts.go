@@ -11,7 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// MakeLinks makes the links that are missing, in their order. It stops at the first whose place holds something else.
+// MakeLinks creates the symbolic links that are missing, in the given order. It stops at the first link whose path is
+// taken by something else.
 func (h *Host) MakeLinks(ctx context.Context, g Guard, links []state.Link) error {
 	if len(links) == 0 {
 		return nil
@@ -19,7 +20,8 @@ func (h *Host) MakeLinks(ctx context.Context, g Guard, links []state.Link) error
 	return h.makeMounts(ctx, g, state.ExcludedPath{Links: links})
 }
 
-// MakeDirectory makes a missing directory with its links, owner and mode. One that is there stays as it is.
+// MakeDirectory creates the directory e.Path with its owner and mode, and the symbolic links that lead to it. It leaves
+// an existing directory unchanged.
 func (h *Host) MakeDirectory(ctx context.Context, g Guard, e state.ExcludedPath) error {
 	if !path.IsAbs(e.Path) {
 		return fmt.Errorf("host: %q is no absolute path", e.Path)

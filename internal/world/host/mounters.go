@@ -13,17 +13,20 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// Mounter is one process of a mount namespace.
+// Mounter describes one process that represents its mount namespace.
 type Mounter struct {
 	PID, Command string
-	Cgroup       string // has the ID of its container
-	mounts       []mountEntry
+	// Cgroup is the content of /proc/PID/cgroup, which contains the ID of the process's container.
+	Cgroup string
+	mounts []mountEntry
 }
 
-// Mounters returns, for each place, the processes that have mounted it or a part of it. They would keep the old
-// data after a restore. A copy of one of the host's own mounts does not count: every container that watches a disk has those.
+// Mounters returns, for each path, the processes that have mounted that path or something below it. Such a process
+// would keep the old data after a restore. A mount that only mirrors one of the host's own mounts does not count,
+// because every container that monitors a disk has those.
 func (h *Host) Mounters(ctx context.Context, machineID string, places []string) ([][]Mounter, error) {
-	out, err := h.Output(ctx, ssh.Command{Script: scripts.Mounters, Args: append([]string{machineID}, places...), Root: true})
+	args := append([]string{machineID}, places...)
+	out, err := h.Output(ctx, ssh.Command{Script: scripts.Mounters, Args: args, Root: true})
 	if err != nil {
 		return nil, h.refused(err)
 	}
@@ -34,7 +37,8 @@ func (h *Host) Mounters(ctx context.Context, machineID string, places []string) 
 	return mounters, nil
 }
 
-// parseMounters reads what mounters.sh prints.
+// parseMounters parses the output of mounters.sh. It returns, for each path in the output, the processes that have
+// mounted it.
 func parseMounters(text string) [][]Mounter {
 	files := map[string][]string{}
 	var pids []string
@@ -51,26 +55,38 @@ func parseMounters(text string) [][]Mounter {
 	}
 	onHost := lists.Map(files["host"], parseMount)
 	all := lists.Map(pids, func(pid string) Mounter {
-		return Mounter{PID: pid, Command: strings.Join(files[pid+"/comm"], ""), Cgroup: strings.Join(files[pid+"/cgroup"], "\n"), mounts: lists.Map(files[pid+"/mountinfo"], parseMount)}
+		return Mounter{
+			PID:     pid,
+			Command: strings.Join(files[pid+"/comm"], ""),
+			Cgroup:  strings.Join(files[pid+"/cgroup"], "\n"),
+			mounts:  lists.Map(files[pid+"/mountinfo"], parseMount),
+		}
 	})
 	return lists.Map(files["places"], func(place string) []Mounter {
 		at := locationOf(place, onHost)
 		return lists.Filter(all, func(p Mounter) bool {
-			return slices.ContainsFunc(p.mounts, func(m mountEntry) bool { return m.top().liesIn(at) && isOwnMount(m, p.mounts, onHost) })
+			return slices.ContainsFunc(p.mounts, func(m mountEntry) bool {
+				return m.top().liesIn(at) && isOwnMount(m, p.mounts, onHost)
+			})
 		})
 	})
 }
 
-// location is a path in a file system, which is the same in every namespace.
+// location identifies a file by its device and its path within that file system. Unlike an absolute path, it is the
+// same in every mount namespace.
 type location struct{ device, path string }
 
 func (l location) liesIn(dir location) bool {
-	return l.device != "" && l.device == dir.device && state.Within(l.path, dir.path)
+	if l.device == "" || l.device != dir.device {
+		return false
+	}
+	return state.Within(l.path, dir.path)
 }
 
-// top returns what is mounted. NFS has that path in its source.
+// top returns the location of the directory that the mount makes visible. For NFS, that path is in the mount's source.
 func (m mountEntry) top() location {
-	if _, exported, is := strings.Cut(m.source, ":/"); is && (m.kind == "nfs" || m.kind == "nfs4") && m.root == "/" {
+	isNFS := m.kind == "nfs" || m.kind == "nfs4"
+	if _, exported, hasExport := strings.Cut(m.source, ":/"); hasExport && isNFS && m.root == "/" {
 		return location{m.device, path.Clean("/" + exported)}
 	}
 	return location{m.device, m.root}
@@ -81,17 +97,25 @@ func locationOf(file string, mounts []mountEntry) location {
 	return location{on.device, path.Join(on.top().path, strings.TrimPrefix(file, on.point))}
 }
 
-// covered returns the directory that a mount hides.
+// covered returns the location of the directory that the mount hides. mounts is the table that m belongs to.
 func (m mountEntry) covered(mounts []mountEntry) location {
 	above := locationOf(path.Dir(m.point), mounts)
 	return location{above.device, path.Join(above.path, path.Base(m.point))}
 }
 
-// isOwnMount reports whether a mount was made for its namespace. The copy of a volume's mount may outlast the host's.
-// systemd mounts a directory on itself to change its options.
+// isOwnMount reports whether m was mounted specifically for its namespace, whose table is mounts. That excludes a mount
+// inherited from the host, and the inherited mount of a Docker volume, which may outlast the host's. It also excludes a
+// directory that is mounted on itself, as systemd does to change mount options.
 func isOwnMount(m mountEntry, mounts, onHost []mountEntry) bool {
 	covered := m.covered(mounts)
-	isVolume := path.Base(covered.path) == "_data" && slices.ContainsFunc(onHost, func(o mountEntry) bool { return o.device == covered.device && o.kind != "overlay" })
-	isCopy := slices.ContainsFunc(onHost, func(o mountEntry) bool { return o.device == m.device && o.covered(onHost) == covered })
-	return !isVolume && !isCopy && covered != m.top()
+	isVolume := path.Base(covered.path) == "_data" && slices.ContainsFunc(onHost, func(o mountEntry) bool {
+		return o.device == covered.device && o.kind != "overlay"
+	})
+	isCopy := slices.ContainsFunc(onHost, func(o mountEntry) bool {
+		return o.device == m.device && o.covered(onHost) == covered
+	})
+	if isVolume || isCopy {
+		return false
+	}
+	return covered != m.top()
 }

@@ -22,16 +22,20 @@ import (
 	"github.com/requeen/requeen/internal/world/host/scripts"
 )
 
-// OwnPlace is a source as the helper sees it on its host.
+// OwnPlace describes a directory or file to back up, as the helper process sees it on its own host.
 type OwnPlace struct {
-	Path string // without links
-	// Apart are the directories below it whose content is left out: other file systems, and snapshots of itself.
+	// Path is the absolute path, with symbolic links resolved.
+	Path string
+	// Apart lists the directories below Path whose contents are not backed up: mount points of other file systems, and
+	// the directory's own btrfs snapshots.
 	Apart []string
-	// Exclude are the patterns of its files that are left out.
+	// Exclude holds the patterns of the files that are not backed up.
 	Exclude []string
 }
 
-// FindOwnPlace does on this machine what data.sh does before it reads. It refuses a source that is not mounted.
+// FindOwnPlace resolves a data source on this machine and finds the directories to skip, with the same checks that
+// data.sh makes before it reads. It returns an error if the source's volume or disk is not mounted. mountTable is the
+// path of the mountinfo file.
 func FindOwnPlace(ctx context.Context, s DataSource, mountTable string) (OwnPlace, error) {
 	top, err := filepath.EvalSymlinks(s.Path)
 	var info fs.FileInfo
@@ -48,10 +52,12 @@ func FindOwnPlace(ctx context.Context, s DataSource, mountTable string) (OwnPlac
 		return OwnPlace{Path: top}, nil
 	}
 	if witness, err := os.Stat(s.Witness); s.Witness != "" && (err != nil || !os.SameFile(info, witness)) {
-		return p, fmt.Errorf("the volume is not mounted on %s: the container that held it has ended, or the engine hides its mounts from the host", top)
+		return p, fmt.Errorf("the volume is not mounted on %s: the container that held it has ended, "+
+			"or the engine hides its mounts from the host", top)
 	}
 	if isEmptyDirectory(top) {
-		if said, err := exec.CommandContext(ctx, "sh", "-c", scripts.DataMounted, "sh", top).CombinedOutput(); err != nil {
+		said, err := exec.CommandContext(ctx, "sh", "-c", scripts.DataMounted, "sh", top).CombinedOutput()
+		if err != nil {
 			return p, errors.New(cmp.Or(strings.TrimPrefix(words.LastLine(string(said)), "requeen: "), err.Error()))
 		}
 	}
@@ -62,14 +68,17 @@ func FindOwnPlace(ctx context.Context, s DataSource, mountTable string) (OwnPlac
 	}
 	on := mountOf(top, mounts)
 	for _, m := range mounts {
-		if m.point != top && state.Within(m.point, top) && m.device != on.device {
+		isBelow := m.point != top && state.Within(m.point, top)
+		if isBelow && m.device != on.device {
 			p.Apart = lists.AppendNew(p.Apart, m.point)
 		}
 	}
-	if changes.IsSubvolume(top + "/.snapshots") { // as snapper keeps them: each would be all of it once more
+	// snapper keeps its snapshots here. Each of them would add all the data once more.
+	if changes.IsSubvolume(top + "/.snapshots") {
 		p.Apart = lists.AppendNew(p.Apart, top+"/.snapshots")
 	}
-	if on.point == top && isEmptyDirectory(top+"/lost+found") { // a new file system has it, and holds no data for that
+	// A new file system has an empty lost+found, which must not count as data.
+	if on.point == top && isEmptyDirectory(top+"/lost+found") {
 		p.Exclude = append(p.Exclude, "/lost+found")
 	}
 	return p, err
@@ -85,11 +94,13 @@ func isEmptyDirectory(dir string) bool {
 	return errors.Is(err, io.EOF)
 }
 
-// Source returns the place as it is observed for changes.
+// Source returns the directory and its exclusions in the form that package changes needs to detect changed files.
 func (p OwnPlace) Source() changes.Source {
 	s := changes.Source{Path: p.Path, IsExcluded: func(relative string) bool {
-		isSetAside := strings.Contains(relative, ".requeen-") && IsExcluded(relative, setAsidePatterns)
-		return isSetAside || len(p.Exclude) > 0 && IsExcluded(relative, p.Exclude)
+		if strings.Contains(relative, ".requeen-") && IsExcluded(relative, setAsidePatterns) {
+			return true
+		}
+		return len(p.Exclude) > 0 && IsExcluded(relative, p.Exclude)
 	}}
 	for _, dir := range p.Apart {
 		s.Apart = append(s.Apart, strings.TrimPrefix(dir, p.Path+"/"))
@@ -97,7 +108,8 @@ func (p OwnPlace) Source() changes.Source {
 	return s
 }
 
-// ResticOptions returns the options that leave out the same files, where restic reaches the place as top.
+// ResticOptions returns the restic options that skip the source's excluded files and skipped directories. top is the
+// path under which restic sees the source.
 func (p OwnPlace) ResticOptions(top string) (options []string) {
 	prefix := "--exclude=" + LiteralPattern(top)
 	for _, pattern := range p.Exclude {
@@ -107,13 +119,14 @@ func (p OwnPlace) ResticOptions(top string) (options []string) {
 			options = append(options, prefix+"/**/"+pattern)
 		}
 	}
-	for _, dir := range p.Apart { // --one-file-system would also drop all files of overlayfs, and btrfs subvolumes
+	for _, dir := range p.Apart { // --one-file-system would also drop all files on overlayfs, and btrfs subvolumes.
 		options = append(options, prefix+LiteralPattern(strings.TrimPrefix(dir, p.Path))+"/*")
 	}
 	return options
 }
 
-// WriteResticArguments writes the file by which BackUp knows what to read of a directory.
+// WriteResticArguments writes the file dir/arguments, from which the host's backup script takes restic's options and
+// the paths to read. It adds the options that exclude the directories which restores have set aside.
 func WriteResticArguments(dir string, options, paths []string) error {
 	line := []string{"set", "--"}
 	for _, pattern := range setAsidePatterns {

@@ -10,7 +10,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// openPacked is openStream of a command whose output the host has packed, see guard.sh.
+// openPacked starts a command that may compress its output on the host with gzip or zstd, and returns the decompressed
+// output. The compressing side is in guard.sh.
 func (h *Host) openPacked(ctx context.Context, c ssh.Command) (io.ReadCloser, error) {
 	if h.pool.o.Zstd != nil {
 		c.Script = "reads_zstd=1\n" + c.Script
@@ -22,13 +23,15 @@ func (h *Host) openPacked(ctx context.Context, c ssh.Command) (io.ReadCloser, er
 	return &unpacked{stream: stream, zstd: h.pool.o.Zstd}, nil
 }
 
-// unpacked reads what the host has packed in its own way. It asks for the first bytes only when it is
-// read, so that whoever opens a stream need not wait for the host.
+// unpacked decompresses a command's output, and detects from the first bytes whether the host used gzip, zstd or no
+// compression. It waits for those bytes only at the first Read, so that opening a stream does not wait for the host.
 type unpacked struct {
 	stream io.ReadCloser
 	plain  io.Reader
-	zstd   func(io.Reader) (io.ReadCloser, error) // nil: the host was not told to use it
-	forget func() error                           // nil where plain needs no end
+	// zstd creates a zstd decoder. It is nil if the host was not allowed to use zstd.
+	zstd func(io.Reader) (io.ReadCloser, error)
+	// forget closes the decoder. It is nil if the decoder needs no closing.
+	forget func() error
 	err    error
 }
 
@@ -47,7 +50,7 @@ func (u *unpacked) begin() error {
 	head, err := packed.Peek(4)
 	switch {
 	case err != nil && len(head) == 0:
-		return err // also the host's own word for why there is nothing
+		return err // This may be the host's own error, which explains why there is no output.
 	case bytes.HasPrefix(head, []byte("\x1f\x8b")):
 		z, err := gzip.NewReader(packed)
 		if err != nil {
@@ -66,10 +69,10 @@ func (u *unpacked) begin() error {
 	return nil
 }
 
-// Close tells how the command on the host ended.
+// Close closes the stream, and returns the error of the command on the host.
 func (u *unpacked) Close() error {
 	if u.forget != nil {
-		_ = u.forget() // it frees memory
+		_ = u.forget() // Closing the decoder only frees memory.
 	}
 	return u.stream.Close()
 }

@@ -14,58 +14,74 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// PathReport is what a host says of paths.
+// PathReport describes what a host has at a list of paths.
 type PathReport struct {
-	// HasMounts reports that the host has begun to answer, with its mount table.
+	// HasMounts reports whether the host's mount table has arrived, which is the first part of the host's answer.
 	HasMounts bool
 
-	Paths []state.LocalPath // in the order of the question
-	// Links lead to the paths, by path. Where one belongs to another user than root, the path has none: a restore
-	// follows no such link.
+	// Paths has one entry for each requested path, in the order of the request.
+	Paths []state.LocalPath
+	// Links holds, for each path, the symbolic links that lead to it. A path has no entry if any of its links belongs
+	// to a user other than root, because a restore does not follow such a link.
 	Links map[string][]state.Link
-	// Linked are the paths that have Links, with the times of those.
+	// Linked lists the paths that have an entry in Links, with the modification times of their links.
 	Linked []state.LinkedPath
-	// Parents are the directories above the paths that are not root's.
+	// Parents lists the parent directories of the paths that are not owned by root:root.
 	Parents []state.Parent
-	// Nested are the other file systems below the paths that can hold data, each named by way of its path.
+	// Nested lists the mount points below the paths whose file systems can hold data. Each begins with the path as it
+	// was requested, without resolving symbolic links.
 	Nested []string
 }
 
-// Paths reports what lies at each of the paths. One for which the host gives no answer before ctx ends has no Kind.
+// Paths returns the kind, owner, symbolic links and file system of each path. If the host does not answer for a path
+// before ctx ends, that path's Kind is empty.
 func (h *Host) Paths(ctx context.Context, paths []string) PathReport {
-	return parsePaths(paths, h.linesUntil(ctx, ssh.Command{Script: scripts.Paths, Stdin: pathLines(paths), Root: true}))
+	lines := h.linesUntil(ctx, ssh.Command{Script: scripts.Paths, Stdin: pathLines(paths), Root: true})
+	return parsePaths(paths, lines)
 }
 
-// pathLines returns a line for each path, an empty one for a path that fits in no line.
+// pathLines returns the paths as a script's input, one per line. A path that contains a line break or a NUL becomes an
+// empty line.
 func pathLines(paths []string) *strings.Reader {
 	var input strings.Builder
 	for _, p := range paths {
 		if strings.ContainsAny(p, "\x00\n\r") {
-			p = "" // it keeps its number
+			p = "" // The empty line keeps the numbering of the other paths.
 		}
 		input.WriteString(p + "\n")
 	}
 	return strings.NewReader(input.String())
 }
 
-// parsePaths reads what paths.sh prints.
+// parseIndex parses text as an index into a list of the given length. ok is false if text is no such index.
+func parseIndex(text string, length int) (index int, ok bool) {
+	index, err := strconv.Atoi(text)
+	return index, err == nil && index >= 0 && index < length
+}
+
+// parsePaths builds the report for paths from the lines that paths.sh has printed.
 func parsePaths(paths, lines []string) PathReport {
-	r := PathReport{Paths: lists.Map(paths, func(p string) state.LocalPath { return state.LocalPath{Path: p} }), Links: map[string][]state.Link{}}
+	r := PathReport{
+		Paths: lists.Map(paths, func(p string) state.LocalPath { return state.LocalPath{Path: p} }),
+		Links: map[string][]state.Link{},
+	}
 	var mounts []mountEntry
 	var hasOthersLink []string
-	modified := map[string]time.Time{} // by the path of a link
+	modified := map[string]time.Time{} // The key is the path of a link.
 	for _, line := range lines {
 		word, rest, _ := strings.Cut(line, " ")
 		if word == "mount" {
-			mounts, r.HasMounts = append(mounts, parseMount(rest)), true
+			mounts = append(mounts, parseMount(rest))
+			r.HasMounts = true
 			continue
 		}
 		index := word
-		if word == "owner" || word == "link" || word == "target" || word == "modified" {
+		switch word {
+		case "owner", "link", "target", "modified":
 			index, rest, _ = strings.Cut(rest, " ")
 		}
-		number, err := strconv.Atoi(index)
-		if err != nil || number < 0 || number >= len(paths) {
+		number, ok := parseIndex(index, len(paths))
+		if !ok {
 			continue
 		}
 		p, links := &r.Paths[number], r.Links[paths[number]]
@@ -77,7 +93,8 @@ func parsePaths(paths, lines []string) PathReport {
 				r.Parents = lists.AppendNew(r.Parents, state.Parent{Path: dir, Owner: first, Mode: mode})
 			}
 		case "link":
-			if r.Links[p.Path] = append(links, state.Link{Path: second}); first != "0" {
+			r.Links[p.Path] = append(links, state.Link{Path: second})
+			if first != "0" {
 				hasOthersLink = append(hasOthersLink, p.Path)
 			}
 		case "target":
@@ -100,7 +117,9 @@ func parsePaths(paths, lines []string) PathReport {
 			locate(p, mounts)
 			r.Nested = lists.AppendNew(r.Nested, nestedIn(*p, mounts)...)
 			if links := r.Links[p.Path]; len(links) > 0 {
-				seen := lists.Map(links, func(l state.Link) state.SeenLink { return state.SeenLink{Link: l, ModifiedAt: modified[l.Path]} })
+				seen := lists.Map(links, func(l state.Link) state.SeenLink {
+					return state.SeenLink{Link: l, ModifiedAt: modified[l.Path]}
+				})
 				r.Linked = append(r.Linked, state.LinkedPath{Path: p.Path, Real: p.Real, Kind: p.Kind, Links: seen})
 			}
 		}
@@ -108,7 +127,8 @@ func parsePaths(paths, lines []string) PathReport {
 	return r
 }
 
-// nestedIn returns the file systems below a directory that its archive lacks, and that can hold data.
+// nestedIn returns the mount points below the directory p whose file systems can hold data. An archive of the directory
+// does not include their contents.
 func nestedIn(p state.LocalPath, mounts []mountEntry) (list []string) {
 	for _, m := range mounts {
 		below, isBelow := strings.CutPrefix(m.point, p.Real+"/")
@@ -124,12 +144,14 @@ func nestedIn(p state.LocalPath, mounts []mountEntry) (list []string) {
 	return list
 }
 
-// Sizes returns the bytes in those of the paths that the host can count within the limit.
+// Sizes returns the total size in bytes of the files at each path, by path. A path that the host can't measure within
+// limit has no entry.
 func (h *Host) Sizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64 {
 	const script = `timeout -s KILL "$1" du --summarize --bytes --count-links --dereference-args --files0-from=- 2>/dev/null; true`
 	sizes := map[string]int64{}
 	seconds := strconv.FormatFloat(limit.Seconds(), 'f', 3, 64)
-	for _, line := range h.linesUntil(ctx, ssh.Command{Script: script, Args: []string{seconds}, Stdin: strings.NewReader(strings.Join(paths, "\x00")), Root: true}) {
+	input := strings.NewReader(strings.Join(paths, "\x00"))
+	for _, line := range h.linesUntil(ctx, ssh.Command{Script: script, Args: []string{seconds}, Stdin: input, Root: true}) {
 		number, path, _ := strings.Cut(line, "\t")
 		if size, err := strconv.ParseInt(number, 10, 64); err == nil {
 			sizes[path] = size
@@ -138,27 +160,29 @@ func (h *Host) Sizes(ctx context.Context, paths []string, limit time.Duration) m
 	return sizes
 }
 
-// DiskUsage returns the bytes that a path takes on its file system, without holes. It returns 0 where the host
-// can't count them within the limit.
+// DiskUsage returns the bytes that a path occupies on its file system, not counting the holes of sparse files. It
+// returns 0 if the host can't measure them within limit.
 func (h *Host) DiskUsage(ctx context.Context, path string, limit time.Duration) int64 {
 	const script = `timeout -s KILL "$1" du --summarize --block-size=1 --one-file-system --dereference-args -- "$2" 2>/dev/null; true`
-	ctx, cancel := context.WithTimeout(ctx, limit+5*time.Second) // a share whose server is gone lets nothing be killed
+	// On a network share whose server is gone, du can't even be killed.
+	ctx, cancel := context.WithTimeout(ctx, limit+5*time.Second)
 	defer cancel()
-	lines := h.linesUntil(ctx, ssh.Command{Script: script, Args: []string{strconv.FormatFloat(limit.Seconds(), 'f', 3, 64), path}, Root: true})
+	seconds := strconv.FormatFloat(limit.Seconds(), 'f', 3, 64)
+	lines := h.linesUntil(ctx, ssh.Command{Script: script, Args: []string{seconds, path}, Root: true})
 	number, _, _ := strings.Cut(strings.Join(lines, ""), "\t")
 	size, _ := strconv.ParseInt(number, 10, 64)
 	return size
 }
 
-// linesUntil returns the whole lines that a command has printed when it ends or ctx does. What it has
-// not printed is unknown to the caller, whatever the reason.
+// linesUntil runs a command, and returns the complete lines that it has printed by the time it ends or ctx ends. It
+// ignores errors, so the caller must treat anything that is missing from the output as unknown.
 func (h *Host) linesUntil(ctx context.Context, c ssh.Command) []string {
 	out, _ := h.Output(ctx, c)
 	lines := strings.Split(out, "\n")
 	return lines[:len(lines)-1]
 }
 
-// mountEntry is a line of the kernel's mount table.
+// mountEntry is one parsed line of /proc/PID/mountinfo.
 type mountEntry struct{ device, root, point, kind, source string }
 
 var mountEscapes = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
@@ -169,28 +193,40 @@ func parseMount(line string) mountEntry {
 	if len(place) < 5 || len(system) < 2 {
 		return mountEntry{}
 	}
-	return mountEntry{device: place[2], root: mountEscapes.Replace(place[3]), point: mountEscapes.Replace(place[4]), kind: system[0], source: mountEscapes.Replace(system[1])}
+	return mountEntry{
+		device: place[2], root: mountEscapes.Replace(place[3]), point: mountEscapes.Replace(place[4]),
+		kind: system[0], source: mountEscapes.Replace(system[1]),
+	}
 }
 
 var (
 	memorySystems = []string{"tmpfs", "ramfs", "devtmpfs", "proc", "sysfs", "cgroup", "cgroup2"}
-	// systemsWithoutData show the kernel, or are the images of containers and packages.
-	systemsWithoutData = []string{"binfmt_misc", "bpf", "configfs", "debugfs", "devpts", "efivarfs", "fuse.fuse-overlayfs", "fuse.lxcfs", "fusectl", "hugetlbfs",
-		"mqueue", "nfsd", "nsfs", "overlay", "pstore", "rpc_pipefs", "securityfs", "selinuxfs", "squashfs", "tracefs"}
-	networkSystems = []string{"nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.ceph-fuse", "fuse.glusterfs", "fuse.sshfs", "fuse.rclone", "fuse.juicefs", "fuse.seaweedfs"}
+	// systemsWithoutData are the file system types that expose the kernel, or hold images of containers and packages.
+	systemsWithoutData = []string{
+		"binfmt_misc", "bpf", "configfs", "debugfs", "devpts", "efivarfs", "fuse.fuse-overlayfs", "fuse.lxcfs",
+		"fusectl", "hugetlbfs", "mqueue", "nfsd", "nsfs", "overlay", "pstore", "rpc_pipefs", "securityfs", "selinuxfs",
+		"squashfs", "tracefs",
+	}
+	networkSystems = []string{
+		"nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.ceph-fuse", "fuse.glusterfs", "fuse.sshfs", "fuse.rclone",
+		"fuse.juicefs", "fuse.seaweedfs",
+	}
 )
 
-// mountOf returns the mount that a path lies on. Of several at one point the last hides the others.
+// mountOf returns the mount that contains path, or the zero value if none does. Of several mounts at one mount point,
+// it returns the last, which hides the others.
 func mountOf(path string, mounts []mountEntry) (on mountEntry) {
 	for _, m := range mounts {
-		if m.point != "" && state.Within(path, m.point) && len(m.point) >= len(on.point) {
+		contains := m.point != "" && state.Within(path, m.point)
+		if contains && len(m.point) >= len(on.point) {
 			on = m
 		}
 	}
 	return on
 }
 
-// locate adds the file system that a path lies on.
+// locate sets p.Mount to the mount point of the path's file system. For a network share it also sets p.Server, and it
+// marks an existing path on an in-memory file system as special.
 func locate(p *state.LocalPath, mounts []mountEntry) {
 	on := mountOf(p.Real, mounts)
 	p.Mount = on.point
@@ -199,7 +235,8 @@ func locate(p *state.LocalPath, mounts []mountEntry) {
 		p.Kind = state.PathSpecial
 	case slices.Contains(networkSystems, on.kind):
 		share := on.source
-		if on.kind == "fuse.glusterfs" || on.kind == "ceph" { // each node may name another server of the cluster
+		// Each node may name a different server of the storage cluster.
+		if on.kind == "fuse.glusterfs" || on.kind == "ceph" {
 			share = share[strings.LastIndexByte(share, ':')+1:]
 		}
 		p.Server = on.kind + " " + share + " " + on.root

@@ -11,19 +11,21 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// ErrPauseLimit marks a pause that the host has ended because its time was over.
+// ErrPauseLimit means that the host has unpaused the containers because the pause reached its time limit.
 var ErrPauseLimit = errors.New("the pause has reached its limit")
 
 const pauseLimitStatus = 124
 
-// WhilePaused calls work while containers, given by their IDs, are paused. An error means that they were not paused
-// all the while, or that work was not called. The host ends the pause after limit, and as soon as this process ends.
-func (h *Host) WhilePaused(ctx context.Context, machineID string, containers []string, limit time.Duration, work func()) error {
+// WhilePaused calls work while the containers with the given IDs are paused. An error means that they were not paused
+// the whole time, or that work was not called. The host unpauses them after limit, and as soon as this process ends.
+func (h *Host) WhilePaused(
+	ctx context.Context, machineID string, containers []string, limit time.Duration, work func(),
+) error {
 	if len(containers) == 0 {
 		work()
 		return nil
 	}
-	// A cancelled command is killed, and this one has to end the pause first.
+	// Cancelling a command kills it, but this command has to unpause the containers first.
 	session, kill := context.WithCancel(context.WithoutCancel(ctx))
 	defer kill()
 	input, held := io.Pipe()
@@ -39,7 +41,7 @@ func (h *Host) WhilePaused(ctx context.Context, machineID string, containers []s
 		return err
 	}
 	ended := make(chan error, 1)
-	go func() { ended <- s.Wait() }() // work may be waiting for this session's place
+	go func() { ended <- s.Wait() }() // Wait frees the SSH session slot, which work may be waiting for.
 	select {
 	case <-paused.heard:
 		work()

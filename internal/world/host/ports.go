@@ -8,8 +8,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// portsScript prints "in ID" and the listening sockets for the network of the host, and for that of each container.
-// It skips empty tables, since the kernel searches all connections of the machine for each table.
+// portsScript prints "in ID" and the listening TCP sockets, for the host's network namespace and for each container's.
+// It skips empty socket tables, because the kernel scans all connections of the machine for each table that is read.
 const portsScript = `export LC_ALL=C
 { echo /proc/self/cgroup:host; grep -HsoE '[0-9a-f]{64}(\.scope)?$' /proc/[0-9]*/cgroup; } | sort -t: -uk2 | while IFS=: read -r file id; do
 	echo "in ${id%.scope}"
@@ -18,11 +18,12 @@ const portsScript = `export LC_ALL=C
 	done
 done`
 
-// firstRandomPort begins the range from which the kernel chooses a port for a program that names none.
+// firstRandomPort is the first port of the range from which the kernel picks one for a program that requests none.
 const firstRandomPort = 32768
 
-// ListeningPorts returns the TCP ports on which each container listens, by its ID. It leaves out those that the next
-// start need not have: ports on loopback, random ones, and those of a network that the host or another container shares.
+// ListeningPorts returns the TCP ports on which each container listens, by container ID. It omits the ports that the
+// container may not have after its next start: ports on loopback, ephemeral ports, and ports in a network namespace
+// that is shared with the host or another container.
 func (h *Host) ListeningPorts(ctx context.Context) (map[string][]int, error) {
 	var output strings.Builder
 	err := h.Run(ctx, ssh.Command{Script: portsScript, Stdout: &output, Root: true})
@@ -30,11 +31,18 @@ func (h *Host) ListeningPorts(ctx context.Context) (map[string][]int, error) {
 }
 
 func parsePorts(output string) map[string][]int {
-	owners, container := map[listener][]string{}, ""
+	owners := map[listener][]string{}
+	container := ""
 	for line := range strings.SplitSeq(output, "\n") {
 		if id, isID := strings.CutPrefix(line, "in "); isID {
 			container = id
-		} else if l, ok := parseListener(line); ok && !l.isLocal && l.address.Port() < firstRandomPort {
+			continue
+		}
+		l, ok := parseListener(line)
+		if !ok {
+			continue
+		}
+		if !l.isLocal && l.address.Port() < firstRandomPort {
 			owners[l] = lists.AppendNew(owners[l], container)
 		}
 	}

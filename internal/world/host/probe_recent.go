@@ -10,10 +10,10 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// recentProbeAge is the age up to which WithRecentProbes reuses the output of a probe.
+// recentProbeAge is the age up to which the output of a host probe is reused, in a context from WithRecentProbes.
 const recentProbeAge = 5 * time.Second
 
-// probeOutput is the result of one run of the probe's script.
+// probeOutput holds the arguments, output and times of one run of the probe script.
 type probeOutput struct {
 	args         []string
 	text         string
@@ -22,30 +22,40 @@ type probeOutput struct {
 
 type recentProbesKey struct{}
 
-// workerProbeAge is recentProbeAge for a host without a raft log, in a run that changes no host.
+// workerProbeAge is the age up to which the probe of a host without a raft log is reused, in a context from
+// WithWorkerProbes.
 const workerProbeAge = 30 * time.Second
 
 type workerProbesKey struct{}
 
-// WithWorkerProbes is WithRecentProbes for a run that changes no host: it probes the workers less often.
+// WithWorkerProbes returns a context in which Probe reuses a recent result, as with WithRecentProbes, and keeps the
+// results of workers for longer. It is for a run that changes no host.
 func WithWorkerProbes(ctx context.Context) context.Context {
 	return context.WithValue(WithRecentProbes(ctx), workerProbesKey{}, true)
 }
 
-// WithRecentProbes returns a context in which Probe reuses a recent result, unless a backup's run was begun or removed
-// on the host since. It is for steps that stop no engine: their scripts check the machine and the run token themselves.
+// WithRecentProbes returns a context in which Probe reuses a recent result, unless a backup run has been started or
+// removed on the host since. It is for steps that stop no engine, whose scripts check the machine ID and the run token
+// themselves.
 func WithRecentProbes(ctx context.Context) context.Context {
 	return context.WithValue(ctx, recentProbesKey{}, true)
 }
 
-func (h *Host) runProbe(ctx context.Context, args ...string) (_ *probeOutput, err error) {
-	last := h.lastProbe.Load()
-	age := recentProbeAge
-	if last != nil && ctx.Value(workerProbesKey{}) != nil && !strings.Contains(last.text, "\nhas_raft=") {
-		age = workerProbeAge
+// isReusable reports whether ctx allows the output to replace a new probe with the given arguments.
+func (p *probeOutput) isReusable(ctx context.Context, args []string) bool {
+	if ctx.Value(recentProbesKey{}) == nil || !slices.Equal(p.args, args) {
+		return false
 	}
-	isRecent := last != nil && slices.Equal(last.args, args) && time.Since(last.ended) < age
-	if isRecent && ctx.Value(recentProbesKey{}) != nil {
+	maxAge := recentProbeAge
+	if ctx.Value(workerProbesKey{}) != nil && !strings.Contains(p.text, "\nhas_raft=") {
+		maxAge = workerProbeAge
+	}
+	return time.Since(p.ended) < maxAge
+}
+
+// runProbe runs the probe script on the host and caches its output. It returns the cached output instead if ctx allows.
+func (h *Host) runProbe(ctx context.Context, args ...string) (_ *probeOutput, err error) {
+	if last := h.lastProbe.Load(); last != nil && last.isReusable(ctx, args) {
 		return last, nil
 	}
 	out := &probeOutput{args: args, began: time.Now()}
@@ -60,8 +70,8 @@ func (h *Host) runProbe(ctx context.Context, args ...string) (_ *probeOutput, er
 
 func (h *Host) forgetProbe() { h.lastProbe.Store(nil) }
 
-// programFacts returns the key=value lines of the last probe, which names the host's system and its restic. Without a
-// probe that has found a restic, they are those of a command.
+// programFacts returns key=value pairs that name the host's platform and its restic. It takes them from the cached
+// probe if that probe found a restic, and otherwise from the output of the command c.
 func (h *Host) programFacts(ctx context.Context, c ssh.Command) (facts map[string]string, err error) {
 	var text string
 	if last := h.lastProbe.Load(); last != nil && strings.Contains(last.text, "\nrestic_path=") {

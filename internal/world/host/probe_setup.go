@@ -11,10 +11,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// readSetup reads the addresses, taken ports and ranges of IDs from the values of a probe.
+// readSetup sets the host's network addresses, its ports in use and its subordinate ID ranges from a probe's values.
 func readSetup(h *state.Host, values map[string]string) {
 	lines := func(key string) []string {
-		text, _ := base64.StdEncoding.DecodeString(values[key]) // what can't be read stays unknown
+		text, _ := base64.StdEncoding.DecodeString(values[key]) // A value that can't be decoded stays unknown.
 		return strings.Split(string(text), "\n")
 	}
 	for _, line := range lines("addresses") { // 2: eth0 inet 10.0.0.11/24 …
@@ -26,7 +26,7 @@ func readSetup(h *state.Host, values map[string]string) {
 		if f := strings.Fields(line); len(f) > 4 {
 			address, digits, _ := net.SplitHostPort(f[4])
 			address, _, _ = strings.Cut(address, "%")
-			number, _ := strconv.ParseUint(digits, 10, 16) // 0 in the line of titles
+			number, _ := strconv.ParseUint(digits, 10, 16) // The header line yields 0.
 			if port := state.FixedPort(address, uint16(number), f[0]); port != "" {
 				h.TakenPorts = append(h.TakenPorts, port)
 			}
@@ -34,18 +34,22 @@ func readSetup(h *state.Host, values map[string]string) {
 	}
 	h.TakenPorts = lists.Set(h.TakenPorts)
 	if _, user, group := state.SplitDataRoot(values["data_root"]); user != "" {
-		h.IDRanges = state.IDRanges{UserIDs: rangesFrom(lines("subuid"), user), GroupIDs: rangesFrom(lines("subgid"), group)}
+		h.IDRanges = state.IDRanges{
+			UserIDs: rangesFrom(lines("subuid"), user), GroupIDs: rangesFrom(lines("subgid"), group),
+		}
 	}
 }
 
-// rangesFrom returns the ranges of the owner whose first one begins at an ID. The lines are OWNER:START:COUNT.
-// Docker's own user comes first, since another one may have the same range.
+// rangesFrom finds the owner of the subordinate ID range that starts at the ID first. It returns all of that owner's
+// ranges as START:COUNT, separated by spaces, or "" if there is no such owner. The lines are those of /etc/subuid or
+// /etc/subgid. Docker's user dockremap is preferred, because another user may have the same range.
 func rangesFrom(lines []string, first string) string {
 	var owners []string
 	ranges := map[string][]string{}
 	for _, line := range lines {
 		owner, ids, _ := strings.Cut(strings.TrimSpace(line), ":")
-		if ranges[owner] = append(ranges[owner], ids); strings.HasPrefix(ids, first+":") {
+		ranges[owner] = append(ranges[owner], ids)
+		if strings.HasPrefix(ids, first+":") {
 			owners = append(owners, owner)
 		}
 	}

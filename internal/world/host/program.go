@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
+// programScript prints the paths of a program, its dynamic loader and its shared libraries.
 const programScript = `need "$1" readlink
 file=$(command -v "$1")
 printf '\nprogram %s %s\n' "$1" "$(readlink -f "$file")"
@@ -20,8 +21,8 @@ printf '\nprogram %s %s\n' "$1" "$(readlink -f "$file")"
 	case $to in /*) [ ! -f "$to" ] || printf '%s %s %s\n' $kind "${name##*/}" "$(readlink -f "$to")" ;; esac
 done`
 
-// Program returns the files that one of the host's programs, such as sleep, is made of. With them it runs
-// in a container of any image.
+// Program returns the paths of one of the host's programs, such as sleep, and of its dynamic loader and libraries. With
+// these files, the program can run in a container of any image.
 func (h *Host) Program(ctx context.Context, name string) (state.Program, error) {
 	out, err := h.Output(ctx, ssh.Command{Script: scripts.Guard + programScript, Args: []string{name}, Root: true})
 	if err != nil {

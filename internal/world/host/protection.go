@@ -10,7 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// RecordProtection replaces the host's record of a cluster's protection.
+// RecordProtection replaces the host's record of the backup settings that were last applied for a cluster.
 func (h *Host) RecordProtection(ctx context.Context, cluster, machineID string, record state.AppliedProtection) error {
 	if err := checkName("cluster", cluster); err != nil {
 		return err
@@ -19,13 +19,18 @@ func (h *Host) RecordProtection(ctx context.Context, cluster, machineID string, 
 	if err != nil {
 		return err
 	}
-	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.RecordProtection, Args: []string{h.pool.stateDir(), machineID, cluster},
-		Stdin: bytes.NewReader(append(line, '\n')), Root: true}))
+	return h.refused(h.Run(ctx, ssh.Command{
+		Script: scripts.RecordProtection, Args: []string{h.pool.stateDir(), machineID, cluster},
+		Stdin: bytes.NewReader(append(line, '\n')), Root: true,
+	}))
 }
 
-// parseAppliedProtection returns the record that RecordProtection wrote, or nil if it is absent or damaged.
-// nil means unknown, not unchanged: a plan then uses the record of another manager or of a schedule. Without any, it
-// compares with the manifests, counts the backups that keep would delete, and lists the old settings as not known.
+// parseAppliedProtection parses a host's record of the last applied backup settings. It returns nil if the record is
+// absent or damaged.
+//
+// nil means unknown, not unchanged. A plan then uses the record of another manager or of a schedule. Without any
+// record, the plan compares the configuration with the manifests, counts the backups that keep would delete, and lists
+// the old settings as not known.
 func parseAppliedProtection(line string) *state.AppliedProtection {
 	record := new(state.AppliedProtection)
 	if json.Unmarshal([]byte(line), record) != nil || record.At.IsZero() {
@@ -34,7 +39,7 @@ func parseAppliedProtection(line string) *state.AppliedProtection {
 	return record
 }
 
-// parseProtection returns the protection in a schedule's meta file, or nil if it is damaged.
+// parseProtection parses the backup settings in a schedule's meta file. It returns nil if they are damaged.
 func parseProtection(line string) (p *state.Protection) {
 	if json.Unmarshal([]byte(line), &p) != nil {
 		return nil

@@ -16,30 +16,40 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// FilesRestore puts single files back into a place that may be in use.
+// FilesRestore describes a restore of individual files into a directory that may be in use.
 type FilesRestore struct {
 	Guard
-	ID      string // of the host's record
-	Place   string
+	// ID identifies the record that the host keeps of the restore.
+	ID string
+	// Place is the directory into which the files are restored.
+	Place string
+	// Mounted is set for a volume that is mounted on the directory only while a container uses it.
 	Mounted MountedVolume
-	Paths   []string // relative to the place
-	Bytes   int64
-	// Write writes a tar archive of the files, with the directories above them. After an error none of it is used.
+	// Paths are the files to restore, relative to the target directory.
+	Paths []string
+	Bytes int64
+	// Write writes a tar archive of the files and their parent directories. If it returns an error, nothing of the
+	// archive is used.
 	Write func(io.Writer) error
-	// Replacing is called once all is unpacked. Its error ends the restore with nothing moved.
+	// Replacing is called after all files are unpacked, and before any is moved into the target directory. If it
+	// returns an error, the restore ends with nothing moved.
 	Replacing func() error
 }
 
-// FilesRestored says what came of a FilesRestore, also of one that has failed.
+// FilesRestored is the result of a restore of individual files, whether it has succeeded or failed.
 type FilesRestored = putback.Answer
 
-// RestoreFiles unpacks the files beside their place, and then moves them into it. It can be repeated.
+// RestoreFiles unpacks individual files next to their target directory, and then moves them into it. It is safe to
+// repeat.
 func (h *Host) RestoreFiles(ctx context.Context, r FilesRestore) (FilesRestored, error) {
-	if err := errors.Join(checkName("restore ID", r.ID), checkName("cluster", r.Cluster), checkToken(r.Token)); err != nil {
+	err := errors.Join(checkName("restore ID", r.ID), checkName("cluster", r.Cluster), checkToken(r.Token))
+	if err != nil {
 		return FilesRestored{}, err
 	}
-	q := putback.Request{Act: putback.Begin, Dir: h.pool.stateDir(), ID: r.ID, Cluster: r.Cluster, Attempt: rand.Text()[:8],
-		Place: r.Place, Volume: r.Mounted.Name, Witness: r.Mounted.Witness, Paths: r.Paths, Bytes: r.Bytes}
+	q := putback.Request{
+		Act: putback.Begin, Dir: h.pool.stateDir(), ID: r.ID, Cluster: r.Cluster, Attempt: rand.Text()[:8],
+		Place: r.Place, Volume: r.Mounted.Name, Witness: r.Mounted.Witness, Paths: r.Paths, Bytes: r.Bytes,
+	}
 	begun, err := h.putBack(ctx, r.Guard, q)
 	if err != nil {
 		return begun, err
@@ -47,7 +57,8 @@ func (h *Host) RestoreFiles(ctx context.Context, r FilesRestore) (FilesRestored,
 	if err = h.unpackFiles(ctx, r, begun.Stage); err == nil {
 		err = r.Replacing()
 	}
-	if q.Act = putback.Finish; err != nil {
+	q.Act = putback.Finish
+	if err != nil {
 		q.Act = putback.Drop
 	}
 	done, endErr := h.putBack(ctx, r.Guard, q)
@@ -65,14 +76,18 @@ func (h *Host) unpackFiles(ctx context.Context, r FilesRestore, stage string) er
 	c := h.putBackCommand(r.Guard, "unpack", stage)
 	c.Stdin = archive
 	err := h.refused(h.Run(ctx, c))
-	if err == nil { // tar may stop reading before the end mark's last block
+	if err == nil { // tar may stop reading before the last block of the end-of-archive marker.
 		_, _ = io.Copy(io.Discard, archive)
 	}
 	_ = archive.CloseWithError(errUploadEnded)
-	if why := <-written; why != nil && (err == nil || !errors.Is(why, errUploadEnded)) {
-		return why
+	writeErr := <-written
+	if writeErr == nil {
+		return err
 	}
-	return err
+	if err != nil && errors.Is(writeErr, errUploadEnded) { // The write failed only because the command did.
+		return err
+	}
+	return writeErr
 }
 
 func (h *Host) putBack(ctx context.Context, g Guard, q putback.Request) (a putback.Answer, err error) {
@@ -80,7 +95,7 @@ func (h *Host) putBack(ctx context.Context, g Guard, q putback.Request) (a putba
 	if err != nil {
 		return a, err
 	}
-	request, _ := json.Marshal(q) // of texts and numbers
+	request, _ := json.Marshal(q) // Strings and numbers always marshal.
 	c := h.putBackCommand(g, "helper", helper)
 	c.Stdin = bytes.NewReader(request)
 	out, err := h.Output(ctx, c)
@@ -94,5 +109,8 @@ func (h *Host) putBack(ctx context.Context, g Guard, q putback.Request) (a putba
 }
 
 func (h *Host) putBackCommand(g Guard, act, argument string) ssh.Command {
-	return ssh.Command{Script: scripts.PutBack, Root: true, Args: []string{h.pool.stateDir(), g.Cluster, strconv.FormatUint(g.Token, 10), g.MachineID, act, argument}}
+	return ssh.Command{
+		Script: scripts.PutBack, Root: true,
+		Args: []string{h.pool.stateDir(), g.Cluster, strconv.FormatUint(g.Token, 10), g.MachineID, act, argument},
+	}
 }

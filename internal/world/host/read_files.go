@@ -8,11 +8,12 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// readFilesScript prints a line for each argument: its first megabyte in base64, or nothing where it is no file.
+// readFilesScript prints one line for each path argument: the file's first megabyte in base64, or an empty line if the
+// path is not a regular file.
 const readFilesScript = `for file; do if [ -f "$file" ]; then head -c 1048576 -- "$file" | base64 | tr -d '\n'; fi; echo; done`
 
-// ReadFiles returns the contents of small files by their paths. That of a path with no file is empty. A path for
-// which the host gives no answer before ctx ends has no entry.
+// ReadFiles returns the contents of small files, by path. A path that is not a regular file has empty contents. A path
+// has no entry if the host does not answer for it before ctx ends.
 func (h *Host) ReadFiles(ctx context.Context, paths []string) map[string][]byte {
 	contents := map[string][]byte{}
 	lines := h.linesUntil(ctx, ssh.Command{Script: readFilesScript, Args: paths, Root: true})

@@ -8,12 +8,14 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// WriteRecordCopy replaces the host's copy of a cluster's state record. The text is one line.
+// WriteRecordCopy replaces the host's copy of a cluster's state record with text, which must be a single line.
 func (h *Host) WriteRecordCopy(ctx context.Context, cluster, machineID, text string) error {
 	if err := checkName("cluster", cluster); err != nil {
 		return err
 	}
 	defer h.forgetProbe()
-	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.RecordCopy, Args: []string{h.pool.stateDir(), machineID, cluster},
-		Stdin: strings.NewReader(text + "\n"), Root: true}))
+	return h.refused(h.Run(ctx, ssh.Command{
+		Script: scripts.RecordCopy, Args: []string{h.pool.stateDir(), machineID, cluster},
+		Stdin: strings.NewReader(text + "\n"), Root: true,
+	}))
 }

@@ -13,16 +13,17 @@ import (
 )
 
 const (
-	// hubServer is the name under which docker login stores Docker Hub.
+	// hubServer is the server name under which docker login stores the credentials for Docker Hub.
 	hubServer = "https://index.docker.io/v1/"
-	// registryLoginTimeout bounds a credential helper that waits for a passphrase.
+	// registryLoginTimeout limits the lookup of registry credentials, because a credential helper may wait for a
+	// passphrase.
 	registryLoginTimeout = 20 * time.Second
 
 	readDockerConfig    = `cat "${DOCKER_CONFIG:-${HOME:-/root}/.docker}/config.json"`
 	askCredentialHelper = `printf %s "$2" | "docker-credential-$1" get`
 )
 
-// registryLogin is a login in the form of the engine's API.
+// registryLogin holds registry credentials in the JSON format of the Docker Engine API.
 type registryLogin struct {
 	Username      string `json:"username,omitempty"`
 	Password      string `json:"password,omitempty"`
@@ -30,25 +31,27 @@ type registryLogin struct {
 	Server        string `json:"serveraddress"`
 }
 
-// RegistryLogin returns the login that docker login has stored for an image's registry, encoded for the engine, or "".
-// The login of the connection's user comes before root's.
+// RegistryLogin returns the credentials that docker login has stored on the host for an image's registry, encoded for
+// the Docker Engine API. It returns "" if there are none. The SSH user's credentials take precedence over root's.
 func (h *Host) RegistryLogin(ctx context.Context, reference string) string {
 	ctx, cancel := context.WithTimeout(ctx, registryLoginTimeout)
 	defer cancel()
 	for _, isRoot := range []bool{false, true} {
 		login := storedLogin(reference, func(script string, args ...string) []byte {
-			out, _ := h.Output(ctx, ssh.Command{Script: script, Args: args, Root: isRoot}) // the registry reports a missing login
+			// An error is ignored here, because the registry later reports the missing login.
+			out, _ := h.Output(ctx, ssh.Command{Script: script, Args: args, Root: isRoot})
 			return []byte(out)
 		})
 		if login.Password+login.IdentityToken != "" {
-			text, _ := json.Marshal(login) // of strings
+			text, _ := json.Marshal(login) // Strings always marshal.
 			return base64.URLEncoding.EncodeToString(text)
 		}
 	}
 	return ""
 }
 
-// storedLogin reads one user's login. output runs a script as that user.
+// storedLogin returns one user's stored credentials for an image's registry, from Docker's config.json or from a
+// credential helper. The function argument runs a script as that user, and returns its output.
 func storedLogin(reference string, output func(script string, args ...string) []byte) registryLogin {
 	login := registryLogin{Server: hubServer}
 	if name, _ := state.SplitImage(reference); state.NamesRegistry(name) || strings.HasPrefix(name, "localhost/") {
@@ -62,10 +65,11 @@ func storedLogin(reference string, output func(script string, args ...string) []
 		CredsStore  string
 		CredHelpers map[string]string
 	}
-	_ = json.Unmarshal(output(readDockerConfig), &config) // a faulty entry does not spoil the others
+	_ = json.Unmarshal(output(readDockerConfig), &config) // A malformed entry does not affect the others.
 	if helper := cmp.Or(config.CredHelpers[login.Server], config.CredsStore); helper != "" {
 		var answer struct{ Username, Secret string }
-		_ = json.Unmarshal(output(askCredentialHelper, helper, login.Server), &answer) // it has no JSON for an unknown server
+		// The helper prints no JSON for an unknown server, which leaves the answer empty.
+		_ = json.Unmarshal(output(askCredentialHelper, helper, login.Server), &answer)
 		if answer.Username == "<token>" {
 			login.IdentityToken = answer.Secret
 		} else {

@@ -11,43 +11,57 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// ResticLink leads a host's restic to its repository, for one run of it.
+// ResticLink connects one run of restic on a host to its repository.
 type ResticLink struct {
-	Password    string // and behind it the settings of a storage that restic is to reach by itself
-	Conn        io.ReadWriter
-	Connections int // the most requests at a time, 0 for restic's default
+	// Password is the repository's password. If restic is to reach the storage directly, the storage's settings follow
+	// it.
+	Password string
+	// Conn carries restic's repository traffic over the command's standard input and output.
+	Conn io.ReadWriter
+	// Connections is the maximum number of concurrent requests, or 0 for restic's default.
+	Connections int
 }
 
-// attach connects the standard input and output of a command that calls restic_session.
+// attach returns c with its standard input and output connected to the repository. The command's script must call the
+// shell function restic_session.
 func (l ResticLink) attach(c ssh.Command) ssh.Command {
-	c.Stdin, c.Stdout = io.MultiReader(strings.NewReader(l.Password+"\n"), l.Conn), l.Conn
+	c.Stdin = io.MultiReader(strings.NewReader(l.Password+"\n"), l.Conn)
+	c.Stdout = l.Conn
 	if l.Connections > 0 {
 		c.Script = "restic_connections=" + strconv.Itoa(l.Connections) + "\n" + c.Script
 	}
 	return c
 }
 
-// ResticPassword returns the password that the host keeps under a name. Where it has none, it keeps fresh, which may be "".
+// ResticPassword returns the restic password that the host stores under name. If the host has none, it stores and
+// returns fresh. With an empty fresh, nothing is stored.
 func (h *Host) ResticPassword(ctx context.Context, machineID, name, fresh string) (string, error) {
 	if name == "" || strings.ContainsAny(name, "/\x00\n") {
 		return "", errors.New("host: " + name + " is no name of a password")
 	}
-	out, err := h.Output(ctx, ssh.Command{Script: scripts.ResticPassword, Args: []string{machineID, h.pool.stateDir(), name},
-		Stdin: strings.NewReader(fresh + "\n"), Root: true})
+	out, err := h.Output(ctx, ssh.Command{
+		Script: scripts.ResticPassword, Args: []string{machineID, h.pool.stateDir(), name},
+		Stdin: strings.NewReader(fresh + "\n"), Root: true,
+	})
 	return strings.TrimSpace(out), h.refused(err)
 }
 
-// ResticBackup is a run of the host's restic on what the helper has laid out.
+// ResticBackup describes one run of restic backup on a host, over the files that the helper process has prepared.
 type ResticBackup struct {
 	MachineID string
-	From      string                 // the helper's directory
-	Parent    string                 // the snapshot from which restic takes unchanged files, or ""
-	Lines     func(line string) bool // takes the lines of restic's JSON
+	// From is the directory in which the helper process has prepared the files and restic's arguments.
+	From string
+	// Parent is the ID of the snapshot from which restic takes unchanged files, or "" for none.
+	Parent string
+	// Lines is called with each line of restic's JSON output, and reports whether it has consumed the line.
+	Lines func(line string) bool
 }
 
+// resticIncomplete is restic's exit status for a snapshot that lacks files which could not be read.
 const resticIncomplete = 3
 
-// BackUp adds a snapshot to the repository behind link. isIncomplete reports that it lacks files, which restic's JSON names.
+// BackUp runs restic on the host, to add a snapshot to the repository that link connects to. isIncomplete means that
+// the snapshot lacks files, which restic's JSON output names.
 func (h *Host) BackUp(ctx context.Context, b ResticBackup, link ResticLink) (isIncomplete bool, _ error) {
 	program, err := h.Restic(ctx)
 	if err != nil {
@@ -61,21 +75,27 @@ func (h *Host) BackUp(ctx context.Context, b ResticBackup, link ResticLink) (isI
 	return false, h.refused(err)
 }
 
-// RunReadHelper runs "host-helper read" until its input ends.
+// RunReadHelper runs "host-helper read" on the host until stdin ends. helper is the path of the helper binary.
 func (h *Host) RunReadHelper(ctx context.Context, machineID, helper string, stdin io.Reader, stdout io.Writer) error {
-	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.DataHelper, Args: []string{machineID, h.pool.stateDir(), helper}, Stdin: stdin, Stdout: stdout, Root: true}))
+	return h.refused(h.Run(ctx, ssh.Command{
+		Script: scripts.DataHelper, Args: []string{machineID, h.pool.stateDir(), helper},
+		Stdin: stdin, Stdout: stdout, Root: true,
+	}))
 }
 
-// ResticSnapshot is a snapshot of a directory or a file that is to be restored.
+// ResticSnapshot identifies the restic snapshot from which a directory or a file is restored.
 type ResticSnapshot struct {
-	ID     string
-	Folder string // at its top that holds the data, "" where the top does
-	// Serve calls run with a link to the snapshot's repository.
+	ID string
+	// Folder is the top-level folder of the snapshot that holds the data, or "" if the data is at the snapshot's root.
+	Folder string
+	// Serve opens a connection to the snapshot's repository, and calls run with it.
 	Serve func(ctx context.Context, run func(context.Context, ResticLink) error) error
-	Tree  *Tree // may be nil
+	// Tree lists the snapshot's files, so that the host can fetch only those that it lacks. It may be nil.
+	Tree *Tree
 }
 
-// restoreSnapshot unpacks one folder as the data of a place, or several folders as they are.
+// restoreSnapshot runs restic on the host to unpack r.Snapshot next to the restore's target. It unpacks either the one
+// folder as the target's data, or the space-separated folders under their own names.
 func (h *Host) restoreSnapshot(ctx context.Context, r DataRestore, attempt, folder, folders string) error {
 	program, err := h.Restic(ctx)
 	if err != nil {

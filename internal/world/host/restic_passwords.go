@@ -9,11 +9,13 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// ResticPasswords returns the passwords that the host keeps under names with a prefix.
+// ResticPasswords returns the restic passwords that the host stores under names that begin with prefix.
 func (h *Host) ResticPasswords(ctx context.Context, prefix string) ([]string, error) {
 	if prefix == "" || strings.ContainsAny(prefix, "/\x00\n") {
 		return nil, errors.New("host: " + prefix + " is no name of a password")
 	}
-	out, err := h.Output(ctx, ssh.Command{Script: scripts.ResticPasswords, Args: []string{h.pool.stateDir(), prefix}, Root: true})
+	out, err := h.Output(ctx, ssh.Command{
+		Script: scripts.ResticPasswords, Args: []string{h.pool.stateDir(), prefix}, Root: true,
+	})
 	return strings.Fields(out), h.refused(err)
 }

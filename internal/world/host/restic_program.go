@@ -16,16 +16,17 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// versionTimeout bounds restic version on this machine.
+// versionTimeout limits how long "restic version" may take on this machine.
 const versionTimeout = 30 * time.Second
 
-// localRestic is the restic of requeen's machine.
+// localRestic describes the restic binary on the machine where requeen runs.
 type localRestic struct {
 	state.Restic
 	file *helperFile
 }
 
-// findRestic asks the program of that name, or restic in PATH, for its version.
+// findRestic looks up the restic binary with the given name, or "restic" in PATH if name is empty, and reads its
+// version. It returns the zero value if the binary is missing or does not run.
 func findRestic(name string) localRestic {
 	path, err := exec.LookPath(cmp.Or(name, "restic"))
 	if err != nil {
@@ -46,11 +47,12 @@ func findRestic(name string) localRestic {
 	return found
 }
 
-// LocalRestic returns what is known of the restic of this machine. It is asked once.
+// LocalRestic returns the version and platform of the restic binary on this machine. The binary is run only once.
 func (p *Pool) LocalRestic() state.Restic { return p.restic().Restic }
 
-// Restic returns the path of a usable restic on the host: its own, or a copy of this machine's, which is put
-// there unless it is there. Where there can be none, the error is a diagnostic with the code ResticMissing.
+// Restic returns the path of a usable restic binary on the host. If the host's own is missing or unusable, it uploads
+// this machine's, unless that copy is already there. If neither works, the error is a diagnostic with the code
+// ResticMissing.
 func (h *Host) Restic(ctx context.Context) (string, error) {
 	release, err := ssh.Acquire(ctx, h.putting)
 	if err != nil {
@@ -68,7 +70,9 @@ func (h *Host) ensureRestic(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	seen := state.Host{Name: h.Target().Name, System: goSystem(said["uname"]), Restic: state.ParseRestic(said["restic"])}
+	seen := state.Host{
+		Name: h.Target().Name, System: goSystem(said["uname"]), Restic: state.ParseRestic(said["restic"]),
+	}
 	if seen.Restic.IsUsable() {
 		return said["restic_path"], nil
 	}
@@ -79,14 +83,20 @@ func (h *Host) ensureRestic(ctx context.Context) (string, error) {
 	path, err := h.ensureProgram(ctx, local.file, resticProgram)
 	var unfit *HelperError
 	if errors.As(err, &unfit) {
-		return "", ResticError(state.ResticLack{Node: seen.Name, Remedy: state.InstallRestic(seen.Name),
-			Reason: fmt.Sprintf("%s has no usable restic, and this machine's can't take its place: %s", seen.Name, unfit.diagnostic().Detail)})
+		return "", ResticError(state.ResticLack{
+			Node: seen.Name, Remedy: state.InstallRestic(seen.Name),
+			Reason: fmt.Sprintf("%s has no usable restic, and this machine's can't take its place: %s",
+				seen.Name, unfit.diagnostic().Detail),
+		})
 	}
 	return path, err
 }
 
-// ResticError returns a lack as a diagnostic.
+// ResticError returns the diagnostic for a node that has no usable restic, with the code ResticMissing.
 func ResticError(lack state.ResticLack) error {
 	row, _ := diag.Lookup(diag.ResticMissing)
-	return diag.Diagnostic{Severity: diag.Error, Code: diag.ResticMissing, Node: lack.Node, Summary: row.Title, Detail: words.Sentence("The backup is incremental, but " + lack.Reason), Remedy: lack.Remedy}
+	return diag.Diagnostic{
+		Severity: diag.Error, Code: diag.ResticMissing, Node: lack.Node, Summary: row.Title,
+		Detail: words.Sentence("The backup is incremental, but " + lack.Reason), Remedy: lack.Remedy,
+	}
 }

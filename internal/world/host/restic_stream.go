@@ -9,16 +9,23 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// ResticStream is a stream that the helper makes on a host, for the restic there.
+// ResticStream describes a stream, such as a database dump, that the helper process produces on a host and that restic
+// backs up on the same host.
 type ResticStream struct {
 	MachineID string
-	Helper    string                 // as EnsureHelper returns it
-	Order     []byte                 // one line, for the standard input of host-helper stream
-	File      string                 // the stream's name in the snapshot
-	Lines     func(line string) bool // takes the lines of the helper and of restic's JSON
+	// Helper is the path of the helper binary on the host, as EnsureHelper returns it.
+	Helper string
+	// Order is the request for "host-helper stream": one line for its standard input.
+	Order []byte
+	// File is the file name that the stream gets in the snapshot.
+	File string
+	// Lines is called with each line from the helper and of restic's JSON output, and reports whether it has consumed
+	// the line.
+	Lines func(line string) bool
 }
 
-// BackUpStream adds a snapshot of a stream to the repository behind link. It does so also where the stream fails.
+// BackUpStream adds a snapshot of a stream to the repository that link connects to. The snapshot is added even if the
+// stream fails, so the caller has to check the helper's last line.
 func (h *Host) BackUpStream(ctx context.Context, s ResticStream, link ResticLink) error {
 	program, err := h.Restic(ctx)
 	if err != nil {
@@ -29,10 +36,12 @@ func (h *Host) BackUpStream(ctx context.Context, s ResticStream, link ResticLink
 		io.Writer
 	}{io.MultiReader(bytes.NewReader(append(s.Order, '\n')), link.Conn), link.Conn}
 	args := []string{s.MachineID, program, h.pool.stateDir(), h.Target().Name, s.Helper, s.File}
-	return h.refused(h.Run(ctx, link.attach(ssh.Command{Script: scripts.DataStream, Args: args, Lines: s.Lines, Root: true})))
+	command := link.attach(ssh.Command{Script: scripts.DataStream, Args: args, Lines: s.Lines, Root: true})
+	return h.refused(h.Run(ctx, command))
 }
 
-// NewOwnPool returns the pool of a helper: only the host on which it runs, whose engine listens on socket.
+// NewOwnPool returns a pool for a helper process. It contains only the local host, under the name node, whose engine
+// listens on socket.
 func NewOwnPool(node, socket string) (*Pool, error) {
 	p, err := NewPool([]ssh.Target{{Name: node, Local: true}}, Options{isOwn: true})
 	if err == nil {

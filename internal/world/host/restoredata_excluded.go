@@ -14,20 +14,23 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// leftOut is the part of a place that a backup lacks, as the helper is given it. The fields are those of a DataRestore.
+// leftOut lists the files and directories of a restore target that the backup does not contain. It is passed to the
+// helper process as JSON. Exclude holds file patterns, and Apart holds the paths of directories whose contents were
+// skipped.
 type leftOut struct{ Exclude, Apart []string }
 
-// argument returns one line, or "" if nothing is left out.
+// argument returns the exclusions as one line of JSON for the helper's command line, or "" if there are none.
 func (l leftOut) argument() string {
 	if len(l.Exclude)+len(l.Apart) == 0 {
 		return ""
 	}
-	text, _ := json.Marshal(l) // of texts
+	text, _ := json.Marshal(l) // Strings always marshal.
 	return string(text)
 }
 
-// tarClasses spells out the character classes that only tar knows.
-var tarClasses = strings.NewReplacer("[:digit:]", "0-9", "[:lower:]", "a-z", "[:upper:]", "A-Z", "[:alpha:]", "a-zA-Z",
+// tarClasses replaces POSIX character classes in a glob, which only tar understands, with the equivalent ranges.
+var tarClasses = strings.NewReplacer(
+	"[:digit:]", "0-9", "[:lower:]", "a-z", "[:upper:]", "A-Z", "[:alpha:]", "a-zA-Z",
 	"[:alnum:]", "a-zA-Z0-9", "[:xdigit:]", "0-9a-fA-F", "[:space:]", " \t-\r", "[:blank:]", " \t")
 
 func (l leftOut) exclusion(place string) exclusion {
@@ -40,7 +43,7 @@ func (l leftOut) exclusion(place string) exclusion {
 	return exclusion{patterns, OwnPlace{Exclude: patterns}.Source().IsExcluded}
 }
 
-// exclusion is the staging.Exclusion that matches as a backup does.
+// exclusion implements staging.Exclusion with the same pattern matching that a backup uses.
 type exclusion struct {
 	patterns []string
 	matches  func(string) bool
@@ -51,11 +54,13 @@ func (e exclusion) MayMatchBelow(dir string) bool {
 	return len(PatternsBelow(e.patterns, dir)) > 0 || e.matches(dir)
 }
 
-// excludedMain is "host-helper excluded prepare|keep|find LEFT-OUT PLACE OTHER". OTHER is the staged tree for prepare,
-// and else the one that was set aside.
+// excludedMain implements "host-helper excluded prepare|keep|find EXCLUSIONS TARGET OTHER", which preserves a restore
+// target's excluded files. OTHER is the staged tree for prepare, and the former tree that was set aside for keep and
+// find.
 func excludedMain(args []string, stdout io.Writer) error {
 	var l leftOut
-	if len(args) != 4 || !slices.Contains([]string{"prepare", "keep", "find"}, args[0]) || json.Unmarshal([]byte(args[1]), &l) != nil {
+	isValid := len(args) == 4 && slices.Contains([]string{"prepare", "keep", "find"}, args[0])
+	if !isValid || json.Unmarshal([]byte(args[1]), &l) != nil {
 		return errors.New("excluded needs an action, patterns and two paths")
 	}
 	place, other := args[2], args[3]
@@ -71,11 +76,15 @@ func excludedMain(args []string, stdout io.Writer) error {
 	})
 }
 
-// withExclusions returns the restore with the helper that keeps its excluded files in place. A host for which there is
-// no helper can still fill an empty place, and leave mounts where they are.
+// withExclusions returns r set up so that the helper binary preserves the files that the backup excluded. If no helper
+// binary is available for the host, a restore is still allowed if it fills an empty target or only has to leave mounts
+// in place.
 func (h *Host) withExclusions(ctx context.Context, r DataRestore) (_ DataRestore, err error) {
 	argument := leftOut{r.Exclude, r.Apart}.argument()
-	if argument == "" || r.File || r.Fill {
+	if argument == "" {
+		return r, nil
+	}
+	if r.File || r.Fill {
 		return r, nil
 	}
 	if r.helper, err = h.EnsureHelper(ctx); !errors.As(err, new(*HelperError)) {
@@ -85,14 +94,17 @@ func (h *Host) withExclusions(ctx context.Context, r DataRestore) (_ DataRestore
 	if len(r.Exclude) == 0 {
 		return r, nil
 	}
-	if place, unknown := h.LookData(ctx, r); unknown != nil || place.Filled && !place.Replaced {
+	place, lookErr := h.LookData(ctx, r)
+	hasFormerData := place.Filled && !place.Replaced
+	if lookErr != nil || hasFormerData {
 		return r, err
 	}
 	return r, nil
 }
 
-// ExcludedFileIn returns a file that patterns leave out of a place's backups, and that lies in a directory which was set
-// aside from that place. It returns "" if there is none. The working files of databases don't count.
+// ExcludedFileIn searches aside, a directory of former data that a restore has set aside from the given target, for a
+// file that patterns exclude from backups. It returns the name of one such file, or "" if there is none. The working
+// files of databases don't count.
 func (h *Host) ExcludedFileIn(ctx context.Context, aside, place string, patterns []string) (name string, _ error) {
 	if len(patterns) == 0 {
 		return "", nil
@@ -101,8 +113,10 @@ func (h *Host) ExcludedFileIn(ctx context.Context, aside, place string, patterns
 	if err != nil {
 		return "", err
 	}
-	out, err := h.Output(ctx, ssh.Command{Script: `[ ! -d "$4" ] || exec "$1" host-helper excluded find "$2" "$3" "$4"; echo '""'`,
-		Args: []string{helper, leftOut{Exclude: patterns}.argument(), place, aside}, Root: true})
+	out, err := h.Output(ctx, ssh.Command{
+		Script: `[ ! -d "$4" ] || exec "$1" host-helper excluded find "$2" "$3" "$4"; echo '""'`,
+		Args:   []string{helper, leftOut{Exclude: patterns}.argument(), place, aside}, Root: true,
+	})
 	if err == nil {
 		err = json.Unmarshal([]byte(words.LastLine(out)), &name)
 	}

@@ -11,40 +11,52 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// Tree is the files of a snapshot, from which the helper can restore only those that the host lacks.
+// Tree gives the helper process access to a snapshot's individual files, so that it restores only those that the host
+// lacks.
 type Tree struct {
 	Source staging.Source
-	// Copies keeps the data that are set aside whole, at the cost of their room.
+	// Copies makes the helper copy unchanged files instead of hard-linking them. The former data that is set aside then
+	// stays complete, but takes more disk space.
 	Copies   bool
 	Progress func(bytes int64)
 }
 
-// canBuildTree reports whether the helper can build the restore's data.
+// canBuildTree reports whether the helper process can build the restore's directory file by file. It uploads the helper
+// binary if necessary.
 func (h *Host) canBuildTree(ctx context.Context, r DataRestore) bool {
-	if r.Snapshot == nil || r.Snapshot.Tree == nil || r.File {
+	if r.Snapshot == nil || r.Snapshot.Tree == nil {
+		return false
+	}
+	if r.File {
 		return false
 	}
 	_, err := h.EnsureHelper(ctx)
 	return err == nil
 }
 
-// buildTree brings the data of an attempt to the state of the snapshot.
+// buildTree runs the helper process to make the staging directory of a restore attempt match the snapshot.
 func (h *Host) buildTree(ctx context.Context, r DataRestore, attempt string) error {
 	helper, err := h.EnsureHelper(ctx)
 	if err != nil {
 		return err
 	}
 	tree := r.Snapshot.Tree
-	q := staging.Request{Folder: r.Snapshot.Folder, Version: r.Snapshot.ID + "/" + r.Snapshot.Folder, Copies: tree.Copies, IsLast: !r.OnlyStage}
-	_, err = h.runBuild(ctx, h.restoreCommand(r, "build", attempt, helper, digit(!tree.Copies), digit(r.OnlyStage)), q, tree)
+	q := staging.Request{
+		Folder: r.Snapshot.Folder, Version: r.Snapshot.ID + "/" + r.Snapshot.Folder,
+		Copies: tree.Copies, IsLast: !r.OnlyStage,
+	}
+	command := h.restoreCommand(r, "build", attempt, helper, digit(!tree.Copies), digit(r.OnlyStage))
+	_, err = h.runBuild(ctx, command, q, tree)
 	return err
 }
 
-// runBuild has the helper that a command starts carry out a request, after the command's own input.
+// runBuild runs the command c, which starts the helper process, and has the helper build tree as q requests. The
+// request follows any input that c already has. runBuild returns how many files and bytes were written.
 func (h *Host) runBuild(ctx context.Context, c ssh.Command, q staging.Request, tree *Tree) (staging.Transfer, error) {
 	stdin, requests := io.Pipe()
 	answers, stdout := io.Pipe()
-	c.Stdin, c.Stdout = io.MultiReader(cmp.Or(c.Stdin, io.MultiReader()), stdin), stdout
+	c.Stdin = io.MultiReader(cmp.Or(c.Stdin, io.MultiReader()), stdin)
+	c.Stdout = stdout
 	ended := make(chan error, 1)
 	go func() {
 		ended <- h.refused(h.Run(ctx, c))
@@ -61,9 +73,12 @@ func (h *Host) runBuild(ctx context.Context, c ssh.Command, q staging.Request, t
 	return transfer, err
 }
 
-// fetchData fills the directory of an attempt. restic is the quicker for an empty one. Where it fails, as it does on
-// a share that has attributes of its own, the helper completes its work.
-func (h *Host) fetchData(ctx context.Context, r DataRestore, attempt string, open func(context.Context) (io.ReadCloser, error)) error {
+// fetchData fills the empty staging directory of a restore attempt. It unpacks the snapshot or archive as a whole,
+// which is faster than building it file by file. If unpacking fails, as restic does on a network share with attributes
+// of its own, the helper process completes the directory.
+func (h *Host) fetchData(
+	ctx context.Context, r DataRestore, attempt string, open func(context.Context) (io.ReadCloser, error),
+) error {
 	err := h.unpackData(ctx, r, attempt, open)
 	if !errors.Is(err, ErrUnpack) || !h.canBuildTree(ctx, r) {
 		return err
@@ -71,6 +86,7 @@ func (h *Host) fetchData(ctx context.Context, r DataRestore, attempt string, ope
 	return h.buildTree(ctx, r, attempt)
 }
 
+// digit returns "1" for true and "0" for false, as the shell scripts expect.
 func digit(is bool) string {
 	if is {
 		return "1"

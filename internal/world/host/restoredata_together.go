@@ -19,10 +19,11 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// unpacksAtOnce is how many archives and snapshots one host unpacks side by side.
+// unpacksAtOnce is the number of archives and snapshots that one host unpacks concurrently.
 const unpacksAtOnce = 3
 
-// Unpacking is a restore with its archive, which is opened unless the restore has a Snapshot.
+// Unpacking is a data restore together with the function that opens its archive. Open is not called for a restore that
+// is served from a restic snapshot.
 type Unpacking struct {
 	DataRestore
 	Open func(context.Context) (io.ReadCloser, error)
@@ -30,30 +31,34 @@ type Unpacking struct {
 
 func (r DataRestore) place() fill.Place {
 	before, after := r.meta()
-	p := fill.Place{ID: r.ID, Path: r.Place, IsFile: r.File, Bytes: r.Bytes, Meta: before + "\nplace=" + r.Place + "\n" + after}
+	p := fill.Place{
+		ID: r.ID, Path: r.Place, IsFile: r.File, Bytes: r.Bytes, Meta: before + "\nplace=" + r.Place + "\n" + after,
+	}
 	if r.Snapshot != nil && r.Snapshot.Folder != "" {
 		p.Snapshot, p.Folder = r.Snapshot.ID, r.Snapshot.Folder
 	}
 	return p
 }
 
-// Begun are restores of empty places of which the host has records.
+// Begun is a batch of restores into empty targets that the host has begun and recorded.
 type Begun struct {
 	byID    map[string]Unpacking
 	attempt string
 	places  []fill.Place
 }
 
-// IDs returns those of the restores.
+// IDs returns the IDs of the restores in the batch.
 func (b Begun) IDs() []string { return placeIDs(b.places) }
 
-// BeginTogether begins the restores whose places are empty. RestoreData restores the others, or says why it can't.
+// BeginTogether begins, as one batch, those of the restores whose targets are empty. It skips the others: RestoreData
+// has to restore them one by one, or report why it can't.
 func (h *Host) BeginTogether(ctx context.Context, all []Unpacking) (b Begun, err error) {
 	b = Begun{byID: map[string]Unpacking{}, attempt: rand.Text()}
 	q := fill.Request{Act: fill.Begin, Attempt: b.attempt}
 	for _, u := range all {
 		if u.validate() == nil {
-			b.byID[u.ID], q.Places = u, append(q.Places, u.place())
+			b.byID[u.ID] = u
+			q.Places = append(q.Places, u.place())
 		}
 	}
 	if len(q.Places) > 0 {
@@ -62,19 +67,21 @@ func (h *Host) BeginTogether(ctx context.Context, all []Unpacking) (b Begun, err
 	return b, err
 }
 
-// UnpackTogether lays the data beside their places, with one run of restic for those of one snapshot and disk.
-// It returns the IDs of the restores that are unpacked.
+// UnpackTogether unpacks the data of a batch of restores next to their targets. Restores from the same snapshot to the
+// same disk share one run of restic. It returns the IDs of the restores whose data is unpacked.
 func (h *Host) UnpackTogether(ctx context.Context, b Begun) ([]string, error) {
 	if len(b.places) == 0 {
 		return nil, nil
 	}
-	q, begun := fill.Request{Act: fill.Lay, Attempt: b.attempt, Places: b.places}, b.places
+	begun := b.places
+	q := fill.Request{Act: fill.Lay, Attempt: b.attempt, Places: begun}
 	firsts := lists.Filter(begun, func(p fill.Place) bool { return p.Stage == p.ID })
-	sizes := map[string]int64{} // by stage
+	sizes := map[string]int64{} // The key is the ID of the first target in a group that is unpacked together.
 	for _, p := range begun {
 		sizes[p.Stage] += p.Bytes
 	}
-	slices.SortStableFunc(firsts, func(a, b fill.Place) int { return cmp.Compare(sizes[b.ID], sizes[a.ID]) }) // the large ones first
+	// The largest groups start first.
+	slices.SortStableFunc(firsts, func(a, b fill.Place) int { return cmp.Compare(sizes[b.ID], sizes[a.ID]) })
 	q.Whole = slices.Concat(parallel.Map(firsts, unpacksAtOnce, func(first fill.Place) []string {
 		staged := lists.Filter(begun, func(p fill.Place) bool { return p.Stage == first.ID })
 		if h.unpackStage(ctx, b.byID[first.ID], q.Attempt, staged) != nil {
@@ -87,7 +94,7 @@ func (h *Host) UnpackTogether(ctx context.Context, b Begun) ([]string, error) {
 	return placeIDs(slices.Concat(before, laid)), err
 }
 
-// unpackStage unpacks places beside the first of them.
+// unpackStage unpacks the data for a group of restore targets into one staging directory next to the first target.
 func (h *Host) unpackStage(ctx context.Context, first Unpacking, attempt string, staged []fill.Place) error {
 	if staged[0].Folder == "" {
 		return h.unpackData(ctx, first.DataRestore, attempt, first.Open)
@@ -96,8 +103,9 @@ func (h *Host) unpackStage(ctx context.Context, first Unpacking, attempt string,
 	return h.restoreSnapshot(ctx, first.DataRestore, attempt, "", strings.Join(folders, " "))
 }
 
-// FillTogether moves the data that UnpackTogether has laid beside their places into those that are still empty, and
-// returns the IDs of these restores. The caller holds the host's lock by Guarded, and has seen that no place is in use.
+// FillTogether moves the data that UnpackTogether has unpacked into the targets that are still empty, and returns the
+// IDs of those restores. The caller must hold the host's lock through Guarded, and must have checked that no target is
+// in use.
 func (h *Host) FillTogether(ctx context.Context, all []DataRestore) ([]string, error) {
 	filled, err := h.fill(ctx, all[0], fill.Request{Act: fill.Fill, Places: lists.Map(all, DataRestore.place)})
 	return placeIDs(filled), err
@@ -107,11 +115,14 @@ func placeIDs(places []fill.Place) []string {
 	return lists.Map(places, func(p fill.Place) string { return p.ID })
 }
 
-// fill runs one stage, under the guards of a restore.
+// fill sends one request about restore targets to "host-helper fill", under the guard of r. It returns the targets that
+// have completed the requested stage.
 func (h *Host) fill(ctx context.Context, r DataRestore, q fill.Request) ([]fill.Place, error) {
 	return askFill[fill.Place](ctx, h, r.Guard(), q)
 }
 
+// askFill sends one request to "host-helper fill", and returns the targets or copies that have completed the requested
+// stage.
 func askFill[T fill.Place | fill.Copy](ctx context.Context, h *Host, g Guard, q fill.Request) (passed []T, err error) {
 	c, err := h.fillCommand(ctx, g, q)
 	if err != nil {
@@ -128,8 +139,10 @@ func askFill[T fill.Place | fill.Copy](ctx context.Context, h *Host, g Guard, q 
 func (h *Host) fillCommand(ctx context.Context, g Guard, q fill.Request) (ssh.Command, error) {
 	helper, err := h.EnsureHelper(ctx)
 	q.Dir, q.Cluster = h.pool.stateDir(), g.Cluster
-	request, _ := json.Marshal(q) // of texts and numbers
+	request, _ := json.Marshal(q) // Strings and numbers always marshal.
 	locks := q.Act != fill.Fill && q.Act != fill.BuildCopy
-	return ssh.Command{Script: scripts.Fill, Stdin: bytes.NewReader(request), Root: true,
-		Args: []string{q.Dir, g.Cluster, strconv.FormatUint(g.Token, 10), g.MachineID, helper, digit(locks)}}, err
+	return ssh.Command{
+		Script: scripts.Fill, Stdin: bytes.NewReader(request), Root: true,
+		Args: []string{q.Dir, g.Cluster, strconv.FormatUint(g.Token, 10), g.MachineID, helper, digit(locks)},
+	}, err
 }

@@ -22,33 +22,45 @@ import (
 	"github.com/requeen/requeen/internal/world/host/systemd"
 )
 
-// SandboxOptions describe a sandbox. Its limits follow from the host's free memory and room.
+// SandboxOptions configures a sandbox. The sandbox's resource limits are derived from the host's free memory and disk
+// space.
 type SandboxOptions struct {
-	Service  string // the unit of the host's engine; empty: docker.service
-	Hostname string // empty: the host's
-	Bytes    int64  // the expected size of data and images
-	Restic   bool   // restic will run inside
+	// Service is the systemd unit of the host's engine. Empty means docker.service.
+	Service string
+	// Hostname is the hostname inside the sandbox. Empty means the real host's.
+	Hostname string
+	// Bytes is the expected size of the data and images that will be restored into the sandbox.
+	Bytes int64
+	// Restic makes restic available inside the sandbox.
+	Restic bool
 }
 
-// Sandbox is a throw-away host inside a real one, with its own engine and a swarm of one node. It sees only the
-// host's programs, and has no route out. It ends with Close, and with the connection.
+// Sandbox is a disposable host inside a real one, with its own engine and a single-node swarm. It sees only the real
+// host's programs, and has no route to any network. It ends when Close is called or the SSH connection is lost.
 type Sandbox struct {
-	inside  *Host
-	hold    io.Closer // the unit runs while this is open
-	stop    context.CancelFunc
-	reports chan string // the unit's lines about shortages, dropped while nobody asks
+	inside *Host
+	// hold is the standard input of the sandbox's systemd unit. The unit runs until it is closed.
+	hold io.Closer
+	stop context.CancelFunc
+	// reports receives the unit's status lines about memory and disk shortages. Lines are dropped while nobody
+	// receives.
+	reports chan string
 	ended   chan struct{}
-	err     error // once it has ended
+	// err is the reason why the sandbox ended. It may be read only after the channel ended is closed.
+	err error
 }
 
-// sandboxSettings is the engine's daemon.json. Its own networks avoid the subnets that restored ones usually have.
-const sandboxSettings = `{"features": {"containerd-snapshotter": %t}, "exec-opts": ["native.cgroupdriver=cgroupfs"], "log-level": "warn", "group": "root", ` +
+// sandboxSettings is the format string of the sandbox engine's daemon.json. It keeps the engine's own networks out of
+// the subnets that restored networks usually have.
+const sandboxSettings = `{"features": {"containerd-snapshotter": %t}, ` +
+	`"exec-opts": ["native.cgroupdriver=cgroupfs"], "log-level": "warn", "group": "root", ` +
 	`"bip": "172.17.0.1/16", "default-address-pools": [{"base": "10.213.0.0/16", "size": 24}]}`
 
-// sandboxPatience bounds each wait for a sandbox: its start, a report, and its end.
+// sandboxPatience limits each wait for a sandbox: for its start, for a status line, and for its end.
 const sandboxPatience = 2 * time.Minute
 
-// BeginSandbox starts a sandbox; ctx limits only the start. An error says nothing about any backup.
+// BeginSandbox starts a sandbox on the host. ctx limits only the start, not the sandbox's lifetime. An error does not
+// mean that any backup is faulty.
 func (h *Host) BeginSandbox(ctx context.Context, o SandboxOptions) (*Sandbox, error) {
 	helper, err := h.EnsureHelper(ctx)
 	restic := ""
@@ -58,16 +70,19 @@ func (h *Host) BeginSandbox(ctx context.Context, o SandboxOptions) (*Sandbox, er
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, sandboxPatience, errors.New("the engine of the drill did not start in time"))
+	ctx, cancel := context.WithTimeoutCause(ctx, sandboxPatience,
+		errors.New("the engine of the drill did not start in time"))
 	defer cancel()
 	var info struct {
 		DockerRootDir string
 		DriverStatus  [][2]string
 	}
-	if answer, err := h.askEngine(ctx, o.Service, http.MethodGet, "/info", ""); err == nil { // a stopped engine prevents no drill
+	// A stopped engine on the host must not prevent a drill, so errors are ignored.
+	if answer, err := h.askEngine(ctx, o.Service, http.MethodGet, "/info", ""); err == nil {
 		_ = json.Unmarshal(answer, &info)
 	}
-	settings := fmt.Sprintf(sandboxSettings, slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"}))
+	usesContainerdStore := slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"})
+	settings := fmt.Sprintf(sandboxSettings, usesContainerdStore)
 	var id [16]byte
 	_, _ = rand.Read(id[:])
 	target := h.Target()
@@ -77,14 +92,19 @@ func (h *Host) BeginSandbox(ctx context.Context, o SandboxOptions) (*Sandbox, er
 		return nil, err
 	}
 	s := &Sandbox{inside: pool.hosts[target.Name], reports: make(chan string), ended: make(chan struct{})}
-	pool.restic, s.inside.helper, s.inside.restic = h.pool.restic, helper, restic
+	pool.restic = h.pool.restic
+	s.inside.helper, s.inside.restic = helper, restic
 	s.inside.socket.Store(&engineSocket{path: target.Sandbox.Socket()})
-	pid := s.start(h, cmp.Or(o.Service, "docker.service"), cmp.Or(info.DockerRootDir, h.pool.stateDir()), strconv.FormatInt(o.Bytes, 10),
-		systemd.CommandWord(scripts.SandboxUnit), systemd.CommandWord(scripts.SandboxInit), target.Sandbox.ID, o.Hostname, settings, helper, restic)
-	_ = s.inside.Connect(ctx) // while the engine starts; the first request reports a failure
+	pid := s.start(h,
+		cmp.Or(o.Service, "docker.service"), cmp.Or(info.DockerRootDir, h.pool.stateDir()),
+		strconv.FormatInt(o.Bytes, 10),
+		systemd.CommandWord(scripts.SandboxUnit), systemd.CommandWord(scripts.SandboxInit),
+		target.Sandbox.ID, o.Hostname, settings, helper, restic)
+	_ = s.inside.Connect(ctx) // Connect while the engine starts. The first request reports a failure.
 	select {
 	case target.Sandbox.PID = <-pid:
-		_, err = s.inside.askEngine(ctx, "", http.MethodPost, "/swarm/init", `{"ListenAddr": "127.0.0.1:2377", "AdvertiseAddr": "127.0.0.1:2377"}`)
+		_, err = s.inside.askEngine(ctx, "", http.MethodPost, "/swarm/init",
+			`{"ListenAddr": "127.0.0.1:2377", "AdvertiseAddr": "127.0.0.1:2377"}`)
 	case <-s.ended:
 		err = ErrDrillEnded
 	case <-ctx.Done():
@@ -96,7 +116,8 @@ func (h *Host) BeginSandbox(ctx context.Context, o SandboxOptions) (*Sandbox, er
 	return s, nil
 }
 
-// start runs the unit on h. The channel gets the PID of the sandbox's first process.
+// start runs the sandbox's systemd unit on h in the background. The returned channel receives the PID of the sandbox's
+// first process.
 func (s *Sandbox) start(h *Host, args ...string) <-chan int {
 	life, stop := context.WithCancel(context.Background())
 	held, hold := io.Pipe()
@@ -104,10 +125,12 @@ func (s *Sandbox) start(h *Host, args ...string) <-chan int {
 	s.hold, s.stop = hold, stop
 	go func() { _ = attend(life, hold) }()
 	go func() {
-		s.err = h.drillRefused(h.Run(life, ssh.Command{Script: scripts.Sandbox, Args: args, Stdin: held, Stdout: stdout, Root: true}))
+		command := ssh.Command{Script: scripts.Sandbox, Args: args, Stdin: held, Stdout: stdout, Root: true}
+		s.err = h.drillRefused(h.Run(life, command))
 		if errors.Is(s.err, ssh.ErrUnreachable) {
 			s.err = fmt.Errorf("the connection to %s was lost", h.Target().Name)
-		} else if refusal := new(ssh.Error); errors.As(s.err, &refusal) { // the title of its code rarely fits
+		} else if refusal := new(ssh.Error); errors.As(s.err, &refusal) {
+			// Only the detail is kept, because the title of the diagnostic's code rarely fits a sandbox.
 			s.err = errors.New(refusal.Diagnostic.Detail)
 		}
 		_ = stdout.Close()
@@ -117,7 +140,7 @@ func (s *Sandbox) start(h *Host, args ...string) <-chan int {
 	go func() {
 		lines := bufio.NewScanner(output)
 		if lines.Scan() {
-			number, _ := strconv.Atoi(lines.Text()) // no process has the number 0
+			number, _ := strconv.Atoi(lines.Text()) // A malformed line yields 0, which is no process's PID.
 			pid <- number
 		}
 		for lines.Scan() {
@@ -130,19 +153,20 @@ func (s *Sandbox) start(h *Host, args ...string) <-chan int {
 	return pid
 }
 
-// Host returns the sandbox as a host. Its commands and sockets never reach the real host.
+// Host returns a Host whose commands and socket connections go to the sandbox, and never to the real host.
 func (s *Sandbox) Host() *Host { return s.inside }
 
-// Pool returns a pool that has only the sandbox, under the real host's name.
+// Pool returns a pool that contains only the sandbox, under the real host's node name.
 func (s *Sandbox) Pool() *Pool { return s.inside.pool }
 
 // Ended returns a channel that is closed when the sandbox has ended.
 func (s *Sandbox) Ended() <-chan struct{} { return s.ended }
 
-// Shortage returns a clause if the sandbox has run out of memory or room, or has ended. A failure inside it
-// then says nothing about the backup.
+// Shortage returns a phrase that describes the problem if the sandbox has run out of memory or disk space, or has
+// ended. Otherwise it returns "". After such a problem, a failure inside the sandbox does not mean that the backup is
+// faulty.
 func (s *Sandbox) Shortage() (report string) {
-	for range 2 { // the first report may be older than the question
+	for range 2 { // The first status line may be older than this call.
 		select {
 		case report = <-s.reports:
 		case <-time.After(sandboxPatience):
@@ -157,7 +181,8 @@ func (s *Sandbox) Shortage() (report string) {
 	return report
 }
 
-// Close ends the sandbox, and waits until nothing of it is left. Its error reports why the sandbox ended by itself.
+// Close ends the sandbox, and waits until it is completely removed. If the sandbox had already ended by itself, the
+// error gives the reason.
 func (s *Sandbox) Close() error {
 	defer s.stop()
 	defer time.AfterFunc(sandboxPatience, s.stop).Stop()
@@ -167,7 +192,8 @@ func (s *Sandbox) Close() error {
 	return cmp.Or(s.err, err)
 }
 
-// askEngine sends one request to the host's engine, and returns the answer's body.
+// askEngine sends one HTTP request to the API of the host's engine, and returns the response's body. service is the
+// engine's systemd unit, or "" to detect it.
 func (h *Host) askEngine(ctx context.Context, service, method, path, body string) ([]byte, error) {
 	socket, err := h.EngineSocket(ctx, service)
 	if err != nil {
@@ -178,9 +204,10 @@ func (h *Host) askEngine(ctx context.Context, service, method, path, body string
 		return nil, err
 	}
 	request.Header.Set("Content-Type", "application/json")
-	transport := http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
+	dial := func(context.Context, string, string) (net.Conn, error) {
 		return h.DialSocket(ssh.Lasting(ctx), socket)
-	}}
+	}
+	transport := http.Transport{DisableKeepAlives: true, DialContext: dial}
 	response, err := transport.RoundTrip(request)
 	if err != nil {
 		return nil, err

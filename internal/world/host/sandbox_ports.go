@@ -15,7 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// DialPort connects to a TCP port of a container in the sandbox, published or not.
+// DialPort connects to a TCP port of a container in the sandbox, whether or not the port is published.
 func (s *Sandbox) DialPort(ctx context.Context, container string, port int) (net.Conn, error) {
 	answer, err := s.inside.askEngine(ctx, "", http.MethodGet, "/containers/"+container+"/json", "")
 	if err != nil {
@@ -25,8 +25,10 @@ func (s *Sandbox) DialPort(ctx context.Context, container string, port int) (net
 	if json.Unmarshal(answer, &found) != nil || found.State.Pid == 0 {
 		return nil, fmt.Errorf("container %s does not run", container)
 	}
-	conn, err := s.inside.DialCommand(ssh.Lasting(ctx), ssh.Command{Script: `exec nsenter --target="$1" --net "$2" host-helper dial-port "$3"`,
-		Args: []string{strconv.Itoa(found.State.Pid), s.inside.helper, strconv.Itoa(port)}})
+	conn, err := s.inside.DialCommand(ssh.Lasting(ctx), ssh.Command{
+		Script: `exec nsenter --target="$1" --net "$2" host-helper dial-port "$3"`,
+		Args:   []string{strconv.Itoa(found.State.Pid), s.inside.helper, strconv.Itoa(port)},
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +40,8 @@ func (s *Sandbox) DialPort(ctx context.Context, container string, port int) (net
 	return conn, nil
 }
 
-// relayPort relays to the port on the first local address that accepts. It writes one byte once it is connected.
+// relayPort relays stdin and stdout to a TCP port, on the first local address that accepts the connection. It writes
+// one byte to stdout to signal that it is connected.
 func relayPort(port string, stdin io.Reader, stdout io.Writer) error {
 	addresses, err := net.InterfaceAddrs()
 	for _, address := range addresses {
@@ -51,8 +54,9 @@ func relayPort(port string, stdin io.Reader, stdout io.Writer) error {
 	return cmp.Or(err, errors.New("nothing listens on port "+port))
 }
 
-// Forward listens on this machine's loopback until ctx ends, and connects each client by dial. The system picks
-// the port: the application's own could catch clients of production, or keep production from starting.
+// Forward listens on this machine's loopback address until ctx ends, and relays each client to a connection from dial.
+// It returns the address on which it listens. The operating system picks the port, because the application's own port
+// could attract production clients or keep production from starting.
 func Forward(ctx context.Context, dial func(context.Context) (net.Conn, error)) (address string, _ error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -12,12 +12,13 @@ import (
 	"github.com/requeen/requeen/internal/world/host/systemd"
 )
 
-// ScheduleFiles returns the configuration and the values of an installed schedule, by their paths:
-// config/NAME and values/NAME. They may be secret.
+// ScheduleFiles returns the configuration files and variable values of an installed schedule, under the keys
+// config/NAME and values/NAME. They may contain secrets.
 func (h *Host) ScheduleFiles(ctx context.Context, cluster, backup string) (map[string][]byte, error) {
 	dir := h.pool.stateDir() + "/schedules/" + systemd.ScheduleName(cluster, backup) + "/files"
 	var out bytes.Buffer
-	if err := h.Run(ctx, ssh.Command{Script: `cd "$1" && tar -cf - config values`, Args: []string{dir}, Stdout: &out, Root: true}); err != nil {
+	command := ssh.Command{Script: `cd "$1" && tar -cf - config values`, Args: []string{dir}, Stdout: &out, Root: true}
+	if err := h.Run(ctx, command); err != nil {
 		return nil, err
 	}
 	files := map[string][]byte{}

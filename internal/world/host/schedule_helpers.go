@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// CarryHelpers puts the programs for other systems on the host, unless they are there, so that the runs of a
-// schedule can send them on. It returns a line for each: the name that those runs look for, and its path.
+// CarryHelpers uploads the requeen binaries for other platforms to the host, unless it has them, so that a schedule's
+// runs can upload them to other nodes. It returns one line for each binary, with the file name that those runs look for
+// and the binary's path.
 func (h *Host) CarryHelpers(ctx context.Context, systems []string) ([]byte, error) {
 	var list []byte
 	for _, system := range systems {
@@ -15,7 +16,8 @@ func (h *Host) CarryHelpers(ctx context.Context, systems []string) ([]byte, erro
 		if lack != nil {
 			return nil, lack
 		}
-		kind := programKind{name: "helper" + strings.TrimPrefix(helperName(system), "requeen"), check: "true"} // it does not run here
+		// The binary is for another platform, so it can't be run here as a check.
+		kind := programKind{name: "helper" + strings.TrimPrefix(helperName(system), "requeen"), check: "true"}
 		path, err := h.ensureProgram(ctx, f, kind)
 		if err != nil {
 			return nil, err

@@ -18,28 +18,39 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// Until a schedule has passed its rehearsal, its directory has a mark. The first line is one of state's
-// Rehearsal constants. While that is RehearsalPending, the second line is the Rehearsal.
+// markName is the name of the marker file that a schedule's directory contains until the schedule has passed its
+// preflight check. The file's first line is one of the Rehearsal constants of package state. While that is
+// RehearsalPending, the second line is the Rehearsal as JSON.
 const markName = "rehearsal"
 
-// RehearsalTime is how long a rehearsal tries repositories and nodes, all at the same time.
+// RehearsalTime limits how long a schedule's preflight check tries repositories and nodes. All are tried concurrently.
 const RehearsalTime = 3 * time.Minute
 
-// Rehearsal is what a schedule has to show on its host.
+// Rehearsal describes the preflight check of a new schedule: the repositories and nodes that the schedule must be able
+// to reach from its host.
 type Rehearsal struct {
-	Probe        string   `json:"probe"`        // the word of the probes
-	Repositories []string `json:"repositories"` // the labels of those that have one
-	Nodes        []string `json:"nodes"`        // that it logs in to
+	// Probe is the random token that was written to each repository. The host must find it there, to prove that it sees
+	// the same repository.
+	Probe string `json:"probe"`
+	// Repositories lists the labels of the repositories that contain the probe token.
+	Repositories []string `json:"repositories"`
+	// Nodes lists the nodes to which the schedule must be able to log in.
+	Nodes []string `json:"nodes"`
 }
 
-// RehearsalResult is what a rehearsal has found.
+// RehearsalResult is the result of a schedule's preflight check.
 type RehearsalResult struct {
-	Findings  diag.Diagnostics `json:"findings"`
-	Elsewhere bool             `json:"elsewhere"`          // a repository is another one on the host, and none has passed
-	Unusable  map[string]int   `json:"unusable,omitempty"` // by the label of a repository that can't be used: its index in Findings
+	// Findings lists the problems that the check has found.
+	Findings diag.Diagnostics `json:"findings"`
+	// Elsewhere reports whether a repository's URL leads to a different repository on the schedule's host, while no
+	// repository has passed the check.
+	Elsewhere bool `json:"elsewhere"`
+	// Unusable maps the label of each repository that can't be used to the index of its diagnostic in Findings.
+	Unusable map[string]int `json:"unusable,omitempty"`
 }
 
-// Verdict returns the first line of the mark, or "" if the rehearsal has passed and has left out no node.
+// Verdict returns the first line for the marker file of the preflight check. It returns "" if the check has passed and
+// untried, the list of nodes that the check had to skip, is empty.
 func (r RehearsalResult) Verdict(untried []string) string {
 	switch {
 	case r.Elsewhere:
@@ -52,7 +63,8 @@ func (r RehearsalResult) Verdict(untried []string) string {
 	return ""
 }
 
-// parseVerdict reads that line. A partial rehearsal counts as passed while its nodes are down.
+// parseVerdict parses the first line of a preflight check's marker file. For a check that passed but skipped nodes, it
+// returns an empty verdict and those nodes, because such a check counts as passed while the nodes are down.
 func parseVerdict(line string) (verdict string, untried []string) {
 	if nodes, isPartial := strings.CutPrefix(line, state.RehearsalPartial+" "); isPartial {
 		return "", strings.Fields(nodes)
@@ -61,12 +73,13 @@ func parseVerdict(line string) (verdict string, untried []string) {
 }
 
 func (r *Rehearsal) mark() []byte {
-	text, _ := json.Marshal(r) // of these types it never fails
+	text, _ := json.Marshal(r) // Strings always marshal.
 	return fmt.Appendf(nil, "%s\n%s\n", state.RehearsalPending, text)
 }
 
-// ReadRehearsal reads the mark of the schedule on this machine whose files are in the directory given.
-// The verdict is "" where there is no mark.
+// ReadRehearsal reads the preflight check's marker file of a schedule on this machine. Its argument is the directory of
+// the schedule's files, as passed with -given. The verdict is "" if there is no marker. r is set only while the check
+// is pending.
 func ReadRehearsal(given string) (verdict string, r Rehearsal, err error) {
 	text, err := os.ReadFile(filepath.Join(filepath.Dir(given), markName))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -79,17 +92,21 @@ func ReadRehearsal(given string) (verdict string, r Rehearsal, err error) {
 	return verdict, r, err
 }
 
-// Rehearse runs the rehearsal that PutSchedule has left on the host.
+// Rehearse runs, on the host, the preflight check that PutSchedule has stored with the schedule.
 func (h *Host) Rehearse(ctx context.Context, s Schedule) (r RehearsalResult, err error) {
-	out, err := h.RunAsSchedule(ctx, ScheduleCommand{Cluster: s.Cluster, Backup: s.Backup,
-		Args: []string{"backup", "run", s.Backup, "-rehearse"}, Timeout: RehearsalTime + 30*time.Second})
+	out, err := h.RunAsSchedule(ctx, ScheduleCommand{
+		Cluster: s.Cluster, Backup: s.Backup,
+		Args: []string{"backup", "run", s.Backup, "-rehearse"}, Timeout: RehearsalTime + 30*time.Second,
+	})
 	if err == nil && json.Unmarshal([]byte(out.Stdout), &r) != nil {
-		err = fmt.Errorf("requeen ended there with status %d: %s", out.Status, strings.Join(strings.Fields(out.Stderr), " "))
+		stderr := strings.Join(strings.Fields(out.Stderr), " ")
+		err = fmt.Errorf("requeen ended there with status %d: %s", out.Status, stderr)
 	}
 	return r, err
 }
 
-// MarkSchedule notes the verdict of a rehearsal on the host. An empty one removes the mark.
+// MarkSchedule writes the verdict of a schedule's preflight check to its marker file on the host. An empty verdict
+// means that the check has passed, and removes the file.
 func (h *Host) MarkSchedule(ctx context.Context, s Schedule, verdict string) error {
 	args := []string{h.pool.stateDir(), s.name(), s.Cluster, strconv.FormatUint(s.Token, 10), s.MachineID, verdict}
 	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.ScheduleMark, Args: args, Root: true}))

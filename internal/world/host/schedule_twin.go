@@ -14,23 +14,25 @@ import (
 	"github.com/requeen/requeen/internal/world/host/systemd"
 )
 
-// ScheduleCommand is a command of requeen that is to run as a schedule would run it.
+// ScheduleCommand describes a requeen command to run in the same environment as an installed schedule's runs.
 type ScheduleCommand struct {
-	Cluster, Backup string // the labels of the blocks
-	// Args are the words after "requeen". The host adds -on, -given, -journal and -export, as for
-	// "backup run". They hold no secret.
+	// Cluster and Backup are the labels of the schedule's cluster and backup blocks.
+	Cluster, Backup string
+	// Args are the arguments after "requeen". The host adds -on, -given, -journal and -export, as for "backup run". The
+	// arguments must contain no secret.
 	Args    []string
 	Timeout time.Duration
 }
 
-// CommandResult is what a command wrote, and its exit status.
+// CommandResult holds the output and the exit status of a command.
 type CommandResult struct {
 	Stdout, Stderr string
 	Status         int
 }
 
-// RunAsSchedule runs a command with the program, configuration, environment and confinement of an installed
-// schedule. The timer and the record of the last run stay as they are. A command that fails is no error.
+// RunAsSchedule runs a command with the binary, configuration, environment and systemd confinement of an installed
+// schedule. It does not touch the schedule's timer or the record of its last run. A non-zero exit status is returned in
+// the result, not as an error.
 func (h *Host) RunAsSchedule(ctx context.Context, c ScheduleCommand) (CommandResult, error) {
 	if !scheduleLabel.MatchString(c.Cluster) || !scheduleLabel.MatchString(c.Backup) {
 		return CommandResult{}, errors.New("host: a schedule without the labels of its blocks")
@@ -38,7 +40,8 @@ func (h *Host) RunAsSchedule(ctx context.Context, c ScheduleCommand) (CommandRes
 	if slices.ContainsFunc(c.Args, func(word string) bool { return strings.Contains(word, "\n") }) {
 		return CommandResult{}, errors.New("host: a schedule's command with a line break")
 	}
-	args := []string{h.pool.stateDir(), systemd.ScheduleName(c.Cluster, c.Backup), strconv.Itoa(max(int(c.Timeout/time.Second), 1))}
+	seconds := max(int(c.Timeout/time.Second), 1)
+	args := []string{h.pool.stateDir(), systemd.ScheduleName(c.Cluster, c.Backup), strconv.Itoa(seconds)}
 	out, err := h.Output(ctx, ssh.Command{Script: scripts.ScheduleTwin, Args: append(args, c.Args...), Root: true})
 	if err != nil {
 		return CommandResult{}, h.refused(err)

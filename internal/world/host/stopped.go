@@ -9,21 +9,27 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// KeepStopped stores the definitions of containers, one line for each name. They hold passwords.
+// KeepStopped stores the definitions of stopped containers on the host. lines has one definition per line, in the order
+// of names. The definitions may contain passwords.
 func (h *Host) KeepStopped(ctx context.Context, names []string, lines string) error {
 	_, err := h.stopped(ctx, "keep", names, lines)
 	return err
 }
 
-// Stopped returns the lines that KeepStopped has stored for any of the names.
+// Stopped returns the stored definitions of the named containers, one per line. It skips a name that has none.
 func (h *Host) Stopped(ctx context.Context, names []string) (string, error) {
 	return h.stopped(ctx, "print", names, "")
 }
 
-// ForgetStopped removes the definitions of containers.
+// ForgetStopped deletes the stored definitions of the named containers from the host.
 func (h *Host) ForgetStopped(ctx context.Context, names []string) error {
 	_, err := h.stopped(ctx, "forget", names, "")
 	return err
+}
+
+// isPlainFileName reports whether name can be used as the name of a visible file in a directory.
+func isPlainFileName(name string) bool {
+	return name != "" && name[0] != '.' && !strings.Contains(name, "/")
 }
 
 func (h *Host) stopped(ctx context.Context, action string, names []string, input string) (string, error) {
@@ -31,11 +37,13 @@ func (h *Host) stopped(ctx context.Context, action string, names []string, input
 		return "", nil
 	}
 	for _, name := range names {
-		if name == "" || name[0] == '.' || strings.Contains(name, "/") {
+		if !isPlainFileName(name) {
 			return "", fmt.Errorf("%q is no name of a container", name)
 		}
 	}
 	args := append([]string{h.pool.stateDir(), action}, names...)
-	out, err := h.Output(ctx, ssh.Command{Script: scripts.Stopped, Args: args, Stdin: strings.NewReader(input), Root: true})
+	out, err := h.Output(ctx, ssh.Command{
+		Script: scripts.Stopped, Args: args, Stdin: strings.NewReader(input), Root: true,
+	})
 	return out, h.refused(err)
 }

@@ -11,7 +11,8 @@ const swarmFilesScript = `for f in certificates/swarm-node.crt certificates/swar
 	if [ -e "$1/$f" ] || [ -L "$1/$f" ]; then echo "holds=$f"; fi
 done`
 
-// SwarmFiles lists the files in a swarm directory that make the host a node.
+// SwarmFiles returns which of the files that make a host a swarm node exist in swarmDir: the certificates, the node
+// key, the raft directory and docker-state.json.
 func (h *Host) SwarmFiles(ctx context.Context, swarmDir string) ([]string, error) {
 	out, err := h.Output(ctx, ssh.Command{Script: swarmFilesScript, Args: []string{swarmDir}, Root: true})
 	if err != nil {
@@ -26,11 +27,14 @@ func (h *Host) SwarmFiles(ctx context.Context, swarmDir string) ([]string, error
 	return names, nil
 }
 
-// NodeKey reads the node key in a swarm directory. If isOptional is set, a key that can't be read is returned as empty.
+// NodeKey returns the contents of swarm-node.key in a swarm directory. If isOptional is set, a key that can't be read
+// yields "" instead of an error.
 func (h *Host) NodeKey(ctx context.Context, swarmDir string, isOptional bool) (string, error) {
 	script := `cat "$1"`
 	if isOptional {
 		script += " 2>/dev/null || true"
 	}
-	return h.Output(ctx, ssh.Command{Script: script, Args: []string{swarmDir + "/certificates/swarm-node.key"}, Root: true})
+	return h.Output(ctx, ssh.Command{
+		Script: script, Args: []string{swarmDir + "/certificates/swarm-node.key"}, Root: true,
+	})
 }

@@ -14,43 +14,49 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// ErrNotSynced reports that a disk has failed.
+// ErrNotSynced means that flushing a file system to disk has failed, so that written data may be lost.
 var ErrNotSynced = errors.New("a disk can't be synced")
 
 const statusNotSynced = 119
 
-// Disks are the file systems of a host to which requeen and the engine write.
+// Disks flushes the file systems of a host to which requeen and the Docker engine write.
 type Disks struct {
-	Host     *Host
-	DataRoot string // of the engine
+	Host *Host
+	// DataRoot is the engine's data root, such as /var/lib/docker.
+	DataRoot string
 }
 
-// DiskSyncer is the interface of Disks.
+// DiskSyncer flushes a host's file systems, and tracks the images whose files may not have reached the disk. Disks
+// implements it.
 type DiskSyncer interface {
 	Sync(ctx context.Context, began time.Time) error
 	Load(ctx context.Context, ids []string, load func() error) error
 	TornImages(ctx context.Context) ([]string, error)
 }
 
-// Disks returns the file systems of the host and of its engine's data root.
+// Disks returns a DiskSyncer for requeen's own file systems on the host, and for that of the engine's data root.
 func (h *Host) Disks(dataRoot string) DiskSyncer { return Disks{Host: h, DataRoot: dataRoot} }
 
 func (d Disks) run(ctx context.Context, args ...string) (string, error) {
-	out, err := d.Host.Output(ctx, ssh.Command{Script: scripts.SyncDisks, Args: append([]string{d.Host.pool.stateDir(), d.DataRoot}, args...), Root: true})
+	args = append([]string{d.Host.pool.stateDir(), d.DataRoot}, args...)
+	out, err := d.Host.Output(ctx, ssh.Command{Script: scripts.SyncDisks, Args: args, Root: true})
 	if exit, is := errors.AsType[*ssh.ExitError](err); is && exit.Status == statusNotSynced {
-		return "", fmt.Errorf("%s: %w: %s", exit.Host, ErrNotSynced, strings.TrimPrefix(words.LastLine(exit.Stderr), "requeen: "))
+		reason := strings.TrimPrefix(words.LastLine(exit.Stderr), "requeen: ")
+		return "", fmt.Errorf("%s: %w: %s", exit.Host, ErrNotSynced, reason)
 	}
 	return out, d.Host.refused(err)
 }
 
-// Sync makes all that was written to them survive a power cut. It also fails if any other sync has failed since
-// the run began: that one may have got the error of the run's writes.
+// Sync flushes the file systems, so that everything written to them survives a power failure. It also fails if any
+// other sync on the host has failed since began, because Linux reports a write error only once, and that sync may have
+// received it.
 func (d Disks) Sync(ctx context.Context, began time.Time) error {
 	_, err := d.run(ctx, "sync", strconv.Itoa(int(time.Since(began).Seconds())))
 	return err
 }
 
-// Load calls load, and syncs. If the host reboots or any sync fails before that, TornImages returns each ID until a Load of it succeeds.
+// Load calls load, which loads the images with the given IDs, and then flushes the file systems. If the host reboots or
+// any sync fails before that is done, TornImages returns each of the IDs until it has been loaded successfully.
 func (d Disks) Load(ctx context.Context, ids []string, load func() error) error {
 	for _, id := range ids {
 		if !state.IsImageID(id) {
@@ -67,7 +73,8 @@ func (d Disks) Load(ctx context.Context, ids []string, load func() error) error 
 	return err
 }
 
-// TornImages returns the IDs of the images whose files may be empty. It syncs those of loads that were interrupted in this boot.
+// TornImages returns the IDs of the images whose files may be empty, because a reboot or a failed sync interrupted
+// their load. It flushes the images of loads that were interrupted during the current boot.
 func (d Disks) TornImages(ctx context.Context) (ids []string, _ error) {
 	out, err := d.run(ctx, "torn")
 	for line := range strings.SplitSeq(out, "\n") {

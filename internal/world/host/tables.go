@@ -12,19 +12,21 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// CountSQLite has the helper count the rows in SQLite files of a directory.
+// CountSQLite counts the rows in the tables of SQLite files in dir. It runs the helper binary on the host.
 func (h *Host) CountSQLite(ctx context.Context, dir string, files []string) (counts database.Counts, err error) {
 	helper, err := h.EnsureHelper(ctx)
 	if err != nil {
 		return nil, err
 	}
-	output, err := h.Output(ctx, ssh.Command{Script: `exec "$@"`, Args: append([]string{helper, "host-helper", "count", dir}, files...), Root: true})
+	args := append([]string{helper, "host-helper", "count", dir}, files...)
+	output, err := h.Output(ctx, ssh.Command{Script: `exec "$@"`, Args: args, Root: true})
 	if err == nil {
 		err = json.Unmarshal([]byte(words.LastLine(output)), &counts)
 	}
 	return counts, err
 }
 
+// countMain implements "host-helper count DIR FILE…", which prints the row counts of SQLite files as JSON.
 func countMain(args []string, stdout io.Writer) error {
 	if len(args) < 2 {
 		return errors.New("count needs a directory and files")

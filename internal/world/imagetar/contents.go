@@ -15,46 +15,55 @@ import (
 	"strings"
 )
 
-// The files by which an engine finds the images of an archive.
+// These are the files in which an engine looks up the images of an archive.
 const (
-	manifestFile = "manifest.json" // for the classic store
-	indexFile    = "index.json"    // for the containerd store, with layoutFile
-	layoutFile   = "oci-layout"
+	// manifestFile is the list of images that Docker's classic image store reads.
+	manifestFile = "manifest.json"
+	// indexFile is the list of images that the containerd image store reads, together with layoutFile.
+	indexFile  = "index.json"
+	layoutFile = "oci-layout"
 )
 
-// largestDocument bounds a manifest, an index or a configuration, in bytes. Registries have the same limit.
+// largestDocument is the maximum size in bytes of an image's manifest, index or configuration. Registries have the same
+// limit.
 const largestDocument = 4 << 20
 
-// blockSize is the unit of a tar archive.
+// blockSize is the size in bytes of a tar archive's blocks.
 const blockSize = 512
 
+// padding returns the number of bytes that fill a file of the given size up to a whole tar block.
 func padding(size int64) int64 { return -size & (blockSize - 1) }
 
-// descriptor names a file by its content.
+// descriptor is an OCI descriptor, which refers to a file of the archive by its content digest.
 type descriptor struct{ Digest string }
 
 func (d descriptor) file() string { return "blobs/" + strings.Replace(d.Digest, ":", "/", 1) }
 
-// Create makes a piece, by a name that is a number.
+// Create opens a new file to which Split writes one piece of an archive. The names are consecutive numbers.
 type Create func(name string) (io.WriteCloser, error)
 
-// member is a file of an archive. A link has a target, a document in JSON has a text, and any other has pieces.
+// member describes one file of an image archive. A link has a target, a JSON document is kept in memory, and any other
+// file is stored in pieces.
 type member struct {
 	target string
 	text   []byte
-	digest string   // of text
-	pieces []string // its header, and its padded content
-	bytes  int64    // of the pieces
+	// digest is the SHA-256 digest of a JSON document's contents.
+	digest string
+	// pieces names the two stored pieces of the file: its tar header, and its padded content.
+	pieces []string
+	// bytes is the total size of the file's pieces.
+	bytes int64
 }
 
-// contents is an archive that was read.
+// contents indexes the files of an image archive that has been read.
 type contents struct {
 	create  Create
 	pieces  int
 	members map[string]member
 }
 
-// read reads an archive to its end, where damage shows.
+// read adds all files of an archive to c. It reads the stream to its very end, because a reader may report corruption
+// only there.
 func (c *contents) read(archive io.Reader) error {
 	in, file := tar.NewReader(archive), bufio.NewReaderSize(nil, 256<<10)
 	for {
@@ -67,7 +76,7 @@ func (c *contents) read(archive io.Reader) error {
 			return err
 		}
 		switch name := path.Clean(header.Name); header.Typeflag {
-		case tar.TypeSymlink: // before Docker 25, a layer that the archive has already
+		case tar.TypeSymlink: // Before Docker 25, a layer that the archive already contains is a symbolic link.
 			c.members[name] = member{target: path.Join(path.Dir(name), header.Linkname)}
 		case tar.TypeLink:
 			c.members[name] = member{target: path.Clean(header.Linkname)}
@@ -85,12 +94,13 @@ func (c *contents) readFile(name string, size int64, file *bufio.Reader) (m memb
 	if err != nil && !errors.Is(err, io.EOF) {
 		return m, err
 	}
-	if isDocument := size == 0 || size <= largestDocument && (first[0] == '{' || first[0] == '['); isDocument {
+	if size == 0 || size <= largestDocument && startsLikeJSON(first[0]) {
 		m.text, err = io.ReadAll(file)
 		m.digest = fmt.Sprintf("sha256:%x", sha256.Sum256(m.text))
 		return m, err
 	}
-	var header bytes.Buffer // is a piece of its own, so that a reader can pass over the content without fetching any
+	// The header is a separate piece, so that a reader can skip the content without fetching any of it.
+	var header bytes.Buffer
 	if err := tar.NewWriter(&header).WriteHeader(fileHeader(name, size)); err != nil {
 		return m, err
 	}
@@ -99,11 +109,13 @@ func (c *contents) readFile(name string, size int64, file *bufio.Reader) (m memb
 		if err != nil {
 			return m, err
 		}
-		m.pieces, m.bytes = append(m.pieces, piece), m.bytes+n
+		m.pieces = append(m.pieces, piece)
+		m.bytes += n
 	}
 	return m, nil
 }
 
+func startsLikeJSON(first byte) bool { return first == '{' || first == '[' }
 func fileHeader(name string, size int64) *tar.Header {
 	return &tar.Header{Name: name, Mode: 0o644, Size: size}
 }
@@ -119,8 +131,8 @@ func (c *contents) addPiece(content io.Reader) (name string, size int64, err err
 	return name, size, cmp.Or(err, out.Close())
 }
 
-// reach adds a file to a set, with all files that it names as an index or a manifest. An index also names platforms
-// that the archive does not have.
+// reach adds the named file to set, along with all files that it refers to as a link, an index or a manifest. It skips
+// files that the archive lacks, because an index also lists platforms that were not saved.
 func (c *contents) reach(name string, set map[string]bool) {
 	m, isThere := c.members[name]
 	if !isThere || set[name] {
@@ -140,7 +152,7 @@ func (c *contents) reach(name string, set map[string]bool) {
 	}
 }
 
-// has reports whether the archive has a file's content.
+// has reports whether the archive contains the named file's content, either directly or through one link.
 func (c *contents) has(name string) bool {
 	m, isThere := c.members[name]
 	if m.target != "" {

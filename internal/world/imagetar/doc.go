@@ -1,6 +1,7 @@
-// Package imagetar works on the archives that docker save writes, so that a layer which images share is moved once.
-// Split divides an archive of several images into the pieces of one archive for each. Omit leaves out the layers
-// that an engine has loaded already.
+// Package imagetar rewrites the archives of docker save, so that a layer which several images share is transferred only
+// once. Split divides an archive of several images into pieces, from which an archive for each image can be assembled.
+// Omit removes the layers that an engine has already loaded.
 //
-// It knows Docker's own form, the OCI layout, and archives that have both. It contacts nothing.
+// The package supports Docker's own format, the OCI layout, and archives that combine both. It makes no network
+// requests.
 package imagetar

@@ -7,23 +7,26 @@ import (
 	"regexp"
 )
 
-// Skipper is an archive that can pass over bytes without fetching them.
+// Skipper is implemented by an archive reader that can skip bytes without fetching them.
 type Skipper interface {
 	Skip(bytes int64) error
 }
 
-// smallestOmitted is the size from which a layer is left out. Small layers, such as the empty one, recur on top of
-// different others, where the classic store needs their files again.
+// smallestOmitted is the minimum size in bytes of a layer that Omit may drop. Small layers, such as the empty layer,
+// recur on top of different parent layers, and Docker's classic image store then needs their files again.
 const smallestOmitted = 256 << 10
 
-// isNamedByContent reports whether a file has the same bytes in every archive.
+// isNamedByContent reports whether a file's name is derived from its content, so that the name means the same bytes in
+// every archive.
 var isNamedByContent = regexp.MustCompile(`^(blobs/sha256/[0-9a-f]{64}|[0-9a-f]{64}/layer\.tar)$`).MatchString
 
-// Omit copies an archive without the layers that are in loaded, and returns the names of the other ones. An engine
-// looks for no layer in an archive that it has already, and refuses the copy if it lacks one. The copy ends only
-// once the archive was read to its end, where damage shows.
+// Omit copies an image archive without the layers whose file names are in loaded, and returns the names of the large
+// layers that it has copied. An engine does not look for a layer that it already has, and rejects the copy if any other
+// layer is missing. Omit completes the copy only after it has read the archive to its end, because a reader may report
+// corruption only there.
 func Omit(to io.Writer, archive io.Reader, loaded map[string]bool) (copied []string, _ error) {
-	in, out, buffer := tar.NewReader(archive), tar.NewWriter(to), make([]byte, 256<<10)
+	in, out := tar.NewReader(archive), tar.NewWriter(to)
+	buffer := make([]byte, 256<<10)
 	for {
 		header, err := in.Next()
 		if err == io.EOF { //nolint:errorlint // only the very value is the end of a stream

@@ -13,15 +13,17 @@ import (
 	"slices"
 )
 
-// Archive is the archive of one image.
+// Archive describes the tar archive of one image, which is stored in pieces.
 type Archive struct {
-	// Pieces make the archive when they are joined. Those of a layer are the same for all images that have it.
-	Pieces       []string
+	// Pieces names the pieces that form the archive when they are concatenated. Images that share a layer share its
+	// pieces.
+	Pieces []string
+	// Files is the number of files in the archive, and Bytes is the archive's size.
 	Files, Bytes int64
 }
 
-// Split reads an archive of the images ids, and returns an archive for each, by its ID. It leaves out an image that
-// is not whole there.
+// Split reads an archive of the images with the given IDs, stores it in pieces through create, and returns an archive
+// for each image, by ID. It omits an image that is incomplete in the input.
 func Split(archive io.Reader, ids []string, create Create) (map[string]Archive, error) {
 	c := &contents{create: create, members: map[string]member{}}
 	if err := c.read(archive); err != nil {
@@ -36,7 +38,8 @@ func Split(archive io.Reader, ids []string, create Create) (map[string]Archive, 
 		image := selection{files: map[string]bool{}}
 		for i, m := range all.manifests {
 			if c.isManifestOf(m.value, id) {
-				claimed[i], image.manifests = true, append(image.manifests, m.text)
+				claimed[i] = true
+				image.manifests = append(image.manifests, m.text)
 				c.reach(m.value.file(), image.files)
 			}
 		}
@@ -56,13 +59,14 @@ func Split(archive io.Reader, ids []string, create Create) (map[string]Archive, 
 	return archives, nil
 }
 
-// entry is an image in manifestFile. Its fields are names of files in the archive.
+// entry is one image's element in manifest.json. Its fields hold the names of files in the archive.
 type entry struct {
 	Config string
 	Layers []string
 }
 
-// listed is an element of a list. Its text has the fields too that are not known here.
+// listed is a parsed element of a JSON list, together with its original text. The text preserves the fields that T does
+// not declare.
 type listed[T entry | descriptor] struct {
 	value T
 	text  json.RawMessage
@@ -73,11 +77,12 @@ func (l *listed[T]) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, &l.value)
 }
 
-// lists are an archive's lists of images.
+// lists holds an archive's two lists of images, from manifest.json and index.json.
 type lists struct {
 	entries   []listed[entry]
 	manifests []listed[descriptor]
-	index     map[string]json.RawMessage // the fields of indexFile, nil before Docker 25
+	// index holds the top-level fields of index.json. It is nil for archives from before Docker 25.
+	index map[string]json.RawMessage
 }
 
 func (c *contents) lists() (all lists, err error) {
@@ -93,37 +98,46 @@ func (c *contents) lists() (all lists, err error) {
 	return all, nil
 }
 
-// selection is what belongs to one image.
+// selection collects the files and list elements of an archive that belong to one image.
 type selection struct {
 	files     map[string]bool
 	entry     json.RawMessage
 	manifests []json.RawMessage
 }
 
-// isManifestOf reports whether an element of the index is the image id. In the containerd store the ID is the
-// element's digest, in the classic store that of its configuration.
+// isManifestOf reports whether d, an element of index.json, describes the image with the given ID. In the containerd
+// store, an image's ID is the element's digest. In the classic store, it is the digest of the image's configuration.
 func (c *contents) isManifestOf(d descriptor, id string) bool {
+	if d.Digest == id {
+		return true
+	}
 	var manifest struct{ Config descriptor }
-	return d.Digest == id || json.Unmarshal(c.members[d.file()].text, &manifest) == nil && manifest.Config.Digest == id
+	return json.Unmarshal(c.members[d.file()].text, &manifest) == nil && manifest.Config.Digest == id
 }
 
-// selectUnlisted adds the image's manifest where the index lacks it. Of several images without a tag, the classic
-// store lists only the last.
+// selectUnlisted searches the archive for the manifest of an image that index.json does not list, and adds it and its
+// files to image. Of several untagged images, Docker's classic store lists only the last.
 func (c *contents) selectUnlisted(id string, image *selection) {
 	for _, name := range slices.Sorted(maps.Keys(c.members)) {
 		m := c.members[name]
-		if d := (descriptor{m.digest}); d.Digest != id && d.file() == name && c.isManifestOf(d, id) {
-			image.manifests = append(image.manifests, fmt.Appendf(nil, `{"mediaType":%q,"digest":%q,"size":%d}`, manifestType, d.Digest, len(m.text)))
+		d := descriptor{m.digest}
+		if d.Digest == id || d.file() != name {
+			continue
+		}
+		if c.isManifestOf(d, id) {
+			element := fmt.Appendf(nil, `{"mediaType":%q,"digest":%q,"size":%d}`, manifestType, d.Digest, len(m.text))
+			image.manifests = append(image.manifests, element)
 			c.reach(name, image.files)
 			return
 		}
 	}
 }
 
-// manifestType is that of the manifests which the classic store writes.
+// manifestType is the media type of the manifests that Docker's classic image store writes.
 const manifestType = "application/vnd.oci.image.manifest.v1+json"
 
-// selectEntry adds the image's entry with its files, and reports whether there is a whole one.
+// selectEntry adds the manifest.json entry of the image with the given ID to image, along with the entry's files. It
+// reports whether it found an entry whose layers are all in the archive.
 func (c *contents) selectEntry(entries []listed[entry], id string, image *selection) bool {
 	for _, e := range entries {
 		config := path.Clean(e.value.Config)
@@ -140,20 +154,23 @@ func (c *contents) selectEntry(entries []listed[entry], id string, image *select
 	return false
 }
 
-// archiveOf writes the last piece of an image, which has its documents, links and lists.
+// archiveOf returns the archive of the selected image. It writes the archive's last piece, which contains the JSON
+// documents, the links and the lists of images.
 func (c *contents) archiveOf(image selection, index map[string]json.RawMessage) (a Archive, err error) {
 	var last bytes.Buffer
 	out := tar.NewWriter(&last)
 	write := func(header *tar.Header, text []byte) {
 		err = errors.Join(err, out.WriteHeader(header))
-		_, _ = out.Write(text) // Close reports a file that is too short
+		_, _ = out.Write(text) // Close reports a file that is too short.
 		a.Files++
 	}
 	document := func(name string, text []byte) { write(fileHeader(name, int64(len(text))), text) }
 	for _, name := range slices.Sorted(maps.Keys(image.files)) {
 		switch m := c.members[name]; {
 		case m.pieces != nil:
-			a.Pieces, a.Files, a.Bytes = append(a.Pieces, m.pieces...), a.Files+1, a.Bytes+m.bytes
+			a.Pieces = append(a.Pieces, m.pieces...)
+			a.Files++
+			a.Bytes += m.bytes
 		case m.target != "":
 			target, unrelated := filepath.Rel(path.Dir(name), m.target)
 			err = errors.Join(err, unrelated)
@@ -164,7 +181,7 @@ func (c *contents) archiveOf(image selection, index map[string]json.RawMessage) 
 	}
 	if len(image.manifests) > 0 {
 		own := maps.Clone(index)
-		own["manifests"], _ = json.Marshal(image.manifests) // of valid JSON
+		own["manifests"], _ = json.Marshal(image.manifests) // Valid JSON always marshals.
 		text, _ := json.Marshal(own)
 		document(indexFile, text)
 		document(layoutFile, c.members[layoutFile].text)
@@ -174,6 +191,7 @@ func (c *contents) archiveOf(image selection, index map[string]json.RawMessage) 
 		return a, err
 	}
 	piece, size, err := c.addPiece(&last)
-	a.Pieces, a.Bytes = append(a.Pieces, piece), a.Bytes+size
+	a.Pieces = append(a.Pieces, piece)
+	a.Bytes += size
 	return a, err
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// addProjectFiles adds the files that their Compose files name to the containers of a host.
+// addProjectFiles sets ProjectFiles and ProjectGaps for a host's containers. It reads each container's Compose files
+// from the host, to find the other files that they refer to.
 func (l *look) addProjectFiles(ctx context.Context, m machine, containers []state.LocalContainer) {
 	var asked []string
 	for _, c := range containers {

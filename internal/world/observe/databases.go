@@ -14,8 +14,11 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// withOneRetry repeats a probe that has failed, as one may when a container ends meanwhile. Both tries share the timeout.
-func withOneRetry[T any](ctx context.Context, timeout time.Duration, probe func(context.Context) (T, error)) (T, error) {
+// withOneRetry calls probe, and calls it once more if it fails, as it may when a container exits during the call. Both
+// attempts share the timeout.
+func withOneRetry[T any](
+	ctx context.Context, timeout time.Duration, probe func(context.Context) (T, error),
+) (T, error) {
 	call, cancel := bounded(ctx, timeout)
 	defer cancel()
 	result, err := probe(call)
@@ -25,27 +28,35 @@ func withOneRetry[T any](ctx context.Context, timeout time.Duration, probe func(
 	return result, err
 }
 
-// addDatabases finds the database servers for a plan to show. A backup asks again.
+// addDatabases adds the host's running database servers to storage, or marks them as unknown. The list is for a plan to
+// show; a backup detects the servers again.
 func (l *look) addDatabases(ctx context.Context, m machine, storage *state.Storage) {
 	found, err := withOneRetry(ctx, l.o.HostTimeout, func(ctx context.Context) (host.Databases, error) {
 		return m.Databases(ctx, "")
 	})
-	storage.Databases, storage.AreDatabasesUnknown = found.Servers, err != nil
+	storage.Databases = found.Servers
+	storage.AreDatabasesUnknown = err != nil
 }
 
-// addSQLiteLogs finds the logs that tasks would lose when a backup stops them. It needs the host's paths.
+// addSQLiteLogs records, for each task that a backup would stop, an SQLite write-ahead log that would be lost with the
+// task's container. h.Storage.Paths must already be filled in.
 func (l *look) addSQLiteLogs(ctx context.Context, e engineAPI, h *state.Host) {
 	mayBeDatabase := func(m state.DataMount) bool {
 		p := h.Storage.Path(m.Source)
-		isFile := p != nil && p.Kind == state.PathFile
-		mayBeFile := (p == nil || p.Kind != state.PathDirectory) && applications.IsData(m.Source, h.Engine.DataRoot)
-		return m.Type == state.MountBind && !m.ReadOnly && (isFile || mayBeFile)
+		switch {
+		case m.Type != state.MountBind || m.ReadOnly:
+			return false
+		case p != nil && p.Kind == state.PathFile:
+			return true
+		case p != nil && p.Kind == state.PathDirectory:
+			return false
+		}
+		return applications.IsData(m.Source, h.Engine.DataRoot)
 	}
 	isMounted := map[string]bool{}
 	var tasks []*state.LocalContainer
 	for i, c := range h.Storage.Containers {
-		stops := func(d schema.Data) bool { return slices.Contains(d.Quiesce, c.Service) }
-		if c.Running && slices.ContainsFunc(l.cfg.Backups, func(b schema.Backup) bool { return slices.ContainsFunc(b.Data, stops) }) {
+		if c.Running && isStoppedByBackup(l.cfg.Backups, c.Service) {
 			tasks = append(tasks, &h.Storage.Containers[i])
 			for _, m := range lists.Filter(c.Mounts, func(m state.DataMount) bool { return m.Type == state.MountBind }) {
 				isMounted[m.Source] = true
@@ -62,4 +73,10 @@ func (l *look) addSQLiteLogs(ctx context.Context, e engineAPI, h *state.Host) {
 		task.SQLiteLog = lists.Find(logs, func(log engine.FileLog) bool { return log.Container == task.ID }).Path
 		task.IsSQLiteLogUnknown = err != nil && slices.ContainsFunc(task.Mounts, mayBeDatabase)
 	}
+}
+
+// isStoppedByBackup reports whether any backup block lists the service in quiesce.
+func isStoppedByBackup(backups []schema.Backup, service string) bool {
+	stops := func(d schema.Data) bool { return slices.Contains(d.Quiesce, service) }
+	return slices.ContainsFunc(backups, func(b schema.Backup) bool { return slices.ContainsFunc(b.Data, stops) })
 }

@@ -15,17 +15,19 @@ import (
 )
 
 const (
-	// listTime is how long a host may take to list one directory.
+	// listTime is how long a host may take to list the files of one directory.
 	listTime = 5 * time.Second
-	// leastPartialListing is the number of files from which an incomplete listing shows a large directory, and no failure.
+	// leastPartialListing is the minimum number of files for which an incomplete listing is used. With that many files,
+	// the directory is large; with fewer, the listing has failed.
 	leastPartialListing = 1000
-	// mostIdentifyingFiles bounds the files that are read for the identifiers of databases.
+	// mostIdentifyingFiles is the maximum number of files per directory that are read to identify database instances.
 	mostIdentifyingFiles = 32
-	// retryTimeFactor is how much longer the second try of a probe may take, whose failure would raise an alarm.
+	// retryTimeFactor multiplies the timeout for the second attempt of a probe whose failure would raise an alarm.
 	retryTimeFactor = 3
 )
 
-// directories returns a host's state.Storage.Directories. It lists only those that may have replaced a recorded one.
+// directories returns the identity of each data directory on a host, for state.Storage.Directories. It lists a
+// directory's files only if the directory may have replaced a recorded one.
 func (l *look) directories(ctx context.Context, m machine, s *state.State, h *state.Host) (list []state.LocalDirectory) {
 	wanted := applications.DataDirectories(s.Swarm, h)
 	report := l.identify(ctx, m, wanted)
@@ -41,7 +43,8 @@ func (l *look) directories(ctx context.Context, m machine, s *state.State, h *st
 				observed.StartedBeforeMount = lists.AppendNew(observed.StartedBeforeMount, task.Service)
 			}
 		}
-		if copies := copiesToCompare(s, h, observed, len(d.Tasks) > 0); len(copies) > 0 || isOtherVolume(s, h, observed) {
+		copies := copiesToCompare(s, h, observed, len(d.Tasks) > 0)
+		if len(copies) > 0 || isOtherVolume(s, h, observed) {
 			observed.Files = listDirectory(ctx, m, d.Path.Path, identity.BornAt, copies)
 			observed.IsUnlisted = observed.Files == nil
 		}
@@ -50,10 +53,15 @@ func (l *look) directories(ctx context.Context, m machine, s *state.State, h *st
 	return list
 }
 
+// mayBeMountedLate reports whether a task may have started before the host mounted the directory's file system. That is
+// possible if the directory is in use and is not on the root file system.
 func mayBeMountedLate(d applications.DataDirectory) bool {
-	return len(d.Tasks) > 0 && d.Path.Mount != "" && d.Path.Mount != "/"
+	isOnOwnMount := d.Path.Mount != "" && d.Path.Mount != "/"
+	return len(d.Tasks) > 0 && isOnOwnMount
 }
 
+// identify asks the host for the identities of the wanted directories, and for the tasks whose mounts of them are out
+// of date. It retries once if the answer is incomplete.
 func (l *look) identify(ctx context.Context, m machine, wanted []applications.DataDirectory) host.DirectoryReport {
 	var paths []string
 	var mounts []host.ContainerPath
@@ -90,30 +98,49 @@ func (l *look) identify(ctx context.Context, m machine, wanted []applications.Da
 	return report
 }
 
-// copiesToCompare returns the backed-up copies with which package cluster may have to compare a directory.
+// copiesToCompare returns the backed-up copies with which package cluster may have to compare the files of d. It
+// returns nil if no comparison is needed: d is the recorded directory, or is unrecorded and unused, or has already been
+// backed up itself.
 func copiesToCompare(s *state.State, h *state.Host, d state.LocalDirectory, isInUse bool) []*state.BackupData {
-	hasHome, isRecorded, differs := false, false, false
+	var hasHome, isRecorded, differs bool
+	isShare := d.Identity.Share != ""
 	isHere := func(t state.PlannedTask) bool { return t.NodeID != "" && h.IsNode(t.NodeID) }
 	for _, home := range s.Swarm.Homes {
 		if home.ID != d.ID {
 			continue
 		}
-		hasHome = hasHome || len(home.Directories) > 0
-		if followsLocal := d.Identity.Share != "" && len(home.Directories) > 0 && !home.IsShare(); followsLocal {
+		if len(home.Directories) == 0 {
+			continue
+		}
+		hasHome = true
+		if isShare && !home.IsShare() { // A network share has replaced a local directory.
 			service := s.Swarm.Application(home.Service)
-			differs = differs || isInUse || service != nil && slices.ContainsFunc(service.Tasks, isHere)
+			hasTaskHere := service != nil && slices.ContainsFunc(service.Tasks, isHere)
+			if isInUse || hasTaskHere {
+				differs = true
+			}
 		}
 		for _, recorded := range home.Directories {
-			isRecorded = isRecorded || recorded.Node == h.Name
-			differs = differs || recorded.Node == h.Name && !recorded.Identity.Equal(d.Identity)
+			if recorded.Node != h.Name {
+				continue
+			}
+			isRecorded = true
+			if !recorded.Identity.Equal(d.Identity) {
+				differs = true
+			}
 		}
 	}
-	if !differs && (isRecorded || !isInUse || d.Identity.Share != "") {
+	isNewlyUsed := isInUse && !isRecorded && !isShare
+	if !differs && !isNewlyUsed {
 		return nil
 	}
 	copies := backedUpCopies(s, d.ID)
 	isSinceBirth := func(c *state.BackupData) bool {
-		return c.Node == h.Name && !c.Shared && !c.IsSuspect() && !c.TakenAt.Before(d.Identity.BornAt.Add(-h.ClockSkew))
+		isFromLocalDisk := c.Node == h.Name && !c.Shared
+		if !isFromLocalDisk || c.IsSuspect() {
+			return false
+		}
+		return !c.TakenAt.Before(d.Identity.BornAt.Add(-h.ClockSkew))
 	}
 	if !hasHome && slices.ContainsFunc(copies, isSinceBirth) {
 		return nil
@@ -121,10 +148,12 @@ func copiesToCompare(s *state.State, h *state.Host, d state.LocalDirectory, isIn
 	return copies
 }
 
-// isOtherVolume reports whether a volume has taken the place of a recorded one. It is judged even if no backup has it.
+// isOtherVolume reports whether d is a volume that has replaced the one recorded for this host. Such a volume's files
+// are examined even if no backup contains the volume.
 func isOtherVolume(s *state.State, h *state.Host, d state.LocalDirectory) bool {
 	differs := func(recorded state.HomeDirectory) bool {
-		return recorded.Node == h.Name && !recorded.Identity.IsZero() && !recorded.Identity.Equal(d.Identity)
+		isKnownHere := recorded.Node == h.Name && !recorded.Identity.IsZero()
+		return isKnownHere && !recorded.Identity.Equal(d.Identity)
 	}
 	hasRecordedOther := func(home state.DataHome) bool {
 		return home.ID == d.ID && slices.ContainsFunc(home.Directories, differs)
@@ -132,7 +161,8 @@ func isOtherVolume(s *state.State, h *state.Host, d state.LocalDirectory) bool {
 	return strings.HasPrefix(d.ID, state.DataVolume+".") && slices.ContainsFunc(s.Swarm.Homes, hasRecordedOther)
 }
 
-// backedUpCopies returns the copies that may hold some data. A manifest does not say where a declared source lies.
+// backedUpCopies returns the entries of all backups that may contain the volume or directory with the given ID. That
+// includes every declared source of the same kind, because a manifest does not record where a declared source lies.
 func backedUpCopies(s *state.State, id string) (copies []*state.BackupData) {
 	kind, name, _ := strings.Cut(id, ".")
 	subject := state.SourceSubject(name)
@@ -140,7 +170,10 @@ func backedUpCopies(s *state.State, id string) (copies []*state.BackupData) {
 		for _, b := range r.Backups {
 			for i := range b.Data {
 				d := &b.Data[i]
-				if d.Kind == kind && !d.Missing && (!d.Found || state.Within(subject, state.SourceSubject(d.Name))) {
+				if d.Kind != kind || d.Missing {
+					continue
+				}
+				if !d.Found || state.Within(subject, state.SourceSubject(d.Name)) {
 					copies = append(copies, d)
 				}
 			}
@@ -149,7 +182,7 @@ func backedUpCopies(s *state.State, id string) (copies []*state.BackupData) {
 	return copies
 }
 
-// sampledNames returns the hashed file names in the samples of some copies.
+// sampledNames returns the set of hashed file names in the file samples of the backed-up copies.
 func sampledNames(copies []*state.BackupData) map[string]bool {
 	names := map[string]bool{}
 	add := func(measured *state.Lasting) {
@@ -168,8 +201,11 @@ func sampledNames(copies []*state.BackupData) map[string]bool {
 	return names
 }
 
-// listDirectory summarises the files of a directory. It returns nil if the host can't list them.
-func listDirectory(ctx context.Context, m machine, dir string, bornAt time.Time, copies []*state.BackupData) *state.DirectoryFiles {
+// listDirectory lists the files of dir on the host, and summarises them for a comparison with the backed-up copies.
+// bornAt is the directory's creation time. It returns nil if the host can't list or read the files.
+func listDirectory(
+	ctx context.Context, m machine, dir string, bornAt time.Time, copies []*state.BackupData,
+) *state.DirectoryFiles {
 	call, cancel := bounded(ctx, 2*listTime+sizeSlack)
 	defer cancel()
 	files, isComplete := m.ListFiles(call, dir, listTime)
@@ -192,7 +228,7 @@ func listDirectory(ctx context.Context, m machine, dir string, bornAt time.Time,
 			identifying = append(identifying, path.Join(dir, f.Path))
 		}
 	}
-	if len(identifying) == 0 || len(identifying) > mostIdentifyingFiles { // the next backup reads them all
+	if len(identifying) == 0 || len(identifying) > mostIdentifyingFiles { // The next backup reads all of them.
 		return summary
 	}
 	contents := m.ReadFiles(call, identifying)

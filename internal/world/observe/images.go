@@ -9,10 +9,12 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// registryTimeout is how long an observation waits for the registries of a node's incomplete images.
+// registryTimeout is how long an observation waits for registries to report whether they have a node's incomplete
+// images.
 const registryTimeout = 15 * time.Second
 
-// askForIncomplete sets InRegistry of the images in use that the engine can't save.
+// askForIncomplete asks the registries for the images that are in use and that the engine can't save because they are
+// incomplete. It stores each answer in the image's InRegistry field.
 func askForIncomplete(ctx context.Context, m machine, e engineAPI, swarm *state.Swarm, storage *state.Storage) {
 	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
 	defer cancel()
@@ -34,6 +36,7 @@ func askForIncomplete(ctx context.Context, m machine, e engineAPI, swarm *state.
 }
 
 func isImageUsed(image *state.LocalImage, swarm *state.Swarm, storage *state.Storage) bool {
-	return slices.ContainsFunc(storage.Containers, func(c state.LocalContainer) bool { return c.ImageID == image.ID }) ||
-		slices.ContainsFunc(swarm.Applications, func(a state.Application) bool { return storage.Resolve(a.Image) == image })
+	runsImage := func(c state.LocalContainer) bool { return c.ImageID == image.ID }
+	namesImage := func(a state.Application) bool { return storage.Resolve(a.Image) == image }
+	return slices.ContainsFunc(storage.Containers, runsImage) || slices.ContainsFunc(swarm.Applications, namesImage)
 }

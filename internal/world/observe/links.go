@@ -9,10 +9,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// links asks the hosts through which symbolic links a restore would write, if a plan may restore data. It needs no engine.
+// links sets each host's LinkedPaths to the symbolic links through which a restore would write. It does so only if the
+// options ask for links or a plan may restore data. It needs no running engine.
 func (l *look) links(ctx context.Context, rows []row, s *state.State) {
-	mayRestoreUnasked := l.o.Storage && (s.Swarm == nil || len(s.Swarm.Restores) > 0 || slices.ContainsFunc(rows, mayLackData))
-	if !l.o.Links && !mayRestoreUnasked {
+	if !l.o.Links && !l.mayRestoreUnasked(rows, s) {
 		return
 	}
 	common := l.restoredPaths(s.Repositories)
@@ -21,24 +21,45 @@ func (l *look) links(ctx context.Context, rows []row, s *state.State) {
 	for i := range rows {
 		h := &rows[i].host
 		paths := lists.Set(append(ownPaths(h), common...))
-		if m, reached := l.ports.machine(h.Name); reached && h.Looked == state.Present && len(paths) > 0 {
+		m, reached := l.ports.machine(h.Name)
+		if !reached || h.Looked != state.Present {
+			continue
+		}
+		if len(paths) > 0 {
 			wg.Go(func() { h.LinkedPaths = l.probePaths(ctx, m, paths).Linked })
 		}
 	}
 }
 
-// mayLackData reports whether a plan without -restore may fill a host: it is outside the swarm, or a link leads to nothing.
+// mayRestoreUnasked reports whether a plan may restore data even without the flag -restore.
+func (l *look) mayRestoreUnasked(rows []row, s *state.State) bool {
+	if !l.o.Storage {
+		return false
+	}
+	if s.Swarm == nil || len(s.Swarm.Restores) > 0 {
+		return true
+	}
+	return slices.ContainsFunc(rows, mayLackData)
+}
+
+// mayLackData reports whether a plan may restore data to the row's host even without the flag -restore. That is the
+// case if the host is outside the swarm, or if one of its symbolic links leads to a missing or empty directory.
 func mayLackData(r row) bool {
 	h := r.host
 	if h.Looked != state.Present {
 		return false
 	}
-	return h.NodeID() == "" || h.Storage != nil && slices.ContainsFunc(h.Storage.Paths, func(p state.LocalPath) bool {
-		return len(h.Storage.Links[p.Path]) > 0 && (p.Kind == state.PathMissing || p.Kind == state.PathEmpty)
+	if h.NodeID() == "" {
+		return true
+	}
+	return h.Storage != nil && slices.ContainsFunc(h.Storage.Paths, func(p state.LocalPath) bool {
+		hasNoData := p.Kind == state.PathMissing || p.Kind == state.PathEmpty
+		return len(h.Storage.Links[p.Path]) > 0 && hasNoData
 	})
 }
 
-// restoredPaths returns the paths that the configuration or a backup names for data, with the links that led to them.
+// restoredPaths returns the paths to which a restore may write: the data paths in the options, the configuration and
+// the backups, and the symbolic links that led to them.
 func (l *look) restoredPaths(repositories []state.Repository) []string {
 	paths := append([]string(nil), l.o.Paths...)
 	for _, block := range l.cfg.Backups {
@@ -60,7 +81,7 @@ func (l *look) restoredPaths(repositories []state.Repository) []string {
 	return lists.Filter(lists.Set(paths), func(p string) bool { return p != "" })
 }
 
-// ownPaths returns the paths that a host's containers mount, and the devices of its volumes.
+// ownPaths returns the observed paths of a host, which its containers mount, and the device paths of its volumes.
 func ownPaths(h *state.Host) (paths []string) {
 	if h.Storage == nil {
 		return nil

@@ -9,10 +9,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// copyTime is how long a host may take to count the files of its copies.
+// copyTime is how long a host may take to measure its local copies of the services' data.
 const copyTime = 2 * time.Second
 
-// localCopies returns a host's state.Storage.Copies. It asks the host only if there is something to count.
+// localCopies returns the size and last change of a host's local copies of the services' data, for
+// state.Storage.Copies. It contacts the host only if there is a copy that is not known to be empty.
 func (l *look) localCopies(ctx context.Context, m machine, swarm *state.Swarm, h *state.Host) []state.LocalCopy {
 	places := applications.CopyPlaces(swarm, h)
 	if len(places) == 0 {
@@ -36,8 +37,9 @@ func (l *look) localCopies(ctx context.Context, m machine, swarm *state.Swarm, h
 		}
 	}
 	for i, p := range places {
-		// The entries of a copy that is half set aside may yet be moved back.
-		copies[i].ID, copies[i].IsEmpty = p.ID, copies[i].IsEmpty && !h.IsSettingAside(p.ID)
+		copies[i].ID = p.ID
+		// A copy that is only partly set aside does not count as empty, because its entries may yet be moved back.
+		copies[i].IsEmpty = copies[i].IsEmpty && !h.IsSettingAside(p.ID)
 	}
 	return copies
 }

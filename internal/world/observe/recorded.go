@@ -13,26 +13,28 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Recorded is a look as a file has it, which is attached to tickets and lies among the results of pipelines:
-// without the passwords and keys that somebody has put into a label or into the options of a volume. Of a
-// node's label it has a digest instead, so that Declared knows the value again where somebody declares it. The
-// look stays as it is.
+// Recorded returns a copy of an observation that is safe to write to a file, which may be attached to a ticket or kept
+// as a CI artifact. It removes passwords and keys from labels and volume options. A sensitive node label is replaced by
+// a digest, so that Declared can recover the value if the configuration declares it. The original observation is not
+// changed.
 func Recorded(seen *state.State) *state.State {
 	st := *seen
 	st.Hosts = slices.Clone(seen.Hosts)
 	for i := range st.Hosts {
 		h := &st.Hosts[i]
-		h.Volumes, h.Engine.Description = slices.Clone(h.Volumes), shownDescription(h.Engine.Description)
+		h.Volumes = slices.Clone(h.Volumes)
+		h.Engine.Description = shownDescription(h.Engine.Description)
 		for k := range h.Volumes {
 			v := &h.Volumes[k]
 			v.Labels = sensitive.Labels(v.Labels)
-			v.Options = masked(v.Options) // as everywhere: a share has its password there
+			v.Options = masked(v.Options) // Options are always hidden, because they hold a network share's password.
 		}
 	}
 	if seen.Swarm == nil {
 		return &st
 	}
-	swarm, d := *seen.Swarm, digests{}
+	swarm := *seen.Swarm
+	d := digests{}
 	swarm.Nodes = slices.Clone(swarm.Nodes)
 	for i := range swarm.Nodes {
 		n := &swarm.Nodes[i]
@@ -52,7 +54,7 @@ func Recorded(seen *state.State) *state.State {
 	return &st
 }
 
-// shownDescription hides the passwords and keys in the labels of an engine. d may be nil.
+// shownDescription returns a copy of d with the passwords and keys in its engine labels hidden. It returns nil for nil.
 func shownDescription(d *state.NodeDescription) *state.NodeDescription {
 	if d == nil {
 		return nil
@@ -62,7 +64,7 @@ func shownDescription(d *state.NodeDescription) *state.NodeDescription {
 	return &shown
 }
 
-// masked hides every value.
+// masked returns a copy of values in which every non-empty value is replaced by a placeholder.
 func masked(values map[string]string) map[string]string {
 	values = maps.Clone(values)
 	for key, value := range values {
@@ -73,20 +75,22 @@ func masked(values map[string]string) map[string]string {
 	return values
 }
 
-// knownAgain gives nodes the labels back that a file has hidden, and whose values the configuration declares or a
-// service is placed by. Any other one is there with a value that nobody declares: so a change stays one.
+// knownAgain returns the swarm with the node labels restored that a saved observation has replaced by digests. It
+// recovers a value if the configuration declares it or a placement constraint uses it. Any other hidden label gets a
+// placeholder that matches no declared value, so that a changed label still shows as a change.
 func knownAgain(cfg *schema.Config, seen *state.Swarm) *state.Swarm {
-	if seen == nil || !slices.ContainsFunc(seen.Nodes, func(n state.SwarmNode) bool { return len(n.HiddenLabels) > 0 }) {
+	hasHiddenLabels := func(n state.SwarmNode) bool { return len(n.HiddenLabels) > 0 }
+	if seen == nil || !slices.ContainsFunc(seen.Nodes, hasHiddenLabels) {
 		return seen
 	}
-	values := map[string][]string{} // by the label's name
+	values := map[string][]string{} // The candidate values are grouped by the label's key.
 	for _, n := range cfg.Nodes {
 		for key, value := range n.Labels {
 			values[key] = append(values[key], value)
 		}
 	}
 	var constraints []string
-	for _, s := range seen.Services { // older observations have no Applications
+	for _, s := range seen.Services { // Older observations have no Applications.
 		constraints = append(constraints, s.Constraints...)
 	}
 	for _, a := range seen.Applications {
@@ -97,7 +101,8 @@ func knownAgain(cfg *schema.Config, seen *state.Swarm) *state.Swarm {
 			values[c.Label()] = append(values[c.Label()], c.Value)
 		}
 	}
-	swarm, d := *seen, digests{}
+	swarm := *seen
+	d := digests{}
 	swarm.Nodes = slices.Clone(seen.Nodes)
 	for i := range swarm.Nodes {
 		n := &swarm.Nodes[i]
@@ -107,33 +112,39 @@ func knownAgain(cfg *schema.Config, seen *state.Swarm) *state.Swarm {
 		labels, unknown := map[string]string{}, map[string]string{}
 		maps.Copy(labels, n.Labels)
 		for key, digest := range n.HiddenLabels {
-			at := slices.IndexFunc(values[key], func(value string) bool { return digest != "" && d.of(swarm.ID, key, value) == digest })
+			at := slices.IndexFunc(values[key], func(value string) bool {
+				return digest != "" && d.of(swarm.ID, key, value) == digest
+			})
 			if at < 0 {
 				labels[key], unknown[key] = state.HiddenLabel, digest
 				continue
 			}
 			labels[key] = values[key][at]
 		}
-		if n.Labels, n.HiddenLabels = labels, unknown; len(unknown) == 0 {
+		n.Labels, n.HiddenLabels = labels, unknown
+		if len(unknown) == 0 {
 			n.HiddenLabels = nil
 		}
 	}
 	return &swarm
 }
 
-// digests are those of labels' values, each made once: that takes long, so that nobody finds a short password by
-// trying all.
+// digests caches the digests of node labels, by key and value. Computing one is deliberately slow, so that a short
+// password can't be found by brute force.
 type digests map[[2]string]string
 
-// triesCost is what it takes to try one value.
+// triesCost is the number of PBKDF2 iterations for a label's digest, which sets the cost of each guess at the value.
 const triesCost = 100_000
 
+// of returns the digest of a node label's value, salted with the swarm's ID and the label's key. It returns "" if the
+// digest can't be computed.
 func (d digests) of(swarmID, key, value string) string {
 	at := [2]string{key, value}
 	if d[at] == "" {
-		sum, err := pbkdf2.Key(sha256.New, value, []byte("label of a node of "+swarmID+": "+key), triesCost, sha256.Size)
+		salt := []byte("label of a node of " + swarmID + ": " + key)
+		sum, err := pbkdf2.Key(sha256.New, value, salt, triesCost, sha256.Size)
 		if err != nil {
-			return "" // the value is hidden all the same, and nobody knows it again
+			return "" // The value is still hidden, but it can't be recovered.
 		}
 		d[at] = "pbkdf2-sha256:" + hex.EncodeToString(sum)
 	}

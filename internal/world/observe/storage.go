@@ -14,13 +14,15 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// storage asks the hosts what they keep for applications, where the options say so.
+// storage adds each host's volumes, paths and images to rows, and measures the data that restores have set aside. It
+// does each of these only if the options ask for it.
 func (l *look) storage(ctx context.Context, rows []row, s *state.State) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	measuresAsides := l.o.SizeTime > 0 || l.o.VolumeHolders
 	for i := range rows {
 		h := &rows[i].host
-		if m, reached := l.ports.machine(h.Name); reached && (l.o.SizeTime > 0 || l.o.VolumeHolders) {
+		if m, reached := l.ports.machine(h.Name); reached && measuresAsides {
 			wg.Go(func() { host.MeasureAsides(ctx, h.SetAsides, m.Sizes) })
 		}
 	}
@@ -31,21 +33,29 @@ func (l *look) storage(ctx context.Context, rows []row, s *state.State) {
 	recorded := append(applications.RecordedPaths(s.Cluster, s.Repositories), l.o.Paths...)
 	for i := range rows {
 		r := &rows[i]
-		// An engine asks the swarm for its cluster volumes, and waits long where that has no leader.
+		// An engine asks the swarm for its cluster volumes, and waits a long time if the swarm has no leader.
 		waitsForLeader := s.Swarm == nil && r.host.SwarmDir.HasRaft
-		if r.engine != nil && r.host.Engine.Answered == state.Present && !waitsForLeader {
-			wg.Go(func() {
-				l.storageOf(ctx, r, s.Swarm, listed, recorded)
-				if m, reached := l.ports.machine(r.host.Name); reached && s.Swarm != nil && r.host.Storage != nil {
-					r.host.Storage.Directories = l.directories(ctx, m, s, &r.host)
-				}
-			})
+		hasEngine := r.engine != nil && r.host.Engine.Answered == state.Present
+		if !hasEngine || waitsForLeader {
+			continue
 		}
+		wg.Go(func() {
+			l.storageOf(ctx, r, s.Swarm, listed, recorded)
+			if s.Swarm == nil || r.host.Storage == nil {
+				return
+			}
+			if m, reached := l.ports.machine(r.host.Name); reached {
+				r.host.Storage.Directories = l.directories(ctx, m, s, &r.host)
+			}
+		})
 	}
 }
 
-// storageOf leaves a node unchecked whose engine does not answer in time.
-func (l *look) storageOf(ctx context.Context, r *row, swarm *state.Swarm, listed []state.BackupData, recorded []string) {
+// storageOf sets r.host.Storage to the host's volumes, containers, images and data paths. It leaves Storage nil if the
+// engine does not answer in time.
+func (l *look) storageOf(
+	ctx context.Context, r *row, swarm *state.Swarm, listed []state.BackupData, recorded []string,
+) {
 	call, cancel := moving(ctx, max(l.o.SwarmTimeout, l.o.HostTimeout), r.heard.time)
 	defer cancel()
 	storage, err := within(call, r.engine.Storage)
@@ -57,19 +67,21 @@ func (l *look) storageOf(ctx context.Context, r *row, swarm *state.Swarm, listed
 	l.addProjectFiles(ctx, m, storage.Containers)
 	l.paths(ctx, m, &r.host, lists.AppendNew(applications.PathsToCheck(swarm, &r.host, listed), recorded...))
 	l.addSQLiteLogs(ctx, r.engine, &r.host)
-	if swarm != nil && len(storage.Containers) > 0 {
+	if swarm == nil {
+		return
+	}
+	if len(storage.Containers) > 0 {
 		l.addDatabases(ctx, m, &storage)
 	}
-	if swarm != nil {
-		askForIncomplete(ctx, m, r.engine, swarm, &storage)
-		storage.Copies = l.localCopies(ctx, m, swarm, &r.host)
-	}
-	if swarm != nil && l.o.SizeTime > 0 {
+	askForIncomplete(ctx, m, r.engine, swarm, &storage)
+	storage.Copies = l.localCopies(ctx, m, swarm, &r.host)
+	if l.o.SizeTime > 0 {
 		l.measure(ctx, m, &r.host, listed)
 	}
 }
 
-// paths adds what lies at paths, and on the other file systems below them.
+// paths inspects the given paths on the host, and the mount points of other file systems below them. It adds the
+// results to h.Storage.
 func (l *look) paths(ctx context.Context, m machine, h *state.Host, paths []string) {
 	ask := func(paths []string) (nested []string) {
 		if len(paths) == 0 {
@@ -94,7 +106,8 @@ func (l *look) paths(ctx context.Context, m machine, h *state.Host, paths []stri
 	}
 }
 
-// probePaths asks again if not even the mount table has arrived. A share that hangs does not delay that table.
+// probePaths inspects paths on the host. It retries with a longer timeout only if nothing has arrived, not even the
+// mount table. A network share that hangs does not delay that table.
 func (l *look) probePaths(ctx context.Context, m machine, paths []string) host.PathReport {
 	ask := func(timeout time.Duration) host.PathReport {
 		call, cancel := bounded(ctx, timeout)
@@ -108,10 +121,10 @@ func (l *look) probePaths(ctx context.Context, m machine, paths []string) host.P
 	return ask(retryTimeFactor * l.o.HostTimeout)
 }
 
-// sizeSlack is how much longer than its limit a host may take to answer with sizes.
+// sizeSlack is the time that a host gets to deliver its answer, on top of the time limit for measuring sizes.
 const sizeSlack = 2 * time.Second
 
-// measure adds the sizes of what no backup lists.
+// measure sets the sizes of the host's local volumes and paths that are not among the backed-up data.
 func (l *look) measure(ctx context.Context, m machine, h *state.Host, listed []state.BackupData) {
 	known := map[string]bool{}
 	for _, d := range listed {
@@ -123,19 +136,24 @@ func (l *look) measure(ctx context.Context, m machine, h *state.Host, listed []s
 	sizes := map[string]*int64{}
 	add := func(subject, path string, size *int64) {
 		if !known[subject] && sizes[path] == nil {
-			paths, sizes[path] = append(paths, path), size
+			paths = append(paths, path)
+			sizes[path] = size
 		}
 	}
 	for _, v := range h.Storage.Volumes {
 		known[v.Device] = known[v.Device] || known[v.Name]
 	}
 	for i := range h.Storage.Paths {
-		if p := &h.Storage.Paths[i]; (p.Kind == state.PathDirectory || p.Kind == state.PathFile) && p.Server == "" {
+		p := &h.Storage.Paths[i]
+		hasData := p.Kind == state.PathDirectory || p.Kind == state.PathFile
+		if hasData && p.Server == "" {
 			add(p.Path, p.Path, &p.Bytes)
 		}
 	}
 	for i := range h.Storage.Volumes {
-		if v := &h.Storage.Volumes[i]; v.Driver == "local" && v.Type == "" && v.Device == "" {
+		v := &h.Storage.Volumes[i]
+		hasMountOptions := v.Type != "" || v.Device != ""
+		if v.Driver == "local" && !hasMountOptions {
 			add(v.Name, v.Mountpoint, &v.Bytes)
 		}
 	}

@@ -12,13 +12,15 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// applications returns the services of a store as they come back, with the specs that were serving. It writes those into all.
+// applications returns the services in a raft store as they will be after a recovery. It first reverts stuck updates in
+// all, so that each service has the spec that was serving. servers names the services that are database servers.
 func applications(all *api.StoreSnapshot, servers []string) []state.Application {
 	reverted := revertStuckUpdates(all)
 	var tasks []swarmobjects.Task
 	for _, t := range all.Tasks {
-		task := swarmobjects.StoredTask(t.ID, t.ServiceID, t.NodeID, int(t.Slot), t.DesiredState.String(), t.Status.State.String())
-		task.CreatedAt, _ = gogotypes.TimestampFromProto(t.Meta.CreatedAt) // a task without a time is the oldest
+		task := swarmobjects.StoredTask(
+			t.ID, t.ServiceID, t.NodeID, int(t.Slot), t.DesiredState.String(), t.Status.State.String())
+		task.CreatedAt, _ = gogotypes.TimestampFromProto(t.Meta.CreatedAt) // A task without a time counts as the oldest.
 		tasks = append(tasks, task)
 	}
 	list := swarmobjects.Applications(objects(&api.StoreSnapshot{Services: all.Services}).Services, tasks)
@@ -31,8 +33,9 @@ func applications(all *api.StoreSnapshot, servers []string) []state.Application 
 	return list
 }
 
-// keepAsItRan makes the services come back as they ran, and returns them. A stuck update is reverted. A service that
-// has finished gets 0 replicas: the swarm forgets an ended task with its node, and replaces it after a change of the spec.
+// keepAsItRan changes the services in the raft store so that a recovery brings them back as they last ran, and returns
+// them. It reverts stuck updates. It scales a finished service to 0 replicas, because the swarm would otherwise run the
+// service again: it forgets an ended task along with its node, and replaces the task after a change of the spec.
 func keepAsItRan(src *source, servers []string) ([]state.Application, error) {
 	all, err := src.swarm.save()
 	if err != nil {
@@ -65,8 +68,9 @@ func keepAsItRan(src *source, servers []string) ([]state.Application, error) {
 	})
 }
 
-// prepareAgain makes the nodes create the containers of a service's waiting tasks, unless they have them. A new host
-// with the old node ID would otherwise fail the next run, when the restart delay is over.
+// prepareAgain resets a service's tasks that wait out a restart delay to the state assigned, so that their nodes create
+// the containers unless they have them. Otherwise a new host with the old node ID would fail the next run when the
+// delay is over.
 func prepareAgain(tx store.Tx, serviceID string) error {
 	tasks, err := store.FindTasks(tx, store.ByServiceID(serviceID))
 	for _, t := range tasks {

@@ -13,11 +13,13 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
+// whyLogDirs explains, in an error, the consequence of a missing raft directory.
 const whyLogDirs = "the engine starts as an empty swarm without it"
 
 var undecodable = Error{Kind: ErrLogDamaged, File: fileWAL, What: "a record can't be decoded", Why: whyLog}
 
-// checkLogDirs proves that the log's directories are there and that no engine uses them.
+// checkLogDirs returns an error if the raft, WAL or snapshot directory is missing from the swarm directory dir, or if
+// an engine is using them.
 func checkLogDirs(dir string) error {
 	for _, sub := range []string{fileRaft, fileWAL, fileSnap} {
 		if err := needDir(dir, sub, whyLogDirs); err != nil {
@@ -27,12 +29,14 @@ func checkLogDirs(dir string) error {
 	return checkNotInUse(dir)
 }
 
-// segment is an open file of the log.
+// segment is one open file of the write-ahead log.
 type segment struct {
 	fileutil.FileReader
-	file    *os.File
-	name    string // as in errors
-	reached bool   // the decoder has come to it
+	file *os.File
+	// name is the file's path relative to the swarm directory, as errors show it.
+	name string
+	// reached reports whether the decoder has started to read the file.
+	reached bool
 }
 
 func (s *segment) Read(p []byte) (int, error) {
@@ -40,7 +44,7 @@ func (s *segment) Read(p []byte) (int, error) {
 	return s.FileReader.Read(p)
 }
 
-// segments are the files of a log in order, at least one.
+// segments holds the open files of a write-ahead log, in order. It has at least one element.
 type segments []*segment
 
 func (log segments) last() *segment { return log[len(log)-1] }
@@ -55,8 +59,8 @@ func (log segments) close() {
 	}
 }
 
-// openSegmentsFrom opens the log from the file in which a snapshot's index lies. Those before it
-// are left of older snapshots, and no engine reads them.
+// openSegmentsFrom opens the files of the write-ahead log, starting with the one that contains the raft index snapshot.
+// Earlier files are left over from older snapshots, and no engine reads them.
 func openSegmentsFrom(dir string, snapshot uint64) (segments, error) {
 	return openSegments(dir, func(name string) bool {
 		var sequence, first uint64
@@ -65,7 +69,8 @@ func openSegmentsFrom(dir string, snapshot uint64) (segments, error) {
 	})
 }
 
-// openSegments opens the log's files. It skips the first for as long as the next one can start the log.
+// openSegments opens the files of the write-ahead log in the swarm directory dir. It skips each leading file as long as
+// canStart accepts the name of the next file.
 func openSegments(dir string, canStart func(name string) bool) (log segments, err error) {
 	walDir := filepath.Join(dir, filepath.FromSlash(fileWAL))
 	names, err := storage.ListWALs(walDir)
@@ -89,8 +94,8 @@ func openSegments(dir string, canStart func(name string) bool) (log segments, er
 	return log, nil
 }
 
-// continues reports whether the record that begins a segment has the checksum of all before it.
-// If so, the decoder goes on from there.
+// continues reports whether rec, the checksum record at the start of a WAL file, matches the checksum of all earlier
+// records. If so, it sets the decoder's running checksum to the record's.
 func continues(decoder wal.Decoder, rec *walpb.Record) bool {
 	if sum := decoder.LastCRC(); sum != 0 && rec.Validate(sum) != nil {
 		return false

@@ -11,14 +11,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// While an update is stuck, only the tasks that still serve have the spec that works. Every new task would get the
-// service's. So whoever reads or prepares a swarm directory sees the service with the spec of those tasks.
+// While a service's update is stuck, only the tasks that still run have the spec that works. Every new task would get
+// the service's current spec instead. So this package shows and restores such a service with the spec of those tasks.
 
-// stackImageLabel is the image as a stack's file names it. A deployment that finds its own there keeps the service's image.
+// stackImageLabel is the service label that holds the image as the stack file names it. If the label matches the stack
+// file, docker stack deploy keeps the service's current image.
 const stackImageLabel = "com.docker.stack.image"
 
-// revertStuckUpdates gives the services with a stuck update the spec that serves, and ends their tasks of other specs.
-// It returns the services that it has changed.
+// revertStuckUpdates resets each service with a stuck update to the spec of its tasks that still run, and ends its
+// other tasks. It returns the services that it has changed.
 func revertStuckUpdates(all *api.StoreSnapshot) (reverted []*api.Service) {
 	byService := map[string][]*api.Task{}
 	for _, t := range all.Tasks {
@@ -33,11 +34,12 @@ func revertStuckUpdates(all *api.StoreSnapshot) (reverted []*api.Service) {
 	return reverted
 }
 
-// servingTask returns the newest running task of a former spec. It returns nil if there is none, or if the update is
-// under way and has tasks that run.
+// servingTask returns the service's newest running task that has an earlier spec. It returns nil if there is none, or
+// if an update is in progress and already has running tasks of the new spec.
 func servingTask(s *api.Service, tasks []*api.Task) *api.Task {
 	running := lists.Filter(tasks, func(t *api.Task) bool {
-		return t.DesiredState == api.TaskStateRunning && t.Status.State == api.TaskStateRunning && t.Spec.GetContainer() != nil
+		isUp := t.DesiredState == api.TaskStateRunning && t.Status.State == api.TaskStateRunning
+		return isUp && t.Spec.GetContainer() != nil
 	})
 	former := lists.Filter(running, func(t *api.Task) bool { return !hasSpecOf(s, t) })
 	if isAdvancing := serviceOf(s).Updating && len(former) < len(running); isAdvancing || len(former) == 0 {
@@ -46,8 +48,8 @@ func servingTask(s *api.Service, tasks []*api.Task) *api.Task {
 	return slices.MaxFunc(former, func(a, b *api.Task) int { return a.Meta.CreatedAt.Compare(b.Meta.CreatedAt) })
 }
 
-// hasSpecOf reports whether a task is as its service asks for. A task that fits a new placement is not replaced, so
-// the placement counts only during an update.
+// hasSpecOf reports whether the task t has the current spec of the service s. The placement is compared only during an
+// update, because the swarm does not replace a task that still fits a new placement.
 func hasSpecOf(s *api.Service, t *api.Task) bool {
 	u := s.UpdateStatus
 	isSettled := u == nil || u.State == api.UpdateStatus_COMPLETED || u.State == api.UpdateStatus_ROLLBACK_COMPLETED
@@ -65,20 +67,25 @@ func hasSpecOf(s *api.Service, t *api.Task) bool {
 	return reflect.DeepEqual(compared(&s.Spec.Task), compared(&t.Spec))
 }
 
-// hasReferences reports whether the secrets and configs of a task still exist. Docker lets them be removed while it runs.
+// hasReferences reports whether all secrets and configs that a task uses still exist. Docker allows their removal while
+// the task runs.
 func hasReferences(all *api.StoreSnapshot, t *api.Task) bool {
-	c, secrets, configs := t.Spec.GetContainer(), identifiers(all.Secrets), identifiers(all.Configs)
-	return !slices.ContainsFunc(c.Secrets, func(r *api.SecretReference) bool { return !slices.Contains(secrets, r.SecretID) }) &&
-		!slices.ContainsFunc(c.Configs, func(r *api.ConfigReference) bool { return !slices.Contains(configs, r.ConfigID) })
+	c := t.Spec.GetContainer()
+	secrets, configs := identifiers(all.Secrets), identifiers(all.Configs)
+	isSecretGone := func(r *api.SecretReference) bool { return !slices.Contains(secrets, r.SecretID) }
+	isConfigGone := func(r *api.ConfigReference) bool { return !slices.Contains(configs, r.ConfigID) }
+	return !slices.ContainsFunc(c.Secrets, isSecretGone) && !slices.ContainsFunc(c.Configs, isConfigGone)
 }
 
-// revert gives a service the spec of a task. Its scale, labels and ports stay: those took effect when the update began.
+// revert gives the service s the task spec of serving, and ends those of its tasks that do not run with that spec. The
+// service keeps its scale, labels and ports, because those took effect when the update began.
 func revert(s *api.Service, serving *api.Task, tasks []*api.Task) {
 	s.Spec.Task = *serving.Spec.Copy()
 	if p := s.Spec.Task.Placement; p != nil {
 		p.Constraints = state.OwnConstraints(p.Constraints)
 	}
-	s.SpecVersion, s.PreviousSpec, s.PreviousSpecVersion, s.UpdateStatus = serving.SpecVersion.Copy(), nil, nil, nil
+	s.SpecVersion = serving.SpecVersion.Copy()
+	s.PreviousSpec, s.PreviousSpecVersion, s.UpdateStatus = nil, nil, nil
 	if labels := s.Spec.Annotations.Labels; labels[stackImageLabel] != "" {
 		labels[stackImageLabel], _, _ = strings.Cut(serving.Spec.GetContainer().Image, "@")
 	}

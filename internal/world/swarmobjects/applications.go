@@ -16,7 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Applications returns the services with what they need to run, sorted by name.
+// Applications converts Docker's services and their tasks to state.Application values, sorted by name.
 func Applications(services []swarm.Service, tasks []swarm.Task) []state.Application {
 	byService := map[string][]swarm.Task{}
 	for i := range tasks {
@@ -24,38 +24,50 @@ func Applications(services []swarm.Service, tasks []swarm.Task) []state.Applicat
 	}
 	var list []state.Application
 	for i := range services {
-		a := application(&services[i])
-		var failed *swarm.Task
-		if a.Tasks, failed = plannedTasks(byService[services[i].ID]); failed != nil {
-			a.FailedTask, a.Failure = failed.ID, mountPassword.ReplaceAllString(strings.Join(strings.Fields(failed.Status.Err), " "), "$1=(sensitive)")
-		}
-		a.CrashedAt, a.UpdatedAt = crashTime(byService[services[i].ID]), services[i].UpdatedAt
-		isScaled := a.Replicas > 0 || a.Mode == state.ModeGlobal
-		a.Finished = isScaled && len(a.Tasks) == 0 && mayFinish(&services[i]) && WorkDone(byService[services[i].ID]) > 0
-		if a.Finished {
-			a.LastTaskAt = slices.MaxFunc(byService[services[i].ID], func(x, y swarm.Task) int { return x.CreatedAt.Compare(y.CreatedAt) }).CreatedAt
-		}
-		a.Demands = demandsOf(&services[i].Spec.TaskTemplate, byService[services[i].ID])
-		a.Reserves = !a.Demands.Reserved.IsZero()
-		addHistory(&a, &services[i], byService[services[i].ID])
-		isDown := func(t state.PlannedTask) bool { return !t.Running && !t.IsBetweenRuns }
-		if len(a.Tasks) > 0 && !slices.ContainsFunc(a.Tasks, isDown) {
-			a.FailedTask, a.Failure = "", ""
-			// The swarm pauses an update when a new task ends soon, even with status 0.
-			isOutdated := func(t state.PlannedTask) bool { return t.Outdated }
-			if a.IsUpdatePaused() && a.IsBetweenRuns() && !slices.ContainsFunc(a.Tasks, isOutdated) {
-				a.Update = ""
-			}
-		}
-		a.Ended = !a.Finished && hasEnded(&a, byService[services[i].ID])
-		addFormerImages(&a, byService[services[i].ID])
-		list = append(list, a)
+		list = append(list, applicationWithTasks(&services[i], byService[services[i].ID]))
 	}
 	slices.SortFunc(list, func(a, b state.Application) int { return cmp.Compare(a.Name, b.Name) })
 	return list
 }
 
-// hasEnded reports whether a job has completed, or a service that is never restarted has failed.
+// applicationWithTasks converts one service, and adds the facts that its tasks show.
+func applicationWithTasks(s *swarm.Service, tasks []swarm.Task) state.Application {
+	a := application(s)
+	var failed *swarm.Task
+	if a.Tasks, failed = plannedTasks(tasks); failed != nil {
+		a.FailedTask = failed.ID
+		message := strings.Join(strings.Fields(failed.Status.Err), " ")
+		a.Failure = mountPassword.ReplaceAllString(message, "$1=(sensitive)")
+	}
+	a.CrashedAt = crashTime(tasks)
+	a.UpdatedAt = s.UpdatedAt
+	isScaled := a.Replicas > 0 || a.Mode == state.ModeGlobal
+	if isScaled && len(a.Tasks) == 0 {
+		a.Finished = mayFinish(s) && WorkDone(tasks) > 0
+	}
+	if a.Finished {
+		newest := slices.MaxFunc(tasks, func(x, y swarm.Task) int { return x.CreatedAt.Compare(y.CreatedAt) })
+		a.LastTaskAt = newest.CreatedAt
+	}
+	a.Demands = demandsOf(&s.Spec.TaskTemplate, tasks)
+	a.Reserves = !a.Demands.Reserved.IsZero()
+	addHistory(&a, s, tasks)
+	isDown := func(t state.PlannedTask) bool { return !t.Running && !t.IsBetweenRuns }
+	if len(a.Tasks) > 0 && !slices.ContainsFunc(a.Tasks, isDown) {
+		a.FailedTask, a.Failure = "", ""
+		// The swarm pauses an update when a new task ends soon, even with status 0.
+		isPausedBetweenRuns := a.IsUpdatePaused() && a.IsBetweenRuns()
+		isOutdated := func(t state.PlannedTask) bool { return t.Outdated }
+		if isPausedBetweenRuns && !slices.ContainsFunc(a.Tasks, isOutdated) {
+			a.Update = ""
+		}
+	}
+	a.Ended = !a.Finished && hasEnded(&a, tasks)
+	addFormerImages(&a, tasks)
+	return a
+}
+
+// hasEnded reports whether a is a job that has completed, or a service that has failed and is never restarted.
 func hasEnded(a *state.Application, tasks []swarm.Task) bool {
 	var last []swarm.TaskState
 	for _, history := range slotHistories(tasks) {
@@ -65,26 +77,32 @@ func hasEnded(a *state.Application, tasks []swarm.Task) bool {
 		return slices.Equal(last, []swarm.TaskState{swarm.TaskStateComplete})
 	}
 	isNeverRestarted := a.RestartCondition == string(swarm.RestartPolicyConditionNone)
-	return isNeverRestarted && len(a.Tasks) == 0 && slices.Contains(last, swarm.TaskStateFailed)
+	if !isNeverRestarted || len(a.Tasks) > 0 {
+		return false
+	}
+	return slices.Contains(last, swarm.TaskStateFailed)
 }
 
-// addFormerImages notes the images of the tasks that an update has not replaced.
+// addFormerImages sets Image on those of a.Tasks that still have another image than the service, because an update has
+// not replaced them.
 func addFormerImages(a *state.Application, tasks []swarm.Task) {
 	for _, t := range tasks {
 		if c := t.Spec.ContainerSpec; c != nil && c.Image != a.Image {
-			if planned := lists.Pointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == t.ID }); planned != nil {
+			planned := lists.Pointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == t.ID })
+			if planned != nil {
 				planned.Image = c.Image
 			}
 		}
 	}
 }
 
-// crashTime returns when the newest task that has ended did so, if it has failed.
+// crashTime returns the time at which the newest of the ended tasks failed. It returns the zero time if that task did
+// not fail, or if no task has ended.
 func crashTime(tasks []swarm.Task) time.Time {
+	endStates := []swarm.TaskState{swarm.TaskStateFailed, swarm.TaskStateComplete, swarm.TaskStateShutdown}
 	var last swarm.Task
 	for _, t := range tasks {
-		isOver := slices.Contains([]swarm.TaskState{swarm.TaskStateFailed, swarm.TaskStateComplete, swarm.TaskStateShutdown}, t.Status.State)
-		if isOver && t.CreatedAt.After(last.CreatedAt) {
+		if slices.Contains(endStates, t.Status.State) && t.CreatedAt.After(last.CreatedAt) {
 			last = t
 		}
 	}
@@ -94,14 +112,21 @@ func crashTime(tasks []swarm.Task) time.Time {
 	return last.Status.Timestamp
 }
 
-// mayFinish reports whether the swarm leaves a task of the service that has completed.
+// mayFinish reports whether the service's restart condition is none or on-failure, so that the swarm does not restart a
+// task that exits with status 0.
 func mayFinish(s *swarm.Service) bool {
 	p := s.Spec.TaskTemplate.RestartPolicy
-	return p != nil && (p.Condition == swarm.RestartPolicyConditionNone || p.Condition == swarm.RestartPolicyConditionOnFailure)
+	if p == nil {
+		return false
+	}
+	return p.Condition == swarm.RestartPolicyConditionNone || p.Condition == swarm.RestartPolicyConditionOnFailure
 }
 
 func application(s *swarm.Service) state.Application {
-	a := state.Application{Name: s.Spec.Name, Stack: s.Spec.Labels[state.StackLabel], Mode: state.ModeReplicated, Excluded: state.OptsOut(s.Spec.Labels), CreatedAt: s.CreatedAt}
+	a := state.Application{
+		Name: s.Spec.Name, Stack: s.Spec.Labels[state.StackLabel], Mode: state.ModeReplicated,
+		Excluded: state.OptsOut(s.Spec.Labels), CreatedAt: s.CreatedAt,
+	}
 	switch m := s.Spec.Mode; {
 	case m.Global != nil:
 		a.Mode = state.ModeGlobal
@@ -122,7 +147,9 @@ func application(s *swarm.Service) state.Application {
 	if c == nil {
 		return a
 	}
-	a.Image, a.Excluded = c.Image, a.Excluded || state.OptsOut(c.Labels) // a stack's labels: without deploy:
+	a.Image = c.Image
+	// In a stack file, the labels outside of "deploy:" become the container's labels.
+	a.Excluded = a.Excluded || state.OptsOut(c.Labels)
 	a.Store = cmp.Or(s.Spec.Labels[state.StoreLabel], c.Labels[state.StoreLabel])
 	a.SentBack = state.SentBack(s.Spec.Labels[state.SentBackLabel])
 	a.MayShrink = cmp.Or(s.Spec.Labels[state.MayShrinkLabel], c.Labels[state.MayShrinkLabel])
@@ -131,11 +158,15 @@ func application(s *swarm.Service) state.Application {
 		source := MountSource(s, m)
 		switch {
 		case m.Type == mount.TypeBind:
-			a.Mounts = append(a.Mounts, state.DataMount{Type: state.MountBind, Source: path.Clean(source), ReadOnly: m.ReadOnly})
+			a.Mounts = append(a.Mounts, state.DataMount{
+				Type: state.MountBind, Source: path.Clean(source), ReadOnly: m.ReadOnly,
+			})
 		case m.Type == mount.TypeCluster:
 			a.ClusterVolumes = append(a.ClusterVolumes, strings.TrimPrefix(source, "group:"))
 		case m.Type == mount.TypeVolume && source != "":
-			v := state.DataMount{Type: state.MountVolume, Source: source, ReadOnly: m.ReadOnly, Shared: OnServer(m.VolumeOptions)}
+			v := state.DataMount{
+				Type: state.MountVolume, Source: source, ReadOnly: m.ReadOnly, Shared: OnServer(m.VolumeOptions),
+			}
 			if o := m.VolumeOptions; o != nil && o.DriverConfig != nil {
 				v.Device = state.FillService(state.BindDevice(o.DriverConfig.Options), s.ID, s.Spec.Name, s.Spec.Labels)
 			}
@@ -146,7 +177,8 @@ func application(s *swarm.Service) state.Application {
 	return a
 }
 
-// publishedPorts returns the ports that a spec names, on every node and on the nodes of its tasks.
+// publishedPorts returns a service's fixed published ports as PORT/PROTOCOL: first those of the routing mesh, which
+// every node publishes, and then those in host mode. It omits ports that the swarm assigns.
 func publishedPorts(endpoint *swarm.EndpointSpec) (everywhere, onHosts []string) {
 	if endpoint == nil {
 		return nil, nil
@@ -163,7 +195,7 @@ func publishedPorts(endpoint *swarm.EndpointSpec) (everywhere, onHosts []string)
 	return everywhere, onHosts
 }
 
-// Subpath returns the part of a volume that is mounted, or "" for all of it.
+// Subpath returns the subdirectory of a volume that m mounts, or "" if m mounts the whole volume.
 func Subpath(m mount.Mount) string {
 	if m.VolumeOptions == nil {
 		return ""
@@ -171,56 +203,65 @@ func Subpath(m mount.Mount) string {
 	return strings.TrimPrefix(path.Join("/", m.VolumeOptions.Subpath), "/")
 }
 
-// MountSource returns the source of a service's mount, with the placeholders filled in that are the same
-// for all its tasks. Compare it with state.SourceMatches.
+// MountSource returns the source of a service's mount. It fills in the template placeholders that are the same for all
+// of the service's tasks. Others may remain, so compare the result with state.SourceMatches.
 func MountSource(s *swarm.Service, m mount.Mount) string {
 	return state.FillService(m.Source, s.ID, s.Spec.Name, s.Spec.Labels)
 }
 
-// plannedTasks returns the tasks that are to run. failed is the newest task for which the swarm has an error.
+// plannedTasks returns the tasks whose desired state is running or ready, sorted by slot. failed is the task with the
+// most recent error, or nil.
 func plannedTasks(tasks []swarm.Task) (list []state.PlannedTask, failed *swarm.Task) {
 	for i := range tasks {
 		t := &tasks[i]
 		hasFailed := t.Status.Err != "" && !awaitsPredecessor(t, tasks)
-		if hasFailed && (failed == nil || t.Status.Timestamp.After(failed.Status.Timestamp)) {
+		isNewest := failed == nil || t.Status.Timestamp.After(failed.Status.Timestamp)
+		if hasFailed && isNewest {
 			failed = t
 		}
 		if t.DesiredState == swarm.TaskStateRunning || t.DesiredState == swarm.TaskStateReady {
-			list = append(list, state.PlannedTask{ID: t.ID, Slot: t.Slot, NodeID: t.NodeID, Running: t.Status.State == swarm.TaskStateRunning,
-				IsPending: isPending(t), FormerNodeID: formerNode(t, tasks)})
+			list = append(list, state.PlannedTask{
+				ID: t.ID, Slot: t.Slot, NodeID: t.NodeID, Running: t.Status.State == swarm.TaskStateRunning,
+				IsPending: isPending(t), FormerNodeID: formerNode(t, tasks),
+			})
 		}
 	}
 	slices.SortFunc(list, bySlot)
 	return list, failed
 }
 
-// awaitsPredecessor reports whether an update holds a task back until the former task of its replica has stopped. Until
-// then the scheduler may refuse the task, for a host port or for resources that the former one still has.
+// awaitsPredecessor reports whether an update holds t back until the previous task of the same replica has stopped.
+// Until then, the scheduler may refuse t because the previous task still holds a host port or resources.
 func awaitsPredecessor(t *swarm.Task, tasks []swarm.Task) bool {
 	isHeldBack := t.DesiredState == swarm.TaskStateReady && t.Status.State == swarm.TaskStatePending
 	return isHeldBack && slices.ContainsFunc(tasks, func(o swarm.Task) bool {
 		isOfReplica := o.Slot == t.Slot && (t.Slot != 0 || o.NodeID == t.NodeID)
-		return isOfReplica && o.DesiredState == swarm.TaskStateShutdown && o.Status.State == swarm.TaskStateRunning
+		isStopping := o.DesiredState == swarm.TaskStateShutdown && o.Status.State == swarm.TaskStateRunning
+		return isOfReplica && isStopping
 	})
 }
 
-// formerNode returns the node of the newest task that had a container in the slot of one without a node, or "".
+// formerNode returns, for a task that has no node, the ID of the node that last ran a container in the task's slot. It
+// returns "" if the task has a node, or if the slot never had a container.
 func formerNode(of *swarm.Task, tasks []swarm.Task) string {
 	if of.NodeID != "" {
 		return ""
 	}
 	var last swarm.Task
 	for _, t := range tasks {
+		if t.Slot != of.Slot {
+			continue
+		}
 		hadContainer := t.Status.ContainerStatus != nil && t.Status.ContainerStatus.ContainerID != ""
-		if t.Slot == of.Slot && hadContainer && t.CreatedAt.After(last.CreatedAt) {
+		if hadContainer && t.CreatedAt.After(last.CreatedAt) {
 			last = t
 		}
 	}
 	return last.NodeID
 }
 
-// WorkDone counts the tasks that came to a good end by themselves, and that the service's restart
-// condition leaves so: in the place of any other the swarm has put a new one.
+// WorkDone counts the replicas whose newest task has exited with status 0 and was not restarted. If the restart
+// condition had called for a restart, the replica would have a newer task.
 func WorkDone(tasks []swarm.Task) (n uint64) {
 	newest := map[replica]swarm.Task{}
 	for _, t := range tasks {
@@ -240,14 +281,19 @@ func WorkDone(tasks []swarm.Task) (n uint64) {
 	return n
 }
 
-// mountPassword is a login among the options of a mount, which older engines repeat when it fails.
+// mountPassword matches a credential among a mount's options. Older engines repeat the options in the error of a failed
+// mount.
 var mountPassword = regexp.MustCompile(`(?i)\b(pass|password|secret|token)=[^,\s]+`)
 
-// StoredTask returns a task of a raft log as a manager would list it. The states are swarmkit's words.
+// StoredTask converts the fields of a task from a raft log to a task as Docker's API would list it. desired and actual
+// are the names of swarmkit's task states, such as RUNNING.
 func StoredTask(id, serviceID, nodeID string, slot int, desired, actual string) Task {
-	return Task{ID: id, ServiceID: serviceID, NodeID: nodeID, Slot: slot, DesiredState: swarm.TaskState(strings.ToLower(desired)),
-		Status: swarm.TaskStatus{State: swarm.TaskState(strings.ToLower(actual))}}
+	return Task{
+		ID: id, ServiceID: serviceID, NodeID: nodeID, Slot: slot,
+		DesiredState: swarm.TaskState(strings.ToLower(desired)),
+		Status:       swarm.TaskStatus{State: swarm.TaskState(strings.ToLower(actual))},
+	}
 }
 
-// Task is a task in the types of Docker's API.
+// Task is an alias for the task type of Docker's API, so that callers need not import that API.
 type Task = swarm.Task

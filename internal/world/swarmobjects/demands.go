@@ -12,12 +12,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// NodeDescription returns the description of a node in the swarm's list, nil if the node has not reported one yet.
+// NodeDescription converts a node's description from Docker's API. It returns nil if the node has not reported a
+// description yet.
 func NodeDescription(d swarm.NodeDescription) *state.NodeDescription {
 	if d.Platform.OS == "" {
 		return nil
 	}
-	described := &state.NodeDescription{OS: d.Platform.OS, Architecture: d.Platform.Architecture, Resources: resourcesOf(&d.Resources)}
+	described := &state.NodeDescription{
+		OS: d.Platform.OS, Architecture: d.Platform.Architecture, Resources: resourcesOf(&d.Resources),
+	}
 	if len(d.Engine.Labels) > 0 {
 		described.EngineLabels = d.Engine.Labels
 	}
@@ -29,11 +32,16 @@ func NodeDescription(d swarm.NodeDescription) *state.NodeDescription {
 	return described
 }
 
-// EngineDescription returns the description that an engine will report when it joins a swarm. It has no plugins, since
-// docker info lists only some.
+// EngineDescription returns the node description that an engine will report when it joins a swarm. The result lists no
+// plugins, because docker info shows only some of them.
 func EngineDescription(info *system.Info) *state.NodeDescription {
-	d := swarm.NodeDescription{Platform: swarm.Platform{OS: info.OSType, Architecture: info.Architecture}, Engine: swarm.EngineDescription{Labels: map[string]string{}},
-		Resources: swarm.Resources{NanoCPUs: int64(info.NCPU) * 1e9, MemoryBytes: info.MemTotal, GenericResources: info.GenericResources}}
+	d := swarm.NodeDescription{
+		Platform: swarm.Platform{OS: info.OSType, Architecture: info.Architecture},
+		Engine:   swarm.EngineDescription{Labels: map[string]string{}},
+		Resources: swarm.Resources{
+			NanoCPUs: int64(info.NCPU) * 1e9, MemoryBytes: info.MemTotal, GenericResources: info.GenericResources,
+		},
+	}
 	for _, label := range info.Labels {
 		if key, value, hasValue := strings.Cut(label, "="); hasValue {
 			d.Engine.Labels[key] = value
@@ -49,7 +57,8 @@ func addPlugin(plugins *map[string][]string, kind, name string) {
 	(*plugins)[kind] = lists.Set(append((*plugins)[kind], name))
 }
 
-// resourcesOf counts resources. r may be nil.
+// resourcesOf converts Docker's resources to state.Resources, and sums the generic resources by kind. It returns the
+// zero value for nil.
 func resourcesOf(r *swarm.Resources) (counted state.Resources) {
 	if r == nil {
 		return counted
@@ -72,10 +81,11 @@ func reservedBy(spec *swarm.TaskSpec) state.Resources {
 	return resourcesOf(spec.Resources.Reservations)
 }
 
-// builtInDrivers are on every engine for Linux.
+// builtInDrivers lists the volume, log and network drivers that every Docker engine on Linux has without a plugin.
 var builtInDrivers = []string{"", "none", "local", "json-file", "overlay", "bridge", "host", "null", "macvlan", "ipvlan"}
 
-// demandsOf returns the demands of a service's next task. Only its tasks name the drivers of its networks.
+// demandsOf returns the resources, platforms and plugins that a node needs to run a task with the given spec. It takes
+// the network drivers from the service's existing tasks, because the spec does not name them.
 func demandsOf(spec *swarm.TaskSpec, tasks []swarm.Task) state.Demands {
 	demands := state.Demands{Reserved: reservedBy(spec)}
 	add := func(kind, name string) {
@@ -84,7 +94,9 @@ func demandsOf(spec *swarm.TaskSpec, tasks []swarm.Task) state.Demands {
 		}
 	}
 	if spec.Placement != nil && len(spec.Placement.Platforms) > 0 {
-		demands.Platforms = lists.Set(lists.Map(spec.Placement.Platforms, func(p swarm.Platform) string { return p.OS + "/" + p.Architecture }))
+		demands.Platforms = lists.Set(lists.Map(spec.Placement.Platforms, func(p swarm.Platform) string {
+			return p.OS + "/" + p.Architecture
+		}))
 	}
 	if spec.LogDriver != nil {
 		add(state.LogPlugin, spec.LogDriver.Name)
@@ -92,14 +104,16 @@ func demandsOf(spec *swarm.TaskSpec, tasks []swarm.Task) state.Demands {
 	if spec.ContainerSpec != nil {
 		for _, m := range spec.ContainerSpec.Mounts {
 			demands.HasClusterVolumes = demands.HasClusterVolumes || m.Type == mount.TypeCluster
-			if m.Type == mount.TypeVolume && m.VolumeOptions != nil && m.VolumeOptions.DriverConfig != nil {
+			namesDriver := m.VolumeOptions != nil && m.VolumeOptions.DriverConfig != nil
+			if m.Type == mount.TypeVolume && namesDriver {
 				add(state.VolumePlugin, m.VolumeOptions.DriverConfig.Name)
 			}
 		}
 	}
 	for i := range tasks {
 		for _, a := range tasks[i].NetworksAttachments {
-			if slices.ContainsFunc(spec.Networks, func(n swarm.NetworkAttachmentConfig) bool { return n.Target == a.Network.ID }) {
+			isSameNetwork := func(n swarm.NetworkAttachmentConfig) bool { return n.Target == a.Network.ID }
+			if slices.ContainsFunc(spec.Networks, isSameNetwork) {
 				add(state.NetworkPlugin, a.Network.DriverState.Name)
 			}
 		}

@@ -12,19 +12,23 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// longestTry is the life of a task up to which its end counts as a failed start.
+// longestTry is the task lifetime below which a failure counts as a failed start.
 const longestTry = 2 * time.Minute
 
-// longestHealthCheck is the same for a task that the swarm ends as unhealthy.
+// longestHealthCheck is the task lifetime below which a task that the swarm stops as unhealthy counts as a failed
+// start.
 const longestHealthCheck = 30 * time.Minute
 
-// addHistory adds the service's update and restart policy, and the facts that its earlier tasks show.
+// addHistory sets the fields of a that describe the service's update state, its restart policy, and the crashes and
+// restarts that its earlier tasks show.
 func addHistory(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
-	if u := s.UpdateStatus; u != nil && u.State != swarm.UpdateStateCompleted && u.State != swarm.UpdateStateRollbackCompleted {
+	if u := s.UpdateStatus; u != nil && !isUpdateCompleted(u.State) {
 		a.Update = string(u.State)
 	}
-	if former := s.PreviousSpec; a.IsUpdatePaused() && former != nil && former.TaskTemplate.Placement != nil {
-		a.RollbackConstraints = former.TaskTemplate.Placement.Constraints
+	if former := s.PreviousSpec; a.IsUpdatePaused() && former != nil {
+		if placement := former.TaskTemplate.Placement; placement != nil {
+			a.RollbackConstraints = placement.Constraints
+		}
 	}
 	if p := s.Spec.TaskTemplate.RestartPolicy; p != nil && p.MaxAttempts != nil {
 		a.MaxAttempts = *p.MaxAttempts
@@ -35,25 +39,33 @@ func addHistory(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
 	}
 	addRestarts(a, s, tasks)
 	if mayFinish(s) {
-		a.RestartCondition, a.Completed = string(s.Spec.TaskTemplate.RestartPolicy.Condition), WorkDone(tasks)
+		a.RestartCondition = string(s.Spec.TaskTemplate.RestartPolicy.Condition)
+		a.Completed = WorkDone(tasks)
 	}
-	var sinceOfRunning time.Time // a replica that runs now may have had its failed starts long ago
+	// Replicas that run now are tracked separately, because their failed starts may have been long ago.
+	var sinceOfRunning time.Time
 	for _, history := range slotHistories(tasks) {
 		for i, t := range history {
-			if planned := lists.Pointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == t.ID }); planned != nil {
-				planned.Outdated = a.Update != "" && !SameButPlacement(t.Spec, s.Spec.TaskTemplate)
-				if reserved := reservedBy(specOf(&t, s)); planned.Outdated && !reserved.IsZero() {
-					planned.Reserved = &reserved
-				}
-				planned.Crashes, planned.OutlastsAt = failedStarts(t, history[i+1:])
-				addRestartDelay(planned, s, t, history[i+1:])
+			planned := lists.Pointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == t.ID })
+			if planned == nil {
+				continue
 			}
+			planned.Outdated = a.Update != "" && !SameButPlacement(t.Spec, s.Spec.TaskTemplate)
+			if reserved := reservedBy(specOf(&t, s)); planned.Outdated && !reserved.IsZero() {
+				planned.Reserved = &reserved
+			}
+			planned.Crashes, planned.OutlastsAt = failedStarts(t, history[i+1:])
+			addRestartDelay(planned, s, t, history[i+1:])
 		}
 		earliest := &a.ShortSince
 		if isUp(history[0]) {
 			earliest = &sinceOfRunning
 		}
-		if since := shortSince(s, history); !since.IsZero() && (earliest.IsZero() || since.Before(*earliest)) {
+		since := shortSince(s, history)
+		if since.IsZero() {
+			continue
+		}
+		if earliest.IsZero() || since.Before(*earliest) {
 			*earliest = since
 		}
 	}
@@ -62,17 +74,23 @@ func addHistory(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
 	}
 }
 
+// isUpdateCompleted reports whether an update, or its rollback, has completed.
+func isUpdateCompleted(update swarm.UpdateState) bool {
+	return update == swarm.UpdateStateCompleted || update == swarm.UpdateStateRollbackCompleted
+}
+
 func isUp(t swarm.Task) bool {
 	return t.DesiredState == swarm.TaskStateRunning && t.Status.State == swarm.TaskStateRunning
 }
 
-// replica is a slot, or the node of a global service's task.
+// replica identifies one replica of a service: by its slot number, or by its node for a global service.
 type replica struct {
 	slot int
 	node string
 }
 
-// slotHistories returns the tasks of each replica, the newest first. A global service has a replica on each node.
+// slotHistories groups a service's tasks by replica, newest first. It omits tasks that are marked for removal. A global
+// service has one replica on each node.
 func slotHistories(tasks []swarm.Task) map[replica][]swarm.Task {
 	slots := map[replica][]swarm.Task{}
 	for _, t := range tasks {
@@ -95,13 +113,16 @@ func hasFailedAtStart(t swarm.Task) bool {
 	return hasFailed && t.Status.Timestamp.Sub(t.CreatedAt) < longestTry
 }
 
-// wasNeverHealthy reports whether a task has failed its health check so early that it may never have passed it.
+// wasNeverHealthy reports whether the swarm stopped a task as unhealthy so early that the task may never have passed
+// its health check.
 func wasNeverHealthy(t swarm.Task) bool {
-	return strings.Contains(t.Status.Err, "unhealthy container") && t.Status.Timestamp.Sub(t.CreatedAt) < longestHealthCheck
+	return strings.Contains(t.Status.Err, "unhealthy container") &&
+		t.Status.Timestamp.Sub(t.CreatedAt) < longestHealthCheck
 }
 
-// failedStarts counts the failed starts of a task's spec that came right before it, and returns when it outlasts the
-// usual one. The longest may be a healthy task that a stop of its engine has ended.
+// failedStarts counts the consecutive failed starts with the same container spec that came right before t. earlier
+// holds the replica's earlier tasks, newest first. outlastsAt is the time at which t will have outlived the median of
+// those starts. The maximum is not used, because it may belong to a healthy task that was ended by an engine stop.
 func failedStarts(t swarm.Task, earlier []swarm.Task) (n int, outlastsAt time.Time) {
 	var lives []time.Duration
 	for _, o := range earlier {
@@ -117,20 +138,19 @@ func failedStarts(t swarm.Task, earlier []swarm.Task) (n int, outlastsAt time.Ti
 	return len(lives), t.CreatedAt.Add(lives[(len(lives)-1)/2])
 }
 
-// shortSince returns since when a replica has had no task that stayed up, and zero if it has one. The swarm remembers
-// only a few tasks. If all of those are failed starts, the replica counts as short since the service's last update.
+// shortSince returns the time since which a replica has had no task that stayed up, or the zero time if it has one.
+// history holds the replica's tasks, newest first. The swarm remembers only a few tasks. If all of them are failed
+// starts, the replica counts as down since the service's last update.
 func shortSince(s *swarm.Service, history []swarm.Task) time.Time {
 	newest, earlier := history[0], history[1:]
 	failed := slices.IndexFunc(earlier, func(t swarm.Task) bool { return !hasFailedAtStart(t) && !wasNeverHealthy(t) })
-	isLeftByGlobal := newest.Slot == 0 && newest.DesiredState == swarm.TaskStateShutdown && newest.Status.State != swarm.TaskStateFailed
-	isNextRunStarting := newest.DesiredState == swarm.TaskStateRunning && restartDelay(s, &newest) >= minTimerDelay &&
-		len(earlier) > 0 && earlier[0].Status.State == swarm.TaskStateComplete
+	followsFailedStart := len(earlier) > 0 && hasFailedAtStart(earlier[0])
 	switch {
-	case isLeftByGlobal, slices.ContainsFunc(earlier, isUp), isUp(newest) && (len(earlier) == 0 || !hasFailedAtStart(earlier[0])):
+	case isWithdrawnFromNode(newest), slices.ContainsFunc(earlier, isUp), isUp(newest) && !followsFailedStart:
 		return time.Time{}
 	case newest.DesiredState == swarm.TaskStateShutdown:
 		return newest.Status.Timestamp
-	case isNextRunStarting:
+	case isNextRunStarting(s, newest, earlier):
 		return newest.CreatedAt.Add(restartDelay(s, &newest))
 	case failed >= 0:
 		return history[failed].CreatedAt
@@ -138,4 +158,19 @@ func shortSince(s *swarm.Service, history []swarm.Task) time.Time {
 		return s.UpdatedAt
 	}
 	return history[len(history)-1].CreatedAt
+}
+
+// isWithdrawnFromNode reports whether t belongs to a global service, and was shut down although it has not failed.
+func isWithdrawnFromNode(t swarm.Task) bool {
+	isGlobal := t.Slot == 0
+	return isGlobal && t.DesiredState == swarm.TaskStateShutdown && t.Status.State != swarm.TaskStateFailed
+}
+
+// isNextRunStarting reports whether t is the next run of a periodic service, and is due after a successful run and a
+// long restart delay. earlier holds the replica's earlier tasks, newest first.
+func isNextRunStarting(s *swarm.Service, t swarm.Task, earlier []swarm.Task) bool {
+	if t.DesiredState != swarm.TaskStateRunning || restartDelay(s, &t) < minTimerDelay {
+		return false
+	}
+	return len(earlier) > 0 && earlier[0].Status.State == swarm.TaskStateComplete
 }

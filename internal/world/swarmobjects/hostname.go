@@ -6,10 +6,12 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 )
 
-// HostnameLabel marks a service whose hostname a restore has set. Its value is that hostname, "=", and the deployed one.
+// HostnameLabel is the label of a service whose hostname a restore has overridden. Its value is NEW=DEPLOYED: the
+// hostname that the restore has set, and the one that the service was deployed with.
 const HostnameLabel = "io.requeen.hostname"
 
-// DeployedHostname returns the hostname that a service's owner has asked for. The spec must have a container.
+// DeployedHostname returns the hostname that a service was deployed with, ignoring an override by SetHostname. The spec
+// must have a ContainerSpec.
 func DeployedHostname(spec *swarm.ServiceSpec) string {
 	current := spec.TaskTemplate.ContainerSpec.Hostname
 	if deployed, isSet := strings.CutPrefix(spec.Labels[HostnameLabel], current+"="); isSet {
@@ -18,11 +20,13 @@ func DeployedHostname(spec *swarm.ServiceSpec) string {
 	return current
 }
 
-// SetHostname changes the hostname of a service, and remembers the deployed one. The spec must have a container.
+// SetHostname overrides the hostname in a service's spec, and records the deployed hostname in HostnameLabel. The spec
+// must have a ContainerSpec.
 func SetHostname(spec *swarm.ServiceSpec, hostname string) {
 	deployed := DeployedHostname(spec)
 	spec.TaskTemplate.ContainerSpec.Hostname = hostname
-	if delete(spec.Labels, HostnameLabel); hostname == deployed {
+	delete(spec.Labels, HostnameLabel)
+	if hostname == deployed {
 		return
 	}
 	if spec.Labels == nil {

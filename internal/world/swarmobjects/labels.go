@@ -5,18 +5,21 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// labels tells what somebody has written on an object. Reverse proxies take the passwords of their
-// users from there.
+// labels adds an object's labels to the spec's fields, under the prefix path. It hides values that look like secrets,
+// because reverse proxies read their users' passwords from labels.
 func (s *spec) labels(path string, labels map[string]string) {
 	for key, value := range labels {
 		s.Fields[path+"."+key] = labelField(s.Kind, key, value)
 	}
 }
 
-// labelField hides a value that looks like a secret. Services are placed by the labels of nodes, so that
-// the name of one of these hides nothing.
+// labelField returns the spec field for a label of an object of the given kind. It hides the value if the value or the
+// key suggests a secret. For a node's label only the value counts, because placement constraints refer to node labels.
 func labelField(kind, key, value string) state.SpecField {
-	if sensitive.IsValue(value) || kind != "node" && sensitive.IsLabel(key, value) {
+	if sensitive.IsValue(value) {
+		return hidden([]byte(value))
+	}
+	if kind != "node" && sensitive.IsLabel(key, value) {
 		return hidden([]byte(value))
 	}
 	return state.SpecField{Value: value}

@@ -11,11 +11,13 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// hostnameBoundData returns the ID of the source in which RabbitMQ keeps its data under a hostname that the next
-// deployment changes, or "". The spec must have a container.
+// hostnameBoundData returns the ID of the volume or directory in which a RabbitMQ service stores its data under a
+// hostname that changes with each task. It returns "" if there is none. The service's spec must have a ContainerSpec.
 func hostnameBoundData(s *swarm.Service) string {
-	c, hostname := s.Spec.TaskTemplate.ContainerSpec, DeployedHostname(&s.Spec)
-	changesWithTask := hostname == "" || strings.Contains(hostname, ".Task.ID") || strings.Contains(hostname, ".Task.Name")
+	c := s.Spec.TaskTemplate.ContainerSpec
+	hostname := DeployedHostname(&s.Spec)
+	namesTask := strings.Contains(hostname, ".Task.ID") || strings.Contains(hostname, ".Task.Name")
+	changesWithTask := hostname == "" || namesTask
 	setsNodeName := func(variable string) bool {
 		return strings.HasPrefix(variable, "RABBITMQ_NODENAME=") && strings.Contains(variable, "@")
 	}
@@ -23,7 +25,7 @@ func hostnameBoundData(s *swarm.Service) string {
 		return ""
 	}
 	for _, m := range c.Mounts {
-		if !state.Within("/var/lib/rabbitmq/mnesia", path.Clean(m.Target)) || !strings.Contains(m.Target, "rabbitmq") || m.ReadOnly || m.Source == "" {
+		if !holdsRabbitMQData(m) {
 			continue
 		}
 		if m.Type == mount.TypeBind {
@@ -32,4 +34,12 @@ func hostnameBoundData(s *swarm.Service) string {
 		return state.DataVolume + "." + state.SourceName(MountSource(s, m), "")
 	}
 	return ""
+}
+
+// holdsRabbitMQData reports whether m is a writable mount with a source, and contains RabbitMQ's data directory.
+func holdsRabbitMQData(m mount.Mount) bool {
+	if m.ReadOnly || m.Source == "" {
+		return false
+	}
+	return state.Within("/var/lib/rabbitmq/mnesia", path.Clean(m.Target)) && strings.Contains(m.Target, "rabbitmq")
 }

@@ -10,20 +10,23 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// replacementTime is how soon Swarm creates the successor of a failed task. A longer gap in a slot's history is left
-// by a task that was scaled away, which Swarm forgets.
+// replacementTime is the time within which Swarm creates the successor of a failed task. A longer gap in a slot's
+// history means that the slot was scaled away in between, because Swarm forgets the task that it removed.
 const replacementTime = 30 * time.Second
 
-// StartsOn returns the starts of a service's replicas on a node, by slot. An empty nodeID selects all nodes. The
-// result leaves out the replicas that are not meant to run, and those that their node refuses to start. now is the
-// time of the manager that listed the tasks.
+// StartsOn returns the current attempt and the recent failures of each of a service's replicas on a node, by slot. An
+// empty nodeID selects all nodes. The result omits the replicas that are not meant to run, that no node can take, or
+// that their node refuses to start. now is the time on the manager that listed the tasks.
 func StartsOn(s *swarm.Service, tasks []swarm.Task, nodeID string, now time.Time) map[int]state.Starts {
 	starts := map[int]state.Starts{}
 	for replica, history := range slotHistories(tasks) {
 		newest := history[0]
-		isElsewhere := nodeID != "" && newest.NodeID != "" && newest.NodeID != nodeID
-		isUnplaced := newest.NodeID == "" && newest.Status.Err != "" // a new task lacks a node only for a moment
-		if isElsewhere || isUnplaced || isRefused(history) {
+		isOnOtherNode := newest.NodeID != "" && newest.NodeID != nodeID
+		if nodeID != "" && isOnOtherNode {
+			continue
+		}
+		isUnplaced := newest.NodeID == "" && newest.Status.Err != "" // A new task lacks a node only for a moment.
+		if isUnplaced || isRefused(history) {
 			continue
 		}
 		switch {
@@ -41,14 +44,15 @@ func StartsOn(s *swarm.Service, tasks []swarm.Task, nodeID string, now time.Time
 	return starts
 }
 
-// isRefused reports whether a replica is down because its node rejected the last task, as for a missing image.
-// The program has not run then.
+// isRefused reports whether a replica is down because its node rejected the last task, for example because the image is
+// missing. The program has not run in that case. history holds the replica's tasks, newest first.
 func isRefused(history []swarm.Task) bool {
 	isRejected := func(t swarm.Task) bool { return t.Status.State == swarm.TaskStateRejected }
 	if isUp(history[0]) {
 		return false
 	}
-	return isRejected(history[0]) || len(history) > 1 && isRejected(history[1])
+	followsRejected := len(history) > 1 && isRejected(history[1])
+	return isRejected(history[0]) || followsRejected
 }
 
 func lifetime(ended swarm.Task) time.Duration { return ended.Status.Timestamp.Sub(ended.CreatedAt) }
@@ -57,8 +61,9 @@ func isMeantToRun(t swarm.Task) bool {
 	return t.DesiredState == swarm.TaskStateRunning || t.DesiredState == swarm.TaskStateReady
 }
 
-// mayHaveGivenUp reports whether a service may lack a replica because of its restart policy. Otherwise a slot without
-// a task was scaled away: Swarm keeps the failed tasks of such a slot.
+// mayHaveGivenUp reports whether the swarm may have stopped restarting one of the service's replicas because of the
+// restart policy. If not, a slot that has only failed tasks was scaled away: Swarm keeps the failed tasks of such a
+// slot.
 func mayHaveGivenUp(s *swarm.Service, tasks []swarm.Task) bool {
 	if mode := s.Spec.Mode.Replicated; mode != nil && mode.Replicas != nil {
 		return uint64(lists.Count(tasks, isMeantToRun)) < *mode.Replicas
@@ -67,18 +72,23 @@ func mayHaveGivenUp(s *swarm.Service, tasks []swarm.Task) bool {
 	if policy == nil {
 		return false
 	}
-	return policy.Condition == swarm.RestartPolicyConditionNone || policy.MaxAttempts != nil && *policy.MaxAttempts > 0
+	hasMaxAttempts := policy.MaxAttempts != nil && *policy.MaxAttempts > 0
+	return policy.Condition == swarm.RestartPolicyConditionNone || hasMaxAttempts
 }
 
-// failuresBefore returns the lifetimes of the tasks that ended by themselves right before the newest of a history, and
-// ran the same container. Status 0 is a failure too, unless the service is meant to finish or to run periodically.
+// failuresBefore returns the lifetimes of the tasks that failed in a row right before the newest task of history, with
+// the same container spec. Both history and the result are ordered newest first. An exit with status 0 counts as a
+// failure, unless the service is meant to finish or to run periodically.
 func failuresBefore(s *swarm.Service, history []swarm.Task) (lifetimes []time.Duration) {
 	for i, t := range history[1:] {
 		successor := history[i]
 		mustKeepRunning := !mayFinish(s) && restartDelay(s, &t) < minTimerDelay
-		hasFailed := t.Status.State == swarm.TaskStateFailed || t.Status.State == swarm.TaskStateComplete && mustKeepRunning
+		hasExitedEarly := t.Status.State == swarm.TaskStateComplete && mustKeepRunning
+		if t.Status.State != swarm.TaskStateFailed && !hasExitedEarly {
+			break
+		}
 		isReplacement := successor.CreatedAt.Sub(t.UpdatedAt) < replacementTime
-		if !hasFailed || !isReplacement || !reflect.DeepEqual(t.Spec.ContainerSpec, successor.Spec.ContainerSpec) {
+		if !isReplacement || !reflect.DeepEqual(t.Spec.ContainerSpec, successor.Spec.ContainerSpec) {
 			break
 		}
 		lifetimes = append(lifetimes, lifetime(t))

@@ -10,16 +10,21 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// The settings that state.StopFirstLabel can list.
+// These are the original update settings that state.StopFirstLabel can list, so that they can be restored later.
 const (
 	hadStartFirst = "order=start-first"
 	hadRollback   = "failure-action=rollback"
 )
 
-// WithStopFirst returns a spec under which Swarm starts no task beside its predecessor, and whether that took an
-// override. An automatic rollback follows the rollback settings of the replaced spec, which an update can't change.
-// If those start first, a failed update pauses instead.
-func WithStopFirst(spec swarm.ServiceSpec, replacedRollback *swarm.UpdateConfig) (_ swarm.ServiceSpec, isOverridden bool) {
+// WithStopFirst returns spec with update settings under which Swarm never starts a task while its predecessor still
+// runs. isOverridden reports whether a setting had to be changed; the original settings are then saved in a label.
+//
+// An automatic rollback follows replacedRollback, the rollback settings of the spec that is being replaced, which an
+// update can't change. If those settings are start-first, the returned spec pauses a failed update instead of rolling
+// it back.
+func WithStopFirst(
+	spec swarm.ServiceSpec, replacedRollback *swarm.UpdateConfig,
+) (_ swarm.ServiceSpec, isOverridden bool) {
 	spec = WithOwnUpdateConfig(spec)
 	if spec.UpdateConfig == nil {
 		return spec, false
@@ -27,10 +32,12 @@ func WithStopFirst(spec swarm.ServiceSpec, replacedRollback *swarm.UpdateConfig)
 	config := *spec.UpdateConfig
 	var own []string
 	if startsFirst(&config) {
-		config.Order, own = swarm.UpdateOrderStopFirst, append(own, hadStartFirst)
+		config.Order = swarm.UpdateOrderStopFirst
+		own = append(own, hadStartFirst)
 	}
 	if config.FailureAction == swarm.UpdateFailureActionRollback && startsFirst(replacedRollback) {
-		config.FailureAction, own = swarm.UpdateFailureActionPause, append(own, hadRollback)
+		config.FailureAction = swarm.UpdateFailureActionPause
+		own = append(own, hadRollback)
 	}
 	if len(own) == 0 {
 		return spec, false
@@ -41,7 +48,8 @@ func WithStopFirst(spec swarm.ServiceSpec, replacedRollback *swarm.UpdateConfig)
 	return spec, true
 }
 
-// WithOwnUpdateConfig undoes WithStopFirst.
+// WithOwnUpdateConfig returns spec with the update settings that it had before WithStopFirst, and without the label
+// that saved them.
 func WithOwnUpdateConfig(spec swarm.ServiceSpec) swarm.ServiceSpec {
 	value, isOverridden := spec.Labels[state.StopFirstLabel]
 	if !isOverridden {

@@ -11,26 +11,31 @@ import (
 	"time"
 )
 
-// Accepted is a login that has worked, with the aliases of ssh's configuration resolved.
+// Accepted describes a successful SSH login, with the aliases of ssh's configuration resolved.
 type Accepted struct {
 	Host, User string
 	Port       int
-	HostKey    string // the type and the key in known_hosts by which ssh recognized the server
-	IsCA       bool   // HostKey has signed the server's certificate
+	// HostKey is the key type and the public key from the known_hosts line by which ssh recognized the server.
+	HostKey string
+	// IsCA reports whether HostKey belongs to a certificate authority that has signed the server's certificate.
+	IsCA bool
 }
 
-// ssh logs these at the level DEBUG1. The lines of a jump host come before those of the server.
+// These patterns match lines that ssh logs at the level DEBUG1. A jump host's lines come before the server's.
 var (
 	loggedLogin   = regexp.MustCompile(`(?m)^debug1: Authenticating to (\S+):(\d+) as '(.*)'\r?$`)
 	loggedHostKey = regexp.MustCompile(`(?m)^debug1: Found (CA )?key in (.*):(\d+)\r?$`)
 )
 
-// logDelay is how much later than the subsystem's answer ssh's log may arrive: it has a pipe of its own.
+// logDelay is how long to wait for ssh's log after a subsystem has answered. The log has its own pipe, so it may arrive
+// later.
 const logDelay = time.Second
 
-// Accepted returns the login of a subsystem that has answered.
+// Accepted returns the host, user, port and host key with which ssh has logged in. Call it only after the subsystem has
+// answered.
 func (s *Subsystem) Accepted() (Accepted, error) {
-	for deadline := time.Now().Add(logDelay); !strings.Contains(s.log.String(), "Sending subsystem") && time.Now().Before(deadline); {
+	deadline := time.Now().Add(logDelay)
+	for !strings.Contains(s.log.String(), "Sending subsystem") && time.Now().Before(deadline) {
 		time.Sleep(logDelay / 100)
 	}
 	return acceptedIn(s.log.String())

@@ -5,17 +5,20 @@ import (
 	"time"
 )
 
-// furtherLogin is how long a further login may take. A key may wait for a touch.
+// furtherLogin is how long the additional login for a bulk transfer may take. A hardware key may be waiting for a
+// touch.
 const furtherLogin = 15 * time.Second
 
-// SeparateBulk has each later command with IsBulk log in by itself. On a shared connection every other command would
-// wait behind the megabytes that ssh has queued, which takes seconds on a slow link.
+// SeparateBulk makes each later command with IsBulk open its own SSH connection. On the shared connection, every other
+// command would wait behind the megabytes that ssh has queued, which takes seconds on a slow link.
 func (h *Host) SeparateBulk() { h.separatesBulk.Store(true) }
 
-// launchApart starts a bulk command over a connection of its own. It returns nil where that is not wanted or fails:
-// the command has not run then, and it and all later ones share the master.
+// launchApart starts a bulk command over its own SSH connection. It returns nil if the command is not to have one, or
+// if the login fails. The command has not run in that case. After a failed login, all later commands use the shared
+// connection too.
 func (h *Host) launchApart(ctx context.Context, m *master, c Command) *Session {
-	if m == nil || !c.IsBulk || !h.separatesBulk.Load() {
+	wantsOwnConnection := c.IsBulk && h.separatesBulk.Load()
+	if m == nil || !wantsOwnConnection {
 		return nil
 	}
 	if s, err := h.launch(ctx, nil, c); err == nil {

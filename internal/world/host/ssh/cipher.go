@@ -10,12 +10,13 @@ import (
 	"golang.org/x/sys/cpu"
 )
 
-// fastCipher takes a fraction of the time of ssh's first choice, on a processor with instructions for AES.
+// fastCipher is the cipher to prefer on a processor with AES instructions, where it takes a fraction of the time of
+// ssh's default.
 const fastCipher = "aes256-gcm@openssh.com"
 
 var hasAES = cpu.X86.HasAES || cpu.ARM64.HasAES || runtime.GOOS == "darwin"
 
-// ciphers returns the ciphers that ssh would offer with these arguments.
+// ciphers returns the ciphers that ssh would offer if it were run with args.
 func (p *Pool) ciphers(ctx context.Context, args ...string) []string {
 	return strings.Split(p.settings(ctx, args...)["ciphers"], ",")
 }
@@ -24,7 +25,8 @@ func (p *Pool) readDefaultCiphers() []string {
 	return p.ciphers(context.Background(), "-F", os.DevNull, "localhost")
 }
 
-// cipherArgs returns the arguments that put fastCipher first, unless ssh's configuration chooses the host's ciphers.
+// cipherArgs returns the ssh arguments that make fastCipher the first choice. It returns nil if this processor has no
+// AES instructions, if ssh does not offer that cipher, or if the user's configuration sets the host's ciphers.
 func (h *Host) cipherArgs(ctx context.Context) []string {
 	if !hasAES {
 		return nil
@@ -34,5 +36,6 @@ func (h *Host) cipherArgs(ctx context.Context) []string {
 	if at < 0 || !slices.Equal(h.pool.ciphers(ctx, h.ownArgs()...), defaults) {
 		return nil
 	}
-	return []string{"-o", "Ciphers=" + strings.Join(slices.Concat([]string{fastCipher}, defaults[:at], defaults[at+1:]), ",")}
+	ciphers := slices.Concat([]string{fastCipher}, defaults[:at], defaults[at+1:])
+	return []string{"-o", "Ciphers=" + strings.Join(ciphers, ",")}
 }

@@ -1,10 +1,9 @@
-// Package ssh runs commands on a machine and connects to its sockets, by the system's OpenSSH
-// client or locally. It knows none of requeen's scripts.
+// Package ssh runs commands on a machine and connects to its sockets, either through the system's OpenSSH client or
+// locally. It does not depend on requeen's scripts.
 //
-// One multiplexed ssh connection serves a host. Its master is a child of this
-// process whose remote command reads a pipe that this process holds: when the
-// process ends in whatever way, the pipe closes and the connection goes, and
-// nothing is left to expire.
+// Each host has one multiplexed SSH connection. The connection's master is a child of this process, and its remote
+// command reads from a pipe that this process holds. However this process ends, the pipe closes and the connection ends
+// with it, so no connection is left to time out.
 //
-// It never accepts a host key that ssh does not have on record.
+// The package never accepts a host key that is not already in ssh's known hosts.
 package ssh

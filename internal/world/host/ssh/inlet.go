@@ -6,16 +6,19 @@ import (
 )
 
 const (
-	// bulkInput is the size from which an input or an output gets a wide pipe. A user may have only 64 of those.
+	// bulkInput is the number of bytes after which the pipe of a command's input or output is enlarged. Smaller
+	// transfers keep the default size, because Linux allows a user only 64 enlarged pipes.
 	bulkInput = 4 << 20
-	// BulkWrite is the largest piece in which such an input is passed on.
+	// BulkWrite is the buffer size, in bytes, with which a command's large input or output is copied.
 	BulkWrite = 256 << 10
 )
 
-// feed copies a command's input into its pipe, until one of them ends.
+// feed copies input into a command's pipe until the input ends or the pipe is closed. It enlarges the pipe once the
+// input turns out to be large.
 func feed(pipe io.Writer, input io.Reader) {
-	to := struct{ io.Writer }{pipe} // without ReadFrom, which has its own buffer
-	if n, err := io.CopyBuffer(to, io.LimitReader(input, bulkInput), make([]byte, pipeSize)); err != nil || n < bulkInput {
+	to := struct{ io.Writer }{pipe} // The wrapper hides ReadFrom, which would use its own buffer.
+	n, err := io.CopyBuffer(to, io.LimitReader(input, bulkInput), make([]byte, pipeSize))
+	if err != nil || n < bulkInput {
 		return
 	}
 	if file, is := pipe.(syscall.Conn); is {

@@ -5,7 +5,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// logs begins the line of a command.
+// logs starts the run log's entry for a command. It returns nil if the run log is off.
 func (h *Host) logs(c Command) *runlog.Call {
 	if !runlog.On() {
 		return nil
@@ -13,7 +13,7 @@ func (h *Host) logs(c Command) *runlog.Call {
 	return runlog.Begin("host", h.target.Name, h.pool.o.Describe(c.Script, c.Args))
 }
 
-// logged writes how the command ended.
+// logged completes a command's entry in the run log with its exit status. It does nothing if call is nil.
 func (s *Session) logged(call *runlog.Call) {
 	if call == nil {
 		return
@@ -22,7 +22,7 @@ func (s *Session) logged(call *runlog.Call) {
 	if s.cmd.ProcessState != nil {
 		how = s.cmd.ProcessState.String() // "exit status 7", "signal: killed"
 	}
-	if said := words.LastLine(s.Stderr()); s.err != nil && said != "" { // which the errors tell, too
+	if said := words.LastLine(s.Stderr()); s.err != nil && said != "" { // The command's error shows this line too.
 		how += ": " + said
 	}
 	call.Ended(how)

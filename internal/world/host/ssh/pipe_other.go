@@ -4,5 +4,5 @@ package ssh
 
 import "syscall"
 
-// WidenPipe does nothing: only Linux can change a pipe's size.
+// WidenPipe does nothing on this platform, because only Linux can change the size of a pipe's buffer.
 func WidenPipe(syscall.Conn) {}

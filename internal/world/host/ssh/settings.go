@@ -12,14 +12,14 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// settings returns the options that ssh would use with these arguments, by their names in lower case.
-// It connects to nobody.
+// settings returns the options that ssh would use if it were run with args, by their lower-case names. It runs ssh -G,
+// which opens no connection.
 func (p *Pool) settings(ctx context.Context, args ...string) map[string]string {
 	ctx, cancel := context.WithTimeout(ctx, max(p.o.ConnectTimeout, silence))
 	defer cancel()
 	cmd := exec.CommandContext(ctx, p.o.Program, append([]string{"-G"}, args...)...)
 	cmd.WaitDelay = time.Second
-	out, _ := cmd.Output() // the connection reports a faulty configuration
+	out, _ := cmd.Output() // An invalid configuration is reported later, by the connection.
 	settings := map[string]string{}
 	for line := range strings.Lines(string(out)) {
 		if name, value, _ := strings.Cut(strings.TrimSpace(line), " "); value != "none" {
@@ -29,15 +29,17 @@ func (p *Pool) settings(ctx context.Context, args ...string) map[string]string {
 	return settings
 }
 
-// settings returns what the user's configuration says of the host.
+// settings returns the options that the user's SSH configuration yields for the host, by their lower-case names.
 func (h *Host) settings(ctx context.Context) map[string]string {
 	return h.pool.settings(ctx, h.loginArgs()...)
 }
 
-// loginArgs are the arguments with which the user would log in.
+// loginArgs returns the ssh arguments with which the user would log in to the host by hand. options are inserted before
+// the destination.
 func (h *Host) loginArgs(options ...string) (args []string) {
 	if config := h.pool.o.SSHConfig; config != "" {
-		if full, err := filepath.Abs(config); err == nil && config != "none" { // the user's shell may be elsewhere
+		// The path is made absolute, because the user's shell may be in another directory.
+		if full, err := filepath.Abs(config); err == nil && config != "none" {
 			config = full
 		}
 		args = append(args, "-F", config)
@@ -51,13 +53,13 @@ func (h *Host) loginArgs(options ...string) (args []string) {
 	return append(append(args, options...), h.target.destination())
 }
 
-// loginCommand is the command by which the user repeats the connection.
+// loginCommand returns the ssh command line with which the user can try the connection by hand.
 func (h *Host) loginCommand(options ...string) string {
 	return "ssh " + strings.Join(lists.Map(h.loginArgs(options...), words.Argument), " ")
 }
 
-// acceptCommand is the command that shows the host's key and asks whether to record it. Unlike ssh-keyscan
-// it knows aliases, jump hosts and the file for the key.
+// acceptCommand returns the ssh command line that shows the host's key and asks the user whether to record it. Unlike
+// ssh-keyscan, it respects aliases, jump hosts and the configured known_hosts file.
 func (h *Host) acceptCommand(ctx context.Context) string {
 	var options []string
 	settings := h.settings(ctx)

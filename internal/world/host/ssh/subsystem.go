@@ -15,8 +15,8 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// Subsystem is an ssh process with a connection of its own, whose pipes lead to a subsystem of a
-// server, such as sftp. It needs no shell there.
+// Subsystem is an ssh process with its own connection to a subsystem of a server, such as sftp. In and Out are the
+// subsystem's input and output. The server does not need to provide a shell.
 type Subsystem struct {
 	In  io.WriteCloser
 	Out io.Reader
@@ -28,7 +28,8 @@ type Subsystem struct {
 	done chan struct{}
 }
 
-// StartSubsystem starts ssh with the options of every other connection. It does not wait for the login.
+// StartSubsystem starts ssh for the named subsystem, with the same options as all other connections. It does not wait
+// for the login.
 func StartSubsystem(t Target, o Options, name string) (*Subsystem, error) {
 	if err := t.validate(); err != nil {
 		return nil, err
@@ -38,15 +39,17 @@ func StartSubsystem(t Target, o Options, name string) (*Subsystem, error) {
 	pool.defaultCiphers = pool.readDefaultCiphers
 	s := &Subsystem{host: newHost(pool, t, 0), log: newReadyLog(new(atomic.Bool)), done: make(chan struct{})}
 	args := s.host.connectionArgs(o.ConnectTimeout, "ControlMaster=no", "ControlPath=none", "LogLevel=DEBUG1")
-	s.cmd = exec.Command(o.Program, slices.Concat([]string{"-s"}, s.host.cipherArgs(context.Background()), args, []string{name})...)
+	args = slices.Concat([]string{"-s"}, s.host.cipherArgs(context.Background()), args, []string{name})
+	s.cmd = exec.Command(o.Program, args...)
 	detach(s.cmd)
-	s.cmd.WaitDelay = time.Second // a ProxyCommand may outlive ssh and hold stderr
+	s.cmd.WaitDelay = time.Second // A ProxyCommand may outlive ssh and keep stderr open.
 	out, outW, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	defer outW.Close()
-	s.Out, s.out, s.cmd.Stdout, s.cmd.Stderr = out, out, outW, s.log
+	s.Out, s.out = out, out
+	s.cmd.Stdout, s.cmd.Stderr = outW, s.log
 	if s.In, err = s.cmd.StdinPipe(); err == nil {
 		WidenPipe(out)
 		if in, isFile := s.In.(syscall.Conn); isFile {
@@ -65,7 +68,8 @@ func StartSubsystem(t Target, o Options, name string) (*Subsystem, error) {
 	return s, nil
 }
 
-// Close lets ssh end by itself, and kills it when it does not. It may be called more than once.
+// Close closes the subsystem's input, and kills ssh if it does not exit within a second. It may be called more than
+// once.
 func (s *Subsystem) Close() {
 	_ = s.In.Close()
 	select {
@@ -77,7 +81,7 @@ func (s *Subsystem) Close() {
 	_ = s.out.Close()
 }
 
-// Failure returns the kind of failure that ssh has reported, and its last message. Call it after Close.
+// Failure returns the classified error that ssh's log shows, and ssh's last message. Call it after Close.
 func (s *Subsystem) Failure() (failure *Error, message string) {
 	log := s.log.String()
 	return s.host.classify(context.Background(), log), words.LastLine(sshMessages(log))
