@@ -9,17 +9,18 @@ import "context"
 // A run requests a heartbeat by clearing IsQuiet. That leaves an ordinary record, which another run takes over once the
 // record has not changed for state.LockStale. The holder answers by increasing Beat and setting IsQuiet again.
 
-// withRequest returns the record's stored value with IsQuiet cleared, which asks the lock's holder for a heartbeat.
-func (r record) withRequest() string {
+// encodeWithHeartbeatRequest returns the record's stored value with IsQuiet cleared, which asks the lock's holder for a
+// heartbeat.
+func (r record) encodeWithHeartbeatRequest() string {
 	r.IsQuiet = false
 	return r.String()
 }
 
 // RequestHeartbeat asks the holder of a quiet lock, which rarely writes heartbeats, to show that it is alive. It does
 // not wait for the answer. If the holder does not answer, observations report it as dead after state.LockStale.
-func RequestHeartbeat(ctx context.Context, at Place) error {
-	return at.Change(ctx, func(value string) (string, bool) {
+func RequestHeartbeat(ctx context.Context, store Place) error {
+	return store.Change(ctx, func(value string) (string, bool) {
 		old := parse(value)
-		return old.withRequest(), old.IsQuiet
+		return old.encodeWithHeartbeatRequest(), old.IsQuiet
 	})
 }

@@ -78,7 +78,7 @@ func claim(ctx context.Context, at Place, o Options, seen *watch) (mine record, 
 	err = at.Change(ctx, func(value string) (string, bool) {
 		old := parse(value)
 		if old.IsQuiet { // neither the request nor the silence before it says anything about the holder
-			value = old.withRequest()
+			value = old.encodeWithHeartbeatRequest()
 			seen.restart(time.Now())
 		}
 		still := seen.look(value, time.Now())

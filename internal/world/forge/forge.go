@@ -82,8 +82,8 @@ type Comment struct {
 	EditedAt time.Time
 }
 
-// statusContext is the context name of the commit statuses in which commit notes are stored on GitHub and Gitea.
-const statusContext = "requeen/digest"
+// commitStatusContext is the context name of the commit statuses in which commit notes are stored on GitHub and Gitea.
+const commitStatusContext = "requeen/digest"
 
 // pageSize is the largest number of items per page that all forges allow by default.
 const pageSize = 50
@@ -98,7 +98,7 @@ func connect(job Job, token string, t *transport) (Client, error) {
 	if err != nil || address.Host == "" {
 		return nil, fmt.Errorf("the runner gives %q as the address of %s, which is not a URL", job.URL, job.Forge)
 	}
-	t.forge, t.host = job.Forge, address.Host
+	t.forge, t.allowedHost = job.Forge, address.Host
 	switch job.Forge {
 	case GitLab:
 		return newGitLab(job, token, t)
@@ -108,8 +108,9 @@ func connect(job Job, token string, t *transport) (Client, error) {
 	return newGitHub(job, address, token, t), nil
 }
 
-// allPages returns the items of all pages. It calls list with page 1, and then with each next page until that is 0.
-func allPages[T any](list func(page int) (items []T, next int, err error)) ([]T, error) {
+// fetchAllPages returns the items of all pages. It calls list with page 1, and then with each next page until that is
+// 0.
+func fetchAllPages[T any](list func(page int) (items []T, next int, err error)) ([]T, error) {
 	var all []T
 	for page := 1; page != 0; {
 		items, next, err := list(page)
@@ -121,8 +122,8 @@ func allPages[T any](list func(page int) (items []T, next int, err error)) ([]T,
 	return all, nil
 }
 
-// valueOf dereferences pointer. It returns the zero value for nil, which is a field that an API response omits.
-func valueOf[T any](pointer *T) (value T) {
+// valueOrZero dereferences pointer. It returns the zero value for nil, which is a field that an API response omits.
+func valueOrZero[T any](pointer *T) (value T) {
 	if pointer != nil {
 		value = *pointer
 	}

@@ -10,35 +10,35 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// giteaActionsUser is the ID of the built-in account that owns a CI job's token, on both Gitea and Forgejo.
-const giteaActionsUser = -2
+// giteaActionsUserID is the ID of the built-in account that owns a CI job's token, on both Gitea and Forgejo.
+const giteaActionsUserID = -2
 
 type giteaClient struct {
 	*transport
 	sdk         *gitea.Client
-	owner, name string
+	owner, repo string
 }
 
 func newGitea(job Job, token string, t *transport) (Client, error) {
 	// The empty version turns off the SDK's version checks, because Forgejo has its own version numbers.
 	sdk, err := gitea.NewClient(job.URL,
-		gitea.SetToken(token), gitea.SetHTTPClient(t.client()), gitea.SetGiteaVersion(""))
+		gitea.SetToken(token), gitea.SetHTTPClient(t.httpClient()), gitea.SetGiteaVersion(""))
 	owner, name, _ := strings.Cut(job.Repository, "/")
-	return &giteaClient{transport: t, sdk: sdk, owner: owner, name: name}, err
+	return &giteaClient{transport: t, sdk: sdk, owner: owner, repo: name}, err
 }
 
-func (c *giteaClient) api(ctx context.Context) *gitea.Client {
+func (c *giteaClient) sdkWithContext(ctx context.Context) *gitea.Client {
 	c.sdk.SetContext(ctx)
 	return c.sdk
 }
 
-// giteaPages returns the items of all pages, and identifies each item by key. It stops at the first page without a new
-// item, because some endpoints send no Link header and some ignore the page number.
-func giteaPages[T any, K comparable](
+// fetchGiteaPages returns the items of all pages, and identifies each item by key. It stops at the first page without a
+// new item, because some endpoints send no Link header and some ignore the page number.
+func fetchGiteaPages[T any, K comparable](
 	key func(T) K, list func(gitea.ListOptions) ([]T, *gitea.Response, error),
 ) ([]T, error) {
 	seen := map[K]bool{}
-	return allPages(func(page int) (added []T, next int, err error) {
+	return fetchAllPages(func(page int) (added []T, next int, err error) {
 		items, _, err := list(gitea.ListOptions{Page: page, PageSize: pageSize})
 		for _, item := range items {
 			if !seen[key(item)] {
@@ -52,42 +52,42 @@ func giteaPages[T any, K comparable](
 }
 
 func (c *giteaClient) DefaultBranch(ctx context.Context) (Branch, error) {
-	repository, _, err := c.api(ctx).GetRepo(c.owner, c.name)
+	repository, _, err := c.sdkWithContext(ctx).GetRepo(c.owner, c.repo)
 	if err != nil {
 		return Branch{}, err
 	}
-	branch, _, err := c.api(ctx).GetRepoBranch(c.owner, c.name, repository.DefaultBranch)
-	return Branch{Name: repository.DefaultBranch, Commit: valueOf(valueOf(branch).Commit).ID}, err
+	branch, _, err := c.sdkWithContext(ctx).GetRepoBranch(c.owner, c.repo, repository.DefaultBranch)
+	return Branch{Name: repository.DefaultBranch, Commit: valueOrZero(valueOrZero(branch).Commit).ID}, err
 }
 
-func fromGitea(p *gitea.PullRequest) PullRequest {
+func pullRequestFromGitea(p *gitea.PullRequest) PullRequest {
 	return PullRequest{
-		Number: p.Index, Author: valueOf(p.Poster).UserName, Head: valueOf(p.Head).Sha, Target: valueOf(p.Base).Ref,
-		IsOpen: p.State == gitea.StateOpen, MergeCommit: valueOf(p.MergedCommitID), MergedAt: valueOf(p.Merged),
+		Number: p.Index, Author: valueOrZero(p.Poster).UserName, Head: valueOrZero(p.Head).Sha, Target: valueOrZero(p.Base).Ref,
+		IsOpen: p.State == gitea.StateOpen, MergeCommit: valueOrZero(p.MergedCommitID), MergedAt: valueOrZero(p.Merged),
 	}
 }
 
 func (c *giteaClient) PullRequest(ctx context.Context, number int64) (PullRequest, error) {
-	pull, _, err := c.api(ctx).GetPullRequest(c.owner, c.name, number)
+	pull, _, err := c.sdkWithContext(ctx).GetPullRequest(c.owner, c.repo, number)
 	if err != nil {
 		return PullRequest{}, err
 	}
-	return fromGitea(pull), nil
+	return pullRequestFromGitea(pull), nil
 }
 
 func (c *giteaClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error) {
-	pulls, _, err := c.api(ctx).ListRepoPullRequests(c.owner, c.name, gitea.ListPullRequestsOptions{
+	pulls, _, err := c.sdkWithContext(ctx).ListRepoPullRequests(c.owner, c.repo, gitea.ListPullRequestsOptions{
 		State: gitea.StateClosed, Sort: "recentupdate", ListOptions: gitea.ListOptions{Page: 1, PageSize: pageSize},
 	})
 	pulls = lists.Filter(pulls, func(p *gitea.PullRequest) bool { return p != nil && p.HasMerged })
-	return lists.Map(pulls, fromGitea), err
+	return lists.Map(pulls, pullRequestFromGitea), err
 }
 
 func (c *giteaClient) ChangedFiles(ctx context.Context, number int64) (changed []ChangedFile, err error) {
-	files, err := giteaPages(func(file *gitea.ChangedFile) string { return file.Filename },
+	files, err := fetchGiteaPages(func(file *gitea.ChangedFile) string { return file.Filename },
 		func(page gitea.ListOptions) ([]*gitea.ChangedFile, *gitea.Response, error) {
 			options := gitea.ListPullRequestFilesOptions{ListOptions: page}
-			return c.api(ctx).ListPullRequestFiles(c.owner, c.name, number, options)
+			return c.sdkWithContext(ctx).ListPullRequestFiles(c.owner, c.repo, number, options)
 		})
 	for _, file := range files {
 		isOnlyRenamed := file.Status == "renamed" && file.Changes == 0
@@ -102,15 +102,15 @@ func (c *giteaClient) ChangedFiles(ctx context.Context, number int64) (changed [
 // Approvals returns a pull request's current approvals by users with write access. It relies on each review's
 // "official" field, because a job's token may not read a user's permissions.
 func (c *giteaClient) Approvals(ctx context.Context, number int64) (approvals []Approval, err error) {
-	reviews, err := giteaPages(func(review *gitea.PullReview) int64 { return review.ID },
+	reviews, err := fetchGiteaPages(func(review *gitea.PullReview) int64 { return review.ID },
 		func(page gitea.ListOptions) ([]*gitea.PullReview, *gitea.Response, error) {
-			return c.api(ctx).ListPullReviews(c.owner, c.name, number, gitea.ListPullReviewsOptions{ListOptions: page})
+			return c.sdkWithContext(ctx).ListPullReviews(c.owner, c.repo, number, gitea.ListPullReviewsOptions{ListOptions: page})
 		})
 	for _, review := range reviews { // The reviews are in chronological order.
 		if review.State != gitea.ReviewStateApproved && review.State != gitea.ReviewStateRequestChanges {
 			continue
 		}
-		user := valueOf(review.Reviewer).UserName
+		user := valueOrZero(review.Reviewer).UserName
 		approvals = slices.DeleteFunc(approvals, func(a Approval) bool { return a.User == user })
 		if review.State == gitea.ReviewStateApproved && review.Official && !review.Dismissed {
 			approvals = append(approvals, Approval{User: user, Commit: review.CommitID, At: review.Submitted})
@@ -120,36 +120,36 @@ func (c *giteaClient) Approvals(ctx context.Context, number int64) (approvals []
 }
 
 func (c *giteaClient) Comments(ctx context.Context, number int64) ([]Comment, error) {
-	comments, err := giteaPages(func(comment *gitea.Comment) int64 { return comment.ID },
+	comments, err := fetchGiteaPages(func(comment *gitea.Comment) int64 { return comment.ID },
 		func(page gitea.ListOptions) ([]*gitea.Comment, *gitea.Response, error) {
-			return c.api(ctx).ListIssueComments(c.owner, c.name, number, gitea.ListIssueCommentOptions{ListOptions: page})
+			return c.sdkWithContext(ctx).ListIssueComments(c.owner, c.repo, number, gitea.ListIssueCommentOptions{ListOptions: page})
 		})
 	return lists.Map(comments, func(comment *gitea.Comment) Comment {
-		isOwn := valueOf(comment.Poster).ID == giteaActionsUser
+		isOwn := valueOrZero(comment.Poster).ID == giteaActionsUserID
 		return Comment{ID: comment.ID, Body: comment.Body, EditedAt: comment.Updated, IsOwn: isOwn}
 	}), err
 }
 
 func (c *giteaClient) CreateComment(ctx context.Context, number int64, body string) (int64, error) {
-	comment, _, err := c.api(ctx).CreateIssueComment(c.owner, c.name, number, gitea.CreateIssueCommentOption{Body: body})
-	return valueOf(comment).ID, err
+	comment, _, err := c.sdkWithContext(ctx).CreateIssueComment(c.owner, c.repo, number, gitea.CreateIssueCommentOption{Body: body})
+	return valueOrZero(comment).ID, err
 }
 
 func (c *giteaClient) EditComment(ctx context.Context, _, id int64, body string) error {
-	_, _, err := c.api(ctx).EditIssueComment(c.owner, c.name, id, gitea.EditIssueCommentOption{Body: body})
+	_, _, err := c.sdkWithContext(ctx).EditIssueComment(c.owner, c.repo, id, gitea.EditIssueCommentOption{Body: body})
 	return err
 }
 
 func (c *giteaClient) CommitNotes(ctx context.Context, commit string) ([]string, error) {
-	statuses, err := giteaPages(func(status *gitea.Status) int64 { return status.ID },
+	statuses, err := fetchGiteaPages(func(status *gitea.Status) int64 { return status.ID },
 		func(page gitea.ListOptions) ([]*gitea.Status, *gitea.Response, error) {
-			return c.api(ctx).ListStatuses(c.owner, c.name, commit, gitea.ListStatusesOption{ListOptions: page})
+			return c.sdkWithContext(ctx).ListStatuses(c.owner, c.repo, commit, gitea.ListStatusesOption{ListOptions: page})
 		})
 	return lists.Map(statuses, func(status *gitea.Status) string { return status.Description }), err
 }
 
 func (c *giteaClient) AddCommitNote(ctx context.Context, commit, text string) error {
-	status := gitea.CreateStatusOption{State: gitea.StatusSuccess, Context: statusContext, Description: text}
-	_, _, err := c.api(ctx).CreateStatus(c.owner, c.name, commit, status)
+	status := gitea.CreateStatusOption{State: gitea.StatusSuccess, Context: commitStatusContext, Description: text}
+	_, _, err := c.sdkWithContext(ctx).CreateStatus(c.owner, c.repo, commit, status)
 	return err
 }

@@ -14,38 +14,38 @@ import (
 
 type gitHubClient struct {
 	*transport
-	// api returns a new GitHub client for each request. A client that has seen the rate limit run out would fail the
-	// next request itself, instead of letting the transport wait.
-	api         func() *github.Client
-	owner, name string
+	// newAPIClient returns a new GitHub client for each request. A client that has seen the rate limit run out would
+	// fail the next request itself, instead of letting the transport wait.
+	newAPIClient func() *github.Client
+	owner, repo  string
 }
 
 func newGitHub(job Job, address *url.URL, token string, t *transport) Client {
 	owner, name, _ := strings.Cut(job.Repository, "/")
-	return &gitHubClient{transport: t, owner: owner, name: name, api: func() *github.Client {
-		api := github.NewClient(t.client()).WithAuthToken(token)
+	return &gitHubClient{transport: t, owner: owner, repo: name, newAPIClient: func() *github.Client {
+		api := github.NewClient(t.httpClient()).WithAuthToken(token)
 		api.BaseURL, api.UploadURL = address, address
 		return api
 	}}
 }
 
-func gitHubPages[T any](list func(github.ListOptions) ([]T, *github.Response, error)) ([]T, error) {
-	return allPages(func(page int) ([]T, int, error) {
+func fetchGitHubPages[T any](list func(github.ListOptions) ([]T, *github.Response, error)) ([]T, error) {
+	return fetchAllPages(func(page int) ([]T, int, error) {
 		items, response, err := list(github.ListOptions{Page: page, PerPage: pageSize})
-		return items, valueOf(response).NextPage, err
+		return items, valueOrZero(response).NextPage, err
 	})
 }
 
 func (c *gitHubClient) DefaultBranch(ctx context.Context) (Branch, error) {
-	repository, _, err := c.api().Repositories.Get(ctx, c.owner, c.name)
+	repository, _, err := c.newAPIClient().Repositories.Get(ctx, c.owner, c.repo)
 	if err != nil {
 		return Branch{}, err
 	}
-	ref, _, err := c.api().Git.GetRef(ctx, c.owner, c.name, "heads/"+repository.GetDefaultBranch())
+	ref, _, err := c.newAPIClient().Git.GetRef(ctx, c.owner, c.repo, "heads/"+repository.GetDefaultBranch())
 	return Branch{Name: repository.GetDefaultBranch(), Commit: ref.GetObject().GetSHA()}, err
 }
 
-func fromGitHub(p *github.PullRequest) PullRequest {
+func pullRequestFromGitHub(p *github.PullRequest) PullRequest {
 	return PullRequest{
 		Number: int64(p.GetNumber()), Author: p.GetUser().GetLogin(),
 		Head: p.GetHead().GetSHA(), Target: p.GetBase().GetRef(),
@@ -54,20 +54,20 @@ func fromGitHub(p *github.PullRequest) PullRequest {
 }
 
 func (c *gitHubClient) PullRequest(ctx context.Context, number int64) (PullRequest, error) {
-	pull, _, err := c.api().PullRequests.Get(ctx, c.owner, c.name, int(number))
-	return fromGitHub(pull), err
+	pull, _, err := c.newAPIClient().PullRequests.Get(ctx, c.owner, c.repo, int(number))
+	return pullRequestFromGitHub(pull), err
 }
 
 func (c *gitHubClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error) {
-	pulls, _, err := c.api().PullRequests.List(ctx, c.owner, c.name, &github.PullRequestListOptions{
+	pulls, _, err := c.newAPIClient().PullRequests.List(ctx, c.owner, c.repo, &github.PullRequestListOptions{
 		State: "closed", Sort: "updated", Direction: "desc", ListOptions: github.ListOptions{PerPage: pageSize},
 	})
-	return lists.Filter(lists.Map(pulls, fromGitHub), PullRequest.isMerged), err
+	return lists.Filter(lists.Map(pulls, pullRequestFromGitHub), PullRequest.isMerged), err
 }
 
 func (c *gitHubClient) ChangedFiles(ctx context.Context, number int64) (changed []ChangedFile, err error) {
-	files, err := gitHubPages(func(page github.ListOptions) ([]*github.CommitFile, *github.Response, error) {
-		return c.api().PullRequests.ListFiles(ctx, c.owner, c.name, int(number), &page)
+	files, err := fetchGitHubPages(func(page github.ListOptions) ([]*github.CommitFile, *github.Response, error) {
+		return c.newAPIClient().PullRequests.ListFiles(ctx, c.owner, c.repo, int(number), &page)
 	})
 	for _, file := range files {
 		isOnlyRenamed := file.GetStatus() == "renamed" && file.GetChanges() == 0
@@ -80,8 +80,8 @@ func (c *gitHubClient) ChangedFiles(ctx context.Context, number int64) (changed 
 }
 
 func (c *gitHubClient) Approvals(ctx context.Context, number int64) (approvals []Approval, err error) {
-	reviews, err := gitHubPages(func(page github.ListOptions) ([]*github.PullRequestReview, *github.Response, error) {
-		return c.api().PullRequests.ListReviews(ctx, c.owner, c.name, int(number), &page)
+	reviews, err := fetchGitHubPages(func(page github.ListOptions) ([]*github.PullRequestReview, *github.Response, error) {
+		return c.newAPIClient().PullRequests.ListReviews(ctx, c.owner, c.repo, int(number), &page)
 	})
 	if err != nil {
 		return nil, err
@@ -96,7 +96,7 @@ func (c *gitHubClient) Approvals(ctx context.Context, number int64) (approvals [
 		}
 	}
 	for _, user := range slices.Sorted(maps.Keys(current)) {
-		level, _, err := c.api().Repositories.GetPermissionLevel(ctx, c.owner, c.name, user)
+		level, _, err := c.newAPIClient().Repositories.GetPermissionLevel(ctx, c.owner, c.repo, user)
 		if err != nil && !isNotFound(err) {
 			return nil, err
 		}
@@ -108,9 +108,9 @@ func (c *gitHubClient) Approvals(ctx context.Context, number int64) (approvals [
 }
 
 func (c *gitHubClient) Comments(ctx context.Context, number int64) ([]Comment, error) {
-	comments, err := gitHubPages(func(page github.ListOptions) ([]*github.IssueComment, *github.Response, error) {
+	comments, err := fetchGitHubPages(func(page github.ListOptions) ([]*github.IssueComment, *github.Response, error) {
 		options := &github.IssueListCommentsOptions{ListOptions: page}
-		return c.api().Issues.ListComments(ctx, c.owner, c.name, int(number), options)
+		return c.newAPIClient().Issues.ListComments(ctx, c.owner, c.repo, int(number), options)
 	})
 	return lists.Map(comments, func(comment *github.IssueComment) Comment {
 		return Comment{
@@ -121,24 +121,24 @@ func (c *gitHubClient) Comments(ctx context.Context, number int64) ([]Comment, e
 }
 
 func (c *gitHubClient) CreateComment(ctx context.Context, number int64, body string) (int64, error) {
-	comment, _, err := c.api().Issues.CreateComment(ctx, c.owner, c.name, int(number), &github.IssueComment{Body: &body})
+	comment, _, err := c.newAPIClient().Issues.CreateComment(ctx, c.owner, c.repo, int(number), &github.IssueComment{Body: &body})
 	return comment.GetID(), err
 }
 
 func (c *gitHubClient) EditComment(ctx context.Context, _, id int64, body string) error {
-	_, _, err := c.api().Issues.EditComment(ctx, c.owner, c.name, id, &github.IssueComment{Body: &body})
+	_, _, err := c.newAPIClient().Issues.EditComment(ctx, c.owner, c.repo, id, &github.IssueComment{Body: &body})
 	return err
 }
 
 func (c *gitHubClient) CommitNotes(ctx context.Context, commit string) ([]string, error) {
-	statuses, err := gitHubPages(func(page github.ListOptions) ([]*github.RepoStatus, *github.Response, error) {
-		return c.api().Repositories.ListStatuses(ctx, c.owner, c.name, commit, &page)
+	statuses, err := fetchGitHubPages(func(page github.ListOptions) ([]*github.RepoStatus, *github.Response, error) {
+		return c.newAPIClient().Repositories.ListStatuses(ctx, c.owner, c.repo, commit, &page)
 	})
 	return lists.Map(statuses, (*github.RepoStatus).GetDescription), err
 }
 
 func (c *gitHubClient) AddCommitNote(ctx context.Context, commit, text string) error {
-	status := &github.RepoStatus{State: new("success"), Context: new(statusContext), Description: &text}
-	_, _, err := c.api().Repositories.CreateStatus(ctx, c.owner, c.name, commit, status)
+	status := &github.RepoStatus{State: new("success"), Context: new(commitStatusContext), Description: &text}
+	_, _, err := c.newAPIClient().Repositories.CreateStatus(ctx, c.owner, c.repo, commit, status)
 	return err
 }

@@ -14,20 +14,20 @@ type gitLabClient struct {
 	*transport
 	api     *gitlab.Client
 	project string
-	// ownID is the ID of the user who owns the API token. It is 0 until Comments looks it up.
-	ownID int64
+	// tokenUserID is the ID of the user who owns the API token. It is 0 until Comments looks it up.
+	tokenUserID int64
 }
 
 func newGitLab(job Job, token string, t *transport) (Client, error) {
 	api, err := gitlab.NewClient(token,
-		gitlab.WithBaseURL(job.URL), gitlab.WithHTTPClient(t.client()), gitlab.WithoutRetries())
+		gitlab.WithBaseURL(job.URL), gitlab.WithHTTPClient(t.httpClient()), gitlab.WithoutRetries())
 	return &gitLabClient{transport: t, api: api, project: job.Repository}, err
 }
 
-func gitLabPages[T any](list func(gitlab.ListOptions) ([]T, *gitlab.Response, error)) ([]T, error) {
-	return allPages(func(page int) ([]T, int, error) {
+func fetchGitLabPages[T any](list func(gitlab.ListOptions) ([]T, *gitlab.Response, error)) ([]T, error) {
+	return fetchAllPages(func(page int) ([]T, int, error) {
 		items, response, err := list(gitlab.ListOptions{Page: int64(page), PerPage: pageSize})
-		return items, int(valueOf(response).NextPage), err
+		return items, int(valueOrZero(response).NextPage), err
 	})
 }
 
@@ -37,13 +37,13 @@ func (c *gitLabClient) DefaultBranch(ctx context.Context) (Branch, error) {
 		return Branch{}, err
 	}
 	branch, _, err := c.api.Branches.GetBranch(c.project, project.DefaultBranch, gitlab.WithContext(ctx))
-	return Branch{Name: project.DefaultBranch, Commit: valueOf(valueOf(branch).Commit).ID}, err
+	return Branch{Name: project.DefaultBranch, Commit: valueOrZero(valueOrZero(branch).Commit).ID}, err
 }
 
-func fromGitLab(m *gitlab.BasicMergeRequest) PullRequest {
+func pullRequestFromGitLab(m *gitlab.BasicMergeRequest) PullRequest {
 	return PullRequest{
-		Number: m.IID, Author: valueOf(m.Author).Username, Head: m.SHA, Target: m.TargetBranch,
-		IsOpen: m.State == "opened", MergedAt: valueOf(m.MergedAt),
+		Number: m.IID, Author: valueOrZero(m.Author).Username, Head: m.SHA, Target: m.TargetBranch,
+		IsOpen: m.State == "opened", MergedAt: valueOrZero(m.MergedAt),
 		MergeCommit: cmp.Or(m.MergeCommitSHA, m.SquashCommitSHA, m.SHA), // A fast-forward has no merge commit.
 	}
 }
@@ -53,7 +53,7 @@ func (c *gitLabClient) PullRequest(ctx context.Context, number int64) (PullReque
 	if err != nil {
 		return PullRequest{}, err
 	}
-	return fromGitLab(&request.BasicMergeRequest), nil
+	return pullRequestFromGitLab(&request.BasicMergeRequest), nil
 }
 
 func (c *gitLabClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error) {
@@ -61,11 +61,11 @@ func (c *gitLabClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error
 		State: new("merged"), OrderBy: new("updated_at"), Sort: new("desc"),
 		ListOptions: gitlab.ListOptions{PerPage: pageSize},
 	}, gitlab.WithContext(ctx))
-	return lists.Filter(lists.Map(requests, fromGitLab), PullRequest.isMerged), err
+	return lists.Filter(lists.Map(requests, pullRequestFromGitLab), PullRequest.isMerged), err
 }
 
 func (c *gitLabClient) ChangedFiles(ctx context.Context, number int64) (changed []ChangedFile, err error) {
-	files, err := gitLabPages(func(page gitlab.ListOptions) ([]*gitlab.MergeRequestDiff, *gitlab.Response, error) {
+	files, err := fetchGitLabPages(func(page gitlab.ListOptions) ([]*gitlab.MergeRequestDiff, *gitlab.Response, error) {
 		page.PerPage = 0 // Use the default, because some GitLab releases fail on larger pages of diffs.
 		options := &gitlab.ListMergeRequestDiffsOptions{ListOptions: page}
 		return c.api.MergeRequests.ListMergeRequestDiffs(c.project, number, options, gitlab.WithContext(ctx))
@@ -87,17 +87,17 @@ func (c *gitLabClient) Approvals(ctx context.Context, number int64) (approvals [
 	if err != nil {
 		return nil, err
 	}
-	notes, err := c.notes(ctx, number)
+	notes, err := c.listMergeRequestNotes(ctx, number)
 	if err != nil {
 		return nil, err
 	}
 	approvedAt := map[int64]time.Time{}
 	for _, note := range notes {
 		if note.System && note.Body == "approved this merge request" {
-			approvedAt[note.Author.ID] = valueOf(note.CreatedAt)
+			approvedAt[note.Author.ID] = valueOrZero(note.CreatedAt)
 		}
 	}
-	versions, err := gitLabPages(func(page gitlab.ListOptions) ([]*gitlab.MergeRequestDiffVersion, *gitlab.Response, error) {
+	versions, err := fetchGitLabPages(func(page gitlab.ListOptions) ([]*gitlab.MergeRequestDiffVersion, *gitlab.Response, error) {
 		options := &gitlab.GetMergeRequestDiffVersionsOptions{ListOptions: page}
 		return c.api.MergeRequests.GetMergeRequestDiffVersions(c.project, number, options, gitlab.WithContext(ctx))
 	})
@@ -105,20 +105,21 @@ func (c *gitLabClient) Approvals(ctx context.Context, number int64) (approvals [
 		return nil, err
 	}
 	for _, approver := range current.ApprovedBy {
-		user := valueOf(approver.User)
+		user := valueOrZero(approver.User)
 		member, _, err := c.api.ProjectMembers.GetInheritedProjectMember(c.project, user.ID, gitlab.WithContext(ctx))
 		if err != nil && !isNotFound(err) {
 			return nil, err
 		}
-		if at := approvedAt[user.ID]; valueOf(member).AccessLevel >= gitlab.DeveloperPermissions {
-			approvals = append(approvals, Approval{User: user.Username, Commit: headAt(versions, at), At: at})
+		if at := approvedAt[user.ID]; valueOrZero(member).AccessLevel >= gitlab.DeveloperPermissions {
+			approvals = append(approvals, Approval{User: user.Username, Commit: headCommitAt(versions, at), At: at})
 		}
 	}
 	return approvals, nil
 }
 
-// headAt returns the head commit of the newest diff version that existed at the given time, or "" if there was none.
-func headAt(versions []*gitlab.MergeRequestDiffVersion, at time.Time) string {
+// headCommitAt returns the head commit of the newest diff version that existed at the given time, or "" if there was
+// none.
+func headCommitAt(versions []*gitlab.MergeRequestDiffVersion, at time.Time) string {
 	var newest gitlab.MergeRequestDiffVersion
 	for _, version := range versions {
 		if version.ID > newest.ID && version.CreatedAt != nil && !version.CreatedAt.After(at) {
@@ -128,8 +129,8 @@ func headAt(versions []*gitlab.MergeRequestDiffVersion, at time.Time) string {
 	return newest.HeadCommitSHA
 }
 
-func (c *gitLabClient) notes(ctx context.Context, number int64) ([]*gitlab.Note, error) {
-	return gitLabPages(func(page gitlab.ListOptions) ([]*gitlab.Note, *gitlab.Response, error) {
+func (c *gitLabClient) listMergeRequestNotes(ctx context.Context, number int64) ([]*gitlab.Note, error) {
+	return fetchGitLabPages(func(page gitlab.ListOptions) ([]*gitlab.Note, *gitlab.Response, error) {
 		options := &gitlab.ListMergeRequestNotesOptions{ListOptions: page, OrderBy: new("created_at"), Sort: new("asc")}
 		return c.api.Notes.ListMergeRequestNotes(c.project, number, options, gitlab.WithContext(ctx))
 	})
@@ -138,17 +139,17 @@ func (c *gitLabClient) notes(ctx context.Context, number int64) ([]*gitlab.Note,
 // Comments returns the comments of a merge request, without system notes. It leaves EditedAt zero, because a reaction
 // also changes a note's updated_at.
 func (c *gitLabClient) Comments(ctx context.Context, number int64) (comments []Comment, err error) {
-	if c.ownID == 0 {
+	if c.tokenUserID == 0 {
 		user, _, err := c.api.Users.CurrentUser(gitlab.WithContext(ctx))
 		if err != nil {
 			return nil, err
 		}
-		c.ownID = user.ID
+		c.tokenUserID = user.ID
 	}
-	notes, err := c.notes(ctx, number)
+	notes, err := c.listMergeRequestNotes(ctx, number)
 	for _, note := range notes {
 		if !note.System {
-			comments = append(comments, Comment{ID: note.ID, Body: note.Body, IsOwn: note.Author.ID == c.ownID})
+			comments = append(comments, Comment{ID: note.ID, Body: note.Body, IsOwn: note.Author.ID == c.tokenUserID})
 		}
 	}
 	return comments, err
@@ -157,7 +158,7 @@ func (c *gitLabClient) Comments(ctx context.Context, number int64) (comments []C
 func (c *gitLabClient) CreateComment(ctx context.Context, number int64, body string) (int64, error) {
 	options := &gitlab.CreateMergeRequestNoteOptions{Body: &body}
 	note, _, err := c.api.Notes.CreateMergeRequestNote(c.project, number, options, gitlab.WithContext(ctx))
-	return valueOf(note).ID, err
+	return valueOrZero(note).ID, err
 }
 
 func (c *gitLabClient) EditComment(ctx context.Context, number, id int64, body string) error {
@@ -169,7 +170,7 @@ func (c *gitLabClient) EditComment(ctx context.Context, number, id int64, body s
 // CommitNotes returns the texts of a commit's comments. Notes are stored as comments on GitLab, because a commit status
 // on a protected branch needs the right to push to that branch.
 func (c *gitLabClient) CommitNotes(ctx context.Context, commit string) ([]string, error) {
-	comments, err := gitLabPages(func(page gitlab.ListOptions) ([]*gitlab.CommitComment, *gitlab.Response, error) {
+	comments, err := fetchGitLabPages(func(page gitlab.ListOptions) ([]*gitlab.CommitComment, *gitlab.Response, error) {
 		options := &gitlab.GetCommitCommentsOptions{ListOptions: page}
 		return c.api.Commits.GetCommitComments(c.project, commit, options, gitlab.WithContext(ctx))
 	})

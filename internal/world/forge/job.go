@@ -54,7 +54,7 @@ type Job struct {
 
 // Detect returns the running CI job, as the runner's standard environment variables describe it.
 func Detect(getenv func(string) string) (Job, error) {
-	env := &environment{get: getenv}
+	env := &environment{getenv: getenv}
 	var job Job
 	switch {
 	case getenv("GITLAB_CI") == "true":
@@ -67,38 +67,38 @@ func Detect(getenv func(string) string) (Job, error) {
 	default:
 		return Job{}, errors.New("none of GITHUB_ACTIONS, GITLAB_CI, GITEA_ACTIONS and FORGEJO_ACTIONS is set")
 	}
-	return job, env.err
+	return job, env.firstErr
 }
 
 // environment reads the environment variables of a CI job, and keeps the first error that occurs.
 type environment struct {
-	get func(string) string
-	err error
+	getenv   func(string) string
+	firstErr error
 }
 
-func (e *environment) fail(err error) { e.err = cmp.Or(e.err, err) }
+func (e *environment) recordError(err error) { e.firstErr = cmp.Or(e.firstErr, err) }
 
-// require returns the value of an environment variable, and records an error if the value is empty.
-func (e *environment) require(name string) string {
-	if e.get(name) == "" {
-		e.fail(fmt.Errorf("the runner has not set %s", name))
+// requiredVariable returns the value of an environment variable, and records an error if the value is empty.
+func (e *environment) requiredVariable(name string) string {
+	if e.getenv(name) == "" {
+		e.recordError(fmt.Errorf("the runner has not set %s", name))
 	}
-	return e.get(name)
+	return e.getenv(name)
 }
 
-func (e *environment) event(variable string, known map[string]Event) Event {
-	event, isKnown := known[e.require(variable)]
+func (e *environment) parseEvent(variable string, known map[string]Event) Event {
+	event, isKnown := known[e.requiredVariable(variable)]
 	if !isKnown {
-		e.fail(fmt.Errorf("the event %q is not supported", e.get(variable)))
+		e.recordError(fmt.Errorf("the event %q is not supported", e.getenv(variable)))
 	}
 	return event
 }
 
 func (e *environment) gitLabJob() Job {
 	job := Job{
-		Forge: GitLab, URL: e.require("CI_API_V4_URL"), Repository: e.require("CI_PROJECT_ID"),
-		Workspace: e.require("CI_PROJECT_DIR"), Branch: e.get("CI_COMMIT_BRANCH"), Commit: e.require("CI_COMMIT_SHA"),
-		Event: e.event("CI_PIPELINE_SOURCE", map[string]Event{
+		Forge: GitLab, URL: e.requiredVariable("CI_API_V4_URL"), Repository: e.requiredVariable("CI_PROJECT_ID"),
+		Workspace: e.requiredVariable("CI_PROJECT_DIR"), Branch: e.getenv("CI_COMMIT_BRANCH"), Commit: e.requiredVariable("CI_COMMIT_SHA"),
+		Event: e.parseEvent("CI_PIPELINE_SOURCE", map[string]Event{
 			"merge_request_event": PullRequestEvent, "push": PushEvent, "schedule": ScheduleEvent,
 			"web": ManualEvent, "api": ManualEvent,
 		}),
@@ -106,21 +106,21 @@ func (e *environment) gitLabJob() Job {
 	if job.Event != PullRequestEvent {
 		return job
 	}
-	number, err := strconv.ParseInt(e.require("CI_MERGE_REQUEST_IID"), 10, 64)
-	e.fail(err)
+	number, err := strconv.ParseInt(e.requiredVariable("CI_MERGE_REQUEST_IID"), 10, 64)
+	e.recordError(err)
 	job.Number = number
 	// In a merged results pipeline, CI_COMMIT_SHA is a temporary merge, and this variable has the head.
-	job.Commit = cmp.Or(e.get("CI_MERGE_REQUEST_SOURCE_BRANCH_SHA"), job.Commit)
-	job.IsFork = e.require("CI_MERGE_REQUEST_SOURCE_PROJECT_ID") != e.require("CI_MERGE_REQUEST_PROJECT_ID")
+	job.Commit = cmp.Or(e.getenv("CI_MERGE_REQUEST_SOURCE_BRANCH_SHA"), job.Commit)
+	job.IsFork = e.requiredVariable("CI_MERGE_REQUEST_SOURCE_PROJECT_ID") != e.requiredVariable("CI_MERGE_REQUEST_PROJECT_ID")
 	return job
 }
 
 func (e *environment) actionsJob(kind Kind, urlVariable string) Job {
 	job := Job{
-		Forge: kind, URL: e.require(urlVariable), Repository: e.require("GITHUB_REPOSITORY"),
-		Workspace: e.require("GITHUB_WORKSPACE"), Commit: e.require("GITHUB_SHA"),
-		Branch: strings.TrimPrefix(e.require("GITHUB_REF"), "refs/heads/"),
-		Event: e.event("GITHUB_EVENT_NAME", map[string]Event{
+		Forge: kind, URL: e.requiredVariable(urlVariable), Repository: e.requiredVariable("GITHUB_REPOSITORY"),
+		Workspace: e.requiredVariable("GITHUB_WORKSPACE"), Commit: e.requiredVariable("GITHUB_SHA"),
+		Branch: strings.TrimPrefix(e.requiredVariable("GITHUB_REF"), "refs/heads/"),
+		Event: e.parseEvent("GITHUB_EVENT_NAME", map[string]Event{
 			"pull_request": PullRequestEvent, "push": PushEvent, "schedule": ScheduleEvent, "workflow_dispatch": ManualEvent,
 		}),
 	}
@@ -138,13 +138,13 @@ func (e *environment) actionsJob(kind Kind, urlVariable string) Job {
 			}
 		} `json:"pull_request"`
 	}
-	data, err := os.ReadFile(e.require("GITHUB_EVENT_PATH"))
-	e.fail(err)
+	data, err := os.ReadFile(e.requiredVariable("GITHUB_EVENT_PATH"))
+	e.recordError(err)
 	if json.Unmarshal(data, &payload) != nil || payload.PullRequest.Number == 0 {
-		e.fail(errors.New("the file of GITHUB_EVENT_PATH describes no pull request"))
+		e.recordError(errors.New("the file of GITHUB_EVENT_PATH describes no pull request"))
 	}
 	job.Number, job.Commit = payload.PullRequest.Number, payload.PullRequest.Head.SHA
-	job.IsDependabot = e.get("GITHUB_ACTOR") == "dependabot[bot]"
+	job.IsDependabot = e.getenv("GITHUB_ACTOR") == "dependabot[bot]"
 	job.IsFork = !strings.EqualFold(payload.PullRequest.Head.Repo.FullName, job.Repository)
 	return job
 }

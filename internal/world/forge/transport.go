@@ -45,27 +45,29 @@ func isNotFound(err error) bool {
 // transport is an http.RoundTripper that gives the three forges' client libraries the same retries and errors. It is
 // not safe for concurrent use.
 type transport struct {
-	forge      Kind
-	host       string
-	next       http.RoundTripper
-	log        io.Writer
-	after      func(time.Duration) <-chan time.Time
-	serverTime time.Time
+	forge       Kind
+	allowedHost string
+	next        http.RoundTripper
+	log         io.Writer
+	timeAfter   func(time.Duration) <-chan time.Time
+	serverTime  time.Time
 }
 
 func newTransport(log io.Writer) *transport {
 	next := http.DefaultTransport.(*http.Transport).Clone()
 	next.ResponseHeaderTimeout = responseTimeout
-	return &transport{next: next, log: log, after: time.After}
+	return &transport{next: next, log: log, timeAfter: time.After}
 }
 
-func (t *transport) client() *http.Client { return &http.Client{Transport: t, Timeout: requestTimeout} }
+func (t *transport) httpClient() *http.Client {
+	return &http.Client{Transport: t, Timeout: requestTimeout}
+}
 
 func (t *transport) ServerTime() time.Time { return t.serverTime }
 
 func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
-	if request.URL.Host != t.host {
-		return nil, fmt.Errorf("%s redirects to %s, but the token is only sent to %s", t.forge, request.URL.Host, t.host)
+	if request.URL.Host != t.allowedHost {
+		return nil, fmt.Errorf("%s redirects to %s, but the token is only sent to %s", t.forge, request.URL.Host, t.allowedHost)
 	}
 	ctx := request.Context()
 	var body []byte
@@ -77,7 +79,7 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 		}
 	}
 	for attempt := 1; ; attempt++ {
-		response, delay, failure := t.send(withBody(ctx, request, string(body)))
+		response, delay, failure := t.sendOnce(cloneWithBody(ctx, request, string(body)))
 		if failure == nil {
 			return response, nil
 		}
@@ -96,12 +98,12 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 		select {
 		case <-ctx.Done():
 			return nil, ctx.Err()
-		case <-t.after(delay):
+		case <-t.timeAfter(delay):
 		}
 	}
 }
 
-func withBody(ctx context.Context, request *http.Request, body string) *http.Request {
+func cloneWithBody(ctx context.Context, request *http.Request, body string) *http.Request {
 	clone := request.Clone(ctx)
 	clone.Body = nil
 	if body != "" {
@@ -110,8 +112,9 @@ func withBody(ctx context.Context, request *http.Request, body string) *http.Req
 	return clone
 }
 
-// send makes one attempt at a request. After a failure, it also returns how long the forge asks to wait before a retry.
-func (t *transport) send(request *http.Request) (*http.Response, time.Duration, *Error) {
+// sendOnce makes one attempt at a request. After a failure, it also returns how long the forge asks to wait before a
+// retry.
+func (t *transport) sendOnce(request *http.Request) (*http.Response, time.Duration, *Error) {
 	failure := &Error{Forge: t.forge, Request: request.Method + " " + request.URL.Host + request.URL.Path}
 	response, err := t.next.RoundTrip(request)
 	if err != nil {

@@ -45,7 +45,7 @@ func TestRetries(t *testing.T) {
 				defer server.Close()
 				var delays []time.Duration
 				retrying := newTransport(io.Discard)
-				retrying.after = func(d time.Duration) <-chan time.Time { delays = append(delays, d); return time.After(0) }
+				retrying.timeAfter = func(d time.Duration) <-chan time.Time { delays = append(delays, d); return time.After(0) }
 				client, err := connect(Job{Forge: kind, URL: server.URL, Repository: "team/swarm"}, "token", retrying)
 				if err != nil {
 					t.Fatal(err)

@@ -30,13 +30,14 @@ type AccessOf struct {
 // These patterns validate the keys and user names that hosts report. The values are written to SSH files on other
 // hosts, so nothing else may pass.
 var (
-	publicKey = regexp.MustCompile(`^[a-z][A-Za-z0-9@.-]* [A-Za-z0-9+/]+=*`)
-	loginName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@-]*$`)
+	publicKeyPattern = regexp.MustCompile(`^[a-z][A-Za-z0-9@.-]* [A-Za-z0-9+/]+=*`)
+	userNamePattern  = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@-]*$`)
 )
 
-// ownConfig is the format string of the ssh_config file that a schedule's runs use. The routes to nodes take precedence
-// over root's own configuration. An IdentityFile hides ssh's default keys, so the file names them again.
-const ownConfig = `# Of requeen: it is replaced and removed by the plan.
+// scheduleSSHConfigFormat is the format string of the ssh_config file that a schedule's runs use. The routes to nodes
+// take precedence over root's own configuration. An IdentityFile hides ssh's default keys, so the file names them
+// again.
+const scheduleSSHConfigFormat = `# Of requeen: it is replaced and removed by the plan.
 Include "%[1]s/nodes/*.conf"
 Include ~/.ssh/config /etc/ssh/ssh_config /usr/etc/ssh/ssh_config
 Match exec "test -f ~/.ssh/id_rsa"
@@ -49,9 +50,9 @@ Match all
   IdentityFile "%[1]s/key"
 `
 
-// routeConfig is the format string of a route: the ssh_config Host block with which a schedule reaches one node or SFTP
-// server. The host probe parses its first line.
-const routeConfig = `# %[2]s %[3]s %[4]s %[5]d
+// sshHostBlockFormat is the format string of a route: the ssh_config Host block with which a schedule reaches one node
+// or SFTP server. The host probe parses its first line.
+const sshHostBlockFormat = `# %[2]s %[3]s %[4]s %[5]d
 Host %[6]s
   HostName %[3]s
   User %[4]s
@@ -67,7 +68,7 @@ Host %[6]s
   GlobalKnownHostsFile /dev/null
 `
 
-func routeAlias(node string) string { return "requeen." + node }
+func sshAliasForNode(node string) string { return "requeen." + node }
 
 // OwnSSHConfig returns the path of the ssh_config file of the schedule that is installed in dir on this machine. It
 // returns "" if the schedule has no such file.
@@ -85,16 +86,16 @@ func OwnRoute(config, node string) string {
 	if _, err := os.Stat(filepath.Join(filepath.Dir(config), "nodes", node+".conf")); err != nil {
 		return ""
 	}
-	return routeAlias(node)
+	return sshAliasForNode(node)
 }
 
-func (h *Host) ownKeyDir(a AccessOf) string {
+func (h *Host) scheduleSSHDir(a AccessOf) string {
 	return h.pool.stateDir() + "/schedules/" + systemd.ScheduleName(a.Cluster, a.Backup) + "/ssh"
 }
 
-// changeAccess runs a script that changes a schedule's SSH access, and returns its output. The script gets the
+// runSSHAccessScript runs a script that changes a schedule's SSH access, and returns its output. The script gets the
 // schedule's name and guard values before args.
-func (h *Host) changeAccess(ctx context.Context, script string, a AccessOf, args ...string) (string, error) {
+func (h *Host) runSSHAccessScript(ctx context.Context, script string, a AccessOf, args ...string) (string, error) {
 	if !scheduleLabel.MatchString(a.Cluster) || !scheduleLabel.MatchString(a.Backup) {
 		return "", fmt.Errorf("host: %q and %q are not the labels of a schedule", a.Cluster, a.Backup)
 	}
@@ -111,8 +112,8 @@ func (h *Host) changeAccess(ctx context.Context, script string, a AccessOf, args
 
 // MakeKey creates a schedule's SSH key on the host unless it exists, and returns the public key.
 func (h *Host) MakeKey(ctx context.Context, a AccessOf) (string, error) {
-	out, err := h.changeAccess(ctx, scripts.OwnKey, a, "make", fmt.Sprintf(ownConfig, h.ownKeyDir(a)))
-	public := publicKey.FindString(out)
+	out, err := h.runSSHAccessScript(ctx, scripts.ManageScheduleKey, a, "make", fmt.Sprintf(scheduleSSHConfigFormat, h.scheduleSSHDir(a)))
+	public := publicKeyPattern.FindString(out)
 	if err == nil && public == "" {
 		err = fmt.Errorf("ssh-keygen on %s printed no public key", h.Target().Name)
 	}
@@ -121,7 +122,7 @@ func (h *Host) MakeKey(ctx context.Context, a AccessOf) (string, error) {
 
 // RemoveKey removes a schedule's SSH key from the host, along with the schedule's ssh_config entries.
 func (h *Host) RemoveKey(ctx context.Context, a AccessOf) error {
-	_, err := h.changeAccess(ctx, scripts.OwnKey, a, "remove")
+	_, err := h.runSSHAccessScript(ctx, scripts.ManageScheduleKey, a, "remove")
 	return err
 }
 
@@ -129,7 +130,7 @@ func (h *Host) RemoveKey(ctx context.Context, a AccessOf) error {
 // of hostKeys. PutRoute tries the login, and does not keep an entry that fails.
 func (h *Host) PutRoute(ctx context.Context, a AccessOf, r state.Route, hostKeys []string) error {
 	_, err := netip.ParseAddr(r.Address)
-	hasValidNames := scheduleLabel.MatchString(r.Node) && loginName.MatchString(r.User)
+	hasValidNames := scheduleLabel.MatchString(r.Node) && userNamePattern.MatchString(r.User)
 	if err != nil || !hasValidNames {
 		return fmt.Errorf("host: %q at %q as %q can't be written to ssh's configuration", r.Node, r.Address, r.User)
 	}
@@ -137,8 +138,8 @@ func (h *Host) PutRoute(ctx context.Context, a AccessOf, r state.Route, hostKeys
 	for _, key := range hostKeys {
 		known.WriteString(r.Address + " " + key + "\n")
 	}
-	config := fmt.Sprintf(routeConfig, h.ownKeyDir(a), r.Node, r.Address, r.User, r.Port, routeAlias(r.Node))
-	_, err = h.changeAccess(ctx, scripts.OwnKey, a, "route", r.Node, routeAlias(r.Node), config, known.String())
+	config := fmt.Sprintf(sshHostBlockFormat, h.scheduleSSHDir(a), r.Node, r.Address, r.User, r.Port, sshAliasForNode(r.Node))
+	_, err = h.runSSHAccessScript(ctx, scripts.ManageScheduleKey, a, "route", r.Node, sshAliasForNode(r.Node), config, known.String())
 	return err
 }
 
@@ -147,20 +148,20 @@ func (h *Host) RemoveRoute(ctx context.Context, a AccessOf, node string) error {
 	if !scheduleLabel.MatchString(node) {
 		return fmt.Errorf("host: %q is not the name of a node", node)
 	}
-	_, err := h.changeAccess(ctx, scripts.OwnKey, a, "forget", node)
+	_, err := h.runSSHAccessScript(ctx, scripts.ManageScheduleKey, a, "forget", node)
 	return err
 }
 
 // Grant adds a schedule's public key to the authorized_keys of user on this host, restricted to the address from. It
 // returns the public host keys of the host's sshd.
 func (h *Host) Grant(ctx context.Context, a AccessOf, user, from, public string) ([]string, error) {
-	if _, err := netip.ParseAddr(from); err != nil || !loginName.MatchString(user) {
+	if _, err := netip.ParseAddr(from); err != nil || !userNamePattern.MatchString(user) {
 		return nil, fmt.Errorf("host: no key can be authorized for the user %q from %q", user, from)
 	}
-	out, err := h.changeAccess(ctx, scripts.Grant, a, user, state.AuthorizedLine(a.Cluster, a.Backup, from, public))
+	out, err := h.runSSHAccessScript(ctx, scripts.UpdateAuthorizedKeys, a, user, state.AuthorizedLine(a.Cluster, a.Backup, from, public))
 	var hostKeys []string
 	for line := range strings.Lines(out) {
-		if key := publicKey.FindString(line); key != "" {
+		if key := publicKeyPattern.FindString(line); key != "" {
 			hostKeys = append(hostKeys, key)
 		}
 	}
@@ -169,13 +170,13 @@ func (h *Host) Grant(ctx context.Context, a AccessOf, user, from, public string)
 
 // Revoke removes a schedule's key from authorized_keys on this host.
 func (h *Host) Revoke(ctx context.Context, a AccessOf) error {
-	_, err := h.changeAccess(ctx, scripts.Grant, a, "", "")
+	_, err := h.runSSHAccessScript(ctx, scripts.UpdateAuthorizedKeys, a, "", "")
 	return err
 }
 
-// parseAccess returns the host's SSH login and the schedules' keys, routes and authorized_keys lines. It reads them
+// parseSSHAccess returns the host's SSH login and the schedules' keys, routes and authorized_keys lines. It reads them
 // from the lines that the shell function list_access prints as part of a probe's output.
-func parseAccess(text string) (a state.Access) {
+func parseSSHAccess(text string) (a state.Access) {
 	for line := range strings.SplitSeq(text, "\n") {
 		key, value, _ := strings.Cut(line, "=")
 		first, rest, _ := strings.Cut(value, " ")
@@ -188,7 +189,7 @@ func parseAccess(text string) (a state.Access) {
 			user, authorized, _ := strings.Cut(rest, " ")
 			a.Grants = append(a.Grants, state.Grant{Cluster: cluster, Backup: backup, User: user, Line: authorized})
 		case "access.key":
-			a.Keys = append(a.Keys, state.ScheduleKey{Cluster: cluster, Backup: backup, Public: publicKey.FindString(rest)})
+			a.Keys = append(a.Keys, state.ScheduleKey{Cluster: cluster, Backup: backup, Public: publicKeyPattern.FindString(rest)})
 		case "access.route":
 			if f := strings.Fields(value); len(f) >= 4 && len(a.Keys) > 0 {
 				port, _ := strconv.Atoi(f[3])

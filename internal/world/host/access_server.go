@@ -23,7 +23,7 @@ type ServerLogin struct {
 	IsCA bool
 }
 
-var serverName = regexp.MustCompile(`^[\w:][\w.:-]*$`)
+var serverNamePattern = regexp.MustCompile(`^[\w:][\w.:-]*$`)
 
 // ServerRoute returns the name under which a schedule stores its ssh_config entry for an SFTP server. The name can't
 // collide with a node's name.
@@ -32,8 +32,8 @@ func ServerRoute(alias string) string { return "sftp:" + alias }
 // PutServerRoute adds an ssh_config entry with which a schedule's runs on this host reach an SFTP server. It tries the
 // login, and does not keep an entry that fails. The runs then use root's own SSH configuration.
 func (h *Host) PutServerRoute(ctx context.Context, a AccessOf, l ServerLogin) error {
-	isKey := l.HostKey != "" && publicKey.FindString(l.HostKey) == l.HostKey
-	hasValidNames := serverName.MatchString(l.Alias) && serverName.MatchString(l.Host) && loginName.MatchString(l.User)
+	isKey := l.HostKey != "" && publicKeyPattern.FindString(l.HostKey) == l.HostKey
+	hasValidNames := serverNamePattern.MatchString(l.Alias) && serverNamePattern.MatchString(l.Host) && userNamePattern.MatchString(l.User)
 	if !hasValidNames || !isKey {
 		return fmt.Errorf("%q at %q as %q can't be written to ssh's configuration", l.Alias, l.Host, l.User)
 	}
@@ -42,25 +42,25 @@ func (h *Host) PutServerRoute(ctx context.Context, a AccessOf, l ServerLogin) er
 		known = "@cert-authority " + known
 	}
 	name := ServerRoute(l.Alias)
-	config := fmt.Sprintf(routeConfig, h.ownKeyDir(a), name, l.Host, l.User, l.Port, l.Alias)
-	_, err := h.changeAccess(ctx, scripts.OwnKey, a, "route", name, l.Alias, config, known, "sftp")
+	config := fmt.Sprintf(sshHostBlockFormat, h.scheduleSSHDir(a), name, l.Host, l.User, l.Port, l.Alias)
+	_, err := h.runSSHAccessScript(ctx, scripts.ManageScheduleKey, a, "route", name, l.Alias, config, known, "sftp")
 	return err
 }
 
-// SFTPTrial is the result of an attempt by a host's root user to log in to an SFTP server.
-type SFTPTrial struct {
+// SFTPLoginResult is the result of an attempt by a host's root user to log in to an SFTP server.
+type SFTPLoginResult struct {
 	// Failure is ssh's last error message, or "" if the login works.
 	Failure string
 	// Answered reports whether the server was reached, even if the login or the host key check then failed.
 	Answered bool
 }
 
-const sftpTrialScript = `timeout 30 ssh -n -s -o BatchMode=yes -o StrictHostKeyChecking=yes -o UpdateHostKeys=no -o ControlPath=none \
+const sftpLoginScript = `timeout 30 ssh -n -s -o BatchMode=yes -o StrictHostKeyChecking=yes -o UpdateHostKeys=no -o ControlPath=none \
 	-o ConnectTimeout=10 -o LogLevel=ERROR "$@" sftp 2>&1 >/dev/null && echo works || true`
 
 // TrySFTP tries to log in from the host to an SFTP server, with root's own keys and SSH configuration. It changes
 // nothing.
-func (h *Host) TrySFTP(ctx context.Context, server ssh.Target) (SFTPTrial, error) {
+func (h *Host) TrySFTP(ctx context.Context, server ssh.Target) (SFTPLoginResult, error) {
 	var args []string
 	if server.User != "" {
 		args = append(args, "-l", server.User)
@@ -68,17 +68,17 @@ func (h *Host) TrySFTP(ctx context.Context, server ssh.Target) (SFTPTrial, error
 	if server.Port != 0 {
 		args = append(args, "-p", strconv.Itoa(server.Port))
 	}
-	out, err := h.Output(ctx, ssh.Command{Script: sftpTrialScript, Args: append(args, "--", server.Host), Root: true})
+	out, err := h.Output(ctx, ssh.Command{Script: sftpLoginScript, Args: append(args, "--", server.Host), Root: true})
 	last := strings.TrimSpace(out)
 	last = strings.TrimSpace(last[strings.LastIndex(last, "\n")+1:])
 	switch {
 	case err != nil:
-		return SFTPTrial{}, err
+		return SFTPLoginResult{}, err
 	case last == "works":
-		return SFTPTrial{Answered: true}, nil
+		return SFTPLoginResult{Answered: true}, nil
 	case last == "":
-		return SFTPTrial{Failure: "no answer"}, nil
+		return SFTPLoginResult{Failure: "no answer"}, nil
 	}
 	isRefused := strings.Contains(out, "Host key verification failed") || strings.Contains(out, "Permission denied (")
-	return SFTPTrial{Failure: last, Answered: isRefused}, nil
+	return SFTPLoginResult{Failure: last, Answered: isRefused}, nil
 }

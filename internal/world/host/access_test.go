@@ -77,7 +77,7 @@ func (h *loginHost) observed() *state.Grant {
 	script := scripts.Join("first_line", "logins", "access") + "dir=$1; list_access"
 	text, err := h.Output(h.t.Context(), ssh.Command{Script: script, Args: []string{h.dir + "/state"}})
 	h.must(err)
-	access := parseAccess(text)
+	access := parseSSHAccess(text)
 	return access.Grant("prod", "state")
 }
 

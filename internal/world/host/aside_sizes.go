@@ -11,8 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// asideTime is how long a host may take to measure the former data that restores have set aside.
-const asideTime = 2 * time.Second
+// setAsideMeasureTimeout is how long a host may take to measure the former data that restores have set aside.
+const setAsideMeasureTimeout = 2 * time.Second
 
 // MeasureAsides sets Bytes for the directories of former data that finished restores have set aside. It measures them
 // with the function sizes. It skips unfinished restores, because their directories share files with the application, so
@@ -24,19 +24,19 @@ func MeasureAsides(
 	if len(finished) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*asideTime)
+	ctx, cancel := context.WithTimeout(ctx, 2*setAsideMeasureTimeout)
 	defer cancel()
-	counted := sizes(ctx, lists.Map(finished, func(a state.SetAside) string { return a.Path }), asideTime)
+	counted := sizes(ctx, lists.Map(finished, func(a state.SetAside) string { return a.Path }), setAsideMeasureTimeout)
 	for i, a := range asides {
 		asides[i].Bytes = max(a.Bytes, counted[a.Path])
 	}
 }
 
-// roomRemedy returns the advice for an error about too little disk space on the host. The advice mentions any data that
-// earlier restores have set aside.
-func (h *Host) roomRemedy(ctx context.Context) string {
-	lines := h.linesUntil(ctx, ssh.Command{
-		Script: scripts.List + "dir=$1; list_data_asides", Args: []string{h.pool.stateDir()}, Root: true,
+// freeSpaceAdvice returns the advice for an error about too little disk space on the host. The advice mentions any data
+// that earlier restores have set aside.
+func (h *Host) freeSpaceAdvice(ctx context.Context) string {
+	lines := h.outputLinesIgnoringErrors(ctx, ssh.Command{
+		Script: scripts.ListPrelude + "dir=$1; list_data_asides", Args: []string{h.pool.stateDir()}, Root: true,
 	})
 	// Lines without the prefix have fewer fields, so parseDataAsides skips them.
 	asides := parseDataAsides(lists.Map(lines, func(line string) string {

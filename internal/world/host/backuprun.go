@@ -169,7 +169,7 @@ func (b *BackupRun) meta(helper string) string {
 // ErrGuard, ErrToken, ErrRunInFlight, ErrNoRoom and ErrIncomplete, and what
 // b.Confirm gave.
 func (h *Host) BeginBackup(ctx context.Context, b BackupRun) error {
-	defer h.forgetProbe()
+	defer h.clearProbeCache()
 	if err := b.validate(); err != nil {
 		return err
 	}
@@ -187,7 +187,7 @@ func (h *Host) BeginBackup(ctx context.Context, b BackupRun) error {
 	}
 	ready := newConfirmation(ctx, b.Confirm)
 	return ready.end(h.refused(h.Run(ctx, ssh.Command{
-		Script: scripts.Begin,
+		Script: scripts.BeginBackupRun,
 		Args:   []string{h.pool.stateDir(), h.pool.runDir(), b.ID, b.meta(helper), scripts.BackupUnit},
 		Stdin:  io.MultiReader(strings.NewReader(sealed), ready, bytes.NewReader(bytes.TrimSpace(b.UnlockKey))),
 		Stdout: ready.asked, Root: true,
@@ -198,12 +198,12 @@ func (h *Host) BeginBackup(ctx context.Context, b BackupRun) error {
 // is removed. It refuses while the unit is at work (ErrUnitBusy) and while the
 // run has the engine stopped (ErrGuard).
 func (h *Host) RemoveRun(ctx context.Context, id string, token uint64) error {
-	defer h.forgetProbe()
+	defer h.clearProbeCache()
 	if err := errors.Join(checkName("backup ID", id), checkToken(token)); err != nil {
 		return err
 	}
 	return h.refused(h.Run(ctx, ssh.Command{
-		Script: scripts.Remove,
+		Script: scripts.RemoveBackupRun,
 		Args:   []string{h.pool.stateDir(), h.pool.runDir(), id, strconv.FormatUint(token, 10)},
 		Root:   true,
 	}))
@@ -215,7 +215,7 @@ func (h *Host) NoteDisk(ctx context.Context, swarmDir string) error {
 	if err := checkSwarmDir(swarmDir); err != nil {
 		return err
 	}
-	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.NoteDisk, Args: []string{h.pool.stateDir(), swarmDir}, Root: true}))
+	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.RecordSwarmDisk, Args: []string{h.pool.stateDir(), swarmDir}, Root: true}))
 }
 
 // StartEngine starts an engine that is stopped, by a cut run or whatever else,
@@ -229,7 +229,7 @@ func (h *Host) StartEngine(ctx context.Context, e EngineStart) error {
 		return err
 	}
 	c := ssh.Command{
-		Script: h.asksEngine() + scripts.Start,
+		Script: h.asksEngine() + scripts.StartEngine,
 		Args: []string{h.pool.stateDir(), e.MachineID, e.Cluster, strconv.FormatUint(e.Token, 10),
 			e.Service, e.Socket, e.CertificateSHA256, e.SwarmDir, "", e.SetAside},
 		Root: true,

@@ -27,7 +27,7 @@ func (h *Host) BesideEach(ctx context.Context, machineID string, places, dirs []
 			return nil, fmt.Errorf("host: %q is no absolute path without line breaks, or no machine ID was given", p)
 		}
 	}
-	out, err := h.Output(ctx, ssh.Command{Script: scripts.Beside, Args: []string{machineID}, Stdin: strings.NewReader(strings.Join(all, "\n") + "\n"), Root: true})
+	out, err := h.Output(ctx, ssh.Command{Script: scripts.PrintAncestorInodes, Args: []string{machineID}, Stdin: strings.NewReader(strings.Join(all, "\n") + "\n"), Root: true})
 	if err != nil {
 		return nil, h.refused(err)
 	}

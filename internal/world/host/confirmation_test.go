@@ -109,7 +109,7 @@ func TestAKeyThatDidNotArriveIsGivenAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cut, whole := strings.CutSuffix(scripts.Begin, "\nhand_over_key\n")
+	cut, whole := strings.CutSuffix(scripts.BeginBackupRun, "\nhand_over_key\n")
 	if !whole {
 		t.Fatal("begin.sh does not end with the key")
 	}

@@ -77,7 +77,7 @@ func (s DataSource) args(machineID string) ([]string, error) {
 	if machineID == "" || !path.IsAbs(s.Path) || strings.ContainsAny(machineID+s.Path, "\x00\n\r") {
 		return nil, fmt.Errorf("host: %q is no absolute path without line breaks, or no machine ID was given", s.Path)
 	}
-	return append([]string{machineID, s.Path, s.Witness, renameOption(s.Path)}, excludeOptions(s.Exclude)...), nil
+	return append([]string{machineID, s.Path, s.Witness, tarRenameOption(s.Path)}, tarExcludeOptions(s.Exclude)...), nil
 }
 
 // OpenSource streams a directory or a file by the host's own tar. Its error is at the end of the
@@ -91,7 +91,7 @@ func (h *Host) OpenSource(ctx context.Context, machineID string, source DataSour
 		args = append(args, "--pax-option=exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime")
 	}
 	stream := &DataStream{}
-	stream.ReadCloser, err = h.streamUntil(ctx, ssh.Command{Script: scripts.Data, Args: args, Root: true}, stream.wait)
+	stream.ReadCloser, err = h.streamUntil(ctx, ssh.Command{Script: scripts.ArchiveData, Args: args, Root: true}, stream.wait)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func (h *Host) RunCommand(ctx context.Context, g Guard, args []string, seconds i
 	defer leave()
 	done, failed := newWord("requeen-done"), newWord("requeen-failed")
 	s, err := h.Start(inside, ssh.Command{
-		Script: scripts.DataCommand,
+		Script: scripts.RunConfiguredCommand,
 		Args: append([]string{h.pool.stateDir(), g.Cluster, strconv.FormatUint(g.Token, 10), g.MachineID,
 			strconv.Itoa(seconds)}, args...),
 		Stdout: io.MultiWriter(done, failed), Root: true,

@@ -39,16 +39,16 @@ type Databases struct {
 // "", it searches no files.
 func (h *Host) Databases(ctx context.Context, directory string) (Databases, error) {
 	var out strings.Builder
-	command := ssh.Command{Script: scripts.Databases, Args: databasesArgs(directory), Stdout: &out, Root: true}
+	command := ssh.Command{Script: scripts.FindDatabases, Args: databasesScriptArgs(directory), Stdout: &out, Root: true}
 	if err := h.Run(ctx, command); err != nil {
 		return Databases{}, h.refused(err)
 	}
 	return parseDatabases(out.String())
 }
 
-// databasesArgs returns the arguments for the script databases.sh. They pass all process and file names, because the
-// script itself knows no kind of database.
-func databasesArgs(directory string) []string {
+// databasesScriptArgs returns the arguments for the script databases.sh. They pass all process and file names, because
+// the script itself knows no kind of database.
+func databasesScriptArgs(directory string) []string {
 	var processes, tests []string
 	probes := ""
 	for _, p := range database.Probes() {
@@ -80,14 +80,15 @@ func databasesArgs(directory string) []string {
 type serverProcess struct {
 	// LocalDatabase has no Kind until the process is recognised as a server.
 	state.LocalDatabase
-	name    string
-	entries database.Directory
-	mounts  []mountEntry
-	// sockets are the sockets that the process has open, in the form socket:[INODE].
-	sockets []string
-	// mounted lists a sample of the files in each mount below the process's data directory, relative to that directory.
-	mounted   []string
-	listeners []listener
+	name           string
+	dataDirEntries database.Directory
+	mounts         []mountEntry
+	// openSockets are the sockets that the process has open, in the form socket:[INODE].
+	openSockets []string
+	// nestedMountFiles lists a sample of the files in each mount below the process's data directory, relative to that
+	// directory.
+	nestedMountFiles []string
+	listeners        []listener
 }
 
 func parseDatabases(text string) (found Databases, err error) {
@@ -96,14 +97,14 @@ func parseDatabases(text string) (found Databases, err error) {
 	}
 	var processes []*serverProcess
 	// host receives the lines before the first process, which list the host's own mounts.
-	host := &serverProcess{entries: database.Directory{}}
+	host := &serverProcess{dataDirEntries: database.Directory{}}
 	last := host
 	for line := range strings.Lines(text) {
 		switch word, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " "); word {
 		case "process":
 			fields := append(strings.SplitN(rest, " ", 3), "", "")
 			last = &serverProcess{
-				name: fields[0], entries: database.Directory{},
+				name: fields[0], dataDirEntries: database.Directory{},
 				LocalDatabase: state.LocalDatabase{User: fields[1], Directory: fields[2]},
 			}
 			processes = append(processes, last)
@@ -121,12 +122,12 @@ func parseDatabases(text string) (found Databases, err error) {
 		}
 	}
 	for _, p := range processes {
-		if kind, isServer := database.Recognise(p.name, p.Title, p.entries); isServer && p.Container != "" {
+		if kind, isServer := database.Recognise(p.name, p.Title, p.dataDirEntries); isServer && p.Container != "" {
 			p.Kind = kind.Name
-			p.Spread = kind.IsSpread(p.entries, p.mounted)
-			p.Addresses = p.addresses()
-			p.LinkedLog = kind.HasOnlyLinkedLog(p.entries, p.mounted)
-			found.Servers = append(found.Servers, located(p.LocalDatabase, p.mounts, host.mounts))
+			p.Spread = kind.IsSpread(p.dataDirEntries, p.nestedMountFiles)
+			p.Addresses = p.listenAddresses()
+			p.LinkedLog = kind.HasOnlyLinkedLog(p.dataDirEntries, p.nestedMountFiles)
+			found.Servers = append(found.Servers, withHostPaths(p.LocalDatabase, p.mounts, host.mounts))
 		} else if kind, isSaver := database.SaverNamed(p.name); isSaver && p.Container != "" {
 			found.Savers = append(found.Savers, state.LocalDatabase{Kind: kind.Name, Container: p.Container})
 		}
@@ -145,9 +146,9 @@ func (p *serverProcess) addFact(word, value string) {
 	case "title":
 		p.Title = value
 	case "mounted":
-		p.mounted = append(p.mounted, strings.TrimPrefix(value, "./"))
+		p.nestedMountFiles = append(p.nestedMountFiles, strings.TrimPrefix(value, "./"))
 	case "open":
-		p.sockets = append(p.sockets, value)
+		p.openSockets = append(p.openSockets, value)
 	case "listener":
 		if l, ok := parseListener(value); ok {
 			p.listeners = append(p.listeners, l)
@@ -157,18 +158,18 @@ func (p *serverProcess) addFact(word, value string) {
 	case "entry":
 		letters, name, _ := strings.Cut(value, " ")
 		has := func(letter string) bool { return strings.Contains(letters, letter) }
-		p.entries[name] = database.Entry{IsFile: has("f"), IsDirectory: has("d"), IsLink: has("l"), HasEntries: has("e")}
+		p.dataDirEntries[name] = database.Entry{IsFile: has("f"), IsDirectory: has("d"), IsLink: has("l"), HasEntries: has("e")}
 	}
 }
 
-// located returns s with the host paths of its data directory added to Paths. It matches the server's mount table
+// withHostPaths returns s with the host paths of its data directory added to Paths. It matches the server's mount table
 // against the host's: both show which directory of which file system each mount starts at.
-func located(s state.LocalDatabase, own, hosts []mountEntry) state.LocalDatabase {
-	on := mountOf(s.Directory, own)
-	inside := path.Join(on.root, strings.TrimPrefix(s.Directory, on.point))
-	for _, m := range hosts {
-		if m.device == on.device && state.Within(inside, m.root) {
-			s.Paths = append(s.Paths, path.Join(m.point, strings.TrimPrefix(inside, m.root)))
+func withHostPaths(s state.LocalDatabase, serverMounts, hostMounts []mountEntry) state.LocalDatabase {
+	on := mountContaining(s.Directory, serverMounts)
+	inside := path.Join(on.rootInFileSystem, strings.TrimPrefix(s.Directory, on.mountPoint))
+	for _, m := range hostMounts {
+		if m.device == on.device && state.Within(inside, m.rootInFileSystem) {
+			s.Paths = append(s.Paths, path.Join(m.mountPoint, strings.TrimPrefix(inside, m.rootInFileSystem)))
 		}
 	}
 	return s
@@ -206,13 +207,13 @@ func (h *Host) OpenPaused(ctx context.Context, machineID string, c PausedCopy) (
 		strconv.Itoa(int(c.Limit.Seconds())), strconv.FormatInt(c.MostBytes, 10),
 		strings.Join(c.Containers, " "), strings.Join(c.Paths, "\n"),
 	}
-	args = append(args, excludeOptions(c.Exclude)...)
-	return h.openStream(ctx, ssh.Command{Script: scripts.DataPaused, Args: args, Root: true})
+	args = append(args, tarExcludeOptions(c.Exclude)...)
+	return h.openStream(ctx, ssh.Command{Script: scripts.ArchiveWhilePaused, Args: args, Root: true})
 }
 
 // HasRoom returns an error if the file system of dir has fewer than the given number of bytes free.
 func (h *Host) HasRoom(ctx context.Context, dir string, bytes int64) error {
 	return h.refused(h.Run(ctx, ssh.Command{
-		Script: scripts.Guard + `need_room "$1" "$2" 1`, Args: []string{dir, strconv.FormatInt(bytes, 10)}, Root: true,
+		Script: scripts.GuardPrelude + `need_room "$1" "$2" 1`, Args: []string{dir, strconv.FormatInt(bytes, 10)}, Root: true,
 	}))
 }

@@ -108,7 +108,7 @@ func TestServersAreRecognised(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	out, err := exec.Command("sh", append([]string{"-c", scripts.Databases, "sh"}, databasesArgs(top)...)...).Output()
+	out, err := exec.Command("sh", append([]string{"-c", scripts.FindDatabases, "sh"}, databasesScriptArgs(top)...)...).Output()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,13 +10,13 @@ import (
 // unpacked data. They also match the clone that a backup by an earlier release may have left.
 var setAsidePatterns = []string{"*.requeen-*.volume.*", "*.requeen-*.directory.*", "*.requeen-clone"}
 
-// excludeOptions returns the GNU tar options that exclude the files matching patterns, and the directories that
+// tarExcludeOptions returns the GNU tar options that exclude the files matching patterns, and the directories that
 // restores have set aside. A pattern with a slash is anchored at the archive's root. Any other pattern matches a name
 // at any depth.
-func excludeOptions(patterns []string) []string {
+func tarExcludeOptions(patterns []string) []string {
 	options := []string{"--wildcards", "--no-wildcards-match-slash"}
 	for _, pattern := range append(append([]string{}, setAsidePatterns...), patterns...) {
-		if pattern = portable(pattern); strings.Contains(pattern, "/") {
+		if pattern = portableGlob(pattern); strings.Contains(pattern, "/") {
 			options = append(options, "--anchored", "--exclude=."+path.Clean("/"+pattern))
 		} else { // The leading directory keeps .* from matching the root, which tar calls ".".
 			options = append(options, "--no-anchored", "--exclude=*/"+pattern)
@@ -25,16 +25,17 @@ func excludeOptions(patterns []string) []string {
 	return options
 }
 
-// dialect matches the parts of a glob that tar, restic and Go interpret differently, and escaped characters.
-var dialect = regexp.MustCompile(`\\.|\[!|\*+`)
+// nonPortableGlobSyntax matches the parts of a glob that tar, restic and Go interpret differently, and escaped
+// characters.
+var nonPortableGlobSyntax = regexp.MustCompile(`\\.|\[!|\*+`)
 
-// portable rewrites a tar glob so that restic and Go's path.Match interpret it as tar does. Neither of them knows [!x],
-// and restic takes ** for any number of directories.
-func portable(pattern string) string {
+// portableGlob rewrites a tar glob so that restic and Go's path.Match interpret it as tar does. Neither of them knows
+// [!x], and restic takes ** for any number of directories.
+func portableGlob(pattern string) string {
 	if !strings.Contains(pattern, "[!") && !strings.Contains(pattern, "**") { // This fast path runs for each file.
 		return pattern
 	}
-	return dialect.ReplaceAllStringFunc(pattern, func(part string) string {
+	return nonPortableGlobSyntax.ReplaceAllStringFunc(pattern, func(part string) string {
 		switch part[0] {
 		case '[':
 			return "[^"
@@ -45,9 +46,9 @@ func portable(pattern string) string {
 	})
 }
 
-// renameOption returns the GNU tar option that stores a single file under the base name of the given path, even if that
-// path is a symbolic link to a file with another name.
-func renameOption(file string) string {
+// tarRenameOption returns the GNU tar option that stores a single file under the base name of the given path, even if
+// that path is a symbolic link to a file with another name.
+func tarRenameOption(file string) string {
 	return "--transform=s|.*|./" + strings.NewReplacer(`\`, `\\`, `&`, `\&`, `|`, `\|`).Replace(path.Base(file)) + "|"
 }
 
@@ -57,7 +58,7 @@ func IsExcluded(relative string, patterns []string) bool {
 	for p := path.Join("/", relative); p != "/"; p = path.Dir(p) {
 		for _, pattern := range patterns {
 			name := path.Base(p)
-			if pattern = portable(pattern); strings.Contains(pattern, "/") {
+			if pattern = portableGlob(pattern); strings.Contains(pattern, "/") {
 				pattern, name = path.Clean("/"+pattern), p
 			}
 			if matches, _ := path.Match(pattern, name); matches {

@@ -69,14 +69,14 @@ func (h *Host) DialAll(ctx context.Context, addrs []string) (map[string]ssh.TCPA
 		return nil, nil
 	}
 	if h.Target().Local {
-		return h.probePorts(ctx, addrs, nil)
+		return h.dialRemainingAddresses(ctx, addrs, nil)
 	}
 	out, err := h.Output(ctx, ssh.Command{Script: dialScript, Args: args})
 	var exit *ssh.ExitError
 	if err != nil && !errors.As(err, &exit) {
 		return nil, err
 	}
-	told := map[string]ssh.TCPAnswer{}
+	known := map[string]ssh.TCPAnswer{}
 	for _, line := range strings.Split(out, "\n") { // A login shell's rc files may print other lines first.
 		words := strings.Fields(line)
 		if len(words) != 3 || !strings.HasPrefix(words[0], "dialled=") {
@@ -84,21 +84,21 @@ func (h *Host) DialAll(ctx context.Context, addrs []string) (map[string]ssh.TCPA
 		}
 		for i, addr := range addrs {
 			if "dialled="+args[2*i+1] == words[0] && args[2*i+2] == words[1] {
-				told[addr] = ssh.TCPAnswer(words[2])
+				known[addr] = ssh.TCPAnswer(words[2])
 			}
 		}
 	}
-	return h.probePorts(ctx, addrs, told)
+	return h.dialRemainingAddresses(ctx, addrs, known)
 }
 
-// probePorts returns the TCP result for each address. It takes the results that are already known from the given map,
-// and dials the other addresses concurrently with ProbePort.
-func (h *Host) probePorts(
-	ctx context.Context, addrs []string, told map[string]ssh.TCPAnswer,
+// dialRemainingAddresses returns the TCP result for each address. It takes the results that are already known from the
+// given map, and dials the other addresses concurrently with ProbePort.
+func (h *Host) dialRemainingAddresses(
+	ctx context.Context, addrs []string, known map[string]ssh.TCPAnswer,
 ) (map[string]ssh.TCPAnswer, error) {
 	answers, errs := parallel.Try(addrs, parallel.All, func(addr string) (ssh.TCPAnswer, error) {
-		if told[addr] != "" {
-			return told[addr], nil
+		if known[addr] != "" {
+			return known[addr], nil
 		}
 		return h.ProbePort(ctx, addr)
 	})

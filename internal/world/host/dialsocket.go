@@ -14,7 +14,7 @@ import (
 // Ready uploads the helper binary if the host needs it to relay socket connections, so that a later dial does not wait
 // for a slow upload. On other hosts it does nothing.
 func (h *Host) Ready(ctx context.Context) error {
-	if h.Target().Become == "" && !h.relayed.Load() {
+	if h.Target().Become == "" && !h.needsSocketRelay.Load() {
 		return nil
 	}
 	_, err := h.EnsureHelper(ctx)
@@ -28,15 +28,15 @@ func (h *Host) DialSocket(ctx context.Context, path string) (net.Conn, error) {
 		return nil, fmt.Errorf("%s: %q is not the path of a socket", h.Target().Name, path)
 	}
 	if h.Target().Become != "" {
-		return h.dialHelper(ctx, path)
+		return h.dialSocketThroughHelper(ctx, path)
 	}
 	conn, err := h.DialUnix(ctx, path)
 	if !errors.Is(err, ssh.ErrNotForwarded) {
 		return conn, err
 	}
 	// The helper also reports why the socket itself does not answer.
-	h.relayed.Store(true)
-	conn, err = h.dialHelper(ctx, path)
+	h.needsSocketRelay.Store(true)
+	conn, err = h.dialSocketThroughHelper(ctx, path)
 	if err != nil {
 		return nil, fmt.Errorf("sshd on %s forwards no connection to %s (AllowTcpForwarding, "+
 			"AllowStreamLocalForwarding or DisableForwarding in sshd_config, or restrict in authorized_keys), "+
@@ -46,8 +46,9 @@ func (h *Host) DialSocket(ctx context.Context, path string) (net.Conn, error) {
 	return conn, nil
 }
 
-// dialHelper connects to a Unix socket on the host through "HELPER host-helper dial-socket PATH", which runs as root.
-func (h *Host) dialHelper(ctx context.Context, path string) (net.Conn, error) {
+// dialSocketThroughHelper connects to a Unix socket on the host through "HELPER host-helper dial-socket PATH", which
+// runs as root.
+func (h *Host) dialSocketThroughHelper(ctx context.Context, path string) (net.Conn, error) {
 	helper, err := h.EnsureHelper(ctx)
 	if err != nil {
 		return nil, err

@@ -31,11 +31,11 @@ type DirectoryReport struct {
 // Directories returns the inode and birth time of the directories at paths, which are on the host's local disks. It
 // also checks whether the container of each mount has the file system that the host has at that path now.
 func (h *Host) Directories(ctx context.Context, paths []string, mounts []ContainerPath) DirectoryReport {
-	command := ssh.Command{Script: scripts.Directories, Stdin: pathLines(paths), Root: true}
+	command := ssh.Command{Script: scripts.IdentifyDirectories, Stdin: pathsAsInputLines(paths), Root: true}
 	for _, m := range mounts {
 		command.Args = append(command.Args, m.Container)
 	}
-	return parseDirectories(h.linesUntil(ctx, command), mounts)
+	return parseDirectories(h.outputLinesIgnoringErrors(ctx, command), mounts)
 }
 
 func parseDirectories(lines []string, mounts []ContainerPath) DirectoryReport {
@@ -48,20 +48,20 @@ func parseDirectories(lines []string, mounts []ContainerPath) DirectoryReport {
 		} else if owner != "directory" {
 			tables[owner] = append(tables[owner], parseMount(rest))
 		} else if fields := strings.SplitN(rest, " ", 3); len(fields) == 3 {
-			report.Identities[fields[2]] = state.DirectoryIdentity{Inode: fields[0], BornAt: birthTime(fields[1])}
+			report.Identities[fields[2]] = state.DirectoryIdentity{Inode: fields[0], BornAt: parseBirthTime(fields[1])}
 		}
 	}
 	for _, m := range mounts {
-		if report.HasMounts && lacksFileSystem(tables[m.Container], mountOf(m.Path, tables["host"])) {
+		if report.HasMounts && containerLacksFileSystem(tables[m.Container], mountContaining(m.Path, tables["host"])) {
 			report.MountedLate = append(report.MountedLate, m)
 		}
 	}
 	return report
 }
 
-// birthTime parses the output of stat's format %.9W. It returns the zero time if the file system or stat has no birth
-// time.
-func birthTime(text string) time.Time {
+// parseBirthTime parses the output of stat's format %.9W. It returns the zero time if the file system or stat has no
+// birth time.
+func parseBirthTime(text string) time.Time {
 	whole, fraction, _ := strings.Cut(text, ".")
 	seconds, err := strconv.ParseInt(whole, 10, 64)
 	if err != nil || seconds <= 0 {
@@ -71,16 +71,16 @@ func birthTime(text string) time.Time {
 	return time.Unix(seconds, nanoseconds).UTC()
 }
 
-// lacksFileSystem reports whether a container's mount table proves that the container does not have the file system of
-// the host's mount wanted.
-func lacksFileSystem(table []mountEntry, wanted mountEntry) bool {
+// containerLacksFileSystem reports whether a container's mount table proves that the container does not have the file
+// system of the host's mount wanted.
+func containerLacksFileSystem(table []mountEntry, wanted mountEntry) bool {
 	// The table of a sandboxed runtime, such as a virtual machine, does not show the container's mounts.
-	isOfContainer := slices.ContainsFunc(table, func(m mountEntry) bool { return m.point == "/etc/hostname" })
+	isOfContainer := slices.ContainsFunc(table, func(m mountEntry) bool { return m.mountPoint == "/etc/hostname" })
 	isWanted := func(m mountEntry) bool {
-		isMountedAgain := slices.Contains(networkSystems, m.kind) && m.kind == wanted.kind && m.source == wanted.source
+		isMountedAgain := slices.Contains(networkFileSystems, m.fsType) && m.fsType == wanted.fsType && m.source == wanted.source
 		return m.device == wanted.device || isMountedAgain
 	}
-	if !isOfContainer || wanted.point == "" {
+	if !isOfContainer || wanted.mountPoint == "" {
 		return false
 	}
 	return !slices.ContainsFunc(table, isWanted)
@@ -94,13 +94,13 @@ type ListedFile struct {
 	Modified time.Time
 }
 
-// mostListedFiles is the largest number of files in one listing. It limits the memory that a listing takes.
-const mostListedFiles = 50_000
+// maxListedFiles is the largest number of files in one listing. It limits the memory that a listing takes.
+const maxListedFiles = 50_000
 
 // ListFiles lists the regular files below a directory. isComplete is false if the listing failed, ran out of time or
 // reached the maximum number of files; the files found until then are still returned.
 func (h *Host) ListFiles(ctx context.Context, dir string, limit time.Duration) (files []ListedFile, isComplete bool) {
-	args := []string{strconv.FormatFloat(limit.Seconds(), 'f', 3, 64), strconv.Itoa(mostListedFiles), dir}
+	args := []string{strconv.FormatFloat(limit.Seconds(), 'f', 3, 64), strconv.Itoa(maxListedFiles), dir}
 	// After an error, the output lacks the record "complete".
 	out, _ := h.Output(ctx, ssh.Command{Script: scripts.ListFiles, Args: args, Root: true})
 	records := strings.Split(out, "\x00")

@@ -35,7 +35,7 @@ func TestMountedLate(t *testing.T) {
 
 func TestBirthTime(t *testing.T) {
 	for text, want := range map[string]time.Time{"1700000000.000000005": time.Unix(1700000000, 5), "0.000000000": {}, "?": {}} {
-		if got := birthTime(text); !got.Equal(want) {
+		if got := parseBirthTime(text); !got.Equal(want) {
 			t.Errorf("%q is %v", text, got)
 		}
 	}

@@ -55,13 +55,13 @@ func (h *Host) DrillData(ctx context.Context, d DataDrill, archive io.Reader) (D
 		}
 		sent <- err
 	}()
-	args := []string{systemd.CommandWord(scripts.DrillDataUnit), d.Backup, d.Source,
+	args := []string{systemd.CommandWord(scripts.DataDrillUnit), d.Backup, d.Source,
 		strconv.FormatInt(d.Bytes, 10), strconv.FormatInt(d.Files, 10), strconv.Itoa(d.Seconds)}
 	for _, word := range d.Command {
 		args = append(args, systemd.CommandWord(word))
 	}
 	var out bytes.Buffer
-	err := h.drillRefused(h.Run(ctx, ssh.Command{Script: scripts.DrillData, Args: args, Stdin: stdin, Stdout: &out, Root: true}))
+	err := h.drillRefused(h.Run(ctx, ssh.Command{Script: scripts.StartDataDrill, Args: args, Stdin: stdin, Stdout: &out, Root: true}))
 	ended()
 	_ = stdin.CloseWithError(errUploadEnded)
 	if unread := <-sent; unread != nil && !errors.Is(unread, errUploadEnded) {

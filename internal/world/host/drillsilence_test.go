@@ -38,10 +38,10 @@ func TestADrillEndsWithoutWhoeverWantedIt(t *testing.T) {
 	}{
 		"an engine runs":          {scripts.DrillUnit, []string{f.path("bin/dockerd"), size}, archive, "up"},
 		"an engine's state comes": {scripts.DrillUnit, []string{f.path("bin/dockerd"), size}, archive[:700], ""},
-		"data are judged":         {scripts.DrillDataUnit, []string{"100", "sleep", "90"}, []byte(piece + "0\nwhole\n"), "unpacked"},
-		"data come":               {scripts.DrillDataUnit, []string{"100", "sleep", "90"}, []byte(piece[:700]), ""},
-		"no further piece comes":  {scripts.DrillDataUnit, []string{"100", "sleep", "90"}, []byte(piece), ""},
-		"data were not whole yet": {scripts.DrillDataUnit, []string{"100", "sleep", "90"}, []byte(piece + "0\n"), ""},
+		"data are judged":         {scripts.DataDrillUnit, []string{"100", "sleep", "90"}, []byte(piece + "0\nwhole\n"), "unpacked"},
+		"data come":               {scripts.DataDrillUnit, []string{"100", "sleep", "90"}, []byte(piece[:700]), ""},
+		"no further piece comes":  {scripts.DataDrillUnit, []string{"100", "sleep", "90"}, []byte(piece), ""},
+		"data were not whole yet": {scripts.DataDrillUnit, []string{"100", "sleep", "90"}, []byte(piece + "0\n"), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

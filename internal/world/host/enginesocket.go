@@ -29,7 +29,7 @@ type engineSocket struct {
 // EngineSocket is where the engine's API listens on the host, as the last Probe found it. A
 // host that was not looked at yet is looked at; service is its engine's unit, "" to find it.
 func (h *Host) EngineSocket(ctx context.Context, service string) (string, error) {
-	if h.socket.Load() == nil {
+	if h.cachedEngineSocket.Load() == nil {
 		if err := h.Connect(ctx); err != nil {
 			return "", err
 		}
@@ -37,12 +37,12 @@ func (h *Host) EngineSocket(ctx context.Context, service string) (string, error)
 		defer cancel()
 		if _, err := h.Probe(looks, ProbeOptions{Service: service}); err != nil && !errors.Is(err, ErrIncomplete) {
 			if looks.Err() != nil && ctx.Err() == nil { // what looks at a disk that hangs may stay there for ever
-				h.socket.CompareAndSwap(nil, &engineSocket{path: usualSocket})
+				h.cachedEngineSocket.CompareAndSwap(nil, &engineSocket{path: usualSocket})
 			}
 			return usualSocket, nil // such a disk keeps nobody from its engine
 		}
 	}
-	s := h.socket.Load()
+	s := h.cachedEngineSocket.Load()
 	if s.problem != nil {
 		return "", h.Fail(ErrIncomplete, s.problem.Code, s.problem.Text, s.problem.Remedy)
 	}
@@ -51,7 +51,7 @@ func (h *Host) EngineSocket(ctx context.Context, service string) (string, error)
 
 // knownSocket is EngineSocket without a look.
 func (h *Host) knownSocket() string {
-	if s := h.socket.Load(); s != nil && s.path != "" {
+	if s := h.cachedEngineSocket.Load(); s != nil && s.path != "" {
 		return s.path
 	}
 	return usualSocket

@@ -20,11 +20,11 @@ const erlangNodesScript = `for dir; do
 done`
 
 var (
-	// erlangNodeName matches NAME@HOSTNAME.
-	erlangNodeName = regexp.MustCompile(`^[\w.-]+@\w[\w.-]{0,63}$`)
-	// notHostname matches the names of Erlang nodes with a fixed address instead of a hostname, and the folders that
-	// RabbitMQ creates next to a node's folder.
-	notHostname = regexp.MustCompile(`@(localhost|nohost|\d+(\.\d+){3})$|-(plugins-expand|upgrade-backup)$`)
+	// erlangNodeNamePattern matches NAME@HOSTNAME.
+	erlangNodeNamePattern = regexp.MustCompile(`^[\w.-]+@\w[\w.-]{0,63}$`)
+	// ignoredErlangNodePattern matches the names of Erlang nodes with a fixed address instead of a hostname, and the
+	// folders that RabbitMQ creates next to a node's folder.
+	ignoredErlangNodePattern = regexp.MustCompile(`@(localhost|nohost|\d+(\.\d+){3})$|-(plugins-expand|upgrade-backup)$`)
 )
 
 // ErlangNode describes a folder in which an Erlang program, such as RabbitMQ, stores its data under its hostname.
@@ -54,7 +54,7 @@ func parseErlangNodes(out string) (list []ErlangNode) {
 		if err != nil {
 			continue
 		}
-		if erlangNodeName.MatchString(name) && !notHostname.MatchString(name) {
+		if erlangNodeNamePattern.MatchString(name) && !ignoredErlangNodePattern.MatchString(name) {
 			list = append(list, ErlangNode{fields[0], name, changedAt})
 		}
 	}

@@ -191,7 +191,7 @@ func (f *fakeHost) relabelled(place string) {
 }
 
 // itself is the test binary, the helper of all fake hosts. It is compressed once, which takes a second.
-var itself = helperFile{path: NewHelpers("").running.path}
+var itself = helperFile{path: NewHelpers("").runningBinary.path}
 
 func newFakeHost(t *testing.T) *fakeHost {
 	t.Helper()
@@ -221,7 +221,7 @@ func newFakeHost(t *testing.T) *fakeHost {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { p.Close() })
-	p.helpers.running = &itself
+	p.helpers.runningBinary = &itself
 	f.host, _ = p.Host("m1")
 	f.host.Env = []string{
 		"FAKE=" + f.dir, "REAL_PATH=" + os.Getenv("PATH"), "PATH=" + f.path("bin") + ":" + os.Getenv("PATH"),

@@ -32,7 +32,7 @@ func (f *fakeSSH) host(t *testing.T, target ssh.Target, o Options) *Host {
 		}
 	})
 	if o.Helper == "" {
-		p.helpers.running = &itself
+		p.helpers.runningBinary = &itself
 	}
 	h, _ := p.Host("m1")
 	return h

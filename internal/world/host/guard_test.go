@@ -128,7 +128,7 @@ echo $((n + 1)) >"$dir/counter"`
 	var wg sync.WaitGroup
 	for range 5 {
 		wg.Go(func() {
-			err := f.host.Run(context.Background(), ssh.Command{Script: scripts.Guard + script, Args: []string{f.path("state")}})
+			err := f.host.Run(context.Background(), ssh.Command{Script: scripts.GuardPrelude + script, Args: []string{f.path("state")}})
 			if err != nil {
 				t.Error(err)
 			}

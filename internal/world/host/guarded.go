@@ -65,7 +65,7 @@ func (h *Host) Guarded(ctx context.Context, g Guard, f func(context.Context) err
 	ended := make(chan error, 1)
 	go func() {
 		err := h.refused(h.Run(ctx, ssh.Command{
-			Script: scripts.Guarded,
+			Script: scripts.HoldHostLock,
 			Args: []string{h.pool.stateDir(), g.Cluster, strconv.FormatUint(g.Token, 10), g.MachineID,
 				g.Recovery, g.CertificateSHA256, g.SwarmDir, g.TagsRoot},
 			Stdin: hold, Stdout: said, Root: true,

@@ -77,7 +77,7 @@ func TestGuardedHoldsTheHost(t *testing.T) {
 
 func (o *operation) lockIsHeld() string {
 	o.t.Helper()
-	out, err := o.host.Output(context.Background(), ssh.Command{Args: []string{o.path("state")}, Script: scripts.Guard + `
+	out, err := o.host.Output(context.Background(), ssh.Command{Args: []string{o.path("state")}, Script: scripts.GuardPrelude + `
 dir=$1 boot=$(cat /proc/sys/kernel/random/boot_id)
 lock_highest
 if lock_held "$top"; then echo yes; else echo no; fi`})

@@ -127,33 +127,33 @@ done`
 // it is there, and returns its path. It fails with *HelperError when there is none
 // for that system, before anything is sent.
 func (h *Host) EnsureHelper(ctx context.Context) (string, error) {
-	release, err := ssh.Acquire(ctx, h.putting)
+	release, err := ssh.Acquire(ctx, h.uploadLock)
 	if err != nil {
 		return "", err
 	}
 	defer release()
-	if h.helper == "" {
-		h.helper, err = h.ensureHelper(ctx)
+	if h.helperPath == "" {
+		h.helperPath, err = h.ensureHelper(ctx)
 	}
-	return h.helper, err
+	return h.helperPath, err
 }
 
 // presentHelper returns the helper's path if this run has put it on the host, and else "".
 func (h *Host) presentHelper(ctx context.Context) string {
-	release, err := ssh.Acquire(ctx, h.putting)
+	release, err := ssh.Acquire(ctx, h.uploadLock)
 	if err != nil {
 		return ""
 	}
 	defer release()
-	return h.helper
+	return h.helperPath
 }
 
 func (h *Host) ensureHelper(ctx context.Context) (string, error) {
-	said, err := h.programFacts(ctx, ssh.Command{Script: `printf '\nuname='; uname -sm`})
+	said, err := h.platformAndResticFacts(ctx, ssh.Command{Script: `printf '\nuname='; uname -sm`})
 	if err != nil {
 		return "", err
 	}
-	f, lack := h.pool.helpers.find(goSystem(said["uname"]))
+	f, lack := h.pool.helpers.findBinary(goSystem(said["uname"]))
 	if lack != nil {
 		lack.Node = h.Target().Name
 		return "", lack
@@ -180,20 +180,20 @@ func (h *Host) ensureProgram(ctx context.Context, f *helperFile, kind programKin
 		return "", err
 	}
 	if missing {
-		if err := h.putProgram(ctx, dir, f, kind, h.packer(zstd != "")); err != nil {
+		if err := h.putProgram(ctx, dir, f, kind, h.chooseUploadCompression(zstd != "")); err != nil {
 			return "", err
 		}
 	}
 	return path, nil
 }
 
-func (h *Host) putProgram(ctx context.Context, dir string, f *helperFile, kind programKind, p packer) error {
-	content, err := f.open(p)
+func (h *Host) putProgram(ctx context.Context, dir string, f *helperFile, kind programKind, p uploadCompression) error {
+	content, err := f.openForUpload(p)
 	if err != nil {
 		return &HelperError{Node: h.Target().Name, Helper: f.path, Err: err}
 	}
 	defer func() { _ = content.Close() }()
-	err = h.Run(ctx, ssh.Command{Script: scripts.Sync + helperPut, Args: []string{dir, f.sum, kind.name, kind.check, p.unpack}, Stdin: taken{content, h}, Root: true, IsBulk: true})
+	err = h.Run(ctx, ssh.Command{Script: scripts.SyncPrelude + helperPut, Args: []string{dir, f.sum, kind.name, kind.check, p.decompressCommand}, Stdin: taken{content, h}, Root: true, IsBulk: true})
 	var exit *ssh.ExitError
 	if errors.As(err, &exit) && exit.Status == statusHelperBroken {
 		return &HelperError{Node: h.Target().Name, Helper: f.path, Linked: f.linked, Err: fmt.Errorf("it does not run there: %s", words.LastLine(exit.Stderr))}
@@ -209,13 +209,13 @@ type taken struct {
 
 func (t taken) Read(p []byte) (int, error) {
 	now := time.Now()
-	t.by.took.Store(&now)
+	t.by.lastUploadProgress.Store(&now)
 	return t.Reader.Read(p)
 }
 
 // Took is when the host last took a part of the helper, zero where none was sent.
 func (h *Host) Took() time.Time {
-	if at := h.took.Load(); at != nil {
+	if at := h.lastUploadProgress.Load(); at != nil {
 		return *at
 	}
 	return time.Time{}

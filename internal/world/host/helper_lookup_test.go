@@ -36,8 +36,8 @@ func tinyProgram(t *testing.T, machine elf.Machine, version string) string {
 
 // installedIn is the lookup of a requeen 1.2.0 for linux/amd64 in dir/bin.
 func installedIn(dir, named string) *Helpers {
-	return &Helpers{named: named, running: &helperFile{path: dir + "/bin/requeen"}, system: "linux/amd64",
-		build: &debug.BuildInfo{Main: debug.Module{Path: "example.com/requeen", Version: "v1.2.0"}}}
+	return &Helpers{configuredPaths: named, runningBinary: &helperFile{path: dir + "/bin/requeen"}, runningPlatform: "linux/amd64",
+		buildInfo: &debug.BuildInfo{Main: debug.Module{Path: "example.com/requeen", Version: "v1.2.0"}}}
 }
 
 func TestHelperLookup(t *testing.T) {
@@ -73,8 +73,8 @@ func TestHelperLookup(t *testing.T) {
 				write(t, filepath.Join(dir, path), content, 0o755)
 			}
 			hs := installedIn(dir, strings.ReplaceAll(c.named, "@", dir+"/"))
-			hs.linked = c.linked
-			switch f, lack := hs.find("linux/" + c.arch); {
+			hs.linkedVersion = c.linked
+			switch f, lack := hs.findBinary("linux/" + c.arch); {
 			case lack != nil && (c.lack == "" || !strings.Contains(lack.Reason(), c.lack)):
 				t.Errorf("lacks: %s", lack.Reason())
 			case lack == nil && f.path != filepath.Join(dir, c.found):

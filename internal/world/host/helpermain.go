@@ -54,11 +54,11 @@ func RunHelper(args []string, stdin io.Reader, stdout io.Writer) (status int) {
 		}
 		return helperSays(relay(args[1], stdin, stdout))
 	case "count":
-		return helperSays(countMain(args[1:], stdout))
+		return helperSays(runCountSubcommand(args[1:], stdout))
 	case "dial-port":
 		return helperSays(relayPort(args[len(args)-1], stdin, stdout))
 	case "excluded":
-		return helperSays(excludedMain(args[1:], stdout))
+		return helperSays(runExcludedSubcommand(args[1:], stdout))
 	case "fill":
 		return helperSays(fill.Serve(stdin, stdout))
 	case "packs":
@@ -74,8 +74,8 @@ func RunHelper(args []string, stdin io.Reader, stdout io.Writer) (status int) {
 		}
 		return helperSays(staging.Serve(args[1], args[2], stdin, stdout))
 	case "widen-pipes":
-		ssh.WidenPipe(os.Stdin)
-		ssh.WidenPipe(os.Stdout)
+		ssh.EnlargePipeBuffer(os.Stdin)
+		ssh.EnlargePipeBuffer(os.Stdout)
 		return helperOK
 	case "unlock":
 		return unlockMain(args[1:], stdin)
@@ -88,7 +88,7 @@ func packsMain(args []string, stdin io.Reader, stdout io.Writer) int {
 	if len(args) == 0 {
 		return helperSays(errors.New("packs needs a program"))
 	}
-	ssh.WidenPipe(os.Stdin)
+	ssh.EnlargePipeBuffer(os.Stdin)
 	err := packs.Run(context.Background(), struct {
 		io.Reader
 		io.Writer

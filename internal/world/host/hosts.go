@@ -25,8 +25,8 @@ type Options struct {
 	// PackZstd compresses the binaries that are uploaded to hosts that have zstd. If it is nil, gzip is used.
 	PackZstd func(io.Writer, io.Reader) error
 
-	// isOwn is set for the pool of a helper process, which contains only the host that the helper runs on.
-	isOwn bool
+	// isLocalOnly is set for the pool of a helper process, which contains only the host that the helper runs on.
+	isLocalOnly bool
 
 	// testOnlySSH, testOnlyDir and testOnlyRun replace the ssh client, /var/lib/requeen and /run/requeen in tests.
 	testOnlySSH, testOnlyDir, testOnlyRun string
@@ -35,10 +35,10 @@ type Options struct {
 // Pool holds one Host for each target. Each Host connects when it is first used.
 type Pool struct {
 	*ssh.Pool
-	o       Options
-	hosts   map[string]*Host
-	helpers *Helpers
-	restic  func() localRestic
+	options     Options
+	hosts       map[string]*Host
+	helpers     *Helpers
+	localRestic func() localRestic
 }
 
 // Host runs requeen's operations on one machine. It is safe for concurrent use.
@@ -46,20 +46,20 @@ type Host struct {
 	*ssh.Host
 	pool *Pool
 
-	// relayed is set once the host's sshd has refused to forward a socket, so that the helper binary has to relay
-	// sockets.
-	relayed atomic.Bool
-	// took is the time at which the host last accepted data during the upload of a binary.
-	took atomic.Pointer[time.Time]
-	// socket is the engine's API socket as the last Probe found it.
-	socket atomic.Pointer[engineSocket]
-	// putting is a lock. It is held while the path of the helper or of restic is read, and while their binaries are
+	// needsSocketRelay is set once the host's sshd has refused to forward a socket, so that the helper binary has to
+	// relay sockets.
+	needsSocketRelay atomic.Bool
+	// lastUploadProgress is the time at which the host last accepted data during the upload of a binary.
+	lastUploadProgress atomic.Pointer[time.Time]
+	// cachedEngineSocket is the engine's API socket as the last Probe found it.
+	cachedEngineSocket atomic.Pointer[engineSocket]
+	// uploadLock is a lock. It is held while the path of the helper or of restic is read, and while their binaries are
 	// uploaded.
-	putting chan struct{}
-	// helper is the path of the helper binary on the host. It is "" until EnsureHelper has succeeded.
-	helper string
-	// restic is the path of a usable restic on the host. It is "" until one has been found or uploaded.
-	restic string
+	uploadLock chan struct{}
+	// helperPath is the path of the helper binary on the host. It is "" until EnsureHelper has succeeded.
+	helperPath string
+	// resticPath is the path of a usable restic on the host. It is "" until one has been found or uploaded.
+	resticPath string
 
 	lastProbe atomic.Pointer[probeOutput]
 }
@@ -67,16 +67,16 @@ type Host struct {
 // NewPool validates the targets, and returns a pool with a Host for each. It opens no connection.
 func NewPool(targets []ssh.Target, o Options) (*Pool, error) {
 	connections, err := ssh.NewPool(targets, ssh.Options{
-		SSHConfig: o.SSHConfig, Program: o.testOnlySSH, Describe: scripts.Describe, IsLocalOnly: o.isOwn,
+		SSHConfig: o.SSHConfig, Program: o.testOnlySSH, Describe: scripts.Describe, IsLocalOnly: o.isLocalOnly,
 	})
 	if err != nil {
 		return nil, err
 	}
-	p := &Pool{Pool: connections, o: o, hosts: map[string]*Host{}, helpers: NewHelpers(o.Helper)}
-	p.restic = sync.OnceValue(func() localRestic { return findRestic(o.Restic) })
+	p := &Pool{Pool: connections, options: o, hosts: map[string]*Host{}, helpers: NewHelpers(o.Helper)}
+	p.localRestic = sync.OnceValue(func() localRestic { return findLocalRestic(o.Restic) })
 	for _, t := range targets {
 		connection, _ := connections.Host(t.Name)
-		p.hosts[t.Name] = &Host{Host: connection, pool: p, putting: make(chan struct{}, 1)}
+		p.hosts[t.Name] = &Host{Host: connection, pool: p, uploadLock: make(chan struct{}, 1)}
 	}
 	return p, nil
 }
@@ -88,7 +88,7 @@ func (p *Pool) Host(name string) (*Host, bool) {
 }
 
 // stateDir returns the directory in which requeen stores its files on a host.
-func (p *Pool) stateDir() string { return cmp.Or(p.o.testOnlyDir, "/var/lib/requeen") }
+func (p *Pool) stateDir() string { return cmp.Or(p.options.testOnlyDir, "/var/lib/requeen") }
 
 // runDir returns the directory for requeen's FIFOs on a host. It is on a tmpfs, so a reboot clears it.
-func (p *Pool) runDir() string { return cmp.Or(p.o.testOnlyRun, "/run/requeen") }
+func (p *Pool) runDir() string { return cmp.Or(p.options.testOnlyRun, "/run/requeen") }

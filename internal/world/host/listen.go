@@ -20,8 +20,8 @@ read -r _
 kill $! 2>/dev/null
 wait`
 
-// listenWait is how long a host may take to start listening on a port.
-const listenWait = 15 * time.Second
+// listenStartTimeout is how long a host may take to start listening on a port.
+const listenStartTimeout = 15 * time.Second
 
 // WhileListening calls f while the host accepts TCP connections on port. It starts a temporary listener unless another
 // program already has the port, and stops that listener before it returns. If nothing can listen, it returns an error
@@ -34,7 +34,7 @@ func (h *Host) WhileListening(ctx context.Context, port string, f func()) error 
 		ended <- h.Run(ctx, ssh.Command{Script: listenScript, Args: []string{port}, Stdin: input, Stdout: written})
 		_ = written.Close()
 	}()
-	late := time.AfterFunc(listenWait, func() { _ = endInput.Close() })
+	late := time.AfterFunc(listenStartTimeout, func() { _ = endInput.Close() })
 	err := awaitListening(output)
 	if late.Stop() && err == nil {
 		go func() { _, _ = io.Copy(io.Discard, output) }()

@@ -17,8 +17,8 @@ type listener struct {
 	// path is the path of a Unix socket, or "" for a TCP socket.
 	path    string
 	address netip.AddrPort
-	// isLocal reports whether the socket is bound to a loopback address.
-	isLocal bool
+	// isLoopback reports whether the socket is bound to a loopback address.
+	isLoopback bool
 }
 
 // parseListener parses a line of /proc/net/unix, /proc/net/tcp or /proc/net/tcp6. ok is false for a malformed line and
@@ -52,16 +52,16 @@ func parseListener(line string) (l listener, ok bool) {
 	case netip.IPv6Unspecified():
 		address = netip.IPv6Loopback()
 	}
-	return listener{inode: fields[9], address: netip.AddrPortFrom(address, uint16(port)), isLocal: isLocal}, true
+	return listener{inode: fields[9], address: netip.AddrPortFrom(address, uint16(port)), isLoopback: isLocal}, true
 }
 
-// addresses returns the addresses on which the process listens: first the paths of its Unix sockets, then ADDRESS:PORT
-// in ascending order of port.
-func (p *serverProcess) addresses() (list []string) {
+// listenAddresses returns the addresses on which the process listens: first the paths of its Unix sockets, then
+// ADDRESS:PORT in ascending order of port.
+func (p *serverProcess) listenAddresses() (list []string) {
 	slices.SortStableFunc(p.listeners, func(a, b listener) int { return cmp.Compare(a.address.Port(), b.address.Port()) })
 	for _, l := range p.listeners {
 		switch {
-		case !slices.Contains(p.sockets, "socket:["+l.inode+"]"):
+		case !slices.Contains(p.openSockets, "socket:["+l.inode+"]"):
 		case l.path == "":
 			list = append(list, l.address.Addr().String()+":"+strconv.Itoa(int(l.address.Port())))
 		case path.IsAbs(l.path):

@@ -176,7 +176,7 @@ type Scheduler interface {
 	Grant(ctx context.Context, a AccessOf, user, from, public string) ([]string, error)
 	Revoke(ctx context.Context, a AccessOf) error
 	PutServerRoute(ctx context.Context, a AccessOf, l ServerLogin) error
-	TrySFTP(ctx context.Context, server ssh.Target) (SFTPTrial, error)
+	TrySFTP(ctx context.Context, server ssh.Target) (SFTPLoginResult, error)
 }
 
 // CommandRunner runs shell commands and drills.

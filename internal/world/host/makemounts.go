@@ -17,7 +17,7 @@ func (h *Host) MakeLinks(ctx context.Context, g Guard, links []state.Link) error
 	if len(links) == 0 {
 		return nil
 	}
-	return h.makeMounts(ctx, g, state.ExcludedPath{Links: links})
+	return h.createLinksAndDirectory(ctx, g, state.ExcludedPath{Links: links})
 }
 
 // MakeDirectory creates the directory e.Path with its owner and mode, and the symbolic links that lead to it. It leaves
@@ -26,10 +26,10 @@ func (h *Host) MakeDirectory(ctx context.Context, g Guard, e state.ExcludedPath)
 	if !path.IsAbs(e.Path) {
 		return fmt.Errorf("host: %q is no absolute path", e.Path)
 	}
-	return h.makeMounts(ctx, g, e)
+	return h.createLinksAndDirectory(ctx, g, e)
 }
 
-func (h *Host) makeMounts(ctx context.Context, g Guard, e state.ExcludedPath) error {
+func (h *Host) createLinksAndDirectory(ctx context.Context, g Guard, e state.ExcludedPath) error {
 	if err := g.validate(); err != nil {
 		return err
 	}
@@ -40,5 +40,5 @@ func (h *Host) makeMounts(ctx context.Context, g Guard, e state.ExcludedPath) er
 		}
 		args = append(args, l.Path, l.Target)
 	}
-	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.MakeMounts, Args: args, Root: true}))
+	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.CreateLinksAndDirectory, Args: args, Root: true}))
 }

@@ -36,13 +36,13 @@ type PathReport struct {
 // Paths returns the kind, owner, symbolic links and file system of each path. If the host does not answer for a path
 // before ctx ends, that path's Kind is empty.
 func (h *Host) Paths(ctx context.Context, paths []string) PathReport {
-	lines := h.linesUntil(ctx, ssh.Command{Script: scripts.Paths, Stdin: pathLines(paths), Root: true})
+	lines := h.outputLinesIgnoringErrors(ctx, ssh.Command{Script: scripts.InspectPaths, Stdin: pathsAsInputLines(paths), Root: true})
 	return parsePaths(paths, lines)
 }
 
-// pathLines returns the paths as a script's input, one per line. A path that contains a line break or a NUL becomes an
-// empty line.
-func pathLines(paths []string) *strings.Reader {
+// pathsAsInputLines returns the paths as a script's input, one per line. A path that contains a line break or a NUL
+// becomes an empty line.
+func pathsAsInputLines(paths []string) *strings.Reader {
 	var input strings.Builder
 	for _, p := range paths {
 		if strings.ContainsAny(p, "\x00\n\r") {
@@ -114,8 +114,8 @@ func parsePaths(paths, lines []string) PathReport {
 	}
 	for i := range r.Paths {
 		if p := &r.Paths[i]; p.Kind != "" {
-			locate(p, mounts)
-			r.Nested = lists.AppendNew(r.Nested, nestedIn(*p, mounts)...)
+			addFileSystemInfo(p, mounts)
+			r.Nested = lists.AppendNew(r.Nested, nestedDataMounts(*p, mounts)...)
 			if links := r.Links[p.Path]; len(links) > 0 {
 				seen := lists.Map(links, func(l state.Link) state.SeenLink {
 					return state.SeenLink{Link: l, ModifiedAt: modified[l.Path]}
@@ -127,17 +127,17 @@ func parsePaths(paths, lines []string) PathReport {
 	return r
 }
 
-// nestedIn returns the mount points below the directory p whose file systems can hold data. An archive of the directory
-// does not include their contents.
-func nestedIn(p state.LocalPath, mounts []mountEntry) (list []string) {
+// nestedDataMounts returns the mount points below the directory p whose file systems can hold data. An archive of the
+// directory does not include their contents.
+func nestedDataMounts(p state.LocalPath, mounts []mountEntry) (list []string) {
 	for _, m := range mounts {
-		below, isBelow := strings.CutPrefix(m.point, p.Real+"/")
+		below, isBelow := strings.CutPrefix(m.mountPoint, p.Real+"/")
 		if !isBelow {
 			continue
 		}
-		top := mountOf(m.point, mounts)
-		holdsData := !slices.Contains(memorySystems, top.kind) && !slices.Contains(systemsWithoutData, top.kind)
-		if holdsData && top.device != mountOf(path.Dir(m.point), mounts).device {
+		top := mountContaining(m.mountPoint, mounts)
+		holdsData := !slices.Contains(inMemoryFileSystems, top.fsType) && !slices.Contains(fileSystemsWithoutUserData, top.fsType)
+		if holdsData && top.device != mountContaining(path.Dir(m.mountPoint), mounts).device {
 			list = append(list, path.Join(p.Path, below))
 		}
 	}
@@ -151,7 +151,7 @@ func (h *Host) Sizes(ctx context.Context, paths []string, limit time.Duration) m
 	sizes := map[string]int64{}
 	seconds := strconv.FormatFloat(limit.Seconds(), 'f', 3, 64)
 	input := strings.NewReader(strings.Join(paths, "\x00"))
-	for _, line := range h.linesUntil(ctx, ssh.Command{Script: script, Args: []string{seconds}, Stdin: input, Root: true}) {
+	for _, line := range h.outputLinesIgnoringErrors(ctx, ssh.Command{Script: script, Args: []string{seconds}, Stdin: input, Root: true}) {
 		number, path, _ := strings.Cut(line, "\t")
 		if size, err := strconv.ParseInt(number, 10, 64); err == nil {
 			sizes[path] = size
@@ -168,24 +168,24 @@ func (h *Host) DiskUsage(ctx context.Context, path string, limit time.Duration) 
 	ctx, cancel := context.WithTimeout(ctx, limit+5*time.Second)
 	defer cancel()
 	seconds := strconv.FormatFloat(limit.Seconds(), 'f', 3, 64)
-	lines := h.linesUntil(ctx, ssh.Command{Script: script, Args: []string{seconds, path}, Root: true})
+	lines := h.outputLinesIgnoringErrors(ctx, ssh.Command{Script: script, Args: []string{seconds, path}, Root: true})
 	number, _, _ := strings.Cut(strings.Join(lines, ""), "\t")
 	size, _ := strconv.ParseInt(number, 10, 64)
 	return size
 }
 
-// linesUntil runs a command, and returns the complete lines that it has printed by the time it ends or ctx ends. It
-// ignores errors, so the caller must treat anything that is missing from the output as unknown.
-func (h *Host) linesUntil(ctx context.Context, c ssh.Command) []string {
+// outputLinesIgnoringErrors runs a command, and returns the complete lines that it has printed by the time it ends or
+// ctx ends. It ignores errors, so the caller must treat anything that is missing from the output as unknown.
+func (h *Host) outputLinesIgnoringErrors(ctx context.Context, c ssh.Command) []string {
 	out, _ := h.Output(ctx, c)
 	lines := strings.Split(out, "\n")
 	return lines[:len(lines)-1]
 }
 
 // mountEntry is one parsed line of /proc/PID/mountinfo.
-type mountEntry struct{ device, root, point, kind, source string }
+type mountEntry struct{ device, rootInFileSystem, mountPoint, fsType, source string }
 
-var mountEscapes = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
+var mountInfoUnescaper = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 
 func parseMount(line string) mountEntry {
 	before, after, _ := strings.Cut(line, " - ")
@@ -194,51 +194,52 @@ func parseMount(line string) mountEntry {
 		return mountEntry{}
 	}
 	return mountEntry{
-		device: place[2], root: mountEscapes.Replace(place[3]), point: mountEscapes.Replace(place[4]),
-		kind: system[0], source: mountEscapes.Replace(system[1]),
+		device: place[2], rootInFileSystem: mountInfoUnescaper.Replace(place[3]), mountPoint: mountInfoUnescaper.Replace(place[4]),
+		fsType: system[0], source: mountInfoUnescaper.Replace(system[1]),
 	}
 }
 
 var (
-	memorySystems = []string{"tmpfs", "ramfs", "devtmpfs", "proc", "sysfs", "cgroup", "cgroup2"}
-	// systemsWithoutData are the file system types that expose the kernel, or hold images of containers and packages.
-	systemsWithoutData = []string{
+	inMemoryFileSystems = []string{"tmpfs", "ramfs", "devtmpfs", "proc", "sysfs", "cgroup", "cgroup2"}
+	// fileSystemsWithoutUserData are the file system types that expose the kernel, or hold images of containers and
+	// packages.
+	fileSystemsWithoutUserData = []string{
 		"binfmt_misc", "bpf", "configfs", "debugfs", "devpts", "efivarfs", "fuse.fuse-overlayfs", "fuse.lxcfs",
 		"fusectl", "hugetlbfs", "mqueue", "nfsd", "nsfs", "overlay", "pstore", "rpc_pipefs", "securityfs", "selinuxfs",
 		"squashfs", "tracefs",
 	}
-	networkSystems = []string{
+	networkFileSystems = []string{
 		"nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.ceph-fuse", "fuse.glusterfs", "fuse.sshfs", "fuse.rclone",
 		"fuse.juicefs", "fuse.seaweedfs",
 	}
 )
 
-// mountOf returns the mount that contains path, or the zero value if none does. Of several mounts at one mount point,
-// it returns the last, which hides the others.
-func mountOf(path string, mounts []mountEntry) (on mountEntry) {
+// mountContaining returns the mount that contains path, or the zero value if none does. Of several mounts at one mount
+// point, it returns the last, which hides the others.
+func mountContaining(path string, mounts []mountEntry) (on mountEntry) {
 	for _, m := range mounts {
-		contains := m.point != "" && state.Within(path, m.point)
-		if contains && len(m.point) >= len(on.point) {
+		contains := m.mountPoint != "" && state.Within(path, m.mountPoint)
+		if contains && len(m.mountPoint) >= len(on.mountPoint) {
 			on = m
 		}
 	}
 	return on
 }
 
-// locate sets p.Mount to the mount point of the path's file system. For a network share it also sets p.Server, and it
-// marks an existing path on an in-memory file system as special.
-func locate(p *state.LocalPath, mounts []mountEntry) {
-	on := mountOf(p.Real, mounts)
-	p.Mount = on.point
+// addFileSystemInfo sets p.Mount to the mount point of the path's file system. For a network share it also sets
+// p.Server, and it marks an existing path on an in-memory file system as special.
+func addFileSystemInfo(p *state.LocalPath, mounts []mountEntry) {
+	on := mountContaining(p.Real, mounts)
+	p.Mount = on.mountPoint
 	switch {
-	case slices.Contains(memorySystems, on.kind) && p.Kind != state.PathMissing:
+	case slices.Contains(inMemoryFileSystems, on.fsType) && p.Kind != state.PathMissing:
 		p.Kind = state.PathSpecial
-	case slices.Contains(networkSystems, on.kind):
+	case slices.Contains(networkFileSystems, on.fsType):
 		share := on.source
 		// Each node may name a different server of the storage cluster.
-		if on.kind == "fuse.glusterfs" || on.kind == "ceph" {
+		if on.fsType == "fuse.glusterfs" || on.fsType == "ceph" {
 			share = share[strings.LastIndexByte(share, ':')+1:]
 		}
-		p.Server = on.kind + " " + share + " " + on.root
+		p.Server = on.fsType + " " + share + " " + on.rootInFileSystem
 	}
 }

@@ -21,7 +21,7 @@ func TestPathsScriptSaysWhatIsThere(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	script := exec.Command("sh", "-c", scripts.Paths)
+	script := exec.Command("sh", "-c", scripts.InspectPaths)
 	script.Env = append(os.Environ(), "mount_table="+dir+"/a*")
 	script.Stdin = strings.NewReader(strings.ReplaceAll("D\nD/new disk\nD/link\nD/broken\nD/pipe\n", "D", dir))
 	out, err := script.Output()
@@ -41,7 +41,7 @@ func TestAPathLiesOnItsInnermostMount(t *testing.T) {
 		{Real: "/memory", Kind: state.PathDirectory, Mount: "/"},
 	} {
 		got := state.LocalPath{Real: want.Real, Kind: state.PathDirectory}
-		if locate(&got, mounts); got != want {
+		if addFileSystemInfo(&got, mounts); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 // ErrPauseLimit means that the host has unpaused the containers because the pause reached its time limit.
 var ErrPauseLimit = errors.New("the pause has reached its limit")
 
-const pauseLimitStatus = 124
+const pauseTimeoutExitStatus = 124
 
 // WhilePaused calls work while the containers with the given IDs are paused. An error means that they were not paused
 // the whole time, or that work was not called. The host unpauses them after limit, and as soon as this process ends.
@@ -36,7 +36,7 @@ func (h *Host) WhilePaused(
 	defer context.AfterFunc(ctx, release)()
 	paused := newWord("requeen-paused")
 	args := append([]string{machineID, h.knownSocket(), strconv.Itoa(int(limit.Seconds()))}, containers...)
-	s, err := h.Start(session, ssh.Command{Script: scripts.DataPause, Args: args, Stdin: input, Stdout: paused, Root: true})
+	s, err := h.Start(session, ssh.Command{Script: scripts.PauseContainers, Args: args, Stdin: input, Stdout: paused, Root: true})
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (h *Host) WhilePaused(
 	}
 	release()
 	err = <-ended
-	if exit := new(ssh.ExitError); errors.As(err, &exit) && exit.Status == pauseLimitStatus {
+	if exit := new(ssh.ExitError); errors.As(err, &exit) && exit.Status == pauseTimeoutExitStatus {
 		return ErrPauseLimit
 	}
 	return errors.Join(h.refused(err), context.Cause(ctx))

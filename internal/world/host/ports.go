@@ -8,9 +8,10 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// portsScript prints "in ID" and the listening TCP sockets, for the host's network namespace and for each container's.
-// It skips empty socket tables, because the kernel scans all connections of the machine for each table that is read.
-const portsScript = `export LC_ALL=C
+// listeningPortsScript prints "in ID" and the listening TCP sockets, for the host's network namespace and for each
+// container's. It skips empty socket tables, because the kernel scans all connections of the machine for each table
+// that is read.
+const listeningPortsScript = `export LC_ALL=C
 { echo /proc/self/cgroup:host; grep -HsoE '[0-9a-f]{64}(\.scope)?$' /proc/[0-9]*/cgroup; } | sort -t: -uk2 | while IFS=: read -r file id; do
 	echo "in ${id%.scope}"
 	for family in '' 6; do
@@ -18,15 +19,15 @@ const portsScript = `export LC_ALL=C
 	done
 done`
 
-// firstRandomPort is the first port of the range from which the kernel picks one for a program that requests none.
-const firstRandomPort = 32768
+// firstEphemeralPort is the first port of the range from which the kernel picks one for a program that requests none.
+const firstEphemeralPort = 32768
 
 // ListeningPorts returns the TCP ports on which each container listens, by container ID. It omits the ports that the
 // container may not have after its next start: ports on loopback, ephemeral ports, and ports in a network namespace
 // that is shared with the host or another container.
 func (h *Host) ListeningPorts(ctx context.Context) (map[string][]int, error) {
 	var output strings.Builder
-	err := h.Run(ctx, ssh.Command{Script: portsScript, Stdout: &output, Root: true})
+	err := h.Run(ctx, ssh.Command{Script: listeningPortsScript, Stdout: &output, Root: true})
 	return parsePorts(output.String()), err
 }
 
@@ -42,7 +43,7 @@ func parsePorts(output string) map[string][]int {
 		if !ok {
 			continue
 		}
-		if !l.isLocal && l.address.Port() < firstRandomPort {
+		if !l.isLoopback && l.address.Port() < firstEphemeralPort {
 			owners[l] = lists.AppendNew(owners[l], container)
 		}
 	}

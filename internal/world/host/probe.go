@@ -83,7 +83,7 @@ func (h *Host) Probe(ctx context.Context, o ProbeOptions) (Facts, error) {
 		}
 	}
 	socket, problem := f.started.socket(read)
-	h.socket.Store(&engineSocket{socket, problem})
+	h.cachedEngineSocket.Store(&engineSocket{socket, problem})
 	f, err = h.placed(ctx, o, f, read, err)
 	f.Socket, f.SocketProblem = socket, problem
 	f.Host.Service.LiveRestore = f.started.hasLiveRestore(read)
@@ -203,13 +203,13 @@ func parseProbe(text, cluster string, before, after time.Time) (f Facts, missing
 		Service:   service(v, clock),
 		SwarmDir:  swarmDir(v),
 	}
-	readSetup(&f.Host, v)
+	addNetworkAndIDRanges(&f.Host, v)
 	f.Host.HostKeys, f.Host.LacksZones = ssh.Fingerprints(hostKeys), lackedZones
 	f.Host.Service.Holds, f.Host.Service.Databases = decodeAll(holds), databases
 	f.Host.SetAsides = append(setAsides(asides), parseDataAsides(dataAsides)...)
 	f.Host.DataRestores, f.Host.CopiesAhead = parseDataRestores(dataRestores), copies
 	f.Host.Recoveries = parseRecoveries(recoveries)
-	f.Host.Schedules, f.Host.Access = parseSchedules(schedules), parseAccess(text)
+	f.Host.Schedules, f.Host.Access = parseSchedules(schedules), parseSSHAccess(text)
 	f.Host.Protection = parseAppliedProtection(v["protection"])
 	f.Host.RecordCopy = v["state_record"]
 	f.Host.RunToken, _ = strconv.ParseUint(v["token"], 10, 64)

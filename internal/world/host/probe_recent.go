@@ -10,8 +10,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// recentProbeAge is the age up to which the output of a host probe is reused, in a context from WithRecentProbes.
-const recentProbeAge = 5 * time.Second
+// maxCachedProbeAge is the age up to which the output of a host probe is reused, in a context from WithRecentProbes.
+const maxCachedProbeAge = 5 * time.Second
 
 // probeOutput holds the arguments, output and times of one run of the probe script.
 type probeOutput struct {
@@ -20,35 +20,35 @@ type probeOutput struct {
 	began, ended time.Time
 }
 
-type recentProbesKey struct{}
+type cachedProbesContextKey struct{}
 
-// workerProbeAge is the age up to which the probe of a host without a raft log is reused, in a context from
+// maxCachedWorkerProbeAge is the age up to which the probe of a host without a raft log is reused, in a context from
 // WithWorkerProbes.
-const workerProbeAge = 30 * time.Second
+const maxCachedWorkerProbeAge = 30 * time.Second
 
-type workerProbesKey struct{}
+type cachedWorkerProbesContextKey struct{}
 
 // WithWorkerProbes returns a context in which Probe reuses a recent result, as with WithRecentProbes, and keeps the
 // results of workers for longer. It is for a run that changes no host.
 func WithWorkerProbes(ctx context.Context) context.Context {
-	return context.WithValue(WithRecentProbes(ctx), workerProbesKey{}, true)
+	return context.WithValue(WithRecentProbes(ctx), cachedWorkerProbesContextKey{}, true)
 }
 
 // WithRecentProbes returns a context in which Probe reuses a recent result, unless a backup run has been started or
 // removed on the host since. It is for steps that stop no engine, whose scripts check the machine ID and the run token
 // themselves.
 func WithRecentProbes(ctx context.Context) context.Context {
-	return context.WithValue(ctx, recentProbesKey{}, true)
+	return context.WithValue(ctx, cachedProbesContextKey{}, true)
 }
 
 // isReusable reports whether ctx allows the output to replace a new probe with the given arguments.
 func (p *probeOutput) isReusable(ctx context.Context, args []string) bool {
-	if ctx.Value(recentProbesKey{}) == nil || !slices.Equal(p.args, args) {
+	if ctx.Value(cachedProbesContextKey{}) == nil || !slices.Equal(p.args, args) {
 		return false
 	}
-	maxAge := recentProbeAge
-	if ctx.Value(workerProbesKey{}) != nil && !strings.Contains(p.text, "\nhas_raft=") {
-		maxAge = workerProbeAge
+	maxAge := maxCachedProbeAge
+	if ctx.Value(cachedWorkerProbesContextKey{}) != nil && !strings.Contains(p.text, "\nhas_raft=") {
+		maxAge = maxCachedWorkerProbeAge
 	}
 	return time.Since(p.ended) < maxAge
 }
@@ -59,8 +59,8 @@ func (h *Host) runProbe(ctx context.Context, args ...string) (_ *probeOutput, er
 		return last, nil
 	}
 	out := &probeOutput{args: args, began: time.Now()}
-	if out.text, err = h.Output(ctx, ssh.Command{Script: scripts.Probe, Args: args, Root: true}); err != nil {
-		h.forgetProbe()
+	if out.text, err = h.Output(ctx, ssh.Command{Script: scripts.ProbeHost, Args: args, Root: true}); err != nil {
+		h.clearProbeCache()
 		return nil, err
 	}
 	out.ended = time.Now()
@@ -68,11 +68,11 @@ func (h *Host) runProbe(ctx context.Context, args ...string) (_ *probeOutput, er
 	return out, nil
 }
 
-func (h *Host) forgetProbe() { h.lastProbe.Store(nil) }
+func (h *Host) clearProbeCache() { h.lastProbe.Store(nil) }
 
-// programFacts returns key=value pairs that name the host's platform and its restic. It takes them from the cached
-// probe if that probe found a restic, and otherwise from the output of the command c.
-func (h *Host) programFacts(ctx context.Context, c ssh.Command) (facts map[string]string, err error) {
+// platformAndResticFacts returns key=value pairs that name the host's platform and its restic. It takes them from the
+// cached probe if that probe found a restic, and otherwise from the output of the command c.
+func (h *Host) platformAndResticFacts(ctx context.Context, c ssh.Command) (facts map[string]string, err error) {
 	var text string
 	if last := h.lastProbe.Load(); last != nil && strings.Contains(last.text, "\nrestic_path=") {
 		text = last.text

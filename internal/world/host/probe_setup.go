@@ -11,8 +11,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// readSetup sets the host's network addresses, its ports in use and its subordinate ID ranges from a probe's values.
-func readSetup(h *state.Host, values map[string]string) {
+// addNetworkAndIDRanges sets the host's network addresses, its ports in use and its subordinate ID ranges from a
+// probe's values.
+func addNetworkAndIDRanges(h *state.Host, values map[string]string) {
 	lines := func(key string) []string {
 		text, _ := base64.StdEncoding.DecodeString(values[key]) // A value that can't be decoded stays unknown.
 		return strings.Split(string(text), "\n")
@@ -35,15 +36,15 @@ func readSetup(h *state.Host, values map[string]string) {
 	h.TakenPorts = lists.Set(h.TakenPorts)
 	if _, user, group := state.SplitDataRoot(values["data_root"]); user != "" {
 		h.IDRanges = state.IDRanges{
-			UserIDs: rangesFrom(lines("subuid"), user), GroupIDs: rangesFrom(lines("subgid"), group),
+			UserIDs: subordinateIDRanges(lines("subuid"), user), GroupIDs: subordinateIDRanges(lines("subgid"), group),
 		}
 	}
 }
 
-// rangesFrom finds the owner of the subordinate ID range that starts at the ID first. It returns all of that owner's
-// ranges as START:COUNT, separated by spaces, or "" if there is no such owner. The lines are those of /etc/subuid or
-// /etc/subgid. Docker's user dockremap is preferred, because another user may have the same range.
-func rangesFrom(lines []string, first string) string {
+// subordinateIDRanges finds the owner of the subordinate ID range that starts at the ID first. It returns all of that
+// owner's ranges as START:COUNT, separated by spaces, or "" if there is no such owner. The lines are those of
+// /etc/subuid or /etc/subgid. Docker's user dockremap is preferred, because another user may have the same range.
+func subordinateIDRanges(lines []string, first string) string {
 	var owners []string
 	ranges := map[string][]string{}
 	for _, line := range lines {

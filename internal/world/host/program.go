@@ -11,8 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// programScript prints the paths of a program, its dynamic loader and its shared libraries.
-const programScript = `need "$1" readlink
+// programFilesScript prints the paths of a program, its dynamic loader and its shared libraries.
+const programFilesScript = `need "$1" readlink
 file=$(command -v "$1")
 printf '\nprogram %s %s\n' "$1" "$(readlink -f "$file")"
 { ldd "$file" || LD_TRACE_LOADED_OBJECTS=1 "$file" --version; } 2>/dev/null | while read -r name arrow to _; do
@@ -24,7 +24,7 @@ done`
 // Program returns the paths of one of the host's programs, such as sleep, and of its dynamic loader and libraries. With
 // these files, the program can run in a container of any image.
 func (h *Host) Program(ctx context.Context, name string) (state.Program, error) {
-	out, err := h.Output(ctx, ssh.Command{Script: scripts.Guard + programScript, Args: []string{name}, Root: true})
+	out, err := h.Output(ctx, ssh.Command{Script: scripts.GuardPrelude + programFilesScript, Args: []string{name}, Root: true})
 	if err != nil {
 		return state.Program{}, h.refused(err)
 	}

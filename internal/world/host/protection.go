@@ -20,7 +20,7 @@ func (h *Host) RecordProtection(ctx context.Context, cluster, machineID string, 
 		return err
 	}
 	return h.refused(h.Run(ctx, ssh.Command{
-		Script: scripts.RecordProtection, Args: []string{h.pool.stateDir(), machineID, cluster},
+		Script: scripts.WriteAppliedProtection, Args: []string{h.pool.stateDir(), machineID, cluster},
 		Stdin: bytes.NewReader(append(line, '\n')), Root: true,
 	}))
 }

@@ -16,7 +16,7 @@ const readFilesScript = `for file; do if [ -f "$file" ]; then head -c 1048576 --
 // has no entry if the host does not answer for it before ctx ends.
 func (h *Host) ReadFiles(ctx context.Context, paths []string) map[string][]byte {
 	contents := map[string][]byte{}
-	lines := h.linesUntil(ctx, ssh.Command{Script: readFilesScript, Args: paths, Root: true})
+	lines := h.outputLinesIgnoringErrors(ctx, ssh.Command{Script: readFilesScript, Args: paths, Root: true})
 	for i, line := range lines[:min(len(lines), len(paths))] {
 		if content, err := base64.StdEncoding.DecodeString(strings.TrimSpace(line)); err == nil {
 			contents[paths[i]] = content

@@ -13,9 +13,9 @@ func (h *Host) WriteRecordCopy(ctx context.Context, cluster, machineID, text str
 	if err := checkName("cluster", cluster); err != nil {
 		return err
 	}
-	defer h.forgetProbe()
+	defer h.clearProbeCache()
 	return h.refused(h.Run(ctx, ssh.Command{
-		Script: scripts.RecordCopy, Args: []string{h.pool.stateDir(), machineID, cluster},
+		Script: scripts.WriteStateRecordCopy, Args: []string{h.pool.stateDir(), machineID, cluster},
 		Stdin: strings.NewReader(text + "\n"), Root: true,
 	}))
 }

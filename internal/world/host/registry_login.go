@@ -13,14 +13,14 @@ import (
 )
 
 const (
-	// hubServer is the server name under which docker login stores the credentials for Docker Hub.
-	hubServer = "https://index.docker.io/v1/"
+	// dockerHubServer is the server name under which docker login stores the credentials for Docker Hub.
+	dockerHubServer = "https://index.docker.io/v1/"
 	// registryLoginTimeout limits the lookup of registry credentials, because a credential helper may wait for a
 	// passphrase.
 	registryLoginTimeout = 20 * time.Second
 
-	readDockerConfig    = `cat "${DOCKER_CONFIG:-${HOME:-/root}/.docker}/config.json"`
-	askCredentialHelper = `printf %s "$2" | "docker-credential-$1" get`
+	readDockerConfigScript = `cat "${DOCKER_CONFIG:-${HOME:-/root}/.docker}/config.json"`
+	credentialHelperScript = `printf %s "$2" | "docker-credential-$1" get`
 )
 
 // registryLogin holds registry credentials in the JSON format of the Docker Engine API.
@@ -37,7 +37,7 @@ func (h *Host) RegistryLogin(ctx context.Context, reference string) string {
 	ctx, cancel := context.WithTimeout(ctx, registryLoginTimeout)
 	defer cancel()
 	for _, isRoot := range []bool{false, true} {
-		login := storedLogin(reference, func(script string, args ...string) []byte {
+		login := readStoredRegistryLogin(reference, func(script string, args ...string) []byte {
 			// An error is ignored here, because the registry later reports the missing login.
 			out, _ := h.Output(ctx, ssh.Command{Script: script, Args: args, Root: isRoot})
 			return []byte(out)
@@ -50,12 +50,12 @@ func (h *Host) RegistryLogin(ctx context.Context, reference string) string {
 	return ""
 }
 
-// storedLogin returns one user's stored credentials for an image's registry, from Docker's config.json or from a
-// credential helper. The function argument runs a script as that user, and returns its output.
-func storedLogin(reference string, output func(script string, args ...string) []byte) registryLogin {
-	login := registryLogin{Server: hubServer}
+// readStoredRegistryLogin returns one user's stored credentials for an image's registry, from Docker's config.json or
+// from a credential helper. The function argument runs a script as that user, and returns its output.
+func readStoredRegistryLogin(reference string, runScript func(script string, args ...string) []byte) registryLogin {
+	login := registryLogin{Server: dockerHubServer}
 	if name, _ := state.SplitImage(reference); state.NamesRegistry(name) || strings.HasPrefix(name, "localhost/") {
-		login.Server = serverHost(name)
+		login.Server = registryHost(name)
 	}
 	var config struct {
 		Auths map[string]struct {
@@ -65,11 +65,11 @@ func storedLogin(reference string, output func(script string, args ...string) []
 		CredsStore  string
 		CredHelpers map[string]string
 	}
-	_ = json.Unmarshal(output(readDockerConfig), &config) // A malformed entry does not affect the others.
+	_ = json.Unmarshal(runScript(readDockerConfigScript), &config) // A malformed entry does not affect the others.
 	if helper := cmp.Or(config.CredHelpers[login.Server], config.CredsStore); helper != "" {
 		var answer struct{ Username, Secret string }
 		// The helper prints no JSON for an unknown server, which leaves the answer empty.
-		_ = json.Unmarshal(output(askCredentialHelper, helper, login.Server), &answer)
+		_ = json.Unmarshal(runScript(credentialHelperScript, helper, login.Server), &answer)
 		if answer.Username == "<token>" {
 			login.IdentityToken = answer.Secret
 		} else {
@@ -79,7 +79,7 @@ func storedLogin(reference string, output func(script string, args ...string) []
 	}
 	entry, isExact := config.Auths[login.Server]
 	for server, other := range config.Auths {
-		if !isExact && serverHost(server) == login.Server {
+		if !isExact && registryHost(server) == login.Server {
 			entry = other
 		}
 	}
@@ -88,7 +88,7 @@ func storedLogin(reference string, output func(script string, args ...string) []
 	return login
 }
 
-func serverHost(address string) string {
+func registryHost(address string) string {
 	host, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(address, "https://"), "http://"), "/")
 	return host
 }

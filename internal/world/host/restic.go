@@ -22,9 +22,9 @@ type ResticLink struct {
 	Connections int
 }
 
-// attach returns c with its standard input and output connected to the repository. The command's script must call the
-// shell function restic_session.
-func (l ResticLink) attach(c ssh.Command) ssh.Command {
+// attachToCommand returns c with its standard input and output connected to the repository. The command's script must
+// call the shell function restic_session.
+func (l ResticLink) attachToCommand(c ssh.Command) ssh.Command {
 	c.Stdin = io.MultiReader(strings.NewReader(l.Password+"\n"), l.Conn)
 	c.Stdout = l.Conn
 	if l.Connections > 0 {
@@ -40,7 +40,7 @@ func (h *Host) ResticPassword(ctx context.Context, machineID, name, fresh string
 		return "", errors.New("host: " + name + " is no name of a password")
 	}
 	out, err := h.Output(ctx, ssh.Command{
-		Script: scripts.ResticPassword, Args: []string{machineID, h.pool.stateDir(), name},
+		Script: scripts.EnsureResticPassword, Args: []string{machineID, h.pool.stateDir(), name},
 		Stdin: strings.NewReader(fresh + "\n"), Root: true,
 	})
 	return strings.TrimSpace(out), h.refused(err)
@@ -57,8 +57,8 @@ type ResticBackup struct {
 	Lines func(line string) bool
 }
 
-// resticIncomplete is restic's exit status for a snapshot that lacks files which could not be read.
-const resticIncomplete = 3
+// resticIncompleteExitStatus is restic's exit status for a snapshot that lacks files which could not be read.
+const resticIncompleteExitStatus = 3
 
 // BackUp runs restic on the host, to add a snapshot to the repository that link connects to. isIncomplete means that
 // the snapshot lacks files, which restic's JSON output names.
@@ -68,8 +68,8 @@ func (h *Host) BackUp(ctx context.Context, b ResticBackup, link ResticLink) (isI
 		return false, err
 	}
 	args := []string{b.MachineID, program, h.pool.stateDir(), h.Target().Name, b.Parent, b.From}
-	err = h.Run(ctx, link.attach(ssh.Command{Script: scripts.DataRestic, Args: args, Lines: b.Lines, Root: true}))
-	if exit := new(ssh.ExitError); errors.As(err, &exit) && exit.Status == resticIncomplete {
+	err = h.Run(ctx, link.attachToCommand(ssh.Command{Script: scripts.ResticBackup, Args: args, Lines: b.Lines, Root: true}))
+	if exit := new(ssh.ExitError); errors.As(err, &exit) && exit.Status == resticIncompleteExitStatus {
 		return true, nil
 	}
 	return false, h.refused(err)
@@ -78,7 +78,7 @@ func (h *Host) BackUp(ctx context.Context, b ResticBackup, link ResticLink) (isI
 // RunReadHelper runs "host-helper read" on the host until stdin ends. helper is the path of the helper binary.
 func (h *Host) RunReadHelper(ctx context.Context, machineID, helper string, stdin io.Reader, stdout io.Writer) error {
 	return h.refused(h.Run(ctx, ssh.Command{
-		Script: scripts.DataHelper, Args: []string{machineID, h.pool.stateDir(), helper},
+		Script: scripts.RunReadHelper, Args: []string{machineID, h.pool.stateDir(), helper},
 		Stdin: stdin, Stdout: stdout, Root: true,
 	}))
 }
@@ -103,7 +103,7 @@ func (h *Host) restoreSnapshot(ctx context.Context, r DataRestore, attempt, fold
 	}
 	r.helper = h.presentHelper(ctx)
 	return r.Snapshot.Serve(ctx, func(ctx context.Context, link ResticLink) error {
-		c := link.attach(h.restoreCommand(r, "unpack", attempt, program, r.Snapshot.ID, folder, folders))
+		c := link.attachToCommand(h.restoreCommand(r, "unpack", attempt, program, r.Snapshot.ID, folder, folders))
 		c.IsBulk = true
 		return h.refused(h.Run(ctx, c))
 	})

@@ -15,7 +15,7 @@ func (h *Host) ResticPasswords(ctx context.Context, prefix string) ([]string, er
 		return nil, errors.New("host: " + prefix + " is no name of a password")
 	}
 	out, err := h.Output(ctx, ssh.Command{
-		Script: scripts.ResticPasswords, Args: []string{h.pool.stateDir(), prefix}, Root: true,
+		Script: scripts.ListResticPasswords, Args: []string{h.pool.stateDir(), prefix}, Root: true,
 	})
 	return strings.Fields(out), h.refused(err)
 }

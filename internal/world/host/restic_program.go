@@ -16,29 +16,29 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// versionTimeout limits how long "restic version" may take on this machine.
-const versionTimeout = 30 * time.Second
+// resticVersionTimeout limits how long "restic version" may take on this machine.
+const resticVersionTimeout = 30 * time.Second
 
 // localRestic describes the restic binary on the machine where requeen runs.
 type localRestic struct {
 	state.Restic
-	file *helperFile
+	binary *helperFile
 }
 
-// findRestic looks up the restic binary with the given name, or "restic" in PATH if name is empty, and reads its
+// findLocalRestic looks up the restic binary with the given name, or "restic" in PATH if name is empty, and reads its
 // version. It returns the zero value if the binary is missing or does not run.
-func findRestic(name string) localRestic {
+func findLocalRestic(name string) localRestic {
 	path, err := exec.LookPath(cmp.Or(name, "restic"))
 	if err != nil {
 		return localRestic{}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), versionTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), resticVersionTimeout)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, path, "version").Output()
 	if err != nil {
 		return localRestic{}
 	}
-	found := localRestic{Restic: state.ParseRestic(string(out)), file: &helperFile{path: path}}
+	found := localRestic{Restic: state.ParseRestic(string(out)), binary: &helperFile{path: path}}
 	if binary, err := elf.Open(path); err != nil {
 		found.System = ""
 	} else {
@@ -48,45 +48,45 @@ func findRestic(name string) localRestic {
 }
 
 // LocalRestic returns the version and platform of the restic binary on this machine. The binary is run only once.
-func (p *Pool) LocalRestic() state.Restic { return p.restic().Restic }
+func (p *Pool) LocalRestic() state.Restic { return p.localRestic().Restic }
 
 // Restic returns the path of a usable restic binary on the host. If the host's own is missing or unusable, it uploads
 // this machine's, unless that copy is already there. If neither works, the error is a diagnostic with the code
 // ResticMissing.
 func (h *Host) Restic(ctx context.Context) (string, error) {
-	release, err := ssh.Acquire(ctx, h.putting)
+	release, err := ssh.Acquire(ctx, h.uploadLock)
 	if err != nil {
 		return "", err
 	}
 	defer release()
-	if h.restic == "" {
-		h.restic, err = h.ensureRestic(ctx)
+	if h.resticPath == "" {
+		h.resticPath, err = h.findOrUploadRestic(ctx)
 	}
-	return h.restic, err
+	return h.resticPath, err
 }
 
-func (h *Host) ensureRestic(ctx context.Context) (string, error) {
-	said, err := h.programFacts(ctx, ssh.Command{Script: scripts.FindRestic, Root: true})
+func (h *Host) findOrUploadRestic(ctx context.Context) (string, error) {
+	facts, err := h.platformAndResticFacts(ctx, ssh.Command{Script: scripts.FindRestic, Root: true})
 	if err != nil {
 		return "", err
 	}
 	seen := state.Host{
-		Name: h.Target().Name, System: goSystem(said["uname"]), Restic: state.ParseRestic(said["restic"]),
+		Name: h.Target().Name, System: goSystem(facts["uname"]), Restic: state.ParseRestic(facts["restic"]),
 	}
 	if seen.Restic.IsUsable() {
-		return said["restic_path"], nil
+		return facts["restic_path"], nil
 	}
-	local := h.pool.restic()
+	local := h.pool.localRestic()
 	if lack := local.LackOn(&seen); lack.Exists() {
 		return "", ResticError(lack)
 	}
-	path, err := h.ensureProgram(ctx, local.file, resticProgram)
-	var unfit *HelperError
-	if errors.As(err, &unfit) {
+	path, err := h.ensureProgram(ctx, local.binary, resticProgram)
+	var helperErr *HelperError
+	if errors.As(err, &helperErr) {
 		return "", ResticError(state.ResticLack{
 			Node: seen.Name, Remedy: state.InstallRestic(seen.Name),
 			Reason: fmt.Sprintf("%s has no usable restic, and this machine's can't take its place: %s",
-				seen.Name, unfit.diagnostic().Detail),
+				seen.Name, helperErr.diagnostic().Detail),
 		})
 	}
 	return path, err

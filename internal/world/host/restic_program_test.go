@@ -52,24 +52,24 @@ func TestAHostThatCanHaveNoRestic(t *testing.T) {
 		prepare func(f *fakeHost) localRestic
 		want    string
 	}{
-		"none here": {func(f *fakeHost) localRestic { return findRestic(f.path("nothing")) }, "RQ_RESTIC="},
+		"none here": {func(f *fakeHost) localRestic { return findLocalRestic(f.path("nothing")) }, "RQ_RESTIC="},
 		"a script here": {func(f *fakeHost) localRestic {
 			write(f.t, f.path("wrapper"), "#!/bin/sh\nexec restic \"$@\"\n", 0o755)
-			return findRestic(f.path("wrapper"))
+			return findLocalRestic(f.path("wrapper"))
 		}, "on m1: apt install restic"},
 		"another architecture": {func(f *fakeHost) localRestic {
 			write(f.t, f.path("bin/uname"), "#!/bin/sh\necho Linux mips\n", 0o755)
-			return findRestic("")
+			return findLocalRestic("")
 		}, "linux/mips"},
 		"one that fails there": {func(*fakeHost) localRestic {
-			return localRestic{Restic: findRestic("").Restic, file: &helperFile{path: "/bin/false"}}
+			return localRestic{Restic: findLocalRestic("").Restic, binary: &helperFile{path: "/bin/false"}}
 		}, "does not run there"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFakeHost(t)
 			f.withRestic("")
-			f.host.pool.restic = sync.OnceValue(func() localRestic { return c.prepare(f) })
-			f.host.pool.restic()
+			f.host.pool.localRestic = sync.OnceValue(func() localRestic { return c.prepare(f) })
+			f.host.pool.localRestic()
 			_, err := f.host.Restic(t.Context())
 			var d diag.Diagnostic
 			if !errors.As(err, &d) || d.Code != diag.ResticMissing || !strings.Contains(d.Detail+d.Remedy, c.want) {

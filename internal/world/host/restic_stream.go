@@ -36,16 +36,16 @@ func (h *Host) BackUpStream(ctx context.Context, s ResticStream, link ResticLink
 		io.Writer
 	}{io.MultiReader(bytes.NewReader(append(s.Order, '\n')), link.Conn), link.Conn}
 	args := []string{s.MachineID, program, h.pool.stateDir(), h.Target().Name, s.Helper, s.File}
-	command := link.attach(ssh.Command{Script: scripts.DataStream, Args: args, Lines: s.Lines, Root: true})
+	command := link.attachToCommand(ssh.Command{Script: scripts.ResticBackupStream, Args: args, Lines: s.Lines, Root: true})
 	return h.refused(h.Run(ctx, command))
 }
 
 // NewOwnPool returns a pool for a helper process. It contains only the local host, under the name node, whose engine
 // listens on socket.
 func NewOwnPool(node, socket string) (*Pool, error) {
-	p, err := NewPool([]ssh.Target{{Name: node, Local: true}}, Options{isOwn: true})
+	p, err := NewPool([]ssh.Target{{Name: node, Local: true}}, Options{isLocalOnly: true})
 	if err == nil {
-		p.hosts[node].socket.Store(&engineSocket{path: socket})
+		p.hosts[node].cachedEngineSocket.Store(&engineSocket{path: socket})
 	}
 	return p, err
 }

@@ -137,9 +137,9 @@ func (h *Host) RestoreData(ctx context.Context, r DataRestore, open func(context
 		return DataRestored{}, err
 	}
 	attempt := newAttempt()
-	fill, compares := digit(r.Fill), h.canBuildTree(ctx, r)
+	fill, compares := boolDigit(r.Fill), h.canRestoreFileByFile(ctx, r)
 	before, after := r.meta()
-	said, asides, err := h.dataCommand(ctx, r, nil, "begin", attempt, fill, strconv.FormatInt(r.Bytes, 10), strconv.FormatInt(r.Files, 10), before, after, digit(compares), digit(r.IsIncomplete))
+	said, asides, err := h.dataCommand(ctx, r, nil, "begin", attempt, fill, strconv.FormatInt(r.Bytes, 10), strconv.FormatInt(r.Files, 10), before, after, boolDigit(compares), boolDigit(r.IsIncomplete))
 	if err != nil {
 		return DataRestored{}, err
 	}
@@ -152,9 +152,9 @@ func (h *Host) RestoreData(ctx context.Context, r DataRestore, open func(context
 		attempt = ""
 	case "fetched":
 	case "compare":
-		err = h.buildTree(ctx, r, attempt)
+		err = h.restoreFileByFile(ctx, r, attempt)
 	default:
-		err = h.fetchData(ctx, r, attempt, open)
+		err = h.fillStagingDirectory(ctx, r, attempt, open)
 	}
 	if isUseless := err != nil && (!compares || errors.Is(err, ErrNoRoom)); isUseless && ctx.Err() == nil { // else the next attempt removes what there is
 		_, _, _ = h.dataCommand(ctx, r, nil, "drop", attempt)
@@ -241,7 +241,7 @@ func (h *Host) unpackData(ctx context.Context, r DataRestore, attempt string, op
 	pipe, w := io.Pipe()
 	sent := make(chan error, 1)
 	go func() {
-		pieces := bufio.NewWriterSize(w, ssh.BulkWrite)
+		pieces := bufio.NewWriterSize(w, ssh.BulkBufferSize)
 		_, err := io.Copy(pieces, archive)
 		if err == nil {
 			err = pieces.Flush()
@@ -296,7 +296,7 @@ func (h *Host) RestoredVolume(ctx context.Context, restore string) (string, erro
 	if err := checkName("restore ID", restore); err != nil {
 		return "", err
 	}
-	out, err := h.Output(ctx, ssh.Command{Script: scripts.Guard + `printf '\nvolume=%s\n' "$([ -f "$1/meta" ] && meta "$1" volume)"`,
+	out, err := h.Output(ctx, ssh.Command{Script: scripts.GuardPrelude + `printf '\nvolume=%s\n' "$([ -f "$1/meta" ] && meta "$1" volume)"`,
 		Args: []string{h.pool.stateDir() + "/restores/" + restore}, Root: true})
 	return strings.TrimPrefix(words.LastLine(out), "volume="), err
 }
@@ -312,7 +312,7 @@ func (h *Host) RemoveMountedAside(ctx context.Context, g Guard, restore, dir str
 		return fmt.Errorf("host: %q is not a directory that a restore set aside", dir)
 	}
 	return h.refused(h.Run(ctx, ssh.Command{
-		Script: scripts.RemoveDataAside,
+		Script: scripts.RemoveSetAsideData,
 		Args:   []string{h.pool.stateDir(), cluster, strconv.FormatUint(token, 10), machineID, restore, dir, in.Witness},
 		Root:   true,
 	}))
@@ -340,7 +340,7 @@ func (h *Host) dataCommandTo(ctx context.Context, r DataRestore, stdin io.Reader
 
 // restoreCommand returns one of the commands of restore_data.sh.
 func (h *Host) restoreCommand(r DataRestore, act string, more ...string) ssh.Command {
-	args := []string{digit(r.File), r.Mounted.Name, r.Mounted.Witness, strings.Join(r.Apart, "\n"), r.helper, r.leftOut, h.pool.stateDir(), r.ID, r.Cluster, strconv.FormatUint(r.Guard().Token, 10), r.MachineID, r.Place, act}
+	args := []string{boolDigit(r.File), r.Mounted.Name, r.Mounted.Witness, strings.Join(r.Apart, "\n"), r.helper, r.leftOut, h.pool.stateDir(), r.ID, r.Cluster, strconv.FormatUint(r.Guard().Token, 10), r.MachineID, r.Place, act}
 	return ssh.Command{Script: scripts.RestoreData, Args: append(args, more...), Root: true}
 }
 

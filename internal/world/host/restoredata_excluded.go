@@ -14,13 +14,13 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// leftOut lists the files and directories of a restore target that the backup does not contain. It is passed to the
-// helper process as JSON. Exclude holds file patterns, and Apart holds the paths of directories whose contents were
-// skipped.
-type leftOut struct{ Exclude, Apart []string }
+// backupExclusions lists the files and directories of a restore target that the backup does not contain. It is passed
+// to the helper process as JSON. Exclude holds file patterns, and Apart holds the paths of directories whose contents
+// were skipped.
+type backupExclusions struct{ Exclude, Apart []string }
 
-// argument returns the exclusions as one line of JSON for the helper's command line, or "" if there are none.
-func (l leftOut) argument() string {
+// helperArgument returns the exclusions as one line of JSON for the helper's command line, or "" if there are none.
+func (l backupExclusions) helperArgument() string {
 	if len(l.Exclude)+len(l.Apart) == 0 {
 		return ""
 	}
@@ -28,49 +28,50 @@ func (l leftOut) argument() string {
 	return string(text)
 }
 
-// tarClasses replaces POSIX character classes in a glob, which only tar understands, with the equivalent ranges.
-var tarClasses = strings.NewReplacer(
+// posixClassExpander replaces POSIX character classes in a glob, which only tar understands, with the equivalent
+// ranges.
+var posixClassExpander = strings.NewReplacer(
 	"[:digit:]", "0-9", "[:lower:]", "a-z", "[:upper:]", "A-Z", "[:alpha:]", "a-zA-Z",
 	"[:alnum:]", "a-zA-Z0-9", "[:xdigit:]", "0-9a-fA-F", "[:space:]", " \t-\r", "[:blank:]", " \t")
 
-func (l leftOut) exclusion(place string) exclusion {
-	patterns := lists.Map(l.Exclude, tarClasses.Replace)
+func (l backupExclusions) matcher(target string) exclusionMatcher {
+	patterns := lists.Map(l.Exclude, posixClassExpander.Replace)
 	for _, dir := range l.Apart {
-		if relative, isInside := strings.CutPrefix(dir, place+"/"); isInside {
+		if relative, isInside := strings.CutPrefix(dir, target+"/"); isInside {
 			patterns = append(patterns, "/"+LiteralPattern(relative))
 		}
 	}
-	return exclusion{patterns, OwnPlace{Exclude: patterns}.Source().IsExcluded}
+	return exclusionMatcher{patterns, OwnPlace{Exclude: patterns}.Source().IsExcluded}
 }
 
-// exclusion implements staging.Exclusion with the same pattern matching that a backup uses.
-type exclusion struct {
+// exclusionMatcher implements staging.Exclusion with the same pattern matching that a backup uses.
+type exclusionMatcher struct {
 	patterns []string
 	matches  func(string) bool
 }
 
-func (e exclusion) Matches(name string) bool { return e.matches(name) }
-func (e exclusion) MayMatchBelow(dir string) bool {
+func (e exclusionMatcher) Matches(name string) bool { return e.matches(name) }
+func (e exclusionMatcher) MayMatchBelow(dir string) bool {
 	return len(PatternsBelow(e.patterns, dir)) > 0 || e.matches(dir)
 }
 
-// excludedMain implements "host-helper excluded prepare|keep|find EXCLUSIONS TARGET OTHER", which preserves a restore
-// target's excluded files. OTHER is the staged tree for prepare, and the former tree that was set aside for keep and
-// find.
-func excludedMain(args []string, stdout io.Writer) error {
-	var l leftOut
+// runExcludedSubcommand implements "host-helper excluded prepare|keep|find EXCLUSIONS TARGET OTHER", which preserves a
+// restore target's excluded files. OTHER is the staged tree for prepare, and the former tree that was set aside for
+// keep and find.
+func runExcludedSubcommand(args []string, stdout io.Writer) error {
+	var l backupExclusions
 	isValid := len(args) == 4 && slices.Contains([]string{"prepare", "keep", "find"}, args[0])
 	if !isValid || json.Unmarshal([]byte(args[1]), &l) != nil {
 		return errors.New("excluded needs an action, patterns and two paths")
 	}
-	place, other := args[2], args[3]
+	target, other := args[2], args[3]
 	switch args[0] {
 	case "prepare":
-		return staging.WithSwap(place, other, l.exclusion(place), (*staging.Swap).Prepare)
+		return staging.WithSwap(target, other, l.matcher(target), (*staging.Swap).Prepare)
 	case "keep":
-		return staging.WithSwap(other, place, l.exclusion(place), (*staging.Swap).Keep)
+		return staging.WithSwap(other, target, l.matcher(target), (*staging.Swap).Keep)
 	}
-	return staging.WithSwap(other, place, l.exclusion(place), func(s *staging.Swap) error {
+	return staging.WithSwap(other, target, l.matcher(target), func(s *staging.Swap) error {
 		first, err := s.FirstExcluded()
 		return errors.Join(err, json.NewEncoder(stdout).Encode(first))
 	})
@@ -80,7 +81,7 @@ func excludedMain(args []string, stdout io.Writer) error {
 // binary is available for the host, a restore is still allowed if it fills an empty target or only has to leave mounts
 // in place.
 func (h *Host) withExclusions(ctx context.Context, r DataRestore) (_ DataRestore, err error) {
-	argument := leftOut{r.Exclude, r.Apart}.argument()
+	argument := backupExclusions{r.Exclude, r.Apart}.helperArgument()
 	if argument == "" {
 		return r, nil
 	}
@@ -105,7 +106,7 @@ func (h *Host) withExclusions(ctx context.Context, r DataRestore) (_ DataRestore
 // ExcludedFileIn searches aside, a directory of former data that a restore has set aside from the given target, for a
 // file that patterns exclude from backups. It returns the name of one such file, or "" if there is none. The working
 // files of databases don't count.
-func (h *Host) ExcludedFileIn(ctx context.Context, aside, place string, patterns []string) (name string, _ error) {
+func (h *Host) ExcludedFileIn(ctx context.Context, aside, target string, patterns []string) (name string, _ error) {
 	if len(patterns) == 0 {
 		return "", nil
 	}
@@ -115,7 +116,7 @@ func (h *Host) ExcludedFileIn(ctx context.Context, aside, place string, patterns
 	}
 	out, err := h.Output(ctx, ssh.Command{
 		Script: `[ ! -d "$4" ] || exec "$1" host-helper excluded find "$2" "$3" "$4"; echo '""'`,
-		Args:   []string{helper, leftOut{Exclude: patterns}.argument(), place, aside}, Root: true,
+		Args:   []string{helper, backupExclusions{Exclude: patterns}.helperArgument(), target, aside}, Root: true,
 	})
 	if err == nil {
 		err = json.Unmarshal([]byte(words.LastLine(out)), &name)

@@ -17,7 +17,7 @@ func TestExcludedFilesStayWhereverARestoreIsInterrupted(t *testing.T) {
 			witnesses := map[string]string{"/media/film": "film", "/base/new/a.log": "log"} // hard links
 			interruptEverywhere(t, c.points, func(t *testing.T) *dataHost {
 				d := c.newHost(t)
-				d.r.ID, d.r.Exclude, d.host.helper = "r1.volume.pg", []string{"/media", "*.log"}, itself.path
+				d.r.ID, d.r.Exclude, d.host.helperPath = "r1.volume.pg", []string{"/media", "*.log"}, itself.path
 				for file, witness := range witnesses {
 					write(t, d.r.Place+file, "only here", 0o600)
 					if err := os.Link(d.r.Place+file, d.path(witness)); err != nil {

@@ -51,7 +51,7 @@ func parseDataRestores(lines []string) []state.HostRestore {
 		}
 		r := state.HostRestore{ID: f[0], Phase: state.RestorePhase(f[1]), WasEmpty: f[2] == "empty", Place: f[6]}
 		inode, born, _ := strings.Cut(f[5], ":")
-		r.DoneAt, r.Directory = unixTime(f[4]), state.DirectoryIdentity{Inode: inode, BornAt: birthTime(born)}
+		r.DoneAt, r.Directory = unixTime(f[4]), state.DirectoryIdentity{Inode: inode, BornAt: parseBirthTime(born)}
 		r.IsPartial = f[2] == "-" || strings.HasPrefix(f[2], "left-") // the record of single files has no beginning
 		if f[3] != "-" {
 			r.Cluster = f[3]

@@ -20,7 +20,7 @@ func (h *Host) ReadyData(ctx context.Context, r DataRestore) error {
 	if err != nil {
 		return err
 	}
-	_, _, err = h.dataCommand(ctx, r, nil, "ready", strconv.FormatInt(r.Bytes, 10), strconv.FormatInt(r.Files, 10), digit(r.Fill))
+	_, _, err = h.dataCommand(ctx, r, nil, "ready", strconv.FormatInt(r.Bytes, 10), strconv.FormatInt(r.Files, 10), boolDigit(r.Fill))
 	return err
 }
 

@@ -21,9 +21,9 @@ type Tree struct {
 	Progress func(bytes int64)
 }
 
-// canBuildTree reports whether the helper process can build the restore's directory file by file. It uploads the helper
-// binary if necessary.
-func (h *Host) canBuildTree(ctx context.Context, r DataRestore) bool {
+// canRestoreFileByFile reports whether the helper process can build the restore's directory file by file. It uploads
+// the helper binary if necessary.
+func (h *Host) canRestoreFileByFile(ctx context.Context, r DataRestore) bool {
 	if r.Snapshot == nil || r.Snapshot.Tree == nil {
 		return false
 	}
@@ -34,8 +34,8 @@ func (h *Host) canBuildTree(ctx context.Context, r DataRestore) bool {
 	return err == nil
 }
 
-// buildTree runs the helper process to make the staging directory of a restore attempt match the snapshot.
-func (h *Host) buildTree(ctx context.Context, r DataRestore, attempt string) error {
+// restoreFileByFile runs the helper process to make the staging directory of a restore attempt match the snapshot.
+func (h *Host) restoreFileByFile(ctx context.Context, r DataRestore, attempt string) error {
 	helper, err := h.EnsureHelper(ctx)
 	if err != nil {
 		return err
@@ -45,14 +45,14 @@ func (h *Host) buildTree(ctx context.Context, r DataRestore, attempt string) err
 		Folder: r.Snapshot.Folder, Version: r.Snapshot.ID + "/" + r.Snapshot.Folder,
 		Copies: tree.Copies, IsLast: !r.OnlyStage,
 	}
-	command := h.restoreCommand(r, "build", attempt, helper, digit(!tree.Copies), digit(r.OnlyStage))
-	_, err = h.runBuild(ctx, command, q, tree)
+	command := h.restoreCommand(r, "build", attempt, helper, boolDigit(!tree.Copies), boolDigit(r.OnlyStage))
+	_, err = h.runStagingBuild(ctx, command, q, tree)
 	return err
 }
 
-// runBuild runs the command c, which starts the helper process, and has the helper build tree as q requests. The
-// request follows any input that c already has. runBuild returns how many files and bytes were written.
-func (h *Host) runBuild(ctx context.Context, c ssh.Command, q staging.Request, tree *Tree) (staging.Transfer, error) {
+// runStagingBuild runs the command c, which starts the helper process, and has the helper build tree as q requests. The
+// request follows any input that c already has. runStagingBuild returns how many files and bytes were written.
+func (h *Host) runStagingBuild(ctx context.Context, c ssh.Command, q staging.Request, tree *Tree) (staging.Transfer, error) {
 	stdin, requests := io.Pipe()
 	answers, stdout := io.Pipe()
 	c.Stdin = io.MultiReader(cmp.Or(c.Stdin, io.MultiReader()), stdin)
@@ -68,26 +68,26 @@ func (h *Host) runBuild(ctx context.Context, c ssh.Command, q staging.Request, t
 	case err == nil || errors.Is(err, staging.ErrEnded):
 		err = cmp.Or(failure, err)
 	case errors.As(err, new(*staging.NoRoomError)):
-		err = h.Fail(ErrNoRoom, diag.NoRoom, err.Error(), h.roomRemedy(ctx))
+		err = h.Fail(ErrNoRoom, diag.NoRoom, err.Error(), h.freeSpaceAdvice(ctx))
 	}
 	return transfer, err
 }
 
-// fetchData fills the empty staging directory of a restore attempt. It unpacks the snapshot or archive as a whole,
-// which is faster than building it file by file. If unpacking fails, as restic does on a network share with attributes
-// of its own, the helper process completes the directory.
-func (h *Host) fetchData(
+// fillStagingDirectory fills the empty staging directory of a restore attempt. It unpacks the snapshot or archive as a
+// whole, which is faster than building it file by file. If unpacking fails, as restic does on a network share with
+// attributes of its own, the helper process completes the directory.
+func (h *Host) fillStagingDirectory(
 	ctx context.Context, r DataRestore, attempt string, open func(context.Context) (io.ReadCloser, error),
 ) error {
 	err := h.unpackData(ctx, r, attempt, open)
-	if !errors.Is(err, ErrUnpack) || !h.canBuildTree(ctx, r) {
+	if !errors.Is(err, ErrUnpack) || !h.canRestoreFileByFile(ctx, r) {
 		return err
 	}
-	return h.buildTree(ctx, r, attempt)
+	return h.restoreFileByFile(ctx, r, attempt)
 }
 
-// digit returns "1" for true and "0" for false, as the shell scripts expect.
-func digit(is bool) string {
+// boolDigit returns "1" for true and "0" for false, as the shell scripts expect.
+func boolDigit(is bool) string {
 	if is {
 		return "1"
 	}

@@ -38,26 +38,26 @@ type SandboxOptions struct {
 // Sandbox is a disposable host inside a real one, with its own engine and a single-node swarm. It sees only the real
 // host's programs, and has no route to any network. It ends when Close is called or the SSH connection is lost.
 type Sandbox struct {
-	inside *Host
-	// hold is the standard input of the sandbox's systemd unit. The unit runs until it is closed.
-	hold io.Closer
-	stop context.CancelFunc
-	// reports receives the unit's status lines about memory and disk shortages. Lines are dropped while nobody
+	innerHost *Host
+	// keepAlivePipe is the standard input of the sandbox's systemd unit. The unit runs until it is closed.
+	keepAlivePipe io.Closer
+	cancel        context.CancelFunc
+	// shortageReports receives the unit's status lines about memory and disk shortages. Lines are dropped while nobody
 	// receives.
-	reports chan string
-	ended   chan struct{}
-	// err is the reason why the sandbox ended. It may be read only after the channel ended is closed.
-	err error
+	shortageReports chan string
+	ended           chan struct{}
+	// endErr is the reason why the sandbox ended. It may be read only after the channel ended is closed.
+	endErr error
 }
 
-// sandboxSettings is the format string of the sandbox engine's daemon.json. It keeps the engine's own networks out of
-// the subnets that restored networks usually have.
-const sandboxSettings = `{"features": {"containerd-snapshotter": %t}, ` +
+// sandboxDaemonJSONFormat is the format string of the sandbox engine's daemon.json. It keeps the engine's own networks
+// out of the subnets that restored networks usually have.
+const sandboxDaemonJSONFormat = `{"features": {"containerd-snapshotter": %t}, ` +
 	`"exec-opts": ["native.cgroupdriver=cgroupfs"], "log-level": "warn", "group": "root", ` +
 	`"bip": "172.17.0.1/16", "default-address-pools": [{"base": "10.213.0.0/16", "size": 24}]}`
 
-// sandboxPatience limits each wait for a sandbox: for its start, for a status line, and for its end.
-const sandboxPatience = 2 * time.Minute
+// sandboxTimeout limits each wait for a sandbox: for its start, for a status line, and for its end.
+const sandboxTimeout = 2 * time.Minute
 
 // BeginSandbox starts a sandbox on the host. ctx limits only the start, not the sandbox's lifetime. An error does not
 // mean that any backup is faulty.
@@ -70,7 +70,7 @@ func (h *Host) BeginSandbox(ctx context.Context, o SandboxOptions) (*Sandbox, er
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, sandboxPatience,
+	ctx, cancel := context.WithTimeoutCause(ctx, sandboxTimeout,
 		errors.New("the engine of the drill did not start in time"))
 	defer cancel()
 	var info struct {
@@ -78,32 +78,32 @@ func (h *Host) BeginSandbox(ctx context.Context, o SandboxOptions) (*Sandbox, er
 		DriverStatus  [][2]string
 	}
 	// A stopped engine on the host must not prevent a drill, so errors are ignored.
-	if answer, err := h.askEngine(ctx, o.Service, http.MethodGet, "/info", ""); err == nil {
+	if answer, err := h.engineAPIRequest(ctx, o.Service, http.MethodGet, "/info", ""); err == nil {
 		_ = json.Unmarshal(answer, &info)
 	}
 	usesContainerdStore := slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"})
-	settings := fmt.Sprintf(sandboxSettings, usesContainerdStore)
+	settings := fmt.Sprintf(sandboxDaemonJSONFormat, usesContainerdStore)
 	var id [16]byte
 	_, _ = rand.Read(id[:])
 	target := h.Target()
 	target.Sandbox = &ssh.Sandbox{ID: hex.EncodeToString(id[:])}
-	pool, err := NewPool([]ssh.Target{target}, h.pool.o)
+	pool, err := NewPool([]ssh.Target{target}, h.pool.options)
 	if err != nil {
 		return nil, err
 	}
-	s := &Sandbox{inside: pool.hosts[target.Name], reports: make(chan string), ended: make(chan struct{})}
-	pool.restic = h.pool.restic
-	s.inside.helper, s.inside.restic = helper, restic
-	s.inside.socket.Store(&engineSocket{path: target.Sandbox.Socket()})
-	pid := s.start(h,
+	s := &Sandbox{innerHost: pool.hosts[target.Name], shortageReports: make(chan string), ended: make(chan struct{})}
+	pool.localRestic = h.pool.localRestic
+	s.innerHost.helperPath, s.innerHost.resticPath = helper, restic
+	s.innerHost.cachedEngineSocket.Store(&engineSocket{path: target.Sandbox.Socket()})
+	pid := s.startUnit(h,
 		cmp.Or(o.Service, "docker.service"), cmp.Or(info.DockerRootDir, h.pool.stateDir()),
 		strconv.FormatInt(o.Bytes, 10),
 		systemd.CommandWord(scripts.SandboxUnit), systemd.CommandWord(scripts.SandboxInit),
 		target.Sandbox.ID, o.Hostname, settings, helper, restic)
-	_ = s.inside.Connect(ctx) // Connect while the engine starts. The first request reports a failure.
+	_ = s.innerHost.Connect(ctx) // Connect while the engine starts. The first request reports a failure.
 	select {
 	case target.Sandbox.PID = <-pid:
-		_, err = s.inside.askEngine(ctx, "", http.MethodPost, "/swarm/init",
+		_, err = s.innerHost.engineAPIRequest(ctx, "", http.MethodPost, "/swarm/init",
 			`{"ListenAddr": "127.0.0.1:2377", "AdvertiseAddr": "127.0.0.1:2377"}`)
 	case <-s.ended:
 		err = ErrDrillEnded
@@ -116,22 +116,22 @@ func (h *Host) BeginSandbox(ctx context.Context, o SandboxOptions) (*Sandbox, er
 	return s, nil
 }
 
-// start runs the sandbox's systemd unit on h in the background. The returned channel receives the PID of the sandbox's
-// first process.
-func (s *Sandbox) start(h *Host, args ...string) <-chan int {
+// startUnit runs the sandbox's systemd unit on h in the background. The returned channel receives the PID of the
+// sandbox's first process.
+func (s *Sandbox) startUnit(h *Host, args ...string) <-chan int {
 	life, stop := context.WithCancel(context.Background())
 	held, hold := io.Pipe()
 	output, stdout := io.Pipe()
-	s.hold, s.stop = hold, stop
+	s.keepAlivePipe, s.cancel = hold, stop
 	go func() { _ = attend(life, hold) }()
 	go func() {
-		command := ssh.Command{Script: scripts.Sandbox, Args: args, Stdin: held, Stdout: stdout, Root: true}
-		s.err = h.drillRefused(h.Run(life, command))
-		if errors.Is(s.err, ssh.ErrUnreachable) {
-			s.err = fmt.Errorf("the connection to %s was lost", h.Target().Name)
-		} else if refusal := new(ssh.Error); errors.As(s.err, &refusal) {
+		command := ssh.Command{Script: scripts.StartSandbox, Args: args, Stdin: held, Stdout: stdout, Root: true}
+		s.endErr = h.drillRefused(h.Run(life, command))
+		if errors.Is(s.endErr, ssh.ErrUnreachable) {
+			s.endErr = fmt.Errorf("the connection to %s was lost", h.Target().Name)
+		} else if refusal := new(ssh.Error); errors.As(s.endErr, &refusal) {
 			// Only the detail is kept, because the title of the diagnostic's code rarely fits a sandbox.
-			s.err = errors.New(refusal.Diagnostic.Detail)
+			s.endErr = errors.New(refusal.Diagnostic.Detail)
 		}
 		_ = stdout.Close()
 		close(s.ended)
@@ -145,7 +145,7 @@ func (s *Sandbox) start(h *Host, args ...string) <-chan int {
 		}
 		for lines.Scan() {
 			select {
-			case s.reports <- lines.Text():
+			case s.shortageReports <- lines.Text():
 			default:
 			}
 		}
@@ -154,10 +154,10 @@ func (s *Sandbox) start(h *Host, args ...string) <-chan int {
 }
 
 // Host returns a Host whose commands and socket connections go to the sandbox, and never to the real host.
-func (s *Sandbox) Host() *Host { return s.inside }
+func (s *Sandbox) Host() *Host { return s.innerHost }
 
 // Pool returns a pool that contains only the sandbox, under the real host's node name.
-func (s *Sandbox) Pool() *Pool { return s.inside.pool }
+func (s *Sandbox) Pool() *Pool { return s.innerHost.pool }
 
 // Ended returns a channel that is closed when the sandbox has ended.
 func (s *Sandbox) Ended() <-chan struct{} { return s.ended }
@@ -168,12 +168,12 @@ func (s *Sandbox) Ended() <-chan struct{} { return s.ended }
 func (s *Sandbox) Shortage() (report string) {
 	for range 2 { // The first status line may be older than this call.
 		select {
-		case report = <-s.reports:
-		case <-time.After(sandboxPatience):
+		case report = <-s.shortageReports:
+		case <-time.After(sandboxTimeout):
 			return "the sandbox does not answer"
 		case <-s.ended:
-			if s.err != nil && !errors.As(s.err, new(*ssh.ExitError)) {
-				return s.err.Error()
+			if s.endErr != nil && !errors.As(s.endErr, new(*ssh.ExitError)) {
+				return s.endErr.Error()
 			}
 			return "the sandbox was stopped"
 		}
@@ -184,17 +184,17 @@ func (s *Sandbox) Shortage() (report string) {
 // Close ends the sandbox, and waits until it is completely removed. If the sandbox had already ended by itself, the
 // error gives the reason.
 func (s *Sandbox) Close() error {
-	defer s.stop()
-	defer time.AfterFunc(sandboxPatience, s.stop).Stop()
-	_ = s.hold.Close()
-	err := s.inside.pool.Close()
+	defer s.cancel()
+	defer time.AfterFunc(sandboxTimeout, s.cancel).Stop()
+	_ = s.keepAlivePipe.Close()
+	err := s.innerHost.pool.Close()
 	<-s.ended
-	return cmp.Or(s.err, err)
+	return cmp.Or(s.endErr, err)
 }
 
-// askEngine sends one HTTP request to the API of the host's engine, and returns the response's body. service is the
-// engine's systemd unit, or "" to detect it.
-func (h *Host) askEngine(ctx context.Context, service, method, path, body string) ([]byte, error) {
+// engineAPIRequest sends one HTTP request to the API of the host's engine, and returns the response's body. service is
+// the engine's systemd unit, or "" to detect it.
+func (h *Host) engineAPIRequest(ctx context.Context, service, method, path, body string) ([]byte, error) {
 	socket, err := h.EngineSocket(ctx, service)
 	if err != nil {
 		return nil, err

@@ -17,7 +17,7 @@ import (
 
 // DialPort connects to a TCP port of a container in the sandbox, whether or not the port is published.
 func (s *Sandbox) DialPort(ctx context.Context, container string, port int) (net.Conn, error) {
-	answer, err := s.inside.askEngine(ctx, "", http.MethodGet, "/containers/"+container+"/json", "")
+	answer, err := s.innerHost.engineAPIRequest(ctx, "", http.MethodGet, "/containers/"+container+"/json", "")
 	if err != nil {
 		return nil, err
 	}
@@ -25,9 +25,9 @@ func (s *Sandbox) DialPort(ctx context.Context, container string, port int) (net
 	if json.Unmarshal(answer, &found) != nil || found.State.Pid == 0 {
 		return nil, fmt.Errorf("container %s does not run", container)
 	}
-	conn, err := s.inside.DialCommand(ssh.Lasting(ctx), ssh.Command{
+	conn, err := s.innerHost.DialCommand(ssh.Lasting(ctx), ssh.Command{
 		Script: `exec nsenter --target="$1" --net "$2" host-helper dial-port "$3"`,
-		Args:   []string{strconv.Itoa(found.State.Pid), s.inside.helper, strconv.Itoa(port)},
+		Args:   []string{strconv.Itoa(found.State.Pid), s.innerHost.helperPath, strconv.Itoa(port)},
 	})
 	if err != nil {
 		return nil, err

@@ -132,7 +132,7 @@ func (s Schedule) archive(dir string) ([]byte, error) {
 	files["prints"] = []byte(prints.String())
 	files["paths"] = []byte(strings.Join(paths, "\n") + "\n")
 	if s.Rehearsal != nil {
-		files[markName] = s.Rehearsal.mark()
+		files[preflightMarkerFile] = s.Rehearsal.pendingMarkerContent()
 	}
 	var b bytes.Buffer
 	t := tar.NewWriter(&b)
@@ -186,7 +186,7 @@ func (h *Host) PutSchedule(ctx context.Context, s Schedule) error {
 		return err
 	}
 	args := []string{h.pool.stateDir(), s.name(), s.Cluster, strconv.FormatUint(s.Token, 10), s.MachineID, helper}
-	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.SchedulePut, Args: append(args, s.Keep...), Stdin: bytes.NewReader(archive), Root: true}))
+	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.InstallSchedule, Args: append(args, s.Keep...), Stdin: bytes.NewReader(archive), Root: true}))
 }
 
 // TakeSchedule takes a schedule away. A run that is under way is asked to end, which
@@ -196,7 +196,7 @@ func (h *Host) TakeSchedule(ctx context.Context, cluster, backup, machineID stri
 		return errors.New("host: a schedule without the labels of its blocks")
 	}
 	args := []string{h.pool.stateDir(), systemd.ScheduleName(cluster, backup), cluster, strconv.FormatUint(token, 10), machineID}
-	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.ScheduleTake, Args: args, Root: true}))
+	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.RemoveSchedule, Args: args, Root: true}))
 }
 
 // parseSchedules reads the lines of list_schedules.
@@ -231,7 +231,7 @@ func parseSchedules(lines []string) []state.HostSchedule {
 		case "helper":
 			s.Helpers = append(s.Helpers, "linux/"+value)
 		case "rehearsal":
-			s.Rehearsal, s.Untried = parseVerdict(value)
+			s.Rehearsal, s.Untried = parsePreflightVerdict(value)
 		case "seen":
 			s.Seen = append(s.Seen, value)
 		case "last":

@@ -12,17 +12,17 @@ import (
 func (h *Host) CarryHelpers(ctx context.Context, systems []string) ([]byte, error) {
 	var list []byte
 	for _, system := range systems {
-		f, lack := h.pool.helpers.find(system)
-		if lack != nil {
-			return nil, lack
+		f, notFound := h.pool.helpers.findBinary(system)
+		if notFound != nil {
+			return nil, notFound
 		}
 		// The binary is for another platform, so it can't be run here as a check.
-		kind := programKind{name: "helper" + strings.TrimPrefix(helperName(system), "requeen"), check: "true"}
+		kind := programKind{name: "helper" + strings.TrimPrefix(helperFileName(system), "requeen"), check: "true"}
 		path, err := h.ensureProgram(ctx, f, kind)
 		if err != nil {
 			return nil, err
 		}
-		list = fmt.Appendf(list, "%s %s\n", helperName(system), path)
+		list = fmt.Appendf(list, "%s %s\n", helperFileName(system), path)
 	}
 	return list, nil
 }

@@ -113,15 +113,15 @@ func TestDialSocketWithoutForwarding(t *testing.T) {
 			t.Errorf("%q, %v", got, err)
 		}
 	}
-	if h.helper == "" || h.Took().IsZero() {
+	if h.helperPath == "" || h.Took().IsZero() {
 		t.Error("it was not asked by the helper")
 	}
-	h.helper = ""
-	if err := h.Ready(t.Context()); err != nil || h.helper == "" {
+	h.helperPath = ""
+	if err := h.Ready(t.Context()); err != nil || h.helperPath == "" {
 		t.Errorf("the helper is not made ready: %v", err)
 	}
 	write(t, f.Path("bin/uname"), "#!/bin/sh\necho Linux sparc64\n", 0o755)
-	h.helper = ""
+	h.helperPath = ""
 	var e *HelperError
 	if _, err := get(t.Context(), h, path); !errors.As(err, &e) || !strings.Contains(err.Error(), "AllowTcpForwarding") {
 		t.Errorf("without a helper: %v", err)
@@ -158,7 +158,7 @@ func TestEnsureHelperRepairs(t *testing.T) {
 		t.Fatalf("%v, %v", info, err)
 	}
 	write(t, path, "cut", 0o700)
-	h.helper = ""
+	h.helperPath = ""
 	if _, err := h.EnsureHelper(context.Background()); err != nil {
 		t.Fatal(err)
 	}

@@ -30,14 +30,14 @@ func (h *Host) Stage(ctx context.Context, s Surgery, size int64, archive io.Read
 	attempt := make([]byte, 8)
 	_, _ = rand.Read(attempt)
 	name := hex.EncodeToString(attempt)
-	swapped, err := h.operate(ctx, s, "swapped", scripts.Stage, nil, "begin", name, strconv.FormatInt(size, 10))
+	swapped, err := h.operate(ctx, s, "swapped", scripts.StageSwarmDir, nil, "begin", name, strconv.FormatInt(size, 10))
 	if err != nil || swapped != "" {
 		return err
 	}
 	if err := h.upload(ctx, s, name, archive); err != nil {
 		return err
 	}
-	_, err = h.operate(ctx, s, "", scripts.Stage, nil, "finish", name, "0")
+	_, err = h.operate(ctx, s, "", scripts.StageSwarmDir, nil, "finish", name, "0")
 	return err
 }
 
@@ -51,7 +51,7 @@ func (h *Host) upload(ctx context.Context, s Surgery, attempt string, archive io
 		_ = w.CloseWithError(err)
 		sealed <- err
 	}()
-	_, err := h.operate(ctx, s, "", scripts.Stage, r, "unpack", attempt, "0")
+	_, err := h.operate(ctx, s, "", scripts.StageSwarmDir, r, "unpack", attempt, "0")
 	_ = r.CloseWithError(errUploadEnded)
 	select {
 	case why := <-sealed:

@@ -67,7 +67,7 @@ func checkSwarmDir(dir string) error {
 // command is a script with all that it shares with the others.
 func (h *Host) surgeryCommand(s Surgery, script string, more ...string) ssh.Command {
 	return ssh.Command{
-		Script: h.asksEngine() + scripts.Surgery + script,
+		Script: h.asksEngine() + scripts.RecoveryPrelude + script,
 		Args: append([]string{h.pool.stateDir(), s.ID, s.Cluster, strconv.FormatUint(s.Token, 10),
 			s.MachineID, s.CertificateSHA256, s.Service, s.Socket, path.Clean(s.SwarmDir)}, more...),
 		Root: true,
@@ -103,7 +103,7 @@ func (h *Host) operate(ctx context.Context, s Surgery, key, script string, stdin
 // The rescue timer of a backup run that died is disarmed. A recovery that was
 // lifted on the host is over there and can't hold it again: ErrGuard.
 func (h *Host) Hold(ctx context.Context, s Surgery) error {
-	_, err := h.stops(ctx, s, "", scripts.Hold)
+	_, err := h.stops(ctx, s, "", scripts.KeepEngineStopped)
 	return err
 }
 
@@ -118,7 +118,7 @@ func (h *Host) stops(ctx context.Context, s Surgery, key, script string) (string
 // directory, with a copy of the certificates, which also stay in their place.
 // aside is its path, empty when the host held nothing.
 func (h *Host) Fence(ctx context.Context, s Surgery) (aside string, err error) {
-	return h.asideOf(h.stops(ctx, s, "aside", scripts.Fence))
+	return h.asideOf(h.stops(ctx, s, "aside", scripts.FenceEngine))
 }
 
 // Swap puts what was staged into the place of the swarm directory, and that into
@@ -126,7 +126,7 @@ func (h *Host) Fence(ctx context.Context, s Surgery) (aside string, err error) {
 // directory whole. aside is empty when the host held nothing. After a nil error
 // there is no docker-state.json in its place: the engine will start inactive.
 func (h *Host) Swap(ctx context.Context, s Surgery) (aside string, err error) {
-	return h.asideOf(h.operate(ctx, s, "aside", scripts.Swap, nil))
+	return h.asideOf(h.operate(ctx, s, "aside", scripts.SwapSwarmDir, nil))
 }
 
 func (h *Host) asideOf(value string, err error) (string, error) {
@@ -144,7 +144,7 @@ func (h *Host) asideOf(value string, err error) (string, error) {
 // between the halves of a Fence or Swap that was cut. A host that was lifted and
 // whose engine is active is left alone.
 func (h *Host) Lift(ctx context.Context, s Surgery) error {
-	_, err := h.operate(ctx, s, "", scripts.Lift, nil)
+	_, err := h.operate(ctx, s, "", scripts.ReleaseEngine, nil)
 	return err
 }
 
@@ -154,7 +154,7 @@ func (h *Host) Lift(ctx context.Context, s Surgery) error {
 // refused (ErrGuard). A recovery that is over on the host, or never was there, is left as
 // it is.
 func (h *Host) GiveUp(ctx context.Context, s Surgery) error {
-	_, err := h.operate(ctx, s, "", scripts.GiveUp, nil)
+	_, err := h.operate(ctx, s, "", scripts.AbandonRecovery, nil)
 	return err
 }
 
@@ -165,7 +165,7 @@ func (h *Host) ReplaceNodeKey(ctx context.Context, s Surgery, key []byte) error 
 	if len(key) == 0 || s.CertificateSHA256 == "" {
 		return errors.New("host: a node key needs its certificate, and can't be empty")
 	}
-	_, err := h.operate(ctx, s, "", scripts.NodeKey, bytes.NewReader(key), strconv.Itoa(len(key)))
+	_, err := h.operate(ctx, s, "", scripts.ReplaceNodeKey, bytes.NewReader(key), strconv.Itoa(len(key)))
 	return err
 }
 
@@ -174,7 +174,7 @@ func (h *Host) ReplaceNodeKey(ctx context.Context, s Surgery, key []byte) error 
 // another's now, or is in the swarm no longer (safety rules 3, 12). Where none are left it
 // does nothing, also on a host that was let go: a join that failed is asked for again.
 func (h *Host) SetCertificatesAside(ctx context.Context, s Surgery) error {
-	_, err := h.operate(ctx, s, "", scripts.CertificatesAside, nil)
+	_, err := h.operate(ctx, s, "", scripts.SetCertificatesAside, nil)
 	return err
 }
 
@@ -200,7 +200,7 @@ func (h *Host) RemoveAside(ctx context.Context, r AsideRemoval) error {
 		return fmt.Errorf("host: %q is not a directory that a recovery set aside", r.Path)
 	}
 	return h.refused(h.Run(ctx, ssh.Command{
-		Script: scripts.RemoveAside,
+		Script: scripts.RemoveSetAsideSwarmDir,
 		Args: []string{h.pool.stateDir(), r.Cluster, strconv.FormatUint(r.Token, 10), r.MachineID,
 			path.Clean(r.SwarmDir), r.Path},
 		Root: true,
@@ -214,7 +214,7 @@ func (h *Host) OpenHeld(ctx context.Context, s Surgery) (io.ReadCloser, error) {
 	if err := s.validate(); err != nil {
 		return nil, err
 	}
-	return h.openPacked(ctx, h.surgeryCommand(s, scripts.ReadHeld))
+	return h.openCompressedStream(ctx, h.surgeryCommand(s, scripts.ArchiveStoppedSwarmDir))
 }
 
 // OpenLive streams certificates, snapshots and raft log, in this order, of a
@@ -226,5 +226,5 @@ func (h *Host) OpenLive(ctx context.Context, swarmDir string) (io.ReadCloser, er
 	if err := checkSwarmDir(swarmDir); err != nil {
 		return nil, err
 	}
-	return h.openPacked(ctx, ssh.Command{Script: scripts.ReadLive, Args: []string{swarmDir}, Root: true})
+	return h.openCompressedStream(ctx, ssh.Command{Script: scripts.ArchiveLiveRaftLog, Args: []string{swarmDir}, Root: true})
 }

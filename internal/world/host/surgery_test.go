@@ -234,7 +234,7 @@ func TestReplaceNodeKey(t *testing.T) {
 			t.Errorf("the key is in %s", name)
 		}
 	}
-	err := o.host.refused(o.host.Run(context.Background(), withStdin(o.host.surgeryCommand(o.s, scripts.NodeKey, "20"), "cut")))
+	err := o.host.refused(o.host.Run(context.Background(), withStdin(o.host.surgeryCommand(o.s, scripts.ReplaceNodeKey, "20"), "cut")))
 	if !errors.Is(err, ErrGuard) || read(t, o.swarm+"/certificates/swarm-node.key") != string(key) {
 		t.Errorf("a cut key: %v", err)
 	}

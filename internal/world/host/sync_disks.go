@@ -17,7 +17,7 @@ import (
 // ErrNotSynced means that flushing a file system to disk has failed, so that written data may be lost.
 var ErrNotSynced = errors.New("a disk can't be synced")
 
-const statusNotSynced = 119
+const syncFailedExitStatus = 119
 
 // Disks flushes the file systems of a host to which requeen and the Docker engine write.
 type Disks struct {
@@ -37,10 +37,10 @@ type DiskSyncer interface {
 // Disks returns a DiskSyncer for requeen's own file systems on the host, and for that of the engine's data root.
 func (h *Host) Disks(dataRoot string) DiskSyncer { return Disks{Host: h, DataRoot: dataRoot} }
 
-func (d Disks) run(ctx context.Context, args ...string) (string, error) {
+func (d Disks) runSyncScript(ctx context.Context, args ...string) (string, error) {
 	args = append([]string{d.Host.pool.stateDir(), d.DataRoot}, args...)
 	out, err := d.Host.Output(ctx, ssh.Command{Script: scripts.SyncDisks, Args: args, Root: true})
-	if exit, is := errors.AsType[*ssh.ExitError](err); is && exit.Status == statusNotSynced {
+	if exit, is := errors.AsType[*ssh.ExitError](err); is && exit.Status == syncFailedExitStatus {
 		reason := strings.TrimPrefix(words.LastLine(exit.Stderr), "requeen: ")
 		return "", fmt.Errorf("%s: %w: %s", exit.Host, ErrNotSynced, reason)
 	}
@@ -51,7 +51,7 @@ func (d Disks) run(ctx context.Context, args ...string) (string, error) {
 // other sync on the host has failed since began, because Linux reports a write error only once, and that sync may have
 // received it.
 func (d Disks) Sync(ctx context.Context, began time.Time) error {
-	_, err := d.run(ctx, "sync", strconv.Itoa(int(time.Since(began).Seconds())))
+	_, err := d.runSyncScript(ctx, "sync", strconv.Itoa(int(time.Since(began).Seconds())))
 	return err
 }
 
@@ -63,12 +63,12 @@ func (d Disks) Load(ctx context.Context, ids []string, load func() error) error 
 			return fmt.Errorf("host: %q is no ID of an image", id)
 		}
 	}
-	_, err := d.run(ctx, append([]string{"begin"}, ids...)...)
+	_, err := d.runSyncScript(ctx, append([]string{"begin"}, ids...)...)
 	if err == nil {
 		err = load()
 	}
 	if err == nil {
-		_, err = d.run(ctx, append([]string{"end"}, ids...)...)
+		_, err = d.runSyncScript(ctx, append([]string{"end"}, ids...)...)
 	}
 	return err
 }
@@ -76,7 +76,7 @@ func (d Disks) Load(ctx context.Context, ids []string, load func() error) error 
 // TornImages returns the IDs of the images whose files may be empty, because a reboot or a failed sync interrupted
 // their load. It flushes the images of loads that were interrupted during the current boot.
 func (d Disks) TornImages(ctx context.Context) (ids []string, _ error) {
-	out, err := d.run(ctx, "torn")
+	out, err := d.runSyncScript(ctx, "torn")
 	for line := range strings.SplitSeq(out, "\n") {
 		if id, is := strings.CutPrefix(line, "torn="); is {
 			ids = append(ids, id)

@@ -87,7 +87,7 @@ func TestARebootTearsAllImagesOfALoad(t *testing.T) {
 func TestTheLastSyncFailsIfAnotherHasFailedDuringTheRun(t *testing.T) {
 	disks, failOnce := newDisks(t)
 	failOnce()
-	other := ssh.Command{Script: scripts.Guard + `dir=$1; sync -f "$1"`, Args: []string{disks.DataRoot}}
+	other := ssh.Command{Script: scripts.GuardPrelude + `dir=$1; sync -f "$1"`, Args: []string{disks.DataRoot}}
 	if disks.Host.Run(t.Context(), other) == nil {
 		t.Fatal("the other sync has succeeded")
 	}
@@ -112,7 +112,7 @@ func TestTheSyncOfUutilsGetsAnOption(t *testing.T) {
 	for version, want := range map[string]string{"sync (uutils coreutils) 0.8.0": "-d file\n", "sync (GNU coreutils) 9.7": "file\n"} {
 		disks, _ := newDisks(t)
 		hosttest.Write(t, filepath.Join(disks.DataRoot, "sync"), "#!/bin/sh\n[ \"$1\" != --version ] || set -- '"+version+"'\nprintf '%s\\n' \"$*\"\n", 0o755)
-		if got, err := disks.Host.Output(t.Context(), ssh.Command{Script: scripts.Guard + "sync file"}); got != want || err != nil {
+		if got, err := disks.Host.Output(t.Context(), ssh.Command{Script: scripts.GuardPrelude + "sync file"}); got != want || err != nil {
 			t.Errorf("%s gets %q: %v", version, got, err)
 		}
 	}

@@ -24,47 +24,47 @@ const (
 	layoutFile = "oci-layout"
 )
 
-// largestDocument is the maximum size in bytes of an image's manifest, index or configuration. Registries have the same
-// limit.
-const largestDocument = 4 << 20
+// maxJSONDocumentBytes is the maximum size in bytes of an image's manifest, index or configuration. Registries have the
+// same limit.
+const maxJSONDocumentBytes = 4 << 20
 
-// blockSize is the size in bytes of a tar archive's blocks.
-const blockSize = 512
+// tarBlockSize is the size in bytes of a tar archive's blocks.
+const tarBlockSize = 512
 
-// padding returns the number of bytes that fill a file of the given size up to a whole tar block.
-func padding(size int64) int64 { return -size & (blockSize - 1) }
+// tarPadding returns the number of bytes that fill a file of the given size up to a whole tar block.
+func tarPadding(size int64) int64 { return -size & (tarBlockSize - 1) }
 
 // descriptor is an OCI descriptor, which refers to a file of the archive by its content digest.
 type descriptor struct{ Digest string }
 
-func (d descriptor) file() string { return "blobs/" + strings.Replace(d.Digest, ":", "/", 1) }
+func (d descriptor) blobPath() string { return "blobs/" + strings.Replace(d.Digest, ":", "/", 1) }
 
 // Create opens a new file to which Split writes one piece of an archive. The names are consecutive numbers.
 type Create func(name string) (io.WriteCloser, error)
 
-// member describes one file of an image archive. A link has a target, a JSON document is kept in memory, and any other
-// file is stored in pieces.
-type member struct {
-	target string
-	text   []byte
+// archiveFile describes one file of an image archive. A link has a target, a JSON document is kept in memory, and any
+// other file is stored in pieces.
+type archiveFile struct {
+	linkTarget  string
+	jsonContent []byte
 	// digest is the SHA-256 digest of a JSON document's contents.
 	digest string
-	// pieces names the two stored pieces of the file: its tar header, and its padded content.
-	pieces []string
-	// bytes is the total size of the file's pieces.
-	bytes int64
+	// pieceNames names the two stored pieces of the file: its tar header, and its padded content.
+	pieceNames []string
+	// size is the total size of the file's pieces.
+	size int64
 }
 
-// contents indexes the files of an image archive that has been read.
-type contents struct {
-	create  Create
-	pieces  int
-	members map[string]member
+// parsedArchive indexes the files of an image archive that has been read.
+type parsedArchive struct {
+	createPiece Create
+	pieceCount  int
+	filesByName map[string]archiveFile
 }
 
-// read adds all files of an archive to c. It reads the stream to its very end, because a reader may report corruption
-// only there.
-func (c *contents) read(archive io.Reader) error {
+// readArchive adds all files of an archive to c. It reads the stream to its very end, because a reader may report
+// corruption only there.
+func (c *parsedArchive) readArchive(archive io.Reader) error {
 	in, file := tar.NewReader(archive), bufio.NewReaderSize(nil, 256<<10)
 	for {
 		header, err := in.Next()
@@ -77,26 +77,26 @@ func (c *contents) read(archive io.Reader) error {
 		}
 		switch name := path.Clean(header.Name); header.Typeflag {
 		case tar.TypeSymlink: // Before Docker 25, a layer that the archive already contains is a symbolic link.
-			c.members[name] = member{target: path.Join(path.Dir(name), header.Linkname)}
+			c.filesByName[name] = archiveFile{linkTarget: path.Join(path.Dir(name), header.Linkname)}
 		case tar.TypeLink:
-			c.members[name] = member{target: path.Clean(header.Linkname)}
+			c.filesByName[name] = archiveFile{linkTarget: path.Clean(header.Linkname)}
 		case tar.TypeReg:
 			file.Reset(in)
-			if c.members[name], err = c.readFile(name, header.Size, file); err != nil {
+			if c.filesByName[name], err = c.readFile(name, header.Size, file); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-func (c *contents) readFile(name string, size int64, file *bufio.Reader) (m member, err error) {
+func (c *parsedArchive) readFile(name string, size int64, file *bufio.Reader) (m archiveFile, err error) {
 	first, err := file.Peek(1)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return m, err
 	}
-	if size == 0 || size <= largestDocument && startsLikeJSON(first[0]) {
-		m.text, err = io.ReadAll(file)
-		m.digest = fmt.Sprintf("sha256:%x", sha256.Sum256(m.text))
+	if size == 0 || size <= maxJSONDocumentBytes && startsLikeJSON(first[0]) {
+		m.jsonContent, err = io.ReadAll(file)
+		m.digest = fmt.Sprintf("sha256:%x", sha256.Sum256(m.jsonContent))
 		return m, err
 	}
 	// The header is a separate piece, so that a reader can skip the content without fetching any of it.
@@ -104,13 +104,13 @@ func (c *contents) readFile(name string, size int64, file *bufio.Reader) (m memb
 	if err := tar.NewWriter(&header).WriteHeader(fileHeader(name, size)); err != nil {
 		return m, err
 	}
-	for _, content := range []io.Reader{&header, io.MultiReader(file, bytes.NewReader(make([]byte, padding(size))))} {
-		piece, n, err := c.addPiece(content)
+	for _, content := range []io.Reader{&header, io.MultiReader(file, bytes.NewReader(make([]byte, tarPadding(size))))} {
+		piece, n, err := c.writePiece(content)
 		if err != nil {
 			return m, err
 		}
-		m.pieces = append(m.pieces, piece)
-		m.bytes += n
+		m.pieceNames = append(m.pieceNames, piece)
+		m.size += n
 	}
 	return m, nil
 }
@@ -120,10 +120,10 @@ func fileHeader(name string, size int64) *tar.Header {
 	return &tar.Header{Name: name, Mode: 0o644, Size: size}
 }
 
-func (c *contents) addPiece(content io.Reader) (name string, size int64, err error) {
-	c.pieces++
-	name = strconv.Itoa(c.pieces)
-	out, err := c.create(name)
+func (c *parsedArchive) writePiece(content io.Reader) (name string, size int64, err error) {
+	c.pieceCount++
+	name = strconv.Itoa(c.pieceCount)
+	out, err := c.createPiece(name)
 	if err != nil {
 		return "", 0, err
 	}
@@ -131,32 +131,32 @@ func (c *contents) addPiece(content io.Reader) (name string, size int64, err err
 	return name, size, cmp.Or(err, out.Close())
 }
 
-// reach adds the named file to set, along with all files that it refers to as a link, an index or a manifest. It skips
-// files that the archive lacks, because an index also lists platforms that were not saved.
-func (c *contents) reach(name string, set map[string]bool) {
-	m, isThere := c.members[name]
+// addReachableFiles adds the named file to set, along with all files that it refers to as a link, an index or a
+// manifest. It skips files that the archive lacks, because an index also lists platforms that were not saved.
+func (c *parsedArchive) addReachableFiles(name string, set map[string]bool) {
+	m, isThere := c.filesByName[name]
 	if !isThere || set[name] {
 		return
 	}
 	set[name] = true
-	c.reach(m.target, set)
+	c.addReachableFiles(m.linkTarget, set)
 	var document struct {
 		Config            descriptor
 		Manifests, Layers []descriptor
 	}
-	if json.Unmarshal(m.text, &document) != nil {
+	if json.Unmarshal(m.jsonContent, &document) != nil {
 		return
 	}
 	for _, d := range append(append(document.Manifests, document.Layers...), document.Config) {
-		c.reach(d.file(), set)
+		c.addReachableFiles(d.blobPath(), set)
 	}
 }
 
-// has reports whether the archive contains the named file's content, either directly or through one link.
-func (c *contents) has(name string) bool {
-	m, isThere := c.members[name]
-	if m.target != "" {
-		m, isThere = c.members[m.target]
+// hasFileContent reports whether the archive contains the named file's content, either directly or through one link.
+func (c *parsedArchive) hasFileContent(name string) bool {
+	m, isThere := c.filesByName[name]
+	if m.linkTarget != "" {
+		m, isThere = c.filesByName[m.linkTarget]
 	}
-	return isThere && m.target == ""
+	return isThere && m.linkTarget == ""
 }

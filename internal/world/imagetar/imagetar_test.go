@@ -16,7 +16,7 @@ import (
 
 func digestOf(text string) string { return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(text))) }
 
-func blobOf(text string) string { return descriptor{digestOf(text)}.file() }
+func blobOf(text string) string { return descriptor{digestOf(text)}.blobPath() }
 
 // files are those of an archive. A text that begins with linkMark is a link.
 type files map[string]string
@@ -105,7 +105,7 @@ func split(t *testing.T, all files, ids ...string) (images map[string]files, wri
 	return images, written, err
 }
 
-var base = strings.Repeat("base", smallestOmitted/4) + "odd"
+var base = strings.Repeat("base", minOmittedLayerBytes/4) + "odd"
 
 func config(name string) string { return fmt.Sprintf(`{"config":{"Cmd":[%q]}}`, name) }
 
@@ -169,7 +169,7 @@ func TestSplitListsAnImageThatTheIndexLacks(t *testing.T) {
 	want, _ := layout(false, "a")
 	for _, text := range want {
 		if strings.Contains(text, `"layers"`) {
-			want[indexFile] = fmt.Sprintf(`{"manifests":[{"mediaType":%q,"digest":%q,"size":%d}],"schemaVersion":2}`, manifestType, digestOf(text), len(text))
+			want[indexFile] = fmt.Sprintf(`{"manifests":[{"mediaType":%q,"digest":%q,"size":%d}],"schemaVersion":2}`, ociManifestMediaType, digestOf(text), len(text))
 		}
 	}
 	images[ids[0]].mustBe(t, want)

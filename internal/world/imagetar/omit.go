@@ -12,13 +12,13 @@ type Skipper interface {
 	Skip(bytes int64) error
 }
 
-// smallestOmitted is the minimum size in bytes of a layer that Omit may drop. Small layers, such as the empty layer,
-// recur on top of different parent layers, and Docker's classic image store then needs their files again.
-const smallestOmitted = 256 << 10
+// minOmittedLayerBytes is the minimum size in bytes of a layer that Omit may drop. Small layers, such as the empty
+// layer, recur on top of different parent layers, and Docker's classic image store then needs their files again.
+const minOmittedLayerBytes = 256 << 10
 
-// isNamedByContent reports whether a file's name is derived from its content, so that the name means the same bytes in
-// every archive.
-var isNamedByContent = regexp.MustCompile(`^(blobs/sha256/[0-9a-f]{64}|[0-9a-f]{64}/layer\.tar)$`).MatchString
+// isContentAddressed reports whether a file's name is derived from its content, so that the name means the same bytes
+// in every archive.
+var isContentAddressed = regexp.MustCompile(`^(blobs/sha256/[0-9a-f]{64}|[0-9a-f]{64}/layer\.tar)$`).MatchString
 
 // Omit copies an image archive without the layers whose file names are in loaded, and returns the names of the large
 // layers that it has copied. An engine does not look for a layer that it already has, and rejects the copy if any other
@@ -39,10 +39,10 @@ func Omit(to io.Writer, archive io.Reader, loaded map[string]bool) (copied []str
 			return nil, err
 		}
 		name := path.Clean(header.Name)
-		isLayer := header.Typeflag == tar.TypeReg && header.Size >= smallestOmitted && isNamedByContent(name)
+		isLayer := header.Typeflag == tar.TypeReg && header.Size >= minOmittedLayerBytes && isContentAddressed(name)
 		if isLayer && loaded[name] {
 			if s, canSkip := archive.(Skipper); canSkip {
-				if err := s.Skip(header.Size + padding(header.Size)); err != nil {
+				if err := s.Skip(header.Size + tarPadding(header.Size)); err != nil {
 					return nil, err
 				}
 				in = tar.NewReader(archive)

@@ -25,35 +25,35 @@ type Archive struct {
 // Split reads an archive of the images with the given IDs, stores it in pieces through create, and returns an archive
 // for each image, by ID. It omits an image that is incomplete in the input.
 func Split(archive io.Reader, ids []string, create Create) (map[string]Archive, error) {
-	c := &contents{create: create, members: map[string]member{}}
-	if err := c.read(archive); err != nil {
+	c := &parsedArchive{createPiece: create, filesByName: map[string]archiveFile{}}
+	if err := c.readArchive(archive); err != nil {
 		return nil, err
 	}
-	all, err := c.lists()
+	all, err := c.parseImageLists()
 	if err != nil {
 		return nil, err
 	}
 	archives, claimed := map[string]Archive{}, map[int]bool{}
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
-		image := selection{files: map[string]bool{}}
-		for i, m := range all.manifests {
-			if c.isManifestOf(m.value, id) {
+		image := imageSelection{files: map[string]bool{}}
+		for i, m := range all.indexManifests {
+			if c.isManifestOf(m.parsed, id) {
 				claimed[i] = true
-				image.manifests = append(image.manifests, m.text)
-				c.reach(m.value.file(), image.files)
+				image.indexManifests = append(image.indexManifests, m.raw)
+				c.addReachableFiles(m.parsed.blobPath(), image.files)
 			}
 		}
-		if len(image.manifests) == 0 && all.index != nil {
-			c.selectUnlisted(id, &image)
+		if len(image.indexManifests) == 0 && all.indexFields != nil {
+			c.selectUnlistedManifest(id, &image)
 		}
-		if !c.selectEntry(all.entries, id, &image) {
+		if !c.selectManifestEntry(all.manifestEntries, id, &image) {
 			continue
 		}
-		if archives[id], err = c.archiveOf(image, all.index); err != nil {
+		if archives[id], err = c.buildImageArchive(image, all.indexFields); err != nil {
 			return nil, err
 		}
 	}
-	if len(claimed) < len(all.manifests) {
+	if len(claimed) < len(all.indexManifests) {
 		return nil, errors.New("the archive's index lists something that belongs to none of its images")
 	}
 	return archives, nil
@@ -68,28 +68,28 @@ type entry struct {
 // listed is a parsed element of a JSON list, together with its original text. The text preserves the fields that T does
 // not declare.
 type listed[T entry | descriptor] struct {
-	value T
-	text  json.RawMessage
+	parsed T
+	raw    json.RawMessage
 }
 
 func (l *listed[T]) UnmarshalJSON(text []byte) error {
-	l.text = slices.Clone(text)
-	return json.Unmarshal(text, &l.value)
+	l.raw = slices.Clone(text)
+	return json.Unmarshal(text, &l.parsed)
 }
 
-// lists holds an archive's two lists of images, from manifest.json and index.json.
-type lists struct {
-	entries   []listed[entry]
-	manifests []listed[descriptor]
-	// index holds the top-level fields of index.json. It is nil for archives from before Docker 25.
-	index map[string]json.RawMessage
+// imageLists holds an archive's two lists of images, from manifest.json and index.json.
+type imageLists struct {
+	manifestEntries []listed[entry]
+	indexManifests  []listed[descriptor]
+	// indexFields holds the top-level fields of index.json. It is nil for archives from before Docker 25.
+	indexFields map[string]json.RawMessage
 }
 
-func (c *contents) lists() (all lists, err error) {
-	err = json.Unmarshal(c.members[manifestFile].text, &all.entries)
-	if index, isThere := c.members[indexFile]; err == nil && isThere {
-		if err = json.Unmarshal(index.text, &all.index); err == nil {
-			err = json.Unmarshal(all.index["manifests"], &all.manifests)
+func (c *parsedArchive) parseImageLists() (all imageLists, err error) {
+	err = json.Unmarshal(c.filesByName[manifestFile].jsonContent, &all.manifestEntries)
+	if index, isThere := c.filesByName[indexFile]; err == nil && isThere {
+		if err = json.Unmarshal(index.jsonContent, &all.indexFields); err == nil {
+			err = json.Unmarshal(all.indexFields["manifests"], &all.indexManifests)
 		}
 	}
 	if err != nil {
@@ -98,65 +98,65 @@ func (c *contents) lists() (all lists, err error) {
 	return all, nil
 }
 
-// selection collects the files and list elements of an archive that belong to one image.
-type selection struct {
-	files     map[string]bool
-	entry     json.RawMessage
-	manifests []json.RawMessage
+// imageSelection collects the files and list elements of an archive that belong to one image.
+type imageSelection struct {
+	files          map[string]bool
+	manifestEntry  json.RawMessage
+	indexManifests []json.RawMessage
 }
 
 // isManifestOf reports whether d, an element of index.json, describes the image with the given ID. In the containerd
 // store, an image's ID is the element's digest. In the classic store, it is the digest of the image's configuration.
-func (c *contents) isManifestOf(d descriptor, id string) bool {
+func (c *parsedArchive) isManifestOf(d descriptor, id string) bool {
 	if d.Digest == id {
 		return true
 	}
 	var manifest struct{ Config descriptor }
-	return json.Unmarshal(c.members[d.file()].text, &manifest) == nil && manifest.Config.Digest == id
+	return json.Unmarshal(c.filesByName[d.blobPath()].jsonContent, &manifest) == nil && manifest.Config.Digest == id
 }
 
-// selectUnlisted searches the archive for the manifest of an image that index.json does not list, and adds it and its
-// files to image. Of several untagged images, Docker's classic store lists only the last.
-func (c *contents) selectUnlisted(id string, image *selection) {
-	for _, name := range slices.Sorted(maps.Keys(c.members)) {
-		m := c.members[name]
+// selectUnlistedManifest searches the archive for the manifest of an image that index.json does not list, and adds it
+// and its files to image. Of several untagged images, Docker's classic store lists only the last.
+func (c *parsedArchive) selectUnlistedManifest(id string, image *imageSelection) {
+	for _, name := range slices.Sorted(maps.Keys(c.filesByName)) {
+		m := c.filesByName[name]
 		d := descriptor{m.digest}
-		if d.Digest == id || d.file() != name {
+		if d.Digest == id || d.blobPath() != name {
 			continue
 		}
 		if c.isManifestOf(d, id) {
-			element := fmt.Appendf(nil, `{"mediaType":%q,"digest":%q,"size":%d}`, manifestType, d.Digest, len(m.text))
-			image.manifests = append(image.manifests, element)
-			c.reach(name, image.files)
+			element := fmt.Appendf(nil, `{"mediaType":%q,"digest":%q,"size":%d}`, ociManifestMediaType, d.Digest, len(m.jsonContent))
+			image.indexManifests = append(image.indexManifests, element)
+			c.addReachableFiles(name, image.files)
 			return
 		}
 	}
 }
 
-// manifestType is the media type of the manifests that Docker's classic image store writes.
-const manifestType = "application/vnd.oci.image.manifest.v1+json"
+// ociManifestMediaType is the media type of the manifests that Docker's classic image store writes.
+const ociManifestMediaType = "application/vnd.oci.image.manifest.v1+json"
 
-// selectEntry adds the manifest.json entry of the image with the given ID to image, along with the entry's files. It
-// reports whether it found an entry whose layers are all in the archive.
-func (c *contents) selectEntry(entries []listed[entry], id string, image *selection) bool {
+// selectManifestEntry adds the manifest.json entry of the image with the given ID to image, along with the entry's
+// files. It reports whether it found an entry whose layers are all in the archive.
+func (c *parsedArchive) selectManifestEntry(entries []listed[entry], id string, image *imageSelection) bool {
 	for _, e := range entries {
-		config := path.Clean(e.value.Config)
-		isOfImage := image.files[config] || c.members[config].digest == id
-		if !isOfImage || slices.ContainsFunc(e.value.Layers, func(name string) bool { return !c.has(path.Clean(name)) }) {
+		config := path.Clean(e.parsed.Config)
+		isOfImage := image.files[config] || c.filesByName[config].digest == id
+		if !isOfImage || slices.ContainsFunc(e.parsed.Layers, func(name string) bool { return !c.hasFileContent(path.Clean(name)) }) {
 			continue
 		}
-		for _, name := range append(e.value.Layers, config) {
-			c.reach(path.Clean(name), image.files)
+		for _, name := range append(e.parsed.Layers, config) {
+			c.addReachableFiles(path.Clean(name), image.files)
 		}
-		image.entry = e.text
+		image.manifestEntry = e.raw
 		return true
 	}
 	return false
 }
 
-// archiveOf returns the archive of the selected image. It writes the archive's last piece, which contains the JSON
-// documents, the links and the lists of images.
-func (c *contents) archiveOf(image selection, index map[string]json.RawMessage) (a Archive, err error) {
+// buildImageArchive returns the archive of the selected image. It writes the archive's last piece, which contains the
+// JSON documents, the links and the lists of images.
+func (c *parsedArchive) buildImageArchive(image imageSelection, index map[string]json.RawMessage) (a Archive, err error) {
 	var last bytes.Buffer
 	out := tar.NewWriter(&last)
 	write := func(header *tar.Header, text []byte) {
@@ -166,31 +166,31 @@ func (c *contents) archiveOf(image selection, index map[string]json.RawMessage) 
 	}
 	document := func(name string, text []byte) { write(fileHeader(name, int64(len(text))), text) }
 	for _, name := range slices.Sorted(maps.Keys(image.files)) {
-		switch m := c.members[name]; {
-		case m.pieces != nil:
-			a.Pieces = append(a.Pieces, m.pieces...)
+		switch m := c.filesByName[name]; {
+		case m.pieceNames != nil:
+			a.Pieces = append(a.Pieces, m.pieceNames...)
 			a.Files++
-			a.Bytes += m.bytes
-		case m.target != "":
-			target, unrelated := filepath.Rel(path.Dir(name), m.target)
+			a.Bytes += m.size
+		case m.linkTarget != "":
+			target, unrelated := filepath.Rel(path.Dir(name), m.linkTarget)
 			err = errors.Join(err, unrelated)
 			write(&tar.Header{Typeflag: tar.TypeSymlink, Name: name, Mode: 0o777, Linkname: target}, nil)
 		default:
-			document(name, m.text)
+			document(name, m.jsonContent)
 		}
 	}
-	if len(image.manifests) > 0 {
+	if len(image.indexManifests) > 0 {
 		own := maps.Clone(index)
-		own["manifests"], _ = json.Marshal(image.manifests) // Valid JSON always marshals.
+		own["manifests"], _ = json.Marshal(image.indexManifests) // Valid JSON always marshals.
 		text, _ := json.Marshal(own)
 		document(indexFile, text)
-		document(layoutFile, c.members[layoutFile].text)
+		document(layoutFile, c.filesByName[layoutFile].jsonContent)
 	}
-	document(manifestFile, slices.Concat([]byte("["), image.entry, []byte("]\n")))
+	document(manifestFile, slices.Concat([]byte("["), image.manifestEntry, []byte("]\n")))
 	if err = errors.Join(err, out.Close()); err != nil {
 		return a, err
 	}
-	piece, size, err := c.addPiece(&last)
+	piece, size, err := c.writePiece(&last)
 	a.Pieces = append(a.Pieces, piece)
 	a.Bytes += size
 	return a, err

@@ -10,9 +10,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// addProjectFiles sets ProjectFiles and ProjectGaps for a host's containers. It reads each container's Compose files
-// from the host, to find the other files that they refer to.
-func (l *look) addProjectFiles(ctx context.Context, m machine, containers []state.LocalContainer) {
+// addComposeProjectFiles sets ProjectFiles and ProjectGaps for a host's containers. It reads each container's Compose
+// files from the host, to find the other files that they refer to.
+func (l *look) addComposeProjectFiles(ctx context.Context, m machine, containers []state.LocalContainer) {
 	var asked []string
 	for _, c := range containers {
 		asked = lists.AppendNew(asked, c.ComposeFiles...)

@@ -15,37 +15,38 @@ import (
 )
 
 const (
-	// listTime is how long a host may take to list the files of one directory.
-	listTime = 5 * time.Second
-	// leastPartialListing is the minimum number of files for which an incomplete listing is used. With that many files,
-	// the directory is large; with fewer, the listing has failed.
-	leastPartialListing = 1000
-	// mostIdentifyingFiles is the maximum number of files per directory that are read to identify database instances.
-	mostIdentifyingFiles = 32
-	// retryTimeFactor multiplies the timeout for the second attempt of a probe whose failure would raise an alarm.
-	retryTimeFactor = 3
+	// listFilesTimeout is how long a host may take to list the files of one directory.
+	listFilesTimeout = 5 * time.Second
+	// minFilesInPartialListing is the minimum number of files for which an incomplete listing is used. With that many
+	// files, the directory is large; with fewer, the listing has failed.
+	minFilesInPartialListing = 1000
+	// maxDatabaseIdentityFiles is the maximum number of files per directory that are read to identify database
+	// instances.
+	maxDatabaseIdentityFiles = 32
+	// retryTimeoutFactor multiplies the timeout for the second attempt of a probe whose failure would raise an alarm.
+	retryTimeoutFactor = 3
 )
 
-// directories returns the identity of each data directory on a host, for state.Storage.Directories. It lists a
-// directory's files only if the directory may have replaced a recorded one.
-func (l *look) directories(ctx context.Context, m machine, s *state.State, h *state.Host) (list []state.LocalDirectory) {
+// observeDataDirectories returns the identity of each data directory on a host, for state.Storage.Directories. It lists
+// a directory's files only if the directory may have replaced a recorded one.
+func (l *look) observeDataDirectories(ctx context.Context, m machine, s *state.State, h *state.Host) (list []state.LocalDirectory) {
 	wanted := applications.DataDirectories(s.Swarm, h)
-	report := l.identify(ctx, m, wanted)
+	report := l.identifyDirectories(ctx, m, wanted)
 	for _, d := range wanted {
 		identity := report.Identities[d.Path.Path]
 		if d.Path.Server != "" {
 			identity = state.DirectoryIdentity{Share: d.Path.Server}
 		}
 		observed := state.LocalDirectory{ID: d.ID, Identity: identity}
-		observed.AreMountsUnknown = mayBeMountedLate(d) && !report.HasMounts
+		observed.AreMountsUnknown = mayHaveStartedBeforeMount(d) && !report.HasMounts
 		for _, task := range d.Tasks {
 			if slices.Contains(report.MountedLate, host.ContainerPath{Container: task.ID, Path: d.Path.Real}) {
 				observed.StartedBeforeMount = lists.AppendNew(observed.StartedBeforeMount, task.Service)
 			}
 		}
-		copies := copiesToCompare(s, h, observed, len(d.Tasks) > 0)
-		if len(copies) > 0 || isOtherVolume(s, h, observed) {
-			observed.Files = listDirectory(ctx, m, d.Path.Path, identity.BornAt, copies)
+		copies := backupsToCompareWith(s, h, observed, len(d.Tasks) > 0)
+		if len(copies) > 0 || replacesRecordedVolume(s, h, observed) {
+			observed.Files = summarizeDirectoryFiles(ctx, m, d.Path.Path, identity.BornAt, copies)
 			observed.IsUnlisted = observed.Files == nil
 		}
 		list = append(list, observed)
@@ -53,23 +54,23 @@ func (l *look) directories(ctx context.Context, m machine, s *state.State, h *st
 	return list
 }
 
-// mayBeMountedLate reports whether a task may have started before the host mounted the directory's file system. That is
-// possible if the directory is in use and is not on the root file system.
-func mayBeMountedLate(d applications.DataDirectory) bool {
+// mayHaveStartedBeforeMount reports whether a task may have started before the host mounted the directory's file
+// system. That is possible if the directory is in use and is not on the root file system.
+func mayHaveStartedBeforeMount(d applications.DataDirectory) bool {
 	isOnOwnMount := d.Path.Mount != "" && d.Path.Mount != "/"
 	return len(d.Tasks) > 0 && isOnOwnMount
 }
 
-// identify asks the host for the identities of the wanted directories, and for the tasks whose mounts of them are out
-// of date. It retries once if the answer is incomplete.
-func (l *look) identify(ctx context.Context, m machine, wanted []applications.DataDirectory) host.DirectoryReport {
+// identifyDirectories asks the host for the identities of the wanted directories, and for the tasks whose mounts of
+// them are out of date. It retries once if the answer is incomplete.
+func (l *look) identifyDirectories(ctx context.Context, m machine, wanted []applications.DataDirectory) host.DirectoryReport {
 	var paths []string
 	var mounts []host.ContainerPath
 	for _, d := range wanted {
 		if d.Path.Server == "" {
 			paths = append(paths, d.Path.Path)
 		}
-		if mayBeMountedLate(d) {
+		if mayHaveStartedBeforeMount(d) {
 			for _, task := range d.Tasks {
 				mounts = append(mounts, host.ContainerPath{Container: task.ID, Path: d.Path.Real})
 			}
@@ -87,7 +88,7 @@ func (l *look) identify(ctx context.Context, m machine, wanted []applications.Da
 	lacksMounts := len(mounts) > 0 && !report.HasMounts
 	// A deployment may have been replacing a directory, the connection has failed, or the host is slow.
 	if lacksMounts || len(report.Identities) < len(paths) {
-		again := ask(retryTimeFactor * l.o.HostTimeout)
+		again := ask(retryTimeoutFactor * l.o.HostTimeout)
 		if len(again.Identities) > len(report.Identities) {
 			report.Identities = again.Identities
 		}
@@ -98,10 +99,10 @@ func (l *look) identify(ctx context.Context, m machine, wanted []applications.Da
 	return report
 }
 
-// copiesToCompare returns the backed-up copies with which package cluster may have to compare the files of d. It
+// backupsToCompareWith returns the backed-up copies with which package cluster may have to compare the files of d. It
 // returns nil if no comparison is needed: d is the recorded directory, or is unrecorded and unused, or has already been
 // backed up itself.
-func copiesToCompare(s *state.State, h *state.Host, d state.LocalDirectory, isInUse bool) []*state.BackupData {
+func backupsToCompareWith(s *state.State, h *state.Host, d state.LocalDirectory, isInUse bool) []*state.BackupData {
 	var hasHome, isRecorded, differs bool
 	isShare := d.Identity.Share != ""
 	isHere := func(t state.PlannedTask) bool { return t.NodeID != "" && h.IsNode(t.NodeID) }
@@ -134,23 +135,23 @@ func copiesToCompare(s *state.State, h *state.Host, d state.LocalDirectory, isIn
 	if !differs && !isNewlyUsed {
 		return nil
 	}
-	copies := backedUpCopies(s, d.ID)
-	isSinceBirth := func(c *state.BackupData) bool {
+	copies := backupEntriesThatMayContain(s, d.ID)
+	isBackupOfThisDirectory := func(c *state.BackupData) bool {
 		isFromLocalDisk := c.Node == h.Name && !c.Shared
 		if !isFromLocalDisk || c.IsSuspect() {
 			return false
 		}
 		return !c.TakenAt.Before(d.Identity.BornAt.Add(-h.ClockSkew))
 	}
-	if !hasHome && slices.ContainsFunc(copies, isSinceBirth) {
+	if !hasHome && slices.ContainsFunc(copies, isBackupOfThisDirectory) {
 		return nil
 	}
 	return copies
 }
 
-// isOtherVolume reports whether d is a volume that has replaced the one recorded for this host. Such a volume's files
-// are examined even if no backup contains the volume.
-func isOtherVolume(s *state.State, h *state.Host, d state.LocalDirectory) bool {
+// replacesRecordedVolume reports whether d is a volume that has replaced the one recorded for this host. Such a
+// volume's files are examined even if no backup contains the volume.
+func replacesRecordedVolume(s *state.State, h *state.Host, d state.LocalDirectory) bool {
 	differs := func(recorded state.HomeDirectory) bool {
 		isKnownHere := recorded.Node == h.Name && !recorded.Identity.IsZero()
 		return isKnownHere && !recorded.Identity.Equal(d.Identity)
@@ -161,9 +162,10 @@ func isOtherVolume(s *state.State, h *state.Host, d state.LocalDirectory) bool {
 	return strings.HasPrefix(d.ID, state.DataVolume+".") && slices.ContainsFunc(s.Swarm.Homes, hasRecordedOther)
 }
 
-// backedUpCopies returns the entries of all backups that may contain the volume or directory with the given ID. That
-// includes every declared source of the same kind, because a manifest does not record where a declared source lies.
-func backedUpCopies(s *state.State, id string) (copies []*state.BackupData) {
+// backupEntriesThatMayContain returns the entries of all backups that may contain the volume or directory with the
+// given ID. That includes every declared source of the same kind, because a manifest does not record where a declared
+// source lies.
+func backupEntriesThatMayContain(s *state.State, id string) (copies []*state.BackupData) {
 	kind, name, _ := strings.Cut(id, ".")
 	subject := state.SourceSubject(name)
 	for _, r := range s.Repositories {
@@ -182,8 +184,8 @@ func backedUpCopies(s *state.State, id string) (copies []*state.BackupData) {
 	return copies
 }
 
-// sampledNames returns the set of hashed file names in the file samples of the backed-up copies.
-func sampledNames(copies []*state.BackupData) map[string]bool {
+// sampledFileNameHashes returns the set of hashed file names in the file samples of the backed-up copies.
+func sampledFileNameHashes(copies []*state.BackupData) map[string]bool {
 	names := map[string]bool{}
 	add := func(measured *state.Lasting) {
 		if measured != nil {
@@ -201,19 +203,19 @@ func sampledNames(copies []*state.BackupData) map[string]bool {
 	return names
 }
 
-// listDirectory lists the files of dir on the host, and summarises them for a comparison with the backed-up copies.
-// bornAt is the directory's creation time. It returns nil if the host can't list or read the files.
-func listDirectory(
+// summarizeDirectoryFiles lists the files of dir on the host, and summarises them for a comparison with the backed-up
+// copies. bornAt is the directory's creation time. It returns nil if the host can't list or read the files.
+func summarizeDirectoryFiles(
 	ctx context.Context, m machine, dir string, bornAt time.Time, copies []*state.BackupData,
 ) *state.DirectoryFiles {
-	call, cancel := bounded(ctx, 2*listTime+sizeSlack)
+	call, cancel := bounded(ctx, 2*listFilesTimeout+measureGracePeriod)
 	defer cancel()
-	files, isComplete := m.ListFiles(call, dir, listTime)
-	if !isComplete && len(files) < leastPartialListing {
+	files, isComplete := m.ListFiles(call, dir, listFilesTimeout)
+	if !isComplete && len(files) < minFilesInPartialListing {
 		return nil
 	}
 	summary := &state.DirectoryFiles{Count: int64(len(files)), IsPartial: !isComplete, IsBeforeBackups: len(copies) == 0}
-	isSampled := sampledNames(copies)
+	isSampled := sampledFileNameHashes(copies)
 	var identifying []string
 	for _, f := range files {
 		summary.Bytes += f.Size
@@ -228,7 +230,7 @@ func listDirectory(
 			identifying = append(identifying, path.Join(dir, f.Path))
 		}
 	}
-	if len(identifying) == 0 || len(identifying) > mostIdentifyingFiles { // The next backup reads all of them.
+	if len(identifying) == 0 || len(identifying) > maxDatabaseIdentityFiles { // The next backup reads all of them.
 		return summary
 	}
 	contents := m.ReadFiles(call, identifying)

@@ -38,9 +38,9 @@ func (m busyMachine) Paths(ctx context.Context, paths []string) host.PathReport 
 func TestTheMountsOfASlowHostAreRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &look{o: Options{HostTimeout: DefaultHostTimeout}}
-		path := l.probePaths(t.Context(), busyMachine{}, []string{"/srv"}).Paths[0]
+		path := l.inspectPathsWithRetry(t.Context(), busyMachine{}, []string{"/srv"}).Paths[0]
 		wanted := []applications.DataDirectory{{Path: path, Tasks: []state.LocalContainer{{ID: "task"}}}}
-		if report := l.identify(t.Context(), busyMachine{}, wanted); path.Kind == "" || !report.HasMounts {
+		if report := l.identifyDirectories(t.Context(), busyMachine{}, wanted); path.Kind == "" || !report.HasMounts {
 			t.Errorf("got %+v and %+v, want both answered", path, report)
 		}
 	})

@@ -9,42 +9,42 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// links sets each host's LinkedPaths to the symbolic links through which a restore would write. It does so only if the
-// options ask for links or a plan may restore data. It needs no running engine.
-func (l *look) links(ctx context.Context, rows []row, s *state.State) {
-	if !l.o.Links && !l.mayRestoreUnasked(rows, s) {
+// observeSymlinks sets each host's LinkedPaths to the symbolic links through which a restore would write. It does so
+// only if the options ask for links or a plan may restore data. It needs no running engine.
+func (l *look) observeSymlinks(ctx context.Context, rows []row, s *state.State) {
+	if !l.o.Links && !l.mayRestoreImplicitly(rows, s) {
 		return
 	}
-	common := l.restoredPaths(s.Repositories)
+	common := l.possibleRestorePaths(s.Repositories)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	for i := range rows {
 		h := &rows[i].host
-		paths := lists.Set(append(ownPaths(h), common...))
+		paths := lists.Set(append(mountedPathsAndDevices(h), common...))
 		m, reached := l.ports.machine(h.Name)
 		if !reached || h.Looked != state.Present {
 			continue
 		}
 		if len(paths) > 0 {
-			wg.Go(func() { h.LinkedPaths = l.probePaths(ctx, m, paths).Linked })
+			wg.Go(func() { h.LinkedPaths = l.inspectPathsWithRetry(ctx, m, paths).Linked })
 		}
 	}
 }
 
-// mayRestoreUnasked reports whether a plan may restore data even without the flag -restore.
-func (l *look) mayRestoreUnasked(rows []row, s *state.State) bool {
+// mayRestoreImplicitly reports whether a plan may restore data even without the flag -restore.
+func (l *look) mayRestoreImplicitly(rows []row, s *state.State) bool {
 	if !l.o.Storage {
 		return false
 	}
 	if s.Swarm == nil || len(s.Swarm.Restores) > 0 {
 		return true
 	}
-	return slices.ContainsFunc(rows, mayLackData)
+	return slices.ContainsFunc(rows, mayNeedDataRestore)
 }
 
-// mayLackData reports whether a plan may restore data to the row's host even without the flag -restore. That is the
-// case if the host is outside the swarm, or if one of its symbolic links leads to a missing or empty directory.
-func mayLackData(r row) bool {
+// mayNeedDataRestore reports whether a plan may restore data to the row's host even without the flag -restore. That is
+// the case if the host is outside the swarm, or if one of its symbolic links leads to a missing or empty directory.
+func mayNeedDataRestore(r row) bool {
 	h := r.host
 	if h.Looked != state.Present {
 		return false
@@ -58,9 +58,9 @@ func mayLackData(r row) bool {
 	})
 }
 
-// restoredPaths returns the paths to which a restore may write: the data paths in the options, the configuration and
-// the backups, and the symbolic links that led to them.
-func (l *look) restoredPaths(repositories []state.Repository) []string {
+// possibleRestorePaths returns the paths to which a restore may write: the data paths in the options, the configuration
+// and the backups, and the symbolic links that led to them.
+func (l *look) possibleRestorePaths(repositories []state.Repository) []string {
 	paths := append([]string(nil), l.o.Paths...)
 	for _, block := range l.cfg.Backups {
 		for _, d := range block.Data {
@@ -81,8 +81,9 @@ func (l *look) restoredPaths(repositories []state.Repository) []string {
 	return lists.Filter(lists.Set(paths), func(p string) bool { return p != "" })
 }
 
-// ownPaths returns the observed paths of a host, which its containers mount, and the device paths of its volumes.
-func ownPaths(h *state.Host) (paths []string) {
+// mountedPathsAndDevices returns the observed paths of a host, which its containers mount, and the device paths of its
+// volumes.
+func mountedPathsAndDevices(h *state.Host) (paths []string) {
 	if h.Storage == nil {
 		return nil
 	}

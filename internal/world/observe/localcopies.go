@@ -9,12 +9,12 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// copyTime is how long a host may take to measure its local copies of the services' data.
-const copyTime = 2 * time.Second
+// measureCopiesTimeout is how long a host may take to measure its local copies of the services' data.
+const measureCopiesTimeout = 2 * time.Second
 
-// localCopies returns the size and last change of a host's local copies of the services' data, for
+// measureLocalCopies returns the size and last change of a host's local copies of the services' data, for
 // state.Storage.Copies. It contacts the host only if there is a copy that is not known to be empty.
-func (l *look) localCopies(ctx context.Context, m machine, swarm *state.Swarm, h *state.Host) []state.LocalCopy {
+func (l *look) measureLocalCopies(ctx context.Context, m machine, swarm *state.Swarm, h *state.Host) []state.LocalCopy {
 	places := applications.CopyPlaces(swarm, h)
 	if len(places) == 0 {
 		return nil
@@ -28,9 +28,9 @@ func (l *look) localCopies(ctx context.Context, m machine, swarm *state.Swarm, h
 		}
 	}
 	if slices.Max(dirs) != "" {
-		call, cancel := bounded(ctx, copyTime+sizeSlack)
+		call, cancel := bounded(ctx, measureCopiesTimeout+measureGracePeriod)
 		defer cancel()
-		for i, measured := range m.MeasureCopies(call, dirs, copyTime) {
+		for i, measured := range m.MeasureCopies(call, dirs, measureCopiesTimeout) {
 			if dirs[i] != "" {
 				copies[i] = measured
 			}

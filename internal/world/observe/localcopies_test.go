@@ -80,7 +80,7 @@ func TestLocalCopies(t *testing.T) {
 			swarm.Homes = []state.DataHome{{Service: "app", ID: "volume." + c.source, Hosts: []state.HomeHost{{NodeID: c.home}}}}
 		}
 		m := &measuringMachine{}
-		if got := (&look{}).localCopies(t.Context(), m, swarm, hostWithCopies()); !slices.Equal(got, c.want) || m.calls != c.calls {
+		if got := (&look{}).measureLocalCopies(t.Context(), m, swarm, hostWithCopies()); !slices.Equal(got, c.want) || m.calls != c.calls {
 			t.Errorf("%s: %+v in %d calls", name, got, m.calls)
 		}
 	}

@@ -14,9 +14,9 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// storage adds each host's volumes, paths and images to rows, and measures the data that restores have set aside. It
-// does each of these only if the options ask for it.
-func (l *look) storage(ctx context.Context, rows []row, s *state.State) {
+// observeStorage adds each host's volumes, paths and images to rows, and measures the data that restores have set
+// aside. It does each of these only if the options ask for it.
+func (l *look) observeStorage(ctx context.Context, rows []row, s *state.State) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	measuresAsides := l.o.SizeTime > 0 || l.o.VolumeHolders
@@ -40,21 +40,21 @@ func (l *look) storage(ctx context.Context, rows []row, s *state.State) {
 			continue
 		}
 		wg.Go(func() {
-			l.storageOf(ctx, r, s.Swarm, listed, recorded)
+			l.observeHostStorage(ctx, r, s.Swarm, listed, recorded)
 			if s.Swarm == nil || r.host.Storage == nil {
 				return
 			}
 			if m, reached := l.ports.machine(r.host.Name); reached {
-				r.host.Storage.Directories = l.directories(ctx, m, s, &r.host)
+				r.host.Storage.Directories = l.observeDataDirectories(ctx, m, s, &r.host)
 			}
 		})
 	}
 }
 
-// storageOf sets r.host.Storage to the host's volumes, containers, images and data paths. It leaves Storage nil if the
-// engine does not answer in time.
-func (l *look) storageOf(
-	ctx context.Context, r *row, swarm *state.Swarm, listed []state.BackupData, recorded []string,
+// observeHostStorage sets r.host.Storage to the host's volumes, containers, images and data paths. It leaves Storage
+// nil if the engine does not answer in time.
+func (l *look) observeHostStorage(
+	ctx context.Context, r *row, swarm *state.Swarm, backedUp []state.BackupData, extraPaths []string,
 ) {
 	call, cancel := moving(ctx, max(l.o.SwarmTimeout, l.o.HostTimeout), r.heard.time)
 	defer cancel()
@@ -64,8 +64,8 @@ func (l *look) storageOf(
 		return
 	}
 	r.host.Storage = &storage
-	l.addProjectFiles(ctx, m, storage.Containers)
-	l.paths(ctx, m, &r.host, lists.AppendNew(applications.PathsToCheck(swarm, &r.host, listed), recorded...))
+	l.addComposeProjectFiles(ctx, m, storage.Containers)
+	l.observePaths(ctx, m, &r.host, lists.AppendNew(applications.PathsToCheck(swarm, &r.host, backedUp), extraPaths...))
 	l.addSQLiteLogs(ctx, r.engine, &r.host)
 	if swarm == nil {
 		return
@@ -73,21 +73,21 @@ func (l *look) storageOf(
 	if len(storage.Containers) > 0 {
 		l.addDatabases(ctx, m, &storage)
 	}
-	askForIncomplete(ctx, m, r.engine, swarm, &storage)
-	storage.Copies = l.localCopies(ctx, m, swarm, &r.host)
+	lookUpIncompleteImagesInRegistries(ctx, m, r.engine, swarm, &storage)
+	storage.Copies = l.measureLocalCopies(ctx, m, swarm, &r.host)
 	if l.o.SizeTime > 0 {
-		l.measure(ctx, m, &r.host, listed)
+		l.measureDataWithoutBackup(ctx, m, &r.host, backedUp)
 	}
 }
 
-// paths inspects the given paths on the host, and the mount points of other file systems below them. It adds the
+// observePaths inspects the given paths on the host, and the mount points of other file systems below them. It adds the
 // results to h.Storage.
-func (l *look) paths(ctx context.Context, m machine, h *state.Host, paths []string) {
+func (l *look) observePaths(ctx context.Context, m machine, h *state.Host, paths []string) {
 	ask := func(paths []string) (nested []string) {
 		if len(paths) == 0 {
 			return nil
 		}
-		r := l.probePaths(ctx, m, paths)
+		r := l.inspectPathsWithRetry(ctx, m, paths)
 		h.Storage.Paths = append(h.Storage.Paths, r.Paths...)
 		h.Storage.Parents = lists.AppendNew(h.Storage.Parents, r.Parents...)
 		maps.Copy(h.Storage.Links, r.Links)
@@ -106,9 +106,9 @@ func (l *look) paths(ctx context.Context, m machine, h *state.Host, paths []stri
 	}
 }
 
-// probePaths inspects paths on the host. It retries with a longer timeout only if nothing has arrived, not even the
-// mount table. A network share that hangs does not delay that table.
-func (l *look) probePaths(ctx context.Context, m machine, paths []string) host.PathReport {
+// inspectPathsWithRetry inspects paths on the host. It retries with a longer timeout only if nothing has arrived, not
+// even the mount table. A network share that hangs does not delay that table.
+func (l *look) inspectPathsWithRetry(ctx context.Context, m machine, paths []string) host.PathReport {
 	ask := func(timeout time.Duration) host.PathReport {
 		call, cancel := bounded(ctx, timeout)
 		defer cancel()
@@ -118,16 +118,16 @@ func (l *look) probePaths(ctx context.Context, m machine, paths []string) host.P
 	if report := ask(l.o.HostTimeout); report.HasMounts || slices.ContainsFunc(report.Paths, isAnswered) {
 		return report
 	}
-	return ask(retryTimeFactor * l.o.HostTimeout)
+	return ask(retryTimeoutFactor * l.o.HostTimeout)
 }
 
-// sizeSlack is the time that a host gets to deliver its answer, on top of the time limit for measuring sizes.
-const sizeSlack = 2 * time.Second
+// measureGracePeriod is the time that a host gets to deliver its answer, on top of the time limit for measuring sizes.
+const measureGracePeriod = 2 * time.Second
 
-// measure sets the sizes of the host's local volumes and paths that are not among the backed-up data.
-func (l *look) measure(ctx context.Context, m machine, h *state.Host, listed []state.BackupData) {
+// measureDataWithoutBackup sets the sizes of the host's local volumes and paths that are not among the backed-up data.
+func (l *look) measureDataWithoutBackup(ctx context.Context, m machine, h *state.Host, backedUp []state.BackupData) {
 	known := map[string]bool{}
-	for _, d := range listed {
+	for _, d := range backedUp {
 		if d.Node == h.Name && !d.Missing {
 			known[d.Subject()], known[d.RealPath()] = true, true
 		}
@@ -160,7 +160,7 @@ func (l *look) measure(ctx context.Context, m machine, h *state.Host, listed []s
 	if len(paths) == 0 {
 		return
 	}
-	call, cancel := bounded(ctx, l.o.SizeTime+sizeSlack)
+	call, cancel := bounded(ctx, l.o.SizeTime+measureGracePeriod)
 	defer cancel()
 	for path, size := range m.Sizes(call, paths, l.o.SizeTime) {
 		if to := sizes[path]; to != nil {

@@ -12,13 +12,14 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// applications returns the services in a raft store as they will be after a recovery. It first reverts stuck updates in
-// all, so that each service has the spec that was serving. servers names the services that are database servers.
-func applications(all *api.StoreSnapshot, servers []string) []state.Application {
+// applicationsAfterRecovery returns the services in a raft store as they will be after a recovery. It first reverts
+// stuck updates in all, so that each service has the spec that was serving. servers names the services that are
+// database servers.
+func applicationsAfterRecovery(all *api.StoreSnapshot, servers []string) []state.Application {
 	reverted := revertStuckUpdates(all)
 	var tasks []swarmobjects.Task
 	for _, t := range all.Tasks {
-		task := swarmobjects.StoredTask(
+		task := swarmobjects.TaskFromRaftLog(
 			t.ID, t.ServiceID, t.NodeID, int(t.Slot), t.DesiredState.String(), t.Status.State.String())
 		task.CreatedAt, _ = gogotypes.TimestampFromProto(t.Meta.CreatedAt) // A task without a time counts as the oldest.
 		tasks = append(tasks, task)
@@ -33,15 +34,16 @@ func applications(all *api.StoreSnapshot, servers []string) []state.Application 
 	return list
 }
 
-// keepAsItRan changes the services in the raft store so that a recovery brings them back as they last ran, and returns
-// them. It reverts stuck updates. It scales a finished service to 0 replicas, because the swarm would otherwise run the
-// service again: it forgets an ended task along with its node, and replaces the task after a change of the spec.
-func keepAsItRan(src *source, servers []string) ([]state.Application, error) {
+// preserveServiceRunState changes the services in the raft store so that a recovery brings them back as they last ran,
+// and returns them. It reverts stuck updates. It scales a finished service to 0 replicas, because the swarm would
+// otherwise run the service again: it forgets an ended task along with its node, and replaces the task after a change
+// of the spec.
+func preserveServiceRunState(src *source, servers []string) ([]state.Application, error) {
 	all, err := src.swarm.save()
 	if err != nil {
 		return nil, err
 	}
-	listed := applications(all, servers)
+	listed := applicationsAfterRecovery(all, servers)
 	return listed, src.swarm.store.Update(func(tx store.Tx) error {
 		for _, s := range all.Services {
 			var err error
@@ -58,7 +60,7 @@ func keepAsItRan(src *source, servers []string) ([]state.Application, error) {
 				delete(s.Spec.Annotations.Labels, state.ScaleLabel)
 				err = errors.Join(store.UpdateService(tx, s), endTasks(tx, s.ID, api.TaskStateRemove))
 			case a.IsBetweenRuns():
-				err = prepareAgain(tx, s.ID)
+				err = reassignWaitingTasks(tx, s.ID)
 			}
 			if err != nil {
 				return storeError(fileRaft, "its service "+s.Spec.Annotations.Name+" can't be changed", err)
@@ -68,10 +70,10 @@ func keepAsItRan(src *source, servers []string) ([]state.Application, error) {
 	})
 }
 
-// prepareAgain resets a service's tasks that wait out a restart delay to the state assigned, so that their nodes create
-// the containers unless they have them. Otherwise a new host with the old node ID would fail the next run when the
-// delay is over.
-func prepareAgain(tx store.Tx, serviceID string) error {
+// reassignWaitingTasks resets a service's tasks that wait out a restart delay to the state assigned, so that their
+// nodes create the containers unless they have them. Otherwise a new host with the old node ID would fail the next run
+// when the delay is over.
+func reassignWaitingTasks(tx store.Tx, serviceID string) error {
 	tasks, err := store.FindTasks(tx, store.ByServiceID(serviceID))
 	for _, t := range tasks {
 		if t.DesiredState == api.TaskStateReady && t.Status.State == api.TaskStateReady {

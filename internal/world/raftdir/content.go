@@ -65,7 +65,7 @@ func savedBy(ctx context.Context, read func(context.Context, string) (*survivor,
 }
 
 func content(all *api.StoreSnapshot) state.Store {
-	c := state.Store{Nodes: map[string]state.StoreNode{}, Services: []state.StoreService{}, Tasks: []state.Task{}, Applications: applications(all, nil)}
+	c := state.Store{Nodes: map[string]state.StoreNode{}, Services: []state.StoreService{}, Tasks: []state.Task{}, Applications: applicationsAfterRecovery(all, nil)}
 	for _, cluster := range all.Clusters {
 		c.RecordLabels = statemgr.Labels(cluster.Spec.Annotations.Labels)
 	}

@@ -23,7 +23,7 @@ func readUpToDamage(ctx context.Context, dir string, why error) (*survivor, *sta
 		return nil, nil, err
 	}
 	h := &survivor{history: history{snapshot: snapshot}}
-	log, err := openSegmentsFrom(dir, h.snapshotIndex())
+	log, err := openWALFromSnapshot(dir, h.snapshotIndex())
 	if err != nil {
 		return nil, nil, err
 	}
@@ -63,7 +63,7 @@ type place struct {
 
 // sound reads records from a log's beginning for as long as each follows from the one
 // before it, and tells where that ends. Entries that the snapshot holds are left out.
-func sound(ctx context.Context, log segments, h *history) (place, error) {
+func sound(ctx context.Context, log walFiles, h *history) (place, error) {
 	at := place{}
 	decoder := log.decoder()
 	for rec, n := (&walpb.Record{}), 0; ; n++ {
@@ -73,7 +73,7 @@ func sound(ctx context.Context, log segments, h *history) (place, error) {
 		if decoder.Decode(rec) != nil || !h.follows(rec, decoder) {
 			return at, nil
 		}
-		for at.file+1 < len(log) && log[at.file+1].reached {
+		for at.file+1 < len(log) && log[at.file+1].wasRead {
 			at.file++
 		}
 		at.offset = decoder.LastOffset()
@@ -85,7 +85,7 @@ func sound(ctx context.Context, log segments, h *history) (place, error) {
 func (h *history) follows(rec *walpb.Record, decoder wal.Decoder) bool {
 	switch rec.Type {
 	case wal.CrcType:
-		return continues(decoder, rec)
+		return continuesChecksumChain(decoder, rec)
 	case wal.MetadataType:
 		if h.metadata != nil && !bytes.Equal(h.metadata, rec.Data) {
 			return false
@@ -123,7 +123,7 @@ func (h *history) append(e raftpb.Entry) bool {
 
 // committedBehind gives the highest commit index that whole records behind a damage tell,
 // 0 where they tell none.
-func committedBehind(log segments, at place) uint64 {
+func committedBehind(log walFiles, at place) uint64 {
 	highest := uint64(0)
 	for i := at.file; i < len(log); i++ {
 		from := int64(0)

@@ -13,72 +13,72 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// whyLogDirs explains, in an error, the consequence of a missing raft directory.
-const whyLogDirs = "the engine starts as an empty swarm without it"
+// missingLogDirConsequence explains, in an error, the consequence of a missing raft directory.
+const missingLogDirConsequence = "the engine starts as an empty swarm without it"
 
-var undecodable = Error{Kind: ErrLogDamaged, File: fileWAL, What: "a record can't be decoded", Why: whyLog}
+var undecodableRecordError = Error{Kind: ErrLogDamaged, File: fileWAL, What: "a record can't be decoded", Why: whyLog}
 
 // checkLogDirs returns an error if the raft, WAL or snapshot directory is missing from the swarm directory dir, or if
 // an engine is using them.
 func checkLogDirs(dir string) error {
 	for _, sub := range []string{fileRaft, fileWAL, fileSnap} {
-		if err := needDir(dir, sub, whyLogDirs); err != nil {
+		if err := needDir(dir, sub, missingLogDirConsequence); err != nil {
 			return err
 		}
 	}
 	return checkNotInUse(dir)
 }
 
-// segment is one open file of the write-ahead log.
-type segment struct {
+// walFile is one open file of the write-ahead log.
+type walFile struct {
 	fileutil.FileReader
 	file *os.File
-	// name is the file's path relative to the swarm directory, as errors show it.
-	name string
-	// reached reports whether the decoder has started to read the file.
-	reached bool
+	// relativePath is the file's path relative to the swarm directory, as errors show it.
+	relativePath string
+	// wasRead reports whether the decoder has started to read the file.
+	wasRead bool
 }
 
-func (s *segment) Read(p []byte) (int, error) {
-	s.reached = true
+func (s *walFile) Read(p []byte) (int, error) {
+	s.wasRead = true
 	return s.FileReader.Read(p)
 }
 
-// segments holds the open files of a write-ahead log, in order. It has at least one element.
-type segments []*segment
+// walFiles holds the open files of a write-ahead log, in order. It has at least one element.
+type walFiles []*walFile
 
-func (log segments) last() *segment { return log[len(log)-1] }
+func (log walFiles) last() *walFile { return log[len(log)-1] }
 
-func (log segments) decoder() wal.Decoder {
-	return wal.NewDecoder(lists.Map(log, func(s *segment) fileutil.FileReader { return s })...)
+func (log walFiles) decoder() wal.Decoder {
+	return wal.NewDecoder(lists.Map(log, func(s *walFile) fileutil.FileReader { return s })...)
 }
 
-func (log segments) close() {
+func (log walFiles) close() {
 	for _, s := range log {
 		s.file.Close()
 	}
 }
 
-// openSegmentsFrom opens the files of the write-ahead log, starting with the one that contains the raft index snapshot.
-// Earlier files are left over from older snapshots, and no engine reads them.
-func openSegmentsFrom(dir string, snapshot uint64) (segments, error) {
-	return openSegments(dir, func(name string) bool {
+// openWALFromSnapshot opens the files of the write-ahead log, starting with the one that contains the raft index
+// snapshot. Earlier files are left over from older snapshots, and no engine reads them.
+func openWALFromSnapshot(dir string, snapshot uint64) (walFiles, error) {
+	return openWALFiles(dir, func(name string) bool {
 		var sequence, first uint64
 		n, _ := fmt.Sscanf(name, "%016x-%016x.wal", &sequence, &first)
 		return n == 2 && first <= snapshot
 	})
 }
 
-// openSegments opens the files of the write-ahead log in the swarm directory dir. It skips each leading file as long as
+// openWALFiles opens the files of the write-ahead log in the swarm directory dir. It skips each leading file as long as
 // canStart accepts the name of the next file.
-func openSegments(dir string, canStart func(name string) bool) (log segments, err error) {
+func openWALFiles(dir string, canStart func(name string) bool) (log walFiles, err error) {
 	walDir := filepath.Join(dir, filepath.FromSlash(fileWAL))
 	names, err := storage.ListWALs(walDir)
 	if err != nil {
 		return nil, fileError(fileWAL, whyLog, err)
 	}
 	if len(names) == 0 {
-		return nil, &Error{Kind: ErrMissing, File: fileWAL, What: "no log file is in it", Why: whyLogDirs}
+		return nil, &Error{Kind: ErrMissing, File: fileWAL, What: "no log file is in it", Why: missingLogDirConsequence}
 	}
 	for len(names) > 1 && canStart(names[1]) {
 		names = names[1:]
@@ -89,14 +89,14 @@ func openSegments(dir string, canStart func(name string) bool) (log segments, er
 			log.close()
 			return nil, fileError(fileWAL+"/"+name, whyLog, err)
 		}
-		log = append(log, &segment{FileReader: fileutil.NewFileReader(f), file: f, name: fileWAL + "/" + name})
+		log = append(log, &walFile{FileReader: fileutil.NewFileReader(f), file: f, relativePath: fileWAL + "/" + name})
 	}
 	return log, nil
 }
 
-// continues reports whether rec, the checksum record at the start of a WAL file, matches the checksum of all earlier
-// records. If so, it sets the decoder's running checksum to the record's.
-func continues(decoder wal.Decoder, rec *walpb.Record) bool {
+// continuesChecksumChain reports whether rec, the checksum record at the start of a WAL file, matches the checksum of
+// all earlier records. If so, it sets the decoder's running checksum to the record's.
+func continuesChecksumChain(decoder wal.Decoder, rec *walpb.Record) bool {
 	if sum := decoder.LastCRC(); sum != 0 && rec.Validate(sum) != nil {
 		return false
 	}

@@ -26,31 +26,31 @@ func revertStuckUpdates(all *api.StoreSnapshot) (reverted []*api.Service) {
 		byService[t.ServiceID] = append(byService[t.ServiceID], t)
 	}
 	for _, s := range all.Services {
-		if serving := servingTask(s, byService[s.ID]); serving != nil && hasReferences(all, serving) {
-			revert(s, serving, byService[s.ID])
+		if serving := newestRunningTaskOfOldSpec(s, byService[s.ID]); serving != nil && secretsAndConfigsExist(all, serving) {
+			revertToTaskSpec(s, serving, byService[s.ID])
 			reverted = append(reverted, s)
 		}
 	}
 	return reverted
 }
 
-// servingTask returns the service's newest running task that has an earlier spec. It returns nil if there is none, or
-// if an update is in progress and already has running tasks of the new spec.
-func servingTask(s *api.Service, tasks []*api.Task) *api.Task {
+// newestRunningTaskOfOldSpec returns the service's newest running task that has an earlier spec. It returns nil if
+// there is none, or if an update is in progress and already has running tasks of the new spec.
+func newestRunningTaskOfOldSpec(s *api.Service, tasks []*api.Task) *api.Task {
 	running := lists.Filter(tasks, func(t *api.Task) bool {
 		isUp := t.DesiredState == api.TaskStateRunning && t.Status.State == api.TaskStateRunning
 		return isUp && t.Spec.GetContainer() != nil
 	})
-	former := lists.Filter(running, func(t *api.Task) bool { return !hasSpecOf(s, t) })
+	former := lists.Filter(running, func(t *api.Task) bool { return !taskHasCurrentSpec(s, t) })
 	if isAdvancing := serviceOf(s).Updating && len(former) < len(running); isAdvancing || len(former) == 0 {
 		return nil
 	}
 	return slices.MaxFunc(former, func(a, b *api.Task) int { return a.Meta.CreatedAt.Compare(b.Meta.CreatedAt) })
 }
 
-// hasSpecOf reports whether the task t has the current spec of the service s. The placement is compared only during an
-// update, because the swarm does not replace a task that still fits a new placement.
-func hasSpecOf(s *api.Service, t *api.Task) bool {
+// taskHasCurrentSpec reports whether the task t has the current spec of the service s. The placement is compared only
+// during an update, because the swarm does not replace a task that still fits a new placement.
+func taskHasCurrentSpec(s *api.Service, t *api.Task) bool {
 	u := s.UpdateStatus
 	isSettled := u == nil || u.State == api.UpdateStatus_COMPLETED || u.State == api.UpdateStatus_ROLLBACK_COMPLETED
 	compared := func(spec *api.TaskSpec) *api.TaskSpec {
@@ -67,9 +67,9 @@ func hasSpecOf(s *api.Service, t *api.Task) bool {
 	return reflect.DeepEqual(compared(&s.Spec.Task), compared(&t.Spec))
 }
 
-// hasReferences reports whether all secrets and configs that a task uses still exist. Docker allows their removal while
-// the task runs.
-func hasReferences(all *api.StoreSnapshot, t *api.Task) bool {
+// secretsAndConfigsExist reports whether all secrets and configs that a task uses still exist. Docker allows their
+// removal while the task runs.
+func secretsAndConfigsExist(all *api.StoreSnapshot, t *api.Task) bool {
 	c := t.Spec.GetContainer()
 	secrets, configs := identifiers(all.Secrets), identifiers(all.Configs)
 	isSecretGone := func(r *api.SecretReference) bool { return !slices.Contains(secrets, r.SecretID) }
@@ -77,9 +77,9 @@ func hasReferences(all *api.StoreSnapshot, t *api.Task) bool {
 	return !slices.ContainsFunc(c.Secrets, isSecretGone) && !slices.ContainsFunc(c.Configs, isConfigGone)
 }
 
-// revert gives the service s the task spec of serving, and ends those of its tasks that do not run with that spec. The
-// service keeps its scale, labels and ports, because those took effect when the update began.
-func revert(s *api.Service, serving *api.Task, tasks []*api.Task) {
+// revertToTaskSpec gives the service s the task spec of serving, and ends those of its tasks that do not run with that
+// spec. The service keeps its scale, labels and ports, because those took effect when the update began.
+func revertToTaskSpec(s *api.Service, serving *api.Task, tasks []*api.Task) {
 	s.Spec.Task = *serving.Spec.Copy()
 	if p := s.Spec.Task.Placement; p != nil {
 		p.Constraints = state.OwnConstraints(p.Constraints)
@@ -94,7 +94,7 @@ func revert(s *api.Service, serving *api.Task, tasks []*api.Task) {
 		end = api.TaskStateShutdown
 	}
 	for _, t := range tasks {
-		if t.Status.State != api.TaskStateRunning || !hasSpecOf(s, t) {
+		if t.Status.State != api.TaskStateRunning || !taskHasCurrentSpec(s, t) {
 			t.DesiredState = max(t.DesiredState, end)
 		}
 	}

@@ -29,7 +29,7 @@ func SettleLive(ctx context.Context, dir string) (changed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	log, err := openSegmentsFrom(dir, (&history{snapshot: snapshot}).snapshotIndex())
+	log, err := openWALFromSnapshot(dir, (&history{snapshot: snapshot}).snapshotIndex())
 	if err != nil {
 		return false, err
 	}
@@ -38,10 +38,10 @@ func SettleLive(ctx context.Context, dir string) (changed bool, err error) {
 	if ctx.Err() != nil {
 		return false, ctx.Err()
 	}
-	if end.broken && !last.reached {
+	if end.broken && !last.wasRead {
 		return false, &Error{Kind: ErrLogDamaged, File: fileWAL, What: "a file before the last one can't be read to its end", Why: whyLog}
 	}
-	torn := end.broken || checkTail(last.file, last.name, end.at) != nil
+	torn := end.broken || checkTail(last.file, last.relativePath, end.at) != nil
 	if !torn && end.index <= end.state.Commit {
 		return false, nil
 	}
@@ -66,7 +66,7 @@ type logEnd struct {
 
 func readToEnd(ctx context.Context, decoder wal.Decoder) (end logEnd) {
 	rec := &walpb.Record{}
-	err := guarded(undecodable, func() error {
+	err := guarded(undecodableRecordError, func() error {
 		for n := 0; ; n++ {
 			if n%1000 == 0 && ctx.Err() != nil {
 				return ctx.Err()
@@ -76,7 +76,7 @@ func readToEnd(ctx context.Context, decoder wal.Decoder) (end logEnd) {
 			}
 			switch rec.Type {
 			case wal.CrcType:
-				if !continues(decoder, rec) {
+				if !continuesChecksumChain(decoder, rec) {
 					return ErrLogDamaged
 				}
 			case wal.StateType:

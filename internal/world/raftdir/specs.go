@@ -30,7 +30,7 @@ func Objects(ctx context.Context, dir string, unlockKey []byte, servers ...strin
 	if err != nil {
 		return nil, err
 	}
-	services := applications(all, servers)
+	services := applicationsAfterRecovery(all, servers)
 	o := objects(all)
 	o.Tasks, o.Finished, o.Reverted = map[string][]state.PlannedTask{}, map[string]bool{}, map[string]bool{}
 	for _, a := range services {

@@ -71,7 +71,7 @@ func succeed(src *source, p Preparation, others []uint64) (*successor, error) {
 	if err := n.changeObjects(src, p, self.NodeID); err != nil {
 		return nil, err
 	}
-	services, err := keepAsItRan(src, p.Servers)
+	services, err := preserveServiceRunState(src, p.Servers)
 	if err != nil {
 		return nil, err
 	}

@@ -63,21 +63,21 @@ func (h *survivor) unseal(ctx context.Context, d encryption.Decrypter) error {
 // wholly written, nil where it does not. An engine repairs the last file only, so that a tear in
 // another is damage.
 func findTear(ctx context.Context, dir string, snapshot uint64) (torn *tear, err error) {
-	log, err := openSegmentsFrom(dir, snapshot)
+	log, err := openWALFromSnapshot(dir, snapshot)
 	if err != nil {
 		return nil, err
 	}
 	defer log.close()
 	last := log.last()
-	err = guarded(undecodable, func() error {
+	err = guarded(undecodableRecordError, func() error {
 		end, err := decodeToEnd(ctx, log.decoder())
-		cut := errors.Is(err, io.ErrUnexpectedEOF) && last.reached
+		cut := errors.Is(err, io.ErrUnexpectedEOF) && last.wasRead
 		if err == nil {
-			err = checkTail(last.file, last.name, end)
+			err = checkTail(last.file, last.relativePath, end)
 			cut = errors.Is(err, ErrLogDamaged)
 		}
 		if cut {
-			torn = &tear{name: last.name, path: last.file.Name(), at: end}
+			torn = &tear{name: last.relativePath, path: last.file.Name(), at: end}
 			return nil
 		}
 		return err

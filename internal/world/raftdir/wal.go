@@ -74,17 +74,17 @@ func readHistory(ctx context.Context, dir string, d encryption.Decrypter) (*hist
 // own readers stop in silence at a torn record, for a running member repairs it
 // by forgetting what follows; a copy of a stopped one must have none.
 func walkSegments(ctx context.Context, dir string) error {
-	log, err := openSegments(dir, func(string) bool { return false })
+	log, err := openWALFiles(dir, func(string) bool { return false })
 	if err != nil {
 		return err
 	}
 	defer log.close()
-	return guarded(undecodable, func() error {
+	return guarded(undecodableRecordError, func() error {
 		end, err := decodeToEnd(ctx, log.decoder())
 		if err != nil {
 			return err
 		}
-		return checkTail(log.last().file, log.last().name, end)
+		return checkTail(log.last().file, log.last().relativePath, end)
 	})
 }
 
@@ -103,7 +103,7 @@ func decodeToEnd(ctx context.Context, decoder wal.Decoder) (int64, error) {
 			return decoder.LastOffset(), &Error{Kind: ErrLogDamaged, File: fileWAL, What: "a file ends in the middle of a record", Why: whyLog, Err: err}
 		case err != nil:
 			return 0, &Error{Kind: ErrLogDamaged, File: fileWAL, What: "a record does not have its checksum", Why: whyLog, Err: err}
-		case rec.Type == wal.CrcType && !continues(decoder, rec):
+		case rec.Type == wal.CrcType && !continuesChecksumChain(decoder, rec):
 			return 0, &Error{Kind: ErrLogDamaged, File: fileWAL, What: "a file does not continue the one before it", Why: whyLog}
 		}
 	}

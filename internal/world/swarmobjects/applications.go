@@ -32,26 +32,26 @@ func Applications(services []swarm.Service, tasks []swarm.Task) []state.Applicat
 
 // applicationWithTasks converts one service, and adds the facts that its tasks show.
 func applicationWithTasks(s *swarm.Service, tasks []swarm.Task) state.Application {
-	a := application(s)
+	a := applicationFromSpec(s)
 	var failed *swarm.Task
 	if a.Tasks, failed = plannedTasks(tasks); failed != nil {
 		a.FailedTask = failed.ID
 		message := strings.Join(strings.Fields(failed.Status.Err), " ")
-		a.Failure = mountPassword.ReplaceAllString(message, "$1=(sensitive)")
+		a.Failure = mountPasswordPattern.ReplaceAllString(message, "$1=(sensitive)")
 	}
-	a.CrashedAt = crashTime(tasks)
+	a.CrashedAt = lastCrashTime(tasks)
 	a.UpdatedAt = s.UpdatedAt
 	isScaled := a.Replicas > 0 || a.Mode == state.ModeGlobal
 	if isScaled && len(a.Tasks) == 0 {
-		a.Finished = mayFinish(s) && WorkDone(tasks) > 0
+		a.Finished = isAllowedToFinish(s) && WorkDone(tasks) > 0
 	}
 	if a.Finished {
 		newest := slices.MaxFunc(tasks, func(x, y swarm.Task) int { return x.CreatedAt.Compare(y.CreatedAt) })
 		a.LastTaskAt = newest.CreatedAt
 	}
-	a.Demands = demandsOf(&s.Spec.TaskTemplate, tasks)
+	a.Demands = nodeRequirements(&s.Spec.TaskTemplate, tasks)
 	a.Reserves = !a.Demands.Reserved.IsZero()
-	addHistory(&a, s, tasks)
+	addUpdateAndRestartHistory(&a, s, tasks)
 	isDown := func(t state.PlannedTask) bool { return !t.Running && !t.IsBetweenRuns }
 	if len(a.Tasks) > 0 && !slices.ContainsFunc(a.Tasks, isDown) {
 		a.FailedTask, a.Failure = "", ""
@@ -63,14 +63,14 @@ func applicationWithTasks(s *swarm.Service, tasks []swarm.Task) state.Applicatio
 		}
 	}
 	a.Ended = !a.Finished && hasEnded(&a, tasks)
-	addFormerImages(&a, tasks)
+	addOutdatedTaskImages(&a, tasks)
 	return a
 }
 
 // hasEnded reports whether a is a job that has completed, or a service that has failed and is never restarted.
 func hasEnded(a *state.Application, tasks []swarm.Task) bool {
 	var last []swarm.TaskState
-	for _, history := range slotHistories(tasks) {
+	for _, history := range tasksByReplica(tasks) {
 		last = lists.AppendNew(last, history[0].Status.State)
 	}
 	if a.IsJob() {
@@ -83,9 +83,9 @@ func hasEnded(a *state.Application, tasks []swarm.Task) bool {
 	return slices.Contains(last, swarm.TaskStateFailed)
 }
 
-// addFormerImages sets Image on those of a.Tasks that still have another image than the service, because an update has
-// not replaced them.
-func addFormerImages(a *state.Application, tasks []swarm.Task) {
+// addOutdatedTaskImages sets Image on those of a.Tasks that still have another image than the service, because an
+// update has not replaced them.
+func addOutdatedTaskImages(a *state.Application, tasks []swarm.Task) {
 	for _, t := range tasks {
 		if c := t.Spec.ContainerSpec; c != nil && c.Image != a.Image {
 			planned := lists.Pointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == t.ID })
@@ -96,9 +96,9 @@ func addFormerImages(a *state.Application, tasks []swarm.Task) {
 	}
 }
 
-// crashTime returns the time at which the newest of the ended tasks failed. It returns the zero time if that task did
-// not fail, or if no task has ended.
-func crashTime(tasks []swarm.Task) time.Time {
+// lastCrashTime returns the time at which the newest of the ended tasks failed. It returns the zero time if that task
+// did not fail, or if no task has ended.
+func lastCrashTime(tasks []swarm.Task) time.Time {
 	endStates := []swarm.TaskState{swarm.TaskStateFailed, swarm.TaskStateComplete, swarm.TaskStateShutdown}
 	var last swarm.Task
 	for _, t := range tasks {
@@ -112,9 +112,9 @@ func crashTime(tasks []swarm.Task) time.Time {
 	return last.Status.Timestamp
 }
 
-// mayFinish reports whether the service's restart condition is none or on-failure, so that the swarm does not restart a
-// task that exits with status 0.
-func mayFinish(s *swarm.Service) bool {
+// isAllowedToFinish reports whether the service's restart condition is none or on-failure, so that the swarm does not
+// restart a task that exits with status 0.
+func isAllowedToFinish(s *swarm.Service) bool {
 	p := s.Spec.TaskTemplate.RestartPolicy
 	if p == nil {
 		return false
@@ -122,7 +122,7 @@ func mayFinish(s *swarm.Service) bool {
 	return p.Condition == swarm.RestartPolicyConditionNone || p.Condition == swarm.RestartPolicyConditionOnFailure
 }
 
-func application(s *swarm.Service) state.Application {
+func applicationFromSpec(s *swarm.Service) state.Application {
 	a := state.Application{
 		Name: s.Spec.Name, Stack: s.Spec.Labels[state.StackLabel], Mode: state.ModeReplicated,
 		Excluded: state.OptsOut(s.Spec.Labels), CreatedAt: s.CreatedAt,
@@ -153,7 +153,7 @@ func application(s *swarm.Service) state.Application {
 	a.Store = cmp.Or(s.Spec.Labels[state.StoreLabel], c.Labels[state.StoreLabel])
 	a.SentBack = state.SentBack(s.Spec.Labels[state.SentBackLabel])
 	a.MayShrink = cmp.Or(s.Spec.Labels[state.MayShrinkLabel], c.Labels[state.MayShrinkLabel])
-	a.HostnameBoundData = hostnameBoundData(s)
+	a.HostnameBoundData = rabbitMQDataWithUnstableHostname(s)
 	for _, m := range c.Mounts {
 		source := MountSource(s, m)
 		switch {
@@ -179,7 +179,7 @@ func application(s *swarm.Service) state.Application {
 
 // publishedPorts returns a service's fixed published ports as PORT/PROTOCOL: first those of the routing mesh, which
 // every node publishes, and then those in host mode. It omits ports that the swarm assigns.
-func publishedPorts(endpoint *swarm.EndpointSpec) (everywhere, onHosts []string) {
+func publishedPorts(endpoint *swarm.EndpointSpec) (ingress, hostMode []string) {
 	if endpoint == nil {
 		return nil, nil
 	}
@@ -187,12 +187,12 @@ func publishedPorts(endpoint *swarm.EndpointSpec) (everywhere, onHosts []string)
 		switch port := fmt.Sprintf("%d/%s", p.PublishedPort, cmp.Or(p.Protocol, swarm.PortConfigProtocolTCP)); {
 		case p.PublishedPort == 0:
 		case p.PublishMode == swarm.PortConfigPublishModeHost:
-			onHosts = append(onHosts, port)
+			hostMode = append(hostMode, port)
 		default:
-			everywhere = append(everywhere, port)
+			ingress = append(ingress, port)
 		}
 	}
-	return everywhere, onHosts
+	return ingress, hostMode
 }
 
 // Subpath returns the subdirectory of a volume that m mounts, or "" if m mounts the whole volume.
@@ -222,11 +222,11 @@ func plannedTasks(tasks []swarm.Task) (list []state.PlannedTask, failed *swarm.T
 		if t.DesiredState == swarm.TaskStateRunning || t.DesiredState == swarm.TaskStateReady {
 			list = append(list, state.PlannedTask{
 				ID: t.ID, Slot: t.Slot, NodeID: t.NodeID, Running: t.Status.State == swarm.TaskStateRunning,
-				IsPending: isPending(t), FormerNodeID: formerNode(t, tasks),
+				IsPending: isPendingOnNode(t), FormerNodeID: previousNodeOfSlot(t, tasks),
 			})
 		}
 	}
-	slices.SortFunc(list, bySlot)
+	slices.SortFunc(list, compareBySlot)
 	return list, failed
 }
 
@@ -241,15 +241,15 @@ func awaitsPredecessor(t *swarm.Task, tasks []swarm.Task) bool {
 	})
 }
 
-// formerNode returns, for a task that has no node, the ID of the node that last ran a container in the task's slot. It
-// returns "" if the task has a node, or if the slot never had a container.
-func formerNode(of *swarm.Task, tasks []swarm.Task) string {
-	if of.NodeID != "" {
+// previousNodeOfSlot returns, for a task that has no node, the ID of the node that last ran a container in the task's
+// slot. It returns "" if the task has a node, or if the slot never had a container.
+func previousNodeOfSlot(task *swarm.Task, tasks []swarm.Task) string {
+	if task.NodeID != "" {
 		return ""
 	}
 	var last swarm.Task
 	for _, t := range tasks {
-		if t.Slot != of.Slot {
+		if t.Slot != task.Slot {
 			continue
 		}
 		hadContainer := t.Status.ContainerStatus != nil && t.Status.ContainerStatus.ContainerID != ""
@@ -263,9 +263,9 @@ func formerNode(of *swarm.Task, tasks []swarm.Task) string {
 // WorkDone counts the replicas whose newest task has exited with status 0 and was not restarted. If the restart
 // condition had called for a restart, the replica would have a newer task.
 func WorkDone(tasks []swarm.Task) (n uint64) {
-	newest := map[replica]swarm.Task{}
+	newest := map[replicaKey]swarm.Task{}
 	for _, t := range tasks {
-		at := replica{slot: t.Slot}
+		at := replicaKey{slot: t.Slot}
 		if t.Slot == 0 {
 			at.node = t.NodeID
 		}
@@ -281,13 +281,13 @@ func WorkDone(tasks []swarm.Task) (n uint64) {
 	return n
 }
 
-// mountPassword matches a credential among a mount's options. Older engines repeat the options in the error of a failed
-// mount.
-var mountPassword = regexp.MustCompile(`(?i)\b(pass|password|secret|token)=[^,\s]+`)
+// mountPasswordPattern matches a credential among a mount's options. Older engines repeat the options in the error of a
+// failed mount.
+var mountPasswordPattern = regexp.MustCompile(`(?i)\b(pass|password|secret|token)=[^,\s]+`)
 
-// StoredTask converts the fields of a task from a raft log to a task as Docker's API would list it. desired and actual
-// are the names of swarmkit's task states, such as RUNNING.
-func StoredTask(id, serviceID, nodeID string, slot int, desired, actual string) Task {
+// TaskFromRaftLog converts the fields of a task from a raft log to a task as Docker's API would list it. desired and
+// actual are the names of swarmkit's task states, such as RUNNING.
+func TaskFromRaftLog(id, serviceID, nodeID string, slot int, desired, actual string) Task {
 	return Task{
 		ID: id, ServiceID: serviceID, NodeID: nodeID, Slot: slot,
 		DesiredState: swarm.TaskState(strings.ToLower(desired)),

@@ -17,8 +17,8 @@ func TestATaskThatAwaitsItsPredecessorsPortHasNotFailed(t *testing.T) {
 		"the old task's node is down":  {"shutdown", "running", "running", refusal},
 		"start-first can never finish": {"running", "running", "running", refusal},
 	} {
-		old := StoredTask("old", "s", "n", 1, c.oldDesired, c.oldState)
-		next := StoredTask("next", "s", "", 1, c.newDesired, "pending")
+		old := TaskFromRaftLog("old", "s", "n", 1, c.oldDesired, c.oldState)
+		next := TaskFromRaftLog("next", "s", "", 1, c.newDesired, "pending")
 		next.Status.Err = refusal
 		if a := Applications([]swarm.Service{{ID: "s"}}, []swarm.Task{old, next})[0]; a.Failure != c.want {
 			t.Errorf("%s: the failure is %q, want %q", name, a.Failure, c.want)

@@ -19,7 +19,7 @@ func NodeDescription(d swarm.NodeDescription) *state.NodeDescription {
 		return nil
 	}
 	described := &state.NodeDescription{
-		OS: d.Platform.OS, Architecture: d.Platform.Architecture, Resources: resourcesOf(&d.Resources),
+		OS: d.Platform.OS, Architecture: d.Platform.Architecture, Resources: convertResources(&d.Resources),
 	}
 	if len(d.Engine.Labels) > 0 {
 		described.EngineLabels = d.Engine.Labels
@@ -57,9 +57,9 @@ func addPlugin(plugins *map[string][]string, kind, name string) {
 	(*plugins)[kind] = lists.Set(append((*plugins)[kind], name))
 }
 
-// resourcesOf converts Docker's resources to state.Resources, and sums the generic resources by kind. It returns the
-// zero value for nil.
-func resourcesOf(r *swarm.Resources) (counted state.Resources) {
+// convertResources converts Docker's resources to state.Resources, and sums the generic resources by kind. It returns
+// the zero value for nil.
+func convertResources(r *swarm.Resources) (counted state.Resources) {
 	if r == nil {
 		return counted
 	}
@@ -74,20 +74,20 @@ func resourcesOf(r *swarm.Resources) (counted state.Resources) {
 	return counted
 }
 
-func reservedBy(spec *swarm.TaskSpec) state.Resources {
+func reservedResources(spec *swarm.TaskSpec) state.Resources {
 	if spec.Resources == nil {
 		return state.Resources{}
 	}
-	return resourcesOf(spec.Resources.Reservations)
+	return convertResources(spec.Resources.Reservations)
 }
 
 // builtInDrivers lists the volume, log and network drivers that every Docker engine on Linux has without a plugin.
 var builtInDrivers = []string{"", "none", "local", "json-file", "overlay", "bridge", "host", "null", "macvlan", "ipvlan"}
 
-// demandsOf returns the resources, platforms and plugins that a node needs to run a task with the given spec. It takes
-// the network drivers from the service's existing tasks, because the spec does not name them.
-func demandsOf(spec *swarm.TaskSpec, tasks []swarm.Task) state.Demands {
-	demands := state.Demands{Reserved: reservedBy(spec)}
+// nodeRequirements returns the resources, platforms and plugins that a node needs to run a task with the given spec. It
+// takes the network drivers from the service's existing tasks, because the spec does not name them.
+func nodeRequirements(spec *swarm.TaskSpec, tasks []swarm.Task) state.Demands {
+	demands := state.Demands{Reserved: reservedResources(spec)}
 	add := func(kind, name string) {
 		if !slices.Contains(builtInDrivers, name) {
 			addPlugin(&demands.Plugins, kind, name)

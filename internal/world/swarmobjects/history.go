@@ -12,16 +12,16 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// longestTry is the task lifetime below which a failure counts as a failed start.
-const longestTry = 2 * time.Minute
+// maxFailedStartLifetime is the task lifetime below which a failure counts as a failed start.
+const maxFailedStartLifetime = 2 * time.Minute
 
-// longestHealthCheck is the task lifetime below which a task that the swarm stops as unhealthy counts as a failed
+// maxNeverHealthyLifetime is the task lifetime below which a task that the swarm stops as unhealthy counts as a failed
 // start.
-const longestHealthCheck = 30 * time.Minute
+const maxNeverHealthyLifetime = 30 * time.Minute
 
-// addHistory sets the fields of a that describe the service's update state, its restart policy, and the crashes and
-// restarts that its earlier tasks show.
-func addHistory(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
+// addUpdateAndRestartHistory sets the fields of a that describe the service's update state, its restart policy, and the
+// crashes and restarts that its earlier tasks show.
+func addUpdateAndRestartHistory(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
 	if u := s.UpdateStatus; u != nil && !isUpdateCompleted(u.State) {
 		a.Update = string(u.State)
 	}
@@ -34,34 +34,34 @@ func addHistory(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
 		a.MaxAttempts = *p.MaxAttempts
 	}
 	if a.IsJob() {
-		a.JobTasks = jobTasks(s, tasks)
+		a.JobTasks = latestJobTasks(s, tasks)
 		return
 	}
-	addRestarts(a, s, tasks)
-	if mayFinish(s) {
+	addRestartLimits(a, s, tasks)
+	if isAllowedToFinish(s) {
 		a.RestartCondition = string(s.Spec.TaskTemplate.RestartPolicy.Condition)
 		a.Completed = WorkDone(tasks)
 	}
 	// Replicas that run now are tracked separately, because their failed starts may have been long ago.
 	var sinceOfRunning time.Time
-	for _, history := range slotHistories(tasks) {
+	for _, history := range tasksByReplica(tasks) {
 		for i, t := range history {
 			planned := lists.Pointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == t.ID })
 			if planned == nil {
 				continue
 			}
 			planned.Outdated = a.Update != "" && !SameButPlacement(t.Spec, s.Spec.TaskTemplate)
-			if reserved := reservedBy(specOf(&t, s)); planned.Outdated && !reserved.IsZero() {
+			if reserved := reservedResources(taskSpecOrTemplate(&t, s)); planned.Outdated && !reserved.IsZero() {
 				planned.Reserved = &reserved
 			}
-			planned.Crashes, planned.OutlastsAt = failedStarts(t, history[i+1:])
+			planned.Crashes, planned.OutlastsAt = countFailedStarts(t, history[i+1:])
 			addRestartDelay(planned, s, t, history[i+1:])
 		}
 		earliest := &a.ShortSince
 		if isUp(history[0]) {
 			earliest = &sinceOfRunning
 		}
-		since := shortSince(s, history)
+		since := replicaDownSince(s, history)
 		if since.IsZero() {
 			continue
 		}
@@ -83,18 +83,18 @@ func isUp(t swarm.Task) bool {
 	return t.DesiredState == swarm.TaskStateRunning && t.Status.State == swarm.TaskStateRunning
 }
 
-// replica identifies one replica of a service: by its slot number, or by its node for a global service.
-type replica struct {
+// replicaKey identifies one replica of a service: by its slot number, or by its node for a global service.
+type replicaKey struct {
 	slot int
 	node string
 }
 
-// slotHistories groups a service's tasks by replica, newest first. It omits tasks that are marked for removal. A global
-// service has one replica on each node.
-func slotHistories(tasks []swarm.Task) map[replica][]swarm.Task {
-	slots := map[replica][]swarm.Task{}
+// tasksByReplica groups a service's tasks by replica, newest first. It omits tasks that are marked for removal. A
+// global service has one replica on each node.
+func tasksByReplica(tasks []swarm.Task) map[replicaKey][]swarm.Task {
+	slots := map[replicaKey][]swarm.Task{}
 	for _, t := range tasks {
-		slot := replica{slot: t.Slot}
+		slot := replicaKey{slot: t.Slot}
 		if t.Slot == 0 {
 			slot.node = t.NodeID
 		}
@@ -110,20 +110,20 @@ func slotHistories(tasks []swarm.Task) map[replica][]swarm.Task {
 
 func hasFailedAtStart(t swarm.Task) bool {
 	hasFailed := t.Status.State == swarm.TaskStateFailed || t.Status.State == swarm.TaskStateRejected
-	return hasFailed && t.Status.Timestamp.Sub(t.CreatedAt) < longestTry
+	return hasFailed && t.Status.Timestamp.Sub(t.CreatedAt) < maxFailedStartLifetime
 }
 
 // wasNeverHealthy reports whether the swarm stopped a task as unhealthy so early that the task may never have passed
 // its health check.
 func wasNeverHealthy(t swarm.Task) bool {
 	return strings.Contains(t.Status.Err, "unhealthy container") &&
-		t.Status.Timestamp.Sub(t.CreatedAt) < longestHealthCheck
+		t.Status.Timestamp.Sub(t.CreatedAt) < maxNeverHealthyLifetime
 }
 
-// failedStarts counts the consecutive failed starts with the same container spec that came right before t. earlier
+// countFailedStarts counts the consecutive failed starts with the same container spec that came right before t. earlier
 // holds the replica's earlier tasks, newest first. outlastsAt is the time at which t will have outlived the median of
 // those starts. The maximum is not used, because it may belong to a healthy task that was ended by an engine stop.
-func failedStarts(t swarm.Task, earlier []swarm.Task) (n int, outlastsAt time.Time) {
+func countFailedStarts(t swarm.Task, earlier []swarm.Task) (n int, outlastsAt time.Time) {
 	var lives []time.Duration
 	for _, o := range earlier {
 		if !hasFailedAtStart(o) || !reflect.DeepEqual(o.Spec.ContainerSpec, t.Spec.ContainerSpec) {
@@ -138,19 +138,19 @@ func failedStarts(t swarm.Task, earlier []swarm.Task) (n int, outlastsAt time.Ti
 	return len(lives), t.CreatedAt.Add(lives[(len(lives)-1)/2])
 }
 
-// shortSince returns the time since which a replica has had no task that stayed up, or the zero time if it has one.
-// history holds the replica's tasks, newest first. The swarm remembers only a few tasks. If all of them are failed
+// replicaDownSince returns the time since which a replica has had no task that stayed up, or the zero time if it has
+// one. history holds the replica's tasks, newest first. The swarm remembers only a few tasks. If all of them are failed
 // starts, the replica counts as down since the service's last update.
-func shortSince(s *swarm.Service, history []swarm.Task) time.Time {
+func replicaDownSince(s *swarm.Service, history []swarm.Task) time.Time {
 	newest, earlier := history[0], history[1:]
 	failed := slices.IndexFunc(earlier, func(t swarm.Task) bool { return !hasFailedAtStart(t) && !wasNeverHealthy(t) })
 	followsFailedStart := len(earlier) > 0 && hasFailedAtStart(earlier[0])
 	switch {
-	case isWithdrawnFromNode(newest), slices.ContainsFunc(earlier, isUp), isUp(newest) && !followsFailedStart:
+	case isGlobalTaskShutDownCleanly(newest), slices.ContainsFunc(earlier, isUp), isUp(newest) && !followsFailedStart:
 		return time.Time{}
 	case newest.DesiredState == swarm.TaskStateShutdown:
 		return newest.Status.Timestamp
-	case isNextRunStarting(s, newest, earlier):
+	case isPeriodicRunStarting(s, newest, earlier):
 		return newest.CreatedAt.Add(restartDelay(s, &newest))
 	case failed >= 0:
 		return history[failed].CreatedAt
@@ -160,16 +160,17 @@ func shortSince(s *swarm.Service, history []swarm.Task) time.Time {
 	return history[len(history)-1].CreatedAt
 }
 
-// isWithdrawnFromNode reports whether t belongs to a global service, and was shut down although it has not failed.
-func isWithdrawnFromNode(t swarm.Task) bool {
+// isGlobalTaskShutDownCleanly reports whether t belongs to a global service, and was shut down although it has not
+// failed.
+func isGlobalTaskShutDownCleanly(t swarm.Task) bool {
 	isGlobal := t.Slot == 0
 	return isGlobal && t.DesiredState == swarm.TaskStateShutdown && t.Status.State != swarm.TaskStateFailed
 }
 
-// isNextRunStarting reports whether t is the next run of a periodic service, and is due after a successful run and a
-// long restart delay. earlier holds the replica's earlier tasks, newest first.
-func isNextRunStarting(s *swarm.Service, t swarm.Task, earlier []swarm.Task) bool {
-	if t.DesiredState != swarm.TaskStateRunning || restartDelay(s, &t) < minTimerDelay {
+// isPeriodicRunStarting reports whether t is the next run of a periodic service, and is due after a successful run and
+// a long restart delay. earlier holds the replica's earlier tasks, newest first.
+func isPeriodicRunStarting(s *swarm.Service, t swarm.Task, earlier []swarm.Task) bool {
+	if t.DesiredState != swarm.TaskStateRunning || restartDelay(s, &t) < minPeriodicJobDelay {
 		return false
 	}
 	return len(earlier) > 0 && earlier[0].Status.State == swarm.TaskStateComplete

@@ -5,9 +5,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// labels adds an object's labels to the spec's fields, under the prefix path. It hides values that look like secrets,
-// because reverse proxies read their users' passwords from labels.
-func (s *spec) labels(path string, labels map[string]string) {
+// addLabelFields adds an object's labels to the spec's fields, under the prefix path. It hides values that look like
+// secrets, because reverse proxies read their users' passwords from labels.
+func (s *spec) addLabelFields(path string, labels map[string]string) {
 	for key, value := range labels {
 		s.Fields[path+"."+key] = labelField(s.Kind, key, value)
 	}

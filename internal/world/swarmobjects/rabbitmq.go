@@ -11,9 +11,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// hostnameBoundData returns the ID of the volume or directory in which a RabbitMQ service stores its data under a
-// hostname that changes with each task. It returns "" if there is none. The service's spec must have a ContainerSpec.
-func hostnameBoundData(s *swarm.Service) string {
+// rabbitMQDataWithUnstableHostname returns the ID of the volume or directory in which a RabbitMQ service stores its
+// data under a hostname that changes with each task. It returns "" if there is none. The service's spec must have a
+// ContainerSpec.
+func rabbitMQDataWithUnstableHostname(s *swarm.Service) string {
 	c := s.Spec.TaskTemplate.ContainerSpec
 	hostname := DeployedHostname(&s.Spec)
 	namesTask := strings.Contains(hostname, ".Task.ID") || strings.Contains(hostname, ".Task.Name")

@@ -26,8 +26,8 @@ func TestWhichTasksAreBetweenRuns(t *testing.T) {
 	} {
 		service := swarm.Service{ID: "s"}
 		service.Spec.TaskTemplate.RestartPolicy = &swarm.RestartPolicy{Delay: &c.delay}
-		last := StoredTask("last", "s", "n", 1, "shutdown", string(c.last))
-		next := StoredTask("next", "s", "n", 1, "ready", string(c.next))
+		last := TaskFromRaftLog("last", "s", "n", 1, "shutdown", string(c.last))
+		next := TaskFromRaftLog("next", "s", "n", 1, "ready", string(c.next))
 		last.CreatedAt, next.CreatedAt = began, began.Add(c.lastLife)
 		a := Applications([]swarm.Service{service}, []swarm.Task{last, next})[0]
 		if a.IsBetweenRuns() != c.want {

@@ -21,9 +21,9 @@ func SameButPlacement(a, b swarm.TaskSpec) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-// specOf returns the spec of the task t. A task from a raft log is listed without a spec, so its service's template is
-// returned instead.
-func specOf(t *swarm.Task, s *swarm.Service) *swarm.TaskSpec {
+// taskSpecOrTemplate returns the spec of the task t. A task from a raft log is listed without a spec, so its service's
+// template is returned instead.
+func taskSpecOrTemplate(t *swarm.Task, s *swarm.Service) *swarm.TaskSpec {
 	if t.Spec.ContainerSpec == nil {
 		return &s.Spec.TaskTemplate
 	}
@@ -34,7 +34,7 @@ func specOf(t *swarm.Task, s *swarm.Service) *swarm.TaskSpec {
 // earlier holds the replica's earlier tasks, newest first. The swarm's leader keeps the count only in memory, and a new
 // leader also derives it from those tasks.
 func restartLimit(s *swarm.Service, t *swarm.Task, earlier []swarm.Task) (l state.RestartLimit) {
-	policy := specOf(t, s).RestartPolicy
+	policy := taskSpecOrTemplate(t, s).RestartPolicy
 	if policy == nil {
 		return l
 	}
@@ -53,7 +53,7 @@ func restartLimit(s *swarm.Service, t *swarm.Task, earlier []swarm.Task) (l stat
 		}
 		before := &earlier[l.Attempts]
 		// The spec has changed, so the task comes either from the update or from a restart after the update.
-		if !SameButPlacement(*specOf(before, s), *specOf(t, s)) {
+		if !SameButPlacement(*taskSpecOrTemplate(before, s), *taskSpecOrTemplate(t, s)) {
 			l.MayBeFewer = true
 			l.Attempts++
 			break
@@ -81,10 +81,10 @@ func mayPrecedeUpdate(s *swarm.Service, t *swarm.Task) bool {
 	return isUntried && followsAtOnce
 }
 
-// addRestarts sets the restart limits of a.Tasks, and lists in a.EndedTasks the ended tasks that the swarm has not
+// addRestartLimits sets the restart limits of a.Tasks, and lists in a.EndedTasks the ended tasks that the swarm has not
 // replaced because of the restart policy.
-func addRestarts(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
-	for _, history := range slotHistories(tasks) {
+func addRestartLimits(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
+	for _, history := range tasksByReplica(tasks) {
 		for i := range history {
 			planned := lists.Pointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == history[i].ID })
 			if planned != nil {
@@ -100,11 +100,11 @@ func addRestarts(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
 			a.EndedTasks = append(a.EndedTasks, state.PlannedTask{
 				ID: last.ID, Slot: last.Slot, NodeID: last.NodeID, Restart: limit,
 				IsComplete: last.Status.State == swarm.TaskStateComplete,
-				Outdated:   !SameButPlacement(*specOf(last, s), s.Spec.TaskTemplate),
+				Outdated:   !SameButPlacement(*taskSpecOrTemplate(last, s), s.Spec.TaskTemplate),
 			})
 		}
 	}
-	slices.SortFunc(a.EndedTasks, bySlot)
+	slices.SortFunc(a.EndedTasks, compareBySlot)
 }
 
 // isEndedByRestartPolicy reports whether limit may be the reason why the swarm has not replaced last, the newest task
@@ -119,12 +119,12 @@ func isEndedByRestartPolicy(last *swarm.Task, limit state.RestartLimit) bool {
 	return last.Slot > 0 && limit != (state.RestartLimit{})
 }
 
-func bySlot(a, b state.PlannedTask) int {
+func compareBySlot(a, b state.PlannedTask) int {
 	return cmp.Or(a.Slot-b.Slot, cmp.Compare(a.NodeID, b.NodeID), cmp.Compare(a.ID, b.ID))
 }
 
-// jobTasks returns the tasks of a job's latest iteration that are in progress or complete, sorted by slot.
-func jobTasks(s *swarm.Service, tasks []swarm.Task) (list []state.PlannedTask) {
+// latestJobTasks returns the tasks of a job's latest iteration that are in progress or complete, sorted by slot.
+func latestJobTasks(s *swarm.Service, tasks []swarm.Task) (list []state.PlannedTask) {
 	if s.JobStatus == nil {
 		return nil
 	}
@@ -142,14 +142,16 @@ func jobTasks(s *swarm.Service, tasks []swarm.Task) (list []state.PlannedTask) {
 		})
 		list = append(list, state.PlannedTask{
 			ID: t.ID, Slot: t.Slot, NodeID: t.NodeID, Running: t.Status.State == swarm.TaskStateRunning,
-			IsPending: isPending(t), IsComplete: t.Status.State == swarm.TaskStateComplete,
+			IsPending: isPendingOnNode(t), IsComplete: t.Status.State == swarm.TaskStateComplete,
 			Restart: restartLimit(s, t, earlier),
 		})
 	}
-	slices.SortFunc(list, bySlot)
+	slices.SortFunc(list, compareBySlot)
 	return list
 }
 
-// isPending reports whether t is pending although it has a node. That happens to a global service's task while its node
-// does not meet the task's requirements.
-func isPending(t *swarm.Task) bool { return t.NodeID != "" && t.Status.State == swarm.TaskStatePending }
+// isPendingOnNode reports whether t is pending although it has a node. That happens to a global service's task while
+// its node does not meet the task's requirements.
+func isPendingOnNode(t *swarm.Task) bool {
+	return t.NodeID != "" && t.Status.State == swarm.TaskStatePending
+}

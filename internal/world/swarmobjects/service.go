@@ -28,7 +28,7 @@ func (o *Objects) ServiceSpec(s *swarm.Service) state.Spec {
 	out.Dangling = o.dangling(rest.TaskTemplate.ContainerSpec)
 	out.mode(&rest.Mode)
 	out.task(&rest.TaskTemplate)
-	out.mounts(application(s).Mounts)
+	out.mounts(applicationFromSpec(s).Mounts)
 	out.Tasks, out.Finished, out.Reverted = o.Tasks[s.Spec.Name], o.Finished[s.Spec.Name], o.Reverted[s.Spec.Name]
 	out.networks(o, rest)
 	if e := rest.EndpointSpec; e != nil {
@@ -212,7 +212,7 @@ func (s *spec) container(c *swarm.ContainerSpec) {
 		name, value, _ := strings.Cut(e, "=")
 		s.Fields["env."+name] = hidden([]byte(value))
 	}
-	s.labels("container-labels", c.Labels)
+	s.addLabelFields("container-labels", c.Labels)
 	if h := c.Healthcheck; h != nil {
 		s.words("healthcheck.test", h.Test)
 		h.Test = nil

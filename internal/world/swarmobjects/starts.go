@@ -10,43 +10,43 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// replacementTime is the time within which Swarm creates the successor of a failed task. A longer gap in a slot's
-// history means that the slot was scaled away in between, because Swarm forgets the task that it removed.
-const replacementTime = 30 * time.Second
+// maxTaskReplacementDelay is the time within which Swarm creates the successor of a failed task. A longer gap in a
+// slot's history means that the slot was scaled away in between, because Swarm forgets the task that it removed.
+const maxTaskReplacementDelay = 30 * time.Second
 
 // StartsOn returns the current attempt and the recent failures of each of a service's replicas on a node, by slot. An
 // empty nodeID selects all nodes. The result omits the replicas that are not meant to run, that no node can take, or
 // that their node refuses to start. now is the time on the manager that listed the tasks.
 func StartsOn(s *swarm.Service, tasks []swarm.Task, nodeID string, now time.Time) map[int]state.Starts {
 	starts := map[int]state.Starts{}
-	for replica, history := range slotHistories(tasks) {
+	for replica, history := range tasksByReplica(tasks) {
 		newest := history[0]
 		isOnOtherNode := newest.NodeID != "" && newest.NodeID != nodeID
 		if nodeID != "" && isOnOtherNode {
 			continue
 		}
 		isUnplaced := newest.NodeID == "" && newest.Status.Err != "" // A new task lacks a node only for a moment.
-		if isUnplaced || isRefused(history) {
+		if isUnplaced || isRejectedByNode(history) {
 			continue
 		}
 		switch {
 		case isMeantToRun(newest):
-			current := state.Starts{Attempt: newest.ID, IsRunning: isUp(newest), Failures: failuresBefore(s, history)}
+			current := state.Starts{Attempt: newest.ID, IsRunning: isUp(newest), Failures: recentFailureLifetimes(s, history)}
 			if current.IsRunning {
 				current.Uptime = now.Sub(newest.UpdatedAt)
 			}
 			starts[replica.slot] = current
-		case newest.Status.State == swarm.TaskStateFailed && mayHaveGivenUp(s, tasks):
-			failures := append([]time.Duration{lifetime(newest)}, failuresBefore(s, history)...)
+		case newest.Status.State == swarm.TaskStateFailed && mayHaveStoppedRestarting(s, tasks):
+			failures := append([]time.Duration{lifetime(newest)}, recentFailureLifetimes(s, history)...)
 			starts[replica.slot] = state.Starts{Failures: failures}
 		}
 	}
 	return starts
 }
 
-// isRefused reports whether a replica is down because its node rejected the last task, for example because the image is
-// missing. The program has not run in that case. history holds the replica's tasks, newest first.
-func isRefused(history []swarm.Task) bool {
+// isRejectedByNode reports whether a replica is down because its node rejected the last task, for example because the
+// image is missing. The program has not run in that case. history holds the replica's tasks, newest first.
+func isRejectedByNode(history []swarm.Task) bool {
 	isRejected := func(t swarm.Task) bool { return t.Status.State == swarm.TaskStateRejected }
 	if isUp(history[0]) {
 		return false
@@ -61,10 +61,10 @@ func isMeantToRun(t swarm.Task) bool {
 	return t.DesiredState == swarm.TaskStateRunning || t.DesiredState == swarm.TaskStateReady
 }
 
-// mayHaveGivenUp reports whether the swarm may have stopped restarting one of the service's replicas because of the
-// restart policy. If not, a slot that has only failed tasks was scaled away: Swarm keeps the failed tasks of such a
-// slot.
-func mayHaveGivenUp(s *swarm.Service, tasks []swarm.Task) bool {
+// mayHaveStoppedRestarting reports whether the swarm may have stopped restarting one of the service's replicas because
+// of the restart policy. If not, a slot that has only failed tasks was scaled away: Swarm keeps the failed tasks of
+// such a slot.
+func mayHaveStoppedRestarting(s *swarm.Service, tasks []swarm.Task) bool {
 	if mode := s.Spec.Mode.Replicated; mode != nil && mode.Replicas != nil {
 		return uint64(lists.Count(tasks, isMeantToRun)) < *mode.Replicas
 	}
@@ -76,18 +76,18 @@ func mayHaveGivenUp(s *swarm.Service, tasks []swarm.Task) bool {
 	return policy.Condition == swarm.RestartPolicyConditionNone || hasMaxAttempts
 }
 
-// failuresBefore returns the lifetimes of the tasks that failed in a row right before the newest task of history, with
-// the same container spec. Both history and the result are ordered newest first. An exit with status 0 counts as a
-// failure, unless the service is meant to finish or to run periodically.
-func failuresBefore(s *swarm.Service, history []swarm.Task) (lifetimes []time.Duration) {
+// recentFailureLifetimes returns the lifetimes of the tasks that failed in a row right before the newest task of
+// history, with the same container spec. Both history and the result are ordered newest first. An exit with status 0
+// counts as a failure, unless the service is meant to finish or to run periodically.
+func recentFailureLifetimes(s *swarm.Service, history []swarm.Task) (lifetimes []time.Duration) {
 	for i, t := range history[1:] {
 		successor := history[i]
-		mustKeepRunning := !mayFinish(s) && restartDelay(s, &t) < minTimerDelay
+		mustKeepRunning := !isAllowedToFinish(s) && restartDelay(s, &t) < minPeriodicJobDelay
 		hasExitedEarly := t.Status.State == swarm.TaskStateComplete && mustKeepRunning
 		if t.Status.State != swarm.TaskStateFailed && !hasExitedEarly {
 			break
 		}
-		isReplacement := successor.CreatedAt.Sub(t.UpdatedAt) < replacementTime
+		isReplacement := successor.CreatedAt.Sub(t.UpdatedAt) < maxTaskReplacementDelay
 		if !isReplacement || !reflect.DeepEqual(t.Spec.ContainerSpec, successor.Spec.ContainerSpec) {
 			break
 		}

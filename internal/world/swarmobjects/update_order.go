@@ -12,8 +12,8 @@ import (
 
 // These are the original update settings that state.StopFirstLabel can list, so that they can be restored later.
 const (
-	hadStartFirst = "order=start-first"
-	hadRollback   = "failure-action=rollback"
+	savedStartFirstOrder = "order=start-first"
+	savedRollbackAction  = "failure-action=rollback"
 )
 
 // WithStopFirst returns spec with update settings under which Swarm never starts a task while its predecessor still
@@ -30,19 +30,19 @@ func WithStopFirst(
 		return spec, false
 	}
 	config := *spec.UpdateConfig
-	var own []string
+	var original []string
 	if startsFirst(&config) {
 		config.Order = swarm.UpdateOrderStopFirst
-		own = append(own, hadStartFirst)
+		original = append(original, savedStartFirstOrder)
 	}
 	if config.FailureAction == swarm.UpdateFailureActionRollback && startsFirst(replacedRollback) {
 		config.FailureAction = swarm.UpdateFailureActionPause
-		own = append(own, hadRollback)
+		original = append(original, savedRollbackAction)
 	}
-	if len(own) == 0 {
+	if len(original) == 0 {
 		return spec, false
 	}
-	labels := map[string]string{state.StopFirstLabel: strings.Join(own, ",")}
+	labels := map[string]string{state.StopFirstLabel: strings.Join(original, ",")}
 	maps.Copy(labels, spec.Labels)
 	spec.UpdateConfig, spec.Labels = &config, labels
 	return spec, true
@@ -55,17 +55,17 @@ func WithOwnUpdateConfig(spec swarm.ServiceSpec) swarm.ServiceSpec {
 	if !isOverridden {
 		return spec
 	}
-	own := strings.Split(value, ",")
+	original := strings.Split(value, ",")
 	spec.Labels = maps.Clone(spec.Labels)
 	delete(spec.Labels, state.StopFirstLabel)
 	if spec.UpdateConfig == nil {
 		return spec
 	}
 	spec.UpdateConfig = new(*spec.UpdateConfig)
-	if slices.Contains(own, hadStartFirst) {
+	if slices.Contains(original, savedStartFirstOrder) {
 		spec.UpdateConfig.Order = swarm.UpdateOrderStartFirst
 	}
-	if slices.Contains(own, hadRollback) {
+	if slices.Contains(original, savedRollbackAction) {
 		spec.UpdateConfig.FailureAction = swarm.UpdateFailureActionRollback
 	}
 	return spec

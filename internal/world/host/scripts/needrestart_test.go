@@ -11,7 +11,7 @@ import (
 func TestNeedrestartSparesTheUnits(t *testing.T) {
 	dir := t.TempDir()
 	for _, at := range []string{dir + "/absent", dir} {
-		cmd := exec.CommandContext(t.Context(), "/bin/sh", "-c", Guard+`dir=$1; lock_host`, "sh", t.TempDir())
+		cmd := exec.CommandContext(t.Context(), "/bin/sh", "-c", GuardPrelude+`dir=$1; lock_host`, "sh", t.TempDir())
 		cmd.Env = []string{"needrestart_dir=" + at}
 		if out, err := cmd.CombinedOutput(); err != nil || len(out) > 0 {
 			t.Fatalf("%v: %s", err, out)
@@ -24,7 +24,7 @@ func TestNeedrestartSparesTheUnits(t *testing.T) {
 	if text, err := os.ReadFile(files[0]); err != nil || !strings.Contains(string(text), "qr(^requeen-)") {
 		t.Errorf("%v: %s", err, text)
 	}
-	for name, script := range map[string]string{"drill": Drill, "drill of data": DrillData, "sandbox": Sandbox} {
+	for name, script := range map[string]string{"drill": StartDrill, "drill of data": StartDataDrill, "sandbox": StartSandbox} {
 		if !strings.Contains(script, "\nspare_units\n") {
 			t.Errorf("the %s takes no lock, and does not spare its unit", name)
 		}

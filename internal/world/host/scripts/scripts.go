@@ -12,42 +12,43 @@ var files embed.FS
 
 // Preludes, which define the shell functions that other scripts use.
 var (
-	// Guard defines the functions that lock the host and check its machine ID, run token, tools and free space.
-	Guard = Join("first_line", "unit_directory", "sync", "needrestart", "guard")
-	// Sync defines the functions that flush files to disk and record failed flushes.
-	Sync = Join("sync")
-	// List defines the functions that list the backup runs, recoveries and set-aside data on a host.
-	List = Join("first_line", "list")
-	// Surgery defines the functions that the scripts of a swarm recovery share.
-	Surgery = Guard + Join("mounts") + surgery
+	// GuardPrelude defines the functions that lock the host and check its machine ID, run token, tools and free space.
+	GuardPrelude = Join("first_line", "unit_directory", "sync", "needrestart", "guard")
+	// SyncPrelude defines the functions that flush files to disk and record failed flushes.
+	SyncPrelude = Join("sync")
+	// ListPrelude defines the functions that list the backup runs, recoveries and set-aside data on a host.
+	ListPrelude = Join("first_line", "list")
+	// RecoveryPrelude defines the functions that the scripts of a swarm recovery share.
+	RecoveryPrelude = GuardPrelude + Join("mounts") + recoveryFunctions
 
-	// along defines the functions that restart the units and containers which stop together with an engine. It embeds
-	// the script of its own systemd unit, so that it works as part of any script.
-	along   = Join("along") + "start_along() { printf '%s' " + Quote(Join("start_along")) + "; }\n"
-	surgery = along + Join("last_words", "surgery")
+	// dependentRestartFunctions defines the functions that restart the units and containers which stop together with an
+	// engine. It embeds the script of its own systemd unit, so that it works as part of any script.
+	dependentRestartFunctions = Join("along") + "start_along() { printf '%s' " + Quote(Join("start_along")) + "; }\n"
+	recoveryFunctions         = dependentRestartFunctions + Join("last_words", "surgery")
 )
 
 // Scripts that observe a host, and change nothing.
 var (
-	// Probe prints the facts about a host and its engine as key=value lines.
-	Probe = Join("first_line", "mounts", "list", "schedules", "logins", "access", "host_keys", "last_words", "failure",
+	// ProbeHost prints the facts about a host and its engine as key=value lines.
+	ProbeHost = Join("first_line", "mounts", "list", "schedules", "logins", "access", "host_keys", "last_words", "failure",
 		"restic_version", "probe")
-	// Paths prints the mount table, and the kind, owner and symbolic links of each given path.
-	Paths = Join("paths")
-	// Beside prints the device and inode of each given directory and of its parents.
-	Beside = Guard + Join("beside")
-	// Inside compares the files that containers see at their mounts with the host's.
-	Inside = Guard + Join("inside")
-	// Mounters prints the mount tables of the host and of every other mount namespace.
-	Mounters = Guard + Join("mounters")
-	// Databases prints the processes that may be database servers, and the database files in a directory.
-	Databases = Guard + Join("databases")
-	// ReadLive writes a tar archive of the certificates, snapshots and raft log of an engine that may be running.
-	ReadLive = Guard + Join("read_live")
-	// LocalCopies prints the size and the newest modification time of each given directory.
-	LocalCopies = Join("local_copies")
-	// Directories prints the inode and birth time of directories, and the mount tables of containers.
-	Directories = Join("directories")
+	// InspectPaths prints the mount table, and the kind, owner and symbolic links of each given path.
+	InspectPaths = Join("paths")
+	// PrintAncestorInodes prints the device and inode of each given directory and of its parents.
+	PrintAncestorInodes = GuardPrelude + Join("beside")
+	// InspectLiveMounts compares the files that containers see at their mounts with the host's.
+	InspectLiveMounts = GuardPrelude + Join("inside")
+	// PrintMountTables prints the mount tables of the host and of every other mount namespace.
+	PrintMountTables = GuardPrelude + Join("mounters")
+	// FindDatabases prints the processes that may be database servers, and the database files in a directory.
+	FindDatabases = GuardPrelude + Join("databases")
+	// ArchiveLiveRaftLog writes a tar archive of the certificates, snapshots and raft log of an engine that may be
+	// running.
+	ArchiveLiveRaftLog = GuardPrelude + Join("read_live")
+	// MeasureDirectories prints the size and the newest modification time of each given directory.
+	MeasureDirectories = Join("local_copies")
+	// IdentifyDirectories prints the inode and birth time of directories, and the mount tables of containers.
+	IdentifyDirectories = Join("directories")
 	// ListFiles prints the size, modification time and path of the regular files below a directory.
 	ListFiles = Join("list_files")
 	// FindRestic prints the path and version of the host's own restic, and the host's platform.
@@ -56,104 +57,108 @@ var (
 
 // Scripts that back up a swarm's state.
 var (
-	// Begin checks the host and starts the transient systemd unit of a backup run.
-	Begin = Guard + Join("begin")
+	// BeginBackupRun checks the host and starts the transient systemd unit of a backup run.
+	BeginBackupRun = GuardPrelude + Join("begin")
 	// BackupUnit is the script of a backup run's systemd unit. It stops the engine, copies the swarm directory, and
 	// starts and unlocks the engine. For a live backup it only copies.
-	BackupUnit = along + Join("backup_unit")
-	// NoteDisk records the disk that holds the swarm directory, if neither fstab nor a mount unit names that disk.
-	NoteDisk = Guard + Join("mounts", "note_disk")
-	// Remove removes the files that a backup run has left on the host.
-	Remove = Guard + Join("remove")
-	// Start starts a stopped engine, or restarts a running one.
-	Start = Surgery + Join("start")
+	BackupUnit = dependentRestartFunctions + Join("backup_unit")
+	// RecordSwarmDisk records the disk that holds the swarm directory, if neither fstab nor a mount unit names that
+	// disk.
+	RecordSwarmDisk = GuardPrelude + Join("mounts", "note_disk")
+	// RemoveBackupRun removes the files that a backup run has left on the host.
+	RemoveBackupRun = GuardPrelude + Join("remove")
+	// StartEngine starts a stopped engine, or restarts a running one.
+	StartEngine = RecoveryPrelude + Join("start")
 )
 
 // Complete scripts for a swarm recovery.
 var (
-	// Guarded checks the host and holds its lock until standard input ends, while the caller uses the engine's API.
-	Guarded = Guard + surgery + Join("guarded")
-	// RemoveAside removes a swarm directory that a recovery has set aside or staged.
-	RemoveAside = Guard + Join("mounts", "needed", "remove_aside")
+	// HoldHostLock checks the host and holds its lock until standard input ends, while the caller uses the engine's
+	// API.
+	HoldHostLock = GuardPrelude + recoveryFunctions + Join("guarded")
+	// RemoveSetAsideSwarmDir removes a swarm directory that a recovery has set aside or staged.
+	RemoveSetAsideSwarmDir = GuardPrelude + Join("mounts", "needed", "remove_aside")
 )
 
 // The operations of a swarm recovery. Each is a fragment that must follow RecoveryPrelude.
 var (
-	// Hold stops an engine and keeps it from starting, even after a reboot.
-	Hold = Join("hold")
-	// Fence stops an engine, keeps it from starting, and moves its raft state aside.
-	Fence = Join("fence")
-	// Stage unpacks a prepared swarm directory next to the one in use.
-	Stage = Join("stage")
-	// Swap replaces the swarm directory in use with the staged one.
-	Swap = Join("swap")
-	// Lift starts an engine that a recovery has kept from starting.
-	Lift = Join("lift")
-	// GiveUp abandons a recovery that has replaced nothing on the host, and starts the engine again.
-	GiveUp = Join("give_up")
-	// CertificatesAside moves a stopped engine's swarm certificates aside, so that the host joins as a new node.
-	CertificatesAside = Join("certificates_aside")
-	// NodeKey replaces a stopped engine's node key with the key on standard input.
-	NodeKey = Join("node_key")
-	// ReadHeld writes a tar archive of the swarm directory of an engine that a recovery keeps stopped.
-	ReadHeld = Join("read_held")
+	// KeepEngineStopped stops an engine and keeps it from starting, even after a reboot.
+	KeepEngineStopped = Join("hold")
+	// FenceEngine stops an engine, keeps it from starting, and moves its raft state aside.
+	FenceEngine = Join("fence")
+	// StageSwarmDir unpacks a prepared swarm directory next to the one in use.
+	StageSwarmDir = Join("stage")
+	// SwapSwarmDir replaces the swarm directory in use with the staged one.
+	SwapSwarmDir = Join("swap")
+	// ReleaseEngine starts an engine that a recovery has kept from starting.
+	ReleaseEngine = Join("lift")
+	// AbandonRecovery abandons a recovery that has replaced nothing on the host, and starts the engine again.
+	AbandonRecovery = Join("give_up")
+	// SetCertificatesAside moves a stopped engine's swarm certificates aside, so that the host joins as a new node.
+	SetCertificatesAside = Join("certificates_aside")
+	// ReplaceNodeKey replaces a stopped engine's node key with the key on standard input.
+	ReplaceNodeKey = Join("node_key")
+	// ArchiveStoppedSwarmDir writes a tar archive of the swarm directory of an engine that a recovery keeps stopped.
+	ArchiveStoppedSwarmDir = Join("read_held")
 )
 
 // Scripts that back up and restore the applications' data.
 var (
-	// Data writes a tar archive of a directory or a single file.
-	Data = Guard + Join("mounts", "tar_options", "data_tar", "data")
-	// DataRestic runs restic backup on the files that the helper process has prepared.
-	DataRestic = Guard + Join("restic", "data_restic")
-	// DataStream adds the helper process's output to a restic repository, as one file.
-	DataStream = Guard + Join("restic", "data_stream")
-	// ResticPassword prints the restic password that the host stores under a name. If the host has none, it stores the
-	// one on standard input.
-	ResticPassword = Guard + Join("restic_password")
-	// ResticPasswords prints the restic passwords that the host stores under names with a prefix.
-	ResticPasswords = Guard + Join("restic_passwords")
-	// Stopped stores, prints or deletes the definitions of stopped containers.
-	Stopped = Guard + Join("stopped")
-	// DataCommand runs a command from the configuration as root, while it holds the host's lock.
-	DataCommand = Guard + Join("data_command")
-	// DataPaused copies files while their containers are paused, and writes the copy as a tar archive.
-	DataPaused = Guard + Join("tar_options", "data_paused")
-	// DataPause pauses containers until standard input ends or a time limit is reached.
-	DataPause = Guard + Join("data_pause")
-	// DataHelper runs the helper process that watches directories for changes while restic reads them.
-	DataHelper = Guard + Join("data_helper")
-	// MakeMounts creates the symbolic links and the directory that a bind mount needs.
-	MakeMounts = Guard + Join("mounts", "make_mounts")
+	// ArchiveData writes a tar archive of a directory or a single file.
+	ArchiveData = GuardPrelude + Join("mounts", "tar_options", "data_tar", "data")
+	// ResticBackup runs restic backup on the files that the helper process has prepared.
+	ResticBackup = GuardPrelude + Join("restic", "data_restic")
+	// ResticBackupStream adds the helper process's output to a restic repository, as one file.
+	ResticBackupStream = GuardPrelude + Join("restic", "data_stream")
+	// EnsureResticPassword prints the restic password that the host stores under a name. If the host has none, it
+	// stores the one on standard input.
+	EnsureResticPassword = GuardPrelude + Join("restic_password")
+	// ListResticPasswords prints the restic passwords that the host stores under names with a prefix.
+	ListResticPasswords = GuardPrelude + Join("restic_passwords")
+	// ManageContainerDefinitions stores, prints or deletes the definitions of stopped containers.
+	ManageContainerDefinitions = GuardPrelude + Join("stopped")
+	// RunConfiguredCommand runs a command from the configuration as root, while it holds the host's lock.
+	RunConfiguredCommand = GuardPrelude + Join("data_command")
+	// ArchiveWhilePaused copies files while their containers are paused, and writes the copy as a tar archive.
+	ArchiveWhilePaused = GuardPrelude + Join("tar_options", "data_paused")
+	// PauseContainers pauses containers until standard input ends or a time limit is reached.
+	PauseContainers = GuardPrelude + Join("data_pause")
+	// RunReadHelper runs the helper process that watches directories for changes while restic reads them.
+	RunReadHelper = GuardPrelude + Join("data_helper")
+	// CreateLinksAndDirectory creates the symbolic links and the directory that a bind mount needs.
+	CreateLinksAndDirectory = GuardPrelude + Join("mounts", "make_mounts")
 	// SyncDisks flushes the file systems of requeen and of the engine, and tracks image loads that are not flushed yet.
-	SyncDisks = Guard + Join("sync_disks")
-	// Fill runs one stage of "host-helper fill", which restores data into empty directories and keeps a move's copies.
-	Fill = Guard + Join("fill")
-	// PutBack unpacks individual files for a restore, or runs the helper process that moves them into place.
-	PutBack = Guard + Join("unpack", "put_back")
-	// DataMounted fails if the disk that belongs at an empty directory is not mounted.
-	DataMounted = Guard + Join("mounts", "data_mounted")
-	// DumpAside records the progress of a database restore from a dump, and stores a dump of the former data.
-	DumpAside = Guard + Join("dump_aside")
+	SyncDisks = GuardPrelude + Join("sync_disks")
+	// RunFillHelper runs one stage of "host-helper fill", which restores data into empty directories and keeps a move's
+	// copies.
+	RunFillHelper = GuardPrelude + Join("fill")
+	// RestoreFiles unpacks individual files for a restore, or runs the helper process that moves them into place.
+	RestoreFiles = GuardPrelude + Join("unpack", "put_back")
+	// CheckDiskMounted fails if the disk that belongs at an empty directory is not mounted.
+	CheckDiskMounted = GuardPrelude + Join("mounts", "data_mounted")
+	// RecordDumpRestore records the progress of a database restore from a dump, and stores a dump of the former data.
+	RecordDumpRestore = GuardPrelude + Join("dump_aside")
 	// RestoreData runs one stage of the restore of a directory or a file, such as unpacking or swapping.
-	RestoreData = Guard + Join("mounts", "needed", "unpack", "restic", "restore_inside", "restore_stage",
+	RestoreData = GuardPrelude + Join("mounts", "needed", "unpack", "restic", "restore_inside", "restore_stage",
 		"restore_excluded", "restore_data")
-	// RemoveDataAside removes former data that a restore has set aside.
-	RemoveDataAside = Guard + Join("mounts", "needed", "remove_data_aside")
+	// RemoveSetAsideData removes former data that a restore has set aside.
+	RemoveSetAsideData = GuardPrelude + Join("mounts", "needed", "remove_data_aside")
 )
 
 // Scripts that start drills and sandboxes, and the scripts of their systemd units.
 var (
-	// Drill starts a systemd unit in which an isolated engine boots a prepared swarm directory.
-	Drill = Guard + Join("drill_host", "drill")
+	// StartDrill starts a systemd unit in which an isolated engine boots a prepared swarm directory.
+	StartDrill = GuardPrelude + Join("drill_host", "drill")
 	// DrillUnit is the script of the systemd unit that runs a drill's engine, in memory and without a network.
 	DrillUnit = Join("drill_apart", "drill_unit")
-	// DrillData starts a systemd unit that unpacks an application's data in isolation and checks it with a command.
-	DrillData = Guard + Join("drill_data")
-	// DrillDataUnit is the script of the systemd unit that unpacks and checks an application's data in a drill.
-	DrillDataUnit = Join("drill_apart", "unpack", "drill_data_unit")
+	// StartDataDrill starts a systemd unit that unpacks an application's data in isolation and checks it with a
+	// command.
+	StartDataDrill = GuardPrelude + Join("drill_data")
+	// DataDrillUnit is the script of the systemd unit that unpacks and checks an application's data in a drill.
+	DataDrillUnit = Join("drill_apart", "unpack", "drill_data_unit")
 
-	// Sandbox chooses a sandbox's resource limits, and starts its systemd unit.
-	Sandbox = Guard + Join("drill_host", "sandbox")
+	// StartSandbox chooses a sandbox's resource limits, and starts its systemd unit.
+	StartSandbox = GuardPrelude + Join("drill_host", "sandbox")
 	// SandboxUnit is the script of a sandbox's systemd unit. It builds the sandbox's root file system.
 	SandboxUnit = Join("drill_apart", "sandbox_unit")
 	// SandboxInit is the first process of a sandbox. It starts the engine, and reports memory and disk shortages.
@@ -162,27 +167,27 @@ var (
 
 // Scripts that write the records which later plans read.
 var (
-	// RecordProtection replaces the host's record of the backup settings that were last applied.
-	RecordProtection = Guard + Join("record_protection")
-	// RecordCopy replaces the host's copy of a cluster's state record.
-	RecordCopy = Guard + Join("record_copy")
+	// WriteAppliedProtection replaces the host's record of the backup settings that were last applied.
+	WriteAppliedProtection = GuardPrelude + Join("record_protection")
+	// WriteStateRecordCopy replaces the host's copy of a cluster's state record.
+	WriteStateRecordCopy = GuardPrelude + Join("record_copy")
 )
 
 // Scripts that manage schedules and their SSH access.
 var (
-	// SchedulePut installs a schedule's files and systemd units.
-	SchedulePut = Guard + Join("textfile", "schedule_put")
-	// ScheduleTake removes a schedule's timer, service and files.
-	ScheduleTake = Guard + Join("textfile", "schedule_take")
-	// ScheduleMark records the verdict of a schedule's preflight check.
-	ScheduleMark = Guard + Join("schedule_mark")
-	// ScheduleTwin runs a requeen command in a temporary copy of a schedule's systemd service.
-	ScheduleTwin = Guard + Join("schedule_twin")
+	// InstallSchedule installs a schedule's files and systemd units.
+	InstallSchedule = GuardPrelude + Join("textfile", "schedule_put")
+	// RemoveSchedule removes a schedule's timer, service and files.
+	RemoveSchedule = GuardPrelude + Join("textfile", "schedule_take")
+	// RecordPreflightVerdict records the verdict of a schedule's preflight check.
+	RecordPreflightVerdict = GuardPrelude + Join("schedule_mark")
+	// RunAsSchedule runs a requeen command in a temporary copy of a schedule's systemd service.
+	RunAsSchedule = GuardPrelude + Join("schedule_twin")
 
-	// OwnKey creates or removes a schedule's SSH key, and its ssh_config entries for nodes and SFTP servers.
-	OwnKey = Guard + Join("own_key")
-	// Grant adds, replaces or removes a schedule's line in authorized_keys.
-	Grant = Guard + Join("logins", "grant")
+	// ManageScheduleKey creates or removes a schedule's SSH key, and its ssh_config entries for nodes and SFTP servers.
+	ManageScheduleKey = GuardPrelude + Join("own_key")
+	// UpdateAuthorizedKeys adds, replaces or removes a schedule's line in authorized_keys.
+	UpdateAuthorizedKeys = GuardPrelude + Join("logins", "grant")
 )
 
 // Join concatenates the embedded script files with the given names, which omit ".sh". It panics if a file is missing.

@@ -8,9 +8,9 @@ func TestScriptsAreNamed(t *testing.T) {
 		script string
 		args   []string
 	}{
-		"data_command.sh":      {DataCommand, []string{"pg_dump", "--password=geheim"}},
-		"begin.sh":             {Begin, []string{BackupUnit}},
-		"guard.sh exec true":   {Guard + "exec\ttrue\n", []string{"x"}},
+		"data_command.sh":      {RunConfiguredCommand, []string{"pg_dump", "--password=geheim"}},
+		"begin.sh":             {BeginBackupRun, []string{BackupUnit}},
+		"guard.sh exec true":   {GuardPrelude + "exec\ttrue\n", []string{"x"}},
 		`cat "$1" /etc/some/x`: {`cat "$1"`, []string{"/etc/some/x"}},
 	} {
 		if have := Describe(c.script, c.args); have != want {

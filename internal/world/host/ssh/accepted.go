@@ -23,26 +23,26 @@ type Accepted struct {
 
 // These patterns match lines that ssh logs at the level DEBUG1. A jump host's lines come before the server's.
 var (
-	loggedLogin   = regexp.MustCompile(`(?m)^debug1: Authenticating to (\S+):(\d+) as '(.*)'\r?$`)
-	loggedHostKey = regexp.MustCompile(`(?m)^debug1: Found (CA )?key in (.*):(\d+)\r?$`)
+	loginLogPattern   = regexp.MustCompile(`(?m)^debug1: Authenticating to (\S+):(\d+) as '(.*)'\r?$`)
+	hostKeyLogPattern = regexp.MustCompile(`(?m)^debug1: Found (CA )?key in (.*):(\d+)\r?$`)
 )
 
-// logDelay is how long to wait for ssh's log after a subsystem has answered. The log has its own pipe, so it may arrive
-// later.
-const logDelay = time.Second
+// maxLogDelay is how long to wait for ssh's log after a subsystem has answered. The log has its own pipe, so it may
+// arrive later.
+const maxLogDelay = time.Second
 
 // Accepted returns the host, user, port and host key with which ssh has logged in. Call it only after the subsystem has
 // answered.
 func (s *Subsystem) Accepted() (Accepted, error) {
-	deadline := time.Now().Add(logDelay)
-	for !strings.Contains(s.log.String(), "Sending subsystem") && time.Now().Before(deadline) {
-		time.Sleep(logDelay / 100)
+	deadline := time.Now().Add(maxLogDelay)
+	for !strings.Contains(s.stderrLog.String(), "Sending subsystem") && time.Now().Before(deadline) {
+		time.Sleep(maxLogDelay / 100)
 	}
-	return acceptedIn(s.log.String())
+	return parseAcceptedLogin(s.stderrLog.String())
 }
 
-func acceptedIn(log string) (Accepted, error) {
-	logins, keys := loggedLogin.FindAllStringSubmatch(log, -1), loggedHostKey.FindAllStringSubmatch(log, -1)
+func parseAcceptedLogin(log string) (Accepted, error) {
+	logins, keys := loginLogPattern.FindAllStringSubmatch(log, -1), hostKeyLogPattern.FindAllStringSubmatch(log, -1)
 	if len(logins) == 0 || len(keys) == 0 {
 		return Accepted{}, errors.New("ssh does not report by which line of known_hosts it has recognized the server")
 	}

@@ -16,13 +16,13 @@ const fastCipher = "aes256-gcm@openssh.com"
 
 var hasAES = cpu.X86.HasAES || cpu.ARM64.HasAES || runtime.GOOS == "darwin"
 
-// ciphers returns the ciphers that ssh would offer if it were run with args.
-func (p *Pool) ciphers(ctx context.Context, args ...string) []string {
-	return strings.Split(p.settings(ctx, args...)["ciphers"], ",")
+// offeredCiphers returns the ciphers that ssh would offer if it were run with args.
+func (p *Pool) offeredCiphers(ctx context.Context, args ...string) []string {
+	return strings.Split(p.effectiveSSHOptions(ctx, args...)["ciphers"], ",")
 }
 
 func (p *Pool) readDefaultCiphers() []string {
-	return p.ciphers(context.Background(), "-F", os.DevNull, "localhost")
+	return p.offeredCiphers(context.Background(), "-F", os.DevNull, "localhost")
 }
 
 // cipherArgs returns the ssh arguments that make fastCipher the first choice. It returns nil if this processor has no
@@ -33,7 +33,7 @@ func (h *Host) cipherArgs(ctx context.Context) []string {
 	}
 	defaults := h.pool.defaultCiphers()
 	at := slices.Index(defaults, fastCipher)
-	if at < 0 || !slices.Equal(h.pool.ciphers(ctx, h.ownArgs()...), defaults) {
+	if at < 0 || !slices.Equal(h.pool.offeredCiphers(ctx, h.ownArgs()...), defaults) {
 		return nil
 	}
 	ciphers := slices.Concat([]string{fastCipher}, defaults[:at], defaults[at+1:])

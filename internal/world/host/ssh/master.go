@@ -58,7 +58,7 @@ func newReadyLog(answers *atomic.Bool) *readyLog {
 // Write has one caller, the copying of the process's standard error.
 func (l *readyLog) Write(p []byte) (int, error) {
 	n, err := l.tail.Write(p)
-	if said := l.String(); !l.answers.Load() && (strings.Contains(said, "debug1: Connection established.") || strings.Contains(said, loggedVersion)) {
+	if said := l.String(); !l.answers.Load() && (strings.Contains(said, "debug1: Connection established.") || strings.Contains(said, remoteVersionLogLine)) {
 		l.answers.Store(true)
 	}
 	if !l.seen && strings.Contains("\n"+l.String(), "\n"+readyWord) {
@@ -266,7 +266,7 @@ func (h *Host) waitReady(ctx context.Context, m *master, stdout *os.File) error 
 				continue
 			}
 			m.kill()
-			if e := h.jumpFailure(ctx, m.log.String()); e != nil {
+			if e := h.diagnoseProxyFailure(ctx, m.log.String()); e != nil {
 				return e
 			}
 			return h.noSession(limit, words.LastLine(sshMessages(m.log.String())))

@@ -43,15 +43,15 @@ func (o *outlet) pass(to io.Writer) {
 	defer o.from.Close()
 	buf := make([]byte, pipeSize)
 	for passed := 0; ; {
-		if passed >= bulkInput && len(buf) < BulkWrite {
-			WidenPipe(o.from)
-			buf = make([]byte, BulkWrite)
+		if passed >= bulkThresholdBytes && len(buf) < BulkBufferSize {
+			EnlargePipeBuffer(o.from)
+			buf = make([]byte, BulkBufferSize)
 		}
 		if o.over.Load() {
 			_ = o.from.SetReadDeadline(time.Now().Add(HeldFor))
 		}
 		n, err := o.from.Read(buf)
-		if passed = min(passed+n, bulkInput); n > 0 {
+		if passed = min(passed+n, bulkThresholdBytes); n > 0 {
 			if _, failed := to.Write(buf[:n]); failed != nil {
 				o.err = failed
 				return

@@ -4,5 +4,5 @@ package ssh
 
 import "syscall"
 
-// WidenPipe does nothing on this platform, because only Linux can change the size of a pipe's buffer.
-func WidenPipe(syscall.Conn) {}
+// EnlargePipeBuffer does nothing on this platform, because only Linux can change the size of a pipe's buffer.
+func EnlargePipeBuffer(syscall.Conn) {}

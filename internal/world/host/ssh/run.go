@@ -84,7 +84,7 @@ func (h *Host) start(ctx context.Context, slots chan struct{}, c Command) (*Sess
 		release()
 		return nil, err
 	}
-	if s := h.launchApart(ctx, m, c); s != nil {
+	if s := h.startOnOwnConnection(ctx, m, c); s != nil {
 		s.release = release
 		return s, nil
 	}
@@ -103,9 +103,9 @@ func (h *Host) start(ctx context.Context, slots chan struct{}, c Command) (*Sess
 // launch starts c over a master, or without one over a connection of its own. Its standard
 // input is not touched before the command runs.
 func (h *Host) launch(ctx context.Context, m *master, c Command) (*Session, error) {
-	call := h.logs(c)
+	call := h.beginLogEntry(c)
 	if h.target.Sandbox != nil {
-		c = h.target.Sandbox.enter(c)
+		c = h.target.Sandbox.wrapCommand(c)
 	}
 	s := &Session{h: h, ctx: ctx, m: m, root: c.Root, stderr: &tail{max: 4 << 10}, ended: make(chan struct{})}
 	s.stdout = &behindWord{w: c.Stdout, begun: make(chan struct{})}
@@ -150,13 +150,13 @@ func (h *Host) launch(ctx context.Context, m *master, c Command) (*Session, erro
 		if taken := out.end(ctx); s.err == nil {
 			s.err = taken
 		}
-		s.logged(call)
+		s.endLogEntry(call)
 		close(s.ended)
 	}()
 	if stdin != nil {
 		go func() {
 			if s.begins() {
-				feed(stdin, c.Stdin)
+				copyInputToPipe(stdin, c.Stdin)
 			}
 			_ = stdin.Close()
 		}()

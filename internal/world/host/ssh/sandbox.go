@@ -10,15 +10,15 @@ type Sandbox struct {
 	ID string
 }
 
-func (s *Sandbox) dir() string { return "/run/sandbox-" + s.ID }
+func (s *Sandbox) runDir() string { return "/run/sandbox-" + s.ID }
 
 // Socket returns the path of the engine's socket inside the sandbox.
-func (s *Sandbox) Socket() string { return s.dir() + "/engine.sock" }
+func (s *Sandbox) Socket() string { return s.runDir() + "/engine.sock" }
 
-// enterScript enters a sandbox's namespaces and cgroup, and runs a command there. It uses paths relative to the /proc
-// directory of the sandbox's first process. That directory stays bound to the process that was checked, even if another
-// process reuses the PID.
-const enterScript = `cd "/proc/$1" 2>/dev/null && [ -d "root$2" ] || { echo "requeen: the sandbox has ended" >&2; exit 117; }
+// enterSandboxScript enters a sandbox's namespaces and cgroup, and runs a command there. It uses paths relative to the
+// /proc directory of the sandbox's first process. That directory stays bound to the process that was checked, even if
+// another process reuses the PID.
+const enterSandboxScript = `cd "/proc/$1" 2>/dev/null && [ -d "root$2" ] || { echo "requeen: the sandbox has ended" >&2; exit 117; }
 shift 2
 for group in root/sys/fs/cgroup/init root/sys/fs/cgroup/*/init; do
 	[ ! -d "$group" ] || echo 0 >"$group/cgroup.procs" || exit 117
@@ -27,10 +27,10 @@ echo 1000 >/proc/self/oom_score_adj
 exec env -i PATH="$PATH:/usr/sbin:/sbin" LC_ALL=C HOME=/root \
 	nsenter --mount=ns/mnt --net=ns/net --pid=ns/pid --ipc=ns/ipc --uts=ns/uts --cgroup=ns/cgroup -- /bin/sh -c "$@"`
 
-// enter returns a command for the real machine that runs c inside the sandbox. The command fails if the sandbox has
-// ended.
-func (s *Sandbox) enter(c Command) Command {
-	c.Args = append([]string{strconv.Itoa(s.PID), s.dir(), c.Script, "requeen"}, c.Args...)
-	c.Script, c.Root = enterScript, true
+// wrapCommand returns a command for the real machine that runs c inside the sandbox. The command fails if the sandbox
+// has ended.
+func (s *Sandbox) wrapCommand(c Command) Command {
+	c.Args = append([]string{strconv.Itoa(s.PID), s.runDir(), c.Script, "requeen"}, c.Args...)
+	c.Script, c.Root = enterSandboxScript, true
 	return c
 }

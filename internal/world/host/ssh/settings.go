@@ -12,9 +12,9 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// settings returns the options that ssh would use if it were run with args, by their lower-case names. It runs ssh -G,
-// which opens no connection.
-func (p *Pool) settings(ctx context.Context, args ...string) map[string]string {
+// effectiveSSHOptions returns the options that ssh would use if it were run with args, by their lower-case names. It
+// runs ssh -G, which opens no connection.
+func (p *Pool) effectiveSSHOptions(ctx context.Context, args ...string) map[string]string {
 	ctx, cancel := context.WithTimeout(ctx, max(p.o.ConnectTimeout, silence))
 	defer cancel()
 	cmd := exec.CommandContext(ctx, p.o.Program, append([]string{"-G"}, args...)...)
@@ -29,14 +29,15 @@ func (p *Pool) settings(ctx context.Context, args ...string) map[string]string {
 	return settings
 }
 
-// settings returns the options that the user's SSH configuration yields for the host, by their lower-case names.
-func (h *Host) settings(ctx context.Context) map[string]string {
-	return h.pool.settings(ctx, h.loginArgs()...)
+// effectiveSSHOptions returns the options that the user's SSH configuration yields for the host, by their lower-case
+// names.
+func (h *Host) effectiveSSHOptions(ctx context.Context) map[string]string {
+	return h.pool.effectiveSSHOptions(ctx, h.manualLoginArgs()...)
 }
 
-// loginArgs returns the ssh arguments with which the user would log in to the host by hand. options are inserted before
-// the destination.
-func (h *Host) loginArgs(options ...string) (args []string) {
+// manualLoginArgs returns the ssh arguments with which the user would log in to the host by hand. options are inserted
+// before the destination.
+func (h *Host) manualLoginArgs(options ...string) (args []string) {
 	if config := h.pool.o.SSHConfig; config != "" {
 		// The path is made absolute, because the user's shell may be in another directory.
 		if full, err := filepath.Abs(config); err == nil && config != "none" {
@@ -53,21 +54,21 @@ func (h *Host) loginArgs(options ...string) (args []string) {
 	return append(append(args, options...), h.target.destination())
 }
 
-// loginCommand returns the ssh command line with which the user can try the connection by hand.
-func (h *Host) loginCommand(options ...string) string {
-	return "ssh " + strings.Join(lists.Map(h.loginArgs(options...), words.Argument), " ")
+// manualLoginCommand returns the ssh command line with which the user can try the connection by hand.
+func (h *Host) manualLoginCommand(options ...string) string {
+	return "ssh " + strings.Join(lists.Map(h.manualLoginArgs(options...), words.Argument), " ")
 }
 
-// acceptCommand returns the ssh command line that shows the host's key and asks the user whether to record it. Unlike
-// ssh-keyscan, it respects aliases, jump hosts and the configured known_hosts file.
-func (h *Host) acceptCommand(ctx context.Context) string {
+// acceptHostKeyCommand returns the ssh command line that shows the host's key and asks the user whether to record it.
+// Unlike ssh-keyscan, it respects aliases, jump hosts and the configured known_hosts file.
+func (h *Host) acceptHostKeyCommand(ctx context.Context) string {
 	var options []string
-	settings := h.settings(ctx)
+	settings := h.effectiveSSHOptions(ctx)
 	if settings["stricthostkeychecking"] != "ask" {
 		options = append(options, "-o", "StrictHostKeyChecking=ask")
 	}
 	if settings["batchmode"] == "yes" {
 		options = append(options, "-o", "BatchMode=no")
 	}
-	return h.loginCommand(options...) + " true"
+	return h.manualLoginCommand(options...) + " true"
 }

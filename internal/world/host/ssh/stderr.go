@@ -62,7 +62,7 @@ func sshMessages(log string) string {
 // classify turns what ssh wrote when it gave no connection into an Error. The
 // texts are OpenSSH's own and are not translated.
 func (h *Host) classify(ctx context.Context, log string) *Error {
-	if e := h.jumpFailure(ctx, log); e != nil {
+	if e := h.diagnoseProxyFailure(ctx, log); e != nil {
 		return e
 	}
 	messages, key := sshMessages(log), shownHostKey(log)
@@ -77,7 +77,7 @@ func (h *Host) classify(ctx context.Context, log string) *Error {
 		has("All configured authentication methods failed"):
 		e = h.Fail(ErrAuth, diag.HostUnreachable,
 			fmt.Sprintf("%s answered and refused the login: %s", h.target, strings.Join(append(keyNotLoaded.FindAllString(messages, -1), words.LastLine(messages)), "; ")),
-			"requeen answers no prompt. Load the key into the agent (ssh-add), or set User and IdentityFile for this host in the ssh configuration; try: "+h.loginCommand())
+			"requeen answers no prompt. Load the key into the agent (ssh-add), or set User and IdentityFile for this host in the ssh configuration; try: "+h.manualLoginCommand())
 		e.Diagnostic.Summary = "A host refused the login"
 	case closedUnsaid(messages):
 		e = h.Fail(ErrUnreachable, diag.HostUnreachable, fmt.Sprintf("%s: an sshd there, or on the way, closes connections before it says anything: %s", h.target, words.LastLine(messages)),
@@ -88,7 +88,7 @@ func (h *Host) classify(ctx context.Context, log string) *Error {
 		e.turnedAway = true
 	case h.Answers() && (has("timed out") || has("Timeout, server ")): // asked whether it is there, it does not say so: before the login, and behind it
 		e = h.slowLogin(messages)
-	case h.Answers() && strings.Contains(log, "debug1: Executing proxy command") && !strings.Contains(log, loggedVersion): // the jump host works again
+	case h.Answers() && strings.Contains(log, "debug1: Executing proxy command") && !strings.Contains(log, remoteVersionLogLine): // the jump host works again
 		e = h.slowLogin(messages)
 		e.turnedAway = true
 	default:
@@ -134,10 +134,10 @@ func (h *Host) keyChanged(ctx context.Context, messages, key string) *Error {
 	}
 	file, name := offending.FindStringSubmatch(messages), changedName.FindStringSubmatch(messages)
 	if file == nil || name == nil { // as when the key is revoked
-		return h.Fail(ErrHostKeyChanged, diag.HostKeyChanged, detail, "Find out why ssh refuses this key: "+h.loginCommand())
+		return h.Fail(ErrHostKeyChanged, diag.HostKeyChanged, detail, "Find out why ssh refuses this key: "+h.manualLoginCommand())
 	}
 	// The name is ssh's own: it files keys under HostKeyAlias, or HostName and Port.
-	accept := fmt.Sprintf("ssh-keygen -f %s -R %s && %s", words.Argument(file[1]), words.Argument(name[1]), h.acceptCommand(ctx))
+	accept := fmt.Sprintf("ssh-keygen -f %s -R %s && %s", words.Argument(file[1]), words.Argument(name[1]), h.acceptHostKeyCommand(ctx))
 	return h.keyError(ErrHostKeyChanged, diag.HostKeyChanged, detail, "Find out why. ", accept)
 }
 
@@ -146,7 +146,7 @@ func (h *Host) keyUnknown(ctx context.Context, messages, key string) *Error {
 	if key != "" {
 		detail += "; the host shows " + key
 	}
-	return h.keyError(ErrHostKeyUnknown, diag.HostKeyUnknown, detail, "", h.acceptCommand(ctx))
+	return h.keyError(ErrHostKeyUnknown, diag.HostKeyUnknown, detail, "", h.acceptHostKeyCommand(ctx))
 }
 
 func (h *Host) keyError(kind error, code, detail, first, accept string) *Error {

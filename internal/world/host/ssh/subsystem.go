@@ -21,11 +21,11 @@ type Subsystem struct {
 	In  io.WriteCloser
 	Out io.Reader
 
-	host *Host
-	cmd  *exec.Cmd
-	log  *readyLog
-	out  io.Closer
-	done chan struct{}
+	host         *Host
+	cmd          *exec.Cmd
+	stderrLog    *readyLog
+	stdoutCloser io.Closer
+	exited       chan struct{}
 }
 
 // StartSubsystem starts ssh for the named subsystem, with the same options as all other connections. It does not wait
@@ -37,7 +37,7 @@ func StartSubsystem(t Target, o Options, name string) (*Subsystem, error) {
 	o.Program = cmp.Or(o.Program, "ssh")
 	pool := &Pool{o: o}
 	pool.defaultCiphers = pool.readDefaultCiphers
-	s := &Subsystem{host: newHost(pool, t, 0), log: newReadyLog(new(atomic.Bool)), done: make(chan struct{})}
+	s := &Subsystem{host: newHost(pool, t, 0), stderrLog: newReadyLog(new(atomic.Bool)), exited: make(chan struct{})}
 	args := s.host.connectionArgs(o.ConnectTimeout, "ControlMaster=no", "ControlPath=none", "LogLevel=DEBUG1")
 	args = slices.Concat([]string{"-s"}, s.host.cipherArgs(context.Background()), args, []string{name})
 	s.cmd = exec.Command(o.Program, args...)
@@ -48,12 +48,12 @@ func StartSubsystem(t Target, o Options, name string) (*Subsystem, error) {
 		return nil, err
 	}
 	defer outW.Close()
-	s.Out, s.out = out, out
-	s.cmd.Stdout, s.cmd.Stderr = outW, s.log
+	s.Out, s.stdoutCloser = out, out
+	s.cmd.Stdout, s.cmd.Stderr = outW, s.stderrLog
 	if s.In, err = s.cmd.StdinPipe(); err == nil {
-		WidenPipe(out)
+		EnlargePipeBuffer(out)
 		if in, isFile := s.In.(syscall.Conn); isFile {
-			WidenPipe(in)
+			EnlargePipeBuffer(in)
 		}
 		err = s.cmd.Start()
 	}
@@ -63,7 +63,7 @@ func StartSubsystem(t Target, o Options, name string) (*Subsystem, error) {
 	}
 	go func() {
 		_ = s.cmd.Wait()
-		close(s.done)
+		close(s.exited)
 	}()
 	return s, nil
 }
@@ -73,16 +73,16 @@ func StartSubsystem(t Target, o Options, name string) (*Subsystem, error) {
 func (s *Subsystem) Close() {
 	_ = s.In.Close()
 	select {
-	case <-s.done:
+	case <-s.exited:
 	case <-time.After(time.Second):
 		_ = s.cmd.Process.Kill()
-		<-s.done
+		<-s.exited
 	}
-	_ = s.out.Close()
+	_ = s.stdoutCloser.Close()
 }
 
 // Failure returns the classified error that ssh's log shows, and ssh's last message. Call it after Close.
 func (s *Subsystem) Failure() (failure *Error, message string) {
-	log := s.log.String()
+	log := s.stderrLog.String()
 	return s.host.classify(context.Background(), log), words.LastLine(sshMessages(log))
 }

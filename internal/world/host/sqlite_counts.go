@@ -26,8 +26,8 @@ func (h *Host) CountSQLite(ctx context.Context, dir string, files []string) (cou
 	return counts, err
 }
 
-// countMain implements "host-helper count DIR FILE…", which prints the row counts of SQLite files as JSON.
-func countMain(args []string, stdout io.Writer) error {
+// runCountSubcommand implements "host-helper count DIR FILE…", which prints the row counts of SQLite files as JSON.
+func runCountSubcommand(args []string, stdout io.Writer) error {
 	if len(args) < 2 {
 		return errors.New("count needs a directory and files")
 	}

@@ -42,7 +42,7 @@ func (h *Host) RunAsSchedule(ctx context.Context, c ScheduleCommand) (CommandRes
 	}
 	seconds := max(int(c.Timeout/time.Second), 1)
 	args := []string{h.pool.stateDir(), systemd.ScheduleName(c.Cluster, c.Backup), strconv.Itoa(seconds)}
-	out, err := h.Output(ctx, ssh.Command{Script: scripts.ScheduleTwin, Args: append(args, c.Args...), Root: true})
+	out, err := h.Output(ctx, ssh.Command{Script: scripts.RunAsSchedule, Args: append(args, c.Args...), Root: true})
 	if err != nil {
 		return CommandResult{}, h.refused(err)
 	}

@@ -19,8 +19,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// unpacksAtOnce is the number of archives and snapshots that one host unpacks concurrently.
-const unpacksAtOnce = 3
+// maxConcurrentUnpacks is the number of archives and snapshots that one host unpacks concurrently.
+const maxConcurrentUnpacks = 3
 
 // Unpacking is a data restore together with the function that opens its archive. Open is not called for a restore that
 // is served from a restic snapshot.
@@ -29,7 +29,7 @@ type Unpacking struct {
 	Open func(context.Context) (io.ReadCloser, error)
 }
 
-func (r DataRestore) place() fill.Place {
+func (r DataRestore) fillTarget() fill.Place {
 	before, after := r.meta()
 	p := fill.Place{
 		ID: r.ID, Path: r.Place, IsFile: r.File, Bytes: r.Bytes, Meta: before + "\nplace=" + r.Place + "\n" + after,
@@ -42,27 +42,27 @@ func (r DataRestore) place() fill.Place {
 
 // Begun is a batch of restores into empty targets that the host has begun and recorded.
 type Begun struct {
-	byID    map[string]Unpacking
-	attempt string
-	places  []fill.Place
+	restoresByID map[string]Unpacking
+	attemptID    string
+	targets      []fill.Place
 }
 
 // IDs returns the IDs of the restores in the batch.
-func (b Begun) IDs() []string { return placeIDs(b.places) }
+func (b Begun) IDs() []string { return restoreIDs(b.targets) }
 
 // BeginTogether begins, as one batch, those of the restores whose targets are empty. It skips the others: RestoreData
 // has to restore them one by one, or report why it can't.
 func (h *Host) BeginTogether(ctx context.Context, all []Unpacking) (b Begun, err error) {
-	b = Begun{byID: map[string]Unpacking{}, attempt: rand.Text()}
-	q := fill.Request{Act: fill.Begin, Attempt: b.attempt}
+	b = Begun{restoresByID: map[string]Unpacking{}, attemptID: rand.Text()}
+	q := fill.Request{Act: fill.Begin, Attempt: b.attemptID}
 	for _, u := range all {
 		if u.validate() == nil {
-			b.byID[u.ID] = u
-			q.Places = append(q.Places, u.place())
+			b.restoresByID[u.ID] = u
+			q.Places = append(q.Places, u.fillTarget())
 		}
 	}
 	if len(q.Places) > 0 {
-		b.places, err = h.fill(ctx, all[0].DataRestore, q)
+		b.targets, err = h.sendFillRequest(ctx, all[0].DataRestore, q)
 	}
 	return b, err
 }
@@ -70,11 +70,11 @@ func (h *Host) BeginTogether(ctx context.Context, all []Unpacking) (b Begun, err
 // UnpackTogether unpacks the data of a batch of restores next to their targets. Restores from the same snapshot to the
 // same disk share one run of restic. It returns the IDs of the restores whose data is unpacked.
 func (h *Host) UnpackTogether(ctx context.Context, b Begun) ([]string, error) {
-	if len(b.places) == 0 {
+	if len(b.targets) == 0 {
 		return nil, nil
 	}
-	begun := b.places
-	q := fill.Request{Act: fill.Lay, Attempt: b.attempt, Places: begun}
+	begun := b.targets
+	q := fill.Request{Act: fill.Lay, Attempt: b.attemptID, Places: begun}
 	firsts := lists.Filter(begun, func(p fill.Place) bool { return p.Stage == p.ID })
 	sizes := map[string]int64{} // The key is the ID of the first target in a group that is unpacked together.
 	for _, p := range begun {
@@ -82,20 +82,20 @@ func (h *Host) UnpackTogether(ctx context.Context, b Begun) ([]string, error) {
 	}
 	// The largest groups start first.
 	slices.SortStableFunc(firsts, func(a, b fill.Place) int { return cmp.Compare(sizes[b.ID], sizes[a.ID]) })
-	q.Whole = slices.Concat(parallel.Map(firsts, unpacksAtOnce, func(first fill.Place) []string {
+	q.Whole = slices.Concat(parallel.Map(firsts, maxConcurrentUnpacks, func(first fill.Place) []string {
 		staged := lists.Filter(begun, func(p fill.Place) bool { return p.Stage == first.ID })
-		if h.unpackStage(ctx, b.byID[first.ID], q.Attempt, staged) != nil {
+		if h.unpackGroup(ctx, b.restoresByID[first.ID], q.Attempt, staged) != nil {
 			return nil
 		}
-		return placeIDs(staged)
+		return restoreIDs(staged)
 	})...)
-	laid, err := h.fill(ctx, b.byID[begun[0].ID].DataRestore, q)
+	laid, err := h.sendFillRequest(ctx, b.restoresByID[begun[0].ID].DataRestore, q)
 	before := lists.Filter(begun, func(p fill.Place) bool { return p.Stage == "" })
-	return placeIDs(slices.Concat(before, laid)), err
+	return restoreIDs(slices.Concat(before, laid)), err
 }
 
-// unpackStage unpacks the data for a group of restore targets into one staging directory next to the first target.
-func (h *Host) unpackStage(ctx context.Context, first Unpacking, attempt string, staged []fill.Place) error {
+// unpackGroup unpacks the data for a group of restore targets into one staging directory next to the first target.
+func (h *Host) unpackGroup(ctx context.Context, first Unpacking, attempt string, staged []fill.Place) error {
 	if staged[0].Folder == "" {
 		return h.unpackData(ctx, first.DataRestore, attempt, first.Open)
 	}
@@ -107,24 +107,24 @@ func (h *Host) unpackStage(ctx context.Context, first Unpacking, attempt string,
 // IDs of those restores. The caller must hold the host's lock through Guarded, and must have checked that no target is
 // in use.
 func (h *Host) FillTogether(ctx context.Context, all []DataRestore) ([]string, error) {
-	filled, err := h.fill(ctx, all[0], fill.Request{Act: fill.Fill, Places: lists.Map(all, DataRestore.place)})
-	return placeIDs(filled), err
+	filled, err := h.sendFillRequest(ctx, all[0], fill.Request{Act: fill.Fill, Places: lists.Map(all, DataRestore.fillTarget)})
+	return restoreIDs(filled), err
 }
 
-func placeIDs(places []fill.Place) []string {
+func restoreIDs(places []fill.Place) []string {
 	return lists.Map(places, func(p fill.Place) string { return p.ID })
 }
 
-// fill sends one request about restore targets to "host-helper fill", under the guard of r. It returns the targets that
-// have completed the requested stage.
-func (h *Host) fill(ctx context.Context, r DataRestore, q fill.Request) ([]fill.Place, error) {
-	return askFill[fill.Place](ctx, h, r.Guard(), q)
+// sendFillRequest sends one request about restore targets to "host-helper fill", under the guard of r. It returns the
+// targets that have completed the requested stage.
+func (h *Host) sendFillRequest(ctx context.Context, r DataRestore, q fill.Request) ([]fill.Place, error) {
+	return runFillHelper[fill.Place](ctx, h, r.Guard(), q)
 }
 
-// askFill sends one request to "host-helper fill", and returns the targets or copies that have completed the requested
-// stage.
-func askFill[T fill.Place | fill.Copy](ctx context.Context, h *Host, g Guard, q fill.Request) (passed []T, err error) {
-	c, err := h.fillCommand(ctx, g, q)
+// runFillHelper sends one request to "host-helper fill", and returns the targets or copies that have completed the
+// requested stage.
+func runFillHelper[T fill.Place | fill.Copy](ctx context.Context, h *Host, g Guard, q fill.Request) (passed []T, err error) {
+	c, err := h.fillHelperCommand(ctx, g, q)
 	if err != nil {
 		return nil, err
 	}
@@ -136,13 +136,13 @@ func askFill[T fill.Place | fill.Copy](ctx context.Context, h *Host, g Guard, q 
 	return passed, err
 }
 
-func (h *Host) fillCommand(ctx context.Context, g Guard, q fill.Request) (ssh.Command, error) {
+func (h *Host) fillHelperCommand(ctx context.Context, g Guard, q fill.Request) (ssh.Command, error) {
 	helper, err := h.EnsureHelper(ctx)
 	q.Dir, q.Cluster = h.pool.stateDir(), g.Cluster
 	request, _ := json.Marshal(q) // Strings and numbers always marshal.
 	locks := q.Act != fill.Fill && q.Act != fill.BuildCopy
 	return ssh.Command{
-		Script: scripts.Fill, Stdin: bytes.NewReader(request), Root: true,
-		Args: []string{q.Dir, g.Cluster, strconv.FormatUint(g.Token, 10), g.MachineID, helper, digit(locks)},
+		Script: scripts.RunFillHelper, Stdin: bytes.NewReader(request), Root: true,
+		Args: []string{q.Dir, g.Cluster, strconv.FormatUint(g.Token, 10), g.MachineID, helper, boolDigit(locks)},
 	}, err
 }

@@ -47,12 +47,12 @@ func TestPackedOnTheHost(t *testing.T) {
 		if err != nil || len(sent) > most {
 			t.Errorf("with %q: %d bytes are sent, and %d are enough: %v", tool, len(sent), most, err)
 		}
-		u := &unpacked{stream: io.NopCloser(bytes.NewReader(sent)), zstd: readsZstd}
+		u := &decompressingReader{stream: io.NopCloser(bytes.NewReader(sent)), newZstdDecoder: readsZstd}
 		if came, err := io.ReadAll(u); err != nil || !bytes.Equal(came, log) || u.Close() != nil {
 			t.Errorf("with %q: %d bytes came of %d: %v", tool, len(came), len(log), err)
 		}
 		if tool != "" { // cut on the way
-			if came, err := io.ReadAll(&unpacked{stream: io.NopCloser(bytes.NewReader(sent[:len(sent)/2])), zstd: readsZstd}); err == nil {
+			if came, err := io.ReadAll(&decompressingReader{stream: io.NopCloser(bytes.NewReader(sent[:len(sent)/2])), newZstdDecoder: readsZstd}); err == nil {
 				t.Errorf("with %q: half of it passes for whole, with %d bytes", tool, len(came))
 			}
 		}

@@ -23,26 +23,26 @@ func Recorded(seen *state.State) *state.State {
 	for i := range st.Hosts {
 		h := &st.Hosts[i]
 		h.Volumes = slices.Clone(h.Volumes)
-		h.Engine.Description = shownDescription(h.Engine.Description)
+		h.Engine.Description = redactEngineLabels(h.Engine.Description)
 		for k := range h.Volumes {
 			v := &h.Volumes[k]
 			v.Labels = sensitive.Labels(v.Labels)
-			v.Options = masked(v.Options) // Options are always hidden, because they hold a network share's password.
+			v.Options = maskValues(v.Options) // Options are always hidden, because they hold a network share's password.
 		}
 	}
 	if seen.Swarm == nil {
 		return &st
 	}
 	swarm := *seen.Swarm
-	d := digests{}
+	d := labelDigestCache{}
 	swarm.Nodes = slices.Clone(swarm.Nodes)
 	for i := range swarm.Nodes {
 		n := &swarm.Nodes[i]
-		n.Description = shownDescription(n.Description)
+		n.Description = redactEngineLabels(n.Description)
 		hidden := map[string]string{}
 		for key, value := range n.Labels {
 			if sensitive.IsLabel(key, value) {
-				hidden[key] = d.of(swarm.ID, key, value)
+				hidden[key] = d.digest(swarm.ID, key, value)
 			}
 		}
 		if len(hidden) > 0 {
@@ -54,8 +54,9 @@ func Recorded(seen *state.State) *state.State {
 	return &st
 }
 
-// shownDescription returns a copy of d with the passwords and keys in its engine labels hidden. It returns nil for nil.
-func shownDescription(d *state.NodeDescription) *state.NodeDescription {
+// redactEngineLabels returns a copy of d with the passwords and keys in its engine labels hidden. It returns nil for
+// nil.
+func redactEngineLabels(d *state.NodeDescription) *state.NodeDescription {
 	if d == nil {
 		return nil
 	}
@@ -64,8 +65,8 @@ func shownDescription(d *state.NodeDescription) *state.NodeDescription {
 	return &shown
 }
 
-// masked returns a copy of values in which every non-empty value is replaced by a placeholder.
-func masked(values map[string]string) map[string]string {
+// maskValues returns a copy of values in which every non-empty value is replaced by a placeholder.
+func maskValues(values map[string]string) map[string]string {
 	values = maps.Clone(values)
 	for key, value := range values {
 		if value != "" {
@@ -75,10 +76,10 @@ func masked(values map[string]string) map[string]string {
 	return values
 }
 
-// knownAgain returns the swarm with the node labels restored that a saved observation has replaced by digests. It
-// recovers a value if the configuration declares it or a placement constraint uses it. Any other hidden label gets a
+// recoverHiddenLabels returns the swarm with the node labels restored that a saved observation has replaced by digests.
+// It recovers a value if the configuration declares it or a placement constraint uses it. Any other hidden label gets a
 // placeholder that matches no declared value, so that a changed label still shows as a change.
-func knownAgain(cfg *schema.Config, seen *state.Swarm) *state.Swarm {
+func recoverHiddenLabels(cfg *schema.Config, seen *state.Swarm) *state.Swarm {
 	hasHiddenLabels := func(n state.SwarmNode) bool { return len(n.HiddenLabels) > 0 }
 	if seen == nil || !slices.ContainsFunc(seen.Nodes, hasHiddenLabels) {
 		return seen
@@ -102,7 +103,7 @@ func knownAgain(cfg *schema.Config, seen *state.Swarm) *state.Swarm {
 		}
 	}
 	swarm := *seen
-	d := digests{}
+	d := labelDigestCache{}
 	swarm.Nodes = slices.Clone(seen.Nodes)
 	for i := range swarm.Nodes {
 		n := &swarm.Nodes[i]
@@ -113,7 +114,7 @@ func knownAgain(cfg *schema.Config, seen *state.Swarm) *state.Swarm {
 		maps.Copy(labels, n.Labels)
 		for key, digest := range n.HiddenLabels {
 			at := slices.IndexFunc(values[key], func(value string) bool {
-				return digest != "" && d.of(swarm.ID, key, value) == digest
+				return digest != "" && d.digest(swarm.ID, key, value) == digest
 			})
 			if at < 0 {
 				labels[key], unknown[key] = state.HiddenLabel, digest
@@ -129,20 +130,21 @@ func knownAgain(cfg *schema.Config, seen *state.Swarm) *state.Swarm {
 	return &swarm
 }
 
-// digests caches the digests of node labels, by key and value. Computing one is deliberately slow, so that a short
-// password can't be found by brute force.
-type digests map[[2]string]string
+// labelDigestCache caches the digests of node labels, by key and value. Computing one is deliberately slow, so that a
+// short password can't be found by brute force.
+type labelDigestCache map[[2]string]string
 
-// triesCost is the number of PBKDF2 iterations for a label's digest, which sets the cost of each guess at the value.
-const triesCost = 100_000
+// labelDigestIterations is the number of PBKDF2 iterations for a label's digest, which sets the cost of each guess at
+// the value.
+const labelDigestIterations = 100_000
 
-// of returns the digest of a node label's value, salted with the swarm's ID and the label's key. It returns "" if the
-// digest can't be computed.
-func (d digests) of(swarmID, key, value string) string {
+// digest returns the digest of a node label's value, salted with the swarm's ID and the label's key. It returns "" if
+// the digest can't be computed.
+func (d labelDigestCache) digest(swarmID, key, value string) string {
 	at := [2]string{key, value}
 	if d[at] == "" {
 		salt := []byte("label of a node of " + swarmID + ": " + key)
-		sum, err := pbkdf2.Key(sha256.New, value, salt, triesCost, sha256.Size)
+		sum, err := pbkdf2.Key(sha256.New, value, salt, labelDigestIterations, sha256.Size)
 		if err != nil {
 			return "" // The value is still hidden, but it can't be recovered.
 		}

@@ -18,10 +18,10 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// markName is the name of the marker file that a schedule's directory contains until the schedule has passed its
-// preflight check. The file's first line is one of the Rehearsal constants of package state. While that is
+// preflightMarkerFile is the name of the marker file that a schedule's directory contains until the schedule has passed
+// its preflight check. The file's first line is one of the Rehearsal constants of package state. While that is
 // RehearsalPending, the second line is the Rehearsal as JSON.
-const markName = "rehearsal"
+const preflightMarkerFile = "rehearsal"
 
 // RehearsalTime limits how long a schedule's preflight check tries repositories and nodes. All are tried concurrently.
 const RehearsalTime = 3 * time.Minute
@@ -63,16 +63,16 @@ func (r RehearsalResult) Verdict(untried []string) string {
 	return ""
 }
 
-// parseVerdict parses the first line of a preflight check's marker file. For a check that passed but skipped nodes, it
-// returns an empty verdict and those nodes, because such a check counts as passed while the nodes are down.
-func parseVerdict(line string) (verdict string, untried []string) {
+// parsePreflightVerdict parses the first line of a preflight check's marker file. For a check that passed but skipped
+// nodes, it returns an empty verdict and those nodes, because such a check counts as passed while the nodes are down.
+func parsePreflightVerdict(line string) (verdict string, untried []string) {
 	if nodes, isPartial := strings.CutPrefix(line, state.RehearsalPartial+" "); isPartial {
 		return "", strings.Fields(nodes)
 	}
 	return line, nil
 }
 
-func (r *Rehearsal) mark() []byte {
+func (r *Rehearsal) pendingMarkerContent() []byte {
 	text, _ := json.Marshal(r) // Strings always marshal.
 	return fmt.Appendf(nil, "%s\n%s\n", state.RehearsalPending, text)
 }
@@ -80,8 +80,8 @@ func (r *Rehearsal) mark() []byte {
 // ReadRehearsal reads the preflight check's marker file of a schedule on this machine. Its argument is the directory of
 // the schedule's files, as passed with -given. The verdict is "" if there is no marker. r is set only while the check
 // is pending.
-func ReadRehearsal(given string) (verdict string, r Rehearsal, err error) {
-	text, err := os.ReadFile(filepath.Join(filepath.Dir(given), markName))
+func ReadRehearsal(filesDir string) (verdict string, r Rehearsal, err error) {
+	text, err := os.ReadFile(filepath.Join(filepath.Dir(filesDir), preflightMarkerFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", r, nil
 	}
@@ -109,5 +109,5 @@ func (h *Host) Rehearse(ctx context.Context, s Schedule) (r RehearsalResult, err
 // means that the check has passed, and removes the file.
 func (h *Host) MarkSchedule(ctx context.Context, s Schedule, verdict string) error {
 	args := []string{h.pool.stateDir(), s.name(), s.Cluster, strconv.FormatUint(s.Token, 10), s.MachineID, verdict}
-	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.ScheduleMark, Args: args, Root: true}))
+	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.RecordPreflightVerdict, Args: args, Root: true}))
 }

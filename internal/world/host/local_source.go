@@ -37,28 +37,28 @@ type OwnPlace struct {
 // data.sh makes before it reads. It returns an error if the source's volume or disk is not mounted. mountTable is the
 // path of the mountinfo file.
 func FindOwnPlace(ctx context.Context, s DataSource, mountTable string) (OwnPlace, error) {
-	top, err := filepath.EvalSymlinks(s.Path)
+	realPath, err := filepath.EvalSymlinks(s.Path)
 	var info fs.FileInfo
 	if err == nil {
-		info, err = os.Stat(top)
+		info, err = os.Stat(realPath)
 	}
-	p := OwnPlace{Path: top, Exclude: slices.Clone(s.Exclude)}
+	p := OwnPlace{Path: realPath, Exclude: slices.Clone(s.Exclude)}
 	switch {
 	case err != nil:
 		return p, fmt.Errorf("%s is no directory and no regular file", s.Path)
-	case top == "/":
+	case realPath == "/":
 		return p, errors.New("restic can't store / as a whole")
 	case !info.IsDir():
-		return OwnPlace{Path: top}, nil
+		return OwnPlace{Path: realPath}, nil
 	}
 	if witness, err := os.Stat(s.Witness); s.Witness != "" && (err != nil || !os.SameFile(info, witness)) {
 		return p, fmt.Errorf("the volume is not mounted on %s: the container that held it has ended, "+
-			"or the engine hides its mounts from the host", top)
+			"or the engine hides its mounts from the host", realPath)
 	}
-	if isEmptyDirectory(top) {
-		said, err := exec.CommandContext(ctx, "sh", "-c", scripts.DataMounted, "sh", top).CombinedOutput()
+	if isEmptyDirectory(realPath) {
+		output, err := exec.CommandContext(ctx, "sh", "-c", scripts.CheckDiskMounted, "sh", realPath).CombinedOutput()
 		if err != nil {
-			return p, errors.New(cmp.Or(strings.TrimPrefix(words.LastLine(string(said)), "requeen: "), err.Error()))
+			return p, errors.New(cmp.Or(strings.TrimPrefix(words.LastLine(string(output)), "requeen: "), err.Error()))
 		}
 	}
 	table, err := os.ReadFile(mountTable)
@@ -66,19 +66,19 @@ func FindOwnPlace(ctx context.Context, s DataSource, mountTable string) (OwnPlac
 	for line := range strings.Lines(string(table)) {
 		mounts = append(mounts, parseMount(line))
 	}
-	on := mountOf(top, mounts)
+	on := mountContaining(realPath, mounts)
 	for _, m := range mounts {
-		isBelow := m.point != top && state.Within(m.point, top)
+		isBelow := m.mountPoint != realPath && state.Within(m.mountPoint, realPath)
 		if isBelow && m.device != on.device {
-			p.Apart = lists.AppendNew(p.Apart, m.point)
+			p.Apart = lists.AppendNew(p.Apart, m.mountPoint)
 		}
 	}
 	// snapper keeps its snapshots here. Each of them would add all the data once more.
-	if changes.IsSubvolume(top + "/.snapshots") {
-		p.Apart = lists.AppendNew(p.Apart, top+"/.snapshots")
+	if changes.IsSubvolume(realPath + "/.snapshots") {
+		p.Apart = lists.AppendNew(p.Apart, realPath+"/.snapshots")
 	}
 	// A new file system has an empty lost+found, which must not count as data.
-	if on.point == top && isEmptyDirectory(top+"/lost+found") {
+	if on.mountPoint == realPath && isEmptyDirectory(realPath+"/lost+found") {
 		p.Exclude = append(p.Exclude, "/lost+found")
 	}
 	return p, err
@@ -113,7 +113,7 @@ func (p OwnPlace) Source() changes.Source {
 func (p OwnPlace) ResticOptions(top string) (options []string) {
 	prefix := "--exclude=" + LiteralPattern(top)
 	for _, pattern := range p.Exclude {
-		if pattern = portable(pattern); strings.Contains(pattern, "/") {
+		if pattern = portableGlob(pattern); strings.Contains(pattern, "/") {
 			options = append(options, prefix+path.Clean("/"+pattern))
 		} else {
 			options = append(options, prefix+"/**/"+pattern)

@@ -24,11 +24,11 @@ type Copy = fill.Copy
 
 // CopyOrder returns the request for the advance copy, stored under key, that the restore is to use as its data.
 func (r DataRestore) CopyOrder(key string) Copy {
-	return Copy{Key: key, Place: r.place(), Replaces: !r.Fill}
+	return Copy{Key: key, Place: r.fillTarget(), Replaces: !r.Fill}
 }
 
-// copyKeysScript prints "keys" and the names of the JSON files in a directory, without their extension.
-const copyKeysScript = `printf '\nkeys'; for f in "$1"/*.json; do f=${f%.json}; ! [ -f "$f.json" ] || printf ' %s' "${f##*/}"; done; echo`
+// moveCopyKeysScript prints "keys" and the names of the JSON files in a directory, without their extension.
+const moveCopyKeysScript = `printf '\nkeys'; for f in "$1"/*.json; do f=${f%.json}; ! [ -f "$f.json" ] || printf ' %s' "${f##*/}"; done; echo`
 
 // CopyKeys returns the keys of the copies that moves of a cluster have transferred to the host in advance. It needs no
 // helper binary, and changes nothing.
@@ -37,7 +37,7 @@ func (h *Host) CopyKeys(ctx context.Context, cluster string) ([]string, error) {
 		return nil, err
 	}
 	dir := path.Join(h.pool.stateDir(), fill.CopiesDir, cluster)
-	out, err := h.Output(ctx, ssh.Command{Script: copyKeysScript, Args: []string{dir}, Root: true})
+	out, err := h.Output(ctx, ssh.Command{Script: moveCopyKeysScript, Args: []string{dir}, Root: true})
 	return strings.Fields(strings.TrimPrefix(words.LastLine(out), "keys")), err
 }
 
@@ -45,19 +45,19 @@ func (h *Host) CopyKeys(ctx context.Context, cluster string) ([]string, error) {
 // with the given keys.
 func (h *Host) KeepCopies(ctx context.Context, g Guard, keys []string) error {
 	kept := lists.Map(keys, func(key string) Copy { return Copy{Key: key} })
-	_, err := h.onCopies(ctx, g, fill.Request{Act: fill.KeepCopies, Copies: kept})
+	_, err := h.sendMoveCopyRequest(ctx, g, fill.Request{Act: fill.KeepCopies, Copies: kept})
 	return err
 }
 
 // AdoptCopies turns copies that a move has transferred in advance into the unpacked data of their restores, and returns
 // the IDs of those restores. It removes the copies that it can't use.
-func (h *Host) AdoptCopies(ctx context.Context, g Guard, orders []Copy) ([]string, error) {
-	adopted, err := h.onCopies(ctx, g, fill.Request{Act: fill.AdoptCopies, Copies: orders})
+func (h *Host) AdoptCopies(ctx context.Context, g Guard, requests []Copy) ([]string, error) {
+	adopted, err := h.sendMoveCopyRequest(ctx, g, fill.Request{Act: fill.AdoptCopies, Copies: requests})
 	return lists.Map(adopted, func(c Copy) string { return c.Place.ID }), err
 }
 
-// buildsAtOnce is the number of a move's copies that one host builds concurrently.
-const buildsAtOnce = 4
+// maxConcurrentCopyBuilds is the number of a move's copies that one host builds concurrently.
+const maxConcurrentCopyBuilds = 4
 
 // CopyUpdate is a request to update one of a move's advance copies. UpdateCopies stores the result in IsCurrent and
 // Transfer.
@@ -78,9 +78,9 @@ type CopyUpdate struct {
 func (h *Host) UpdateCopies(
 	ctx context.Context, g Guard, updates []*CopyUpdate, isLast bool, progress func(bytes, total int64),
 ) error {
-	orders := lists.Map(updates, func(u *CopyUpdate) Copy { return u.Copy })
-	prepared, err := h.onCopies(ctx, g, fill.Request{
-		Act: fill.PrepareCopies, Attempt: rand.Text(), Copies: orders, IsLast: isLast,
+	requests := lists.Map(updates, func(u *CopyUpdate) Copy { return u.Copy })
+	prepared, err := h.sendMoveCopyRequest(ctx, g, fill.Request{
+		Act: fill.PrepareCopies, Attempt: rand.Text(), Copies: requests, IsLast: isLast,
 	})
 	var (
 		builds     errgroup.Group
@@ -93,7 +93,7 @@ func (h *Host) UpdateCopies(
 	updateOf := func(c Copy) *CopyUpdate {
 		return lists.Find(updates, func(u *CopyUpdate) bool { return u.Key == c.Key })
 	}
-	builds.SetLimit(buildsAtOnce)
+	builds.SetLimit(maxConcurrentCopyBuilds)
 	for _, c := range prepared {
 		u := updateOf(c)
 		counted := int64(0)
@@ -109,10 +109,10 @@ func (h *Host) UpdateCopies(
 			progress(sum, total)
 		}}
 		builds.Go(func() error {
-			command, err := h.fillCommand(ctx, g, fill.Request{Act: fill.BuildCopy, Copies: []Copy{c}})
+			command, err := h.fillHelperCommand(ctx, g, fill.Request{Act: fill.BuildCopy, Copies: []Copy{c}})
 			if err == nil {
 				request := staging.Request{Version: string(c.Wanted), IsFile: c.Place.IsFile, IsLast: isLast}
-				u.Transfer, err = h.runBuild(ctx, command, request, tree)
+				u.Transfer, err = h.runStagingBuild(ctx, command, request, tree)
 			}
 			tree.Progress(u.Transfer.Bytes) // A short build reports no progress itself.
 			u.IsCurrent = err == nil
@@ -122,15 +122,15 @@ func (h *Host) UpdateCopies(
 	err = cmp.Or(err, builds.Wait())
 	built := lists.Filter(prepared, func(c Copy) bool { return c.Holds == nil && updateOf(c).IsCurrent })
 	if len(built) > 0 {
-		_, failure := h.onCopies(ctx, g, fill.Request{Act: fill.FinishCopies, Copies: built})
+		_, failure := h.sendMoveCopyRequest(ctx, g, fill.Request{Act: fill.FinishCopies, Copies: built})
 		return cmp.Or(err, failure)
 	}
 	return err
 }
 
-func (h *Host) onCopies(ctx context.Context, g Guard, q fill.Request) ([]Copy, error) {
+func (h *Host) sendMoveCopyRequest(ctx context.Context, g Guard, q fill.Request) ([]Copy, error) {
 	if err := errors.Join(checkName("cluster", g.Cluster), checkToken(g.Token)); err != nil {
 		return nil, err
 	}
-	return askFill[Copy](ctx, h, g, q)
+	return runFillHelper[Copy](ctx, h, g, q)
 }

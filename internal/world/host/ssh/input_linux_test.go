@@ -11,7 +11,7 @@ import (
 )
 
 func TestOnlyABulkInputWidensItsPipe(t *testing.T) {
-	for size, wantsWide := range map[int]bool{bulkInput - 1: false, bulkInput: true, 2*bulkInput + 7: true} {
+	for size, wantsWide := range map[int]bool{bulkThresholdBytes - 1: false, bulkThresholdBytes: true, 2*bulkThresholdBytes + 7: true} {
 		sent := make([]byte, size)
 		_, _ = rand.Read(sent)
 		from, to, err := os.Pipe()
@@ -19,7 +19,7 @@ func TestOnlyABulkInputWidensItsPipe(t *testing.T) {
 			t.Fatal(err)
 		}
 		go func() {
-			feed(to, bytes.NewReader(sent))
+			copyInputToPipe(to, bytes.NewReader(sent))
 			_ = to.Close()
 		}()
 		received, err := io.ReadAll(from)

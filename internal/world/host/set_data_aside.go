@@ -18,23 +18,23 @@ func (h *Host) SetDataAside(ctx context.Context, r DataRestore) (asides []string
 	}
 	attempt := newAttempt()
 	before, after := r.meta()
-	said, asides, err := h.dataCommand(ctx, r, nil, "vacate", attempt, before, after)
+	phase, asides, err := h.dataCommand(ctx, r, nil, "vacate", attempt, before, after)
 	if err != nil {
 		return asides, err
 	}
-	if said == "restored" || said == "kept" {
+	if phase == "restored" || phase == "kept" {
 		return asides, nil
 	}
-	var used error
-	unused := r.Unused
+	var inUseErr error
+	checkUnused := r.Unused
 	r.Unused = func(ctx context.Context) error {
-		used = unused(ctx)
-		return used
+		inUseErr = checkUnused(ctx)
+		return inUseErr
 	}
-	_, own, err := h.finishData(ctx, r, attempt, digit(false))
-	if used != nil { // The directory is in use, so the staged empty tree has to be removed.
-		_, notForgotten := h.ForgetData(ctx, r)
-		err = errors.Join(err, notForgotten)
+	_, newAsides, err := h.finishData(ctx, r, attempt, boolDigit(false))
+	if inUseErr != nil { // The directory is in use, so the staged empty tree has to be removed.
+		_, forgetErr := h.ForgetData(ctx, r)
+		err = errors.Join(err, forgetErr)
 	}
-	return append(asides, own...), err
+	return append(asides, newAsides...), err
 }

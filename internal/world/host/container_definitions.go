@@ -12,18 +12,18 @@ import (
 // KeepStopped stores the definitions of stopped containers on the host. lines has one definition per line, in the order
 // of names. The definitions may contain passwords.
 func (h *Host) KeepStopped(ctx context.Context, names []string, lines string) error {
-	_, err := h.stopped(ctx, "keep", names, lines)
+	_, err := h.runContainerDefinitionsScript(ctx, "keep", names, lines)
 	return err
 }
 
 // Stopped returns the stored definitions of the named containers, one per line. It skips a name that has none.
 func (h *Host) Stopped(ctx context.Context, names []string) (string, error) {
-	return h.stopped(ctx, "print", names, "")
+	return h.runContainerDefinitionsScript(ctx, "print", names, "")
 }
 
 // ForgetStopped deletes the stored definitions of the named containers from the host.
 func (h *Host) ForgetStopped(ctx context.Context, names []string) error {
-	_, err := h.stopped(ctx, "forget", names, "")
+	_, err := h.runContainerDefinitionsScript(ctx, "forget", names, "")
 	return err
 }
 
@@ -32,7 +32,7 @@ func isPlainFileName(name string) bool {
 	return name != "" && name[0] != '.' && !strings.Contains(name, "/")
 }
 
-func (h *Host) stopped(ctx context.Context, action string, names []string, input string) (string, error) {
+func (h *Host) runContainerDefinitionsScript(ctx context.Context, action string, names []string, input string) (string, error) {
 	if len(names) == 0 {
 		return "", nil
 	}
@@ -43,7 +43,7 @@ func (h *Host) stopped(ctx context.Context, action string, names []string, input
 	}
 	args := append([]string{h.pool.stateDir(), action}, names...)
 	out, err := h.Output(ctx, ssh.Command{
-		Script: scripts.Stopped, Args: args, Stdin: strings.NewReader(input), Root: true,
+		Script: scripts.ManageContainerDefinitions, Args: args, Stdin: strings.NewReader(input), Root: true,
 	})
 	return out, h.refused(err)
 }

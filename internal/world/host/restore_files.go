@@ -50,7 +50,7 @@ func (h *Host) RestoreFiles(ctx context.Context, r FilesRestore) (FilesRestored,
 		Act: putback.Begin, Dir: h.pool.stateDir(), ID: r.ID, Cluster: r.Cluster, Attempt: rand.Text()[:8],
 		Place: r.Place, Volume: r.Mounted.Name, Witness: r.Mounted.Witness, Paths: r.Paths, Bytes: r.Bytes,
 	}
-	begun, err := h.putBack(ctx, r.Guard, q)
+	begun, err := h.sendFilesRestoreRequest(ctx, r.Guard, q)
 	if err != nil {
 		return begun, err
 	}
@@ -61,7 +61,7 @@ func (h *Host) RestoreFiles(ctx context.Context, r FilesRestore) (FilesRestored,
 	if err != nil {
 		q.Act = putback.Drop
 	}
-	done, endErr := h.putBack(ctx, r.Guard, q)
+	done, endErr := h.sendFilesRestoreRequest(ctx, r.Guard, q)
 	return done, cmp.Or(err, endErr)
 }
 
@@ -73,7 +73,7 @@ func (h *Host) unpackFiles(ctx context.Context, r FilesRestore, stage string) er
 		_ = w.CloseWithError(err)
 		written <- err
 	}()
-	c := h.putBackCommand(r.Guard, "unpack", stage)
+	c := h.filesRestoreCommand(r.Guard, "unpack", stage)
 	c.Stdin = archive
 	err := h.refused(h.Run(ctx, c))
 	if err == nil { // tar may stop reading before the last block of the end-of-archive marker.
@@ -90,13 +90,13 @@ func (h *Host) unpackFiles(ctx context.Context, r FilesRestore, stage string) er
 	return writeErr
 }
 
-func (h *Host) putBack(ctx context.Context, g Guard, q putback.Request) (a putback.Answer, err error) {
+func (h *Host) sendFilesRestoreRequest(ctx context.Context, g Guard, q putback.Request) (a putback.Answer, err error) {
 	helper, err := h.EnsureHelper(ctx)
 	if err != nil {
 		return a, err
 	}
 	request, _ := json.Marshal(q) // Strings and numbers always marshal.
-	c := h.putBackCommand(g, "helper", helper)
+	c := h.filesRestoreCommand(g, "helper", helper)
 	c.Stdin = bytes.NewReader(request)
 	out, err := h.Output(ctx, c)
 	if err != nil {
@@ -108,9 +108,9 @@ func (h *Host) putBack(ctx context.Context, g Guard, q putback.Request) (a putba
 	return a, err
 }
 
-func (h *Host) putBackCommand(g Guard, act, argument string) ssh.Command {
+func (h *Host) filesRestoreCommand(g Guard, act, argument string) ssh.Command {
 	return ssh.Command{
-		Script: scripts.PutBack, Root: true,
+		Script: scripts.RestoreFiles, Root: true,
 		Args: []string{h.pool.stateDir(), g.Cluster, strconv.FormatUint(g.Token, 10), g.MachineID, act, argument},
 	}
 }

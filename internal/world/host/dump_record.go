@@ -26,8 +26,8 @@ func (h *Host) DumpRecord(g Guard, id, name string) DumpRecord {
 	return DumpRecord{Host: h, Guard: g, ID: id, Name: name}
 }
 
-// DumpProgress describes how far the restore of a database from a dump has come.
-type DumpProgress struct {
+// DumpRestoreProgress describes how far the restore of a database from a dump has come.
+type DumpRestoreProgress struct {
 	// Phase is "" while the database is untouched, state.RestoreSwapping once it may have been changed, and
 	// state.RestoreDone at the end.
 	Phase state.RestorePhase
@@ -36,16 +36,16 @@ type DumpProgress struct {
 }
 
 // Progress returns how far the restore has come, according to the host's record. It changes nothing.
-func (r DumpRecord) Progress(ctx context.Context) (DumpProgress, error) {
-	return r.run(ctx, nil, "phase")
+func (r DumpRecord) Progress(ctx context.Context) (DumpRestoreProgress, error) {
+	return r.runScript(ctx, nil, "phase")
 }
 
 // Save writes a dump of the database's current data to the host. bytes is the dump's estimated size. The dump is kept
 // only once the replacement of the data is recorded.
 func (r DumpRecord) Save(ctx context.Context, dump io.Reader, bytes int64) error {
-	_, err := r.run(ctx, nil, "begin")
+	_, err := r.runScript(ctx, nil, "begin")
 	if err == nil {
-		_, err = r.run(ctx, dump, "save", strconv.FormatInt(bytes, 10))
+		_, err = r.runScript(ctx, dump, "save", strconv.FormatInt(bytes, 10))
 	}
 	return err
 }
@@ -57,35 +57,35 @@ func (r DumpRecord) Replace(ctx context.Context, isSaved bool) error {
 	if isSaved {
 		saved = "1"
 	}
-	_, err := r.run(ctx, nil, "replace", saved)
+	_, err := r.runScript(ctx, nil, "replace", saved)
 	return err
 }
 
 // Finish records that the database has loaded the whole dump.
-func (r DumpRecord) Finish(ctx context.Context) (DumpProgress, error) {
-	return r.run(ctx, nil, "finish")
+func (r DumpRecord) Finish(ctx context.Context) (DumpRestoreProgress, error) {
+	return r.runScript(ctx, nil, "finish")
 }
 
 // Forget removes the restore's record and files if the restore has not changed the database yet. Otherwise it removes
 // nothing.
-func (r DumpRecord) Forget(ctx context.Context) (DumpProgress, error) {
-	return r.run(ctx, nil, "forget")
+func (r DumpRecord) Forget(ctx context.Context) (DumpRestoreProgress, error) {
+	return r.runScript(ctx, nil, "forget")
 }
 
-func (r DumpRecord) run(ctx context.Context, stdin io.Reader, act ...string) (DumpProgress, error) {
+func (r DumpRecord) runScript(ctx context.Context, stdin io.Reader, act ...string) (DumpRestoreProgress, error) {
 	err := errors.Join(
 		checkName("restore ID", r.ID), checkName("database", r.Name), checkName("cluster", r.Guard.Cluster))
 	if err != nil {
-		return DumpProgress{}, err
+		return DumpRestoreProgress{}, err
 	}
 	var out strings.Builder
 	args := []string{
 		r.Host.pool.stateDir(), r.ID, r.Guard.Cluster, strconv.FormatUint(r.Guard.Token, 10), r.Guard.MachineID, r.Name,
 	}
-	command := ssh.Command{Script: scripts.DumpAside, Args: append(args, act...), Stdin: stdin, Stdout: &out, Root: true}
+	command := ssh.Command{Script: scripts.RecordDumpRestore, Args: append(args, act...), Stdin: stdin, Stdout: &out, Root: true}
 	if err := r.Host.Run(ctx, command); err != nil {
-		return DumpProgress{}, r.Host.refused(err)
+		return DumpRestoreProgress{}, r.Host.refused(err)
 	}
 	phase, asides := parseRestored(out.String())
-	return DumpProgress{Phase: state.RestorePhase(phase), Asides: asides}, nil
+	return DumpRestoreProgress{Phase: state.RestorePhase(phase), Asides: asides}, nil
 }

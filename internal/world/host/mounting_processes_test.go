@@ -31,7 +31,7 @@ sh
 		"a part of a share":     {"/mnt/nas/a", "11 10 0:9 / /data rw - nfs4 nas:/export/a/b rw", true},
 		"its neighbour":         {"/mnt/nas/a", "11 10 0:9 / /data rw - nfs4 nas:/export/b rw", false},
 	} {
-		got := parseMounters("Welcome\n==> places <==\n" + c.place + "\n" + onHost + c.mounts + "\n")[0]
+		got := parseMountingProcesses("Welcome\n==> places <==\n" + c.place + "\n" + onHost + c.mounts + "\n")[0]
 		if (len(got) == 1 && got[0].PID == "7" && got[0].Command == "sh") != c.isUser {
 			t.Errorf("%s: got %+v", name, got)
 		}
