@@ -62,7 +62,8 @@ func (c *giteaClient) DefaultBranch(ctx context.Context) (Branch, error) {
 
 func pullRequestFromGitea(p *gitea.PullRequest) PullRequest {
 	return PullRequest{
-		Number: p.Index, Author: valueOrZero(p.Poster).UserName, Head: valueOrZero(p.Head).Sha, Target: valueOrZero(p.Base).Ref,
+		Number: p.Index, Author: valueOrZero(p.Poster).UserName,
+		Head: valueOrZero(p.Head).Sha, Target: valueOrZero(p.Base).Ref,
 		IsOpen: p.State == gitea.StateOpen, MergeCommit: valueOrZero(p.MergedCommitID), MergedAt: valueOrZero(p.Merged),
 	}
 }
@@ -104,7 +105,8 @@ func (c *giteaClient) ChangedFiles(ctx context.Context, number int64) (changed [
 func (c *giteaClient) Approvals(ctx context.Context, number int64) (approvals []Approval, err error) {
 	reviews, err := fetchGiteaPages(func(review *gitea.PullReview) int64 { return review.ID },
 		func(page gitea.ListOptions) ([]*gitea.PullReview, *gitea.Response, error) {
-			return c.sdkWithContext(ctx).ListPullReviews(c.owner, c.repo, number, gitea.ListPullReviewsOptions{ListOptions: page})
+			options := gitea.ListPullReviewsOptions{ListOptions: page}
+			return c.sdkWithContext(ctx).ListPullReviews(c.owner, c.repo, number, options)
 		})
 	for _, review := range reviews { // The reviews are in chronological order.
 		if review.State != gitea.ReviewStateApproved && review.State != gitea.ReviewStateRequestChanges {
@@ -122,7 +124,8 @@ func (c *giteaClient) Approvals(ctx context.Context, number int64) (approvals []
 func (c *giteaClient) Comments(ctx context.Context, number int64) ([]Comment, error) {
 	comments, err := fetchGiteaPages(func(comment *gitea.Comment) int64 { return comment.ID },
 		func(page gitea.ListOptions) ([]*gitea.Comment, *gitea.Response, error) {
-			return c.sdkWithContext(ctx).ListIssueComments(c.owner, c.repo, number, gitea.ListIssueCommentOptions{ListOptions: page})
+			options := gitea.ListIssueCommentOptions{ListOptions: page}
+			return c.sdkWithContext(ctx).ListIssueComments(c.owner, c.repo, number, options)
 		})
 	return lists.Map(comments, func(comment *gitea.Comment) Comment {
 		isOwn := valueOrZero(comment.Poster).ID == giteaActionsUserID
@@ -131,7 +134,8 @@ func (c *giteaClient) Comments(ctx context.Context, number int64) ([]Comment, er
 }
 
 func (c *giteaClient) CreateComment(ctx context.Context, number int64, body string) (int64, error) {
-	comment, _, err := c.sdkWithContext(ctx).CreateIssueComment(c.owner, c.repo, number, gitea.CreateIssueCommentOption{Body: body})
+	options := gitea.CreateIssueCommentOption{Body: body}
+	comment, _, err := c.sdkWithContext(ctx).CreateIssueComment(c.owner, c.repo, number, options)
 	return valueOrZero(comment).ID, err
 }
 

@@ -121,7 +121,8 @@ func (c *gitHubClient) Comments(ctx context.Context, number int64) ([]Comment, e
 }
 
 func (c *gitHubClient) CreateComment(ctx context.Context, number int64, body string) (int64, error) {
-	comment, _, err := c.newAPIClient().Issues.CreateComment(ctx, c.owner, c.repo, int(number), &github.IssueComment{Body: &body})
+	comment, _, err := c.newAPIClient().Issues.CreateComment(
+		ctx, c.owner, c.repo, int(number), &github.IssueComment{Body: &body})
 	return comment.GetID(), err
 }
 

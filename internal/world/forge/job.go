@@ -97,7 +97,8 @@ func (e *environment) parseEvent(variable string, known map[string]Event) Event 
 func (e *environment) gitLabJob() Job {
 	job := Job{
 		Forge: GitLab, URL: e.requiredVariable("CI_API_V4_URL"), Repository: e.requiredVariable("CI_PROJECT_ID"),
-		Workspace: e.requiredVariable("CI_PROJECT_DIR"), Branch: e.getenv("CI_COMMIT_BRANCH"), Commit: e.requiredVariable("CI_COMMIT_SHA"),
+		Workspace: e.requiredVariable("CI_PROJECT_DIR"),
+		Branch:    e.getenv("CI_COMMIT_BRANCH"), Commit: e.requiredVariable("CI_COMMIT_SHA"),
 		Event: e.parseEvent("CI_PIPELINE_SOURCE", map[string]Event{
 			"merge_request_event": PullRequestEvent, "push": PushEvent, "schedule": ScheduleEvent,
 			"web": ManualEvent, "api": ManualEvent,
@@ -111,7 +112,8 @@ func (e *environment) gitLabJob() Job {
 	job.Number = number
 	// In a merged results pipeline, CI_COMMIT_SHA is a temporary merge, and this variable has the head.
 	job.Commit = cmp.Or(e.getenv("CI_MERGE_REQUEST_SOURCE_BRANCH_SHA"), job.Commit)
-	job.IsFork = e.requiredVariable("CI_MERGE_REQUEST_SOURCE_PROJECT_ID") != e.requiredVariable("CI_MERGE_REQUEST_PROJECT_ID")
+	sourceProject := e.requiredVariable("CI_MERGE_REQUEST_SOURCE_PROJECT_ID")
+	job.IsFork = sourceProject != e.requiredVariable("CI_MERGE_REQUEST_PROJECT_ID")
 	return job
 }
 
@@ -121,7 +123,8 @@ func (e *environment) actionsJob(kind Kind, urlVariable string) Job {
 		Workspace: e.requiredVariable("GITHUB_WORKSPACE"), Commit: e.requiredVariable("GITHUB_SHA"),
 		Branch: strings.TrimPrefix(e.requiredVariable("GITHUB_REF"), "refs/heads/"),
 		Event: e.parseEvent("GITHUB_EVENT_NAME", map[string]Event{
-			"pull_request": PullRequestEvent, "push": PushEvent, "schedule": ScheduleEvent, "workflow_dispatch": ManualEvent,
+			"pull_request": PullRequestEvent, "push": PushEvent, "schedule": ScheduleEvent,
+			"workflow_dispatch": ManualEvent,
 		}),
 	}
 	if job.Event != PullRequestEvent {

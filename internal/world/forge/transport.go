@@ -67,7 +67,8 @@ func (t *transport) ServerTime() time.Time { return t.serverTime }
 
 func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 	if request.URL.Host != t.allowedHost {
-		return nil, fmt.Errorf("%s redirects to %s, but the token is only sent to %s", t.forge, request.URL.Host, t.allowedHost)
+		return nil, fmt.Errorf("%s redirects to %s, but the token is only sent to %s",
+			t.forge, request.URL.Host, t.allowedHost)
 	}
 	ctx := request.Context()
 	var body []byte

@@ -112,7 +112,8 @@ func (h *Host) runSSHAccessScript(ctx context.Context, script string, a AccessOf
 
 // MakeKey creates a schedule's SSH key on the host unless it exists, and returns the public key.
 func (h *Host) MakeKey(ctx context.Context, a AccessOf) (string, error) {
-	out, err := h.runSSHAccessScript(ctx, scripts.ManageScheduleKey, a, "make", fmt.Sprintf(scheduleSSHConfigFormat, h.scheduleSSHDir(a)))
+	config := fmt.Sprintf(scheduleSSHConfigFormat, h.scheduleSSHDir(a))
+	out, err := h.runSSHAccessScript(ctx, scripts.ManageScheduleKey, a, "make", config)
 	public := publicKeyPattern.FindString(out)
 	if err == nil && public == "" {
 		err = fmt.Errorf("ssh-keygen on %s printed no public key", h.Target().Name)
@@ -138,8 +139,9 @@ func (h *Host) PutRoute(ctx context.Context, a AccessOf, r state.Route, hostKeys
 	for _, key := range hostKeys {
 		known.WriteString(r.Address + " " + key + "\n")
 	}
-	config := fmt.Sprintf(sshHostBlockFormat, h.scheduleSSHDir(a), r.Node, r.Address, r.User, r.Port, sshAliasForNode(r.Node))
-	_, err = h.runSSHAccessScript(ctx, scripts.ManageScheduleKey, a, "route", r.Node, sshAliasForNode(r.Node), config, known.String())
+	alias := sshAliasForNode(r.Node)
+	config := fmt.Sprintf(sshHostBlockFormat, h.scheduleSSHDir(a), r.Node, r.Address, r.User, r.Port, alias)
+	_, err = h.runSSHAccessScript(ctx, scripts.ManageScheduleKey, a, "route", r.Node, alias, config, known.String())
 	return err
 }
 
@@ -158,7 +160,8 @@ func (h *Host) Grant(ctx context.Context, a AccessOf, user, from, public string)
 	if _, err := netip.ParseAddr(from); err != nil || !userNamePattern.MatchString(user) {
 		return nil, fmt.Errorf("host: no key can be authorized for the user %q from %q", user, from)
 	}
-	out, err := h.runSSHAccessScript(ctx, scripts.UpdateAuthorizedKeys, a, user, state.AuthorizedLine(a.Cluster, a.Backup, from, public))
+	authorizedLine := state.AuthorizedLine(a.Cluster, a.Backup, from, public)
+	out, err := h.runSSHAccessScript(ctx, scripts.UpdateAuthorizedKeys, a, user, authorizedLine)
 	var hostKeys []string
 	for line := range strings.Lines(out) {
 		if key := publicKeyPattern.FindString(line); key != "" {
@@ -189,7 +192,9 @@ func parseSSHAccess(text string) (a state.Access) {
 			user, authorized, _ := strings.Cut(rest, " ")
 			a.Grants = append(a.Grants, state.Grant{Cluster: cluster, Backup: backup, User: user, Line: authorized})
 		case "access.key":
-			a.Keys = append(a.Keys, state.ScheduleKey{Cluster: cluster, Backup: backup, Public: publicKeyPattern.FindString(rest)})
+			a.Keys = append(a.Keys, state.ScheduleKey{
+				Cluster: cluster, Backup: backup, Public: publicKeyPattern.FindString(rest),
+			})
 		case "access.route":
 			if f := strings.Fields(value); len(f) >= 4 && len(a.Keys) > 0 {
 				port, _ := strconv.Atoi(f[3])

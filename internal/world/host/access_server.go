@@ -33,7 +33,9 @@ func ServerRoute(alias string) string { return "sftp:" + alias }
 // login, and does not keep an entry that fails. The runs then use root's own SSH configuration.
 func (h *Host) PutServerRoute(ctx context.Context, a AccessOf, l ServerLogin) error {
 	isKey := l.HostKey != "" && publicKeyPattern.FindString(l.HostKey) == l.HostKey
-	hasValidNames := serverNamePattern.MatchString(l.Alias) && serverNamePattern.MatchString(l.Host) && userNamePattern.MatchString(l.User)
+	hasValidNames := serverNamePattern.MatchString(l.Alias) &&
+		serverNamePattern.MatchString(l.Host) &&
+		userNamePattern.MatchString(l.User)
 	if !hasValidNames || !isKey {
 		return fmt.Errorf("%q at %q as %q can't be written to ssh's configuration", l.Alias, l.Host, l.User)
 	}

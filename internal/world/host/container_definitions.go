@@ -32,7 +32,9 @@ func isPlainFileName(name string) bool {
 	return name != "" && name[0] != '.' && !strings.Contains(name, "/")
 }
 
-func (h *Host) runContainerDefinitionsScript(ctx context.Context, action string, names []string, input string) (string, error) {
+func (h *Host) runContainerDefinitionsScript(
+	ctx context.Context, action string, names []string, input string,
+) (string, error) {
 	if len(names) == 0 {
 		return "", nil
 	}

@@ -129,7 +129,8 @@ func parseDatabases(text string) (found Databases, err error) {
 			p.LinkedLog = kind.HasOnlyLinkedLog(p.dataDirEntries, p.nestedMountFiles)
 			found.Servers = append(found.Servers, withHostPaths(p.LocalDatabase, p.mounts, host.mounts))
 		} else if kind, isSaver := database.SaverNamed(p.name); isSaver && p.Container != "" {
-			found.Savers = append(found.Savers, state.LocalDatabase{Kind: kind.Name, Container: p.Container})
+			saver := state.LocalDatabase{Kind: kind.Name, Container: p.Container}
+			found.Savers = append(found.Savers, saver)
 		}
 	}
 	return found, nil
@@ -158,7 +159,9 @@ func (p *serverProcess) addFact(word, value string) {
 	case "entry":
 		letters, name, _ := strings.Cut(value, " ")
 		has := func(letter string) bool { return strings.Contains(letters, letter) }
-		p.dataDirEntries[name] = database.Entry{IsFile: has("f"), IsDirectory: has("d"), IsLink: has("l"), HasEntries: has("e")}
+		p.dataDirEntries[name] = database.Entry{
+			IsFile: has("f"), IsDirectory: has("d"), IsLink: has("l"), HasEntries: has("e"),
+		}
 	}
 }
 

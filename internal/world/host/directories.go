@@ -77,7 +77,8 @@ func containerLacksFileSystem(table []mountEntry, wanted mountEntry) bool {
 	// The table of a sandboxed runtime, such as a virtual machine, does not show the container's mounts.
 	isOfContainer := slices.ContainsFunc(table, func(m mountEntry) bool { return m.mountPoint == "/etc/hostname" })
 	isWanted := func(m mountEntry) bool {
-		isMountedAgain := slices.Contains(networkFileSystems, m.fsType) && m.fsType == wanted.fsType && m.source == wanted.source
+		hasSameSource := m.fsType == wanted.fsType && m.source == wanted.source
+		isMountedAgain := slices.Contains(networkFileSystems, m.fsType) && hasSameSource
 		return m.device == wanted.device || isMountedAgain
 	}
 	if !isOfContainer || wanted.mountPoint == "" {

@@ -82,7 +82,9 @@ func (r DumpRecord) runScript(ctx context.Context, stdin io.Reader, act ...strin
 	args := []string{
 		r.Host.pool.stateDir(), r.ID, r.Guard.Cluster, strconv.FormatUint(r.Guard.Token, 10), r.Guard.MachineID, r.Name,
 	}
-	command := ssh.Command{Script: scripts.RecordDumpRestore, Args: append(args, act...), Stdin: stdin, Stdout: &out, Root: true}
+	command := ssh.Command{
+		Script: scripts.RecordDumpRestore, Args: append(args, act...), Stdin: stdin, Stdout: &out, Root: true,
+	}
 	if err := r.Host.Run(ctx, command); err != nil {
 		return DumpRestoreProgress{}, r.Host.refused(err)
 	}

@@ -57,8 +57,9 @@ func NewHelpers(helperPaths string) *Helpers {
 		build = new(debug.BuildInfo)
 	}
 	return &Helpers{
-		configuredPaths: helperPaths, runningBinary: runningExecutable(), runningPlatform: runtime.GOOS + "/" + runtime.GOARCH,
-		buildInfo: build, linkedVersion: LinkedVersion,
+		configuredPaths: helperPaths, runningBinary: runningExecutable(),
+		runningPlatform: runtime.GOOS + "/" + runtime.GOARCH,
+		buildInfo:       build, linkedVersion: LinkedVersion,
 	}
 }
 

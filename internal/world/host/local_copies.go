@@ -16,7 +16,9 @@ import (
 func (h *Host) MeasureCopies(ctx context.Context, dirs []string, limit time.Duration) []state.LocalCopy {
 	seconds := strconv.FormatFloat(limit.Seconds(), 'f', 3, 64)
 	copies := make([]state.LocalCopy, len(dirs))
-	command := ssh.Command{Script: scripts.MeasureDirectories, Args: []string{seconds}, Stdin: pathsAsInputLines(dirs), Root: true}
+	command := ssh.Command{
+		Script: scripts.MeasureDirectories, Args: []string{seconds}, Stdin: pathsAsInputLines(dirs), Root: true,
+	}
 	for _, line := range h.outputLinesIgnoringErrors(ctx, command) {
 		index, rest, _ := strings.Cut(line, " ")
 		number, ok := parseIndex(index, len(dirs))

@@ -36,7 +36,9 @@ type PathReport struct {
 // Paths returns the kind, owner, symbolic links and file system of each path. If the host does not answer for a path
 // before ctx ends, that path's Kind is empty.
 func (h *Host) Paths(ctx context.Context, paths []string) PathReport {
-	lines := h.outputLinesIgnoringErrors(ctx, ssh.Command{Script: scripts.InspectPaths, Stdin: pathsAsInputLines(paths), Root: true})
+	lines := h.outputLinesIgnoringErrors(ctx, ssh.Command{
+		Script: scripts.InspectPaths, Stdin: pathsAsInputLines(paths), Root: true,
+	})
 	return parsePaths(paths, lines)
 }
 
@@ -136,7 +138,8 @@ func nestedDataMounts(p state.LocalPath, mounts []mountEntry) (list []string) {
 			continue
 		}
 		top := mountContaining(m.mountPoint, mounts)
-		holdsData := !slices.Contains(inMemoryFileSystems, top.fsType) && !slices.Contains(fileSystemsWithoutUserData, top.fsType)
+		holdsData := !slices.Contains(inMemoryFileSystems, top.fsType) &&
+			!slices.Contains(fileSystemsWithoutUserData, top.fsType)
 		if holdsData && top.device != mountContaining(path.Dir(m.mountPoint), mounts).device {
 			list = append(list, path.Join(p.Path, below))
 		}
@@ -151,7 +154,8 @@ func (h *Host) Sizes(ctx context.Context, paths []string, limit time.Duration) m
 	sizes := map[string]int64{}
 	seconds := strconv.FormatFloat(limit.Seconds(), 'f', 3, 64)
 	input := strings.NewReader(strings.Join(paths, "\x00"))
-	for _, line := range h.outputLinesIgnoringErrors(ctx, ssh.Command{Script: script, Args: []string{seconds}, Stdin: input, Root: true}) {
+	command := ssh.Command{Script: script, Args: []string{seconds}, Stdin: input, Root: true}
+	for _, line := range h.outputLinesIgnoringErrors(ctx, command) {
 		number, path, _ := strings.Cut(line, "\t")
 		if size, err := strconv.ParseInt(number, 10, 64); err == nil {
 			sizes[path] = size
@@ -194,8 +198,9 @@ func parseMount(line string) mountEntry {
 		return mountEntry{}
 	}
 	return mountEntry{
-		device: place[2], rootInFileSystem: mountInfoUnescaper.Replace(place[3]), mountPoint: mountInfoUnescaper.Replace(place[4]),
-		fsType: system[0], source: mountInfoUnescaper.Replace(system[1]),
+		device: place[2], rootInFileSystem: mountInfoUnescaper.Replace(place[3]),
+		mountPoint: mountInfoUnescaper.Replace(place[4]),
+		fsType:     system[0], source: mountInfoUnescaper.Replace(system[1]),
 	}
 }
 

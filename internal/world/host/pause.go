@@ -36,7 +36,9 @@ func (h *Host) WhilePaused(
 	defer context.AfterFunc(ctx, release)()
 	paused := newWord("requeen-paused")
 	args := append([]string{machineID, h.knownSocket(), strconv.Itoa(int(limit.Seconds()))}, containers...)
-	s, err := h.Start(session, ssh.Command{Script: scripts.PauseContainers, Args: args, Stdin: input, Stdout: paused, Root: true})
+	s, err := h.Start(session, ssh.Command{
+		Script: scripts.PauseContainers, Args: args, Stdin: input, Stdout: paused, Root: true,
+	})
 	if err != nil {
 		return err
 	}

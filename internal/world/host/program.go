@@ -24,7 +24,9 @@ done`
 // Program returns the paths of one of the host's programs, such as sleep, and of its dynamic loader and libraries. With
 // these files, the program can run in a container of any image.
 func (h *Host) Program(ctx context.Context, name string) (state.Program, error) {
-	out, err := h.Output(ctx, ssh.Command{Script: scripts.GuardPrelude + programFilesScript, Args: []string{name}, Root: true})
+	out, err := h.Output(ctx, ssh.Command{
+		Script: scripts.GuardPrelude + programFilesScript, Args: []string{name}, Root: true,
+	})
 	if err != nil {
 		return state.Program{}, h.refused(err)
 	}

@@ -68,7 +68,8 @@ func (h *Host) BackUp(ctx context.Context, b ResticBackup, link ResticLink) (isI
 		return false, err
 	}
 	args := []string{b.MachineID, program, h.pool.stateDir(), h.Target().Name, b.Parent, b.From}
-	err = h.Run(ctx, link.attachToCommand(ssh.Command{Script: scripts.ResticBackup, Args: args, Lines: b.Lines, Root: true}))
+	command := ssh.Command{Script: scripts.ResticBackup, Args: args, Lines: b.Lines, Root: true}
+	err = h.Run(ctx, link.attachToCommand(command))
 	if exit := new(ssh.ExitError); errors.As(err, &exit) && exit.Status == resticIncompleteExitStatus {
 		return true, nil
 	}

@@ -36,7 +36,9 @@ func (h *Host) BackUpStream(ctx context.Context, s ResticStream, link ResticLink
 		io.Writer
 	}{io.MultiReader(bytes.NewReader(append(s.Order, '\n')), link.Conn), link.Conn}
 	args := []string{s.MachineID, program, h.pool.stateDir(), h.Target().Name, s.Helper, s.File}
-	command := link.attachToCommand(ssh.Command{Script: scripts.ResticBackupStream, Args: args, Lines: s.Lines, Root: true})
+	command := link.attachToCommand(ssh.Command{
+		Script: scripts.ResticBackupStream, Args: args, Lines: s.Lines, Root: true,
+	})
 	return h.refused(h.Run(ctx, command))
 }
 

@@ -107,7 +107,8 @@ func (h *Host) unpackGroup(ctx context.Context, first Unpacking, attempt string,
 // IDs of those restores. The caller must hold the host's lock through Guarded, and must have checked that no target is
 // in use.
 func (h *Host) FillTogether(ctx context.Context, all []DataRestore) ([]string, error) {
-	filled, err := h.sendFillRequest(ctx, all[0], fill.Request{Act: fill.Fill, Places: lists.Map(all, DataRestore.fillTarget)})
+	q := fill.Request{Act: fill.Fill, Places: lists.Map(all, DataRestore.fillTarget)}
+	filled, err := h.sendFillRequest(ctx, all[0], q)
 	return restoreIDs(filled), err
 }
 
@@ -123,7 +124,9 @@ func (h *Host) sendFillRequest(ctx context.Context, r DataRestore, q fill.Reques
 
 // runFillHelper sends one request to "host-helper fill", and returns the targets or copies that have completed the
 // requested stage.
-func runFillHelper[T fill.Place | fill.Copy](ctx context.Context, h *Host, g Guard, q fill.Request) (passed []T, err error) {
+func runFillHelper[T fill.Place | fill.Copy](
+	ctx context.Context, h *Host, g Guard, q fill.Request,
+) (passed []T, err error) {
 	c, err := h.fillHelperCommand(ctx, g, q)
 	if err != nil {
 		return nil, err

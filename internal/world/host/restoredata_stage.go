@@ -52,7 +52,9 @@ func (h *Host) restoreFileByFile(ctx context.Context, r DataRestore, attempt str
 
 // runStagingBuild runs the command c, which starts the helper process, and has the helper build tree as q requests. The
 // request follows any input that c already has. runStagingBuild returns how many files and bytes were written.
-func (h *Host) runStagingBuild(ctx context.Context, c ssh.Command, q staging.Request, tree *Tree) (staging.Transfer, error) {
+func (h *Host) runStagingBuild(
+	ctx context.Context, c ssh.Command, q staging.Request, tree *Tree,
+) (staging.Transfer, error) {
 	stdin, requests := io.Pipe()
 	answers, stdout := io.Pipe()
 	c.Stdin = io.MultiReader(cmp.Or(c.Stdin, io.MultiReader()), stdin)

@@ -215,7 +215,8 @@ func (h *Host) engineAPIRequest(ctx context.Context, service, method, path, body
 	defer func() { _ = response.Body.Close() }()
 	answer, err := io.ReadAll(response.Body)
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the engine answered %s to %s: %s", response.Status, path, strings.TrimSpace(string(answer)))
+		return nil, fmt.Errorf("the engine answered %s to %s: %s",
+			response.Status, path, strings.TrimSpace(string(answer)))
 	}
 	return answer, err
 }

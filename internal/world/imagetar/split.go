@@ -142,7 +142,8 @@ func (c *parsedArchive) selectManifestEntry(entries []listed[entry], id string, 
 	for _, e := range entries {
 		config := path.Clean(e.parsed.Config)
 		isOfImage := image.files[config] || c.filesByName[config].digest == id
-		if !isOfImage || slices.ContainsFunc(e.parsed.Layers, func(name string) bool { return !c.hasFileContent(path.Clean(name)) }) {
+		isMissing := func(name string) bool { return !c.hasFileContent(path.Clean(name)) }
+		if !isOfImage || slices.ContainsFunc(e.parsed.Layers, isMissing) {
 			continue
 		}
 		for _, name := range append(e.parsed.Layers, config) {

@@ -29,7 +29,9 @@ const (
 
 // observeDataDirectories returns the identity of each data directory on a host, for state.Storage.Directories. It lists
 // a directory's files only if the directory may have replaced a recorded one.
-func (l *look) observeDataDirectories(ctx context.Context, m machine, s *state.State, h *state.Host) (list []state.LocalDirectory) {
+func (l *look) observeDataDirectories(
+	ctx context.Context, m machine, s *state.State, h *state.Host,
+) (list []state.LocalDirectory) {
 	wanted := applications.DataDirectories(s.Swarm, h)
 	report := l.identifyDirectories(ctx, m, wanted)
 	for _, d := range wanted {
@@ -63,7 +65,9 @@ func mayHaveStartedBeforeMount(d applications.DataDirectory) bool {
 
 // identifyDirectories asks the host for the identities of the wanted directories, and for the tasks whose mounts of
 // them are out of date. It retries once if the answer is incomplete.
-func (l *look) identifyDirectories(ctx context.Context, m machine, wanted []applications.DataDirectory) host.DirectoryReport {
+func (l *look) identifyDirectories(
+	ctx context.Context, m machine, wanted []applications.DataDirectory,
+) host.DirectoryReport {
 	var paths []string
 	var mounts []host.ContainerPath
 	for _, d := range wanted {

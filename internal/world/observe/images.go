@@ -15,7 +15,9 @@ const registryTimeout = 15 * time.Second
 
 // lookUpIncompleteImagesInRegistries asks the registries for the images that are in use and that the engine can't save
 // because they are incomplete. It stores each answer in the image's InRegistry field.
-func lookUpIncompleteImagesInRegistries(ctx context.Context, m machine, e engineAPI, swarm *state.Swarm, storage *state.Storage) {
+func lookUpIncompleteImagesInRegistries(
+	ctx context.Context, m machine, e engineAPI, swarm *state.Swarm, storage *state.Storage,
+) {
 	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
 	defer cancel()
 	var images []*state.LocalImage

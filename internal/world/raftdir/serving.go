@@ -26,7 +26,8 @@ func revertStuckUpdates(all *api.StoreSnapshot) (reverted []*api.Service) {
 		byService[t.ServiceID] = append(byService[t.ServiceID], t)
 	}
 	for _, s := range all.Services {
-		if serving := newestRunningTaskOfOldSpec(s, byService[s.ID]); serving != nil && secretsAndConfigsExist(all, serving) {
+		serving := newestRunningTaskOfOldSpec(s, byService[s.ID])
+		if serving != nil && secretsAndConfigsExist(all, serving) {
 			revertToTaskSpec(s, serving, byService[s.ID])
 			reverted = append(reverted, s)
 		}

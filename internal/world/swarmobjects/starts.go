@@ -31,7 +31,9 @@ func StartsOn(s *swarm.Service, tasks []swarm.Task, nodeID string, now time.Time
 		}
 		switch {
 		case isMeantToRun(newest):
-			current := state.Starts{Attempt: newest.ID, IsRunning: isUp(newest), Failures: recentFailureLifetimes(s, history)}
+			current := state.Starts{
+				Attempt: newest.ID, IsRunning: isUp(newest), Failures: recentFailureLifetimes(s, history),
+			}
 			if current.IsRunning {
 				current.Uptime = now.Sub(newest.UpdatedAt)
 			}
