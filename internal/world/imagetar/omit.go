@@ -12,8 +12,9 @@ type Skipper interface {
 	Skip(bytes int64) error
 }
 
-// minOmittedLayerBytes is the minimum size in bytes of a layer that Omit may drop. Small layers, such as the empty
-// layer, recur on top of different parent layers, and Docker's classic image store then needs their files again.
+// minOmittedLayerBytes is the minimum size in bytes of a layer that may be dropped from an archive. Small layers, such
+// as the empty layer, recur on top of different parent layers, and Docker's classic image store then needs their files
+// again.
 const minOmittedLayerBytes = 256 << 10
 
 // isContentAddressed reports whether a file's name is derived from its content, so that the name means the same bytes
@@ -22,7 +23,7 @@ var isContentAddressed = regexp.MustCompile(`^(blobs/sha256/[0-9a-f]{64}|[0-9a-f
 
 // Omit copies an image archive without the layers whose file names are in loaded, and returns the names of the large
 // layers that it has copied. An engine does not look for a layer that it already has, and rejects the copy if any other
-// layer is missing. Omit completes the copy only after it has read the archive to its end, because a reader may report
+// layer is missing. The copy is completed only after the archive has been read to its end, because a reader may report
 // corruption only there.
 func Omit(to io.Writer, archive io.Reader, loaded map[string]bool) (copied []string, _ error) {
 	in, out := tar.NewReader(archive), tar.NewWriter(to)
