@@ -125,7 +125,8 @@ func (c *parsedArchive) selectUnlistedManifest(id string, image *imageSelection)
 			continue
 		}
 		if c.isManifestOf(d, id) {
-			element := fmt.Appendf(nil, `{"mediaType":%q,"digest":%q,"size":%d}`, ociManifestMediaType, d.Digest, len(m.jsonContent))
+			element := fmt.Appendf(nil, `{"mediaType":%q,"digest":%q,"size":%d}`,
+				ociManifestMediaType, d.Digest, len(m.jsonContent))
 			image.indexManifests = append(image.indexManifests, element)
 			c.addReachableFiles(name, image.files)
 			return
