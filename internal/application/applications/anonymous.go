@@ -10,42 +10,49 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// hasSeveralTasks reports whether no single named volume could stand for the anonymous volumes of a service.
+// hasSeveralTasks reports whether a service has more than one task, so that no single named volume could replace its
+// anonymous volumes.
 func hasSeveralTasks(a *state.Application) bool {
-	return a.Replicas > 1 || a.Mode == state.ModeGlobal && len(a.Tasks) > 1
+	return a.Replicas > 1 || (a.Mode == state.ModeGlobal && len(a.Tasks) > 1)
 }
 
-// hasOwnAnonymous reports whether a mount of a task's container is the one anonymous volume that its service has
-// at that path. A spec may also name a volume that looks like an anonymous one.
+// hasOwnAnonymous reports whether a mount of a task's container is the only anonymous volume that the service has at
+// that path. It is false for a volume that the service's spec names, even if the name looks anonymous.
 func (f *finder) hasOwnAnonymous(c *state.LocalContainer, m state.DataMount) bool {
 	a := f.services[c.Service]
-	if a == nil || a.IsJob() || hasSeveralTasks(a) || a.MountsVolume(m.Source) {
+	if a == nil || a.IsJob() {
+		return false
+	}
+	if hasSeveralTasks(a) || a.MountsVolume(m.Source) {
 		return false
 	}
 	at := slices.IndexFunc(a.Tasks, func(t state.PlannedTask) bool { return t.Running || len(a.Tasks) == 1 })
 	return at >= 0 && strings.HasSuffix(c.Name, "."+a.Tasks[at].ID)
 }
 
-// idleOwner returns the service whose anonymous volume a backup lists with data, while it is to run and does not.
-// It returns nil otherwise.
+// idleOwner returns the service that owns a non-empty anonymous volume in a backup, if that service should be running
+// but has no running task. Otherwise it returns nil.
 func (f *finder) idleOwner(d state.BackupData) *state.Application {
 	v, isOfService := d.ServiceVolume()
 	a := f.services[v.Service]
-	if !isOfService || d.Empty() || a == nil || a.Ran() || a.MountsVolume(v.Named()) {
+	if !isOfService || d.Empty() || a == nil {
+		return nil
+	}
+	if a.Ran() || a.MountsVolume(v.Named()) {
 		return nil
 	}
 	if !a.IsToRun() {
 		return nil
 	}
 	for _, s := range f.sources {
-		if s.Owner == v.String() { // a task that is starting has one
+		if s.Owner == v.String() { // A task that is still starting already has its anonymous volume.
 			return nil
 		}
 	}
 	return a
 }
 
-// perTask returns the anonymous volumes of services with several tasks, which no backup takes.
+// perTask returns the writable anonymous volumes of services with several tasks. No backup includes such volumes.
 func (f *finder) perTask() (list []state.ServiceVolume) {
 	for i := range f.Nodes {
 		storage := f.Nodes[i].storage()
@@ -67,12 +74,14 @@ func (f *finder) perTask() (list []state.ServiceVolume) {
 	return list
 }
 
-// Uncovered returns the IDs of the anonymous volumes of services with several tasks, sorted, without those that a
-// block excludes.
+// Uncovered returns the sorted IDs of the anonymous volumes that can't be backed up because their service has several
+// tasks. It omits volumes that a backup block excludes.
 func (inv *Inventory) Uncovered() (ids []string) {
 	for _, v := range inv.perTask {
 		id := state.DataVolume + "." + state.SourceName(v.String(), "")
-		isExcluded := func(b schema.Backup) bool { return b.Applications != nil && state.NamedBy(b.Applications.Exclude, id) }
+		isExcluded := func(b schema.Backup) bool {
+			return b.Applications != nil && state.NamedBy(b.Applications.Exclude, id)
+		}
 		if !slices.ContainsFunc(inv.config.Backups, isExcluded) {
 			ids = append(ids, id)
 		}
@@ -81,8 +90,10 @@ func (inv *Inventory) Uncovered() (ids []string) {
 	return ids
 }
 
-// UncoveredWords returns a sentence and its remedy for the IDs that Uncovered returns.
+// UncoveredWords returns the warning and its remedy for the volume IDs that Inventory.Uncovered returns.
 func UncoveredWords(ids []string) (text, remedy string) {
-	return "No backup holds " + words.Few(ids, 8) + ": the service has several tasks, and each has an anonymous volume of its own.",
-		"If the files matter, mount a named volume at that path. " + state.DisposableAdvice(ids...)
+	text = "No backup holds " + words.Few(ids, 8) +
+		": the service has several tasks, and each has an anonymous volume of its own."
+	remedy = "If the files matter, mount a named volume at that path. " + state.DisposableAdvice(ids...)
+	return text, remedy
 }

@@ -12,8 +12,9 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// TakenBy returns the sources that a block's applications block takes, none where it has no such block.
-// A directory takes along what lies in it, except for nested sources.
+// TakenBy returns the discovered sources that a backup block includes through its applications block, or nil if it has
+// no applications block. A source inside an included directory is merged into that directory, unless it needs a copy of
+// its own.
 func (inv *Inventory) TakenBy(block schema.Backup) (list []Source) {
 	if block.Applications == nil {
 		return nil
@@ -29,7 +30,8 @@ func (inv *Inventory) TakenBy(block schema.Backup) (list []Source) {
 		}
 	}
 	list = resolveNesting(list)
-	for _, d := range block.Data { // its own copy is the one to come back
+	// A declared directory is left out of the discovered directory around it, because a restore uses its own copy.
+	for _, d := range block.Data {
 		if !d.Found && d.Kind == schema.DataDirectory {
 			left = append(left, Source{Kind: state.DataDirectory, Node: d.Node, Subject: d.Path})
 		}
@@ -42,19 +44,29 @@ func (inv *Inventory) TakenBy(block schema.Backup) (list []Source) {
 	return list
 }
 
-// Holds reports whether the archive of a directory has another path in it. Links and other file systems
-// lead out of an archive.
+// Holds reports whether the archive of the directory s contains the path of inner. An archive does not extend through
+// symbolic links or into other file systems.
 func (s Source) Holds(inner Source) bool {
-	if s.Kind != state.DataDirectory || inner.Kind != state.DataDirectory || !state.Within(inner.Subject, s.Subject) {
+	if s.Kind != state.DataDirectory || inner.Kind != state.DataDirectory {
 		return false
 	}
-	samePlace := s.Node == inner.Node || s.Shared && s.server == inner.server
+	if !state.Within(inner.Subject, s.Subject) {
+		return false
+	}
+	isOnSameShare := s.Shared && s.server == inner.server
+	if s.Node != inner.Node && !isOnSameShare {
+		return false
+	}
+	if s.mount != inner.mount {
+		return false
+	}
 	hasNoLink := strings.TrimPrefix(inner.Subject, s.Subject) == strings.TrimPrefix(inner.real, s.real)
-	areUnknown := s.real == "" && inner.real == ""
-	return samePlace && s.mount == inner.mount && (hasNoLink || areUnknown)
+	areRealPathsUnknown := s.real == "" && inner.real == ""
+	return hasNoLink || areRealPathsUnknown
 }
 
-// DeclaredIn returns the volume or directory block that names the same data, nil where there is none.
+// DeclaredIn returns the volume or directory block of a backup block that explicitly covers the source's data, or nil
+// if there is none.
 func (s Source) DeclaredIn(block schema.Backup) *schema.Data {
 	if at := slices.IndexFunc(block.Data, s.isDeclaredBy); at >= 0 {
 		return &block.Data[at]
@@ -66,45 +78,61 @@ func (s Source) isDeclaredBy(d schema.Data) bool {
 	switch {
 	case d.Kind == schema.DataDatabase:
 		return false
-	case d.Found || s.Kind == state.DataImage || d.Node != s.Node && !s.Shared:
+	case d.Found || s.Kind == state.DataImage:
+		return false
+	case d.Node != s.Node && !s.Shared:
 		return false
 	case d.Kind == schema.DataVolume:
 		return s.Kind == state.DataVolume && d.Volume == s.Subject
 	case s.Kind == state.DataVolume:
 		return s.device == d.Path
+	case s.Subject == d.Path:
+		return true
+	case !state.Within(s.Subject, d.Path) || len(d.Exclude) > 0:
+		return false
 	}
-	// What is mounted inside a directory is not in its archive.
+	// A directory's archive contains neither the file systems mounted inside it nor the targets of links that leave it.
 	isOnOtherDisk := s.mount != d.Path && state.Within(s.mount, d.Path)
-	leadsOut := s.real != "" && s.real != s.Subject && !state.Within(s.real, d.Path)
-	return s.Subject == d.Path || state.Within(s.Subject, d.Path) && !isOnOtherDisk && !leadsOut && len(d.Exclude) == 0
+	linksOutside := s.real != "" && s.real != s.Subject && !state.Within(s.real, d.Path)
+	return !isOnOtherDisk && !linksOutside
 }
 
-// IsLeftOut reports whether a source is not to be backed up: by a label, by the block, or because it is
-// a repository. a may be nil.
+// IsLeftOut reports whether a source is deliberately not backed up: because of a label, because of the applications
+// block a, or because it lies in a backup repository. A nil block has the default settings.
 func (inv *Inventory) IsLeftOut(s Source, a *schema.Applications) bool {
 	if a == nil {
 		a = &schema.Applications{Images: schema.ImagesLocal}
 	}
+	isContainerIncluded := func(name string) bool { return TakesContainer(a, name, s.Node) }
 	switch {
-	case s.Labelled || state.NamedBy(a.Exclude, s.ID()) || state.NamedBy(a.Exclude, s.onNode()):
+	case s.Labelled:
 		return true
-	case s.isAccessory && !slices.ContainsFunc(s.Containers, func(name string) bool { return TakesContainer(a, name, s.Node) }):
+	case state.NamedBy(a.Exclude, s.ID()) || state.NamedBy(a.Exclude, s.onNode()):
+		return true
+	case s.isAccessory && !slices.ContainsFunc(s.Containers, isContainerIncluded):
 		return true
 	case s.Kind == state.DataImage:
-		return s.OnlyInRegistry || a.Images == schema.ImagesNone || a.Images == schema.ImagesLocal && s.Served
+		if s.OnlyInRegistry || a.Images == schema.ImagesNone {
+			return true
+		}
+		return a.Images == schema.ImagesLocal && s.Served
+	case s.directory() == "":
+		return false
 	}
-	return s.directory() != "" && slices.ContainsFunc(inv.excludedPaths(a, s.Node), func(dir string) bool { return state.Within(s.directory(), dir) })
+	containsSource := func(dir string) bool { return state.Within(s.directory(), dir) }
+	return slices.ContainsFunc(inv.excludedPaths(a, s.Node), containsSource)
 }
 
-// TakesContainer reports whether a block stores a container outside the swarm.
+// TakesContainer reports whether an applications block backs up the standalone container with this name on this node.
 func TakesContainer(a *schema.Applications, name, node string) bool {
 	return !a.NoContainers && !state.NamedBy(a.Exclude, state.ContainerID(name, node))
 }
 
-// onNode returns the source's ID with its node, whether or not its name has that.
+// onNode returns the source's ID in the form KIND.NAME@NODE, even if the source's name does not include its node.
 func (s Source) onNode() string { return s.Kind + "." + s.plainName() + "@" + s.Node }
 
-// directory returns the path of the host that a source stands for, "" for none.
+// directory returns the host path of a directory source, or of a volume that binds a host directory. It returns "" for
+// any other source.
 func (s Source) directory() string {
 	if s.Kind == state.DataDirectory {
 		return s.Subject
@@ -112,13 +140,14 @@ func (s Source) directory() string {
 	return s.device
 }
 
-// excludedPaths returns the directories of a node that are left out with all in them: those that exclude
-// names without a wildcard, and repositories.
+// excludedPaths returns the directories on a node that are excluded together with their contents: the file://
+// repositories, and the directories that the block's exclude list names without a wildcard.
 func (inv *Inventory) excludedPaths(a *schema.Applications, node string) []string {
 	return append(RepositoryPaths(inv.config), namedPaths(a.Exclude, node)...)
 }
 
-// namedPaths returns the directories of a node that patterns of sources name without a wildcard.
+// namedPaths returns the directories on a node that source patterns, such as "directory./srv/data@node1", name without
+// a wildcard.
 func namedPaths(patterns []string, node string) (paths []string) {
 	for _, pattern := range patterns {
 		name, isPath := strings.CutPrefix(pattern, state.DataDirectory+".")
@@ -130,7 +159,7 @@ func namedPaths(patterns []string, node string) (paths []string) {
 	return paths
 }
 
-// RepositoryPaths returns the directories of the file:// repositories.
+// RepositoryPaths returns the directories of the configuration's file:// repositories.
 func RepositoryPaths(cfg *schema.Config) (paths []string) {
 	for _, r := range cfg.Repositories {
 		if u, err := url.Parse(r.URL); err == nil && u.Scheme == "file" && path.IsAbs(u.Path) {
@@ -142,8 +171,9 @@ func RepositoryPaths(cfg *schema.Config) (paths []string) {
 
 var wildcards = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
 
-// leftOutOf returns patterns for what lies in a directory and is left out by its own name, or is nested.
-// What only a label leaves out stays in: the directory is another application's.
+// leftOutOf returns exclude patterns for the paths below the source s that are excluded by name, or that are backed up
+// as separate sources. A path that only a label excludes stays in the copy, because the enclosing directory belongs to
+// another application.
 func (inv *Inventory) leftOutOf(s Source, a *schema.Applications, left []Source) (patterns []string) {
 	paths := slices.Concat(inv.excludedPaths(a, s.Node), s.nested)
 	for _, o := range left {
@@ -159,12 +189,13 @@ func (inv *Inventory) leftOutOf(s Source, a *schema.Applications, left []Source)
 	return patterns
 }
 
-// Listed returns the found sources of the newest backup of each block, whether it holds them or not.
+// Listed returns the automatically discovered sources that the newest backup of each block lists, including those whose
+// data the backup lacks.
 func Listed(cluster string, repositories []state.Repository) []state.BackupData {
 	return slices.DeleteFunc(NewestData(cluster, repositories), func(d state.BackupData) bool { return !d.Found })
 }
 
-// NewestData returns all sources of the newest backup of each block.
+// NewestData returns all sources that the newest backup of each backup block lists, ordered by block name.
 func NewestData(cluster string, repositories []state.Repository) (list []state.BackupData) {
 	newest := NewestBackups(cluster, repositories)
 	for _, block := range slices.Sorted(maps.Keys(newest)) {
@@ -173,14 +204,17 @@ func NewestData(cluster string, repositories []state.Repository) (list []state.B
 	return list
 }
 
-// NewestBackups returns the newest backup of each block, by the block's name.
+// NewestBackups returns the newest valid, regular backup of each of a cluster's backup blocks, keyed by block name.
 func NewestBackups(cluster string, repositories []state.Repository) map[string]*state.Backup {
 	newest := map[string]*state.Backup{}
 	for _, r := range repositories {
 		for i := range r.Backups {
 			b := &r.Backups[i]
 			isRegular := b.Problem == nil && b.Kind == state.KindRegular && b.Cluster == cluster
-			if isRegular && (newest[b.Backup] == nil || b.TakenAt.After(newest[b.Backup].TakenAt)) {
+			if !isRegular {
+				continue
+			}
+			if newest[b.Backup] == nil || b.TakenAt.After(newest[b.Backup].TakenAt) {
 				newest[b.Backup] = b
 			}
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// volumes finds the volumes of a node that a service names or a container mounts.
+// volumes adds a source for each volume on a node that a service's spec names or a container mounts.
 func (f *finder) volumes(n *Node) {
 	storage := n.storage()
 	use := func(v *state.LocalVolume, u user) {
@@ -20,7 +20,10 @@ func (f *finder) volumes(n *Node) {
 			return
 		}
 		s := f.source(sourceKey{kind: state.DataVolume, node: n.Name, subject: v.Name})
-		s.Shared, s.Bytes, s.Labelled, s.device = v.Shared, v.Bytes, v.Excluded, v.Device
+		s.Shared = v.Shared
+		s.Bytes = v.Bytes
+		s.Labelled = v.Excluded
+		s.device = v.Device
 		s.shrinkLabels.own = v.MayShrink
 		s.Unreadable = n.holdsEngine(v.Device)
 		if p := storage.Path(v.Device); p != nil {
@@ -64,7 +67,8 @@ func (f *finder) volumes(n *Node) {
 			case m.AnonymousAt != "":
 				if f.hasOwnAnonymous(c, m) {
 					owned(m, c.Service, f.containerUser(c))
-				} else if a := f.services[c.Service]; a != nil && a.MountsVolume(m.Source) { // as after a move that was given up
+				} else if a := f.services[c.Service]; a != nil && a.MountsVolume(m.Source) {
+					// The spec names an anonymous volume, as it does after an abandoned move.
 					mounted(m, f.containerUser(c))
 				}
 			case !f.isOfOneTask(c, m):
@@ -72,11 +76,14 @@ func (f *finder) volumes(n *Node) {
 			}
 		}
 	}
-	f.absentContainers(n, state.DataVolume, func(name string, u user) { mounted(state.DataMount{Type: state.MountVolume, Source: name}, u) })
+	f.absentContainers(n, state.DataVolume, func(name string, u user) {
+		mounted(state.DataMount{Type: state.MountVolume, Source: name}, u)
+	})
 }
 
-// absentContainers calls use for the sources that the newest backups list with containers outside the swarm
-// which a node does not have now, as after docker compose down. No later container gets their anonymous volumes.
+// absentContainers calls use for each source of the given kind that, according to the newest backups, belongs to a
+// standalone container that the node no longer has, as after `docker compose down`. It skips anonymous volumes, because
+// no later container would get them.
 func (f *finder) absentContainers(n *Node, kind string, use func(subject string, u user)) {
 	for i := range f.Listed {
 		d := &f.Listed[i]
@@ -94,12 +101,14 @@ func (f *finder) absentContainers(n *Node, kind string, use func(subject string,
 	}
 }
 
-// isPerTask reports whether each task gets a source of its own, which no later task sees.
+// isPerTask reports whether a mount's source is a template that gives each task its own volume or directory, which no
+// later task sees.
 func isPerTask(m state.DataMount) bool {
 	return strings.Contains(m.Source, ".Task.ID") || strings.Contains(m.Source, ".Task.Name")
 }
 
-// isOfOneTask is isPerTask for the mount of a container. That includes an ended task's mount which its service no longer has.
+// isOfOneTask reports whether a mount of a task's container belongs to that task alone. That is true if it comes from a
+// per-task template, or if the task has ended and its service no longer has the mount.
 func (f *finder) isOfOneTask(c *state.LocalContainer, m state.DataMount) bool {
 	a := f.services[c.Service]
 	if a == nil {
@@ -120,17 +129,18 @@ func (n *Node) dataRoot() string {
 	return n.Host.Engine.DataRoot
 }
 
-// holdsEngine says why a directory above the engine's data root is not read, "" for any other. A restore
-// would move the engine's files aside.
+// holdsEngine returns the reason why a directory that contains Docker's data root is not backed up, or "" for any other
+// directory. Restoring such a directory would move Docker's own files aside.
 func (n *Node) holdsEngine(dir string) string {
 	if dir == "" || !state.Within(n.dataRoot(), dir) {
 		return ""
 	}
-	return "it holds the engine's own directory " + n.dataRoot() + ", so give the data in it directory blocks and exclude it"
+	return "it holds the engine's own directory " + n.dataRoot() +
+		", so give the data in it directory blocks and exclude it"
 }
 
-// volumeIn returns the name of the volume that a mount leads to on the node, "" for none. A bind mount
-// may name a volume's directory.
+// volumeIn returns the name of the volume that a mount uses on this node, or "" if it uses none. A bind mount uses a
+// volume if its source lies in the volume's directory.
 func (n *Node) volumeIn(m state.DataMount) string {
 	if m.Type == state.MountVolume {
 		return state.FillNode(m.Source, n.ID, n.Hostname)
@@ -143,14 +153,14 @@ func (n *Node) volumeIn(m state.DataMount) string {
 	return name
 }
 
-// bind is a path that a user mounts on one node.
+// bind is a host path on one node, together with the service or container that bind-mounts it.
 type bind struct {
 	path string
 	user user
 }
 
-// binds returns the paths that may hold data on a node. A service with no task on any node may have them
-// on each one that it can run on.
+// binds returns the bind-mounted host paths on a node that may hold application data. A service without a task on any
+// node contributes its paths on every node where it could run.
 func (f *finder) binds(n *Node) (list []bind) {
 	add := func(source string, u user) {
 		if path.IsAbs(source) && !state.IsTemplate(source) && IsData(source, n.dataRoot()) {
@@ -193,8 +203,8 @@ func (f *finder) binds(n *Node) (list []bind) {
 	return list
 }
 
-// tasksOn returns the tasks of a service on a node. If it has none anywhere, a checked node that fulfils
-// its constraints stands for the first.
+// tasksOn returns a service's tasks on a node. If the service has no task on any node, it returns a placeholder for the
+// first task, provided that the node was observed and satisfies the service's constraints.
 func (f *finder) tasksOn(a *state.Application, n *Node) []state.PlannedTask {
 	placed := slices.DeleteFunc(slices.Clone(a.Tasks), func(t state.PlannedTask) bool { return t.NodeID == "" })
 	if len(placed) > 0 || n.storage() == nil {
@@ -207,8 +217,8 @@ func (f *finder) tasksOn(a *state.Application, n *Node) []state.PlannedTask {
 	return []state.PlannedTask{{Slot: 1, NodeID: n.ID}}
 }
 
-// PathsToCheck returns the paths of which a host has to say what they are, sorted: those that its
-// services and containers mount, those that the newest backups list, and those that have a home. swarm may be nil.
+// PathsToCheck returns the sorted paths that must be inspected on a host: those that services and containers mount,
+// those that the newest backups list, and those recorded as the home of a service's data. swarm may be nil.
 func PathsToCheck(swarm *state.Swarm, h *state.Host, listed []state.BackupData) []string {
 	if swarm == nil {
 		swarm = &state.Swarm{}
@@ -225,7 +235,8 @@ func PathsToCheck(swarm *state.Swarm, h *state.Host, listed []state.BackupData) 
 		}
 	}
 	for _, d := range listed {
-		if paths = with(paths, d.RealPath()); d.Kind == state.DataDirectory && d.Found {
+		paths = with(paths, d.RealPath())
+		if d.Kind == state.DataDirectory && d.Found {
 			paths = with(paths, state.SourceSubject(d.Name))
 		}
 		if d.Dump == nil {
@@ -240,9 +251,12 @@ func PathsToCheck(swarm *state.Swarm, h *state.Host, listed []state.BackupData) 
 	return paths
 }
 
-// paths finds the bind-mounted files and directories of a node, and the other file systems below them.
+// paths adds a source for each bind-mounted file and directory on a node, and for each other file system that is
+// mounted below them.
 func (f *finder) paths(n *Node) {
-	nested := lists.Filter(n.storage().Paths, func(p state.LocalPath) bool { return p.Nested || f.unmountedLayout(n, p) != nil })
+	nested := lists.Filter(n.storage().Paths, func(p state.LocalPath) bool {
+		return p.Nested || f.unmountedLayout(n, p) != nil
+	})
 	for _, b := range slices.Concat(f.binds(n), f.formerBinds(n)) {
 		f.path(n, b)
 		for _, p := range nested {
@@ -250,14 +264,17 @@ func (f *finder) paths(n *Node) {
 				continue
 			}
 			if s := f.path(n, bind{p.Path, b.user}); s != nil && !p.Nested {
-				s.listedLayout, s.mount = f.unmountedLayout(n, p), p.Real // so the directory around it does not stand for it
-				s.Unreadable = "its file system is not mounted on " + n.Name + ", so mount it, or remove or exclude the directory if it is empty"
+				s.listedLayout = f.unmountedLayout(n, p)
+				s.mount = p.Real // This keeps the enclosing directory's copy from counting as a backup of the path.
+				s.Unreadable = "its file system is not mounted on " + n.Name +
+					", so mount it, or remove or exclude the directory if it is empty"
 			}
 		}
 	}
 }
 
-// path adds the source at a path, and returns it; nil where the path holds no data.
+// path adds the source for one bind-mounted path, and returns it. It returns nil if the path is missing, is a special
+// file or leads to no application data.
 func (f *finder) path(n *Node, b bind) *Source {
 	p := n.storage().Path(b.path)
 	if p == nil {
@@ -270,24 +287,30 @@ func (f *finder) path(n *Node, b bind) *Source {
 	s := f.source(sourceKey{kind: state.DataDirectory, node: n.Name, subject: b.path})
 	s.File = p.Kind == state.PathFile
 	s.locate(n, p)
-	if s.Unreadable = cmp.Or(n.holdsEngine(b.path), n.holdsEngine(p.Real)); p.Kind == "" {
+	s.Unreadable = cmp.Or(n.holdsEngine(b.path), n.holdsEngine(p.Real))
+	if p.Kind == "" {
 		s.Unreadable = n.Name + " gives no answer for that path"
 	}
 	s.usedBy(b.user)
 	return s
 }
 
-// unchecked lists what the services' specs say of a node whose host was not checked.
+// unchecked adds, as unreadable, the sources that the services' specs imply for a node whose host was not observed.
 func (f *finder) unchecked(n *Node) {
 	add := func(kind, subject string, shared bool, u user) {
 		s := f.source(sourceKey{kind: kind, node: n.Name, subject: subject})
-		s.Shared, s.Unreadable, s.Unconnected = shared, n.Name+" was not checked", !n.Connected
+		s.Shared = shared
+		s.Unreadable = n.Name + " was not checked"
+		s.Unconnected = !n.Connected
 		s.usedBy(u)
 	}
 	for i := range f.Swarm.Applications {
 		a := &f.Swarm.Applications[i]
 		for _, m := range a.Mounts {
-			if m.Type != state.MountVolume || isPerTask(m) || m.Device != "" && !IsData(m.Device, "") {
+			if m.Type != state.MountVolume || isPerTask(m) {
+				continue
+			}
+			if m.Device != "" && !IsData(m.Device, "") {
 				continue
 			}
 			for _, t := range f.tasksOn(a, n) {
@@ -302,30 +325,42 @@ func (f *finder) unchecked(n *Node) {
 	}
 }
 
-// carryOver keeps a source of the newest backups listed while its node can't be checked, or while a service
-// needs it and no node has it. Backups then say that they lack it, and its last copy stays.
+// carryOver adds, as unreadable, each source of the newest backups whose node can't be observed, or that a service
+// needs although no node has it. New backups then report the source as missing, and retention keeps its last copy.
 func (f *finder) carryOver() {
-	// A copy that lies unused on another node does not stand for the one that is lost.
+	// An unused copy on another node does not replace a source that was lost.
 	anywhere, inUse := map[sourceKey]bool{}, map[sourceKey]bool{}
 	for key, s := range f.sources {
 		key = sourceKey{kind: key.kind, subject: key.subject}
-		anywhere[key], inUse[key] = true, inUse[key] || s.inUse || s.Shared || s.Kind == state.DataImage
+		anywhere[key] = true
+		if s.inUse || s.Shared || s.Kind == state.DataImage {
+			inUse[key] = true
+		}
 	}
 	for _, d := range slices.DeleteFunc(slices.Clone(f.Listed), IsHostsOwn) {
 		subject := d.Subject()
 		if d.Image != nil {
 			subject = d.Image.Reference
 		}
-		key, n := sourceKey{kind: d.Kind, node: d.Node, subject: subject}, f.node(d.Node)
-		onAnyNode, users := sourceKey{kind: d.Kind, subject: subject}, f.needing(d.Kind, subject)
-		isThere := f.sources[key] != nil || inUse[onAnyNode] || n == nil && anywhere[onAnyNode]
-		isUnchecked, idle := n != nil && n.Connected && n.storage() == nil, f.idleOwner(d)
+		key := sourceKey{kind: d.Kind, node: d.Node, subject: subject}
+		onAnyNode := sourceKey{kind: d.Kind, subject: subject}
+		n := f.node(d.Node)
+		users := f.needing(d.Kind, subject)
+		idle := f.idleOwner(d)
+		isOnAnotherNode := inUse[onAnyNode] || (n == nil && anywhere[onAnyNode])
+		isThere := f.sources[key] != nil || isOnAnotherNode
+		isUnchecked := n != nil && n.Connected && n.storage() == nil
+		isMissedByContainers := len(d.Containers) > 0 && !isThere
 		switch {
-		case isUnchecked && (d.Kind != state.DataImage || len(d.Containers) > 0 && !isThere):
+		case isUnchecked && (d.Kind != state.DataImage || isMissedByContainers):
 			s := f.source(key)
-			s.Unreadable, s.File, s.Shared, s.wanted = d.Node+" was not checked", d.File, d.Shared, true
+			s.Unreadable = d.Node + " was not checked"
+			s.File = d.File
+			s.Shared = d.Shared
+			s.wanted = true
 			s.listedLayout = d.Layout
-			if s.Containers = d.Containers; d.Anonymous != "" {
+			s.Containers = d.Containers
+			if d.Anonymous != "" {
 				s.Owner = state.SourceSubject(d.Name)
 			}
 			if v, isOfService := d.ServiceVolume(); isOfService {
@@ -333,16 +368,19 @@ func (f *finder) carryOver() {
 			}
 		case idle != nil && !isThere:
 			s := f.source(key)
-			s.Unreadable, s.Owner = "its service has no running task", state.SourceSubject(d.Name)
+			s.Unreadable = "its service has no running task"
+			s.Owner = state.SourceSubject(d.Name)
 			s.usedBy(serviceUser(idle))
 		case isThere || len(users) == 0:
 		default:
 			s := f.source(key)
-			switch s.Unreadable = "no node that was checked has it any more"; {
+			switch {
 			case isUnchecked:
 				s.Unreadable = d.Node + " was not checked"
 			case anywhere[onAnyNode]:
 				s.Unreadable = d.Node + " does not have it any more"
+			default:
+				s.Unreadable = "no node that was checked has it any more"
 			}
 			for _, a := range users {
 				s.usedBy(serviceUser(a))
@@ -352,19 +390,23 @@ func (f *finder) carryOver() {
 	}
 }
 
-// needing returns the services that are to run, and can't without a source.
+// needing returns the services that should be running and whose specs name the given volume, path or image. It skips
+// jobs and services that are scaled to zero.
 func (f *finder) needing(kind, subject string) (list []*state.Application) {
 	for i := range f.Swarm.Applications {
 		a := &f.Swarm.Applications[i]
-		isStopped := a.IsJob() || a.Mode == state.ModeReplicated && a.Replicas == 0
-		if !isStopped && names(a, kind, subject) {
+		isScaledToZero := a.Mode == state.ModeReplicated && a.Replicas == 0
+		if a.IsJob() || isScaledToZero {
+			continue
+		}
+		if names(a, kind, subject) {
 			list = append(list, a)
 		}
 	}
 	return list
 }
 
-// names reports whether a service's spec has a source literally.
+// names reports whether a service's spec names the given volume, path or image literally, without a template.
 func names(a *state.Application, kind, subject string) bool {
 	if kind == state.DataImage {
 		return a.Image == subject

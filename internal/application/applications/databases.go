@@ -7,7 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// databases adds the servers of a node to the sources that hold their files. It returns those that no source holds.
+// databases records each database server on a node in the sources that hold its files. It returns the servers whose
+// files are in no source, except for caches and for those that a label excludes.
 func (f *finder) databases(n *Node) (homeless []state.Database) {
 	storage := n.storage()
 	for _, server := range storage.Databases {
@@ -22,7 +23,8 @@ func (f *finder) databases(n *Node) (homeless []state.Database) {
 		}
 		for _, s := range f.sources {
 			if s.Node == n.Name && server.In(s.place(storage)) != "" {
-				s.Databases, isHeld = append(s.Databases, db), true
+				s.Databases = append(s.Databases, db)
+				isHeld = true
 			}
 		}
 		if !isHeld && !server.IsCache() && !f.containerUser(c).labelled {
@@ -32,7 +34,7 @@ func (f *finder) databases(n *Node) (homeless []state.Database) {
 	return homeless
 }
 
-// place returns the directory of the host that has a source's files.
+// place returns the host directory that contains the source's files.
 func (s *Source) place(storage *state.Storage) string {
 	if s.Kind == state.DataVolume {
 		return cmp.Or(s.device, storage.Volume(s.Subject).Mountpoint)
@@ -40,8 +42,8 @@ func (s *Source) place(storage *state.Storage) string {
 	return cmp.Or(s.real, s.Subject)
 }
 
-// knownDatabases adds what the newest backup has learnt: the methods that work, and the SQLite files. To find those
-// takes a walk through the source.
+// knownDatabases adds what the newest backups found out about each source's databases: the copy methods that work, and
+// the SQLite files. Finding SQLite files again would take a walk through the whole source.
 func (f *finder) knownDatabases() {
 	for _, d := range f.Listed {
 		s := f.sources[sourceKey{kind: d.Kind, node: d.Node, subject: d.Subject()}]

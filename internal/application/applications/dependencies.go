@@ -8,16 +8,18 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// Workload is a service or a container outside the swarm. Env and Args may hold passwords: never store or print them.
+// Workload describes a Swarm service or standalone container for finding its dependencies. Env and Args may hold
+// passwords, so they must never be stored or printed.
 type Workload struct {
 	Application string
-	// Names are its name and aliases on each network. The key of a node's own network must include the node.
+	// Names maps each network to the workload's name and aliases on it. The key of a node-local network must include
+	// the node.
 	Names     map[string][]string
 	Env, Args []string
 }
 
-// Dependencies returns, for each application, the other applications that its variables and arguments name as hosts
-// on a common network. The result holds only names of applications, sorted.
+// Dependencies maps each application to the other applications whose host names appear in its environment or arguments,
+// and with which it shares a network. The result contains only sorted application names, and so no secrets.
 func Dependencies(all []Workload) map[string][]string {
 	type address struct{ network, host string }
 	owners := map[address][]string{}
@@ -38,7 +40,8 @@ func Dependencies(all []Workload) map[string][]string {
 			for network := range w.Names {
 				found = append(found, owners[address{network, strings.TrimSuffix(host, ".")}]...)
 			}
-			if len(found) > 0 && !slices.Contains(found, w.Application) { // many stacks have a "db", and each means its own
+			// Many stacks have a service "db", and each stack means its own.
+			if len(found) > 0 && !slices.Contains(found, w.Application) {
 				uses[w.Application] = lists.Set(append(found, uses[w.Application]...))
 			}
 		}
@@ -46,7 +49,8 @@ func Dependencies(all []Workload) map[string][]string {
 	return uses
 }
 
-// Required returns the other applications that some applications depend on, directly or not, sorted.
+// Required returns, sorted, the other applications on which the named applications depend, directly or indirectly. uses
+// is a result of Dependencies.
 func Required(uses map[string][]string, names ...string) []string {
 	all := slices.Clone(names)
 	for i := 0; i < len(all); i++ {
@@ -57,7 +61,8 @@ func Required(uses map[string][]string, names ...string) []string {
 
 var (
 	login = regexp.MustCompile(`[^\s/=,"':]*(:[^\s/]*)?@`)
-	// A name alone is no host: in POSTGRES_USER=shop it is a user.
+	// hostForms match the positions in which a word is a host name. A name alone is not enough: in POSTGRES_USER=shop it
+	// is a user.
 	hostForms = []*regexp.Regexp{
 		regexp.MustCompile(`(?://|@?tcp\(|@)([\w.:,-]+/?)`),
 		regexp.MustCompile(`([\w.-]+:\d+\b|\btasks\.[\w.-]+)`),
@@ -65,7 +70,7 @@ var (
 	}
 )
 
-// hostsIn returns the words of a variable or a command line that stand where a host does, in lower case.
+// hostsIn returns, in lower case, the words of an environment variable or command line that appear to be host names.
 func hostsIn(text string) (hosts []string) {
 	text = login.ReplaceAllString(strings.ToLower(text), "@")
 	for _, form := range hostForms {

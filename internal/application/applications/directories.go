@@ -10,22 +10,26 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// DataDirectory is the directory that a host has for a volume or a writable bind mount of a service.
+// DataDirectory is the directory on one host that backs a service's volume or writable bind mount.
 type DataDirectory struct {
-	ID string // such as volume.pgdata
-	// Path has only the path itself if the engine manages the directory.
+	ID string // ID is the source's ID, such as "volume.pgdata".
+	// Path holds what was observed about the directory. For a volume that Docker manages, only Path.Path is set.
 	Path state.LocalPath
-	// Tasks are the running containers of services that mount the directory.
+	// Tasks are the running service containers that mount the directory.
 	Tasks []state.LocalContainer
 }
 
-// DataDirectories returns a host's directories, sorted by ID. The host's paths have been observed.
+// DataDirectories returns the directories on a host that back the services' volumes and writable bind mounts, sorted by
+// ID. The host's paths must have been observed.
 func DataDirectories(swarm *state.Swarm, h *state.Host) []DataDirectory {
 	n := &Node{ID: h.NodeID(), Hostname: h.Hostname, Host: h}
 	found := map[string]DataDirectory{}
 	for _, a := range swarm.Applications {
 		for _, m := range a.Mounts {
-			if a.IsJob() || m.Shared || isPerTask(m) || m.Type == state.MountBind && m.ReadOnly {
+			if a.IsJob() || m.Shared || isPerTask(m) {
+				continue
+			}
+			if m.Type == state.MountBind && m.ReadOnly {
 				continue
 			}
 			for subject, at := range n.directoriesOf(m) {
@@ -37,12 +41,13 @@ func DataDirectories(swarm *state.Swarm, h *state.Host) []DataDirectory {
 	return slices.SortedFunc(maps.Values(found), func(a, b DataDirectory) int { return strings.Compare(a.ID, b.ID) })
 }
 
-// directoriesOf returns the directories that a mount stands for in any task, by the volume's name or the path.
+// directoriesOf returns the node's directories that a mount resolves to in any task, keyed by volume name or bind path.
 func (n *Node) directoriesOf(m state.DataMount) map[string]state.LocalPath {
 	found := map[string]state.LocalPath{}
 	addPath := func(subject, name string) {
 		p := cmp.Or(n.storage().Path(name), &state.LocalPath{})
-		if isDirectory := p.Kind == state.PathDirectory || p.Kind == state.PathEmpty; isDirectory && IsData(name, n.dataRoot()) {
+		isDirectory := p.Kind == state.PathDirectory || p.Kind == state.PathEmpty
+		if isDirectory && IsData(name, n.dataRoot()) {
 			found[subject] = *p
 		}
 	}

@@ -1,6 +1,6 @@
-// Package applications finds what services and containers use: named volumes, bind-mounted files and
-// directories, and images. It names each source, and decides which of them a backup block takes.
+// Package applications discovers the volumes, bind-mounted files and directories, and images that services and
+// containers use. It gives each of these backup sources a name, and decides which of them a backup block includes.
 //
-// It is pure: it reads an observation and a configuration, and contacts nothing. It must never report
-// that a node has nothing because it could not be checked.
+// The package does no I/O: it reads only an observation and a configuration. It must never treat a node that could not
+// be observed as a node without sources.
 package applications

@@ -7,10 +7,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Home is a node on which a service's volume or directory is live.
+// Home names a node that holds the current data of a service's volume or directory.
 type Home struct {
 	Service, Kind, Subject, Node string
-	// IsGone reports that its host is lost. Another host may have the node's name by now.
+	// IsGone reports that the node's host was lost. Another host may have taken the node's name since.
 	IsGone bool
 }
 
@@ -18,23 +18,30 @@ func (f *finder) homesOf(kind, subject string) []Home {
 	return lists.Filter(f.Homes, func(h Home) bool { return h.Kind == kind && h.Subject == subject })
 }
 
-// markHomes marks the copies that are at their home, and those that are not. An empty one that nothing uses is no source.
+// markHomes marks each source as being on its home, the node that holds its current data, or as left behind on another
+// node. It drops a left-behind copy that nothing uses if the copy is empty or was not observed.
 func (f *finder) markHomes() {
 	for key, s := range f.sources {
 		homes := f.homesOf(s.Kind, s.Subject)
-		if len(homes) == 0 || s.Shared && !s.inUse { // a share in use may be another copy than a local home
+		if len(homes) == 0 {
+			continue
+		}
+		if s.Shared && !s.inUse { // A share that is in use is not skipped: it may be another copy than a local home.
 			continue
 		}
 		n := f.node(s.Node)
 		isObserved := n != nil && n.storage() != nil && s.Unreadable == ""
-		s.isAtHome = slices.ContainsFunc(homes, func(h Home) bool { return h.Node == s.Node && (!h.IsGone || !isObserved) })
+		s.isAtHome = slices.ContainsFunc(homes, func(h Home) bool {
+			return h.Node == s.Node && (!h.IsGone || !isObserved)
+		})
 		isUserWithoutHome := func(name string) bool {
 			a := f.services[name]
 			hasHome := slices.ContainsFunc(homes, func(h Home) bool { return h.Service == name })
 			if n == nil || a == nil || hasHome {
 				return false
 			}
-			if a.IsJob() || a.Finished { // it counts where it has run, unless a service has strayed there too
+			// A job counts on the nodes where it has run, unless a misplaced service uses the same copy.
+			if a.IsJob() || a.Finished {
 				isOfJob := func(c state.LocalContainer) bool { return c.Service == name }
 				return isObserved && !s.inUse && slices.ContainsFunc(n.storage().Containers, isOfJob)
 			}
@@ -49,21 +56,31 @@ func (f *finder) markHomes() {
 }
 
 func (n *Node) hasNoFiles(s *Source) bool {
-	measured, path := n.storage().Copy(s.Kind+"."+state.SourceName(s.Subject, "")), n.storage().Path(s.Subject)
-	return measured != nil && measured.IsEmpty || path != nil && path.Kind == state.PathEmpty
+	measured := n.storage().Copy(s.Kind + "." + state.SourceName(s.Subject, ""))
+	if measured != nil && measured.IsEmpty {
+		return true
+	}
+	path := n.storage().Path(s.Subject)
+	return path != nil && path.Kind == state.PathEmpty
 }
 
-// missingHomes keeps the data of a home listed that no longer has them, or is lost. Backups then say that they lack them, their
-// last copy stays, and no other copy gets their name.
+// missingHomes adds an unreadable source for backed-up data whose home node is lost or no longer has them. New backups
+// then report the data as missing, retention keeps their last copy, and no copy on another node takes over their name.
 func (f *finder) missingHomes() {
 	for _, h := range f.Homes {
 		own := f.sources[sourceKey{kind: h.Kind, node: h.Node, subject: h.Subject}]
-		isListed := slices.ContainsFunc(f.Listed, func(d state.BackupData) bool { return d.Kind == h.Kind && d.Subject() == h.Subject && !d.IsLeftBehind })
-		if own != nil && !own.IsLeftBehind || !isListed {
+		if own != nil && !own.IsLeftBehind {
+			continue
+		}
+		isListed := slices.ContainsFunc(f.Listed, func(d state.BackupData) bool {
+			return d.Kind == h.Kind && d.Subject() == h.Subject && !d.IsLeftBehind
+		})
+		if !isListed {
 			continue
 		}
 		s := f.source(sourceKey{kind: h.Kind, node: h.Node, subject: h.Subject, variant: "home"})
-		s.isAtHome, s.Unreadable = true, "its home, "+h.Node+", does not have it any more"
+		s.isAtHome = true
+		s.Unreadable = "its home, " + h.Node + ", does not have it any more"
 		if h.IsGone {
 			s.Unreadable = "its home, " + h.Node + ", is lost"
 		}
@@ -71,8 +88,8 @@ func (f *finder) missingHomes() {
 	}
 }
 
-// formerBinds returns the directories that backups have stored from a node which is not their home. These copies stay
-// sources after Docker has removed the last container that mounted them.
+// formerBinds returns the directories that the newest backups read from this node, although their current data are on
+// another node. Such copies remain sources after Docker has removed the last container that mounted them.
 func (f *finder) formerBinds(n *Node) (list []bind) {
 	for _, d := range f.Listed {
 		isLocalDirectory := d.Kind == state.DataDirectory && d.Node == n.Name && !d.Shared

@@ -11,18 +11,22 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// images finds the images of each service: those that its tasks run, and the one that a new task would start
-// from, unless a former release serves in its place. It also finds those of containers outside the swarm. Nodes may have different images under one tag, and each is a source then.
+// images adds a source for each image that a service or standalone container uses. For a service, these are the images
+// of its running tasks, and the image that a new task would start from, unless a paused update leaves an earlier
+// version running. If nodes have different images under one tag, each image is a separate source.
 func (f *finder) images() {
 	read := map[sourceKey]*Source{}
 	use := func(reference string, n *Node, image *state.LocalImage, u user) {
 		key := sourceKey{kind: state.DataImage, subject: reference, variant: image.ID}
 		if read[key] == nil {
 			s := f.source(sourceKey{kind: state.DataImage, node: n.Name, subject: reference, variant: image.ID})
-			s.ImageID, s.Bytes, s.Served = image.ID, image.Bytes, f.isServed(reference, n, image)
+			s.ImageID = image.ID
+			s.Bytes = image.Bytes
+			s.Served = f.isServed(reference, n, image)
 			if image.Incomplete && f.storedImage(image.ID) == nil {
 				s.OnlyInRegistry = image.InRegistry
-				s.Unreadable = "Docker lacks a layer to save it, and no registry has confirmed that it has the image, so build it again or fetch the layer, with --user NAME before a private image: " + s.FetchCommand()
+				s.Unreadable = "Docker lacks a layer to save it, and no registry has confirmed that it has the image, " +
+					"so build it again or fetch the layer, with --user NAME before a private image: " + s.FetchCommand()
 			}
 			read[key] = s
 		}
@@ -35,17 +39,21 @@ func (f *finder) images() {
 			continue
 		}
 		for _, c := range n.storage().Containers {
-			if image := n.storage().Resolve(c.ImageID); c.IsStandalone() && image != nil {
-				use(c.Image, n, image, f.maker(&c))
-			} else if held := f.storedImage(c.ImageID); c.IsStandalone() && held != nil && n.storage().Resolve(held.Reference) != nil {
-				// Its tag was built again. The backup takes the image over, under the ID that the container shows now.
-				use(c.Image, n, &state.LocalImage{ID: c.ImageID}, f.maker(&c))
+			if c.IsStandalone() {
+				if image := n.storage().Resolve(c.ImageID); image != nil {
+					use(c.Image, n, image, f.maker(&c))
+				} else if held := f.storedImage(c.ImageID); held != nil && n.storage().Resolve(held.Reference) != nil {
+					// The tag was rebuilt. The new backup reuses the stored image, under the ID that the container shows.
+					use(c.Image, n, &state.LocalImage{ID: c.ImageID}, f.maker(&c))
+				}
 			}
 			if a := f.services[c.Service]; a != nil && c.Running {
 				reference := a.ImageIn(c)
 				if image := imageOf(reference, c, n.storage()); image != nil {
 					use(reference, n, image, serviceUser(a))
-					running[a.Name] = running[a.Name] || reference == a.Image || a.IsUpdatePaused()
+					if reference == a.Image || a.IsUpdatePaused() {
+						running[a.Name] = true
+					}
 				}
 			}
 		}
@@ -61,12 +69,15 @@ func (f *finder) images() {
 	}
 }
 
-// storedImage returns the image with an ID in the newest backups, or nil.
+// storedImage returns the image with the given ID that the newest backups contain, or nil if they have none.
 func (f *finder) storedImage(id string) *state.BackupImage {
-	return lists.Find(f.Listed, func(d state.BackupData) bool { return d.Image != nil && !d.Missing && d.Image.ID == id }).Image
+	return lists.Find(f.Listed, func(d state.BackupData) bool {
+		return d.Image != nil && !d.Missing && d.Image.ID == id
+	}).Image
 }
 
-// FetchCommand returns the command that completes an image in containerd's store. docker pull skips unpacked layers.
+// FetchCommand returns the ctr command that downloads the missing layers of an image into containerd's store. `docker
+// pull` can't do that, because it skips layers that are already unpacked.
 func (s Source) FetchCommand() string {
 	tag, _ := state.SplitImage(s.Subject)
 	name := state.ImageRepository(tag)
@@ -79,12 +90,13 @@ func (s Source) FetchCommand() string {
 	return "ctr -n moby content fetch " + name + "@" + s.ImageID
 }
 
-// imageOf returns the image that a task's container runs, nil where that was not made from the reference, as while
-// it is being replaced. An engine shows an ID in place of a tag that has moved on.
+// imageOf returns the image that a task's container runs. It returns nil if the container was not created from
+// reference, as happens during an update. Docker shows an image ID in place of a tag that now points to another image.
 func imageOf(reference string, c state.LocalContainer, storage *state.Storage) *state.LocalImage {
 	if state.IsPinned(reference) {
 		_, digest := state.SplitImage(reference)
-		return cmp.Or(storage.Resolve(reference), storage.Resolve(digest)) // containerd's store lists no digest without a name
+		// containerd's store does not list the digest of an image without a name, so the digest is also tried as an ID.
+		return cmp.Or(storage.Resolve(reference), storage.Resolve(digest))
 	}
 	wanted, _ := state.SplitImage(reference)
 	tag, _ := state.SplitImage(c.Image)
@@ -97,20 +109,22 @@ func imageOf(reference string, c state.LocalContainer, storage *state.Storage) *
 	return storage.Resolve(reference)
 }
 
-// isServed reports whether a registry outside the swarm is known to have an image. A digest is the
-// evidence: in the service's spec, or on an engine that records one only for what it has pulled or pushed.
-// containerd's store has one for every image.
+// isServed reports whether a registry outside the swarm is known to have an image. The evidence is a digest, either in
+// the service's spec or in Docker's classic image store, which records digests only for pulled or pushed images.
+// containerd's store is no evidence, because it has a digest for every image.
 func (f *finder) isServed(reference string, n *Node, image *state.LocalImage) bool {
 	tag, digest := state.SplitImage(reference)
 	repository := state.ImageRepository(tag)
-	wasPulled := !n.Host.Engine.ContainerdImages && slices.ContainsFunc(image.Digests, func(d string) bool { return strings.HasPrefix(d, repository+"@") })
+	isRepositoryDigest := func(d string) bool { return strings.HasPrefix(d, repository+"@") }
+	wasPulled := !n.Host.Engine.ContainerdImages && slices.ContainsFunc(image.Digests, isRepositoryDigest)
 	return (digest != "" || wasPulled) && f.isOutside(registryOf(repository))
 }
 
-// registryOf returns the host of the registry in an image's name, without its port.
+// registryOf returns the registry host in an image's name, without its port. The default is "docker.io".
 func registryOf(repository string) string {
 	first, _, hasPath := strings.Cut(repository, "/")
-	if !hasPath || !strings.ContainsAny(first, ".:") && first != "localhost" {
+	looksLikeHost := strings.ContainsAny(first, ".:") || first == "localhost"
+	if !hasPath || !looksLikeHost {
 		return "docker.io"
 	}
 	if host, _, err := net.SplitHostPort(first); err == nil {
@@ -119,34 +133,43 @@ func registryOf(repository string) string {
 	return first
 }
 
-// hostedRegistries are services that no swarm of a user runs.
+// hostedRegistries are the domains of public registry services, which can't be running in a user's swarm.
 var hostedRegistries = []string{
 	"docker.io", "ghcr.io", "quay.io", "gcr.io", "pkg.dev", "amazonaws.com", "public.ecr.aws", "azurecr.io",
-	"mcr.microsoft.com", "registry.gitlab.com", "registry.k8s.io", "lscr.io", "docker.elastic.co", "registry.digitalocean.com",
+	"mcr.microsoft.com", "registry.gitlab.com", "registry.k8s.io", "lscr.io", "docker.elastic.co",
+	"registry.digitalocean.com",
 }
 
-// isOutside reports whether a registry survives the loss of the swarm. A name may lead anywhere, so in a
-// swarm that runs a registry only the hosted ones count.
+// isOutside reports whether a registry would survive the loss of the swarm. Any host name might resolve to the swarm
+// itself, so if the swarm runs a registry, only the public registry services count.
 func (f *finder) isOutside(host string) bool {
-	if slices.ContainsFunc(hostedRegistries, func(h string) bool { return host == h || strings.HasSuffix(host, "."+h) }) {
+	isInDomain := func(domain string) bool { return host == domain || strings.HasSuffix(host, "."+domain) }
+	if slices.ContainsFunc(hostedRegistries, isInDomain) {
 		return true
 	}
 	short, _, _ := strings.Cut(host, ".")
-	isNode := slices.ContainsFunc(f.Nodes, func(n Node) bool { return host == n.Address || host == n.Hostname || short == n.Hostname })
+	isNode := slices.ContainsFunc(f.Nodes, func(n Node) bool {
+		return host == n.Address || host == n.Hostname || short == n.Hostname
+	})
 	isLoopback := host == "localhost" || strings.HasSuffix(host, ".localhost") || net.ParseIP(host).IsLoopback()
 	return !isNode && !isLoopback && !f.runsRegistry()
 }
 
-// registryPrograms are in the names of images that serve images.
-var registryPrograms = []string{"registry", "distribution", "harbor", "zot", "gitea", "forgejo", "gitlab", "nexus", "artifactory", "quay"}
+// registryPrograms are words whose presence in an image's name suggests that the image runs a container registry.
+var registryPrograms = []string{
+	"registry", "distribution", "harbor", "zot", "gitea", "forgejo", "gitlab", "nexus", "artifactory", "quay",
+}
 
 func (f *finder) runsRegistry() bool {
 	serves := func(reference string) bool {
 		name := path.Base(state.ImageRepository(reference))
 		return slices.ContainsFunc(registryPrograms, func(program string) bool { return strings.Contains(name, program) })
 	}
-	return slices.ContainsFunc(f.Swarm.Applications, func(a state.Application) bool { return serves(a.Image) }) ||
-		slices.ContainsFunc(f.Nodes, func(n Node) bool {
-			return n.storage() != nil && slices.ContainsFunc(n.storage().Containers, func(c state.LocalContainer) bool { return serves(c.Image) })
-		})
+	if slices.ContainsFunc(f.Swarm.Applications, func(a state.Application) bool { return serves(a.Image) }) {
+		return true
+	}
+	isRegistryContainer := func(c state.LocalContainer) bool { return serves(c.Image) }
+	return slices.ContainsFunc(f.Nodes, func(n Node) bool {
+		return n.storage() != nil && slices.ContainsFunc(n.storage().Containers, isRegistryContainer)
+	})
 }

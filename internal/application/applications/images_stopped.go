@@ -6,8 +6,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// prunedImages keeps the images of the newest backups listed that no node has any more, while a stopped service or
-// a container still names them. A backup takes such an image over from the one before.
+// prunedImages adds a source for each image in the newest backups that no node has any more, but that a stopped service
+// or a container still refers to. A new backup reuses such an image from the previous backup.
 func (f *finder) prunedImages() {
 	isFound := map[string]bool{}
 	for key := range f.sources {
@@ -24,7 +24,9 @@ func (f *finder) prunedImages() {
 		}
 		isFound[d.Image.Reference] = true
 		s := f.source(sourceKey{kind: state.DataImage, node: d.Node, subject: d.Image.Reference, variant: d.Image.ID})
-		s.ImageID, s.Bytes, s.IsPruned = d.Image.ID, d.Bytes, true
+		s.ImageID = d.Image.ID
+		s.Bytes = d.Bytes
+		s.IsPruned = true
 		if n == nil || n.storage() == nil {
 			s.Unreadable = d.Node + " was not checked"
 		}
@@ -34,7 +36,8 @@ func (f *finder) prunedImages() {
 	}
 }
 
-// namers returns the services that name an image, and the containers of a node that were made from it. n may be nil.
+// namers returns the services that refer to a backed-up image, and the standalone containers on n that were created
+// from the image if n no longer has it. n may be nil.
 func (f *finder) namers(image *state.BackupImage, n *Node) (list []user) {
 	runsIt := func(t state.PlannedTask) bool { return t.Image == image.Reference }
 	for i := range f.Swarm.Applications {
@@ -53,13 +56,16 @@ func (f *finder) namers(image *state.BackupImage, n *Node) (list []user) {
 	return list
 }
 
-// TakenOver returns a pruned image as a block has it whose newest backup is given, and whether the block lists it at all.
-// newest may be nil. Where that backup lacks the image, the next one says so too, and retention keeps the last copy.
+// TakenOver returns a pruned image as the next backup of a block will see it, and reports whether the block's newest
+// backup lists the image. newest may be nil. If that backup lacks the image's data, the source is marked unreadable, so
+// that the next backup reports it missing too and retention keeps the last copy.
 func (s Source) TakenOver(newest *state.Backup) (_ Source, isListed bool) {
 	if newest == nil {
 		return s, false
 	}
-	at := slices.IndexFunc(newest.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.Reference == s.Subject })
+	at := slices.IndexFunc(newest.Data, func(d state.BackupData) bool {
+		return d.Image != nil && d.Image.Reference == s.Subject
+	})
 	if at >= 0 && newest.Data[at].Missing {
 		s.Unreadable = "no node that was checked has it any more"
 	}

@@ -11,18 +11,19 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Node is a node of the swarm, or a declared one.
+// Node is a node that is in the swarm, declared in the configuration, or both.
 type Node struct {
-	Name     string // in the configuration, or the hostname of one that is not declared
-	ID       string // in the swarm, "" where it has none
+	Name     string // Name is the name in the configuration, or the hostname of an undeclared node.
+	ID       string // ID is the Swarm node ID, or "" if the node is not in the swarm.
 	Hostname string
 	Address  string
-	// Connected reports that the configuration says how to reach its host.
+	// Connected reports that the configuration defines a connection to the node's host.
 	Connected bool
-	Host      *state.Host // nil where it is not declared
+	Host      *state.Host // Host is what was observed on the host, or nil for an undeclared node.
 }
 
-// storage returns what the node keeps, nil where that was not checked.
+// storage returns the volumes, paths, images and containers that were observed on the node, or nil if they were not
+// observed.
 func (n *Node) storage() *state.Storage {
 	if n.Host == nil {
 		return nil
@@ -30,77 +31,98 @@ func (n *Node) storage() *state.Storage {
 	return n.Host.Storage
 }
 
-// Input is all that sources are found in.
+// Input holds the configuration and observations in which Find looks for sources.
 type Input struct {
 	Config *schema.Config
 	Swarm  *state.Swarm
 	Nodes  []Node
-	// Listed are the found sources of the newest backups. They stay listed while nobody can tell
-	// that they are not needed any more.
+	// Listed are the automatically discovered sources of the newest backups. Each stays in the inventory until it is
+	// known to be no longer needed.
 	Listed []state.BackupData
 	Homes  []Home
 }
 
-// Source is a volume, a file, a directory or an image that applications use.
+// Source is a volume, file, directory or image that applications use, and that a backup may include.
 type Source struct {
-	Kind    string // state.DataVolume, state.DataDirectory or state.DataImage
-	Name    string // unique in its kind, see state.SourceName
-	Subject string // the volume's name, the path, or the image's reference
-	Node    string // where it is read
-	File    bool   // the path is a single file
-	Shared  bool   // it lies on a server, and stands for its copies on all nodes
-	Bytes   int64  // 0 where it was not measured
-	// Services and Containers use it; the containers are outside the swarm.
+	Kind    string // Kind is state.DataVolume, state.DataDirectory or state.DataImage.
+	Name    string // Name is unique among the sources of one kind. state.SourceName defines its form.
+	Subject string // Subject is the volume's name, the host path or the image's reference.
+	Node    string // Node names the node from which a backup reads the source.
+	File    bool   // File reports that the path is a single file.
+	Shared  bool   // Shared reports that the source is on network storage, so one Source covers all nodes.
+	Bytes   int64  // Bytes is the source's size, or 0 if it was not measured.
+	// Services and Containers name the Swarm services and the standalone containers that use the source.
 	Services, Containers []string
-	// Labelled reports that it, or everything that uses it, has state.BackupLabel with the value false.
+	// Labelled reports that a label excludes the source from backups: state.BackupLabel is false on the source itself,
+	// or on all its users.
 	Labelled bool
-	// Unreadable is why it can't be read now, as a clause; "" where it can.
+	// Unreadable is a clause that explains why the source can't be read now. It is "" for a readable source.
 	Unreadable string
-	// Unconnected reports that it is on a node that the configuration gives no way to.
+	// Unconnected reports that the configuration defines no connection to the source's node.
 	Unconnected bool
-	// ExcludeFiles are the patterns of files that a block leaves out of it.
+	// ExcludeFiles are the patterns of the files that a backup block leaves out of the source's copy.
 	ExcludeFiles []string
 
-	// Databases are those that run on it, with the method that their next copy will probably have.
+	// Databases are the databases whose files are in the source, each with the method that its next copy will probably
+	// use.
 	Databases []state.Database
 
-	// Owner is CONTAINER:PATH or SERVICE:PATH of an anonymous volume, whose Subject is the engine's name for it.
+	// Owner is CONTAINER:PATH or SERVICE:PATH for an anonymous volume, whose Subject is the name that Docker generated.
+	// It is "" for any other source.
 	Owner string
 
 	ImageID string
 	// Served reports that a registry outside the swarm is known to have the image.
 	Served bool
-	// OnlyInRegistry reports that the engine can't save the image, no backup holds it, and its registry serves it.
+	// OnlyInRegistry reports that Docker can't save the image and no backup contains it, but its registry has it.
 	OnlyInRegistry bool
-	// IsPruned reports that only backups have the image.
+	// IsPruned reports that no node has the image any more, so that it exists only in backups.
 	IsPruned bool
-	// IsLeftBehind reports that it is a copy of a service's data on a node that is not their home.
+	// IsLeftBehind reports that the source is a copy of a service's data on a node other than the data's home, which is
+	// the node that holds the current data.
 	IsLeftBehind bool
 
-	isAtHome     bool
-	inUse        bool         // a running container mounts it
-	wanted       bool         // something uses it that is not labelled
-	isAccessory  bool         // it is stored only to make containers outside the swarm again
-	device       string       // the directory behind a volume with the option o=bind
-	real         string       // a path without links
-	mount        string       // the mount point of a path's file system
-	server       string       // the share that a path lies on
-	isNested     bool         // it is another file system below a bind mount
-	links        []state.Link // lead to real
-	owner, mode  string       // of a path
-	sharers      []string     // the nodes that use it on its share
-	writers      []string     // the users that may write to it on its share
-	nested       []string     // see state.Layout
-	outer        string       // see state.Layout
-	parents      []state.Parent
-	listedLayout *state.Layout // in the newest backup, of one that can't be read
+	// isAtHome reports that the source is on the node that holds the current data.
+	isAtHome bool
+	// inUse reports that a running container mounts the source.
+	inUse bool
+	// wanted reports that the source has a user that no label excludes from backups.
+	wanted bool
+	// isAccessory reports that the source is needed only to recreate standalone containers, as a Compose file is.
+	isAccessory bool
+	// device is the host directory behind a volume with the option o=bind.
+	device string
+	// real is the source's path with symbolic links resolved.
+	real string
+	// mount is the mount point of the file system that contains the source's path.
+	mount string
+	// server identifies the network share that contains the source's path. It is "" for a local path.
+	server string
+	// isNested reports that the source is a separate file system that is mounted below a bind-mounted directory.
+	isNested bool
+	// links are the symbolic links that lead from the source's path to its resolved path.
+	links []state.Link
+	// owner and mode are the UID:GID and the octal permissions of the source's path.
+	owner, mode string
+	// sharers are the nodes that use the source on its network share.
+	sharers []string
+	// writers are the services and containers that may write to the source. They are set only for a network share.
+	writers []string
+	// nested are the paths below this directory that are backed up as separate sources.
+	nested []string
+	// outer is the path of the enclosing directory whose copy leaves this source out.
+	outer string
+	// parents are the directories above the resolved path that root does not own.
+	parents []state.Parent
+	// listedLayout is the layout that the newest backup recorded. It is set only for a source that can't be read now.
+	listedLayout *state.Layout
 	shrinkLabels shrinkLabels
 }
 
-// ID returns the name by which plans and flags call the source.
+// ID returns the KIND.NAME identifier by which plans and flags refer to the source.
 func (s Source) ID() string { return s.Kind + "." + s.Name }
 
-// Words returns the source's ID with its node, and its size where that is known.
+// Words describes the source for a message: its ID, its node, and its size if that is known.
 func (s Source) Words() string {
 	text := s.ID()
 	if !strings.HasSuffix(text, "@"+s.Node) {
@@ -112,19 +134,19 @@ func (s Source) Words() string {
 	return text
 }
 
-// Inventory is what the applications of a swarm use.
+// Inventory lists the volumes, directories and images that the applications of a swarm use.
 type Inventory struct {
-	Sources []Source // volumes, directories, then images; each sorted by Name
-	// Unchecked are the nodes whose hosts were not checked, by name.
+	Sources []Source // Sources lists volumes, then directories, then images, each sorted by Name.
+	// Unchecked names the nodes whose hosts were not observed.
 	Unchecked []string
-	// Homeless are the databases whose files lie in no source.
+	// Homeless are the databases whose files lie in no volume or bind mount that is a source.
 	Homeless []state.Database
 
 	config  *schema.Config
 	perTask []state.ServiceVolume
 }
 
-// finder gathers an inventory.
+// finder collects the sources of an Inventory while Find runs.
 type finder struct {
 	Input
 	services map[string]*state.Application
@@ -133,7 +155,8 @@ type finder struct {
 
 type sourceKey struct{ kind, node, subject, variant string }
 
-// Find returns what the applications use on all nodes. It is empty without a swarm that answers.
+// Find discovers the sources that the applications use on all nodes. The inventory is empty if in.Swarm is nil, which
+// means that no swarm answered.
 func Find(in Input) *Inventory {
 	inv := &Inventory{config: in.Config}
 	if in.Swarm == nil {
@@ -172,7 +195,7 @@ func newFinder(in Input) *finder {
 	return f
 }
 
-// source returns the source of a key, and makes it where there is none yet.
+// source returns the source with the given key, and adds it first if it does not exist yet.
 func (f *finder) source(key sourceKey) *Source {
 	if f.sources[key] == nil {
 		f.sources[key] = &Source{Kind: key.kind, Node: key.node, Subject: key.subject}
@@ -184,12 +207,12 @@ func (f *finder) node(name string) *Node {
 	return lists.Pointer(f.Nodes, func(n *Node) bool { return n.Name == name })
 }
 
-// user is a service, or a container outside the swarm.
+// user is a Swarm service or a standalone container that uses a source.
 type user struct {
 	service, container string
 	running, labelled  bool
-	needsToBeMade      bool   // it needs the source only to be made again
-	mayShrink          string // the value of its state.MayShrinkLabel
+	needsToBeMade      bool   // needsToBeMade reports that the container needs the source only in order to be recreated.
+	mayShrink          string // mayShrink is the value of the user's state.MayShrinkLabel.
 }
 
 func serviceUser(a *state.Application) user {
@@ -202,12 +225,14 @@ func (f *finder) containerUser(c *state.LocalContainer) user {
 	}
 	u := user{service: c.Service, running: c.Running, labelled: c.Excluded, mayShrink: c.MayShrink}
 	if a := f.services[c.Service]; a != nil {
-		u.labelled, u.mayShrink = a.Excluded, a.MayShrink // its spec is newer than a container that has ended
+		// The service's spec is more current than the labels of a container that has ended.
+		u.labelled, u.mayShrink = a.Excluded, a.MayShrink
 	}
 	return u
 }
 
-// maker returns the user of what a container outside the swarm needs only to be made again.
+// maker returns a standalone container as the user of a source that it needs only in order to be recreated, such as its
+// image or Compose file.
 func (f *finder) maker(c *state.LocalContainer) user {
 	u := f.containerUser(c)
 	u.needsToBeMade = true
@@ -217,12 +242,15 @@ func (f *finder) maker(c *state.LocalContainer) user {
 func (s *Source) usedBy(u user) {
 	isFirst := len(s.Services)+len(s.Containers) == 0
 	s.isAccessory = u.needsToBeMade && (isFirst || s.isAccessory)
-	s.inUse, s.wanted = s.inUse || u.running, s.wanted || !u.labelled
-	s.Services, s.Containers = with(s.Services, u.service), with(s.Containers, u.container)
+	s.inUse = s.inUse || u.running
+	s.wanted = s.wanted || !u.labelled
+	s.Services = with(s.Services, u.service)
+	s.Containers = with(s.Containers, u.container)
 	s.shrinkLabels.users = lists.AppendNew(s.shrinkLabels.users, u.mayShrink)
 }
 
-// with adds a name to a sorted list, once; "" is none.
+// with inserts a name into a sorted list, and returns the list. It ignores an empty name and a name that the list
+// already has.
 func with(list []string, name string) []string {
 	at, there := slices.BinarySearch(list, name)
 	if there || name == "" {
@@ -231,7 +259,8 @@ func with(list []string, name string) []string {
 	return slices.Insert(list, at, name)
 }
 
-// sorted returns the sources in an order that depends on nothing but themselves.
+// sorted returns the sources in a deterministic order. It also sets Labelled on each source whose users are all
+// excluded by labels.
 func (f *finder) sorted() []*Source {
 	var list []*Source
 	for _, s := range f.sources {
@@ -239,13 +268,19 @@ func (f *finder) sorted() []*Source {
 		list = append(list, s)
 	}
 	slices.SortFunc(list, func(a, b *Source) int {
-		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Node, b.Node), cmp.Compare(a.ImageID, b.ImageID), cmp.Compare(a.Unreadable, b.Unreadable))
+		return cmp.Or(
+			cmp.Compare(a.Kind, b.Kind),
+			cmp.Compare(a.Subject, b.Subject),
+			cmp.Compare(a.Node, b.Node),
+			cmp.Compare(a.ImageID, b.ImageID),
+			cmp.Compare(a.Unreadable, b.Unreadable),
+		)
 	})
 	return list
 }
 
-// sharedOnce returns the sources with one of each share: a copy that can be read, and if possible one
-// that is in use.
+// sharedOnce returns all sources, with the entries that several nodes have for one network share merged into one. It
+// prefers a node that can read the share, and then a node that uses it.
 func (f *finder) sharedOnce() (list []*Source) {
 	first := map[sourceKey]int{}
 	for _, s := range f.sorted() {
@@ -276,14 +311,15 @@ func (f *finder) sharedOnce() (list []*Source) {
 		kept.shrinkLabels.users = lists.AppendNew(kept.shrinkLabels.users, other.shrinkLabels.users...)
 		list[at] = kept
 	}
-	return slices.DeleteFunc(list, func(s *Source) bool { // a share that another node shows
+	// Drop an unreadable entry for a share that another node can read.
+	return slices.DeleteFunc(list, func(s *Source) bool {
 		return s.Shared && s.Unreadable != "" && slices.ContainsFunc(list, func(o *Source) bool {
 			return o.Shared && o.Unreadable == "" && o.Kind == s.Kind && o.Subject == s.Subject
 		})
 	})
 }
 
-// rank orders the copies of a share by how well they serve to read it.
+// rank scores how suitable the source's node is for reading a network share. The node with the highest score is used.
 func (s *Source) rank() int {
 	switch {
 	case s.Unconnected:
@@ -300,7 +336,7 @@ func (s *Source) rank() int {
 	return 5
 }
 
-// absorb takes over the users of a source that is backed up with this one.
+// absorb adds the services and containers that use other to s, because the backup of s will cover both sources.
 func (s *Source) absorb(other *Source) {
 	s.isAccessory = s.isAccessory && other.isAccessory
 	s.Services, s.Containers = slices.Clone(s.Services), slices.Clone(s.Containers)

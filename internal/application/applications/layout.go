@@ -9,54 +9,75 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// locate notes how a source's directory lies on its node.
+// locate copies into the source what was observed about its path on a node: links, file system, network share, owner
+// and size.
 func (s *Source) locate(n *Node, p *state.LocalPath) {
-	s.real, s.mount, s.server, s.isNested, s.links = p.Real, p.Mount, p.Server, p.Nested, n.storage().Links[p.Path]
-	s.owner, s.mode, s.Bytes = p.Owner, p.Mode, cmp.Or(p.Bytes, s.Bytes)
+	s.real = p.Real
+	s.mount = p.Mount
+	s.server = p.Server
+	s.isNested = p.Nested
+	s.links = n.storage().Links[p.Path]
+	s.owner, s.mode = p.Owner, p.Mode
+	s.Bytes = cmp.Or(p.Bytes, s.Bytes)
 	if p.Server != "" {
-		s.Shared, s.sharers = true, []string{n.Name}
+		s.Shared = true
+		s.sharers = []string{n.Name}
 	} else if s.Kind == state.DataDirectory {
-		s.parents = lists.Filter(n.storage().Parents, func(o state.Parent) bool { return o.Path != p.Real && state.Within(p.Real, o.Path) })
+		s.parents = lists.Filter(n.storage().Parents, func(o state.Parent) bool {
+			return o.Path != p.Real && state.Within(p.Real, o.Path)
+		})
 	}
 }
 
-// Layout returns what a backup records of how the source lies on its host, nil where its name says all.
+// Layout returns the links, mount point and parent directories that a backup records about the source's location on its
+// host. It returns nil if the source's path alone describes the location.
 func (s Source) Layout() *state.Layout {
 	if s.Unreadable != "" {
 		return s.listedLayout
 	}
 	l := &state.Layout{Real: s.directory(), Links: s.links, Server: s.server, Nodes: s.sharers, Parents: s.parents,
 		Nested: s.nested, Outer: s.outer}
-	if len(s.links) > 0 { // without them a restore puts the data at the path itself
+	if len(s.links) > 0 { // Without links, a restore puts the data at the path itself.
 		l.Real = s.real
 	}
 	if s.server != "" || s.isNested {
 		l.Mount = s.mount
 	}
-	if s.real == "" || l.Real == s.Subject && l.Mount == "" && len(l.Parents) == 0 {
+	isPlainPath := l.Real == s.Subject && l.Mount == "" && len(l.Parents) == 0
+	if s.real == "" || isPlainPath {
 		return nil
 	}
 	return l
 }
 
-// unmountedLayout returns the layout that the newest backup lists for a file system of its own whose mount point is
-// now a plain directory, nil for any other path. A directory with files counts only in the first backup on the same
-// host: its owner may have moved the data there on purpose.
+// unmountedLayout returns the layout that the newest backup recorded for p, if p was the mount point of a separate file
+// system then and is a plain directory now. Otherwise it returns nil. A directory that contains files counts as
+// unmounted only in the first backup on the same host, because the user may have moved the data there on purpose.
 func (f *finder) unmountedLayout(n *Node, p state.LocalPath) *state.Layout {
-	if p.Kind != state.PathEmpty && p.Kind != state.PathDirectory || p.Mount == p.Real {
+	isDirectory := p.Kind == state.PathEmpty || p.Kind == state.PathDirectory
+	if !isDirectory || p.Mount == p.Real {
 		return nil
 	}
 	for _, d := range f.Listed {
-		wasMounted := d.Node == n.Name && d.Layout != nil && d.Layout.Mount == p.Real && d.Subject() == p.Path && !d.Empty()
-		if wasMounted && (p.Kind == state.PathEmpty || !d.Missing && d.Machine == state.MachineMark(n.Host.MachineID)) {
+		if d.Node != n.Name || d.Subject() != p.Path {
+			continue
+		}
+		wasMounted := d.Layout != nil && d.Layout.Mount == p.Real
+		if !wasMounted || d.Empty() {
+			continue
+		}
+		if p.Kind == state.PathEmpty {
+			return d.Layout
+		}
+		if !d.Missing && d.Machine == state.MachineMark(n.Host.MachineID) {
 			return d.Layout
 		}
 	}
 	return nil
 }
 
-// ExcludedBy returns the paths that applications mount and a block leaves out. Shares are not among them:
-// nothing of one is to be made on a local disk.
+// ExcludedBy returns the host paths that applications mount but that a backup block leaves out. It omits network
+// shares, because a restore must not create any part of a share on a local disk.
 func (inv *Inventory) ExcludedBy(block schema.Backup) (list []state.ExcludedPath) {
 	taken := inv.TakenBy(block)
 	for _, s := range inv.Sources {
@@ -64,8 +85,11 @@ func (inv *Inventory) ExcludedBy(block schema.Backup) (list []state.ExcludedPath
 		if !isMounted || s.DeclaredIn(block) != nil || !inv.IsLeftOut(s, block.Applications) {
 			continue
 		}
-		isInAnother := s.File && s.Labelled && slices.ContainsFunc(taken, func(outer Source) bool { return outer.Holds(s) })
-		e := state.ExcludedPath{Path: s.directory(), Node: s.Node, File: s.File, Owner: s.owner, Mode: s.mode, Links: s.links}
+		holdsSource := func(outer Source) bool { return outer.Holds(s) }
+		isInAnother := s.File && s.Labelled && slices.ContainsFunc(taken, holdsSource)
+		e := state.ExcludedPath{
+			Path: s.directory(), Node: s.Node, File: s.File, Owner: s.owner, Mode: s.mode, Links: s.links,
+		}
 		if len(s.links) > 0 {
 			e.Real = s.real
 		}
@@ -76,8 +100,8 @@ func (inv *Inventory) ExcludedBy(block schema.Backup) (list []state.ExcludedPath
 	return list
 }
 
-// RecordedPaths returns the paths of which a restore has to know more than the newest backups' sources name: the
-// shares of all backups, and the excluded paths of the newest.
+// RecordedPaths returns further host paths that must be inspected before a restore, besides the sources of the newest
+// backups: the paths on network shares in all backups, and the excluded paths in the newest backups.
 func RecordedPaths(cluster string, repositories []state.Repository) (paths []string) {
 	for _, b := range NewestBackups(cluster, repositories) {
 		for _, e := range b.Excluded {

@@ -11,14 +11,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// CopyPlace is where a host has a copy of a service's volume or directory.
+// CopyPlace is the location of one host's copy of a service's volume or directory.
 type CopyPlace struct {
-	ID string // such as volume.pgdata
-	// Directory is empty for a volume that is mounted only while a container uses it.
+	ID string // ID is the source's ID, such as "volume.pgdata".
+	// Directory is the copy's path on the host. It is "" for a volume that is mounted only while a container uses it.
 	Directory string
 }
 
-// CopyPlaces returns the places of a host's state.Storage.Copies, sorted by ID. The host's paths have been observed.
+// CopyPlaces returns, sorted by ID, the locations on a host that hold a copy of data which a service uses on another
+// node. The caller inspects them to fill in state.Storage.Copies. The host's paths must have been observed.
 func CopyPlaces(swarm *state.Swarm, h *state.Host) []CopyPlace {
 	n := &Node{ID: h.NodeID(), Hostname: h.Hostname, Host: h}
 	isOther := func(o state.HomeHost) bool { return !h.IsNode(o.NodeID) }
@@ -28,15 +29,20 @@ func CopyPlaces(swarm *state.Swarm, h *state.Host) []CopyPlace {
 		if a.IsJob() {
 			continue
 		}
-		runsElsewhere := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID != "" && t.NodeID != n.ID })
+		runsElsewhere := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
+			return t.NodeID != "" && t.NodeID != n.ID
+		})
 		for _, p := range n.placesOf(a.Mounts) {
 			isLiveElsewhere, isAway := runsElsewhere, false
 			for _, home := range swarm.Homes {
-				if others := lists.Count(home.Hosts, isOther); home.ID == p.ID {
-					isLiveElsewhere, isAway = isLiveElsewhere || others > 0, isAway || others == len(home.Hosts)
+				if home.ID != p.ID {
+					continue
 				}
+				others := lists.Count(home.Hosts, isOther)
+				isLiveElsewhere = isLiveElsewhere || others > 0
+				isAway = isAway || others == len(home.Hosts)
 			}
-			if isAway || isLiveElsewhere && !n.isMounted(p) {
+			if isAway || (isLiveElsewhere && !n.isMounted(p)) {
 				found[p.ID] = p
 			}
 		}
@@ -44,7 +50,7 @@ func CopyPlaces(swarm *state.Swarm, h *state.Host) []CopyPlace {
 	return slices.SortedFunc(maps.Values(found), func(a, b CopyPlace) int { return strings.Compare(a.ID, b.ID) })
 }
 
-// placesOf returns the volumes and directories on the node's own disks that mounts stand for in any task.
+// placesOf returns the volumes and directories on the node's local disks that the mounts resolve to in any task.
 func (n *Node) placesOf(mounts []state.DataMount) (list []CopyPlace) {
 	for _, m := range mounts {
 		if isPerTask(m) || m.Shared {
@@ -88,13 +94,13 @@ func (n *Node) directoryPlaces(source string) (list []CopyPlace) {
 	return list
 }
 
-// isOwnData reports whether a path is a place for data that no other host shares.
+// isOwnData reports whether a path can hold application data and is on a local disk, not on a network share.
 func (n *Node) isOwnData(p state.LocalPath) bool {
 	isData := func(dir string) bool { return IsData(dir, n.dataRoot()) && n.holdsEngine(dir) == "" }
 	return p.Server == "" && isData(p.Path) && isData(cmp.Or(p.Real, p.Path))
 }
 
-// isMounted reports whether a running container of the node mounts a place.
+// isMounted reports whether a running container on the node mounts the volume or directory p.
 func (n *Node) isMounted(p CopyPlace) bool {
 	mounts := func(m state.DataMount) bool {
 		if name := n.volumeIn(m); name != "" {
@@ -102,11 +108,14 @@ func (n *Node) isMounted(p CopyPlace) bool {
 		}
 		return path.Clean(m.Source) == p.Directory
 	}
-	return slices.ContainsFunc(n.storage().Containers, func(c state.LocalContainer) bool { return c.Running && slices.ContainsFunc(c.Mounts, mounts) })
+	return slices.ContainsFunc(n.storage().Containers, func(c state.LocalContainer) bool {
+		return c.Running && slices.ContainsFunc(c.Mounts, mounts)
+	})
 }
 
-// homeDirectories returns the directories of which any host may have a copy: those in the record of homes, and those
-// that a service may write to, which may get a home.
+// homeDirectories returns the bind-mounted directories of which any host may have a copy. These are the directories
+// with a recorded home, which is the node that holds their current data, and those that may get a home because a
+// service can write to them.
 func homeDirectories(swarm *state.Swarm, h *state.Host) (paths []string) {
 	for _, home := range swarm.Homes {
 		if name, isDirectory := strings.CutPrefix(home.ID, state.DataDirectory+"."); isDirectory {
@@ -115,8 +124,9 @@ func homeDirectories(swarm *state.Swarm, h *state.Host) (paths []string) {
 	}
 	for i := range swarm.Applications {
 		for _, m := range swarm.Applications[i].Mounts {
+			isWritableBind := m.Type == state.MountBind && !m.ReadOnly
 			isFixed := path.IsAbs(m.Source) && !state.IsTemplate(m.Source)
-			if m.Type == state.MountBind && !m.ReadOnly && isFixed && IsData(m.Source, h.Engine.DataRoot) {
+			if isWritableBind && isFixed && IsData(m.Source, h.Engine.DataRoot) {
 				paths = with(paths, m.Source)
 			}
 		}

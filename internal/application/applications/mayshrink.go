@@ -10,31 +10,36 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Shrinking is what a configuration or a label declares as logs and caches in a source.
+// Shrinking lists the parts of a source that may shrink without a data-loss warning, because the configuration or a
+// label declares them as logs or caches.
 type Shrinking struct {
-	IsWhole bool
-	Files   []string // patterns
+	IsWhole bool     // IsWhole reports that the entire source may shrink.
+	Files   []string // Files are patterns of the files that may shrink.
 }
 
-// shrinkLabels are the values of state.MayShrinkLabel on a volume, and on the users of a source.
+// shrinkLabels holds the values of state.MayShrinkLabel on a volume itself, and on the services and containers that use
+// the source.
 type shrinkLabels struct {
 	own   string
-	users []string // each once; "" stands for those without the label
+	users []string // users holds each distinct value once. "" stands for users without the label.
 }
 
-// shrinking returns what the labels declare. A source of several users may shrink as a whole only if all say so.
+// shrinking returns the parts of the source that the labels allow to shrink. The labels of its users allow the whole
+// source to shrink only if all of them say so.
 func (l shrinkLabels) shrinking() (s Shrinking) {
 	s.IsWhole, s.Files = state.ParseMayShrink(l.own)
 	areAllWhole := len(l.users) > 0
 	for _, value := range l.users {
 		isWhole, patterns := state.ParseMayShrink(value)
-		areAllWhole, s.Files = areAllWhole && isWhole, append(s.Files, patterns...)
+		areAllWhole = areAllWhole && isWhole
+		s.Files = append(s.Files, patterns...)
 	}
 	s.IsWhole = s.IsWhole || areAllWhole
 	return s
 }
 
-// ShrinkingOf returns what an applications block and labels declare of a volume or directory, found or declared.
+// ShrinkingOf returns the parts of a volume or directory that may shrink without a warning, according to the
+// applications block a and to labels. d may be discovered or declared.
 func (inv *Inventory) ShrinkingOf(d schema.Data, a *schema.Applications) Shrinking {
 	s := Shrinking{Files: slices.Clone(a.MayShrinkFiles), IsWhole: state.NamedBy(a.MayShrink, d.ID())}
 	dir := d.Path
@@ -47,9 +52,11 @@ func (inv *Inventory) ShrinkingOf(d schema.Data, a *schema.Applications) Shrinki
 		if isVolume {
 			dir = o.device
 		}
-		if isVolume || d.Path != "" && o.directory() == d.Path {
+		isSameDirectory := d.Path != "" && o.directory() == d.Path
+		if isVolume || isSameDirectory {
 			own := o.shrinking(a)
-			s.IsWhole, s.Files = s.IsWhole || own.IsWhole, append(s.Files, own.Files...)
+			s.IsWhole = s.IsWhole || own.IsWhole
+			s.Files = append(s.Files, own.Files...)
 		} else if inner := o.directory(); d.Path != "" && state.Within(inner, d.Path) {
 			s.Files = append(s.Files, o.shrinking(a).patternsAt(strings.TrimPrefix(inner, d.Path))...)
 		}
@@ -71,9 +78,11 @@ func (s *Source) shrinking(a *schema.Applications) Shrinking {
 	return own
 }
 
-// patternsAt returns the patterns for a directory that holds the source at a path. All start at that path.
+// patternsAt returns the patterns of the files that may shrink, rewritten for an enclosing directory that contains the
+// source at the path inner. Every pattern starts with that path.
 func (s Shrinking) patternsAt(inner string) []string {
-	if inner = wildcards.Replace(inner); s.IsWhole {
+	inner = wildcards.Replace(inner)
+	if s.IsWhole {
 		return []string{inner}
 	}
 	return lists.Map(s.Files, func(pattern string) string { return path.Join(inner, pattern) })

@@ -10,8 +10,9 @@ import (
 
 var kindOrder = map[string]int{state.DataVolume: 0, state.DataDirectory: 1, state.DataImage: 2}
 
-// named gives each source its name. Of the copies of one subject, the one at the home of its
-// services has the plain name, or else the one in use. Any other has its node in its name.
+// named gives each source a unique name, and returns the sources sorted by kind and name. If a volume or directory
+// exists on several nodes, the copy that holds the current data gets the plain name, or else the copy in use. The names
+// of the other copies end in @NODE.
 func (f *finder) named(list []*Source) []Source {
 	copies := map[sourceKey][]*Source{}
 	for _, s := range list {
@@ -33,7 +34,9 @@ func (f *finder) named(list []*Source) []Source {
 			named = append(named, *s)
 		}
 	}
-	slices.SortFunc(named, func(a, b Source) int { return cmp.Or(kindOrder[a.Kind]-kindOrder[b.Kind], cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(named, func(a, b Source) int {
+		return cmp.Or(kindOrder[a.Kind]-kindOrder[b.Kind], cmp.Compare(a.Name, b.Name))
+	})
 	return named
 }
 
@@ -45,8 +48,9 @@ func (s *Source) plainName() string {
 	return state.SourceName(cmp.Or(s.Owner, s.Subject), "")
 }
 
-// imageMark tells apart the images that have one tag: by their IDs, or by their digests where one image
-// has several references.
+// imageMark returns the name suffix that distinguishes an image from the others in group, which have the same tag. The
+// suffix is the short digest if the image's reference has one and is unique in group, and otherwise a hash of the
+// reference and the image ID.
 func imageMark(s *Source, group []*Source) string {
 	_, digest := state.SplitImage(s.Subject)
 	if digest != "" && !slices.ContainsFunc(group, func(o *Source) bool { return o != s && o.Subject == s.Subject }) {
@@ -56,7 +60,8 @@ func imageMark(s *Source, group []*Source) string {
 	return sum[len(sum)-12:]
 }
 
-// mainCopy returns the copy that gets the plain name, nil where several are in use.
+// mainCopy returns the source in a group of equally named ones that gets the plain name, without a suffix. It returns
+// nil if none qualifies, for example because several are in use.
 func (f *finder) mainCopy(group []*Source) *Source {
 	if slices.ContainsFunc(group, func(s *Source) bool { return s.isAtHome }) {
 		group = slices.DeleteFunc(slices.Clone(group), func(s *Source) bool { return s.IsLeftBehind })
@@ -72,17 +77,25 @@ func (f *finder) mainCopy(group []*Source) *Source {
 	case len(inUse) > 1:
 		return nil
 	}
-	for _, s := range group { // nothing runs, as while its service is scaled to 0
-		if slices.ContainsFunc(f.Listed, func(d state.BackupData) bool { return d.Kind == s.Kind && d.Name == s.plainName() && d.Node == s.Node }) {
+	// No copy is in use, as when the service is scaled to 0, so the copy that had the plain name in the newest backup
+	// keeps it.
+	for _, s := range group {
+		hadPlainName := slices.ContainsFunc(f.Listed, func(d state.BackupData) bool {
+			return d.Kind == s.Kind && d.Name == s.plainName() && d.Node == s.Node
+		})
+		if hadPlainName {
 			return s
 		}
 	}
 	return nil
 }
 
-// labelTaken reports whether a block has the source's plain name for a label, and names other data.
+// labelTaken reports whether the configuration already uses the source's plain name as the label of a volume or
+// directory block for different data.
 func (f *finder) labelTaken(s *Source) bool {
 	return slices.ContainsFunc(f.Config.Backups, func(b schema.Backup) bool {
-		return slices.ContainsFunc(b.Data, func(d schema.Data) bool { return d.Kind == s.Kind && d.Name == s.plainName() && !s.isDeclaredBy(d) })
+		return slices.ContainsFunc(b.Data, func(d schema.Data) bool {
+			return d.Kind == s.Kind && d.Name == s.plainName() && !s.isDeclaredBy(d)
+		})
 	})
 }

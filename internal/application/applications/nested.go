@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// resolveNesting decides for each source inside a directory of the list whether that directory's copy includes it.
-// It returns the sources that remain.
+// resolveNesting decides, for each source that lies inside another listed directory, whether that directory's copy
+// includes it or leaves it out. It returns the sources that need a copy of their own.
 func resolveNesting(list []Source) []Source {
 	var paths []*Source
 	for i := range list {
@@ -17,7 +17,7 @@ func resolveNesting(list []Source) []Source {
 		}
 	}
 	slices.SortStableFunc(paths, func(a, b *Source) int { return len(a.directory()) - len(b.directory()) })
-	var kept []*Source // the innermost first
+	var kept []*Source // The innermost directory comes first.
 	included := map[string]bool{}
 	for _, inner := range paths {
 		outer := lists.Find(kept, func(s *Source) bool { return s.canInclude(inner) || s.surroundsOnShare(inner) })
@@ -35,30 +35,32 @@ func resolveNesting(list []Source) []Source {
 	return slices.DeleteFunc(list, func(s Source) bool { return included[s.ID()] })
 }
 
-// canInclude reports whether a directory's copy can stand for another source. A recovery does not restore a copy that
-// its service has left behind, so such a copy includes no live data.
+// canInclude reports whether the copy of the directory s can serve as the backup of inner. A recovery does not restore
+// a copy that its service has left behind on a former node, so such a copy must not include current data.
 func (s *Source) canInclude(inner *Source) bool {
 	return s.Holds(*inner) && (!s.IsLeftBehind || inner.IsLeftBehind)
 }
 
-// surroundsOnShare reports whether another source lies below a directory on the same share. Where one of them can't be
-// read, the newest backup decides.
+// surroundsOnShare reports whether inner lies below the directory s on the same network share. If either source can't
+// be read, the layout in the newest backup decides.
 func (s *Source) surroundsOnShare(inner *Source) bool {
 	if !s.Shared || !inner.Shared || inner.directory() == s.Subject {
 		return false
 	}
 	if s.Unreadable != "" || inner.Unreadable != "" {
-		return s.listedLayout != nil && slices.Contains(s.listedLayout.Nested, inner.directory()) ||
-			inner.listedLayout != nil && inner.listedLayout.Outer == s.Subject
+		if s.listedLayout != nil && slices.Contains(s.listedLayout.Nested, inner.directory()) {
+			return true
+		}
+		return inner.listedLayout != nil && inner.listedLayout.Outer == s.Subject
 	}
 	asDirectory := *inner
 	asDirectory.Kind, asDirectory.Subject = state.DataDirectory, inner.directory()
 	return s.Holds(asDirectory)
 }
 
-// needsOwnCopy reports whether a source on a share has to be read separately from the directory around it. Only the
-// node of a writer can pause it or run its database's tools. The answer does not depend on where the tasks run now,
-// so that sources keep their names when Swarm moves a task.
+// needsOwnCopy reports whether a source on a network share must be read separately from the enclosing directory outer.
+// Only the node that runs a writer can pause that writer or run its database's tools. The result does not depend on
+// where the tasks run now, so that sources keep their names when Swarm moves a task.
 func (s *Source) needsOwnCopy(outer *Source) bool {
 	if s.Unreadable != "" {
 		return true
@@ -68,32 +70,38 @@ func (s *Source) needsOwnCopy(outer *Source) bool {
 	return hasOtherWriter && !mayBePartOfDatabase
 }
 
-// hasOwnServer reports whether a database server has mounted the source itself, and keeps its files there.
+// hasOwnServer reports whether a database server keeps its files in this source and mounts the source directly, rather
+// than through an enclosing or inner directory.
 func (s *Source) hasOwnServer() bool {
 	return slices.ContainsFunc(s.Databases, func(db state.Database) bool {
 		return db.Kind != state.SQLite && slices.Contains(s.writers, db.Name)
 	})
 }
 
-// separate leaves a nested source out of a directory's copy.
+// separate leaves the nested source inner, and the databases that write to it, out of the copy of the directory s.
 func (s *Source) separate(inner *Source) {
-	s.nested, inner.outer = with(s.nested, inner.directory()), s.Subject
-	s.Databases = lists.Filter(s.Databases, func(db state.Database) bool { return !slices.Contains(inner.writers, db.Name) })
+	s.nested = with(s.nested, inner.directory())
+	inner.outer = s.Subject
+	s.Databases = lists.Filter(s.Databases, func(db state.Database) bool {
+		return !slices.Contains(inner.writers, db.Name)
+	})
 }
 
-// NestedPaths returns the paths in a directory that its block takes as sources of their own.
+// NestedPaths returns the paths below this directory that are backed up as separate sources, and left out of its copy.
 func (s Source) NestedPaths() []string { return s.nested }
 
-// markWriters records which users of each source on a share may write to it.
+// markWriters records, for each source on a network share, which services and containers may write to it.
 func (f *finder) markWriters() {
 	for _, s := range f.sources {
 		if s.Shared && !s.isAccessory {
-			s.writers = lists.Filter(slices.Concat(s.Services, s.Containers), func(name string) bool { return f.mayWrite(name, s) })
+			users := slices.Concat(s.Services, s.Containers)
+			s.writers = lists.Filter(users, func(name string) bool { return f.mayWrite(name, s) })
 		}
 	}
 }
 
-// mayWrite is false if a service or container is known to mount a source only read-only.
+// mayWrite reports whether the named service or container may write to a source. It returns false only if all its
+// mounts of the source are known to be read-only.
 func (f *finder) mayWrite(user string, s *Source) bool {
 	var mounts []state.DataMount
 	if a := f.services[user]; a != nil {

@@ -13,16 +13,20 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Owners are the services and containers that may have files in a directory of a node.
+// Owners lists the services and containers that may own files in a directory on one node.
 type Owners struct {
-	Services         []state.Application
-	Containers       []state.LocalContainer // outside the swarm
-	NodeID, Hostname string                 // NodeID is "" for a directory that all nodes see
-	// Volume is set if the directory has the files of that volume, and VolumeDirectory is its path then.
+	Services []state.Application
+	// Containers are the node's standalone containers.
+	Containers []state.LocalContainer
+	// NodeID and Hostname identify the node. NodeID is "" for a directory that all nodes share.
+	NodeID, Hostname string
+	// Volume and VolumeDirectory are the name and the path of a volume. They are set only if the directory holds that
+	// volume's files.
 	Volume, VolumeDirectory string
 }
 
-// claim is a path of the host that a service or container has for its own.
+// claim records that a host path belongs to an application, because the application mounts it or keeps its project
+// files there.
 type claim struct {
 	path, application, user string
 	isMounted, isFolder     bool
@@ -31,7 +35,11 @@ type claim struct {
 func (o Owners) claims() (list []claim) {
 	add := func(c claim, paths ...string) {
 		for _, p := range paths {
-			if c.path = path.Clean(p); path.IsAbs(p) && !state.IsTemplate(p) && (IsData(c.path, "") || o.Volume != "") {
+			c.path = path.Clean(p)
+			if !path.IsAbs(p) || state.IsTemplate(p) {
+				continue
+			}
+			if IsData(c.path, "") || o.Volume != "" {
 				list = append(list, c)
 			}
 		}
@@ -43,11 +51,15 @@ func (o Owners) claims() (list []claim) {
 		}
 		for _, t := range tasks {
 			isHere := t.NodeID == "" || o.NodeID == "" || t.NodeID == o.NodeID
+			if !isHere {
+				continue
+			}
 			for _, m := range mounts {
-				c, source := claim{application: application, user: user, isMounted: true}, state.FillTask(m.Source, t, o.Hostname)
-				if isHere && m.Type == state.MountBind {
+				c := claim{application: application, user: user, isMounted: true}
+				source := state.FillTask(m.Source, t, o.Hostname)
+				if m.Type == state.MountBind {
 					add(c, source)
-				} else if isHere && source == o.Volume {
+				} else if source == o.Volume {
 					add(c, path.Join(o.VolumeDirectory, m.Subpath))
 				}
 			}
@@ -68,34 +80,42 @@ func (o Owners) claims() (list []claim) {
 
 var punctuation = regexp.MustCompile(`[^a-z0-9/]`)
 
-// isProjectFolder reports whether Compose's working directory was made for a project: it or its parent has the
-// project's name, and it is no top directory and no home. Any other may hold anybody's files.
+// isProjectFolder reports whether a Compose working directory is dedicated to a project: the directory or its parent is
+// named after the project, and it is neither a top-level directory nor a user's home. Any other directory may hold
+// unrelated files.
 func isProjectFolder(dir, project string) bool {
 	plain := func(name string) string { return punctuation.ReplaceAllString(strings.ToLower(name), "") }
 	parent := path.Dir(dir)
-	isGeneral := parent == "/" || parent == "/home"
-	return !isGeneral && (strings.Contains(plain(path.Base(dir)), plain(project)) || plain(path.Base(parent)) == plain(project))
+	if parent == "/" || parent == "/home" {
+		return false
+	}
+	return strings.Contains(plain(path.Base(dir)), plain(project)) || plain(path.Base(parent)) == plain(project)
 }
 
-// OwnedIn returns the paths that applications own below a directory, sorted. They need not exist, and a project's
-// folder is listed as well as the paths in it. A folder that has files of another application is nobody's.
+// OwnedIn returns the sorted paths below dir that belong to particular applications. The paths need not exist, and a
+// project's folder is listed as well as the paths in it. A project's folder is omitted if it also contains another
+// application's files.
 func (o Owners) OwnedIn(dir string) []state.OwnedPath {
 	all := lists.Filter(o.claims(), func(c claim) bool { return state.Within(c.path, dir) })
 	owned := map[string]state.OwnedPath{}
 	for _, c := range all {
 		inner := lists.Filter(all, func(i claim) bool { return state.Within(i.path, c.path) })
 		isInOwnMount := slices.ContainsFunc(all, func(m claim) bool {
-			return m.isMounted && m.application == c.application && m.path != c.path && state.Within(c.path, m.path)
+			isOwnMount := m.isMounted && m.application == c.application
+			return isOwnMount && m.path != c.path && state.Within(c.path, m.path)
 		})
 		isCommonFolder := c.isFolder && slices.ContainsFunc(inner, func(i claim) bool { return i.application != c.application })
 		if c.path == dir || isInOwnMount || isCommonFolder {
 			continue
 		}
 		p, isKnown := owned[c.path]
-		p.Path, p.Applications = strings.TrimPrefix(c.path, dir+"/"), with(p.Applications, c.application)
-		p.IsFolder, p.Neighbours = c.isFolder && (p.IsFolder || !isKnown), nil
+		p.Path = strings.TrimPrefix(c.path, dir+"/")
+		p.Applications = with(p.Applications, c.application)
+		p.IsFolder = c.isFolder && (p.IsFolder || !isKnown)
+		p.Neighbours = nil
 		for _, i := range inner {
-			if p.Users = with(p.Users, i.user); !slices.Contains(p.Applications, i.application) {
+			p.Users = with(p.Users, i.user)
+			if !slices.Contains(p.Applications, i.application) {
 				p.Neighbours = with(p.Neighbours, i.application)
 			}
 		}
@@ -104,24 +124,35 @@ func (o Owners) OwnedIn(dir string) []state.OwnedPath {
 	return slices.SortedFunc(maps.Values(owned), func(a, b state.OwnedPath) int { return cmp.Compare(a.Path, b.Path) })
 }
 
-// MayBeDivided reports whether several applications may own paths in a source of a backup, whose Path is set.
-// A manifest names no application of a declared directory.
+// MayBeDivided reports whether a backed-up directory may contain paths that belong to several applications. d.Path must
+// be set. Every declared directory qualifies, because a manifest does not name its applications.
 func MayBeDivided(d state.BackupData) bool {
-	isDirectory := d.Kind == state.DataDirectory && d.Path != "" && !d.File && !d.Missing && d.Inside == nil
-	return isDirectory && (len(d.OtherApplications) > 0 || !d.Found || panels.HasPathsIn(d.Path))
+	if d.Kind != state.DataDirectory || d.Path == "" {
+		return false
+	}
+	if d.File || d.Missing || d.Inside != nil {
+		return false
+	}
+	return len(d.OtherApplications) > 0 || !d.Found || panels.HasPathsIn(d.Path)
 }
 
-// MountsWhole reports whether one of the mounts has all of a directory as its data.
+// MountsWhole reports whether one of the mounts covers all of dir, by mounting dir itself or a data directory above it.
 func MountsWhole(mounts []state.DataMount, dir string) bool {
 	return slices.ContainsFunc(mounts, func(m state.DataMount) bool {
 		source := m.Directory()
-		return source != "" && (state.SourceMatches(source, dir) || state.Within(dir, source) && IsData(source, ""))
+		if source == "" {
+			return false
+		}
+		isAbove := state.Within(dir, source) && IsData(source, "")
+		return isAbove || state.SourceMatches(source, dir)
 	})
 }
 
-// MayOwnIn reports whether one of some applications may own a path in a directory of which MayBeDivided is true.
+// MayOwnIn reports whether any of the named applications may own a path in a backed-up directory. MayBeDivided must be
+// true for the directory.
 func MayOwnIn(d state.BackupData, names []string) bool {
+	mayBelongToAnyone := !d.Found || panels.HasPathsIn(d.Path)
 	return slices.ContainsFunc(names, func(name string) bool {
-		return !d.Found || panels.HasPathsIn(d.Path) || d.Application == name || slices.Contains(d.OtherApplications, name)
+		return mayBelongToAnyone || d.Application == name || slices.Contains(d.OtherApplications, name)
 	})
 }

@@ -7,29 +7,40 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// systemPaths belong to the host itself. What lies below them may be data.
+// systemPaths are files and directories of the host's operating system. Paths below these directories may still be
+// application data.
 var systemPaths = []string{
 	"/", "/etc", "/tmp", "/usr", "/var", "/var/lib", "/var/log",
-	"/etc/fstab", "/etc/group", "/etc/hostname", "/etc/hosts", "/etc/localtime", "/etc/lsb-release", "/etc/machine-id", "/etc/mtab",
-	"/etc/os-release", "/etc/passwd", "/etc/resolv.conf", "/etc/shadow", "/etc/timezone", "/etc/ssl/certs", "/etc/ssl/certs/ca-certificates.crt",
+	"/etc/fstab", "/etc/group", "/etc/hostname", "/etc/hosts", "/etc/localtime", "/etc/lsb-release",
+	"/etc/machine-id", "/etc/mtab", "/etc/os-release", "/etc/passwd", "/etc/resolv.conf", "/etc/shadow",
+	"/etc/timezone", "/etc/ssl/certs", "/etc/ssl/certs/ca-certificates.crt",
 }
 
-// systemTrees belong to the host, the engine or requeen, with all that lies below them.
+// systemTrees are directories that belong to the operating system, Docker or requeen, including everything below them.
 var systemTrees = []string{
 	"/proc", "/sys", "/dev", "/run", "/var/run", "/boot",
-	"/bin", "/sbin", "/lib", "/lib64", "/usr/bin", "/usr/sbin", "/usr/lib", "/usr/lib64", "/usr/libexec", "/usr/share/zoneinfo",
+	"/bin", "/sbin", "/lib", "/lib64", "/usr/bin", "/usr/sbin", "/usr/lib", "/usr/lib64", "/usr/libexec",
+	"/usr/share/zoneinfo",
 	"/etc/docker", "/var/lib/docker", "/var/lib/containerd", "/var/lib/requeen", "/var/log/journal",
 }
 
-// IsData reports whether a path of a host can hold an application's data, by its name. dataRoot is the
-// engine's, "" where it is not known.
+// IsData reports whether a host path can hold application data, judging only by its name. dataRoot is Docker's data
+// root, or "" if that is unknown.
 func IsData(path, dataRoot string) bool {
-	isEngines := dataRoot != "" && state.Within(path, dataRoot)
-	isSystems := slices.Contains(systemPaths, path) || slices.ContainsFunc(systemTrees, func(tree string) bool { return state.Within(path, tree) })
-	return !isEngines && !isSystems && !strings.HasSuffix(path, ".sock")
+	switch {
+	case dataRoot != "" && state.Within(path, dataRoot):
+		return false
+	case slices.Contains(systemPaths, path):
+		return false
+	case slices.ContainsFunc(systemTrees, func(tree string) bool { return state.Within(path, tree) }):
+		return false
+	}
+	return !strings.HasSuffix(path, ".sock")
 }
 
-// IsHostsOwn reports whether a backup's source is a directory of the host itself. Older backups hold /var/log.
+// IsHostsOwn reports whether a discovered source in a backup is a directory of the host's operating system. Older
+// backups may contain such a directory, for example /var/log.
 func IsHostsOwn(d state.BackupData) bool {
-	return d.Found && d.Kind == state.DataDirectory && d.Inside == nil && !IsData(state.SourceSubject(d.Name), "")
+	isDiscoveredDirectory := d.Found && d.Kind == state.DataDirectory && d.Inside == nil
+	return isDiscoveredDirectory && !IsData(state.SourceSubject(d.Name), "")
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// unfound runs after all other searches. Whatever a container needs and no search has found becomes a source that
-// can't be read, so that the verdict reports it.
+// unfound adds an unreadable source for each volume, path or image that a container needs but that no other search has
+// found, so that the backup's verdict reports it. It must run after all other searches.
 func (f *finder) unfound() {
 	for i := range f.Nodes {
 		n := &f.Nodes[i]
@@ -21,14 +21,15 @@ func (f *finder) unfound() {
 			if c.ImageID != "" && (isTask || c.IsStandalone()) {
 				f.unfoundImage(n, c)
 			}
-			if isTask || c.IsStandalone() && c.Running {
+			if isTask || (c.IsStandalone() && c.Running) {
 				f.unfoundMounts(n, c)
 			}
 		}
 	}
 }
 
-// clusterVolumes adds the volumes of CSI plugins. Only the swarm can mount them, and only for a task.
+// clusterVolumes adds the CSI cluster volumes of a node's tasks as unreadable sources. Only Swarm can mount such a
+// volume, and only for a task.
 func (f *finder) clusterVolumes(n *Node) {
 	for i := range f.Swarm.Applications {
 		a := &f.Swarm.Applications[i]
@@ -39,7 +40,8 @@ func (f *finder) clusterVolumes(n *Node) {
 			}
 			if f.sources[key] == nil {
 				s := f.source(key)
-				s.Shared, s.Unreadable = true, "it is a cluster volume (CSI), so back it up at its storage, and exclude it"
+				s.Shared = true
+				s.Unreadable = "it is a cluster volume (CSI), so back it up at its storage, and exclude it"
 			}
 			f.source(key).usedBy(serviceUser(a))
 		}
@@ -48,18 +50,22 @@ func (f *finder) clusterVolumes(n *Node) {
 
 func (f *finder) unfoundImage(n *Node, c *state.LocalContainer) {
 	reference, u := c.Image, f.maker(c)
-	reason := "the engine has dropped the image of container " + c.Name + ", so remove the container or make it again, as with docker compose up -d --force-recreate"
+	reason := "the engine has dropped the image of container " + c.Name +
+		", so remove the container or make it again, as with docker compose up -d --force-recreate"
 	if a := f.services[c.Service]; a != nil {
-		reference, u, reason = a.ImageIn(*c), serviceUser(a), "no node that was checked has the image, so build or pull it again"
+		reference, u = a.ImageIn(*c), serviceUser(a)
+		reason = "no node that was checked has the image, so build or pull it again"
 	}
 	for _, s := range f.sources {
 		isOfContainer := s.ImageID == c.ImageID && slices.Contains(s.Containers, c.Name)
-		if s.Kind == state.DataImage && (isOfContainer || s.Subject == reference && slices.Contains(s.Services, c.Service)) {
+		isOfService := s.Subject == reference && slices.Contains(s.Services, c.Service)
+		if s.Kind == state.DataImage && (isOfContainer || isOfService) {
 			return
 		}
 	}
 	s := f.source(sourceKey{kind: state.DataImage, node: n.Name, subject: reference, variant: c.ImageID})
-	s.Unreadable, s.Served = reason, f.isServed(reference, n, &state.LocalImage{})
+	s.Unreadable = reason
+	s.Served = f.isServed(reference, n, &state.LocalImage{})
 	s.usedBy(u)
 }
 
@@ -69,7 +75,8 @@ func (f *finder) unfoundMounts(n *Node, c *state.LocalContainer) {
 		isGone := m.AnonymousAt == "" && n.storage().Volume(m.Source) == nil
 		if m.Type == state.MountBind {
 			p := n.storage().Path(m.Source)
-			key.kind, isGone = state.DataDirectory, p != nil && p.Kind == state.PathMissing && IsData(m.Source, n.dataRoot())
+			key.kind = state.DataDirectory
+			isGone = p != nil && p.Kind == state.PathMissing && IsData(m.Source, n.dataRoot())
 		}
 		if !isGone || f.isOfOneTask(c, m) {
 			continue

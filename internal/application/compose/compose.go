@@ -1,5 +1,5 @@
-// Package compose finds the files that a project of Docker Compose names, so that a backup can store them. It reads
-// nothing itself, and returns no content: Compose files may hold passwords.
+// Package compose finds the files that a Docker Compose project refers to, so that a backup can store them. It does no
+// I/O itself, and returns no file content, because Compose files may hold passwords.
 package compose
 
 import (
@@ -16,14 +16,17 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// Reader returns the content of a file, which is empty for one that is not there.
+// Reader returns the content of a file, which is empty if the file does not exist. isKnown is false if the file could
+// not be read.
 type Reader func(path string) (content []byte, isKnown bool)
 
-// mostFiles bounds the Compose files of a project. Links can make a circle of includes endless.
+// mostFiles limits how many Compose files of one project are read, because symbolic links can make a cycle of includes
+// endless.
 const mostFiles = 200
 
-// NamedFiles returns the sorted paths of the files that Compose files name, directly or through include and extends.
-// Relative paths begin at dir. The gaps say, as clauses, which files could not be found out.
+// NamedFiles returns the sorted paths of the files that the given Compose files refer to, directly or through include
+// and extends. Relative paths are resolved against dir. Each of the gaps is a clause about a file that could not be
+// read or a path that could not be resolved.
 func NamedFiles(dir string, files []string, read Reader) (paths, gaps []string) {
 	p := &project{read: read, visited: map[[2]string]bool{}}
 	for _, file := range files {
@@ -32,13 +35,14 @@ func NamedFiles(dir string, files []string, read Reader) (paths, gaps []string) 
 	return slices.Sorted(slices.Values(p.paths)), slices.Sorted(slices.Values(p.gaps))
 }
 
+// project collects the files that a project's Compose files refer to.
 type project struct {
 	read        Reader
-	visited     map[[2]string]bool // by file and directory
+	visited     map[[2]string]bool // visited holds the pairs of Compose file and project directory that were already read.
 	paths, gaps []string
 }
 
-// document has the attributes of a Compose file that name files.
+// document holds the attributes of a Compose file that refer to other files.
 type document struct {
 	Include  []include
 	Services map[string]struct {
@@ -49,7 +53,7 @@ type document struct {
 	Configs, Secrets map[string]struct{ File string }
 }
 
-// include is a project that is part of another one.
+// include is an entry of a Compose file's include list, which adds another project to this one.
 type include struct {
 	Path             pathList
 	ProjectDirectory string   `yaml:"project_directory"`
@@ -64,7 +68,7 @@ func (i *include) UnmarshalYAML(n *yaml.Node) error {
 	return n.Decode((*longForm)(i))
 }
 
-// pathList is written as a path, or as a list of paths and of mappings with a path.
+// pathList is a Compose attribute that is written as one path, or as a list of paths and of mappings with a "path" key.
 type pathList []string
 
 func (l *pathList) UnmarshalYAML(n *yaml.Node) error {
@@ -74,7 +78,10 @@ func (l *pathList) UnmarshalYAML(n *yaml.Node) error {
 	}
 	for _, entry := range entries {
 		var longForm struct{ Path string }
-		if entry.Tag != "!reset" && (entry.Decode(&longForm.Path) == nil || entry.Decode(&longForm) == nil) {
+		if entry.Tag == "!reset" {
+			continue
+		}
+		if entry.Decode(&longForm.Path) == nil || entry.Decode(&longForm) == nil {
 			*l = append(*l, longForm.Path)
 		}
 	}
@@ -89,12 +96,15 @@ func (p *project) visit(file, dir string) {
 	content, isKnown := p.read(file)
 	for in := yaml.NewDecoder(bytes.NewReader(content)); isKnown; {
 		var d document
-		var otherForm *yaml.TypeError // such as extends with the name of a service; the rest is decoded
+		// A TypeError means that an attribute has another form, such as extends with the name of a service. The other
+		// attributes are still decoded.
+		var otherForm *yaml.TypeError
 		err := in.Decode(&d)
 		if errors.Is(err, io.EOF) {
 			return
 		}
-		if isKnown = err == nil || errors.As(err, &otherForm); isKnown {
+		isKnown = err == nil || errors.As(err, &otherForm)
+		if isKnown {
 			p.addDocument(d, file, dir)
 		}
 	}
@@ -125,7 +135,8 @@ func (p *project) addDocument(d document, file, dir string) {
 			continue
 		}
 		its := cmp.Or(append(p.resolve(file, dir, i.ProjectDirectory), path.Dir(files[0]))...)
-		if add(i.EnvFile...); len(i.EnvFile) == 0 {
+		add(i.EnvFile...)
+		if len(i.EnvFile) == 0 {
 			p.paths = lists.AppendNew(p.paths, path.Join(its, ".env"))
 		}
 		for _, included := range files {
@@ -134,7 +145,8 @@ func (p *project) addDocument(d document, file, dir string) {
 	}
 }
 
-// resolve returns the absolute paths for names in a file. It notes those that depend on who ran Compose.
+// resolve returns the absolute paths for names that appear in a Compose file, and skips remote ones. It records a gap
+// for a name with a variable or "~", whose value depends on who ran Compose.
 func (p *project) resolve(file, dir string, names ...string) (paths []string) {
 	for _, name := range names {
 		switch isRemote := strings.Contains(name, "://") || strings.HasPrefix(name, "git@"); {

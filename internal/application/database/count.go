@@ -6,25 +6,30 @@ import (
 	"strings"
 )
 
-// Count is the number of a table's rows.
+// Count is the number of rows in one table.
 type Count struct {
-	Rows               int64
-	Estimated, Unknown bool
+	Rows int64
+	// Estimated reports that counting stopped at the limit, so that Rows is only an estimate.
+	Estimated bool
+	// Unknown reports that the table exists but could not be counted.
+	Unknown bool
 }
 
-// Counts are those of a database's tables, by their names.
+// Counts maps the name of each table in a database to its row count.
 type Counts map[string]Count
 
-// CountCommand counts up to limit rows of each table of a running server. directory is "" for the server that a dump reaches.
+// CountCommand returns the command that counts up to limit rows in each table of a running server. directory is the
+// server's data directory, or "" for the server that DumpCommand connects to.
 func (k Kind) CountCommand(limit int64, directory string) []string {
 	return k.command("count", strconv.FormatInt(limit, 10), directory)
 }
 
-// CountCommand counts the keys that don't expire.
+// CountCommand returns the command that counts the server's keys that have no expiry time.
 func (l *Login) CountCommand() []string { return l.kind.command("count", l.args...) }
 
-// ParseCounts reads the output of a CountCommand: lines of WORD COUNT ESTIMATE NAME, and then "end". The words are
-// table (it exists), skip (it stores no rows), rows (counted up to the limit) and keys (all counted).
+// ParseCounts parses the output of a CountCommand, which consists of lines "WORD COUNT ESTIMATE NAME" and a final line
+// "end". WORD is "table" (the table exists), "skip" (the table stores no rows), "rows" (counted up to the limit) or
+// "keys" (counted completely).
 func ParseCounts(output string, limit int64) (Counts, error) {
 	if !strings.Contains("\n"+output, "\nend\n") {
 		return nil, errors.New("the list of its tables is incomplete")
@@ -35,7 +40,7 @@ func ParseCounts(output string, limit int64) (Counts, error) {
 		rows, err := strconv.ParseInt(fields[1], 10, 64)
 		estimate, _ := strconv.ParseInt(fields[2], 10, 64)
 		switch word, name := fields[0], fields[3]; {
-		case err != nil: // a warning of the client
+		case err != nil: // The line is a warning from the database's client.
 		case word == "table":
 			counts[name] = Count{Unknown: true}
 		case word == "skip":

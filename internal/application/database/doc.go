@@ -1,5 +1,6 @@
-// Package database knows the kinds of databases: how each is recognised, copied while it runs, dumped and started
-// from a backup. A kind is a row of the table, with the shell functions that run in its container.
+// Package database describes each supported kind of database: how requeen recognises it, copies it while it runs, dumps
+// it and starts it from a backup. A Kind includes the shell functions that run in the database's container.
 //
-// It contacts nothing and imports nothing of ours: package state shows its names and methods to importers.
+// The package contacts nothing. It imports no other package of requeen, because package state re-exports its kind
+// names and copy methods.
 package database

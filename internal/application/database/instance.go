@@ -11,25 +11,31 @@ import (
 	"strings"
 )
 
-// Instance is a data directory, from its initialisation on.
+// Instance identifies one initialisation of a database's data directory. Initialising the directory again creates a
+// different instance.
 type Instance struct {
 	Kind      string
-	Directory string // "." for the top of the files, else such as "./18/docker"
-	Mark      string // a digest of the identifier that the database drew at its initialisation
+	Directory string // Directory is "." for the root of the searched files, or a path such as "./18/docker".
+	Mark      string // Mark is a digest of the identifier that the database generated when it was initialised.
 }
 
-// MostIdentitySize is the size above which no file holds a database's identifier.
+// MostIdentitySize is the largest size, in bytes, of a file that can hold a database's identifier.
 const MostIdentitySize = 256 << 10
 
-// identity is where a kind keeps an identifier that its server never changes, and that every method copies.
+// identity describes the file in which a kind of database keeps an identifier that the server never changes and that
+// every copy method preserves.
 type identity struct {
-	kind  string
-	file  string                                   // the pattern of the file's name
-	below string                                   // the directory in the data directory in which it may lie
-	read  func(name string, content []byte) []byte // returns nil where the file has no identifier
+	kind string
+	// file is the file's base name, in which one "*" may stand for any text.
+	file string
+	// below is the subdirectory of the data directory that may contain the file, or "" if there is none.
+	below string
+	// read extracts the identifier from the file. It returns nil if the file holds no identifier.
+	read func(name string, content []byte) []byte
 }
 
-// identities are in their order of precedence: MariaDB leaves the auto.cnf of a MySQL that it has replaced.
+// identities lists the identifier files in order of precedence. The order matters because MariaDB keeps the auto.cnf of
+// a MySQL server that it has replaced.
 var identities = []identity{
 	{PostgreSQL, "pg_control", "global", systemIdentifier},
 	{MariaDB, "aria_log_control", "", ariaUUID},
@@ -60,17 +66,19 @@ func serverUUID(_ string, content []byte) []byte {
 	return nil
 }
 
-// versionCollection returns the random name of the file of admin.system.version, which is made once. The number in a
-// name does not show that file: it begins at 0 with each start. The file is too small to be compressed. A young
-// oplog has the same document, with the collection's name.
+// versionCollection returns name if the file stores MongoDB's collection admin.system.version, and nil otherwise.
+// MongoDB creates that file once, under a random name. The number in the name can't identify the file, because
+// numbering restarts at 0 with each start, so the content is searched; the file is too small to be compressed. A new
+// oplog contains the same document, but together with the collection's name.
 func versionCollection(name string, content []byte) []byte {
-	if !bytes.Contains(content, []byte("_id\x00\x1c\x00\x00\x00featureCompatibilityVersion\x00")) || bytes.Contains(content, []byte("admin.")) {
+	if !bytes.Contains(content, []byte("_id\x00\x1c\x00\x00\x00featureCompatibilityVersion\x00")) ||
+		bytes.Contains(content, []byte("admin.")) {
 		return nil
 	}
 	return []byte(name)
 }
 
-// identityOf returns the index of the identity that a file may hold, or -1.
+// identityOf returns the index of the entry in identities whose name pattern matches the file, or -1 if none matches.
 func identityOf(file string) int {
 	name := path.Base(file)
 	return slices.IndexFunc(identities, func(i identity) bool {
@@ -80,27 +88,31 @@ func identityOf(file string) int {
 	})
 }
 
-// MayIdentify reports whether InstanceFinder needs the content of a regular file.
+// MayIdentify reports whether a regular file with this path and size may hold a database's identifier, so that
+// InstanceFinder needs its content.
 func MayIdentify(file string, size int64) bool {
 	return size <= MostIdentitySize && identityOf(file) >= 0
 }
 
-// HasInstances reports whether the kind's data directories have an identifier.
+// HasInstances reports whether data directories of this kind contain an identifier that InstanceFinder can read.
 func (k Kind) HasInstances() bool {
 	return slices.ContainsFunc(identities, func(i identity) bool { return i.kind == k.Name })
 }
 
-// InstanceFinder finds data directories by their files, so no server has to run. Its zero value is ready for use.
+// InstanceFinder identifies database data directories from their files alone, so no server has to run. The zero value
+// is ready for use.
 type InstanceFinder struct {
-	marks map[string][][]string // by directory and index in identities
+	// marks holds the digests of the identifiers, by data directory and then by index in identities.
+	marks map[string][][]string
 }
 
-// Add notes a file for which MayIdentify holds. Its path is clean and relative.
+// Add records the identifier in a file's content, if there is one. MayIdentify must be true for the file, and the path
+// must be clean and relative.
 func (f *InstanceFinder) Add(file string, content []byte) {
 	at := identityOf(file)
 	kind, dir := identities[at], path.Dir(file)
 	identifier := kind.read(path.Base(file), content)
-	if len(bytes.Trim(identifier, "\x00")) == 0 { // or it is not written yet
+	if len(bytes.Trim(identifier, "\x00")) == 0 { // The file has no identifier, or the server has not written it yet.
 		return
 	}
 	if path.Base(dir) == kind.below {
@@ -116,12 +128,17 @@ func (f *InstanceFinder) Add(file string, content []byte) {
 	f.marks[dir][at] = append(f.marks[dir][at], hex.EncodeToString(sum[:6]))
 }
 
-// Instances returns the data directories, sorted. It leaves out one with several identifiers of its kind.
+// Instances returns the data directories that were found, sorted by path. It omits a directory that contains several
+// identifiers of its kind.
 func (f *InstanceFinder) Instances() (list []Instance) {
 	for _, dir := range slices.Sorted(maps.Keys(f.marks)) {
 		at := slices.IndexFunc(f.marks[dir], func(marks []string) bool { return len(marks) > 0 })
 		if marks := f.marks[dir][at]; len(marks) == 1 {
-			list = append(list, Instance{Kind: identities[at].kind, Directory: strings.TrimSuffix("./"+dir, "/."), Mark: marks[0]})
+			list = append(list, Instance{
+				Kind:      identities[at].kind,
+				Directory: strings.TrimSuffix("./"+dir, "/."),
+				Mark:      marks[0],
+			})
 		}
 	}
 	return list

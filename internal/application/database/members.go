@@ -11,47 +11,49 @@ import (
 	"strings"
 )
 
-// Etcd is known by its files, and is asked by its own client.
+// Etcd is the kind name of etcd. requeen recognises etcd by its files, and queries it with etcdctl.
 const Etcd = "etcd"
 
-// The roles of a member.
+// These are the roles that a member of a replicated database can have.
 const (
-	Primary   = "primary"   // it takes the writes
-	Secondary = "secondary" // it follows another member
-	Peer      = "peer"      // the members elect their leader, or each takes writes
+	Primary   = "primary"   // A primary accepts the writes.
+	Secondary = "secondary" // A secondary replicates another member.
+	Peer      = "peer"      // Peers elect their leader, or each of them accepts writes.
 )
 
-// Standing is a member's answer about its place in its store.
+// Standing is the replication status that one member of a replicated database reports about itself.
 type Standing struct {
-	Role string
-	// Group is the same for the members of one store. It is "" where the answer does not show it.
+	Role string // Role is Primary, Secondary or Peer.
+	// Group is a digest that all members of one replicated database share. It is "" if the member does not report one.
 	Group string
-	// Shard is the same for the members that hold the same part of the data. It is "" where each member holds all.
+	// Shard is a digest that the members with the same part of the data share. It is "" if every member holds all data.
 	Shard string
-	// IsAlone reports that the server is not set up to have peers.
+	// IsAlone reports that the server is not configured for replication.
 	IsAlone bool
-	// Position grows with each write of the store. It is 0 where the answer has none.
+	// Position is the member's replication position, which grows with each write. It is 0 if the member reports none.
 	Position int64
-	// Fault says in a clause why the member does not serve, "" if it does.
+	// Fault is a clause that explains why the member does not serve requests. It is "" for a healthy member.
 	Fault string
-	// IsFinal reports that the member has been waited for already, so that its Fault stands.
+	// IsFinal reports that the query has already waited for the member to recover, so the caller should not retry.
 	IsFinal bool
 }
 
-// MemberCommand asks a server whose kind has HasMembers for its Standing. PostgreSQL has StandbyCommand for that.
+// MemberCommand returns the command that prints a server's replication status for ParseStanding. The kind must have
+// HasMembers set. For PostgreSQL, use StandbyCommand instead.
 func (k Kind) MemberCommand() []string { return k.command("member") }
 
-// MemberCommand asks a server for its Standing.
+// MemberCommand returns the command that prints the server's replication status for ParseStanding.
 func (l *Login) MemberCommand() []string { return l.kind.command("member", l.args...) }
 
-// ParseStanding reads the output of a MemberCommand: "alone", or "member ROLE GROUP[/SHARD] POSITION [FAULT]" with - for no group.
+// ParseStanding parses the output of a MemberCommand, which is either "alone" or "member ROLE GROUP[/SHARD] POSITION
+// [FAULT]". A GROUP of "-" means that there is no group.
 func ParseStanding(output string) (Standing, error) {
 	for line := range strings.Lines(output) {
 		switch fields := strings.Fields(line); {
 		case len(fields) == 1 && fields[0] == "alone":
 			return Standing{Role: Primary, IsAlone: true}, nil
 		case len(fields) >= 4 && fields[0] == "member":
-			position, _ := strconv.ParseInt(fields[3], 10, 64) // 0 for anything else
+			position, _ := strconv.ParseInt(fields[3], 10, 64) // A field that is no number yields 0.
 			group, shard, _ := strings.Cut(strings.TrimPrefix(fields[2], "-"), "/")
 			return Standing{Role: fields[1], Group: groupMark(group), Shard: groupMark(shard), Position: position,
 				Fault: strings.Join(fields[4:], " ")}, nil
@@ -60,7 +62,8 @@ func ParseStanding(output string) (Standing, error) {
 	return Standing{}, errors.New("its client has given no answer")
 }
 
-// groupMark returns a digest of a store's identifier, since a manifest is not encrypted.
+// groupMark returns a short digest of a replicated database's identifier, or "" for an empty identifier. The identifier
+// itself is not stored, because manifests are not encrypted.
 func groupMark(identifier string) string {
 	if identifier == "" {
 		return ""
@@ -69,19 +72,20 @@ func groupMark(identifier string) string {
 	return hex.EncodeToString(sum[:6])
 }
 
-// EtcdCommand reads a key through the leader, so only a member that serves answers. etcd's images have no shell. The
-// container's variables may name another address, and certificates.
+// EtcdCommand returns the command and environment variables that read a key through etcd's leader, which succeeds only
+// on a healthy member. The command uses no shell, because etcd's images have none. The container's own variables may
+// supply another address and certificates.
 func EtcdCommand() (args, env []string) {
 	return []string{"etcdctl", "get", "requeen", "--keys-only", "--write-out=json"}, []string{"ETCDCTL_API=3"}
 }
 
-// IsEtcdLoginRefused reports whether an EtcdCommand has failed only for lack of a login. That member serves, because etcd
-// checks the login after a quorum has confirmed the read.
+// IsEtcdLoginRefused reports whether an EtcdCommand failed only because it was not authenticated. Such a member is
+// healthy, because etcd checks the login after a quorum has confirmed the read.
 func IsEtcdLoginRefused(stderr string) bool {
 	return strings.Contains(stderr, "etcdserver: user name is empty") || strings.Contains(stderr, "etcdserver: permission denied")
 }
 
-// ParseEtcdStanding reads the output of an EtcdCommand.
+// ParseEtcdStanding parses the output of an EtcdCommand into the member's replication status.
 func ParseEtcdStanding(output string) (Standing, error) {
 	var answer struct {
 		Header struct {
@@ -92,21 +96,28 @@ func ParseEtcdStanding(output string) (Standing, error) {
 	if err := json.Unmarshal([]byte(output), &answer); err != nil || answer.Header.ClusterID == 0 {
 		return Standing{}, fmt.Errorf("etcdctl has given no answer: %w", cmp.Or(err, errors.New("it names no cluster")))
 	}
-	return Standing{Role: Peer, Group: groupMark(strconv.FormatUint(answer.Header.ClusterID, 16)), Position: answer.Header.Revision}, nil
+	return Standing{
+		Role:     Peer,
+		Group:    groupMark(strconv.FormatUint(answer.Header.ClusterID, 16)),
+		Position: answer.Header.Revision,
+	}, nil
 }
 
-// JoinsEmpty reports whether the usual way to replace a member of a kind of store is to add an empty one.
+// JoinsEmpty reports whether a lost member of this kind of replicated database is usually replaced by adding an empty
+// member.
 func JoinsEmpty(kind string) bool { return kind == Etcd || kind == MongoDB || kind == galera }
 
-// FollowsAnyPrimary reports whether the secondaries of a kind of store drop their data for those of an older primary.
+// FollowsAnyPrimary reports whether secondaries of this kind of database discard their data when their primary comes
+// back with older data.
 func FollowsAnyPrimary(kind string) bool { return kind == Redis || kind == Valkey }
 
-// IsRefilled reports whether a restore fills the secondaries of a kind of store from their primary. Their own copies need
-// not be of its moment then.
+// IsRefilled reports whether a restore rebuilds the secondaries of this kind of database from their primary. The
+// backups of the secondaries then need not date from the same moment as the primary's.
 func IsRefilled(kind string) bool { return kind == PostgreSQL }
 
-// NeedsItsPrimary reports whether a kind of store brings no means to replace a lost primary.
+// NeedsItsPrimary reports whether this kind of database has no built-in failover to replace a lost primary.
 func NeedsItsPrimary(kind string) bool { return kind == PostgreSQL || FollowsBlindly(kind) }
 
-// FollowsBlindly reports whether the secondaries of a kind of store may go on with an older primary, and keep their own newer rows.
+// FollowsBlindly reports whether secondaries of this kind of database may keep replicating from a primary that was
+// restored to an older state, while they retain their own newer rows.
 func FollowsBlindly(kind string) bool { return kind == MySQL || kind == MariaDB }

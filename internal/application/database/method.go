@@ -7,66 +7,83 @@ import (
 	"time"
 )
 
-// The methods by which any kind may be copied while it runs. Each Tool is a further one.
+// These are the methods for copying a running database that are not specific to one kind. Each Tool adds another
+// method.
 const (
-	BySnapshot    = "snapshot"     // the server writes its data into one file, which it never changes
-	ByOldSnapshot = "old-snapshot" // the server could not be made to write its data, and its file may be of any age or missing
-	ByNothing     = "nothing"      // the server is set to store no data, so there are none to copy
-	ByPause       = "pause"        // its containers are paused while its files are copied on their host
-	ByFileAlone   = "without-log"  // a SQLite file is mounted alone, and the log with its latest writes is in its container
-	ByReading     = "none"         // its files were read while it ran, and may be torn
+	// BySnapshot means that the server wrote its data into one file, which it never modifies afterwards.
+	BySnapshot = "snapshot"
+	// ByOldSnapshot means that the server could not be made to write a snapshot, so its snapshot file may be of any age
+	// or missing.
+	ByOldSnapshot = "old-snapshot"
+	// ByNothing means that the server is configured to persist no data, so there is nothing to copy.
+	ByNothing = "nothing"
+	// ByPause means that the database's containers were paused while its files were copied on their host.
+	ByPause = "pause"
+	// ByFileAlone means that a SQLite file is mounted by itself, so the copy lacks the log with the latest writes, which
+	// stays inside the container.
+	ByFileAlone = "without-log"
+	// ByReading means that the files were read while the database ran, so the copy may be inconsistent.
+	ByReading = "none"
 )
 
-// Tool is a database's own way to a data directory from which a server can start.
+// Tool describes a database's native backup tool, which copies a running server into a data directory that a server can
+// start from.
 type Tool struct {
-	Method string   // its name in manifests
-	Words  string   // the end of the sentence "It is copied …"
-	Parts  []string // patterns of files without which no server starts
-	Omits  string   // a file of the copy that the server would keep for ever
-	// FollowedLink is the directory of the log, which the copy has even if the data directory only links to it.
+	Method string   // Method is the tool's name in manifests.
+	Words  string   // Words completes the sentence "It is copied …".
+	Parts  []string // Parts are glob patterns of the files that a server needs in order to start from the copy.
+	Omits  string   // Omits is a file to drop from the tool's output, because a restored server would never delete it.
+	// FollowedLink is the name of the log directory, which the tool copies even if the data directory only has a
+	// symbolic link to it.
 	FollowedLink string
-	// UsesScratch reports that the tool writes its copy into Scratch first. All files have a new time then.
+	// UsesScratch reports that the tool first writes its copy into Scratch, which gives all files a new modification
+	// time.
 	UsesScratch bool
 }
 
 const (
-	// Scratch is where, in a server's container, a tool may make its copy.
+	// Scratch is the directory in a server's container where a backup tool may write its temporary copy.
 	Scratch = "/var/tmp/requeen-copy"
-	// WholeMark ends the standard error of a CopyCommand that has succeeded.
+	// WholeMark is the last text that a successful CopyCommand writes to standard error.
 	WholeMark = "requeen-whole"
 )
 
-// CopyCommand writes the Tool's copy of the server's data directory to standard output, as a tar archive. It runs
-// as the server's user, and ends when its standard input does.
+// CopyCommand returns the command that copies a server's data directory with the kind's Tool, and writes the copy to
+// standard output as a tar archive. The command must run as the server's user, and exits when its standard input is
+// closed.
 func (k Kind) CopyCommand(directory string) []string { return k.command("copy", directory, Scratch) }
 
-// Snapshot is how a server is made to write all its data into a file.
+// Snapshot describes how to make an in-memory server, such as Redis, write all its data to a file.
 type Snapshot struct {
-	// Login returns the arguments and the variables with which the script reaches the server.
+	// Login returns the arguments and environment variables that the kind's script needs to connect to the server.
 	Login func(Container) (args, env []string)
-	// Remedy is what to do where that fails, as sentences without the last full stop.
+	// Remedy is the advice for a failed snapshot. It consists of sentences, without the final full stop.
 	Remedy string
 }
 
-// Container is how a server was started, and how it runs.
+// Container describes the container of a running server, as far as that is needed to work out how to log in.
 type Container struct {
-	Command, Env []string // of the container
-	Directory    string   // of the server's data
-	Title        string   // the command line that the server shows
-	Addresses    []string // at which it listens: paths of sockets, and ADDRESS:PORT
-	// ReadFile returns the output of ReadCommand, "" where that fails.
+	Command, Env []string // Command and Env are the container's command line and environment.
+	Directory    string   // Directory is the server's data directory.
+	Title        string   // Title is the process title, which is the command line that the server displays.
+	Addresses    []string // Addresses are the socket paths and ADDRESS:PORT pairs on which the server listens.
+	// ReadFile returns the output of ReadCommand for a file in the container, or "" if the command fails.
 	ReadFile func(name string) string
 }
 
-// ReadCommand prints the beginning of a regular file of a container, or of a program in its PATH.
+// ReadCommand returns the command that prints the first megabyte of a regular file in a container. name may also be a
+// program in the container's PATH.
 func ReadCommand(name string) []string {
-	return []string{"sh", "-c", `[ -f "$1" ] || set -- "$(command -v "$1")"; [ -f "$1" ] && head -c 1000000 <"$1"`, "requeen", name}
+	return []string{
+		"sh", "-c", `[ -f "$1" ] || set -- "$(command -v "$1")"; [ -f "$1" ] && head -c 1000000 <"$1"`,
+		"requeen", name,
+	}
 }
 
-// MethodOfAnswer returns the method that follows from the output of a SnapshotCommand.
+// MethodOfAnswer returns the copy method to use for a server, given the output of its SnapshotCommand.
 func MethodOfAnswer(answer string) string {
 	switch strings.TrimSpace(answer) {
-	case "log": // the server would start from that, and no snapshot replaces it
+	case "log": // The server would start from its append-only log, so a snapshot can't replace the log.
 		return ByPause
 	case "nothing":
 		return ByNothing
@@ -77,38 +94,39 @@ func MethodOfAnswer(answer string) string {
 // IsInMemory reports whether a server of the kind loses writes if it is killed before it has saved them.
 func (k Kind) IsInMemory() bool { return k.Snapshot.Login != nil }
 
-// Login has the commands for a server whose kind has a Snapshot. They run as the server's user, with the variables Env.
+// Login builds the commands that connect to one running server whose kind has a Snapshot. The commands must run as the
+// server's user, with the environment variables in Env.
 type Login struct {
 	Env  []string
 	kind Kind
 	args []string
 }
 
-// Login finds out how a server is reached.
+// Login works out how to connect to the server in a container. The kind must have a Snapshot.Login function.
 func (k Kind) Login(c Container) *Login {
 	args, env := k.Snapshot.Login(c)
 	return &Login{Env: env, kind: k, args: args}
 }
 
-// SnapshotCommand has the server write its snapshot while it serves.
+// SnapshotCommand returns the command that makes the server write a snapshot while it keeps serving requests.
 func (l *Login) SnapshotCommand() []string { return l.kind.command("snapshot", l.args...) }
 
-// WriteBlock is how long a server acknowledges no write after a SaveCommand. The block ends by itself, since requeen
-// may be killed before it has stopped the server.
+// WriteBlock is how long a server blocks writes after a SaveCommand. The block expires by itself, because requeen may
+// be killed before it has stopped the server.
 const WriteBlock = 2 * time.Minute
 
-// SaveCommand has the server block writes, and save all that it has acknowledged.
+// SaveCommand returns the command that makes the server block writes and save every write that it has acknowledged.
 func (l *Login) SaveCommand() []string {
 	return append(l.kind.command("save", strconv.FormatInt(WriteBlock.Milliseconds(), 10)), l.args...)
 }
 
-// UnblockCommand ends the block of a SaveCommand.
+// UnblockCommand returns the command that lets the server accept writes again after a SaveCommand.
 func (l *Login) UnblockCommand() []string { return l.kind.command("unblock", l.args...) }
 
-// ShutdownCommand ends the server as its stop signal would.
+// ShutdownCommand returns the command that shuts the server down in the same way as its stop signal.
 func (l *Login) ShutdownCommand() []string { return l.kind.command("shut_down", l.args...) }
 
-// Method returns the method that is tried first for most databases of the kind.
+// Method returns the copy method that a backup tries first for most databases of this kind.
 func (k Kind) Method() string {
 	switch {
 	case k.Tool.Method != "":
@@ -119,7 +137,7 @@ func (k Kind) Method() string {
 	return ByPause
 }
 
-// ToolOf returns the tool that a method names.
+// ToolOf returns the native backup tool that a copy method uses. found is false if the method uses no tool.
 func ToolOf(method string) (tool Tool, found bool) {
 	if method == backupAPI.Method {
 		return backupAPI, true
@@ -132,7 +150,7 @@ func ToolOf(method string) (tool Tool, found bool) {
 	return Tool{}, false
 }
 
-// MethodWords returns the end of the sentence "It is copied …".
+// MethodWords returns a phrase for a copy method that completes the sentence "It is copied …".
 func MethodWords(method string) string {
 	if tool, found := ToolOf(method); found {
 		return tool.Words
@@ -152,21 +170,22 @@ func MethodWords(method string) string {
 	return "while it may be written to"
 }
 
-// Attempt is one try to copy a database.
+// Attempt describes one attempt to copy a running database.
 type Attempt struct {
 	Method     string
-	Containers []string // that write to its files
-	IsSpread   bool     // some of its files lie outside of its directory
+	Containers []string // Containers are the containers that write to the database's files.
+	IsSpread   bool     // IsSpread reports that some of the database's files lie outside its data directory.
 }
 
-// MethodAfter returns the method for this attempt, given that an earlier one at the same database has failed.
-// A tool falls back to a pause, and a pause to reading the files as they are.
+// MethodAfter returns the copy method for this attempt, given that an earlier attempt to copy the same database has
+// failed. A tool falls back to a pause, and a pause falls back to reading the live files.
 func (a Attempt) MethodAfter(failed Attempt) string {
 	_, isByTool := ToolOf(a.Method)
 	switch {
-	case !isByTool && !slices.Equal(a.Containers, failed.Containers): // the next task deserves a try before a flawed copy
+	case !isByTool && !slices.Equal(a.Containers, failed.Containers):
+		// The task was replaced, so try the same method on the new task before accepting a flawed copy.
 		return a.Method
-	case failed.Method == BySnapshot && a.Method == BySnapshot: // a pause would find nothing newer
+	case failed.Method == BySnapshot && a.Method == BySnapshot: // A pause would find no newer data on disk.
 		return ByOldSnapshot
 	case failed.Method == ByPause || a.Method == ByReading || a.IsSpread:
 		return ByReading

@@ -5,7 +5,8 @@ import (
 	"regexp"
 )
 
-// MongoDB is paused for its copy: its journal makes the files of one moment consistent.
+// MongoDB is the kind name of MongoDB. A backup pauses the server, because its journal makes files that were copied at
+// one moment consistent.
 const MongoDB = "mongodb"
 
 //go:embed mongodb.sh

@@ -8,13 +8,16 @@ import (
 //go:embed mosquitto.sh
 var mosquittoScript string
 
-// mosquitto writes its messages only every half hour, unless it is asked to.
+// mosquitto describes the Mosquitto MQTT broker, which saves its messages only every half hour unless it is asked to
+// save.
 var mosquitto = Kind{
 	Name: "mosquitto", Title: "Mosquitto", Script: mosquittoScript, Saver: "mosquitto",
-	Snapshot: Snapshot{Remedy: "A snapshot needs sh in the container, and a persistence_location that Mosquitto can write to"},
+	Snapshot: Snapshot{
+		Remedy: "A snapshot needs sh in the container, and a persistence_location that Mosquitto can write to",
+	},
 }
 
-// SaverNamed returns the kind whose Saver is a process.
+// SaverNamed returns the kind whose Saver field equals the given process name.
 func SaverNamed(process string) (kind Kind, found bool) {
 	at := slices.IndexFunc(table, func(k Kind) bool { return k.Saver != "" && k.Saver == process })
 	if at < 0 {
@@ -23,7 +26,8 @@ func SaverNamed(process string) (kind Kind, found bool) {
 	return table[at], true
 }
 
-// SaverCommand has a Saver write its memory into its file, if that lies in one of its container's directories.
+// SaverCommand returns the command that makes the kind's Saver process write its in-memory data to its file, provided
+// that the file lies in one of the given directories of the container.
 func (k Kind) SaverCommand(directories []string) []string {
 	return k.command("snapshot", directories...)
 }

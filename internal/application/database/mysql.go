@@ -5,12 +5,14 @@ import (
 	"regexp"
 )
 
-// MySQL and its fork, with their methods.
+// These are the kind names of MySQL and MariaDB, and the copy methods of their native tools.
 const (
-	MySQL           = "mysql"
-	MariaDB         = "mariadb"
-	ByClone         = "clone"          // the server copies its InnoDB files, with the log that makes them consistent
-	ByMariaDBBackup = "mariadb-backup" // the tool copies its files and its log, and makes them consistent
+	MySQL   = "mysql"
+	MariaDB = "mariadb"
+	// ByClone means that MySQL's clone plugin copied the InnoDB files, with the log that makes them consistent.
+	ByClone = "clone"
+	// ByMariaDBBackup means that mariadb-backup copied the server's files and log, and made them consistent.
+	ByMariaDBBackup = "mariadb-backup"
 )
 
 //go:embed mysql.sh
@@ -18,21 +20,27 @@ var mySQLScript string
 
 var mySQL = Kind{
 	Name: MySQL, Title: "MySQL", Script: mySQLScript, HasMembers: true,
-	Server:    innoDBServer(false),
-	Tool:      Tool{Method: ByClone, Words: "by its clone plugin", Parts: []string{"ibdata1", "mysql.ibd"}, UsesScratch: true},
+	Server: innoDBServer(false),
+	Tool: Tool{
+		Method: ByClone, Words: "by its clone plugin", Parts: []string{"ibdata1", "mysql.ibd"}, UsesScratch: true,
+	},
 	HasDump:   true,
 	DumpMarks: Marks{Begin: "-- MySQL dump ", End: "-- Dump completed"},
 }
 
 var mariaDB = Kind{
 	Name: MariaDB, Title: "MariaDB", Script: mySQLScript, HasMembers: true,
-	Server:  innoDBServer(true),
-	Tool:    Tool{Method: ByMariaDBBackup, Words: "by mariadb-backup", Parts: []string{"ibdata1", "mysql/*.frm"}, UsesScratch: true},
+	Server: innoDBServer(true),
+	Tool: Tool{
+		Method: ByMariaDBBackup, Words: "by mariadb-backup", Parts: []string{"ibdata1", "mysql/*.frm"},
+		UsesScratch: true,
+	},
 	HasDump: true, DumpAlias: MySQL,
 	DumpMarks: Marks{Begin: "-- MariaDB dump ", End: "-- Dump completed"},
 }
 
-// innoDBServer returns the server of either. They go by the same names, but only MariaDB has the engine Aria.
+// innoDBServer returns the rules that recognise a MariaDB server if hasAria is true, and a MySQL server otherwise. Both
+// use the same process names, but only MariaDB has the Aria storage engine.
 func innoDBServer(hasAria bool) Server {
 	return Server{
 		Processes: []string{"mysqld", "mariadbd"},

@@ -5,17 +5,19 @@ import (
 	"regexp"
 )
 
-// PostgreSQL and its methods. Both yield its files with the WAL that makes them consistent.
+// These are the kind name of PostgreSQL and its two copy methods. Both methods yield the data files together with the
+// WAL that makes them consistent.
 const (
 	PostgreSQL   = "postgresql"
-	ByBaseBackup = "pg_basebackup"   // the server sends all files
-	ByBackupAPI  = "pg_backup_start" // the host reads the changed files while a backup is open
+	ByBaseBackup = "pg_basebackup"   // The server sends all its files.
+	ByBackupAPI  = "pg_backup_start" // The host reads the changed files while the server is in backup mode.
 )
 
 var backupAPI = Tool{Method: ByBackupAPI, Words: "by pg_backup_start"}
 
-// BackupSessionCommand prints the real paths of a PostgreSQL's data directory and WAL directory, one per line. It then
-// runs the statements of its standard input, up to the first error. It runs as the server's user.
+// BackupSessionCommand returns a command that prints the real paths of PostgreSQL's data directory and WAL directory,
+// one per line, and then executes the SQL statements from its standard input until one fails. The command must run as
+// the server's user.
 func BackupSessionCommand(directory string) []string {
 	return postgreSQL.command("backup_session", directory)
 }
@@ -26,21 +28,24 @@ var postgreSQLScript string
 //go:embed postgresql_standby.sh
 var standbyScript string
 
-// Slots are the words for the replication slots that a copy lacks.
+// Slots is the phrase with which messages and manifests name the replication slots that a copy lacks.
 const Slots = "its replication slots"
 
-// Unreachable is the output of a StandbyCommand that has failed because no network leads to the primary.
+// Unreachable is the output of a StandbyCommand that failed because the standby has no network route to its primary.
 const Unreachable = "unreachable\n"
 
-// Unknown is the output of a StandbyCommand that has failed because no login shows how the standby replicates.
+// Unknown is the output of a StandbyCommand that failed because no available login can read the standby's replication
+// status.
 const Unknown = "unknown\n"
 
-// StandbyCommand prints the Standing of the PostgreSQL of a data directory. It fails for a standby that does not follow its
-// primary within a minute. With refills it replaces a standby's data by the primary's instead, and makes its slot. It runs
-// as the server's user.
+// StandbyCommand returns the command that prints the replication status of the PostgreSQL server with the given data
+// directory. The command fails for a standby that does not replicate from its primary within a minute. If refills is
+// true, the command instead replaces a standby's data with the primary's, and creates the standby's replication slot.
+// The command must run as the server's user.
 func StandbyCommand(directory string, refills bool) []string {
 	kind := postgreSQL
-	if kind.Script += standbyScript; refills {
+	kind.Script += standbyScript
+	if refills {
 		return kind.command("refill", directory)
 	}
 	return kind.command("member", directory)
@@ -49,7 +54,7 @@ func StandbyCommand(directory string, refills bool) []string {
 var postgreSQL = Kind{
 	Name: PostgreSQL, Title: "PostgreSQL", Script: postgreSQLScript, HasMembers: true,
 	Server: Server{
-		Processes: []string{"postgres", "postmaster", ".postgres-wrapp"}, // the last is Nix's, as in Supabase
+		Processes: []string{"postgres", "postmaster", ".postgres-wrapp"}, // Nix, and so Supabase, uses the last name.
 		Entries:   []string{"PG_VERSION", "base", "pg_wal", "pg_tblspc"},
 		Matches:   func(d Directory) bool { return d["PG_VERSION"].IsFile },
 		IsSpread:  func(d Directory) bool { return d["base"].IsLink || d["pg_wal"].IsLink || d["pg_tblspc"].HasEntries },
@@ -58,7 +63,8 @@ var postgreSQL = Kind{
 	Tool: Tool{Method: ByBaseBackup, Words: "by pg_basebackup", Omits: "backup_manifest", FollowedLink: "pg_wal",
 		Parts: []string{"PG_VERSION", "backup_label", "global/pg_control", "pg_wal/0*"}},
 	Omissions: []Omission{
-		{Word: "unlogged", Words: "the rows of its unlogged tables"}, // a server empties them whenever it starts from its log
+		// A server empties its unlogged tables whenever it recovers from its WAL.
+		{Word: "unlogged", Words: "the rows of its unlogged tables"},
 		{Word: "slot", Words: Slots, IsOfTool: true},
 		{Word: "wal", Words: "the link to its separate WAL directory", IsOfTool: true},
 	},

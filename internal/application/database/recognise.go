@@ -6,37 +6,45 @@ import (
 	"slices"
 )
 
-// Server is how a running server is recognised: by the name of its process, and by the files in its data directory.
-// No name or pattern has white space in it.
+// Server holds the rules that recognise a running database server by the name of its process and by the files in its
+// data directory. No name or pattern may contain white space.
 type Server struct {
-	Processes []string // as /proc/PID/comm has them: at most 15 characters
-	// Lock is a file that the server holds open in its data directory. Without it, that is its working directory.
+	Processes []string // Processes are the server's process names as /proc/PID/comm shows them, at most 15 characters long.
+	// Lock is the name of a file that the server holds open in its data directory, which reveals that directory. If
+	// Lock is "", the data directory is the process's working directory.
 	Lock string
-	// Log is the pattern of an open file from which the server would start, so that a snapshot does not do.
+	// Log is the glob pattern of an append-only log. A server that has such a file open would start from it, so a
+	// snapshot is not a sufficient backup.
 	Log string
-	// NeedsAddress reports that Snapshot.Login needs the server's title and its listening sockets.
+	// NeedsAddress reports that Snapshot.Login needs the server's process title and listening sockets.
 	NeedsAddress bool
-	// OtherRole matches the title of a process that has the server's name and keeps no data. It takes NeedsAddress.
+	// OtherRole matches the title of a process that has the server's name but keeps no data, such as Redis Sentinel. It
+	// works only if NeedsAddress is set.
 	OtherRole *regexp.Regexp
 
-	// Entries are the names in the data directory that Matches and IsSpread ask for.
+	// Entries are the names in the data directory that the Matches and IsSpread functions examine.
 	Entries []string
-	// Matches reports whether a data directory is of this kind. With nil any is.
+	// Matches reports whether a data directory belongs to this kind of database. If Matches is nil, every directory
+	// does.
 	Matches func(Directory) bool
-	// IsSpread reports whether some of the server's files lie elsewhere. With nil none do.
+	// IsSpread reports whether some of the server's files lie outside its data directory. If IsSpread is nil, they
+	// never do.
 	IsSpread func(Directory) bool
-	// DataFiles matches the paths of the server's own files, relative to the data directory. A mount below that
-	// directory holds some of its data only if it has such a file. With nil none does.
+	// DataFiles matches the paths of the server's data files, relative to the data directory. A mount below that
+	// directory counts as part of the database only if it contains such a file. If DataFiles is nil, no mount counts.
 	DataFiles *regexp.Regexp
 }
 
-// Directory has the entries of a data directory that were asked for, by their names.
+// Directory maps names in a server's data directory to their file types. It contains only the names that a Probe
+// requested.
 type Directory map[string]Entry
 
-// Entry is what a name in a directory is. All but IsLink describe the target of a link.
+// Entry describes the file type of one name in a data directory. For a symbolic link, all fields but IsLink describe
+// the link's target.
 type Entry struct{ IsFile, IsDirectory, IsLink, HasEntries bool }
 
-// Probe is what a host has to report of the processes with one name.
+// Probe lists the facts that a host must collect about each process with a given name, so that Recognise can identify
+// the database. The fields other than Process are taken from the kinds' Server rules.
 type Probe struct {
 	Process      string
 	Lock, Log    string
@@ -44,7 +52,8 @@ type Probe struct {
 	Entries      []string
 }
 
-// Probes returns one Probe for each name of a process. Kinds that share a name share their Lock and Log.
+// Probes returns one Probe for each process name of any known kind. Kinds that share a process name must have the same
+// Lock and Log.
 func Probes() (list []Probe) {
 	for _, k := range table {
 		if k.Saver != "" {
@@ -53,7 +62,8 @@ func Probes() (list []Probe) {
 		for _, name := range k.Server.Processes {
 			at := slices.IndexFunc(list, func(p Probe) bool { return p.Process == name })
 			if at < 0 {
-				at, list = len(list), append(list, Probe{Process: name, Lock: k.Server.Lock, Log: k.Server.Log})
+				at = len(list)
+				list = append(list, Probe{Process: name, Lock: k.Server.Lock, Log: k.Server.Log})
 			}
 			p := &list[at]
 			p.NeedsAddress = p.NeedsAddress || k.Server.NeedsAddress
@@ -63,24 +73,31 @@ func Probes() (list []Probe) {
 	return list
 }
 
-// Recognise returns the kind of a process with that title and data directory.
+// Recognise returns the kind of database that a process runs, given the process's name, title and data directory. found
+// is false if the process is no server that keeps data.
 func Recognise(process, title string, d Directory) (kind Kind, found bool) {
 	for _, k := range table {
-		if slices.Contains(k.Server.Processes, process) && (k.Server.Matches == nil || k.Server.Matches(d)) {
+		if !slices.Contains(k.Server.Processes, process) {
+			continue
+		}
+		if k.Server.Matches == nil || k.Server.Matches(d) {
 			return k, k.Server.OtherRole == nil || !k.Server.OtherRole.MatchString(title)
 		}
 	}
 	return Kind{}, false
 }
 
-// IsSpread reports whether a server with that data directory keeps some of its files elsewhere. mounted are files
-// of other mounts below it.
+// IsSpread reports whether a server with the data directory d keeps some of its files outside that directory or on
+// another mount. mounted lists files on other mounts below the data directory.
 func (k Kind) IsSpread(d Directory, mounted []string) bool {
-	hasDataOnOtherMount := k.Server.DataFiles != nil && slices.ContainsFunc(mounted, k.Server.DataFiles.MatchString)
-	return k.Server.IsSpread != nil && k.Server.IsSpread(d) || hasDataOnOtherMount
+	if k.Server.DataFiles != nil && slices.ContainsFunc(mounted, k.Server.DataFiles.MatchString) {
+		return true
+	}
+	return k.Server.IsSpread != nil && k.Server.IsSpread(d)
 }
 
-// HasOnlyLinkedLog reports whether the server is spread by nothing but a link that its Tool follows.
+// HasOnlyLinkedLog reports whether the only part of a server outside its data directory is a symbolically linked log
+// directory, which the kind's Tool copies anyway.
 func (k Kind) HasOnlyLinkedLog(d Directory, mounted []string) bool {
 	others := maps.Clone(d)
 	delete(others, k.Tool.FollowedLink)

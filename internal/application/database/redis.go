@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Redis and its fork.
+// These are the kind names of Redis and its fork Valkey.
 const (
 	Redis  = "redis"
 	Valkey = "valkey"
@@ -18,7 +18,10 @@ const (
 //go:embed redis.sh
 var redisScript string
 
-var redis, valkey = redisKind(Redis, "Redis", "keydb-server"), redisKind(Valkey, "Valkey")
+var (
+	redis  = redisKind(Redis, "Redis", "keydb-server")
+	valkey = redisKind(Valkey, "Valkey")
+)
 
 func redisKind(name, title string, forks ...string) Kind {
 	return Kind{
@@ -27,16 +30,19 @@ func redisKind(name, title string, forks ...string) Kind {
 			OtherRole: regexp.MustCompile(`\[sentinel\]|\s--sentinel\b`)},
 		Snapshot: Snapshot{
 			Login: redisLogin,
-			Remedy: "A snapshot needs " + name + "-cli in the container, a socket or a port without TLS, and the password, as in " +
-				strings.ToUpper(name) + "_PASSWORD_FILE. With appendonly yes it needs none of these",
+			Remedy: "A snapshot needs " + name + "-cli in the container, a socket or a port without TLS, " +
+				"and the password, as in " + strings.ToUpper(name) +
+				"_PASSWORD_FILE. With appendonly yes it needs none of these",
 		},
 		IsDataFile: func(file string, _ []byte) bool {
-			return !strings.HasPrefix(path.Base(file), "temp-") && slices.Contains([]string{".rdb", ".aof", ".manifest"}, path.Ext(file))
+			return !strings.HasPrefix(path.Base(file), "temp-") &&
+				slices.Contains([]string{".rdb", ".aof", ".manifest"}, path.Ext(file))
 		},
 	}
 }
 
-// redisLogin returns the server's addresses as arguments, and its possible passwords as numbered variables.
+// redisLogin returns the server's addresses as script arguments, and its candidate passwords as the environment
+// variables RQ_PASSWORD_1, RQ_PASSWORD_2 and so on.
 func redisLogin(c Container) (args, env []string) {
 	for i, password := range redisPasswords(c) {
 		env = append(env, fmt.Sprintf("RQ_PASSWORD_%d=%s", i+1, password))

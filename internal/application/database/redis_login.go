@@ -8,13 +8,19 @@ import (
 	"strings"
 )
 
-// mostFiles is how many files of a container are read in search of a password.
+// mostFiles limits how many files of a container are read in the search for a password.
 const mostFiles = 32
 
-// redisPasswords returns the passwords that a server may have been given, the likeliest first. Redis overwrites the
-// command line and the environment of its process with its title, so they are found in what has started it.
+// redisPasswords returns the passwords that a Redis server may have been started with, the likeliest first. Redis
+// overwrites its process's command line and environment with its title, so the passwords are searched for in the
+// container's command, variables, start scripts and configuration files.
 func redisPasswords(c Container) []string {
-	s := passwordSearch{Container: c, variables: map[string]string{}, files: map[string]string{}, directories: []string{".", c.Directory}}
+	s := passwordSearch{
+		Container:   c,
+		variables:   map[string]string{},
+		files:       map[string]string{},
+		directories: []string{".", c.Directory},
+	}
 	for _, variable := range c.Env {
 		name, value, _ := strings.Cut(variable, "=")
 		s.variables[name] = value
@@ -36,13 +42,14 @@ func redisPasswords(c Container) []string {
 	return s.passwords
 }
 
-// passwordSearch follows the start of a server. It runs nothing.
+// passwordSearch collects candidate passwords by reading the commands, scripts and configuration files that start a
+// Redis server. It executes none of them.
 type passwordSearch struct {
 	Container
-	variables   map[string]string // of the container, and those that its scripts set
-	files       map[string]string // that were read
-	directories []string          // in which a relative path may begin
-	configs     []string          // that were scanned
+	variables   map[string]string // variables holds the container's variables, and those that its scripts set.
+	files       map[string]string // files caches the content of the files that were read, by path.
+	directories []string          // directories are those against which a relative path may resolve.
+	configs     []string          // configs are the configuration files that were already scanned.
 	passwords   []string
 }
 
@@ -52,7 +59,8 @@ func (s *passwordSearch) add(password string) {
 	}
 }
 
-// content returns a file's text without its last line breaks, "" where there is none.
+// content returns the text of a file in the container, without trailing line breaks. It returns "" if the file can't be
+// read, or if mostFiles other files were already read.
 func (s *passwordSearch) content(file string) string {
 	if _, isRead := s.files[file]; !isRead && file != "" && len(s.files) < mostFiles {
 		s.files[file] = strings.TrimRight(s.ReadFile(file), "\n")
@@ -82,7 +90,7 @@ func (s *passwordSearch) scanVariable(name, value string) {
 	case passwordVariable.MatchString(name):
 		s.add(value)
 	case strings.Contains(value, "--requirepass") || path.Ext(value) == ".conf":
-		s.scanArguments(strings.Fields(value)) // an entrypoint that only splits it keeps the quotes
+		s.scanArguments(strings.Fields(value)) // An entrypoint that only splits the value keeps its quotes.
 		s.scanScript(value)
 	}
 }
@@ -99,7 +107,8 @@ func (s *passwordSearch) scanConfig(file string) {
 			dir = "/"
 		}
 		for _, line := range configLine.FindAllStringSubmatch(s.content(path.Join(dir, file)), -1) {
-			if value := escaped.ReplaceAllString(line[2], "$1") + line[3] + line[4]; strings.EqualFold(line[1], "include") {
+			value := escaped.ReplaceAllString(line[2], "$1") + line[3] + line[4]
+			if strings.EqualFold(line[1], "include") {
 				s.scanConfig(value)
 			} else {
 				s.add(value)
@@ -111,15 +120,17 @@ func (s *passwordSearch) scanConfig(file string) {
 const substitutionPattern = `\$\([^)]*\)|` + "`[^`]*`"
 
 var (
-	escaped    = regexp.MustCompile(`\\(.)`)
-	shellWord  = regexp.MustCompile(`#.*|(?:'[^']*'|"(?:` + substitutionPattern + `|\\.|[^"])*"|` + substitutionPattern + `|\\.|[^\s;&|()<>'"\\])+`)
+	escaped   = regexp.MustCompile(`\\(.)`)
+	shellWord = regexp.MustCompile(`#.*|(?:'[^']*'|"(?:` + substitutionPattern + `|\\.|[^"])*"|` +
+		substitutionPattern + `|\\.|[^\s;&|()<>'"\\])+`)
 	shellPart  = regexp.MustCompile(substitutionPattern + `|\$\{[^}]*\}|\$\w+|\\[$"\\` + "`]|(?s:.)")
 	assignment = regexp.MustCompile(`(?s)^(\w+)=(.*)`)
 	reference  = regexp.MustCompile(`^\$\{?(\w+)(?::?[-=](.*)\})?`)
 	fileOutput = regexp.MustCompile("^(?:\\$\\(|`)\\s*(?:cat\\s|<)\\s*(\\S+?)(?:\\s.*)?[)`]$")
 )
 
-// scanScript scans the text of a shell script, and returns its words. It follows assignments, but no conditions.
+// scanScript searches the text of a shell script for passwords, and returns the script's expanded words. It applies
+// variable assignments, but does not evaluate conditions.
 func (s *passwordSearch) scanScript(text string) (words []string) {
 	for _, word := range shellWord.FindAllString(text, -1) {
 		if set := assignment.FindStringSubmatch(word); set != nil {
@@ -132,13 +143,14 @@ func (s *passwordSearch) scanScript(text string) (words []string) {
 	return words
 }
 
-// expand returns a word without its quotes, and with the values of variables and of $(cat FILE).
+// expand returns a shell word with its quotes removed, and with variables and $(cat FILE) replaced by their values.
 func (s *passwordSearch) expand(word string) string {
 	var out strings.Builder
 	for isQuoted := false; word != ""; {
 		part := shellPart.FindString(word)
 		word = word[len(part):]
-		variable, file := reference.FindStringSubmatch(part), fileOutput.FindStringSubmatch(part)
+		variable := reference.FindStringSubmatch(part)
+		file := fileOutput.FindStringSubmatch(part)
 		switch {
 		case part == `"`:
 			isQuoted = !isQuoted

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// SQLite has no server. Its files are found by their names and their header, and their users are paused for the copy.
+// SQLite is the kind name of SQLite, which has no server. Its files are recognised by name and header, and the
+// containers that use them are paused during the copy.
 const SQLite = "sqlite"
 
 //go:embed sqlite.sh
@@ -24,21 +25,22 @@ var sqlite = Kind{
 }
 
 const (
-	// SQLiteHeader begins every database file, followed by a zero.
+	// SQLiteHeader is the text at the start of every SQLite database file. A zero byte follows it.
 	SQLiteHeader = "SQLite format 3"
-	// HeadSize is how many bytes of a file's beginning are needed to recognise it.
+	// HeadSize is the number of bytes from the start of a file that are needed to recognise it as a database file.
 	HeadSize = 16
 )
 
 var (
-	// SQLiteExtensions end the usual names of database files, in upper or lower case.
+	// SQLiteExtensions are the usual extensions of SQLite database files. They match in upper or lower case.
 	SQLiteExtensions = []string{".db", ".db3", ".sqlite", ".sqlite3"}
-	// SQLiteLogs are what the name of a log has after that of its database. A log shows a database of any name.
+	// SQLiteLogs are the suffixes that SQLite appends to a database's file name to name its logs. A log reveals a
+	// database whatever its extension.
 	SQLiteLogs = []string{"-wal", "-journal"}
 )
 
-// MayBeSQLite reports whether a regular file's name suggests a SQLite database, and returns that database's file:
-// name itself, or for a log the file that it belongs to. name may be a path. IsSQLite decides.
+// MayBeSQLite reports whether the name or path of a regular file suggests a SQLite database, and returns the database's
+// file. That is name itself or, if name is a log, the file that the log belongs to. Use IsSQLite to confirm the guess.
 func MayBeSQLite(name string) (file string, ok bool) {
 	for _, suffix := range SQLiteLogs {
 		if file, ok := strings.CutSuffix(name, suffix); ok {
@@ -51,13 +53,14 @@ func MayBeSQLite(name string) (file string, ok bool) {
 	return "", false
 }
 
-// IsSQLite reports whether a file that begins with head is a SQLite database. head needs only the header's 15 bytes.
+// IsSQLite reports whether a file that begins with head is a SQLite database. The first 15 bytes are enough.
 func IsSQLite(head []byte) bool { return bytes.HasPrefix(head, []byte(SQLiteHeader)) }
 
-// SQLitePart reports whether a file is a SQLite database, or a log of one that may hold changes. suffix is what a
-// log's name has after that of its database.
+// SQLitePart reports whether a file that begins with head is a SQLite database, or a SQLite log that may hold changes.
+// suffix is "-wal" or "-journal" for a log, and "" for the database itself.
 func SQLitePart(name string, head []byte) (suffix string, is bool) {
-	for suffix, magic := range map[string]string{"": SQLiteHeader + "\x00", "-wal": "\x37\x7f\x06", "-journal": "\xd9\xd5\x05\xf9"} {
+	magicBySuffix := map[string]string{"": SQLiteHeader + "\x00", "-wal": "\x37\x7f\x06", "-journal": "\xd9\xd5\x05\xf9"}
+	for suffix, magic := range magicBySuffix {
 		if strings.HasSuffix(name, suffix) && bytes.HasPrefix(head, []byte(magic)) {
 			return suffix, true
 		}

@@ -17,19 +17,22 @@ import (
 	"time"
 )
 
-// Few images have a program that reads SQLite, and a library would take locks. So the rows are counted in the pages
-// of the file (https://sqlite.org/fileformat.html), and a count holds only if no page was overwritten meanwhile.
+// Few images contain a program that reads SQLite, and a SQLite library would take locks. This file therefore counts rows
+// by reading the database's pages (https://sqlite.org/fileformat.html). A count is valid only if no page was overwritten
+// while it was taken.
 
 var errSQLiteBusy = errors.New("it is written to all the time")
 
-// CountSQLite counts up to limit rows of each table in files of a directory. The tables are named FILE:TABLE.
+// CountSQLite counts up to limit rows in each table of the given SQLite files, whose paths are relative to dir. The
+// keys of the result have the form FILE:TABLE.
 func CountSQLite(dir string, files []string, limit int64) (Counts, error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = root.Close() }()
-	all, deadline := Counts{}, time.Now().Add(20*time.Second)
+	all := Counts{}
+	deadline := time.Now().Add(20 * time.Second)
 	for _, name := range files {
 		f := sqliteFile{root: root, name: name, limit: limit, deadline: deadline}
 		counts, err := f.countAtRest()
@@ -43,6 +46,7 @@ func CountSQLite(dir string, files []string, limit int64) (Counts, error) {
 	return all, nil
 }
 
+// sqliteFile reads the pages of one SQLite database and its write-ahead log, without taking locks.
 type sqliteFile struct {
 	root     *os.Root
 	name     string
@@ -51,14 +55,16 @@ type sqliteFile struct {
 
 	main, log        *os.File
 	pageSize, usable int
-	logged           map[uint32]int64 // the offsets in the log of the pages that are committed there
+	// logged maps each page that is committed in the write-ahead log to its offset in that log.
+	logged map[uint32]int64
 }
 
 func (f *sqliteFile) open(suffix string) (*os.File, error) {
 	return f.root.OpenFile(f.name+suffix, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 }
 
-// head returns the header of the file or of one of its logs, and zeros where there is none.
+// head returns the first 32 bytes of the database file, or of the log with the given suffix. Bytes that can't be read
+// are zero.
 func (f *sqliteFile) head(suffix string) []byte {
 	head := make([]byte, 32)
 	if file, err := f.open(suffix); err == nil {
@@ -68,7 +74,8 @@ func (f *sqliteFile) head(suffix string) []byte {
 	return head
 }
 
-// version changes when a page is overwritten. It is "" while a transaction writes to the main file.
+// version returns a fingerprint of the database that changes whenever a page is overwritten. It returns "" while a
+// transaction writes to the main file, or if that file is inaccessible.
 func (f *sqliteFile) version() string {
 	info, err := f.root.Stat(f.name)
 	if _, isWriting := SQLitePart("-journal", f.head("-journal")); isWriting || err != nil {
@@ -77,6 +84,8 @@ func (f *sqliteFile) version() string {
 	return fmt.Sprintf("%v %d %x %x", info.ModTime(), info.Size(), f.head(""), f.head("-wal"))
 }
 
+// countAtRest counts the rows, and tries again if the database changed during the count. After half a second it gives
+// up with errSQLiteBusy.
 func (f *sqliteFile) countAtRest() (Counts, error) {
 	for began := time.Now(); time.Since(began) < time.Second/2; time.Sleep(time.Millisecond) {
 		if before := f.version(); before != "" {
@@ -90,7 +99,7 @@ func (f *sqliteFile) countAtRest() (Counts, error) {
 
 func (f *sqliteFile) count() (counts Counts, err error) {
 	defer func() {
-		if cause := recover(); cause != nil { // every offset in a page may be out of range
+		if cause := recover(); cause != nil { // Any offset that is read from a page may be out of range.
 			counts, err = nil, fmt.Errorf("its pages can't be read: %v", cause)
 		}
 	}()
@@ -99,7 +108,8 @@ func (f *sqliteFile) count() (counts Counts, err error) {
 	}
 	defer func() { _, _ = f.main.Close(), f.log.Close() }()
 	head := f.head("")
-	f.pageSize, f.logged = int(head[16])<<8|int(head[17])<<16, map[uint32]int64{}
+	f.pageSize = int(head[16])<<8 | int(head[17])<<16
+	f.logged = map[uint32]int64{}
 	f.usable = f.pageSize - int(head[20])
 	if f.log, err = f.open("-wal"); err == nil {
 		err = f.readLog()
@@ -110,7 +120,9 @@ func (f *sqliteFile) count() (counts Counts, err error) {
 	if f.page(1)[59] > 1 {
 		return nil, errors.New("its text is not UTF-8")
 	}
-	roots, counts, unlimited := map[string]uint32{}, Counts{}, int64(1<<62)
+	roots := map[string]uint32{}
+	counts = Counts{}
+	unlimited := int64(1 << 62)
 	f.walk(1, 0, &unlimited, func(cell []byte) {
 		if kind, name, root := f.schemaRow(cell); kind == "table" && !strings.HasPrefix(name, "sqlite_") {
 			roots[name] = root
@@ -118,7 +130,8 @@ func (f *sqliteFile) count() (counts Counts, err error) {
 	})
 	for name, root := range roots {
 		owner, hasOwner := roots[name[:max(0, strings.LastIndex(name, "_"))]]
-		isIndex := hasOwner && owner == 0 && !strings.HasSuffix(name, "_content") // of a virtual table, which packs it at times
+		// The index of a virtual table is not counted, because the virtual table compacts it from time to time.
+		isIndex := hasOwner && owner == 0 && !strings.HasSuffix(name, "_content")
 		if left := f.limit; root != 0 && !isIndex {
 			rows := f.walk(root, 0, &left, nil)
 			counts[name] = Count{Rows: rows, Estimated: left <= 0}
@@ -127,7 +140,8 @@ func (f *sqliteFile) count() (counts Counts, err error) {
 	return counts, nil
 }
 
-// readLog finds the committed frames of the write-ahead log. They end at the first wrong checksum.
+// readLog records the offsets of the pages that are committed in the write-ahead log. It stops at the first frame with
+// a wrong checksum.
 func (f *sqliteFile) readLog() error {
 	var order binary.ByteOrder = binary.LittleEndian
 	var a, b uint32
@@ -137,7 +151,8 @@ func (f *sqliteFile) readLog() error {
 			b += order.Uint32(data[4:]) + a
 		}
 	}
-	in, frame := bufio.NewReaderSize(f.log, 256<<10), make([]byte, 24+f.pageSize)
+	in := bufio.NewReaderSize(f.log, 256<<10)
+	frame := make([]byte, 24+f.pageSize)
 	_, err := io.ReadFull(in, frame[:32])
 	if frame[3]&1 == 1 {
 		order = binary.BigEndian
@@ -163,8 +178,10 @@ func (f *sqliteFile) readLog() error {
 	return err
 }
 
+// page returns the newest committed content of a page. It panics if the read fails or the deadline has passed.
 func (f *sqliteFile) page(number uint32) []byte {
-	from, at, page := f.main, (int64(number)-1)*int64(f.pageSize), make([]byte, f.pageSize)
+	page := make([]byte, f.pageSize)
+	from, at := f.main, (int64(number)-1)*int64(f.pageSize)
 	if offset, isLogged := f.logged[number]; isLogged {
 		from, at = f.log, offset
 	}
@@ -174,8 +191,9 @@ func (f *sqliteFile) page(number uint32) []byte {
 	return page
 }
 
-// walk returns the rows of a b-tree, and takes them from left. Once none are left, it takes the remaining subtrees to
-// be like those that it has read. visit may be nil, and gets the cells of the leaves.
+// walk returns the number of rows in the b-tree whose root is the given page, and subtracts the rows that it reads from
+// the budget *left. Once the budget is used up, it estimates the remaining subtrees from those that it has read. If
+// visit is not nil, walk calls it for each leaf cell.
 func (f *sqliteFile) walk(number uint32, depth int, left *int64, visit func(cell []byte)) (rows int64) {
 	const indexBranch, tableBranch, indexLeaf, tableLeaf, mostDepth = 2, 5, 10, 13, 20
 	page := f.page(number)
@@ -184,8 +202,9 @@ func (f *sqliteFile) walk(number uint32, depth int, left *int64, visit func(cell
 		head = page[100:]
 	}
 	kind, cells := head[0], int64(binary.BigEndian.Uint16(head[3:]))
-	if kind != tableBranch { // a table without row IDs has rows in its branches too
-		rows, *left = cells, *left-cells
+	if kind != tableBranch { // A table without row IDs has rows in its branch pages too.
+		rows = cells
+		*left -= cells
 	}
 	if kind == indexLeaf || kind == tableLeaf {
 		for i := int64(0); visit != nil && i < cells; i++ {
@@ -193,7 +212,8 @@ func (f *sqliteFile) walk(number uint32, depth int, left *int64, visit func(cell
 		}
 		return rows
 	}
-	if kind != indexBranch && kind != tableBranch || depth > mostDepth {
+	isBranch := kind == indexBranch || kind == tableBranch
+	if !isBranch || depth > mostDepth {
 		panic("a page is no part of a tree")
 	}
 	var read, below int64
@@ -207,7 +227,7 @@ func (f *sqliteFile) walk(number uint32, depth int, left *int64, visit func(cell
 	return rows + below*(cells+1)/read
 }
 
-// schemaRow returns the first, the second and the fourth column of a row of sqlite_schema.
+// schemaRow decodes a row of sqlite_schema, and returns its columns type, name and rootpage.
 func (f *sqliteFile) schemaRow(cell []byte) (kind, name string, root uint32) {
 	size, cell := varint(cell)
 	_, cell = varint(cell)
@@ -221,7 +241,7 @@ func (f *sqliteFile) schemaRow(cell []byte) (kind, name string, root uint32) {
 	at, types := varint(cell)
 	var columns [4][]byte
 	for i := range columns {
-		if size, types = varint(types); size >= 8 { // 8 is the number 0, and texts begin at 13
+		if size, types = varint(types); size >= 8 { // Serial type 8 is the number 0, and the types of texts begin at 13.
 			size = max(0, size-13) / 2
 		}
 		columns[i], at = cell[at:at+size], at+size

@@ -7,13 +7,14 @@ import (
 	"strings"
 )
 
-// markers are patterns of regular files that only a store creates, relative to the store's directory. They show a store
-// whatever its process is called, and whether or not that runs. docs/reference/consistency.md lists the stores.
+// markers are glob patterns of regular files that only a data store creates, relative to the store's directory. They
+// reveal a store whatever its process is called, and whether or not that process runs. docs/reference/consistency.md
+// lists the stores.
 var markers = []string{
 	"PG_VERSION",                       // PostgreSQL
 	"ibdata1",                          // MySQL, MariaDB
 	"WiredTiger",                       // MongoDB
-	"*.aof",                            // Redis and its forks; they never change a snapshot
+	"*.aof",                            // Redis and its forks; their snapshots need no marker, as they never change
 	"mastlog.ldf",                      // SQL Server
 	".minio.sys/format.json",           // MinIO
 	"metadata/system.sql",              // ClickHouse
@@ -38,14 +39,23 @@ var markers = []string{
 
 const galera = "Galera"
 
-// replicated has the kinds of the stores that may have members on several nodes, by their markers.
+// replicated maps the marker pattern of each data store that may have members on several nodes to the store's kind
+// name.
 var replicated = map[string]string{
-	"member/snap/db": Etcd, "grastate.dat": galera, "tav.idx": "NATS", ".minio.sys/format.json": "MinIO", "metadata/system.sql": "ClickHouse",
-	"_dbs.couch": "CouchDB", "raft_state.json": "Qdrant", "msg_stores/vhosts/*/.vhost": "RabbitMQ", "_state/segments_*": "Elasticsearch",
+	"member/snap/db":                   Etcd,
+	"grastate.dat":                     galera,
+	"tav.idx":                          "NATS",
+	".minio.sys/format.json":           "MinIO",
+	"metadata/system.sql":              "ClickHouse",
+	"_dbs.couch":                       "CouchDB",
+	"raft_state.json":                  "Qdrant",
+	"msg_stores/vhosts/*/.vhost":       "RabbitMQ",
+	"_state/segments_*":                "Elasticsearch",
 	"recovery-point-offset-checkpoint": "Kafka",
 }
 
-// ReplicatedKind returns the kind of the store with members that one of some files marks, "" for none.
+// ReplicatedKind returns the kind name of the replicated data store, such as etcd, whose marker file is among files. It
+// returns "" if there is no such file.
 func ReplicatedKind(files []string) string {
 	for _, file := range files {
 		if _, marker := markerOf(file); replicated[marker] != "" {
@@ -55,15 +65,19 @@ func ReplicatedKind(files []string) string {
 	return ""
 }
 
-// Markers returns the patterns of the files by which StoreOf knows a store. None has white space in it.
+// Markers returns the glob patterns of the files by which StoreOf recognises a data store. No pattern contains white
+// space.
 func Markers() []string { return slices.Clone(markers) }
 
-// StoreOf returns the directory of the store that a regular file marks. Both paths are relative to the same directory.
+// StoreOf reports whether a regular file is the marker file of a data store, and returns the store's directory. file
+// and dir are relative to the same directory.
 func StoreOf(file string) (dir string, isMarker bool) {
 	dir, marker := markerOf(file)
 	return dir, marker != ""
 }
 
+// markerOf returns the marker pattern that a file matches, and the directory of the data store that the file belongs
+// to. Both are "" if no pattern matches.
 func markerOf(file string) (dir, pattern string) {
 	name := path.Base(file)
 	for _, marker := range markers {
@@ -79,8 +93,11 @@ func markerOf(file string) (dir, pattern string) {
 	return "", ""
 }
 
-// housekeeping matches what MinIO's scanner rewrites about once a minute, and the directories around that.
-var housekeeping = regexp.MustCompile(`(^|/)\.minio\.sys/(buckets$|(tmp|buckets/([^/]+/)?\.(usage|bloomcycle|background-heal)[^/]*)(/|$))`)
+// housekeeping matches the files that MinIO's scanner rewrites about once a minute, and the directories that contain
+// them.
+var housekeeping = regexp.MustCompile(`(^|/)\.minio\.sys/` +
+	`(buckets$|(tmp|buckets/([^/]+/)?\.(usage|bloomcycle|background-heal)[^/]*)(/|$))`)
 
-// IsHousekeeping reports whether a store changes a file or directory without any client, and can do without it.
+// IsHousekeeping reports whether a path is a file or directory that a data store rewrites by itself, without any
+// client, and does not need after a restore.
 func IsHousekeeping(file string) bool { return housekeeping.MatchString(file) }

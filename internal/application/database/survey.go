@@ -5,44 +5,51 @@ import (
 	"strings"
 )
 
-// Omission is a class of things that a copy of a running server lacks.
+// Omission describes a category of data that a copy of a running server may lack, such as unlogged tables.
 type Omission struct {
-	Word     string // begins the line that the script prints for each
-	Words    string // the end of the sentence "It is copied without …"
-	IsOfTool bool   // a copy in a pause has them
+	Word     string // Word is the keyword that starts each line about this category in the survey's output.
+	Words    string // Words completes the sentence "It is copied without …".
+	IsOfTool bool   // IsOfTool reports that only the kind's Tool omits the data; a paused copy includes them.
 }
 
-// Survey is what a server has beside that which its method copies.
+// Survey describes the parts of a running server that its copy method does not capture, and the server's replication
+// role.
 type Survey struct {
 	Lacks     []Lack
-	Links     []Link // in its data directory, which its Tool skips
-	Libraries string // that it has loaded at its start
-	Role      string // Primary or Secondary, "" where its files do not show that
+	Links     []Link // Links are the symbolic links in the data directory, which the kind's Tool skips.
+	Libraries string // Libraries lists the libraries that the server preloaded, separated by commas.
+	Role      string // Role is Primary or Secondary, or "" if the server's files do not show the role.
 }
 
-// Lack is an Omission that applies to a server. Names is empty where they could not be found out.
+// Lack is a category of data that the copy of one particular server lacks. Names lists the affected objects, and is
+// empty if they could not be determined.
 type Lack struct {
 	Words string
 	Names []string
 }
 
-// Link is a symbolic link. Path is relative to the data directory.
+// Link is a symbolic link in a server's data directory. Path is relative to that directory.
 type Link struct{ Path, Target string }
 
-// SurveyCommand prints what ParseSurvey reads. It is for a kind with Omissions, and runs as the server's user.
+// SurveyCommand returns the command whose output ParseSurvey parses. The kind must have Omissions, and the command must
+// run as the server's user.
 func (k Kind) SurveyCommand(directory string) []string { return k.command("survey", directory) }
 
-// ParseSurvey returns what the output of a SurveyCommand means for a copy by the method.
+// ParseSurvey parses the output of a SurveyCommand. The result lists only the omissions that apply to the given copy
+// method.
 func (k Kind) ParseSurvey(output, method string) (s Survey) {
 	values := map[string][]string{}
 	for line := range strings.Lines(output) {
 		word, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
 		values[word] = append(values[word], value)
 	}
-	s.Libraries, s.Role = strings.Join(values["libraries"], ","), strings.Join(values["role"], "")
+	s.Libraries = strings.Join(values["libraries"], ",")
+	s.Role = strings.Join(values["role"], "")
 	for _, o := range k.Omissions {
-		if names := values[o.Word]; names != nil && (!o.IsOfTool || method == k.Tool.Method) {
-			s.Lacks = append(s.Lacks, Lack{Words: o.Words, Names: slices.DeleteFunc(names, func(name string) bool { return name == "" })})
+		appliesToMethod := !o.IsOfTool || method == k.Tool.Method
+		if names := values[o.Word]; names != nil && appliesToMethod {
+			names = slices.DeleteFunc(names, func(name string) bool { return name == "" })
+			s.Lacks = append(s.Lacks, Lack{Words: o.Words, Names: names})
 		}
 	}
 	for _, value := range values["link"] {
@@ -53,7 +60,8 @@ func (k Kind) ParseSurvey(output, method string) (s Survey) {
 	return s
 }
 
-// Words returns all that the copy lacks, without names. It is "" for nothing.
+// Words returns a phrase that lists the categories of data that the copy lacks, without the names of objects. It
+// returns "" if the copy lacks nothing.
 func (s Survey) Words() string {
 	var list []string
 	for _, lack := range s.Lacks {

@@ -5,50 +5,58 @@ import (
 	"slices"
 )
 
-// table has every kind. Of two kinds that fit a process, the first counts.
+// table lists every supported kind of database. If two kinds match a process, the first one wins.
 var table = []Kind{postgreSQL, mySQL, mariaDB, mongoDB, redis, valkey, sqlite, mosquitto}
 
-// Kind is all that is particular to one kind of database.
+// Kind holds everything that is specific to one kind of database, such as PostgreSQL.
 type Kind struct {
-	Name  string // in configurations and manifests, such as postgresql
-	Title string // in messages, such as PostgreSQL
-	// Server is how a running one is recognised. It is empty for SQLite, which has no server.
+	Name  string // Name identifies the kind in configurations and manifests, such as "postgresql".
+	Title string // Title names the kind in messages, such as "PostgreSQL".
+	// Server holds the rules that recognise a running server. It is empty for SQLite, which has no server.
 	Server Server
-	// Saver is the name of a process that is only asked to save before its files are read. Such a kind has no Server,
-	// and a manifest lists it only where that has failed.
+	// Saver is the name of a process that a backup only asks to save its data before the files are read. A kind with a
+	// Saver has no Server, and a manifest lists it only if saving has failed.
 	Saver string
-	// IsCache reports that most servers are meant to start empty, so one without a volume is no hazard.
+	// IsCache reports that most servers of this kind are meant to start empty, so a server without a volume needs no
+	// warning.
 	IsCache bool
 
-	// HasMembers reports that servers may be members of one store, and can be asked for their Standing.
+	// HasMembers reports that several servers of this kind may form one replicated database, and that each can be asked
+	// for its Standing.
 	HasMembers bool
 
-	// Script defines shell functions for the kind's container. It follows common.sh, which lists them.
+	// Script defines the shell functions that run in the database's container. It is appended to common.sh, which lists
+	// the functions.
 	Script string
-	// A kind has a Tool, a Snapshot or neither. With neither it is paused while its files are copied.
+	// Tool and Snapshot describe how a running server is copied, and at most one of them is set. If neither is set, the
+	// server is paused while its files are copied.
 	Tool     Tool
 	Snapshot Snapshot
-	// Omissions are what its copies may lack. With any, Script defines survey.
+	// Omissions are the categories of data that a copy may lack. If there are any, Script must define the function
+	// "survey".
 	Omissions []Omission
 
-	// HasDump reports that Script defines dump and restore, so that a database block may name the kind.
+	// HasDump reports that Script defines the functions "dump" and "restore", so that a database block may use this
+	// kind.
 	HasDump bool
-	// DumpAlias is another kind by which a database block may name this one.
+	// DumpAlias is the name of another kind that a database block may use for a server of this kind.
 	DumpAlias string
-	// DumpMarks show whether a dump by the kind's usual program is whole.
+	// DumpMarks are used to check that a dump from the kind's usual dump program is complete.
 	DumpMarks Marks
-	// IsDataFile is set where backup dump writes a file of the archive as it is, and starts no server. It reports
-	// whether a file holds data. head is the file's beginning, of HeadSize bytes.
+	// IsDataFile reports whether a file holds the database's data, given its first HeadSize bytes. It is set only for
+	// kinds for which `requeen backup dump` outputs a backed-up file unchanged instead of starting a server.
 	IsDataFile func(name string, head []byte) bool
 }
 
-// Marks are texts near the beginning and the end of a dump. Begin starts a line.
+// Marks are the texts that a complete dump contains near its beginning and near its end. Begin is at the start of a
+// line.
 type Marks struct{ Begin, End string }
 
-// Kinds returns the table.
+// Kinds returns all supported kinds of databases.
 func Kinds() []Kind { return slices.Clone(table) }
 
-// Named returns the kind of that name. An unknown name, as from a newer release's backup, has an empty row.
+// Named returns the kind with the given name. It returns the zero Kind for an unknown name, which the backup of a newer
+// release may contain.
 func Named(name string) Kind {
 	if at := slices.IndexFunc(table, func(k Kind) bool { return k.Name == name }); at >= 0 {
 		return table[at]
@@ -56,7 +64,7 @@ func Named(name string) Kind {
 	return Kind{}
 }
 
-// DumpKinds returns the names of the kinds that a database block may have.
+// DumpKinds returns the names of the kinds that can be dumped, which are those that a database block may use.
 func DumpKinds() (names []string) {
 	for _, k := range table {
 		if k.HasDump {
@@ -66,7 +74,7 @@ func DumpKinds() (names []string) {
 	return names
 }
 
-// IsDumpedAs reports whether a database block of the kind name dumps a server of this kind.
+// IsDumpedAs reports whether a database block with the given kind name can dump a server of this kind.
 func (k Kind) IsDumpedAs(name string) bool {
 	return name != "" && (name == k.Name || name == k.DumpAlias)
 }
@@ -74,7 +82,7 @@ func (k Kind) IsDumpedAs(name string) bool {
 //go:embed common.sh
 var commonScript string
 
-// StatusUntried is the exit status by which a drill's command says that the image lacks something.
+// StatusUntried is the exit status with which a DrillCommand reports that the image lacks a tool that the test needs.
 const StatusUntried = 69
 
 // command returns the command line that calls a function of the kind's script.
@@ -82,18 +90,21 @@ func (k Kind) command(function string, args ...string) []string {
 	return append([]string{"sh", "-c", commonScript + k.Script + function + ` "$@"`, "requeen", k.Name}, args...)
 }
 
-// DumpCommand writes a dump of all databases and accounts of a running server to standard output.
+// DumpCommand returns the command that writes a dump of all databases and accounts of a running server to standard
+// output.
 func (k Kind) DumpCommand() []string { return k.command("dump") }
 
-// RestoreCommand feeds a running server with a dump from standard input.
+// RestoreCommand returns the command that loads a dump from standard input into a running server.
 func (k Kind) RestoreCommand() []string { return k.command("restore") }
 
-// DrillCommand starts a server on a copy of its files, and asks it something. program is the server's path.
+// DrillCommand returns the command that starts a server on a copy of its data directory and runs a test query. program
+// is the path of the server's executable, and libraries lists the libraries to preload.
 func (k Kind) DrillCommand(program, libraries, directory string) []string {
 	return k.command("start_copy", program, libraries, directory)
 }
 
-// ExportCommand is DrillCommand that also writes a dump to standard output. database and table are "" for all.
+// ExportCommand returns a command that works like DrillCommand, and also writes a dump to standard output. An empty
+// database or table selects all of them.
 func (k Kind) ExportCommand(program, libraries, directory, database, table string) []string {
 	return k.command("start_copy", program, libraries, directory, "dump", database, table)
 }

@@ -6,31 +6,36 @@ import (
 	"strings"
 )
 
-// Unsupported is a store that requeen has no method for, and whose manual does not allow a copy of its files while it runs.
+// Unsupported describes a data store that requeen can't copy consistently: requeen has no method for it, and its manual
+// does not allow copying its files while it runs.
 type Unsupported struct {
 	Title  string
-	Images []string // patterns of the end of its images' names, without a tag
-	Reason string   // a clause
-	Remedy string   // sentences
+	Images []string // Images are glob patterns for the last path elements of the store's image names, without a tag.
+	Reason string   // Reason is a clause that explains why a copy of the files is unsafe.
+	Remedy string   // Remedy is the advice for the user, in complete sentences.
 }
 
 const (
 	noFileCopy  = "its manual supports no copy of its files, which may lose data without an error"
 	ownSnapshot = "If this source holds only its snapshots, nothing is needed. " +
-		"Otherwise have it write snapshots of its own into another volume, or exclude the source if its index can be built anew."
+		"Otherwise have it write snapshots of its own into another volume, " +
+		"or exclude the source if its index can be built anew."
 )
 
 var unsupported = []Unsupported{
-	{Title: "Elasticsearch", Images: []string{"elasticsearch", "elasticsearch-oss"}, Reason: noFileCopy, Remedy: ownSnapshot},
+	{Title: "Elasticsearch", Images: []string{"elasticsearch", "elasticsearch-oss"},
+		Reason: noFileCopy, Remedy: ownSnapshot},
 	{Title: "OpenSearch", Images: []string{"opensearch"}, Reason: noFileCopy, Remedy: ownSnapshot},
 	{Title: "SQL Server", Images: []string{"mssql/server", "mssql/rhel/server", "mssql-server*", "azure-sql-edge"},
 		Reason: "its manual supports no copy of its files while it runs",
 		Remedy: "Give the source a block with quiesce, or with a before command that runs BACKUP DATABASE."},
-	{Title: "Dragonfly", Images: []string{"dragonflydb/dragonfly"}, Reason: "its files have only its last snapshot, which may be of any age",
+	{Title: "Dragonfly", Images: []string{"dragonflydb/dragonfly"},
+		Reason: "its files have only its last snapshot, which may be of any age",
 		Remedy: "Give the source a block with quiesce, or with a before command that runs SAVE."},
 }
 
-// UnsupportedOf returns the store that an image runs. repository is its name without a tag.
+// UnsupportedOf returns the unsupported data store that an image runs, if any. repository is the image's name without a
+// tag.
 func UnsupportedOf(repository string) (store Unsupported, found bool) {
 	parts := strings.Split(repository, "/")
 	isEnd := func(pattern string) bool {

@@ -1,5 +1,5 @@
-// Package panels recognises the panels that deploy applications, and words what is left to do in one after a restore.
-// It is pure, and must never read or edit a panel's record.
+// Package panels recognises deployment panels, such as Dokploy, CapRover and Portainer, and describes what the user has
+// to do in a panel after a restore. It does no I/O, and must never read or edit a panel's own record of its applications.
 package panels
 
 import (
@@ -12,42 +12,58 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// MiddlewaresFile has the redirects and logins of all of Dokploy's single services. Their route files lie beside it.
+// MiddlewaresFile is the Traefik file in which Dokploy keeps the redirects and logins of all applications that are a
+// single service. Their route files are in the same directory.
 const MiddlewaresFile = "/etc/dokploy/traefik/dynamic/middlewares.yml"
 
-// Panel is a row of Table.
+// Panel describes one deployment panel, such as Dokploy: how to recognise it, and the advice to print after a restore.
 type Panel struct {
 	Name string
-	// Its record of the applications is the host's file RecordFile, or the data of RecordService, or else its own data.
+	// RecordFile and RecordService locate the panel's record of its applications: in a file on the host, or in the data
+	// of another service. If both are "", the record is in the data of the panel itself.
 	RecordFile, RecordService string
-	// NewAddress is the instruction for a panel that comes back on another host.
+	// NewAddress is the instruction to print when the panel is restored on another host.
 	NewAddress string
-	// Redeploy is the action that undoes a rollback, and Revert the instruction that prevents that.
-	Redeploy, Revert string
-	// Deleted is the state of a restored application that the record lacks. Reload follows the record's restore.
-	Deleted, Reload string
+	// Redeploy names the action in the panel that would undo a rollback by deploying the newer version again.
+	Redeploy string
+	// Revert is the instruction that keeps the panel from undoing a rollback.
+	Revert string
+	// Deleted describes how the panel treats a restored application that is missing from the panel's record.
+	Deleted string
+	// Reload is the end of a sentence that tells the user what to do after the panel's record has been restored.
+	Reload string
 
-	service    string         // the panel's service
-	images     []string       // or the ends of its image's name
-	helpers    []string       // its other services and containers
-	network    string         // of the single services that it deploys
-	projects   string         // the directory of its Compose projects; "" if it deploys no projects and no stacks
-	namePrefix string         // of a service, which the panel does not show
-	version    *regexp.Regexp // finds its version number in an image's name
-
-	managesItself bool // see IsSelfManaged
+	// service is the name of the service that runs the panel.
+	service string
+	// images are suffixes of the panel's image name, for a panel without a fixed service name.
+	images []string
+	// helpers are the names of the panel's own supporting services and containers.
+	helpers []string
+	// network is the network to which the panel attaches the applications that it deploys as a single service.
+	network string
+	// projects is the directory in which the panel keeps Compose projects. It is "" if the panel deploys neither
+	// projects nor stacks.
+	projects string
+	// namePrefix is a prefix of service names that the panel hides from its users.
+	namePrefix string
+	// version extracts the panel's version number of a deployment from an image name. It may be nil.
+	version *regexp.Regexp
+	// managesItself reports that the panel may redefine its own services whenever it starts.
+	managesItself bool
 }
 
-// Table has the known panels.
+// Table lists the deployment panels that requeen recognises.
 var Table = []Panel{{
-	Name: "CapRover", managesItself: true, service: "captain-captain", helpers: []string{"captain-nginx", "captain-certbot", "captain-registry"},
+	Name: "CapRover", managesItself: true, service: "captain-captain",
+	helpers: []string{"captain-nginx", "captain-certbot", "captain-registry"},
 	network: "captain-overlay-network", version: regexp.MustCompile(`(?:^|/)img-captain-[^/:]+:(\d+)$`),
-	namePrefix: "srv-captain--", // of apps that were created before 1.15
+	namePrefix: "srv-captain--", // Only apps that were created before CapRover 1.15 have the prefix.
 	RecordFile: "/captain/data/config-captain.json",
 	Redeploy:   "Saving an app there",
 	Revert:     "Before you save anything in CapRover, revert in the app's Version History, unless this is current",
-	Deleted:    "An app that was deleted there is not listed, and its site answers 404. Don't create it again: that replaces the restored service.",
-	Reload:     ", then save the app in CapRover",
+	Deleted: "An app that was deleted there is not listed, and its site answers 404. " +
+		"Don't create it again: that replaces the restored service.",
+	Reload: ", then save the app in CapRover",
 }, {
 	Name: "Dokploy", service: "dokploy", helpers: []string{"dokploy-postgres", "dokploy-redis", "dokploy-traefik"},
 	network: "dokploy-network", projects: "/etc/dokploy/compose",
@@ -60,38 +76,41 @@ var Table = []Panel{{
 	Name: "Portainer", images: []string{"/portainer", "/portainer-ce", "/portainer-ee"}, projects: "/data/compose",
 	Redeploy: "Updating a stack there, also automatically from Git,",
 	Revert:   "Before Portainer updates the stack, correct its file in the editor or in Git",
-	Deleted:  "A stack that was deleted there runs, but Portainer has limited control of it, and refuses a new stack of that name.",
+	Deleted: "A stack that was deleted there runs, but Portainer has limited control of it, " +
+		"and refuses a new stack of that name.",
 }}
 
-// Databases has, by a panel's service, the servers that it reaches by built-in names.
+// Databases maps a panel's service to the database services that the panel connects to by hard-coded names.
 var Databases = map[string][]string{"dokploy": {"dokploy-postgres", "dokploy-redis"}}
 
-// IsSelfManaged reports whether a panel may redefine a service when the panel starts.
+// IsSelfManaged reports whether a service is part of a panel that may redefine its own services whenever it starts.
 func IsSelfManaged(service string) bool {
 	return slices.ContainsFunc(Table, func(p Panel) bool {
 		return p.managesItself && (service == p.service || slices.Contains(p.helpers, service))
 	})
 }
 
-// Workload is a service or a container outside the swarm.
+// Workload is a Swarm service or a standalone container that a panel may have deployed.
 type Workload struct {
 	Name, Application, Image string
-	Needs                    []string // see state.Spec
-	ProjectDirectory         string   // of its Compose project, "" where unknown
-	Changes                  []string // the names of the settings that a restore changes, never their values
-	ChangesImage             bool     // the restore gives it another image
-	KeepsTag                 bool     // that image has the name of the current one
+	Needs                    []string // Needs are the objects that the workload refers to, as in state.Spec.
+	ProjectDirectory         string   // ProjectDirectory is its Compose project's directory, or "" if unknown.
+	Changes                  []string // Changes names the settings that a restore changes, never their values.
+	ChangesImage             bool     // ChangesImage reports that the restore gives the workload another image.
+	KeepsTag                 bool     // KeepsTag reports that the restored image has the same tag as the current one.
 }
 
 // IsGrouped reports whether the workload is in a stack or a Compose project.
 func (w Workload) IsGrouped() bool { return w.Name != w.Application }
 
-// Is reports whether a workload is the panel itself.
+// Is reports whether a workload runs the panel itself.
 func (p Panel) Is(w Workload) bool {
-	return w.Name == p.service || slices.ContainsFunc(p.images, func(end string) bool { return strings.HasSuffix(state.ImageRepository(w.Image), end) })
+	hasImageSuffix := func(suffix string) bool { return strings.HasSuffix(state.ImageRepository(w.Image), suffix) }
+	return w.Name == p.service || slices.ContainsFunc(p.images, hasImageSuffix)
 }
 
-// MayManage reports whether a workload looks like one that the panel deploys. Only its record could say for sure.
+// MayManage reports whether a workload looks as if the panel deployed it. Only the panel's own record could confirm
+// that.
 func (p Panel) MayManage(w Workload) bool {
 	if w.IsGrouped() {
 		return p.projects != "" && (w.ProjectDirectory == "" || state.Within(w.ProjectDirectory, p.projects))
@@ -104,7 +123,8 @@ func (p Panel) ApplicationName(w Workload) string {
 	return strings.TrimPrefix(w.Application, p.namePrefix)
 }
 
-// Release describes in the panel's terms how a restore changes a workload, or returns "" for no change. at is the backup's time.
+// Release describes, in the panel's terms, the version to which a restore changes a workload. It returns "" if there is
+// nothing to report. at is the time of the backup.
 func (p Panel) Release(w Workload, at time.Time) string {
 	image, _, _ := strings.Cut(w.Image, "@")
 	text := ""

@@ -1,4 +1,4 @@
-// Package traefik merges files of Traefik's dynamic configuration. It is pure.
+// Package traefik merges middlewares from a backup into Traefik's dynamic configuration. It does no I/O.
 package traefik
 
 import (
@@ -16,10 +16,12 @@ type document struct {
 	Rest map[string]yaml.Node            `yaml:",inline"`
 }
 
-// MissingMiddlewares returns the middlewares that a route file names, and that neither it nor the current shared file defines.
+// MissingMiddlewares returns the middlewares that a route file uses, but that neither the route file nor the current
+// shared middlewares file defines. It returns nil if either file is invalid.
 func MissingMiddlewares(route, current []byte) (names []string) {
 	var own, shared document
-	if yaml.Unmarshal(route, &own) != nil || yaml.Unmarshal(current, &shared) != nil { // Traefik can't read it either
+	if yaml.Unmarshal(route, &own) != nil || yaml.Unmarshal(current, &shared) != nil {
+		// Traefik can't read an invalid file either.
 		return nil
 	}
 	for _, node := range own.HTTP["routers"] {
@@ -27,7 +29,8 @@ func MissingMiddlewares(route, current []byte) (names []string) {
 		_ = node.Decode(&router)
 		for _, name := range router.Middlewares {
 			name = strings.TrimSuffix(name, "@file")
-			if isDefined := own.HTTP["middlewares"][name].Kind != 0 || shared.HTTP["middlewares"][name].Kind != 0; !isDefined {
+			isDefined := own.HTTP["middlewares"][name].Kind != 0 || shared.HTTP["middlewares"][name].Kind != 0
+			if !isDefined {
 				names = append(names, name)
 			}
 		}
@@ -35,10 +38,12 @@ func MissingMiddlewares(route, current []byte) (names []string) {
 	return names
 }
 
-// WithMiddlewares returns the current shared file with some entries of an old one. All other entries stay.
+// WithMiddlewares returns the current shared middlewares file with the named middlewares added from an old version of
+// the file. All current entries stay as they are.
 func WithMiddlewares(current, old []byte, names []string) ([]byte, error) {
 	from, to := document{}, document{}
-	if yaml.Unmarshal(old, &from) != nil || yaml.Unmarshal(current, &to) != nil { // the error could quote a password
+	if yaml.Unmarshal(old, &from) != nil || yaml.Unmarshal(current, &to) != nil {
+		// The parser's error is not returned, because it could quote a password.
 		return nil, errors.New("the file of middlewares is not a valid configuration of Traefik")
 	}
 	added := map[string]yaml.Node{}
@@ -61,5 +66,6 @@ func WithMiddlewares(current, old []byte, names []string) ([]byte, error) {
 	if err := errors.Join(encoder.Encode(to), encoder.Close()); err != nil {
 		return nil, err
 	}
-	return out.Bytes(), yaml.Unmarshal(out.Bytes(), new(document)) // an alias may have lost its anchor
+	// Parse the result, as an alias may have lost its anchor.
+	return out.Bytes(), yaml.Unmarshal(out.Bytes(), new(document))
 }
