@@ -16,9 +16,9 @@ func hasSeveralTasks(a *state.Application) bool {
 	return a.Replicas > 1 || (a.Mode == state.ModeGlobal && len(a.Tasks) > 1)
 }
 
-// hasOwnAnonymous reports whether a mount of a task's container is the only anonymous volume that the service has at
+// isSoleAnonymousVolume reports whether a mount of a task's container is the only anonymous volume that the service has at
 // that path. It is false for a volume that the service's spec names, even if the name looks anonymous.
-func (f *finder) hasOwnAnonymous(c *state.LocalContainer, m state.DataMount) bool {
+func (f *finder) isSoleAnonymousVolume(c *state.LocalContainer, m state.DataMount) bool {
 	a := f.services[c.Service]
 	if a == nil || a.IsJob() {
 		return false
@@ -30,9 +30,9 @@ func (f *finder) hasOwnAnonymous(c *state.LocalContainer, m state.DataMount) boo
 	return at >= 0 && strings.HasSuffix(c.Name, "."+a.Tasks[at].ID)
 }
 
-// idleOwner returns the service that owns a non-empty anonymous volume in a backup, if that service should be running
+// notRunningOwnerOfVolume returns the service that owns a non-empty anonymous volume in a backup, if that service should be running
 // but has no running task. Otherwise it returns nil.
-func (f *finder) idleOwner(d state.BackupData) *state.Application {
+func (f *finder) notRunningOwnerOfVolume(d state.BackupData) *state.Application {
 	v, isOfService := d.ServiceVolume()
 	a := f.services[v.Service]
 	if !isOfService || d.Empty() || a == nil {
@@ -52,8 +52,8 @@ func (f *finder) idleOwner(d state.BackupData) *state.Application {
 	return a
 }
 
-// perTask returns the writable anonymous volumes of services with several tasks. No backup includes such volumes.
-func (f *finder) perTask() (list []state.ServiceVolume) {
+// perTaskAnonymousVolumes returns the writable anonymous volumes of services with several tasks. No backup includes such volumes.
+func (f *finder) perTaskAnonymousVolumes() (list []state.ServiceVolume) {
 	for i := range f.Nodes {
 		storage := f.Nodes[i].storage()
 		if storage == nil {
@@ -77,7 +77,7 @@ func (f *finder) perTask() (list []state.ServiceVolume) {
 // Uncovered returns the sorted IDs of the anonymous volumes that can't be backed up because their service has several
 // tasks. It omits volumes that a backup block excludes.
 func (inv *Inventory) Uncovered() (ids []string) {
-	for _, v := range inv.perTask {
+	for _, v := range inv.perTaskVolumes {
 		id := state.DataVolume + "." + state.SourceName(v.String(), "")
 		isExcluded := func(b schema.Backup) bool {
 			return b.Applications != nil && state.NamedBy(b.Applications.Exclude, id)

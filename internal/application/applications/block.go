@@ -19,26 +19,26 @@ func (inv *Inventory) TakenBy(block schema.Backup) (list []Source) {
 	if block.Applications == nil {
 		return nil
 	}
-	var left []Source
+	var excluded []Source
 	for _, s := range inv.Sources {
 		switch {
 		case s.Unconnected || s.DeclaredIn(block) != nil:
 		case inv.IsLeftOut(s, block.Applications):
-			left = append(left, s)
+			excluded = append(excluded, s)
 		default:
 			list = append(list, s)
 		}
 	}
-	list = resolveNesting(list)
+	list = mergeNestedSources(list)
 	// A declared directory is left out of the discovered directory around it, because a restore uses its own copy.
 	for _, d := range block.Data {
 		if !d.Found && d.Kind == schema.DataDirectory {
-			left = append(left, Source{Kind: state.DataDirectory, Node: d.Node, Subject: d.Path})
+			excluded = append(excluded, Source{Kind: state.DataDirectory, Node: d.Node, Subject: d.Path})
 		}
 	}
 	for i := range list {
 		if s := &list[i]; s.Kind != state.DataImage {
-			s.ExcludeFiles = slices.Concat(block.Applications.ExcludeFiles, inv.leftOutOf(*s, block.Applications, left))
+			s.ExcludeFiles = slices.Concat(block.Applications.ExcludeFiles, inv.excludePatternsFor(*s, block.Applications, excluded))
 		}
 	}
 	return list
@@ -53,15 +53,15 @@ func (s Source) Holds(inner Source) bool {
 	if !state.Within(inner.Subject, s.Subject) {
 		return false
 	}
-	isOnSameShare := s.Shared && s.server == inner.server
+	isOnSameShare := s.Shared && s.networkShare == inner.networkShare
 	if s.Node != inner.Node && !isOnSameShare {
 		return false
 	}
-	if s.mount != inner.mount {
+	if s.mountPoint != inner.mountPoint {
 		return false
 	}
-	hasNoLink := strings.TrimPrefix(inner.Subject, s.Subject) == strings.TrimPrefix(inner.real, s.real)
-	areRealPathsUnknown := s.real == "" && inner.real == ""
+	hasNoLink := strings.TrimPrefix(inner.Subject, s.Subject) == strings.TrimPrefix(inner.realPath, s.realPath)
+	areRealPathsUnknown := s.realPath == "" && inner.realPath == ""
 	return hasNoLink || areRealPathsUnknown
 }
 
@@ -85,15 +85,15 @@ func (s Source) isDeclaredBy(d schema.Data) bool {
 	case d.Kind == schema.DataVolume:
 		return s.Kind == state.DataVolume && d.Volume == s.Subject
 	case s.Kind == state.DataVolume:
-		return s.device == d.Path
+		return s.bindDevicePath == d.Path
 	case s.Subject == d.Path:
 		return true
 	case !state.Within(s.Subject, d.Path) || len(d.Exclude) > 0:
 		return false
 	}
 	// A directory's archive contains neither the file systems mounted inside it nor the targets of links that leave it.
-	isOnOtherDisk := s.mount != d.Path && state.Within(s.mount, d.Path)
-	linksOutside := s.real != "" && s.real != s.Subject && !state.Within(s.real, d.Path)
+	isOnOtherDisk := s.mountPoint != d.Path && state.Within(s.mountPoint, d.Path)
+	linksOutside := s.realPath != "" && s.realPath != s.Subject && !state.Within(s.realPath, d.Path)
 	return !isOnOtherDisk && !linksOutside
 }
 
@@ -107,19 +107,19 @@ func (inv *Inventory) IsLeftOut(s Source, a *schema.Applications) bool {
 	switch {
 	case s.Labelled:
 		return true
-	case state.NamedBy(a.Exclude, s.ID()) || state.NamedBy(a.Exclude, s.onNode()):
+	case state.NamedBy(a.Exclude, s.ID()) || state.NamedBy(a.Exclude, s.idWithNode()):
 		return true
-	case s.isAccessory && !slices.ContainsFunc(s.Containers, isContainerIncluded):
+	case s.isOnlyForRecreation && !slices.ContainsFunc(s.Containers, isContainerIncluded):
 		return true
 	case s.Kind == state.DataImage:
 		if s.OnlyInRegistry || a.Images == schema.ImagesNone {
 			return true
 		}
-		return a.Images == schema.ImagesLocal && s.Served
-	case s.directory() == "":
+		return a.Images == schema.ImagesLocal && s.IsInExternalRegistry
+	case s.hostPath() == "":
 		return false
 	}
-	containsSource := func(dir string) bool { return state.Within(s.directory(), dir) }
+	containsSource := func(dir string) bool { return state.Within(s.hostPath(), dir) }
 	return slices.ContainsFunc(inv.excludedPaths(a, s.Node), containsSource)
 }
 
@@ -128,27 +128,27 @@ func TakesContainer(a *schema.Applications, name, node string) bool {
 	return !a.NoContainers && !state.NamedBy(a.Exclude, state.ContainerID(name, node))
 }
 
-// onNode returns the source's ID in the form KIND.NAME@NODE, even if the source's name does not include its node.
-func (s Source) onNode() string { return s.Kind + "." + s.plainName() + "@" + s.Node }
+// idWithNode returns the source's ID in the form KIND.NAME@NODE, even if the source's name does not include its node.
+func (s Source) idWithNode() string { return s.Kind + "." + s.nameWithoutSuffix() + "@" + s.Node }
 
-// directory returns the host path of a directory source, or of a volume that binds a host directory. It returns "" for
+// hostPath returns the host path of a directory source, or of a volume that binds a host directory. It returns "" for
 // any other source.
-func (s Source) directory() string {
+func (s Source) hostPath() string {
 	if s.Kind == state.DataDirectory {
 		return s.Subject
 	}
-	return s.device
+	return s.bindDevicePath
 }
 
 // excludedPaths returns the directories on a node that are excluded together with their contents: the file://
 // repositories, and the directories that the block's exclude list names without a wildcard.
 func (inv *Inventory) excludedPaths(a *schema.Applications, node string) []string {
-	return append(RepositoryPaths(inv.config), namedPaths(a.Exclude, node)...)
+	return append(RepositoryPaths(inv.config), literalDirectoryPaths(a.Exclude, node)...)
 }
 
-// namedPaths returns the directories on a node that source patterns, such as "directory./srv/data@node1", name without
+// literalDirectoryPaths returns the directories on a node that source patterns, such as "directory./srv/data@node1", name without
 // a wildcard.
-func namedPaths(patterns []string, node string) (paths []string) {
+func literalDirectoryPaths(patterns []string, node string) (paths []string) {
 	for _, pattern := range patterns {
 		name, isPath := strings.CutPrefix(pattern, state.DataDirectory+".")
 		_, on, _ := strings.Cut(name, "@")
@@ -169,21 +169,21 @@ func RepositoryPaths(cfg *schema.Config) (paths []string) {
 	return paths
 }
 
-var wildcards = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
+var globEscaper = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
 
-// leftOutOf returns exclude patterns for the paths below the source s that are excluded by name, or that are backed up
+// excludePatternsFor returns exclude patterns for the paths below the source s that are excluded by name, or that are backed up
 // as separate sources. A path that only a label excludes stays in the copy, because the enclosing directory belongs to
 // another application.
-func (inv *Inventory) leftOutOf(s Source, a *schema.Applications, left []Source) (patterns []string) {
-	paths := slices.Concat(inv.excludedPaths(a, s.Node), s.nested)
-	for _, o := range left {
+func (inv *Inventory) excludePatternsFor(s Source, a *schema.Applications, excluded []Source) (patterns []string) {
+	paths := slices.Concat(inv.excludedPaths(a, s.Node), s.nestedSourcePaths)
+	for _, o := range excluded {
 		if o.Kind == state.DataDirectory && o.Node == s.Node && !o.Labelled {
 			paths = append(paths, o.Subject)
 		}
 	}
 	for _, p := range paths {
-		if dir := s.directory(); dir != "" && p != dir && state.Within(p, dir) {
-			patterns = with(patterns, wildcards.Replace(strings.TrimPrefix(p, dir)))
+		if dir := s.hostPath(); dir != "" && p != dir && state.Within(p, dir) {
+			patterns = insertSorted(patterns, globEscaper.Replace(strings.TrimPrefix(p, dir)))
 		}
 	}
 	return patterns

@@ -11,28 +11,28 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// volumes adds a source for each volume on a node that a service's spec names or a container mounts.
-func (f *finder) volumes(n *Node) {
+// addVolumes adds a source for each volume on a node that a service's spec names or a container mounts.
+func (f *finder) addVolumes(n *Node) {
 	storage := n.storage()
-	use := func(v *state.LocalVolume, u user) {
+	use := func(v *state.LocalVolume, u sourceUser) {
 		isData := v.Type != "tmpfs" && (v.Device == "" || IsData(v.Device, n.dataRoot()))
 		if !isData {
 			return
 		}
-		s := f.source(sourceKey{kind: state.DataVolume, node: n.Name, subject: v.Name})
+		s := f.ensureSource(sourceKey{kind: state.DataVolume, node: n.Name, subject: v.Name})
 		s.Shared = v.Shared
 		s.Bytes = v.Bytes
 		s.Labelled = v.Excluded
-		s.device = v.Device
-		s.shrinkLabels.own = v.MayShrink
-		s.Unreadable = n.holdsEngine(v.Device)
+		s.bindDevicePath = v.Device
+		s.shrinkLabels.onVolume = v.MayShrink
+		s.Unreadable = n.dataRootExclusionReason(v.Device)
 		if p := storage.Path(v.Device); p != nil {
-			s.locate(n, p)
+			s.setPathDetails(n, p)
 		}
-		s.usedBy(u)
+		s.addUser(u)
 	}
-	mounted := func(m state.DataMount, u user) {
-		switch name := n.volumeIn(m); {
+	mounted := func(m state.DataMount, u sourceUser) {
+		switch name := n.mountedVolumeName(m); {
 		case name == "":
 		case state.IsTemplate(name):
 			for i := range storage.Volumes {
@@ -44,7 +44,7 @@ func (f *finder) volumes(n *Node) {
 			use(storage.Volume(name), u)
 		}
 	}
-	owned := func(m state.DataMount, owner string, u user) {
+	owned := func(m state.DataMount, owner string, u sourceUser) {
 		mounted(m, u)
 		if s := f.sources[sourceKey{kind: state.DataVolume, node: n.Name, subject: m.Source}]; s != nil {
 			s.Owner = cmp.Or(s.Owner, owner+":"+m.AnonymousAt)
@@ -53,8 +53,8 @@ func (f *finder) volumes(n *Node) {
 	for i := range f.Swarm.Applications {
 		a := &f.Swarm.Applications[i]
 		for _, m := range a.Mounts {
-			if !isPerTask(m) {
-				mounted(m, serviceUser(a))
+			if !isPerTaskMount(m) {
+				mounted(m, userForService(a))
 			}
 		}
 	}
@@ -63,60 +63,60 @@ func (f *finder) volumes(n *Node) {
 		for _, m := range c.Mounts {
 			switch {
 			case m.AnonymousAt != "" && c.Service == "":
-				owned(m, c.Name, f.maker(c))
+				owned(m, c.Name, f.userForRecreation(c))
 			case m.AnonymousAt != "":
-				if f.hasOwnAnonymous(c, m) {
-					owned(m, c.Service, f.containerUser(c))
+				if f.isSoleAnonymousVolume(c, m) {
+					owned(m, c.Service, f.userForContainer(c))
 				} else if a := f.services[c.Service]; a != nil && a.MountsVolume(m.Source) {
 					// The spec names an anonymous volume, as it does after an abandoned move.
-					mounted(m, f.containerUser(c))
+					mounted(m, f.userForContainer(c))
 				}
-			case !f.isOfOneTask(c, m):
-				mounted(m, f.containerUser(c))
+			case !f.isMountOfSingleTask(c, m):
+				mounted(m, f.userForContainer(c))
 			}
 		}
 	}
-	f.absentContainers(n, state.DataVolume, func(name string, u user) {
+	f.forEachRemovedContainerSource(n, state.DataVolume, func(name string, u sourceUser) {
 		mounted(state.DataMount{Type: state.MountVolume, Source: name}, u)
 	})
 }
 
-// absentContainers calls use for each source of the given kind that, according to the newest backups, belongs to a
+// forEachRemovedContainerSource calls use for each source of the given kind that, according to the newest backups, belongs to a
 // standalone container that the node no longer has, as after `docker compose down`. It skips anonymous volumes, because
 // no later container would get them.
-func (f *finder) absentContainers(n *Node, kind string, use func(subject string, u user)) {
+func (f *finder) forEachRemovedContainerSource(n *Node, kind string, use func(subject string, u sourceUser)) {
 	for i := range f.Listed {
 		d := &f.Listed[i]
 		if len(d.Containers) == 0 || d.Kind != kind || d.Anonymous != "" {
 			continue
 		}
-		if mayBeHere := d.Node == n.Name || f.node(d.Node) == nil; !mayBeHere {
+		if mayBeHere := d.Node == n.Name || f.nodeByName(d.Node) == nil; !mayBeHere {
 			continue
 		}
 		for _, name := range d.Containers {
 			if !slices.ContainsFunc(n.storage().Containers, func(c state.LocalContainer) bool { return c.Name == name }) {
-				use(state.SourceSubject(d.Name), user{container: name})
+				use(state.SourceSubject(d.Name), sourceUser{container: name})
 			}
 		}
 	}
 }
 
-// isPerTask reports whether a mount's source is a template that gives each task its own volume or directory, which no
+// isPerTaskMount reports whether a mount's source is a template that gives each task its own volume or directory, which no
 // later task sees.
-func isPerTask(m state.DataMount) bool {
+func isPerTaskMount(m state.DataMount) bool {
 	return strings.Contains(m.Source, ".Task.ID") || strings.Contains(m.Source, ".Task.Name")
 }
 
-// isOfOneTask reports whether a mount of a task's container belongs to that task alone. That is true if it comes from a
+// isMountOfSingleTask reports whether a mount of a task's container belongs to that task alone. That is true if it comes from a
 // per-task template, or if the task has ended and its service no longer has the mount.
-func (f *finder) isOfOneTask(c *state.LocalContainer, m state.DataMount) bool {
+func (f *finder) isMountOfSingleTask(c *state.LocalContainer, m state.DataMount) bool {
 	a := f.services[c.Service]
 	if a == nil {
 		return false
 	}
 	matches := func(perTask bool) bool {
 		return slices.ContainsFunc(a.Mounts, func(o state.DataMount) bool {
-			return isPerTask(o) == perTask && state.SourceMatches(o.Source, m.Source)
+			return isPerTaskMount(o) == perTask && state.SourceMatches(o.Source, m.Source)
 		})
 	}
 	return (matches(true) || !c.Running) && !matches(false)
@@ -129,9 +129,9 @@ func (n *Node) dataRoot() string {
 	return n.Host.Engine.DataRoot
 }
 
-// holdsEngine returns the reason why a directory that contains Docker's data root is not backed up, or "" for any other
+// dataRootExclusionReason returns the reason why a directory that contains Docker's data root is not backed up, or "" for any other
 // directory. Restoring such a directory would move Docker's own files aside.
-func (n *Node) holdsEngine(dir string) string {
+func (n *Node) dataRootExclusionReason(dir string) string {
 	if dir == "" || !state.Within(n.dataRoot(), dir) {
 		return ""
 	}
@@ -139,9 +139,9 @@ func (n *Node) holdsEngine(dir string) string {
 		", so give the data in it directory blocks and exclude it"
 }
 
-// volumeIn returns the name of the volume that a mount uses on this node, or "" if it uses none. A bind mount uses a
+// mountedVolumeName returns the name of the volume that a mount uses on this node, or "" if it uses none. A bind mount uses a
 // volume if its source lies in the volume's directory.
-func (n *Node) volumeIn(m state.DataMount) string {
+func (n *Node) mountedVolumeName(m state.DataMount) string {
 	if m.Type == state.MountVolume {
 		return state.FillNode(m.Source, n.ID, n.Hostname)
 	}
@@ -153,34 +153,34 @@ func (n *Node) volumeIn(m state.DataMount) string {
 	return name
 }
 
-// bind is a host path on one node, together with the service or container that bind-mounts it.
-type bind struct {
+// bindMount is a host path on one node, together with the service or container that bind-mounts it.
+type bindMount struct {
 	path string
-	user user
+	user sourceUser
 }
 
-// binds returns the bind-mounted host paths on a node that may hold application data. A service without a task on any
+// bindMounts returns the bind-mounted host paths on a node that may hold application data. A service without a task on any
 // node contributes its paths on every node where it could run.
-func (f *finder) binds(n *Node) (list []bind) {
-	add := func(source string, u user) {
+func (f *finder) bindMounts(n *Node) (list []bindMount) {
+	add := func(source string, u sourceUser) {
 		if path.IsAbs(source) && !state.IsTemplate(source) && IsData(source, n.dataRoot()) {
-			list = append(list, bind{source, u})
+			list = append(list, bindMount{source, u})
 		}
 	}
 	for i := range f.Swarm.Applications {
 		a := &f.Swarm.Applications[i]
 		for _, m := range a.Mounts {
-			if m.Type != state.MountBind || isPerTask(m) {
+			if m.Type != state.MountBind || isPerTaskMount(m) {
 				continue
 			}
 			for _, t := range f.tasksOn(a, n) {
-				add(state.FillTask(m.Source, t, n.Hostname), serviceUser(a))
+				add(state.FillTask(m.Source, t, n.Hostname), userForService(a))
 			}
 		}
 	}
 	for _, h := range f.Homes {
 		if h.Kind == state.DataDirectory && h.Node == n.Name && !h.IsGone {
-			add(h.Subject, serviceUser(f.services[h.Service]))
+			add(h.Subject, userForService(f.services[h.Service]))
 		}
 	}
 	if n.storage() == nil {
@@ -189,17 +189,17 @@ func (f *finder) binds(n *Node) (list []bind) {
 	for i := range n.storage().Containers {
 		c := &n.storage().Containers[i]
 		for _, m := range c.Mounts {
-			if m.Type == state.MountBind && !f.isOfOneTask(c, m) {
-				add(m.Source, f.containerUser(c))
+			if m.Type == state.MountBind && !f.isMountOfSingleTask(c, m) {
+				add(m.Source, f.userForContainer(c))
 			}
 		}
 		for _, file := range c.ProjectFiles {
 			if c.IsStandalone() {
-				add(file, f.maker(c))
+				add(file, f.userForRecreation(c))
 			}
 		}
 	}
-	f.absentContainers(n, state.DataDirectory, add)
+	f.forEachRemovedContainerSource(n, state.DataDirectory, add)
 	return list
 }
 
@@ -223,49 +223,49 @@ func PathsToCheck(swarm *state.Swarm, h *state.Host, listed []state.BackupData) 
 	if swarm == nil {
 		swarm = &state.Swarm{}
 	}
-	paths := homeDirectories(swarm, h)
-	for _, b := range newFinder(Input{Swarm: swarm}).binds(&Node{ID: h.NodeID(), Hostname: h.Hostname, Host: h}) {
-		paths = with(paths, b.path)
+	paths := possibleDataHomePaths(swarm, h)
+	for _, b := range newFinder(Input{Swarm: swarm}).bindMounts(&Node{ID: h.NodeID(), Hostname: h.Hostname, Host: h}) {
+		paths = insertSorted(paths, b.path)
 	}
 	if h.Storage != nil {
 		for _, v := range h.Storage.Volumes {
 			if IsData(v.Device, h.Engine.DataRoot) {
-				paths = with(paths, v.Device)
+				paths = insertSorted(paths, v.Device)
 			}
 		}
 	}
 	for _, d := range listed {
-		paths = with(paths, d.RealPath())
+		paths = insertSorted(paths, d.RealPath())
 		if d.Kind == state.DataDirectory && d.Found {
-			paths = with(paths, state.SourceSubject(d.Name))
+			paths = insertSorted(paths, state.SourceSubject(d.Name))
 		}
 		if d.Dump == nil {
 			continue
 		}
 		for _, m := range d.Dump.Mounts {
 			if m.Type == state.MountBind && !state.IsTemplate(m.Source) {
-				paths = with(paths, m.Source)
+				paths = insertSorted(paths, m.Source)
 			}
 		}
 	}
 	return paths
 }
 
-// paths adds a source for each bind-mounted file and directory on a node, and for each other file system that is
+// addBindMountSources adds a source for each bind-mounted file and directory on a node, and for each other file system that is
 // mounted below them.
-func (f *finder) paths(n *Node) {
+func (f *finder) addBindMountSources(n *Node) {
 	nested := lists.Filter(n.storage().Paths, func(p state.LocalPath) bool {
-		return p.Nested || f.unmountedLayout(n, p) != nil
+		return p.Nested || f.layoutOfUnmountedFileSystem(n, p) != nil
 	})
-	for _, b := range slices.Concat(f.binds(n), f.formerBinds(n)) {
-		f.path(n, b)
+	for _, b := range slices.Concat(f.bindMounts(n), f.formerBindMounts(n)) {
+		f.addBindMountSource(n, b)
 		for _, p := range nested {
 			if p.Path == b.path || !state.Within(p.Path, b.path) {
 				continue
 			}
-			if s := f.path(n, bind{p.Path, b.user}); s != nil && !p.Nested {
-				s.listedLayout = f.unmountedLayout(n, p)
-				s.mount = p.Real // This keeps the enclosing directory's copy from counting as a backup of the path.
+			if s := f.addBindMountSource(n, bindMount{p.Path, b.user}); s != nil && !p.Nested {
+				s.backedUpLayout = f.layoutOfUnmountedFileSystem(n, p)
+				s.mountPoint = p.Real // This keeps the enclosing directory's copy from counting as a backup of the path.
 				s.Unreadable = "its file system is not mounted on " + n.Name +
 					", so mount it, or remove or exclude the directory if it is empty"
 			}
@@ -273,9 +273,9 @@ func (f *finder) paths(n *Node) {
 	}
 }
 
-// path adds the source for one bind-mounted path, and returns it. It returns nil if the path is missing, is a special
+// addBindMountSource adds the source for one bind-mounted path, and returns it. It returns nil if the path is missing, is a special
 // file or leads to no application data.
-func (f *finder) path(n *Node, b bind) *Source {
+func (f *finder) addBindMountSource(n *Node, b bindMount) *Source {
 	p := n.storage().Path(b.path)
 	if p == nil {
 		p = &state.LocalPath{}
@@ -284,50 +284,50 @@ func (f *finder) path(n *Node, b bind) *Source {
 	if p.Kind == state.PathMissing || p.Kind == state.PathSpecial || !leadsToData {
 		return nil
 	}
-	s := f.source(sourceKey{kind: state.DataDirectory, node: n.Name, subject: b.path})
+	s := f.ensureSource(sourceKey{kind: state.DataDirectory, node: n.Name, subject: b.path})
 	s.File = p.Kind == state.PathFile
-	s.locate(n, p)
-	s.Unreadable = cmp.Or(n.holdsEngine(b.path), n.holdsEngine(p.Real))
+	s.setPathDetails(n, p)
+	s.Unreadable = cmp.Or(n.dataRootExclusionReason(b.path), n.dataRootExclusionReason(p.Real))
 	if p.Kind == "" {
 		s.Unreadable = n.Name + " gives no answer for that path"
 	}
-	s.usedBy(b.user)
+	s.addUser(b.user)
 	return s
 }
 
-// unchecked adds, as unreadable, the sources that the services' specs imply for a node whose host was not observed.
-func (f *finder) unchecked(n *Node) {
-	add := func(kind, subject string, shared bool, u user) {
-		s := f.source(sourceKey{kind: kind, node: n.Name, subject: subject})
+// addUnobservedNodeSources adds, as unreadable, the sources that the services' specs imply for a node whose host was not observed.
+func (f *finder) addUnobservedNodeSources(n *Node) {
+	add := func(kind, subject string, shared bool, u sourceUser) {
+		s := f.ensureSource(sourceKey{kind: kind, node: n.Name, subject: subject})
 		s.Shared = shared
 		s.Unreadable = n.Name + " was not checked"
 		s.Unconnected = !n.Connected
-		s.usedBy(u)
+		s.addUser(u)
 	}
 	for i := range f.Swarm.Applications {
 		a := &f.Swarm.Applications[i]
 		for _, m := range a.Mounts {
-			if m.Type != state.MountVolume || isPerTask(m) {
+			if m.Type != state.MountVolume || isPerTaskMount(m) {
 				continue
 			}
 			if m.Device != "" && !IsData(m.Device, "") {
 				continue
 			}
 			for _, t := range f.tasksOn(a, n) {
-				u := serviceUser(a)
-				u.running = t.Running
+				u := userForService(a)
+				u.isRunning = t.Running
 				add(state.DataVolume, state.FillTask(m.Source, t, n.Hostname), m.Shared, u)
 			}
 		}
 	}
-	for _, b := range f.binds(n) {
+	for _, b := range f.bindMounts(n) {
 		add(state.DataDirectory, b.path, false, b.user)
 	}
 }
 
-// carryOver adds, as unreadable, each source of the newest backups whose node can't be observed, or that a service
+// addMissingSourcesFromBackups adds, as unreadable, each source of the newest backups whose node can't be observed, or that a service
 // needs although no node has it. New backups then report the source as missing, and retention keeps its last copy.
-func (f *finder) carryOver() {
+func (f *finder) addMissingSourcesFromBackups() {
 	// An unused copy on another node does not replace a source that was lost.
 	anywhere, inUse := map[sourceKey]bool{}, map[sourceKey]bool{}
 	for key, s := range f.sources {
@@ -344,36 +344,36 @@ func (f *finder) carryOver() {
 		}
 		key := sourceKey{kind: d.Kind, node: d.Node, subject: subject}
 		onAnyNode := sourceKey{kind: d.Kind, subject: subject}
-		n := f.node(d.Node)
-		users := f.needing(d.Kind, subject)
-		idle := f.idleOwner(d)
+		n := f.nodeByName(d.Node)
+		users := f.servicesRequiring(d.Kind, subject)
+		idle := f.notRunningOwnerOfVolume(d)
 		isOnAnotherNode := inUse[onAnyNode] || (n == nil && anywhere[onAnyNode])
 		isThere := f.sources[key] != nil || isOnAnotherNode
 		isUnchecked := n != nil && n.Connected && n.storage() == nil
 		isMissedByContainers := len(d.Containers) > 0 && !isThere
 		switch {
 		case isUnchecked && (d.Kind != state.DataImage || isMissedByContainers):
-			s := f.source(key)
+			s := f.ensureSource(key)
 			s.Unreadable = d.Node + " was not checked"
 			s.File = d.File
 			s.Shared = d.Shared
-			s.wanted = true
-			s.listedLayout = d.Layout
+			s.hasNonExcludedUser = true
+			s.backedUpLayout = d.Layout
 			s.Containers = d.Containers
 			if d.Anonymous != "" {
 				s.Owner = state.SourceSubject(d.Name)
 			}
 			if v, isOfService := d.ServiceVolume(); isOfService {
-				s.Services = with(s.Services, v.Service)
+				s.Services = insertSorted(s.Services, v.Service)
 			}
 		case idle != nil && !isThere:
-			s := f.source(key)
+			s := f.ensureSource(key)
 			s.Unreadable = "its service has no running task"
 			s.Owner = state.SourceSubject(d.Name)
-			s.usedBy(serviceUser(idle))
+			s.addUser(userForService(idle))
 		case isThere || len(users) == 0:
 		default:
-			s := f.source(key)
+			s := f.ensureSource(key)
 			switch {
 			case isUnchecked:
 				s.Unreadable = d.Node + " was not checked"
@@ -383,31 +383,31 @@ func (f *finder) carryOver() {
 				s.Unreadable = "no node that was checked has it any more"
 			}
 			for _, a := range users {
-				s.usedBy(serviceUser(a))
+				s.addUser(userForService(a))
 			}
 			inUse[onAnyNode] = true
 		}
 	}
 }
 
-// needing returns the services that should be running and whose specs name the given volume, path or image. It skips
+// servicesRequiring returns the services that should be running and whose specs name the given volume, path or image. It skips
 // jobs and services that are scaled to zero.
-func (f *finder) needing(kind, subject string) (list []*state.Application) {
+func (f *finder) servicesRequiring(kind, subject string) (list []*state.Application) {
 	for i := range f.Swarm.Applications {
 		a := &f.Swarm.Applications[i]
 		isScaledToZero := a.Mode == state.ModeReplicated && a.Replicas == 0
 		if a.IsJob() || isScaledToZero {
 			continue
 		}
-		if names(a, kind, subject) {
+		if specReferencesSource(a, kind, subject) {
 			list = append(list, a)
 		}
 	}
 	return list
 }
 
-// names reports whether a service's spec names the given volume, path or image literally, without a template.
-func names(a *state.Application, kind, subject string) bool {
+// specReferencesSource reports whether a service's spec names the given volume, path or image literally, without a template.
+func specReferencesSource(a *state.Application, kind, subject string) bool {
 	if kind == state.DataImage {
 		return a.Image == subject
 	}

@@ -7,9 +7,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// databases records each database server on a node in the sources that hold its files. It returns the servers whose
+// assignDatabasesToSources records each database server on a node in the sources that hold its files. It returns the servers whose
 // files are in no source, except for caches and for those that a label excludes.
-func (f *finder) databases(n *Node) (homeless []state.Database) {
+func (f *finder) assignDatabasesToSources(n *Node) (withoutSource []state.Database) {
 	storage := n.storage()
 	for _, server := range storage.Databases {
 		at := slices.IndexFunc(storage.Containers, func(c state.LocalContainer) bool { return c.ID == server.Container })
@@ -22,29 +22,29 @@ func (f *finder) databases(n *Node) (homeless []state.Database) {
 			db.Method = state.ByReading
 		}
 		for _, s := range f.sources {
-			if s.Node == n.Name && server.In(s.place(storage)) != "" {
+			if s.Node == n.Name && server.In(s.filesDirectory(storage)) != "" {
 				s.Databases = append(s.Databases, db)
 				isHeld = true
 			}
 		}
-		if !isHeld && !server.IsCache() && !f.containerUser(c).labelled {
-			homeless = append(homeless, db)
+		if !isHeld && !server.IsCache() && !f.userForContainer(c).isExcludedByLabel {
+			withoutSource = append(withoutSource, db)
 		}
 	}
-	return homeless
+	return withoutSource
 }
 
-// place returns the host directory that contains the source's files.
-func (s *Source) place(storage *state.Storage) string {
+// filesDirectory returns the host directory that contains the source's files.
+func (s *Source) filesDirectory(storage *state.Storage) string {
 	if s.Kind == state.DataVolume {
-		return cmp.Or(s.device, storage.Volume(s.Subject).Mountpoint)
+		return cmp.Or(s.bindDevicePath, storage.Volume(s.Subject).Mountpoint)
 	}
-	return cmp.Or(s.real, s.Subject)
+	return cmp.Or(s.realPath, s.Subject)
 }
 
-// knownDatabases adds what the newest backups found out about each source's databases: the copy methods that work, and
+// addDatabasesFromBackups adds what the newest backups found out about each source's databases: the copy methods that work, and
 // the SQLite files. Finding SQLite files again would take a walk through the whole source.
-func (f *finder) knownDatabases() {
+func (f *finder) addDatabasesFromBackups() {
 	for _, d := range f.Listed {
 		s := f.sources[sourceKey{kind: d.Kind, node: d.Node, subject: d.Subject()}]
 		if s == nil {

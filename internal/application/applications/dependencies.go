@@ -35,7 +35,7 @@ func Dependencies(all []Workload) map[string][]string {
 	}
 	uses := map[string][]string{}
 	for _, w := range all {
-		for _, host := range slices.Concat(append(lists.Map(w.Env, hostsIn), hostsIn(strings.Join(w.Args, " ")))...) {
+		for _, host := range slices.Concat(append(lists.Map(w.Env, extractHostNames), extractHostNames(strings.Join(w.Args, " ")))...) {
 			var found []string
 			for network := range w.Names {
 				found = append(found, owners[address{network, strings.TrimSuffix(host, ".")}]...)
@@ -60,20 +60,20 @@ func Required(uses map[string][]string, names ...string) []string {
 }
 
 var (
-	login = regexp.MustCompile(`[^\s/=,"':]*(:[^\s/]*)?@`)
-	// hostForms match the positions in which a word is a host name. A name alone is not enough: in POSTGRES_USER=shop it
+	credentialsPattern = regexp.MustCompile(`[^\s/=,"':]*(:[^\s/]*)?@`)
+	// hostNamePatterns match the positions in which a word is a host name. A name alone is not enough: in POSTGRES_USER=shop it
 	// is a user.
-	hostForms = []*regexp.Regexp{
+	hostNamePatterns = []*regexp.Regexp{
 		regexp.MustCompile(`(?://|@?tcp\(|@)([\w.:,-]+/?)`),
 		regexp.MustCompile(`([\w.-]+:\d+\b|\btasks\.[\w.-]+)`),
 		regexp.MustCompile(`(?:(?:host|hostname|server|addr|address|url|uri|endpoint|broker|node|seed|upstream|backend|data source)(?:e?s)?(?:_?\d+)?["']?\s*[=:]|(?:^|\s)(?:-h|--?[\w.-]*(?:host|server))\s)[\s"'\[]*([\w.:,-]+/?)`),
 	}
 )
 
-// hostsIn returns, in lower case, the words of an environment variable or command line that appear to be host names.
-func hostsIn(text string) (hosts []string) {
-	text = login.ReplaceAllString(strings.ToLower(text), "@")
-	for _, form := range hostForms {
+// extractHostNames returns, in lower case, the words of an environment variable or command line that appear to be host names.
+func extractHostNames(text string) (hosts []string) {
+	text = credentialsPattern.ReplaceAllString(strings.ToLower(text), "@")
+	for _, form := range hostNamePatterns {
 		for _, match := range form.FindAllStringSubmatch(strings.ReplaceAll(text, "://", ":/ //"), -1) {
 			for entry := range strings.SplitSeq(match[1], ",") {
 				if isScheme := strings.HasSuffix(entry, ":/"); !isScheme {

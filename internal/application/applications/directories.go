@@ -26,13 +26,13 @@ func DataDirectories(swarm *state.Swarm, h *state.Host) []DataDirectory {
 	found := map[string]DataDirectory{}
 	for _, a := range swarm.Applications {
 		for _, m := range a.Mounts {
-			if a.IsJob() || m.Shared || isPerTask(m) {
+			if a.IsJob() || m.Shared || isPerTaskMount(m) {
 				continue
 			}
 			if m.Type == state.MountBind && m.ReadOnly {
 				continue
 			}
-			for subject, at := range n.directoriesOf(m) {
+			for subject, at := range n.directoriesForMount(m) {
 				id := m.Kind() + "." + state.SourceName(subject, "")
 				found[id] = DataDirectory{ID: id, Path: at, Tasks: n.tasksMounting(subject)}
 			}
@@ -41,8 +41,8 @@ func DataDirectories(swarm *state.Swarm, h *state.Host) []DataDirectory {
 	return slices.SortedFunc(maps.Values(found), func(a, b DataDirectory) int { return strings.Compare(a.ID, b.ID) })
 }
 
-// directoriesOf returns the node's directories that a mount resolves to in any task, keyed by volume name or bind path.
-func (n *Node) directoriesOf(m state.DataMount) map[string]state.LocalPath {
+// directoriesForMount returns the node's directories that a mount resolves to in any task, keyed by volume name or bind path.
+func (n *Node) directoriesForMount(m state.DataMount) map[string]state.LocalPath {
 	found := map[string]state.LocalPath{}
 	addPath := func(subject, name string) {
 		p := cmp.Or(n.storage().Path(name), &state.LocalPath{})

@@ -14,24 +14,24 @@ type Home struct {
 	IsGone bool
 }
 
-func (f *finder) homesOf(kind, subject string) []Home {
+func (f *finder) dataHomes(kind, subject string) []Home {
 	return lists.Filter(f.Homes, func(h Home) bool { return h.Kind == kind && h.Subject == subject })
 }
 
-// markHomes marks each source as being on its home, the node that holds its current data, or as left behind on another
+// markCurrentAndStaleCopies marks each source as being on its home, the node that holds its current data, or as left behind on another
 // node. It drops a left-behind copy that nothing uses if the copy is empty or was not observed.
-func (f *finder) markHomes() {
+func (f *finder) markCurrentAndStaleCopies() {
 	for key, s := range f.sources {
-		homes := f.homesOf(s.Kind, s.Subject)
+		homes := f.dataHomes(s.Kind, s.Subject)
 		if len(homes) == 0 {
 			continue
 		}
 		if s.Shared && !s.inUse { // A share that is in use is not skipped: it may be another copy than a local home.
 			continue
 		}
-		n := f.node(s.Node)
+		n := f.nodeByName(s.Node)
 		isObserved := n != nil && n.storage() != nil && s.Unreadable == ""
-		s.isAtHome = slices.ContainsFunc(homes, func(h Home) bool {
+		s.isCurrentCopy = slices.ContainsFunc(homes, func(h Home) bool {
 			return h.Node == s.Node && (!h.IsGone || !isObserved)
 		})
 		isUserWithoutHome := func(name string) bool {
@@ -47,15 +47,15 @@ func (f *finder) markHomes() {
 			}
 			return len(f.tasksOn(a, n)) > 0
 		}
-		s.IsLeftBehind = !s.isAtHome && len(s.Containers) == 0 && !slices.ContainsFunc(s.Services, isUserWithoutHome)
+		s.IsLeftBehind = !s.isCurrentCopy && len(s.Containers) == 0 && !slices.ContainsFunc(s.Services, isUserWithoutHome)
 		isAbandoned := s.IsLeftBehind && !s.inUse
-		if isAbandoned && (!isObserved || n.hasNoFiles(s)) {
+		if isAbandoned && (!isObserved || n.isSourceEmpty(s)) {
 			delete(f.sources, key)
 		}
 	}
 }
 
-func (n *Node) hasNoFiles(s *Source) bool {
+func (n *Node) isSourceEmpty(s *Source) bool {
 	measured := n.storage().Copy(s.Kind + "." + state.SourceName(s.Subject, ""))
 	if measured != nil && measured.IsEmpty {
 		return true
@@ -64,9 +64,9 @@ func (n *Node) hasNoFiles(s *Source) bool {
 	return path != nil && path.Kind == state.PathEmpty
 }
 
-// missingHomes adds an unreadable source for backed-up data whose home node is lost or no longer has them. New backups
+// addSourcesMissingFromHome adds an unreadable source for backed-up data whose home node is lost or no longer has them. New backups
 // then report the data as missing, retention keeps their last copy, and no copy on another node takes over their name.
-func (f *finder) missingHomes() {
+func (f *finder) addSourcesMissingFromHome() {
 	for _, h := range f.Homes {
 		own := f.sources[sourceKey{kind: h.Kind, node: h.Node, subject: h.Subject}]
 		if own != nil && !own.IsLeftBehind {
@@ -78,30 +78,30 @@ func (f *finder) missingHomes() {
 		if !isListed {
 			continue
 		}
-		s := f.source(sourceKey{kind: h.Kind, node: h.Node, subject: h.Subject, variant: "home"})
-		s.isAtHome = true
+		s := f.ensureSource(sourceKey{kind: h.Kind, node: h.Node, subject: h.Subject, variant: "home"})
+		s.isCurrentCopy = true
 		s.Unreadable = "its home, " + h.Node + ", does not have it any more"
 		if h.IsGone {
 			s.Unreadable = "its home, " + h.Node + ", is lost"
 		}
-		s.usedBy(serviceUser(f.services[h.Service]))
+		s.addUser(userForService(f.services[h.Service]))
 	}
 }
 
-// formerBinds returns the directories that the newest backups read from this node, although their current data are on
+// formerBindMounts returns the directories that the newest backups read from this node, although their current data are on
 // another node. Such copies remain sources after Docker has removed the last container that mounted them.
-func (f *finder) formerBinds(n *Node) (list []bind) {
+func (f *finder) formerBindMounts(n *Node) (list []bindMount) {
 	for _, d := range f.Listed {
 		isLocalDirectory := d.Kind == state.DataDirectory && d.Node == n.Name && !d.Shared
 		if !isLocalDirectory || n.storage().Path(d.Subject()) == nil {
 			continue
 		}
-		homes := f.homesOf(d.Kind, d.Subject())
+		homes := f.dataHomes(d.Kind, d.Subject())
 		if slices.ContainsFunc(homes, func(h Home) bool { return h.Node == n.Name }) {
 			continue
 		}
 		for _, h := range homes {
-			list = append(list, bind{d.Subject(), serviceUser(f.services[h.Service])})
+			list = append(list, bindMount{d.Subject(), userForService(f.services[h.Service])})
 		}
 	}
 	return list

@@ -11,26 +11,26 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// images adds a source for each image that a service or standalone container uses. For a service, these are the images
+// addImages adds a source for each image that a service or standalone container uses. For a service, these are the images
 // of its running tasks, and the image that a new task would start from, unless a paused update leaves an earlier
 // version running. If nodes have different images under one tag, each image is a separate source.
-func (f *finder) images() {
+func (f *finder) addImages() {
 	read := map[sourceKey]*Source{}
-	use := func(reference string, n *Node, image *state.LocalImage, u user) {
+	use := func(reference string, n *Node, image *state.LocalImage, u sourceUser) {
 		key := sourceKey{kind: state.DataImage, subject: reference, variant: image.ID}
 		if read[key] == nil {
-			s := f.source(sourceKey{kind: state.DataImage, node: n.Name, subject: reference, variant: image.ID})
+			s := f.ensureSource(sourceKey{kind: state.DataImage, node: n.Name, subject: reference, variant: image.ID})
 			s.ImageID = image.ID
 			s.Bytes = image.Bytes
-			s.Served = f.isServed(reference, n, image)
-			if image.Incomplete && f.storedImage(image.ID) == nil {
+			s.IsInExternalRegistry = f.isInExternalRegistry(reference, n, image)
+			if image.Incomplete && f.backedUpImage(image.ID) == nil {
 				s.OnlyInRegistry = image.InRegistry
 				s.Unreadable = "Docker lacks a layer to save it, and no registry has confirmed that it has the image, " +
 					"so build it again or fetch the layer, with --user NAME before a private image: " + s.FetchCommand()
 			}
 			read[key] = s
 		}
-		read[key].usedBy(u)
+		read[key].addUser(u)
 	}
 	running := map[string]bool{}
 	for i := range f.Nodes {
@@ -41,16 +41,16 @@ func (f *finder) images() {
 		for _, c := range n.storage().Containers {
 			if c.IsStandalone() {
 				if image := n.storage().Resolve(c.ImageID); image != nil {
-					use(c.Image, n, image, f.maker(&c))
-				} else if held := f.storedImage(c.ImageID); held != nil && n.storage().Resolve(held.Reference) != nil {
+					use(c.Image, n, image, f.userForRecreation(&c))
+				} else if held := f.backedUpImage(c.ImageID); held != nil && n.storage().Resolve(held.Reference) != nil {
 					// The tag was rebuilt. The new backup reuses the stored image, under the ID that the container shows.
-					use(c.Image, n, &state.LocalImage{ID: c.ImageID}, f.maker(&c))
+					use(c.Image, n, &state.LocalImage{ID: c.ImageID}, f.userForRecreation(&c))
 				}
 			}
 			if a := f.services[c.Service]; a != nil && c.Running {
 				reference := a.ImageIn(c)
-				if image := imageOf(reference, c, n.storage()); image != nil {
-					use(reference, n, image, serviceUser(a))
+				if image := imageOfTaskContainer(reference, c, n.storage()); image != nil {
+					use(reference, n, image, userForService(a))
 					if reference == a.Image || a.IsUpdatePaused() {
 						running[a.Name] = true
 					}
@@ -62,15 +62,15 @@ func (f *finder) images() {
 		a := &f.Swarm.Applications[i]
 		for k := 0; k < len(f.Nodes) && !running[a.Name]; k++ {
 			if n := &f.Nodes[k]; n.storage() != nil && n.storage().Resolve(a.Image) != nil {
-				use(a.Image, n, n.storage().Resolve(a.Image), serviceUser(a))
+				use(a.Image, n, n.storage().Resolve(a.Image), userForService(a))
 				break
 			}
 		}
 	}
 }
 
-// storedImage returns the image with the given ID that the newest backups contain, or nil if they have none.
-func (f *finder) storedImage(id string) *state.BackupImage {
+// backedUpImage returns the image with the given ID that the newest backups contain, or nil if they have none.
+func (f *finder) backedUpImage(id string) *state.BackupImage {
 	return lists.Find(f.Listed, func(d state.BackupData) bool {
 		return d.Image != nil && !d.Missing && d.Image.ID == id
 	}).Image
@@ -84,15 +84,15 @@ func (s Source) FetchCommand() string {
 	if !strings.Contains(name, "/") {
 		name = "library/" + name
 	}
-	if registryOf(name) == "docker.io" {
+	if registryHost(name) == "docker.io" {
 		name = "docker.io/" + name
 	}
 	return "ctr -n moby content fetch " + name + "@" + s.ImageID
 }
 
-// imageOf returns the image that a task's container runs. It returns nil if the container was not created from
+// imageOfTaskContainer returns the image that a task's container runs. It returns nil if the container was not created from
 // reference, as happens during an update. Docker shows an image ID in place of a tag that now points to another image.
-func imageOf(reference string, c state.LocalContainer, storage *state.Storage) *state.LocalImage {
+func imageOfTaskContainer(reference string, c state.LocalContainer, storage *state.Storage) *state.LocalImage {
 	if state.IsPinned(reference) {
 		_, digest := state.SplitImage(reference)
 		// containerd's store does not list the digest of an image without a name, so the digest is also tried as an ID.
@@ -109,19 +109,19 @@ func imageOf(reference string, c state.LocalContainer, storage *state.Storage) *
 	return storage.Resolve(reference)
 }
 
-// isServed reports whether a registry outside the swarm is known to have an image. The evidence is a digest, either in
+// isInExternalRegistry reports whether a registry outside the swarm is known to have an image. The evidence is a digest, either in
 // the service's spec or in Docker's classic image store, which records digests only for pulled or pushed images.
 // containerd's store is no evidence, because it has a digest for every image.
-func (f *finder) isServed(reference string, n *Node, image *state.LocalImage) bool {
+func (f *finder) isInExternalRegistry(reference string, n *Node, image *state.LocalImage) bool {
 	tag, digest := state.SplitImage(reference)
 	repository := state.ImageRepository(tag)
 	isRepositoryDigest := func(d string) bool { return strings.HasPrefix(d, repository+"@") }
 	wasPulled := !n.Host.Engine.ContainerdImages && slices.ContainsFunc(image.Digests, isRepositoryDigest)
-	return (digest != "" || wasPulled) && f.isOutside(registryOf(repository))
+	return (digest != "" || wasPulled) && f.isExternalRegistry(registryHost(repository))
 }
 
-// registryOf returns the registry host in an image's name, without its port. The default is "docker.io".
-func registryOf(repository string) string {
+// registryHost returns the registry host in an image's name, without its port. The default is "docker.io".
+func registryHost(repository string) string {
 	first, _, hasPath := strings.Cut(repository, "/")
 	looksLikeHost := strings.ContainsAny(first, ".:") || first == "localhost"
 	if !hasPath || !looksLikeHost {
@@ -133,18 +133,18 @@ func registryOf(repository string) string {
 	return first
 }
 
-// hostedRegistries are the domains of public registry services, which can't be running in a user's swarm.
-var hostedRegistries = []string{
+// publicRegistryDomains are the domains of public registry services, which can't be running in a user's swarm.
+var publicRegistryDomains = []string{
 	"docker.io", "ghcr.io", "quay.io", "gcr.io", "pkg.dev", "amazonaws.com", "public.ecr.aws", "azurecr.io",
 	"mcr.microsoft.com", "registry.gitlab.com", "registry.k8s.io", "lscr.io", "docker.elastic.co",
 	"registry.digitalocean.com",
 }
 
-// isOutside reports whether a registry would survive the loss of the swarm. Any host name might resolve to the swarm
+// isExternalRegistry reports whether a registry would survive the loss of the swarm. Any host name might resolve to the swarm
 // itself, so if the swarm runs a registry, only the public registry services count.
-func (f *finder) isOutside(host string) bool {
+func (f *finder) isExternalRegistry(host string) bool {
 	isInDomain := func(domain string) bool { return host == domain || strings.HasSuffix(host, "."+domain) }
-	if slices.ContainsFunc(hostedRegistries, isInDomain) {
+	if slices.ContainsFunc(publicRegistryDomains, isInDomain) {
 		return true
 	}
 	short, _, _ := strings.Cut(host, ".")
@@ -152,18 +152,18 @@ func (f *finder) isOutside(host string) bool {
 		return host == n.Address || host == n.Hostname || short == n.Hostname
 	})
 	isLoopback := host == "localhost" || strings.HasSuffix(host, ".localhost") || net.ParseIP(host).IsLoopback()
-	return !isNode && !isLoopback && !f.runsRegistry()
+	return !isNode && !isLoopback && !f.swarmRunsRegistry()
 }
 
-// registryPrograms are words whose presence in an image's name suggests that the image runs a container registry.
-var registryPrograms = []string{
+// registryImageKeywords are words whose presence in an image's name suggests that the image runs a container registry.
+var registryImageKeywords = []string{
 	"registry", "distribution", "harbor", "zot", "gitea", "forgejo", "gitlab", "nexus", "artifactory", "quay",
 }
 
-func (f *finder) runsRegistry() bool {
+func (f *finder) swarmRunsRegistry() bool {
 	serves := func(reference string) bool {
 		name := path.Base(state.ImageRepository(reference))
-		return slices.ContainsFunc(registryPrograms, func(program string) bool { return strings.Contains(name, program) })
+		return slices.ContainsFunc(registryImageKeywords, func(program string) bool { return strings.Contains(name, program) })
 	}
 	if slices.ContainsFunc(f.Swarm.Applications, func(a state.Application) bool { return serves(a.Image) }) {
 		return true

@@ -6,9 +6,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// prunedImages adds a source for each image in the newest backups that no node has any more, but that a stopped service
+// addPrunedImages adds a source for each image in the newest backups that no node has any more, but that a stopped service
 // or a container still refers to. A new backup reuses such an image from the previous backup.
-func (f *finder) prunedImages() {
+func (f *finder) addPrunedImages() {
 	isFound := map[string]bool{}
 	for key := range f.sources {
 		isFound[key.subject] = isFound[key.subject] || key.kind == state.DataImage
@@ -17,13 +17,13 @@ func (f *finder) prunedImages() {
 		if d.Image == nil || isFound[d.Image.Reference] {
 			continue
 		}
-		n := f.node(d.Node)
-		users := f.namers(d.Image, n)
+		n := f.nodeByName(d.Node)
+		users := f.usersOfImage(d.Image, n)
 		if len(users) == 0 {
 			continue
 		}
 		isFound[d.Image.Reference] = true
-		s := f.source(sourceKey{kind: state.DataImage, node: d.Node, subject: d.Image.Reference, variant: d.Image.ID})
+		s := f.ensureSource(sourceKey{kind: state.DataImage, node: d.Node, subject: d.Image.Reference, variant: d.Image.ID})
 		s.ImageID = d.Image.ID
 		s.Bytes = d.Bytes
 		s.IsPruned = true
@@ -31,18 +31,18 @@ func (f *finder) prunedImages() {
 			s.Unreadable = d.Node + " was not checked"
 		}
 		for _, u := range users {
-			s.usedBy(u)
+			s.addUser(u)
 		}
 	}
 }
 
-// namers returns the services that refer to a backed-up image, and the standalone containers on n that were created
+// usersOfImage returns the services that refer to a backed-up image, and the standalone containers on n that were created
 // from the image if n no longer has it. n may be nil.
-func (f *finder) namers(image *state.BackupImage, n *Node) (list []user) {
+func (f *finder) usersOfImage(image *state.BackupImage, n *Node) (list []sourceUser) {
 	runsIt := func(t state.PlannedTask) bool { return t.Image == image.Reference }
 	for i := range f.Swarm.Applications {
 		if a := &f.Swarm.Applications[i]; a.Image == image.Reference || slices.ContainsFunc(a.Tasks, runsIt) {
-			list = append(list, serviceUser(a))
+			list = append(list, userForService(a))
 		}
 	}
 	if n == nil || n.storage() == nil || n.storage().Resolve(image.Reference) != nil {
@@ -50,7 +50,7 @@ func (f *finder) namers(image *state.BackupImage, n *Node) (list []user) {
 	}
 	for _, c := range n.storage().Containers {
 		if c.IsStandalone() && c.ImageID == image.ID && n.storage().Resolve(c.ImageID) == nil {
-			list = append(list, f.maker(&c))
+			list = append(list, f.userForRecreation(&c))
 		}
 	}
 	return list

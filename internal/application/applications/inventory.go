@@ -72,8 +72,8 @@ type Source struct {
 	Owner string
 
 	ImageID string
-	// Served reports that a registry outside the swarm is known to have the image.
-	Served bool
+	// IsInExternalRegistry reports that a registry outside the swarm is known to have the image.
+	IsInExternalRegistry bool
 	// OnlyInRegistry reports that Docker can't save the image and no backup contains it, but its registry has it.
 	OnlyInRegistry bool
 	// IsPruned reports that no node has the image any more, so that it exists only in backups.
@@ -82,41 +82,41 @@ type Source struct {
 	// the node that holds the current data.
 	IsLeftBehind bool
 
-	// isAtHome reports that the source is on the node that holds the current data.
-	isAtHome bool
+	// isCurrentCopy reports that the source is on the node that holds the current data.
+	isCurrentCopy bool
 	// inUse reports that a running container mounts the source.
 	inUse bool
-	// wanted reports that the source has a user that no label excludes from backups.
-	wanted bool
-	// isAccessory reports that the source is needed only to recreate standalone containers, as a Compose file is.
-	isAccessory bool
-	// device is the host directory behind a volume with the option o=bind.
-	device string
-	// real is the source's path with symbolic links resolved.
-	real string
-	// mount is the mount point of the file system that contains the source's path.
-	mount string
-	// server identifies the network share that contains the source's path. It is "" for a local path.
-	server string
-	// isNested reports that the source is a separate file system that is mounted below a bind-mounted directory.
-	isNested bool
-	// links are the symbolic links that lead from the source's path to its resolved path.
-	links []state.Link
+	// hasNonExcludedUser reports that the source has a user that no label excludes from backups.
+	hasNonExcludedUser bool
+	// isOnlyForRecreation reports that the source is needed only to recreate standalone containers, as a Compose file is.
+	isOnlyForRecreation bool
+	// bindDevicePath is the host directory behind a volume with the option o=bind.
+	bindDevicePath string
+	// realPath is the source's path with symbolic links resolved.
+	realPath string
+	// mountPoint is the mount point of the file system that contains the source's path.
+	mountPoint string
+	// networkShare identifies the network share that contains the source's path. It is "" for a local path.
+	networkShare string
+	// isNestedFileSystem reports that the source is a separate file system that is mounted below a bind-mounted directory.
+	isNestedFileSystem bool
+	// symlinks are the symbolic links that lead from the source's path to its resolved path.
+	symlinks []state.Link
 	// owner and mode are the UID:GID and the octal permissions of the source's path.
 	owner, mode string
-	// sharers are the nodes that use the source on its network share.
-	sharers []string
-	// writers are the services and containers that may write to the source. They are set only for a network share.
-	writers []string
-	// nested are the paths below this directory that are backed up as separate sources.
-	nested []string
-	// outer is the path of the enclosing directory whose copy leaves this source out.
-	outer string
-	// parents are the directories above the resolved path that root does not own.
-	parents []state.Parent
-	// listedLayout is the layout that the newest backup recorded. It is set only for a source that can't be read now.
-	listedLayout *state.Layout
-	shrinkLabels shrinkLabels
+	// nodesUsingShare are the nodes that use the source on its network share.
+	nodesUsingShare []string
+	// shareWriters are the services and containers that may write to the source. They are set only for a network share.
+	shareWriters []string
+	// nestedSourcePaths are the paths below this directory that are backed up as separate sources.
+	nestedSourcePaths []string
+	// enclosingSourcePath is the path of the enclosing directory whose copy leaves this source out.
+	enclosingSourcePath string
+	// nonRootParents are the directories above the resolved path that root does not own.
+	nonRootParents []state.Parent
+	// backedUpLayout is the layout that the newest backup recorded. It is set only for a source that can't be read now.
+	backedUpLayout *state.Layout
+	shrinkLabels   shrinkLabels
 }
 
 // ID returns the KIND.NAME identifier by which plans and flags refer to the source.
@@ -142,8 +142,8 @@ type Inventory struct {
 	// Homeless are the databases whose files lie in no volume or bind mount that is a source.
 	Homeless []state.Database
 
-	config  *schema.Config
-	perTask []state.ServiceVolume
+	config         *schema.Config
+	perTaskVolumes []state.ServiceVolume
 }
 
 // finder collects the sources of an Inventory while Find runs.
@@ -166,24 +166,24 @@ func Find(in Input) *Inventory {
 	for i := range in.Nodes {
 		switch n := &in.Nodes[i]; {
 		case n.storage() != nil:
-			f.volumes(n)
-			f.paths(n)
-			inv.Homeless = append(inv.Homeless, f.databases(n)...)
+			f.addVolumes(n)
+			f.addBindMountSources(n)
+			inv.Homeless = append(inv.Homeless, f.assignDatabasesToSources(n)...)
 		case n.ID != "" || n.Connected:
 			inv.Unchecked = append(inv.Unchecked, n.Name)
-			f.unchecked(n)
+			f.addUnobservedNodeSources(n)
 		}
 	}
-	inv.perTask = f.perTask()
-	f.images()
-	f.carryOver()
-	f.markHomes()
-	f.missingHomes()
-	f.prunedImages()
-	f.unfound()
-	f.knownDatabases()
-	f.markWriters()
-	inv.Sources = f.named(f.sharedOnce())
+	inv.perTaskVolumes = f.perTaskAnonymousVolumes()
+	f.addImages()
+	f.addMissingSourcesFromBackups()
+	f.markCurrentAndStaleCopies()
+	f.addSourcesMissingFromHome()
+	f.addPrunedImages()
+	f.addUndiscoveredSources()
+	f.addDatabasesFromBackups()
+	f.recordShareWriters()
+	inv.Sources = f.assignNames(f.mergeSharedSources())
 	return inv
 }
 
@@ -195,63 +195,63 @@ func newFinder(in Input) *finder {
 	return f
 }
 
-// source returns the source with the given key, and adds it first if it does not exist yet.
-func (f *finder) source(key sourceKey) *Source {
+// ensureSource returns the source with the given key, and adds it first if it does not exist yet.
+func (f *finder) ensureSource(key sourceKey) *Source {
 	if f.sources[key] == nil {
 		f.sources[key] = &Source{Kind: key.kind, Node: key.node, Subject: key.subject}
 	}
 	return f.sources[key]
 }
 
-func (f *finder) node(name string) *Node {
+func (f *finder) nodeByName(name string) *Node {
 	return lists.Pointer(f.Nodes, func(n *Node) bool { return n.Name == name })
 }
 
-// user is a Swarm service or a standalone container that uses a source.
-type user struct {
-	service, container string
-	running, labelled  bool
-	needsToBeMade      bool   // needsToBeMade reports that the container needs the source only in order to be recreated.
-	mayShrink          string // mayShrink is the value of the user's state.MayShrinkLabel.
+// sourceUser is a Swarm service or a standalone container that uses a source.
+type sourceUser struct {
+	service, container           string
+	isRunning, isExcludedByLabel bool
+	isOnlyForRecreation          bool   // isOnlyForRecreation reports that the container needs the source only in order to be recreated.
+	mayShrinkLabel               string // mayShrinkLabel is the value of the user's state.MayShrinkLabel.
 }
 
-func serviceUser(a *state.Application) user {
-	return user{service: a.Name, labelled: a.Excluded, mayShrink: a.MayShrink}
+func userForService(a *state.Application) sourceUser {
+	return sourceUser{service: a.Name, isExcludedByLabel: a.Excluded, mayShrinkLabel: a.MayShrink}
 }
 
-func (f *finder) containerUser(c *state.LocalContainer) user {
+func (f *finder) userForContainer(c *state.LocalContainer) sourceUser {
 	if c.Service == "" {
-		return user{container: c.Name, running: c.Running, labelled: c.Excluded, mayShrink: c.MayShrink}
+		return sourceUser{container: c.Name, isRunning: c.Running, isExcludedByLabel: c.Excluded, mayShrinkLabel: c.MayShrink}
 	}
-	u := user{service: c.Service, running: c.Running, labelled: c.Excluded, mayShrink: c.MayShrink}
+	u := sourceUser{service: c.Service, isRunning: c.Running, isExcludedByLabel: c.Excluded, mayShrinkLabel: c.MayShrink}
 	if a := f.services[c.Service]; a != nil {
 		// The service's spec is more current than the labels of a container that has ended.
-		u.labelled, u.mayShrink = a.Excluded, a.MayShrink
+		u.isExcludedByLabel, u.mayShrinkLabel = a.Excluded, a.MayShrink
 	}
 	return u
 }
 
-// maker returns a standalone container as the user of a source that it needs only in order to be recreated, such as its
+// userForRecreation returns a standalone container as the user of a source that it needs only in order to be recreated, such as its
 // image or Compose file.
-func (f *finder) maker(c *state.LocalContainer) user {
-	u := f.containerUser(c)
-	u.needsToBeMade = true
+func (f *finder) userForRecreation(c *state.LocalContainer) sourceUser {
+	u := f.userForContainer(c)
+	u.isOnlyForRecreation = true
 	return u
 }
 
-func (s *Source) usedBy(u user) {
+func (s *Source) addUser(u sourceUser) {
 	isFirst := len(s.Services)+len(s.Containers) == 0
-	s.isAccessory = u.needsToBeMade && (isFirst || s.isAccessory)
-	s.inUse = s.inUse || u.running
-	s.wanted = s.wanted || !u.labelled
-	s.Services = with(s.Services, u.service)
-	s.Containers = with(s.Containers, u.container)
-	s.shrinkLabels.users = lists.AppendNew(s.shrinkLabels.users, u.mayShrink)
+	s.isOnlyForRecreation = u.isOnlyForRecreation && (isFirst || s.isOnlyForRecreation)
+	s.inUse = s.inUse || u.isRunning
+	s.hasNonExcludedUser = s.hasNonExcludedUser || !u.isExcludedByLabel
+	s.Services = insertSorted(s.Services, u.service)
+	s.Containers = insertSorted(s.Containers, u.container)
+	s.shrinkLabels.onUsers = lists.AppendNew(s.shrinkLabels.onUsers, u.mayShrinkLabel)
 }
 
-// with inserts a name into a sorted list, and returns the list. It ignores an empty name and a name that the list
+// insertSorted inserts a name into a sorted list, and returns the list. It ignores an empty name and a name that the list
 // already has.
-func with(list []string, name string) []string {
+func insertSorted(list []string, name string) []string {
 	at, there := slices.BinarySearch(list, name)
 	if there || name == "" {
 		return list
@@ -259,12 +259,12 @@ func with(list []string, name string) []string {
 	return slices.Insert(list, at, name)
 }
 
-// sorted returns the sources in a deterministic order. It also sets Labelled on each source whose users are all
+// sortedSources returns the sources in a deterministic order. It also sets Labelled on each source whose users are all
 // excluded by labels.
-func (f *finder) sorted() []*Source {
+func (f *finder) sortedSources() []*Source {
 	var list []*Source
 	for _, s := range f.sources {
-		s.Labelled = s.Labelled || !s.wanted
+		s.Labelled = s.Labelled || !s.hasNonExcludedUser
 		list = append(list, s)
 	}
 	slices.SortFunc(list, func(a, b *Source) int {
@@ -279,14 +279,14 @@ func (f *finder) sorted() []*Source {
 	return list
 }
 
-// sharedOnce returns all sources, with the entries that several nodes have for one network share merged into one. It
+// mergeSharedSources returns all sources, with the entries that several nodes have for one network share merged into one. It
 // prefers a node that can read the share, and then a node that uses it.
-func (f *finder) sharedOnce() (list []*Source) {
+func (f *finder) mergeSharedSources() (list []*Source) {
 	first := map[sourceKey]int{}
-	for _, s := range f.sorted() {
-		key := sourceKey{kind: s.Kind, subject: s.Subject, variant: s.server}
-		if s.server != "" {
-			key.variant += " " + s.device
+	for _, s := range f.sortedSources() {
+		key := sourceKey{kind: s.Kind, subject: s.Subject, variant: s.networkShare}
+		if s.networkShare != "" {
+			key.variant += " " + s.bindDevicePath
 		}
 		at, again := first[key]
 		if !s.Shared || !again {
@@ -297,18 +297,18 @@ func (f *finder) sharedOnce() (list []*Source) {
 			continue
 		}
 		kept, other := list[at], s
-		if other.rank() > kept.rank() {
+		if other.readPreference() > kept.readPreference() {
 			kept, other = other, kept
 		}
 		isNeededElsewhere := other.inUse && !other.IsLeftBehind
 		kept.IsLeftBehind = kept.IsLeftBehind && !isNeededElsewhere
-		kept.absorb(other)
-		kept.writers = lists.AppendNew(kept.writers, other.writers...)
-		for _, node := range other.sharers {
-			kept.sharers = with(kept.sharers, node)
+		kept.addUsersOf(other)
+		kept.shareWriters = lists.AppendNew(kept.shareWriters, other.shareWriters...)
+		for _, node := range other.nodesUsingShare {
+			kept.nodesUsingShare = insertSorted(kept.nodesUsingShare, node)
 		}
 		kept.Labelled = kept.Labelled && other.Labelled
-		kept.shrinkLabels.users = lists.AppendNew(kept.shrinkLabels.users, other.shrinkLabels.users...)
+		kept.shrinkLabels.onUsers = lists.AppendNew(kept.shrinkLabels.onUsers, other.shrinkLabels.onUsers...)
 		list[at] = kept
 	}
 	// Drop an unreadable entry for a share that another node can read.
@@ -319,8 +319,8 @@ func (f *finder) sharedOnce() (list []*Source) {
 	})
 }
 
-// rank scores how suitable the source's node is for reading a network share. The node with the highest score is used.
-func (s *Source) rank() int {
+// readPreference scores how suitable the source's node is for reading a network share. The node with the highest score is used.
+func (s *Source) readPreference() int {
 	switch {
 	case s.Unconnected:
 		return 0
@@ -328,22 +328,22 @@ func (s *Source) rank() int {
 		return 1
 	case !s.inUse:
 		return 2
-	case len(s.writers) == 0:
+	case len(s.shareWriters) == 0:
 		return 3
-	case !s.hasOwnServer():
+	case !s.isMountedByDatabaseServer():
 		return 4
 	}
 	return 5
 }
 
-// absorb adds the services and containers that use other to s, because the backup of s will cover both sources.
-func (s *Source) absorb(other *Source) {
-	s.isAccessory = s.isAccessory && other.isAccessory
+// addUsersOf adds the services and containers that use other to s, because the backup of s will cover both sources.
+func (s *Source) addUsersOf(other *Source) {
+	s.isOnlyForRecreation = s.isOnlyForRecreation && other.isOnlyForRecreation
 	s.Services, s.Containers = slices.Clone(s.Services), slices.Clone(s.Containers)
 	for _, name := range other.Services {
-		s.Services = with(s.Services, name)
+		s.Services = insertSorted(s.Services, name)
 	}
 	for _, name := range other.Containers {
-		s.Containers = with(s.Containers, name)
+		s.Containers = insertSorted(s.Containers, name)
 	}
 }

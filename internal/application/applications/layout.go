@@ -9,21 +9,21 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// locate copies into the source what was observed about its path on a node: links, file system, network share, owner
+// setPathDetails copies into the source what was observed about its path on a node: links, file system, network share, owner
 // and size.
-func (s *Source) locate(n *Node, p *state.LocalPath) {
-	s.real = p.Real
-	s.mount = p.Mount
-	s.server = p.Server
-	s.isNested = p.Nested
-	s.links = n.storage().Links[p.Path]
+func (s *Source) setPathDetails(n *Node, p *state.LocalPath) {
+	s.realPath = p.Real
+	s.mountPoint = p.Mount
+	s.networkShare = p.Server
+	s.isNestedFileSystem = p.Nested
+	s.symlinks = n.storage().Links[p.Path]
 	s.owner, s.mode = p.Owner, p.Mode
 	s.Bytes = cmp.Or(p.Bytes, s.Bytes)
 	if p.Server != "" {
 		s.Shared = true
-		s.sharers = []string{n.Name}
+		s.nodesUsingShare = []string{n.Name}
 	} else if s.Kind == state.DataDirectory {
-		s.parents = lists.Filter(n.storage().Parents, func(o state.Parent) bool {
+		s.nonRootParents = lists.Filter(n.storage().Parents, func(o state.Parent) bool {
 			return o.Path != p.Real && state.Within(p.Real, o.Path)
 		})
 	}
@@ -33,27 +33,27 @@ func (s *Source) locate(n *Node, p *state.LocalPath) {
 // host. It returns nil if the source's path alone describes the location.
 func (s Source) Layout() *state.Layout {
 	if s.Unreadable != "" {
-		return s.listedLayout
+		return s.backedUpLayout
 	}
-	l := &state.Layout{Real: s.directory(), Links: s.links, Server: s.server, Nodes: s.sharers, Parents: s.parents,
-		Nested: s.nested, Outer: s.outer}
-	if len(s.links) > 0 { // Without links, a restore puts the data at the path itself.
-		l.Real = s.real
+	l := &state.Layout{Real: s.hostPath(), Links: s.symlinks, Server: s.networkShare, Nodes: s.nodesUsingShare, Parents: s.nonRootParents,
+		Nested: s.nestedSourcePaths, Outer: s.enclosingSourcePath}
+	if len(s.symlinks) > 0 { // Without links, a restore puts the data at the path itself.
+		l.Real = s.realPath
 	}
-	if s.server != "" || s.isNested {
-		l.Mount = s.mount
+	if s.networkShare != "" || s.isNestedFileSystem {
+		l.Mount = s.mountPoint
 	}
 	isPlainPath := l.Real == s.Subject && l.Mount == "" && len(l.Parents) == 0
-	if s.real == "" || isPlainPath {
+	if s.realPath == "" || isPlainPath {
 		return nil
 	}
 	return l
 }
 
-// unmountedLayout returns the layout that the newest backup recorded for p, if p was the mount point of a separate file
+// layoutOfUnmountedFileSystem returns the layout that the newest backup recorded for p, if p was the mount point of a separate file
 // system then and is a plain directory now. Otherwise it returns nil. A directory that contains files counts as
 // unmounted only in the first backup on the same host, because the user may have moved the data there on purpose.
-func (f *finder) unmountedLayout(n *Node, p state.LocalPath) *state.Layout {
+func (f *finder) layoutOfUnmountedFileSystem(n *Node, p state.LocalPath) *state.Layout {
 	isDirectory := p.Kind == state.PathEmpty || p.Kind == state.PathDirectory
 	if !isDirectory || p.Mount == p.Real {
 		return nil
@@ -81,17 +81,17 @@ func (f *finder) unmountedLayout(n *Node, p state.LocalPath) *state.Layout {
 func (inv *Inventory) ExcludedBy(block schema.Backup) (list []state.ExcludedPath) {
 	taken := inv.TakenBy(block)
 	for _, s := range inv.Sources {
-		isMounted := s.owner != "" && !s.isAccessory && !s.Shared
+		isMounted := s.owner != "" && !s.isOnlyForRecreation && !s.Shared
 		if !isMounted || s.DeclaredIn(block) != nil || !inv.IsLeftOut(s, block.Applications) {
 			continue
 		}
 		holdsSource := func(outer Source) bool { return outer.Holds(s) }
 		isInAnother := s.File && s.Labelled && slices.ContainsFunc(taken, holdsSource)
 		e := state.ExcludedPath{
-			Path: s.directory(), Node: s.Node, File: s.File, Owner: s.owner, Mode: s.mode, Links: s.links,
+			Path: s.hostPath(), Node: s.Node, File: s.File, Owner: s.owner, Mode: s.mode, Links: s.symlinks,
 		}
-		if len(s.links) > 0 {
-			e.Real = s.real
+		if len(s.symlinks) > 0 {
+			e.Real = s.realPath
 		}
 		if !isInAnother {
 			list = append(list, e)
@@ -105,14 +105,14 @@ func (inv *Inventory) ExcludedBy(block schema.Backup) (list []state.ExcludedPath
 func RecordedPaths(cluster string, repositories []state.Repository) (paths []string) {
 	for _, b := range NewestBackups(cluster, repositories) {
 		for _, e := range b.Excluded {
-			paths = with(paths, e.Path)
+			paths = insertSorted(paths, e.Path)
 		}
 	}
 	for _, r := range repositories {
 		for i := range r.Backups {
 			for _, d := range r.Backups[i].Data {
 				if d.Shared {
-					paths = with(paths, d.RealPath())
+					paths = insertSorted(paths, d.RealPath())
 				}
 			}
 		}

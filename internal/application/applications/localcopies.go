@@ -11,8 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// CopyPlace is the location of one host's copy of a service's volume or directory.
-type CopyPlace struct {
+// CopyLocation is the location of one host's copy of a service's volume or directory.
+type CopyLocation struct {
 	ID string // ID is the source's ID, such as "volume.pgdata".
 	// Directory is the copy's path on the host. It is "" for a volume that is mounted only while a container uses it.
 	Directory string
@@ -20,10 +20,10 @@ type CopyPlace struct {
 
 // CopyPlaces returns, sorted by ID, the locations on a host that hold a copy of data which a service uses on another
 // node. The caller inspects them to fill in state.Storage.Copies. The host's paths must have been observed.
-func CopyPlaces(swarm *state.Swarm, h *state.Host) []CopyPlace {
+func CopyPlaces(swarm *state.Swarm, h *state.Host) []CopyLocation {
 	n := &Node{ID: h.NodeID(), Hostname: h.Hostname, Host: h}
 	isOther := func(o state.HomeHost) bool { return !h.IsNode(o.NodeID) }
-	found := map[string]CopyPlace{}
+	found := map[string]CopyLocation{}
 	for i := range swarm.Applications {
 		a := &swarm.Applications[i]
 		if a.IsJob() {
@@ -32,78 +32,78 @@ func CopyPlaces(swarm *state.Swarm, h *state.Host) []CopyPlace {
 		runsElsewhere := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
 			return t.NodeID != "" && t.NodeID != n.ID
 		})
-		for _, p := range n.placesOf(a.Mounts) {
-			isLiveElsewhere, isAway := runsElsewhere, false
+		for _, p := range n.localCopyLocations(a.Mounts) {
+			isLiveElsewhere, isHomeElsewhere := runsElsewhere, false
 			for _, home := range swarm.Homes {
 				if home.ID != p.ID {
 					continue
 				}
 				others := lists.Count(home.Hosts, isOther)
 				isLiveElsewhere = isLiveElsewhere || others > 0
-				isAway = isAway || others == len(home.Hosts)
+				isHomeElsewhere = isHomeElsewhere || others == len(home.Hosts)
 			}
-			if isAway || (isLiveElsewhere && !n.isMounted(p)) {
+			if isHomeElsewhere || (isLiveElsewhere && !n.isMountedByRunningContainer(p)) {
 				found[p.ID] = p
 			}
 		}
 	}
-	return slices.SortedFunc(maps.Values(found), func(a, b CopyPlace) int { return strings.Compare(a.ID, b.ID) })
+	return slices.SortedFunc(maps.Values(found), func(a, b CopyLocation) int { return strings.Compare(a.ID, b.ID) })
 }
 
-// placesOf returns the volumes and directories on the node's local disks that the mounts resolve to in any task.
-func (n *Node) placesOf(mounts []state.DataMount) (list []CopyPlace) {
+// localCopyLocations returns the volumes and directories on the node's local disks that the mounts resolve to in any task.
+func (n *Node) localCopyLocations(mounts []state.DataMount) (list []CopyLocation) {
 	for _, m := range mounts {
-		if isPerTask(m) || m.Shared {
+		if isPerTaskMount(m) || m.Shared {
 			continue
 		}
-		if name := n.volumeIn(m); name != "" {
-			list = append(list, n.volumePlaces(name)...)
+		if name := n.mountedVolumeName(m); name != "" {
+			list = append(list, n.localVolumeLocations(name)...)
 		} else {
-			list = append(list, n.directoryPlaces(state.FillNode(m.Source, n.ID, n.Hostname))...)
+			list = append(list, n.localDirectoryLocations(state.FillNode(m.Source, n.ID, n.Hostname))...)
 		}
 	}
 	return list
 }
 
-func (n *Node) volumePlaces(source string) (list []CopyPlace) {
+func (n *Node) localVolumeLocations(source string) (list []CopyLocation) {
 	for _, v := range n.storage().Volumes {
 		if !state.SourceMatches(source, v.Name) || v.Shared || v.Type == "tmpfs" {
 			continue
 		}
-		p := CopyPlace{ID: state.DataVolume + "." + state.SourceName(v.Name, ""), Directory: v.Device}
+		p := CopyLocation{ID: state.DataVolume + "." + state.SourceName(v.Name, ""), Directory: v.Device}
 		if isPlain := v.Driver == "local" && v.Type == "" && v.Device == ""; isPlain {
 			p.Directory = v.Mountpoint
 		}
-		if v.Device == "" || n.isOwnData(*cmp.Or(n.storage().Path(v.Device), &state.LocalPath{Path: v.Device})) {
+		if v.Device == "" || n.isLocalDataPath(*cmp.Or(n.storage().Path(v.Device), &state.LocalPath{Path: v.Device})) {
 			list = append(list, p)
 		}
 	}
 	return list
 }
 
-func (n *Node) directoryPlaces(source string) (list []CopyPlace) {
+func (n *Node) localDirectoryLocations(source string) (list []CopyLocation) {
 	for _, p := range n.storage().Paths {
-		if !state.SourceMatches(source, p.Path) || !n.isOwnData(p) {
+		if !state.SourceMatches(source, p.Path) || !n.isLocalDataPath(p) {
 			continue
 		}
 		id := state.DataDirectory + "." + state.SourceName(p.Path, "")
 		if p.Kind == state.PathDirectory || p.Kind == state.PathEmpty || n.Host.IsSettingAside(id) {
-			list = append(list, CopyPlace{ID: id, Directory: p.Path})
+			list = append(list, CopyLocation{ID: id, Directory: p.Path})
 		}
 	}
 	return list
 }
 
-// isOwnData reports whether a path can hold application data and is on a local disk, not on a network share.
-func (n *Node) isOwnData(p state.LocalPath) bool {
-	isData := func(dir string) bool { return IsData(dir, n.dataRoot()) && n.holdsEngine(dir) == "" }
+// isLocalDataPath reports whether a path can hold application data and is on a local disk, not on a network share.
+func (n *Node) isLocalDataPath(p state.LocalPath) bool {
+	isData := func(dir string) bool { return IsData(dir, n.dataRoot()) && n.dataRootExclusionReason(dir) == "" }
 	return p.Server == "" && isData(p.Path) && isData(cmp.Or(p.Real, p.Path))
 }
 
-// isMounted reports whether a running container on the node mounts the volume or directory p.
-func (n *Node) isMounted(p CopyPlace) bool {
+// isMountedByRunningContainer reports whether a running container on the node mounts the volume or directory p.
+func (n *Node) isMountedByRunningContainer(p CopyLocation) bool {
 	mounts := func(m state.DataMount) bool {
-		if name := n.volumeIn(m); name != "" {
+		if name := n.mountedVolumeName(m); name != "" {
 			return p.ID == state.DataVolume+"."+state.SourceName(name, "")
 		}
 		return path.Clean(m.Source) == p.Directory
@@ -113,13 +113,13 @@ func (n *Node) isMounted(p CopyPlace) bool {
 	})
 }
 
-// homeDirectories returns the bind-mounted directories of which any host may have a copy. These are the directories
+// possibleDataHomePaths returns the bind-mounted directories of which any host may have a copy. These are the directories
 // with a recorded home, which is the node that holds their current data, and those that may get a home because a
 // service can write to them.
-func homeDirectories(swarm *state.Swarm, h *state.Host) (paths []string) {
+func possibleDataHomePaths(swarm *state.Swarm, h *state.Host) (paths []string) {
 	for _, home := range swarm.Homes {
 		if name, isDirectory := strings.CutPrefix(home.ID, state.DataDirectory+"."); isDirectory {
-			paths = with(paths, state.SourceSubject(name))
+			paths = insertSorted(paths, state.SourceSubject(name))
 		}
 	}
 	for i := range swarm.Applications {
@@ -127,7 +127,7 @@ func homeDirectories(swarm *state.Swarm, h *state.Host) (paths []string) {
 			isWritableBind := m.Type == state.MountBind && !m.ReadOnly
 			isFixed := path.IsAbs(m.Source) && !state.IsTemplate(m.Source)
 			if isWritableBind && isFixed && IsData(m.Source, h.Engine.DataRoot) {
-				paths = with(paths, m.Source)
+				paths = insertSorted(paths, m.Source)
 			}
 		}
 	}

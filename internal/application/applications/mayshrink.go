@@ -20,16 +20,16 @@ type Shrinking struct {
 // shrinkLabels holds the values of state.MayShrinkLabel on a volume itself, and on the services and containers that use
 // the source.
 type shrinkLabels struct {
-	own   string
-	users []string // users holds each distinct value once. "" stands for users without the label.
+	onVolume string
+	onUsers  []string // users holds each distinct value once. "" stands for users without the label.
 }
 
-// shrinking returns the parts of the source that the labels allow to shrink. The labels of its users allow the whole
+// allowance returns the parts of the source that the labels allow to shrink. The labels of its users allow the whole
 // source to shrink only if all of them say so.
-func (l shrinkLabels) shrinking() (s Shrinking) {
-	s.IsWhole, s.Files = state.ParseMayShrink(l.own)
-	areAllWhole := len(l.users) > 0
-	for _, value := range l.users {
+func (l shrinkLabels) allowance() (s Shrinking) {
+	s.IsWhole, s.Files = state.ParseMayShrink(l.onVolume)
+	areAllWhole := len(l.onUsers) > 0
+	for _, value := range l.onUsers {
 		isWhole, patterns := state.ParseMayShrink(value)
 		areAllWhole = areAllWhole && isWhole
 		s.Files = append(s.Files, patterns...)
@@ -50,38 +50,38 @@ func (inv *Inventory) ShrinkingOf(d schema.Data, a *schema.Applications) Shrinki
 		}
 		isVolume := d.Kind == state.DataVolume && o.Kind == d.Kind && o.Subject == d.Volume
 		if isVolume {
-			dir = o.device
+			dir = o.bindDevicePath
 		}
-		isSameDirectory := d.Path != "" && o.directory() == d.Path
+		isSameDirectory := d.Path != "" && o.hostPath() == d.Path
 		if isVolume || isSameDirectory {
-			own := o.shrinking(a)
+			own := o.shrinkAllowance(a)
 			s.IsWhole = s.IsWhole || own.IsWhole
 			s.Files = append(s.Files, own.Files...)
-		} else if inner := o.directory(); d.Path != "" && state.Within(inner, d.Path) {
-			s.Files = append(s.Files, o.shrinking(a).patternsAt(strings.TrimPrefix(inner, d.Path))...)
+		} else if inner := o.hostPath(); d.Path != "" && state.Within(inner, d.Path) {
+			s.Files = append(s.Files, o.shrinkAllowance(a).patternsPrefixedWith(strings.TrimPrefix(inner, d.Path))...)
 		}
 	}
-	for _, named := range namedPaths(a.MayShrink, d.Node) {
+	for _, named := range literalDirectoryPaths(a.MayShrink, d.Node) {
 		if state.Within(dir, named) {
 			s.IsWhole = true
 		} else if dir != "" && state.Within(named, dir) {
-			s.Files = append(s.Files, wildcards.Replace(strings.TrimPrefix(named, dir)))
+			s.Files = append(s.Files, globEscaper.Replace(strings.TrimPrefix(named, dir)))
 		}
 	}
 	s.Files = lists.Set(s.Files)
 	return s
 }
 
-func (s *Source) shrinking(a *schema.Applications) Shrinking {
-	own := s.shrinkLabels.shrinking()
-	own.IsWhole = own.IsWhole || state.NamedBy(a.MayShrink, s.ID()) || state.NamedBy(a.MayShrink, s.onNode())
+func (s *Source) shrinkAllowance(a *schema.Applications) Shrinking {
+	own := s.shrinkLabels.allowance()
+	own.IsWhole = own.IsWhole || state.NamedBy(a.MayShrink, s.ID()) || state.NamedBy(a.MayShrink, s.idWithNode())
 	return own
 }
 
-// patternsAt returns the patterns of the files that may shrink, rewritten for an enclosing directory that contains the
+// patternsPrefixedWith returns the patterns of the files that may shrink, rewritten for an enclosing directory that contains the
 // source at the path inner. Every pattern starts with that path.
-func (s Shrinking) patternsAt(inner string) []string {
-	inner = wildcards.Replace(inner)
+func (s Shrinking) patternsPrefixedWith(inner string) []string {
+	inner = globEscaper.Replace(inner)
 	if s.IsWhole {
 		return []string{inner}
 	}

@@ -8,39 +8,39 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-var kindOrder = map[string]int{state.DataVolume: 0, state.DataDirectory: 1, state.DataImage: 2}
+var sourceKindSortOrder = map[string]int{state.DataVolume: 0, state.DataDirectory: 1, state.DataImage: 2}
 
-// named gives each source a unique name, and returns the sources sorted by kind and name. If a volume or directory
+// assignNames gives each source a unique name, and returns the sources sorted by kind and name. If a volume or directory
 // exists on several nodes, the copy that holds the current data gets the plain name, or else the copy in use. The names
 // of the other copies end in @NODE.
-func (f *finder) named(list []*Source) []Source {
+func (f *finder) assignNames(list []*Source) []Source {
 	copies := map[sourceKey][]*Source{}
 	for _, s := range list {
-		key := sourceKey{kind: s.Kind, subject: s.plainName()}
+		key := sourceKey{kind: s.Kind, subject: s.nameWithoutSuffix()}
 		copies[key] = append(copies[key], s)
 	}
 	var named []Source
 	for _, group := range copies {
-		main := f.mainCopy(group)
+		main := f.copyWithPlainName(group)
 		for _, s := range group {
 			switch {
-			case s == main && !f.labelTaken(s):
-				s.Name = s.plainName()
+			case s == main && !f.isNameTakenByBlock(s):
+				s.Name = s.nameWithoutSuffix()
 			case s.Kind == state.DataImage:
-				s.Name = s.plainName() + "@" + imageMark(s, group)
+				s.Name = s.nameWithoutSuffix() + "@" + imageNameSuffix(s, group)
 			default:
-				s.Name = s.plainName() + "@" + s.Node
+				s.Name = s.nameWithoutSuffix() + "@" + s.Node
 			}
 			named = append(named, *s)
 		}
 	}
 	slices.SortFunc(named, func(a, b Source) int {
-		return cmp.Or(kindOrder[a.Kind]-kindOrder[b.Kind], cmp.Compare(a.Name, b.Name))
+		return cmp.Or(sourceKindSortOrder[a.Kind]-sourceKindSortOrder[b.Kind], cmp.Compare(a.Name, b.Name))
 	})
 	return named
 }
 
-func (s *Source) plainName() string {
+func (s *Source) nameWithoutSuffix() string {
 	if s.Kind == state.DataImage {
 		tag, _ := state.SplitImage(s.Subject)
 		return state.SourceName(tag, "")
@@ -48,10 +48,10 @@ func (s *Source) plainName() string {
 	return state.SourceName(cmp.Or(s.Owner, s.Subject), "")
 }
 
-// imageMark returns the name suffix that distinguishes an image from the others in group, which have the same tag. The
+// imageNameSuffix returns the name suffix that distinguishes an image from the others in group, which have the same tag. The
 // suffix is the short digest if the image's reference has one and is unique in group, and otherwise a hash of the
 // reference and the image ID.
-func imageMark(s *Source, group []*Source) string {
+func imageNameSuffix(s *Source, group []*Source) string {
 	_, digest := state.SplitImage(s.Subject)
 	if digest != "" && !slices.ContainsFunc(group, func(o *Source) bool { return o != s && o.Subject == s.Subject }) {
 		return state.ShortDigest(digest)
@@ -60,13 +60,13 @@ func imageMark(s *Source, group []*Source) string {
 	return sum[len(sum)-12:]
 }
 
-// mainCopy returns the source in a group of equally named ones that gets the plain name, without a suffix. It returns
+// copyWithPlainName returns the source in a group of equally named ones that gets the plain name, without a suffix. It returns
 // nil if none qualifies, for example because several are in use.
-func (f *finder) mainCopy(group []*Source) *Source {
-	if slices.ContainsFunc(group, func(s *Source) bool { return s.isAtHome }) {
+func (f *finder) copyWithPlainName(group []*Source) *Source {
+	if slices.ContainsFunc(group, func(s *Source) bool { return s.isCurrentCopy }) {
 		group = slices.DeleteFunc(slices.Clone(group), func(s *Source) bool { return s.IsLeftBehind })
 	}
-	inUse := slices.DeleteFunc(slices.Clone(group), func(s *Source) bool { return !s.inUse && !s.isAtHome })
+	inUse := slices.DeleteFunc(slices.Clone(group), func(s *Source) bool { return !s.inUse && !s.isCurrentCopy })
 	switch {
 	case len(group) == 1 && group[0].IsLeftBehind:
 		return nil
@@ -81,7 +81,7 @@ func (f *finder) mainCopy(group []*Source) *Source {
 	// keeps it.
 	for _, s := range group {
 		hadPlainName := slices.ContainsFunc(f.Listed, func(d state.BackupData) bool {
-			return d.Kind == s.Kind && d.Name == s.plainName() && d.Node == s.Node
+			return d.Kind == s.Kind && d.Name == s.nameWithoutSuffix() && d.Node == s.Node
 		})
 		if hadPlainName {
 			return s
@@ -90,12 +90,12 @@ func (f *finder) mainCopy(group []*Source) *Source {
 	return nil
 }
 
-// labelTaken reports whether the configuration already uses the source's plain name as the label of a volume or
+// isNameTakenByBlock reports whether the configuration already uses the source's plain name as the label of a volume or
 // directory block for different data.
-func (f *finder) labelTaken(s *Source) bool {
+func (f *finder) isNameTakenByBlock(s *Source) bool {
 	return slices.ContainsFunc(f.Config.Backups, func(b schema.Backup) bool {
 		return slices.ContainsFunc(b.Data, func(d schema.Data) bool {
-			return d.Kind == s.Kind && d.Name == s.plainName() && !s.isDeclaredBy(d)
+			return d.Kind == s.Kind && d.Name == s.nameWithoutSuffix() && !s.isDeclaredBy(d)
 		})
 	})
 }

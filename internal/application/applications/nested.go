@@ -7,26 +7,26 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// resolveNesting decides, for each source that lies inside another listed directory, whether that directory's copy
+// mergeNestedSources decides, for each source that lies inside another listed directory, whether that directory's copy
 // includes it or leaves it out. It returns the sources that need a copy of their own.
-func resolveNesting(list []Source) []Source {
+func mergeNestedSources(list []Source) []Source {
 	var paths []*Source
 	for i := range list {
-		if list[i].directory() != "" {
+		if list[i].hostPath() != "" {
 			paths = append(paths, &list[i])
 		}
 	}
-	slices.SortStableFunc(paths, func(a, b *Source) int { return len(a.directory()) - len(b.directory()) })
+	slices.SortStableFunc(paths, func(a, b *Source) int { return len(a.hostPath()) - len(b.hostPath()) })
 	var kept []*Source // The innermost directory comes first.
 	included := map[string]bool{}
 	for _, inner := range paths {
-		outer := lists.Find(kept, func(s *Source) bool { return s.canInclude(inner) || s.surroundsOnShare(inner) })
+		outer := lists.Find(kept, func(s *Source) bool { return s.canIncludeInBackup(inner) || s.enclosesOnSameShare(inner) })
 		switch {
 		case outer == nil:
-		case outer.surroundsOnShare(inner) && inner.needsOwnCopy(outer):
-			outer.separate(inner)
-		case outer.canInclude(inner):
-			outer.absorb(inner)
+		case outer.enclosesOnSameShare(inner) && inner.needsSeparateBackup(outer):
+			outer.excludeNestedSource(inner)
+		case outer.canIncludeInBackup(inner):
+			outer.addUsersOf(inner)
 			included[inner.ID()] = true
 			continue
 		}
@@ -35,67 +35,67 @@ func resolveNesting(list []Source) []Source {
 	return slices.DeleteFunc(list, func(s Source) bool { return included[s.ID()] })
 }
 
-// canInclude reports whether the copy of the directory s can serve as the backup of inner. A recovery does not restore
+// canIncludeInBackup reports whether the copy of the directory s can serve as the backup of inner. A recovery does not restore
 // a copy that its service has left behind on a former node, so such a copy must not include current data.
-func (s *Source) canInclude(inner *Source) bool {
+func (s *Source) canIncludeInBackup(inner *Source) bool {
 	return s.Holds(*inner) && (!s.IsLeftBehind || inner.IsLeftBehind)
 }
 
-// surroundsOnShare reports whether inner lies below the directory s on the same network share. If either source can't
+// enclosesOnSameShare reports whether inner lies below the directory s on the same network share. If either source can't
 // be read, the layout in the newest backup decides.
-func (s *Source) surroundsOnShare(inner *Source) bool {
-	if !s.Shared || !inner.Shared || inner.directory() == s.Subject {
+func (s *Source) enclosesOnSameShare(inner *Source) bool {
+	if !s.Shared || !inner.Shared || inner.hostPath() == s.Subject {
 		return false
 	}
 	if s.Unreadable != "" || inner.Unreadable != "" {
-		if s.listedLayout != nil && slices.Contains(s.listedLayout.Nested, inner.directory()) {
+		if s.backedUpLayout != nil && slices.Contains(s.backedUpLayout.Nested, inner.hostPath()) {
 			return true
 		}
-		return inner.listedLayout != nil && inner.listedLayout.Outer == s.Subject
+		return inner.backedUpLayout != nil && inner.backedUpLayout.Outer == s.Subject
 	}
 	asDirectory := *inner
-	asDirectory.Kind, asDirectory.Subject = state.DataDirectory, inner.directory()
+	asDirectory.Kind, asDirectory.Subject = state.DataDirectory, inner.hostPath()
 	return s.Holds(asDirectory)
 }
 
-// needsOwnCopy reports whether a source on a network share must be read separately from the enclosing directory outer.
+// needsSeparateBackup reports whether a source on a network share must be read separately from the enclosing directory outer.
 // Only the node that runs a writer can pause that writer or run its database's tools. The result does not depend on
 // where the tasks run now, so that sources keep their names when Swarm moves a task.
-func (s *Source) needsOwnCopy(outer *Source) bool {
+func (s *Source) needsSeparateBackup(outer *Source) bool {
 	if s.Unreadable != "" {
 		return true
 	}
-	hasOtherWriter := slices.ContainsFunc(s.writers, func(name string) bool { return !slices.Contains(outer.writers, name) })
-	mayBePartOfDatabase := outer.hasOwnServer() && !s.hasOwnServer()
+	hasOtherWriter := slices.ContainsFunc(s.shareWriters, func(name string) bool { return !slices.Contains(outer.shareWriters, name) })
+	mayBePartOfDatabase := outer.isMountedByDatabaseServer() && !s.isMountedByDatabaseServer()
 	return hasOtherWriter && !mayBePartOfDatabase
 }
 
-// hasOwnServer reports whether a database server keeps its files in this source and mounts the source directly, rather
+// isMountedByDatabaseServer reports whether a database server keeps its files in this source and mounts the source directly, rather
 // than through an enclosing or inner directory.
-func (s *Source) hasOwnServer() bool {
+func (s *Source) isMountedByDatabaseServer() bool {
 	return slices.ContainsFunc(s.Databases, func(db state.Database) bool {
-		return db.Kind != state.SQLite && slices.Contains(s.writers, db.Name)
+		return db.Kind != state.SQLite && slices.Contains(s.shareWriters, db.Name)
 	})
 }
 
-// separate leaves the nested source inner, and the databases that write to it, out of the copy of the directory s.
-func (s *Source) separate(inner *Source) {
-	s.nested = with(s.nested, inner.directory())
-	inner.outer = s.Subject
+// excludeNestedSource leaves the nested source inner, and the databases that write to it, out of the copy of the directory s.
+func (s *Source) excludeNestedSource(inner *Source) {
+	s.nestedSourcePaths = insertSorted(s.nestedSourcePaths, inner.hostPath())
+	inner.enclosingSourcePath = s.Subject
 	s.Databases = lists.Filter(s.Databases, func(db state.Database) bool {
-		return !slices.Contains(inner.writers, db.Name)
+		return !slices.Contains(inner.shareWriters, db.Name)
 	})
 }
 
 // NestedPaths returns the paths below this directory that are backed up as separate sources, and left out of its copy.
-func (s Source) NestedPaths() []string { return s.nested }
+func (s Source) NestedPaths() []string { return s.nestedSourcePaths }
 
-// markWriters records, for each source on a network share, which services and containers may write to it.
-func (f *finder) markWriters() {
+// recordShareWriters records, for each source on a network share, which services and containers may write to it.
+func (f *finder) recordShareWriters() {
 	for _, s := range f.sources {
-		if s.Shared && !s.isAccessory {
+		if s.Shared && !s.isOnlyForRecreation {
 			users := slices.Concat(s.Services, s.Containers)
-			s.writers = lists.Filter(users, func(name string) bool { return f.mayWrite(name, s) })
+			s.shareWriters = lists.Filter(users, func(name string) bool { return f.mayWrite(name, s) })
 		}
 	}
 }
@@ -106,7 +106,7 @@ func (f *finder) mayWrite(user string, s *Source) bool {
 	var mounts []state.DataMount
 	if a := f.services[user]; a != nil {
 		mounts = a.Mounts
-	} else if n := f.node(s.Node); n != nil && n.storage() != nil && n.storage().Container(user) != nil {
+	} else if n := f.nodeByName(s.Node); n != nil && n.storage() != nil && n.storage().Container(user) != nil {
 		mounts = n.storage().Container(user).Mounts
 	}
 	mounts = lists.Filter(mounts, func(m state.DataMount) bool { return state.SourceMatches(m.Source, s.Subject) })

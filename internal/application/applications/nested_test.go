@@ -60,7 +60,7 @@ func TestSourcesInsideAnotherMountOnAShare(t *testing.T) {
 }
 
 func TestACopyThatIsLeftBehindIncludesNoLiveData(t *testing.T) {
-	list := resolveNesting([]Source{
+	list := mergeNestedSources([]Source{
 		{Kind: state.DataDirectory, Name: "/srv@a", Subject: "/srv", Node: "a", IsLeftBehind: true},
 		{Kind: state.DataDirectory, Name: "/srv/db", Subject: "/srv/db", Node: "a"},
 	})

@@ -25,15 +25,15 @@ type Owners struct {
 	Volume, VolumeDirectory string
 }
 
-// claim records that a host path belongs to an application, because the application mounts it or keeps its project
+// pathClaim records that a host path belongs to an application, because the application mounts it or keeps its project
 // files there.
-type claim struct {
-	path, application, user string
-	isMounted, isFolder     bool
+type pathClaim struct {
+	path, application, workloadName string
+	isMounted, isProjectFolder      bool
 }
 
-func (o Owners) claims() (list []claim) {
-	add := func(c claim, paths ...string) {
+func (o Owners) pathClaims() (list []pathClaim) {
+	add := func(c pathClaim, paths ...string) {
 		for _, p := range paths {
 			c.path = path.Clean(p)
 			if !path.IsAbs(p) || state.IsTemplate(p) {
@@ -45,7 +45,7 @@ func (o Owners) claims() (list []claim) {
 		}
 	}
 	addWorkload := func(application, user string, mounts []state.DataMount, tasks []state.PlannedTask) {
-		add(claim{application: application, isFolder: true}, panels.PathsOf(application)...)
+		add(pathClaim{application: application, isProjectFolder: true}, panels.PathsOf(application)...)
 		if len(tasks) == 0 {
 			tasks = []state.PlannedTask{{Slot: 1}}
 		}
@@ -55,7 +55,7 @@ func (o Owners) claims() (list []claim) {
 				continue
 			}
 			for _, m := range mounts {
-				c := claim{application: application, user: user, isMounted: true}
+				c := pathClaim{application: application, workloadName: user, isMounted: true}
 				source := state.FillTask(m.Source, t, o.Hostname)
 				if m.Type == state.MountBind {
 					add(c, source)
@@ -70,21 +70,21 @@ func (o Owners) claims() (list []claim) {
 	}
 	for _, c := range o.Containers {
 		addWorkload(c.Application(), c.Name, c.Mounts, nil)
-		add(claim{application: c.Application()}, c.ProjectFiles...)
+		add(pathClaim{application: c.Application()}, c.ProjectFiles...)
 		if isProjectFolder(c.ProjectDirectory, c.Application()) {
-			add(claim{application: c.Application(), isFolder: true}, c.ProjectDirectory)
+			add(pathClaim{application: c.Application(), isProjectFolder: true}, c.ProjectDirectory)
 		}
 	}
 	return list
 }
 
-var punctuation = regexp.MustCompile(`[^a-z0-9/]`)
+var punctuationPattern = regexp.MustCompile(`[^a-z0-9/]`)
 
 // isProjectFolder reports whether a Compose working directory is dedicated to a project: the directory or its parent is
 // named after the project, and it is neither a top-level directory nor a user's home. Any other directory may hold
 // unrelated files.
 func isProjectFolder(dir, project string) bool {
-	plain := func(name string) string { return punctuation.ReplaceAllString(strings.ToLower(name), "") }
+	plain := func(name string) string { return punctuationPattern.ReplaceAllString(strings.ToLower(name), "") }
 	parent := path.Dir(dir)
 	if parent == "/" || parent == "/home" {
 		return false
@@ -96,27 +96,27 @@ func isProjectFolder(dir, project string) bool {
 // project's folder is listed as well as the paths in it. A project's folder is omitted if it also contains another
 // application's files.
 func (o Owners) OwnedIn(dir string) []state.OwnedPath {
-	all := lists.Filter(o.claims(), func(c claim) bool { return state.Within(c.path, dir) })
+	all := lists.Filter(o.pathClaims(), func(c pathClaim) bool { return state.Within(c.path, dir) })
 	owned := map[string]state.OwnedPath{}
 	for _, c := range all {
-		inner := lists.Filter(all, func(i claim) bool { return state.Within(i.path, c.path) })
-		isInOwnMount := slices.ContainsFunc(all, func(m claim) bool {
+		inner := lists.Filter(all, func(i pathClaim) bool { return state.Within(i.path, c.path) })
+		isInOwnMount := slices.ContainsFunc(all, func(m pathClaim) bool {
 			isOwnMount := m.isMounted && m.application == c.application
 			return isOwnMount && m.path != c.path && state.Within(c.path, m.path)
 		})
-		isCommonFolder := c.isFolder && slices.ContainsFunc(inner, func(i claim) bool { return i.application != c.application })
+		isCommonFolder := c.isProjectFolder && slices.ContainsFunc(inner, func(i pathClaim) bool { return i.application != c.application })
 		if c.path == dir || isInOwnMount || isCommonFolder {
 			continue
 		}
 		p, isKnown := owned[c.path]
 		p.Path = strings.TrimPrefix(c.path, dir+"/")
-		p.Applications = with(p.Applications, c.application)
-		p.IsFolder = c.isFolder && (p.IsFolder || !isKnown)
+		p.Applications = insertSorted(p.Applications, c.application)
+		p.IsFolder = c.isProjectFolder && (p.IsFolder || !isKnown)
 		p.Neighbours = nil
 		for _, i := range inner {
-			p.Users = with(p.Users, i.user)
+			p.Users = insertSorted(p.Users, i.workloadName)
 			if !slices.Contains(p.Applications, i.application) {
-				p.Neighbours = with(p.Neighbours, i.application)
+				p.Neighbours = insertSorted(p.Neighbours, i.application)
 			}
 		}
 		owned[c.path] = p
@@ -133,7 +133,7 @@ func MayBeDivided(d state.BackupData) bool {
 	if d.File || d.Missing || d.Inside != nil {
 		return false
 	}
-	return len(d.OtherApplications) > 0 || !d.Found || panels.HasPathsIn(d.Path)
+	return len(d.OtherApplications) > 0 || !d.Found || panels.HasApplicationPathsIn(d.Path)
 }
 
 // MountsWhole reports whether one of the mounts covers all of dir, by mounting dir itself or a data directory above it.
@@ -151,7 +151,7 @@ func MountsWhole(mounts []state.DataMount, dir string) bool {
 // MayOwnIn reports whether any of the named applications may own a path in a backed-up directory. MayBeDivided must be
 // true for the directory.
 func MayOwnIn(d state.BackupData, names []string) bool {
-	mayBelongToAnyone := !d.Found || panels.HasPathsIn(d.Path)
+	mayBelongToAnyone := !d.Found || panels.HasApplicationPathsIn(d.Path)
 	return slices.ContainsFunc(names, func(name string) bool {
 		return mayBelongToAnyone || d.Application == name || slices.Contains(d.OtherApplications, name)
 	})

@@ -16,8 +16,8 @@ var systemPaths = []string{
 	"/etc/timezone", "/etc/ssl/certs", "/etc/ssl/certs/ca-certificates.crt",
 }
 
-// systemTrees are directories that belong to the operating system, Docker or requeen, including everything below them.
-var systemTrees = []string{
+// systemDirectoryTrees are directories that belong to the operating system, Docker or requeen, including everything below them.
+var systemDirectoryTrees = []string{
 	"/proc", "/sys", "/dev", "/run", "/var/run", "/boot",
 	"/bin", "/sbin", "/lib", "/lib64", "/usr/bin", "/usr/sbin", "/usr/lib", "/usr/lib64", "/usr/libexec",
 	"/usr/share/zoneinfo",
@@ -32,7 +32,7 @@ func IsData(path, dataRoot string) bool {
 		return false
 	case slices.Contains(systemPaths, path):
 		return false
-	case slices.ContainsFunc(systemTrees, func(tree string) bool { return state.Within(path, tree) }):
+	case slices.ContainsFunc(systemDirectoryTrees, func(tree string) bool { return state.Within(path, tree) }):
 		return false
 	}
 	return !strings.HasSuffix(path, ".sock")

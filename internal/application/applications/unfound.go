@@ -6,31 +6,31 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// unfound adds an unreadable source for each volume, path or image that a container needs but that no other search has
+// addUndiscoveredSources adds an unreadable source for each volume, path or image that a container needs but that no other search has
 // found, so that the backup's verdict reports it. It must run after all other searches.
-func (f *finder) unfound() {
+func (f *finder) addUndiscoveredSources() {
 	for i := range f.Nodes {
 		n := &f.Nodes[i]
 		if n.storage() == nil {
 			continue
 		}
-		f.clusterVolumes(n)
+		f.addClusterVolumes(n)
 		for k := range n.storage().Containers {
 			c := &n.storage().Containers[k]
 			isTask := f.services[c.Service] != nil && c.Running
 			if c.ImageID != "" && (isTask || c.IsStandalone()) {
-				f.unfoundImage(n, c)
+				f.addImageIfMissing(n, c)
 			}
 			if isTask || (c.IsStandalone() && c.Running) {
-				f.unfoundMounts(n, c)
+				f.addMissingMountSources(n, c)
 			}
 		}
 	}
 }
 
-// clusterVolumes adds the CSI cluster volumes of a node's tasks as unreadable sources. Only Swarm can mount such a
+// addClusterVolumes adds the CSI cluster volumes of a node's tasks as unreadable sources. Only Swarm can mount such a
 // volume, and only for a task.
-func (f *finder) clusterVolumes(n *Node) {
+func (f *finder) addClusterVolumes(n *Node) {
 	for i := range f.Swarm.Applications {
 		a := &f.Swarm.Applications[i]
 		for _, name := range a.ClusterVolumes {
@@ -39,21 +39,21 @@ func (f *finder) clusterVolumes(n *Node) {
 				continue
 			}
 			if f.sources[key] == nil {
-				s := f.source(key)
+				s := f.ensureSource(key)
 				s.Shared = true
 				s.Unreadable = "it is a cluster volume (CSI), so back it up at its storage, and exclude it"
 			}
-			f.source(key).usedBy(serviceUser(a))
+			f.ensureSource(key).addUser(userForService(a))
 		}
 	}
 }
 
-func (f *finder) unfoundImage(n *Node, c *state.LocalContainer) {
-	reference, u := c.Image, f.maker(c)
+func (f *finder) addImageIfMissing(n *Node, c *state.LocalContainer) {
+	reference, u := c.Image, f.userForRecreation(c)
 	reason := "the engine has dropped the image of container " + c.Name +
 		", so remove the container or make it again, as with docker compose up -d --force-recreate"
 	if a := f.services[c.Service]; a != nil {
-		reference, u = a.ImageIn(*c), serviceUser(a)
+		reference, u = a.ImageIn(*c), userForService(a)
 		reason = "no node that was checked has the image, so build or pull it again"
 	}
 	for _, s := range f.sources {
@@ -63,13 +63,13 @@ func (f *finder) unfoundImage(n *Node, c *state.LocalContainer) {
 			return
 		}
 	}
-	s := f.source(sourceKey{kind: state.DataImage, node: n.Name, subject: reference, variant: c.ImageID})
+	s := f.ensureSource(sourceKey{kind: state.DataImage, node: n.Name, subject: reference, variant: c.ImageID})
 	s.Unreadable = reason
-	s.Served = f.isServed(reference, n, &state.LocalImage{})
-	s.usedBy(u)
+	s.IsInExternalRegistry = f.isInExternalRegistry(reference, n, &state.LocalImage{})
+	s.addUser(u)
 }
 
-func (f *finder) unfoundMounts(n *Node, c *state.LocalContainer) {
+func (f *finder) addMissingMountSources(n *Node, c *state.LocalContainer) {
 	for _, m := range c.Mounts {
 		key := sourceKey{kind: state.DataVolume, node: n.Name, subject: m.Source}
 		isGone := m.AnonymousAt == "" && n.storage().Volume(m.Source) == nil
@@ -78,12 +78,12 @@ func (f *finder) unfoundMounts(n *Node, c *state.LocalContainer) {
 			key.kind = state.DataDirectory
 			isGone = p != nil && p.Kind == state.PathMissing && IsData(m.Source, n.dataRoot())
 		}
-		if !isGone || f.isOfOneTask(c, m) {
+		if !isGone || f.isMountOfSingleTask(c, m) {
 			continue
 		}
 		if f.sources[key] == nil {
-			f.source(key).Unreadable = "a running container mounts it, but " + n.Name + " does not have it any more"
+			f.ensureSource(key).Unreadable = "a running container mounts it, but " + n.Name + " does not have it any more"
 		}
-		f.source(key).usedBy(f.containerUser(c))
+		f.ensureSource(key).addUser(f.userForContainer(c))
 	}
 }

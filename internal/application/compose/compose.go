@@ -20,30 +20,30 @@ import (
 // not be read.
 type Reader func(path string) (content []byte, isKnown bool)
 
-// mostFiles limits how many Compose files of one project are read, because symbolic links can make a cycle of includes
+// maxComposeFiles limits how many Compose files of one project are read, because symbolic links can make a cycle of includes
 // endless.
-const mostFiles = 200
+const maxComposeFiles = 200
 
 // NamedFiles returns the sorted paths of the files that the given Compose files refer to, directly or through include
 // and extends. Relative paths are resolved against dir. Each of the gaps is a clause about a file that could not be
 // read or a path that could not be resolved.
-func NamedFiles(dir string, files []string, read Reader) (paths, gaps []string) {
-	p := &project{read: read, visited: map[[2]string]bool{}}
+func NamedFiles(dir string, files []string, read Reader) (paths, problems []string) {
+	p := &referenceCollector{read: read, visited: map[[2]string]bool{}}
 	for _, file := range files {
-		p.visit(file, dir)
+		p.visitFile(file, dir)
 	}
-	return slices.Sorted(slices.Values(p.paths)), slices.Sorted(slices.Values(p.gaps))
+	return slices.Sorted(slices.Values(p.paths)), slices.Sorted(slices.Values(p.problems))
 }
 
-// project collects the files that a project's Compose files refer to.
-type project struct {
-	read        Reader
-	visited     map[[2]string]bool // visited holds the pairs of Compose file and project directory that were already read.
-	paths, gaps []string
+// referenceCollector collects the files that a project's Compose files refer to.
+type referenceCollector struct {
+	read            Reader
+	visited         map[[2]string]bool // visited holds the pairs of Compose file and project directory that were already read.
+	paths, problems []string
 }
 
-// document holds the attributes of a Compose file that refer to other files.
-type document struct {
+// composeFile holds the attributes of a Compose file that refer to other files.
+type composeFile struct {
 	Include  []include
 	Services map[string]struct {
 		EnvFile   pathList `yaml:"env_file"`
@@ -88,14 +88,14 @@ func (l *pathList) UnmarshalYAML(n *yaml.Node) error {
 	return nil
 }
 
-func (p *project) visit(file, dir string) {
-	if p.visited[[2]string{file, dir}] || len(p.visited) >= mostFiles {
+func (p *referenceCollector) visitFile(file, dir string) {
+	if p.visited[[2]string{file, dir}] || len(p.visited) >= maxComposeFiles {
 		return
 	}
 	p.visited[[2]string{file, dir}] = true
 	content, isKnown := p.read(file)
 	for in := yaml.NewDecoder(bytes.NewReader(content)); isKnown; {
-		var d document
+		var d composeFile
 		// A TypeError means that an attribute has another form, such as extends with the name of a service. The other
 		// attributes are still decoded.
 		var otherForm *yaml.TypeError
@@ -105,22 +105,22 @@ func (p *project) visit(file, dir string) {
 		}
 		isKnown = err == nil || errors.As(err, &otherForm)
 		if isKnown {
-			p.addDocument(d, file, dir)
+			p.addReferences(d, file, dir)
 		}
 	}
-	p.gaps = lists.AppendNew(p.gaps, file+" can't be read")
+	p.problems = lists.AppendNew(p.problems, file+" can't be read")
 }
 
-func (p *project) addDocument(d document, file, dir string) {
+func (p *referenceCollector) addReferences(d composeFile, file, dir string) {
 	add := func(names ...string) []string {
-		paths := p.resolve(file, dir, names...)
+		paths := p.resolvePaths(file, dir, names...)
 		p.paths = lists.AppendNew(p.paths, paths...)
 		return paths
 	}
 	for _, s := range d.Services {
 		add(slices.Concat(s.EnvFile, s.LabelFile)...)
 		for _, base := range add(s.Extends.File) {
-			p.visit(base, path.Dir(base))
+			p.visitFile(base, path.Dir(base))
 		}
 	}
 	for _, c := range d.Configs {
@@ -134,25 +134,25 @@ func (p *project) addDocument(d document, file, dir string) {
 		if len(files) == 0 {
 			continue
 		}
-		its := cmp.Or(append(p.resolve(file, dir, i.ProjectDirectory), path.Dir(files[0]))...)
+		projectDir := cmp.Or(append(p.resolvePaths(file, dir, i.ProjectDirectory), path.Dir(files[0]))...)
 		add(i.EnvFile...)
 		if len(i.EnvFile) == 0 {
-			p.paths = lists.AppendNew(p.paths, path.Join(its, ".env"))
+			p.paths = lists.AppendNew(p.paths, path.Join(projectDir, ".env"))
 		}
 		for _, included := range files {
-			p.visit(included, its)
+			p.visitFile(included, projectDir)
 		}
 	}
 }
 
-// resolve returns the absolute paths for names that appear in a Compose file, and skips remote ones. It records a gap
+// resolvePaths returns the absolute paths for names that appear in a Compose file, and skips remote ones. It records a gap
 // for a name with a variable or "~", whose value depends on who ran Compose.
-func (p *project) resolve(file, dir string, names ...string) (paths []string) {
+func (p *referenceCollector) resolvePaths(file, dir string, names ...string) (paths []string) {
 	for _, name := range names {
 		switch isRemote := strings.Contains(name, "://") || strings.HasPrefix(name, "git@"); {
 		case name == "" || isRemote:
 		case strings.Contains(name, "$") || strings.HasPrefix(name, "~"):
-			p.gaps = lists.AppendNew(p.gaps, file+" names "+name)
+			p.problems = lists.AppendNew(p.problems, file+" names "+name)
 		case path.IsAbs(name):
 			paths = append(paths, path.Clean(name))
 		default:

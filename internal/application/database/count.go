@@ -21,11 +21,11 @@ type Counts map[string]Count
 // CountCommand returns the command that counts up to limit rows in each table of a running server. directory is the
 // server's data directory, or "" for the server that DumpCommand connects to.
 func (k Kind) CountCommand(limit int64, directory string) []string {
-	return k.command("count", strconv.FormatInt(limit, 10), directory)
+	return k.scriptCommand("count", strconv.FormatInt(limit, 10), directory)
 }
 
 // CountCommand returns the command that counts the server's keys that have no expiry time.
-func (l *Login) CountCommand() []string { return l.kind.command("count", l.args...) }
+func (l *Login) CountCommand() []string { return l.kind.scriptCommand("count", l.args...) }
 
 // ParseCounts parses the output of a CountCommand, which consists of lines "WORD COUNT ESTIMATE NAME" and a final line
 // "end". WORD is "table" (the table exists), "skip" (the table stores no rows), "rows" (counted up to the limit) or

@@ -22,35 +22,35 @@ type Instance struct {
 // MostIdentitySize is the largest size, in bytes, of a file that can hold a database's identifier.
 const MostIdentitySize = 256 << 10
 
-// identity describes the file in which a kind of database keeps an identifier that the server never changes and that
+// identifierFile describes the file in which a kind of database keeps an identifier that the server never changes and that
 // every copy method preserves.
-type identity struct {
+type identifierFile struct {
 	kind string
-	// file is the file's base name, in which one "*" may stand for any text.
-	file string
-	// below is the subdirectory of the data directory that may contain the file, or "" if there is none.
-	below string
-	// read extracts the identifier from the file. It returns nil if the file holds no identifier.
-	read func(name string, content []byte) []byte
+	// namePattern is the file's base name, in which one "*" may stand for any text.
+	namePattern string
+	// subdirectory is the subdirectory of the data directory that may contain the file, or "" if there is none.
+	subdirectory string
+	// readIdentifier extracts the identifier from the file. It returns nil if the file holds no identifier.
+	readIdentifier func(name string, content []byte) []byte
 }
 
-// identities lists the identifier files in order of precedence. The order matters because MariaDB keeps the auto.cnf of
+// identifierFiles lists the identifier files in order of precedence. The order matters because MariaDB keeps the auto.cnf of
 // a MySQL server that it has replaced.
-var identities = []identity{
-	{PostgreSQL, "pg_control", "global", systemIdentifier},
-	{MariaDB, "aria_log_control", "", ariaUUID},
-	{MySQL, "auto.cnf", "", serverUUID},
-	{MongoDB, "collection-*.wt", "admin", versionCollection},
+var identifierFiles = []identifierFile{
+	{PostgreSQL, "pg_control", "global", readPostgreSQLSystemID},
+	{MariaDB, "aria_log_control", "", readAriaUUID},
+	{MySQL, "auto.cnf", "", readMySQLServerUUID},
+	{MongoDB, "collection-*.wt", "admin", readMongoDBIdentifier},
 }
 
-func systemIdentifier(_ string, content []byte) []byte {
+func readPostgreSQLSystemID(_ string, content []byte) []byte {
 	if len(content) < 8 {
 		return nil
 	}
 	return content[:8]
 }
 
-func ariaUUID(_ string, content []byte) []byte {
+func readAriaUUID(_ string, content []byte) []byte {
 	if len(content) < 20 || !bytes.HasPrefix(content, []byte("\xfe\xfe\x0c")) {
 		return nil
 	}
@@ -59,18 +59,18 @@ func ariaUUID(_ string, content []byte) []byte {
 
 var serverUUIDLine = regexp.MustCompile(`(?m)^server[-_]uuid\s*=\s*([0-9a-f-]{36})`)
 
-func serverUUID(_ string, content []byte) []byte {
+func readMySQLServerUUID(_ string, content []byte) []byte {
 	if found := serverUUIDLine.FindSubmatch(content); found != nil {
 		return found[1]
 	}
 	return nil
 }
 
-// versionCollection returns name if the file stores MongoDB's collection admin.system.version, and nil otherwise.
+// readMongoDBIdentifier returns name if the file stores MongoDB's collection admin.system.version, and nil otherwise.
 // MongoDB creates that file once, under a random name. The number in the name can't identify the file, because
 // numbering restarts at 0 with each start, so the content is searched; the file is too small to be compressed. A new
 // oplog contains the same document, but together with the collection's name.
-func versionCollection(name string, content []byte) []byte {
+func readMongoDBIdentifier(name string, content []byte) []byte {
 	if !bytes.Contains(content, []byte("_id\x00\x1c\x00\x00\x00featureCompatibilityVersion\x00")) ||
 		bytes.Contains(content, []byte("admin.")) {
 		return nil
@@ -78,64 +78,64 @@ func versionCollection(name string, content []byte) []byte {
 	return []byte(name)
 }
 
-// identityOf returns the index of the entry in identities whose name pattern matches the file, or -1 if none matches.
-func identityOf(file string) int {
+// identifierFileIndex returns the index of the entry in identities whose name pattern matches the file, or -1 if none matches.
+func identifierFileIndex(file string) int {
 	name := path.Base(file)
-	return slices.IndexFunc(identities, func(i identity) bool {
-		prefix, suffix, isPattern := strings.Cut(i.file, "*")
+	return slices.IndexFunc(identifierFiles, func(i identifierFile) bool {
+		prefix, suffix, isPattern := strings.Cut(i.namePattern, "*")
 		fitsPattern := isPattern && strings.HasPrefix(name, prefix) && strings.HasSuffix(name, suffix)
-		return name == i.file || fitsPattern
+		return name == i.namePattern || fitsPattern
 	})
 }
 
 // MayIdentify reports whether a regular file with this path and size may hold a database's identifier, so that
 // InstanceFinder needs its content.
 func MayIdentify(file string, size int64) bool {
-	return size <= MostIdentitySize && identityOf(file) >= 0
+	return size <= MostIdentitySize && identifierFileIndex(file) >= 0
 }
 
 // HasInstances reports whether data directories of this kind contain an identifier that InstanceFinder can read.
 func (k Kind) HasInstances() bool {
-	return slices.ContainsFunc(identities, func(i identity) bool { return i.kind == k.Name })
+	return slices.ContainsFunc(identifierFiles, func(i identifierFile) bool { return i.kind == k.Name })
 }
 
 // InstanceFinder identifies database data directories from their files alone, so no server has to run. The zero value
 // is ready for use.
 type InstanceFinder struct {
-	// marks holds the digests of the identifiers, by data directory and then by index in identities.
-	marks map[string][][]string
+	// idDigests holds the digests of the identifiers, by data directory and then by index in identities.
+	idDigests map[string][][]string
 }
 
 // Add records the identifier in a file's content, if there is one. MayIdentify must be true for the file, and the path
 // must be clean and relative.
 func (f *InstanceFinder) Add(file string, content []byte) {
-	at := identityOf(file)
-	kind, dir := identities[at], path.Dir(file)
-	identifier := kind.read(path.Base(file), content)
+	at := identifierFileIndex(file)
+	kind, dir := identifierFiles[at], path.Dir(file)
+	identifier := kind.readIdentifier(path.Base(file), content)
 	if len(bytes.Trim(identifier, "\x00")) == 0 { // The file has no identifier, or the server has not written it yet.
 		return
 	}
-	if path.Base(dir) == kind.below {
+	if path.Base(dir) == kind.subdirectory {
 		dir = path.Dir(dir)
 	}
-	if f.marks == nil {
-		f.marks = map[string][][]string{}
+	if f.idDigests == nil {
+		f.idDigests = map[string][][]string{}
 	}
-	if f.marks[dir] == nil {
-		f.marks[dir] = make([][]string, len(identities))
+	if f.idDigests[dir] == nil {
+		f.idDigests[dir] = make([][]string, len(identifierFiles))
 	}
 	sum := sha256.Sum256(append([]byte("requeen\x00"), identifier...))
-	f.marks[dir][at] = append(f.marks[dir][at], hex.EncodeToString(sum[:6]))
+	f.idDigests[dir][at] = append(f.idDigests[dir][at], hex.EncodeToString(sum[:6]))
 }
 
 // Instances returns the data directories that were found, sorted by path. It omits a directory that contains several
 // identifiers of its kind.
 func (f *InstanceFinder) Instances() (list []Instance) {
-	for _, dir := range slices.Sorted(maps.Keys(f.marks)) {
-		at := slices.IndexFunc(f.marks[dir], func(marks []string) bool { return len(marks) > 0 })
-		if marks := f.marks[dir][at]; len(marks) == 1 {
+	for _, dir := range slices.Sorted(maps.Keys(f.idDigests)) {
+		at := slices.IndexFunc(f.idDigests[dir], func(marks []string) bool { return len(marks) > 0 })
+		if marks := f.idDigests[dir][at]; len(marks) == 1 {
 			list = append(list, Instance{
-				Kind:      identities[at].kind,
+				Kind:      identifierFiles[at].kind,
 				Directory: strings.TrimSuffix("./"+dir, "/."),
 				Mark:      marks[0],
 			})

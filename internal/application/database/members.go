@@ -40,10 +40,10 @@ type Standing struct {
 
 // MemberCommand returns the command that prints a server's replication status for ParseStanding. The kind must have
 // HasMembers set. For PostgreSQL, use StandbyCommand instead.
-func (k Kind) MemberCommand() []string { return k.command("member") }
+func (k Kind) MemberCommand() []string { return k.scriptCommand("member") }
 
 // MemberCommand returns the command that prints the server's replication status for ParseStanding.
-func (l *Login) MemberCommand() []string { return l.kind.command("member", l.args...) }
+func (l *Login) MemberCommand() []string { return l.kind.scriptCommand("member", l.args...) }
 
 // ParseStanding parses the output of a MemberCommand, which is either "alone" or "member ROLE GROUP[/SHARD] POSITION
 // [FAULT]". A GROUP of "-" means that there is no group.
@@ -55,16 +55,16 @@ func ParseStanding(output string) (Standing, error) {
 		case len(fields) >= 4 && fields[0] == "member":
 			position, _ := strconv.ParseInt(fields[3], 10, 64) // A field that is no number yields 0.
 			group, shard, _ := strings.Cut(strings.TrimPrefix(fields[2], "-"), "/")
-			return Standing{Role: fields[1], Group: groupMark(group), Shard: groupMark(shard), Position: position,
+			return Standing{Role: fields[1], Group: identifierDigest(group), Shard: identifierDigest(shard), Position: position,
 				Fault: strings.Join(fields[4:], " ")}, nil
 		}
 	}
 	return Standing{}, errors.New("its client has given no answer")
 }
 
-// groupMark returns a short digest of a replicated database's identifier, or "" for an empty identifier. The identifier
+// identifierDigest returns a short digest of a replicated database's identifier, or "" for an empty identifier. The identifier
 // itself is not stored, because manifests are not encrypted.
-func groupMark(identifier string) string {
+func identifierDigest(identifier string) string {
 	if identifier == "" {
 		return ""
 	}
@@ -98,7 +98,7 @@ func ParseEtcdStanding(output string) (Standing, error) {
 	}
 	return Standing{
 		Role:     Peer,
-		Group:    groupMark(strconv.FormatUint(answer.Header.ClusterID, 16)),
+		Group:    identifierDigest(strconv.FormatUint(answer.Header.ClusterID, 16)),
 		Position: answer.Header.Revision,
 	}, nil
 }

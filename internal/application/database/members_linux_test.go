@@ -16,7 +16,7 @@ func askStub(t *testing.T, kind Kind, client, script string, env ...string) (Sta
 	if err := os.WriteFile(filepath.Join(dir, client), []byte("#!/bin/sh\n"+script), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	args := kind.command("member", "/socket")
+	args := kind.scriptCommand("member", "/socket")
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Env = append(env, "PATH="+dir+":"+os.Getenv("PATH"))
 	output, err := cmd.Output()
@@ -64,7 +64,7 @@ func TestRedisClusterNamesItsShards(t *testing.T) {
 		*) printf '%s\r\n' cluster_enabled:1 role:slave master_link_status:up master_replid:a master_repl_offset:7 ;;
 		esac`
 	got, err := askStub(t, redis, "redis-cli", client)
-	if want := (Standing{Role: Secondary, Group: groupMark("cluster"), Shard: groupMark("a"), Position: 7}); err != nil || got != want {
+	if want := (Standing{Role: Secondary, Group: identifierDigest("cluster"), Shard: identifierDigest("a"), Position: 7}); err != nil || got != want {
 		t.Errorf("got %+v, want %+v: %v", got, want, err)
 	}
 }

@@ -33,9 +33,9 @@ type Tool struct {
 	Words  string   // Words completes the sentence "It is copied …".
 	Parts  []string // Parts are glob patterns of the files that a server needs in order to start from the copy.
 	Omits  string   // Omits is a file to drop from the tool's output, because a restored server would never delete it.
-	// FollowedLink is the name of the log directory, which the tool copies even if the data directory only has a
+	// FollowedLogSymlink is the name of the log directory, which the tool copies even if the data directory only has a
 	// symbolic link to it.
-	FollowedLink string
+	FollowedLogSymlink string
 	// UsesScratch reports that the tool first writes its copy into Scratch, which gives all files a new modification
 	// time.
 	UsesScratch bool
@@ -51,10 +51,12 @@ const (
 // CopyCommand returns the command that copies a server's data directory with the kind's Tool, and writes the copy to
 // standard output as a tar archive. The command must run as the server's user, and exits when its standard input is
 // closed.
-func (k Kind) CopyCommand(directory string) []string { return k.command("copy", directory, Scratch) }
+func (k Kind) CopyCommand(directory string) []string {
+	return k.scriptCommand("copy", directory, Scratch)
+}
 
-// Snapshot describes how to make an in-memory server, such as Redis, write all its data to a file.
-type Snapshot struct {
+// SnapshotMethod describes how to make an in-memory server, such as Redis, write all its data to a file.
+type SnapshotMethod struct {
 	// Login returns the arguments and environment variables that the kind's script needs to connect to the server.
 	Login func(Container) (args, env []string)
 	// Remedy is the advice for a failed snapshot. It consists of sentences, without the final full stop.
@@ -109,7 +111,7 @@ func (k Kind) Login(c Container) *Login {
 }
 
 // SnapshotCommand returns the command that makes the server write a snapshot while it keeps serving requests.
-func (l *Login) SnapshotCommand() []string { return l.kind.command("snapshot", l.args...) }
+func (l *Login) SnapshotCommand() []string { return l.kind.scriptCommand("snapshot", l.args...) }
 
 // WriteBlock is how long a server blocks writes after a SaveCommand. The block expires by itself, because requeen may
 // be killed before it has stopped the server.
@@ -117,14 +119,14 @@ const WriteBlock = 2 * time.Minute
 
 // SaveCommand returns the command that makes the server block writes and save every write that it has acknowledged.
 func (l *Login) SaveCommand() []string {
-	return append(l.kind.command("save", strconv.FormatInt(WriteBlock.Milliseconds(), 10)), l.args...)
+	return append(l.kind.scriptCommand("save", strconv.FormatInt(WriteBlock.Milliseconds(), 10)), l.args...)
 }
 
 // UnblockCommand returns the command that lets the server accept writes again after a SaveCommand.
-func (l *Login) UnblockCommand() []string { return l.kind.command("unblock", l.args...) }
+func (l *Login) UnblockCommand() []string { return l.kind.scriptCommand("unblock", l.args...) }
 
 // ShutdownCommand returns the command that shuts the server down in the same way as its stop signal.
-func (l *Login) ShutdownCommand() []string { return l.kind.command("shut_down", l.args...) }
+func (l *Login) ShutdownCommand() []string { return l.kind.scriptCommand("shut_down", l.args...) }
 
 // Method returns the copy method that a backup tries first for most databases of this kind.
 func (k Kind) Method() string {
@@ -139,10 +141,10 @@ func (k Kind) Method() string {
 
 // ToolOf returns the native backup tool that a copy method uses. found is false if the method uses no tool.
 func ToolOf(method string) (tool Tool, found bool) {
-	if method == backupAPI.Method {
-		return backupAPI, true
+	if method == backupAPITool.Method {
+		return backupAPITool, true
 	}
-	for _, k := range table {
+	for _, k := range supportedKinds {
 		if method != "" && k.Tool.Method == method {
 			return k.Tool, true
 		}

@@ -22,5 +22,5 @@ var mongoDB = Kind{
 		IsSpread:  func(d Directory) bool { return d["journal"].IsLink },
 		DataFiles: regexp.MustCompile(`\.wt$|(^|/)WiredTiger[^/]*$`),
 	},
-	DumpMarks: Marks{Begin: "\x6d\xe2\x99\x81", End: "\xff\xff\xff\xff"},
+	DumpMarks: DumpMarkers{Begin: "\x6d\xe2\x99\x81", End: "\xff\xff\xff\xff"},
 }

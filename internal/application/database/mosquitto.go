@@ -12,22 +12,22 @@ var mosquittoScript string
 // save.
 var mosquitto = Kind{
 	Name: "mosquitto", Title: "Mosquitto", Script: mosquittoScript, Saver: "mosquitto",
-	Snapshot: Snapshot{
+	Snapshot: SnapshotMethod{
 		Remedy: "A snapshot needs sh in the container, and a persistence_location that Mosquitto can write to",
 	},
 }
 
 // SaverNamed returns the kind whose Saver field equals the given process name.
 func SaverNamed(process string) (kind Kind, found bool) {
-	at := slices.IndexFunc(table, func(k Kind) bool { return k.Saver != "" && k.Saver == process })
+	at := slices.IndexFunc(supportedKinds, func(k Kind) bool { return k.Saver != "" && k.Saver == process })
 	if at < 0 {
 		return Kind{}, false
 	}
-	return table[at], true
+	return supportedKinds[at], true
 }
 
 // SaverCommand returns the command that makes the kind's Saver process write its in-memory data to its file, provided
 // that the file lies in one of the given directories of the container.
 func (k Kind) SaverCommand(directories []string) []string {
-	return k.command("snapshot", directories...)
+	return k.scriptCommand("snapshot", directories...)
 }

@@ -24,8 +24,8 @@ var mySQL = Kind{
 	Tool: Tool{
 		Method: ByClone, Words: "by its clone plugin", Parts: []string{"ibdata1", "mysql.ibd"}, UsesScratch: true,
 	},
-	HasDump:   true,
-	DumpMarks: Marks{Begin: "-- MySQL dump ", End: "-- Dump completed"},
+	SupportsDump: true,
+	DumpMarks:    DumpMarkers{Begin: "-- MySQL dump ", End: "-- Dump completed"},
 }
 
 var mariaDB = Kind{
@@ -35,8 +35,8 @@ var mariaDB = Kind{
 		Method: ByMariaDBBackup, Words: "by mariadb-backup", Parts: []string{"ibdata1", "mysql/*.frm"},
 		UsesScratch: true,
 	},
-	HasDump: true, DumpAlias: MySQL,
-	DumpMarks: Marks{Begin: "-- MariaDB dump ", End: "-- Dump completed"},
+	SupportsDump: true, DumpAlias: MySQL,
+	DumpMarks: DumpMarkers{Begin: "-- MariaDB dump ", End: "-- Dump completed"},
 }
 
 // innoDBServer returns the rules that recognise a MariaDB server if hasAria is true, and a MySQL server otherwise. Both

@@ -13,13 +13,13 @@ const (
 	ByBackupAPI  = "pg_backup_start" // The host reads the changed files while the server is in backup mode.
 )
 
-var backupAPI = Tool{Method: ByBackupAPI, Words: "by pg_backup_start"}
+var backupAPITool = Tool{Method: ByBackupAPI, Words: "by pg_backup_start"}
 
 // BackupSessionCommand returns a command that prints the real paths of PostgreSQL's data directory and WAL directory,
 // one per line, and then executes the SQL statements from its standard input until one fails. The command must run as
 // the server's user.
 func BackupSessionCommand(directory string) []string {
-	return postgreSQL.command("backup_session", directory)
+	return postgreSQL.scriptCommand("backup_session", directory)
 }
 
 //go:embed postgresql.sh
@@ -42,13 +42,13 @@ const Unknown = "unknown\n"
 // directory. The command fails for a standby that does not replicate from its primary within a minute. If refills is
 // true, the command instead replaces a standby's data with the primary's, and creates the standby's replication slot.
 // The command must run as the server's user.
-func StandbyCommand(directory string, refills bool) []string {
+func StandbyCommand(directory string, shouldRebuild bool) []string {
 	kind := postgreSQL
 	kind.Script += standbyScript
-	if refills {
-		return kind.command("refill", directory)
+	if shouldRebuild {
+		return kind.scriptCommand("refill", directory)
 	}
-	return kind.command("member", directory)
+	return kind.scriptCommand("member", directory)
 }
 
 var postgreSQL = Kind{
@@ -60,14 +60,14 @@ var postgreSQL = Kind{
 		IsSpread:  func(d Directory) bool { return d["base"].IsLink || d["pg_wal"].IsLink || d["pg_tblspc"].HasEntries },
 		DataFiles: regexp.MustCompile(`^(base|global|pg_(wal|xlog|xact|clog|multixact|commit_ts|twophase|logical|tblspc))/`),
 	},
-	Tool: Tool{Method: ByBaseBackup, Words: "by pg_basebackup", Omits: "backup_manifest", FollowedLink: "pg_wal",
+	Tool: Tool{Method: ByBaseBackup, Words: "by pg_basebackup", Omits: "backup_manifest", FollowedLogSymlink: "pg_wal",
 		Parts: []string{"PG_VERSION", "backup_label", "global/pg_control", "pg_wal/0*"}},
 	Omissions: []Omission{
 		// A server empties its unlogged tables whenever it recovers from its WAL.
 		{Word: "unlogged", Words: "the rows of its unlogged tables"},
-		{Word: "slot", Words: Slots, IsOfTool: true},
-		{Word: "wal", Words: "the link to its separate WAL directory", IsOfTool: true},
+		{Word: "slot", Words: Slots, AppliesOnlyToBackupTool: true},
+		{Word: "wal", Words: "the link to its separate WAL directory", AppliesOnlyToBackupTool: true},
 	},
-	HasDump:   true,
-	DumpMarks: Marks{Begin: "-- PostgreSQL database ", End: " dump complete\n"},
+	SupportsDump: true,
+	DumpMarks:    DumpMarkers{Begin: "-- PostgreSQL database ", End: " dump complete\n"},
 }

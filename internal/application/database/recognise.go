@@ -18,9 +18,9 @@ type Server struct {
 	Log string
 	// NeedsAddress reports that Snapshot.Login needs the server's process title and listening sockets.
 	NeedsAddress bool
-	// OtherRole matches the title of a process that has the server's name but keeps no data, such as Redis Sentinel. It
+	// DatalessProcessTitle matches the title of a process that has the server's name but keeps no data, such as Redis Sentinel. It
 	// works only if NeedsAddress is set.
-	OtherRole *regexp.Regexp
+	DatalessProcessTitle *regexp.Regexp
 
 	// Entries are the names in the data directory that the Matches and IsSpread functions examine.
 	Entries []string
@@ -43,9 +43,9 @@ type Directory map[string]Entry
 // the link's target.
 type Entry struct{ IsFile, IsDirectory, IsLink, HasEntries bool }
 
-// Probe lists the facts that a host must collect about each process with a given name, so that Recognise can identify
+// ProcessProbe lists the facts that a host must collect about each process with a given name, so that Recognise can identify
 // the database. The fields other than Process are taken from the kinds' Server rules.
-type Probe struct {
+type ProcessProbe struct {
 	Process      string
 	Lock, Log    string
 	NeedsAddress bool
@@ -54,16 +54,16 @@ type Probe struct {
 
 // Probes returns one Probe for each process name of any known kind. Kinds that share a process name must have the same
 // Lock and Log.
-func Probes() (list []Probe) {
-	for _, k := range table {
+func Probes() (list []ProcessProbe) {
+	for _, k := range supportedKinds {
 		if k.Saver != "" {
-			list = append(list, Probe{Process: k.Saver})
+			list = append(list, ProcessProbe{Process: k.Saver})
 		}
 		for _, name := range k.Server.Processes {
-			at := slices.IndexFunc(list, func(p Probe) bool { return p.Process == name })
+			at := slices.IndexFunc(list, func(p ProcessProbe) bool { return p.Process == name })
 			if at < 0 {
 				at = len(list)
-				list = append(list, Probe{Process: name, Lock: k.Server.Lock, Log: k.Server.Log})
+				list = append(list, ProcessProbe{Process: name, Lock: k.Server.Lock, Log: k.Server.Log})
 			}
 			p := &list[at]
 			p.NeedsAddress = p.NeedsAddress || k.Server.NeedsAddress
@@ -76,12 +76,12 @@ func Probes() (list []Probe) {
 // Recognise returns the kind of database that a process runs, given the process's name, title and data directory. found
 // is false if the process is no server that keeps data.
 func Recognise(process, title string, d Directory) (kind Kind, found bool) {
-	for _, k := range table {
+	for _, k := range supportedKinds {
 		if !slices.Contains(k.Server.Processes, process) {
 			continue
 		}
 		if k.Server.Matches == nil || k.Server.Matches(d) {
-			return k, k.Server.OtherRole == nil || !k.Server.OtherRole.MatchString(title)
+			return k, k.Server.DatalessProcessTitle == nil || !k.Server.DatalessProcessTitle.MatchString(title)
 		}
 	}
 	return Kind{}, false
@@ -100,6 +100,6 @@ func (k Kind) IsSpread(d Directory, mounted []string) bool {
 // directory, which the kind's Tool copies anyway.
 func (k Kind) HasOnlyLinkedLog(d Directory, mounted []string) bool {
 	others := maps.Clone(d)
-	delete(others, k.Tool.FollowedLink)
-	return d[k.Tool.FollowedLink].IsLink && !k.IsSpread(others, mounted)
+	delete(others, k.Tool.FollowedLogSymlink)
+	return d[k.Tool.FollowedLogSymlink].IsLink && !k.IsSpread(others, mounted)
 }

@@ -27,9 +27,9 @@ func redisKind(name, title string, forks ...string) Kind {
 	return Kind{
 		Name: name, Title: title, Script: redisScript, IsCache: true, HasMembers: true,
 		Server: Server{Processes: append(forks, name+"-server"), Log: "*.aof", NeedsAddress: true,
-			OtherRole: regexp.MustCompile(`\[sentinel\]|\s--sentinel\b`)},
-		Snapshot: Snapshot{
-			Login: redisLogin,
+			DatalessProcessTitle: regexp.MustCompile(`\[sentinel\]|\s--sentinel\b`)},
+		Snapshot: SnapshotMethod{
+			Login: redisConnectionArguments,
 			Remedy: "A snapshot needs " + name + "-cli in the container, a socket or a port without TLS, " +
 				"and the password, as in " + strings.ToUpper(name) +
 				"_PASSWORD_FILE. With appendonly yes it needs none of these",
@@ -41,10 +41,10 @@ func redisKind(name, title string, forks ...string) Kind {
 	}
 }
 
-// redisLogin returns the server's addresses as script arguments, and its candidate passwords as the environment
+// redisConnectionArguments returns the server's addresses as script arguments, and its candidate passwords as the environment
 // variables RQ_PASSWORD_1, RQ_PASSWORD_2 and so on.
-func redisLogin(c Container) (args, env []string) {
-	for i, password := range redisPasswords(c) {
+func redisConnectionArguments(c Container) (args, env []string) {
+	for i, password := range candidateRedisPasswords(c) {
 		env = append(env, fmt.Sprintf("RQ_PASSWORD_%d=%s", i+1, password))
 	}
 	return c.Addresses, env

@@ -17,7 +17,7 @@ var sqliteScript string
 
 var sqlite = Kind{
 	Name: SQLite, Title: "SQLite", Script: sqliteScript,
-	DumpMarks: Marks{Begin: "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n", End: "\nCOMMIT;\n"},
+	DumpMarks: DumpMarkers{Begin: "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n", End: "\nCOMMIT;\n"},
 	IsDataFile: func(name string, head []byte) bool {
 		_, is := SQLitePart(name, head)
 		return is

@@ -34,8 +34,8 @@ func CountSQLite(dir string, files []string, limit int64) (Counts, error) {
 	all := Counts{}
 	deadline := time.Now().Add(20 * time.Second)
 	for _, name := range files {
-		f := sqliteFile{root: root, name: name, limit: limit, deadline: deadline}
-		counts, err := f.countAtRest()
+		f := sqliteFile{root: root, name: name, rowLimit: limit, deadline: deadline}
+		counts, err := f.countRowsWhileUnchanged()
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
@@ -50,22 +50,22 @@ func CountSQLite(dir string, files []string, limit int64) (Counts, error) {
 type sqliteFile struct {
 	root     *os.Root
 	name     string
-	limit    int64
+	rowLimit int64
 	deadline time.Time
 
-	main, log        *os.File
-	pageSize, usable int
-	// logged maps each page that is committed in the write-ahead log to its offset in that log.
-	logged map[uint32]int64
+	mainFile, walFile        *os.File
+	pageSize, usablePageSize int
+	// walPageOffsets maps each page that is committed in the write-ahead log to its offset in that log.
+	walPageOffsets map[uint32]int64
 }
 
 func (f *sqliteFile) open(suffix string) (*os.File, error) {
 	return f.root.OpenFile(f.name+suffix, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 }
 
-// head returns the first 32 bytes of the database file, or of the log with the given suffix. Bytes that can't be read
+// readHeader returns the first 32 bytes of the database file, or of the log with the given suffix. Bytes that can't be read
 // are zero.
-func (f *sqliteFile) head(suffix string) []byte {
+func (f *sqliteFile) readHeader(suffix string) []byte {
 	head := make([]byte, 32)
 	if file, err := f.open(suffix); err == nil {
 		_, _ = file.ReadAt(head, 0)
@@ -74,22 +74,22 @@ func (f *sqliteFile) head(suffix string) []byte {
 	return head
 }
 
-// version returns a fingerprint of the database that changes whenever a page is overwritten. It returns "" while a
+// changeFingerprint returns a fingerprint of the database that changes whenever a page is overwritten. It returns "" while a
 // transaction writes to the main file, or if that file is inaccessible.
-func (f *sqliteFile) version() string {
+func (f *sqliteFile) changeFingerprint() string {
 	info, err := f.root.Stat(f.name)
-	if _, isWriting := SQLitePart("-journal", f.head("-journal")); isWriting || err != nil {
+	if _, isWriting := SQLitePart("-journal", f.readHeader("-journal")); isWriting || err != nil {
 		return ""
 	}
-	return fmt.Sprintf("%v %d %x %x", info.ModTime(), info.Size(), f.head(""), f.head("-wal"))
+	return fmt.Sprintf("%v %d %x %x", info.ModTime(), info.Size(), f.readHeader(""), f.readHeader("-wal"))
 }
 
-// countAtRest counts the rows, and tries again if the database changed during the count. After half a second it gives
+// countRowsWhileUnchanged counts the rows, and tries again if the database changed during the count. After half a second it gives
 // up with errSQLiteBusy.
-func (f *sqliteFile) countAtRest() (Counts, error) {
+func (f *sqliteFile) countRowsWhileUnchanged() (Counts, error) {
 	for began := time.Now(); time.Since(began) < time.Second/2; time.Sleep(time.Millisecond) {
-		if before := f.version(); before != "" {
-			if counts, err := f.count(); f.version() == before {
+		if before := f.changeFingerprint(); before != "" {
+			if counts, err := f.countRows(); f.changeFingerprint() == before {
 				return counts, err
 			}
 		}
@@ -97,34 +97,34 @@ func (f *sqliteFile) countAtRest() (Counts, error) {
 	return nil, errSQLiteBusy
 }
 
-func (f *sqliteFile) count() (counts Counts, err error) {
+func (f *sqliteFile) countRows() (counts Counts, err error) {
 	defer func() {
 		if cause := recover(); cause != nil { // Any offset that is read from a page may be out of range.
 			counts, err = nil, fmt.Errorf("its pages can't be read: %v", cause)
 		}
 	}()
-	if f.main, err = f.open(""); err != nil {
+	if f.mainFile, err = f.open(""); err != nil {
 		return nil, err
 	}
-	defer func() { _, _ = f.main.Close(), f.log.Close() }()
-	head := f.head("")
+	defer func() { _, _ = f.mainFile.Close(), f.walFile.Close() }()
+	head := f.readHeader("")
 	f.pageSize = int(head[16])<<8 | int(head[17])<<16
-	f.logged = map[uint32]int64{}
-	f.usable = f.pageSize - int(head[20])
-	if f.log, err = f.open("-wal"); err == nil {
-		err = f.readLog()
+	f.walPageOffsets = map[uint32]int64{}
+	f.usablePageSize = f.pageSize - int(head[20])
+	if f.walFile, err = f.open("-wal"); err == nil {
+		err = f.indexWAL()
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	if f.page(1)[59] > 1 {
+	if f.mustReadPage(1)[59] > 1 {
 		return nil, errors.New("its text is not UTF-8")
 	}
 	roots := map[string]uint32{}
 	counts = Counts{}
 	unlimited := int64(1 << 62)
-	f.walk(1, 0, &unlimited, func(cell []byte) {
-		if kind, name, root := f.schemaRow(cell); kind == "table" && !strings.HasPrefix(name, "sqlite_") {
+	f.countTreeRows(1, 0, &unlimited, func(cell []byte) {
+		if kind, name, root := f.decodeSchemaRow(cell); kind == "table" && !strings.HasPrefix(name, "sqlite_") {
 			roots[name] = root
 		}
 	})
@@ -132,17 +132,17 @@ func (f *sqliteFile) count() (counts Counts, err error) {
 		owner, hasOwner := roots[name[:max(0, strings.LastIndex(name, "_"))]]
 		// The index of a virtual table is not counted, because the virtual table compacts it from time to time.
 		isIndex := hasOwner && owner == 0 && !strings.HasSuffix(name, "_content")
-		if left := f.limit; root != 0 && !isIndex {
-			rows := f.walk(root, 0, &left, nil)
+		if left := f.rowLimit; root != 0 && !isIndex {
+			rows := f.countTreeRows(root, 0, &left, nil)
 			counts[name] = Count{Rows: rows, Estimated: left <= 0}
 		}
 	}
 	return counts, nil
 }
 
-// readLog records the offsets of the pages that are committed in the write-ahead log. It stops at the first frame with
+// indexWAL records the offsets of the pages that are committed in the write-ahead log. It stops at the first frame with
 // a wrong checksum.
-func (f *sqliteFile) readLog() error {
+func (f *sqliteFile) indexWAL() error {
 	var order binary.ByteOrder = binary.LittleEndian
 	var a, b uint32
 	sum := func(data []byte) {
@@ -151,7 +151,7 @@ func (f *sqliteFile) readLog() error {
 			b += order.Uint32(data[4:]) + a
 		}
 	}
-	in := bufio.NewReaderSize(f.log, 256<<10)
+	in := bufio.NewReaderSize(f.walFile, 256<<10)
 	frame := make([]byte, 24+f.pageSize)
 	_, err := io.ReadFull(in, frame[:32])
 	if frame[3]&1 == 1 {
@@ -168,7 +168,7 @@ func (f *sqliteFile) readLog() error {
 		}
 		pending[binary.BigEndian.Uint32(frame)] = at + 24
 		if isCommit := binary.BigEndian.Uint32(frame[4:]) != 0; isCommit {
-			maps.Copy(f.logged, pending)
+			maps.Copy(f.walPageOffsets, pending)
 			clear(pending)
 		}
 	}
@@ -178,12 +178,12 @@ func (f *sqliteFile) readLog() error {
 	return err
 }
 
-// page returns the newest committed content of a page. It panics if the read fails or the deadline has passed.
-func (f *sqliteFile) page(number uint32) []byte {
+// mustReadPage returns the newest committed content of a page. It panics if the read fails or the deadline has passed.
+func (f *sqliteFile) mustReadPage(number uint32) []byte {
 	page := make([]byte, f.pageSize)
-	from, at := f.main, (int64(number)-1)*int64(f.pageSize)
-	if offset, isLogged := f.logged[number]; isLogged {
-		from, at = f.log, offset
+	from, at := f.mainFile, (int64(number)-1)*int64(f.pageSize)
+	if offset, isLogged := f.walPageOffsets[number]; isLogged {
+		from, at = f.walFile, offset
 	}
 	if _, err := from.ReadAt(page, at); err != nil || time.Now().After(f.deadline) {
 		panic(cmp.Or(err, os.ErrDeadlineExceeded))
@@ -191,20 +191,20 @@ func (f *sqliteFile) page(number uint32) []byte {
 	return page
 }
 
-// walk returns the number of rows in the b-tree whose root is the given page, and subtracts the rows that it reads from
+// countTreeRows returns the number of rows in the b-tree whose root is the given page, and subtracts the rows that it reads from
 // the budget *left. Once the budget is used up, it estimates the remaining subtrees from those that it has read. If
 // visit is not nil, walk calls it for each leaf cell.
-func (f *sqliteFile) walk(number uint32, depth int, left *int64, visit func(cell []byte)) (rows int64) {
-	const indexBranch, tableBranch, indexLeaf, tableLeaf, mostDepth = 2, 5, 10, 13, 20
-	page := f.page(number)
+func (f *sqliteFile) countTreeRows(pageNumber uint32, depth int, rowBudget *int64, visit func(cell []byte)) (rows int64) {
+	const indexBranch, tableBranch, indexLeaf, tableLeaf, maxDepth = 2, 5, 10, 13, 20
+	page := f.mustReadPage(pageNumber)
 	head := page
-	if number == 1 {
+	if pageNumber == 1 {
 		head = page[100:]
 	}
 	kind, cells := head[0], int64(binary.BigEndian.Uint16(head[3:]))
 	if kind != tableBranch { // A table without row IDs has rows in its branch pages too.
 		rows = cells
-		*left -= cells
+		*rowBudget -= cells
 	}
 	if kind == indexLeaf || kind == tableLeaf {
 		for i := int64(0); visit != nil && i < cells; i++ {
@@ -213,35 +213,35 @@ func (f *sqliteFile) walk(number uint32, depth int, left *int64, visit func(cell
 		return rows
 	}
 	isBranch := kind == indexBranch || kind == tableBranch
-	if !isBranch || depth > mostDepth {
+	if !isBranch || depth > maxDepth {
 		panic("a page is no part of a tree")
 	}
 	var read, below int64
-	for ; read <= cells && (*left > 0 || read == 0); read++ {
+	for ; read <= cells && (*rowBudget > 0 || read == 0); read++ {
 		child := head[8:]
 		if read < cells {
 			child = page[binary.BigEndian.Uint16(head[12+2*read:]):]
 		}
-		below += f.walk(binary.BigEndian.Uint32(child), depth+1, left, visit)
+		below += f.countTreeRows(binary.BigEndian.Uint32(child), depth+1, rowBudget, visit)
 	}
 	return rows + below*(cells+1)/read
 }
 
-// schemaRow decodes a row of sqlite_schema, and returns its columns type, name and rootpage.
-func (f *sqliteFile) schemaRow(cell []byte) (kind, name string, root uint32) {
-	size, cell := varint(cell)
-	_, cell = varint(cell)
-	if most, least := f.usable-35, (f.usable-12)*32/255-23; size > most {
-		local := least + (size-least)%(f.usable-4)
+// decodeSchemaRow decodes a row of sqlite_schema, and returns its columns type, name and rootpage.
+func (f *sqliteFile) decodeSchemaRow(cell []byte) (kind, name string, root uint32) {
+	size, cell := decodeVarint(cell)
+	_, cell = decodeVarint(cell)
+	if most, least := f.usablePageSize-35, (f.usablePageSize-12)*32/255-23; size > most {
+		local := least + (size-least)%(f.usablePageSize-4)
 		if local > most {
 			local = least
 		}
-		cell = slices.Concat(cell[:local], f.page(binary.BigEndian.Uint32(cell[local:]))[4:f.usable])
+		cell = slices.Concat(cell[:local], f.mustReadPage(binary.BigEndian.Uint32(cell[local:]))[4:f.usablePageSize])
 	}
-	at, types := varint(cell)
+	at, types := decodeVarint(cell)
 	var columns [4][]byte
 	for i := range columns {
-		if size, types = varint(types); size >= 8 { // Serial type 8 is the number 0, and the types of texts begin at 13.
+		if size, types = decodeVarint(types); size >= 8 { // Serial type 8 is the number 0, and the types of texts begin at 13.
 			size = max(0, size-13) / 2
 		}
 		columns[i], at = cell[at:at+size], at+size
@@ -252,7 +252,7 @@ func (f *sqliteFile) schemaRow(cell []byte) (kind, name string, root uint32) {
 	return string(columns[0]), string(columns[1]), root
 }
 
-func varint(data []byte) (value int, rest []byte) {
+func decodeVarint(data []byte) (value int, rest []byte) {
 	for i := 0; ; i++ {
 		if value = value<<7 | int(data[i]&0x7f); data[i] < 0x80 {
 			return value, data[i+1:]

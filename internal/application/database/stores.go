@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// markers are glob patterns of regular files that only a data store creates, relative to the store's directory. They
+// storeMarkerPatterns are glob patterns of regular files that only a data store creates, relative to the store's directory. They
 // reveal a store whatever its process is called, and whether or not that process runs. docs/reference/consistency.md
 // lists the stores.
-var markers = []string{
+var storeMarkerPatterns = []string{
 	"PG_VERSION",                       // PostgreSQL
 	"ibdata1",                          // MySQL, MariaDB
 	"WiredTiger",                       // MongoDB
@@ -39,9 +39,9 @@ var markers = []string{
 
 const galera = "Galera"
 
-// replicated maps the marker pattern of each data store that may have members on several nodes to the store's kind
+// replicatedKindByMarker maps the marker pattern of each data store that may have members on several nodes to the store's kind
 // name.
-var replicated = map[string]string{
+var replicatedKindByMarker = map[string]string{
 	"member/snap/db":                   Etcd,
 	"grastate.dat":                     galera,
 	"tav.idx":                          "NATS",
@@ -58,8 +58,8 @@ var replicated = map[string]string{
 // returns "" if there is no such file.
 func ReplicatedKind(files []string) string {
 	for _, file := range files {
-		if _, marker := markerOf(file); replicated[marker] != "" {
-			return replicated[marker]
+		if _, marker := matchStoreMarker(file); replicatedKindByMarker[marker] != "" {
+			return replicatedKindByMarker[marker]
 		}
 	}
 	return ""
@@ -67,20 +67,20 @@ func ReplicatedKind(files []string) string {
 
 // Markers returns the glob patterns of the files by which StoreOf recognises a data store. No pattern contains white
 // space.
-func Markers() []string { return slices.Clone(markers) }
+func Markers() []string { return slices.Clone(storeMarkerPatterns) }
 
 // StoreOf reports whether a regular file is the marker file of a data store, and returns the store's directory. file
 // and dir are relative to the same directory.
 func StoreOf(file string) (dir string, isMarker bool) {
-	dir, marker := markerOf(file)
+	dir, marker := matchStoreMarker(file)
 	return dir, marker != ""
 }
 
-// markerOf returns the marker pattern that a file matches, and the directory of the data store that the file belongs
+// matchStoreMarker returns the marker pattern that a file matches, and the directory of the data store that the file belongs
 // to. Both are "" if no pattern matches.
-func markerOf(file string) (dir, pattern string) {
+func matchStoreMarker(file string) (dir, pattern string) {
 	name := path.Base(file)
-	for _, marker := range markers {
+	for _, marker := range storeMarkerPatterns {
 		if matches, _ := path.Match(path.Base(marker), name); !matches {
 			continue
 		}
@@ -93,11 +93,11 @@ func markerOf(file string) (dir, pattern string) {
 	return "", ""
 }
 
-// housekeeping matches the files that MinIO's scanner rewrites about once a minute, and the directories that contain
+// housekeepingFilePattern matches the files that MinIO's scanner rewrites about once a minute, and the directories that contain
 // them.
-var housekeeping = regexp.MustCompile(`(^|/)\.minio\.sys/` +
+var housekeepingFilePattern = regexp.MustCompile(`(^|/)\.minio\.sys/` +
 	`(buckets$|(tmp|buckets/([^/]+/)?\.(usage|bloomcycle|background-heal)[^/]*)(/|$))`)
 
 // IsHousekeeping reports whether a path is a file or directory that a data store rewrites by itself, without any
 // client, and does not need after a restore.
-func IsHousekeeping(file string) bool { return housekeeping.MatchString(file) }
+func IsHousekeeping(file string) bool { return housekeepingFilePattern.MatchString(file) }

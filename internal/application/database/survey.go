@@ -7,9 +7,9 @@ import (
 
 // Omission describes a category of data that a copy of a running server may lack, such as unlogged tables.
 type Omission struct {
-	Word     string // Word is the keyword that starts each line about this category in the survey's output.
-	Words    string // Words completes the sentence "It is copied without …".
-	IsOfTool bool   // IsOfTool reports that only the kind's Tool omits the data; a paused copy includes them.
+	Word                    string // Word is the keyword that starts each line about this category in the survey's output.
+	Words                   string // Words completes the sentence "It is copied without …".
+	AppliesOnlyToBackupTool bool   // AppliesOnlyToBackupTool reports that only the kind's Tool omits the data; a paused copy includes them.
 }
 
 // Survey describes the parts of a running server that its copy method does not capture, and the server's replication
@@ -33,7 +33,7 @@ type Link struct{ Path, Target string }
 
 // SurveyCommand returns the command whose output ParseSurvey parses. The kind must have Omissions, and the command must
 // run as the server's user.
-func (k Kind) SurveyCommand(directory string) []string { return k.command("survey", directory) }
+func (k Kind) SurveyCommand(directory string) []string { return k.scriptCommand("survey", directory) }
 
 // ParseSurvey parses the output of a SurveyCommand. The result lists only the omissions that apply to the given copy
 // method.
@@ -46,7 +46,7 @@ func (k Kind) ParseSurvey(output, method string) (s Survey) {
 	s.Libraries = strings.Join(values["libraries"], ",")
 	s.Role = strings.Join(values["role"], "")
 	for _, o := range k.Omissions {
-		appliesToMethod := !o.IsOfTool || method == k.Tool.Method
+		appliesToMethod := !o.AppliesOnlyToBackupTool || method == k.Tool.Method
 		if names := values[o.Word]; names != nil && appliesToMethod {
 			names = slices.DeleteFunc(names, func(name string) bool { return name == "" })
 			s.Lacks = append(s.Lacks, Lack{Words: o.Words, Names: names})

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// table lists every supported kind of database. If two kinds match a process, the first one wins.
-var table = []Kind{postgreSQL, mySQL, mariaDB, mongoDB, redis, valkey, sqlite, mosquitto}
+// supportedKinds lists every supported kind of database. If two kinds match a process, the first one wins.
+var supportedKinds = []Kind{postgreSQL, mySQL, mariaDB, mongoDB, redis, valkey, sqlite, mosquitto}
 
 // Kind holds everything that is specific to one kind of database, such as PostgreSQL.
 type Kind struct {
@@ -31,43 +31,43 @@ type Kind struct {
 	// Tool and Snapshot describe how a running server is copied, and at most one of them is set. If neither is set, the
 	// server is paused while its files are copied.
 	Tool     Tool
-	Snapshot Snapshot
+	Snapshot SnapshotMethod
 	// Omissions are the categories of data that a copy may lack. If there are any, Script must define the function
 	// "survey".
 	Omissions []Omission
 
-	// HasDump reports that Script defines the functions "dump" and "restore", so that a database block may use this
+	// SupportsDump reports that Script defines the functions "dump" and "restore", so that a database block may use this
 	// kind.
-	HasDump bool
+	SupportsDump bool
 	// DumpAlias is the name of another kind that a database block may use for a server of this kind.
 	DumpAlias string
 	// DumpMarks are used to check that a dump from the kind's usual dump program is complete.
-	DumpMarks Marks
+	DumpMarks DumpMarkers
 	// IsDataFile reports whether a file holds the database's data, given its first HeadSize bytes. It is set only for
 	// kinds for which `requeen backup dump` outputs a backed-up file unchanged instead of starting a server.
 	IsDataFile func(name string, head []byte) bool
 }
 
-// Marks are the texts that a complete dump contains near its beginning and near its end. Begin is at the start of a
+// DumpMarkers are the texts that a complete dump contains near its beginning and near its end. Begin is at the start of a
 // line.
-type Marks struct{ Begin, End string }
+type DumpMarkers struct{ Begin, End string }
 
 // Kinds returns all supported kinds of databases.
-func Kinds() []Kind { return slices.Clone(table) }
+func Kinds() []Kind { return slices.Clone(supportedKinds) }
 
 // Named returns the kind with the given name. It returns the zero Kind for an unknown name, which the backup of a newer
 // release may contain.
 func Named(name string) Kind {
-	if at := slices.IndexFunc(table, func(k Kind) bool { return k.Name == name }); at >= 0 {
-		return table[at]
+	if at := slices.IndexFunc(supportedKinds, func(k Kind) bool { return k.Name == name }); at >= 0 {
+		return supportedKinds[at]
 	}
 	return Kind{}
 }
 
 // DumpKinds returns the names of the kinds that can be dumped, which are those that a database block may use.
 func DumpKinds() (names []string) {
-	for _, k := range table {
-		if k.HasDump {
+	for _, k := range supportedKinds {
+		if k.SupportsDump {
 			names = append(names, k.Name)
 		}
 	}
@@ -85,26 +85,26 @@ var commonScript string
 // StatusUntried is the exit status with which a DrillCommand reports that the image lacks a tool that the test needs.
 const StatusUntried = 69
 
-// command returns the command line that calls a function of the kind's script.
-func (k Kind) command(function string, args ...string) []string {
+// scriptCommand returns the command line that calls a function of the kind's script.
+func (k Kind) scriptCommand(function string, args ...string) []string {
 	return append([]string{"sh", "-c", commonScript + k.Script + function + ` "$@"`, "requeen", k.Name}, args...)
 }
 
 // DumpCommand returns the command that writes a dump of all databases and accounts of a running server to standard
 // output.
-func (k Kind) DumpCommand() []string { return k.command("dump") }
+func (k Kind) DumpCommand() []string { return k.scriptCommand("dump") }
 
 // RestoreCommand returns the command that loads a dump from standard input into a running server.
-func (k Kind) RestoreCommand() []string { return k.command("restore") }
+func (k Kind) RestoreCommand() []string { return k.scriptCommand("restore") }
 
 // DrillCommand returns the command that starts a server on a copy of its data directory and runs a test query. program
 // is the path of the server's executable, and libraries lists the libraries to preload.
 func (k Kind) DrillCommand(program, libraries, directory string) []string {
-	return k.command("start_copy", program, libraries, directory)
+	return k.scriptCommand("start_copy", program, libraries, directory)
 }
 
 // ExportCommand returns a command that works like DrillCommand, and also writes a dump to standard output. An empty
 // database or table selects all of them.
 func (k Kind) ExportCommand(program, libraries, directory, database, table string) []string {
-	return k.command("start_copy", program, libraries, directory, "dump", database, table)
+	return k.scriptCommand("start_copy", program, libraries, directory, "dump", database, table)
 }

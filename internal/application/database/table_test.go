@@ -9,13 +9,13 @@ import (
 
 // TestEveryKindIsComplete names what a new row or its script lacks.
 func TestEveryKindIsComplete(t *testing.T) {
-	for _, k := range table {
+	for _, k := range supportedKinds {
 		if k.Name == "" || k.Title == "" || Named(k.Name).Title != k.Title {
 			t.Errorf("%q needs a name of its own, and a title", k.Name)
 		}
 		for function, isNeeded := range map[string]bool{"drill": k.Saver == "", "copy": k.Tool.Method != "", "snapshot": k.IsInMemory() || k.Saver != "", "save": k.IsInMemory(),
-			"unblock": k.IsInMemory(), "shut_down": k.IsInMemory(), "survey": k.Omissions != nil, "count": k.Server.Processes != nil, "dump": k.HasDump, "restore": k.HasDump} {
-			command := k.command("type", function)
+			"unblock": k.IsInMemory(), "shut_down": k.IsInMemory(), "survey": k.Omissions != nil, "count": k.Server.Processes != nil, "dump": k.SupportsDump, "restore": k.SupportsDump} {
+			command := k.scriptCommand("type", function)
 			said, err := exec.Command(command[0], command[1:]...).CombinedOutput()
 			if isDefined := err == nil && strings.Contains(string(said), "function"); isDefined != isNeeded {
 				t.Errorf("%s: the row needs %s: %v, and the script says: %.200s", k.Name, function, isNeeded, said)

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// Unsupported describes a data store that requeen can't copy consistently: requeen has no method for it, and its manual
+// UnsupportedStore describes a data store that requeen can't copy consistently: requeen has no method for it, and its manual
 // does not allow copying its files while it runs.
-type Unsupported struct {
+type UnsupportedStore struct {
 	Title  string
 	Images []string // Images are glob patterns for the last path elements of the store's image names, without a tag.
 	Reason string   // Reason is a clause that explains why a copy of the files is unsafe.
@@ -16,16 +16,16 @@ type Unsupported struct {
 }
 
 const (
-	noFileCopy  = "its manual supports no copy of its files, which may lose data without an error"
-	ownSnapshot = "If this source holds only its snapshots, nothing is needed. " +
+	noFileCopyReason   = "its manual supports no copy of its files, which may lose data without an error"
+	ownSnapshotsRemedy = "If this source holds only its snapshots, nothing is needed. " +
 		"Otherwise have it write snapshots of its own into another volume, " +
 		"or exclude the source if its index can be built anew."
 )
 
-var unsupported = []Unsupported{
+var unsupportedStores = []UnsupportedStore{
 	{Title: "Elasticsearch", Images: []string{"elasticsearch", "elasticsearch-oss"},
-		Reason: noFileCopy, Remedy: ownSnapshot},
-	{Title: "OpenSearch", Images: []string{"opensearch"}, Reason: noFileCopy, Remedy: ownSnapshot},
+		Reason: noFileCopyReason, Remedy: ownSnapshotsRemedy},
+	{Title: "OpenSearch", Images: []string{"opensearch"}, Reason: noFileCopyReason, Remedy: ownSnapshotsRemedy},
 	{Title: "SQL Server", Images: []string{"mssql/server", "mssql/rhel/server", "mssql-server*", "azure-sql-edge"},
 		Reason: "its manual supports no copy of its files while it runs",
 		Remedy: "Give the source a block with quiesce, or with a before command that runs BACKUP DATABASE."},
@@ -36,16 +36,16 @@ var unsupported = []Unsupported{
 
 // UnsupportedOf returns the unsupported data store that an image runs, if any. repository is the image's name without a
 // tag.
-func UnsupportedOf(repository string) (store Unsupported, found bool) {
+func UnsupportedOf(repository string) (store UnsupportedStore, found bool) {
 	parts := strings.Split(repository, "/")
-	isEnd := func(pattern string) bool {
+	matchesImageName := func(pattern string) bool {
 		matches, _ := path.Match(pattern, path.Join(parts[max(0, len(parts)-1-strings.Count(pattern, "/")):]...))
 		return matches
 	}
-	for _, store := range unsupported {
-		if slices.ContainsFunc(store.Images, isEnd) {
+	for _, store := range unsupportedStores {
+		if slices.ContainsFunc(store.Images, matchesImageName) {
 			return store, true
 		}
 	}
-	return Unsupported{}, false
+	return UnsupportedStore{}, false
 }

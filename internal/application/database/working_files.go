@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// workingFiles describes, for each data store, the files that the store reads at startup and that would corrupt a
+// workingFilesByStore describes, for each data store, the files that the store reads at startup and that would corrupt a
 // restored older state. Text logs and dumps are not among them. A directory belongs to the store if it contains one of
 // the signs, and the paths are relative to that directory.
-var workingFiles = []struct {
+var workingFilesByStore = []struct {
 	signs []string
 	paths *regexp.Regexp
 }{
@@ -37,7 +37,7 @@ var workingFiles = []struct {
 // WorkingFiles returns patterns for the files that the data stores in a directory read at startup, such as write-ahead
 // logs. The patterns match paths relative to the directory. has reports whether the directory contains an entry.
 func WorkingFiles(has func(name string) bool) (patterns []*regexp.Regexp) {
-	for _, store := range workingFiles {
+	for _, store := range workingFilesByStore {
 		if slices.ContainsFunc(store.signs, has) {
 			patterns = append(patterns, store.paths)
 		}

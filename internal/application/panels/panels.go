@@ -33,47 +33,47 @@ type Panel struct {
 	// Reload is the end of a sentence that tells the user what to do after the panel's record has been restored.
 	Reload string
 
-	// service is the name of the service that runs the panel.
-	service string
-	// images are suffixes of the panel's image name, for a panel without a fixed service name.
-	images []string
-	// helpers are the names of the panel's own supporting services and containers.
-	helpers []string
-	// network is the network to which the panel attaches the applications that it deploys as a single service.
-	network string
-	// projects is the directory in which the panel keeps Compose projects. It is "" if the panel deploys neither
+	// serviceName is the name of the service that runs the panel.
+	serviceName string
+	// imageSuffixes are suffixes of the panel's image name, for a panel without a fixed service name.
+	imageSuffixes []string
+	// supportServices are the names of the panel's own supporting services and containers.
+	supportServices []string
+	// applicationNetwork is the network to which the panel attaches the applications that it deploys as a single service.
+	applicationNetwork string
+	// projectsDirectory is the directory in which the panel keeps Compose projects. It is "" if the panel deploys neither
 	// projects nor stacks.
-	projects string
-	// namePrefix is a prefix of service names that the panel hides from its users.
-	namePrefix string
-	// version extracts the panel's version number of a deployment from an image name. It may be nil.
-	version *regexp.Regexp
-	// managesItself reports that the panel may redefine its own services whenever it starts.
-	managesItself bool
+	projectsDirectory string
+	// serviceNamePrefix is a prefix of service names that the panel hides from its users.
+	serviceNamePrefix string
+	// imageVersionPattern extracts the panel's version number of a deployment from an image name. It may be nil.
+	imageVersionPattern *regexp.Regexp
+	// redefinesOwnServices reports that the panel may redefine its own services whenever it starts.
+	redefinesOwnServices bool
 }
 
 // Table lists the deployment panels that requeen recognises.
 var Table = []Panel{{
-	Name: "CapRover", managesItself: true, service: "captain-captain",
-	helpers: []string{"captain-nginx", "captain-certbot", "captain-registry"},
-	network: "captain-overlay-network", version: regexp.MustCompile(`(?:^|/)img-captain-[^/:]+:(\d+)$`),
-	namePrefix: "srv-captain--", // Only apps that were created before CapRover 1.15 have the prefix.
-	RecordFile: "/captain/data/config-captain.json",
-	Redeploy:   "Saving an app there",
-	Revert:     "Before you save anything in CapRover, revert in the app's Version History, unless this is current",
+	Name: "CapRover", redefinesOwnServices: true, serviceName: "captain-captain",
+	supportServices:    []string{"captain-nginx", "captain-certbot", "captain-registry"},
+	applicationNetwork: "captain-overlay-network", imageVersionPattern: regexp.MustCompile(`(?:^|/)img-captain-[^/:]+:(\d+)$`),
+	serviceNamePrefix: "srv-captain--", // Only apps that were created before CapRover 1.15 have the prefix.
+	RecordFile:        "/captain/data/config-captain.json",
+	Redeploy:          "Saving an app there",
+	Revert:            "Before you save anything in CapRover, revert in the app's Version History, unless this is current",
 	Deleted: "An app that was deleted there is not listed, and its site answers 404. " +
 		"Don't create it again: that replaces the restored service.",
 	Reload: ", then save the app in CapRover",
 }, {
-	Name: "Dokploy", service: "dokploy", helpers: []string{"dokploy-postgres", "dokploy-redis", "dokploy-traefik"},
-	network: "dokploy-network", projects: "/etc/dokploy/compose",
+	Name: "Dokploy", serviceName: "dokploy", supportServices: []string{"dokploy-postgres", "dokploy-redis", "dokploy-traefik"},
+	applicationNetwork: "dokploy-network", projectsDirectory: "/etc/dokploy/compose",
 	RecordService: "dokploy-postgres",
 	NewAddress:    `If the address has changed, correct "Server IP" in its settings, or generated domains point to the old host.`,
 	Redeploy:      "Reload or the next deployment, also an automatic one after a push,",
 	Revert:        "Before that, revert the commit, variables, file mounts and Compose file in Dokploy",
 	Deleted:       "An application that was deleted there is not listed. Creating it again gives it another name.",
 }, {
-	Name: "Portainer", images: []string{"/portainer", "/portainer-ce", "/portainer-ee"}, projects: "/data/compose",
+	Name: "Portainer", imageSuffixes: []string{"/portainer", "/portainer-ce", "/portainer-ee"}, projectsDirectory: "/data/compose",
 	Redeploy: "Updating a stack there, also automatically from Git,",
 	Revert:   "Before Portainer updates the stack, correct its file in the editor or in Git",
 	Deleted: "A stack that was deleted there runs, but Portainer has limited control of it, " +
@@ -86,7 +86,7 @@ var Databases = map[string][]string{"dokploy": {"dokploy-postgres", "dokploy-red
 // IsSelfManaged reports whether a service is part of a panel that may redefine its own services whenever it starts.
 func IsSelfManaged(service string) bool {
 	return slices.ContainsFunc(Table, func(p Panel) bool {
-		return p.managesItself && (service == p.service || slices.Contains(p.helpers, service))
+		return p.redefinesOwnServices && (service == p.serviceName || slices.Contains(p.supportServices, service))
 	})
 }
 
@@ -106,21 +106,21 @@ func (w Workload) IsGrouped() bool { return w.Name != w.Application }
 // Is reports whether a workload runs the panel itself.
 func (p Panel) Is(w Workload) bool {
 	hasImageSuffix := func(suffix string) bool { return strings.HasSuffix(state.ImageRepository(w.Image), suffix) }
-	return w.Name == p.service || slices.ContainsFunc(p.images, hasImageSuffix)
+	return w.Name == p.serviceName || slices.ContainsFunc(p.imageSuffixes, hasImageSuffix)
 }
 
 // MayManage reports whether a workload looks as if the panel deployed it. Only the panel's own record could confirm
 // that.
 func (p Panel) MayManage(w Workload) bool {
 	if w.IsGrouped() {
-		return p.projects != "" && (w.ProjectDirectory == "" || state.Within(w.ProjectDirectory, p.projects))
+		return p.projectsDirectory != "" && (w.ProjectDirectory == "" || state.Within(w.ProjectDirectory, p.projectsDirectory))
 	}
-	return slices.Contains(w.Needs, "network."+p.network) && !slices.Contains(p.helpers, w.Name)
+	return slices.Contains(w.Needs, "network."+p.applicationNetwork) && !slices.Contains(p.supportServices, w.Name)
 }
 
 // ApplicationName returns the name under which the panel lists a workload's application.
 func (p Panel) ApplicationName(w Workload) string {
-	return strings.TrimPrefix(w.Application, p.namePrefix)
+	return strings.TrimPrefix(w.Application, p.serviceNamePrefix)
 }
 
 // Release describes, in the panel's terms, the version to which a restore changes a workload. It returns "" if there is
@@ -129,8 +129,8 @@ func (p Panel) Release(w Workload, at time.Time) string {
 	image, _, _ := strings.Cut(w.Image, "@")
 	text := ""
 	switch {
-	case p.version != nil && p.version.MatchString(image):
-		text = " at version " + p.version.FindStringSubmatch(image)[1]
+	case p.imageVersionPattern != nil && p.imageVersionPattern.MatchString(image):
+		text = " at version " + p.imageVersionPattern.FindStringSubmatch(image)[1]
 	case w.ChangesImage && w.KeepsTag:
 		text = " with the last build before " + words.Time(at)
 	case w.ChangesImage:
@@ -141,5 +141,5 @@ func (p Panel) Release(w Workload, at time.Time) string {
 	if len(w.Changes) > 0 {
 		text += " (set back " + words.Few(w.Changes, 8) + ")"
 	}
-	return strings.TrimPrefix(w.Name, p.namePrefix) + text
+	return strings.TrimPrefix(w.Name, p.serviceNamePrefix) + text
 }

@@ -10,8 +10,8 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// document is a file of Traefik's dynamic configuration.
-type document struct {
+// dynamicConfig is a file of Traefik's dynamic configuration.
+type dynamicConfig struct {
 	HTTP map[string]map[string]yaml.Node `yaml:"http"`
 	Rest map[string]yaml.Node            `yaml:",inline"`
 }
@@ -19,7 +19,7 @@ type document struct {
 // MissingMiddlewares returns the middlewares that a route file uses, but that neither the route file nor the current
 // shared middlewares file defines. It returns nil if either file is invalid.
 func MissingMiddlewares(route, current []byte) (names []string) {
-	var own, shared document
+	var own, shared dynamicConfig
 	if yaml.Unmarshal(route, &own) != nil || yaml.Unmarshal(current, &shared) != nil {
 		// Traefik can't read an invalid file either.
 		return nil
@@ -41,7 +41,7 @@ func MissingMiddlewares(route, current []byte) (names []string) {
 // WithMiddlewares returns the current shared middlewares file with the named middlewares added from an old version of
 // the file. All current entries stay as they are.
 func WithMiddlewares(current, old []byte, names []string) ([]byte, error) {
-	from, to := document{}, document{}
+	from, to := dynamicConfig{}, dynamicConfig{}
 	if yaml.Unmarshal(old, &from) != nil || yaml.Unmarshal(current, &to) != nil {
 		// The parser's error is not returned, because it could quote a password.
 		return nil, errors.New("the file of middlewares is not a valid configuration of Traefik")
@@ -67,5 +67,5 @@ func WithMiddlewares(current, old []byte, names []string) ([]byte, error) {
 		return nil, err
 	}
 	// Parse the result, as an alias may have lost its anchor.
-	return out.Bytes(), yaml.Unmarshal(out.Bytes(), new(document))
+	return out.Bytes(), yaml.Unmarshal(out.Bytes(), new(dynamicConfig))
 }
