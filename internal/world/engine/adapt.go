@@ -13,21 +13,30 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Adaptation is a change of a service, so that it can run after a restore.
+// Adaptation lists the changes that a service needs so that it can run after a restore.
 type Adaptation struct {
-	Successors []state.Succession // take the place of lost nodes in its placement constraints
-	Dropped    []string           // the placement constraints that it loses
-	// Image is the reference that it gets if it has FormerImage, or a pin of that.
+	// Successors name the nodes that replace lost nodes in the service's placement constraints.
+	Successors []state.Succession
+	// Dropped are the placement constraints to remove.
+	Dropped []string
+	// Image replaces the service's image reference, if that is FormerImage or a pinned form of FormerImage.
 	Image, FormerImage string
-	Volumes            []state.ServiceVolume // the paths at which it gets a named volume
-	Stop               bool                  // it loses its tasks for good
-	Tie                *state.Home           // the node on which alone its next tasks start, "" for any
-	Restart            bool                  // its tasks are replaced
+	// Volumes are the container paths at which the service gets a named volume.
+	Volumes []state.ServiceVolume
+	// Stop removes all of the service's tasks permanently.
+	Stop bool
+	// Tie constrains the service's next tasks to one node. An empty Home removes that constraint, and nil leaves it
+	// unchanged.
+	Tie *state.Home
+	// Restart forces Swarm to replace the service's tasks.
+	Restart bool
 }
 
-// AdaptService changes a service in one update. changes are what its owner would see of that.
+// AdaptService applies an Adaptation to a service in a single update. It returns phrases that describe the changes that
+// the user would notice.
 func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (changes []string, err error) {
-	if mayResumeUpdate := a.Restart || a.Tie != nil && *a.Tie != ""; mayResumeUpdate {
+	addsConstraint := a.Tie != nil && *a.Tie != ""
+	if mayResumeUpdate := a.Restart || addsConstraint; mayResumeUpdate {
 		if err := c.refuseHalfUpdated(ctx, name); err != nil {
 			return nil, err
 		}
@@ -36,7 +45,8 @@ func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (c
 		was := placedBy(spec)
 		changes = a.place(spec)
 		if a.Tie != nil {
-			if spec.TaskTemplate.Placement == nil && *a.Tie != "" { // see homeOf
+			// Adding a placement to a spec without one can crash the managers, as homeOf explains.
+			if spec.TaskTemplate.Placement == nil && *a.Tie != "" {
 				return errors.New(name + " has no placement in its spec, and can't be given one safely")
 			}
 			stayOn(spec, *a.Tie)
@@ -49,8 +59,11 @@ func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (c
 			changes = append(changes, "no tasks")
 		}
 		if container := spec.TaskTemplate.ContainerSpec; container != nil {
-			if isFormer := container.Image == a.FormerImage || state.IsPinOf(container.Image, a.FormerImage); isFormer && a.Image != "" && a.Image != container.Image {
-				container.Image, changes = a.Image, append(changes, "the image "+a.Image)
+			isFormer := container.Image == a.FormerImage || state.IsPinOf(container.Image, a.FormerImage)
+			hasOtherImage := a.Image != "" && a.Image != container.Image
+			if isFormer && hasOtherImage {
+				container.Image = a.Image
+				changes = append(changes, "the image "+a.Image)
 			}
 			for _, v := range a.Volumes {
 				if mountVolume(container, v.Named(), v.Target) {
@@ -71,13 +84,15 @@ func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (c
 	return changes, err
 }
 
-// place changes the placement constraints of a spec.
+// place removes the dropped constraints from a spec, and replaces lost nodes in the others by their successors. It
+// returns phrases that describe the changes.
 func (a Adaptation) place(spec *swarm.ServiceSpec) (changes []string) {
 	was := placedBy(spec)
 	kept := slices.Clone(was)
 	for _, constraint := range a.Dropped {
 		if slices.Contains(kept, constraint) {
-			kept, changes = slices.DeleteFunc(kept, func(c string) bool { return c == constraint }), append(changes, "no constraint "+constraint)
+			kept = slices.DeleteFunc(kept, func(c string) bool { return c == constraint })
+			changes = append(changes, "no constraint "+constraint)
 		}
 	}
 	next := placement.WithSuccessors(kept, a.Successors)
@@ -92,7 +107,8 @@ func (a Adaptation) place(spec *swarm.ServiceSpec) (changes []string) {
 	return changes
 }
 
-// mountVolume mounts a volume in place of whatever is at a path, and reports whether that is a change.
+// mountVolume makes a spec mount the named volume at target, replacing any other mount there. It reports whether the
+// spec has changed.
 func mountVolume(container *swarm.ContainerSpec, volume, target string) bool {
 	named := mount.Mount{Type: mount.TypeVolume, Source: volume, Target: target}
 	at := slices.IndexFunc(container.Mounts, func(m mount.Mount) bool { return path.Clean(m.Target) == target })

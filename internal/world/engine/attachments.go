@@ -19,25 +19,38 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// Attachments returns who is on which user-defined network, in a live swarm or in a backup. The containers' keys are state.ContainerID.
+// Attachments returns the connections of services and standalone containers to user-defined networks, in a live swarm
+// or in a backup. containers is keyed by state.ContainerID.
 func Attachments(objects *swarmobjects.Objects, containers map[string]Definition) (all []state.Attachment) {
 	for _, s := range objects.Services {
 		for _, at := range networksOf(&s.Spec) {
 			if objects.Predefined[at.Target] == "" {
-				all = append(all, state.Attachment{Name: s.Spec.Name, Application: cmp.Or(s.Spec.Labels[state.StackLabel], s.Spec.Name),
-					Network: cmp.Or(objects.NetworkName(at.Target), at.Target), Aliases: at.Aliases})
+				all = append(all, state.Attachment{
+					Name:        s.Spec.Name,
+					Application: cmp.Or(s.Spec.Labels[state.StackLabel], s.Spec.Name),
+					Network:     cmp.Or(objects.NetworkName(at.Target), at.Target),
+					Aliases:     at.Aliases,
+				})
 			}
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(containers)) {
 		name, node := state.SplitContainerID(id)
-		asked, _ := containers[id].creation(nil) // a definition that can't be read has no endpoints
+		asked, _ := containers[id].creation(nil) // An unreadable definition yields no endpoints.
 		for _, key := range slices.Sorted(maps.Keys(asked.endpoints)) {
 			if e := asked.endpoints[key]; container.NetworkMode(key).IsUserDefined() {
 				fixed := cmp.Or(e.IPAMConfig, &network.EndpointIPAMConfig{})
-				all = append(all, state.Attachment{Name: name, Node: node, Application: cmp.Or(asked.config.Labels[state.ProjectLabel], name),
-					Network: cmp.Or(objects.NetworkName(key), key), Aliases: e.Aliases, IPv4: fixed.IPv4Address, IPv6: fixed.IPv6Address,
-					Local: slices.ContainsFunc(containers[id].Networks, func(n network.Summary) bool { return n.Name == key })})
+				hasName := func(n network.Summary) bool { return n.Name == key }
+				all = append(all, state.Attachment{
+					Name:        name,
+					Node:        node,
+					Application: cmp.Or(asked.config.Labels[state.ProjectLabel], name),
+					Network:     cmp.Or(objects.NetworkName(key), key),
+					Aliases:     e.Aliases,
+					IPv4:        fixed.IPv4Address,
+					IPv6:        fixed.IPv6Address,
+					Local:       slices.ContainsFunc(containers[id].Networks, hasName),
+				})
 			}
 		}
 	}
@@ -51,7 +64,8 @@ func networksOf(spec *swarm.ServiceSpec) []swarm.NetworkAttachmentConfig {
 	return spec.Networks //nolint:staticcheck // older services have them there
 }
 
-// ConnectService adds a network to a service that lacks it. The swarm replaces the service's tasks.
+// ConnectService attaches a service to a network, unless it is attached already. Swarm then replaces the service's
+// tasks.
 func (c *Client) ConnectService(ctx context.Context, a state.Attachment) error {
 	found, err := call(ctx, c, "inspect network", func(ctx context.Context) (network.Inspect, error) {
 		return c.api.NetworkInspect(ctx, a.Network, network.InspectOptions{Scope: "swarm"})
@@ -60,15 +74,19 @@ func (c *Client) ConnectService(ctx context.Context, a state.Attachment) error {
 		return err
 	}
 	return c.rescale(ctx, "connect a service", a.Name, func(spec *swarm.ServiceSpec) error {
-		if slices.ContainsFunc(networksOf(spec), func(at swarm.NetworkAttachmentConfig) bool { return at.Target == found.ID }) {
+		isAttached := slices.ContainsFunc(networksOf(spec), func(at swarm.NetworkAttachmentConfig) bool {
+			return at.Target == found.ID
+		})
+		if isAttached {
 			return errUnchanged
 		}
-		spec.TaskTemplate.Networks = append(slices.Clone(networksOf(spec)), swarm.NetworkAttachmentConfig{Target: found.ID, Aliases: a.Aliases})
+		attachment := swarm.NetworkAttachmentConfig{Target: found.ID, Aliases: a.Aliases}
+		spec.TaskTemplate.Networks = append(slices.Clone(networksOf(spec)), attachment)
 		return nil
 	})
 }
 
-// ConnectContainer adds a network to a container that lacks it, without a restart.
+// ConnectContainer connects a container to a network without restarting it, unless it is connected already.
 func (c *Client) ConnectContainer(ctx context.Context, a state.Attachment) error {
 	asked := &network.EndpointSettings{Aliases: a.Aliases}
 	if a.IPv4+a.IPv6 != "" {
@@ -82,11 +100,13 @@ func (c *Client) ConnectContainer(ctx context.Context, a state.Attachment) error
 			}
 			return c.api.NetworkConnect(ctx, a.Network, one.ID, asked)
 		}
-		return c.attachChecked(ctx, a.Name, a.Network, connect, func() error { return c.api.NetworkDisconnect(ctx, a.Network, a.Name, false) })
+		disconnect := func() error { return c.api.NetworkDisconnect(ctx, a.Network, a.Name, false) }
+		return c.attachChecked(ctx, a.Name, a.Network, connect, disconnect)
 	})
 }
 
-// startContainer starts a container unless it runs, and checks its addresses either way.
+// startContainer starts a container unless it is running. In both cases it checks that Swarm has assigned the
+// container's overlay addresses, and restarts the container if not.
 func (c *Client) startContainer(ctx context.Context, one container.InspectResponse) error {
 	isRunning := one.State.Running
 	return c.do(ctx, "start container", func(ctx context.Context) error {
@@ -103,16 +123,21 @@ func (c *Client) startContainer(ctx context.Context, one container.InspectRespon
 	})
 }
 
-// triesPerNetwork leaves a chance of less than one in a million that no try begins with a given network.
+// triesPerNetwork is how many times a container's start is tried for each of its networks. With this many tries, the
+// chance that Docker never connects a given network first is below one in a million.
 const triesPerNetwork = 40
 
-// startInAnyOrder repeats a start that fails by the order of the networks. The engine connects them in a random order,
-// and an overlay that is the network mode has to come first unless the node has it already. A failed try does not run
-// the container's command, but its process ends like any other, so the next try waits for attachPause.
+// startInAnyOrder starts a container, and retries if the start fails because of the order of its networks. Docker
+// connects the networks in a random order, but an overlay network that is the network mode must come first, unless the
+// node already has that network. A failed try does not run the container's command, but its process still has to exit,
+// so each retry waits for attachPause.
 func (c *Client) startInAnyOrder(ctx context.Context, one container.InspectResponse) error {
 	for try := 1; ; try++ {
 		err := c.api.ContainerStart(ctx, one.ID, container.StartOptions{})
-		if err == nil || !modeComesLate.MatchString(err.Error()) || try >= triesPerNetwork*len(one.NetworkSettings.Networks) {
+		if err == nil || !modeComesLate.MatchString(err.Error()) {
+			return err
+		}
+		if try >= triesPerNetwork*len(one.NetworkSettings.Networks) {
 			return err
 		}
 		if wait.Sleep(ctx, attachPause) != nil {
@@ -123,20 +148,23 @@ func (c *Client) startInAnyOrder(ctx context.Context, one container.InspectRespo
 
 var modeComesLate = regexp.MustCompile(`could not find a network matching network mode`)
 
-// attachTries is even, so that the try after each time-out clears the engine's record of it.
+// attachTries is how many times attaching a container to a network is tried. The number is even, so that every timeout
+// is followed by a try that clears Docker's record of the timeout.
 const attachTries = 4
 
-// attachPause lets the engine handle the end of a failed start's process. Docker 28 takes a late end for that of the
-// next process, restarts the container, and so causes the next late end. Tests replace the value.
+// attachPause is the delay before a retry, which lets Docker handle the exit of the failed start's process. Docker 28
+// mistakes a late exit for that of the next process and restarts the container, which causes another late exit. Tests
+// replace the value.
 var attachPause = 2 * time.Second
 
-// passingAttachFailure matches a time-out, and an overlay that the engine has dropped during the attachment because
-// its last other user has left. The next try makes that overlay again.
+// passingAttachFailure matches the attachment errors that are worth a retry: a timeout, and an overlay network that
+// Docker removed from the node during the attachment because its last other user left. The next try creates that
+// network again.
 var passingAttachFailure = regexp.MustCompile(`attaching to network failed|network \S+ not found|after successful attachment`)
 
-// attachChecked repeats attach until the swarm has assigned the container's address on a network, or for "" on all.
-// After an attachment has timed out, an engine skips the managers at the next try, and takes an address that may be a
-// service's. Only detach makes it ask them again.
+// attachChecked calls attach until Swarm has assigned the container's address on the network named by only, or on all
+// networks if only is "". After an attachment has timed out, Docker bypasses the managers on the next try, and picks an
+// address that may belong to a service. Only calling detach makes Docker ask the managers again.
 func (c *Client) attachChecked(ctx context.Context, id, only string, attach, detach func() error) (failure error) {
 	mayPass := false
 	for try := range attachTries {
@@ -146,7 +174,8 @@ func (c *Client) attachChecked(ctx context.Context, id, only string, attach, det
 			}
 		}
 		if err := attach(); err != nil {
-			if mayPass = mayPass || passingAttachFailure.MatchString(err.Error()); !mayPass {
+			mayPass = mayPass || passingAttachFailure.MatchString(err.Error())
+			if !mayPass {
 				return err
 			}
 			failure = cmp.Or(failure, err)
@@ -164,7 +193,8 @@ func (c *Client) attachChecked(ctx context.Context, id, only string, attach, det
 	return failure
 }
 
-// unassignedNetwork returns an overlay network on which a container has an address that the swarm does not know, or "".
+// unassignedNetwork returns the name of an overlay network on which a container has an address that Swarm did not
+// assign, or "" if there is none. If only is not "", it checks just that network.
 func (c *Client) unassignedNetwork(ctx context.Context, id, only string) (string, error) {
 	one, err := c.api.ContainerInspect(ctx, id)
 	if err != nil || one.NetworkSettings == nil {
@@ -172,17 +202,23 @@ func (c *Client) unassignedNetwork(ctx context.Context, id, only string) (string
 	}
 	for name, e := range one.NetworkSettings.Networks {
 		isAssigned := e.IPAMConfig != nil && e.IPAMConfig.IPv4Address+e.IPAMConfig.IPv6Address != ""
-		if e.EndpointID == "" || isAssigned || cmp.Or(only, name) != name {
+		isIgnored := only != "" && only != name
+		if e.EndpointID == "" || isAssigned || isIgnored {
 			continue
 		}
-		if n, err := c.api.NetworkInspect(ctx, e.NetworkID, network.InspectOptions{}); err != nil || n.Driver == "overlay" && n.Scope == "swarm" {
+		n, err := c.api.NetworkInspect(ctx, e.NetworkID, network.InspectOptions{})
+		if err != nil {
 			return name, err
+		}
+		if n.Driver == "overlay" && n.Scope == "swarm" {
+			return name, nil
 		}
 	}
 	return "", nil
 }
 
-// DetachedTasks returns the names of the running containers of tasks that have networks and no endpoint, by their services.
+// DetachedTasks returns the names of the running task containers that have user-defined networks but no endpoint on any
+// of them, keyed by service name.
 func (c *Client) DetachedTasks(ctx context.Context) (map[string][]string, error) {
 	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{})
 	names := map[string][]string{}
@@ -193,7 +229,10 @@ func (c *Client) DetachedTasks(ctx context.Context) (map[string][]string, error)
 		}
 		isDetached := len(one.NetworkSettings.Networks) > 0
 		for name, e := range one.NetworkSettings.Networks {
-			isDetached = isDetached && e.EndpointID == "" && container.NetworkMode(name).IsUserDefined()
+			if e.EndpointID != "" || !container.NetworkMode(name).IsUserDefined() {
+				isDetached = false
+				break
+			}
 		}
 		if isDetached {
 			names[service] = append(names[service], strings.TrimPrefix(one.Names[0], "/"))

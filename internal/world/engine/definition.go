@@ -16,21 +16,23 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// Definition is a container outside the swarm as its engine reports it, with the things that it refers to. It holds
-// passwords.
+// Definition is a standalone container as Docker reports it, together with the networks, volumes and image that it
+// refers to. It may contain passwords.
 type Definition struct {
 	Container json.RawMessage   `json:"container"`
-	Networks  []network.Summary `json:"networks,omitempty"` // of its engine alone
+	Networks  []network.Summary `json:"networks,omitempty"` // Networks are the container's node-local networks.
 	Volumes   []volume.Volume   `json:"volumes,omitempty"`
-	// ImageDigests are the references by which registries have its image.
+	// ImageDigests are the digest references under which registries have the container's image.
 	ImageDigests []string `json:"image_digests,omitempty"`
-	// ImageLayers identify its image on every engine; the ID depends on the engine's store.
+	// ImageLayers identify the container's image on any Docker daemon. The image ID can't do that, because it depends
+	// on the image store.
 	ImageLayers []string `json:"image_layers,omitempty"`
-	// Owners are the names of the containers whose namespaces or volumes it shares, by the words that refer to them.
+	// Owners maps each ID or name by which the container refers to another container, for example to share its
+	// namespaces or volumes, to that container's name.
 	Owners map[string]string `json:"owners,omitempty"`
 }
 
-// Definitions returns the definitions of containers by their names. One that is gone has none.
+// Definitions returns the definitions of the named containers, keyed by name. It omits containers that do not exist.
 func (c *Client) Definitions(ctx context.Context, names []string) (map[string]Definition, error) {
 	return call(ctx, c, "inspect containers", func(ctx context.Context) (map[string]Definition, error) {
 		around, err := c.surroundings(ctx)
@@ -47,7 +49,8 @@ func (c *Client) Definitions(ctx context.Context, names []string) (map[string]De
 				return nil, err
 			}
 			listed := lists.Find(around.containers, func(o container.Summary) bool { return o.ID == found.ID })
-			found.Image = cmp.Or(listed.ImageID, found.Image) // see listImages
+			// listImages may have replaced the ID in the listing with that of a rebuilt image.
+			found.Image = cmp.Or(listed.ImageID, found.Image)
 			d := around.definition(found, raw)
 			if _, isKnown := layers[found.Image]; !isKnown {
 				its, err := c.api.ImageInspect(ctx, found.Image)
@@ -63,7 +66,7 @@ func (c *Client) Definitions(ctx context.Context, names []string) (map[string]De
 	})
 }
 
-// surroundings are the things of an engine that containers refer to.
+// surroundings holds a Docker daemon's lists of the objects that a container can refer to.
 type surroundings struct {
 	containers []container.Summary
 	networks   []network.Summary
@@ -93,7 +96,10 @@ func (s surroundings) definition(found container.InspectResponse, raw []byte) De
 		return n.Scope == "local" && (endpoints[n.Name] != nil || endpoints[n.ID] != nil)
 	})
 	for _, v := range s.volumes {
-		if v != nil && slices.ContainsFunc(found.Mounts, func(m container.MountPoint) bool { return m.Name == v.Name }) {
+		if v == nil {
+			continue
+		}
+		if slices.ContainsFunc(found.Mounts, func(m container.MountPoint) bool { return m.Name == v.Name }) {
 			d.Volumes = append(d.Volumes, *v)
 		}
 	}
@@ -110,10 +116,11 @@ func (s surroundings) definition(found container.InspectResponse, raw []byte) De
 	return d
 }
 
-// shortID is the length of a container's ID as people see it.
+// shortID is the length of a container or network ID in the abbreviated form that Docker displays.
 const shortID = 12
 
-// ownersOf returns the names or IDs of the containers that have to be there before this one.
+// ownersOf returns the names or IDs of the containers whose namespaces, volumes or links a container uses. They must
+// exist before that container is created.
 func ownersOf(h *container.HostConfig) (words []string) {
 	for _, mode := range []string{string(h.NetworkMode), string(h.PidMode), string(h.IpcMode)} {
 		if owner, is := strings.CutPrefix(mode, sharedMode); is {
@@ -127,5 +134,5 @@ func ownersOf(h *container.HostConfig) (words []string) {
 	return words
 }
 
-// sharedMode begins the mode of a namespace that is another container's.
+// sharedMode is the prefix of a network, PID or IPC mode that joins another container's namespace.
 const sharedMode = "container:"

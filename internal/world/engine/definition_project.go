@@ -6,7 +6,8 @@ import (
 	"github.com/docker/docker/api/types/container"
 )
 
-// ProjectPaths returns the working directory and the files of the container's Compose project, if it has one.
+// ProjectPaths returns the working directory of the container's Compose project, and its Compose and env files. Both
+// are empty if the container belongs to no project.
 func (d Definition) ProjectPaths() (dir string, files []string) {
 	var inspected struct{ Config container.Config }
 	if json.Unmarshal(d.Container, &inspected) != nil {

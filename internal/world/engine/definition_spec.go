@@ -12,8 +12,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Spec returns the settings of a container that all engines report alike. Its ID is the container's origin.
-// Values that may hold a password are digests. An empty definition has an empty spec.
+// Spec returns the container's settings for comparison, limited to those that all Docker versions report in the same
+// way. The spec's ID is that of the original container, and values that may hold a password are replaced by digests. An
+// empty or unreadable definition yields an empty spec.
 func (d Definition) Spec(name string) state.Spec {
 	c, err := d.creation(nil)
 	if err != nil {
@@ -22,7 +23,8 @@ func (d Definition) Spec(name string) state.Spec {
 	s := state.Spec{Kind: state.ContainerPart, ID: c.origin, Name: name, Fields: map[string]state.SpecField{}}
 	set := func(path string, values ...string) {
 		if len(values) > 0 {
-			s.Fields[path] = state.SpecField{SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(values, "\x00"))))}
+			digest := sha256.Sum256([]byte(strings.Join(values, "\x00")))
+			s.Fields[path] = state.SpecField{SHA256: fmt.Sprintf("%x", digest)}
 		}
 	}
 	set("image", c.imageID)
@@ -51,12 +53,14 @@ func (d Definition) Spec(name string) state.Spec {
 			s.Fields[UpdateField+path] = state.SpecField{Value: flag}
 		}
 	}
-	h, policy := c.host, string(c.host.RestartPolicy.Name)
+	h := c.host
+	policy := string(h.RestartPolicy.Name)
 	if retries := h.RestartPolicy.MaximumRetryCount; retries > 0 {
 		policy += fmt.Sprint(":", retries)
 	}
 	setFlag("restart", !h.RestartPolicy.IsNone(), "--restart "+policy)
-	setFlag("memory", h.Memory > 0, fmt.Sprintf("--memory %d --memory-swap %d", h.Memory, 2*h.Memory)) // the default, as some hosts report none
+	// The swap limit is Docker's default of twice the memory, because some hosts report no swap limit.
+	setFlag("memory", h.Memory > 0, fmt.Sprintf("--memory %d --memory-swap %d", h.Memory, 2*h.Memory))
 	setFlag("cpus", h.NanoCPUs > 0, fmt.Sprintf("--cpus %g", float64(h.NanoCPUs)/1e9))
 	for network, e := range c.endpoints {
 		if mode := container.NetworkMode(network); mode.IsUserDefined() || mode.IsBridge() {
@@ -67,8 +71,10 @@ func (d Definition) Spec(name string) state.Spec {
 	return s
 }
 
-// NetworkField begins the path of a container's network. The value has the container's name there, then its aliases.
+// NetworkField is the prefix of the spec fields that describe a container's networks. Each value lists the container's
+// name and then its aliases on that network.
 const NetworkField = "networks."
 
-// UpdateField begins the path of a setting that docker update changes in place. The value is its flag.
+// UpdateField is the prefix of the spec fields for settings that `docker update` can change in place. Each value is the
+// flag for that command.
 const UpdateField = "update."

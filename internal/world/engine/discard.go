@@ -11,8 +11,8 @@ import (
 	"github.com/docker/docker/api/types/container"
 )
 
-// Discard frees the room of a directory in a container, which may have ended. The engine can't remove one, so an
-// empty file of the owner's (UID:GID) takes its place.
+// Discard frees the disk space of a directory in a container, even a stopped one. Docker's API can't remove a
+// directory, so Discard replaces it with an empty file that belongs to owner (UID:GID).
 func (c *Client) Discard(ctx context.Context, id, dir, owner string) error {
 	header := tar.Header{Name: path.Base(dir), Mode: 0o600}
 	if _, err := fmt.Sscanf(owner, "%d:%d", &header.Uid, &header.Gid); err != nil {
@@ -24,6 +24,7 @@ func (c *Client) Discard(ctx context.Context, id, dir, owner string) error {
 		return err
 	}
 	return c.do(ctx, "discard a directory of a container", func(ctx context.Context) error {
-		return c.api.CopyToContainer(ctx, id, path.Dir(dir), &archive, container.CopyToContainerOptions{AllowOverwriteDirWithFile: true})
+		options := container.CopyToContainerOptions{AllowOverwriteDirWithFile: true}
+		return c.api.CopyToContainer(ctx, id, path.Dir(dir), &archive, options)
 	})
 }

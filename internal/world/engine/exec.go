@@ -13,27 +13,32 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 )
 
-// Exec is a program that runs in a container.
+// Exec describes a command to run in an existing container, as with `docker exec`.
 type Exec struct {
 	Container      string
-	User           string // "" is the container's own
+	User           string // User runs the command; "" selects the container's own user.
 	Args, Env      []string
 	Stdout, Stderr io.Writer
-	// Stdin is its input, nil for none. It is an error if the program ends before that was sent.
+	// Stdin is the command's input, or nil for none. It is an error if the command exits before all input was sent.
 	Stdin io.Reader
-	// KeepsStdin keeps its standard input open and silent for as long as somebody waits for its end.
+	// KeepsStdin keeps the command's standard input open, without sending data, for as long as the caller waits for the
+	// command.
 	KeepsStdin bool
-	// IsStreamed makes sure that a slow reader gets all of its output. That needs sh in the image.
+	// IsStreamed guarantees that a slow reader receives all of the command's output. This requires sh in the image.
 	IsStreamed bool
 }
 
-// streamedScript ends only once the mark after the program's output has been read, as trialScript does.
-// When memory runs out, the kernel kills the program before the container's server.
-const streamedScript = `({ echo 1000 >/proc/self/oom_score_adj; } 2>/dev/null; exec "$@") %s; status=$?; printf '%%s%%03d' "$0" $status; read -r _; exit $status`
+// streamedScript runs a command, prints an end marker and the exit status, and exits only after the reader has
+// acknowledged the marker, so that Docker drops no output. It also makes the kernel kill the command before the
+// container's server if memory runs out.
+const streamedScript = `({ echo 1000 >/proc/self/oom_score_adj; } 2>/dev/null; exec "$@") %s; ` +
+	`status=$?; printf '%%s%%03d' "$0" $status; read -r _; exit $status`
 
-// Exec runs a program in a container, and returns its exit status.
+// Exec runs a command in a container, waits for it and returns its exit status.
 func (c *Client) Exec(ctx context.Context, e Exec) (status int, err error) {
-	return call(ctx, c, "run a command in a container", func(ctx context.Context) (int, error) { return c.exec(ctx, e) })
+	return call(ctx, c, "run a command in a container", func(ctx context.Context) (int, error) {
+		return c.exec(ctx, e)
+	})
 }
 
 func (c *Client) exec(ctx context.Context, e Exec) (status int, err error) {
@@ -43,7 +48,9 @@ func (c *Client) exec(ctx context.Context, e Exec) (status int, err error) {
 		if e.KeepsStdin {
 			input = ""
 		}
-		e.Args, e.Stdout, e.KeepsStdin = append([]string{"sh", "-c", fmt.Sprintf(streamedScript, input), marked.mark}, e.Args...), marked, true
+		e.Args = append([]string{"sh", "-c", fmt.Sprintf(streamedScript, input), marked.mark}, e.Args...)
+		e.Stdout = marked
+		e.KeepsStdin = true
 	}
 	made, err := c.api.ContainerExecCreate(ctx, e.Container, container.ExecOptions{Cmd: e.Args, Env: e.Env, User: e.User,
 		AttachStdin: e.KeepsStdin || e.Stdin != nil, AttachStdout: true, AttachStderr: true})
@@ -81,12 +88,13 @@ func (c *Client) exec(ctx context.Context, e Exec) (status int, err error) {
 	return 0, err
 }
 
-// feedPatience is how long the sending of an input may take to end after its program has.
+// feedPatience is how long Exec waits, after a command has exited, for the sending of its input to finish.
 const feedPatience = 10 * time.Second
 
 var errInputUnread = errors.New("it ended before it had read all of its input")
 
-// feed sends an input and its end.
+// feed sends input to the standard input of an attached command, and then closes that stream. It does nothing if input
+// is nil.
 func feed(to types.HijackedResponse, input io.Reader) error {
 	if input == nil {
 		return nil
@@ -95,23 +103,31 @@ func feed(to types.HijackedResponse, input io.Reader) error {
 		_ = to.CloseWrite()
 		return errors.Join(errInputUnread, err)
 	}
-	_ = to.CloseWrite() // a program may end as soon as it has the last byte
+	_ = to.CloseWrite() // The error is ignored, because a command may exit as soon as it has read the last byte.
 	return nil
 }
 
-// Started is how a container was started. Args and Env may hold passwords.
+// Started describes how a container was started. Command and Env may hold passwords.
 type Started struct {
 	User
-	Image        string // its ID
+	Image        string // Image is the image's ID.
 	Command, Env []string
-	PID          int // on the host
+	PID          int // PID is the main process's ID on the host.
 }
 
-// Started inspects a container.
+// Started returns the name, image, command, environment and process ID of a container.
 func (c *Client) Started(ctx context.Context, id string) (Started, error) {
-	found, err := call(ctx, c, "inspect a container", func(ctx context.Context) (container.InspectResponse, error) { return c.api.ContainerInspect(ctx, id) })
+	found, err := call(ctx, c, "inspect a container", func(ctx context.Context) (container.InspectResponse, error) {
+		return c.api.ContainerInspect(ctx, id)
+	})
 	if err != nil || found.Config == nil || found.State == nil {
 		return Started{}, err
 	}
-	return Started{User: User{Name: found.Name[1:], Service: found.Config.Labels[labelServiceName]}, Image: found.Image, Command: append([]string{found.Path}, found.Args...), Env: found.Config.Env, PID: found.State.Pid}, nil
+	return Started{
+		User:    User{Name: found.Name[1:], Service: found.Config.Labels[labelServiceName]},
+		Image:   found.Image,
+		Command: append([]string{found.Path}, found.Args...),
+		Env:     found.Config.Env,
+		PID:     found.State.Pid,
+	}, nil
 }

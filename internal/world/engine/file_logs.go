@@ -16,30 +16,38 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// FileLog is the log of a file that is mounted alone. It lies beside that file, so in the container's own layer.
+// FileLog is a database log, such as SQLite's write-ahead log, whose database is bind-mounted as a single file. The log
+// lies next to that file, and therefore in the container's writable layer instead of on the host.
 type FileLog struct {
 	User
 	Container, Path string
-	IsUp            bool // its container
+	IsUp            bool // IsUp reports that the container is running or paused.
 }
 
-// FileLogs returns the logs that are not empty, also of stopped containers. isWanted gets the source of each writable
-// mount. A log's name is that of its file with one of the suffixes.
+// FileLogs returns the non-empty database logs that lie next to single-file mounts in the containers' writable layers.
+// It includes stopped standalone containers, but not ended tasks. isWanted selects writable mounts by their source. A
+// log's name is the mounted file's name plus one of the suffixes.
 func (c *Client) FileLogs(ctx context.Context, isWanted func(source string) bool, suffixes ...string) (logs []FileLog, _ error) {
 	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
 		return nil, err
 	}
 	for _, s := range list {
-		log := FileLog{User: User{Name: strings.TrimPrefix(slices.Concat(s.Names, []string{s.ID})[0], "/"), Service: s.Labels[labelServiceName]},
-			Container: s.ID, IsUp: s.State == container.StateRunning || s.State == container.StatePaused}
+		name := strings.TrimPrefix(slices.Concat(s.Names, []string{s.ID})[0], "/")
+		log := FileLog{
+			User:      User{Name: name, Service: s.Labels[labelServiceName]},
+			Container: s.ID,
+			IsUp:      s.State == container.StateRunning || s.State == container.StatePaused,
+		}
 		if isEndedTask := log.Service != "" && !log.IsUp; isEndedTask {
 			continue
 		}
 		for _, m := range s.Mounts {
 			for _, suffix := range suffixes {
 				log.Path = m.Destination + suffix
-				isMounted := slices.ContainsFunc(s.Mounts, func(o container.MountPoint) bool { return state.Within(log.Path, o.Destination) })
+				isMounted := slices.ContainsFunc(s.Mounts, func(o container.MountPoint) bool {
+					return state.Within(log.Path, o.Destination)
+				})
 				if !m.RW || isMounted || !isWanted(m.Source) {
 					continue
 				}
@@ -61,7 +69,8 @@ func (c *Client) FileLogs(ctx context.Context, isWanted func(source string) bool
 	return logs, nil
 }
 
-// SetLogAside copies the log of a stopped container to its name with a suffix, and empties it. The engine can't rename a file.
+// SetLogAside copies a database log in a stopped container to the log's name plus suffix, and empties the original.
+// Docker's API can't rename a file.
 func (c *Client) SetLogAside(ctx context.Context, log FileLog, suffix string) error {
 	return c.do(ctx, "set aside a file in a container", func(ctx context.Context) error {
 		from, _, err := c.api.CopyFromContainer(ctx, log.Container, log.Path)
@@ -69,14 +78,16 @@ func (c *Client) SetLogAside(ctx context.Context, log FileLog, suffix string) er
 			return err
 		}
 		defer func() { _ = from.Close() }()
-		var archive bytes.Buffer // the engine locks the container until it has sent all
+		// The archive is buffered, because Docker locks the container until it has sent the whole file.
+		var archive bytes.Buffer
 		in, out := tar.NewReader(from), tar.NewWriter(&archive)
 		header, err := in.Next()
 		if err != nil {
 			return err
 		}
 		empty := *header
-		header.Name, empty.Size = header.Name+suffix, 0
+		empty.Size = 0
+		header.Name += suffix
 		if err = out.WriteHeader(header); err == nil {
 			_, err = io.CopyN(out, in, header.Size)
 		}

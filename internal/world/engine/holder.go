@@ -13,17 +13,20 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// A holder is a running container that does nothing: an engine keeps its volumes mounted, and no prune takes
-// its image. It runs a program of the host, so that any image will do, also an empty one.
+// A holder is an idle running container. Docker keeps a holder's volumes mounted, and does not prune its image. A holder
+// runs a program that is bind-mounted from the host, so that any image works, even an empty one.
 
-// holderPrograms is the directory of a holder in which the host's program lies.
+// holderPrograms is the directory in a holder container in which the host's program and its libraries are mounted.
 const holderPrograms = "/.requeen"
 
+// isHolder reports whether a container is one of requeen's helper containers, which carry state.HolderLabel.
 func isHolder(s container.Summary) bool { return s.Labels[state.HolderLabel] != "" }
 
-// holderSpec returns a holder without network and privileges, which the engine removes when it ends.
-// holds is the value of its label.
-func holderSpec(holds, image string, program state.Program, args ...string) (*container.Config, *container.HostConfig) {
+// holderSpec returns the configuration of a holder, an idle container that runs a program from the host. The holder has
+// no network and no privileges, and Docker removes it when it exits. holds is the value of its state.HolderLabel.
+func holderSpec(
+	holds, image string, program state.Program, args ...string,
+) (*container.Config, *container.HostConfig) {
 	command := []string{path.Join(holderPrograms, program.Name)}
 	if program.Loader != "" {
 		command = []string{path.Join(holderPrograms, program.Loader), "--library-path", holderPrograms, command[0]}
@@ -33,31 +36,38 @@ func holderSpec(holds, image string, program state.Program, args ...string) (*co
 		Env:         []string{"LD_PRELOAD=", "LC_ALL=C"},
 		Labels:      map[string]string{state.HolderLabel: holds, state.BackupLabel: "false"},
 		Healthcheck: &container.HealthConfig{Test: []string{"NONE"}},
-		StopSignal:  "SIGKILL", // the first process of a container ignores SIGTERM, and the engine's stop would wait
+		// A container's first process ignores SIGTERM, so stopping the holder would have to wait for the timeout.
+		StopSignal: "SIGKILL",
 	}
 	host := &container.HostConfig{
 		AutoRemove: true, NetworkMode: "none", ReadonlyRootfs: true, CapDrop: []string{"ALL"},
-		SecurityOpt: []string{"no-new-privileges", "label=disable"}, // SELinux lets no container run a file of the host
+		// Without label=disable, SELinux would not let the container run a file of the host.
+		SecurityOpt: []string{"no-new-privileges", "label=disable"},
 		LogConfig:   container.LogConfig{Type: "none"},
 	}
 	for _, name := range slices.Sorted(maps.Keys(program.Files)) {
-		host.Mounts = append(host.Mounts, mount.Mount{Type: mount.TypeBind, Source: program.Files[name], Target: path.Join(holderPrograms, name), ReadOnly: true})
+		host.Mounts = append(host.Mounts, mount.Mount{
+			Type: mount.TypeBind, Source: program.Files[name], Target: path.Join(holderPrograms, name), ReadOnly: true,
+		})
 	}
 	return config, host
 }
 
-// removeHolder removes a holder with its anonymous volumes, and waits until it is gone. A container of
-// that name which is no holder stays.
+// removeHolder removes one of requeen's holder containers with its anonymous volumes, and waits until it is gone. It
+// leaves a container of that name alone if the container lacks state.HolderLabel.
 func (c *Client) removeHolder(ctx context.Context, name string) error {
 	found, err := c.api.ContainerInspect(ctx, name)
-	if errdefs.IsNotFound(err) || err == nil && found.Config.Labels[state.HolderLabel] == "" {
+	if errdefs.IsNotFound(err) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
+	if found.Config.Labels[state.HolderLabel] == "" {
+		return nil
+	}
 	err = c.api.ContainerRemove(ctx, found.ID, container.RemoveOptions{Force: true, RemoveVolumes: true})
-	if errdefs.IsConflict(err) { // the engine is removing it
+	if errdefs.IsConflict(err) { // Docker is already removing the container.
 		gone, failed := c.api.ContainerWait(ctx, found.ID, container.WaitConditionRemoved)
 		select {
 		case <-gone:

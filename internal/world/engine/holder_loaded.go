@@ -14,15 +14,17 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// hostMemoryPerImageHolder limits a restore's image holders to one for this many bytes of the host's memory. Each has a
-// shim process of several megabytes, and they still run while the applications start.
+// hostMemoryPerImageHolder limits the idle containers that protect a restore's images from a prune to one per this many
+// bytes of host memory. Each container has a shim process of several megabytes, and they are still running while the
+// applications start.
 const hostMemoryPerImageHolder = 40 << 20
 
-// holdLoadedImages starts a holder for each reference that has none. Two tags of one image get one each, because the
-// containerd store keeps only the tags that containers were created with. running are the owner's holders.
+// holdLoadedImages starts a holder, an idle container that prevents a prune, for each of h.LoadedImages that has none.
+// Two tags of one image get a holder each, because the containerd store keeps only the tags that containers were
+// created with. running lists the running holders of h.For.
 func (c *Client) holdLoadedImages(ctx context.Context, h Hold, running []container.Summary, sleep SleepProgram) error {
 	missing := lists.Filter(lists.AppendNew(nil, h.LoadedImages...), func(reference string) bool {
-		// The engine lists a container with its image's ID once the tag has moved to another image.
+		// Docker lists a container with its image's ID once the tag has moved to another image.
 		return !slices.ContainsFunc(running, func(s container.Summary) bool { return s.Image == reference })
 	})
 	if len(missing) == 0 {
@@ -32,7 +34,9 @@ func (c *Client) holdLoadedImages(ctx context.Context, h Hold, running []contain
 	if err != nil {
 		return err
 	}
-	started := lists.Count(running, func(s container.Summary) bool { return !strings.HasPrefix(s.Image, emptyImagePrefix) })
+	started := lists.Count(running, func(s container.Summary) bool {
+		return !strings.HasPrefix(s.Image, emptyImagePrefix)
+	})
 	allowed := min(len(missing), max(0, int(info.MemTotal/hostMemoryPerImageHolder)-started))
 	errs := parallel.Map(missing[:allowed], holdersAtOnce, func(reference string) error {
 		found, err := c.Image(ctx, reference)

@@ -24,38 +24,46 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// While requeen keeps a service or container stopped, a holder uses its volumes and its image. The holder has to run,
-// because docker system prune first removes all stopped containers. It restarts with the engine until it is released.
+// While requeen keeps a service or container stopped, an idle holder container uses its volumes and its image, so that
+// no prune removes them. The holder has to be running, because `docker system prune` first removes all stopped
+// containers. It restarts with the Docker daemon until it is released.
 
 const (
-	// The value of state.HolderLabel is one of these prefixes, followed by the owner's name or ID.
+	// A holder container's state.HolderLabel consists of one of these prefixes and the name or ID of the holder's owner.
 	holdsForService          = "image of "
 	holdsForRestore          = "restore "
 	holdsForStoppedService   = "stopped service "
 	holdsForStoppedContainer = "stopped container "
 
-	heldVolumes      = "/.requeen-volumes" // the directory of a holder in which its volumes are mounted
+	// heldVolumes is the directory in a holder container below which the protected volumes are mounted.
+	heldVolumes = "/.requeen-volumes"
+	// emptyImagePrefix starts the tag of an empty image that requeen imports to create a holder container from.
 	emptyImagePrefix = "requeen-holder:"
-	holdersAtOnce    = 4
+	// holdersAtOnce is how many holder containers are started or removed in parallel.
+	holdersAtOnce = 4
 )
 
-// Hold says what to protect from a prune, and for whom.
+// Hold lists volumes and images to protect from `docker system prune`, and the service, container or restore for which
+// they are protected.
 type Hold struct {
 	For state.Holder
-	// Containers are outside the swarm. Their volumes are held, and with Images their images too.
+	// Containers names standalone containers whose volumes are protected.
 	Containers []string
-	Images     bool
-	// AllTasks holds the volumes of the containers of all services.
+	// Images also protects the images of Containers.
+	Images bool
+	// AllTasks protects the volumes of all services' containers.
 	AllTasks bool
 	Volumes  []string
-	// LoadedImages are the tags or IDs of images that no container uses yet.
+	// LoadedImages are the tags or IDs of images that a restore has loaded, and that no container uses yet.
 	LoadedImages []string
 }
 
-// SleepProgram returns the host's sleep. It is called only if a holder has to start.
+// SleepProgram returns the host's sleep executable, which an idle holder container runs. It is called only if a holder
+// has to be started.
 type SleepProgram func() (state.Program, error)
 
-// holderContent is what one holder uses. Without an image, the holder gets an empty one.
+// holderContent lists the image and the volumes that one holder container protects from a prune. If it has no image,
+// the holder is created from an empty one.
 type holderContent struct {
 	image, imageID string
 	volumes        []string
@@ -73,7 +81,8 @@ func holderLabel(owner state.Holder) string {
 	return holdsForRestore + owner.Restore
 }
 
-// ownerOf returns the owner of a container, and whether Hold has started that container.
+// ownerOf returns the service, container or restore for which a holder container was started. The bool is false if
+// Client.Hold did not start the container.
 func ownerOf(s container.Summary) (state.Holder, bool) {
 	label := s.Labels[state.HolderLabel]
 	name := label[strings.LastIndexByte(label, ' ')+1:]
@@ -86,8 +95,9 @@ func ownerName(owner state.Holder) string {
 	return cmp.Or(owner.Service, owner.StoppedService, owner.StoppedContainer, owner.Restore)
 }
 
-// Hold starts the holders that are missing, and keeps those that run already. A hold for a service covers all its
-// containers on this engine. Volumes that don't exist are skipped.
+// Hold protects volumes and images from a prune by starting idle holder containers that use them. It keeps the holders
+// that are already running. A hold for a service covers all its containers on this Docker daemon. Volumes that do not
+// exist are skipped.
 func (c *Client) Hold(ctx context.Context, sleep SleepProgram, holds ...Hold) error {
 	all, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
@@ -99,15 +109,17 @@ func (c *Client) Hold(ctx context.Context, sleep SleepProgram, holds ...Hold) er
 			return s.State == container.StateRunning
 		})
 		imagesErr := c.holdLoadedImages(ctx, h, running, sleep)
-		return errors.Join(imagesErr, errors.Join(parallel.Map(h.contents(all), holdersAtOnce, func(content holderContent) error {
+		contentErrs := parallel.Map(h.contents(all), holdersAtOnce, func(content holderContent) error {
 			return c.do(ctx, "start a holder for "+ownerName(h.For), func(ctx context.Context) error {
 				return c.holdMissing(ctx, h.For, content, running, sleep)
 			})
-		})...))
+		})
+		return errors.Join(imagesErr, errors.Join(contentErrs...))
 	})...)
 }
 
-// contents divides a hold into holders. all are the engine's containers, the newest first.
+// contents returns the image and volumes of each holder container that the hold needs. all lists the Docker daemon's
+// containers, newest first.
 func (h Hold) contents(all []container.Summary) []holderContent {
 	if service := h.For.Service; service != "" {
 		tasks := withLabel(all, labelServiceName, service)
@@ -121,7 +133,8 @@ func (h Hold) contents(all []container.Summary) []holderContent {
 		return []holderContent{{volumes: volumesOfService(all, service, h.Volumes)}}
 	}
 	users := lists.Filter(all, func(s container.Summary) bool {
-		return slices.Contains(h.Containers, nameOf(s)) || h.AllTasks && s.Labels[labelServiceName] != ""
+		isTask := s.Labels[labelServiceName] != ""
+		return slices.Contains(h.Containers, nameOf(s)) || (h.AllTasks && isTask)
 	})
 	if h.Images {
 		return lists.Map(words.Alike(users, func(s container.Summary) string { return s.ImageID }), contentOf)
@@ -129,18 +142,22 @@ func (h Hold) contents(all []container.Summary) []holderContent {
 	return []holderContent{{volumes: lists.AppendNew(volumesOfAll(users), h.Volumes...)}}
 }
 
-// volumesOfService returns the volumes that a service's containers and holders use, and those of any container that
-// match the sources of the service's mounts.
+// volumesOfService returns the volumes that a service's task containers and holder containers mount, and the volumes of
+// any other container that match sources, the sources of the service's mounts.
 func volumesOfService(all []container.Summary, service string, sources []string) []string {
-	own := slices.Concat(withLabel(all, labelServiceName, service), withLabel(all, state.HolderLabel, keepsVolumesOf+service),
-		withLabel(all, state.HolderLabel, holdsForService+service))
+	own := slices.Concat(
+		withLabel(all, labelServiceName, service),
+		withLabel(all, state.HolderLabel, keepsVolumesOf+service),
+		withLabel(all, state.HolderLabel, holdsForService+service),
+	)
 	named := lists.Filter(volumesOfAll(all), func(volume string) bool {
 		return slices.ContainsFunc(sources, func(source string) bool { return state.SourceMatches(source, volume) })
 	})
 	return lists.AppendNew(volumesOfAll(own), named...)
 }
 
-// contentOf returns the image of the first container, and the volumes of all.
+// contentOf returns the content for one holder container: the image of the first of the given containers, and the
+// volumes of all of them.
 func contentOf(users []container.Summary) holderContent {
 	return holderContent{image: users[0].Image, imageID: users[0].ImageID, volumes: volumesOfAll(users)}
 }
@@ -152,15 +169,20 @@ func volumesOfAll(list []container.Summary) (names []string) {
 	return names
 }
 
-// holdMissing starts a holder for the part of the content that none of the running ones uses.
-func (c *Client) holdMissing(ctx context.Context, owner state.Holder, content holderContent, running []container.Summary, sleep SleepProgram) error {
+// holdMissing starts a holder container for the image and volumes in content that none of the running holders protects
+// yet. It does nothing if all are protected.
+func (c *Client) holdMissing(
+	ctx context.Context, owner state.Holder, content holderContent, running []container.Summary, sleep SleepProgram,
+) error {
 	held := volumesOfAll(running)
-	volumes, err := c.prunableVolumes(ctx, lists.Filter(content.volumes, func(name string) bool { return !slices.Contains(held, name) }))
+	unheld := lists.Filter(content.volumes, func(name string) bool { return !slices.Contains(held, name) })
+	volumes, err := c.prunableVolumes(ctx, unheld)
 	if err != nil {
 		return err
 	}
 	isImageHeld := slices.ContainsFunc(running, func(s container.Summary) bool { return s.ImageID == content.imageID })
-	if len(volumes) == 0 && (content.imageID == "" || isImageHeld) {
+	needsImageHeld := content.imageID != "" && !isImageHeld
+	if len(volumes) == 0 && !needsImageHeld {
 		return nil
 	}
 	program, err := sleep()
@@ -171,11 +193,13 @@ func (c *Client) holdMissing(ctx context.Context, owner state.Holder, content ho
 	if err := c.startHolder(ctx, owner, content, program); !errdefs.IsNotFound(err) {
 		return err
 	}
-	return c.startHolder(ctx, owner, content, program) // a prune has taken the holder or its image before its start
+	// A prune removed the holder or its image before the holder had started, so try once more.
+	return c.startHolder(ctx, owner, content, program)
 }
 
-// prunableVolumes returns those of the volumes that exist, and that a prune would delete. It spares volumes with another
-// driver or with options. To mount those could keep a disk attached to this node, or wait for a server.
+// prunableVolumes returns the named volumes that exist and that a prune would delete. A prune spares volumes with
+// options or with a driver other than "local". Mounting those anyway could keep a disk attached to this node, or block
+// on a server.
 func (c *Client) prunableVolumes(ctx context.Context, names []string) (prunable []string, _ error) {
 	for _, name := range names {
 		v, err := c.api.VolumeInspect(ctx, name)
@@ -189,7 +213,9 @@ func (c *Client) prunableVolumes(ctx context.Context, names []string) (prunable 
 	return prunable, nil
 }
 
-func (c *Client) startHolder(ctx context.Context, owner state.Holder, content holderContent, sleep state.Program) error {
+func (c *Client) startHolder(
+	ctx context.Context, owner state.Holder, content holderContent, sleep state.Program,
+) error {
 	suffix := strings.ToLower(rand.Text()[:8])
 	name := "requeen-holder-" + ownerName(owner) + "-" + suffix
 	reference, imageVolumes, err := c.holderImage(ctx, content, emptyImagePrefix+suffix)
@@ -197,8 +223,9 @@ func (c *Client) startHolder(ctx context.Context, owner state.Holder, content ho
 		return err
 	}
 	config, host := holderSpec(holderLabel(owner), reference, sleep, strconv.Itoa(math.MaxInt32))
-	host.AutoRemove, host.RestartPolicy = false, container.RestartPolicy{Name: container.RestartPolicyAlways}
-	for _, target := range imageVolumes { // the engine would create an anonymous volume there
+	host.AutoRemove = false
+	host.RestartPolicy = container.RestartPolicy{Name: container.RestartPolicyAlways}
+	for _, target := range imageVolumes { // Without a mount, Docker would create an anonymous volume at the path.
 		host.Mounts = append(host.Mounts, mount.Mount{Type: mount.TypeTmpfs, Target: target})
 	}
 	for _, volume := range content.volumes {
@@ -214,8 +241,8 @@ func (c *Client) startHolder(ctx context.Context, owner state.Holder, content ho
 	return nil
 }
 
-// createHolder creates a holder with a name. A service's first holder gets another name instead: the only one by which
-// a schedule that runs 682e5215 removes it.
+// createHolder creates a holder container with the given name. A service's first holder gets a fixed name instead,
+// because a schedule that still runs release 682e5215 removes it only by that name.
 func (c *Client) createHolder(ctx context.Context, owner state.Holder, name string, config *container.Config,
 	host *container.HostConfig) (container.CreateResponse, error) {
 	if owner.Service != "" {
@@ -227,17 +254,20 @@ func (c *Client) createHolder(ctx context.Context, owner state.Holder, name stri
 	return c.api.ContainerCreate(ctx, config, host, nil, nil, name)
 }
 
-// existingVolumeMount returns a mount that neither creates nor fills its volume. The engine ignores the options of a
-// volume that exists, and refuses to create one with an option that it does not know.
+// existingVolumeMount returns a read-only mount that neither creates the volume nor copies files into it. Docker
+// ignores the options of a volume that exists, and refuses to create a volume with an unknown option.
 func existingVolumeMount(name string) mount.Mount {
 	mustExist := &mount.Driver{Name: "local", Options: map[string]string{"requeen-must-exist": "true"}}
 	return mount.Mount{Type: mount.TypeVolume, Source: name, Target: path.Join(heldVolumes, name), ReadOnly: true,
 		VolumeOptions: &mount.VolumeOptions{NoCopy: true, DriverConfig: mustExist}}
 }
 
-// holderImage returns the image to create a holder from, and the paths that the image declares as volumes.
-func (c *Client) holderImage(ctx context.Context, content holderContent, emptyTag string) (reference string, volumes []string, _ error) {
-	// Of an image's tags the containerd store keeps those that containers were made with.
+// holderImage returns the image from which to create a holder container, and the paths that this image declares as
+// volumes. If the content's image does not exist, it imports an empty image under emptyTag.
+func (c *Client) holderImage(
+	ctx context.Context, content holderContent, emptyTag string,
+) (reference string, volumes []string, _ error) {
+	// The tag is tried first, because the containerd store keeps only the tags that containers were created with.
 	for _, reference := range []string{content.image, content.imageID} {
 		if reference == "" {
 			continue
@@ -267,7 +297,8 @@ func (c *Client) runHolder(ctx context.Context, id string) error {
 	return err
 }
 
-// removeHolderAndImage removes a holder, and its image if that is an empty one of its own.
+// removeHolderAndImage removes a holder container, and also its image if that is an empty image that was imported for
+// it.
 func (c *Client) removeHolderAndImage(ctx context.Context, holder, reference string) error {
 	if err := c.removeHolder(ctx, holder); err != nil || !strings.HasPrefix(reference, emptyImagePrefix) {
 		return err
@@ -278,7 +309,8 @@ func (c *Client) removeHolderAndImage(ctx context.Context, holder, reference str
 	return nil
 }
 
-// Holders returns the services and restores that have a holder on this engine.
+// Holders returns the services, containers and restores for which a holder container protects volumes or images on this
+// Docker daemon.
 func (c *Client) Holders(ctx context.Context) (owners []state.Holder, _ error) {
 	list, err := c.listHolders(ctx)
 	for _, s := range list {
@@ -294,8 +326,8 @@ func (c *Client) listHolders(ctx context.Context) ([]container.Summary, error) {
 	return callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true, Filters: labelled})
 }
 
-// ReleaseHolders removes the holders of some services and restores. Their volumes stay. So does the holder of a
-// container that a run has left stopped, while that container exists and is stopped.
+// ReleaseHolders removes the holder containers of the given owners, but not their volumes. It keeps the holder of a
+// container that a run has left stopped, as long as that container exists and is still stopped.
 func (c *Client) ReleaseHolders(ctx context.Context, owners []state.Holder) error {
 	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
@@ -304,9 +336,14 @@ func (c *Client) ReleaseHolders(ctx context.Context, owners []state.Holder) erro
 	stopped := lists.Map(lists.Filter(list, func(s container.Summary) bool {
 		return s.State == container.StateExited || s.State == container.StateCreated
 	}), nameOf)
-	labels := lists.Map(lists.Filter(owners, func(o state.Holder) bool { return !slices.Contains(stopped, o.StoppedContainer) }), holderLabel)
-	list = lists.Filter(list, func(s container.Summary) bool { return slices.Contains(labels, s.Labels[state.HolderLabel]) })
+	released := lists.Filter(owners, func(o state.Holder) bool { return !slices.Contains(stopped, o.StoppedContainer) })
+	labels := lists.Map(released, holderLabel)
+	list = lists.Filter(list, func(s container.Summary) bool {
+		return slices.Contains(labels, s.Labels[state.HolderLabel])
+	})
 	return errors.Join(parallel.Map(list, holdersAtOnce, func(s container.Summary) error {
-		return c.do(ctx, "remove "+nameOf(s), func(ctx context.Context) error { return c.removeHolderAndImage(ctx, s.ID, s.Image) })
+		return c.do(ctx, "remove "+nameOf(s), func(ctx context.Context) error {
+			return c.removeHolderAndImage(ctx, s.ID, s.Image)
+		})
 	})...)
 }

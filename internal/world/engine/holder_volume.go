@@ -23,23 +23,28 @@ import (
 )
 
 const (
-	holderVolume = "/volume" // where a holder mounts its volume
-	// mountTimeout is how long an engine may take to mount a volume: a plugin may have to attach a disk.
+	// holderVolume is the path at which the container of HoldVolume mounts its volume.
+	holderVolume = "/volume"
+	// mountTimeout is how long Docker may take to mount a volume. A plugin may have to attach a disk first.
 	mountTimeout = 3 * time.Minute
-	// unmountTimeout is how long the removal of a holder is waited for. It ends by itself too.
+	// unmountTimeout is how long HoldVolume waits for the removal of its container, which also exits by itself once
+	// requeen disconnects.
 	unmountTimeout = 20 * time.Second
 )
 
-// HeldVolume is a volume that a holder keeps mounted.
+// HeldVolume locates a volume that a helper container keeps mounted.
 type HeldVolume struct {
-	Directory string // on the host
-	Witness   string // the same directory as the holder sees it, through the host's /proc
+	Directory string // Directory is the volume's mount point on the host.
+	// Witness is the path, under the host's /proc, of the same directory inside the container. If the two are no longer
+	// the same file, the volume was unmounted.
+	Witness string
 }
 
-// HoldVolume keeps a volume mounted while use runs. cat is the host's program of that name: the holder reads
-// from a connection of this client, so that it also ends when requeen dies.
+// HoldVolume keeps a volume mounted while use runs, by starting a helper container that mounts it. cat is the host's
+// cat executable. The container reads from a connection of this client, so it also exits if requeen dies.
 func (c *Client) HoldVolume(ctx context.Context, v state.Volume, cat state.Program, use func(HeldVolume) error) error {
-	name, tag := "requeen-holder-volume-"+state.FileName(v.Name), "requeen-holder:"+state.FileName(v.Name)
+	name := "requeen-holder-volume-" + state.FileName(v.Name)
+	tag := "requeen-holder:" + state.FileName(v.Name)
 	clean := func(ctx context.Context) error {
 		if err := c.removeHolder(ctx, name); err != nil {
 			return err
@@ -55,7 +60,8 @@ func (c *Client) HoldVolume(ctx context.Context, v state.Volume, cat state.Progr
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unmountTimeout)
 		defer cancel()
-		_ = c.do(ctx, "remove the holder of a volume", clean) // what stays holds no data, and goes with the next holder
+		// The error is ignored, because leftovers hold no data, and the next call for this volume removes them.
+		_ = c.do(ctx, "remove the holder of a volume", clean)
 		if line != nil {
 			_ = line.Close()
 		}
@@ -72,12 +78,16 @@ func (c *Client) HoldVolume(ctx context.Context, v state.Volume, cat state.Progr
 		}
 		config, host := holderSpec("volume", tag, cat)
 		config.OpenStdin, config.StdinOnce, config.AttachStdin = true, true, true
-		host.Mounts = append(host.Mounts, mount.Mount{Type: mount.TypeVolume, Source: v.Name, Target: holderVolume, VolumeOptions: &mount.VolumeOptions{NoCopy: true}})
+		host.Mounts = append(host.Mounts, mount.Mount{
+			Type: mount.TypeVolume, Source: v.Name, Target: holderVolume,
+			VolumeOptions: &mount.VolumeOptions{NoCopy: true},
+		})
 		made, err := c.api.ContainerCreate(ctx, config, host, nil, nil, name)
 		if err != nil {
 			return HeldVolume{}, withoutOptions(err, v.Options)
 		}
-		attached, err := c.api.ContainerAttach(connected, made.ID, container.AttachOptions{Stream: true, Stdin: true, Stdout: true})
+		attachOptions := container.AttachOptions{Stream: true, Stdin: true, Stdout: true}
+		attached, err := c.api.ContainerAttach(connected, made.ID, attachOptions)
 		if err != nil {
 			return HeldVolume{}, err
 		}
@@ -91,14 +101,15 @@ func (c *Client) HoldVolume(ctx context.Context, v state.Volume, cat state.Progr
 	if err != nil {
 		return err
 	}
-	_ = c.api.Close() // closes only the idle connection, which on a host with sudo is an ssh session
+	_ = c.api.Close() // This closes only the idle connection, which on a host with sudo is an SSH session.
 	return use(held)
 }
 
-// heldBy returns where the volume of a holder is mounted.
+// heldBy returns the host paths of the volume that the helper container id keeps mounted. It fails if the container has
+// already exited.
 func (c *Client) heldBy(ctx context.Context, id, volumeName string) (HeldVolume, error) {
 	found, err := c.api.ContainerInspect(ctx, id)
-	if errdefs.IsNotFound(err) || err == nil && !found.State.Running {
+	if errdefs.IsNotFound(err) || (err == nil && !found.State.Running) {
 		return HeldVolume{}, errors.New("the container that is to keep it mounted has ended at once")
 	}
 	if err != nil {
@@ -111,14 +122,19 @@ func (c *Client) heldBy(ctx context.Context, id, volumeName string) (HeldVolume,
 	if !path.IsAbs(directory) {
 		return HeldVolume{}, errors.New("its driver does not say where it is mounted")
 	}
-	return HeldVolume{Directory: path.Clean(directory), Witness: fmt.Sprintf("/proc/%d/root%s", found.State.Pid, holderVolume)}, nil
+	return HeldVolume{
+		Directory: path.Clean(directory),
+		Witness:   fmt.Sprintf("/proc/%d/root%s", found.State.Pid, holderVolume),
+	}, nil
 }
 
-// pluginRoot matches the path that a listing has for a volume whose managed plugin lists none.
+// pluginRoot matches a managed plugin's root directory, which Docker lists as the mount point of a volume for which the
+// plugin reports none.
 var pluginRoot = regexp.MustCompile(`/plugins/[0-9a-f]{64}/rootfs/?$`)
 
-// mountPoint returns where a mounted volume is on the host. A container's own list has no source for the volume of a plugin.
-// The engine translates a managed plugin's path to the host's in a listing, and not when it inspects the volume.
+// mountPoint returns the host path of a mounted volume. It can't use the container's list of mounts, which has no
+// source for a plugin's volume. It prefers the volume list, because Docker translates a managed plugin's path to the
+// host's path there, but not when it inspects the volume.
 func (c *Client) mountPoint(ctx context.Context, name string) (string, error) {
 	listed, err := c.api.VolumeList(ctx, volume.ListOptions{})
 	if err != nil {
@@ -144,8 +160,8 @@ func (c *Client) importEmptyImage(ctx context.Context, tag string) error {
 	return errors.Join(err, progress.Close())
 }
 
-// withoutOptions takes the values of a volume's options out of an error: engines and plugins repeat them
-// when a mount fails, and one may be a password.
+// withoutOptions returns err with the values of a volume's options redacted. Docker and its plugins repeat the options
+// when a mount fails, and one of them may be a password.
 func withoutOptions(err error, options map[string]string) error {
 	if err == nil {
 		return nil
@@ -165,7 +181,7 @@ func withoutOptions(err error, options map[string]string) error {
 	slices.SortFunc(values, func(a, b string) int { return cmp.Compare(len(b), len(a)) })
 	text := err.Error()
 	for _, value := range values {
-		if len(value) > 2 { // a shorter one is part of any sentence
+		if len(value) > 2 { // A shorter value would match parts of ordinary words.
 			text = strings.ReplaceAll(text, value, "…")
 		}
 	}

@@ -18,21 +18,24 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// RabbitMQ and other Erlang programs find their data by their hostname. A service or container without a fixed
-// hostname therefore gets the one in its data's file names before it starts.
+// RabbitMQ and other Erlang programs store their data under their hostname. Before a service or container without a
+// fixed hostname starts on restored data, it therefore gets the hostname that appears in the data's file names.
 
-// WritableMount is a mount in which data may lie under a hostname.
+// WritableMount is a writable volume or bind mount in which a program may keep data under its hostname.
 type WritableMount struct {
-	Source, Subpath, Target string // Source is an absolute path or the name of a volume
-	HasFixedHostname        bool   // the data are searched only to report another one
+	Source, Subpath, Target string // Source is an absolute path or a volume's name.
+	// HasFixedHostname reports that the mount's user has a fixed hostname, so the mount is searched only to report a
+	// mismatch.
+	HasFixedHostname bool
 }
 
-// IsOfErlang reports whether the path of a mount suggests data under a hostname.
+// IsOfErlang reports whether the mount's target suggests RabbitMQ or Mnesia data, which are stored under a hostname.
 func (m WritableMount) IsOfErlang() bool {
 	return strings.Contains(m.Target, "rabbitmq") || strings.Contains(m.Target, "mnesia")
 }
 
-// underFixedHostname returns those of some mounts that are searched although their user's hostname is fixed.
+// underFixedHostname returns the mounts that are searched even though their service or container has a fixed hostname,
+// with HasFixedHostname set. These are the mounts that look like Erlang data.
 func underFixedHostname(mounts []WritableMount) []WritableMount {
 	return lists.Map(lists.Filter(mounts, WritableMount.IsOfErlang), func(m WritableMount) WritableMount {
 		m.HasFixedHostname = true
@@ -40,36 +43,40 @@ func underFixedHostname(mounts []WritableMount) []WritableMount {
 	})
 }
 
-// DataName is the name of an Erlang node's folder in a mount.
+// DataName describes the data directory of an Erlang node that was found in a mount. The directory's name includes a
+// hostname.
 type DataName struct {
 	Mount                WritableMount
-	Name                 string // such as rabbit@mq1
+	Name                 string // Name is the directory's name, such as "rabbit@mq1".
 	ChangedAt            float64
-	NodeID, NodeHostname string // of the swarm's node that has the folder
+	NodeID, NodeHostname string // NodeID and NodeHostname identify the Swarm node that has the directory.
 }
 
 func (n DataName) hostname() string { return n.Name[strings.Index(n.Name, "@")+1:] }
 
-// isFoundBy reports whether a program with that hostname uses the folder. Erlang drops the domain by default.
+// isFoundBy reports whether a program that runs under the given hostname would use this data directory. Erlang ignores
+// the hostname's domain by default.
 func (n DataName) isFoundBy(hostname string) bool {
 	return strings.HasPrefix(hostname+".", n.hostname()+".")
 }
 
-// KeptHostname is a hostname that a restore has set, and that the next deployment would change.
+// KeptHostname reports a hostname that a workload's restored data depend on. Usually a restore has set that hostname,
+// and the next deployment would change it.
 type KeptHostname struct {
-	Name     string // of the service or container
-	Hostname string // "" where several tasks would each need their own
-	Fixed    string // the hostname that it has kept instead, if any
+	Name     string // Name is the name of the service or container.
+	Hostname string // Hostname is the one in the data, or "" if several tasks would each need their own.
+	Fixed    string // Fixed is the workload's own fixed hostname, if it has kept that one instead.
 }
 
-// Hostnames connects the engine with the files on the hosts. The zero value finds nothing.
+// Hostnames holds the callbacks with which the client searches hosts for data that are stored under a hostname, and
+// reports the hostnames that it sets. The zero value finds nothing.
 type Hostnames struct {
 	Search func(context.Context, []WritableMount) ([]DataName, error)
 	Report func(KeptHostname)
 	found  []DataName
 }
 
-// searched returns h with the names in the mounts.
+// searched searches the mounts for Erlang data directories, and returns a copy of h that holds the results.
 func (h Hostnames) searched(ctx context.Context, mounts ...[]WritableMount) (_ Hostnames, err error) {
 	if all := lists.AppendNew(nil, slices.Concat(mounts...)...); h.Search != nil && len(all) > 0 {
 		h.found, err = h.Search(ctx, all)
@@ -77,10 +84,13 @@ func (h Hostnames) searched(ctx context.Context, mounts ...[]WritableMount) (_ H
 	return h, err
 }
 
-// namesIn returns the names in some mounts, the last used first. It returns none where a variable sets one of them.
+// namesIn returns the Erlang data directories that the search found in the given mounts, most recently changed first.
+// It returns nil if a variable in env sets the node name of one of them explicitly.
 func (h Hostnames) namesIn(mounts []WritableMount, env []string) []DataName {
 	names := lists.Filter(h.found, func(n DataName) bool {
-		return slices.ContainsFunc(mounts, func(m WritableMount) bool { return m.Source == n.Mount.Source && m.Subpath == n.Mount.Subpath })
+		return slices.ContainsFunc(mounts, func(m WritableMount) bool {
+			return m.Source == n.Mount.Source && m.Subpath == n.Mount.Subpath
+		})
 	})
 	for _, variable := range env {
 		if slices.ContainsFunc(names, func(n DataName) bool { return strings.HasSuffix(variable, "="+n.Name) }) {
@@ -93,15 +103,20 @@ func (h Hostnames) namesIn(mounts []WritableMount, env []string) []DataName {
 
 func writableMounts(all []mount.Mount) (list []WritableMount) {
 	for _, m := range all {
-		isData := m.Type == mount.TypeVolume && m.Source != "" || m.Type == mount.TypeBind && applications.IsData(path.Clean(m.Source), "")
-		if isData && !m.ReadOnly {
-			list = append(list, WritableMount{Source: m.Source, Subpath: cmp.Or(m.VolumeOptions, &mount.VolumeOptions{}).Subpath, Target: m.Target})
+		isNamedVolume := m.Type == mount.TypeVolume && m.Source != ""
+		isDataBind := m.Type == mount.TypeBind && applications.IsData(path.Clean(m.Source), "")
+		if isData := isNamedVolume || isDataBind; isData && !m.ReadOnly {
+			list = append(list, WritableMount{
+				Source:  m.Source,
+				Subpath: cmp.Or(m.VolumeOptions, &mount.VolumeOptions{}).Subpath,
+				Target:  m.Target,
+			})
 		}
 	}
 	return list
 }
 
-// checkFixed reports a fixed hostname under which a program finds none of its data.
+// checkFixed calls h.Report if a workload has Erlang data directories, but its fixed hostname matches none of them.
 func (h Hostnames) checkFixed(name, fixed string, names []DataName) {
 	short := func(hostname string) string { first, _, _ := strings.Cut(hostname, "."); return first }
 	isFound := func(n DataName) bool { return short(n.hostname()) == short(fixed) || n.hostname() == "localhost" }
@@ -115,7 +130,7 @@ func hasFixedHostname(spec *swarm.ServiceSpec) bool {
 	return deployed != "" && !state.IsTemplate(deployed)
 }
 
-// mountsToSearch returns the mounts of a service that may have data under a hostname.
+// mountsToSearch returns the mounts of a service that may hold data stored under a hostname.
 func mountsToSearch(s swarm.Service) []WritableMount {
 	task := s.Spec.TaskTemplate.ContainerSpec
 	if task == nil {
@@ -131,7 +146,8 @@ func mountsToSearch(s swarm.Service) []WritableMount {
 	})
 }
 
-// nameService sets the hostname under which a service finds its data, and reports whether that is a change.
+// nameService sets the hostname in a service's spec to the one under which its data are stored, and reports whether the
+// spec has changed. It never changes a fixed hostname.
 func (h Hostnames) nameService(spec *swarm.ServiceSpec) bool {
 	task := spec.TaskTemplate.ContainerSpec
 	if task == nil {
@@ -142,7 +158,7 @@ func (h Hostnames) nameService(spec *swarm.ServiceSpec) bool {
 		h.checkFixed(spec.Name, task.Hostname, names)
 		return false
 	}
-	var newest []DataName // of each node
+	var newest []DataName // This holds the most recently changed directory of each node.
 	for _, n := range names {
 		if !slices.ContainsFunc(newest, func(o DataName) bool { return o.NodeHostname == n.NodeHostname }) {
 			newest = append(newest, n)
@@ -157,13 +173,15 @@ func (h Hostnames) nameService(spec *swarm.ServiceSpec) bool {
 		h.Report(KeptHostname{Name: spec.Name})
 		return false
 	}
-	if swarmobjects.SetHostname(spec, hostname); spec.Labels[swarmobjects.HostnameLabel] != "" {
+	swarmobjects.SetHostname(spec, hostname)
+	if spec.Labels[swarmobjects.HostnameLabel] != "" {
 		h.Report(KeptHostname{Name: spec.Name, Hostname: hostname})
 	}
 	return hostname != before
 }
 
-// serviceHostname returns the hostname, or the template, by which the tasks find one name on each node.
+// serviceHostname returns the hostname or hostname template with which a service's tasks find the given data
+// directories, one on each node. isPossible is false if no hostname can do that.
 func serviceHostname(spec *swarm.ServiceSpec, names []DataName) (hostname string, isPossible bool) {
 	deployed := swarmobjects.DeployedHostname(spec)
 	replicas, _, _ := state.ParseScale(spec.Labels[state.ScaleLabel])
@@ -171,8 +189,9 @@ func serviceHostname(spec *swarm.ServiceSpec, names []DataName) (hostname string
 		replicas = max(replicas, *m.Replicas)
 	}
 	lost := lists.Filter(names, func(n DataName) bool {
-		for slot := range int(max(replicas, 1)) + 1 { // a global service has slot 0
-			if n.isFoundBy(state.FillTask(state.FillService(deployed, "", spec.Name, spec.Labels), state.PlannedTask{Slot: slot, NodeID: n.NodeID}, n.NodeHostname)) {
+		for slot := range int(max(replicas, 1)) + 1 { // The tasks of a global service have slot 0.
+			template := state.FillService(deployed, "", spec.Name, spec.Labels)
+			if n.isFoundBy(state.FillTask(template, state.PlannedTask{Slot: slot, NodeID: n.NodeID}, n.NodeHostname)) {
 				return false
 			}
 		}
@@ -194,7 +213,7 @@ func serviceHostname(spec *swarm.ServiceSpec, names []DataName) (hostname string
 	return "{{" + strings.Join(lists.Set(cases), "{{else ") + "{{else}}" + deployed + "{{end}}", true
 }
 
-// NameServices sets the hostnames under which stopped services find their data.
+// NameServices gives each of the named services that is stopped the hostname under which its data are stored.
 func (c *Client) NameServices(ctx context.Context, names []string) error {
 	if len(names) == 0 {
 		return nil
@@ -203,7 +222,9 @@ func (c *Client) NameServices(ctx context.Context, names []string) error {
 	if err != nil {
 		return err
 	}
-	list = lists.Filter(list, func(s swarm.Service) bool { return slices.Contains(names, s.Spec.Name) && resting(&s.Spec) })
+	list = lists.Filter(list, func(s swarm.Service) bool {
+		return slices.Contains(names, s.Spec.Name) && resting(&s.Spec)
+	})
 	h, err := c.Hostnames.searched(ctx, lists.Map(list, mountsToSearch)...)
 	for _, s := range list {
 		if err == nil && h.nameService(&s.Spec) {
@@ -216,7 +237,8 @@ func (c *Client) NameServices(ctx context.Context, names []string) error {
 	return err
 }
 
-// NodeVolumes returns the ID and hostname of the engine's node, and its volumes.
+// NodeVolumes returns the Swarm ID and hostname of the Docker daemon's node, and the node's volumes other than cluster
+// volumes.
 func (c *Client) NodeVolumes(ctx context.Context) (node state.SwarmNode, list []state.Volume, err error) {
 	err = c.do(ctx, "list volumes", func(ctx context.Context) error {
 		info, err := c.api.Info(ctx)
@@ -227,7 +249,9 @@ func (c *Client) NodeVolumes(ctx context.Context) (node state.SwarmNode, list []
 		found, err := c.api.VolumeList(ctx, volume.ListOptions{})
 		for _, v := range found.Volumes {
 			if v != nil && v.ClusterVolume == nil {
-				list = append(list, state.Volume{Name: v.Name, Looked: state.Present, Driver: v.Driver, Mountpoint: v.Mountpoint, Options: v.Options})
+				list = append(list, state.Volume{
+					Name: v.Name, Looked: state.Present, Driver: v.Driver, Mountpoint: v.Mountpoint, Options: v.Options,
+				})
 			}
 		}
 		return err

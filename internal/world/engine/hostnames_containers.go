@@ -15,34 +15,49 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// generatedHostname matches the ID of a container, or of the one whose hostname it has inherited.
+// generatedHostname matches a hostname that Docker generated from a short container ID. The ID may be that of an
+// earlier container from which the hostname was inherited.
 var generatedHostname = regexp.MustCompile(`^[0-9a-f]{12}$`)
 
-// containerMounts returns the writable mounts of a container. volumes has the new names of anonymous volumes.
+// containerMounts returns the writable data mounts of a container, or nil if the container has no hostname of its own.
+// volumes maps the old names of anonymous volumes to their new names.
 func containerMounts(one container.InspectResponse, volumes map[string]string) []WritableMount {
-	if one.HostConfig.NetworkMode.IsContainer() || one.HostConfig.UTSMode.IsHost() { // it has no hostname of its own
+	if one.HostConfig.NetworkMode.IsContainer() || one.HostConfig.UTSMode.IsHost() {
 		return nil
 	}
 	return writableMounts(lists.Map(one.Mounts, func(m container.MountPoint) mount.Mount {
 		asked := lists.Find(one.HostConfig.Mounts, func(o mount.Mount) bool { return o.Target == m.Destination })
-		return mount.Mount{Type: m.Type, Source: cmp.Or(volumes[m.Name], m.Name, m.Source), Target: m.Destination, ReadOnly: !m.RW, VolumeOptions: asked.VolumeOptions}
+		return mount.Mount{
+			Type:          m.Type,
+			Source:        cmp.Or(volumes[m.Name], m.Name, m.Source),
+			Target:        m.Destination,
+			ReadOnly:      !m.RW,
+			VolumeOptions: asked.VolumeOptions,
+		}
 	}))
 }
 
-// NameRecreations sets the Hostname of the containers whose data lie under the one that their engine had chosen.
+// NameRecreations sets the Hostname of each Recreation whose data are stored under the hostname that Docker generated
+// for the original container.
 func (c *Client) NameRecreations(ctx context.Context, list []Recreation) error {
-	former, mounts := make([]container.Config, len(list)), make([][]WritableMount, len(list))
+	former := make([]container.Config, len(list))
+	mounts := make([][]WritableMount, len(list))
 	for i, r := range list {
-		var was container.InspectResponse
 		asked, err := r.request()
-		isChosenByEngine := err == nil && (asked.config.Hostname == "" || generatedHostname.MatchString(asked.config.Hostname))
+		if err != nil {
+			continue
+		}
+		var was container.InspectResponse
+		isChosenByEngine := asked.config.Hostname == "" || generatedHostname.MatchString(asked.config.Hostname)
 		if isChosenByEngine && json.Unmarshal(r.Container, &was) == nil {
-			former[i], mounts[i] = *was.Config, containerMounts(was, r.Volumes)
+			former[i] = *was.Config
+			mounts[i] = containerMounts(was, r.Volumes)
 		}
 	}
 	h, err := c.Hostnames.searched(ctx, mounts...)
 	for i, was := range former {
-		if slices.ContainsFunc(h.namesIn(mounts[i], was.Env), func(n DataName) bool { return n.isFoundBy(was.Hostname) }) {
+		usesFormerHostname := func(n DataName) bool { return n.isFoundBy(was.Hostname) }
+		if slices.ContainsFunc(h.namesIn(mounts[i], was.Env), usesFormerHostname) {
 			list[i].Hostname = was.Hostname
 			h.Report(KeptHostname{Name: list[i].Name, Hostname: was.Hostname})
 		}
@@ -50,20 +65,22 @@ func (c *Client) NameRecreations(ctx context.Context, list []Recreation) error {
 	return err
 }
 
-// request returns the creation with the hostname that the container gets.
+// request returns the request that creates the container again, including the hostname that the new container gets.
 func (r Recreation) request() (creation, error) {
 	asked, err := r.creation(r.Volumes)
 	if err != nil {
 		return asked, err
 	}
-	if isOfHost := asked.host.NetworkMode.IsHost() && asked.config.Hostname == r.NodeHostname; isOfHost || r.Hostname != "" {
+	hasNodeHostname := asked.host.NetworkMode.IsHost() && asked.config.Hostname == r.NodeHostname
+	if hasNodeHostname || r.Hostname != "" {
 		asked.config.Hostname = r.Hostname
 	}
 	return asked, nil
 }
 
-// NameContainers replaces the stopped containers whose data lie under the generated hostname of another one, as after
-// the restore of a volume. One that has run is set aside. It returns the errors by the containers' names.
+// NameContainers recreates each stopped container whose data are stored under the generated hostname of another
+// container, as happens after a volume is restored. The new container gets that hostname. An old container that has
+// ever run is kept under another name. The map holds the errors by container name.
 func (c *Client) NameContainers(ctx context.Context, names []string, restoreID string) (map[string]error, error) {
 	list, names, err := c.inspectEach(ctx, names)
 	if err != nil {
@@ -95,16 +112,23 @@ func (c *Client) NameContainers(ctx context.Context, names []string, restoreID s
 			h.checkFixed(names[i], one.Config.Hostname, h.namesIn(mounts[i], one.Config.Env))
 			continue
 		}
-		hostnames := lists.Filter(lists.Map(h.namesIn(mounts[i], one.Config.Env), DataName.hostname), generatedHostname.MatchString)
+		dataHostnames := lists.Map(h.namesIn(mounts[i], one.Config.Env), DataName.hostname)
+		hostnames := lists.Filter(dataHostnames, generatedHostname.MatchString)
 		isAsInBackup := one.State.Status == container.StateCreated && slices.Contains(hostnames, one.Config.Hostname)
-		ownsData := func(o container.InspectResponse) bool {
-			return o.Config.Hostname == hostnames[0] && slices.Contains(lists.Map(h.namesIn(containerMounts(o, nil), nil), DataName.hostname), hostnames[0])
-		}
-		if len(hostnames) == 0 || isAsInBackup || slices.ContainsFunc(slices.Concat(list, others), ownsData) {
+		if len(hostnames) == 0 || isAsInBackup {
 			continue
 		}
-		if err := c.replaceContainer(ctx, one, Recreation{Name: names[i], Image: one.Config.Image, Hostname: hostnames[0], RestoreID: restoreID}); err != nil {
-			failures[names[i]] = fmt.Errorf("it can't get the hostname %s, under which its data lie: %w", hostnames[0], err)
+		hostname := hostnames[0]
+		ownsData := func(o container.InspectResponse) bool {
+			return o.Config.Hostname == hostname &&
+				slices.Contains(lists.Map(h.namesIn(containerMounts(o, nil), nil), DataName.hostname), hostname)
+		}
+		if slices.ContainsFunc(slices.Concat(list, others), ownsData) {
+			continue
+		}
+		replacement := Recreation{Name: names[i], Image: one.Config.Image, Hostname: hostname, RestoreID: restoreID}
+		if err := c.replaceContainer(ctx, one, replacement); err != nil {
+			failures[names[i]] = fmt.Errorf("it can't get the hostname %s, under which its data lie: %w", hostname, err)
 		}
 	}
 	return failures, nil

@@ -16,25 +16,27 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Image is an image that an engine has.
+// Image describes an image in a Docker daemon's image store.
 type Image struct {
-	ID       string // "" where the engine does not have it
-	Platform string // such as linux/amd64
-	Bytes    int64  // of its layers
+	ID       string // ID is "" if the daemon does not have the image.
+	Platform string // Platform has a form such as "linux/amd64".
+	Bytes    int64  // Bytes is the total size of the image's layers.
 }
 
-// Image inspects the image that a reference or an ID resolves to on this engine.
+// Image inspects the image to which a reference or ID resolves on this Docker daemon. It returns the zero Image if
+// there is none.
 func (c *Client) Image(ctx context.Context, reference string) (Image, error) {
 	return call(ctx, c, "inspect image", func(ctx context.Context) (Image, error) {
 		found, err := c.api.ImageInspect(ctx, reference)
 		if errdefs.IsNotFound(err) {
 			return Image{}, nil
 		}
-		return Image{ID: found.ID, Platform: path.Join(found.Os, found.Architecture, found.Variant), Bytes: found.Size}, err
+		platform := path.Join(found.Os, found.Architecture, found.Variant)
+		return Image{ID: found.ID, Platform: platform, Bytes: found.Size}, err
 	})
 }
 
-// ImageStore returns state.StoreClassic or state.StoreContainerd.
+// ImageStore returns the kind of image store that the Docker daemon uses: state.StoreClassic or state.StoreContainerd.
 func (c *Client) ImageStore(ctx context.Context) (string, error) {
 	info, err := c.Info(ctx)
 	if info.ContainerdImages {
@@ -43,16 +45,16 @@ func (c *Client) ImageStore(ctx context.Context) (string, error) {
 	return state.StoreClassic, err
 }
 
-// SaveImage returns the archive that docker save writes of images' IDs, with each shared layer once. It holds no
-// tag, so loading it moves none. It can be read for as long as ctx lasts.
+// SaveImage returns the `docker save` archive of the images with the given IDs, which contains each shared layer once.
+// The archive has no tags, so loading it moves no tag. It can be read until ctx is done.
 func (c *Client) SaveImage(ctx context.Context, ids ...string) (io.ReadCloser, error) {
 	return call(ctx, c, "save image", func(ctx context.Context) (io.ReadCloser, error) {
 		return c.api.ImageSave(ctx, ids)
 	})
 }
 
-// LoadImage loads an archive of SaveImage and returns the image's ID on this engine. That is another
-// one where the archive comes from the other kind of image store.
+// LoadImage loads an archive from SaveImage, and returns the image's ID on this Docker daemon. The ID differs from the
+// original one if the archive comes from the other kind of image store.
 func (c *Client) LoadImage(ctx context.Context, archive io.Reader) (string, error) {
 	return call(ctx, c, "load image", func(ctx context.Context) (string, error) {
 		answer, err := c.api.ImageLoad(ctx, archive, client.ImageLoadWithQuiet(true))
@@ -64,8 +66,9 @@ func (c *Client) LoadImage(ctx context.Context, archive io.Reader) (string, erro
 	})
 }
 
-// loadedImage reads the messages of a load. The engine answers with status 200 before it knows the
-// outcome, and the containerd store reports a failure to unpack as ordinary output.
+// loadedImage reads Docker's response to an image load, and returns the ID of the first loaded image. Docker answers
+// with status 200 before it knows the outcome, and the containerd store reports a failure to unpack as ordinary output,
+// so errors must be found in the messages.
 func loadedImage(messages io.Reader) (id string, err error) {
 	for in := json.NewDecoder(messages); ; {
 		var m struct {
@@ -93,14 +96,15 @@ func loadedImage(messages io.Reader) (id string, err error) {
 	}
 }
 
-// TagImage gives an image a tag, which another image loses.
+// TagImage tags an image. If another image has the tag, the tag moves.
 func (c *Client) TagImage(ctx context.Context, id, tag string) error {
 	return c.do(ctx, "tag image", func(ctx context.Context) error {
 		return c.api.ImageTag(ctx, id, tag)
 	})
 }
 
-// PullMissing pulls an image unless the engine has one under that reference, so it moves no tag.
+// PullMissing pulls an image unless the Docker daemon already has one under that reference, so it never moves a tag.
+// login is the encoded registry authentication, or "".
 func (c *Client) PullMissing(ctx context.Context, reference, login string) error {
 	return c.do(ctx, "pull image", func(ctx context.Context) error {
 		if _, err := c.api.ImageInspect(ctx, reference); !errdefs.IsNotFound(err) {
@@ -110,10 +114,12 @@ func (c *Client) PullMissing(ctx context.Context, reference, login string) error
 	})
 }
 
-// notInRegistry matches what engines pass on of a registry that lacks an image. Their status codes differ by version.
+// notInRegistry matches the errors that Docker passes on from a registry that lacks an image. The text is matched
+// because the status codes differ between Docker versions.
 var notInRegistry = regexp.MustCompile(`(?i)(manifest|name)[ _]unknown|unknown (tag|manifest)`)
 
-// AskRegistry has the engine ask an image's registry for its digest. A refused login is an error: the image may exist.
+// AskRegistry makes Docker ask an image's registry whether it has the image, and for its digest. A refused login is
+// returned as an error, because the image may still exist.
 func (c *Client) AskRegistry(ctx context.Context, reference, login string) (state.RegistryAnswer, error) {
 	return call(ctx, c, "ask registry", func(ctx context.Context) (state.RegistryAnswer, error) {
 		found, err := c.api.DistributionInspect(ctx, reference, login)
@@ -124,7 +130,8 @@ func (c *Client) AskRegistry(ctx context.Context, reference, login string) (stat
 	})
 }
 
-// RemoveUnnamedImage removes an image with the layers that no other one has. It refuses one with a tag or a container.
+// RemoveUnnamedImage removes an untagged image and the layers that no other image uses. It fails if the image has a tag
+// or a container uses it.
 func (c *Client) RemoveUnnamedImage(ctx context.Context, id string) error {
 	return c.do(ctx, "remove image", func(ctx context.Context) error {
 		found, err := c.api.ImageInspect(ctx, id)

@@ -12,8 +12,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// listImages lists the engine's images. containerd's store forgets a container's image when its tag is built again,
-// even unchanged. If the tag still has the container's manifest, the entry in containers gets the tag's image.
+// listImages lists the Docker daemon's images, including the hidden ones that containers use. containerd's store
+// forgets a container's image when its tag is rebuilt, even without changes. If the tag still has the container's
+// manifest, listImages updates the entry in containers to refer to the tag's image.
 func (c *Client) listImages(ctx context.Context, containers []container.Summary) ([]image.Summary, error) {
 	images, err := c.api.ImageList(ctx, image.ListOptions{Manifests: true})
 	if err != nil {
@@ -21,12 +22,16 @@ func (c *Client) listImages(ctx context.Context, containers []container.Summary)
 	}
 	for i := range containers {
 		o := &containers[i]
-		if o.ImageID == "" || slices.ContainsFunc(images, func(listed image.Summary) bool { return listed.ID == o.ImageID }) {
+		isItsImage := func(listed image.Summary) bool { return listed.ID == o.ImageID }
+		if o.ImageID == "" || slices.ContainsFunc(images, isItsImage) {
 			continue
 		}
-		hidden, err := c.api.ImageInspect(ctx, o.ImageID) // the list lacks an untagged parent of another image
+		// Docker's list omits an untagged image that is the parent of another image.
+		hidden, err := c.api.ImageInspect(ctx, o.ImageID)
 		if err == nil {
-			images = append(images, image.Summary{ID: hidden.ID, RepoTags: hidden.RepoTags, RepoDigests: hidden.RepoDigests, Size: hidden.Size})
+			images = append(images, image.Summary{
+				ID: hidden.ID, RepoTags: hidden.RepoTags, RepoDigests: hidden.RepoDigests, Size: hidden.Size,
+			})
 		} else if errdefs.IsNotFound(err) {
 			c.useRebuiltImage(ctx, o, images)
 		}
@@ -39,7 +44,9 @@ func (c *Client) listImages(ctx context.Context, containers []container.Summary)
 	return images, ctx.Err()
 }
 
-// namedDigests returns the digests of an incomplete or foreign image, which containerd's store lists without a repository.
+// namedDigests returns REPOSITORY@DIGEST references for an image that is incomplete or for another platform, whose
+// digest containerd's store lists without a repository. The repositories are taken from the image's tags and
+// containers.
 func namedDigests(i image.Summary, containers []container.Summary) []string {
 	names := slices.Clone(i.RepoTags)
 	for _, o := range containers {
@@ -47,17 +54,26 @@ func namedDigests(i image.Summary, containers []container.Summary) []string {
 			names = append(names, o.Image)
 		}
 	}
-	return lists.Set(lists.Map(names, func(name string) string { return state.ImageRepository(state.LocalTag(name)) + "@" + i.ID }))
+	return lists.Set(lists.Map(names, func(name string) string {
+		return state.ImageRepository(state.LocalTag(name)) + "@" + i.ID
+	}))
 }
 
-// useRebuiltImage leaves the container as it is after a failure. Its image is then reported as lost.
+// useRebuiltImage points the container summary o to the image that now has the container's tag, if that image has the
+// same manifest as the container's. After any failure it leaves o unchanged, so that the container's image is reported
+// as lost.
 func (c *Client) useRebuiltImage(ctx context.Context, o *container.Summary, images []image.Summary) {
 	found, err := c.api.ContainerInspect(ctx, o.ID)
 	if err != nil || found.Config == nil || found.ImageManifestDescriptor == nil {
 		return
 	}
-	tagged := lists.Find(images, func(i image.Summary) bool { return slices.Contains(i.RepoTags, state.LocalTag(found.Config.Image)) })
-	if slices.ContainsFunc(tagged.Manifests, func(m image.ManifestSummary) bool { return m.Descriptor.Digest == found.ImageManifestDescriptor.Digest }) {
+	tagged := lists.Find(images, func(i image.Summary) bool {
+		return slices.Contains(i.RepoTags, state.LocalTag(found.Config.Image))
+	})
+	isSameManifest := func(m image.ManifestSummary) bool {
+		return m.Descriptor.Digest == found.ImageManifestDescriptor.Digest
+	}
+	if slices.ContainsFunc(tagged.Manifests, isSameManifest) {
 		o.Image, o.ImageID = found.Config.Image, tagged.ID
 	}
 }

@@ -18,26 +18,30 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// This file is the filter between a backup and the engine of a drill. It copies the allowed fields, so a field that
-// Docker adds later stays out.
+// This file filters what passes from a backup to the Docker daemon of a drill. It copies only the allowed fields, so a
+// field that Docker adds later is left out.
 
 const (
 	drillLogDriver = "json-file"
 	drillOOMScore  = 1000
-	// HoldLabel and a service's name are a label of the sandbox's node. While it is "true", that service does not start.
+	// HoldLabel, followed by a service's name, is a label on the node of a drill's sandbox. While its value is "true",
+	// that service does not start.
 	HoldLabel = "hold."
 )
 
-// plainCapabilities are those that Docker gives every container. optionalCapabilities are dropped: servers start without them.
 var (
-	plainCapabilities    = strings.Fields("AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD NET_BIND_SERVICE NET_RAW SETFCAP SETGID SETPCAP SETUID SYS_CHROOT")
+	// plainCapabilities are the Linux capabilities that Docker gives to every container.
+	plainCapabilities = strings.Fields("AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD NET_BIND_SERVICE " +
+		"NET_RAW SETFCAP SETGID SETPCAP SETUID SYS_CHROOT")
+	// optionalCapabilities are the Linux capabilities that a drill drops, because servers start without them.
 	optionalCapabilities = strings.Fields("IPC_LOCK SYS_NICE SYS_RESOURCE")
 )
 
-// Restriction is the effect of a drill's filter on a service or container.
+// Restriction records what a drill's isolation denies to a service or container.
 type Restriction struct {
-	Needs   string   // a privilege, for which it is not started
-	Without []string // paths and devices of the host that it does not get
+	// Needs names a privilege that the workload requires. If it is not "", the drill does not start the workload.
+	Needs   string
+	Without []string // Without lists the host paths and devices that the workload does not get in the drill.
 }
 
 func (r *Restriction) capabilities(added []string) []string {
@@ -50,29 +54,38 @@ func (r *Restriction) capabilities(added []string) []string {
 	})
 }
 
-// allowsPath reports whether a path may be mounted. A placeholder in its first parts could stand for a system's directory.
+// allowsPath reports whether a drill may bind-mount a host path, and records a refused path in r.Without. It refuses a
+// template with a placeholder near the root, which could expand to a system directory.
 func (r *Restriction) allowsPath(source string) bool {
 	fixed, _, isTemplate := strings.Cut(source, "{{")
 	if isTemplate {
 		fixed = path.Dir(fixed)
 	}
-	isAllowed := path.IsAbs(fixed) && applications.IsData(path.Clean(fixed), "") && applications.IsData(path.Clean(source), "")
-	if !isAllowed && source != "/etc/localtime" && source != "/etc/timezone" {
+	if path.IsAbs(fixed) && applications.IsData(path.Clean(fixed), "") && applications.IsData(path.Clean(source), "") {
+		return true
+	}
+	if source != "/etc/localtime" && source != "/etc/timezone" {
 		r.Without = append(r.Without, source)
 	}
-	return isAllowed
+	return false
 }
 
 func (r *Restriction) mounts(all []mount.Mount) (allowed []mount.Mount) {
 	for _, m := range all {
-		plain := mount.Mount{Type: m.Type, Source: m.Source, Target: m.Target, ReadOnly: m.ReadOnly, TmpfsOptions: m.TmpfsOptions}
+		plain := mount.Mount{
+			Type: m.Type, Source: m.Source, Target: m.Target, ReadOnly: m.ReadOnly, TmpfsOptions: m.TmpfsOptions,
+		}
 		if o := m.VolumeOptions; o != nil {
 			plain.VolumeOptions = &mount.VolumeOptions{NoCopy: o.NoCopy, Labels: o.Labels, Subpath: o.Subpath}
 		}
-		switch {
-		case m.Type == mount.TypeVolume, m.Type == mount.TypeTmpfs, m.Type == mount.TypeBind && r.allowsPath(m.Source):
+		switch m.Type {
+		case mount.TypeVolume, mount.TypeTmpfs:
 			allowed = append(allowed, plain)
-		case m.Type != mount.TypeBind:
+		case mount.TypeBind:
+			if r.allowsPath(m.Source) {
+				allowed = append(allowed, plain)
+			}
+		default:
 			r.Without = append(r.Without, m.Source)
 		}
 	}
@@ -80,15 +93,24 @@ func (r *Restriction) mounts(all []mount.Mount) (allowed []mount.Mount) {
 }
 
 func plainNetwork(n network.Inspect, driver string) network.Inspect {
-	return network.Inspect{ID: n.ID, Name: n.Name, Scope: n.Scope, Driver: driver, Labels: n.Labels, Attachable: n.Attachable, EnableIPv6: n.EnableIPv6,
-		IPAM: network.IPAM{Config: n.IPAM.Config}}
+	return network.Inspect{
+		ID: n.ID, Name: n.Name, Scope: n.Scope, Driver: driver, Labels: n.Labels,
+		Attachable: n.Attachable, EnableIPv6: n.EnableIPv6, IPAM: network.IPAM{Config: n.IPAM.Config},
+	}
 }
 
-// IsolateObjects returns the objects as a drill creates them, and the restrictions by service name. Every service that
-// was meant to run counts as having run, so that the restore waits for it.
+// IsolateObjects returns a backup's Swarm objects in the restricted form in which a drill creates them, and the
+// restrictions keyed by service name. Every service that was meant to run is marked as having had a running task, so
+// that the restore waits for it.
 func IsolateObjects(held *swarmobjects.Objects) (*swarmobjects.Objects, map[string]Restriction) {
-	out := &swarmobjects.Objects{Configs: held.Configs, Predefined: held.Predefined, Unreadable: held.Unreadable, Finished: held.Finished,
-		Secrets: lists.Filter(held.Secrets, func(s swarm.Secret) bool { return s.Spec.Driver == nil }), Tasks: map[string][]state.PlannedTask{}}
+	out := &swarmobjects.Objects{
+		Configs:    held.Configs,
+		Predefined: held.Predefined,
+		Unreadable: held.Unreadable,
+		Finished:   held.Finished,
+		Secrets:    lists.Filter(held.Secrets, func(s swarm.Secret) bool { return s.Spec.Driver == nil }),
+		Tasks:      map[string][]state.PlannedTask{},
+	}
 	for _, n := range held.Networks {
 		if !n.Ingress {
 			out.Networks = append(out.Networks, plainNetwork(n, "overlay"))
@@ -97,13 +119,17 @@ func IsolateObjects(held *swarmobjects.Objects) (*swarmobjects.Objects, map[stri
 	restrictions := map[string]Restriction{}
 	for _, s := range held.Services {
 		var r Restriction
-		name, spec := s.Spec.Name, r.service(s.Spec, out)
-		if restrictions[name] = r; r.Needs != "" {
+		name := s.Spec.Name
+		spec := r.service(s.Spec, out)
+		restrictions[name] = r
+		if r.Needs != "" {
 			continue
 		}
 		out.Services = append(out.Services, swarm.Service{ID: s.ID, Meta: s.Meta, Spec: spec})
 		a := swarmobjects.Applications([]swarm.Service{s}, nil)[0]
-		if a.Tasks, a.Finished = held.Tasks[name], held.Finished[name]; a.IsToRun() {
+		a.Tasks = held.Tasks[name]
+		a.Finished = held.Finished[name]
+		if a.IsToRun() {
 			out.Tasks[name] = []state.PlannedTask{{Running: true}}
 		}
 	}
@@ -116,16 +142,27 @@ func (r *Restriction) service(was swarm.ServiceSpec, objects *swarmobjects.Objec
 		r.Needs = "a runtime other than containers"
 		return swarm.ServiceSpec{}
 	}
-	task := swarm.TaskSpec{RestartPolicy: was.TaskTemplate.RestartPolicy, LogDriver: &swarm.Driver{Name: drillLogDriver}, ContainerSpec: &swarm.ContainerSpec{
-		Image: c.Image, Labels: c.Labels, Command: c.Command, Args: c.Args, Hostname: c.Hostname, Env: c.Env, Dir: c.Dir, User: c.User, Groups: c.Groups,
-		Init: c.Init, StopSignal: c.StopSignal, TTY: c.TTY, OpenStdin: c.OpenStdin, ReadOnly: c.ReadOnly, Healthcheck: c.Healthcheck, Hosts: c.Hosts,
-		Secrets: c.Secrets, Configs: c.Configs, Sysctls: c.Sysctls, Ulimits: c.Ulimits, CapabilityDrop: c.CapabilityDrop,
-		CapabilityAdd: r.capabilities(c.CapabilityAdd), Mounts: r.mounts(c.Mounts), OomScoreAdj: drillOOMScore}}
+	task := swarm.TaskSpec{
+		RestartPolicy: was.TaskTemplate.RestartPolicy,
+		LogDriver:     &swarm.Driver{Name: drillLogDriver},
+		ContainerSpec: &swarm.ContainerSpec{
+			Image: c.Image, Labels: c.Labels, Command: c.Command, Args: c.Args, Hostname: c.Hostname, Env: c.Env,
+			Dir: c.Dir, User: c.User, Groups: c.Groups, Init: c.Init, StopSignal: c.StopSignal, TTY: c.TTY,
+			OpenStdin: c.OpenStdin, ReadOnly: c.ReadOnly, Healthcheck: c.Healthcheck, Hosts: c.Hosts,
+			Secrets: c.Secrets, Configs: c.Configs, Sysctls: c.Sysctls, Ulimits: c.Ulimits,
+			CapabilityDrop: c.CapabilityDrop,
+			CapabilityAdd:  r.capabilities(c.CapabilityAdd),
+			Mounts:         r.mounts(c.Mounts),
+			OomScoreAdj:    drillOOMScore,
+		},
+	}
 	task.Placement = &swarm.Placement{Constraints: []string{"node.labels." + HoldLabel + was.Name + "!=true"}}
-	if o := was.TaskTemplate.Resources; o != nil && o.Limits != nil { // programs size their heaps by it
+	// The memory limit is kept, because programs size their heaps by it.
+	if o := was.TaskTemplate.Resources; o != nil && o.Limits != nil {
 		task.Resources = &swarm.ResourceRequirements{Limits: &swarm.Limit{MemoryBytes: o.Limits.MemoryBytes}}
 	}
-	for _, at := range slices.Concat(was.TaskTemplate.Networks, was.Networks) { //nolint:staticcheck // older services have them there
+	networks := slices.Concat(was.TaskTemplate.Networks, was.Networks) //nolint:staticcheck // older services have them there
+	for _, at := range networks {
 		if at.Target == network.NetworkHost || objects.Predefined[at.Target] == network.NetworkHost {
 			r.Needs = "the host's network"
 		}
@@ -143,28 +180,38 @@ func (r *Restriction) service(was swarm.ServiceSpec, objects *swarmobjects.Objec
 	return spec
 }
 
-// Isolated returns the definition as a drill creates it. It is empty, and can't be created, where privileges are needed.
+// Isolated returns the container's definition in the restricted form in which a drill creates it, and what was denied.
+// If the container needs privileges, the returned definition is empty and can't be created.
 func (d Definition) Isolated() (_ Definition, r Restriction) {
 	var c container.InspectResponse
 	if json.Unmarshal(d.Container, &c) != nil || c.ContainerJSONBase == nil || c.HostConfig == nil {
 		return Definition{}, r
 	}
 	h := c.HostConfig
-	c.HostConfig = &container.HostConfig{NetworkMode: h.NetworkMode, IpcMode: h.IpcMode, PidMode: h.PidMode, RestartPolicy: h.RestartPolicy,
-		VolumesFrom: h.VolumesFrom, Links: h.Links, ExtraHosts: h.ExtraHosts, GroupAdd: h.GroupAdd, ReadonlyRootfs: h.ReadonlyRootfs, Tmpfs: h.Tmpfs,
-		ShmSize: h.ShmSize, Sysctls: h.Sysctls, Init: h.Init, CapDrop: h.CapDrop, CapAdd: r.capabilities(h.CapAdd), Mounts: r.mounts(h.Mounts),
-		LogConfig: container.LogConfig{Type: drillLogDriver}, OomScoreAdj: drillOOMScore, Resources: container.Resources{Memory: h.Memory, Ulimits: h.Ulimits}}
+	c.HostConfig = &container.HostConfig{
+		NetworkMode: h.NetworkMode, IpcMode: h.IpcMode, PidMode: h.PidMode, RestartPolicy: h.RestartPolicy,
+		VolumesFrom: h.VolumesFrom, Links: h.Links, ExtraHosts: h.ExtraHosts, GroupAdd: h.GroupAdd,
+		ReadonlyRootfs: h.ReadonlyRootfs, Tmpfs: h.Tmpfs, ShmSize: h.ShmSize, Sysctls: h.Sysctls, Init: h.Init,
+		CapDrop:     h.CapDrop,
+		CapAdd:      r.capabilities(h.CapAdd),
+		Mounts:      r.mounts(h.Mounts),
+		LogConfig:   container.LogConfig{Type: drillLogDriver},
+		OomScoreAdj: drillOOMScore,
+		Resources:   container.Resources{Memory: h.Memory, Ulimits: h.Ulimits},
+	}
 	for _, bind := range h.Binds {
 		parts := strings.Split(bind, ":")
-		if len(parts) > 1 && path.IsAbs(bind) && !r.allowsPath(parts[0]) {
+		isHostPath := len(parts) > 1 && path.IsAbs(bind)
+		if isHostPath && !r.allowsPath(parts[0]) {
 			continue
 		}
-		if bind = strings.Join(parts[:min(2, len(parts))], ":"); len(parts) > 2 && slices.Contains(strings.Split(parts[2], ","), "ro") {
+		bind = strings.Join(parts[:min(2, len(parts))], ":")
+		if len(parts) > 2 && slices.Contains(strings.Split(parts[2], ","), "ro") {
 			bind += ":ro"
 		}
 		c.HostConfig.Binds = append(c.HostConfig.Binds, bind)
 	}
-	// The recorded mounts stand in for --volumes-from if its container is gone, so the same limits apply to them.
+	// The recorded mounts replace --volumes-from if its container is gone, so the same limits apply to them.
 	c.Mounts = slices.DeleteFunc(c.Mounts, func(m container.MountPoint) bool {
 		return m.Type == mount.TypeBind && !new(Restriction).allowsPath(m.Source)
 	})
@@ -186,7 +233,13 @@ func (d Definition) Isolated() (_ Definition, r Restriction) {
 	if err != nil || r.Needs != "" {
 		return Definition{}, r
 	}
-	return Definition{Container: raw, ImageDigests: d.ImageDigests, ImageLayers: d.ImageLayers, Owners: d.Owners,
-		Networks: lists.Map(d.Networks, func(n network.Summary) network.Summary { return plainNetwork(n, network.NetworkBridge) }),
-		Volumes:  lists.Map(d.Volumes, func(v volume.Volume) volume.Volume { return volume.Volume{Name: v.Name, Labels: v.Labels} })}, r
+	return Definition{
+		Container: raw, ImageDigests: d.ImageDigests, ImageLayers: d.ImageLayers, Owners: d.Owners,
+		Networks: lists.Map(d.Networks, func(n network.Summary) network.Summary {
+			return plainNetwork(n, network.NetworkBridge)
+		}),
+		Volumes: lists.Map(d.Volumes, func(v volume.Volume) volume.Volume {
+			return volume.Volume{Name: v.Name, Labels: v.Labels}
+		}),
+	}, r
 }

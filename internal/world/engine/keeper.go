@@ -15,27 +15,33 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// A keeper is a container that never starts and mounts the anonymous volumes of a task's container, so that the
-// engine leaves them when the service is scaled to 0. A service's first keepers stay until their owner removes
-// them: they have what the service wrote before requeen ever stopped it. Later ones expire, or nightly backups
-// would fill the disk.
+// A keeper is a container that is never started and that mounts the anonymous volumes of a task's container, so that
+// Docker does not delete them when the service is scaled to 0. A service's first keepers stay until the user removes
+// them, because they have what the service wrote before requeen ever stopped it. Later keepers expire, because nightly
+// backups would otherwise fill the disk.
 
 const (
-	keptFor        = 7 * 24 * time.Hour
-	keepsVolumesOf = "volumes of " // and the service's name, as the value of state.HolderLabel
-	// labelExpiring is on a keeper that expires. Its value is the service's name.
+	// keptFor is the age at which an expiring keeper container and its anonymous volumes may be removed.
+	keptFor = 7 * 24 * time.Hour
+	// keepsVolumesOf, followed by a service's name, is the value of state.HolderLabel on a container that keeps that
+	// service's anonymous volumes.
+	keepsVolumesOf = "volumes of "
+	// labelExpiring marks a keeper container that is removed once it has expired. Its value is the service's name.
 	labelExpiring = "io.requeen.expiring"
 )
 
-// AnonymousVolume is a volume without a name of a service's container.
+// AnonymousVolume is an anonymous volume of a service's container, which KeepVolumes preserves when the service is
+// stopped.
 type AnonymousVolume struct {
 	Service, Name, Target string
-	Keeper                string // "" where it could not be created
-	Expires               bool
+	// Keeper names the container that preserves the volume, or is "" if that container could not be created.
+	Keeper  string
+	Expires bool // Expires reports that the keeper and the volume may be removed after a week.
 }
 
-// KeepVolumes creates a keeper for each container of the services that has anonymous volumes without one, and
-// returns these volumes, also after an error. Where a service has got a keeper, it deletes the expired ones with their volumes.
+// KeepVolumes preserves the anonymous volumes of the services' containers by creating a keeper, a never-started
+// container that mounts them, for each container that has none yet. It returns these volumes even if there is an error.
+// If a service gets a new keeper, its expired keepers are removed together with their volumes.
 func (c *Client) KeepVolumes(ctx context.Context, services []string, now time.Time) ([]AnonymousVolume, error) {
 	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
@@ -48,13 +54,18 @@ func (c *Client) KeepVolumes(ctx context.Context, services []string, now time.Ti
 		hasNewKeeper := false
 		for _, task := range withLabel(list, labelServiceName, service) {
 			found, err := c.keepVolumesOf(ctx, task, keepers)
-			volumes, failed = append(volumes, found...), append(failed, err)
-			hasNewKeeper = hasNewKeeper || len(found) > 0 && err == nil
+			volumes = append(volumes, found...)
+			failed = append(failed, err)
+			if len(found) > 0 && err == nil {
+				hasNewKeeper = true
+			}
 		}
 		for _, keeper := range withLabel(keepers, labelExpiring, service) {
 			isExpired := keeper.State == container.StateCreated && now.Sub(time.Unix(keeper.Created, 0)) > keptFor
 			if isExpired && hasNewKeeper {
-				failed = append(failed, c.do(ctx, "remove "+nameOf(keeper), func(ctx context.Context) error { return c.removeKeeper(ctx, keeper) }))
+				failed = append(failed, c.do(ctx, "remove "+nameOf(keeper), func(ctx context.Context) error {
+					return c.removeKeeper(ctx, keeper)
+				}))
 			}
 		}
 	}
@@ -65,11 +76,16 @@ func withLabel(list []container.Summary, label, value string) []container.Summar
 	return slices.DeleteFunc(slices.Clone(list), func(s container.Summary) bool { return s.Labels[label] != value })
 }
 
-// keepVolumesOf creates the keeper of a task's container, if it needs one. keepers are those of its service.
-func (c *Client) keepVolumesOf(ctx context.Context, task container.Summary, keepers []container.Summary) ([]AnonymousVolume, error) {
+// keepVolumesOf creates a keeper container for the anonymous volumes of one task's container, and returns those
+// volumes. It returns none if there are none or they already have a keeper. keepers lists the existing keepers of the
+// task's service.
+func (c *Client) keepVolumesOf(
+	ctx context.Context, task container.Summary, keepers []container.Summary,
+) ([]AnonymousVolume, error) {
 	service := task.Labels[labelServiceName]
 	name := fmt.Sprintf("requeen-kept-%s-%.12s", service, task.ID)
-	if len(containerOf(task).AnonymousVolumes) == 0 || slices.ContainsFunc(keepers, func(k container.Summary) bool { return nameOf(k) == name }) {
+	isItsKeeper := func(k container.Summary) bool { return nameOf(k) == name }
+	if len(containerOf(task).AnonymousVolumes) == 0 || slices.ContainsFunc(keepers, isItsKeeper) {
 		return nil, nil
 	}
 	expires := len(keepers) > 0
@@ -78,8 +94,7 @@ func (c *Client) keepVolumesOf(ctx context.Context, task container.Summary, keep
 	if expires {
 		config.Labels[labelExpiring] = service
 	}
-	// A volume that the service mounts by its name outlasts the container, whatever that name looks like.
-	isGone := false // the swarm removes the old containers of a service that restarts
+	isGone := false // Swarm removes the old containers of a service that restarts.
 	found, err := call(ctx, c, "inspect "+nameOf(task), func(ctx context.Context) (container.InspectResponse, error) {
 		found, err := c.api.ContainerInspect(ctx, task.ID)
 		isGone = errdefs.IsNotFound(err)
@@ -88,15 +103,22 @@ func (c *Client) keepVolumesOf(ctx context.Context, task container.Summary, keep
 	if isGone {
 		return nil, nil
 	}
+	// A volume that the service mounts by name outlasts the container, even if the name looks anonymous.
 	isNamed := func(volume string) bool {
-		return err == nil && slices.ContainsFunc(found.HostConfig.Mounts, func(m mount.Mount) bool { return m.Source == volume })
+		hasSource := func(m mount.Mount) bool { return m.Source == volume }
+		return err == nil && slices.ContainsFunc(found.HostConfig.Mounts, hasSource)
 	}
 	host := &container.HostConfig{NetworkMode: network.NetworkNone}
 	var volumes []AnonymousVolume
 	for _, m := range task.Mounts {
 		if m.Type == mount.TypeVolume && anonymous.MatchString(m.Name) && !isNamed(m.Name) {
-			host.Mounts = append(host.Mounts, mount.Mount{Type: mount.TypeVolume, Source: m.Name, Target: m.Destination, VolumeOptions: &mount.VolumeOptions{NoCopy: true}})
-			volumes = append(volumes, AnonymousVolume{Service: service, Name: m.Name, Target: m.Destination, Expires: expires})
+			host.Mounts = append(host.Mounts, mount.Mount{
+				Type: mount.TypeVolume, Source: m.Name, Target: m.Destination,
+				VolumeOptions: &mount.VolumeOptions{NoCopy: true},
+			})
+			volumes = append(volumes, AnonymousVolume{
+				Service: service, Name: m.Name, Target: m.Destination, Expires: expires,
+			})
 		}
 	}
 	if err != nil || len(volumes) == 0 {
@@ -115,13 +137,16 @@ func (c *Client) keepVolumesOf(ctx context.Context, task container.Summary, keep
 	return volumes, nil
 }
 
-// removeKeeper removes a keeper and those of its volumes that no other container mounts.
+// removeKeeper removes a container that preserved anonymous volumes, and also those of the volumes that no other
+// container mounts.
 func (c *Client) removeKeeper(ctx context.Context, keeper container.Summary) error {
 	if err := c.api.ContainerRemove(ctx, keeper.ID, container.RemoveOptions{}); err != nil {
 		return err
 	}
 	for _, volume := range containerOf(keeper).AnonymousVolumes {
-		if err := c.api.VolumeRemove(ctx, volume, false); err != nil && !errdefs.IsConflict(err) && !errdefs.IsNotFound(err) {
+		err := c.api.VolumeRemove(ctx, volume, false)
+		isInUseOrGone := errdefs.IsConflict(err) || errdefs.IsNotFound(err)
+		if err != nil && !isInUseOrGone {
 			return err
 		}
 	}

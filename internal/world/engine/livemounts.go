@@ -15,8 +15,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// LiveMounts returns those mounts of the running containers that isWanted accepts.
-func (c *Client) LiveMounts(ctx context.Context, isWanted func(state.LiveMount) bool) (mounts []state.LiveMount, _ error) {
+// LiveMounts returns the mounts of the running containers that are backed by a host directory and that isWanted
+// accepts.
+func (c *Client) LiveMounts(
+	ctx context.Context, isWanted func(state.LiveMount) bool,
+) (mounts []state.LiveMount, _ error) {
 	containers, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{})
 	if err != nil {
 		return nil, err
@@ -37,26 +40,37 @@ func (c *Client) LiveMounts(ctx context.Context, isWanted func(state.LiveMount) 
 			return nil, err
 		}
 		for _, m := range wanted {
-			if asked := lists.Find(one.HostConfig.Mounts, func(asked mount.Mount) bool { return path.Clean(asked.Target) == m.Target }); asked.VolumeOptions != nil {
+			asked := lists.Find(one.HostConfig.Mounts, func(asked mount.Mount) bool {
+				return path.Clean(asked.Target) == m.Target
+			})
+			if asked.VolumeOptions != nil {
 				m.Subpath = asked.VolumeOptions.Subpath
 				m.Path = path.Join(m.Path, m.Subpath)
 			}
-			m.StartedAt, _ = time.Parse(time.RFC3339Nano, one.State.StartedAt) // without it, every change counts as the container's
-			m.Container, m.Process = strings.TrimPrefix(one.Name, "/"), one.State.Pid
+			// If the start time can't be parsed, every change to the files is attributed to the container.
+			m.StartedAt, _ = time.Parse(time.RFC3339Nano, one.State.StartedAt)
+			m.Container = strings.TrimPrefix(one.Name, "/")
+			m.Process = one.State.Pid
 			mounts = append(mounts, m)
 		}
 	}
 	return mounts, nil
 }
 
-// liveMountsOf returns the mounts of a container that lie in directories of its host.
+// liveMountsOf returns those mounts of a container that are backed by a directory on its host.
 func liveMountsOf(o container.Summary, volumes []*volume.Volume) (mounts []state.LiveMount) {
 	for _, m := range o.Mounts {
-		live := state.LiveMount{Service: o.Labels[labelServiceName], Volume: m.Name, Path: m.Source, Target: m.Destination, IsWritable: m.RW}
+		live := state.LiveMount{
+			Service: o.Labels[labelServiceName], Volume: m.Name, Path: m.Source, Target: m.Destination, IsWritable: m.RW,
+		}
 		if m.Type == mount.TypeVolume {
-			v := lists.Find(volumes, func(v *volume.Volume) bool { return v != nil && v.Name == m.Name && v.Driver == "local" })
-			if live.Path = ""; v != nil && len(v.Options) == 0 {
-				live.Path, live.IsPlainVolume = v.Mountpoint, true
+			v := lists.Find(volumes, func(v *volume.Volume) bool {
+				return v != nil && v.Name == m.Name && v.Driver == "local"
+			})
+			live.Path = ""
+			if v != nil && len(v.Options) == 0 {
+				live.Path = v.Mountpoint
+				live.IsPlainVolume = true
 			} else if v != nil {
 				live.Path = state.BindDevice(v.Options)
 			}

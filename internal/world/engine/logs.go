@@ -12,14 +12,15 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 )
 
-// WorkloadContainers returns the IDs of the running containers, or of all, newest first. A key is a service's name, or
-// that of a container outside the swarm.
+// WorkloadContainers returns container IDs, newest first, keyed by the name of their service or standalone container.
+// It lists only running containers unless all is true.
 func (c *Client) WorkloadContainers(ctx context.Context, all bool) (map[string][]string, error) {
 	return call(ctx, c, "list containers", func(ctx context.Context) (map[string][]string, error) {
 		list, err := c.api.ContainerList(ctx, container.ListOptions{All: all})
 		ids := map[string][]string{}
 		for _, one := range list {
-			if name := cmp.Or(one.Labels["com.docker.swarm.service.name"], nameOf(one)); all || one.State == container.StateRunning {
+			if all || one.State == container.StateRunning {
+				name := cmp.Or(one.Labels["com.docker.swarm.service.name"], nameOf(one))
 				ids[name] = append(ids[name], one.ID)
 			}
 		}
@@ -27,17 +28,19 @@ func (c *Client) WorkloadContainers(ctx context.Context, all bool) (map[string][
 	})
 }
 
-// LastLines returns the end of a container's log.
+// LastLines returns the last count lines of a container's log, without empty lines.
 func (c *Client) LastLines(ctx context.Context, id string, count int) ([]string, error) {
 	return call(ctx, c, "read log", func(ctx context.Context) ([]string, error) {
-		stream, err := c.api.ContainerLogs(ctx, id, container.LogsOptions{ShowStdout: true, ShowStderr: true, Tail: strconv.Itoa(count)})
+		options := container.LogsOptions{ShowStdout: true, ShowStderr: true, Tail: strconv.Itoa(count)}
+		stream, err := c.api.ContainerLogs(ctx, id, options)
 		if err != nil {
 			return nil, err
 		}
 		defer func() { _ = stream.Close() }()
 		raw, err := io.ReadAll(io.LimitReader(stream, 1<<16))
 		var text bytes.Buffer
-		if _, _ = stdcopy.StdCopy(&text, &text, bytes.NewReader(raw)); text.Len() == 0 { // a terminal's output has no frames
+		_, _ = stdcopy.StdCopy(&text, &text, bytes.NewReader(raw))
+		if text.Len() == 0 { // The log of a container with a terminal is not split into frames.
 			text.Write(raw)
 		}
 		return strings.FieldsFunc(text.String(), func(r rune) bool { return r == '\n' || r == '\r' }), err

@@ -12,7 +12,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// PlaceService gives a service other constraints of its owner. Those that requeen has added stay.
+// PlaceService replaces the user's own placement constraints of a service. It keeps the constraints that requeen has
+// added.
 func (c *Client) PlaceService(ctx context.Context, name string, constraints []string) error {
 	return c.rescale(ctx, "place a service", name, func(spec *swarm.ServiceSpec) error {
 		was := placedBy(spec)
@@ -20,7 +21,7 @@ func (c *Client) PlaceService(ctx context.Context, name string, constraints []st
 		switch {
 		case slices.Equal(own, constraints):
 			return errUnchanged
-		case spec.TaskTemplate.Placement == nil: // see homeOf
+		case spec.TaskTemplate.Placement == nil: // Adding a placement can crash the managers, as homeOf explains.
 			return errors.New(name + " has no placement in its spec, and can't be given one safely")
 		}
 		added := slices.Clone(was)
@@ -33,28 +34,39 @@ func (c *Client) PlaceService(ctx context.Context, name string, constraints []st
 	})
 }
 
-// ResetService readies a service that a move has stopped for its old node. It gets its image back, where a restore has
-// given it another reference. It mounts its former anonymous volumes by their names, since a new task would get empty ones.
+// ResetService prepares a service that a move has stopped to run on its old node again. It restores the service's image
+// reference if a restore has changed it. It also mounts the service's former anonymous volumes by name, because a new
+// task would get empty ones.
 func (c *Client) ResetService(ctx context.Context, was state.MovedService) error {
 	return c.rescale(ctx, "reset a service", was.Name, func(spec *swarm.ServiceSpec) error {
-		task, err := spec.TaskTemplate.ContainerSpec, errUnchanged
+		task := spec.TaskTemplate.ContainerSpec
 		if task == nil || !resting(spec) {
-			return err
+			return errUnchanged
 		}
-		if state.IsPinOf(task.Image, was.Image) || state.IsPinned(was.Image) && task.Image == state.LocalTag(was.Image) {
-			task.Image, err = was.Image, nil
+		isChanged := false
+		hasLostPin := state.IsPinned(was.Image) && task.Image == state.LocalTag(was.Image)
+		if state.IsPinOf(task.Image, was.Image) || hasLostPin {
+			task.Image = was.Image
+			isChanged = true
 		}
 		for target, volume := range was.Anonymous {
 			if mountVolume(task, volume, target) {
-				err = nil
+				isChanged = true
 			}
 		}
-		return err
+		if !isChanged {
+			return errUnchanged
+		}
+		return nil
 	})
 }
 
-// eachContainer calls f for those of the containers that the engine has.
-func (c *Client) eachContainer(ctx context.Context, what string, list []state.MovedContainer, f func(*state.MovedContainer, container.InspectResponse) error) error {
+// eachContainer inspects the listed containers, and calls f for each one that exists on this Docker daemon. It joins
+// the errors. what describes the action in logs and errors.
+func (c *Client) eachContainer(
+	ctx context.Context, what string, list []state.MovedContainer,
+	f func(*state.MovedContainer, container.InspectResponse) error,
+) error {
 	found, names, err := c.inspectEach(ctx, lists.Map(list, func(m state.MovedContainer) string { return m.Name }))
 	if err != nil {
 		return err
@@ -69,32 +81,37 @@ func (c *Client) eachContainer(ctx context.Context, what string, list []state.Mo
 	})
 }
 
-// ReadRestartPolicies fills in the restart policies of the containers.
+// ReadRestartPolicies stores each container's current restart policy in its element of list.
 func (c *Client) ReadRestartPolicies(ctx context.Context, list []state.MovedContainer) error {
-	return c.eachContainer(ctx, "inspect containers", list, func(m *state.MovedContainer, one container.InspectResponse) error {
-		m.Restart, m.Retries = string(one.HostConfig.RestartPolicy.Name), one.HostConfig.RestartPolicy.MaximumRetryCount
+	read := func(m *state.MovedContainer, one container.InspectResponse) error {
+		m.Restart = string(one.HostConfig.RestartPolicy.Name)
+		m.Retries = one.HostConfig.RestartPolicy.MaximumRetryCount
 		return nil
-	})
+	}
+	return c.eachContainer(ctx, "inspect containers", list, read)
 }
 
-// SetRestartPolicies gives the containers their recorded restart policies, or none.
+// SetRestartPolicies gives the containers the restart policies that list records if mayRestart is true, and disables
+// their restarts otherwise.
 func (c *Client) SetRestartPolicies(ctx context.Context, list []state.MovedContainer, mayRestart bool) error {
-	return c.eachContainer(ctx, "change the restart policy", list, func(m *state.MovedContainer, one container.InspectResponse) error {
+	update := func(m *state.MovedContainer, one container.InspectResponse) error {
 		policy := container.RestartPolicy{Name: container.RestartPolicyDisabled}
 		if mayRestart && m.Restart != "" {
 			policy = container.RestartPolicy{Name: container.RestartPolicyMode(m.Restart), MaximumRetryCount: m.Retries}
 		}
-		if has := one.HostConfig.RestartPolicy; has == policy || has.IsNone() && policy.IsNone() {
+		if has := one.HostConfig.RestartPolicy; has == policy || (has.IsNone() && policy.IsNone()) {
 			return nil
 		}
 		_, err := c.api.ContainerUpdate(ctx, one.ID, container.UpdateConfig{RestartPolicy: policy})
 		return err
-	})
+	}
+	return c.eachContainer(ctx, "change the restart policy", list, update)
 }
 
-// RemoveRestored stops and removes those of the containers that a restore has made. Their volumes stay.
+// RemoveRestored stops and removes the listed containers that a restore has created, and leaves the others alone. It
+// keeps their volumes.
 func (c *Client) RemoveRestored(ctx context.Context, list []state.MovedContainer) error {
-	return c.eachContainer(ctx, "remove containers", list, func(_ *state.MovedContainer, one container.InspectResponse) error {
+	remove := func(_ *state.MovedContainer, one container.InspectResponse) error {
 		if one.Config.Labels[state.OriginLabel] == "" {
 			return nil
 		}
@@ -102,12 +119,15 @@ func (c *Client) RemoveRestored(ctx context.Context, list []state.MovedContainer
 			return err
 		}
 		return c.api.ContainerRemove(ctx, one.ID, container.RemoveOptions{})
-	})
+	}
+	return c.eachContainer(ctx, "remove containers", list, remove)
 }
 
-// SetContainersAside keeps containers as a restore keeps those that it replaces.
+// SetContainersAside stops the containers, disables their restarts and renames them with the suffix id, as a restore
+// does with the containers that it replaces.
 func (c *Client) SetContainersAside(ctx context.Context, list []state.MovedContainer, id string) error {
-	return c.eachContainer(ctx, "rename containers", list, func(m *state.MovedContainer, one container.InspectResponse) error {
+	rename := func(m *state.MovedContainer, one container.InspectResponse) error {
 		return c.setAside(ctx, one, m.Name+state.AsideInfix+id)
-	})
+	}
+	return c.eachContainer(ctx, "rename containers", list, rename)
 }

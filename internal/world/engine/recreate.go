@@ -22,17 +22,19 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Recreation is a container that is to be made again.
+// Recreation describes a standalone container that is to be created again from its definition.
 type Recreation struct {
 	Definition
 	Name, Image string
 	RestoreID   string
-	Volumes     map[string]string // the new names of anonymous volumes
-	// Hostname replaces the one that its engine would choose. NodeHostname is that of its former host.
+	Volumes     map[string]string // Volumes maps the old names of anonymous volumes to their new names.
+	// Hostname, if set, replaces the hostname that Docker would generate. NodeHostname is the hostname of the
+	// container's former host.
 	Hostname, NodeHostname string
-	// NodeNetworks are the local networks that the backup has of its node. No other network gets their subnets.
+	// NodeNetworks are all node-local networks that the backup has for the container's node. Their subnets are not
+	// given to any other network.
 	NodeNetworks []network.Summary
-	// Login returns the host's login for the registry of an image. It may be nil.
+	// Login returns the host's encoded registry authentication for an image. It may be nil.
 	Login func(ctx context.Context, reference string) string `json:"-"`
 }
 
@@ -43,8 +45,9 @@ func (r Recreation) login(ctx context.Context) string {
 	return r.Login(ctx, r.Image)
 }
 
-// Recreate makes a container unless the engine has it, and does not start it. Another one of its name is stopped, and
-// stays under the name that is returned. A call that was interrupted can be repeated.
+// Recreate creates a container from its definition, without starting it, unless the Docker daemon already has that
+// container. A different container with the same name is stopped and renamed, and aside is its new name. An interrupted
+// call can be repeated.
 func (c *Client) Recreate(ctx context.Context, r Recreation) (aside string, err error) {
 	asked, err := r.request()
 	if err != nil {
@@ -52,7 +55,7 @@ func (c *Client) Recreate(ctx context.Context, r Recreation) (aside string, err 
 	}
 	return call(ctx, c, "make container", func(ctx context.Context) (string, error) {
 		other, isTaken, err := c.namesake(ctx, r.Name)
-		if err != nil || isTaken && inspectedOrigin(other) == asked.origin {
+		if err != nil || (isTaken && inspectedOrigin(other) == asked.origin) {
 			return "", err
 		}
 		id, err := c.createUnfinished(ctx, r, asked)
@@ -67,7 +70,8 @@ func (c *Client) Recreate(ctx context.Context, r Recreation) (aside string, err 
 	})
 }
 
-// StageContainer makes the networks that Recreate needs, and pulls the image unless that is loaded from a backup.
+// StageContainer prepares for Recreate: it creates the container's networks, and pulls its image unless the image is
+// loaded from a backup.
 func (c *Client) StageContainer(ctx context.Context, r Recreation, isImageLoaded bool) error {
 	asked, err := r.creation(r.Volumes)
 	if err != nil {
@@ -75,7 +79,7 @@ func (c *Client) StageContainer(ctx context.Context, r Recreation, isImageLoaded
 	}
 	return c.do(ctx, "prepare container", func(ctx context.Context) error {
 		other, isTaken, err := c.namesake(ctx, r.Name)
-		if err != nil || isTaken && inspectedOrigin(other) == asked.origin {
+		if err != nil || (isTaken && inspectedOrigin(other) == asked.origin) {
 			return err
 		}
 		if err := c.ensureNetworks(ctx, r, asked.endpoints); err != nil || isImageLoaded {
@@ -86,15 +90,18 @@ func (c *Client) StageContainer(ctx context.Context, r Recreation, isImageLoaded
 	})
 }
 
-// namesake returns the container that has a name.
+// namesake inspects the container with exactly the given name. isTaken is false if there is none.
 func (c *Client) namesake(ctx context.Context, name string) (_ container.InspectResponse, isTaken bool, _ error) {
 	other, err := c.api.ContainerInspect(ctx, name)
 	if errdefs.IsNotFound(err) {
 		return other, false, nil
 	}
-	return other, err == nil && other.Name == "/"+name, err // a name may also be the beginning of an ID
+	// Docker also accepts the name as the prefix of another container's ID.
+	return other, err == nil && other.Name == "/"+name, err
 }
 
+// setAside stops a container, disables its restart policy and renames it to name. It refuses a container that Docker
+// would remove when it stops.
 func (c *Client) setAside(ctx context.Context, other container.InspectResponse, name string) error {
 	if other.HostConfig.AutoRemove {
 		return errors.New("another container has its name, and would be removed if it were stopped")
@@ -102,13 +109,15 @@ func (c *Client) setAside(ctx context.Context, other container.InspectResponse, 
 	if err := c.api.ContainerStop(ctx, other.ID, container.StopOptions{}); err != nil {
 		return err
 	}
-	if _, err := c.api.ContainerUpdate(ctx, other.ID, container.UpdateConfig{RestartPolicy: container.RestartPolicy{Name: container.RestartPolicyDisabled}}); err != nil {
+	noRestart := container.UpdateConfig{RestartPolicy: container.RestartPolicy{Name: container.RestartPolicyDisabled}}
+	if _, err := c.api.ContainerUpdate(ctx, other.ID, noRestart); err != nil {
 		return err
 	}
 	return c.api.ContainerRename(ctx, other.ID, name)
 }
 
-// createUnfinished makes the container with all that it refers to, under a name of its own.
+// createUnfinished creates a container under a temporary name, together with the image, volumes and networks that it
+// needs. It returns the container's ID.
 func (c *Client) createUnfinished(ctx context.Context, r Recreation, asked creation) (id string, err error) {
 	name := r.Name + state.UnfinishedEnding
 	if err := c.api.ContainerRemove(ctx, name, container.RemoveOptions{}); err != nil && !errdefs.IsNotFound(err) {
@@ -117,7 +126,8 @@ func (c *Client) createUnfinished(ctx context.Context, r Recreation, asked creat
 	if asked.config.Image, err = c.imageFor(ctx, r, asked.imageID); err != nil {
 		return "", err
 	}
-	if asked.config.Labels[composeImage] == asked.imageID { // each image store has an ID of its own for the same image
+	// Each kind of image store has its own ID for the same image, so Compose's label has to be updated.
+	if asked.config.Labels[composeImage] == asked.imageID {
 		found, err := c.api.ImageInspect(ctx, asked.config.Image)
 		if err != nil {
 			return "", err
@@ -139,10 +149,12 @@ func (c *Client) createUnfinished(ctx context.Context, r Recreation, asked creat
 	}
 	now, _ := time.Parse(time.RFC3339Nano, info.SystemTime)
 	asked.config.Labels[state.OriginLabel] = fmt.Sprintf("%s@%d", asked.origin, now.Unix())
-	first := &network.NetworkingConfig{} // before API 1.44 an engine takes only one
+	first := &network.NetworkingConfig{} // Before API 1.44, Docker accepts only one network at creation.
 	if e := asked.endpoints[asked.first]; e != nil {
-		if first.EndpointsConfig = map[string]*network.EndpointSettings{asked.first: e}; versions.LessThan(c.api.ClientVersion(), "1.44") {
-			asked.config.MacAddress, e.MacAddress = e.MacAddress, "" //nolint:staticcheck // these engines have no other place for it
+		first.EndpointsConfig = map[string]*network.EndpointSettings{asked.first: e}
+		if versions.LessThan(c.api.ClientVersion(), "1.44") {
+			asked.config.MacAddress = e.MacAddress //nolint:staticcheck // these engines have no other place for it
+			e.MacAddress = ""
 		}
 	}
 	made, err := c.api.ContainerCreate(ctx, asked.config, asked.host, first, nil, name)
@@ -154,9 +166,13 @@ func (c *Client) createUnfinished(ctx context.Context, r Recreation, asked creat
 	return made.ID, err
 }
 
-// localImage returns the engine's reference to the very image that the container ran, else to its substitute, else "".
-func (c *Client) localImage(ctx context.Context, r Recreation, id string) (reference string, isTagTaken bool, err error) {
-	// Images that differ only in settings have the same layers, so those decide only where the engine lacks the ID.
+// localImage returns a local reference to exactly the image that the container ran, or else to the substitute that the
+// user has tagged, or else "". id is the image's original ID. isTagTaken reports that the container's reference now
+// resolves to a different image.
+func (c *Client) localImage(
+	ctx context.Context, r Recreation, id string,
+) (reference string, isTagTaken bool, err error) {
+	// Images that differ only in their settings have the same layers, so layers count only if no image has the ID.
 	exact, _ := c.api.ImageInspect(ctx, id)
 	for _, reference := range []string{r.Image, state.LocalTag(r.Image), id} {
 		found, err := c.api.ImageInspect(ctx, reference)
@@ -164,10 +180,12 @@ func (c *Client) localImage(ctx context.Context, r Recreation, id string) (refer
 			continue
 		}
 		isAlike := slices.Equal(found.RootFS.Layers, r.ImageLayers)
-		if len(r.ImageLayers) == 0 { // containerd's store shows no layers of an image that it has lost, or can't save
-			isAlike = len(r.ImageDigests) == 0 || slices.ContainsFunc(found.RepoDigests, func(d string) bool { return slices.Contains(r.ImageDigests, d) })
+		if len(r.ImageLayers) == 0 { // containerd's store shows no layers for an image that it has lost or can't save.
+			isRecordedDigest := func(d string) bool { return slices.Contains(r.ImageDigests, d) }
+			isAlike = len(r.ImageDigests) == 0 || slices.ContainsFunc(found.RepoDigests, isRecordedDigest)
 		}
-		if isSame := found.ID == id || exact.ID == "" && isAlike; err != nil || isSame {
+		isSame := found.ID == id || (exact.ID == "" && isAlike)
+		if err != nil || isSame {
 			return reference, isTagTaken, err
 		}
 		isTagTaken = true
@@ -178,16 +196,19 @@ func (c *Client) localImage(ctx context.Context, r Recreation, id string) (refer
 	return "", isTagTaken, nil
 }
 
-// substituteTag returns the tag by which a person chooses another image in place of a lost one.
+// substituteTag returns the tag that a user can put on another image so that a restore uses it instead of the lost
+// image id.
 func substituteTag(id string) string { return "localhost/instead-of:" + state.ShortDigest(id) }
 
-// digestIndex returns which of ImageDigests is in the image's own repository, or -1.
+// digestIndex returns the index of the entry in ImageDigests that belongs to the repository of r.Image, or -1 if there
+// is none.
 func (r Recreation) digestIndex() int {
 	prefix := state.ImageRepository(state.LocalTag(r.Image)) + "@"
 	return slices.IndexFunc(r.ImageDigests, func(d string) bool { return strings.HasPrefix(d, prefix) })
 }
 
-// IsImageGone reports whether both the engine and the registry are known to lack the image that a container ran.
+// IsImageGone reports whether the image that a container ran is known to be missing from both the Docker daemon and the
+// registry.
 func (c *Client) IsImageGone(ctx context.Context, r Recreation) (bool, error) {
 	asked, err := r.creation(r.Volumes)
 	if err != nil {
@@ -210,13 +231,15 @@ func (c *Client) IsImageGone(ctx context.Context, r Recreation) (bool, error) {
 
 var loginRefused = regexp.MustCompile(`(?i)no basic auth|unauthorized|denied`)
 
-// imageFor returns a reference to the very image that the container ran, and pulls that if need be. It moves no tag.
+// imageFor returns a reference to exactly the image that the container ran, and pulls the image by digest if necessary.
+// It never moves an existing tag.
 func (c *Client) imageFor(ctx context.Context, r Recreation, id string) (string, error) {
 	local, isTagTaken, err := c.localImage(ctx, r, id)
 	if err != nil || local != "" {
 		return local, err
 	}
-	tag, at := state.LocalTag(r.Image), r.digestIndex()
+	tag := state.LocalTag(r.Image)
+	at := r.digestIndex()
 	err = errors.New("no registry is known to have it")
 	if at >= 0 {
 		err = c.pull(ctx, r.ImageDigests[at], r.login(ctx))
@@ -227,7 +250,8 @@ func (c *Client) imageFor(ctx context.Context, r Recreation, id string) (string,
 	substitute := "To use another image instead, run on that host: docker tag IMAGE " + substituteTag(id)
 	switch {
 	case err != nil && isTagTaken:
-		return "", fmt.Errorf("%s is another image now, and the old one can't be pulled (%w). If the backup holds it, add image.%s to -only. %s", r.Image, err, tag, substitute)
+		return "", fmt.Errorf("%s is another image now, and the old one can't be pulled (%w). "+
+			"If the backup holds it, add image.%s to -only. %s", r.Image, err, tag, substitute)
 	case err != nil:
 		return "", fmt.Errorf("the engine lacks its image %s, which can't be pulled: %w. %s", r.Image, err, substitute)
 	case isTagTaken || state.IsPinned(r.Image):
@@ -245,7 +269,8 @@ func (c *Client) pull(ctx context.Context, reference, login string) error {
 	return pullFailure(messages)
 }
 
-// pullFailure reads the messages of a pull. The engine answers with status 200 before it knows the outcome.
+// pullFailure reads Docker's response to an image pull, and returns the error in it, if any. Docker answers with status
+// 200 before it knows the outcome.
 func pullFailure(messages io.Reader) error {
 	for in := json.NewDecoder(messages); in.More(); {
 		var m struct{ ErrorDetail struct{ Message string } }
@@ -259,7 +284,8 @@ func pullFailure(messages io.Reader) error {
 	return nil
 }
 
-// ensureVolumes makes the volumes that no restore has made. The engine would make them without their driver and labels.
+// ensureVolumes creates the container's volumes that do not exist yet. Left to itself, Docker would create them without
+// their driver, options and labels.
 func (c *Client) ensureVolumes(ctx context.Context, r Recreation) error {
 	for _, v := range r.Definition.Volumes {
 		if r.Volumes[v.Name] != "" {
@@ -267,7 +293,9 @@ func (c *Client) ensureVolumes(ctx context.Context, r Recreation) error {
 		}
 		_, err := c.api.VolumeInspect(ctx, v.Name)
 		if errdefs.IsNotFound(err) {
-			_, err = c.api.VolumeCreate(ctx, volume.CreateOptions{Name: v.Name, Driver: v.Driver, DriverOpts: v.Options, Labels: v.Labels})
+			_, err = c.api.VolumeCreate(ctx, volume.CreateOptions{
+				Name: v.Name, Driver: v.Driver, DriverOpts: v.Options, Labels: v.Labels,
+			})
 		}
 		if err != nil {
 			return fmt.Errorf("its volume %s can't be made: %w", v.Name, withoutOptions(err, v.Options))

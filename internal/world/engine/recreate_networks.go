@@ -12,14 +12,17 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// ensureNetworks makes the local networks of a container. Where its subnet is taken, a bridge gets another one, unless
-// the container has a fixed address there.
-func (c *Client) ensureNetworks(ctx context.Context, r Recreation, endpoints map[string]*network.EndpointSettings) error {
+// ensureNetworks creates a container's node-local networks that do not exist yet. A bridge network whose subnet is in
+// use gets another subnet, unless the container has a fixed address on it.
+func (c *Client) ensureNetworks(
+	ctx context.Context, r Recreation, endpoints map[string]*network.EndpointSettings,
+) error {
 	for _, n := range r.Networks {
 		_, err := c.ensureNetwork(ctx, n)
 		e := endpoints[n.Name]
 		hasFixedAddress := e != nil && e.IPAMConfig != nil && e.IPAMConfig.IPv4Address+e.IPAMConfig.IPv6Address != ""
-		if isTaken := err != nil && strings.Contains(err.Error(), "overlap"); isTaken && n.Driver == network.NetworkBridge && !hasFixedAddress {
+		isSubnetTaken := err != nil && strings.Contains(err.Error(), "overlap")
+		if isSubnetTaken && n.Driver == network.NetworkBridge && !hasFixedAddress {
 			err = c.displaceNetwork(ctx, n, r.NodeNetworks)
 		}
 		if err != nil {
@@ -29,15 +32,16 @@ func (c *Client) ensureNetworks(ctx context.Context, r Recreation, endpoints map
 	return nil
 }
 
-// displaceNetwork lets the engine choose a subnet. The engine takes the first free one, so the other networks of the
-// backup occupy theirs meanwhile.
+// displaceNetwork creates a network with a subnet that Docker chooses. Docker takes the first free subnet, so the
+// backup's other bridge networks are created temporarily to reserve theirs.
 func (c *Client) displaceNetwork(ctx context.Context, n network.Summary, others []network.Summary) error {
 	for _, other := range others {
 		if other.Name == n.Name || other.Driver != network.NetworkBridge {
 			continue
 		}
 		if id, _ := c.ensureNetwork(ctx, other); id != "" {
-			defer func() { _ = c.api.NetworkRemove(ctx, id) }() // one that stays is as the backup has it
+			// A network that can't be removed again does no harm, because it matches the backup.
+			defer func() { _ = c.api.NetworkRemove(ctx, id) }()
 		}
 	}
 	n.IPAM = network.IPAM{Driver: n.IPAM.Driver}
@@ -45,21 +49,25 @@ func (c *Client) displaceNetwork(ctx context.Context, n network.Summary, others 
 	return err
 }
 
-// ensureNetwork makes a network and returns its ID, or "" where the engine has one of that name.
+// ensureNetwork creates a network and returns its ID. It returns "" if a network with that name exists already.
 func (c *Client) ensureNetwork(ctx context.Context, n network.Summary) (string, error) {
 	if _, err := c.api.NetworkInspect(ctx, n.Name, network.InspectOptions{}); !errdefs.IsNotFound(err) {
 		return "", err
 	}
 	n.IPAM.Config = slices.Clone(n.IPAM.Config)
-	for i, pool := range n.IPAM.Config { // before 28.0.1 an engine reports an IPv6 gateway with /64, and refuses that form
+	// Before 28.0.1, Docker reports an IPv6 gateway with "/64", but refuses that form when it creates a network.
+	for i, pool := range n.IPAM.Config {
 		n.IPAM.Config[i].Gateway, _, _ = strings.Cut(pool.Gateway, "/")
 	}
-	made, err := c.api.NetworkCreate(ctx, n.Name, network.CreateOptions{Driver: n.Driver, EnableIPv6: &n.EnableIPv6, IPAM: &n.IPAM,
-		Internal: n.Internal, Attachable: n.Attachable, Options: n.Options, Labels: n.Labels})
+	made, err := c.api.NetworkCreate(ctx, n.Name, network.CreateOptions{
+		Driver: n.Driver, EnableIPv6: &n.EnableIPv6, IPAM: &n.IPAM,
+		Internal: n.Internal, Attachable: n.Attachable, Options: n.Options, Labels: n.Labels,
+	})
 	return made.ID, err
 }
 
-// NetworksOf returns the local networks of the containers of one node, each once. Definitions are by container ID.
+// NetworksOf returns the node-local networks of all containers on one node, without duplicates. definitions is keyed by
+// state.ContainerID.
 func NetworksOf(definitions map[string]Definition, node string) (list []network.Summary) {
 	for id, d := range definitions {
 		_, on := state.SplitContainerID(id)

@@ -8,8 +8,8 @@ import (
 	"github.com/containerd/errdefs"
 )
 
-// RecreatePruned makes a container again that was removed from this engine. It refuses where a volume was removed too:
-// the container would start on an empty one.
+// RecreatePruned creates a container again that was removed from this Docker daemon. It fails if one of the container's
+// volumes was removed too, because the container would start on an empty volume.
 func (c *Client) RecreatePruned(ctx context.Context, r Recreation) error {
 	asked, err := r.creation(r.Volumes)
 	if err != nil {

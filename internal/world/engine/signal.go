@@ -8,18 +8,23 @@ import (
 	"github.com/docker/docker/api/types/filters"
 )
 
-// SystemTime returns the time of the engine's host, for AwaitSignal.
+// SystemTime returns the current time of the Docker daemon's host in RFC 3339 format, as AwaitSignal expects it.
 func (c *Client) SystemTime(ctx context.Context) (string, error) {
 	info, err := call(ctx, c, "read the engine's time", c.api.Info)
 	return info.SystemTime, err
 }
 
-// AwaitSignal returns once the engine has sent a signal to a container after a SystemTime, or the container has ended.
+// AwaitSignal waits until Docker has sent a signal to a container or the container has exited. It counts events from
+// since, which is a result of SystemTime.
 func (c *Client) AwaitSignal(ctx context.Context, id, since string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	return c.do(ctx, "wait for the stop of a container", func(ctx context.Context) error {
-		wanted := filters.NewArgs(filters.Arg("container", id), filters.Arg("event", string(events.ActionKill)), filters.Arg("event", string(events.ActionDie)))
+		wanted := filters.NewArgs(
+			filters.Arg("container", id),
+			filters.Arg("event", string(events.ActionKill)),
+			filters.Arg("event", string(events.ActionDie)),
+		)
 		seen, failed := c.api.Events(ctx, events.ListOptions{Since: since, Filters: wanted})
 		select {
 		case <-seen:
@@ -30,7 +35,8 @@ func (c *Client) AwaitSignal(ctx context.Context, id, since string) error {
 	})
 }
 
-// KillContainers ends containers at once. Their tasks fail, so the swarm replaces them also under "on-failure".
+// KillContainers kills containers with SIGKILL. Their tasks then count as failed, so Swarm replaces them even under the
+// restart condition "on-failure".
 func (c *Client) KillContainers(ctx context.Context, names []string) error {
 	return c.do(ctx, "kill container", func(ctx context.Context) (err error) {
 		for _, name := range names {

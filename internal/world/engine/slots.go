@@ -14,15 +14,17 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Swarm has no constraint for a single slot. But it sends a new task to the allowed node with the fewest tasks of its
-// service, and it keeps a task whose node fulfils changed constraints. So the slots start one by one, and each allows one
-// more node.
+// Swarm has no placement constraint for a single slot. But it assigns a new task to the allowed node with the fewest tasks
+// of its service, and it keeps a task whose node still satisfies changed constraints. The slots are therefore started one
+// by one, and each step allows one more node.
 
-// slotPatience is how long all slots of a service may take to get their nodes.
+// slotPatience is how long Swarm may take, in total, to assign all slots of a service to nodes.
 const slotPatience = 15 * time.Second
 
-// PlaceSlots starts the slots of a stopped service on their homes, which are in the order of the slots. ResumeService or
-// ReleaseService must follow, also after an interruption. scale and restores are as for those.
+// PlaceSlots starts each slot (replica) of a stopped service on the node that holds its data. homes lists those nodes
+// in slot order. The caller must call ResumeService or ReleaseService afterwards, even after an interruption. scale is
+// the replica count to use if the service has lost its own record, and restores are the IDs of the restores that the
+// service may be waiting for.
 func (c *Client) PlaceSlots(ctx context.Context, name, scale string, homes []state.Home, restores ...string) error {
 	if len(lists.Set(homes)) < 2 {
 		return nil
@@ -34,19 +36,23 @@ func (c *Client) PlaceSlots(ctx context.Context, name, scale string, homes []sta
 	scale = cmp.Or(recordedScale(found), scale)
 	replicas, _, _ := state.ParseScale(scale)
 	waits, isWaiting := state.ParsePendingRestore(found.Spec.Labels[state.ScaleWaitsLabel])
-	if isOfOtherRestore := isWaiting && !slices.Contains(restores, waits.ID); isOfOtherRestore || replicas < 2 || !hasSlotsToPlace(found) {
+	if isOfOtherRestore := isWaiting && !slices.Contains(restores, waits.ID); isOfOtherRestore {
+		return nil
+	}
+	if replicas < 2 || !hasSlotsToPlace(found) {
 		return nil
 	}
 	nodes, err := c.Nodes(ctx)
 	if err != nil {
 		return err
 	}
-	own, deadline := state.OwnConstraints(placedBy(&found.Spec)), time.Now().Add(slotPatience)
+	own := state.OwnConstraints(placedBy(&found.Spec))
+	deadline := time.Now().Add(slotPatience)
 	others := lists.Map(nodes, func(n state.SwarmNode) string { return n.ID })
 	for i, home := range homes[:min(uint64(len(homes)), replicas)] {
 		n := lists.Pointer(nodes, func(n *state.SwarmNode) bool { return home.Is(n) && n.TakesTasks() })
 		if n == nil || len(placement.Unfulfilled(n, own)) > 0 {
-			return nil // the run's verdict names the tasks that are without their data
+			return nil // The run's verdict reports the tasks that start without their data.
 		}
 		others = slices.DeleteFunc(others, func(id string) bool { return id == n.ID })
 		if err := c.startSlot(ctx, name, scale, uint64(i+1), state.WithoutNodes(own, others)); err != nil {
@@ -59,34 +65,44 @@ func (c *Client) PlaceSlots(ctx context.Context, name, scale string, homes []sta
 	return nil
 }
 
-// hasSlotsToPlace reports whether a service is stopped, and has tasks that write to their nodes' disks. A spec without a
-// placement can't get one for a while: see homeOf.
+// hasSlotsToPlace reports whether a replicated service is stopped, writes to its nodes' disks and has a placement in
+// its spec. A placement can't be added temporarily, because removing it again can crash the managers.
 func hasSlotsToPlace(s swarm.Service) bool {
-	return s.Spec.Mode.Replicated != nil && s.Spec.TaskTemplate.Placement != nil && writesOnNode(s) && lacksScale(&s.Spec)
+	if s.Spec.Mode.Replicated == nil || s.Spec.TaskTemplate.Placement == nil {
+		return false
+	}
+	return writesOnNode(s) && lacksScale(&s.Spec)
 }
 
-// lacksScale reports whether a service is stopped, or PlaceSlots has begun to start it.
+// lacksScale reports whether a service is stopped, or is only partly started by PlaceSlots.
 func lacksScale(spec *swarm.ServiceSpec) bool {
 	return resting(spec) || slices.ContainsFunc(placedBy(spec), state.IsSlotConstraint)
 }
 
-// startSlot scales a service up to a slot, unless that runs already. The service keeps the record of its whole scale.
+// startSlot scales a service up to slot replicas with the given constraints, unless it already has that many. A label
+// keeps the record of the service's full scale.
 func (c *Client) startSlot(ctx context.Context, name, scale string, slot uint64, constraints []string) error {
 	return c.rescale(ctx, scalingBack, name, func(spec *swarm.ServiceSpec) error {
 		m := spec.Mode.Replicated
-		if hasSlot := m.Replicas != nil && *m.Replicas >= slot; hasSlot || !lacksScale(spec) || spec.TaskTemplate.Placement == nil {
+		if hasSlot := m.Replicas != nil && *m.Replicas >= slot; hasSlot {
+			return errUnchanged
+		}
+		if !lacksScale(spec) || spec.TaskTemplate.Placement == nil {
 			return errUnchanged
 		}
 		if spec.Labels == nil {
 			spec.Labels = map[string]string{}
 		}
-		spec.Labels[state.ScaleLabel], m.Replicas, spec.TaskTemplate.Placement.Constraints = scale, &slot, constraints
+		spec.Labels[state.ScaleLabel] = scale
+		m.Replicas = &slot
+		spec.TaskTemplate.Placement.Constraints = constraints
 		delete(spec.Labels, state.ScaleWaitsLabel)
 		return nil
 	})
 }
 
-// awaitAssigned reports whether a number of tasks of a service have got nodes by a deadline.
+// awaitAssigned waits until Swarm has assigned count tasks of a service to nodes, and reports whether that happened
+// before the deadline.
 func (c *Client) awaitAssigned(ctx context.Context, id string, count int, deadline time.Time) (bool, error) {
 	for time.Now().Before(deadline) {
 		tasks, err := c.wantedTasks(ctx, id)

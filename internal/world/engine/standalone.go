@@ -18,11 +18,13 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// The labels of Docker Compose.
+// These are the labels that Docker Compose puts on its containers.
 const (
-	composeService   = "com.docker.compose.service"
-	composeDependsOn = "com.docker.compose.depends_on" // db:service_healthy:false,cache:service_started:false
-	composeImage     = "com.docker.compose.image"      // the image's ID; Compose replaces a container whose image has another
+	composeService = "com.docker.compose.service"
+	// composeDependsOn lists a container's dependencies, as in "db:service_healthy:false,cache:service_started:false".
+	composeDependsOn = "com.docker.compose.depends_on"
+	// composeImage holds the ID of a container's image. Compose replaces the container if its image has another ID.
+	composeImage     = "com.docker.compose.image"
 	composeOneOff    = "com.docker.compose.oneoff"
 	composeFiles     = "com.docker.compose.project.config_files"
 	composeEnvFiles  = "com.docker.compose.project.environment_file"
@@ -30,29 +32,35 @@ const (
 )
 
 const (
-	// dependencyTime is how long a container waits for another one to be healthy or complete. It then starts all the same.
+	// dependencyTime is how long a container's start waits for a dependency to become healthy or to complete. After
+	// that the container is started anyway.
 	dependencyTime = 2 * time.Minute
 	dependencyPoll = 250 * time.Millisecond
-	// containersAtOnce is how many containers an engine is asked to start or stop side by side.
+	// containersAtOnce is how many containers are started or stopped in parallel on one Docker daemon.
 	containersAtOnce = 8
 )
 
-// StopContainers stops containers outside the swarm, each before those that it depends on. One that is gone is no error.
+// StopContainers stops standalone containers, each before the containers that it depends on. It ignores containers that
+// do not exist.
 func (c *Client) StopContainers(ctx context.Context, names []string) error {
 	list, _, err := c.inspectEach(ctx, names)
 	if err != nil {
 		return err
 	}
-	errs := inOrder(list, func(a, b container.InspectResponse) bool { return dependency(b, a) != "" }, nil, func(one container.InspectResponse) error {
-		if one.HostConfig.AutoRemove { // it has taken the name since the plan was made
+	isNeededBy := func(a, b container.InspectResponse) bool { return dependency(b, a) != "" }
+	errs := inOrder(list, isNeededBy, nil, func(one container.InspectResponse) error {
+		if one.HostConfig.AutoRemove { // This container has taken the name since the plan was made.
 			return nil
 		}
-		return c.do(ctx, "stop container", func(ctx context.Context) error { return c.api.ContainerStop(ctx, one.ID, container.StopOptions{}) })
+		return c.do(ctx, "stop container", func(ctx context.Context) error {
+			return c.api.ContainerStop(ctx, one.ID, container.StopOptions{})
+		})
 	})
 	return cmp.Or(errs...)
 }
 
-// StartContainers starts containers outside the swarm in Compose's order. It returns the errors by their names.
+// StartContainers starts standalone containers in the order of their dependencies, as Compose does. The map holds the
+// errors by container name.
 func (c *Client) StartContainers(ctx context.Context, names []string) (map[string]error, error) {
 	list, names, err := c.inspectEach(ctx, names)
 	if err != nil {
@@ -65,7 +73,8 @@ func (c *Client) StartContainers(ctx context.Context, names []string) (map[strin
 		}
 	}
 	failures := map[string]error{}
-	for i, err := range inOrder(list, follows, await, func(one container.InspectResponse) error { return c.startContainer(ctx, one) }) {
+	start := func(one container.InspectResponse) error { return c.startContainer(ctx, one) }
+	for i, err := range inOrder(list, follows, await, start) {
 		if err != nil {
 			failures[names[i]] = err
 		}
@@ -73,8 +82,10 @@ func (c *Client) StartContainers(ctx context.Context, names []string) (map[strin
 	return failures, nil
 }
 
-// inspectEach returns those of the containers that are there, with their names.
-func (c *Client) inspectEach(ctx context.Context, names []string) (list []container.InspectResponse, found []string, err error) {
+// inspectEach inspects the named containers. It returns the ones that exist, and their names in the same order.
+func (c *Client) inspectEach(
+	ctx context.Context, names []string,
+) (list []container.InspectResponse, found []string, err error) {
 	err = c.do(ctx, "inspect containers", func(ctx context.Context) error {
 		for _, name := range names {
 			one, err := c.api.ContainerInspect(ctx, name)
@@ -90,23 +101,26 @@ func (c *Client) inspectEach(ctx context.Context, names []string) (list []contai
 	return list, found, err
 }
 
-// The conditions of Compose's depends_on.
+// These are the conditions that Compose's depends_on can wait for.
 const (
 	onceStarted   = "service_started"
 	onceHealthy   = "service_healthy"
 	onceCompleted = "service_completed_successfully"
 )
 
-// dependency returns the condition of b for which a waits, "" for none.
+// dependency returns the depends_on condition that container b must reach before container a starts, or "" if a does
+// not depend on b. Sharing b's namespaces or volumes counts as the condition "service_started".
 func dependency(a, b container.InspectResponse) string {
 	if project := a.Config.Labels[state.ProjectLabel]; project != "" && project == b.Config.Labels[state.ProjectLabel] {
 		for entry := range strings.SplitSeq(a.Config.Labels[composeDependsOn], ",") {
-			if fields := append(strings.Split(entry, ":"), onceStarted); fields[0] != "" && fields[0] == b.Config.Labels[composeService] {
+			fields := append(strings.Split(entry, ":"), onceStarted)
+			if fields[0] != "" && fields[0] == b.Config.Labels[composeService] {
 				return fields[1]
 			}
 		}
 	}
-	if slices.ContainsFunc(ownersOf(a.HostConfig), func(owner string) bool { return owner == b.ID || "/"+owner == b.Name }) {
+	refersToB := func(reference string) bool { return reference == b.ID || "/"+reference == b.Name }
+	if slices.ContainsFunc(ownersOf(a.HostConfig), refersToB) {
 		return onceStarted
 	}
 	return ""
@@ -117,7 +131,10 @@ func (c *Client) awaitCondition(ctx context.Context, id, condition string) {
 	defer cancel()
 	for condition == onceHealthy || condition == onceCompleted {
 		one, err := c.api.ContainerInspect(ctx, id)
-		if err != nil || !one.State.Running || condition == onceHealthy && !stateOf(one).Unhealthy && !one.State.Restarting {
+		if err != nil || !one.State.Running {
+			return
+		}
+		if condition == onceHealthy && !stateOf(one).Unhealthy && !one.State.Restarting {
 			return
 		}
 		if wait.Sleep(ctx, dependencyPoll) != nil {
@@ -126,11 +143,14 @@ func (c *Client) awaitCondition(ctx context.Context, id, condition string) {
 	}
 }
 
-// inOrder calls act for the elements side by side, each after those that it follows, and after await of these, which
-// may be nil. A circle is broken where it closes.
+// inOrder calls act for all elements concurrently, but for each element a only after act has returned for every b for
+// which follows(a, b) is true, and after await(a, b) has returned. await may be nil. A dependency that would close a
+// cycle is ignored. The errors are in the order of list.
 func inOrder[T any](list []T, follows func(a, b T) bool, await func(a, b T), act func(T) error) []error {
-	errs, done := make([]error, len(list)), make([]chan struct{}, len(list))
-	isVisited, free := make([]bool, len(list)), make(chan struct{}, containersAtOnce)
+	errs := make([]error, len(list))
+	done := make([]chan struct{}, len(list))
+	isVisited := make([]bool, len(list))
+	free := make(chan struct{}, containersAtOnce)
 	var (
 		wg    sync.WaitGroup
 		visit func(i int)
@@ -143,7 +163,8 @@ func inOrder[T any](list []T, follows func(a, b T) bool, await func(a, b T), act
 		var before []int
 		for k := range list {
 			if follows(list[i], list[k]) {
-				if visit(k); done[k] != nil {
+				visit(k)
+				if done[k] != nil {
 					before = append(before, k)
 				}
 			}
@@ -152,7 +173,8 @@ func inOrder[T any](list []T, follows func(a, b T) bool, await func(a, b T), act
 		wg.Go(func() {
 			defer close(done[i])
 			for _, k := range before {
-				if <-done[k]; await != nil {
+				<-done[k]
+				if await != nil {
 					await(list[i], list[k])
 				}
 			}
@@ -168,7 +190,8 @@ func inOrder[T any](list []T, follows func(a, b T) bool, await func(a, b T), act
 	return errs
 }
 
-// ContainerStates returns how containers outside the swarm stand, by their names.
+// ContainerStates returns the run and health state of standalone containers, keyed by name. It omits containers that do
+// not exist.
 func (c *Client) ContainerStates(ctx context.Context, names []string) (map[string]state.ContainerState, error) {
 	list, names, err := c.inspectEach(ctx, names)
 	states := map[string]state.ContainerState{}
@@ -180,7 +203,8 @@ func (c *Client) ContainerStates(ctx context.Context, names []string) (map[strin
 	return states, err
 }
 
-// hasEndedWell reports whether a container's last run ended with status 0. Once it runs again, only the events have that.
+// hasEndedWell reports whether the previous run of a restarting or restarted container exited with status 0. Once the
+// container runs again, only Docker's events record that status.
 func (c *Client) hasEndedWell(ctx context.Context, one container.InspectResponse) bool {
 	if one.State.Restarting {
 		return one.State.ExitCode == 0
@@ -199,7 +223,8 @@ func (c *Client) hasEndedWell(ctx context.Context, one container.InspectResponse
 
 func stateOf(one container.InspectResponse) state.ContainerState {
 	s, policy := one.State, one.HostConfig.RestartPolicy
-	ended := fmt.Sprintf("it ends with status %d; to see why: docker logs %s", s.ExitCode, strings.TrimPrefix(one.Name, "/"))
+	ended := fmt.Sprintf("it ends with status %d; to see why: docker logs %s",
+		s.ExitCode, strings.TrimPrefix(one.Name, "/"))
 	switch {
 	case s.Restarting:
 		return state.ContainerState{Restarts: true, Problem: ended}
@@ -210,5 +235,6 @@ func stateOf(one container.InspectResponse) state.ContainerState {
 	case s.Error != "" || s.Status == container.StateCreated:
 		return state.ContainerState{Problem: cmp.Or(s.Error, "it was not started")}
 	}
-	return state.ContainerState{Completed: s.ExitCode == 0 && (policy.IsNone() || policy.IsOnFailure()), Problem: ended}
+	mayComplete := policy.IsNone() || policy.IsOnFailure()
+	return state.ContainerState{Completed: s.ExitCode == 0 && mayComplete, Problem: ended}
 }

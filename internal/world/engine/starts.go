@@ -14,10 +14,12 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// stopStatuses are the exit statuses of a container that has ended well, by a signal to stop, or with its host.
+// stopStatuses are the exit statuses of a container that has finished successfully, was stopped by a signal, or went
+// down with its host.
 var stopStatuses = []int{0, 130, 137, 143, 255}
 
-// ServiceStarts returns the starts of a service's replicas on a node, by slot. A removed service has none.
+// ServiceStarts returns, by slot, the start attempts and uptime of a service's replicas on one node. It returns nil if
+// the service does not exist.
 func (c *Client) ServiceStarts(ctx context.Context, name, nodeID string) (map[int]state.Starts, error) {
 	const what = "list a service's starts"
 	s, err := c.service(ctx, what, name)
@@ -35,8 +37,8 @@ func (c *Client) ServiceStarts(ctx context.Context, name, nodeID string) (map[in
 	return swarmobjects.StartsOn(&s, tasks, nodeID, now), err
 }
 
-// ContainerStarts is ServiceStarts for a container outside the swarm, which has slot 0. A container that was removed
-// or stopped on purpose has none.
+// ContainerStarts returns the start attempts and uptime of a standalone container under the key 0, in the same form as
+// ServiceStarts. It returns nil for a container that was removed or deliberately stopped.
 func (c *Client) ContainerStarts(ctx context.Context, name string) (map[int]state.Starts, error) {
 	found, _, err := c.inspectEach(ctx, []string{name})
 	if err != nil || len(found) == 0 {
@@ -59,12 +61,14 @@ func containerStarts(one container.InspectResponse, now time.Time) (_ state.Star
 	}
 	starts := state.Starts{Attempt: fmt.Sprint(one.ID, "/", one.RestartCount), HasFailedBefore: one.RestartCount > 0}
 	if startedAt, err := time.Parse(time.RFC3339Nano, s.StartedAt); err == nil && !s.Restarting {
-		starts.IsRunning, starts.Uptime = true, now.Sub(startedAt)
+		starts.IsRunning = true
+		starts.Uptime = now.Sub(startedAt)
 	}
 	return starts, true
 }
 
-// hostTime returns the time of the engine's host, by which it dates tasks and containers.
+// hostTime returns the current time of the Docker daemon's host, which is the clock behind the timestamps of its tasks
+// and containers.
 func (c *Client) hostTime(ctx context.Context) (time.Time, error) {
 	text, err := c.SystemTime(ctx)
 	if err != nil {

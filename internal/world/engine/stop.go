@@ -8,13 +8,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// stop takes the tasks of a service away for good, and reports whether that is a change. One that waits for a restore
-// gets none at its end.
+// stop changes a service's spec so that the service permanently has no tasks, and reports whether that is a change. A
+// service that is waiting for a restore also gets no tasks when the restore ends.
 func stop(spec *swarm.ServiceSpec) bool {
 	if m := spec.Mode.Replicated; m != nil {
 		scale, waits := spec.Labels[state.ScaleLabel]
-		hasTasks := !resting(spec) || waits && scale != state.ScaleValue(0)
-		if m.Replicas = new(uint64); waits {
+		getsTasksAfterRestore := waits && scale != state.ScaleValue(0)
+		hasTasks := !resting(spec) || getsTasksAfterRestore
+		m.Replicas = new(uint64)
+		if waits {
 			spec.Labels[state.ScaleLabel] = state.ScaleValue(0)
 		}
 		return hasTasks
@@ -29,8 +31,8 @@ func stop(spec *swarm.ServiceSpec) bool {
 	return true
 }
 
-// keepWaiting keeps the tasks away from a service that gets another spec while it waits for a restore. The end of that
-// restore gives it the scale of the new spec.
+// keepWaiting makes the new spec of a service keep it stopped, if the service's current spec, now, is waiting for a
+// restore. When that restore ends, the service gets the scale of the new spec.
 func keepWaiting(spec, now *swarm.ServiceSpec) error {
 	restore := now.Labels[state.ScaleWaitsLabel]
 	if restore == "" {

@@ -19,10 +19,10 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// Storage lists the engine's volumes, containers and images. Its Paths are left to the caller.
+// Storage lists the Docker daemon's volumes, containers and images. The caller has to fill in the result's Paths.
 func (c *Client) Storage(ctx context.Context) (state.Storage, error) {
 	var s state.Storage
-	// Containers come first, so that the volumes and the image of a new one are listed too.
+	// Containers are listed first, so that the volumes and the image of a new container are listed too.
 	containers, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
 		return s, err
@@ -51,7 +51,8 @@ func (c *Client) Storage(ctx context.Context) (state.Storage, error) {
 		}
 		one := localContainer(o, isTemporary)
 		for i, m := range one.Mounts {
-			isMounted[m.Source], one.Mounts[i].Device = true, devices[m.Source]
+			isMounted[m.Source] = true
+			one.Mounts[i].Device = devices[m.Source]
 		}
 		s.Containers = append(s.Containers, one)
 	}
@@ -59,7 +60,10 @@ func (c *Client) Storage(ctx context.Context) (state.Storage, error) {
 		return s, err
 	}
 	for _, v := range volumes.Volumes {
-		if v != nil && v.ClusterVolume == nil && (isMounted[v.Name] || !anonymous.MatchString(v.Name)) {
+		if v == nil || v.ClusterVolume != nil {
+			continue
+		}
+		if isMounted[v.Name] || !anonymous.MatchString(v.Name) {
 			s.Volumes = append(s.Volumes, localVolume(v))
 		}
 	}
@@ -70,39 +74,52 @@ func (c *Client) Storage(ctx context.Context) (state.Storage, error) {
 	return s, nil
 }
 
-// references leaves out the "<none>" that older engines list.
+// references returns a list of image tags or digests, sorted and without the "<none>" placeholders that older Docker
+// versions list.
 func references(list []string) []string {
-	return slices.Sorted(slices.Values(slices.DeleteFunc(list, func(r string) bool { return strings.HasPrefix(r, "<none>") })))
+	isPlaceholder := func(r string) bool { return strings.HasPrefix(r, "<none>") }
+	return slices.Sorted(slices.Values(slices.DeleteFunc(list, isPlaceholder)))
 }
 
-// networkDrivers are in the names of plugins that keep a volume on a server, whatever scope they report.
+// networkDrivers are words in the names of volume plugins that store their data on a server, whatever scope they
+// report.
 var networkDrivers = []string{"rclone", "sshfs", "gluster", "ceph", "nfs", "cifs", "s3fs", "juicefs", "seaweedfs"}
 
 func localVolume(v *volume.Volume) state.LocalVolume {
-	out := state.LocalVolume{Name: v.Name, Driver: v.Driver, Mountpoint: v.Mountpoint, Excluded: state.OptsOut(v.Labels), MayShrink: v.Labels[state.MayShrinkLabel]}
+	out := state.LocalVolume{
+		Name: v.Name, Driver: v.Driver, Mountpoint: v.Mountpoint,
+		Excluded: state.OptsOut(v.Labels), MayShrink: v.Labels[state.MayShrinkLabel],
+	}
 	if v.Driver == "local" {
-		out.Type, out.Device, out.Shared = v.Options["type"], state.BindDevice(v.Options), swarmobjects.DriverOnServer(v.Driver, v.Options)
+		out.Type = v.Options["type"]
+		out.Device = state.BindDevice(v.Options)
+		out.Shared = swarmobjects.DriverOnServer(v.Driver, v.Options)
 		return out
 	}
-	// Where that is in doubt each node's is read: a copy too many costs less than one too few.
-	out.Shared = v.Scope == "global" || slices.ContainsFunc(networkDrivers, func(name string) bool { return strings.Contains(v.Driver, name) })
+	// If it is unclear whether a volume is shared, it is read on every node: a redundant copy costs less than a missing one.
+	isInDriverName := func(name string) bool { return strings.Contains(v.Driver, name) }
+	out.Shared = v.Scope == "global" || slices.ContainsFunc(networkDrivers, isInDriverName)
 	return out
 }
 
-// healthStatus matches the status of a container with a health check. Before API 1.52 a listing has no field for that.
+// healthStatus matches the status text of a container that has a health check. Before API 1.52, the container list has
+// no field for that.
 var healthStatus = regexp.MustCompile(`\((healthy|unhealthy|health: starting)\)$`)
 
-// stoppedStatus matches a container that has ended well, by a signal to stop, or with its host.
+// stoppedStatus matches the status text of a container that has finished successfully, was stopped by a signal, or went
+// down with its host.
 var stoppedStatus = regexp.MustCompile(`^Exited \((0|130|137|143|255)\)`)
 
-// isTemporary returns LocalContainer.Temporary. A listing does not show which containers are removed when they end.
+// isTemporary reports whether a standalone container is short-lived: a Compose one-off, a container that is removed
+// when it exits, or the stopped leftover of a restore. It may have to inspect the container, because the container list
+// does not show AutoRemove.
 func (c *Client) isTemporary(ctx context.Context, s container.Summary) (bool, error) {
 	switch {
 	case s.Labels[labelServiceName] != "":
 		return false, nil
 	case s.Labels[composeOneOff] == "True" || s.State == container.StateRemoving:
 		return true, nil
-	case state.IsLeftByRestore(nameOf(s)): // unless somebody has put it to use
+	case state.IsLeftByRestore(nameOf(s)): // A leftover is temporary unless somebody has started it again.
 		return s.State != container.StateRunning, nil
 	case s.Labels[composeService] != "" || s.State == container.StateExited:
 		return false, nil
@@ -116,7 +133,8 @@ func (c *Client) isTemporary(ctx context.Context, s container.Summary) (bool, er
 	})
 }
 
-// projectPaths returns the paths in a label of Compose. Relative ones begin at dir.
+// projectPaths returns the paths in the comma-separated value of a Compose label, resolving relative ones against dir.
+// It returns nil if dir is not absolute.
 func projectPaths(dir, label string) (paths []string) {
 	if !path.IsAbs(dir) {
 		return nil
@@ -132,16 +150,28 @@ func projectPaths(dir, label string) (paths []string) {
 }
 
 func localContainer(s container.Summary, isTemporary bool) state.LocalContainer {
-	c := state.LocalContainer{ID: s.ID, Name: nameOf(s), Service: s.Labels[labelServiceName], Excluded: state.OptsOut(s.Labels), Image: s.Image, ImageID: s.ImageID,
-		MayShrink: s.Labels[state.MayShrinkLabel],
-		Running:   s.State == container.StateRunning || s.State == container.StatePaused,
-		Stack:     s.Labels[state.StackLabel], Project: s.Labels[state.ProjectLabel], HealthCheck: healthStatus.MatchString(s.Status)}
+	c := state.LocalContainer{
+		ID:          s.ID,
+		Name:        nameOf(s),
+		Service:     s.Labels[labelServiceName],
+		Excluded:    state.OptsOut(s.Labels),
+		Image:       s.Image,
+		ImageID:     s.ImageID,
+		MayShrink:   s.Labels[state.MayShrinkLabel],
+		Running:     s.State == container.StateRunning || s.State == container.StatePaused,
+		Stack:       s.Labels[state.StackLabel],
+		Project:     s.Labels[state.ProjectLabel],
+		HealthCheck: healthStatus.MatchString(s.Status),
+	}
 	if c.Service != "" && s.Created > 0 {
 		c.CreatedAt = time.Unix(s.Created, 0).UTC()
 	}
 	if c.Service == "" {
-		c.Origin, c.Temporary, c.Restarting = originOf(s.ID, s.Created, s.Labels), isTemporary, s.State == container.StateRestarting
-		c.Unhealthy, c.GuestOf = c.HealthCheck && !strings.HasSuffix(s.Status, "(healthy)"), container.NetworkMode(s.HostConfig.NetworkMode).ConnectedContainer()
+		c.Origin = originOf(s.ID, s.Created, s.Labels)
+		c.Temporary = isTemporary
+		c.Restarting = s.State == container.StateRestarting
+		c.Unhealthy = c.HealthCheck && !strings.HasSuffix(s.Status, "(healthy)")
+		c.GuestOf = container.NetworkMode(s.HostConfig.NetworkMode).ConnectedContainer()
 		c.IsStarting = youngStatus.MatchString(s.Status)
 		c.Crashed = s.State == container.StateExited && !stoppedStatus.MatchString(s.Status)
 		for _, p := range s.Ports {
@@ -151,21 +181,29 @@ func localContainer(s container.Summary, isTemporary bool) state.LocalContainer 
 		}
 		c.ProjectDirectory = s.Labels[composeDirectory]
 		c.ComposeFiles = projectPaths(c.ProjectDirectory, s.Labels[composeFiles])
-		c.ProjectFiles = slices.Concat(c.ComposeFiles, projectPaths(c.ProjectDirectory, cmp.Or(s.Labels[composeEnvFiles], ".env")))
+		envFiles := projectPaths(c.ProjectDirectory, cmp.Or(s.Labels[composeEnvFiles], ".env"))
+		c.ProjectFiles = slices.Concat(c.ComposeFiles, envFiles)
 	}
+	isRunningTask := c.Service != "" && c.Running
 	for _, m := range s.Mounts {
 		switch {
-		case m.Type == mount.TypeVolume && anonymous.MatchString(m.Name) && (c.IsStandalone() || c.Service != "" && c.Running):
-			c.Mounts = append(c.Mounts, state.DataMount{Type: state.MountVolume, Source: m.Name, ReadOnly: !m.RW, AnonymousAt: m.Destination})
-		case m.Type == mount.TypeVolume && m.Name != "" && !anonymous.MatchString(m.Name):
+		case m.Type == mount.TypeVolume && anonymous.MatchString(m.Name):
+			if c.IsStandalone() || isRunningTask {
+				c.Mounts = append(c.Mounts, state.DataMount{
+					Type: state.MountVolume, Source: m.Name, ReadOnly: !m.RW, AnonymousAt: m.Destination,
+				})
+			}
+		case m.Type == mount.TypeVolume && m.Name != "":
 			c.Mounts = append(c.Mounts, state.DataMount{Type: state.MountVolume, Source: m.Name, ReadOnly: !m.RW})
 		case m.Type == mount.TypeBind:
-			c.Mounts = append(c.Mounts, state.DataMount{Type: state.MountBind, Source: path.Clean(m.Source), ReadOnly: !m.RW})
+			c.Mounts = append(c.Mounts, state.DataMount{
+				Type: state.MountBind, Source: path.Clean(m.Source), ReadOnly: !m.RW,
+			})
 		}
 	}
 	slices.SortFunc(c.Mounts, func(a, b state.DataMount) int { return cmp.Compare(a.Source, b.Source) })
 	return c
 }
 
-// youngStatus matches the status of a container that has been up for less than five seconds.
+// youngStatus matches the status text of a container that has been up for less than five seconds.
 var youngStatus = regexp.MustCompile(`^Up (Less than a second|[1-4] seconds?)\b`)

@@ -13,8 +13,8 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// addSubpaths completes the mounts of the containers outside the swarm that share a volume with another application.
-// A listing does not show subpaths.
+// addSubpaths fills in the Subpath of the volume mounts of those standalone containers that share a volume with another
+// application. It inspects them, because Docker's container list does not show subpaths.
 func (c *Client) addSubpaths(ctx context.Context, list []state.LocalContainer) error {
 	users := map[string][]string{}
 	for _, o := range list {
@@ -27,7 +27,7 @@ func (c *Client) addSubpaths(ctx context.Context, list []state.LocalContainer) e
 		if o.Service != "" || !slices.ContainsFunc(o.Mounts, isShared) {
 			continue
 		}
-		found, err := callWith(ctx, c, "inspect container", func(ctx context.Context, id string) (*container.HostConfig, error) {
+		inspectHostConfig := func(ctx context.Context, id string) (*container.HostConfig, error) {
 			inspected, err := c.api.ContainerInspect(ctx, id)
 			if errdefs.IsNotFound(err) {
 				return nil, nil
@@ -35,7 +35,8 @@ func (c *Client) addSubpaths(ctx context.Context, list []state.LocalContainer) e
 				return nil, err
 			}
 			return inspected.HostConfig, nil
-		}, o.ID)
+		}
+		found, err := callWith(ctx, c, "inspect container", inspectHostConfig, o.ID)
 		if err != nil {
 			return err
 		}

@@ -21,31 +21,33 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// TrialVolume is where the container of a Trial has its files.
+// TrialVolume is the directory in which the container of a Trial receives its files.
 const TrialVolume = "/requeen-drill"
 
-// holdsTrial is the value of state.HolderLabel on the container of a Trial.
+// holdsTrial is the value of state.HolderLabel on the container that runs a Trial.
 const holdsTrial = "a drill"
 
-// trialScript lives as long as its standard input does, so that no container outlives requeen. A line starts the
-// command. $0 and the exit status follow its output: an engine drops what a slow reader has not taken when a
-// container ends, and nothing else would show that.
+// trialScript is the entrypoint of a Trial's container. It exits when its standard input is closed, so that no
+// container outlives requeen, and it starts the command after reading one line. It appends $0 and the exit status to
+// the command's output, because Docker drops the output that a slow reader has not consumed when a container exits, and
+// nothing else would reveal that loss.
 const trialScript = `read -r _ || exit; { "$@"; printf '%s%03d' "$0" $?; } </dev/null & read -r _`
 
-// ErrNoShell is the error of a Trial whose image has no sh.
+// ErrNoShell is returned by RunTrial if the image has no sh.
 var ErrNoShell = errors.New("its image has no shell")
 
-// Trial is a command that runs on a copy of files, in a container without a network and without any of the
-// host's files.
+// Trial is a command that runs on a copy of some files, in a temporary container without a network and without access
+// to the host's files. Drills use it to start a database from a backup.
 type Trial struct {
 	Image          string
-	User           string // UID:GID
+	User           string // User has the form UID:GID.
 	Command        []string
-	Files          io.Reader // a tar archive, which is unpacked in TrialVolume
+	Files          io.Reader // Files is a tar archive, which is unpacked in TrialVolume.
 	Stdout, Stderr io.Writer
 }
 
-// RunTrial returns the command's exit status, after all of its output. Its container is gone then, with the files.
+// RunTrial runs a Trial in a new container, and returns the command's exit status after all its output has been
+// written. By then the container and its files have been removed.
 func (c *Client) RunTrial(ctx context.Context, t Trial) (int, error) {
 	status, err := call(ctx, c, "start a database from a backup", func(ctx context.Context) (_ int, err error) {
 		c.removeUnstartedTrials(ctx)
@@ -64,17 +66,28 @@ func (c *Client) RunTrial(ctx context.Context, t Trial) (int, error) {
 }
 
 func (c *Client) runTrial(ctx context.Context, name string, t Trial) (int, error) {
-	config := &container.Config{Image: t.Image, Entrypoint: append([]string{"sh", "-c", trialScript, name}, t.Command...), User: t.User, WorkingDir: "/",
-		OpenStdin: true, StdinOnce: true, AttachStdin: true, AttachStdout: true, AttachStderr: true, StopSignal: "SIGKILL",
-		Labels: map[string]string{state.HolderLabel: holdsTrial, state.BackupLabel: "false"}, Healthcheck: &container.HealthConfig{Test: []string{"NONE"}}}
-	host := &container.HostConfig{AutoRemove: true, NetworkMode: "none", SecurityOpt: []string{"no-new-privileges"}, OomScoreAdj: 900,
-		Mounts: []mount.Mount{{Type: mount.TypeVolume, Target: TrialVolume}}, LogConfig: container.LogConfig{Type: "none"}}
-	creation, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute) // an interrupted one would go on unseen
+	config := &container.Config{
+		Image:      t.Image,
+		Entrypoint: append([]string{"sh", "-c", trialScript, name}, t.Command...),
+		User:       t.User, WorkingDir: "/",
+		OpenStdin: true, StdinOnce: true, AttachStdin: true, AttachStdout: true, AttachStderr: true,
+		StopSignal:  "SIGKILL",
+		Labels:      map[string]string{state.HolderLabel: holdsTrial, state.BackupLabel: "false"},
+		Healthcheck: &container.HealthConfig{Test: []string{"NONE"}},
+	}
+	host := &container.HostConfig{
+		AutoRemove: true, NetworkMode: "none", SecurityOpt: []string{"no-new-privileges"}, OomScoreAdj: 900,
+		Mounts:    []mount.Mount{{Type: mount.TypeVolume, Target: TrialVolume}},
+		LogConfig: container.LogConfig{Type: "none"},
+	}
+	// The creation can't be cancelled, because Docker would finish it unnoticed and leave the container behind.
+	creation, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 	defer cancel()
 	if _, err := c.api.ContainerCreate(creation, config, host, nil, nil, name); err != nil {
 		return 0, err
 	}
-	attached, err := c.api.ContainerAttach(ctx, name, container.AttachOptions{Stream: true, Stdin: true, Stdout: true, Stderr: true})
+	attachOptions := container.AttachOptions{Stream: true, Stdin: true, Stdout: true, Stderr: true}
+	attached, err := c.api.ContainerAttach(ctx, name, attachOptions)
 	if err != nil {
 		return 0, err
 	}
@@ -100,8 +113,8 @@ func (c *Client) runTrial(ctx context.Context, name string, t Trial) (int, error
 	return strconv.Atoi(out.status)
 }
 
-// passwdOf returns an archive with an /etc/passwd that has a user. A service may run as one that its image does
-// not know, and PostgreSQL's programs ask for its name.
+// passwdOf returns a tar archive with an /etc/passwd that has an entry for user (UID:GID). A service may run as a user
+// that its image does not define, and PostgreSQL's programs look up that user's name.
 func passwdOf(user string) io.Reader {
 	var archive bytes.Buffer
 	text := fmt.Sprintf("root:x:0:0::/:/bin/sh\nrequeen:x:%s::/:/bin/sh\n", user)
@@ -112,10 +125,11 @@ func passwdOf(user string) io.Reader {
 	return &archive
 }
 
-// removeUnstartedTrials removes the containers of runs that were killed between creating and starting one.
+// removeUnstartedTrials removes Trial containers that are over an hour old and were never started, which happens if
+// requeen is killed between creating and starting one.
 func (c *Client) removeUnstartedTrials(ctx context.Context) {
-	list, _ := c.api.ContainerList(ctx, container.ListOptions{All: true,
-		Filters: filters.NewArgs(filters.Arg("label", state.HolderLabel+"="+holdsTrial), filters.Arg("status", "created"))})
+	unstarted := filters.NewArgs(filters.Arg("label", state.HolderLabel+"="+holdsTrial), filters.Arg("status", "created"))
+	list, _ := c.api.ContainerList(ctx, container.ListOptions{All: true, Filters: unstarted})
 	for _, s := range list {
 		if time.Since(time.Unix(s.Created, 0)) > time.Hour {
 			_ = c.removeHolder(ctx, s.ID)
@@ -123,16 +137,18 @@ func (c *Client) removeUnstartedTrials(ctx context.Context) {
 	}
 }
 
-// trialOutput passes on the output of trialScript, without the mark and the status at its end.
+// trialOutput is a writer that forwards a command's output, and strips the end marker and the three-digit exit status
+// that trialScript or streamedScript appends.
 type trialOutput struct {
 	to     io.Writer
 	mark   string
 	ended  func()
-	held   []byte // may be the end
-	status string // "" before the end
+	held   []byte // held buffers the last bytes, which may turn out to be the marker and the status.
+	status string // status is the exit status, or "" until the marker has been seen.
 }
 
-// Write takes all of p.
+// Write forwards p, except for the last bytes, which may be the end marker. It always consumes all of p unless
+// forwarding fails.
 func (o *trialOutput) Write(p []byte) (int, error) {
 	o.held = append(o.held, p...)
 	free := len(o.held) - len(o.mark) - len("000")

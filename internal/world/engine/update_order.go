@@ -18,16 +18,19 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// Two tasks must never write to the same files because of an update by requeen. Swarm takes the order of an update from
-// the new spec, so such an update is sent with stop-first, and a label in the same spec records the owner's settings.
-// restoreUpdateConfig puts those back once the tasks are replaced, in the same run or in a later one.
+// An update by requeen must never let two tasks write to the same files. Swarm takes an update's order from the new spec,
+// so such an update is sent with the order stop-first, and a label in the same spec records the user's own settings.
+// restoreUpdateConfig puts those settings back once the tasks are replaced, in the same run or in a later one.
 
-// updaterDelay is the time that Swarm gets to report that an update has begun.
+// updaterDelay is how long to wait for Swarm to report that a service update has begun.
 const updaterDelay = time.Second
 
-// sendService sends a service its next spec. Every update that may replace tasks goes through here. text is next
-// in JSON, with the fields that the vendor's types lack. With an empty login the service keeps its registry login.
-func (c *Client) sendService(ctx context.Context, what string, current swarm.Service, next swarm.ServiceSpec, text []byte, login string) error {
+// sendService updates a service to the spec next, forcing the order stop-first if two tasks could otherwise write to
+// the same data. Every update that may replace tasks must use it. text is next as JSON, including the fields that the
+// Docker client's types lack. If login is "", the service keeps its registry login.
+func (c *Client) sendService(
+	ctx context.Context, what string, current swarm.Service, next swarm.ServiceSpec, text []byte, login string,
+) error {
 	safe, err := c.withSafeOrder(ctx, current, next)
 	if err != nil {
 		return err
@@ -42,52 +45,75 @@ func (c *Client) sendService(ctx context.Context, what string, current swarm.Ser
 	})
 }
 
-// withSafeOrder returns the spec to send in place of next.
-func (c *Client) withSafeOrder(ctx context.Context, current swarm.Service, next swarm.ServiceSpec) (swarm.ServiceSpec, error) {
+// withSafeOrder returns the spec next, changed to the update order stop-first if an old and a new task could otherwise
+// write to the same data. During an update it first waits until no new task is waiting for an old one to stop.
+func (c *Client) withSafeOrder(
+	ctx context.Context, current swarm.Service, next swarm.ServiceSpec,
+) (swarm.ServiceSpec, error) {
 	a := applicationOf(current, nil)
 	safe, needsOverride := swarmobjects.WithStopFirst(next, current.Spec.RollbackConfig)
-	hasData := applications.HasWritableMounts(a) || applications.HasWritableMounts(applicationOf(swarm.Service{Spec: next}, nil))
+	hasData := applications.HasWritableMounts(a) ||
+		applications.HasWritableMounts(applicationOf(swarm.Service{Spec: next}, nil))
 	mayOverlap := needsOverride || a.IsUpdating()
-	if !hasData || !mayOverlap || a.IsJob() || resting(&next) {
+	if !hasData || !mayOverlap {
+		return next, nil
+	}
+	if a.IsJob() || resting(&next) {
 		return next, nil
 	}
 	for {
 		tasks, err := c.tasks(ctx, "list the tasks of a service", filters.Arg("service", current.ID))
-		if err != nil || !mayReplaceTasks(&current.Spec, &next, tasks) && !isOverridden(&current.Spec) {
+		if err != nil {
 			return next, err
+		}
+		if !mayReplaceTasks(&current.Spec, &next, tasks) && !isOverridden(&current.Spec) {
+			return next, nil
 		}
 		if !a.IsUpdating() || !awaitsPredecessor(tasks) {
 			return safe, nil
 		}
 		if wait.Sleep(ctx, 200*time.Millisecond) != nil {
-			return next, &Error{Call: "update service " + next.Name, Kind: ErrUpdating, Cause: fmt.Errorf("an old task of %s is still stopping", next.Name)}
+			return next, &Error{
+				Call:  "update service " + next.Name,
+				Kind:  ErrUpdating,
+				Cause: fmt.Errorf("an old task of %s is still stopping", next.Name),
+			}
 		}
 	}
 }
 
-// mayReplaceTasks reports whether Swarm may replace any task when a service gets the next spec.
+// mayReplaceTasks reports whether Swarm may replace any of the tasks when a service's spec changes from current to
+// next.
 func mayReplaceTasks(current, next *swarm.ServiceSpec, tasks []swarm.Task) bool {
-	addsConstraint := slices.ContainsFunc(placedBy(next), func(c string) bool { return !slices.Contains(placedBy(current), c) })
+	addsConstraint := slices.ContainsFunc(placedBy(next), func(c string) bool {
+		return !slices.Contains(placedBy(current), c)
+	})
 	changesPorts := !reflect.DeepEqual(current.EndpointSpec, next.EndpointSpec)
 	return slices.ContainsFunc(tasks, func(t swarm.Task) bool {
-		isWanted := t.DesiredState == swarm.TaskStateRunning || t.DesiredState == swarm.TaskStateReady
-		return isWanted && (addsConstraint || changesPorts || !swarmobjects.SameButPlacement(t.Spec, next.TaskTemplate))
+		if isWanted := t.DesiredState == swarm.TaskStateRunning || t.DesiredState == swarm.TaskStateReady; !isWanted {
+			return false
+		}
+		return addsConstraint || changesPorts || !swarmobjects.SameButPlacement(t.Spec, next.TaskTemplate)
 	})
 }
 
-// awaitsPredecessor reports whether a new task waits for an old one to stop. A further update would replace the waiting
-// task, and start its own without regard to the old one, whatever the order.
+// awaitsPredecessor reports whether a new task is waiting for the old task of the same replica to stop. Another update
+// would replace the waiting task, and start its own task without waiting for the old one, whatever the update order.
 func awaitsPredecessor(tasks []swarm.Task) bool {
 	return slices.ContainsFunc(tasks, func(waiting swarm.Task) bool {
 		return waiting.DesiredState == swarm.TaskStateReady && slices.ContainsFunc(tasks, func(old swarm.Task) bool {
 			isSameReplica := old.Slot == waiting.Slot && (old.Slot > 0 || old.NodeID == waiting.NodeID)
-			return isSameReplica && old.DesiredState == swarm.TaskStateShutdown && !over[old.Status.State] && !neverBegins(old)
+			if !isSameReplica || old.DesiredState != swarm.TaskStateShutdown {
+				return false
+			}
+			return !over[old.Status.State] && !neverBegins(old)
 		})
 	})
 }
 
-// restoreUpdateConfig gives a service its own update settings back. It does nothing while Swarm still has tasks to
-// replace, since Swarm would continue with those settings.
+// restoreUpdateConfig gives a service the user's update settings back after requeen has overridden them with
+// stop-first. It does nothing while Swarm still has tasks to replace, because Swarm would use the restored settings for
+// those tasks.
 func (c *Client) restoreUpdateConfig(ctx context.Context, name string) error {
 	const what = "restore the update settings of a service"
 	return twice(func() error {
@@ -96,7 +122,7 @@ func (c *Client) restoreUpdateConfig(ctx context.Context, name string) error {
 		if err != nil || !isOverridden(&s.Spec) {
 			return err
 		}
-		if s.UpdateStatus == nil { // an update that begins meanwhile changes the version, and the write fails
+		if s.UpdateStatus == nil { // If an update begins during the wait, the version changes and the write fails.
 			if err := wait.Sleep(ctx, updaterDelay); err != nil {
 				return err
 			}
@@ -106,7 +132,8 @@ func (c *Client) restoreUpdateConfig(ctx context.Context, name string) error {
 		if err != nil || isAboutToBegin || !applicationOf(s, tasks).HasSettled() {
 			return err
 		}
-		return write(ctx, c, what, "/services/"+s.ID+"/update", s.Version, url.Values{}, found.spec, swarmobjects.WithOwnUpdateConfig(s.Spec))
+		restored := swarmobjects.WithOwnUpdateConfig(s.Spec)
+		return write(ctx, c, what, "/services/"+s.ID+"/update", s.Version, url.Values{}, found.spec, restored)
 	})
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/docker/docker/api/types/mount"
 )
 
-// inheritedBinds returns the recorded mounts that a container has only through --volumes-from, as values of --volume.
+// inheritedBinds returns the mounts that a container has only through --volumes-from, formatted as values of --volume.
 func inheritedBinds(h *container.HostConfig, mounted []container.MountPoint) (binds []string) {
 	if len(h.VolumesFrom) == 0 {
 		return nil
@@ -46,8 +46,9 @@ func hasOwnMount(h *container.HostConfig, target string) bool {
 	return isTmpfs || slices.ContainsFunc(h.Binds, isBind) || slices.ContainsFunc(h.Mounts, isMount)
 }
 
-// replaceGoneOwners mounts the recorded volumes directly if a container of --volumes-from no longer exists. The engine
-// does not record which of several containers a mount came from, so all inherited mounts are added.
+// replaceGoneOwners changes a create request to mount the inherited volumes directly if a container in its
+// --volumes-from no longer exists. Docker does not record which of several containers a mount came from, so all
+// inherited mounts are added.
 func (c *Client) replaceGoneOwners(ctx context.Context, asked creation) error {
 	var existing []string
 	for _, from := range asked.host.VolumesFrom {
@@ -59,7 +60,8 @@ func (c *Client) replaceGoneOwners(ctx context.Context, asked creation) error {
 		}
 	}
 	if len(existing) < len(asked.host.VolumesFrom) {
-		asked.host.VolumesFrom, asked.host.Binds = existing, append(asked.host.Binds, asked.inherited...)
+		asked.host.VolumesFrom = existing
+		asked.host.Binds = append(asked.host.Binds, asked.inherited...)
 	}
 	return nil
 }

@@ -13,16 +13,23 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// Workloads returns the services and containers of a live swarm or of a backup. The containers' keys are state.ContainerID.
+// Workloads returns the network names, environment and arguments of the services and standalone containers in a live
+// swarm or a backup. containers is keyed by state.ContainerID.
 func Workloads(objects *swarmobjects.Objects, containers map[string]Definition) (all []applications.Workload) {
 	for _, s := range objects.Services {
-		w := applications.Workload{Application: cmp.Or(s.Spec.Labels[state.StackLabel], s.Spec.Name), Names: map[string][]string{}}
+		w := applications.Workload{
+			Application: cmp.Or(s.Spec.Labels[state.StackLabel], s.Spec.Name),
+			Names:       map[string][]string{},
+		}
 		if c := s.Spec.TaskTemplate.ContainerSpec; c != nil {
 			w.Env, w.Args = c.Env, slices.Concat(c.Command, c.Args)
 		}
-		for _, at := range slices.Concat(s.Spec.TaskTemplate.Networks, s.Spec.Networks) { //nolint:staticcheck // older services have them there
+		//nolint:staticcheck // older services have their networks in Spec.Networks
+		networks := slices.Concat(s.Spec.TaskTemplate.Networks, s.Spec.Networks)
+		for _, at := range networks {
 			if objects.Predefined[at.Target] == "" {
-				w.Names[cmp.Or(objects.NetworkName(at.Target), at.Target)] = append([]string{s.Spec.Name}, at.Aliases...)
+				networkName := cmp.Or(objects.NetworkName(at.Target), at.Target)
+				w.Names[networkName] = append([]string{s.Spec.Name}, at.Aliases...)
 			}
 		}
 		all = append(all, w)
@@ -33,10 +40,14 @@ func Workloads(objects *swarmobjects.Objects, containers map[string]Definition) 
 			continue
 		}
 		name, node := state.SplitContainerID(id)
-		w := applications.Workload{Application: cmp.Or(c.Config.Labels[state.ProjectLabel], name), Names: map[string][]string{},
-			Env: c.Config.Env, Args: slices.Concat(c.Config.Entrypoint, c.Config.Cmd)}
+		w := applications.Workload{
+			Application: cmp.Or(c.Config.Labels[state.ProjectLabel], name),
+			Names:       map[string][]string{},
+			Env:         c.Config.Env,
+			Args:        slices.Concat(c.Config.Entrypoint, c.Config.Cmd),
+		}
 		for key, at := range c.NetworkSettings.Networks {
-			if at == nil || !container.NetworkMode(key).IsUserDefined() { // the engine's own networks resolve no names
+			if at == nil || !container.NetworkMode(key).IsUserDefined() { // Docker's built-in networks resolve no names.
 				continue
 			}
 			if slices.ContainsFunc(d.Networks, func(n network.Summary) bool { return n.Name == key }) {
