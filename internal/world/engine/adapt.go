@@ -43,7 +43,7 @@ func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (c
 	}
 	err = c.rescale(ctx, "adapt a service", name, func(spec *swarm.ServiceSpec) error {
 		was := placedBy(spec)
-		changes = a.place(spec)
+		changes = a.updateConstraints(spec)
 		if a.Tie != nil {
 			// Adding a placement to a spec without one can crash the managers, as homeOf explains.
 			if spec.TaskTemplate.Placement == nil && *a.Tie != "" {
@@ -55,7 +55,7 @@ func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (c
 			spec.TaskTemplate.ForceUpdate++
 			changes = append(changes, "new tasks")
 		}
-		if a.Stop && stop(spec) {
+		if a.Stop && stopServicePermanently(spec) {
 			changes = append(changes, "no tasks")
 		}
 		if container := spec.TaskTemplate.ContainerSpec; container != nil {
@@ -66,7 +66,7 @@ func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (c
 				changes = append(changes, "the image "+a.Image)
 			}
 			for _, v := range a.Volumes {
-				if mountVolume(container, v.Named(), v.Target) {
+				if setVolumeMount(container, v.Named(), v.Target) {
 					changes = append(changes, "the volume "+v.Named()+" at "+v.Target)
 				}
 			}
@@ -75,8 +75,8 @@ func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (c
 			return errUnchanged
 		}
 		if startsOnOtherData := len(a.Volumes) > 0 && !resting(spec); startsOnOtherData {
-			h, err := c.Hostnames.searched(ctx, mountsToSearch(swarm.Service{Spec: *spec}))
-			h.nameService(spec)
+			h, err := c.Hostnames.withSearchResults(ctx, mountsToSearchForHostnames(swarm.Service{Spec: *spec}))
+			h.setServiceHostnameFromData(spec)
 			return err
 		}
 		return nil
@@ -84,9 +84,9 @@ func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (c
 	return changes, err
 }
 
-// place removes the dropped constraints from a spec, and replaces lost nodes in the others by their successors. It
+// updateConstraints removes the dropped constraints from a spec, and replaces lost nodes in the others by their successors. It
 // returns phrases that describe the changes.
-func (a Adaptation) place(spec *swarm.ServiceSpec) (changes []string) {
+func (a Adaptation) updateConstraints(spec *swarm.ServiceSpec) (changes []string) {
 	was := placedBy(spec)
 	kept := slices.Clone(was)
 	for _, constraint := range a.Dropped {
@@ -107,9 +107,9 @@ func (a Adaptation) place(spec *swarm.ServiceSpec) (changes []string) {
 	return changes
 }
 
-// mountVolume makes a spec mount the named volume at target, replacing any other mount there. It reports whether the
+// setVolumeMount makes a spec mount the named volume at target, replacing any other mount there. It reports whether the
 // spec has changed.
-func mountVolume(container *swarm.ContainerSpec, volume, target string) bool {
+func setVolumeMount(container *swarm.ContainerSpec, volume, target string) bool {
 	named := mount.Mount{Type: mount.TypeVolume, Source: volume, Target: target}
 	at := slices.IndexFunc(container.Mounts, func(m mount.Mount) bool { return path.Clean(m.Target) == target })
 	switch {

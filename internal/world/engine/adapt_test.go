@@ -70,7 +70,7 @@ func TestAServiceGetsANamedVolumeAndLosesAConstraint(t *testing.T) {
 func TestANamedVolumeReplacesAMountWithoutASource(t *testing.T) {
 	v := state.ServiceVolume{Service: "db", Target: "/data"}
 	spec := &swarm.ContainerSpec{Mounts: []mount.Mount{{Type: mount.TypeVolume, Target: "/data/"}}}
-	if !mountVolume(spec, v.Named(), v.Target) || len(spec.Mounts) != 1 || spec.Mounts[0].Source != v.Named() {
+	if !setVolumeMount(spec, v.Named(), v.Target) || len(spec.Mounts) != 1 || spec.Mounts[0].Source != v.Named() {
 		t.Errorf("the mounts are %+v", spec.Mounts)
 	}
 }

@@ -23,7 +23,7 @@ import (
 // or in a backup. containers is keyed by state.ContainerID.
 func Attachments(objects *swarmobjects.Objects, containers map[string]Definition) (all []state.Attachment) {
 	for _, s := range objects.Services {
-		for _, at := range networksOf(&s.Spec) {
+		for _, at := range serviceNetworks(&s.Spec) {
 			if objects.Predefined[at.Target] == "" {
 				all = append(all, state.Attachment{
 					Name:        s.Spec.Name,
@@ -36,7 +36,7 @@ func Attachments(objects *swarmobjects.Objects, containers map[string]Definition
 	}
 	for _, id := range slices.Sorted(maps.Keys(containers)) {
 		name, node := state.SplitContainerID(id)
-		asked, _ := containers[id].creation(nil) // An unreadable definition yields no endpoints.
+		asked, _ := containers[id].toCreateRequest(nil) // An unreadable definition yields no endpoints.
 		for _, key := range slices.Sorted(maps.Keys(asked.endpoints)) {
 			if e := asked.endpoints[key]; container.NetworkMode(key).IsUserDefined() {
 				fixed := cmp.Or(e.IPAMConfig, &network.EndpointIPAMConfig{})
@@ -57,7 +57,7 @@ func Attachments(objects *swarmobjects.Objects, containers map[string]Definition
 	return all
 }
 
-func networksOf(spec *swarm.ServiceSpec) []swarm.NetworkAttachmentConfig {
+func serviceNetworks(spec *swarm.ServiceSpec) []swarm.NetworkAttachmentConfig {
 	if len(spec.TaskTemplate.Networks) > 0 {
 		return spec.TaskTemplate.Networks
 	}
@@ -74,14 +74,14 @@ func (c *Client) ConnectService(ctx context.Context, a state.Attachment) error {
 		return err
 	}
 	return c.rescale(ctx, "connect a service", a.Name, func(spec *swarm.ServiceSpec) error {
-		isAttached := slices.ContainsFunc(networksOf(spec), func(at swarm.NetworkAttachmentConfig) bool {
+		isAttached := slices.ContainsFunc(serviceNetworks(spec), func(at swarm.NetworkAttachmentConfig) bool {
 			return at.Target == found.ID
 		})
 		if isAttached {
 			return errUnchanged
 		}
 		attachment := swarm.NetworkAttachmentConfig{Target: found.ID, Aliases: a.Aliases}
-		spec.TaskTemplate.Networks = append(slices.Clone(networksOf(spec)), attachment)
+		spec.TaskTemplate.Networks = append(slices.Clone(serviceNetworks(spec)), attachment)
 		return nil
 	})
 }
@@ -101,7 +101,7 @@ func (c *Client) ConnectContainer(ctx context.Context, a state.Attachment) error
 			return c.api.NetworkConnect(ctx, a.Network, one.ID, asked)
 		}
 		disconnect := func() error { return c.api.NetworkDisconnect(ctx, a.Network, a.Name, false) }
-		return c.attachChecked(ctx, a.Name, a.Network, connect, disconnect)
+		return c.attachUntilAddressAssigned(ctx, a.Name, a.Network, connect, disconnect)
 	})
 }
 
@@ -114,74 +114,74 @@ func (c *Client) startContainer(ctx context.Context, one container.InspectRespon
 			if isRunning {
 				return nil
 			}
-			return c.startInAnyOrder(ctx, one)
+			return c.startRetryingNetworkOrder(ctx, one)
 		}
-		return c.attachChecked(ctx, one.ID, "", start, func() error {
+		return c.attachUntilAddressAssigned(ctx, one.ID, "", start, func() error {
 			isRunning = false
 			return c.api.ContainerStop(ctx, one.ID, container.StopOptions{})
 		})
 	})
 }
 
-// triesPerNetwork is how many times a container's start is tried for each of its networks. With this many tries, the
+// startAttemptsPerNetwork is how many times a container's start is tried for each of its networks. With this many tries, the
 // chance that Docker never connects a given network first is below one in a million.
-const triesPerNetwork = 40
+const startAttemptsPerNetwork = 40
 
-// startInAnyOrder starts a container, and retries if the start fails because of the order of its networks. Docker
+// startRetryingNetworkOrder starts a container, and retries if the start fails because of the order of its networks. Docker
 // connects the networks in a random order, but an overlay network that is the network mode must come first, unless the
 // node already has that network. A failed try does not run the container's command, but its process still has to exit,
-// so each retry waits for attachPause.
-func (c *Client) startInAnyOrder(ctx context.Context, one container.InspectResponse) error {
+// so each retry waits for attachRetryDelay.
+func (c *Client) startRetryingNetworkOrder(ctx context.Context, one container.InspectResponse) error {
 	for try := 1; ; try++ {
 		err := c.api.ContainerStart(ctx, one.ID, container.StartOptions{})
-		if err == nil || !modeComesLate.MatchString(err.Error()) {
+		if err == nil || !networkOrderErrorPattern.MatchString(err.Error()) {
 			return err
 		}
-		if try >= triesPerNetwork*len(one.NetworkSettings.Networks) {
+		if try >= startAttemptsPerNetwork*len(one.NetworkSettings.Networks) {
 			return err
 		}
-		if wait.Sleep(ctx, attachPause) != nil {
+		if wait.Sleep(ctx, attachRetryDelay) != nil {
 			return err
 		}
 	}
 }
 
-var modeComesLate = regexp.MustCompile(`could not find a network matching network mode`)
+var networkOrderErrorPattern = regexp.MustCompile(`could not find a network matching network mode`)
 
-// attachTries is how many times attaching a container to a network is tried. The number is even, so that every timeout
+// maxAttachAttempts is how many times attaching a container to a network is tried. The number is even, so that every timeout
 // is followed by a try that clears Docker's record of the timeout.
-const attachTries = 4
+const maxAttachAttempts = 4
 
-// attachPause is the delay before a retry, which lets Docker handle the exit of the failed start's process. Docker 28
+// attachRetryDelay is the delay before a retry, which lets Docker handle the exit of the failed start's process. Docker 28
 // mistakes a late exit for that of the next process and restarts the container, which causes another late exit. Tests
 // replace the value.
-var attachPause = 2 * time.Second
+var attachRetryDelay = 2 * time.Second
 
-// passingAttachFailure matches the attachment errors that are worth a retry: a timeout, and an overlay network that
+// transientAttachErrorPattern matches the attachment errors that are worth a retry: a timeout, and an overlay network that
 // Docker removed from the node during the attachment because its last other user left. The next try creates that
 // network again.
-var passingAttachFailure = regexp.MustCompile(`attaching to network failed|network \S+ not found|after successful attachment`)
+var transientAttachErrorPattern = regexp.MustCompile(`attaching to network failed|network \S+ not found|after successful attachment`)
 
-// attachChecked calls attach until Swarm has assigned the container's address on the network named by only, or on all
+// attachUntilAddressAssigned calls attach until Swarm has assigned the container's address on the network named by only, or on all
 // networks if only is "". After an attachment has timed out, Docker bypasses the managers on the next try, and picks an
 // address that may belong to a service. Only calling detach makes Docker ask the managers again.
-func (c *Client) attachChecked(ctx context.Context, id, only string, attach, detach func() error) (failure error) {
-	mayPass := false
-	for try := range attachTries {
+func (c *Client) attachUntilAddressAssigned(ctx context.Context, id, onlyNetwork string, attach, detach func() error) (failure error) {
+	isTransient := false
+	for try := range maxAttachAttempts {
 		if try > 0 {
-			if wait.Sleep(ctx, attachPause) != nil {
+			if wait.Sleep(ctx, attachRetryDelay) != nil {
 				return cmp.Or(failure, ctx.Err())
 			}
 		}
 		if err := attach(); err != nil {
-			mayPass = mayPass || passingAttachFailure.MatchString(err.Error())
-			if !mayPass {
+			isTransient = isTransient || transientAttachErrorPattern.MatchString(err.Error())
+			if !isTransient {
 				return err
 			}
 			failure = cmp.Or(failure, err)
 			continue
 		}
-		name, err := c.unassignedNetwork(ctx, id, only)
+		name, err := c.findNetworkWithUnassignedAddress(ctx, id, onlyNetwork)
 		if err != nil || name == "" {
 			return err
 		}
@@ -193,16 +193,16 @@ func (c *Client) attachChecked(ctx context.Context, id, only string, attach, det
 	return failure
 }
 
-// unassignedNetwork returns the name of an overlay network on which a container has an address that Swarm did not
+// findNetworkWithUnassignedAddress returns the name of an overlay network on which a container has an address that Swarm did not
 // assign, or "" if there is none. If only is not "", it checks just that network.
-func (c *Client) unassignedNetwork(ctx context.Context, id, only string) (string, error) {
+func (c *Client) findNetworkWithUnassignedAddress(ctx context.Context, id, onlyNetwork string) (string, error) {
 	one, err := c.api.ContainerInspect(ctx, id)
 	if err != nil || one.NetworkSettings == nil {
 		return "", err
 	}
 	for name, e := range one.NetworkSettings.Networks {
 		isAssigned := e.IPAMConfig != nil && e.IPAMConfig.IPv4Address+e.IPAMConfig.IPv6Address != ""
-		isIgnored := only != "" && only != name
+		isIgnored := onlyNetwork != "" && onlyNetwork != name
 		if e.EndpointID == "" || isAssigned || isIgnored {
 			continue
 		}

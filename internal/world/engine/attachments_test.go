@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func init() { attachPause = 20 * time.Millisecond }
+func init() { attachRetryDelay = 20 * time.Millisecond }
 
 func TestAnOverlayAddressComesFromTheSwarm(t *testing.T) {
 	inspected := func(isRunning bool, ipam string) answer {
@@ -39,7 +39,7 @@ func TestAnOverlayAddressComesFromTheSwarm(t *testing.T) {
 			"POST /containers/c1/start": c.start, "POST /containers/c1/stop": {}, "GET /networks/n1": {body: `{"Scope": "swarm", "Driver": "` + c.driver + `"}`}})
 		began := time.Now()
 		failures, err := r.client().StartContainers(t.Context(), []string{"side"})
-		if repeats := len(r.sent("POST /containers/c1/start")) - 1; time.Since(began) < time.Duration(repeats)*attachPause {
+		if repeats := len(r.sent("POST /containers/c1/start")) - 1; time.Since(began) < time.Duration(repeats)*attachRetryDelay {
 			t.Errorf("%s: the start was repeated %d times without a pause before each", name, repeats)
 		}
 		if got := fmt.Sprint(len(r.sent("POST /containers/c1/start")), len(r.sent("POST /containers/c1/stop")), len(failures)); err != nil || got != c.want {

@@ -43,7 +43,7 @@ func (c *Client) Containers(ctx context.Context) ([]state.Container, error) {
 // is higher after a power cut: it counts those that ran before, too.
 func (c *Client) Running(ctx context.Context) ([]state.Container, error) {
 	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{})
-	list = slices.DeleteFunc(list, isHolder)
+	list = slices.DeleteFunc(list, isHolderContainer)
 	running := make([]state.Container, 0, len(list))
 	for _, s := range list {
 		running = append(running, containerOf(s))

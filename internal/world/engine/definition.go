@@ -35,7 +35,7 @@ type Definition struct {
 // Definitions returns the definitions of the named containers, keyed by name. It omits containers that do not exist.
 func (c *Client) Definitions(ctx context.Context, names []string) (map[string]Definition, error) {
 	return call(ctx, c, "inspect containers", func(ctx context.Context) (map[string]Definition, error) {
-		around, err := c.surroundings(ctx)
+		objects, err := c.listDaemonObjects(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -48,16 +48,16 @@ func (c *Client) Definitions(ctx context.Context, names []string) (map[string]De
 			if err != nil {
 				return nil, err
 			}
-			listed := lists.Find(around.containers, func(o container.Summary) bool { return o.ID == found.ID })
+			listed := lists.Find(objects.containers, func(o container.Summary) bool { return o.ID == found.ID })
 			// listImages may have replaced the ID in the listing with that of a rebuilt image.
 			found.Image = cmp.Or(listed.ImageID, found.Image)
-			d := around.definition(found, raw)
+			d := objects.buildDefinition(found, raw)
 			if _, isKnown := layers[found.Image]; !isKnown {
-				its, err := c.api.ImageInspect(ctx, found.Image)
+				inspectedImage, err := c.api.ImageInspect(ctx, found.Image)
 				if err != nil && !errdefs.IsNotFound(err) {
 					return nil, err
 				}
-				layers[found.Image] = its.RootFS.Layers
+				layers[found.Image] = inspectedImage.RootFS.Layers
 			}
 			d.ImageLayers = layers[found.Image]
 			all[name] = d
@@ -66,15 +66,15 @@ func (c *Client) Definitions(ctx context.Context, names []string) (map[string]De
 	})
 }
 
-// surroundings holds a Docker daemon's lists of the objects that a container can refer to.
-type surroundings struct {
+// daemonObjects holds a Docker daemon's lists of the objects that a container can refer to.
+type daemonObjects struct {
 	containers []container.Summary
 	networks   []network.Summary
 	volumes    []*volume.Volume
 	images     []image.Summary
 }
 
-func (c *Client) surroundings(ctx context.Context) (s surroundings, err error) {
+func (c *Client) listDaemonObjects(ctx context.Context) (s daemonObjects, err error) {
 	if s.containers, err = c.api.ContainerList(ctx, container.ListOptions{All: true}); err != nil {
 		return s, err
 	}
@@ -89,7 +89,7 @@ func (c *Client) surroundings(ctx context.Context) (s surroundings, err error) {
 	return s, err
 }
 
-func (s surroundings) definition(found container.InspectResponse, raw []byte) Definition {
+func (s daemonObjects) buildDefinition(found container.InspectResponse, raw []byte) Definition {
 	d := Definition{Container: raw, Owners: map[string]string{}}
 	d.Networks = lists.Filter(s.networks, func(n network.Summary) bool {
 		endpoints := found.NetworkSettings.Networks
@@ -104,35 +104,37 @@ func (s surroundings) definition(found container.InspectResponse, raw []byte) De
 		}
 	}
 	if i := lists.Pointer(s.images, func(i *image.Summary) bool { return i.ID == found.Image }); i != nil {
-		d.ImageDigests = references(i.RepoDigests)
+		d.ImageDigests = sortedImageReferences(i.RepoDigests)
 	}
-	for _, word := range ownersOf(found.HostConfig) {
-		d.Owners[word] = word
-		isMeant := func(o *container.Summary) bool { return len(word) >= shortID && strings.HasPrefix(o.ID, word) }
+	for _, reference := range referencedContainers(found.HostConfig) {
+		d.Owners[reference] = reference
+		isMeant := func(o *container.Summary) bool {
+			return len(reference) >= shortIDLength && strings.HasPrefix(o.ID, reference)
+		}
 		if owner := lists.Pointer(s.containers, isMeant); owner != nil {
-			d.Owners[word] = nameOf(*owner)
+			d.Owners[reference] = nameOf(*owner)
 		}
 	}
 	return d
 }
 
-// shortID is the length of a container or network ID in the abbreviated form that Docker displays.
-const shortID = 12
+// shortIDLength is the length of a container or network ID in the abbreviated form that Docker displays.
+const shortIDLength = 12
 
-// ownersOf returns the names or IDs of the containers whose namespaces, volumes or links a container uses. They must
+// referencedContainers returns the names or IDs of the containers whose namespaces, volumes or links a container uses. They must
 // exist before that container is created.
-func ownersOf(h *container.HostConfig) (words []string) {
+func referencedContainers(h *container.HostConfig) (references []string) {
 	for _, mode := range []string{string(h.NetworkMode), string(h.PidMode), string(h.IpcMode)} {
-		if owner, is := strings.CutPrefix(mode, sharedMode); is {
-			words = append(words, owner)
+		if owner, is := strings.CutPrefix(mode, containerModePrefix); is {
+			references = append(references, owner)
 		}
 	}
 	for _, reference := range slices.Concat(h.VolumesFrom, h.Links) {
 		owner, _, _ := strings.Cut(reference, ":")
-		words = append(words, strings.TrimPrefix(owner, "/"))
+		references = append(references, strings.TrimPrefix(owner, "/"))
 	}
-	return words
+	return references
 }
 
-// sharedMode is the prefix of a network, PID or IPC mode that joins another container's namespace.
-const sharedMode = "container:"
+// containerModePrefix is the prefix of a network, PID or IPC mode that joins another container's namespace.
+const containerModePrefix = "container:"

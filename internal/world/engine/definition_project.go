@@ -13,6 +13,6 @@ func (d Definition) ProjectPaths() (dir string, files []string) {
 	if json.Unmarshal(d.Container, &inspected) != nil {
 		return "", nil
 	}
-	c := localContainer(container.Summary{Labels: inspected.Config.Labels}, false)
+	c := toLocalContainer(container.Summary{Labels: inspected.Config.Labels}, false)
 	return c.ProjectDirectory, c.ProjectFiles
 }

@@ -16,11 +16,11 @@ import (
 // way. The spec's ID is that of the original container, and values that may hold a password are replaced by digests. An
 // empty or unreadable definition yields an empty spec.
 func (d Definition) Spec(name string) state.Spec {
-	c, err := d.creation(nil)
+	c, err := d.toCreateRequest(nil)
 	if err != nil {
 		return state.Spec{}
 	}
-	s := state.Spec{Kind: state.ContainerPart, ID: c.origin, Name: name, Fields: map[string]state.SpecField{}}
+	s := state.Spec{Kind: state.ContainerPart, ID: c.originalContainerID, Name: name, Fields: map[string]state.SpecField{}}
 	set := func(path string, values ...string) {
 		if len(values) > 0 {
 			digest := sha256.Sum256([]byte(strings.Join(values, "\x00")))
@@ -34,15 +34,15 @@ func (d Definition) Spec(name string) state.Spec {
 		key, value, _ := strings.Cut(variable, "=")
 		set("env."+key, value)
 	}
-	for port, bindings := range c.host.PortBindings {
+	for port, bindings := range c.hostConfig.PortBindings {
 		var published []string
 		for _, b := range bindings {
 			published = append(published, b.HostPort)
 		}
 		set("ports."+string(port), lists.Set(published)...)
 	}
-	mounts := slices.Concat(c.host.Binds, c.inherited)
-	for _, m := range c.host.Mounts {
+	mounts := slices.Concat(c.hostConfig.Binds, c.volumesFromBinds)
+	for _, m := range c.hostConfig.Mounts {
 		if !anonymous.MatchString(m.Source) {
 			mounts = append(mounts, fmt.Sprint(m.Source, ":", m.Target, ":", m.ReadOnly))
 		}
@@ -53,7 +53,7 @@ func (d Definition) Spec(name string) state.Spec {
 			s.Fields[UpdateField+path] = state.SpecField{Value: flag}
 		}
 	}
-	h := c.host
+	h := c.hostConfig
 	policy := string(h.RestartPolicy.Name)
 	if retries := h.RestartPolicy.MaximumRetryCount; retries > 0 {
 		policy += fmt.Sprint(":", retries)

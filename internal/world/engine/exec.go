@@ -28,10 +28,10 @@ type Exec struct {
 	IsStreamed bool
 }
 
-// streamedScript runs a command, prints an end marker and the exit status, and exits only after the reader has
+// streamedExecScript runs a command, prints an end marker and the exit status, and exits only after the reader has
 // acknowledged the marker, so that Docker drops no output. It also makes the kernel kill the command before the
 // container's server if memory runs out.
-const streamedScript = `({ echo 1000 >/proc/self/oom_score_adj; } 2>/dev/null; exec "$@") %s; ` +
+const streamedExecScript = `({ echo 1000 >/proc/self/oom_score_adj; } 2>/dev/null; exec "$@") %s; ` +
 	`status=$?; printf '%%s%%03d' "$0" $status; read -r _; exit $status`
 
 // Exec runs a command in a container, waits for it and returns its exit status.
@@ -42,13 +42,13 @@ func (c *Client) Exec(ctx context.Context, e Exec) (status int, err error) {
 }
 
 func (c *Client) exec(ctx context.Context, e Exec) (status int, err error) {
-	marked := &trialOutput{to: e.Stdout, mark: "requeen-" + rand.Text()}
+	marked := &endMarkerWriter{destination: e.Stdout, endMarker: "requeen-" + rand.Text()}
 	if e.IsStreamed {
 		input := "</dev/null"
 		if e.KeepsStdin {
 			input = ""
 		}
-		e.Args = append([]string{"sh", "-c", fmt.Sprintf(streamedScript, input), marked.mark}, e.Args...)
+		e.Args = append([]string{"sh", "-c", fmt.Sprintf(streamedExecScript, input), marked.endMarker}, e.Args...)
 		e.Stdout = marked
 		e.KeepsStdin = true
 	}
@@ -64,9 +64,9 @@ func (c *Client) exec(ctx context.Context, e Exec) (status int, err error) {
 	defer attached.Close()
 	stop := context.AfterFunc(ctx, attached.Close)
 	defer stop()
-	marked.ended = func() { _, _ = io.WriteString(attached.Conn, "\n") }
+	marked.onEndMarker = func() { _, _ = io.WriteString(attached.Conn, "\n") }
 	fed := make(chan error, 1)
-	go func() { fed <- feed(attached, e.Stdin) }()
+	go func() { fed <- sendStdin(attached, e.Stdin) }()
 	if _, err := stdcopy.StdCopy(e.Stdout, e.Stderr, attached.Reader); err != nil {
 		return 0, errors.Join(ctx.Err(), err)
 	}
@@ -77,25 +77,25 @@ func (c *Client) exec(ctx context.Context, e Exec) (status int, err error) {
 	if err != nil || ended.ExitCode != 0 {
 		return ended.ExitCode, err
 	}
-	if e.IsStreamed && marked.status == "" {
+	if e.IsStreamed && marked.exitStatus == "" {
 		return 0, errors.New("the end of its output was lost")
 	}
 	select {
 	case err = <-fed:
-	case <-time.After(feedPatience):
+	case <-time.After(stdinCompletionTimeout):
 		err = errInputUnread
 	}
 	return 0, err
 }
 
-// feedPatience is how long Exec waits, after a command has exited, for the sending of its input to finish.
-const feedPatience = 10 * time.Second
+// stdinCompletionTimeout is how long Exec waits, after a command has exited, for the sending of its input to finish.
+const stdinCompletionTimeout = 10 * time.Second
 
 var errInputUnread = errors.New("it ended before it had read all of its input")
 
-// feed sends input to the standard input of an attached command, and then closes that stream. It does nothing if input
+// sendStdin sends input to the standard input of an attached command, and then closes that stream. It does nothing if input
 // is nil.
-func feed(to types.HijackedResponse, input io.Reader) error {
+func sendStdin(to types.HijackedResponse, input io.Reader) error {
 	if input == nil {
 		return nil
 	}

@@ -16,25 +16,25 @@ import (
 // A holder is an idle running container. Docker keeps a holder's volumes mounted, and does not prune its image. A holder
 // runs a program that is bind-mounted from the host, so that any image works, even an empty one.
 
-// holderPrograms is the directory in a holder container in which the host's program and its libraries are mounted.
-const holderPrograms = "/.requeen"
+// holderProgramDirectory is the directory in a holder container in which the host's program and its libraries are mounted.
+const holderProgramDirectory = "/.requeen"
 
-// isHolder reports whether a container is one of requeen's helper containers, which carry state.HolderLabel.
-func isHolder(s container.Summary) bool { return s.Labels[state.HolderLabel] != "" }
+// isHolderContainer reports whether a container is one of requeen's helper containers, which carry state.HolderLabel.
+func isHolderContainer(s container.Summary) bool { return s.Labels[state.HolderLabel] != "" }
 
-// holderSpec returns the configuration of a holder, an idle container that runs a program from the host. The holder has
+// holderContainerConfig returns the configuration of a holder, an idle container that runs a program from the host. The holder has
 // no network and no privileges, and Docker removes it when it exits. holds is the value of its state.HolderLabel.
-func holderSpec(
-	holds, image string, program state.Program, args ...string,
+func holderContainerConfig(
+	labelValue, image string, program state.Program, args ...string,
 ) (*container.Config, *container.HostConfig) {
-	command := []string{path.Join(holderPrograms, program.Name)}
+	command := []string{path.Join(holderProgramDirectory, program.Name)}
 	if program.Loader != "" {
-		command = []string{path.Join(holderPrograms, program.Loader), "--library-path", holderPrograms, command[0]}
+		command = []string{path.Join(holderProgramDirectory, program.Loader), "--library-path", holderProgramDirectory, command[0]}
 	}
 	config := &container.Config{
 		Image: image, Entrypoint: append(command, args...), User: "65534:65534", WorkingDir: "/",
 		Env:         []string{"LD_PRELOAD=", "LC_ALL=C"},
-		Labels:      map[string]string{state.HolderLabel: holds, state.BackupLabel: "false"},
+		Labels:      map[string]string{state.HolderLabel: labelValue, state.BackupLabel: "false"},
 		Healthcheck: &container.HealthConfig{Test: []string{"NONE"}},
 		// A container's first process ignores SIGTERM, so stopping the holder would have to wait for the timeout.
 		StopSignal: "SIGKILL",
@@ -47,15 +47,15 @@ func holderSpec(
 	}
 	for _, name := range slices.Sorted(maps.Keys(program.Files)) {
 		host.Mounts = append(host.Mounts, mount.Mount{
-			Type: mount.TypeBind, Source: program.Files[name], Target: path.Join(holderPrograms, name), ReadOnly: true,
+			Type: mount.TypeBind, Source: program.Files[name], Target: path.Join(holderProgramDirectory, name), ReadOnly: true,
 		})
 	}
 	return config, host
 }
 
-// removeHolder removes one of requeen's holder containers with its anonymous volumes, and waits until it is gone. It
+// removeHolderContainer removes one of requeen's holder containers with its anonymous volumes, and waits until it is gone. It
 // leaves a container of that name alone if the container lacks state.HolderLabel.
-func (c *Client) removeHolder(ctx context.Context, name string) error {
+func (c *Client) removeHolderContainer(ctx context.Context, name string) error {
 	found, err := c.api.ContainerInspect(ctx, name)
 	if errdefs.IsNotFound(err) {
 		return nil

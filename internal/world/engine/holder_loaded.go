@@ -19,10 +19,10 @@ import (
 // applications start.
 const hostMemoryPerImageHolder = 40 << 20
 
-// holdLoadedImages starts a holder, an idle container that prevents a prune, for each of h.LoadedImages that has none.
+// protectLoadedImagesFromPrune starts a holder, an idle container that prevents a prune, for each of h.LoadedImages that has none.
 // Two tags of one image get a holder each, because the containerd store keeps only the tags that containers were
 // created with. running lists the running holders of h.For.
-func (c *Client) holdLoadedImages(ctx context.Context, h Hold, running []container.Summary, sleep SleepProgram) error {
+func (c *Client) protectLoadedImagesFromPrune(ctx context.Context, h Hold, running []container.Summary, sleep SleepProgramFinder) error {
 	missing := lists.Filter(lists.AppendNew(nil, h.LoadedImages...), func(reference string) bool {
 		// Docker lists a container with its image's ID once the tag has moved to another image.
 		return !slices.ContainsFunc(running, func(s container.Summary) bool { return s.Image == reference })
@@ -35,10 +35,10 @@ func (c *Client) holdLoadedImages(ctx context.Context, h Hold, running []contain
 		return err
 	}
 	started := lists.Count(running, func(s container.Summary) bool {
-		return !strings.HasPrefix(s.Image, emptyImagePrefix)
+		return !strings.HasPrefix(s.Image, emptyImageTagPrefix)
 	})
 	allowed := min(len(missing), max(0, int(info.MemTotal/hostMemoryPerImageHolder)-started))
-	errs := parallel.Map(missing[:allowed], holdersAtOnce, func(reference string) error {
+	errs := parallel.Map(missing[:allowed], maxParallelHolders, func(reference string) error {
 		found, err := c.Image(ctx, reference)
 		if err != nil {
 			return err
@@ -47,7 +47,7 @@ func (c *Client) holdLoadedImages(ctx context.Context, h Hold, running []contain
 			return fmt.Errorf("the image %s has been removed since its load", reference)
 		}
 		return c.do(ctx, "start a holder for "+reference, func(ctx context.Context) error {
-			return c.holdMissing(ctx, h.For, holderContent{image: reference, imageID: found.ID}, nil, sleep)
+			return c.startHolderIfUnprotected(ctx, h.For, protectedObjects{image: reference, imageID: found.ID}, nil, sleep)
 		})
 	})
 	if unheld := missing[allowed:]; len(unheld) > 0 {

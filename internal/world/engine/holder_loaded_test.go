@@ -15,7 +15,7 @@ import (
 func TestHoldersOfLoadedImages(t *testing.T) {
 	owner := state.Holder{Restore: "r1"}
 	holder := container.Summary{ID: "h", Image: "shop:1", ImageID: "i1", State: container.StateRunning,
-		Labels: map[string]string{state.HolderLabel: holderLabel(owner)}}
+		Labels: map[string]string{state.HolderLabel: holderLabelValue(owner)}}
 	for name, c := range map[string]struct {
 		reference   string
 		memory      int

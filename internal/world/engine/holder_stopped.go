@@ -30,17 +30,17 @@ import (
 
 const (
 	// A holder container's state.HolderLabel consists of one of these prefixes and the name or ID of the holder's owner.
-	holdsForService          = "image of "
-	holdsForRestore          = "restore "
-	holdsForStoppedService   = "stopped service "
-	holdsForStoppedContainer = "stopped container "
+	serviceHolderLabelPrefix          = "image of "
+	restoreHolderLabelPrefix          = "restore "
+	stoppedServiceHolderLabelPrefix   = "stopped service "
+	stoppedContainerHolderLabelPrefix = "stopped container "
 
-	// heldVolumes is the directory in a holder container below which the protected volumes are mounted.
-	heldVolumes = "/.requeen-volumes"
-	// emptyImagePrefix starts the tag of an empty image that requeen imports to create a holder container from.
-	emptyImagePrefix = "requeen-holder:"
-	// holdersAtOnce is how many holder containers are started or removed in parallel.
-	holdersAtOnce = 4
+	// holderVolumesDirectory is the directory in a holder container below which the protected volumes are mounted.
+	holderVolumesDirectory = "/.requeen-volumes"
+	// emptyImageTagPrefix starts the tag of an empty image that requeen imports to create a holder container from.
+	emptyImageTagPrefix = "requeen-holder:"
+	// maxParallelHolders is how many holder containers are started or removed in parallel.
+	maxParallelHolders = 4
 )
 
 // Hold lists volumes and images to protect from `docker system prune`, and the service, container or restore for which
@@ -58,123 +58,123 @@ type Hold struct {
 	LoadedImages []string
 }
 
-// SleepProgram returns the host's sleep executable, which an idle holder container runs. It is called only if a holder
+// SleepProgramFinder returns the host's sleep executable, which an idle holder container runs. It is called only if a holder
 // has to be started.
-type SleepProgram func() (state.Program, error)
+type SleepProgramFinder func() (state.Program, error)
 
-// holderContent lists the image and the volumes that one holder container protects from a prune. If it has no image,
+// protectedObjects lists the image and the volumes that one holder container protects from a prune. If it has no image,
 // the holder is created from an empty one.
-type holderContent struct {
+type protectedObjects struct {
 	image, imageID string
 	volumes        []string
 }
 
-func holderLabel(owner state.Holder) string {
+func holderLabelValue(owner state.Holder) string {
 	switch {
 	case owner.Service != "":
-		return holdsForService + owner.Service
+		return serviceHolderLabelPrefix + owner.Service
 	case owner.StoppedService != "":
-		return holdsForStoppedService + owner.StoppedService
+		return stoppedServiceHolderLabelPrefix + owner.StoppedService
 	case owner.StoppedContainer != "":
-		return holdsForStoppedContainer + owner.StoppedContainer
+		return stoppedContainerHolderLabelPrefix + owner.StoppedContainer
 	}
-	return holdsForRestore + owner.Restore
+	return restoreHolderLabelPrefix + owner.Restore
 }
 
-// ownerOf returns the service, container or restore for which a holder container was started. The bool is false if
+// holderOwner returns the service, container or restore for which a holder container was started. The bool is false if
 // Client.Hold did not start the container.
-func ownerOf(s container.Summary) (state.Holder, bool) {
+func holderOwner(s container.Summary) (state.Holder, bool) {
 	label := s.Labels[state.HolderLabel]
 	name := label[strings.LastIndexByte(label, ' ')+1:]
 	owners := []state.Holder{{Service: name}, {Restore: name}, {StoppedService: name}, {StoppedContainer: name}}
-	owner := lists.Find(owners, func(o state.Holder) bool { return holderLabel(o) == label })
+	owner := lists.Find(owners, func(o state.Holder) bool { return holderLabelValue(o) == label })
 	return owner, owner != state.Holder{}
 }
 
-func ownerName(owner state.Holder) string {
+func holderOwnerName(owner state.Holder) string {
 	return cmp.Or(owner.Service, owner.StoppedService, owner.StoppedContainer, owner.Restore)
 }
 
 // Hold protects volumes and images from a prune by starting idle holder containers that use them. It keeps the holders
 // that are already running. A hold for a service covers all its containers on this Docker daemon. Volumes that do not
 // exist are skipped.
-func (c *Client) Hold(ctx context.Context, sleep SleepProgram, holds ...Hold) error {
+func (c *Client) Hold(ctx context.Context, sleep SleepProgramFinder, holds ...Hold) error {
 	all, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
 		return err
 	}
 	slices.SortFunc(all, func(a, b container.Summary) int { return cmp.Compare(b.Created, a.Created) })
-	return errors.Join(parallel.Map(holds, holdersAtOnce, func(h Hold) error {
-		running := lists.Filter(withLabel(all, state.HolderLabel, holderLabel(h.For)), func(s container.Summary) bool {
+	return errors.Join(parallel.Map(holds, maxParallelHolders, func(h Hold) error {
+		running := lists.Filter(containersWithLabel(all, state.HolderLabel, holderLabelValue(h.For)), func(s container.Summary) bool {
 			return s.State == container.StateRunning
 		})
-		imagesErr := c.holdLoadedImages(ctx, h, running, sleep)
-		contentErrs := parallel.Map(h.contents(all), holdersAtOnce, func(content holderContent) error {
-			return c.do(ctx, "start a holder for "+ownerName(h.For), func(ctx context.Context) error {
-				return c.holdMissing(ctx, h.For, content, running, sleep)
+		imagesErr := c.protectLoadedImagesFromPrune(ctx, h, running, sleep)
+		contentErrs := parallel.Map(h.objectsPerHolder(all), maxParallelHolders, func(content protectedObjects) error {
+			return c.do(ctx, "start a holder for "+holderOwnerName(h.For), func(ctx context.Context) error {
+				return c.startHolderIfUnprotected(ctx, h.For, content, running, sleep)
 			})
 		})
 		return errors.Join(imagesErr, errors.Join(contentErrs...))
 	})...)
 }
 
-// contents returns the image and volumes of each holder container that the hold needs. all lists the Docker daemon's
+// objectsPerHolder returns the image and volumes of each holder container that the hold needs. all lists the Docker daemon's
 // containers, newest first.
-func (h Hold) contents(all []container.Summary) []holderContent {
+func (h Hold) objectsPerHolder(all []container.Summary) []protectedObjects {
 	if service := h.For.Service; service != "" {
-		tasks := withLabel(all, labelServiceName, service)
+		tasks := containersWithLabel(all, labelServiceName, service)
 		if len(tasks) == 0 {
 			return nil
 		}
-		content := contentOf(append(tasks, withLabel(all, state.HolderLabel, keepsVolumesOf+service)...))
-		return []holderContent{content}
+		content := imageAndVolumesOf(append(tasks, containersWithLabel(all, state.HolderLabel, volumeKeeperLabelPrefix+service)...))
+		return []protectedObjects{content}
 	}
 	if service := h.For.StoppedService; service != "" {
-		return []holderContent{{volumes: volumesOfService(all, service, h.Volumes)}}
+		return []protectedObjects{{volumes: volumesOfService(all, service, h.Volumes)}}
 	}
 	users := lists.Filter(all, func(s container.Summary) bool {
 		isTask := s.Labels[labelServiceName] != ""
 		return slices.Contains(h.Containers, nameOf(s)) || (h.AllTasks && isTask)
 	})
 	if h.Images {
-		return lists.Map(words.Alike(users, func(s container.Summary) string { return s.ImageID }), contentOf)
+		return lists.Map(words.Alike(users, func(s container.Summary) string { return s.ImageID }), imageAndVolumesOf)
 	}
-	return []holderContent{{volumes: lists.AppendNew(volumesOfAll(users), h.Volumes...)}}
+	return []protectedObjects{{volumes: lists.AppendNew(volumesMountedBy(users), h.Volumes...)}}
 }
 
 // volumesOfService returns the volumes that a service's task containers and holder containers mount, and the volumes of
 // any other container that match sources, the sources of the service's mounts.
 func volumesOfService(all []container.Summary, service string, sources []string) []string {
 	own := slices.Concat(
-		withLabel(all, labelServiceName, service),
-		withLabel(all, state.HolderLabel, keepsVolumesOf+service),
-		withLabel(all, state.HolderLabel, holdsForService+service),
+		containersWithLabel(all, labelServiceName, service),
+		containersWithLabel(all, state.HolderLabel, volumeKeeperLabelPrefix+service),
+		containersWithLabel(all, state.HolderLabel, serviceHolderLabelPrefix+service),
 	)
-	named := lists.Filter(volumesOfAll(all), func(volume string) bool {
+	named := lists.Filter(volumesMountedBy(all), func(volume string) bool {
 		return slices.ContainsFunc(sources, func(source string) bool { return state.SourceMatches(source, volume) })
 	})
-	return lists.AppendNew(volumesOfAll(own), named...)
+	return lists.AppendNew(volumesMountedBy(own), named...)
 }
 
-// contentOf returns the content for one holder container: the image of the first of the given containers, and the
+// imageAndVolumesOf returns the content for one holder container: the image of the first of the given containers, and the
 // volumes of all of them.
-func contentOf(users []container.Summary) holderContent {
-	return holderContent{image: users[0].Image, imageID: users[0].ImageID, volumes: volumesOfAll(users)}
+func imageAndVolumesOf(users []container.Summary) protectedObjects {
+	return protectedObjects{image: users[0].Image, imageID: users[0].ImageID, volumes: volumesMountedBy(users)}
 }
 
-func volumesOfAll(list []container.Summary) (names []string) {
+func volumesMountedBy(list []container.Summary) (names []string) {
 	for _, s := range list {
 		names = lists.AppendNew(names, volumesOf(s.Mounts)...)
 	}
 	return names
 }
 
-// holdMissing starts a holder container for the image and volumes in content that none of the running holders protects
+// startHolderIfUnprotected starts a holder container for the image and volumes in content that none of the running holders protects
 // yet. It does nothing if all are protected.
-func (c *Client) holdMissing(
-	ctx context.Context, owner state.Holder, content holderContent, running []container.Summary, sleep SleepProgram,
+func (c *Client) startHolderIfUnprotected(
+	ctx context.Context, owner state.Holder, content protectedObjects, running []container.Summary, sleep SleepProgramFinder,
 ) error {
-	held := volumesOfAll(running)
+	held := volumesMountedBy(running)
 	unheld := lists.Filter(content.volumes, func(name string) bool { return !slices.Contains(held, name) })
 	volumes, err := c.prunableVolumes(ctx, unheld)
 	if err != nil {
@@ -190,11 +190,11 @@ func (c *Client) holdMissing(
 		return err
 	}
 	content.volumes = volumes
-	if err := c.startHolder(ctx, owner, content, program); !errdefs.IsNotFound(err) {
+	if err := c.createAndStartHolder(ctx, owner, content, program); !errdefs.IsNotFound(err) {
 		return err
 	}
 	// A prune removed the holder or its image before the holder had started, so try once more.
-	return c.startHolder(ctx, owner, content, program)
+	return c.createAndStartHolder(ctx, owner, content, program)
 }
 
 // prunableVolumes returns the named volumes that exist and that a prune would delete. A prune spares volumes with
@@ -213,16 +213,16 @@ func (c *Client) prunableVolumes(ctx context.Context, names []string) (prunable 
 	return prunable, nil
 }
 
-func (c *Client) startHolder(
-	ctx context.Context, owner state.Holder, content holderContent, sleep state.Program,
+func (c *Client) createAndStartHolder(
+	ctx context.Context, owner state.Holder, content protectedObjects, sleep state.Program,
 ) error {
 	suffix := strings.ToLower(rand.Text()[:8])
-	name := "requeen-holder-" + ownerName(owner) + "-" + suffix
-	reference, imageVolumes, err := c.holderImage(ctx, content, emptyImagePrefix+suffix)
+	name := "requeen-holder-" + holderOwnerName(owner) + "-" + suffix
+	reference, imageVolumes, err := c.ensureHolderImage(ctx, content, emptyImageTagPrefix+suffix)
 	if err != nil {
 		return err
 	}
-	config, host := holderSpec(holderLabel(owner), reference, sleep, strconv.Itoa(math.MaxInt32))
+	config, host := holderContainerConfig(holderLabelValue(owner), reference, sleep, strconv.Itoa(math.MaxInt32))
 	host.AutoRemove = false
 	host.RestartPolicy = container.RestartPolicy{Name: container.RestartPolicyAlways}
 	for _, target := range imageVolumes { // Without a mount, Docker would create an anonymous volume at the path.
@@ -231,9 +231,9 @@ func (c *Client) startHolder(
 	for _, volume := range content.volumes {
 		host.Mounts = append(host.Mounts, existingVolumeMount(volume))
 	}
-	made, err := c.createHolder(ctx, owner, name, config, host)
+	made, err := c.createHolderContainer(ctx, owner, name, config, host)
 	if err == nil {
-		err = c.runHolder(ctx, made.ID)
+		err = c.startAndVerifyHolder(ctx, made.ID)
 	}
 	if err != nil {
 		return errors.Join(err, c.removeHolderAndImage(context.WithoutCancel(ctx), cmp.Or(made.ID, name), reference))
@@ -241,9 +241,9 @@ func (c *Client) startHolder(
 	return nil
 }
 
-// createHolder creates a holder container with the given name. A service's first holder gets a fixed name instead,
+// createHolderContainer creates a holder container with the given name. A service's first holder gets a fixed name instead,
 // because a schedule that still runs release 682e5215 removes it only by that name.
-func (c *Client) createHolder(ctx context.Context, owner state.Holder, name string, config *container.Config,
+func (c *Client) createHolderContainer(ctx context.Context, owner state.Holder, name string, config *container.Config,
 	host *container.HostConfig) (container.CreateResponse, error) {
 	if owner.Service != "" {
 		made, err := c.api.ContainerCreate(ctx, config, host, nil, nil, "requeen-holder-image-"+owner.Service)
@@ -258,14 +258,14 @@ func (c *Client) createHolder(ctx context.Context, owner state.Holder, name stri
 // ignores the options of a volume that exists, and refuses to create a volume with an unknown option.
 func existingVolumeMount(name string) mount.Mount {
 	mustExist := &mount.Driver{Name: "local", Options: map[string]string{"requeen-must-exist": "true"}}
-	return mount.Mount{Type: mount.TypeVolume, Source: name, Target: path.Join(heldVolumes, name), ReadOnly: true,
+	return mount.Mount{Type: mount.TypeVolume, Source: name, Target: path.Join(holderVolumesDirectory, name), ReadOnly: true,
 		VolumeOptions: &mount.VolumeOptions{NoCopy: true, DriverConfig: mustExist}}
 }
 
-// holderImage returns the image from which to create a holder container, and the paths that this image declares as
+// ensureHolderImage returns the image from which to create a holder container, and the paths that this image declares as
 // volumes. If the content's image does not exist, it imports an empty image under emptyTag.
-func (c *Client) holderImage(
-	ctx context.Context, content holderContent, emptyTag string,
+func (c *Client) ensureHolderImage(
+	ctx context.Context, content protectedObjects, emptyTag string,
 ) (reference string, volumes []string, _ error) {
 	// The tag is tried first, because the containerd store keeps only the tags that containers were created with.
 	for _, reference := range []string{content.image, content.imageID} {
@@ -286,7 +286,7 @@ func (c *Client) holderImage(
 	return emptyTag, nil, c.importEmptyImage(ctx, emptyTag)
 }
 
-func (c *Client) runHolder(ctx context.Context, id string) error {
+func (c *Client) startAndVerifyHolder(ctx context.Context, id string) error {
 	if err := c.api.ContainerStart(ctx, id, container.StartOptions{}); err != nil {
 		return err
 	}
@@ -300,7 +300,7 @@ func (c *Client) runHolder(ctx context.Context, id string) error {
 // removeHolderAndImage removes a holder container, and also its image if that is an empty image that was imported for
 // it.
 func (c *Client) removeHolderAndImage(ctx context.Context, holder, reference string) error {
-	if err := c.removeHolder(ctx, holder); err != nil || !strings.HasPrefix(reference, emptyImagePrefix) {
+	if err := c.removeHolderContainer(ctx, holder); err != nil || !strings.HasPrefix(reference, emptyImageTagPrefix) {
 		return err
 	}
 	if _, err := c.api.ImageRemove(ctx, reference, image.RemoveOptions{}); !errdefs.IsNotFound(err) {
@@ -312,16 +312,16 @@ func (c *Client) removeHolderAndImage(ctx context.Context, holder, reference str
 // Holders returns the services, containers and restores for which a holder container protects volumes or images on this
 // Docker daemon.
 func (c *Client) Holders(ctx context.Context) (owners []state.Holder, _ error) {
-	list, err := c.listHolders(ctx)
+	list, err := c.listHolderContainers(ctx)
 	for _, s := range list {
-		if owner, is := ownerOf(s); is {
+		if owner, is := holderOwner(s); is {
 			owners = lists.AppendNew(owners, owner)
 		}
 	}
 	return owners, err
 }
 
-func (c *Client) listHolders(ctx context.Context) ([]container.Summary, error) {
+func (c *Client) listHolderContainers(ctx context.Context) ([]container.Summary, error) {
 	labelled := filters.NewArgs(filters.Arg("label", state.HolderLabel))
 	return callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true, Filters: labelled})
 }
@@ -337,11 +337,11 @@ func (c *Client) ReleaseHolders(ctx context.Context, owners []state.Holder) erro
 		return s.State == container.StateExited || s.State == container.StateCreated
 	}), nameOf)
 	released := lists.Filter(owners, func(o state.Holder) bool { return !slices.Contains(stopped, o.StoppedContainer) })
-	labels := lists.Map(released, holderLabel)
+	labels := lists.Map(released, holderLabelValue)
 	list = lists.Filter(list, func(s container.Summary) bool {
 		return slices.Contains(labels, s.Labels[state.HolderLabel])
 	})
-	return errors.Join(parallel.Map(list, holdersAtOnce, func(s container.Summary) error {
+	return errors.Join(parallel.Map(list, maxParallelHolders, func(s container.Summary) error {
 		return c.do(ctx, "remove "+nameOf(s), func(ctx context.Context) error {
 			return c.removeHolderAndImage(ctx, s.ID, s.Image)
 		})

@@ -58,7 +58,7 @@ func TestTheNameOfAServicesHolder(t *testing.T) {
 
 func TestAStoppedContainerKeepsItsHolder(t *testing.T) {
 	owner := state.Holder{StoppedContainer: "cache"}
-	holder := container.Summary{ID: "h", Labels: map[string]string{state.HolderLabel: holderLabel(owner)}}
+	holder := container.Summary{ID: "h", Labels: map[string]string{state.HolderLabel: holderLabelValue(owner)}}
 	for status, wantsRemoval := range map[string]bool{container.StateExited: false, container.StateRunning: true, "removed": true} {
 		list := []container.Summary{holder}
 		if status != "removed" {

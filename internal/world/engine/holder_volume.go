@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	// holderVolume is the path at which the container of HoldVolume mounts its volume.
-	holderVolume = "/volume"
+	// holderVolumeTarget is the path at which the container of HoldVolume mounts its volume.
+	holderVolumeTarget = "/volume"
 	// mountTimeout is how long Docker may take to mount a volume. A plugin may have to attach a disk first.
 	mountTimeout = 3 * time.Minute
 	// unmountTimeout is how long HoldVolume waits for the removal of its container, which also exits by itself once
@@ -46,7 +46,7 @@ func (c *Client) HoldVolume(ctx context.Context, v state.Volume, cat state.Progr
 	name := "requeen-holder-volume-" + state.FileName(v.Name)
 	tag := "requeen-holder:" + state.FileName(v.Name)
 	clean := func(ctx context.Context) error {
-		if err := c.removeHolder(ctx, name); err != nil {
+		if err := c.removeHolderContainer(ctx, name); err != nil {
 			return err
 		}
 		if _, err := c.api.ImageRemove(ctx, tag, image.RemoveOptions{}); !errdefs.IsNotFound(err) {
@@ -56,14 +56,14 @@ func (c *Client) HoldVolume(ctx context.Context, v state.Volume, cat state.Progr
 	}
 	connected, disconnect := context.WithCancel(ctx)
 	defer disconnect()
-	var line io.Closer
+	var connection io.Closer
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unmountTimeout)
 		defer cancel()
 		// The error is ignored, because leftovers hold no data, and the next call for this volume removes them.
 		_ = c.do(ctx, "remove the holder of a volume", clean)
-		if line != nil {
-			_ = line.Close()
+		if connection != nil {
+			_ = connection.Close()
 		}
 	}()
 	starting, cancel := context.WithTimeout(ctx, mountTimeout)
@@ -76,26 +76,26 @@ func (c *Client) HoldVolume(ctx context.Context, v state.Volume, cat state.Progr
 		if err := c.importEmptyImage(ctx, tag); err != nil {
 			return HeldVolume{}, err
 		}
-		config, host := holderSpec("volume", tag, cat)
+		config, host := holderContainerConfig("volume", tag, cat)
 		config.OpenStdin, config.StdinOnce, config.AttachStdin = true, true, true
 		host.Mounts = append(host.Mounts, mount.Mount{
-			Type: mount.TypeVolume, Source: v.Name, Target: holderVolume,
+			Type: mount.TypeVolume, Source: v.Name, Target: holderVolumeTarget,
 			VolumeOptions: &mount.VolumeOptions{NoCopy: true},
 		})
 		made, err := c.api.ContainerCreate(ctx, config, host, nil, nil, name)
 		if err != nil {
-			return HeldVolume{}, withoutOptions(err, v.Options)
+			return HeldVolume{}, redactVolumeOptions(err, v.Options)
 		}
 		attachOptions := container.AttachOptions{Stream: true, Stdin: true, Stdout: true}
 		attached, err := c.api.ContainerAttach(connected, made.ID, attachOptions)
 		if err != nil {
 			return HeldVolume{}, err
 		}
-		line = attached.Conn
+		connection = attached.Conn
 		if err := c.api.ContainerStart(ctx, made.ID, container.StartOptions{}); err != nil {
-			return HeldVolume{}, withoutOptions(err, v.Options)
+			return HeldVolume{}, redactVolumeOptions(err, v.Options)
 		}
-		return c.heldBy(ctx, made.ID, v.Name)
+		return c.locateMountedVolume(ctx, made.ID, v.Name)
 	})
 	keepConnection()
 	if err != nil {
@@ -105,9 +105,9 @@ func (c *Client) HoldVolume(ctx context.Context, v state.Volume, cat state.Progr
 	return use(held)
 }
 
-// heldBy returns the host paths of the volume that the helper container id keeps mounted. It fails if the container has
+// locateMountedVolume returns the host paths of the volume that the helper container id keeps mounted. It fails if the container has
 // already exited.
-func (c *Client) heldBy(ctx context.Context, id, volumeName string) (HeldVolume, error) {
+func (c *Client) locateMountedVolume(ctx context.Context, id, volumeName string) (HeldVolume, error) {
 	found, err := c.api.ContainerInspect(ctx, id)
 	if errdefs.IsNotFound(err) || (err == nil && !found.State.Running) {
 		return HeldVolume{}, errors.New("the container that is to keep it mounted has ended at once")
@@ -115,7 +115,7 @@ func (c *Client) heldBy(ctx context.Context, id, volumeName string) (HeldVolume,
 	if err != nil {
 		return HeldVolume{}, err
 	}
-	directory, err := c.mountPoint(ctx, volumeName)
+	directory, err := c.volumeMountPoint(ctx, volumeName)
 	if err != nil {
 		return HeldVolume{}, err
 	}
@@ -124,24 +124,24 @@ func (c *Client) heldBy(ctx context.Context, id, volumeName string) (HeldVolume,
 	}
 	return HeldVolume{
 		Directory: path.Clean(directory),
-		Witness:   fmt.Sprintf("/proc/%d/root%s", found.State.Pid, holderVolume),
+		Witness:   fmt.Sprintf("/proc/%d/root%s", found.State.Pid, holderVolumeTarget),
 	}, nil
 }
 
-// pluginRoot matches a managed plugin's root directory, which Docker lists as the mount point of a volume for which the
+// pluginRootPathPattern matches a managed plugin's root directory, which Docker lists as the mount point of a volume for which the
 // plugin reports none.
-var pluginRoot = regexp.MustCompile(`/plugins/[0-9a-f]{64}/rootfs/?$`)
+var pluginRootPathPattern = regexp.MustCompile(`/plugins/[0-9a-f]{64}/rootfs/?$`)
 
-// mountPoint returns the host path of a mounted volume. It can't use the container's list of mounts, which has no
+// volumeMountPoint returns the host path of a mounted volume. It can't use the container's list of mounts, which has no
 // source for a plugin's volume. It prefers the volume list, because Docker translates a managed plugin's path to the
 // host's path there, but not when it inspects the volume.
-func (c *Client) mountPoint(ctx context.Context, name string) (string, error) {
+func (c *Client) volumeMountPoint(ctx context.Context, name string) (string, error) {
 	listed, err := c.api.VolumeList(ctx, volume.ListOptions{})
 	if err != nil {
 		return "", err
 	}
 	for _, v := range listed.Volumes {
-		hasPath := v != nil && v.Mountpoint != "" && !pluginRoot.MatchString(v.Mountpoint)
+		hasPath := v != nil && v.Mountpoint != "" && !pluginRootPathPattern.MatchString(v.Mountpoint)
 		if hasPath && v.Name == name {
 			return v.Mountpoint, nil
 		}
@@ -160,9 +160,9 @@ func (c *Client) importEmptyImage(ctx context.Context, tag string) error {
 	return errors.Join(err, progress.Close())
 }
 
-// withoutOptions returns err with the values of a volume's options redacted. Docker and its plugins repeat the options
+// redactVolumeOptions returns err with the values of a volume's options redacted. Docker and its plugins repeat the options
 // when a mount fails, and one of them may be a password.
-func withoutOptions(err error, options map[string]string) error {
+func redactVolumeOptions(err error, options map[string]string) error {
 	if err == nil {
 		return nil
 	}

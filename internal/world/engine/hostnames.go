@@ -34,9 +34,9 @@ func (m WritableMount) IsOfErlang() bool {
 	return strings.Contains(m.Target, "rabbitmq") || strings.Contains(m.Target, "mnesia")
 }
 
-// underFixedHostname returns the mounts that are searched even though their service or container has a fixed hostname,
+// erlangMountsForFixedHostname returns the mounts that are searched even though their service or container has a fixed hostname,
 // with HasFixedHostname set. These are the mounts that look like Erlang data.
-func underFixedHostname(mounts []WritableMount) []WritableMount {
+func erlangMountsForFixedHostname(mounts []WritableMount) []WritableMount {
 	return lists.Map(lists.Filter(mounts, WritableMount.IsOfErlang), func(m WritableMount) WritableMount {
 		m.HasFixedHostname = true
 		return m
@@ -54,9 +54,9 @@ type DataName struct {
 
 func (n DataName) hostname() string { return n.Name[strings.Index(n.Name, "@")+1:] }
 
-// isFoundBy reports whether a program that runs under the given hostname would use this data directory. Erlang ignores
+// matchesHostname reports whether a program that runs under the given hostname would use this data directory. Erlang ignores
 // the hostname's domain by default.
-func (n DataName) isFoundBy(hostname string) bool {
+func (n DataName) matchesHostname(hostname string) bool {
 	return strings.HasPrefix(hostname+".", n.hostname()+".")
 }
 
@@ -71,23 +71,23 @@ type KeptHostname struct {
 // Hostnames holds the callbacks with which the client searches hosts for data that are stored under a hostname, and
 // reports the hostnames that it sets. The zero value finds nothing.
 type Hostnames struct {
-	Search func(context.Context, []WritableMount) ([]DataName, error)
-	Report func(KeptHostname)
-	found  []DataName
+	Search           func(context.Context, []WritableMount) ([]DataName, error)
+	Report           func(KeptHostname)
+	foundDirectories []DataName
 }
 
-// searched searches the mounts for Erlang data directories, and returns a copy of h that holds the results.
-func (h Hostnames) searched(ctx context.Context, mounts ...[]WritableMount) (_ Hostnames, err error) {
+// withSearchResults searches the mounts for Erlang data directories, and returns a copy of h that holds the results.
+func (h Hostnames) withSearchResults(ctx context.Context, mounts ...[]WritableMount) (_ Hostnames, err error) {
 	if all := lists.AppendNew(nil, slices.Concat(mounts...)...); h.Search != nil && len(all) > 0 {
-		h.found, err = h.Search(ctx, all)
+		h.foundDirectories, err = h.Search(ctx, all)
 	}
 	return h, err
 }
 
-// namesIn returns the Erlang data directories that the search found in the given mounts, most recently changed first.
+// directoriesIn returns the Erlang data directories that the search found in the given mounts, most recently changed first.
 // It returns nil if a variable in env sets the node name of one of them explicitly.
-func (h Hostnames) namesIn(mounts []WritableMount, env []string) []DataName {
-	names := lists.Filter(h.found, func(n DataName) bool {
+func (h Hostnames) directoriesIn(mounts []WritableMount, env []string) []DataName {
+	names := lists.Filter(h.foundDirectories, func(n DataName) bool {
 		return slices.ContainsFunc(mounts, func(m WritableMount) bool {
 			return m.Source == n.Mount.Source && m.Subpath == n.Mount.Subpath
 		})
@@ -116,8 +116,8 @@ func writableMounts(all []mount.Mount) (list []WritableMount) {
 	return list
 }
 
-// checkFixed calls h.Report if a workload has Erlang data directories, but its fixed hostname matches none of them.
-func (h Hostnames) checkFixed(name, fixed string, names []DataName) {
+// reportFixedHostnameMismatch calls h.Report if a workload has Erlang data directories, but its fixed hostname matches none of them.
+func (h Hostnames) reportFixedHostnameMismatch(name, fixed string, names []DataName) {
 	short := func(hostname string) string { first, _, _ := strings.Cut(hostname, "."); return first }
 	isFound := func(n DataName) bool { return short(n.hostname()) == short(fixed) || n.hostname() == "localhost" }
 	if len(names) > 0 && !slices.ContainsFunc(names, isFound) {
@@ -130,15 +130,15 @@ func hasFixedHostname(spec *swarm.ServiceSpec) bool {
 	return deployed != "" && !state.IsTemplate(deployed)
 }
 
-// mountsToSearch returns the mounts of a service that may hold data stored under a hostname.
-func mountsToSearch(s swarm.Service) []WritableMount {
+// mountsToSearchForHostnames returns the mounts of a service that may hold data stored under a hostname.
+func mountsToSearchForHostnames(s swarm.Service) []WritableMount {
 	task := s.Spec.TaskTemplate.ContainerSpec
 	if task == nil {
 		return nil
 	}
 	mounts := writableMounts(task.Mounts)
 	if hasFixedHostname(&s.Spec) {
-		mounts = underFixedHostname(mounts)
+		mounts = erlangMountsForFixedHostname(mounts)
 	}
 	return lists.Map(mounts, func(m WritableMount) WritableMount {
 		m.Source = state.FillService(m.Source, "", s.Spec.Name, s.Spec.Labels)
@@ -146,16 +146,16 @@ func mountsToSearch(s swarm.Service) []WritableMount {
 	})
 }
 
-// nameService sets the hostname in a service's spec to the one under which its data are stored, and reports whether the
+// setServiceHostnameFromData sets the hostname in a service's spec to the one under which its data are stored, and reports whether the
 // spec has changed. It never changes a fixed hostname.
-func (h Hostnames) nameService(spec *swarm.ServiceSpec) bool {
+func (h Hostnames) setServiceHostnameFromData(spec *swarm.ServiceSpec) bool {
 	task := spec.TaskTemplate.ContainerSpec
 	if task == nil {
 		return false
 	}
-	names := h.namesIn(mountsToSearch(swarm.Service{Spec: *spec}), task.Env)
+	names := h.directoriesIn(mountsToSearchForHostnames(swarm.Service{Spec: *spec}), task.Env)
 	if hasFixedHostname(spec) {
-		h.checkFixed(spec.Name, task.Hostname, names)
+		h.reportFixedHostnameMismatch(spec.Name, task.Hostname, names)
 		return false
 	}
 	var newest []DataName // This holds the most recently changed directory of each node.
@@ -168,7 +168,7 @@ func (h Hostnames) nameService(spec *swarm.ServiceSpec) bool {
 		return false
 	}
 	before := task.Hostname
-	hostname, isPossible := serviceHostname(spec, newest)
+	hostname, isPossible := hostnameMatchingData(spec, newest)
 	if !isPossible {
 		h.Report(KeptHostname{Name: spec.Name})
 		return false
@@ -180,18 +180,18 @@ func (h Hostnames) nameService(spec *swarm.ServiceSpec) bool {
 	return hostname != before
 }
 
-// serviceHostname returns the hostname or hostname template with which a service's tasks find the given data
+// hostnameMatchingData returns the hostname or hostname template with which a service's tasks find the given data
 // directories, one on each node. isPossible is false if no hostname can do that.
-func serviceHostname(spec *swarm.ServiceSpec, names []DataName) (hostname string, isPossible bool) {
+func hostnameMatchingData(spec *swarm.ServiceSpec, names []DataName) (hostname string, isPossible bool) {
 	deployed := swarmobjects.DeployedHostname(spec)
 	replicas, _, _ := state.ParseScale(spec.Labels[state.ScaleLabel])
 	if m := spec.Mode.Replicated; m != nil && m.Replicas != nil {
 		replicas = max(replicas, *m.Replicas)
 	}
-	lost := lists.Filter(names, func(n DataName) bool {
+	unmatched := lists.Filter(names, func(n DataName) bool {
 		for slot := range int(max(replicas, 1)) + 1 { // The tasks of a global service have slot 0.
 			template := state.FillService(deployed, "", spec.Name, spec.Labels)
-			if n.isFoundBy(state.FillTask(template, state.PlannedTask{Slot: slot, NodeID: n.NodeID}, n.NodeHostname)) {
+			if n.matchesHostname(state.FillTask(template, state.PlannedTask{Slot: slot, NodeID: n.NodeID}, n.NodeHostname)) {
 				return false
 			}
 		}
@@ -200,14 +200,14 @@ func serviceHostname(spec *swarm.ServiceSpec, names []DataName) (hostname string
 	differsByTask := deployed == "" || strings.Contains(deployed, ".Task.")
 	isOneName := len(lists.Set(lists.Map(names, DataName.hostname))) == 1
 	switch {
-	case len(lost) == 0:
+	case len(unmatched) == 0:
 		return deployed, true
 	case differsByTask && int(replicas) > len(names):
 		return "", false
 	case isOneName && replicas <= 1 && spec.Mode.Global == nil:
-		return lost[0].hostname(), true
+		return unmatched[0].hostname(), true
 	}
-	cases := lists.Map(lost, func(n DataName) string {
+	cases := lists.Map(unmatched, func(n DataName) string {
 		return fmt.Sprintf("if eq .Node.Hostname %q}}%s", n.NodeHostname, n.hostname())
 	})
 	return "{{" + strings.Join(lists.Set(cases), "{{else ") + "{{else}}" + deployed + "{{end}}", true
@@ -225,9 +225,9 @@ func (c *Client) NameServices(ctx context.Context, names []string) error {
 	list = lists.Filter(list, func(s swarm.Service) bool {
 		return slices.Contains(names, s.Spec.Name) && resting(&s.Spec)
 	})
-	h, err := c.Hostnames.searched(ctx, lists.Map(list, mountsToSearch)...)
+	h, err := c.Hostnames.withSearchResults(ctx, lists.Map(list, mountsToSearchForHostnames)...)
 	for _, s := range list {
-		if err == nil && h.nameService(&s.Spec) {
+		if err == nil && h.setServiceHostnameFromData(&s.Spec) {
 			err = c.rescale(ctx, "set a hostname", s.Spec.Name, func(spec *swarm.ServiceSpec) error {
 				swarmobjects.SetHostname(spec, s.Spec.TaskTemplate.ContainerSpec.Hostname)
 				return nil

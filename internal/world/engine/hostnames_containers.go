@@ -15,13 +15,13 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// generatedHostname matches a hostname that Docker generated from a short container ID. The ID may be that of an
+// generatedHostnamePattern matches a hostname that Docker generated from a short container ID. The ID may be that of an
 // earlier container from which the hostname was inherited.
-var generatedHostname = regexp.MustCompile(`^[0-9a-f]{12}$`)
+var generatedHostnamePattern = regexp.MustCompile(`^[0-9a-f]{12}$`)
 
-// containerMounts returns the writable data mounts of a container, or nil if the container has no hostname of its own.
+// writableContainerMounts returns the writable data mounts of a container, or nil if the container has no hostname of its own.
 // volumes maps the old names of anonymous volumes to their new names.
-func containerMounts(one container.InspectResponse, volumes map[string]string) []WritableMount {
+func writableContainerMounts(one container.InspectResponse, volumes map[string]string) []WritableMount {
 	if one.HostConfig.NetworkMode.IsContainer() || one.HostConfig.UTSMode.IsHost() {
 		return nil
 	}
@@ -43,21 +43,21 @@ func (c *Client) NameRecreations(ctx context.Context, list []Recreation) error {
 	former := make([]container.Config, len(list))
 	mounts := make([][]WritableMount, len(list))
 	for i, r := range list {
-		asked, err := r.request()
+		asked, err := r.createRequestWithHostname()
 		if err != nil {
 			continue
 		}
 		var was container.InspectResponse
-		isChosenByEngine := asked.config.Hostname == "" || generatedHostname.MatchString(asked.config.Hostname)
+		isChosenByEngine := asked.config.Hostname == "" || generatedHostnamePattern.MatchString(asked.config.Hostname)
 		if isChosenByEngine && json.Unmarshal(r.Container, &was) == nil {
 			former[i] = *was.Config
-			mounts[i] = containerMounts(was, r.Volumes)
+			mounts[i] = writableContainerMounts(was, r.Volumes)
 		}
 	}
-	h, err := c.Hostnames.searched(ctx, mounts...)
+	h, err := c.Hostnames.withSearchResults(ctx, mounts...)
 	for i, was := range former {
-		usesFormerHostname := func(n DataName) bool { return n.isFoundBy(was.Hostname) }
-		if slices.ContainsFunc(h.namesIn(mounts[i], was.Env), usesFormerHostname) {
+		usesFormerHostname := func(n DataName) bool { return n.matchesHostname(was.Hostname) }
+		if slices.ContainsFunc(h.directoriesIn(mounts[i], was.Env), usesFormerHostname) {
 			list[i].Hostname = was.Hostname
 			h.Report(KeptHostname{Name: list[i].Name, Hostname: was.Hostname})
 		}
@@ -65,13 +65,13 @@ func (c *Client) NameRecreations(ctx context.Context, list []Recreation) error {
 	return err
 }
 
-// request returns the request that creates the container again, including the hostname that the new container gets.
-func (r Recreation) request() (creation, error) {
-	asked, err := r.creation(r.Volumes)
+// createRequestWithHostname returns the request that creates the container again, including the hostname that the new container gets.
+func (r Recreation) createRequestWithHostname() (createRequest, error) {
+	asked, err := r.toCreateRequest(r.Volumes)
 	if err != nil {
 		return asked, err
 	}
-	hasNodeHostname := asked.host.NetworkMode.IsHost() && asked.config.Hostname == r.NodeHostname
+	hasNodeHostname := asked.hostConfig.NetworkMode.IsHost() && asked.config.Hostname == r.NodeHostname
 	if hasNodeHostname || r.Hostname != "" {
 		asked.config.Hostname = r.Hostname
 	}
@@ -82,38 +82,38 @@ func (r Recreation) request() (creation, error) {
 // container, as happens after a volume is restored. The new container gets that hostname. An old container that has
 // ever run is kept under another name. The map holds the errors by container name.
 func (c *Client) NameContainers(ctx context.Context, names []string, restoreID string) (map[string]error, error) {
-	list, names, err := c.inspectEach(ctx, names)
+	list, names, err := c.inspectExistingContainers(ctx, names)
 	if err != nil {
 		return nil, err
 	}
 	mounts := lists.Map(list, func(one container.InspectResponse) []WritableMount {
 		if one.State.Running {
 			return nil
-		} else if !generatedHostname.MatchString(one.Config.Hostname) {
-			return underFixedHostname(containerMounts(one, nil))
+		} else if !generatedHostnamePattern.MatchString(one.Config.Hostname) {
+			return erlangMountsForFixedHostname(writableContainerMounts(one, nil))
 		}
-		return containerMounts(one, nil)
+		return writableContainerMounts(one, nil)
 	})
-	h, err := c.Hostnames.searched(ctx, mounts...)
-	if err != nil || len(h.found) == 0 {
+	h, err := c.Hostnames.withSearchResults(ctx, mounts...)
+	if err != nil || len(h.foundDirectories) == 0 {
 		return nil, err
 	}
 	running, err := c.Running(ctx)
 	if err != nil {
 		return nil, err
 	}
-	others, _, err := c.inspectEach(ctx, lists.Map(running, func(o state.Container) string { return o.Name }))
+	others, _, err := c.inspectExistingContainers(ctx, lists.Map(running, func(o state.Container) string { return o.Name }))
 	if err != nil {
 		return nil, err
 	}
 	failures := map[string]error{}
 	for i, one := range list {
-		if !generatedHostname.MatchString(one.Config.Hostname) {
-			h.checkFixed(names[i], one.Config.Hostname, h.namesIn(mounts[i], one.Config.Env))
+		if !generatedHostnamePattern.MatchString(one.Config.Hostname) {
+			h.reportFixedHostnameMismatch(names[i], one.Config.Hostname, h.directoriesIn(mounts[i], one.Config.Env))
 			continue
 		}
-		dataHostnames := lists.Map(h.namesIn(mounts[i], one.Config.Env), DataName.hostname)
-		hostnames := lists.Filter(dataHostnames, generatedHostname.MatchString)
+		dataHostnames := lists.Map(h.directoriesIn(mounts[i], one.Config.Env), DataName.hostname)
+		hostnames := lists.Filter(dataHostnames, generatedHostnamePattern.MatchString)
 		isAsInBackup := one.State.Status == container.StateCreated && slices.Contains(hostnames, one.Config.Hostname)
 		if len(hostnames) == 0 || isAsInBackup {
 			continue
@@ -121,7 +121,7 @@ func (c *Client) NameContainers(ctx context.Context, names []string, restoreID s
 		hostname := hostnames[0]
 		ownsData := func(o container.InspectResponse) bool {
 			return o.Config.Hostname == hostname &&
-				slices.Contains(lists.Map(h.namesIn(containerMounts(o, nil), nil), DataName.hostname), hostname)
+				slices.Contains(lists.Map(h.directoriesIn(writableContainerMounts(o, nil), nil), DataName.hostname), hostname)
 		}
 		if slices.ContainsFunc(slices.Concat(list, others), ownsData) {
 			continue
@@ -140,19 +140,19 @@ func (c *Client) replaceContainer(ctx context.Context, old container.InspectResp
 		return err
 	}
 	r.Definition = definitions[r.Name]
-	asked, err := r.request()
+	asked, err := r.createRequestWithHostname()
 	if err != nil {
 		return err
 	}
 	return c.do(ctx, "make container", func(ctx context.Context) error {
-		id, err := c.createUnfinished(ctx, r, asked)
+		id, err := c.createUnderTemporaryName(ctx, r, asked)
 		if err != nil {
 			return err
 		}
 		if old.State.Status == container.StateCreated {
 			err = c.api.ContainerRemove(ctx, old.ID, container.RemoveOptions{})
 		} else {
-			err = c.setAside(ctx, old, r.Name+state.AsideInfix+r.RestoreID)
+			err = c.stopAndRenameContainer(ctx, old, r.Name+state.AsideInfix+r.RestoreID)
 		}
 		if err != nil {
 			return err

@@ -17,9 +17,9 @@ func filedAs(pairs string, reported *string) Hostnames {
 	h := Hostnames{Report: func(k KeptHostname) { *reported = "<" + k.Hostname + ">" }}
 	for i, pair := range strings.Fields(pairs) {
 		node, hostname, _ := strings.Cut(pair, ":")
-		h.found = append(h.found, DataName{Mount: WritableMount{Source: "mq"}, Name: "rabbit@" + hostname, ChangedAt: float64(i), NodeHostname: node})
+		h.foundDirectories = append(h.foundDirectories, DataName{Mount: WritableMount{Source: "mq"}, Name: "rabbit@" + hostname, ChangedAt: float64(i), NodeHostname: node})
 	}
-	h.Search = func(context.Context, []WritableMount) ([]DataName, error) { return h.found, nil }
+	h.Search = func(context.Context, []WritableMount) ([]DataName, error) { return h.foundDirectories, nil }
 	return h
 }
 
@@ -46,11 +46,11 @@ func TestAServiceGetsTheHostnameOfItsData(t *testing.T) {
 		spec := swarm.ServiceSpec{Annotations: swarm.Annotations{Name: "mq"}, TaskTemplate: swarm.TaskSpec{ContainerSpec: task},
 			Mode: swarm.ServiceMode{Replicated: &swarm.ReplicatedService{Replicas: &c.replicas}}}
 		var got string
-		isChanged := filedAs(c.found, &got).nameService(&spec)
+		isChanged := filedAs(c.found, &got).setServiceHostnameFromData(&spec)
 		if got != c.want || isChanged != (len(got) > 2) || isChanged && "<"+task.Hostname+">" != got {
 			t.Errorf("%s: reported %q, want %q; the hostname is %q", name, got, c.want, task.Hostname)
 		}
-		if filedAs("z:second", &got).nameService(&spec); isChanged && !strings.Contains(task.Hostname, "second") {
+		if filedAs("z:second", &got).setServiceHostnameFromData(&spec); isChanged && !strings.Contains(task.Hostname, "second") {
 			t.Errorf("%s: a second restore leaves %q", name, task.Hostname)
 		}
 		if (&swarmobjects.Objects{Services: []swarm.Service{{Spec: spec}}}).Awake(); task.Hostname != c.deployed || len(spec.Labels) > 0 {
@@ -72,7 +72,7 @@ func TestAContainerKeepsOnlyTheHostnameOfItsData(t *testing.T) {
 		if err := (&Client{Hostnames: filedAs(c.found, new(""))}).NameRecreations(t.Context(), list); err != nil {
 			t.Fatal(err)
 		}
-		if asked, err := list[0].request(); err != nil || asked.config.Hostname != c.want {
+		if asked, err := list[0].createRequestWithHostname(); err != nil || asked.config.Hostname != c.want {
 			t.Errorf("%+v: got %+v, %v", c, asked.config, err)
 		}
 	}
@@ -82,7 +82,7 @@ func TestAFixedHostnameStaysAndIsReportedIfItHidesTheData(t *testing.T) {
 	for found, want := range map[string]string{"": "", "a:mq": "", "a:mq a:old": "", "a:mq.example": "", "a:localhost": "", "a:older a:old": "<old>"} {
 		task := &swarm.ContainerSpec{Hostname: "mq", Mounts: []mount.Mount{{Type: mount.TypeVolume, Source: "mq", Target: "/var/lib/rabbitmq"}}}
 		var got string
-		if filedAs(found, &got).nameService(&swarm.ServiceSpec{TaskTemplate: swarm.TaskSpec{ContainerSpec: task}}) || got != want || task.Hostname != "mq" {
+		if filedAs(found, &got).setServiceHostnameFromData(&swarm.ServiceSpec{TaskTemplate: swarm.TaskSpec{ContainerSpec: task}}) || got != want || task.Hostname != "mq" {
 			t.Errorf("%q: reported %q, want %q; the hostname is %q", found, got, want, task.Hostname)
 		}
 	}

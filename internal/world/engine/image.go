@@ -62,14 +62,14 @@ func (c *Client) LoadImage(ctx context.Context, archive io.Reader) (string, erro
 			return "", err
 		}
 		defer func() { _ = answer.Body.Close() }()
-		return loadedImage(answer.Body)
+		return parseLoadedImageID(answer.Body)
 	})
 }
 
-// loadedImage reads Docker's response to an image load, and returns the ID of the first loaded image. Docker answers
+// parseLoadedImageID reads Docker's response to an image load, and returns the ID of the first loaded image. Docker answers
 // with status 200 before it knows the outcome, and the containerd store reports a failure to unpack as ordinary output,
 // so errors must be found in the messages.
-func loadedImage(messages io.Reader) (id string, err error) {
+func parseLoadedImageID(messages io.Reader) (id string, err error) {
 	for in := json.NewDecoder(messages); ; {
 		var m struct {
 			Stream      string
@@ -110,20 +110,20 @@ func (c *Client) PullMissing(ctx context.Context, reference, login string) error
 		if _, err := c.api.ImageInspect(ctx, reference); !errdefs.IsNotFound(err) {
 			return err
 		}
-		return c.pull(ctx, reference, login)
+		return c.pullImage(ctx, reference, login)
 	})
 }
 
-// notInRegistry matches the errors that Docker passes on from a registry that lacks an image. The text is matched
+// notInRegistryErrorPattern matches the errors that Docker passes on from a registry that lacks an image. The text is matched
 // because the status codes differ between Docker versions.
-var notInRegistry = regexp.MustCompile(`(?i)(manifest|name)[ _]unknown|unknown (tag|manifest)`)
+var notInRegistryErrorPattern = regexp.MustCompile(`(?i)(manifest|name)[ _]unknown|unknown (tag|manifest)`)
 
 // AskRegistry makes Docker ask an image's registry whether it has the image, and for its digest. A refused login is
 // returned as an error, because the image may still exist.
 func (c *Client) AskRegistry(ctx context.Context, reference, login string) (state.RegistryAnswer, error) {
 	return call(ctx, c, "ask registry", func(ctx context.Context) (state.RegistryAnswer, error) {
 		found, err := c.api.DistributionInspect(ctx, reference, login)
-		if err != nil && notInRegistry.MatchString(err.Error()) {
+		if err != nil && notInRegistryErrorPattern.MatchString(err.Error()) {
 			return state.RegistryAnswer{Has: state.Absent}, nil
 		}
 		return state.RegistryAnswer{Has: state.Present, Digest: string(found.Descriptor.Digest)}, err

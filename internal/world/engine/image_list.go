@@ -33,21 +33,21 @@ func (c *Client) listImages(ctx context.Context, containers []container.Summary)
 				ID: hidden.ID, RepoTags: hidden.RepoTags, RepoDigests: hidden.RepoDigests, Size: hidden.Size,
 			})
 		} else if errdefs.IsNotFound(err) {
-			c.useRebuiltImage(ctx, o, images)
+			c.pointContainerAtRebuiltImage(ctx, o, images)
 		}
 	}
 	for i := range images {
 		if slices.Contains(images[i].RepoDigests, images[i].ID) {
-			images[i].RepoDigests = namedDigests(images[i], containers)
+			images[i].RepoDigests = digestsWithRepository(images[i], containers)
 		}
 	}
 	return images, ctx.Err()
 }
 
-// namedDigests returns REPOSITORY@DIGEST references for an image that is incomplete or for another platform, whose
+// digestsWithRepository returns REPOSITORY@DIGEST references for an image that is incomplete or for another platform, whose
 // digest containerd's store lists without a repository. The repositories are taken from the image's tags and
 // containers.
-func namedDigests(i image.Summary, containers []container.Summary) []string {
+func digestsWithRepository(i image.Summary, containers []container.Summary) []string {
 	names := slices.Clone(i.RepoTags)
 	for _, o := range containers {
 		if o.ImageID == i.ID && !state.IsImageID(o.Image) {
@@ -59,10 +59,10 @@ func namedDigests(i image.Summary, containers []container.Summary) []string {
 	}))
 }
 
-// useRebuiltImage points the container summary o to the image that now has the container's tag, if that image has the
+// pointContainerAtRebuiltImage points the container summary o to the image that now has the container's tag, if that image has the
 // same manifest as the container's. After any failure it leaves o unchanged, so that the container's image is reported
 // as lost.
-func (c *Client) useRebuiltImage(ctx context.Context, o *container.Summary, images []image.Summary) {
+func (c *Client) pointContainerAtRebuiltImage(ctx context.Context, o *container.Summary, images []image.Summary) {
 	found, err := c.api.ContainerInspect(ctx, o.ID)
 	if err != nil || found.Config == nil || found.ImageManifestDescriptor == nil {
 		return
@@ -78,8 +78,8 @@ func (c *Client) useRebuiltImage(ctx context.Context, o *container.Summary, imag
 	}
 }
 
-func listedImage(i image.Summary) state.LocalImage {
+func toLocalImage(i image.Summary) state.LocalImage {
 	isWhole := func(m image.ManifestSummary) bool { return m.Available && m.Kind == image.ManifestKindImage }
-	return state.LocalImage{ID: i.ID, Tags: references(i.RepoTags), Digests: references(i.RepoDigests), Bytes: i.Size,
+	return state.LocalImage{ID: i.ID, Tags: sortedImageReferences(i.RepoTags), Digests: sortedImageReferences(i.RepoDigests), Bytes: i.Size,
 		Incomplete: len(i.Manifests) > 0 && !slices.ContainsFunc(i.Manifests, isWhole)}
 }

@@ -24,7 +24,7 @@ func TestImagesOfContainerdsStore(t *testing.T) {
 	if containers[0].Image != "app" || containers[0].ImageID != "sha256:new" || containers[1].ImageID != "sha256:old" {
 		t.Errorf("only the unchanged build stands for a forgotten image: %+v", containers)
 	}
-	whole, part := listedImage(images[0]), listedImage(images[1])
+	whole, part := toLocalImage(images[0]), toLocalImage(images[1])
 	if whole.Incomplete || !part.Incomplete || !slices.Equal(part.Digests, []string{"node@sha256:part"}) {
 		t.Errorf("the images are %+v and %+v", whole, part)
 	}

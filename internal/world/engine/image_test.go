@@ -14,7 +14,7 @@ func TestMessagesOfALoad(t *testing.T) {
 		"interrupted":  {loaded + `{"stre`, "", "unexpected EOF"},
 		"silent":       {"", "", "no image"},
 	} {
-		id, err := loadedImage(strings.NewReader(c.messages))
+		id, err := parseLoadedImageID(strings.NewReader(c.messages))
 		if id != c.id || (err == nil) != (c.failure == "") || err != nil && !strings.Contains(err.Error(), c.failure) {
 			t.Errorf("%s: %q, %v", name, id, err)
 		}

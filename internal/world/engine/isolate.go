@@ -22,16 +22,16 @@ import (
 // field that Docker adds later is left out.
 
 const (
-	drillLogDriver = "json-file"
-	drillOOMScore  = 1000
+	drillLogDriver   = "json-file"
+	drillOOMScoreAdj = 1000
 	// HoldLabel, followed by a service's name, is a label on the node of a drill's sandbox. While its value is "true",
 	// that service does not start.
 	HoldLabel = "hold."
 )
 
 var (
-	// plainCapabilities are the Linux capabilities that Docker gives to every container.
-	plainCapabilities = strings.Fields("AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD NET_BIND_SERVICE " +
+	// defaultCapabilities are the Linux capabilities that Docker gives to every container.
+	defaultCapabilities = strings.Fields("AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD NET_BIND_SERVICE " +
 		"NET_RAW SETFCAP SETGID SETPCAP SETUID SYS_CHROOT")
 	// optionalCapabilities are the Linux capabilities that a drill drops, because servers start without them.
 	optionalCapabilities = strings.Fields("IPC_LOCK SYS_NICE SYS_RESOURCE")
@@ -44,19 +44,19 @@ type Restriction struct {
 	Without []string // Without lists the host paths and devices that the workload does not get in the drill.
 }
 
-func (r *Restriction) capabilities(added []string) []string {
+func (r *Restriction) filterCapabilities(added []string) []string {
 	return lists.Filter(added, func(name string) bool {
 		name = strings.TrimPrefix(strings.ToUpper(name), "CAP_")
-		if !slices.Contains(plainCapabilities, name) && !slices.Contains(optionalCapabilities, name) {
+		if !slices.Contains(defaultCapabilities, name) && !slices.Contains(optionalCapabilities, name) {
 			r.Needs = "the capability " + name
 		}
-		return slices.Contains(plainCapabilities, name)
+		return slices.Contains(defaultCapabilities, name)
 	})
 }
 
-// allowsPath reports whether a drill may bind-mount a host path, and records a refused path in r.Without. It refuses a
+// allowsBindMount reports whether a drill may bind-mount a host path, and records a refused path in r.Without. It refuses a
 // template with a placeholder near the root, which could expand to a system directory.
-func (r *Restriction) allowsPath(source string) bool {
+func (r *Restriction) allowsBindMount(source string) bool {
 	fixed, _, isTemplate := strings.Cut(source, "{{")
 	if isTemplate {
 		fixed = path.Dir(fixed)
@@ -70,7 +70,7 @@ func (r *Restriction) allowsPath(source string) bool {
 	return false
 }
 
-func (r *Restriction) mounts(all []mount.Mount) (allowed []mount.Mount) {
+func (r *Restriction) filterMounts(all []mount.Mount) (allowed []mount.Mount) {
 	for _, m := range all {
 		plain := mount.Mount{
 			Type: m.Type, Source: m.Source, Target: m.Target, ReadOnly: m.ReadOnly, TmpfsOptions: m.TmpfsOptions,
@@ -82,7 +82,7 @@ func (r *Restriction) mounts(all []mount.Mount) (allowed []mount.Mount) {
 		case mount.TypeVolume, mount.TypeTmpfs:
 			allowed = append(allowed, plain)
 		case mount.TypeBind:
-			if r.allowsPath(m.Source) {
+			if r.allowsBindMount(m.Source) {
 				allowed = append(allowed, plain)
 			}
 		default:
@@ -92,7 +92,7 @@ func (r *Restriction) mounts(all []mount.Mount) (allowed []mount.Mount) {
 	return allowed
 }
 
-func plainNetwork(n network.Inspect, driver string) network.Inspect {
+func isolatedNetwork(n network.Inspect, driver string) network.Inspect {
 	return network.Inspect{
 		ID: n.ID, Name: n.Name, Scope: n.Scope, Driver: driver, Labels: n.Labels,
 		Attachable: n.Attachable, EnableIPv6: n.EnableIPv6, IPAM: network.IPAM{Config: n.IPAM.Config},
@@ -102,33 +102,33 @@ func plainNetwork(n network.Inspect, driver string) network.Inspect {
 // IsolateObjects returns a backup's Swarm objects in the restricted form in which a drill creates them, and the
 // restrictions keyed by service name. Every service that was meant to run is marked as having had a running task, so
 // that the restore waits for it.
-func IsolateObjects(held *swarmobjects.Objects) (*swarmobjects.Objects, map[string]Restriction) {
+func IsolateObjects(backedUp *swarmobjects.Objects) (*swarmobjects.Objects, map[string]Restriction) {
 	out := &swarmobjects.Objects{
-		Configs:    held.Configs,
-		Predefined: held.Predefined,
-		Unreadable: held.Unreadable,
-		Finished:   held.Finished,
-		Secrets:    lists.Filter(held.Secrets, func(s swarm.Secret) bool { return s.Spec.Driver == nil }),
+		Configs:    backedUp.Configs,
+		Predefined: backedUp.Predefined,
+		Unreadable: backedUp.Unreadable,
+		Finished:   backedUp.Finished,
+		Secrets:    lists.Filter(backedUp.Secrets, func(s swarm.Secret) bool { return s.Spec.Driver == nil }),
 		Tasks:      map[string][]state.PlannedTask{},
 	}
-	for _, n := range held.Networks {
+	for _, n := range backedUp.Networks {
 		if !n.Ingress {
-			out.Networks = append(out.Networks, plainNetwork(n, "overlay"))
+			out.Networks = append(out.Networks, isolatedNetwork(n, "overlay"))
 		}
 	}
 	restrictions := map[string]Restriction{}
-	for _, s := range held.Services {
+	for _, s := range backedUp.Services {
 		var r Restriction
 		name := s.Spec.Name
-		spec := r.service(s.Spec, out)
+		spec := r.isolateServiceSpec(s.Spec, out)
 		restrictions[name] = r
 		if r.Needs != "" {
 			continue
 		}
 		out.Services = append(out.Services, swarm.Service{ID: s.ID, Meta: s.Meta, Spec: spec})
 		a := swarmobjects.Applications([]swarm.Service{s}, nil)[0]
-		a.Tasks = held.Tasks[name]
-		a.Finished = held.Finished[name]
+		a.Tasks = backedUp.Tasks[name]
+		a.Finished = backedUp.Finished[name]
 		if a.IsToRun() {
 			out.Tasks[name] = []state.PlannedTask{{Running: true}}
 		}
@@ -136,14 +136,14 @@ func IsolateObjects(held *swarmobjects.Objects) (*swarmobjects.Objects, map[stri
 	return out, restrictions
 }
 
-func (r *Restriction) service(was swarm.ServiceSpec, objects *swarmobjects.Objects) swarm.ServiceSpec {
-	c := was.TaskTemplate.ContainerSpec
+func (r *Restriction) isolateServiceSpec(original swarm.ServiceSpec, objects *swarmobjects.Objects) swarm.ServiceSpec {
+	c := original.TaskTemplate.ContainerSpec
 	if c == nil {
 		r.Needs = "a runtime other than containers"
 		return swarm.ServiceSpec{}
 	}
 	task := swarm.TaskSpec{
-		RestartPolicy: was.TaskTemplate.RestartPolicy,
+		RestartPolicy: original.TaskTemplate.RestartPolicy,
 		LogDriver:     &swarm.Driver{Name: drillLogDriver},
 		ContainerSpec: &swarm.ContainerSpec{
 			Image: c.Image, Labels: c.Labels, Command: c.Command, Args: c.Args, Hostname: c.Hostname, Env: c.Env,
@@ -151,17 +151,17 @@ func (r *Restriction) service(was swarm.ServiceSpec, objects *swarmobjects.Objec
 			OpenStdin: c.OpenStdin, ReadOnly: c.ReadOnly, Healthcheck: c.Healthcheck, Hosts: c.Hosts,
 			Secrets: c.Secrets, Configs: c.Configs, Sysctls: c.Sysctls, Ulimits: c.Ulimits,
 			CapabilityDrop: c.CapabilityDrop,
-			CapabilityAdd:  r.capabilities(c.CapabilityAdd),
-			Mounts:         r.mounts(c.Mounts),
-			OomScoreAdj:    drillOOMScore,
+			CapabilityAdd:  r.filterCapabilities(c.CapabilityAdd),
+			Mounts:         r.filterMounts(c.Mounts),
+			OomScoreAdj:    drillOOMScoreAdj,
 		},
 	}
-	task.Placement = &swarm.Placement{Constraints: []string{"node.labels." + HoldLabel + was.Name + "!=true"}}
+	task.Placement = &swarm.Placement{Constraints: []string{"node.labels." + HoldLabel + original.Name + "!=true"}}
 	// The memory limit is kept, because programs size their heaps by it.
-	if o := was.TaskTemplate.Resources; o != nil && o.Limits != nil {
+	if o := original.TaskTemplate.Resources; o != nil && o.Limits != nil {
 		task.Resources = &swarm.ResourceRequirements{Limits: &swarm.Limit{MemoryBytes: o.Limits.MemoryBytes}}
 	}
-	networks := slices.Concat(was.TaskTemplate.Networks, was.Networks) //nolint:staticcheck // older services have them there
+	networks := slices.Concat(original.TaskTemplate.Networks, original.Networks) //nolint:staticcheck // older services have them there
 	for _, at := range networks {
 		if at.Target == network.NetworkHost || objects.Predefined[at.Target] == network.NetworkHost {
 			r.Needs = "the host's network"
@@ -173,9 +173,9 @@ func (r *Restriction) service(was swarm.ServiceSpec, objects *swarmobjects.Objec
 			r.Needs = "the plugin of the secret " + secret.SecretName
 		}
 	}
-	spec := swarm.ServiceSpec{Annotations: was.Annotations, Mode: was.Mode, TaskTemplate: task}
-	if was.EndpointSpec != nil {
-		spec.EndpointSpec = &swarm.EndpointSpec{Mode: was.EndpointSpec.Mode}
+	spec := swarm.ServiceSpec{Annotations: original.Annotations, Mode: original.Mode, TaskTemplate: task}
+	if original.EndpointSpec != nil {
+		spec.EndpointSpec = &swarm.EndpointSpec{Mode: original.EndpointSpec.Mode}
 	}
 	return spec
 }
@@ -193,16 +193,16 @@ func (d Definition) Isolated() (_ Definition, r Restriction) {
 		VolumesFrom: h.VolumesFrom, Links: h.Links, ExtraHosts: h.ExtraHosts, GroupAdd: h.GroupAdd,
 		ReadonlyRootfs: h.ReadonlyRootfs, Tmpfs: h.Tmpfs, ShmSize: h.ShmSize, Sysctls: h.Sysctls, Init: h.Init,
 		CapDrop:     h.CapDrop,
-		CapAdd:      r.capabilities(h.CapAdd),
-		Mounts:      r.mounts(h.Mounts),
+		CapAdd:      r.filterCapabilities(h.CapAdd),
+		Mounts:      r.filterMounts(h.Mounts),
 		LogConfig:   container.LogConfig{Type: drillLogDriver},
-		OomScoreAdj: drillOOMScore,
+		OomScoreAdj: drillOOMScoreAdj,
 		Resources:   container.Resources{Memory: h.Memory, Ulimits: h.Ulimits},
 	}
 	for _, bind := range h.Binds {
 		parts := strings.Split(bind, ":")
 		isHostPath := len(parts) > 1 && path.IsAbs(bind)
-		if isHostPath && !r.allowsPath(parts[0]) {
+		if isHostPath && !r.allowsBindMount(parts[0]) {
 			continue
 		}
 		bind = strings.Join(parts[:min(2, len(parts))], ":")
@@ -213,7 +213,7 @@ func (d Definition) Isolated() (_ Definition, r Restriction) {
 	}
 	// The recorded mounts replace --volumes-from if its container is gone, so the same limits apply to them.
 	c.Mounts = slices.DeleteFunc(c.Mounts, func(m container.MountPoint) bool {
-		return m.Type == mount.TypeBind && !new(Restriction).allowsPath(m.Source)
+		return m.Type == mount.TypeBind && !new(Restriction).allowsBindMount(m.Source)
 	})
 	for i := range c.Mounts {
 		c.Mounts[i].Propagation = ""
@@ -236,7 +236,7 @@ func (d Definition) Isolated() (_ Definition, r Restriction) {
 	return Definition{
 		Container: raw, ImageDigests: d.ImageDigests, ImageLayers: d.ImageLayers, Owners: d.Owners,
 		Networks: lists.Map(d.Networks, func(n network.Summary) network.Summary {
-			return plainNetwork(n, network.NetworkBridge)
+			return isolatedNetwork(n, network.NetworkBridge)
 		}),
 		Volumes: lists.Map(d.Volumes, func(v volume.Volume) volume.Volume {
 			return volume.Volume{Name: v.Name, Labels: v.Labels}

@@ -21,13 +21,13 @@ import (
 // backups would otherwise fill the disk.
 
 const (
-	// keptFor is the age at which an expiring keeper container and its anonymous volumes may be removed.
-	keptFor = 7 * 24 * time.Hour
-	// keepsVolumesOf, followed by a service's name, is the value of state.HolderLabel on a container that keeps that
+	// anonymousVolumeRetention is the age at which an expiring keeper container and its anonymous volumes may be removed.
+	anonymousVolumeRetention = 7 * 24 * time.Hour
+	// volumeKeeperLabelPrefix, followed by a service's name, is the value of state.HolderLabel on a container that keeps that
 	// service's anonymous volumes.
-	keepsVolumesOf = "volumes of "
-	// labelExpiring marks a keeper container that is removed once it has expired. Its value is the service's name.
-	labelExpiring = "io.requeen.expiring"
+	volumeKeeperLabelPrefix = "volumes of "
+	// labelExpiringKeeper marks a keeper container that is removed once it has expired. Its value is the service's name.
+	labelExpiringKeeper = "io.requeen.expiring"
 )
 
 // AnonymousVolume is an anonymous volume of a service's container, which KeepVolumes preserves when the service is
@@ -50,21 +50,21 @@ func (c *Client) KeepVolumes(ctx context.Context, services []string, now time.Ti
 	var volumes []AnonymousVolume
 	var failed []error
 	for _, service := range services {
-		keepers := withLabel(list, state.HolderLabel, keepsVolumesOf+service)
+		keepers := containersWithLabel(list, state.HolderLabel, volumeKeeperLabelPrefix+service)
 		hasNewKeeper := false
-		for _, task := range withLabel(list, labelServiceName, service) {
-			found, err := c.keepVolumesOf(ctx, task, keepers)
+		for _, task := range containersWithLabel(list, labelServiceName, service) {
+			found, err := c.preserveTaskAnonymousVolumes(ctx, task, keepers)
 			volumes = append(volumes, found...)
 			failed = append(failed, err)
 			if len(found) > 0 && err == nil {
 				hasNewKeeper = true
 			}
 		}
-		for _, keeper := range withLabel(keepers, labelExpiring, service) {
-			isExpired := keeper.State == container.StateCreated && now.Sub(time.Unix(keeper.Created, 0)) > keptFor
+		for _, keeper := range containersWithLabel(keepers, labelExpiringKeeper, service) {
+			isExpired := keeper.State == container.StateCreated && now.Sub(time.Unix(keeper.Created, 0)) > anonymousVolumeRetention
 			if isExpired && hasNewKeeper {
 				failed = append(failed, c.do(ctx, "remove "+nameOf(keeper), func(ctx context.Context) error {
-					return c.removeKeeper(ctx, keeper)
+					return c.removeKeeperAndVolumes(ctx, keeper)
 				}))
 			}
 		}
@@ -72,14 +72,14 @@ func (c *Client) KeepVolumes(ctx context.Context, services []string, now time.Ti
 	return volumes, errors.Join(failed...)
 }
 
-func withLabel(list []container.Summary, label, value string) []container.Summary {
+func containersWithLabel(list []container.Summary, label, value string) []container.Summary {
 	return slices.DeleteFunc(slices.Clone(list), func(s container.Summary) bool { return s.Labels[label] != value })
 }
 
-// keepVolumesOf creates a keeper container for the anonymous volumes of one task's container, and returns those
+// preserveTaskAnonymousVolumes creates a keeper container for the anonymous volumes of one task's container, and returns those
 // volumes. It returns none if there are none or they already have a keeper. keepers lists the existing keepers of the
 // task's service.
-func (c *Client) keepVolumesOf(
+func (c *Client) preserveTaskAnonymousVolumes(
 	ctx context.Context, task container.Summary, keepers []container.Summary,
 ) ([]AnonymousVolume, error) {
 	service := task.Labels[labelServiceName]
@@ -90,9 +90,9 @@ func (c *Client) keepVolumesOf(
 	}
 	expires := len(keepers) > 0
 	config := &container.Config{Image: task.ImageID, Entrypoint: []string{"/never-started"},
-		Labels: map[string]string{state.HolderLabel: keepsVolumesOf + service, state.BackupLabel: "false"}}
+		Labels: map[string]string{state.HolderLabel: volumeKeeperLabelPrefix + service, state.BackupLabel: "false"}}
 	if expires {
-		config.Labels[labelExpiring] = service
+		config.Labels[labelExpiringKeeper] = service
 	}
 	isGone := false // Swarm removes the old containers of a service that restarts.
 	found, err := call(ctx, c, "inspect "+nameOf(task), func(ctx context.Context) (container.InspectResponse, error) {
@@ -137,9 +137,9 @@ func (c *Client) keepVolumesOf(
 	return volumes, nil
 }
 
-// removeKeeper removes a container that preserved anonymous volumes, and also those of the volumes that no other
+// removeKeeperAndVolumes removes a container that preserved anonymous volumes, and also those of the volumes that no other
 // container mounts.
-func (c *Client) removeKeeper(ctx context.Context, keeper container.Summary) error {
+func (c *Client) removeKeeperAndVolumes(ctx context.Context, keeper container.Summary) error {
 	if err := c.api.ContainerRemove(ctx, keeper.ID, container.RemoveOptions{}); err != nil {
 		return err
 	}

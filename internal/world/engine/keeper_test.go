@@ -34,9 +34,9 @@ func TestWhichKeepersAreDeleted(t *testing.T) {
 		"within a week": {change: func(keeper, _ *container.Summary, _ map[string]answer) {
 			keeper.Created = now.Add(-7*24*time.Hour + time.Minute).Unix()
 		}},
-		"a service's first": {change: func(keeper, _ *container.Summary, _ map[string]answer) { delete(keeper.Labels, labelExpiring) }},
+		"a service's first": {change: func(keeper, _ *container.Summary, _ map[string]answer) { delete(keeper.Labels, labelExpiringKeeper) }},
 		"of another service": {change: func(keeper, _ *container.Summary, _ map[string]answer) {
-			keeper.Labels = map[string]string{state.HolderLabel: keepsVolumesOf + "blog", labelExpiring: "blog"}
+			keeper.Labels = map[string]string{state.HolderLabel: volumeKeeperLabelPrefix + "blog", labelExpiringKeeper: "blog"}
 		}},
 		"somebody has started it": {change: func(keeper, _ *container.Summary, _ map[string]answer) { keeper.State = container.StateExited }},
 		"no newer volume is kept": {change: func(_, task *container.Summary, _ map[string]answer) { task.Mounts = nil }},
@@ -51,7 +51,7 @@ func TestWhichKeepersAreDeleted(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			keeper := withVolume("old", "1", map[string]string{state.HolderLabel: keepsVolumesOf + "shop", labelExpiring: "shop"})
+			keeper := withVolume("old", "1", map[string]string{state.HolderLabel: volumeKeeperLabelPrefix + "shop", labelExpiringKeeper: "shop"})
 			keeper.Created = now.Add(-7*24*time.Hour - time.Minute).Unix()
 			task := withVolume("task", "2", map[string]string{labelServiceName: "shop"})
 			answers := map[string]answer{"GET /containers/task/json": {status: http.StatusOK, body: `{"Id":"task","HostConfig":{}}`},

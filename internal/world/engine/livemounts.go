@@ -28,8 +28,8 @@ func (c *Client) LiveMounts(
 	if err != nil {
 		return nil, err
 	}
-	for _, o := range slices.DeleteFunc(containers, isHolder) {
-		wanted := lists.Filter(liveMountsOf(o, volumes.Volumes), isWanted)
+	for _, o := range slices.DeleteFunc(containers, isHolderContainer) {
+		wanted := lists.Filter(hostBackedMounts(o, volumes.Volumes), isWanted)
 		if len(wanted) == 0 {
 			continue
 		}
@@ -57,8 +57,8 @@ func (c *Client) LiveMounts(
 	return mounts, nil
 }
 
-// liveMountsOf returns those mounts of a container that are backed by a directory on its host.
-func liveMountsOf(o container.Summary, volumes []*volume.Volume) (mounts []state.LiveMount) {
+// hostBackedMounts returns those mounts of a container that are backed by a directory on its host.
+func hostBackedMounts(o container.Summary, volumes []*volume.Volume) (mounts []state.LiveMount) {
 	for _, m := range o.Mounts {
 		live := state.LiveMount{
 			Service: o.Labels[labelServiceName], Volume: m.Name, Path: m.Source, Target: m.Destination, IsWritable: m.RW,

@@ -50,7 +50,7 @@ func (c *Client) ResetService(ctx context.Context, was state.MovedService) error
 			isChanged = true
 		}
 		for target, volume := range was.Anonymous {
-			if mountVolume(task, volume, target) {
+			if setVolumeMount(task, volume, target) {
 				isChanged = true
 			}
 		}
@@ -61,13 +61,13 @@ func (c *Client) ResetService(ctx context.Context, was state.MovedService) error
 	})
 }
 
-// eachContainer inspects the listed containers, and calls f for each one that exists on this Docker daemon. It joins
+// forEachExistingContainer inspects the listed containers, and calls f for each one that exists on this Docker daemon. It joins
 // the errors. what describes the action in logs and errors.
-func (c *Client) eachContainer(
+func (c *Client) forEachExistingContainer(
 	ctx context.Context, what string, list []state.MovedContainer,
 	f func(*state.MovedContainer, container.InspectResponse) error,
 ) error {
-	found, names, err := c.inspectEach(ctx, lists.Map(list, func(m state.MovedContainer) string { return m.Name }))
+	found, names, err := c.inspectExistingContainers(ctx, lists.Map(list, func(m state.MovedContainer) string { return m.Name }))
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (c *Client) ReadRestartPolicies(ctx context.Context, list []state.MovedCont
 		m.Retries = one.HostConfig.RestartPolicy.MaximumRetryCount
 		return nil
 	}
-	return c.eachContainer(ctx, "inspect containers", list, read)
+	return c.forEachExistingContainer(ctx, "inspect containers", list, read)
 }
 
 // SetRestartPolicies gives the containers the restart policies that list records if mayRestart is true, and disables
@@ -105,7 +105,7 @@ func (c *Client) SetRestartPolicies(ctx context.Context, list []state.MovedConta
 		_, err := c.api.ContainerUpdate(ctx, one.ID, container.UpdateConfig{RestartPolicy: policy})
 		return err
 	}
-	return c.eachContainer(ctx, "change the restart policy", list, update)
+	return c.forEachExistingContainer(ctx, "change the restart policy", list, update)
 }
 
 // RemoveRestored stops and removes the listed containers that a restore has created, and leaves the others alone. It
@@ -120,14 +120,14 @@ func (c *Client) RemoveRestored(ctx context.Context, list []state.MovedContainer
 		}
 		return c.api.ContainerRemove(ctx, one.ID, container.RemoveOptions{})
 	}
-	return c.eachContainer(ctx, "remove containers", list, remove)
+	return c.forEachExistingContainer(ctx, "remove containers", list, remove)
 }
 
 // SetContainersAside stops the containers, disables their restarts and renames them with the suffix id, as a restore
 // does with the containers that it replaces.
 func (c *Client) SetContainersAside(ctx context.Context, list []state.MovedContainer, id string) error {
 	rename := func(m *state.MovedContainer, one container.InspectResponse) error {
-		return c.setAside(ctx, one, m.Name+state.AsideInfix+id)
+		return c.stopAndRenameContainer(ctx, one, m.Name+state.AsideInfix+id)
 	}
-	return c.eachContainer(ctx, "rename containers", list, rename)
+	return c.forEachExistingContainer(ctx, "rename containers", list, rename)
 }

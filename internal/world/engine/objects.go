@@ -60,7 +60,7 @@ func (c *Client) BringBack(ctx context.Context, held *swarmobjects.Objects, kind
 		isWanted := slices.ContainsFunc(list, func(w Wanted) bool { return w.ID == s.ID })
 		return isWanted && !slices.Contains(waiting, s.Spec.Name)
 	})
-	if c.Hostnames, err = c.Hostnames.searched(ctx, lists.Map(starting, mountsToSearch)...); err != nil {
+	if c.Hostnames, err = c.Hostnames.withSearchResults(ctx, lists.Map(starting, mountsToSearchForHostnames)...); err != nil {
 		return err
 	}
 	bring := map[string]func(context.Context, *swarmobjects.Objects, *swarmobjects.Objects, Wanted) error{
@@ -213,7 +213,7 @@ func (c *Client) bringService(ctx context.Context, held, now *swarmobjects.Objec
 	if err != nil {
 		return &Error{Call: "create service " + was.Spec.Name, Cause: err}
 	}
-	c.Hostnames.nameService(spec)
+	c.Hostnames.setServiceHostnameFromData(spec)
 	if w.Home != "" {
 		setConstraints(spec, state.WithHome(placedBy(spec), w.Home))
 	}

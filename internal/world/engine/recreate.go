@@ -38,7 +38,7 @@ type Recreation struct {
 	Login func(ctx context.Context, reference string) string `json:"-"`
 }
 
-func (r Recreation) login(ctx context.Context) string {
+func (r Recreation) registryLogin(ctx context.Context) string {
 	if r.Login == nil {
 		return ""
 	}
@@ -49,19 +49,19 @@ func (r Recreation) login(ctx context.Context) string {
 // container. A different container with the same name is stopped and renamed, and aside is its new name. An interrupted
 // call can be repeated.
 func (c *Client) Recreate(ctx context.Context, r Recreation) (aside string, err error) {
-	asked, err := r.request()
+	asked, err := r.createRequestWithHostname()
 	if err != nil {
 		return "", err
 	}
 	return call(ctx, c, "make container", func(ctx context.Context) (string, error) {
-		other, isTaken, err := c.namesake(ctx, r.Name)
-		if err != nil || (isTaken && inspectedOrigin(other) == asked.origin) {
+		other, isTaken, err := c.inspectContainerByExactName(ctx, r.Name)
+		if err != nil || (isTaken && originalIDOfInspected(other) == asked.originalContainerID) {
 			return "", err
 		}
-		id, err := c.createUnfinished(ctx, r, asked)
+		id, err := c.createUnderTemporaryName(ctx, r, asked)
 		if err == nil && isTaken {
 			aside = r.Name + state.AsideInfix + r.RestoreID
-			err = c.setAside(ctx, other, aside)
+			err = c.stopAndRenameContainer(ctx, other, aside)
 		}
 		if err != nil {
 			return "", err
@@ -73,25 +73,25 @@ func (c *Client) Recreate(ctx context.Context, r Recreation) (aside string, err 
 // StageContainer prepares for Recreate: it creates the container's networks, and pulls its image unless the image is
 // loaded from a backup.
 func (c *Client) StageContainer(ctx context.Context, r Recreation, isImageLoaded bool) error {
-	asked, err := r.creation(r.Volumes)
+	asked, err := r.toCreateRequest(r.Volumes)
 	if err != nil {
 		return err
 	}
 	return c.do(ctx, "prepare container", func(ctx context.Context) error {
-		other, isTaken, err := c.namesake(ctx, r.Name)
-		if err != nil || (isTaken && inspectedOrigin(other) == asked.origin) {
+		other, isTaken, err := c.inspectContainerByExactName(ctx, r.Name)
+		if err != nil || (isTaken && originalIDOfInspected(other) == asked.originalContainerID) {
 			return err
 		}
 		if err := c.ensureNetworks(ctx, r, asked.endpoints); err != nil || isImageLoaded {
 			return err
 		}
-		_, err = c.imageFor(ctx, r, asked.imageID)
+		_, err = c.ensureOriginalImage(ctx, r, asked.imageID)
 		return err
 	})
 }
 
-// namesake inspects the container with exactly the given name. isTaken is false if there is none.
-func (c *Client) namesake(ctx context.Context, name string) (_ container.InspectResponse, isTaken bool, _ error) {
+// inspectContainerByExactName inspects the container with exactly the given name. isTaken is false if there is none.
+func (c *Client) inspectContainerByExactName(ctx context.Context, name string) (_ container.InspectResponse, isTaken bool, _ error) {
 	other, err := c.api.ContainerInspect(ctx, name)
 	if errdefs.IsNotFound(err) {
 		return other, false, nil
@@ -100,9 +100,9 @@ func (c *Client) namesake(ctx context.Context, name string) (_ container.Inspect
 	return other, err == nil && other.Name == "/"+name, err
 }
 
-// setAside stops a container, disables its restart policy and renames it to name. It refuses a container that Docker
+// stopAndRenameContainer stops a container, disables its restart policy and renames it to name. It refuses a container that Docker
 // would remove when it stops.
-func (c *Client) setAside(ctx context.Context, other container.InspectResponse, name string) error {
+func (c *Client) stopAndRenameContainer(ctx context.Context, other container.InspectResponse, name string) error {
 	if other.HostConfig.AutoRemove {
 		return errors.New("another container has its name, and would be removed if it were stopped")
 	}
@@ -116,25 +116,25 @@ func (c *Client) setAside(ctx context.Context, other container.InspectResponse, 
 	return c.api.ContainerRename(ctx, other.ID, name)
 }
 
-// createUnfinished creates a container under a temporary name, together with the image, volumes and networks that it
+// createUnderTemporaryName creates a container under a temporary name, together with the image, volumes and networks that it
 // needs. It returns the container's ID.
-func (c *Client) createUnfinished(ctx context.Context, r Recreation, asked creation) (id string, err error) {
+func (c *Client) createUnderTemporaryName(ctx context.Context, r Recreation, asked createRequest) (id string, err error) {
 	name := r.Name + state.UnfinishedEnding
 	if err := c.api.ContainerRemove(ctx, name, container.RemoveOptions{}); err != nil && !errdefs.IsNotFound(err) {
 		return "", err
 	}
-	if asked.config.Image, err = c.imageFor(ctx, r, asked.imageID); err != nil {
+	if asked.config.Image, err = c.ensureOriginalImage(ctx, r, asked.imageID); err != nil {
 		return "", err
 	}
 	// Each kind of image store has its own ID for the same image, so Compose's label has to be updated.
-	if asked.config.Labels[composeImage] == asked.imageID {
+	if asked.config.Labels[composeImageLabel] == asked.imageID {
 		found, err := c.api.ImageInspect(ctx, asked.config.Image)
 		if err != nil {
 			return "", err
 		}
-		asked.config.Labels[composeImage] = found.ID
+		asked.config.Labels[composeImageLabel] = found.ID
 	}
-	if err := c.replaceGoneOwners(ctx, asked); err != nil {
+	if err := c.replaceMissingVolumesFrom(ctx, asked); err != nil {
 		return "", err
 	}
 	if err := c.ensureVolumes(ctx, r); err != nil {
@@ -148,28 +148,28 @@ func (c *Client) createUnfinished(ctx context.Context, r Recreation, asked creat
 		return "", err
 	}
 	now, _ := time.Parse(time.RFC3339Nano, info.SystemTime)
-	asked.config.Labels[state.OriginLabel] = fmt.Sprintf("%s@%d", asked.origin, now.Unix())
+	asked.config.Labels[state.OriginLabel] = fmt.Sprintf("%s@%d", asked.originalContainerID, now.Unix())
 	first := &network.NetworkingConfig{} // Before API 1.44, Docker accepts only one network at creation.
-	if e := asked.endpoints[asked.first]; e != nil {
-		first.EndpointsConfig = map[string]*network.EndpointSettings{asked.first: e}
+	if e := asked.endpoints[asked.primaryNetwork]; e != nil {
+		first.EndpointsConfig = map[string]*network.EndpointSettings{asked.primaryNetwork: e}
 		if versions.LessThan(c.api.ClientVersion(), "1.44") {
 			asked.config.MacAddress = e.MacAddress //nolint:staticcheck // these engines have no other place for it
 			e.MacAddress = ""
 		}
 	}
-	made, err := c.api.ContainerCreate(ctx, asked.config, asked.host, first, nil, name)
+	made, err := c.api.ContainerCreate(ctx, asked.config, asked.hostConfig, first, nil, name)
 	for _, other := range slices.Sorted(maps.Keys(asked.endpoints)) {
-		if err == nil && other != asked.first {
+		if err == nil && other != asked.primaryNetwork {
 			err = c.api.NetworkConnect(ctx, other, made.ID, asked.endpoints[other])
 		}
 	}
 	return made.ID, err
 }
 
-// localImage returns a local reference to exactly the image that the container ran, or else to the substitute that the
+// findLocalImage returns a local reference to exactly the image that the container ran, or else to the substitute that the
 // user has tagged, or else "". id is the image's original ID. isTagTaken reports that the container's reference now
 // resolves to a different image.
-func (c *Client) localImage(
+func (c *Client) findLocalImage(
 	ctx context.Context, r Recreation, id string,
 ) (reference string, isTagTaken bool, err error) {
 	// Images that differ only in their settings have the same layers, so layers count only if no image has the ID.
@@ -190,19 +190,19 @@ func (c *Client) localImage(
 		}
 		isTagTaken = true
 	}
-	if _, err := c.api.ImageInspect(ctx, substituteTag(id)); err == nil {
-		return substituteTag(id), isTagTaken, nil
+	if _, err := c.api.ImageInspect(ctx, substituteImageTag(id)); err == nil {
+		return substituteImageTag(id), isTagTaken, nil
 	}
 	return "", isTagTaken, nil
 }
 
-// substituteTag returns the tag that a user can put on another image so that a restore uses it instead of the lost
+// substituteImageTag returns the tag that a user can put on another image so that a restore uses it instead of the lost
 // image id.
-func substituteTag(id string) string { return "localhost/instead-of:" + state.ShortDigest(id) }
+func substituteImageTag(id string) string { return "localhost/instead-of:" + state.ShortDigest(id) }
 
-// digestIndex returns the index of the entry in ImageDigests that belongs to the repository of r.Image, or -1 if there
+// ownRepositoryDigestIndex returns the index of the entry in ImageDigests that belongs to the repository of r.Image, or -1 if there
 // is none.
-func (r Recreation) digestIndex() int {
+func (r Recreation) ownRepositoryDigestIndex() int {
 	prefix := state.ImageRepository(state.LocalTag(r.Image)) + "@"
 	return slices.IndexFunc(r.ImageDigests, func(d string) bool { return strings.HasPrefix(d, prefix) })
 }
@@ -210,44 +210,44 @@ func (r Recreation) digestIndex() int {
 // IsImageGone reports whether the image that a container ran is known to be missing from both the Docker daemon and the
 // registry.
 func (c *Client) IsImageGone(ctx context.Context, r Recreation) (bool, error) {
-	asked, err := r.creation(r.Volumes)
+	asked, err := r.toCreateRequest(r.Volumes)
 	if err != nil {
 		return false, err
 	}
 	local, err := call(ctx, c, "inspect image", func(ctx context.Context) (string, error) {
-		reference, _, err := c.localImage(ctx, r, asked.imageID)
+		reference, _, err := c.findLocalImage(ctx, r, asked.imageID)
 		return reference, err
 	})
 	if err != nil || local != "" {
 		return false, err
 	}
-	at := r.digestIndex()
+	at := r.ownRepositoryDigestIndex()
 	if at < 0 || state.IsLocalImage(r.Image) {
 		return true, nil
 	}
-	answer, err := c.AskRegistry(ctx, r.ImageDigests[at], r.login(ctx))
+	answer, err := c.AskRegistry(ctx, r.ImageDigests[at], r.registryLogin(ctx))
 	return answer.Has == state.Absent, err
 }
 
-var loginRefused = regexp.MustCompile(`(?i)no basic auth|unauthorized|denied`)
+var loginRefusedErrorPattern = regexp.MustCompile(`(?i)no basic auth|unauthorized|denied`)
 
-// imageFor returns a reference to exactly the image that the container ran, and pulls the image by digest if necessary.
+// ensureOriginalImage returns a reference to exactly the image that the container ran, and pulls the image by digest if necessary.
 // It never moves an existing tag.
-func (c *Client) imageFor(ctx context.Context, r Recreation, id string) (string, error) {
-	local, isTagTaken, err := c.localImage(ctx, r, id)
+func (c *Client) ensureOriginalImage(ctx context.Context, r Recreation, id string) (string, error) {
+	local, isTagTaken, err := c.findLocalImage(ctx, r, id)
 	if err != nil || local != "" {
 		return local, err
 	}
 	tag := state.LocalTag(r.Image)
-	at := r.digestIndex()
+	at := r.ownRepositoryDigestIndex()
 	err = errors.New("no registry is known to have it")
 	if at >= 0 {
-		err = c.pull(ctx, r.ImageDigests[at], r.login(ctx))
+		err = c.pullImage(ctx, r.ImageDigests[at], r.registryLogin(ctx))
 	}
-	if err != nil && loginRefused.MatchString(err.Error()) {
+	if err != nil && loginRefusedErrorPattern.MatchString(err.Error()) {
 		err = fmt.Errorf("%w. If the image is private, run docker login on that host", err)
 	}
-	substitute := "To use another image instead, run on that host: docker tag IMAGE " + substituteTag(id)
+	substitute := "To use another image instead, run on that host: docker tag IMAGE " + substituteImageTag(id)
 	switch {
 	case err != nil && isTagTaken:
 		return "", fmt.Errorf("%s is another image now, and the old one can't be pulled (%w). "+
@@ -260,18 +260,18 @@ func (c *Client) imageFor(ctx context.Context, r Recreation, id string) (string,
 	return r.Image, c.api.ImageTag(ctx, r.ImageDigests[at], tag)
 }
 
-func (c *Client) pull(ctx context.Context, reference, login string) error {
+func (c *Client) pullImage(ctx context.Context, reference, login string) error {
 	messages, err := c.api.ImagePull(ctx, reference, image.PullOptions{RegistryAuth: login})
 	if err != nil {
 		return err
 	}
 	defer func() { _ = messages.Close() }()
-	return pullFailure(messages)
+	return parsePullError(messages)
 }
 
-// pullFailure reads Docker's response to an image pull, and returns the error in it, if any. Docker answers with status
+// parsePullError reads Docker's response to an image pull, and returns the error in it, if any. Docker answers with status
 // 200 before it knows the outcome.
-func pullFailure(messages io.Reader) error {
+func parsePullError(messages io.Reader) error {
 	for in := json.NewDecoder(messages); in.More(); {
 		var m struct{ ErrorDetail struct{ Message string } }
 		if err := in.Decode(&m); err != nil {
@@ -298,7 +298,7 @@ func (c *Client) ensureVolumes(ctx context.Context, r Recreation) error {
 			})
 		}
 		if err != nil {
-			return fmt.Errorf("its volume %s can't be made: %w", v.Name, withoutOptions(err, v.Options))
+			return fmt.Errorf("its volume %s can't be made: %w", v.Name, redactVolumeOptions(err, v.Options))
 		}
 	}
 	return nil

@@ -23,7 +23,7 @@ func (c *Client) ensureNetworks(
 		hasFixedAddress := e != nil && e.IPAMConfig != nil && e.IPAMConfig.IPv4Address+e.IPAMConfig.IPv6Address != ""
 		isSubnetTaken := err != nil && strings.Contains(err.Error(), "overlap")
 		if isSubnetTaken && n.Driver == network.NetworkBridge && !hasFixedAddress {
-			err = c.displaceNetwork(ctx, n, r.NodeNetworks)
+			err = c.createNetworkWithNewSubnet(ctx, n, r.NodeNetworks)
 		}
 		if err != nil {
 			return fmt.Errorf("its network %s can't be made: %w", n.Name, err)
@@ -32,9 +32,9 @@ func (c *Client) ensureNetworks(
 	return nil
 }
 
-// displaceNetwork creates a network with a subnet that Docker chooses. Docker takes the first free subnet, so the
+// createNetworkWithNewSubnet creates a network with a subnet that Docker chooses. Docker takes the first free subnet, so the
 // backup's other bridge networks are created temporarily to reserve theirs.
-func (c *Client) displaceNetwork(ctx context.Context, n network.Summary, others []network.Summary) error {
+func (c *Client) createNetworkWithNewSubnet(ctx context.Context, n network.Summary, others []network.Summary) error {
 	for _, other := range others {
 		if other.Name == n.Name || other.Driver != network.NetworkBridge {
 			continue

@@ -11,7 +11,7 @@ import (
 // RecreatePruned creates a container again that was removed from this Docker daemon. It fails if one of the container's
 // volumes was removed too, because the container would start on an empty volume.
 func (c *Client) RecreatePruned(ctx context.Context, r Recreation) error {
-	asked, err := r.creation(r.Volumes)
+	asked, err := r.toCreateRequest(r.Volumes)
 	if err != nil {
 		return err
 	}

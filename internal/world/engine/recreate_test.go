@@ -34,7 +34,7 @@ func TestAContainerGetsTheImageWithItsSettings(t *testing.T) {
 		"GET /images/sha256:old/json": {body: `{"Id":"sha256:old","RootFS":{"Layers":["a"]}}`},
 	}).client()
 	for id, want := range map[string]string{"sha256:old": "sha256:old", "sha256:of-another-store": "app:1"} {
-		if have, err := c.imageFor(t.Context(), Recreation{Definition: Definition{ImageLayers: []string{"a"}}, Image: "app:1"}, id); have != want || err != nil {
+		if have, err := c.ensureOriginalImage(t.Context(), Recreation{Definition: Definition{ImageLayers: []string{"a"}}, Image: "app:1"}, id); have != want || err != nil {
 			t.Errorf("for %s: %q, %v; want %s", id, have, err, want)
 		}
 	}
@@ -74,13 +74,13 @@ func TestWhetherTheImageOfAContainerIsGone(t *testing.T) {
 func TestALostImageCanBeSubstituted(t *testing.T) {
 	answers := map[string]answer{"GET /images/app:1/json": {body: `{"Id":"sha256:new","RootFS":{"Layers":["b"]}}`}}
 	lost := Recreation{Definition: Definition{ImageLayers: []string{"a"}}, Image: "app:1"}
-	_, err := newReplay(t, "1.51", answers).client().imageFor(t.Context(), lost, "sha256:old")
+	_, err := newReplay(t, "1.51", answers).client().ensureOriginalImage(t.Context(), lost, "sha256:old")
 	if err == nil {
 		t.Fatal("the tag's new image was taken unasked")
 	}
 	_, tag, _ := strings.Cut(err.Error(), "docker tag IMAGE ")
 	answers["GET /images/"+tag+"/json"] = answers["GET /images/app:1/json"]
-	if have, err := newReplay(t, "1.51", answers).client().imageFor(t.Context(), lost, "sha256:old"); have != tag || err != nil {
+	if have, err := newReplay(t, "1.51", answers).client().ensureOriginalImage(t.Context(), lost, "sha256:old"); have != tag || err != nil {
 		t.Errorf("after the advised command: %q, %v; want %q", have, err, tag)
 	}
 }

@@ -99,7 +99,7 @@ func (c *Client) WithheldServices(ctx context.Context, id string) ([]string, err
 func (c *Client) CreateVolume(ctx context.Context, v state.Volume) error {
 	return c.do(ctx, "create volume", func(ctx context.Context) error {
 		_, err := c.api.VolumeCreate(ctx, volume.CreateOptions{Name: v.Name, Driver: cmp.Or(v.Driver, "local"), DriverOpts: v.Options, Labels: v.Labels})
-		return withoutOptions(err, v.Options)
+		return redactVolumeOptions(err, v.Options)
 	})
 }
 
@@ -167,7 +167,7 @@ func (c *Client) UsersIn(ctx context.Context, cgroups []string) (users []User, o
 		s := lists.Pointer(list, func(s *container.Summary) bool { return strings.Contains(cgroup, s.ID) })
 		if isEndedContainer := s != nil && s.State == container.StateExited && s.Labels[labelServiceName] == ""; s == nil || isEndedContainer {
 			others = append(others, cgroup)
-		} else if !isHolder(*s) {
+		} else if !isHolderContainer(*s) {
 			users = append(users, User{Name: nameOf(*s), Service: s.Labels[labelServiceName]})
 		}
 	}
@@ -202,7 +202,7 @@ func (c *Client) mounters(ctx context.Context, place string, beside Beside) ([]c
 	if err != nil {
 		return nil, err
 	}
-	list = slices.DeleteFunc(list, isHolder)
+	list = slices.DeleteFunc(list, isHolderContainer)
 	var dirs []string
 	for _, s := range list {
 		for _, m := range s.Mounts {

@@ -103,7 +103,7 @@ func (c *Client) ReleaseVolumes(ctx context.Context, id string) (kept string, er
 				return "", err
 			}
 			for _, other := range list {
-				_, isIdleHolder := ownerOf(other) // it mounts volumes by their names, so they outlast it
+				_, isIdleHolder := holderOwner(other) // it mounts volumes by their names, so they outlast it
 				if other.ID != found.ID && other.Labels[LabelRecovery] == "" && !isIdleHolder {
 					return fmt.Sprintf("the container %s mounts a volume of it too, and would take it along when it is removed", nameOf(other)), nil
 				}

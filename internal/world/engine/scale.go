@@ -72,7 +72,7 @@ func rest(spec *swarm.ServiceSpec, recorded string) (scale string, err error) {
 		if labelled && have == 0 {
 			return recorded, errUnchanged
 		}
-		if scale = recorded; scale == "" || !lacksScale(spec) { // somebody gave it a scale since
+		if scale = recorded; scale == "" || !isStoppedOrPartlyStarted(spec) { // somebody gave it a scale since
 			scale = state.ScaleValue(have)
 		}
 		none := uint64(0)
@@ -156,7 +156,7 @@ func (c *Client) resume(ctx context.Context, name, scale string, home state.Home
 	began := false
 	err = c.updateService(ctx, scalingBack, name, func(found swarm.Service) (swarm.ServiceSpec, error) {
 		spec := found.Spec
-		if had := cmp.Or(recordedScale(found), scale); had != "" && had != state.ScaleValue(0) && lacksScale(&spec) {
+		if had := cmp.Or(recordedScale(found), scale); had != "" && had != state.ScaleValue(0) && isStoppedOrPartlyStarted(&spec) {
 			if spec.Labels == nil {
 				spec.Labels = map[string]string{}
 			}
@@ -190,7 +190,7 @@ func (c *Client) resume(ctx context.Context, name, scale string, home state.Home
 
 func scaleBack(spec *swarm.ServiceSpec) error {
 	value, recorded := spec.Labels[state.ScaleLabel]
-	if !recorded || !lacksScale(spec) {
+	if !recorded || !isStoppedOrPartlyStarted(spec) {
 		return errUnchanged
 	}
 	replicas, _, ok := state.ParseScale(value)
@@ -251,7 +251,7 @@ func resting(spec *swarm.ServiceSpec) bool {
 func marked(spec *swarm.ServiceSpec) bool {
 	_, scale := spec.Labels[state.ScaleLabel]
 	_, waits := spec.Labels[state.ScaleWaitsLabel]
-	return scale || waits || homeIn(spec) != "" || constrained(spec) || isOverridden(spec)
+	return scale || waits || homeIn(spec) != "" || constrained(spec) || hasStopFirstOverride(spec)
 }
 
 // formerAtRest tells whether docker service rollback would bring a rest back that is over.
@@ -296,6 +296,6 @@ func (c *Client) updateService(ctx context.Context, what, name string, next func
 		if err != nil {
 			return &Error{Call: what, Cause: err}
 		}
-		return c.sendService(ctx, what, current, spec, text, "")
+		return c.sendServiceUpdate(ctx, what, current, spec, text, "")
 	})
 }

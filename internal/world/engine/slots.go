@@ -18,8 +18,8 @@ import (
 // of its service, and it keeps a task whose node still satisfies changed constraints. The slots are therefore started one
 // by one, and each step allows one more node.
 
-// slotPatience is how long Swarm may take, in total, to assign all slots of a service to nodes.
-const slotPatience = 15 * time.Second
+// slotAssignmentTimeout is how long Swarm may take, in total, to assign all slots of a service to nodes.
+const slotAssignmentTimeout = 15 * time.Second
 
 // PlaceSlots starts each slot (replica) of a stopped service on the node that holds its data. homes lists those nodes
 // in slot order. The caller must call ResumeService or ReleaseService afterwards, even after an interruption. scale is
@@ -39,7 +39,7 @@ func (c *Client) PlaceSlots(ctx context.Context, name, scale string, homes []sta
 	if isOfOtherRestore := isWaiting && !slices.Contains(restores, waits.ID); isOfOtherRestore {
 		return nil
 	}
-	if replicas < 2 || !hasSlotsToPlace(found) {
+	if replicas < 2 || !needsPerReplicaPlacement(found) {
 		return nil
 	}
 	nodes, err := c.Nodes(ctx)
@@ -47,7 +47,7 @@ func (c *Client) PlaceSlots(ctx context.Context, name, scale string, homes []sta
 		return err
 	}
 	own := state.OwnConstraints(placedBy(&found.Spec))
-	deadline := time.Now().Add(slotPatience)
+	deadline := time.Now().Add(slotAssignmentTimeout)
 	others := lists.Map(nodes, func(n state.SwarmNode) string { return n.ID })
 	for i, home := range homes[:min(uint64(len(homes)), replicas)] {
 		n := lists.Pointer(nodes, func(n *state.SwarmNode) bool { return home.Is(n) && n.TakesTasks() })
@@ -55,39 +55,39 @@ func (c *Client) PlaceSlots(ctx context.Context, name, scale string, homes []sta
 			return nil // The run's verdict reports the tasks that start without their data.
 		}
 		others = slices.DeleteFunc(others, func(id string) bool { return id == n.ID })
-		if err := c.startSlot(ctx, name, scale, uint64(i+1), state.WithoutNodes(own, others)); err != nil {
+		if err := c.scaleUpToSlot(ctx, name, scale, uint64(i+1), state.WithoutNodes(own, others)); err != nil {
 			return err
 		}
-		if isAssigned, err := c.awaitAssigned(ctx, found.ID, i+1, deadline); err != nil || !isAssigned {
+		if isAssigned, err := c.awaitTasksAssigned(ctx, found.ID, i+1, deadline); err != nil || !isAssigned {
 			return err
 		}
 	}
 	return nil
 }
 
-// hasSlotsToPlace reports whether a replicated service is stopped, writes to its nodes' disks and has a placement in
+// needsPerReplicaPlacement reports whether a replicated service is stopped, writes to its nodes' disks and has a placement in
 // its spec. A placement can't be added temporarily, because removing it again can crash the managers.
-func hasSlotsToPlace(s swarm.Service) bool {
+func needsPerReplicaPlacement(s swarm.Service) bool {
 	if s.Spec.Mode.Replicated == nil || s.Spec.TaskTemplate.Placement == nil {
 		return false
 	}
-	return writesOnNode(s) && lacksScale(&s.Spec)
+	return writesOnNode(s) && isStoppedOrPartlyStarted(&s.Spec)
 }
 
-// lacksScale reports whether a service is stopped, or is only partly started by PlaceSlots.
-func lacksScale(spec *swarm.ServiceSpec) bool {
+// isStoppedOrPartlyStarted reports whether a service is stopped, or is only partly started by PlaceSlots.
+func isStoppedOrPartlyStarted(spec *swarm.ServiceSpec) bool {
 	return resting(spec) || slices.ContainsFunc(placedBy(spec), state.IsSlotConstraint)
 }
 
-// startSlot scales a service up to slot replicas with the given constraints, unless it already has that many. A label
+// scaleUpToSlot scales a service up to slot replicas with the given constraints, unless it already has that many. A label
 // keeps the record of the service's full scale.
-func (c *Client) startSlot(ctx context.Context, name, scale string, slot uint64, constraints []string) error {
+func (c *Client) scaleUpToSlot(ctx context.Context, name, scale string, slot uint64, constraints []string) error {
 	return c.rescale(ctx, scalingBack, name, func(spec *swarm.ServiceSpec) error {
 		m := spec.Mode.Replicated
 		if hasSlot := m.Replicas != nil && *m.Replicas >= slot; hasSlot {
 			return errUnchanged
 		}
-		if !lacksScale(spec) || spec.TaskTemplate.Placement == nil {
+		if !isStoppedOrPartlyStarted(spec) || spec.TaskTemplate.Placement == nil {
 			return errUnchanged
 		}
 		if spec.Labels == nil {
@@ -101,9 +101,9 @@ func (c *Client) startSlot(ctx context.Context, name, scale string, slot uint64,
 	})
 }
 
-// awaitAssigned waits until Swarm has assigned count tasks of a service to nodes, and reports whether that happened
+// awaitTasksAssigned waits until Swarm has assigned count tasks of a service to nodes, and reports whether that happened
 // before the deadline.
-func (c *Client) awaitAssigned(ctx context.Context, id string, count int, deadline time.Time) (bool, error) {
+func (c *Client) awaitTasksAssigned(ctx context.Context, id string, count int, deadline time.Time) (bool, error) {
 	for time.Now().Before(deadline) {
 		tasks, err := c.wantedTasks(ctx, id)
 		if err != nil || lists.Count(tasks, func(t swarm.Task) bool { return t.NodeID != "" }) >= count {

@@ -20,35 +20,35 @@ import (
 
 // These are the labels that Docker Compose puts on its containers.
 const (
-	composeService = "com.docker.compose.service"
-	// composeDependsOn lists a container's dependencies, as in "db:service_healthy:false,cache:service_started:false".
-	composeDependsOn = "com.docker.compose.depends_on"
-	// composeImage holds the ID of a container's image. Compose replaces the container if its image has another ID.
-	composeImage     = "com.docker.compose.image"
-	composeOneOff    = "com.docker.compose.oneoff"
-	composeFiles     = "com.docker.compose.project.config_files"
-	composeEnvFiles  = "com.docker.compose.project.environment_file"
-	composeDirectory = "com.docker.compose.project.working_dir"
+	composeServiceLabel = "com.docker.compose.service"
+	// composeDependsOnLabel lists a container's dependencies, as in "db:service_healthy:false,cache:service_started:false".
+	composeDependsOnLabel = "com.docker.compose.depends_on"
+	// composeImageLabel holds the ID of a container's image. Compose replaces the container if its image has another ID.
+	composeImageLabel      = "com.docker.compose.image"
+	composeOneOffLabel     = "com.docker.compose.oneoff"
+	composeFilesLabel      = "com.docker.compose.project.config_files"
+	composeEnvFilesLabel   = "com.docker.compose.project.environment_file"
+	composeWorkingDirLabel = "com.docker.compose.project.working_dir"
 )
 
 const (
-	// dependencyTime is how long a container's start waits for a dependency to become healthy or to complete. After
+	// dependencyTimeout is how long a container's start waits for a dependency to become healthy or to complete. After
 	// that the container is started anyway.
-	dependencyTime = 2 * time.Minute
-	dependencyPoll = 250 * time.Millisecond
-	// containersAtOnce is how many containers are started or stopped in parallel on one Docker daemon.
-	containersAtOnce = 8
+	dependencyTimeout      = 2 * time.Minute
+	dependencyPollInterval = 250 * time.Millisecond
+	// maxParallelContainers is how many containers are started or stopped in parallel on one Docker daemon.
+	maxParallelContainers = 8
 )
 
 // StopContainers stops standalone containers, each before the containers that it depends on. It ignores containers that
 // do not exist.
 func (c *Client) StopContainers(ctx context.Context, names []string) error {
-	list, _, err := c.inspectEach(ctx, names)
+	list, _, err := c.inspectExistingContainers(ctx, names)
 	if err != nil {
 		return err
 	}
-	isNeededBy := func(a, b container.InspectResponse) bool { return dependency(b, a) != "" }
-	errs := inOrder(list, isNeededBy, nil, func(one container.InspectResponse) error {
+	isNeededBy := func(a, b container.InspectResponse) bool { return dependencyCondition(b, a) != "" }
+	errs := runInDependencyOrder(list, isNeededBy, nil, func(one container.InspectResponse) error {
 		if one.HostConfig.AutoRemove { // This container has taken the name since the plan was made.
 			return nil
 		}
@@ -62,19 +62,19 @@ func (c *Client) StopContainers(ctx context.Context, names []string) error {
 // StartContainers starts standalone containers in the order of their dependencies, as Compose does. The map holds the
 // errors by container name.
 func (c *Client) StartContainers(ctx context.Context, names []string) (map[string]error, error) {
-	list, names, err := c.inspectEach(ctx, names)
+	list, names, err := c.inspectExistingContainers(ctx, names)
 	if err != nil {
 		return nil, err
 	}
-	follows := func(a, b container.InspectResponse) bool { return dependency(a, b) != "" }
+	follows := func(a, b container.InspectResponse) bool { return dependencyCondition(a, b) != "" }
 	await := func(a, b container.InspectResponse) {
 		if !a.State.Running {
-			c.awaitCondition(ctx, b.ID, dependency(a, b))
+			c.awaitDependencyCondition(ctx, b.ID, dependencyCondition(a, b))
 		}
 	}
 	failures := map[string]error{}
 	start := func(one container.InspectResponse) error { return c.startContainer(ctx, one) }
-	for i, err := range inOrder(list, follows, await, start) {
+	for i, err := range runInDependencyOrder(list, follows, await, start) {
 		if err != nil {
 			failures[names[i]] = err
 		}
@@ -82,8 +82,8 @@ func (c *Client) StartContainers(ctx context.Context, names []string) (map[strin
 	return failures, nil
 }
 
-// inspectEach inspects the named containers. It returns the ones that exist, and their names in the same order.
-func (c *Client) inspectEach(
+// inspectExistingContainers inspects the named containers. It returns the ones that exist, and their names in the same order.
+func (c *Client) inspectExistingContainers(
 	ctx context.Context, names []string,
 ) (list []container.InspectResponse, found []string, err error) {
 	err = c.do(ctx, "inspect containers", func(ctx context.Context) error {
@@ -103,54 +103,54 @@ func (c *Client) inspectEach(
 
 // These are the conditions that Compose's depends_on can wait for.
 const (
-	onceStarted   = "service_started"
-	onceHealthy   = "service_healthy"
-	onceCompleted = "service_completed_successfully"
+	conditionServiceStarted   = "service_started"
+	conditionServiceHealthy   = "service_healthy"
+	conditionServiceCompleted = "service_completed_successfully"
 )
 
-// dependency returns the depends_on condition that container b must reach before container a starts, or "" if a does
+// dependencyCondition returns the depends_on condition that container b must reach before container a starts, or "" if a does
 // not depend on b. Sharing b's namespaces or volumes counts as the condition "service_started".
-func dependency(a, b container.InspectResponse) string {
+func dependencyCondition(a, b container.InspectResponse) string {
 	if project := a.Config.Labels[state.ProjectLabel]; project != "" && project == b.Config.Labels[state.ProjectLabel] {
-		for entry := range strings.SplitSeq(a.Config.Labels[composeDependsOn], ",") {
-			fields := append(strings.Split(entry, ":"), onceStarted)
-			if fields[0] != "" && fields[0] == b.Config.Labels[composeService] {
+		for entry := range strings.SplitSeq(a.Config.Labels[composeDependsOnLabel], ",") {
+			fields := append(strings.Split(entry, ":"), conditionServiceStarted)
+			if fields[0] != "" && fields[0] == b.Config.Labels[composeServiceLabel] {
 				return fields[1]
 			}
 		}
 	}
 	refersToB := func(reference string) bool { return reference == b.ID || "/"+reference == b.Name }
-	if slices.ContainsFunc(ownersOf(a.HostConfig), refersToB) {
-		return onceStarted
+	if slices.ContainsFunc(referencedContainers(a.HostConfig), refersToB) {
+		return conditionServiceStarted
 	}
 	return ""
 }
 
-func (c *Client) awaitCondition(ctx context.Context, id, condition string) {
-	ctx, cancel := context.WithTimeout(ctx, dependencyTime)
+func (c *Client) awaitDependencyCondition(ctx context.Context, id, condition string) {
+	ctx, cancel := context.WithTimeout(ctx, dependencyTimeout)
 	defer cancel()
-	for condition == onceHealthy || condition == onceCompleted {
+	for condition == conditionServiceHealthy || condition == conditionServiceCompleted {
 		one, err := c.api.ContainerInspect(ctx, id)
 		if err != nil || !one.State.Running {
 			return
 		}
-		if condition == onceHealthy && !stateOf(one).Unhealthy && !one.State.Restarting {
+		if condition == conditionServiceHealthy && !toContainerState(one).Unhealthy && !one.State.Restarting {
 			return
 		}
-		if wait.Sleep(ctx, dependencyPoll) != nil {
+		if wait.Sleep(ctx, dependencyPollInterval) != nil {
 			return
 		}
 	}
 }
 
-// inOrder calls act for all elements concurrently, but for each element a only after act has returned for every b for
+// runInDependencyOrder calls act for all elements concurrently, but for each element a only after act has returned for every b for
 // which follows(a, b) is true, and after await(a, b) has returned. await may be nil. A dependency that would close a
 // cycle is ignored. The errors are in the order of list.
-func inOrder[T any](list []T, follows func(a, b T) bool, await func(a, b T), act func(T) error) []error {
+func runInDependencyOrder[T any](list []T, follows func(a, b T) bool, await func(a, b T), act func(T) error) []error {
 	errs := make([]error, len(list))
 	done := make([]chan struct{}, len(list))
 	isVisited := make([]bool, len(list))
-	free := make(chan struct{}, containersAtOnce)
+	semaphore := make(chan struct{}, maxParallelContainers)
 	var (
 		wg    sync.WaitGroup
 		visit func(i int)
@@ -178,9 +178,9 @@ func inOrder[T any](list []T, follows func(a, b T) bool, await func(a, b T), act
 					await(list[i], list[k])
 				}
 			}
-			free <- struct{}{}
+			semaphore <- struct{}{}
 			errs[i] = act(list[i])
-			<-free
+			<-semaphore
 		})
 	}
 	for i := range list {
@@ -193,35 +193,35 @@ func inOrder[T any](list []T, follows func(a, b T) bool, await func(a, b T), act
 // ContainerStates returns the run and health state of standalone containers, keyed by name. It omits containers that do
 // not exist.
 func (c *Client) ContainerStates(ctx context.Context, names []string) (map[string]state.ContainerState, error) {
-	list, names, err := c.inspectEach(ctx, names)
+	list, names, err := c.inspectExistingContainers(ctx, names)
 	states := map[string]state.ContainerState{}
 	for i, one := range list {
-		s := stateOf(one)
-		s.Cycles = one.RestartCount > 0 && one.State.Running && c.hasEndedWell(ctx, one)
+		s := toContainerState(one)
+		s.Cycles = one.RestartCount > 0 && one.State.Running && c.lastRunExitedZero(ctx, one)
 		states[names[i]] = s
 	}
 	return states, err
 }
 
-// hasEndedWell reports whether the previous run of a restarting or restarted container exited with status 0. Once the
+// lastRunExitedZero reports whether the previous run of a restarting or restarted container exited with status 0. Once the
 // container runs again, only Docker's events record that status.
-func (c *Client) hasEndedWell(ctx context.Context, one container.InspectResponse) bool {
+func (c *Client) lastRunExitedZero(ctx context.Context, one container.InspectResponse) bool {
 	if one.State.Restarting {
 		return one.State.ExitCode == 0
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	ends, over := c.api.Events(ctx, events.ListOptions{Since: one.State.FinishedAt, Until: one.State.StartedAt,
+	ends, streamErrs := c.api.Events(ctx, events.ListOptions{Since: one.State.FinishedAt, Until: one.State.StartedAt,
 		Filters: filters.NewArgs(filters.Arg("container", one.ID), filters.Arg("event", string(events.ActionDie)))})
 	select {
 	case end := <-ends:
 		return end.Actor.Attributes["exitCode"] == "0"
-	case <-over: //nolint:errcheck // without the event, the end counts as a crash
+	case <-streamErrs: //nolint:errcheck // without the event, the end counts as a crash
 		return false
 	}
 }
 
-func stateOf(one container.InspectResponse) state.ContainerState {
+func toContainerState(one container.InspectResponse) state.ContainerState {
 	s, policy := one.State, one.HostConfig.RestartPolicy
 	ended := fmt.Sprintf("it ends with status %d; to see why: docker logs %s",
 		s.ExitCode, strings.TrimPrefix(one.Name, "/"))

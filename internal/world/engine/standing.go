@@ -81,8 +81,8 @@ func neverBegins(t swarm.Task) bool {
 func scaleOf(s swarm.Service) state.ServiceScale {
 	out := state.ServiceScale{ID: s.ID, Name: s.Spec.Name, Mode: serviceOf(s).Mode, Scale: s.Spec.Labels[state.ScaleLabel], FormerScale: formerScale(s), Constrained: constrained(&s.Spec),
 		Waits: s.Spec.Labels[state.ScaleWaitsLabel], FormerAtRest: formerAtRest(s)}
-	out.Home, out.HasUpdateOverride = homeIn(&s.Spec), isOverridden(&s.Spec)
-	out.ScaledBack = (out.Scale != "" || out.Home != "") && !lacksScale(&s.Spec)
+	out.Home, out.HasUpdateOverride = homeIn(&s.Spec), hasStopFirstOverride(&s.Spec)
+	out.ScaledBack = (out.Scale != "" || out.Home != "") && !isStoppedOrPartlyStarted(&s.Spec)
 	if m := s.Spec.Mode.Replicated; m != nil && m.Replicas != nil {
 		out.Replicas = *m.Replicas
 	}

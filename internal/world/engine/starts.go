@@ -14,9 +14,9 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// stopStatuses are the exit statuses of a container that has finished successfully, was stopped by a signal, or went
+// cleanStopExitCodes are the exit statuses of a container that has finished successfully, was stopped by a signal, or went
 // down with its host.
-var stopStatuses = []int{0, 130, 137, 143, 255}
+var cleanStopExitCodes = []int{0, 130, 137, 143, 255}
 
 // ServiceStarts returns, by slot, the start attempts and uptime of a service's replicas on one node. It returns nil if
 // the service does not exist.
@@ -40,7 +40,7 @@ func (c *Client) ServiceStarts(ctx context.Context, name, nodeID string) (map[in
 // ContainerStarts returns the start attempts and uptime of a standalone container under the key 0, in the same form as
 // ServiceStarts. It returns nil for a container that was removed or deliberately stopped.
 func (c *Client) ContainerStarts(ctx context.Context, name string) (map[int]state.Starts, error) {
-	found, _, err := c.inspectEach(ctx, []string{name})
+	found, _, err := c.inspectExistingContainers(ctx, []string{name})
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
@@ -48,16 +48,16 @@ func (c *Client) ContainerStarts(ctx context.Context, name string) (map[int]stat
 	if err != nil {
 		return nil, err
 	}
-	if starts, isMeantToRun := containerStarts(found[0], now); isMeantToRun {
+	if starts, isMeantToRun := startHistoryOf(found[0], now); isMeantToRun {
 		return map[int]state.Starts{0: starts}, nil
 	}
 	return nil, nil
 }
 
-func containerStarts(one container.InspectResponse, now time.Time) (_ state.Starts, isMeantToRun bool) {
+func startHistoryOf(one container.InspectResponse, now time.Time) (_ state.Starts, isMeantToRun bool) {
 	s := one.State
 	if !s.Running && !s.Restarting {
-		return state.Starts{}, s.Status == container.StateExited && !slices.Contains(stopStatuses, s.ExitCode)
+		return state.Starts{}, s.Status == container.StateExited && !slices.Contains(cleanStopExitCodes, s.ExitCode)
 	}
 	starts := state.Starts{Attempt: fmt.Sprint(one.ID, "/", one.RestartCount), HasFailedBefore: one.RestartCount > 0}
 	if startedAt, err := time.Parse(time.RFC3339Nano, s.StartedAt); err == nil && !s.Restarting {

@@ -8,9 +8,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// stop changes a service's spec so that the service permanently has no tasks, and reports whether that is a change. A
+// stopServicePermanently changes a service's spec so that the service permanently has no tasks, and reports whether that is a change. A
 // service that is waiting for a restore also gets no tasks when the restore ends.
-func stop(spec *swarm.ServiceSpec) bool {
+func stopServicePermanently(spec *swarm.ServiceSpec) bool {
 	if m := spec.Mode.Replicated; m != nil {
 		scale, waits := spec.Labels[state.ScaleLabel]
 		getsTasksAfterRestore := waits && scale != state.ScaleValue(0)
@@ -31,10 +31,10 @@ func stop(spec *swarm.ServiceSpec) bool {
 	return true
 }
 
-// keepWaiting makes the new spec of a service keep it stopped, if the service's current spec, now, is waiting for a
+// keepStoppedForRestore makes the new spec of a service keep it stopped, if the service's current spec, now, is waiting for a
 // restore. When that restore ends, the service gets the scale of the new spec.
-func keepWaiting(spec, now *swarm.ServiceSpec) error {
-	restore := now.Labels[state.ScaleWaitsLabel]
+func keepStoppedForRestore(spec, current *swarm.ServiceSpec) error {
+	restore := current.Labels[state.ScaleWaitsLabel]
 	if restore == "" {
 		return nil
 	}

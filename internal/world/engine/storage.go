@@ -38,25 +38,25 @@ func (c *Client) Storage(ctx context.Context) (state.Storage, error) {
 	isMounted, devices := map[string]bool{}, map[string]string{}
 	for _, v := range volumes.Volumes {
 		if v != nil {
-			devices[v.Name] = localVolume(v).Device
+			devices[v.Name] = toLocalVolume(v).Device
 		}
 	}
 	for _, o := range containers {
-		if o.Labels[LabelRecovery] != "" || isHolder(o) {
+		if o.Labels[LabelRecovery] != "" || isHolderContainer(o) {
 			continue
 		}
-		isTemporary, err := c.isTemporary(ctx, o)
+		isTemporary, err := c.isTemporaryContainer(ctx, o)
 		if err != nil {
 			return s, err
 		}
-		one := localContainer(o, isTemporary)
+		one := toLocalContainer(o, isTemporary)
 		for i, m := range one.Mounts {
 			isMounted[m.Source] = true
 			one.Mounts[i].Device = devices[m.Source]
 		}
 		s.Containers = append(s.Containers, one)
 	}
-	if err := c.addSubpaths(ctx, s.Containers); err != nil {
+	if err := c.addVolumeSubpaths(ctx, s.Containers); err != nil {
 		return s, err
 	}
 	for _, v := range volumes.Volumes {
@@ -64,28 +64,28 @@ func (c *Client) Storage(ctx context.Context) (state.Storage, error) {
 			continue
 		}
 		if isMounted[v.Name] || !anonymous.MatchString(v.Name) {
-			s.Volumes = append(s.Volumes, localVolume(v))
+			s.Volumes = append(s.Volumes, toLocalVolume(v))
 		}
 	}
-	s.Images = append(s.Images, lists.Map(images, listedImage)...)
+	s.Images = append(s.Images, lists.Map(images, toLocalImage)...)
 	slices.SortFunc(s.Volumes, func(a, b state.LocalVolume) int { return cmp.Compare(a.Name, b.Name) })
 	slices.SortFunc(s.Containers, func(a, b state.LocalContainer) int { return cmp.Compare(a.Name, b.Name) })
 	slices.SortFunc(s.Images, func(a, b state.LocalImage) int { return cmp.Compare(a.ID, b.ID) })
 	return s, nil
 }
 
-// references returns a list of image tags or digests, sorted and without the "<none>" placeholders that older Docker
+// sortedImageReferences returns a list of image tags or digests, sorted and without the "<none>" placeholders that older Docker
 // versions list.
-func references(list []string) []string {
+func sortedImageReferences(list []string) []string {
 	isPlaceholder := func(r string) bool { return strings.HasPrefix(r, "<none>") }
 	return slices.Sorted(slices.Values(slices.DeleteFunc(list, isPlaceholder)))
 }
 
-// networkDrivers are words in the names of volume plugins that store their data on a server, whatever scope they
+// networkVolumeDriverKeywords are words in the names of volume plugins that store their data on a server, whatever scope they
 // report.
-var networkDrivers = []string{"rclone", "sshfs", "gluster", "ceph", "nfs", "cifs", "s3fs", "juicefs", "seaweedfs"}
+var networkVolumeDriverKeywords = []string{"rclone", "sshfs", "gluster", "ceph", "nfs", "cifs", "s3fs", "juicefs", "seaweedfs"}
 
-func localVolume(v *volume.Volume) state.LocalVolume {
+func toLocalVolume(v *volume.Volume) state.LocalVolume {
 	out := state.LocalVolume{
 		Name: v.Name, Driver: v.Driver, Mountpoint: v.Mountpoint,
 		Excluded: state.OptsOut(v.Labels), MayShrink: v.Labels[state.MayShrinkLabel],
@@ -98,30 +98,30 @@ func localVolume(v *volume.Volume) state.LocalVolume {
 	}
 	// If it is unclear whether a volume is shared, it is read on every node: a redundant copy costs less than a missing one.
 	isInDriverName := func(name string) bool { return strings.Contains(v.Driver, name) }
-	out.Shared = v.Scope == "global" || slices.ContainsFunc(networkDrivers, isInDriverName)
+	out.Shared = v.Scope == "global" || slices.ContainsFunc(networkVolumeDriverKeywords, isInDriverName)
 	return out
 }
 
-// healthStatus matches the status text of a container that has a health check. Before API 1.52, the container list has
+// healthStatusPattern matches the status text of a container that has a health check. Before API 1.52, the container list has
 // no field for that.
-var healthStatus = regexp.MustCompile(`\((healthy|unhealthy|health: starting)\)$`)
+var healthStatusPattern = regexp.MustCompile(`\((healthy|unhealthy|health: starting)\)$`)
 
-// stoppedStatus matches the status text of a container that has finished successfully, was stopped by a signal, or went
+// cleanStopStatusPattern matches the status text of a container that has finished successfully, was stopped by a signal, or went
 // down with its host.
-var stoppedStatus = regexp.MustCompile(`^Exited \((0|130|137|143|255)\)`)
+var cleanStopStatusPattern = regexp.MustCompile(`^Exited \((0|130|137|143|255)\)`)
 
-// isTemporary reports whether a standalone container is short-lived: a Compose one-off, a container that is removed
+// isTemporaryContainer reports whether a standalone container is short-lived: a Compose one-off, a container that is removed
 // when it exits, or the stopped leftover of a restore. It may have to inspect the container, because the container list
 // does not show AutoRemove.
-func (c *Client) isTemporary(ctx context.Context, s container.Summary) (bool, error) {
+func (c *Client) isTemporaryContainer(ctx context.Context, s container.Summary) (bool, error) {
 	switch {
 	case s.Labels[labelServiceName] != "":
 		return false, nil
-	case s.Labels[composeOneOff] == "True" || s.State == container.StateRemoving:
+	case s.Labels[composeOneOffLabel] == "True" || s.State == container.StateRemoving:
 		return true, nil
 	case state.IsLeftByRestore(nameOf(s)): // A leftover is temporary unless somebody has started it again.
 		return s.State != container.StateRunning, nil
-	case s.Labels[composeService] != "" || s.State == container.StateExited:
+	case s.Labels[composeServiceLabel] != "" || s.State == container.StateExited:
 		return false, nil
 	}
 	return call(ctx, c, "inspect container", func(ctx context.Context) (bool, error) {
@@ -133,9 +133,9 @@ func (c *Client) isTemporary(ctx context.Context, s container.Summary) (bool, er
 	})
 }
 
-// projectPaths returns the paths in the comma-separated value of a Compose label, resolving relative ones against dir.
+// parseComposePathsLabel returns the paths in the comma-separated value of a Compose label, resolving relative ones against dir.
 // It returns nil if dir is not absolute.
-func projectPaths(dir, label string) (paths []string) {
+func parseComposePathsLabel(dir, label string) (paths []string) {
 	if !path.IsAbs(dir) {
 		return nil
 	}
@@ -149,7 +149,7 @@ func projectPaths(dir, label string) (paths []string) {
 	return paths
 }
 
-func localContainer(s container.Summary, isTemporary bool) state.LocalContainer {
+func toLocalContainer(s container.Summary, isTemporary bool) state.LocalContainer {
 	c := state.LocalContainer{
 		ID:          s.ID,
 		Name:        nameOf(s),
@@ -161,27 +161,27 @@ func localContainer(s container.Summary, isTemporary bool) state.LocalContainer 
 		Running:     s.State == container.StateRunning || s.State == container.StatePaused,
 		Stack:       s.Labels[state.StackLabel],
 		Project:     s.Labels[state.ProjectLabel],
-		HealthCheck: healthStatus.MatchString(s.Status),
+		HealthCheck: healthStatusPattern.MatchString(s.Status),
 	}
 	if c.Service != "" && s.Created > 0 {
 		c.CreatedAt = time.Unix(s.Created, 0).UTC()
 	}
 	if c.Service == "" {
-		c.Origin = originOf(s.ID, s.Created, s.Labels)
+		c.Origin = originalContainerID(s.ID, s.Created, s.Labels)
 		c.Temporary = isTemporary
 		c.Restarting = s.State == container.StateRestarting
 		c.Unhealthy = c.HealthCheck && !strings.HasSuffix(s.Status, "(healthy)")
 		c.GuestOf = container.NetworkMode(s.HostConfig.NetworkMode).ConnectedContainer()
-		c.IsStarting = youngStatus.MatchString(s.Status)
-		c.Crashed = s.State == container.StateExited && !stoppedStatus.MatchString(s.Status)
+		c.IsStarting = justStartedStatusPattern.MatchString(s.Status)
+		c.Crashed = s.State == container.StateExited && !cleanStopStatusPattern.MatchString(s.Status)
 		for _, p := range s.Ports {
 			if port := state.FixedPort(p.IP, p.PublicPort, p.Type); port != "" {
 				c.Ports = lists.Set(append(c.Ports, port))
 			}
 		}
-		c.ProjectDirectory = s.Labels[composeDirectory]
-		c.ComposeFiles = projectPaths(c.ProjectDirectory, s.Labels[composeFiles])
-		envFiles := projectPaths(c.ProjectDirectory, cmp.Or(s.Labels[composeEnvFiles], ".env"))
+		c.ProjectDirectory = s.Labels[composeWorkingDirLabel]
+		c.ComposeFiles = parseComposePathsLabel(c.ProjectDirectory, s.Labels[composeFilesLabel])
+		envFiles := parseComposePathsLabel(c.ProjectDirectory, cmp.Or(s.Labels[composeEnvFilesLabel], ".env"))
 		c.ProjectFiles = slices.Concat(c.ComposeFiles, envFiles)
 	}
 	isRunningTask := c.Service != "" && c.Running
@@ -205,5 +205,5 @@ func localContainer(s container.Summary, isTemporary bool) state.LocalContainer 
 	return c
 }
 
-// youngStatus matches the status text of a container that has been up for less than five seconds.
-var youngStatus = regexp.MustCompile(`^Up (Less than a second|[1-4] seconds?)\b`)
+// justStartedStatusPattern matches the status text of a container that has been up for less than five seconds.
+var justStartedStatusPattern = regexp.MustCompile(`^Up (Less than a second|[1-4] seconds?)\b`)

@@ -13,9 +13,9 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// addSubpaths fills in the Subpath of the volume mounts of those standalone containers that share a volume with another
+// addVolumeSubpaths fills in the Subpath of the volume mounts of those standalone containers that share a volume with another
 // application. It inspects them, because Docker's container list does not show subpaths.
-func (c *Client) addSubpaths(ctx context.Context, list []state.LocalContainer) error {
+func (c *Client) addVolumeSubpaths(ctx context.Context, list []state.LocalContainer) error {
 	users := map[string][]string{}
 	for _, o := range list {
 		for _, m := range o.Mounts {

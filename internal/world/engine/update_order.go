@@ -22,16 +22,16 @@ import (
 // so such an update is sent with the order stop-first, and a label in the same spec records the user's own settings.
 // restoreUpdateConfig puts those settings back once the tasks are replaced, in the same run or in a later one.
 
-// updaterDelay is how long to wait for Swarm to report that a service update has begun.
-const updaterDelay = time.Second
+// updateStartDelay is how long to wait for Swarm to report that a service update has begun.
+const updateStartDelay = time.Second
 
-// sendService updates a service to the spec next, forcing the order stop-first if two tasks could otherwise write to
+// sendServiceUpdate updates a service to the spec next, forcing the order stop-first if two tasks could otherwise write to
 // the same data. Every update that may replace tasks must use it. text is next as JSON, including the fields that the
 // Docker client's types lack. If login is "", the service keeps its registry login.
-func (c *Client) sendService(
+func (c *Client) sendServiceUpdate(
 	ctx context.Context, what string, current swarm.Service, next swarm.ServiceSpec, text []byte, login string,
 ) error {
-	safe, err := c.withSafeOrder(ctx, current, next)
+	safe, err := c.withSafeUpdateOrder(ctx, current, next)
 	if err != nil {
 		return err
 	}
@@ -45,15 +45,15 @@ func (c *Client) sendService(
 	})
 }
 
-// withSafeOrder returns the spec next, changed to the update order stop-first if an old and a new task could otherwise
+// withSafeUpdateOrder returns the spec next, changed to the update order stop-first if an old and a new task could otherwise
 // write to the same data. During an update it first waits until no new task is waiting for an old one to stop.
-func (c *Client) withSafeOrder(
+func (c *Client) withSafeUpdateOrder(
 	ctx context.Context, current swarm.Service, next swarm.ServiceSpec,
 ) (swarm.ServiceSpec, error) {
-	a := applicationOf(current, nil)
+	a := toApplication(current, nil)
 	safe, needsOverride := swarmobjects.WithStopFirst(next, current.Spec.RollbackConfig)
 	hasData := applications.HasWritableMounts(a) ||
-		applications.HasWritableMounts(applicationOf(swarm.Service{Spec: next}, nil))
+		applications.HasWritableMounts(toApplication(swarm.Service{Spec: next}, nil))
 	mayOverlap := needsOverride || a.IsUpdating()
 	if !hasData || !mayOverlap {
 		return next, nil
@@ -66,10 +66,10 @@ func (c *Client) withSafeOrder(
 		if err != nil {
 			return next, err
 		}
-		if !mayReplaceTasks(&current.Spec, &next, tasks) && !isOverridden(&current.Spec) {
+		if !mayReplaceTasks(&current.Spec, &next, tasks) && !hasStopFirstOverride(&current.Spec) {
 			return next, nil
 		}
-		if !a.IsUpdating() || !awaitsPredecessor(tasks) {
+		if !a.IsUpdating() || !hasTaskAwaitingPredecessor(tasks) {
 			return safe, nil
 		}
 		if wait.Sleep(ctx, 200*time.Millisecond) != nil {
@@ -97,9 +97,9 @@ func mayReplaceTasks(current, next *swarm.ServiceSpec, tasks []swarm.Task) bool 
 	})
 }
 
-// awaitsPredecessor reports whether a new task is waiting for the old task of the same replica to stop. Another update
+// hasTaskAwaitingPredecessor reports whether a new task is waiting for the old task of the same replica to stop. Another update
 // would replace the waiting task, and start its own task without waiting for the old one, whatever the update order.
-func awaitsPredecessor(tasks []swarm.Task) bool {
+func hasTaskAwaitingPredecessor(tasks []swarm.Task) bool {
 	return slices.ContainsFunc(tasks, func(waiting swarm.Task) bool {
 		return waiting.DesiredState == swarm.TaskStateReady && slices.ContainsFunc(tasks, func(old swarm.Task) bool {
 			isSameReplica := old.Slot == waiting.Slot && (old.Slot > 0 || old.NodeID == waiting.NodeID)
@@ -119,17 +119,17 @@ func (c *Client) restoreUpdateConfig(ctx context.Context, name string) error {
 	return twice(func() error {
 		found, err := c.wholeService(ctx, what, name)
 		s := found.known
-		if err != nil || !isOverridden(&s.Spec) {
+		if err != nil || !hasStopFirstOverride(&s.Spec) {
 			return err
 		}
 		if s.UpdateStatus == nil { // If an update begins during the wait, the version changes and the write fails.
-			if err := wait.Sleep(ctx, updaterDelay); err != nil {
+			if err := wait.Sleep(ctx, updateStartDelay); err != nil {
 				return err
 			}
 		}
 		tasks, err := c.tasks(ctx, what, filters.Arg("service", s.ID))
 		isAboutToBegin := s.UpdateStatus == nil && mayReplaceTasks(&s.Spec, &s.Spec, tasks)
-		if err != nil || isAboutToBegin || !applicationOf(s, tasks).HasSettled() {
+		if err != nil || isAboutToBegin || !toApplication(s, tasks).HasSettled() {
 			return err
 		}
 		restored := swarmobjects.WithOwnUpdateConfig(s.Spec)
@@ -137,8 +137,10 @@ func (c *Client) restoreUpdateConfig(ctx context.Context, name string) error {
 	})
 }
 
-func isOverridden(spec *swarm.ServiceSpec) bool { return spec.Labels[state.StopFirstLabel] != "" }
+func hasStopFirstOverride(spec *swarm.ServiceSpec) bool {
+	return spec.Labels[state.StopFirstLabel] != ""
+}
 
-func applicationOf(s swarm.Service, tasks []swarm.Task) *state.Application {
+func toApplication(s swarm.Service, tasks []swarm.Task) *state.Application {
 	return &swarmobjects.Applications([]swarm.Service{s}, tasks)[0]
 }

@@ -11,13 +11,13 @@ import (
 	"github.com/docker/docker/api/types/mount"
 )
 
-// inheritedBinds returns the mounts that a container has only through --volumes-from, formatted as values of --volume.
-func inheritedBinds(h *container.HostConfig, mounted []container.MountPoint) (binds []string) {
+// volumesFromBinds returns the mounts that a container has only through --volumes-from, formatted as values of --volume.
+func volumesFromBinds(h *container.HostConfig, mounted []container.MountPoint) (binds []string) {
 	if len(h.VolumesFrom) == 0 {
 		return nil
 	}
 	for _, m := range mounted {
-		if hasOwnMount(h, m.Destination) {
+		if declaresMountAt(h, m.Destination) {
 			continue
 		}
 		access := "ro"
@@ -36,7 +36,7 @@ func inheritedBinds(h *container.HostConfig, mounted []container.MountPoint) (bi
 	return binds
 }
 
-func hasOwnMount(h *container.HostConfig, target string) bool {
+func declaresMountAt(h *container.HostConfig, target string) bool {
 	isBind := func(bind string) bool {
 		parts := strings.Split(bind, ":")
 		return len(parts) > 1 && path.Clean(parts[1]) == target
@@ -46,12 +46,12 @@ func hasOwnMount(h *container.HostConfig, target string) bool {
 	return isTmpfs || slices.ContainsFunc(h.Binds, isBind) || slices.ContainsFunc(h.Mounts, isMount)
 }
 
-// replaceGoneOwners changes a create request to mount the inherited volumes directly if a container in its
+// replaceMissingVolumesFrom changes a create request to mount the inherited volumes directly if a container in its
 // --volumes-from no longer exists. Docker does not record which of several containers a mount came from, so all
 // inherited mounts are added.
-func (c *Client) replaceGoneOwners(ctx context.Context, asked creation) error {
+func (c *Client) replaceMissingVolumesFrom(ctx context.Context, asked createRequest) error {
 	var existing []string
-	for _, from := range asked.host.VolumesFrom {
+	for _, from := range asked.hostConfig.VolumesFrom {
 		owner, _, _ := strings.Cut(from, ":")
 		if _, err := c.api.ContainerInspect(ctx, owner); err == nil {
 			existing = append(existing, from)
@@ -59,9 +59,9 @@ func (c *Client) replaceGoneOwners(ctx context.Context, asked creation) error {
 			return err
 		}
 	}
-	if len(existing) < len(asked.host.VolumesFrom) {
-		asked.host.VolumesFrom = existing
-		asked.host.Binds = append(asked.host.Binds, asked.inherited...)
+	if len(existing) < len(asked.hostConfig.VolumesFrom) {
+		asked.hostConfig.VolumesFrom = existing
+		asked.hostConfig.Binds = append(asked.hostConfig.Binds, asked.volumesFromBinds...)
 	}
 	return nil
 }

@@ -15,8 +15,8 @@ func TestInheritedMountsAreKnownWithoutTheirOwner(t *testing.T) {
 		{"Type": "bind", "Source": "/var/run/docker.sock", "Destination": "/sock", "RW": true}]}`)}
 	expect := func(d Definition, want ...string) {
 		t.Helper()
-		if c, err := d.creation(nil); err != nil || !slices.Equal(c.inherited, want) {
-			t.Errorf("the inherited mounts are %q, want %q: %v", c.inherited, want, err)
+		if c, err := d.toCreateRequest(nil); err != nil || !slices.Equal(c.volumesFromBinds, want) {
+			t.Errorf("the inherited mounts are %q, want %q: %v", c.volumesFromBinds, want, err)
 		}
 	}
 	expect(d, "pages:/pages:rw", "/srv/wiki:/conf:ro,rshared", "/var/run/docker.sock:/sock:rw")

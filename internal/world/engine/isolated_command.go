@@ -24,14 +24,14 @@ import (
 // TrialVolume is the directory in which the container of a Trial receives its files.
 const TrialVolume = "/requeen-drill"
 
-// holdsTrial is the value of state.HolderLabel on the container that runs a Trial.
-const holdsTrial = "a drill"
+// isolatedCommandLabelValue is the value of state.HolderLabel on the container that runs a Trial.
+const isolatedCommandLabelValue = "a drill"
 
-// trialScript is the entrypoint of a Trial's container. It exits when its standard input is closed, so that no
+// isolatedCommandScript is the entrypoint of a Trial's container. It exits when its standard input is closed, so that no
 // container outlives requeen, and it starts the command after reading one line. It appends $0 and the exit status to
 // the command's output, because Docker drops the output that a slow reader has not consumed when a container exits, and
 // nothing else would reveal that loss.
-const trialScript = `read -r _ || exit; { "$@"; printf '%s%03d' "$0" $?; } </dev/null & read -r _`
+const isolatedCommandScript = `read -r _ || exit; { "$@"; printf '%s%03d' "$0" $?; } </dev/null & read -r _`
 
 // ErrNoShell is returned by RunTrial if the image has no sh.
 var ErrNoShell = errors.New("its image has no shell")
@@ -50,14 +50,14 @@ type Trial struct {
 // written. By then the container and its files have been removed.
 func (c *Client) RunTrial(ctx context.Context, t Trial) (int, error) {
 	status, err := call(ctx, c, "start a database from a backup", func(ctx context.Context) (_ int, err error) {
-		c.removeUnstartedTrials(ctx)
+		c.removeUnstartedDrillContainers(ctx)
 		name := "requeen-drill-" + strings.ToLower(rand.Text())
 		defer func() {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Minute)
 			defer cancel()
-			err = errors.Join(err, c.removeHolder(ctx, name))
+			err = errors.Join(err, c.removeHolderContainer(ctx, name))
 		}()
-		return c.runTrial(ctx, name, t)
+		return c.runIsolatedCommand(ctx, name, t)
 	})
 	if err != nil && strings.Contains(err.Error(), `"sh": executable file not found`) {
 		err = ErrNoShell
@@ -65,14 +65,14 @@ func (c *Client) RunTrial(ctx context.Context, t Trial) (int, error) {
 	return status, err
 }
 
-func (c *Client) runTrial(ctx context.Context, name string, t Trial) (int, error) {
+func (c *Client) runIsolatedCommand(ctx context.Context, name string, t Trial) (int, error) {
 	config := &container.Config{
 		Image:      t.Image,
-		Entrypoint: append([]string{"sh", "-c", trialScript, name}, t.Command...),
+		Entrypoint: append([]string{"sh", "-c", isolatedCommandScript, name}, t.Command...),
 		User:       t.User, WorkingDir: "/",
 		OpenStdin: true, StdinOnce: true, AttachStdin: true, AttachStdout: true, AttachStderr: true,
 		StopSignal:  "SIGKILL",
-		Labels:      map[string]string{state.HolderLabel: holdsTrial, state.BackupLabel: "false"},
+		Labels:      map[string]string{state.HolderLabel: isolatedCommandLabelValue, state.BackupLabel: "false"},
 		Healthcheck: &container.HealthConfig{Test: []string{"NONE"}},
 	}
 	host := &container.HostConfig{
@@ -81,9 +81,9 @@ func (c *Client) runTrial(ctx context.Context, name string, t Trial) (int, error
 		LogConfig: container.LogConfig{Type: "none"},
 	}
 	// The creation can't be cancelled, because Docker would finish it unnoticed and leave the container behind.
-	creation, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
+	createCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 	defer cancel()
-	if _, err := c.api.ContainerCreate(creation, config, host, nil, nil, name); err != nil {
+	if _, err := c.api.ContainerCreate(createCtx, config, host, nil, nil, name); err != nil {
 		return 0, err
 	}
 	attachOptions := container.AttachOptions{Stream: true, Stdin: true, Stdout: true, Stderr: true}
@@ -96,7 +96,7 @@ func (c *Client) runTrial(ctx context.Context, name string, t Trial) (int, error
 	if err := c.api.ContainerStart(ctx, name, container.StartOptions{}); err != nil {
 		return 0, err
 	}
-	if err := c.api.CopyToContainer(ctx, name, "/", passwdOf(t.User), container.CopyToContainerOptions{}); err != nil {
+	if err := c.api.CopyToContainer(ctx, name, "/", passwdArchive(t.User), container.CopyToContainerOptions{}); err != nil {
 		return 0, err
 	}
 	if err := c.api.CopyToContainer(ctx, name, TrialVolume, t.Files, container.CopyToContainerOptions{}); err != nil {
@@ -105,17 +105,17 @@ func (c *Client) runTrial(ctx context.Context, name string, t Trial) (int, error
 	if _, err := io.WriteString(attached.Conn, "\n"); err != nil {
 		return 0, err
 	}
-	out := trialOutput{to: t.Stdout, mark: name, ended: func() { _, _ = io.WriteString(attached.Conn, "\n") }}
+	out := endMarkerWriter{destination: t.Stdout, endMarker: name, onEndMarker: func() { _, _ = io.WriteString(attached.Conn, "\n") }}
 	_, err = stdcopy.StdCopy(&out, t.Stderr, attached.Reader)
-	if out.status == "" {
+	if out.exitStatus == "" {
 		return 0, cmp.Or(ctx.Err(), err, errors.New("its container has ended too early"))
 	}
-	return strconv.Atoi(out.status)
+	return strconv.Atoi(out.exitStatus)
 }
 
-// passwdOf returns a tar archive with an /etc/passwd that has an entry for user (UID:GID). A service may run as a user
+// passwdArchive returns a tar archive with an /etc/passwd that has an entry for user (UID:GID). A service may run as a user
 // that its image does not define, and PostgreSQL's programs look up that user's name.
-func passwdOf(user string) io.Reader {
+func passwdArchive(user string) io.Reader {
 	var archive bytes.Buffer
 	text := fmt.Sprintf("root:x:0:0::/:/bin/sh\nrequeen:x:%s::/:/bin/sh\n", user)
 	w := tar.NewWriter(&archive)
@@ -125,43 +125,43 @@ func passwdOf(user string) io.Reader {
 	return &archive
 }
 
-// removeUnstartedTrials removes Trial containers that are over an hour old and were never started, which happens if
+// removeUnstartedDrillContainers removes Trial containers that are over an hour old and were never started, which happens if
 // requeen is killed between creating and starting one.
-func (c *Client) removeUnstartedTrials(ctx context.Context) {
-	unstarted := filters.NewArgs(filters.Arg("label", state.HolderLabel+"="+holdsTrial), filters.Arg("status", "created"))
+func (c *Client) removeUnstartedDrillContainers(ctx context.Context) {
+	unstarted := filters.NewArgs(filters.Arg("label", state.HolderLabel+"="+isolatedCommandLabelValue), filters.Arg("status", "created"))
 	list, _ := c.api.ContainerList(ctx, container.ListOptions{All: true, Filters: unstarted})
 	for _, s := range list {
 		if time.Since(time.Unix(s.Created, 0)) > time.Hour {
-			_ = c.removeHolder(ctx, s.ID)
+			_ = c.removeHolderContainer(ctx, s.ID)
 		}
 	}
 }
 
-// trialOutput is a writer that forwards a command's output, and strips the end marker and the three-digit exit status
-// that trialScript or streamedScript appends.
-type trialOutput struct {
-	to     io.Writer
-	mark   string
-	ended  func()
-	held   []byte // held buffers the last bytes, which may turn out to be the marker and the status.
-	status string // status is the exit status, or "" until the marker has been seen.
+// endMarkerWriter is a writer that forwards a command's output, and strips the end marker and the three-digit exit status
+// that isolatedCommandScript or streamedExecScript appends.
+type endMarkerWriter struct {
+	destination  io.Writer
+	endMarker    string
+	onEndMarker  func()
+	bufferedTail []byte // held buffers the last bytes, which may turn out to be the marker and the status.
+	exitStatus   string // status is the exit status, or "" until the marker has been seen.
 }
 
 // Write forwards p, except for the last bytes, which may be the end marker. It always consumes all of p unless
 // forwarding fails.
-func (o *trialOutput) Write(p []byte) (int, error) {
-	o.held = append(o.held, p...)
-	free := len(o.held) - len(o.mark) - len("000")
+func (o *endMarkerWriter) Write(p []byte) (int, error) {
+	o.bufferedTail = append(o.bufferedTail, p...)
+	free := len(o.bufferedTail) - len(o.endMarker) - len("000")
 	if free < 0 {
 		return len(p), nil
 	}
-	if _, err := o.to.Write(o.held[:free]); err != nil {
+	if _, err := o.destination.Write(o.bufferedTail[:free]); err != nil {
 		return 0, err
 	}
-	o.held = append(o.held[:0], o.held[free:]...)
-	if status, isEnd := strings.CutPrefix(string(o.held), o.mark); isEnd {
-		o.status = status
-		o.ended()
+	o.bufferedTail = append(o.bufferedTail[:0], o.bufferedTail[free:]...)
+	if status, isEnd := strings.CutPrefix(string(o.bufferedTail), o.endMarker); isEnd {
+		o.exitStatus = status
+		o.onEndMarker()
 	}
 	return len(p), nil
 }

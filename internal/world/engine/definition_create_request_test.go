@@ -19,10 +19,10 @@ var (
 	oldVolume = strings.Repeat("3", 64)
 )
 
-func creationOf(t *testing.T, d Definition, config, host, rest string, volumes map[string]string) creation {
+func creationOf(t *testing.T, d Definition, config, host, rest string, volumes map[string]string) createRequest {
 	t.Helper()
 	d.Container = json.RawMessage(fmt.Sprintf(`{"Id": %q, "Config": {%s}, "HostConfig": {%s}, %s}`, ownID, config, host, rest))
-	c, err := d.creation(volumes)
+	c, err := d.toCreateRequest(volumes)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,8 +37,8 @@ func TestOnlyWhatWasAskedForOfANetworkIsReplayed(t *testing.T) {
 		"shop":    {"NetworkID": "abcdefabcdef00", "Aliases": ["db", "111111111111"], "IPAMConfig": {"IPv4Address": "172.20.0.5"}, "MacAddress": "02:42:00:00:00:03"},
 		"overlay": {"IPAMConfig": {"IPv4Address": "10.0.1.7"}}}}`, nil)
 	shop := c.endpoints["shop"]
-	if c.first != "shop" || c.host.NetworkMode != "shop" || !slices.Equal(shop.Aliases, []string{"db"}) || shop.IPAMConfig.IPv4Address != "172.20.0.5" || shop.NetworkID != "" {
-		t.Errorf("it is made in %q, with %+v", c.host.NetworkMode, shop)
+	if c.primaryNetwork != "shop" || c.hostConfig.NetworkMode != "shop" || !slices.Equal(shop.Aliases, []string{"db"}) || shop.IPAMConfig.IPv4Address != "172.20.0.5" || shop.NetworkID != "" {
+		t.Errorf("it is made in %q, with %+v", c.hostConfig.NetworkMode, shop)
 	}
 	if shop.MacAddress+c.endpoints["bridge"].MacAddress != "" || c.endpoints["lan"].MacAddress != "02:42:00:00:00:02" {
 		t.Errorf("only macvlan keeps a generated MAC address: %+v, %+v", shop, c.endpoints["lan"])
@@ -50,7 +50,7 @@ func TestOnlyWhatWasAskedForOfANetworkIsReplayed(t *testing.T) {
 
 func TestALabelThatWasCopiedNamesNoOrigin(t *testing.T) {
 	labels := map[string]string{state.OriginLabel: "first@1000"}
-	if made, replaced, plain := originOf("a", 1002, labels), originOf("b", 5000, labels), originOf("c", 1000, nil); made != "first" || replaced != "b" || plain != "c" {
+	if made, replaced, plain := originalContainerID("a", 1002, labels), originalContainerID("b", 5000, labels), originalContainerID("c", 1000, nil); made != "first" || replaced != "b" || plain != "c" {
 		t.Errorf("the origins are %q, %q and %q", made, replaced, plain)
 	}
 }
@@ -58,7 +58,7 @@ func TestALabelThatWasCopiedNamesNoOrigin(t *testing.T) {
 func TestOtherContainersAreNamed(t *testing.T) {
 	c := creationOf(t, Definition{Owners: map[string]string{ownerID: "vpn"}}, `"Hostname": "222222222222", "ExposedPorts": {"80/tcp": {}}`,
 		fmt.Sprintf(`"NetworkMode": "container:%s", "PidMode": "container:%[1]s", "VolumesFrom": ["%[1]s:ro"], "Links": ["/db:/web/sql"]`, ownerID), `"NetworkSettings": {}`, nil)
-	if have := fmt.Sprint(c.host.NetworkMode, " ", c.host.PidMode, c.host.VolumesFrom, c.host.Links); have != "container:vpn container:vpn[vpn:ro] [db:sql]" {
+	if have := fmt.Sprint(c.hostConfig.NetworkMode, " ", c.hostConfig.PidMode, c.hostConfig.VolumesFrom, c.hostConfig.Links); have != "container:vpn container:vpn[vpn:ro] [db:sql]" {
 		t.Errorf("it refers to %s", have)
 	}
 	if c.config.Hostname != "" || len(c.config.ExposedPorts) > 0 {
@@ -74,8 +74,8 @@ func TestAnonymousVolumesAreMountedByName(t *testing.T) {
 		`"Binds": ["logs:/logs"], "Mounts": [{"Type": "volume", "Target": "/data/"}]`,
 	} {
 		c := creationOf(t, Definition{}, "", host, mounted, map[string]string{oldVolume: "now"})
-		if len(c.host.Mounts) != 1 || c.host.Mounts[0].Source != "now" || c.host.Mounts[0].ReadOnly || !slices.Equal(c.host.Binds, []string{"logs:/logs"}) {
-			t.Errorf("%s: it mounts %+v and %q", host, c.host.Mounts, c.host.Binds)
+		if len(c.hostConfig.Mounts) != 1 || c.hostConfig.Mounts[0].Source != "now" || c.hostConfig.Mounts[0].ReadOnly || !slices.Equal(c.hostConfig.Binds, []string{"logs:/logs"}) {
+			t.Errorf("%s: it mounts %+v and %q", host, c.hostConfig.Mounts, c.hostConfig.Binds)
 		}
 	}
 }
@@ -86,7 +86,7 @@ func TestInOrderEndsAlsoInACircle(t *testing.T) {
 		mu    sync.Mutex
 		order []string
 	)
-	inOrder([]string{"web", "cache", "db", "disk", "hen", "egg"}, func(a, b string) bool { return strings.Contains(needs[a], b) }, nil, func(name string) error {
+	runInDependencyOrder([]string{"web", "cache", "db", "disk", "hen", "egg"}, func(a, b string) bool { return strings.Contains(needs[a], b) }, nil, func(name string) error {
 		mu.Lock()
 		defer mu.Unlock()
 		order = append(order, name)
