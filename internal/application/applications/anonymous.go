@@ -16,8 +16,8 @@ func hasSeveralTasks(a *state.Application) bool {
 	return a.Replicas > 1 || (a.Mode == state.ModeGlobal && len(a.Tasks) > 1)
 }
 
-// isSoleAnonymousVolume reports whether a mount of a task's container is the only anonymous volume that the service has at
-// that path. It is false for a volume that the service's spec names, even if the name looks anonymous.
+// isSoleAnonymousVolume reports whether a mount of a task's container is the only anonymous volume that the service has
+// at that path. It is false for a volume that the service's spec names, even if the name looks anonymous.
 func (f *finder) isSoleAnonymousVolume(c *state.LocalContainer, m state.DataMount) bool {
 	a := f.services[c.Service]
 	if a == nil || a.IsJob() {
@@ -30,8 +30,8 @@ func (f *finder) isSoleAnonymousVolume(c *state.LocalContainer, m state.DataMoun
 	return at >= 0 && strings.HasSuffix(c.Name, "."+a.Tasks[at].ID)
 }
 
-// notRunningOwnerOfVolume returns the service that owns a non-empty anonymous volume in a backup, if that service should be running
-// but has no running task. Otherwise it returns nil.
+// notRunningOwnerOfVolume returns the service that owns a non-empty anonymous volume in a backup, if that service
+// should be running but has no running task. Otherwise it returns nil.
 func (f *finder) notRunningOwnerOfVolume(d state.BackupData) *state.Application {
 	v, isOfService := d.ServiceVolume()
 	a := f.services[v.Service]
@@ -52,7 +52,8 @@ func (f *finder) notRunningOwnerOfVolume(d state.BackupData) *state.Application 
 	return a
 }
 
-// perTaskAnonymousVolumes returns the writable anonymous volumes of services with several tasks. No backup includes such volumes.
+// perTaskAnonymousVolumes returns the writable anonymous volumes of services with several tasks. No backup includes
+// such volumes.
 func (f *finder) perTaskAnonymousVolumes() (list []state.ServiceVolume) {
 	for i := range f.Nodes {
 		storage := f.Nodes[i].storage()

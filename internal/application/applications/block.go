@@ -146,8 +146,8 @@ func (inv *Inventory) excludedPaths(a *schema.Applications, node string) []strin
 	return append(RepositoryPaths(inv.config), literalDirectoryPaths(a.Exclude, node)...)
 }
 
-// literalDirectoryPaths returns the directories on a node that source patterns, such as "directory./srv/data@node1", name without
-// a wildcard.
+// literalDirectoryPaths returns the directories on a node that source patterns, such as "directory./srv/data@node1",
+// name without a wildcard.
 func literalDirectoryPaths(patterns []string, node string) (paths []string) {
 	for _, pattern := range patterns {
 		name, isPath := strings.CutPrefix(pattern, state.DataDirectory+".")
@@ -171,9 +171,9 @@ func RepositoryPaths(cfg *schema.Config) (paths []string) {
 
 var globEscaper = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
 
-// excludePatternsFor returns exclude patterns for the paths below the source s that are excluded by name, or that are backed up
-// as separate sources. A path that only a label excludes stays in the copy, because the enclosing directory belongs to
-// another application.
+// excludePatternsFor returns exclude patterns for the paths below the source s that are excluded by name, or that are
+// backed up as separate sources. A path that only a label excludes stays in the copy, because the enclosing directory
+// belongs to another application.
 func (inv *Inventory) excludePatternsFor(s Source, a *schema.Applications, excluded []Source) (patterns []string) {
 	paths := slices.Concat(inv.excludedPaths(a, s.Node), s.nestedSourcePaths)
 	for _, o := range excluded {

@@ -81,9 +81,9 @@ func (f *finder) addVolumes(n *Node) {
 	})
 }
 
-// forEachRemovedContainerSource calls use for each source of the given kind that, according to the newest backups, belongs to a
-// standalone container that the node no longer has, as after `docker compose down`. It skips anonymous volumes, because
-// no later container would get them.
+// forEachRemovedContainerSource calls use for each source of the given kind that, according to the newest backups,
+// belongs to a standalone container that the node no longer has, as after `docker compose down`. It skips anonymous
+// volumes, because no later container would get them.
 func (f *finder) forEachRemovedContainerSource(n *Node, kind string, use func(subject string, u sourceUser)) {
 	for i := range f.Listed {
 		d := &f.Listed[i]
@@ -101,14 +101,14 @@ func (f *finder) forEachRemovedContainerSource(n *Node, kind string, use func(su
 	}
 }
 
-// isPerTaskMount reports whether a mount's source is a template that gives each task its own volume or directory, which no
-// later task sees.
+// isPerTaskMount reports whether a mount's source is a template that gives each task its own volume or directory, which
+// no later task sees.
 func isPerTaskMount(m state.DataMount) bool {
 	return strings.Contains(m.Source, ".Task.ID") || strings.Contains(m.Source, ".Task.Name")
 }
 
-// isMountOfSingleTask reports whether a mount of a task's container belongs to that task alone. That is true if it comes from a
-// per-task template, or if the task has ended and its service no longer has the mount.
+// isMountOfSingleTask reports whether a mount of a task's container belongs to that task alone. That is true if it
+// comes from a per-task template, or if the task has ended and its service no longer has the mount.
 func (f *finder) isMountOfSingleTask(c *state.LocalContainer, m state.DataMount) bool {
 	a := f.services[c.Service]
 	if a == nil {
@@ -129,8 +129,8 @@ func (n *Node) dataRoot() string {
 	return n.Host.Engine.DataRoot
 }
 
-// dataRootExclusionReason returns the reason why a directory that contains Docker's data root is not backed up, or "" for any other
-// directory. Restoring such a directory would move Docker's own files aside.
+// dataRootExclusionReason returns the reason why a directory that contains Docker's data root is not backed up, or ""
+// for any other directory. Restoring such a directory would move Docker's own files aside.
 func (n *Node) dataRootExclusionReason(dir string) string {
 	if dir == "" || !state.Within(n.dataRoot(), dir) {
 		return ""
@@ -139,8 +139,8 @@ func (n *Node) dataRootExclusionReason(dir string) string {
 		", so give the data in it directory blocks and exclude it"
 }
 
-// mountedVolumeName returns the name of the volume that a mount uses on this node, or "" if it uses none. A bind mount uses a
-// volume if its source lies in the volume's directory.
+// mountedVolumeName returns the name of the volume that a mount uses on this node, or "" if it uses none. A bind mount
+// uses a volume if its source lies in the volume's directory.
 func (n *Node) mountedVolumeName(m state.DataMount) string {
 	if m.Type == state.MountVolume {
 		return state.FillNode(m.Source, n.ID, n.Hostname)
@@ -159,8 +159,8 @@ type bindMount struct {
 	user sourceUser
 }
 
-// bindMounts returns the bind-mounted host paths on a node that may hold application data. A service without a task on any
-// node contributes its paths on every node where it could run.
+// bindMounts returns the bind-mounted host paths on a node that may hold application data. A service without a task on
+// any node contributes its paths on every node where it could run.
 func (f *finder) bindMounts(n *Node) (list []bindMount) {
 	add := func(source string, u sourceUser) {
 		if path.IsAbs(source) && !state.IsTemplate(source) && IsData(source, n.dataRoot()) {
@@ -251,8 +251,8 @@ func PathsToCheck(swarm *state.Swarm, h *state.Host, listed []state.BackupData) 
 	return paths
 }
 
-// addBindMountSources adds a source for each bind-mounted file and directory on a node, and for each other file system that is
-// mounted below them.
+// addBindMountSources adds a source for each bind-mounted file and directory on a node, and for each other file system
+// that is mounted below them.
 func (f *finder) addBindMountSources(n *Node) {
 	nested := lists.Filter(n.storage().Paths, func(p state.LocalPath) bool {
 		return p.Nested || f.layoutOfUnmountedFileSystem(n, p) != nil
@@ -273,8 +273,8 @@ func (f *finder) addBindMountSources(n *Node) {
 	}
 }
 
-// addBindMountSource adds the source for one bind-mounted path, and returns it. It returns nil if the path is missing, is a special
-// file or leads to no application data.
+// addBindMountSource adds the source for one bind-mounted path, and returns it. It returns nil if the path is missing,
+// is a special file or leads to no application data.
 func (f *finder) addBindMountSource(n *Node, b bindMount) *Source {
 	p := n.storage().Path(b.path)
 	if p == nil {
@@ -295,7 +295,8 @@ func (f *finder) addBindMountSource(n *Node, b bindMount) *Source {
 	return s
 }
 
-// addUnobservedNodeSources adds, as unreadable, the sources that the services' specs imply for a node whose host was not observed.
+// addUnobservedNodeSources adds, as unreadable, the sources that the services' specs imply for a node whose host was
+// not observed.
 func (f *finder) addUnobservedNodeSources(n *Node) {
 	add := func(kind, subject string, shared bool, u sourceUser) {
 		s := f.ensureSource(sourceKey{kind: kind, node: n.Name, subject: subject})
@@ -325,8 +326,9 @@ func (f *finder) addUnobservedNodeSources(n *Node) {
 	}
 }
 
-// addMissingSourcesFromBackups adds, as unreadable, each source of the newest backups whose node can't be observed, or that a service
-// needs although no node has it. New backups then report the source as missing, and retention keeps its last copy.
+// addMissingSourcesFromBackups adds, as unreadable, each source of the newest backups whose node can't be observed, or
+// that a service needs although no node has it. New backups then report the source as missing, and retention keeps its
+// last copy.
 func (f *finder) addMissingSourcesFromBackups() {
 	// An unused copy on another node does not replace a source that was lost.
 	anywhere, inUse := map[sourceKey]bool{}, map[sourceKey]bool{}
@@ -390,8 +392,8 @@ func (f *finder) addMissingSourcesFromBackups() {
 	}
 }
 
-// servicesRequiring returns the services that should be running and whose specs name the given volume, path or image. It skips
-// jobs and services that are scaled to zero.
+// servicesRequiring returns the services that should be running and whose specs name the given volume, path or image.
+// It skips jobs and services that are scaled to zero.
 func (f *finder) servicesRequiring(kind, subject string) (list []*state.Application) {
 	for i := range f.Swarm.Applications {
 		a := &f.Swarm.Applications[i]
@@ -406,7 +408,8 @@ func (f *finder) servicesRequiring(kind, subject string) (list []*state.Applicat
 	return list
 }
 
-// specReferencesSource reports whether a service's spec names the given volume, path or image literally, without a template.
+// specReferencesSource reports whether a service's spec names the given volume, path or image literally, without a
+// template.
 func specReferencesSource(a *state.Application, kind, subject string) bool {
 	if kind == state.DataImage {
 		return a.Image == subject

@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// assignDatabasesToSources records each database server on a node in the sources that hold its files. It returns the servers whose
-// files are in no source, except for caches and for those that a label excludes.
+// assignDatabasesToSources records each database server on a node in the sources that hold its files. It returns the
+// servers whose files are in no source, except for caches and for those that a label excludes.
 func (f *finder) assignDatabasesToSources(n *Node) (withoutSource []state.Database) {
 	storage := n.storage()
 	for _, server := range storage.Databases {
@@ -42,8 +42,8 @@ func (s *Source) filesDirectory(storage *state.Storage) string {
 	return cmp.Or(s.realPath, s.Subject)
 }
 
-// addDatabasesFromBackups adds what the newest backups found out about each source's databases: the copy methods that work, and
-// the SQLite files. Finding SQLite files again would take a walk through the whole source.
+// addDatabasesFromBackups adds what the newest backups found out about each source's databases: the copy methods that
+// work, and the SQLite files. Finding SQLite files again would take a walk through the whole source.
 func (f *finder) addDatabasesFromBackups() {
 	for _, d := range f.Listed {
 		s := f.sources[sourceKey{kind: d.Kind, node: d.Node, subject: d.Subject()}]

@@ -61,8 +61,8 @@ func Required(uses map[string][]string, names ...string) []string {
 
 var (
 	credentialsPattern = regexp.MustCompile(`[^\s/=,"':]*(:[^\s/]*)?@`)
-	// hostNamePatterns match the positions in which a word is a host name. A name alone is not enough: in POSTGRES_USER=shop it
-	// is a user.
+	// hostNamePatterns match the positions in which a word is a host name. A name alone is not enough: in
+	// POSTGRES_USER=shop it is a user.
 	hostNamePatterns = []*regexp.Regexp{
 		regexp.MustCompile(`(?://|@?tcp\(|@)([\w.:,-]+/?)`),
 		regexp.MustCompile(`([\w.-]+:\d+\b|\btasks\.[\w.-]+)`),
@@ -70,7 +70,8 @@ var (
 	}
 )
 
-// extractHostNames returns, in lower case, the words of an environment variable or command line that appear to be host names.
+// extractHostNames returns, in lower case, the words of an environment variable or command line that appear to be host
+// names.
 func extractHostNames(text string) (hosts []string) {
 	text = credentialsPattern.ReplaceAllString(strings.ToLower(text), "@")
 	for _, form := range hostNamePatterns {

@@ -41,7 +41,8 @@ func DataDirectories(swarm *state.Swarm, h *state.Host) []DataDirectory {
 	return slices.SortedFunc(maps.Values(found), func(a, b DataDirectory) int { return strings.Compare(a.ID, b.ID) })
 }
 
-// directoriesForMount returns the node's directories that a mount resolves to in any task, keyed by volume name or bind path.
+// directoriesForMount returns the node's directories that a mount resolves to in any task, keyed by volume name or bind
+// path.
 func (n *Node) directoriesForMount(m state.DataMount) map[string]state.LocalPath {
 	found := map[string]state.LocalPath{}
 	addPath := func(subject, name string) {

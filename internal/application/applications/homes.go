@@ -18,8 +18,8 @@ func (f *finder) dataHomes(kind, subject string) []Home {
 	return lists.Filter(f.Homes, func(h Home) bool { return h.Kind == kind && h.Subject == subject })
 }
 
-// markCurrentAndStaleCopies marks each source as being on its home, the node that holds its current data, or as left behind on another
-// node. It drops a left-behind copy that nothing uses if the copy is empty or was not observed.
+// markCurrentAndStaleCopies marks each source as being on its home, the node that holds its current data, or as left
+// behind on another node. It drops a left-behind copy that nothing uses if the copy is empty or was not observed.
 func (f *finder) markCurrentAndStaleCopies() {
 	for key, s := range f.sources {
 		homes := f.dataHomes(s.Kind, s.Subject)
@@ -64,8 +64,9 @@ func (n *Node) isSourceEmpty(s *Source) bool {
 	return path != nil && path.Kind == state.PathEmpty
 }
 
-// addSourcesMissingFromHome adds an unreadable source for backed-up data whose home node is lost or no longer has them. New backups
-// then report the data as missing, retention keeps their last copy, and no copy on another node takes over their name.
+// addSourcesMissingFromHome adds an unreadable source for backed-up data whose home node is lost or no longer has them.
+// New backups then report the data as missing, retention keeps their last copy, and no copy on another node takes over
+// their name.
 func (f *finder) addSourcesMissingFromHome() {
 	for _, h := range f.Homes {
 		own := f.sources[sourceKey{kind: h.Kind, node: h.Node, subject: h.Subject}]
@@ -88,8 +89,8 @@ func (f *finder) addSourcesMissingFromHome() {
 	}
 }
 
-// formerBindMounts returns the directories that the newest backups read from this node, although their current data are on
-// another node. Such copies remain sources after Docker has removed the last container that mounted them.
+// formerBindMounts returns the directories that the newest backups read from this node, although their current data are
+// on another node. Such copies remain sources after Docker has removed the last container that mounted them.
 func (f *finder) formerBindMounts(n *Node) (list []bindMount) {
 	for _, d := range f.Listed {
 		isLocalDirectory := d.Kind == state.DataDirectory && d.Node == n.Name && !d.Shared

@@ -11,8 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// addImages adds a source for each image that a service or standalone container uses. For a service, these are the images
-// of its running tasks, and the image that a new task would start from, unless a paused update leaves an earlier
+// addImages adds a source for each image that a service or standalone container uses. For a service, these are the
+// images of its running tasks, and the image that a new task would start from, unless a paused update leaves an earlier
 // version running. If nodes have different images under one tag, each image is a separate source.
 func (f *finder) addImages() {
 	read := map[sourceKey]*Source{}
@@ -43,7 +43,8 @@ func (f *finder) addImages() {
 				if image := n.storage().Resolve(c.ImageID); image != nil {
 					use(c.Image, n, image, f.userForRecreation(&c))
 				} else if held := f.backedUpImage(c.ImageID); held != nil && n.storage().Resolve(held.Reference) != nil {
-					// The tag was rebuilt. The new backup reuses the stored image, under the ID that the container shows.
+					// The tag was rebuilt. The new backup reuses the stored image, under the ID that the container
+					// shows.
 					use(c.Image, n, &state.LocalImage{ID: c.ImageID}, f.userForRecreation(&c))
 				}
 			}
@@ -90,8 +91,9 @@ func (s Source) FetchCommand() string {
 	return "ctr -n moby content fetch " + name + "@" + s.ImageID
 }
 
-// imageOfTaskContainer returns the image that a task's container runs. It returns nil if the container was not created from
-// reference, as happens during an update. Docker shows an image ID in place of a tag that now points to another image.
+// imageOfTaskContainer returns the image that a task's container runs. It returns nil if the container was not created
+// from reference, as happens during an update. Docker shows an image ID in place of a tag that now points to another
+// image.
 func imageOfTaskContainer(reference string, c state.LocalContainer, storage *state.Storage) *state.LocalImage {
 	if state.IsPinned(reference) {
 		_, digest := state.SplitImage(reference)
@@ -109,9 +111,9 @@ func imageOfTaskContainer(reference string, c state.LocalContainer, storage *sta
 	return storage.Resolve(reference)
 }
 
-// isInExternalRegistry reports whether a registry outside the swarm is known to have an image. The evidence is a digest, either in
-// the service's spec or in Docker's classic image store, which records digests only for pulled or pushed images.
-// containerd's store is no evidence, because it has a digest for every image.
+// isInExternalRegistry reports whether a registry outside the swarm is known to have an image. The evidence is a
+// digest, either in the service's spec or in Docker's classic image store, which records digests only for pulled or
+// pushed images. containerd's store is no evidence, because it has a digest for every image.
 func (f *finder) isInExternalRegistry(reference string, n *Node, image *state.LocalImage) bool {
 	tag, digest := state.SplitImage(reference)
 	repository := state.ImageRepository(tag)
@@ -140,8 +142,8 @@ var publicRegistryDomains = []string{
 	"registry.digitalocean.com",
 }
 
-// isExternalRegistry reports whether a registry would survive the loss of the swarm. Any host name might resolve to the swarm
-// itself, so if the swarm runs a registry, only the public registry services count.
+// isExternalRegistry reports whether a registry would survive the loss of the swarm. Any host name might resolve to the
+// swarm itself, so if the swarm runs a registry, only the public registry services count.
 func (f *finder) isExternalRegistry(host string) bool {
 	isInDomain := func(domain string) bool { return host == domain || strings.HasSuffix(host, "."+domain) }
 	if slices.ContainsFunc(publicRegistryDomains, isInDomain) {

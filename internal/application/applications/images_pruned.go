@@ -6,8 +6,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// addPrunedImages adds a source for each image in the newest backups that no node has any more, but that a stopped service
-// or a container still refers to. A new backup reuses such an image from the previous backup.
+// addPrunedImages adds a source for each image in the newest backups that no node has any more, but that a stopped
+// service or a container still refers to. A new backup reuses such an image from the previous backup.
 func (f *finder) addPrunedImages() {
 	isFound := map[string]bool{}
 	for key := range f.sources {
@@ -36,8 +36,8 @@ func (f *finder) addPrunedImages() {
 	}
 }
 
-// usersOfImage returns the services that refer to a backed-up image, and the standalone containers on n that were created
-// from the image if n no longer has it. n may be nil.
+// usersOfImage returns the services that refer to a backed-up image, and the standalone containers on n that were
+// created from the image if n no longer has it. n may be nil.
 func (f *finder) usersOfImage(image *state.BackupImage, n *Node) (list []sourceUser) {
 	runsIt := func(t state.PlannedTask) bool { return t.Image == image.Reference }
 	for i := range f.Swarm.Applications {

@@ -88,7 +88,8 @@ type Source struct {
 	inUse bool
 	// hasNonExcludedUser reports that the source has a user that no label excludes from backups.
 	hasNonExcludedUser bool
-	// isOnlyForRecreation reports that the source is needed only to recreate standalone containers, as a Compose file is.
+	// isOnlyForRecreation reports that the source is needed only to recreate standalone containers, as a Compose file
+	// is.
 	isOnlyForRecreation bool
 	// bindDevicePath is the host directory behind a volume with the option o=bind.
 	bindDevicePath string
@@ -98,7 +99,8 @@ type Source struct {
 	mountPoint string
 	// networkShare identifies the network share that contains the source's path. It is "" for a local path.
 	networkShare string
-	// isNestedFileSystem reports that the source is a separate file system that is mounted below a bind-mounted directory.
+	// isNestedFileSystem reports that the source is a separate file system that is mounted below a bind-mounted
+	// directory.
 	isNestedFileSystem bool
 	// symlinks are the symbolic links that lead from the source's path to its resolved path.
 	symlinks []state.Link
@@ -211,8 +213,9 @@ func (f *finder) nodeByName(name string) *Node {
 type sourceUser struct {
 	service, container           string
 	isRunning, isExcludedByLabel bool
-	isOnlyForRecreation          bool   // isOnlyForRecreation reports that the container needs the source only in order to be recreated.
-	mayShrinkLabel               string // mayShrinkLabel is the value of the user's state.MayShrinkLabel.
+	// isOnlyForRecreation reports that the container needs the source only in order to be recreated.
+	isOnlyForRecreation bool
+	mayShrinkLabel      string // mayShrinkLabel is the value of the user's state.MayShrinkLabel.
 }
 
 func userForService(a *state.Application) sourceUser {
@@ -231,8 +234,8 @@ func (f *finder) userForContainer(c *state.LocalContainer) sourceUser {
 	return u
 }
 
-// userForRecreation returns a standalone container as the user of a source that it needs only in order to be recreated, such as its
-// image or Compose file.
+// userForRecreation returns a standalone container as the user of a source that it needs only in order to be recreated,
+// such as its image or Compose file.
 func (f *finder) userForRecreation(c *state.LocalContainer) sourceUser {
 	u := f.userForContainer(c)
 	u.isOnlyForRecreation = true
@@ -249,8 +252,8 @@ func (s *Source) addUser(u sourceUser) {
 	s.shrinkLabels.onUsers = lists.AppendNew(s.shrinkLabels.onUsers, u.mayShrinkLabel)
 }
 
-// insertSorted inserts a name into a sorted list, and returns the list. It ignores an empty name and a name that the list
-// already has.
+// insertSorted inserts a name into a sorted list, and returns the list. It ignores an empty name and a name that the
+// list already has.
 func insertSorted(list []string, name string) []string {
 	at, there := slices.BinarySearch(list, name)
 	if there || name == "" {
@@ -279,8 +282,8 @@ func (f *finder) sortedSources() []*Source {
 	return list
 }
 
-// mergeSharedSources returns all sources, with the entries that several nodes have for one network share merged into one. It
-// prefers a node that can read the share, and then a node that uses it.
+// mergeSharedSources returns all sources, with the entries that several nodes have for one network share merged into
+// one. It prefers a node that can read the share, and then a node that uses it.
 func (f *finder) mergeSharedSources() (list []*Source) {
 	first := map[sourceKey]int{}
 	for _, s := range f.sortedSources() {
@@ -319,7 +322,8 @@ func (f *finder) mergeSharedSources() (list []*Source) {
 	})
 }
 
-// readPreference scores how suitable the source's node is for reading a network share. The node with the highest score is used.
+// readPreference scores how suitable the source's node is for reading a network share. The node with the highest score
+// is used.
 func (s *Source) readPreference() int {
 	switch {
 	case s.Unconnected:

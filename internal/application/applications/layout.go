@@ -9,8 +9,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// setPathDetails copies into the source what was observed about its path on a node: links, file system, network share, owner
-// and size.
+// setPathDetails copies into the source what was observed about its path on a node: links, file system, network share,
+// owner and size.
 func (s *Source) setPathDetails(n *Node, p *state.LocalPath) {
 	s.realPath = p.Real
 	s.mountPoint = p.Mount
@@ -50,9 +50,10 @@ func (s Source) Layout() *state.Layout {
 	return l
 }
 
-// layoutOfUnmountedFileSystem returns the layout that the newest backup recorded for p, if p was the mount point of a separate file
-// system then and is a plain directory now. Otherwise it returns nil. A directory that contains files counts as
-// unmounted only in the first backup on the same host, because the user may have moved the data there on purpose.
+// layoutOfUnmountedFileSystem returns the layout that the newest backup recorded for p, if p was the mount point of a
+// separate file system then and is a plain directory now. Otherwise it returns nil. A directory that contains files
+// counts as unmounted only in the first backup on the same host, because the user may have moved the data there on
+// purpose.
 func (f *finder) layoutOfUnmountedFileSystem(n *Node, p state.LocalPath) *state.Layout {
 	isDirectory := p.Kind == state.PathEmpty || p.Kind == state.PathDirectory
 	if !isDirectory || p.Mount == p.Real {

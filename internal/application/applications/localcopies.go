@@ -50,7 +50,8 @@ func CopyPlaces(swarm *state.Swarm, h *state.Host) []CopyLocation {
 	return slices.SortedFunc(maps.Values(found), func(a, b CopyLocation) int { return strings.Compare(a.ID, b.ID) })
 }
 
-// localCopyLocations returns the volumes and directories on the node's local disks that the mounts resolve to in any task.
+// localCopyLocations returns the volumes and directories on the node's local disks that the mounts resolve to in any
+// task.
 func (n *Node) localCopyLocations(mounts []state.DataMount) (list []CopyLocation) {
 	for _, m := range mounts {
 		if isPerTaskMount(m) || m.Shared {
@@ -113,9 +114,9 @@ func (n *Node) isMountedByRunningContainer(p CopyLocation) bool {
 	})
 }
 
-// possibleDataHomePaths returns the bind-mounted directories of which any host may have a copy. These are the directories
-// with a recorded home, which is the node that holds their current data, and those that may get a home because a
-// service can write to them.
+// possibleDataHomePaths returns the bind-mounted directories of which any host may have a copy. These are the
+// directories with a recorded home, which is the node that holds their current data, and those that may get a home
+// because a service can write to them.
 func possibleDataHomePaths(swarm *state.Swarm, h *state.Host) (paths []string) {
 	for _, home := range swarm.Homes {
 		if name, isDirectory := strings.CutPrefix(home.ID, state.DataDirectory+"."); isDirectory {

@@ -78,8 +78,8 @@ func (s *Source) shrinkAllowance(a *schema.Applications) Shrinking {
 	return own
 }
 
-// patternsPrefixedWith returns the patterns of the files that may shrink, rewritten for an enclosing directory that contains the
-// source at the path inner. Every pattern starts with that path.
+// patternsPrefixedWith returns the patterns of the files that may shrink, rewritten for an enclosing directory that
+// contains the source at the path inner. Every pattern starts with that path.
 func (s Shrinking) patternsPrefixedWith(inner string) []string {
 	inner = globEscaper.Replace(inner)
 	if s.IsWhole {

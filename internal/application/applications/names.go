@@ -10,9 +10,9 @@ import (
 
 var sourceKindSortOrder = map[string]int{state.DataVolume: 0, state.DataDirectory: 1, state.DataImage: 2}
 
-// assignNames gives each source a unique name, and returns the sources sorted by kind and name. If a volume or directory
-// exists on several nodes, the copy that holds the current data gets the plain name, or else the copy in use. The names
-// of the other copies end in @NODE.
+// assignNames gives each source a unique name, and returns the sources sorted by kind and name. If a volume or
+// directory exists on several nodes, the copy that holds the current data gets the plain name, or else the copy in use.
+// The names of the other copies end in @NODE.
 func (f *finder) assignNames(list []*Source) []Source {
 	copies := map[sourceKey][]*Source{}
 	for _, s := range list {
@@ -48,9 +48,9 @@ func (s *Source) nameWithoutSuffix() string {
 	return state.SourceName(cmp.Or(s.Owner, s.Subject), "")
 }
 
-// imageNameSuffix returns the name suffix that distinguishes an image from the others in group, which have the same tag. The
-// suffix is the short digest if the image's reference has one and is unique in group, and otherwise a hash of the
-// reference and the image ID.
+// imageNameSuffix returns the name suffix that distinguishes an image from the others in group, which have the same
+// tag. The suffix is the short digest if the image's reference has one and is unique in group, and otherwise a hash of
+// the reference and the image ID.
 func imageNameSuffix(s *Source, group []*Source) string {
 	_, digest := state.SplitImage(s.Subject)
 	if digest != "" && !slices.ContainsFunc(group, func(o *Source) bool { return o != s && o.Subject == s.Subject }) {
@@ -60,8 +60,8 @@ func imageNameSuffix(s *Source, group []*Source) string {
 	return sum[len(sum)-12:]
 }
 
-// copyWithPlainName returns the source in a group of equally named ones that gets the plain name, without a suffix. It returns
-// nil if none qualifies, for example because several are in use.
+// copyWithPlainName returns the source in a group of equally named ones that gets the plain name, without a suffix. It
+// returns nil if none qualifies, for example because several are in use.
 func (f *finder) copyWithPlainName(group []*Source) *Source {
 	if slices.ContainsFunc(group, func(s *Source) bool { return s.isCurrentCopy }) {
 		group = slices.DeleteFunc(slices.Clone(group), func(s *Source) bool { return s.IsLeftBehind })

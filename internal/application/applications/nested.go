@@ -35,14 +35,14 @@ func mergeNestedSources(list []Source) []Source {
 	return slices.DeleteFunc(list, func(s Source) bool { return included[s.ID()] })
 }
 
-// canIncludeInBackup reports whether the copy of the directory s can serve as the backup of inner. A recovery does not restore
-// a copy that its service has left behind on a former node, so such a copy must not include current data.
+// canIncludeInBackup reports whether the copy of the directory s can serve as the backup of inner. A recovery does not
+// restore a copy that its service has left behind on a former node, so such a copy must not include current data.
 func (s *Source) canIncludeInBackup(inner *Source) bool {
 	return s.Holds(*inner) && (!s.IsLeftBehind || inner.IsLeftBehind)
 }
 
-// enclosesOnSameShare reports whether inner lies below the directory s on the same network share. If either source can't
-// be read, the layout in the newest backup decides.
+// enclosesOnSameShare reports whether inner lies below the directory s on the same network share. If either source
+// can't be read, the layout in the newest backup decides.
 func (s *Source) enclosesOnSameShare(inner *Source) bool {
 	if !s.Shared || !inner.Shared || inner.hostPath() == s.Subject {
 		return false
@@ -58,9 +58,9 @@ func (s *Source) enclosesOnSameShare(inner *Source) bool {
 	return s.Holds(asDirectory)
 }
 
-// needsSeparateBackup reports whether a source on a network share must be read separately from the enclosing directory outer.
-// Only the node that runs a writer can pause that writer or run its database's tools. The result does not depend on
-// where the tasks run now, so that sources keep their names when Swarm moves a task.
+// needsSeparateBackup reports whether a source on a network share must be read separately from the enclosing directory
+// outer. Only the node that runs a writer can pause that writer or run its database's tools. The result does not depend
+// on where the tasks run now, so that sources keep their names when Swarm moves a task.
 func (s *Source) needsSeparateBackup(outer *Source) bool {
 	if s.Unreadable != "" {
 		return true
@@ -70,15 +70,16 @@ func (s *Source) needsSeparateBackup(outer *Source) bool {
 	return hasOtherWriter && !mayBePartOfDatabase
 }
 
-// isMountedByDatabaseServer reports whether a database server keeps its files in this source and mounts the source directly, rather
-// than through an enclosing or inner directory.
+// isMountedByDatabaseServer reports whether a database server keeps its files in this source and mounts the source
+// directly, rather than through an enclosing or inner directory.
 func (s *Source) isMountedByDatabaseServer() bool {
 	return slices.ContainsFunc(s.Databases, func(db state.Database) bool {
 		return db.Kind != state.SQLite && slices.Contains(s.shareWriters, db.Name)
 	})
 }
 
-// excludeNestedSource leaves the nested source inner, and the databases that write to it, out of the copy of the directory s.
+// excludeNestedSource leaves the nested source inner, and the databases that write to it, out of the copy of the
+// directory s.
 func (s *Source) excludeNestedSource(inner *Source) {
 	s.nestedSourcePaths = insertSorted(s.nestedSourcePaths, inner.hostPath())
 	inner.enclosingSourcePath = s.Subject

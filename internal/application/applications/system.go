@@ -16,7 +16,8 @@ var systemPaths = []string{
 	"/etc/timezone", "/etc/ssl/certs", "/etc/ssl/certs/ca-certificates.crt",
 }
 
-// systemDirectoryTrees are directories that belong to the operating system, Docker or requeen, including everything below them.
+// systemDirectoryTrees are directories that belong to the operating system, Docker or requeen, including everything
+// below them.
 var systemDirectoryTrees = []string{
 	"/proc", "/sys", "/dev", "/run", "/var/run", "/boot",
 	"/bin", "/sbin", "/lib", "/lib64", "/usr/bin", "/usr/sbin", "/usr/lib", "/usr/lib64", "/usr/libexec",

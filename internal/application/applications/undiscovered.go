@@ -6,8 +6,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// addUndiscoveredSources adds an unreadable source for each volume, path or image that a container needs but that no other search has
-// found, so that the backup's verdict reports it. It must run after all other searches.
+// addUndiscoveredSources adds an unreadable source for each volume, path or image that a container needs but that no
+// other search has found, so that the backup's verdict reports it. It must run after all other searches.
 func (f *finder) addUndiscoveredSources() {
 	for i := range f.Nodes {
 		n := &f.Nodes[i]

@@ -20,8 +20,8 @@ import (
 // not be read.
 type Reader func(path string) (content []byte, isKnown bool)
 
-// maxComposeFiles limits how many Compose files of one project are read, because symbolic links can make a cycle of includes
-// endless.
+// maxComposeFiles limits how many Compose files of one project are read, because symbolic links can make a cycle of
+// includes endless.
 const maxComposeFiles = 200
 
 // NamedFiles returns the sorted paths of the files that the given Compose files refer to, directly or through include
@@ -37,8 +37,9 @@ func NamedFiles(dir string, files []string, read Reader) (paths, problems []stri
 
 // referenceCollector collects the files that a project's Compose files refer to.
 type referenceCollector struct {
-	read            Reader
-	visited         map[[2]string]bool // visited holds the pairs of Compose file and project directory that were already read.
+	read Reader
+	// visited holds the pairs of Compose file and project directory that were already read.
+	visited         map[[2]string]bool
 	paths, problems []string
 }
 
@@ -145,8 +146,8 @@ func (p *referenceCollector) addReferences(d composeFile, file, dir string) {
 	}
 }
 
-// resolvePaths returns the absolute paths for names that appear in a Compose file, and skips remote ones. It records a gap
-// for a name with a variable or "~", whose value depends on who ran Compose.
+// resolvePaths returns the absolute paths for names that appear in a Compose file, and skips remote ones. It records a
+// gap for a name with a variable or "~", whose value depends on who ran Compose.
 func (p *referenceCollector) resolvePaths(file, dir string, names ...string) (paths []string) {
 	for _, name := range names {
 		switch isRemote := strings.Contains(name, "://") || strings.HasPrefix(name, "git@"); {

@@ -7,7 +7,7 @@
 #   save MS ARGUMENT…        with a Snapshot: the same before a stop; it also blocks writes for MS milliseconds
 #   unblock, shut_down       with a Snapshot, and its arguments: ends that block, or the server
 #   survey DIRECTORY         with Omissions: prints "WORD NAME" for each, "link PATH<tab>TARGET" for links, and "libraries LIST"
-#   dump, restore            with HasDump: writes a dump of the running server, or feeds it with one
+#   dump, restore            with SupportsDump: writes a dump of the running server, or feeds it with one
 #   member                   with HasMembers: prints what ParseStanding reads; with a Snapshot it gets that one's arguments
 #   count LIMIT [DIRECTORY]  with a Server: prints what ParseCounts reads; with a Snapshot it gets that one's arguments
 #

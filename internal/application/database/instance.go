@@ -22,8 +22,8 @@ type Instance struct {
 // MostIdentitySize is the largest size, in bytes, of a file that can hold a database's identifier.
 const MostIdentitySize = 256 << 10
 
-// identifierFile describes the file in which a kind of database keeps an identifier that the server never changes and that
-// every copy method preserves.
+// identifierFile describes the file in which a kind of database keeps an identifier that the server never changes and
+// that every copy method preserves.
 type identifierFile struct {
 	kind string
 	// namePattern is the file's base name, in which one "*" may stand for any text.
@@ -34,8 +34,8 @@ type identifierFile struct {
 	readIdentifier func(name string, content []byte) []byte
 }
 
-// identifierFiles lists the identifier files in order of precedence. The order matters because MariaDB keeps the auto.cnf of
-// a MySQL server that it has replaced.
+// identifierFiles lists the identifier files in order of precedence. The order matters because MariaDB keeps the
+// auto.cnf of a MySQL server that it has replaced.
 var identifierFiles = []identifierFile{
 	{PostgreSQL, "pg_control", "global", readPostgreSQLSystemID},
 	{MariaDB, "aria_log_control", "", readAriaUUID},
@@ -78,7 +78,8 @@ func readMongoDBIdentifier(name string, content []byte) []byte {
 	return []byte(name)
 }
 
-// identifierFileIndex returns the index of the entry in identities whose name pattern matches the file, or -1 if none matches.
+// identifierFileIndex returns the index of the entry in identities whose name pattern matches the file, or -1 if none
+// matches.
 func identifierFileIndex(file string) int {
 	name := path.Base(file)
 	return slices.IndexFunc(identifierFiles, func(i identifierFile) bool {

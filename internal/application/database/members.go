@@ -62,8 +62,8 @@ func ParseStanding(output string) (Standing, error) {
 	return Standing{}, errors.New("its client has given no answer")
 }
 
-// identifierDigest returns a short digest of a replicated database's identifier, or "" for an empty identifier. The identifier
-// itself is not stored, because manifests are not encrypted.
+// identifierDigest returns a short digest of a replicated database's identifier, or "" for an empty identifier. The
+// identifier itself is not stored, because manifests are not encrypted.
 func identifierDigest(identifier string) string {
 	if identifier == "" {
 		return ""

@@ -19,8 +19,8 @@ const (
 	ByNothing = "nothing"
 	// ByPause means that the database's containers were paused while its files were copied on their host.
 	ByPause = "pause"
-	// ByFileAlone means that a SQLite file is mounted by itself, so the copy lacks the log with the latest writes, which
-	// stays inside the container.
+	// ByFileAlone means that a SQLite file is mounted by itself, so the copy lacks the log with the latest writes,
+	// which stays inside the container.
 	ByFileAlone = "without-log"
 	// ByReading means that the files were read while the database ran, so the copy may be inconsistent.
 	ByReading = "none"

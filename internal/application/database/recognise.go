@@ -9,7 +9,8 @@ import (
 // Server holds the rules that recognise a running database server by the name of its process and by the files in its
 // data directory. No name or pattern may contain white space.
 type Server struct {
-	Processes []string // Processes are the server's process names as /proc/PID/comm shows them, at most 15 characters long.
+	// Processes are the server's process names as /proc/PID/comm shows them, at most 15 characters long.
+	Processes []string
 	// Lock is the name of a file that the server holds open in its data directory, which reveals that directory. If
 	// Lock is "", the data directory is the process's working directory.
 	Lock string
@@ -18,8 +19,8 @@ type Server struct {
 	Log string
 	// NeedsAddress reports that Snapshot.Login needs the server's process title and listening sockets.
 	NeedsAddress bool
-	// DatalessProcessTitle matches the title of a process that has the server's name but keeps no data, such as Redis Sentinel. It
-	// works only if NeedsAddress is set.
+	// DatalessProcessTitle matches the title of a process that has the server's name but keeps no data, such as Redis
+	// Sentinel. It works only if NeedsAddress is set.
 	DatalessProcessTitle *regexp.Regexp
 
 	// Entries are the names in the data directory that the Matches and IsSpread functions examine.
@@ -43,8 +44,8 @@ type Directory map[string]Entry
 // the link's target.
 type Entry struct{ IsFile, IsDirectory, IsLink, HasEntries bool }
 
-// ProcessProbe lists the facts that a host must collect about each process with a given name, so that Recognise can identify
-// the database. The fields other than Process are taken from the kinds' Server rules.
+// ProcessProbe lists the facts that a host must collect about each process with a given name, so that Recognise can
+// identify the database. The fields other than Process are taken from the kinds' Server rules.
 type ProcessProbe struct {
 	Process      string
 	Lock, Log    string

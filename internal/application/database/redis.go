@@ -41,8 +41,8 @@ func redisKind(name, title string, forks ...string) Kind {
 	}
 }
 
-// redisConnectionArguments returns the server's addresses as script arguments, and its candidate passwords as the environment
-// variables RQ_PASSWORD_1, RQ_PASSWORD_2 and so on.
+// redisConnectionArguments returns the server's addresses as script arguments, and its candidate passwords as the
+// environment variables RQ_PASSWORD_1, RQ_PASSWORD_2 and so on.
 func redisConnectionArguments(c Container) (args, env []string) {
 	for i, password := range candidateRedisPasswords(c) {
 		env = append(env, fmt.Sprintf("RQ_PASSWORD_%d=%s", i+1, password))

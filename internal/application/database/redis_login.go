@@ -11,8 +11,8 @@ import (
 // maxFilesToRead limits how many files of a container are read in the search for a password.
 const maxFilesToRead = 32
 
-// candidateRedisPasswords returns the passwords that a Redis server may have been started with, the likeliest first. Redis
-// overwrites its process's command line and environment with its title, so the passwords are searched for in the
+// candidateRedisPasswords returns the passwords that a Redis server may have been started with, the likeliest first.
+// Redis overwrites its process's command line and environment with its title, so the passwords are searched for in the
 // container's command, variables, start scripts and configuration files.
 func candidateRedisPasswords(c Container) []string {
 	s := passwordSearch{
@@ -59,8 +59,8 @@ func (s *passwordSearch) addPassword(password string) {
 	}
 }
 
-// readFileCached returns the text of a file in the container, without trailing line breaks. It returns "" if the file can't be
-// read, or if maxFilesToRead other files were already read.
+// readFileCached returns the text of a file in the container, without trailing line breaks. It returns "" if the file
+// can't be read, or if maxFilesToRead other files were already read.
 func (s *passwordSearch) readFileCached(file string) string {
 	if _, isRead := s.fileContents[file]; !isRead && file != "" && len(s.fileContents) < maxFilesToRead {
 		s.fileContents[file] = strings.TrimRight(s.ReadFile(file), "\n")
@@ -143,7 +143,8 @@ func (s *passwordSearch) scanScript(text string) (words []string) {
 	return words
 }
 
-// expandShellWord returns a shell word with its quotes removed, and with variables and $(cat FILE) replaced by their values.
+// expandShellWord returns a shell word with its quotes removed, and with variables and $(cat FILE) replaced by their
+// values.
 func (s *passwordSearch) expandShellWord(word string) string {
 	var out strings.Builder
 	for isQuoted := false; word != ""; {

@@ -17,9 +17,9 @@ import (
 	"time"
 )
 
-// Few images contain a program that reads SQLite, and a SQLite library would take locks. This file therefore counts rows
-// by reading the database's pages (https://sqlite.org/fileformat.html). A count is valid only if no page was overwritten
-// while it was taken.
+// Few images contain a program that reads SQLite, and a SQLite library would take locks. This file therefore counts
+// rows by reading the database's pages (https://sqlite.org/fileformat.html). A count is valid only if no page was
+// overwritten while it was taken.
 
 var errSQLiteBusy = errors.New("it is written to all the time")
 
@@ -63,8 +63,8 @@ func (f *sqliteFile) open(suffix string) (*os.File, error) {
 	return f.root.OpenFile(f.name+suffix, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 }
 
-// readHeader returns the first 32 bytes of the database file, or of the log with the given suffix. Bytes that can't be read
-// are zero.
+// readHeader returns the first 32 bytes of the database file, or of the log with the given suffix. Bytes that can't be
+// read are zero.
 func (f *sqliteFile) readHeader(suffix string) []byte {
 	head := make([]byte, 32)
 	if file, err := f.open(suffix); err == nil {
@@ -74,8 +74,8 @@ func (f *sqliteFile) readHeader(suffix string) []byte {
 	return head
 }
 
-// changeFingerprint returns a fingerprint of the database that changes whenever a page is overwritten. It returns "" while a
-// transaction writes to the main file, or if that file is inaccessible.
+// changeFingerprint returns a fingerprint of the database that changes whenever a page is overwritten. It returns ""
+// while a transaction writes to the main file, or if that file is inaccessible.
 func (f *sqliteFile) changeFingerprint() string {
 	info, err := f.root.Stat(f.name)
 	if _, isWriting := SQLitePart("-journal", f.readHeader("-journal")); isWriting || err != nil {
@@ -84,8 +84,8 @@ func (f *sqliteFile) changeFingerprint() string {
 	return fmt.Sprintf("%v %d %x %x", info.ModTime(), info.Size(), f.readHeader(""), f.readHeader("-wal"))
 }
 
-// countRowsWhileUnchanged counts the rows, and tries again if the database changed during the count. After half a second it gives
-// up with errSQLiteBusy.
+// countRowsWhileUnchanged counts the rows, and tries again if the database changed during the count. After half a
+// second it gives up with errSQLiteBusy.
 func (f *sqliteFile) countRowsWhileUnchanged() (Counts, error) {
 	for began := time.Now(); time.Since(began) < time.Second/2; time.Sleep(time.Millisecond) {
 		if before := f.changeFingerprint(); before != "" {
@@ -191,9 +191,9 @@ func (f *sqliteFile) mustReadPage(number uint32) []byte {
 	return page
 }
 
-// countTreeRows returns the number of rows in the b-tree whose root is the given page, and subtracts the rows that it reads from
-// the budget *left. Once the budget is used up, it estimates the remaining subtrees from those that it has read. If
-// visit is not nil, walk calls it for each leaf cell.
+// countTreeRows returns the number of rows in the b-tree whose root is the given page, and subtracts the rows that it
+// reads from the budget *left. Once the budget is used up, it estimates the remaining subtrees from those that it has
+// read. If visit is not nil, walk calls it for each leaf cell.
 func (f *sqliteFile) countTreeRows(pageNumber uint32, depth int, rowBudget *int64, visit func(cell []byte)) (rows int64) {
 	const indexBranch, tableBranch, indexLeaf, tableLeaf, maxDepth = 2, 5, 10, 13, 20
 	page := f.mustReadPage(pageNumber)

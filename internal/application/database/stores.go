@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// storeMarkerPatterns are glob patterns of regular files that only a data store creates, relative to the store's directory. They
-// reveal a store whatever its process is called, and whether or not that process runs. docs/reference/consistency.md
-// lists the stores.
+// storeMarkerPatterns are glob patterns of regular files that only a data store creates, relative to the store's
+// directory. They reveal a store whatever its process is called, and whether or not that process runs.
+// docs/reference/consistency.md lists the stores.
 var storeMarkerPatterns = []string{
 	"PG_VERSION",                       // PostgreSQL
 	"ibdata1",                          // MySQL, MariaDB
@@ -39,8 +39,8 @@ var storeMarkerPatterns = []string{
 
 const galera = "Galera"
 
-// replicatedKindByMarker maps the marker pattern of each data store that may have members on several nodes to the store's kind
-// name.
+// replicatedKindByMarker maps the marker pattern of each data store that may have members on several nodes to the
+// store's kind name.
 var replicatedKindByMarker = map[string]string{
 	"member/snap/db":                   Etcd,
 	"grastate.dat":                     galera,
@@ -76,8 +76,8 @@ func StoreOf(file string) (dir string, isMarker bool) {
 	return dir, marker != ""
 }
 
-// matchStoreMarker returns the marker pattern that a file matches, and the directory of the data store that the file belongs
-// to. Both are "" if no pattern matches.
+// matchStoreMarker returns the marker pattern that a file matches, and the directory of the data store that the file
+// belongs to. Both are "" if no pattern matches.
 func matchStoreMarker(file string) (dir, pattern string) {
 	name := path.Base(file)
 	for _, marker := range storeMarkerPatterns {
@@ -93,8 +93,8 @@ func matchStoreMarker(file string) (dir, pattern string) {
 	return "", ""
 }
 
-// housekeepingFilePattern matches the files that MinIO's scanner rewrites about once a minute, and the directories that contain
-// them.
+// housekeepingFilePattern matches the files that MinIO's scanner rewrites about once a minute, and the directories that
+// contain them.
 var housekeepingFilePattern = regexp.MustCompile(`(^|/)\.minio\.sys/` +
 	`(buckets$|(tmp|buckets/([^/]+/)?\.(usage|bloomcycle|background-heal)[^/]*)(/|$))`)
 

@@ -7,9 +7,11 @@ import (
 
 // Omission describes a category of data that a copy of a running server may lack, such as unlogged tables.
 type Omission struct {
-	Word                    string // Word is the keyword that starts each line about this category in the survey's output.
-	Words                   string // Words completes the sentence "It is copied without …".
-	AppliesOnlyToBackupTool bool   // AppliesOnlyToBackupTool reports that only the kind's Tool omits the data; a paused copy includes them.
+	// Word is the keyword that starts each line about this category in the survey's output.
+	Word  string
+	Words string // Words completes the sentence "It is copied without …".
+	// AppliesOnlyToBackupTool reports that only the kind's Tool omits the data; a paused copy includes them.
+	AppliesOnlyToBackupTool bool
 }
 
 // Survey describes the parts of a running server that its copy method does not capture, and the server's replication

@@ -36,8 +36,8 @@ type Kind struct {
 	// "survey".
 	Omissions []Omission
 
-	// SupportsDump reports that Script defines the functions "dump" and "restore", so that a database block may use this
-	// kind.
+	// SupportsDump reports that Script defines the functions "dump" and "restore", so that a database block may use
+	// this kind.
 	SupportsDump bool
 	// DumpAlias is the name of another kind that a database block may use for a server of this kind.
 	DumpAlias string
@@ -48,8 +48,8 @@ type Kind struct {
 	IsDataFile func(name string, head []byte) bool
 }
 
-// DumpMarkers are the texts that a complete dump contains near its beginning and near its end. Begin is at the start of a
-// line.
+// DumpMarkers are the texts that a complete dump contains near its beginning and near its end. Begin is at the start of
+// a line.
 type DumpMarkers struct{ Begin, End string }
 
 // Kinds returns all supported kinds of databases.

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// UnsupportedStore describes a data store that requeen can't copy consistently: requeen has no method for it, and its manual
-// does not allow copying its files while it runs.
+// UnsupportedStore describes a data store that requeen can't copy consistently: requeen has no method for it, and its
+// manual does not allow copying its files while it runs.
 type UnsupportedStore struct {
 	Title  string
 	Images []string // Images are glob patterns for the last path elements of the store's image names, without a tag.

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// workingFilesByStore describes, for each data store, the files that the store reads at startup and that would corrupt a
-// restored older state. Text logs and dumps are not among them. A directory belongs to the store if it contains one of
-// the signs, and the paths are relative to that directory.
+// workingFilesByStore describes, for each data store, the files that the store reads at startup and that would corrupt
+// a restored older state. Text logs and dumps are not among them. A directory belongs to the store if it contains one
+// of the signs, and the paths are relative to that directory.
 var workingFilesByStore = []struct {
 	signs []string
 	paths *regexp.Regexp

@@ -1,5 +1,6 @@
 // Package panels recognises deployment panels, such as Dokploy, CapRover and Portainer, and describes what the user has
-// to do in a panel after a restore. It does no I/O, and must never read or edit a panel's own record of its applications.
+// to do in a panel after a restore. It does no I/O, and must never read or edit a panel's own record of its
+// applications.
 package panels
 
 import (
@@ -39,10 +40,11 @@ type Panel struct {
 	imageSuffixes []string
 	// supportServices are the names of the panel's own supporting services and containers.
 	supportServices []string
-	// applicationNetwork is the network to which the panel attaches the applications that it deploys as a single service.
+	// applicationNetwork is the network to which the panel attaches the applications that it deploys as a single
+	// service.
 	applicationNetwork string
-	// projectsDirectory is the directory in which the panel keeps Compose projects. It is "" if the panel deploys neither
-	// projects nor stacks.
+	// projectsDirectory is the directory in which the panel keeps Compose projects. It is "" if the panel deploys
+	// neither projects nor stacks.
 	projectsDirectory string
 	// serviceNamePrefix is a prefix of service names that the panel hides from its users.
 	serviceNamePrefix string

@@ -84,8 +84,8 @@ func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (c
 	return changes, err
 }
 
-// updateConstraints removes the dropped constraints from a spec, and replaces lost nodes in the others by their successors. It
-// returns phrases that describe the changes.
+// updateConstraints removes the dropped constraints from a spec, and replaces lost nodes in the others by their
+// successors. It returns phrases that describe the changes.
 func (a Adaptation) updateConstraints(spec *swarm.ServiceSpec) (changes []string) {
 	was := placedBy(spec)
 	kept := slices.Clone(was)

@@ -123,14 +123,14 @@ func (c *Client) startContainer(ctx context.Context, one container.InspectRespon
 	})
 }
 
-// startAttemptsPerNetwork is how many times a container's start is tried for each of its networks. With this many tries, the
-// chance that Docker never connects a given network first is below one in a million.
+// startAttemptsPerNetwork is how many times a container's start is tried for each of its networks. With this many
+// tries, the chance that Docker never connects a given network first is below one in a million.
 const startAttemptsPerNetwork = 40
 
-// startRetryingNetworkOrder starts a container, and retries if the start fails because of the order of its networks. Docker
-// connects the networks in a random order, but an overlay network that is the network mode must come first, unless the
-// node already has that network. A failed try does not run the container's command, but its process still has to exit,
-// so each retry waits for attachRetryDelay.
+// startRetryingNetworkOrder starts a container, and retries if the start fails because of the order of its networks.
+// Docker connects the networks in a random order, but an overlay network that is the network mode must come first,
+// unless the node already has that network. A failed try does not run the container's command, but its process still
+// has to exit, so each retry waits for attachRetryDelay.
 func (c *Client) startRetryingNetworkOrder(ctx context.Context, one container.InspectResponse) error {
 	for try := 1; ; try++ {
 		err := c.api.ContainerStart(ctx, one.ID, container.StartOptions{})
@@ -148,23 +148,23 @@ func (c *Client) startRetryingNetworkOrder(ctx context.Context, one container.In
 
 var networkOrderErrorPattern = regexp.MustCompile(`could not find a network matching network mode`)
 
-// maxAttachAttempts is how many times attaching a container to a network is tried. The number is even, so that every timeout
-// is followed by a try that clears Docker's record of the timeout.
+// maxAttachAttempts is how many times attaching a container to a network is tried. The number is even, so that every
+// timeout is followed by a try that clears Docker's record of the timeout.
 const maxAttachAttempts = 4
 
-// attachRetryDelay is the delay before a retry, which lets Docker handle the exit of the failed start's process. Docker 28
-// mistakes a late exit for that of the next process and restarts the container, which causes another late exit. Tests
-// replace the value.
+// attachRetryDelay is the delay before a retry, which lets Docker handle the exit of the failed start's process. Docker
+// 28 mistakes a late exit for that of the next process and restarts the container, which causes another late exit.
+// Tests replace the value.
 var attachRetryDelay = 2 * time.Second
 
-// transientAttachErrorPattern matches the attachment errors that are worth a retry: a timeout, and an overlay network that
-// Docker removed from the node during the attachment because its last other user left. The next try creates that
+// transientAttachErrorPattern matches the attachment errors that are worth a retry: a timeout, and an overlay network
+// that Docker removed from the node during the attachment because its last other user left. The next try creates that
 // network again.
 var transientAttachErrorPattern = regexp.MustCompile(`attaching to network failed|network \S+ not found|after successful attachment`)
 
-// attachUntilAddressAssigned calls attach until Swarm has assigned the container's address on the network named by only, or on all
-// networks if only is "". After an attachment has timed out, Docker bypasses the managers on the next try, and picks an
-// address that may belong to a service. Only calling detach makes Docker ask the managers again.
+// attachUntilAddressAssigned calls attach until Swarm has assigned the container's address on the network named by
+// only, or on all networks if only is "". After an attachment has timed out, Docker bypasses the managers on the next
+// try, and picks an address that may belong to a service. Only calling detach makes Docker ask the managers again.
 func (c *Client) attachUntilAddressAssigned(ctx context.Context, id, onlyNetwork string, attach, detach func() error) (failure error) {
 	isTransient := false
 	for try := range maxAttachAttempts {
@@ -193,8 +193,8 @@ func (c *Client) attachUntilAddressAssigned(ctx context.Context, id, onlyNetwork
 	return failure
 }
 
-// findNetworkWithUnassignedAddress returns the name of an overlay network on which a container has an address that Swarm did not
-// assign, or "" if there is none. If only is not "", it checks just that network.
+// findNetworkWithUnassignedAddress returns the name of an overlay network on which a container has an address that
+// Swarm did not assign, or "" if there is none. If only is not "", it checks just that network.
 func (c *Client) findNetworkWithUnassignedAddress(ctx context.Context, id, onlyNetwork string) (string, error) {
 	one, err := c.api.ContainerInspect(ctx, id)
 	if err != nil || one.NetworkSettings == nil {

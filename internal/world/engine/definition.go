@@ -121,8 +121,8 @@ func (s daemonObjects) buildDefinition(found container.InspectResponse, raw []by
 // shortIDLength is the length of a container or network ID in the abbreviated form that Docker displays.
 const shortIDLength = 12
 
-// referencedContainers returns the names or IDs of the containers whose namespaces, volumes or links a container uses. They must
-// exist before that container is created.
+// referencedContainers returns the names or IDs of the containers whose namespaces, volumes or links a container uses.
+// They must exist before that container is created.
 func referencedContainers(h *container.HostConfig) (references []string) {
 	for _, mode := range []string{string(h.NetworkMode), string(h.PidMode), string(h.IpcMode)} {
 		if owner, is := strings.CutPrefix(mode, containerModePrefix); is {

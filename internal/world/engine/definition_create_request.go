@@ -19,8 +19,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// createRequest holds the arguments with which Docker creates the container of a Definition again. It leaves out the values
-// that Docker generated for the original, because they would conflict or become stale.
+// createRequest holds the arguments with which Docker creates the container of a Definition again. It leaves out the
+// values that Docker generated for the original, because they would conflict or become stale.
 type createRequest struct {
 	config     *container.Config
 	hostConfig *container.HostConfig
@@ -35,8 +35,8 @@ type createRequest struct {
 	volumesFromBinds []string
 }
 
-// toCreateRequest returns the request that creates the container again. volumes maps the old names of anonymous volumes to
-// their new names, and may be nil.
+// toCreateRequest returns the request that creates the container again. volumes maps the old names of anonymous volumes
+// to their new names, and may be nil.
 func (d Definition) toCreateRequest(volumes map[string]string) (createRequest, error) {
 	var inspected container.InspectResponse
 	if err := json.Unmarshal(d.Container, &inspected); err != nil || !hasAllSections(inspected) {
@@ -67,12 +67,12 @@ func hasAllSections(c container.InspectResponse) bool {
 	return c.ContainerJSONBase != nil && c.Config != nil && c.HostConfig != nil && c.NetworkSettings != nil
 }
 
-// originLabelToleranceSeconds is the largest difference, in seconds, between a container's creation time and the time in its
-// state.OriginLabel at which the label is still trusted.
+// originLabelToleranceSeconds is the largest difference, in seconds, between a container's creation time and the time
+// in its state.OriginLabel at which the label is still trusted.
 const originLabelToleranceSeconds = 60
 
-// originalContainerID returns the ID of the original container from which a restore recreated this container, or id if no restore
-// did. It ignores a state.OriginLabel whose time does not match created, which is a Unix time in seconds.
+// originalContainerID returns the ID of the original container from which a restore recreated this container, or id if
+// no restore did. It ignores a state.OriginLabel whose time does not match created, which is a Unix time in seconds.
 func originalContainerID(id string, created int64, labels map[string]string) string {
 	origin, text, _ := strings.Cut(labels[state.OriginLabel], "@")
 	made, err := strconv.ParseInt(text, 10, 64)
@@ -87,7 +87,8 @@ func originalIDOfInspected(c container.InspectResponse) string {
 	return originalContainerID(c.ID, created.Unix(), c.Config.Labels)
 }
 
-// replaceContainerIDsWithNames rewrites the request's references to other containers so that they use names instead of IDs.
+// replaceContainerIDsWithNames rewrites the request's references to other containers so that they use names instead of
+// IDs.
 func (c createRequest) replaceContainerIDsWithNames(names map[string]string) {
 	named := func(mode string) string {
 		if owner, is := strings.CutPrefix(mode, containerModePrefix); is {
@@ -109,8 +110,8 @@ func (c createRequest) replaceContainerIDsWithNames(names map[string]string) {
 	}
 }
 
-// mountAnonymousVolumesByName makes the request mount the container's anonymous volumes by name, because Docker would otherwise
-// create empty ones. names maps the volumes' old names to their new names.
+// mountAnonymousVolumesByName makes the request mount the container's anonymous volumes by name, because Docker would
+// otherwise create empty ones. names maps the volumes' old names to their new names.
 func (c createRequest) mountAnonymousVolumesByName(mounted []container.MountPoint, names map[string]string) {
 	for _, m := range mounted {
 		if m.Type != mount.TypeVolume || !anonymous.MatchString(m.Name) {

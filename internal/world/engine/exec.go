@@ -93,8 +93,8 @@ const stdinCompletionTimeout = 10 * time.Second
 
 var errInputUnread = errors.New("it ended before it had read all of its input")
 
-// sendStdin sends input to the standard input of an attached command, and then closes that stream. It does nothing if input
-// is nil.
+// sendStdin sends input to the standard input of an attached command, and then closes that stream. It does nothing if
+// input is nil.
 func sendStdin(to types.HijackedResponse, input io.Reader) error {
 	if input == nil {
 		return nil

@@ -13,17 +13,19 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// A holder is an idle running container. Docker keeps a holder's volumes mounted, and does not prune its image. A holder
-// runs a program that is bind-mounted from the host, so that any image works, even an empty one.
+// A holder is an idle running container. Docker keeps a holder's volumes mounted, and does not prune its image. A
+// holder runs a program that is bind-mounted from the host, so that any image works, even an empty one.
 
-// holderProgramDirectory is the directory in a holder container in which the host's program and its libraries are mounted.
+// holderProgramDirectory is the directory in a holder container in which the host's program and its libraries are
+// mounted.
 const holderProgramDirectory = "/.requeen"
 
 // isHolderContainer reports whether a container is one of requeen's helper containers, which carry state.HolderLabel.
 func isHolderContainer(s container.Summary) bool { return s.Labels[state.HolderLabel] != "" }
 
-// holderContainerConfig returns the configuration of a holder, an idle container that runs a program from the host. The holder has
-// no network and no privileges, and Docker removes it when it exits. holds is the value of its state.HolderLabel.
+// holderContainerConfig returns the configuration of a holder, an idle container that runs a program from the host. The
+// holder has no network and no privileges, and Docker removes it when it exits. holds is the value of its
+// state.HolderLabel.
 func holderContainerConfig(
 	labelValue, image string, program state.Program, args ...string,
 ) (*container.Config, *container.HostConfig) {
@@ -53,8 +55,8 @@ func holderContainerConfig(
 	return config, host
 }
 
-// removeHolderContainer removes one of requeen's holder containers with its anonymous volumes, and waits until it is gone. It
-// leaves a container of that name alone if the container lacks state.HolderLabel.
+// removeHolderContainer removes one of requeen's holder containers with its anonymous volumes, and waits until it is
+// gone. It leaves a container of that name alone if the container lacks state.HolderLabel.
 func (c *Client) removeHolderContainer(ctx context.Context, name string) error {
 	found, err := c.api.ContainerInspect(ctx, name)
 	if errdefs.IsNotFound(err) {

@@ -29,7 +29,8 @@ import (
 // containers. It restarts with the Docker daemon until it is released.
 
 const (
-	// A holder container's state.HolderLabel consists of one of these prefixes and the name or ID of the holder's owner.
+	// A holder container's state.HolderLabel consists of one of these prefixes and the name or ID of the holder's
+	// owner.
 	serviceHolderLabelPrefix          = "image of "
 	restoreHolderLabelPrefix          = "restore "
 	stoppedServiceHolderLabelPrefix   = "stopped service "
@@ -58,8 +59,8 @@ type Hold struct {
 	LoadedImages []string
 }
 
-// SleepProgramFinder returns the host's sleep executable, which an idle holder container runs. It is called only if a holder
-// has to be started.
+// SleepProgramFinder returns the host's sleep executable, which an idle holder container runs. It is called only if a
+// holder has to be started.
 type SleepProgramFinder func() (state.Program, error)
 
 // protectedObjects lists the image and the volumes that one holder container protects from a prune. If it has no image,
@@ -118,8 +119,8 @@ func (c *Client) Hold(ctx context.Context, sleep SleepProgramFinder, holds ...Ho
 	})...)
 }
 
-// objectsPerHolder returns the image and volumes of each holder container that the hold needs. all lists the Docker daemon's
-// containers, newest first.
+// objectsPerHolder returns the image and volumes of each holder container that the hold needs. all lists the Docker
+// daemon's containers, newest first.
 func (h Hold) objectsPerHolder(all []container.Summary) []protectedObjects {
 	if service := h.For.Service; service != "" {
 		tasks := containersWithLabel(all, labelServiceName, service)
@@ -156,8 +157,8 @@ func volumesOfService(all []container.Summary, service string, sources []string)
 	return lists.AppendNew(volumesMountedBy(own), named...)
 }
 
-// imageAndVolumesOf returns the content for one holder container: the image of the first of the given containers, and the
-// volumes of all of them.
+// imageAndVolumesOf returns the content for one holder container: the image of the first of the given containers, and
+// the volumes of all of them.
 func imageAndVolumesOf(users []container.Summary) protectedObjects {
 	return protectedObjects{image: users[0].Image, imageID: users[0].ImageID, volumes: volumesMountedBy(users)}
 }
@@ -169,8 +170,8 @@ func volumesMountedBy(list []container.Summary) (names []string) {
 	return names
 }
 
-// startHolderIfUnprotected starts a holder container for the image and volumes in content that none of the running holders protects
-// yet. It does nothing if all are protected.
+// startHolderIfUnprotected starts a holder container for the image and volumes in content that none of the running
+// holders protects yet. It does nothing if all are protected.
 func (c *Client) startHolderIfUnprotected(
 	ctx context.Context, owner state.Holder, content protectedObjects, running []container.Summary, sleep SleepProgramFinder,
 ) error {
@@ -241,8 +242,8 @@ func (c *Client) createAndStartHolder(
 	return nil
 }
 
-// createHolderContainer creates a holder container with the given name. A service's first holder gets a fixed name instead,
-// because a schedule that still runs release 682e5215 removes it only by that name.
+// createHolderContainer creates a holder container with the given name. A service's first holder gets a fixed name
+// instead, because a schedule that still runs release 682e5215 removes it only by that name.
 func (c *Client) createHolderContainer(ctx context.Context, owner state.Holder, name string, config *container.Config,
 	host *container.HostConfig) (container.CreateResponse, error) {
 	if owner.Service != "" {
@@ -262,8 +263,8 @@ func existingVolumeMount(name string) mount.Mount {
 		VolumeOptions: &mount.VolumeOptions{NoCopy: true, DriverConfig: mustExist}}
 }
 
-// ensureHolderImage returns the image from which to create a holder container, and the paths that this image declares as
-// volumes. If the content's image does not exist, it imports an empty image under emptyTag.
+// ensureHolderImage returns the image from which to create a holder container, and the paths that this image declares
+// as volumes. If the content's image does not exist, it imports an empty image under emptyTag.
 func (c *Client) ensureHolderImage(
 	ctx context.Context, content protectedObjects, emptyTag string,
 ) (reference string, volumes []string, _ error) {

@@ -105,8 +105,8 @@ func (c *Client) HoldVolume(ctx context.Context, v state.Volume, cat state.Progr
 	return use(held)
 }
 
-// locateMountedVolume returns the host paths of the volume that the helper container id keeps mounted. It fails if the container has
-// already exited.
+// locateMountedVolume returns the host paths of the volume that the helper container id keeps mounted. It fails if the
+// container has already exited.
 func (c *Client) locateMountedVolume(ctx context.Context, id, volumeName string) (HeldVolume, error) {
 	found, err := c.api.ContainerInspect(ctx, id)
 	if errdefs.IsNotFound(err) || (err == nil && !found.State.Running) {
@@ -128,8 +128,8 @@ func (c *Client) locateMountedVolume(ctx context.Context, id, volumeName string)
 	}, nil
 }
 
-// pluginRootPathPattern matches a managed plugin's root directory, which Docker lists as the mount point of a volume for which the
-// plugin reports none.
+// pluginRootPathPattern matches a managed plugin's root directory, which Docker lists as the mount point of a volume
+// for which the plugin reports none.
 var pluginRootPathPattern = regexp.MustCompile(`/plugins/[0-9a-f]{64}/rootfs/?$`)
 
 // volumeMountPoint returns the host path of a mounted volume. It can't use the container's list of mounts, which has no
@@ -160,8 +160,8 @@ func (c *Client) importEmptyImage(ctx context.Context, tag string) error {
 	return errors.Join(err, progress.Close())
 }
 
-// redactVolumeOptions returns err with the values of a volume's options redacted. Docker and its plugins repeat the options
-// when a mount fails, and one of them may be a password.
+// redactVolumeOptions returns err with the values of a volume's options redacted. Docker and its plugins repeat the
+// options when a mount fails, and one of them may be a password.
 func redactVolumeOptions(err error, options map[string]string) error {
 	if err == nil {
 		return nil

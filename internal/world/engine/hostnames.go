@@ -34,8 +34,8 @@ func (m WritableMount) IsOfErlang() bool {
 	return strings.Contains(m.Target, "rabbitmq") || strings.Contains(m.Target, "mnesia")
 }
 
-// erlangMountsForFixedHostname returns the mounts that are searched even though their service or container has a fixed hostname,
-// with HasFixedHostname set. These are the mounts that look like Erlang data.
+// erlangMountsForFixedHostname returns the mounts that are searched even though their service or container has a fixed
+// hostname, with HasFixedHostname set. These are the mounts that look like Erlang data.
 func erlangMountsForFixedHostname(mounts []WritableMount) []WritableMount {
 	return lists.Map(lists.Filter(mounts, WritableMount.IsOfErlang), func(m WritableMount) WritableMount {
 		m.HasFixedHostname = true
@@ -54,8 +54,8 @@ type DataName struct {
 
 func (n DataName) hostname() string { return n.Name[strings.Index(n.Name, "@")+1:] }
 
-// matchesHostname reports whether a program that runs under the given hostname would use this data directory. Erlang ignores
-// the hostname's domain by default.
+// matchesHostname reports whether a program that runs under the given hostname would use this data directory. Erlang
+// ignores the hostname's domain by default.
 func (n DataName) matchesHostname(hostname string) bool {
 	return strings.HasPrefix(hostname+".", n.hostname()+".")
 }
@@ -84,8 +84,8 @@ func (h Hostnames) withSearchResults(ctx context.Context, mounts ...[]WritableMo
 	return h, err
 }
 
-// directoriesIn returns the Erlang data directories that the search found in the given mounts, most recently changed first.
-// It returns nil if a variable in env sets the node name of one of them explicitly.
+// directoriesIn returns the Erlang data directories that the search found in the given mounts, most recently changed
+// first. It returns nil if a variable in env sets the node name of one of them explicitly.
 func (h Hostnames) directoriesIn(mounts []WritableMount, env []string) []DataName {
 	names := lists.Filter(h.foundDirectories, func(n DataName) bool {
 		return slices.ContainsFunc(mounts, func(m WritableMount) bool {
@@ -116,7 +116,8 @@ func writableMounts(all []mount.Mount) (list []WritableMount) {
 	return list
 }
 
-// reportFixedHostnameMismatch calls h.Report if a workload has Erlang data directories, but its fixed hostname matches none of them.
+// reportFixedHostnameMismatch calls h.Report if a workload has Erlang data directories, but its fixed hostname matches
+// none of them.
 func (h Hostnames) reportFixedHostnameMismatch(name, fixed string, names []DataName) {
 	short := func(hostname string) string { first, _, _ := strings.Cut(hostname, "."); return first }
 	isFound := func(n DataName) bool { return short(n.hostname()) == short(fixed) || n.hostname() == "localhost" }
@@ -146,8 +147,8 @@ func mountsToSearchForHostnames(s swarm.Service) []WritableMount {
 	})
 }
 
-// setServiceHostnameFromData sets the hostname in a service's spec to the one under which its data are stored, and reports whether the
-// spec has changed. It never changes a fixed hostname.
+// setServiceHostnameFromData sets the hostname in a service's spec to the one under which its data are stored, and
+// reports whether the spec has changed. It never changes a fixed hostname.
 func (h Hostnames) setServiceHostnameFromData(spec *swarm.ServiceSpec) bool {
 	task := spec.TaskTemplate.ContainerSpec
 	if task == nil {

@@ -19,8 +19,8 @@ import (
 // earlier container from which the hostname was inherited.
 var generatedHostnamePattern = regexp.MustCompile(`^[0-9a-f]{12}$`)
 
-// writableContainerMounts returns the writable data mounts of a container, or nil if the container has no hostname of its own.
-// volumes maps the old names of anonymous volumes to their new names.
+// writableContainerMounts returns the writable data mounts of a container, or nil if the container has no hostname of
+// its own. volumes maps the old names of anonymous volumes to their new names.
 func writableContainerMounts(one container.InspectResponse, volumes map[string]string) []WritableMount {
 	if one.HostConfig.NetworkMode.IsContainer() || one.HostConfig.UTSMode.IsHost() {
 		return nil
@@ -65,7 +65,8 @@ func (c *Client) NameRecreations(ctx context.Context, list []Recreation) error {
 	return err
 }
 
-// createRequestWithHostname returns the request that creates the container again, including the hostname that the new container gets.
+// createRequestWithHostname returns the request that creates the container again, including the hostname that the new
+// container gets.
 func (r Recreation) createRequestWithHostname() (createRequest, error) {
 	asked, err := r.toCreateRequest(r.Volumes)
 	if err != nil {

@@ -66,9 +66,9 @@ func (c *Client) LoadImage(ctx context.Context, archive io.Reader) (string, erro
 	})
 }
 
-// parseLoadedImageID reads Docker's response to an image load, and returns the ID of the first loaded image. Docker answers
-// with status 200 before it knows the outcome, and the containerd store reports a failure to unpack as ordinary output,
-// so errors must be found in the messages.
+// parseLoadedImageID reads Docker's response to an image load, and returns the ID of the first loaded image. Docker
+// answers with status 200 before it knows the outcome, and the containerd store reports a failure to unpack as ordinary
+// output, so errors must be found in the messages.
 func parseLoadedImageID(messages io.Reader) (id string, err error) {
 	for in := json.NewDecoder(messages); ; {
 		var m struct {
@@ -114,8 +114,8 @@ func (c *Client) PullMissing(ctx context.Context, reference, login string) error
 	})
 }
 
-// notInRegistryErrorPattern matches the errors that Docker passes on from a registry that lacks an image. The text is matched
-// because the status codes differ between Docker versions.
+// notInRegistryErrorPattern matches the errors that Docker passes on from a registry that lacks an image. The text is
+// matched because the status codes differ between Docker versions.
 var notInRegistryErrorPattern = regexp.MustCompile(`(?i)(manifest|name)[ _]unknown|unknown (tag|manifest)`)
 
 // AskRegistry makes Docker ask an image's registry whether it has the image, and for its digest. A refused login is

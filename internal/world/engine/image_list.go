@@ -44,8 +44,8 @@ func (c *Client) listImages(ctx context.Context, containers []container.Summary)
 	return images, ctx.Err()
 }
 
-// digestsWithRepository returns REPOSITORY@DIGEST references for an image that is incomplete or for another platform, whose
-// digest containerd's store lists without a repository. The repositories are taken from the image's tags and
+// digestsWithRepository returns REPOSITORY@DIGEST references for an image that is incomplete or for another platform,
+// whose digest containerd's store lists without a repository. The repositories are taken from the image's tags and
 // containers.
 func digestsWithRepository(i image.Summary, containers []container.Summary) []string {
 	names := slices.Clone(i.RepoTags)
@@ -59,9 +59,9 @@ func digestsWithRepository(i image.Summary, containers []container.Summary) []st
 	}))
 }
 
-// pointContainerAtRebuiltImage points the container summary o to the image that now has the container's tag, if that image has the
-// same manifest as the container's. After any failure it leaves o unchanged, so that the container's image is reported
-// as lost.
+// pointContainerAtRebuiltImage points the container summary o to the image that now has the container's tag, if that
+// image has the same manifest as the container's. After any failure it leaves o unchanged, so that the container's
+// image is reported as lost.
 func (c *Client) pointContainerAtRebuiltImage(ctx context.Context, o *container.Summary, images []image.Summary) {
 	found, err := c.api.ContainerInspect(ctx, o.ID)
 	if err != nil || found.Config == nil || found.ImageManifestDescriptor == nil {

@@ -27,8 +27,8 @@ const TrialVolume = "/requeen-drill"
 // isolatedCommandLabelValue is the value of state.HolderLabel on the container that runs a Trial.
 const isolatedCommandLabelValue = "a drill"
 
-// isolatedCommandScript is the entrypoint of a Trial's container. It exits when its standard input is closed, so that no
-// container outlives requeen, and it starts the command after reading one line. It appends $0 and the exit status to
+// isolatedCommandScript is the entrypoint of a Trial's container. It exits when its standard input is closed, so that
+// no container outlives requeen, and it starts the command after reading one line. It appends $0 and the exit status to
 // the command's output, because Docker drops the output that a slow reader has not consumed when a container exits, and
 // nothing else would reveal that loss.
 const isolatedCommandScript = `read -r _ || exit; { "$@"; printf '%s%03d' "$0" $?; } </dev/null & read -r _`
@@ -113,8 +113,8 @@ func (c *Client) runIsolatedCommand(ctx context.Context, name string, t Trial) (
 	return strconv.Atoi(out.exitStatus)
 }
 
-// passwdArchive returns a tar archive with an /etc/passwd that has an entry for user (UID:GID). A service may run as a user
-// that its image does not define, and PostgreSQL's programs look up that user's name.
+// passwdArchive returns a tar archive with an /etc/passwd that has an entry for user (UID:GID). A service may run as a
+// user that its image does not define, and PostgreSQL's programs look up that user's name.
 func passwdArchive(user string) io.Reader {
 	var archive bytes.Buffer
 	text := fmt.Sprintf("root:x:0:0::/:/bin/sh\nrequeen:x:%s::/:/bin/sh\n", user)
@@ -125,8 +125,8 @@ func passwdArchive(user string) io.Reader {
 	return &archive
 }
 
-// removeUnstartedDrillContainers removes Trial containers that are over an hour old and were never started, which happens if
-// requeen is killed between creating and starting one.
+// removeUnstartedDrillContainers removes Trial containers that are over an hour old and were never started, which
+// happens if requeen is killed between creating and starting one.
 func (c *Client) removeUnstartedDrillContainers(ctx context.Context) {
 	unstarted := filters.NewArgs(filters.Arg("label", state.HolderLabel+"="+isolatedCommandLabelValue), filters.Arg("status", "created"))
 	list, _ := c.api.ContainerList(ctx, container.ListOptions{All: true, Filters: unstarted})
@@ -137,8 +137,8 @@ func (c *Client) removeUnstartedDrillContainers(ctx context.Context) {
 	}
 }
 
-// endMarkerWriter is a writer that forwards a command's output, and strips the end marker and the three-digit exit status
-// that isolatedCommandScript or streamedExecScript appends.
+// endMarkerWriter is a writer that forwards a command's output, and strips the end marker and the three-digit exit
+// status that isolatedCommandScript or streamedExecScript appends.
 type endMarkerWriter struct {
 	destination  io.Writer
 	endMarker    string

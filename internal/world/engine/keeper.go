@@ -21,12 +21,14 @@ import (
 // backups would otherwise fill the disk.
 
 const (
-	// anonymousVolumeRetention is the age at which an expiring keeper container and its anonymous volumes may be removed.
+	// anonymousVolumeRetention is the age at which an expiring keeper container and its anonymous volumes may be
+	// removed.
 	anonymousVolumeRetention = 7 * 24 * time.Hour
-	// volumeKeeperLabelPrefix, followed by a service's name, is the value of state.HolderLabel on a container that keeps that
-	// service's anonymous volumes.
+	// volumeKeeperLabelPrefix, followed by a service's name, is the value of state.HolderLabel on a container that
+	// keeps that service's anonymous volumes.
 	volumeKeeperLabelPrefix = "volumes of "
-	// labelExpiringKeeper marks a keeper container that is removed once it has expired. Its value is the service's name.
+	// labelExpiringKeeper marks a keeper container that is removed once it has expired. Its value is the service's
+	// name.
 	labelExpiringKeeper = "io.requeen.expiring"
 )
 
@@ -76,9 +78,9 @@ func containersWithLabel(list []container.Summary, label, value string) []contai
 	return slices.DeleteFunc(slices.Clone(list), func(s container.Summary) bool { return s.Labels[label] != value })
 }
 
-// preserveTaskAnonymousVolumes creates a keeper container for the anonymous volumes of one task's container, and returns those
-// volumes. It returns none if there are none or they already have a keeper. keepers lists the existing keepers of the
-// task's service.
+// preserveTaskAnonymousVolumes creates a keeper container for the anonymous volumes of one task's container, and
+// returns those volumes. It returns none if there are none or they already have a keeper. keepers lists the existing
+// keepers of the task's service.
 func (c *Client) preserveTaskAnonymousVolumes(
 	ctx context.Context, task container.Summary, keepers []container.Summary,
 ) ([]AnonymousVolume, error) {
@@ -137,8 +139,8 @@ func (c *Client) preserveTaskAnonymousVolumes(
 	return volumes, nil
 }
 
-// removeKeeperAndVolumes removes a container that preserved anonymous volumes, and also those of the volumes that no other
-// container mounts.
+// removeKeeperAndVolumes removes a container that preserved anonymous volumes, and also those of the volumes that no
+// other container mounts.
 func (c *Client) removeKeeperAndVolumes(ctx context.Context, keeper container.Summary) error {
 	if err := c.api.ContainerRemove(ctx, keeper.ID, container.RemoveOptions{}); err != nil {
 		return err

@@ -61,8 +61,8 @@ func (c *Client) ResetService(ctx context.Context, was state.MovedService) error
 	})
 }
 
-// forEachExistingContainer inspects the listed containers, and calls f for each one that exists on this Docker daemon. It joins
-// the errors. what describes the action in logs and errors.
+// forEachExistingContainer inspects the listed containers, and calls f for each one that exists on this Docker daemon.
+// It joins the errors. what describes the action in logs and errors.
 func (c *Client) forEachExistingContainer(
 	ctx context.Context, what string, list []state.MovedContainer,
 	f func(*state.MovedContainer, container.InspectResponse) error,

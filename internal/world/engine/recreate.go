@@ -100,8 +100,8 @@ func (c *Client) inspectContainerByExactName(ctx context.Context, name string) (
 	return other, err == nil && other.Name == "/"+name, err
 }
 
-// stopAndRenameContainer stops a container, disables its restart policy and renames it to name. It refuses a container that Docker
-// would remove when it stops.
+// stopAndRenameContainer stops a container, disables its restart policy and renames it to name. It refuses a container
+// that Docker would remove when it stops.
 func (c *Client) stopAndRenameContainer(ctx context.Context, other container.InspectResponse, name string) error {
 	if other.HostConfig.AutoRemove {
 		return errors.New("another container has its name, and would be removed if it were stopped")
@@ -116,8 +116,8 @@ func (c *Client) stopAndRenameContainer(ctx context.Context, other container.Ins
 	return c.api.ContainerRename(ctx, other.ID, name)
 }
 
-// createUnderTemporaryName creates a container under a temporary name, together with the image, volumes and networks that it
-// needs. It returns the container's ID.
+// createUnderTemporaryName creates a container under a temporary name, together with the image, volumes and networks
+// that it needs. It returns the container's ID.
 func (c *Client) createUnderTemporaryName(ctx context.Context, r Recreation, asked createRequest) (id string, err error) {
 	name := r.Name + state.UnfinishedEnding
 	if err := c.api.ContainerRemove(ctx, name, container.RemoveOptions{}); err != nil && !errdefs.IsNotFound(err) {
@@ -166,8 +166,8 @@ func (c *Client) createUnderTemporaryName(ctx context.Context, r Recreation, ask
 	return made.ID, err
 }
 
-// findLocalImage returns a local reference to exactly the image that the container ran, or else to the substitute that the
-// user has tagged, or else "". id is the image's original ID. isTagTaken reports that the container's reference now
+// findLocalImage returns a local reference to exactly the image that the container ran, or else to the substitute that
+// the user has tagged, or else "". id is the image's original ID. isTagTaken reports that the container's reference now
 // resolves to a different image.
 func (c *Client) findLocalImage(
 	ctx context.Context, r Recreation, id string,
@@ -200,8 +200,8 @@ func (c *Client) findLocalImage(
 // image id.
 func substituteImageTag(id string) string { return "localhost/instead-of:" + state.ShortDigest(id) }
 
-// ownRepositoryDigestIndex returns the index of the entry in ImageDigests that belongs to the repository of r.Image, or -1 if there
-// is none.
+// ownRepositoryDigestIndex returns the index of the entry in ImageDigests that belongs to the repository of r.Image, or
+// -1 if there is none.
 func (r Recreation) ownRepositoryDigestIndex() int {
 	prefix := state.ImageRepository(state.LocalTag(r.Image)) + "@"
 	return slices.IndexFunc(r.ImageDigests, func(d string) bool { return strings.HasPrefix(d, prefix) })
@@ -231,8 +231,8 @@ func (c *Client) IsImageGone(ctx context.Context, r Recreation) (bool, error) {
 
 var loginRefusedErrorPattern = regexp.MustCompile(`(?i)no basic auth|unauthorized|denied`)
 
-// ensureOriginalImage returns a reference to exactly the image that the container ran, and pulls the image by digest if necessary.
-// It never moves an existing tag.
+// ensureOriginalImage returns a reference to exactly the image that the container ran, and pulls the image by digest if
+// necessary. It never moves an existing tag.
 func (c *Client) ensureOriginalImage(ctx context.Context, r Recreation, id string) (string, error) {
 	local, isTagTaken, err := c.findLocalImage(ctx, r, id)
 	if err != nil || local != "" {
@@ -269,8 +269,8 @@ func (c *Client) pullImage(ctx context.Context, reference, login string) error {
 	return parsePullError(messages)
 }
 
-// parsePullError reads Docker's response to an image pull, and returns the error in it, if any. Docker answers with status
-// 200 before it knows the outcome.
+// parsePullError reads Docker's response to an image pull, and returns the error in it, if any. Docker answers with
+// status 200 before it knows the outcome.
 func parsePullError(messages io.Reader) error {
 	for in := json.NewDecoder(messages); in.More(); {
 		var m struct{ ErrorDetail struct{ Message string } }

@@ -32,8 +32,8 @@ func (c *Client) ensureNetworks(
 	return nil
 }
 
-// createNetworkWithNewSubnet creates a network with a subnet that Docker chooses. Docker takes the first free subnet, so the
-// backup's other bridge networks are created temporarily to reserve theirs.
+// createNetworkWithNewSubnet creates a network with a subnet that Docker chooses. Docker takes the first free subnet,
+// so the backup's other bridge networks are created temporarily to reserve theirs.
 func (c *Client) createNetworkWithNewSubnet(ctx context.Context, n network.Summary, others []network.Summary) error {
 	for _, other := range others {
 		if other.Name == n.Name || other.Driver != network.NetworkBridge {

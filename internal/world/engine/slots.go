@@ -14,9 +14,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Swarm has no placement constraint for a single slot. But it assigns a new task to the allowed node with the fewest tasks
-// of its service, and it keeps a task whose node still satisfies changed constraints. The slots are therefore started one
-// by one, and each step allows one more node.
+// Swarm has no placement constraint for a single slot. But it assigns a new task to the allowed node with the fewest
+// tasks of its service, and it keeps a task whose node still satisfies changed constraints. The slots are therefore
+// started one by one, and each step allows one more node.
 
 // slotAssignmentTimeout is how long Swarm may take, in total, to assign all slots of a service to nodes.
 const slotAssignmentTimeout = 15 * time.Second
@@ -65,8 +65,8 @@ func (c *Client) PlaceSlots(ctx context.Context, name, scale string, homes []sta
 	return nil
 }
 
-// needsPerReplicaPlacement reports whether a replicated service is stopped, writes to its nodes' disks and has a placement in
-// its spec. A placement can't be added temporarily, because removing it again can crash the managers.
+// needsPerReplicaPlacement reports whether a replicated service is stopped, writes to its nodes' disks and has a
+// placement in its spec. A placement can't be added temporarily, because removing it again can crash the managers.
 func needsPerReplicaPlacement(s swarm.Service) bool {
 	if s.Spec.Mode.Replicated == nil || s.Spec.TaskTemplate.Placement == nil {
 		return false
@@ -79,8 +79,8 @@ func isStoppedOrPartlyStarted(spec *swarm.ServiceSpec) bool {
 	return resting(spec) || slices.ContainsFunc(placedBy(spec), state.IsSlotConstraint)
 }
 
-// scaleUpToSlot scales a service up to slot replicas with the given constraints, unless it already has that many. A label
-// keeps the record of the service's full scale.
+// scaleUpToSlot scales a service up to slot replicas with the given constraints, unless it already has that many. A
+// label keeps the record of the service's full scale.
 func (c *Client) scaleUpToSlot(ctx context.Context, name, scale string, slot uint64, constraints []string) error {
 	return c.rescale(ctx, scalingBack, name, func(spec *swarm.ServiceSpec) error {
 		m := spec.Mode.Replicated
@@ -101,8 +101,8 @@ func (c *Client) scaleUpToSlot(ctx context.Context, name, scale string, slot uin
 	})
 }
 
-// awaitTasksAssigned waits until Swarm has assigned count tasks of a service to nodes, and reports whether that happened
-// before the deadline.
+// awaitTasksAssigned waits until Swarm has assigned count tasks of a service to nodes, and reports whether that
+// happened before the deadline.
 func (c *Client) awaitTasksAssigned(ctx context.Context, id string, count int, deadline time.Time) (bool, error) {
 	for time.Now().Before(deadline) {
 		tasks, err := c.wantedTasks(ctx, id)

@@ -21,9 +21,11 @@ import (
 // These are the labels that Docker Compose puts on its containers.
 const (
 	composeServiceLabel = "com.docker.compose.service"
-	// composeDependsOnLabel lists a container's dependencies, as in "db:service_healthy:false,cache:service_started:false".
+	// composeDependsOnLabel lists a container's dependencies, as in
+	// "db:service_healthy:false,cache:service_started:false".
 	composeDependsOnLabel = "com.docker.compose.depends_on"
-	// composeImageLabel holds the ID of a container's image. Compose replaces the container if its image has another ID.
+	// composeImageLabel holds the ID of a container's image. Compose replaces the container if its image has another
+	// ID.
 	composeImageLabel      = "com.docker.compose.image"
 	composeOneOffLabel     = "com.docker.compose.oneoff"
 	composeFilesLabel      = "com.docker.compose.project.config_files"
@@ -82,7 +84,8 @@ func (c *Client) StartContainers(ctx context.Context, names []string) (map[strin
 	return failures, nil
 }
 
-// inspectExistingContainers inspects the named containers. It returns the ones that exist, and their names in the same order.
+// inspectExistingContainers inspects the named containers. It returns the ones that exist, and their names in the same
+// order.
 func (c *Client) inspectExistingContainers(
 	ctx context.Context, names []string,
 ) (list []container.InspectResponse, found []string, err error) {
@@ -108,8 +111,8 @@ const (
 	conditionServiceCompleted = "service_completed_successfully"
 )
 
-// dependencyCondition returns the depends_on condition that container b must reach before container a starts, or "" if a does
-// not depend on b. Sharing b's namespaces or volumes counts as the condition "service_started".
+// dependencyCondition returns the depends_on condition that container b must reach before container a starts, or "" if
+// a does not depend on b. Sharing b's namespaces or volumes counts as the condition "service_started".
 func dependencyCondition(a, b container.InspectResponse) string {
 	if project := a.Config.Labels[state.ProjectLabel]; project != "" && project == b.Config.Labels[state.ProjectLabel] {
 		for entry := range strings.SplitSeq(a.Config.Labels[composeDependsOnLabel], ",") {
@@ -143,9 +146,9 @@ func (c *Client) awaitDependencyCondition(ctx context.Context, id, condition str
 	}
 }
 
-// runInDependencyOrder calls act for all elements concurrently, but for each element a only after act has returned for every b for
-// which follows(a, b) is true, and after await(a, b) has returned. await may be nil. A dependency that would close a
-// cycle is ignored. The errors are in the order of list.
+// runInDependencyOrder calls act for all elements concurrently, but for each element a only after act has returned for
+// every b for which follows(a, b) is true, and after await(a, b) has returned. await may be nil. A dependency that
+// would close a cycle is ignored. The errors are in the order of list.
 func runInDependencyOrder[T any](list []T, follows func(a, b T) bool, await func(a, b T), act func(T) error) []error {
 	errs := make([]error, len(list))
 	done := make([]chan struct{}, len(list))
@@ -203,8 +206,8 @@ func (c *Client) ContainerStates(ctx context.Context, names []string) (map[strin
 	return states, err
 }
 
-// lastRunExitedZero reports whether the previous run of a restarting or restarted container exited with status 0. Once the
-// container runs again, only Docker's events record that status.
+// lastRunExitedZero reports whether the previous run of a restarting or restarted container exited with status 0. Once
+// the container runs again, only Docker's events record that status.
 func (c *Client) lastRunExitedZero(ctx context.Context, one container.InspectResponse) bool {
 	if one.State.Restarting {
 		return one.State.ExitCode == 0

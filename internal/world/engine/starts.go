@@ -14,8 +14,8 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// cleanStopExitCodes are the exit statuses of a container that has finished successfully, was stopped by a signal, or went
-// down with its host.
+// cleanStopExitCodes are the exit statuses of a container that has finished successfully, was stopped by a signal, or
+// went down with its host.
 var cleanStopExitCodes = []int{0, 130, 137, 143, 255}
 
 // ServiceStarts returns, by slot, the start attempts and uptime of a service's replicas on one node. It returns nil if

@@ -8,8 +8,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// stopServicePermanently changes a service's spec so that the service permanently has no tasks, and reports whether that is a change. A
-// service that is waiting for a restore also gets no tasks when the restore ends.
+// stopServicePermanently changes a service's spec so that the service permanently has no tasks, and reports whether
+// that is a change. A service that is waiting for a restore also gets no tasks when the restore ends.
 func stopServicePermanently(spec *swarm.ServiceSpec) bool {
 	if m := spec.Mode.Replicated; m != nil {
 		scale, waits := spec.Labels[state.ScaleLabel]
@@ -31,8 +31,8 @@ func stopServicePermanently(spec *swarm.ServiceSpec) bool {
 	return true
 }
 
-// keepStoppedForRestore makes the new spec of a service keep it stopped, if the service's current spec, now, is waiting for a
-// restore. When that restore ends, the service gets the scale of the new spec.
+// keepStoppedForRestore makes the new spec of a service keep it stopped, if the service's current spec, now, is waiting
+// for a restore. When that restore ends, the service gets the scale of the new spec.
 func keepStoppedForRestore(spec, current *swarm.ServiceSpec) error {
 	restore := current.Labels[state.ScaleWaitsLabel]
 	if restore == "" {

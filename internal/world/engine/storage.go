@@ -74,15 +74,15 @@ func (c *Client) Storage(ctx context.Context) (state.Storage, error) {
 	return s, nil
 }
 
-// sortedImageReferences returns a list of image tags or digests, sorted and without the "<none>" placeholders that older Docker
-// versions list.
+// sortedImageReferences returns a list of image tags or digests, sorted and without the "<none>" placeholders that
+// older Docker versions list.
 func sortedImageReferences(list []string) []string {
 	isPlaceholder := func(r string) bool { return strings.HasPrefix(r, "<none>") }
 	return slices.Sorted(slices.Values(slices.DeleteFunc(list, isPlaceholder)))
 }
 
-// networkVolumeDriverKeywords are words in the names of volume plugins that store their data on a server, whatever scope they
-// report.
+// networkVolumeDriverKeywords are words in the names of volume plugins that store their data on a server, whatever
+// scope they report.
 var networkVolumeDriverKeywords = []string{"rclone", "sshfs", "gluster", "ceph", "nfs", "cifs", "s3fs", "juicefs", "seaweedfs"}
 
 func toLocalVolume(v *volume.Volume) state.LocalVolume {
@@ -96,23 +96,24 @@ func toLocalVolume(v *volume.Volume) state.LocalVolume {
 		out.Shared = swarmobjects.DriverOnServer(v.Driver, v.Options)
 		return out
 	}
-	// If it is unclear whether a volume is shared, it is read on every node: a redundant copy costs less than a missing one.
+	// If it is unclear whether a volume is shared, it is read on every node: a redundant copy costs less than a missing
+	// one.
 	isInDriverName := func(name string) bool { return strings.Contains(v.Driver, name) }
 	out.Shared = v.Scope == "global" || slices.ContainsFunc(networkVolumeDriverKeywords, isInDriverName)
 	return out
 }
 
-// healthStatusPattern matches the status text of a container that has a health check. Before API 1.52, the container list has
-// no field for that.
+// healthStatusPattern matches the status text of a container that has a health check. Before API 1.52, the container
+// list has no field for that.
 var healthStatusPattern = regexp.MustCompile(`\((healthy|unhealthy|health: starting)\)$`)
 
-// cleanStopStatusPattern matches the status text of a container that has finished successfully, was stopped by a signal, or went
-// down with its host.
+// cleanStopStatusPattern matches the status text of a container that has finished successfully, was stopped by a
+// signal, or went down with its host.
 var cleanStopStatusPattern = regexp.MustCompile(`^Exited \((0|130|137|143|255)\)`)
 
-// isTemporaryContainer reports whether a standalone container is short-lived: a Compose one-off, a container that is removed
-// when it exits, or the stopped leftover of a restore. It may have to inspect the container, because the container list
-// does not show AutoRemove.
+// isTemporaryContainer reports whether a standalone container is short-lived: a Compose one-off, a container that is
+// removed when it exits, or the stopped leftover of a restore. It may have to inspect the container, because the
+// container list does not show AutoRemove.
 func (c *Client) isTemporaryContainer(ctx context.Context, s container.Summary) (bool, error) {
 	switch {
 	case s.Labels[labelServiceName] != "":
@@ -133,8 +134,8 @@ func (c *Client) isTemporaryContainer(ctx context.Context, s container.Summary) 
 	})
 }
 
-// parseComposePathsLabel returns the paths in the comma-separated value of a Compose label, resolving relative ones against dir.
-// It returns nil if dir is not absolute.
+// parseComposePathsLabel returns the paths in the comma-separated value of a Compose label, resolving relative ones
+// against dir. It returns nil if dir is not absolute.
 func parseComposePathsLabel(dir, label string) (paths []string) {
 	if !path.IsAbs(dir) {
 		return nil

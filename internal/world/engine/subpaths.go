@@ -13,8 +13,8 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// addVolumeSubpaths fills in the Subpath of the volume mounts of those standalone containers that share a volume with another
-// application. It inspects them, because Docker's container list does not show subpaths.
+// addVolumeSubpaths fills in the Subpath of the volume mounts of those standalone containers that share a volume with
+// another application. It inspects them, because Docker's container list does not show subpaths.
 func (c *Client) addVolumeSubpaths(ctx context.Context, list []state.LocalContainer) error {
 	users := map[string][]string{}
 	for _, o := range list {

@@ -18,16 +18,17 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// An update by requeen must never let two tasks write to the same files. Swarm takes an update's order from the new spec,
-// so such an update is sent with the order stop-first, and a label in the same spec records the user's own settings.
-// restoreUpdateConfig puts those settings back once the tasks are replaced, in the same run or in a later one.
+// An update by requeen must never let two tasks write to the same files. Swarm takes an update's order from the new
+// spec, so such an update is sent with the order stop-first, and a label in the same spec records the user's own
+// settings. restoreUpdateConfig puts those settings back once the tasks are replaced, in the same run or in a later
+// one.
 
 // updateStartDelay is how long to wait for Swarm to report that a service update has begun.
 const updateStartDelay = time.Second
 
-// sendServiceUpdate updates a service to the spec next, forcing the order stop-first if two tasks could otherwise write to
-// the same data. Every update that may replace tasks must use it. text is next as JSON, including the fields that the
-// Docker client's types lack. If login is "", the service keeps its registry login.
+// sendServiceUpdate updates a service to the spec next, forcing the order stop-first if two tasks could otherwise write
+// to the same data. Every update that may replace tasks must use it. text is next as JSON, including the fields that
+// the Docker client's types lack. If login is "", the service keeps its registry login.
 func (c *Client) sendServiceUpdate(
 	ctx context.Context, what string, current swarm.Service, next swarm.ServiceSpec, text []byte, login string,
 ) error {
@@ -45,8 +46,9 @@ func (c *Client) sendServiceUpdate(
 	})
 }
 
-// withSafeUpdateOrder returns the spec next, changed to the update order stop-first if an old and a new task could otherwise
-// write to the same data. During an update it first waits until no new task is waiting for an old one to stop.
+// withSafeUpdateOrder returns the spec next, changed to the update order stop-first if an old and a new task could
+// otherwise write to the same data. During an update it first waits until no new task is waiting for an old one to
+// stop.
 func (c *Client) withSafeUpdateOrder(
 	ctx context.Context, current swarm.Service, next swarm.ServiceSpec,
 ) (swarm.ServiceSpec, error) {
@@ -97,8 +99,9 @@ func mayReplaceTasks(current, next *swarm.ServiceSpec, tasks []swarm.Task) bool 
 	})
 }
 
-// hasTaskAwaitingPredecessor reports whether a new task is waiting for the old task of the same replica to stop. Another update
-// would replace the waiting task, and start its own task without waiting for the old one, whatever the update order.
+// hasTaskAwaitingPredecessor reports whether a new task is waiting for the old task of the same replica to stop.
+// Another update would replace the waiting task, and start its own task without waiting for the old one, whatever the
+// update order.
 func hasTaskAwaitingPredecessor(tasks []swarm.Task) bool {
 	return slices.ContainsFunc(tasks, func(waiting swarm.Task) bool {
 		return waiting.DesiredState == swarm.TaskStateReady && slices.ContainsFunc(tasks, func(old swarm.Task) bool {

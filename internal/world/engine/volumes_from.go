@@ -11,7 +11,8 @@ import (
 	"github.com/docker/docker/api/types/mount"
 )
 
-// volumesFromBinds returns the mounts that a container has only through --volumes-from, formatted as values of --volume.
+// volumesFromBinds returns the mounts that a container has only through --volumes-from, formatted as values of
+// --volume.
 func volumesFromBinds(h *container.HostConfig, mounted []container.MountPoint) (binds []string) {
 	if len(h.VolumesFrom) == 0 {
 		return nil
