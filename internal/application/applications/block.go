@@ -38,7 +38,8 @@ func (inv *Inventory) TakenBy(block schema.Backup) (list []Source) {
 	}
 	for i := range list {
 		if s := &list[i]; s.Kind != state.DataImage {
-			s.ExcludeFiles = slices.Concat(block.Applications.ExcludeFiles, inv.excludePatternsFor(*s, block.Applications, excluded))
+			excludedPatterns := inv.excludePatternsFor(*s, block.Applications, excluded)
+			s.ExcludeFiles = slices.Concat(block.Applications.ExcludeFiles, excludedPatterns)
 		}
 	}
 	return list

@@ -35,7 +35,8 @@ func Dependencies(all []Workload) map[string][]string {
 	}
 	uses := map[string][]string{}
 	for _, w := range all {
-		for _, host := range slices.Concat(append(lists.Map(w.Env, extractHostNames), extractHostNames(strings.Join(w.Args, " ")))...) {
+		hostLists := append(lists.Map(w.Env, extractHostNames), extractHostNames(strings.Join(w.Args, " ")))
+		for _, host := range slices.Concat(hostLists...) {
 			var found []string
 			for network := range w.Names {
 				found = append(found, owners[address{network, strings.TrimSuffix(host, ".")}]...)

@@ -12,7 +12,8 @@ import (
 
 // DataDirectory is the directory on one host that backs a service's volume or writable bind mount.
 type DataDirectory struct {
-	ID string // ID is the source's ID, such as "volume.pgdata".
+	// ID is the source's ID, such as "volume.pgdata".
+	ID string
 	// Path holds what was observed about the directory. For a volume that Docker manages, only Path.Path is set.
 	Path state.LocalPath
 	// Tasks are the running service containers that mount the directory.

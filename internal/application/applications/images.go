@@ -165,7 +165,9 @@ var registryImageKeywords = []string{
 func (f *finder) swarmRunsRegistry() bool {
 	serves := func(reference string) bool {
 		name := path.Base(state.ImageRepository(reference))
-		return slices.ContainsFunc(registryImageKeywords, func(program string) bool { return strings.Contains(name, program) })
+		return slices.ContainsFunc(registryImageKeywords, func(program string) bool {
+			return strings.Contains(name, program)
+		})
 	}
 	if slices.ContainsFunc(f.Swarm.Applications, func(a state.Application) bool { return serves(a.Image) }) {
 		return true

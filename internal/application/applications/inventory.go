@@ -13,13 +13,16 @@ import (
 
 // Node is a node that is in the swarm, declared in the configuration, or both.
 type Node struct {
-	Name     string // Name is the name in the configuration, or the hostname of an undeclared node.
-	ID       string // ID is the Swarm node ID, or "" if the node is not in the swarm.
+	// Name is the name in the configuration, or the hostname of an undeclared node.
+	Name string
+	// ID is the Swarm node ID, or "" if the node is not in the swarm.
+	ID       string
 	Hostname string
 	Address  string
 	// Connected reports that the configuration defines a connection to the node's host.
 	Connected bool
-	Host      *state.Host // Host is what was observed on the host, or nil for an undeclared node.
+	// Host is what was observed on the host, or nil for an undeclared node.
+	Host *state.Host
 }
 
 // storage returns the volumes, paths, images and containers that were observed on the node, or nil if they were not
@@ -44,13 +47,20 @@ type Input struct {
 
 // Source is a volume, file, directory or image that applications use, and that a backup may include.
 type Source struct {
-	Kind    string // Kind is state.DataVolume, state.DataDirectory or state.DataImage.
-	Name    string // Name is unique among the sources of one kind. state.SourceName defines its form.
-	Subject string // Subject is the volume's name, the host path or the image's reference.
-	Node    string // Node names the node from which a backup reads the source.
-	File    bool   // File reports that the path is a single file.
-	Shared  bool   // Shared reports that the source is on network storage, so one Source covers all nodes.
-	Bytes   int64  // Bytes is the source's size, or 0 if it was not measured.
+	// Kind is state.DataVolume, state.DataDirectory or state.DataImage.
+	Kind string
+	// Name is unique among the sources of one kind. state.SourceName defines its form.
+	Name string
+	// Subject is the volume's name, the host path or the image's reference.
+	Subject string
+	// Node names the node from which a backup reads the source.
+	Node string
+	// File reports that the path is a single file.
+	File bool
+	// Shared reports that the source is on network storage, so one Source covers all nodes.
+	Shared bool
+	// Bytes is the source's size, or 0 if it was not measured.
+	Bytes int64
 	// Services and Containers name the Swarm services and the standalone containers that use the source.
 	Services, Containers []string
 	// Labelled reports that a label excludes the source from backups: state.BackupLabel is false on the source itself,
@@ -138,7 +148,8 @@ func (s Source) Words() string {
 
 // Inventory lists the volumes, directories and images that the applications of a swarm use.
 type Inventory struct {
-	Sources []Source // Sources lists volumes, then directories, then images, each sorted by Name.
+	// Sources lists volumes, then directories, then images, each sorted by Name.
+	Sources []Source
 	// Unchecked names the nodes whose hosts were not observed.
 	Unchecked []string
 	// Homeless are the databases whose files lie in no volume or bind mount that is a source.
@@ -224,7 +235,9 @@ func userForService(a *state.Application) sourceUser {
 
 func (f *finder) userForContainer(c *state.LocalContainer) sourceUser {
 	if c.Service == "" {
-		return sourceUser{container: c.Name, isRunning: c.Running, isExcludedByLabel: c.Excluded, mayShrinkLabel: c.MayShrink}
+		return sourceUser{
+			container: c.Name, isRunning: c.Running, isExcludedByLabel: c.Excluded, mayShrinkLabel: c.MayShrink,
+		}
 	}
 	u := sourceUser{service: c.Service, isRunning: c.Running, isExcludedByLabel: c.Excluded, mayShrinkLabel: c.MayShrink}
 	if a := f.services[c.Service]; a != nil {

@@ -35,8 +35,8 @@ func (s Source) Layout() *state.Layout {
 	if s.Unreadable != "" {
 		return s.backedUpLayout
 	}
-	l := &state.Layout{Real: s.hostPath(), Links: s.symlinks, Server: s.networkShare, Nodes: s.nodesUsingShare, Parents: s.nonRootParents,
-		Nested: s.nestedSourcePaths, Outer: s.enclosingSourcePath}
+	l := &state.Layout{Real: s.hostPath(), Links: s.symlinks, Server: s.networkShare, Nodes: s.nodesUsingShare,
+		Parents: s.nonRootParents, Nested: s.nestedSourcePaths, Outer: s.enclosingSourcePath}
 	if len(s.symlinks) > 0 { // Without links, a restore puts the data at the path itself.
 		l.Real = s.realPath
 	}

@@ -13,15 +13,17 @@ import (
 // Shrinking lists the parts of a source that may shrink without a data-loss warning, because the configuration or a
 // label declares them as logs or caches.
 type Shrinking struct {
-	IsWhole bool     // IsWhole reports that the entire source may shrink.
-	Files   []string // Files are patterns of the files that may shrink.
+	// IsWhole reports that the entire source may shrink.
+	IsWhole bool
+	// Files are patterns of the files that may shrink.
+	Files []string
 }
 
 // shrinkLabels holds the values of state.MayShrinkLabel on a volume itself, and on the services and containers that use
 // the source.
 type shrinkLabels struct {
 	onVolume string
-	onUsers  []string // users holds each distinct value once. "" stands for users without the label.
+	onUsers  []string // onUsers holds each distinct value once. "" stands for users without the label.
 }
 
 // allowance returns the parts of the source that the labels allow to shrink. The labels of its users allow the whole

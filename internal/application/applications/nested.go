@@ -20,7 +20,9 @@ func mergeNestedSources(list []Source) []Source {
 	var kept []*Source // The innermost directory comes first.
 	included := map[string]bool{}
 	for _, inner := range paths {
-		outer := lists.Find(kept, func(s *Source) bool { return s.canIncludeInBackup(inner) || s.enclosesOnSameShare(inner) })
+		outer := lists.Find(kept, func(s *Source) bool {
+			return s.canIncludeInBackup(inner) || s.enclosesOnSameShare(inner)
+		})
 		switch {
 		case outer == nil:
 		case outer.enclosesOnSameShare(inner) && inner.needsSeparateBackup(outer):
@@ -65,7 +67,9 @@ func (s *Source) needsSeparateBackup(outer *Source) bool {
 	if s.Unreadable != "" {
 		return true
 	}
-	hasOtherWriter := slices.ContainsFunc(s.shareWriters, func(name string) bool { return !slices.Contains(outer.shareWriters, name) })
+	hasOtherWriter := slices.ContainsFunc(s.shareWriters, func(name string) bool {
+		return !slices.Contains(outer.shareWriters, name)
+	})
 	mayBePartOfDatabase := outer.isMountedByDatabaseServer() && !s.isMountedByDatabaseServer()
 	return hasOtherWriter && !mayBePartOfDatabase
 }

@@ -104,7 +104,9 @@ func (o Owners) OwnedIn(dir string) []state.OwnedPath {
 			isOwnMount := m.isMounted && m.application == c.application
 			return isOwnMount && m.path != c.path && state.Within(c.path, m.path)
 		})
-		isCommonFolder := c.isProjectFolder && slices.ContainsFunc(inner, func(i pathClaim) bool { return i.application != c.application })
+		isCommonFolder := c.isProjectFolder && slices.ContainsFunc(inner, func(i pathClaim) bool {
+			return i.application != c.application
+		})
 		if c.path == dir || isInOwnMount || isCommonFolder {
 			continue
 		}

@@ -55,8 +55,8 @@ func ParseStanding(output string) (Standing, error) {
 		case len(fields) >= 4 && fields[0] == "member":
 			position, _ := strconv.ParseInt(fields[3], 10, 64) // A field that is no number yields 0.
 			group, shard, _ := strings.Cut(strings.TrimPrefix(fields[2], "-"), "/")
-			return Standing{Role: fields[1], Group: identifierDigest(group), Shard: identifierDigest(shard), Position: position,
-				Fault: strings.Join(fields[4:], " ")}, nil
+			return Standing{Role: fields[1], Group: identifierDigest(group), Shard: identifierDigest(shard),
+				Position: position, Fault: strings.Join(fields[4:], " ")}, nil
 		}
 	}
 	return Standing{}, errors.New("its client has given no answer")
@@ -82,7 +82,8 @@ func EtcdCommand() (args, env []string) {
 // IsEtcdLoginRefused reports whether an EtcdCommand failed only because it was not authenticated. Such a member is
 // healthy, because etcd checks the login after a quorum has confirmed the read.
 func IsEtcdLoginRefused(stderr string) bool {
-	return strings.Contains(stderr, "etcdserver: user name is empty") || strings.Contains(stderr, "etcdserver: permission denied")
+	return strings.Contains(stderr, "etcdserver: user name is empty") ||
+		strings.Contains(stderr, "etcdserver: permission denied")
 }
 
 // ParseEtcdStanding parses the output of an EtcdCommand into the member's replication status.

@@ -29,10 +29,14 @@ const (
 // Tool describes a database's native backup tool, which copies a running server into a data directory that a server can
 // start from.
 type Tool struct {
-	Method string   // Method is the tool's name in manifests.
-	Words  string   // Words completes the sentence "It is copied …".
-	Parts  []string // Parts are glob patterns of the files that a server needs in order to start from the copy.
-	Omits  string   // Omits is a file to drop from the tool's output, because a restored server would never delete it.
+	// Method is the tool's name in manifests.
+	Method string
+	// Words completes the sentence "It is copied …".
+	Words string
+	// Parts are glob patterns of the files that a server needs in order to start from the copy.
+	Parts []string
+	// Omits is a file to drop from the tool's output, because a restored server would never delete it.
+	Omits string
 	// FollowedLogSymlink is the name of the log directory, which the tool copies even if the data directory only has a
 	// symbolic link to it.
 	FollowedLogSymlink string
@@ -65,10 +69,14 @@ type SnapshotMethod struct {
 
 // Container describes the container of a running server, as far as that is needed to work out how to log in.
 type Container struct {
-	Command, Env []string // Command and Env are the container's command line and environment.
-	Directory    string   // Directory is the server's data directory.
-	Title        string   // Title is the process title, which is the command line that the server displays.
-	Addresses    []string // Addresses are the socket paths and ADDRESS:PORT pairs on which the server listens.
+	// Command and Env are the container's command line and environment.
+	Command, Env []string
+	// Directory is the server's data directory.
+	Directory string
+	// Title is the process title, which is the command line that the server displays.
+	Title string
+	// Addresses are the socket paths and ADDRESS:PORT pairs on which the server listens.
+	Addresses []string
 	// ReadFile returns the output of ReadCommand for a file in the container, or "" if the command fails.
 	ReadFile func(name string) string
 }
@@ -174,9 +182,11 @@ func MethodWords(method string) string {
 
 // Attempt describes one attempt to copy a running database.
 type Attempt struct {
-	Method     string
-	Containers []string // Containers are the containers that write to the database's files.
-	IsSpread   bool     // IsSpread reports that some of the database's files lie outside its data directory.
+	Method string
+	// Containers are the containers that write to the database's files.
+	Containers []string
+	// IsSpread reports that some of the database's files lie outside its data directory.
+	IsSpread bool
 }
 
 // MethodAfter returns the copy method for this attempt, given that an earlier attempt to copy the same database has

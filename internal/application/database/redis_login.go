@@ -46,10 +46,11 @@ func candidateRedisPasswords(c Container) []string {
 // Redis server. It executes none of them.
 type passwordSearch struct {
 	Container
-	variables          map[string]string // variables holds the container's variables, and those that its scripts set.
-	fileContents       map[string]string // files caches the content of the files that were read, by path.
-	workingDirectories []string          // directories are those against which a relative path may resolve.
-	scannedConfigs     []string          // configs are the configuration files that were already scanned.
+	variables    map[string]string // variables holds the container's variables, and those that its scripts set.
+	fileContents map[string]string // fileContents caches the content of the files that were read, by path.
+	// workingDirectories are the directories against which a relative path may resolve.
+	workingDirectories []string
+	scannedConfigs     []string // scannedConfigs are the configuration files that were already scanned.
 	passwords          []string
 }
 

@@ -241,7 +241,8 @@ func (f *sqliteFile) decodeSchemaRow(cell []byte) (kind, name string, root uint3
 	at, types := decodeVarint(cell)
 	var columns [4][]byte
 	for i := range columns {
-		if size, types = decodeVarint(types); size >= 8 { // Serial type 8 is the number 0, and the types of texts begin at 13.
+		size, types = decodeVarint(types)
+		if size >= 8 { // Serial type 8 is the number 0, and the types of texts begin at 13.
 			size = max(0, size-13) / 2
 		}
 		columns[i], at = cell[at:at+size], at+size

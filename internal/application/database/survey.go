@@ -8,8 +8,9 @@ import (
 // Omission describes a category of data that a copy of a running server may lack, such as unlogged tables.
 type Omission struct {
 	// Word is the keyword that starts each line about this category in the survey's output.
-	Word  string
-	Words string // Words completes the sentence "It is copied without …".
+	Word string
+	// Words completes the sentence "It is copied without …".
+	Words string
 	// AppliesOnlyToBackupTool reports that only the kind's Tool omits the data; a paused copy includes them.
 	AppliesOnlyToBackupTool bool
 }

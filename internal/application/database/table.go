@@ -10,8 +10,10 @@ var supportedKinds = []Kind{postgreSQL, mySQL, mariaDB, mongoDB, redis, valkey, 
 
 // Kind holds everything that is specific to one kind of database, such as PostgreSQL.
 type Kind struct {
-	Name  string // Name identifies the kind in configurations and manifests, such as "postgresql".
-	Title string // Title names the kind in messages, such as "PostgreSQL".
+	// Name identifies the kind in configurations and manifests, such as "postgresql".
+	Name string
+	// Title names the kind in messages, such as "PostgreSQL".
+	Title string
 	// Server holds the rules that recognise a running server. It is empty for SQLite, which has no server.
 	Server Server
 	// Saver is the name of a process that a backup only asks to save its data before the files are read. A kind with a

@@ -9,10 +9,13 @@ import (
 // UnsupportedStore describes a data store that requeen can't copy consistently: requeen has no method for it, and its
 // manual does not allow copying its files while it runs.
 type UnsupportedStore struct {
-	Title  string
-	Images []string // Images are glob patterns for the last path elements of the store's image names, without a tag.
-	Reason string   // Reason is a clause that explains why a copy of the files is unsafe.
-	Remedy string   // Remedy is the advice for the user, in complete sentences.
+	Title string
+	// Images are glob patterns for the last path elements of the store's image names, without a tag.
+	Images []string
+	// Reason is a clause that explains why a copy of the files is unsafe.
+	Reason string
+	// Remedy is the advice for the user, in complete sentences.
+	Remedy string
 }
 
 const (

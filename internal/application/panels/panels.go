@@ -57,17 +57,19 @@ type Panel struct {
 // Table lists the deployment panels that requeen recognises.
 var Table = []Panel{{
 	Name: "CapRover", redefinesOwnServices: true, serviceName: "captain-captain",
-	supportServices:    []string{"captain-nginx", "captain-certbot", "captain-registry"},
-	applicationNetwork: "captain-overlay-network", imageVersionPattern: regexp.MustCompile(`(?:^|/)img-captain-[^/:]+:(\d+)$`),
-	serviceNamePrefix: "srv-captain--", // Only apps that were created before CapRover 1.15 have the prefix.
-	RecordFile:        "/captain/data/config-captain.json",
-	Redeploy:          "Saving an app there",
-	Revert:            "Before you save anything in CapRover, revert in the app's Version History, unless this is current",
+	supportServices:     []string{"captain-nginx", "captain-certbot", "captain-registry"},
+	applicationNetwork:  "captain-overlay-network",
+	imageVersionPattern: regexp.MustCompile(`(?:^|/)img-captain-[^/:]+:(\d+)$`),
+	serviceNamePrefix:   "srv-captain--", // Only apps that were created before CapRover 1.15 have the prefix.
+	RecordFile:          "/captain/data/config-captain.json",
+	Redeploy:            "Saving an app there",
+	Revert:              "Before you save anything in CapRover, revert in the app's Version History, unless this is current",
 	Deleted: "An app that was deleted there is not listed, and its site answers 404. " +
 		"Don't create it again: that replaces the restored service.",
 	Reload: ", then save the app in CapRover",
 }, {
-	Name: "Dokploy", serviceName: "dokploy", supportServices: []string{"dokploy-postgres", "dokploy-redis", "dokploy-traefik"},
+	Name: "Dokploy", serviceName: "dokploy",
+	supportServices:    []string{"dokploy-postgres", "dokploy-redis", "dokploy-traefik"},
 	applicationNetwork: "dokploy-network", projectsDirectory: "/etc/dokploy/compose",
 	RecordService: "dokploy-postgres",
 	NewAddress:    `If the address has changed, correct "Server IP" in its settings, or generated domains point to the old host.`,
@@ -75,9 +77,10 @@ var Table = []Panel{{
 	Revert:        "Before that, revert the commit, variables, file mounts and Compose file in Dokploy",
 	Deleted:       "An application that was deleted there is not listed. Creating it again gives it another name.",
 }, {
-	Name: "Portainer", imageSuffixes: []string{"/portainer", "/portainer-ce", "/portainer-ee"}, projectsDirectory: "/data/compose",
-	Redeploy: "Updating a stack there, also automatically from Git,",
-	Revert:   "Before Portainer updates the stack, correct its file in the editor or in Git",
+	Name: "Portainer", imageSuffixes: []string{"/portainer", "/portainer-ce", "/portainer-ee"},
+	projectsDirectory: "/data/compose",
+	Redeploy:          "Updating a stack there, also automatically from Git,",
+	Revert:            "Before Portainer updates the stack, correct its file in the editor or in Git",
 	Deleted: "A stack that was deleted there runs, but Portainer has limited control of it, " +
 		"and refuses a new stack of that name.",
 }}
@@ -95,11 +98,16 @@ func IsSelfManaged(service string) bool {
 // Workload is a Swarm service or a standalone container that a panel may have deployed.
 type Workload struct {
 	Name, Application, Image string
-	Needs                    []string // Needs are the objects that the workload refers to, as in state.Spec.
-	ProjectDirectory         string   // ProjectDirectory is its Compose project's directory, or "" if unknown.
-	Changes                  []string // Changes names the settings that a restore changes, never their values.
-	ChangesImage             bool     // ChangesImage reports that the restore gives the workload another image.
-	KeepsTag                 bool     // KeepsTag reports that the restored image has the same tag as the current one.
+	// Needs are the objects that the workload refers to, as in state.Spec.
+	Needs []string
+	// ProjectDirectory is its Compose project's directory, or "" if unknown.
+	ProjectDirectory string
+	// Changes names the settings that a restore changes, never their values.
+	Changes []string
+	// ChangesImage reports that the restore gives the workload another image.
+	ChangesImage bool
+	// KeepsTag reports that the restored image has the same tag as the current one.
+	KeepsTag bool
 }
 
 // IsGrouped reports whether the workload is in a stack or a Compose project.
@@ -115,7 +123,8 @@ func (p Panel) Is(w Workload) bool {
 // that.
 func (p Panel) MayManage(w Workload) bool {
 	if w.IsGrouped() {
-		return p.projectsDirectory != "" && (w.ProjectDirectory == "" || state.Within(w.ProjectDirectory, p.projectsDirectory))
+		return p.projectsDirectory != "" &&
+			(w.ProjectDirectory == "" || state.Within(w.ProjectDirectory, p.projectsDirectory))
 	}
 	return slices.Contains(w.Needs, "network."+p.applicationNetwork) && !slices.Contains(p.supportServices, w.Name)
 }

@@ -9,7 +9,9 @@ import (
 
 // applicationPathFormats are the directories and files that a panel keeps on the host for each application. %s stands
 // for the application's name.
-var applicationPathFormats = []string{"/etc/dokploy/applications/%s", "/etc/dokploy/compose/%s", "/etc/dokploy/traefik/dynamic/%s.yml"}
+var applicationPathFormats = []string{
+	"/etc/dokploy/applications/%s", "/etc/dokploy/compose/%s", "/etc/dokploy/traefik/dynamic/%s.yml",
+}
 
 // PathsOf returns the host directories and files that a panel may keep for an application.
 func PathsOf(application string) (paths []string) {

@@ -160,12 +160,15 @@ var attachRetryDelay = 2 * time.Second
 // transientAttachErrorPattern matches the attachment errors that are worth a retry: a timeout, and an overlay network
 // that Docker removed from the node during the attachment because its last other user left. The next try creates that
 // network again.
-var transientAttachErrorPattern = regexp.MustCompile(`attaching to network failed|network \S+ not found|after successful attachment`)
+var transientAttachErrorPattern = regexp.MustCompile(
+	`attaching to network failed|network \S+ not found|after successful attachment`)
 
 // attachUntilAddressAssigned calls attach until Swarm has assigned the container's address on the network named by
 // only, or on all networks if only is "". After an attachment has timed out, Docker bypasses the managers on the next
 // try, and picks an address that may belong to a service. Only calling detach makes Docker ask the managers again.
-func (c *Client) attachUntilAddressAssigned(ctx context.Context, id, onlyNetwork string, attach, detach func() error) (failure error) {
+func (c *Client) attachUntilAddressAssigned(
+	ctx context.Context, id, onlyNetwork string, attach, detach func() error,
+) (failure error) {
 	isTransient := false
 	for try := range maxAttachAttempts {
 		if try > 0 {

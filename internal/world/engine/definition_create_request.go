@@ -42,7 +42,11 @@ func (d Definition) toCreateRequest(volumes map[string]string) (createRequest, e
 	if err := json.Unmarshal(d.Container, &inspected); err != nil || !hasAllSections(inspected) {
 		return createRequest{}, errors.New("its definition in the backup can't be read")
 	}
-	c := createRequest{config: inspected.Config, hostConfig: inspected.HostConfig, endpoints: map[string]*network.EndpointSettings{}}
+	c := createRequest{
+		config:     inspected.Config,
+		hostConfig: inspected.HostConfig,
+		endpoints:  map[string]*network.EndpointSettings{},
+	}
 	if c.config.Labels == nil {
 		c.config.Labels = map[string]string{}
 	}
@@ -121,7 +125,9 @@ func (c createRequest) mountAnonymousVolumesByName(mounted []container.MountPoin
 		c.hostConfig.Binds = slices.DeleteFunc(c.hostConfig.Binds, func(bind string) bool {
 			return strings.HasPrefix(bind, m.Name+":") || path.Clean(bind) == m.Destination
 		})
-		asked := lists.Pointer(c.hostConfig.Mounts, func(o *mount.Mount) bool { return path.Clean(o.Target) == m.Destination })
+		asked := lists.Pointer(c.hostConfig.Mounts, func(o *mount.Mount) bool {
+			return path.Clean(o.Target) == m.Destination
+		})
 		if asked != nil {
 			asked.Source = name
 		} else {

@@ -15,8 +15,9 @@ import (
 
 // Exec describes a command to run in an existing container, as with `docker exec`.
 type Exec struct {
-	Container      string
-	User           string // User runs the command; "" selects the container's own user.
+	Container string
+	// User runs the command; "" selects the container's own user.
+	User           string
 	Args, Env      []string
 	Stdout, Stderr io.Writer
 	// Stdin is the command's input, or nil for none. It is an error if the command exits before all input was sent.

@@ -21,13 +21,16 @@ import (
 type FileLog struct {
 	User
 	Container, Path string
-	IsUp            bool // IsUp reports that the container is running or paused.
+	// IsUp reports that the container is running or paused.
+	IsUp bool
 }
 
 // FileLogs returns the non-empty database logs that lie next to single-file mounts in the containers' writable layers.
 // It includes stopped standalone containers, but not ended tasks. isWanted selects writable mounts by their source. A
 // log's name is the mounted file's name plus one of the suffixes.
-func (c *Client) FileLogs(ctx context.Context, isWanted func(source string) bool, suffixes ...string) (logs []FileLog, _ error) {
+func (c *Client) FileLogs(
+	ctx context.Context, isWanted func(source string) bool, suffixes ...string,
+) (logs []FileLog, _ error) {
 	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
 		return nil, err

@@ -31,7 +31,9 @@ func holderContainerConfig(
 ) (*container.Config, *container.HostConfig) {
 	command := []string{path.Join(holderProgramDirectory, program.Name)}
 	if program.Loader != "" {
-		command = []string{path.Join(holderProgramDirectory, program.Loader), "--library-path", holderProgramDirectory, command[0]}
+		command = []string{
+			path.Join(holderProgramDirectory, program.Loader), "--library-path", holderProgramDirectory, command[0],
+		}
 	}
 	config := &container.Config{
 		Image: image, Entrypoint: append(command, args...), User: "65534:65534", WorkingDir: "/",
@@ -49,7 +51,8 @@ func holderContainerConfig(
 	}
 	for _, name := range slices.Sorted(maps.Keys(program.Files)) {
 		host.Mounts = append(host.Mounts, mount.Mount{
-			Type: mount.TypeBind, Source: program.Files[name], Target: path.Join(holderProgramDirectory, name), ReadOnly: true,
+			Type: mount.TypeBind, Source: program.Files[name],
+			Target: path.Join(holderProgramDirectory, name), ReadOnly: true,
 		})
 	}
 	return config, host

@@ -22,7 +22,9 @@ const hostMemoryPerImageHolder = 40 << 20
 // protectLoadedImagesFromPrune starts a holder, an idle container that prevents a prune, for each of h.LoadedImages
 // that has none. Two tags of one image get a holder each, because the containerd store keeps only the tags that
 // containers were created with. running lists the running holders of h.For.
-func (c *Client) protectLoadedImagesFromPrune(ctx context.Context, h Hold, running []container.Summary, sleep SleepProgramFinder) error {
+func (c *Client) protectLoadedImagesFromPrune(
+	ctx context.Context, h Hold, running []container.Summary, sleep SleepProgramFinder,
+) error {
 	missing := lists.Filter(lists.AppendNew(nil, h.LoadedImages...), func(reference string) bool {
 		// Docker lists a container with its image's ID once the tag has moved to another image.
 		return !slices.ContainsFunc(running, func(s container.Summary) bool { return s.Image == reference })

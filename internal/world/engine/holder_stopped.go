@@ -106,7 +106,8 @@ func (c *Client) Hold(ctx context.Context, sleep SleepProgramFinder, holds ...Ho
 	}
 	slices.SortFunc(all, func(a, b container.Summary) int { return cmp.Compare(b.Created, a.Created) })
 	return errors.Join(parallel.Map(holds, maxParallelHolders, func(h Hold) error {
-		running := lists.Filter(containersWithLabel(all, state.HolderLabel, holderLabelValue(h.For)), func(s container.Summary) bool {
+		holders := containersWithLabel(all, state.HolderLabel, holderLabelValue(h.For))
+		running := lists.Filter(holders, func(s container.Summary) bool {
 			return s.State == container.StateRunning
 		})
 		imagesErr := c.protectLoadedImagesFromPrune(ctx, h, running, sleep)
@@ -127,7 +128,8 @@ func (h Hold) objectsPerHolder(all []container.Summary) []protectedObjects {
 		if len(tasks) == 0 {
 			return nil
 		}
-		content := imageAndVolumesOf(append(tasks, containersWithLabel(all, state.HolderLabel, volumeKeeperLabelPrefix+service)...))
+		keepers := containersWithLabel(all, state.HolderLabel, volumeKeeperLabelPrefix+service)
+		content := imageAndVolumesOf(append(tasks, keepers...))
 		return []protectedObjects{content}
 	}
 	if service := h.For.StoppedService; service != "" {
@@ -173,7 +175,8 @@ func volumesMountedBy(list []container.Summary) (names []string) {
 // startHolderIfUnprotected starts a holder container for the image and volumes in content that none of the running
 // holders protects yet. It does nothing if all are protected.
 func (c *Client) startHolderIfUnprotected(
-	ctx context.Context, owner state.Holder, content protectedObjects, running []container.Summary, sleep SleepProgramFinder,
+	ctx context.Context, owner state.Holder, content protectedObjects, running []container.Summary,
+	sleep SleepProgramFinder,
 ) error {
 	held := volumesMountedBy(running)
 	unheld := lists.Filter(content.volumes, func(name string) bool { return !slices.Contains(held, name) })
@@ -259,8 +262,8 @@ func (c *Client) createHolderContainer(ctx context.Context, owner state.Holder, 
 // ignores the options of a volume that exists, and refuses to create a volume with an unknown option.
 func existingVolumeMount(name string) mount.Mount {
 	mustExist := &mount.Driver{Name: "local", Options: map[string]string{"requeen-must-exist": "true"}}
-	return mount.Mount{Type: mount.TypeVolume, Source: name, Target: path.Join(holderVolumesDirectory, name), ReadOnly: true,
-		VolumeOptions: &mount.VolumeOptions{NoCopy: true, DriverConfig: mustExist}}
+	return mount.Mount{Type: mount.TypeVolume, Source: name, Target: path.Join(holderVolumesDirectory, name),
+		ReadOnly: true, VolumeOptions: &mount.VolumeOptions{NoCopy: true, DriverConfig: mustExist}}
 }
 
 // ensureHolderImage returns the image from which to create a holder container, and the paths that this image declares

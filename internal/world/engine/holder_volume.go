@@ -34,7 +34,8 @@ const (
 
 // HeldVolume locates a volume that a helper container keeps mounted.
 type HeldVolume struct {
-	Directory string // Directory is the volume's mount point on the host.
+	// Directory is the volume's mount point on the host.
+	Directory string
 	// Witness is the path, under the host's /proc, of the same directory inside the container. If the two are no longer
 	// the same file, the volume was unmounted.
 	Witness string
@@ -152,7 +153,8 @@ func (c *Client) volumeMountPoint(ctx context.Context, name string) (string, err
 
 func (c *Client) importEmptyImage(ctx context.Context, tag string) error {
 	emptyArchive := bytes.NewReader(make([]byte, 1024))
-	progress, err := c.api.ImageImport(ctx, image.ImportSource{Source: emptyArchive, SourceName: "-"}, tag, image.ImportOptions{})
+	source := image.ImportSource{Source: emptyArchive, SourceName: "-"}
+	progress, err := c.api.ImageImport(ctx, source, tag, image.ImportOptions{})
 	if err != nil {
 		return err
 	}

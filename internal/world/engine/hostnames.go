@@ -63,9 +63,12 @@ func (n DataName) matchesHostname(hostname string) bool {
 // KeptHostname reports a hostname that a workload's restored data depend on. Usually a restore has set that hostname,
 // and the next deployment would change it.
 type KeptHostname struct {
-	Name     string // Name is the name of the service or container.
-	Hostname string // Hostname is the one in the data, or "" if several tasks would each need their own.
-	Fixed    string // Fixed is the workload's own fixed hostname, if it has kept that one instead.
+	// Name is the name of the service or container.
+	Name string
+	// Hostname is the one in the data, or "" if several tasks would each need their own.
+	Hostname string
+	// Fixed is the workload's own fixed hostname, if it has kept that one instead.
+	Fixed string
 }
 
 // Hostnames holds the callbacks with which the client searches hosts for data that are stored under a hostname, and
@@ -192,7 +195,8 @@ func hostnameMatchingData(spec *swarm.ServiceSpec, names []DataName) (hostname s
 	unmatched := lists.Filter(names, func(n DataName) bool {
 		for slot := range int(max(replicas, 1)) + 1 { // The tasks of a global service have slot 0.
 			template := state.FillService(deployed, "", spec.Name, spec.Labels)
-			if n.matchesHostname(state.FillTask(template, state.PlannedTask{Slot: slot, NodeID: n.NodeID}, n.NodeHostname)) {
+			task := state.PlannedTask{Slot: slot, NodeID: n.NodeID}
+			if n.matchesHostname(state.FillTask(template, task, n.NodeHostname)) {
 				return false
 			}
 		}

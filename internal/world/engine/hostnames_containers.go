@@ -121,8 +121,11 @@ func (c *Client) NameContainers(ctx context.Context, names []string, restoreID s
 		}
 		hostname := hostnames[0]
 		ownsData := func(o container.InspectResponse) bool {
-			return o.Config.Hostname == hostname &&
-				slices.Contains(lists.Map(h.directoriesIn(writableContainerMounts(o, nil), nil), DataName.hostname), hostname)
+			if o.Config.Hostname != hostname {
+				return false
+			}
+			directories := h.directoriesIn(writableContainerMounts(o, nil), nil)
+			return slices.Contains(lists.Map(directories, DataName.hostname), hostname)
 		}
 		if slices.ContainsFunc(slices.Concat(list, others), ownsData) {
 			continue

@@ -80,6 +80,7 @@ func (c *Client) pointContainerAtRebuiltImage(ctx context.Context, o *container.
 
 func toLocalImage(i image.Summary) state.LocalImage {
 	isWhole := func(m image.ManifestSummary) bool { return m.Available && m.Kind == image.ManifestKindImage }
-	return state.LocalImage{ID: i.ID, Tags: sortedImageReferences(i.RepoTags), Digests: sortedImageReferences(i.RepoDigests), Bytes: i.Size,
+	return state.LocalImage{ID: i.ID, Tags: sortedImageReferences(i.RepoTags),
+		Digests: sortedImageReferences(i.RepoDigests), Bytes: i.Size,
 		Incomplete: len(i.Manifests) > 0 && !slices.ContainsFunc(i.Manifests, isWhole)}
 }

@@ -40,8 +40,9 @@ var (
 // Restriction records what a drill's isolation denies to a service or container.
 type Restriction struct {
 	// Needs names a privilege that the workload requires. If it is not "", the drill does not start the workload.
-	Needs   string
-	Without []string // Without lists the host paths and devices that the workload does not get in the drill.
+	Needs string
+	// Without lists the host paths and devices that the workload does not get in the drill.
+	Without []string
 }
 
 func (r *Restriction) filterCapabilities(added []string) []string {
@@ -161,7 +162,8 @@ func (r *Restriction) isolateServiceSpec(original swarm.ServiceSpec, objects *sw
 	if o := original.TaskTemplate.Resources; o != nil && o.Limits != nil {
 		task.Resources = &swarm.ResourceRequirements{Limits: &swarm.Limit{MemoryBytes: o.Limits.MemoryBytes}}
 	}
-	networks := slices.Concat(original.TaskTemplate.Networks, original.Networks) //nolint:staticcheck // older services have them there
+	//nolint:staticcheck // older services have their networks in ServiceSpec.Networks
+	networks := slices.Concat(original.TaskTemplate.Networks, original.Networks)
 	for _, at := range networks {
 		if at.Target == network.NetworkHost || objects.Predefined[at.Target] == network.NetworkHost {
 			r.Needs = "the host's network"

@@ -39,10 +39,12 @@ var ErrNoShell = errors.New("its image has no shell")
 // Trial is a command that runs on a copy of some files, in a temporary container without a network and without access
 // to the host's files. Drills use it to start a database from a backup.
 type Trial struct {
-	Image          string
-	User           string // User has the form UID:GID.
-	Command        []string
-	Files          io.Reader // Files is a tar archive, which is unpacked in TrialVolume.
+	Image string
+	// User has the form UID:GID.
+	User    string
+	Command []string
+	// Files is a tar archive, which is unpacked in TrialVolume.
+	Files          io.Reader
 	Stdout, Stderr io.Writer
 }
 
@@ -105,7 +107,10 @@ func (c *Client) runIsolatedCommand(ctx context.Context, name string, t Trial) (
 	if _, err := io.WriteString(attached.Conn, "\n"); err != nil {
 		return 0, err
 	}
-	out := endMarkerWriter{destination: t.Stdout, endMarker: name, onEndMarker: func() { _, _ = io.WriteString(attached.Conn, "\n") }}
+	out := endMarkerWriter{
+		destination: t.Stdout, endMarker: name,
+		onEndMarker: func() { _, _ = io.WriteString(attached.Conn, "\n") },
+	}
 	_, err = stdcopy.StdCopy(&out, t.Stderr, attached.Reader)
 	if out.exitStatus == "" {
 		return 0, cmp.Or(ctx.Err(), err, errors.New("its container has ended too early"))
@@ -128,7 +133,10 @@ func passwdArchive(user string) io.Reader {
 // removeUnstartedDrillContainers removes Trial containers that are over an hour old and were never started, which
 // happens if requeen is killed between creating and starting one.
 func (c *Client) removeUnstartedDrillContainers(ctx context.Context) {
-	unstarted := filters.NewArgs(filters.Arg("label", state.HolderLabel+"="+isolatedCommandLabelValue), filters.Arg("status", "created"))
+	unstarted := filters.NewArgs(
+		filters.Arg("label", state.HolderLabel+"="+isolatedCommandLabelValue),
+		filters.Arg("status", "created"),
+	)
 	list, _ := c.api.ContainerList(ctx, container.ListOptions{All: true, Filters: unstarted})
 	for _, s := range list {
 		if time.Since(time.Unix(s.Created, 0)) > time.Hour {
@@ -143,8 +151,8 @@ type endMarkerWriter struct {
 	destination  io.Writer
 	endMarker    string
 	onEndMarker  func()
-	bufferedTail []byte // held buffers the last bytes, which may turn out to be the marker and the status.
-	exitStatus   string // status is the exit status, or "" until the marker has been seen.
+	bufferedTail []byte // bufferedTail holds the last bytes, which may turn out to be the marker and the status.
+	exitStatus   string // exitStatus is "" until the marker has been seen.
 }
 
 // Write forwards p, except for the last bytes, which may be the end marker. It always consumes all of p unless

@@ -63,7 +63,8 @@ func (c *Client) KeepVolumes(ctx context.Context, services []string, now time.Ti
 			}
 		}
 		for _, keeper := range containersWithLabel(keepers, labelExpiringKeeper, service) {
-			isExpired := keeper.State == container.StateCreated && now.Sub(time.Unix(keeper.Created, 0)) > anonymousVolumeRetention
+			age := now.Sub(time.Unix(keeper.Created, 0))
+			isExpired := keeper.State == container.StateCreated && age > anonymousVolumeRetention
 			if isExpired && hasNewKeeper {
 				failed = append(failed, c.do(ctx, "remove "+nameOf(keeper), func(ctx context.Context) error {
 					return c.removeKeeperAndVolumes(ctx, keeper)

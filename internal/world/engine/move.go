@@ -67,7 +67,8 @@ func (c *Client) forEachExistingContainer(
 	ctx context.Context, what string, list []state.MovedContainer,
 	f func(*state.MovedContainer, container.InspectResponse) error,
 ) error {
-	found, names, err := c.inspectExistingContainers(ctx, lists.Map(list, func(m state.MovedContainer) string { return m.Name }))
+	wanted := lists.Map(list, func(m state.MovedContainer) string { return m.Name })
+	found, names, err := c.inspectExistingContainers(ctx, wanted)
 	if err != nil {
 		return err
 	}

@@ -91,7 +91,9 @@ func (c *Client) StageContainer(ctx context.Context, r Recreation, isImageLoaded
 }
 
 // inspectContainerByExactName inspects the container with exactly the given name. isTaken is false if there is none.
-func (c *Client) inspectContainerByExactName(ctx context.Context, name string) (_ container.InspectResponse, isTaken bool, _ error) {
+func (c *Client) inspectContainerByExactName(
+	ctx context.Context, name string,
+) (_ container.InspectResponse, isTaken bool, _ error) {
 	other, err := c.api.ContainerInspect(ctx, name)
 	if errdefs.IsNotFound(err) {
 		return other, false, nil

@@ -83,7 +83,9 @@ func sortedImageReferences(list []string) []string {
 
 // networkVolumeDriverKeywords are words in the names of volume plugins that store their data on a server, whatever
 // scope they report.
-var networkVolumeDriverKeywords = []string{"rclone", "sshfs", "gluster", "ceph", "nfs", "cifs", "s3fs", "juicefs", "seaweedfs"}
+var networkVolumeDriverKeywords = []string{
+	"rclone", "sshfs", "gluster", "ceph", "nfs", "cifs", "s3fs", "juicefs", "seaweedfs",
+}
 
 func toLocalVolume(v *volume.Volume) state.LocalVolume {
 	out := state.LocalVolume{
