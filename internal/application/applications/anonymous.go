@@ -91,7 +91,8 @@ func (inv *Inventory) Uncovered() (ids []string) {
 	return ids
 }
 
-// UncoveredWords returns the warning and its remedy for the volume IDs that Inventory.Uncovered returns.
+// UncoveredWords returns the warning and its remedy for anonymous volumes that can't be backed up because their service
+// has several tasks.
 func UncoveredWords(ids []string) (text, remedy string) {
 	text = "No backup holds " + words.Few(ids, 8) +
 		": the service has several tasks, and each has an anonymous volume of its own."

@@ -275,8 +275,8 @@ func insertSorted(list []string, name string) []string {
 	return slices.Insert(list, at, name)
 }
 
-// sortedSources returns the sources in a deterministic order. It also sets Labelled on each source whose users are all
-// excluded by labels.
+// sortedSources returns the sources in a deterministic order. It also marks a source as excluded if labels exclude all
+// its users.
 func (f *finder) sortedSources() []*Source {
 	var list []*Source
 	for _, s := range f.sources {

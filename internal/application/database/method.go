@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// These are the methods for copying a running database that are not specific to one kind. Each Tool adds another
+// These are the methods for copying a running database that are not specific to one kind. Each backup tool adds another
 // method.
 const (
 	// BySnapshot means that the server wrote its data into one file, which it never modifies afterwards.
@@ -40,8 +40,8 @@ type Tool struct {
 	// FollowedLogSymlink is the name of the log directory, which the tool copies even if the data directory only has a
 	// symbolic link to it.
 	FollowedLogSymlink string
-	// UsesScratch reports that the tool first writes its copy into Scratch, which gives all files a new modification
-	// time.
+	// UsesScratch reports that the tool first writes its copy into the scratch directory, which gives all files a new
+	// modification time.
 	UsesScratch bool
 }
 
@@ -52,9 +52,9 @@ const (
 	WholeMark = "requeen-whole"
 )
 
-// CopyCommand returns the command that copies a server's data directory with the kind's Tool, and writes the copy to
-// standard output as a tar archive. The command must run as the server's user, and exits when its standard input is
-// closed.
+// CopyCommand returns the command that copies a server's data directory with the kind's backup tool, and writes the
+// copy to standard output as a tar archive. The command must run as the server's user, and exits when its standard
+// input is closed.
 func (k Kind) CopyCommand(directory string) []string {
 	return k.scriptCommand("copy", directory, Scratch)
 }

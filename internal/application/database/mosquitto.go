@@ -17,7 +17,7 @@ var mosquitto = Kind{
 	},
 }
 
-// SaverNamed returns the kind whose Saver field equals the given process name.
+// SaverNamed returns the kind whose save-only process, such as mosquitto, has the given name.
 func SaverNamed(process string) (kind Kind, found bool) {
 	at := slices.IndexFunc(supportedKinds, func(k Kind) bool { return k.Saver != "" && k.Saver == process })
 	if at < 0 {
@@ -26,7 +26,7 @@ func SaverNamed(process string) (kind Kind, found bool) {
 	return supportedKinds[at], true
 }
 
-// SaverCommand returns the command that makes the kind's Saver process write its in-memory data to its file, provided
+// SaverCommand returns the command that makes the kind's process write its in-memory data to its file, provided
 // that the file lies in one of the given directories of the container.
 func (k Kind) SaverCommand(directories []string) []string {
 	return k.scriptCommand("snapshot", directories...)

@@ -11,8 +11,8 @@ import (
 type Server struct {
 	// Processes are the server's process names as /proc/PID/comm shows them, at most 15 characters long.
 	Processes []string
-	// Lock is the name of a file that the server holds open in its data directory, which reveals that directory. If
-	// Lock is "", the data directory is the process's working directory.
+	// Lock is the name of a file that the server holds open in its data directory, which reveals that directory. If the
+	// name is "", the data directory is the process's working directory.
 	Lock string
 	// Log is the glob pattern of an append-only log. A server that has such a file open would start from it, so a
 	// snapshot is not a sufficient backup.
@@ -23,10 +23,10 @@ type Server struct {
 	// Sentinel. It works only if NeedsAddress is set.
 	DatalessProcessTitle *regexp.Regexp
 
-	// Entries are the names in the data directory that the Matches and IsSpread functions examine.
+	// Entries are the names in the data directory that the functions of this Server examine.
 	Entries []string
-	// Matches reports whether a data directory belongs to this kind of database. If Matches is nil, every directory
-	// does.
+	// Matches reports whether a data directory belongs to this kind of database. If the function is nil, every
+	// directory does.
 	Matches func(Directory) bool
 	// IsSpread reports whether some of the server's files lie outside its data directory. If IsSpread is nil, they
 	// never do.
@@ -54,7 +54,7 @@ type ProcessProbe struct {
 }
 
 // Probes returns one Probe for each process name of any known kind. Kinds that share a process name must have the same
-// Lock and Log.
+// lock file and log pattern.
 func Probes() (list []ProcessProbe) {
 	for _, k := range supportedKinds {
 		if k.Saver != "" {
@@ -98,7 +98,7 @@ func (k Kind) IsSpread(d Directory, mounted []string) bool {
 }
 
 // HasOnlyLinkedLog reports whether the only part of a server outside its data directory is a symbolically linked log
-// directory, which the kind's Tool copies anyway.
+// directory, which the kind's backup tool copies anyway.
 func (k Kind) HasOnlyLinkedLog(d Directory, mounted []string) bool {
 	others := maps.Clone(d)
 	delete(others, k.Tool.FollowedLogSymlink)

@@ -11,7 +11,7 @@ type Omission struct {
 	Word string
 	// Words completes the sentence "It is copied without …".
 	Words string
-	// AppliesOnlyToBackupTool reports that only the kind's Tool omits the data; a paused copy includes them.
+	// AppliesOnlyToBackupTool reports that only the kind's backup tool omits the data; a paused copy includes them.
 	AppliesOnlyToBackupTool bool
 }
 
@@ -19,7 +19,7 @@ type Omission struct {
 // role.
 type Survey struct {
 	Lacks     []Lack
-	Links     []Link // Links are the symbolic links in the data directory, which the kind's Tool skips.
+	Links     []Link // Links are the symbolic links in the data directory, which the kind's backup tool skips.
 	Libraries string // Libraries lists the libraries that the server preloaded, separated by commas.
 	Role      string // Role is Primary or Secondary, or "" if the server's files do not show the role.
 }

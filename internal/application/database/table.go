@@ -16,8 +16,8 @@ type Kind struct {
 	Title string
 	// Server holds the rules that recognise a running server. It is empty for SQLite, which has no server.
 	Server Server
-	// Saver is the name of a process that a backup only asks to save its data before the files are read. A kind with a
-	// Saver has no Server, and a manifest lists it only if saving has failed.
+	// Saver is the name of a process that a backup only asks to save its data before the files are read. Such a kind
+	// has no Server, and a manifest lists it only if saving has failed.
 	Saver string
 	// IsCache reports that most servers of this kind are meant to start empty, so a server without a volume needs no
 	// warning.

@@ -32,8 +32,8 @@ type Adaptation struct {
 	Restart bool
 }
 
-// AdaptService applies an Adaptation to a service in a single update. It returns phrases that describe the changes that
-// the user would notice.
+// AdaptService applies the given changes to a service in a single update. It returns phrases that describe the changes
+// that the user would notice.
 func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (changes []string, err error) {
 	addsConstraint := a.Tie != nil && *a.Tie != ""
 	if mayResumeUpdate := a.Restart || addsConstraint; mayResumeUpdate {

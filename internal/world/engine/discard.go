@@ -12,7 +12,7 @@ import (
 )
 
 // Discard frees the disk space of a directory in a container, even a stopped one. Docker's API can't remove a
-// directory, so Discard replaces it with an empty file that belongs to owner (UID:GID).
+// directory, so the directory is replaced with an empty file that belongs to owner (UID:GID).
 func (c *Client) Discard(ctx context.Context, id, dir, owner string) error {
 	header := tar.Header{Name: path.Base(dir), Mode: 0o600}
 	if _, err := fmt.Sscanf(owner, "%d:%d", &header.Uid, &header.Gid); err != nil {

@@ -21,7 +21,7 @@ const hostMemoryPerImageHolder = 40 << 20
 
 // protectLoadedImagesFromPrune starts a holder, an idle container that prevents a prune, for each of h.LoadedImages
 // that has none. Two tags of one image get a holder each, because the containerd store keeps only the tags that
-// containers were created with. running lists the running holders of h.For.
+// containers were created with. running lists the running holders of the same owner.
 func (c *Client) protectLoadedImagesFromPrune(
 	ctx context.Context, h Hold, running []container.Summary, sleep SleepProgramFinder,
 ) error {

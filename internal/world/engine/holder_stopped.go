@@ -83,7 +83,7 @@ func holderLabelValue(owner state.Holder) string {
 }
 
 // holderOwner returns the service, container or restore for which a holder container was started. The bool is false if
-// Client.Hold did not start the container.
+// the container is not one that protects volumes or images from a prune.
 func holderOwner(s container.Summary) (state.Holder, bool) {
 	label := s.Labels[state.HolderLabel]
 	name := label[strings.LastIndexByte(label, ' ')+1:]

@@ -55,7 +55,7 @@ func (r *Restriction) filterCapabilities(added []string) []string {
 	})
 }
 
-// allowsBindMount reports whether a drill may bind-mount a host path, and records a refused path in r.Without. It
+// allowsBindMount reports whether a drill may bind-mount a host path, and records a refused path in r. It
 // refuses a template with a placeholder near the root, which could expand to a system directory.
 func (r *Restriction) allowsBindMount(source string) bool {
 	fixed, _, isTemplate := strings.Cut(source, "{{")

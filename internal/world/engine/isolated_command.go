@@ -21,16 +21,16 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// TrialVolume is the directory in which the container of a Trial receives its files.
+// TrialVolume is the directory in which the temporary container of a drill's command receives its files.
 const TrialVolume = "/requeen-drill"
 
-// isolatedCommandLabelValue is the value of state.HolderLabel on the container that runs a Trial.
+// isolatedCommandLabelValue is the value of state.HolderLabel on the container that runs a drill's isolated command.
 const isolatedCommandLabelValue = "a drill"
 
-// isolatedCommandScript is the entrypoint of a Trial's container. It exits when its standard input is closed, so that
-// no container outlives requeen, and it starts the command after reading one line. It appends $0 and the exit status to
-// the command's output, because Docker drops the output that a slow reader has not consumed when a container exits, and
-// nothing else would reveal that loss.
+// isolatedCommandScript is the entrypoint of the container that runs a drill's isolated command. It exits when its
+// standard input is closed, so that no container outlives requeen, and it starts the command after reading one line. It
+// appends $0 and the exit status to the command's output, because Docker drops the output that a slow reader has not
+// consumed when a container exits, and nothing else would reveal that loss.
 const isolatedCommandScript = `read -r _ || exit; { "$@"; printf '%s%03d' "$0" $?; } </dev/null & read -r _`
 
 // ErrNoShell is returned by RunTrial if the image has no sh.
@@ -48,8 +48,8 @@ type Trial struct {
 	Stdout, Stderr io.Writer
 }
 
-// RunTrial runs a Trial in a new container, and returns the command's exit status after all its output has been
-// written. By then the container and its files have been removed.
+// RunTrial runs a command in a new, isolated container, and returns the command's exit status after all its output has
+// been written. By then the container and its files have been removed.
 func (c *Client) RunTrial(ctx context.Context, t Trial) (int, error) {
 	status, err := call(ctx, c, "start a database from a backup", func(ctx context.Context) (_ int, err error) {
 		c.removeUnstartedDrillContainers(ctx)
@@ -130,8 +130,8 @@ func passwdArchive(user string) io.Reader {
 	return &archive
 }
 
-// removeUnstartedDrillContainers removes Trial containers that are over an hour old and were never started, which
-// happens if requeen is killed between creating and starting one.
+// removeUnstartedDrillContainers removes the containers of drill commands that are over an hour old and were never
+// started, which happens if requeen is killed between creating and starting one.
 func (c *Client) removeUnstartedDrillContainers(ctx context.Context) {
 	unstarted := filters.NewArgs(
 		filters.Arg("label", state.HolderLabel+"="+isolatedCommandLabelValue),

@@ -70,8 +70,8 @@ func (c *Client) Recreate(ctx context.Context, r Recreation) (aside string, err 
 	})
 }
 
-// StageContainer prepares for Recreate: it creates the container's networks, and pulls its image unless the image is
-// loaded from a backup.
+// StageContainer prepares the recreation of a container: it creates the container's networks, and pulls its image
+// unless the image is loaded from a backup.
 func (c *Client) StageContainer(ctx context.Context, r Recreation, isImageLoaded bool) error {
 	asked, err := r.toCreateRequest(r.Volumes)
 	if err != nil {
