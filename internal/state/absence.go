@@ -2,15 +2,16 @@ package state
 
 import "time"
 
-// The causes of an Absence.
+// These constants are the values of Absence.Cause.
 const (
-	AbsencePruned  = "pruned"  // retention deleted the backup
-	AbsenceRemoved = "removed" // a person removed it with requeen, or accepted its loss
-	AbsenceLost    = "lost"    // it is gone or destroyed, and requeen did not remove it
+	AbsencePruned  = "pruned"  // the retention rules deleted the backup
+	AbsenceRemoved = "removed" // a person removed the backup with requeen, or accepted its loss
+	AbsenceLost    = "lost"    // the backup is gone or destroyed, and requeen did not remove it
 )
 
-// Absence says why a repository no longer has a backup.
+// Absence records why a repository no longer has a backup.
 type Absence struct {
-	ID, Cause string
-	SeenAt    time.Time // when the backup was last seen
+	ID     string    // the backup's ID
+	Cause  string    // AbsencePruned, AbsenceRemoved or AbsenceLost
+	SeenAt time.Time // when the backup was last seen in the repository
 }

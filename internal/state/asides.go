@@ -2,7 +2,8 @@ package state
 
 import "github.com/requeen/requeen/internal/base/words"
 
-// WithAsideAdvice adds to the remedy for a lack of room how much requeen has set aside on that host, if anything.
+// WithAsideAdvice appends to a remedy for low disk space how much old data restores have set aside (renamed and kept)
+// on the host, and the command that deletes them. It returns the remedy unchanged if there are no such data.
 func WithAsideAdvice(remedy string, asides []SetAside) string {
 	var bytes int64
 	bound := ""
@@ -10,7 +11,8 @@ func WithAsideAdvice(remedy string, asides []SetAside) string {
 		if a.DataOf == "" || a.Unfinished {
 			continue
 		}
-		if bytes += a.Bytes; a.Bytes == 0 { // not counted in time
+		bytes += a.Bytes
+		if a.Bytes == 0 { // measuring the size timed out
 			bound = "at least "
 		}
 	}

@@ -2,14 +2,17 @@ package state
 
 import "time"
 
-// EntryBytes is what BackupData.Bytes counts for each entry of an incremental copy, beside its content.
+// EntryBytes is the overhead that BackupData.Bytes counts for each file or directory of an incremental copy, in
+// addition to its content.
 const EntryBytes = 1792
 
-// FirstRead returns when a backup began to read its own data.
+// FirstRead returns the earliest time at which the backup read the swarm's state or a source. Images, and copies that a
+// restore takes from earlier backups, do not count.
 func (b *Backup) FirstRead() time.Time {
 	first := b.TakenAt
 	for _, d := range b.Data {
-		if !d.TakenAt.IsZero() && d.TakenAt.Before(first) && d.Earlier == "" && d.Image == nil {
+		isOwnData := d.Earlier == "" && d.Image == nil
+		if isOwnData && !d.TakenAt.IsZero() && d.TakenAt.Before(first) {
 			first = d.TakenAt
 		}
 	}

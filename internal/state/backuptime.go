@@ -7,13 +7,20 @@ import (
 	"time"
 )
 
-// span has at most three digits, so that it is no short ID.
+// span matches a relative time such as 3d. It allows at most three digits, so that it never matches a backup's short
+// ID.
 var span = regexp.MustCompile(`^([0-9]{1,3})([mhdw])$`)
 
-var spanUnits = map[string]time.Duration{"m": time.Minute, "h": time.Hour, "d": 24 * time.Hour, "w": 7 * 24 * time.Hour}
+var spanUnits = map[string]time.Duration{
+	"m": time.Minute,
+	"h": time.Hour,
+	"d": 24 * time.Hour,
+	"w": 7 * 24 * time.Hour,
+}
 
-// TimeNamed returns the time before which a backup is meant by yesterday, 3d, 2026-03-10 or "2026-03-10 14:00".
-// A day stands for its end. Days and clock times are in the zone of now, unless they name another.
+// TimeNamed parses a time by which a user selects a backup, such as yesterday, 3d, 2026-03-10 or "2026-03-10 14:00". It
+// returns the time before which the backup must have been taken; a date means the end of that day. Dates and clock
+// times are in the time zone of now, unless they name another.
 func TimeNamed(typed string, now time.Time) (before time.Time, isTime bool) {
 	if typed == "yesterday" {
 		year, month, day := now.Date()

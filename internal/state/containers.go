@@ -7,59 +7,66 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// ContainerPart is the kind by which flags and patterns name a container outside the swarm: container.traefik.
+// ContainerPart is the prefix by which flags and patterns refer to a standalone container, as in container.traefik.
 const ContainerPart = "container"
 
-// OriginLabel is on a container that a restore has made. It has the ID of the container that was backed up, then
-// @ and the engine's time in seconds: tools that replace a container copy its labels.
+// OriginLabel is the label of a container that a restore has created. Its value is the ID of the container that was
+// backed up, an @, and the engine's time in seconds. The time is needed because tools that replace a container copy its
+// labels.
 const OriginLabel = "io.requeen.origin"
 
-// ContainersObject is the encrypted archive whose one entry, ContainersFile, has the definitions of a backup's containers.
 const (
+	// ContainersObject is the name of the encrypted archive that holds the definitions of a backup's containers.
 	ContainersObject = "containers.tar"
-	ContainersFile   = "containers.json"
+	// ContainersFile is the name of the only file in ContainersObject.
+	ContainersFile = "containers.json"
 )
 
-// BackupContainer is what a manifest says of a container outside the swarm. Its definition is in ContainersObject.
+// BackupContainer is a manifest's entry for a standalone container, that is, one outside the swarm. The container's
+// full definition is in the backup's encrypted archive containers.tar.
 type BackupContainer struct {
-	Name    string `json:"name"`              // for the engine
+	Name    string `json:"name"`              // the container's name in Docker
 	Node    string `json:"node"`              // the node's name in the configuration
-	NodeID  string `json:"node_id,omitempty"` // that the node had in the swarm
-	Machine string `json:"machine,omitempty"` // marks the node's host
-	// Origin is the same for a container and for those that restores make of it.
-	Origin      string      `json:"origin"`
-	Application string      `json:"application"`          // its Compose project, or its name
-	Image       string      `json:"image"`                // the reference, or the ID where the tag has moved on
-	Mounts      []DataMount `json:"mounts,omitempty"`     // volumes and paths of the host
-	Running     bool        `json:"running,omitempty"`    // a restore starts it
-	Unhealthy   bool        `json:"unhealthy,omitempty"`  // its health check did not pass
-	Restarting  bool        `json:"restarting,omitempty"` // it ended again and again
-	Guest       bool        `json:"guest,omitempty"`      // it runs in the network of another container
-	Ports       []string    `json:"ports,omitempty"`      // that it published, as 80/tcp or 127.0.0.1:80/tcp
-	// Missing reports that the backup lacks its definition.
+	NodeID  string `json:"node_id,omitempty"` // the node's ID in the swarm at the time of the backup
+	Machine string `json:"machine,omitempty"` // a digest of the host's machine ID
+	// Origin identifies the container across restores: a container and its restored copies have the same value.
+	Origin      string `json:"origin"`
+	Application string `json:"application"` // the container's Compose project, or else its own name
+	// Image is the container's image reference, or the image's ID if the tag now points to another image.
+	Image  string      `json:"image"`
+	Mounts []DataMount `json:"mounts,omitempty"` // the container's volumes and bind mounts
+	// Running reports that the container was running or restarting, so a restore starts it.
+	Running    bool `json:"running,omitempty"`
+	Unhealthy  bool `json:"unhealthy,omitempty"`  // whether the container's health check was not passing
+	Restarting bool `json:"restarting,omitempty"` // whether the container was in a restart loop
+	// Guest reports that the container shares the network namespace of another container.
+	Guest bool     `json:"guest,omitempty"`
+	Ports []string `json:"ports,omitempty"` // the published ports, as 80/tcp or 127.0.0.1:80/tcp
+	// Missing reports that the backup lacks the container's definition.
 	Missing bool `json:"missing,omitempty"`
-	// Earlier is the ID of the earlier backup from which a restore takes it. No file has it.
+	// Earlier is set during a restore that takes the container from an earlier backup, and is that backup's ID. It is
+	// never serialized.
 	Earlier string `json:"-"`
 }
 
-// ID returns the name by which flags call the container: container.traefik@m1. They may leave the node out.
+// ID returns the ID by which flags refer to the container, such as container.traefik@m1. Flags may omit the node.
 func (c BackupContainer) ID() string { return ContainerID(c.Name, c.Node) }
 
-// ContainerID returns the ID of a node's container.
+// ContainerID returns the ID of a standalone container on a node, in the form container.NAME@NODE.
 func ContainerID(name, node string) string { return ContainerPart + "." + name + "@" + node }
 
-// SplitContainerID returns the name and the node in the ID of a container.
+// SplitContainerID returns the container name and the node name from an ID of the form container.NAME@NODE.
 func SplitContainerID(id string) (name, node string) {
 	name, node, _ = strings.Cut(strings.TrimPrefix(id, ContainerPart+"."), "@")
 	return name, node
 }
 
-// Container returns a backup's container of that ID, or nil.
+// Container returns the backup's entry for the container with an ID of the form container.NAME@NODE, or nil.
 func (b *Backup) Container(id string) *BackupContainer {
 	return lists.Pointer(b.Containers, func(c *BackupContainer) bool { return c.ID() == id })
 }
 
-// Container returns the engine's container of that name, or nil. s may be nil.
+// Container returns the host's container with the given name, or nil if there is none. s may be nil.
 func (s *Storage) Container(name string) *LocalContainer {
 	if s == nil {
 		return nil
@@ -67,27 +74,30 @@ func (s *Storage) Container(name string) *LocalContainer {
 	return lists.Pointer(s.Containers, func(c *LocalContainer) bool { return c.Name == name })
 }
 
-// IsStandalone reports whether the container is outside the swarm, and meant to stay.
+// IsStandalone reports whether the container belongs to no Swarm service, and is not temporary.
 func (c *LocalContainer) IsStandalone() bool { return c.Service == "" && !c.Temporary }
 
-// ContainerState is how a container outside the swarm stands. The zero value is that of one that is not there.
+// ContainerState is the run state of a standalone container. The zero value describes a container that does not exist.
 type ContainerState struct {
-	Started   string // names its current run; "" where it does not run
-	Unhealthy bool   // its health check has not passed yet, or fails
-	Completed bool   // it has ended well, and is not meant to start again
-	Restarts  bool   // it has ended, and the engine starts it again
-	Cycles    bool   // its last run has ended with status 0, and its restart policy starts the next
-	IsUnknown bool   // it can't be judged yet, or its engine did not answer
-	Problem   string // why it does not run, as a clause
+	Started   string // identifies the container's current run, such as by its start time; "" if not running
+	Unhealthy bool   // the container's health check has not passed yet, or fails
+	Completed bool   // the container has exited with status 0, and is not meant to start again
+	Restarts  bool   // the container has exited, and Docker is about to restart it
+	Cycles    bool   // the container's last run exited with status 0, and its restart policy starts the next
+	IsUnknown bool   // the container has only just started, or its Docker daemon did not answer
+	Problem   string // a clause for the message in case the container does not count as running
 }
 
-// A container has these endings to its name until a restore has completed it, and once a restore has set it aside.
 const (
+	// UnfinishedEnding is the suffix of a container's name while a restore is still creating the container.
 	UnfinishedEnding = "-requeen-new"
-	AsideInfix       = "-before-"
+	// AsideInfix separates a container's name from the ID of the restore that has renamed it to keep the old container.
+	AsideInfix = "-before-"
 )
 
+// restoresName matches the suffixes that a restore adds to the name of an unfinished or replaced container.
 var restoresName = regexp.MustCompile(UnfinishedEnding + `$|` + AsideInfix + `\d{8}T\d{6}Z-[0-9a-f]{6}$`)
 
-// IsLeftByRestore reports whether a container's name is that of an unfinished one, or of one that is set aside.
+// IsLeftByRestore reports whether a container's name shows that a restore has not finished creating the container, or
+// has replaced it and kept it under a new name.
 func IsLeftByRestore(name string) bool { return restoresName.MatchString(name) }

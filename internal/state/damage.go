@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// Damage names the sources of a backup that one repository can't return in full. The rest of the backup is as good as
-// before, and a restore still reads all that it can.
+// Damage lists the sources of a backup that one repository can't return in full. The rest of the backup is unaffected,
+// and a restore still reads as much as it can.
 type Damage struct {
-	At    time.Time `json:"at"`              // when it was found, UTC
-	Cause string    `json:"cause,omitempty"` // what the check reported
-	// Sources are IDs. There is none after a check that found everything whole again.
+	At    time.Time `json:"at"`              // when the check found the damage, UTC
+	Cause string    `json:"cause,omitempty"` // the error that the check reported
+	// Sources are the IDs of the damaged sources. The list is empty if a later check found everything intact again.
 	Sources []string `json:"sources,omitempty"`
 }
 
-// DamagedSources returns the IDs of the sources that are marked as damaged in this copy of the backup.
+// DamagedSources returns the IDs of the sources that are marked as damaged in this repository's copy of the backup.
 func (b *Backup) DamagedSources() []string {
 	if b.Checked == nil || b.Checked.Damage == nil {
 		return nil
@@ -22,10 +22,11 @@ func (b *Backup) DamagedSources() []string {
 	return b.Checked.Damage.Sources
 }
 
-// IsDamaged reports whether a source is marked as damaged.
+// IsDamaged reports whether the source with the given ID is marked as damaged in this copy of the backup.
 func (b *Backup) IsDamaged(source string) bool { return slices.Contains(b.DamagedSources(), source) }
 
-// AddDamage marks further sources as damaged, and reports whether any of them is new.
+// AddDamage adds the sources of d to the backup's damaged sources, and reports whether any of them is new. If none is,
+// the backup is unchanged.
 func (b *Backup) AddDamage(d Damage) bool {
 	d.Sources = slices.Compact(slices.Sorted(slices.Values(slices.Concat(b.DamagedSources(), d.Sources))))
 	if len(d.Sources) == len(b.DamagedSources()) {
@@ -35,6 +36,7 @@ func (b *Backup) AddDamage(d Damage) bool {
 	if b.Checked != nil {
 		c = *b.Checked
 	}
-	c.Damage, b.Checked = &d, &c
+	c.Damage = &d
+	b.Checked = &c
 	return true
 }

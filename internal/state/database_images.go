@@ -8,7 +8,8 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// ImageOf returns the reference of the image that a service or container ran, "" where the backup does not say.
+// ImageOf returns the image reference that the named service or container ran at the time of the backup, or "" if the
+// backup does not record it.
 func (b *Backup) ImageOf(name string) string {
 	if task := lists.Pointer(b.TaskImages, func(t *TaskImage) bool { return t.Service == name }); task != nil {
 		return task.Reference
@@ -16,31 +17,47 @@ func (b *Backup) ImageOf(name string) string {
 	return lists.Find(b.Containers, func(c BackupContainer) bool { return c.Name == name }).Image
 }
 
-// storedReference returns a reference of the stored image with an ID, the preferred one if it has that. It returns "" for none.
+// storedReference returns a reference under which the backup stores the image with the given ID, or "" if it does not
+// store that image. Among several references, it chooses preferred.
 func (b *Backup) storedReference(id, preferred string) (reference string) {
 	for _, d := range b.Data {
-		if d.Image != nil && id != "" && d.Image.ID == id && (reference == "" || d.Image.Reference == preferred) {
+		if d.Image == nil || id == "" || d.Image.ID != id {
+			continue
+		}
+		if reference == "" || d.Image.Reference == preferred {
 			reference = d.Image.Reference
 		}
 	}
 	return reference
 }
 
+// majorVersion matches the tag of an image reference, and captures its leading number.
 var majorVersion = regexp.MustCompile(`:(?:v|pg)?(\d+)[^/@:]*(?:@|$)`)
 
-// ImageChange returns the image on which a server of the backup's source ran, and the one that imageOf names for it now,
-// if those may be of two major versions. Else both are "".
+// ImageChange checks whether a database server on a backed-up source may now have another major version. If so, it
+// returns the server's image in the backup, and the current one, which imageOf returns for the name of a service or
+// container. Otherwise both results are "".
 func (b *Backup) ImageChange(held BackupData, imageOf func(name string) string) (was, now string) {
 	for _, db := range held.Databases {
 		now = imageOf(db.Name)
 		was = cmp.Or(b.ImageOf(db.Name), b.storedReference(db.Image, now))
-		wasTag, _ := SplitImage(was)
-		nowTag, _ := SplitImage(now)
-		one, other := majorVersion.FindStringSubmatch(wasTag), majorVersion.FindStringSubmatch(nowTag)
-		isSameVersion := was == now || now == LocalTag(was) || one != nil && other != nil && one[1] == other[1]
-		if was != "" && now != "" && !isSameVersion && database.Named(db.Kind).HasInstances() {
+		if was == "" || now == "" || isSameMajorVersion(was, now) {
+			continue
+		}
+		if database.Named(db.Kind).HasInstances() {
 			return was, now
 		}
 	}
 	return "", ""
+}
+
+// isSameMajorVersion reports whether two references are known to name the same major version of an image.
+func isSameMajorVersion(was, now string) bool {
+	if was == now || now == LocalTag(was) {
+		return true
+	}
+	wasTag, _ := SplitImage(was)
+	nowTag, _ := SplitImage(now)
+	wasMatch, nowMatch := majorVersion.FindStringSubmatch(wasTag), majorVersion.FindStringSubmatch(nowTag)
+	return wasMatch != nil && nowMatch != nil && wasMatch[1] == nowMatch[1]
 }

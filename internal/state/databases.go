@@ -6,48 +6,53 @@ import (
 	"github.com/requeen/requeen/internal/application/database"
 )
 
-// Two kinds of databases. Package database has all kinds, and a new one needs no name here.
+// PostgreSQL and SQLite are aliases of two database kinds. Package database defines all kinds, and a new kind needs no
+// alias here.
 const (
 	PostgreSQL = database.PostgreSQL
 	SQLite     = database.SQLite
 )
 
-// Methods by which a database is copied while it runs.
+// These constants are aliases of the methods by which a backup copies a running database; see Database.Method.
 const (
-	ByBaseBackup  = database.ByBaseBackup
-	ByOldSnapshot = database.ByOldSnapshot
-	BySnapshot    = database.BySnapshot
-	ByNothing     = database.ByNothing
-	ByFileAlone   = database.ByFileAlone
-	ByPause       = database.ByPause
-	ByReading     = database.ByReading
+	ByBaseBackup  = database.ByBaseBackup  // pg_basebackup sends all files
+	ByOldSnapshot = database.ByOldSnapshot // the server wrote no new snapshot, so an earlier one is copied
+	BySnapshot    = database.BySnapshot    // the server is made to write a snapshot, which is copied
+	ByNothing     = database.ByNothing     // the server is a cache that stores no data
+	ByFileAlone   = database.ByFileAlone   // a SQLite file that is mounted alone is copied without its WAL
+	ByPause       = database.ByPause       // the files are read while the container is paused
+	ByReading     = database.ByReading     // the files are read while the server may write, so they may be inconsistent
 )
 
-// DatabasePart is the kind by which -only and -exclude name a source after its database's service.
+// DatabasePart is the prefix in database.SERVICE, by which -only and -exclude select the source that holds a service's
+// database.
 const DatabasePart = "database"
 
-// LocalDatabase is a database server that runs in a container.
+// LocalDatabase is a database server that was found running in a container on a host.
 type LocalDatabase struct {
-	Kind      string `json:"kind"`      // such as postgresql
-	Container string `json:"container"` // its ID
-	User      string `json:"user"`      // of the server, as UID:GID
-	Directory string `json:"directory"` // of its files, in the container
-	// Paths are those at which the host sees that directory.
+	Kind      string `json:"kind"`      // the kind of database, such as postgresql
+	Container string `json:"container"` // the ID of the server's container
+	User      string `json:"user"`      // the user that runs the server, as UID:GID
+	Directory string `json:"directory"` // the path of the data directory inside the container
+	// Paths are the host paths at which the server's data directory is visible.
 	Paths []string `json:"paths,omitempty"`
-	// Spread reports that some of its files lie outside of that directory, or on another mount.
+	// Spread reports that some of the database's files lie outside its data directory, or on another mount.
 	Spread bool `json:"spread,omitempty"`
-	// LinkedLog reports that it is spread only by a link to its write-ahead log, which its tool follows.
+	// LinkedLog reports that the only files outside the data directory are the write-ahead log behind a symbolic link,
+	// which the database's backup tool follows.
 	LinkedLog bool `json:"linked_log,omitempty"`
-	// AppendOnly reports that Redis or Valkey keeps an append-only file, from which it would start.
+	// AppendOnly reports that a Redis or Valkey server keeps an append-only file, which it would load at its next
+	// start.
 	AppendOnly bool   `json:"append_only,omitempty"`
-	Program    string `json:"-"` // the server's path in the container
-	// Title is what the server shows as its command line, of Redis and Valkey.
+	Program    string `json:"-"` // the path of the server's executable in the container
+	// Title is the process title that a Redis or Valkey server shows in place of its command line.
 	Title string `json:"-"`
-	// Addresses are those at which Redis or Valkey listens in its container: paths of sockets, and ADDRESS:PORT.
+	// Addresses are the socket paths and ADDRESS:PORT pairs on which a Redis or Valkey server listens in its container.
 	Addresses []string `json:"-"`
 }
 
-// In returns the database's directory relative to a directory of the host, "" where it lies elsewhere.
+// In returns the server's data directory relative to the host directory dir, such as "." or "./data". It returns "" if
+// the data directory is not inside dir.
 func (d LocalDatabase) In(dir string) string {
 	for _, p := range d.Paths {
 		if dir != "" && Within(p, dir) {
@@ -57,40 +62,44 @@ func (d LocalDatabase) In(dir string) string {
 	return ""
 }
 
-// Database is a database in a volume or directory, with the method of its copy.
+// Database describes a database in a volume or directory, and the method by which a backup copies it.
 type Database struct {
-	Kind string `json:"kind"` // such as postgresql
-	// Name is that of its service, or of its container outside the swarm.
-	Name   string `json:"name"`
-	Method string `json:"method"` // the database's tool (such as pg_basebackup or clone), snapshot, old-snapshot, without-log (of a SQLite file that is mounted alone), nothing (of a cache that stores no data), pause or none
-	// Lacks is what a backup's copy does not have, in words, such as "its replication slots". That is no flaw.
+	Kind string `json:"kind"` // the kind of database, such as postgresql
+	// Name is the name of the service or standalone container that runs the database.
+	Name string `json:"name"`
+	// Method is how the database is copied: the name of its own tool (such as pg_basebackup or clone), snapshot,
+	// old-snapshot, without-log (for a SQLite file that is mounted alone), nothing (for a cache that stores no data),
+	// pause or none.
+	Method string `json:"method"`
+	// Lacks is a phrase that names what the method leaves out of the copy, such as "its replication slots". The copy
+	// still counts as good.
 	Lacks string `json:"lacks,omitempty"`
-	// Role is primary or secondary, of a PostgreSQL in a backup.
+	// Role is the replication role of a PostgreSQL server at the time of the backup: primary or secondary.
 	Role string `json:"role,omitempty"`
 
-	// Of a server in a backup, for a drill to start it.
+	// A backup records the remaining fields for a server, so that a drill can start it.
 
-	Image     string `json:"image,omitempty"`     // its ID
-	Program   string `json:"program,omitempty"`   // the server's path in that image
-	User      string `json:"user,omitempty"`      // UID:GID
-	Directory string `json:"directory,omitempty"` // of its files in the archive
-	Libraries string `json:"libraries,omitempty"` // that it loads at its start
+	Image     string `json:"image,omitempty"`     // the ID of the server's image
+	Program   string `json:"program,omitempty"`   // the path of the server's executable in its image
+	User      string `json:"user,omitempty"`      // the user that runs the server, as UID:GID
+	Directory string `json:"directory,omitempty"` // the data directory's path within the backed-up source
+	Libraries string `json:"libraries,omitempty"` // the libraries that the server loads at its start
 }
 
-// DrillDatabase is what came of starting a database from a backup.
+// DrillDatabase is the result of a drill's attempt to start a database server from a backup.
 type DrillDatabase struct {
-	Kind    string `json:"kind"`              // such as postgresql
-	Name    string `json:"name"`              // of its service, or of its container outside the swarm
-	Started bool   `json:"started,omitempty"` // and has answered
-	Untried string `json:"untried,omitempty"` // why it was not tried
-	// Said is what one wrote last that did not start. That may be of the data, so it is in no manifest.
+	Kind    string `json:"kind"`              // the kind of database, such as postgresql
+	Name    string `json:"name"`              // the name of the database's service or standalone container
+	Started bool   `json:"started,omitempty"` // whether the server started and answered
+	Untried string `json:"untried,omitempty"` // why the drill did not try to start the server, if it did not
+	// Said is the last output of a server that failed to start. It may quote stored data, so manifests omit it.
 	Said string `json:"said,omitempty"`
 }
 
-// Words returns the database as a message names it.
+// Words returns the database's name for messages, such as "PostgreSQL of shop_db".
 func (d DrillDatabase) Words() string { return Database{Kind: d.Kind, Name: d.Name}.Words() }
 
-// Databases returns those of all sources of a drill.
+// Databases returns the drill's results for the databases of all sources.
 func (d *Drill) Databases() (list []DrillDatabase) {
 	for _, source := range d.Data {
 		if source.Databases != nil {
@@ -100,7 +109,7 @@ func (d *Drill) Databases() (list []DrillDatabase) {
 	return list
 }
 
-// Method returns the method that is tried first.
+// Method returns the copy method that a backup tries first for this server.
 func (d LocalDatabase) Method() string {
 	if d.AppendOnly {
 		return ByPause
@@ -108,19 +117,21 @@ func (d LocalDatabase) Method() string {
 	return UsualMethod(d.Kind)
 }
 
-// CanBeCopiedBy reports whether a method reaches all of the server's files, or claims no consistency.
+// CanBeCopiedBy reports whether a copy method is usable for the server: the method reaches all of the server's files,
+// or is ByReading, which promises no consistency.
 func (d LocalDatabase) CanBeCopiedBy(method string) bool {
 	_, isTool := database.ToolOf(method)
-	return !d.Spread || d.LinkedLog && isTool || method == ByReading
+	reachesAllFiles := !d.Spread || d.LinkedLog && isTool
+	return reachesAllFiles || method == ByReading
 }
 
-// IsCache reports whether the server is probably meant to start empty.
+// IsCache reports whether the server is probably a cache, which is meant to start empty.
 func (d LocalDatabase) IsCache() bool { return database.Named(d.Kind).IsCache && !d.AppendOnly }
 
-// UsualMethod returns the method that is tried first for most databases of a kind.
+// UsualMethod returns the copy method that a backup tries first for most databases of a kind.
 func UsualMethod(kind string) string { return database.Named(kind).Method() }
 
-// Words returns the database as a message names it: PostgreSQL of shop_db.
+// Words returns the database's name for messages, such as "PostgreSQL of shop_db".
 func (d Database) Words() string {
 	if title := database.Named(d.Kind).Title; title != d.Name {
 		return title + " of " + d.Name
@@ -128,7 +139,7 @@ func (d Database) Words() string {
 	return d.Name
 }
 
-// MethodWords returns how the database is copied, as the end of a sentence.
+// MethodWords returns a phrase that describes how the database is copied, for the end of a sentence.
 func (d Database) MethodWords() string {
 	if d.Lacks != "" {
 		return database.MethodWords(d.Method) + ", without " + d.Lacks
@@ -136,19 +147,21 @@ func (d Database) MethodWords() string {
 	return database.MethodWords(d.Method)
 }
 
-// Expected returns the database with the method that its next copy will probably have. A tool that has failed in
-// the last copy of its source is tried again, and mostly fails again.
+// Expected returns d with the copy method that the next backup will probably end up using, given the last backup of its
+// source. If the preferred method failed last time, it is tried again, but usually fails again.
 func (d Database) Expected(last BackupData) Database {
 	for _, held := range last.Databases {
-		hasFallenBack := d.IsByTool() && held.Method == ByPause || d.Method == BySnapshot && held.Method == ByNothing
-		if held.Kind == d.Kind && held.Name == d.Name && hasFallenBack {
+		toolHasFailed := d.IsByTool() && held.Method == ByPause
+		hadNoSnapshot := d.Method == BySnapshot && held.Method == ByNothing
+		isSameDatabase := held.Kind == d.Kind && held.Name == d.Name
+		if isSameDatabase && (toolHasFailed || hadNoSnapshot) {
 			d.Method = held.Method
 		}
 	}
 	return d
 }
 
-// Incrementally returns the database with the method that an incremental backup tries first.
+// Incrementally returns d with the copy method that an incremental backup tries first.
 func (d Database) Incrementally() Database {
 	if d.Method == ByBaseBackup {
 		d.Method = database.ByBackupAPI
@@ -156,29 +169,38 @@ func (d Database) Incrementally() Database {
 	return d
 }
 
-// IsByTool reports whether the database's own tool makes a new data directory for the copy.
+// IsByTool reports whether the database is copied by its own backup tool, such as pg_basebackup, which produces a new
+// data directory.
 func (d Database) IsByTool() bool {
 	_, found := database.ToolOf(d.Method)
 	return found
 }
 
-// IsFlawed reports whether the copy may be torn, or lack what was written before the backup.
+// IsFlawed reports whether the database's copy may be inconsistent, or may lack writes from before the backup.
 func (d Database) IsFlawed() bool { return d.Method == ByReading || d.IsStale() }
 
-// IsStale reports whether the copy lacks what the database keeps outside its mounts.
+// IsStale reports whether the database's copy lacks recent writes, which the server kept in memory or in its container
+// instead of on a mount.
 func (d Database) IsStale() bool { return d.Method == ByOldSnapshot || d.Method == ByFileAlone }
 
-// Flaw returns what a backup has of a database whose copy is flawed, and the remedy. source is the ID of its source.
+// Flaw describes a flawed copy of the database for a message: a phrase that continues "the backup has", and the remedy.
+// source is the ID of the volume or directory that holds the database.
 func (d Database) Flaw(source string) (has, remedy string) {
 	if d.Method == ByOldSnapshot {
 		return "no new snapshot of " + d.Words() + ", since the server could not be made to write one",
 			database.Named(d.Kind).Snapshot.Remedy
 	}
 	if d.Method == ByFileAlone {
-		return d.Words() + " without its latest writes: its file is mounted alone, so its -wal file is in the container", LoneSQLiteRemedy
+		return d.Words() + " without its latest writes: its file is mounted alone, " +
+			"so its -wal file is in the container", LoneSQLiteRemedy
 	}
-	return "no consistent copy of " + d.Words() + ", only its files as they were read", "To stop it meanwhile, give " + source + " a block with quiesce"
+	return "no consistent copy of " + d.Words() + ", only its files as they were read",
+		"To stop it meanwhile, give " + source + " a block with quiesce"
 }
 
-// LoneSQLiteRemedy moves the log of a SQLite file that is mounted alone out of its container.
-const LoneSQLiteRemedy = "Stop the container with docker stop; if it is a task, first pause each node that can run it with docker node update --availability pause, so that no new one starts. If it still has the -wal file, copy that beside the database with docker cp -a. Then mount their directory instead, and make those nodes active again"
+// LoneSQLiteRemedy is the advice for a SQLite file that is mounted without its directory. It explains how to move the
+// write-ahead log out of the container.
+const LoneSQLiteRemedy = "Stop the container with docker stop; if it is a task, first pause each node that can run " +
+	"it with docker node update --availability pause, so that no new one starts. If it still has the -wal file, " +
+	"copy that beside the database with docker cp -a. Then mount their directory instead, and make those nodes " +
+	"active again"

@@ -5,63 +5,78 @@ import (
 	"time"
 )
 
-// Owed is what requeen still owes the applications of a swarm.
+// Owed lists what earlier runs have left pending for a swarm's applications: health checks that have not passed yet,
+// approvals to give up data, and restores that still need a backup.
 type Owed struct {
-	Debts []Debt `json:"debts,omitempty"` // sorted by name and node
-	// GivenUp names the data, as -exclude does, without which approved plans have let services start.
+	Debts []Debt `json:"debts,omitempty"` // the pending checks, sorted by name and node
+	// GivenUp are the IDs or patterns of the data whose loss was approved with a plan, so that services may start
+	// without them. They have the syntax of the -exclude flag.
 	GivenUp []string `json:"given_up,omitempty"`
-	// Restored are the IDs of the parts that a run has just restored. That ends the earlier faults
-	// of those sources. No label has it.
+	// Restored are the IDs of the sources that the current run has just restored, which clears their earlier faults.
+	// The field is never stored.
 	Restored []string `json:"-"`
-	// Reverted are the parts that were restored to an older state than their newest backup's, and still need a backup.
+	// Reverted lists the sources and applications that were restored to a state older than their newest backup, and
+	// that have not been backed up since.
 	Reverted []RevertedPart `json:"reverted,omitempty"`
 }
 
-// RevertedPart is a source or an application that was restored from another backup than the one that a recovery uses.
+// RevertedPart is a source or an application that was restored from a backup other than the one that a later recovery
+// would choose.
 type RevertedPart struct {
-	ID string `json:"id"` // as -only names it
-	// From is the ID of the restored backup. It is absent if only single files were restored.
-	// @NODE follows if that backup has the restored copy as NAME@NODE.
+	ID string `json:"id"` // the ID of the source or application, in the syntax of the -only flag
+	// From is the ID of the backup that was restored. It is absent if only single files were restored. It ends in @NODE
+	// if that backup stores the restored copy as NAME@NODE.
 	From string `json:"from,omitempty"`
-	// IsComplete reports that all of a source is known to have been replaced by its copy in that backup.
+	// IsComplete reports that the whole source is known to have been replaced by its copy in the restored backup.
 	IsComplete bool `json:"is_complete,omitempty"`
-	// OutdatedAt is when the backup was taken that a recovery would have used. Any later backup has the restored state.
+	// OutdatedAt is the time of the backup that a recovery would have chosen, and that the restore has made obsolete.
+	// Any later backup contains the restored state.
 	OutdatedAt time.Time `json:"outdated_at"`
 }
 
-// Debt is a service or a container that a run has changed, and that has not been as its plan said since.
+// Debt is a pending check on a service or container that a run has changed. It stays in the state record until the
+// service or container is seen running as the run's plan predicted.
 type Debt struct {
-	Name   string `json:"name"`           // of the service or container; empty for the parts that a restore has left out
-	Node   string `json:"node,omitempty"` // of a container: its node's name in the configuration
-	Action string `json:"action"`         // of the run: stopped, restarted, started or restored
+	// Name is the name of the service or container. It is empty in the entry for the data that a restore has left out.
+	Name   string `json:"name"`
+	Node   string `json:"node,omitempty"` // Node is the configured name of a container's node. It is empty for a service.
+	Action string `json:"action"`         // what the run did: stopped, restarted, started or restored
 	Run    string `json:"run,omitempty"`  // the digest of the run's plan
-	// Replicas is how many have to run, at most all.
+	// Replicas is the number of replicas that must be running for the check to pass. A service that is scaled to fewer
+	// needs all of its replicas.
 	Replicas int `json:"replicas,omitempty"`
-	// AllPlaced reports that each replica with a node has to run, too.
+	// AllPlaced reports that the check also requires every replica that is assigned to a node to be running.
 	AllPlaced bool `json:"all_placed,omitempty"`
-	// MayWait reports that the plan lets it wait for a drained node.
+	// MayWait reports that the plan allows the service to wait for a drained node.
 	MayWait bool `json:"may_wait,omitempty"`
-	// Since is when the run was planned. An older task that has completed was ended by the run, and has not finished.
+	// Since is when the run was planned. A task from before this time that has completed counts as stopped by the run,
+	// and not as having finished its work.
 	Since time.Time `json:"since,omitzero"`
-	// MustStay reports that the run may end a task that ran before. So a task that completes has not finished its work.
+	// MustStay reports that the service must have a running task again, because the run may stop one. A task that exits
+	// with status 0 then does not count as having finished its work.
 	MustStay bool `json:"must_stay,omitempty"`
-	// HasUncheckedData reports that its restore could not check whether some data of the backup are missing.
+	// HasUncheckedData reports that the service's restore could not check on every node whether backed-up data are
+	// missing.
 	HasUncheckedData bool `json:"has_unchecked_data,omitempty"`
-	// Volumes are those that its tasks have to find, with their nodes.
+	// Volumes lists the volumes that the service's tasks must use, each with the node that holds it.
 	Volumes []NodeVolume `json:"volumes,omitempty"`
-	// Faults are the ways in which it differs from its backup. Earlier releases have stored only their text.
+	// Faults are the differences between the restored service or container and its backup. Earlier releases stored only
+	// their text.
 	Faults []Fault `json:"faults,omitempty"`
-	// Fault has the texts of all faults. A fault of its definition, its image or its mounts lasts for as long as one of
-	// FaultRuns does, which are the IDs of its tasks, or the start of a container.
-	Fault     string   `json:"fault,omitempty"`
-	FaultRuns []string `json:"fault_runs,omitempty"` // absent until they are known
-	// IsFaultOfData reports that no new task ends the fault, but only another restore or an approval.
+	// Fault holds the texts of all faults, separated by blank lines, for earlier releases.
+	Fault string `json:"fault,omitempty"`
+	// FaultRuns are the IDs of the tasks, or identify the run of the container, in which a fault of the definition, the
+	// image or a mount was found. That fault lasts while one of them is running. The list is absent until they are
+	// known.
+	FaultRuns []string `json:"fault_runs,omitempty"`
+	// IsFaultOfData reports that a fault concerns the restored data. A new task does not clear such a fault; only
+	// another restore or an approval does.
 	IsFaultOfData bool `json:"is_fault_of_data,omitempty"`
-	// MayBeUnhealthy reports that a container's health check did not pass before, either.
+	// MayBeUnhealthy reports that the container may fail its health check, because it already did so before the run.
 	MayBeUnhealthy bool `json:"may_be_unhealthy,omitempty"`
 }
 
-// The actions of a Debt.
+// These constants are the values of Debt.Action, which records what a run did to a service or container.
 const (
 	DebtStopped   = "stopped"
 	DebtRestarted = "restarted"
@@ -69,16 +84,17 @@ const (
 	DebtRestored  = "restored"
 )
 
-// NodeVolume is a volume of one node.
+// NodeVolume identifies a Docker volume on a specific node.
 type NodeVolume struct {
-	Volume string `json:"volume"` // its name for the engine
+	Volume string `json:"volume"` // the volume's name in Docker
 	Node   string `json:"node"`   // the node's name in the configuration
 }
 
-// FaultSeparator stands between the faults of one debt.
+// FaultSeparator separates the texts of the faults in Debt.Fault.
 const FaultSeparator = "\n\n"
 
-// ID returns the name by which flags call the service or container.
+// ID returns the ID by which flags refer to the checked service or container: service.NAME or container.NAME@NODE. It
+// returns "restore" for the entry about the data that a restore has left out.
 func (d Debt) ID() string {
 	switch {
 	case d.Name == "":
@@ -89,11 +105,11 @@ func (d Debt) ID() string {
 	return "service." + d.Name
 }
 
-// Label returns the JSON form, or "" if nothing is owed.
+// Label returns o as JSON, for use as the value of a swarm label. It returns "" if nothing is pending.
 func (o Owed) Label() string {
 	if len(o.Debts)+len(o.GivenUp)+len(o.Reverted) == 0 {
 		return ""
 	}
-	text, _ := json.Marshal(o) // of texts, numbers and times: it never fails
+	text, _ := json.Marshal(o) // strings, numbers and times always encode
 	return string(text)
 }

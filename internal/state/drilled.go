@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Drilled has a backup stand as a drill found it, its own or that of a copy. One that could not judge what an
-// earlier one found bad takes nothing back.
+// Drilled records the result of a drill (a test restore) of this backup, or of its copy in another repository, and
+// updates the reasons why the backup is suspect. A drill that did not recheck an earlier drill's failures does not
+// replace that result.
 func (b *Backup) Drilled(d Drill) {
 	c := Checks{}
 	if b.Checked != nil {
@@ -30,8 +31,8 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// doubtDrilled makes a backup suspect that did not come back whole in its newest drill, and no other one for
-// a drill that it failed before.
+// doubtDrilled replaces the drill-related reasons in b.Suspect with the problem, if any, of the backup's current drill
+// result. A drill that could not be run changes nothing.
 func (b *Backup) doubtDrilled() {
 	d := b.Checked.Drill
 	if d.Untried != "" {
@@ -45,62 +46,84 @@ func (b *Backup) doubtDrilled() {
 	}
 }
 
-// Prevails reports whether a backup stands as a drill found it where another one is known, too: the later one
-// counts, unless it could not judge what the earlier one found bad.
+// Prevails reports whether the result of drill d takes precedence over drill o of the same backup. The later drill
+// wins, unless it did not recheck everything that failed in the earlier one.
 func (d *Drill) Prevails(o *Drill) bool {
-	return d.At.After(o.At) && d.Settles(o) || o.At.After(d.At) && !o.Settles(d)
+	switch {
+	case d.At.After(o.At):
+		return d.Settles(o)
+	case o.At.After(d.At):
+		return !o.Settles(d)
+	}
+	return false
 }
 
-// Settles reports whether a drill judged all that an earlier one of the same backup found bad.
+// Settles reports whether drill d may replace the result of an earlier drill of the same backup, because it rechecked
+// everything that failed then, or found a problem itself.
 func (d *Drill) Settles(earlier *Drill) bool {
 	if d.Untried != "" {
 		return earlier.Untried != ""
 	}
-	// A check that found an object damaged does not tell whose: only who read all to the end has read that one.
-	if earlier.Damaged && len(earlier.Data) == 0 && d.Problem == "" && slices.ContainsFunc(d.Data, func(s DrillData) bool { return s.Files == 0 }) {
+	if d.Problem != "" {
+		return true
+	}
+	// A check that found a damaged object does not name its source, so only a drill that read every source covers it.
+	isUnread := func(s DrillData) bool { return s.Files == 0 }
+	if earlier.Damaged && len(earlier.Data) == 0 && slices.ContainsFunc(d.Data, isUnread) {
 		return false
 	}
 	for _, bad := range earlier.Data {
 		at := slices.IndexFunc(d.Data, func(s DrillData) bool { return s.Source == bad.Source })
 		switch {
-		case bad.Problem == "" || d.Problem != "":
+		case bad.Problem == "":
 		case at < 0:
 			return false
-		case d.Data[at].Untried != "" && (bad.Unpacked || d.Data[at].Files == 0): // a command had judged what was unpacked
+		case d.Data[at].Untried != "" && (bad.Unpacked || isUnread(d.Data[at])):
+			// If the earlier drill unpacked the source, its drill command may have found the problem.
 			return false
 		}
 	}
 	return true
 }
 
-// StoredDamaged reports whether a drill found an object of a backup damaged where it lies. No drill of a copy in another
-// repository takes that back.
+// StoredDamaged reports whether a drill or check found a damaged object in this repository's copy of the backup. A
+// successful drill of the copy in another repository does not clear that.
 func (b *Backup) StoredDamaged() bool {
 	return b.Checked != nil && b.Checked.Drill != nil && b.Checked.Drill.Damaged
 }
 
-// ShareDrills has what a drill found hold for the copies of its backup in the other repositories, too.
+// ShareDrills applies each backup's drill result to the backup's copies in the other repositories. It modifies the
+// backups in place, and skips copies that are unreadable or have a damaged object.
 func ShareDrills(repositories []Repository) {
 	drills := map[string][]Backup{} // by the backup's ID
 	for _, r := range repositories {
 		for _, b := range r.Backups {
-			if b.Problem == nil && b.Checked != nil && b.Checked.Drill != nil && !b.StoredDamaged() {
+			if b.sharesDrillResults() && b.Checked != nil && b.Checked.Drill != nil {
 				drills[b.ID] = append(drills[b.ID], b)
 			}
 		}
 	}
 	for _, r := range repositories {
 		for i := range r.Backups {
-			for _, of := range drills[r.Backups[i].ID] {
-				if b := &r.Backups[i]; b.Problem == nil && !b.StoredDamaged() && b.SameAs(&of) {
-					b.Drilled(*of.Checked.Drill)
+			b := &r.Backups[i]
+			for _, drilled := range drills[b.ID] {
+				if b.sharesDrillResults() && b.SameAs(&drilled) {
+					b.Drilled(*drilled.Checked.Drill)
 				}
 			}
 		}
 	}
 }
 
-// SameAs reports whether two backups under one ID are copies of each other.
+// sharesDrillResults reports whether this copy of a backup is intact, so that the drill results of other copies apply
+// to it, and its own to them.
+func (b *Backup) sharesDrillResults() bool { return b.Problem == nil && !b.StoredDamaged() }
+
+// SameAs reports whether b and o are copies of the same backup, such as in two repositories.
 func (b *Backup) SameAs(o *Backup) bool {
-	return b.ID == o.ID && b.SwarmID == o.SwarmID && b.Backup == o.Backup && b.Kind == o.Kind && b.TakenAt.Equal(o.TakenAt)
+	return b.ID == o.ID &&
+		b.SwarmID == o.SwarmID &&
+		b.Backup == o.Backup &&
+		b.Kind == o.Kind &&
+		b.TakenAt.Equal(o.TakenAt)
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Failures returns the problems of a drill's sources, as they appear in its Problem.
+// Failures returns "SOURCE: PROBLEM" for each source that failed the drill, in the form that Drill.Problem uses.
 func (d *Drill) Failures() (list []string) {
 	for _, source := range d.Data {
 		if source.Problem != "" {
@@ -15,16 +15,18 @@ func (d *Drill) Failures() (list []string) {
 	return list
 }
 
-// HasFailedDrill reports whether the last drill has found a problem in the copy of a source.
+// HasFailedDrill reports whether the backup's last drill found a problem in the copy of the source with the given ID.
 func (b *Backup) HasFailedDrill(source string) bool {
 	if b.Checked == nil || b.Checked.Drill == nil {
 		return false
 	}
-	return slices.ContainsFunc(b.Checked.Drill.Data, func(d DrillData) bool { return d.Source == source && d.Problem != "" })
+	return slices.ContainsFunc(b.Checked.Drill.Data, func(d DrillData) bool {
+		return d.Source == source && d.Problem != ""
+	})
 }
 
-// IsSuspectOnlyForSources reports whether the only doubt about a backup is a drill that has restored its swarm, and
-// failed for some sources. Their grades then carry that doubt.
+// IsSuspectOnlyForSources reports whether the backup is suspect only because some sources failed a drill in which the
+// swarm itself was restored. Backup.Grade already accounts for the failures of those sources.
 func (b *Backup) IsSuspectOnlyForSources() bool {
 	if b.Checked == nil || b.Checked.Drill == nil || b.StoredDamaged() {
 		return false

@@ -1,25 +1,30 @@
 package state
 
-// Dump is a database that is stored as the output of a command. Its archive has that in pieces, one after the other.
+// Dump describes a database that is backed up as the output of a command, such as pg_dump. The backup's archive holds
+// that output in consecutive pieces.
 type Dump struct {
-	Service string `json:"service"`        // in whose container the commands run
-	Kind    string `json:"kind,omitempty"` // such as postgresql, where the commands are requeen's own
-	// Mounts are the volumes and paths in which the service may have kept its data.
+	Service string `json:"service"` // the service in whose container the dump and restore commands run
+	// Kind selects requeen's built-in commands, such as those for postgresql. It is absent if the configuration has
+	// custom commands.
+	Kind string `json:"kind,omitempty"`
+	// Mounts are the service's volumes and bind mounts that may have held the database's files.
 	Mounts []DataMount `json:"mounts,omitempty"`
 
-	// What follows is in no manifest.
+	// Manifests omit the remaining fields.
 
-	Command    []string `json:"command,omitempty"`     // that writes the dump
-	Restore    []string `json:"restore,omitempty"`     // that is fed with it
-	SkipsAside bool     `json:"skips_aside,omitempty"` // a restore does not dump the current data first
+	Command []string `json:"command,omitempty"` // the command that writes the dump to its standard output
+	Restore []string `json:"restore,omitempty"` // the command that reads the dump from its standard input
+	// SkipsAside reports that a restore does not first dump the current data to a file.
+	SkipsAside bool `json:"skips_aside,omitempty"`
 }
 
-// HasCommands reports whether it is known how the dump is made and restored. d may be nil.
+// HasCommands reports whether the commands that make and restore the dump are known, either built in or custom. d may
+// be nil.
 func (d *Dump) HasCommands() bool {
 	return d != nil && (d.Kind != "" || min(len(d.Command), len(d.Restore)) > 0)
 }
 
-// Words returns how the dump is made, as the end of a sentence.
+// Words returns a phrase that names the dump in messages, such as "a dump of PostgreSQL of shop_db".
 func (d *Dump) Words() string {
 	if d.Kind == "" {
 		return "a dump of " + d.Service + " by its own command"
@@ -27,7 +32,8 @@ func (d *Dump) Words() string {
 	return "a dump of " + Database{Kind: d.Kind, Name: d.Service}.Words()
 }
 
-// OnlyNode returns the ID of the node that runs the service's task. It is "" unless there is one task, and that runs.
+// OnlyNode returns the ID of the node that runs the service's only task. It returns "" unless the service has exactly
+// one task, and that task is running. a may be nil.
 func (a *Application) OnlyNode() string {
 	if a == nil || len(a.Tasks) != 1 || !a.Tasks[0].Running {
 		return ""

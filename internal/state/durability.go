@@ -7,25 +7,29 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// Durability says whether the loss of a volume or directory matters, and why. DurabilityRules.Of decides it.
+// Durability classifies whether the loss of a volume or directory matters, and why. The DurabilityRules of package
+// cluster decide it.
 type Durability string
 
-// The values of Durability.
 const (
-	Durable            Durability = ""
-	DeclaredDurable    Durability = "durable"
+	// Durable is the default: losing the data raises an alarm.
+	Durable Durability = ""
+	// DeclaredDurable marks data that match the durable patterns of the cluster block.
+	DeclaredDurable Durability = "durable"
+	// DeclaredDisposable marks data that the user has declared as safe to lose.
 	DeclaredDisposable Durability = "disposable"
-	// LogOrCache is disposable without a declaration.
+	// LogOrCache marks data that count as disposable without a declaration, because they are logs or caches.
 	LogOrCache Durability = "log-or-cache"
-	// DurableStore looks like a log or a cache, but belongs to a database or another store.
+	// DurableStore marks data that look like a log or a cache, but are durable because they belong to a database or
+	// another data store.
 	DurableStore Durability = "store"
 )
 
-// IsDisposable reports whether applications can do without the data.
+// IsDisposable reports whether losing the data is harmless, by declaration or because they are logs or caches.
 func (d Durability) IsDisposable() bool { return d == DeclaredDisposable || d == LogOrCache }
 
-// DisposableAdvice returns the sentence, without a full stop, that ends with the configuration line which marks
-// sources as disposable. It returns "" if none of the IDs is that of a volume or a directory.
+// DisposableAdvice returns a sentence, without a full stop, that shows the configuration line which declares the given
+// sources as disposable. It returns "" if none of the IDs names a volume or a directory.
 func DisposableAdvice(ids ...string) string {
 	var patterns []string
 	for _, id := range ids {
@@ -37,5 +41,6 @@ func DisposableAdvice(ids ...string) string {
 	if len(patterns) == 0 {
 		return ""
 	}
-	return "If losing these files does no harm, add to the cluster block: disposable = [" + strings.Join(patterns, ", ") + "]"
+	return "If losing these files does no harm, add to the cluster block: disposable = [" +
+		strings.Join(patterns, ", ") + "]"
 }

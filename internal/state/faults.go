@@ -7,58 +7,62 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// Fault is one way in which the result of a restore differs from its backup.
+// Fault is one difference between the result of a restore and the backup that was restored.
 type Fault struct {
 	// Kind is definition, image, outdated-mount, unreadable-mount, no-files, owner, not-restored, incomplete, member,
 	// lost-writes or lost-node. Later releases may add kinds.
 	Kind FaultKind `json:"kind"`
-	// Sources are IDs, as -only takes them. Restoring any one of them ends the fault.
+	// Sources are the IDs of the affected parts, in the syntax of the -only flag. Restoring any one of them clears the
+	// fault.
 	Sources []string `json:"sources,omitempty"`
-	Node    string   `json:"node,omitempty"`   // the node's name in the configuration
-	Target  string   `json:"target,omitempty"` // the path of a mount in its container
+	Node    string   `json:"node,omitempty"`   // the configured name of the affected node
+	Target  string   `json:"target,omitempty"` // the affected mount's path in the container
 	Text    string   `json:"text"`             // the cause and the remedy, for display only
 }
 
-// FaultKind says what a Fault is about.
+// FaultKind classifies a Fault.
 type FaultKind string
 
-// Faults of running tasks. They end when those tasks are replaced.
+// These kinds of faults concern running tasks, and are cleared when those tasks are replaced.
 const (
-	FaultDefinition      FaultKind = "definition"
-	FaultImage           FaultKind = "image"
-	FaultOutdatedMount   FaultKind = "outdated-mount"
-	FaultUnreadableMount FaultKind = "unreadable-mount"
+	FaultDefinition      FaultKind = "definition"       // the definition differs from the backup's
+	FaultImage           FaultKind = "image"            // a task runs another image than the backup's
+	FaultOutdatedMount   FaultKind = "outdated-mount"   // a container still sees the files from before the restore
+	FaultUnreadableMount FaultKind = "unreadable-mount" // a container's mount can't be read
 )
 
-// Faults of data. Only a restore or an approval ends them.
+// These kinds of faults concern the restored data. Only another restore or an approval clears them.
 const (
-	FaultNoFiles     FaultKind = "no-files"
-	FaultOwner       FaultKind = "owner"
-	FaultNotRestored FaultKind = "not-restored"
-	FaultIncomplete  FaultKind = "incomplete"
-	FaultMember      FaultKind = "member"
-	FaultLostWrites  FaultKind = "lost-writes"
+	FaultNoFiles     FaultKind = "no-files"     // a mount that had files at the backup is empty
+	FaultOwner       FaultKind = "owner"        // a container sees the wrong owner of a mount
+	FaultNotRestored FaultKind = "not-restored" // the restore has left out a part of the backup
+	FaultIncomplete  FaultKind = "incomplete"   // a member of a replicated database does not serve, or has not rejoined it
+	FaultMember      FaultKind = "member"       // a member of a replicated database is not in order
+	FaultLostWrites  FaultKind = "lost-writes"  // a member has lost writes to an older member of its database
 )
 
-// FaultLostNode is of a service that depends on a lost node. Only plans have it: later runs judge the service itself.
+// FaultLostNode is the fault of a service that depends on a lost node. Only plans contain it, because later runs check
+// the service's health directly.
 const FaultLostNode FaultKind = "lost-node"
 
-// NotRestored returns the fault for a part that a restore leaves out.
+// NotRestored returns a Fault of the kind FaultNotRestored, for sources that a restore leaves out.
 func NotRestored(text string, sources ...string) Fault {
 	return Fault{Kind: FaultNotRestored, Sources: sources, Text: text}
 }
 
-// IsOfData reports whether the fault outlasts the running tasks. A kind of a later release does.
+// IsOfData reports whether the fault concerns the data, so that replacing the running tasks does not clear it. That is
+// assumed for an unknown kind from a later release.
 func (f Fault) IsOfData() bool {
-	return !slices.Contains([]FaultKind{FaultDefinition, FaultImage, FaultOutdatedMount, FaultUnreadableMount}, f.Kind)
+	taskFaults := []FaultKind{FaultDefinition, FaultImage, FaultOutdatedMount, FaultUnreadableMount}
+	return !slices.Contains(taskFaults, f.Kind)
 }
 
-// FaultTexts returns the distinct texts of some faults.
+// FaultTexts returns the texts of the faults, in order and without duplicates.
 func FaultTexts(faults []Fault) []string {
 	return lists.AppendNew(nil, lists.Map(faults, func(f Fault) string { return f.Text })...)
 }
 
-// AllFaults returns the debt's faults, also if an earlier release has stored them as text only.
+// AllFaults returns the faults of the pending check, and converts those that an earlier release stored as text only.
 func (d Debt) AllFaults() []Fault {
 	if len(d.Faults) > 0 || d.Fault == "" {
 		return d.Faults
@@ -68,7 +72,8 @@ func (d Debt) AllFaults() []Fault {
 	})
 }
 
-// WithFaults returns the debt with exactly these faults. It also sets the fields that earlier releases read.
+// WithFaults returns a copy of the pending check with exactly the given faults. It also sets Fault and IsFaultOfData,
+// which earlier releases read.
 func (d Debt) WithFaults(faults ...Fault) Debt {
 	d.Faults = append([]Fault(nil), faults...)
 	d.Fault = strings.Join(FaultTexts(faults), FaultSeparator)

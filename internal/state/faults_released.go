@@ -7,7 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// Earlier releases stored a fault as text only. These patterns describe that stored format, not today's messages.
+// These patterns parse the faults that earlier releases stored as text only. They describe that stored format, and must
+// not follow changes to today's messages.
 var (
 	releasedSourceID     = regexp.MustCompile(`(?:^|[\s,='"])((?:volume|directory|database|container)\.[^\s,='"]+)`)
 	releasedForeignOwner = regexp.MustCompile(` on (\S+) can't use the volume ([^\s,]+),`)
@@ -15,8 +16,8 @@ var (
 	releasedVolumePath   = regexp.MustCompile(`/volumes/([^/]+)/_data`)
 )
 
-// MigrateFault converts a fault that an earlier release has stored, so that the restore which it advises still ends it.
-// If the text names no source, only an approval ends a fault of data.
+// MigrateFault converts a fault that an earlier release stored as text. It extracts the source IDs, so that the restore
+// which the text recommends still clears the fault. If the text names no source, only an approval clears a data fault.
 func MigrateFault(text string, isOfData bool) Fault {
 	f := Fault{Kind: FaultDefinition, Text: text}
 	if isOfData {
@@ -26,7 +27,8 @@ func MigrateFault(text string, isOfData bool) Fault {
 		f.Sources = lists.AppendNew(f.Sources, strings.TrimRight(match[1], ".:"))
 	}
 	addPlace := func(kind, subject, node string) {
-		f.Kind, f.Node = FaultOwner, node
+		f.Kind = FaultOwner
+		f.Node = node
 		f.Sources = lists.AppendNew(f.Sources, kind+"."+SourceName(subject, ""), kind+"."+SourceName(subject, node))
 	}
 	if match := releasedForeignOwner.FindStringSubmatch(text); match != nil {

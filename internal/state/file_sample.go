@@ -11,32 +11,33 @@ import (
 	"strings"
 )
 
-// FileSample is a pseudo-random choice of a directory's files that does not depend on the order of a walk. Each file
-// is eight hexadecimal digits: six of the SHA-256 of its base name, and two for the bit length of its size. The
-// entries are sorted, and a backup keeps the first sixteen.
+// FileSample is a pseudo-random sample of a directory's files that does not depend on the order in which they are
+// listed. Each file is encoded as eight hexadecimal digits: six from the SHA-256 of its base name, and two for the bit
+// length of its size. The entries are sorted, and a backup keeps the first sixteen.
 type FileSample string
 
 const (
-	sampleNameDigits  = 6
-	sampleEntryDigits = 8
-	sampleLength      = 16
+	sampleNameDigits  = 6  // hexadecimal digits for the hash of a file's name
+	sampleEntryDigits = 8  // hexadecimal digits of a whole entry
+	sampleLength      = 16 // the most entries in the sample of a backup
 )
 
-// SampledFile is one entry of a FileSample.
+// SampledFile is one entry of a FileSample: a hash of a file's base name, followed by its approximate size.
 type SampledFile string
 
-// SampleFile returns the entry for a file.
+// SampleFile returns the FileSample entry for a file with the given path and size.
 func SampleFile(name string, size int64) SampledFile {
 	sum := sha256.Sum256([]byte(path.Base(name)))
 	sum[sampleNameDigits/2] = byte(bits.Len64(uint64(size)))
 	return SampledFile(hex.EncodeToString(sum[:sampleEntryDigits/2]))
 }
 
-// NameHash returns the part of the entry that stands for the file's name.
+// NameHash returns the hash of the file's base name, without the digits for its size.
 func (f SampledFile) NameHash() string { return string(f[:sampleNameDigits]) }
 
+// sizeBits returns the bit length of the file's size.
 func (f SampledFile) sizeBits() int64 {
-	length, _ := strconv.ParseInt(string(f[sampleNameDigits:]), 16, 64) // a damaged entry is an empty file
+	length, _ := strconv.ParseInt(string(f[sampleNameDigits:]), 16, 64) // a damaged entry counts as an empty file
 	return length
 }
 
@@ -47,7 +48,7 @@ func (s FileSample) at(index int) SampledFile {
 	return SampledFile(s[index*sampleEntryDigits:][:sampleEntryDigits])
 }
 
-// Files iterates over the entries.
+// Files returns an iterator over the sample's entries, in sorted order.
 func (s FileSample) Files() iter.Seq[SampledFile] {
 	return func(yield func(SampledFile) bool) {
 		for i := range s.Len() {
@@ -58,11 +59,13 @@ func (s FileSample) Files() iter.Seq[SampledFile] {
 	}
 }
 
+// search returns the index of the entry with the same name hash as f, or else the index at which f would be inserted.
 func (s FileSample) search(f SampledFile) (index int, found bool) {
 	return sort.Find(s.Len(), func(i int) int { return strings.Compare(f.NameHash(), s.at(i).NameHash()) })
 }
 
-// With returns the sample with one more file. Of files with the same name, the largest counts.
+// With returns the sample with f added, without a limit on its length. Of several files with the same name, it keeps
+// the largest.
 func (s FileSample) With(f SampledFile) FileSample {
 	index, found := s.search(f)
 	before, after := s[:index*sampleEntryDigits], s[index*sampleEntryDigits:]
@@ -75,7 +78,7 @@ func (s FileSample) With(f SampledFile) FileSample {
 	return s
 }
 
-// Offer is With for the sample of a backup, which has a fixed length.
+// Offer returns the sample with f added, truncated to the sixteen entries that a backup keeps.
 func (s FileSample) Offer(f SampledFile) FileSample {
 	if index, _ := s.search(f); index >= sampleLength {
 		return s
@@ -84,7 +87,7 @@ func (s FileSample) Offer(f SampledFile) FileSample {
 	return s[:min(s.Len(), sampleLength)*sampleEntryDigits]
 }
 
-// Lacking counts the files of an earlier sample that this one does not have, or has with about a third of their size
+// Lacking returns how many files of an earlier sample are missing from s, or have shrunk to about a third of their size
 // or less.
 func (s FileSample) Lacking(earlier FileSample) (count int) {
 	for f := range earlier.Files() {
@@ -95,8 +98,8 @@ func (s FileSample) Lacking(earlier FileSample) (count int) {
 	return count
 }
 
-// WithinRangeOf returns the entries that the sample of a later backup would have, if their files were still there.
-// New files push the last entries out of a full sample.
+// WithinRangeOf returns the entries of s that the sample of a later backup would contain if their files still existed.
+// It drops the entries that new files have pushed off the end of the later sample, if that sample is full.
 func (s FileSample) WithinRangeOf(later FileSample) FileSample {
 	if later.Len() < sampleLength {
 		return s

@@ -1,11 +1,13 @@
 package state
 
-// ChosenFiles is what a backup holds of the paths that -files names.
+// ChosenFiles summarises what a backup holds of the paths that the -files flag selects for a restore.
 type ChosenFiles struct {
-	Backup       string // its ID
-	Files, Bytes int64
-	Missing      []string // the paths that it lacks
-	// Link is a hard link among them whose content the archive has only under the name LinkTarget.
+	Backup  string   // the backup's ID
+	Files   int64    // the number of selected files
+	Bytes   int64    // the total size of the selected files
+	Missing []string // the requested paths that the backup lacks
+	// Link is a selected hard link whose content the archive stores only under the name LinkTarget, or "" if there is
+	// none.
 	Link, LinkTarget string
-	Problem          *Problem // why the backup could not be read
+	Problem          *Problem // why the backup could not be read; nil if it was read
 }

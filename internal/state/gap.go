@@ -7,20 +7,21 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// Gap is an unusually long time between two backups. Either none was made, or the clock jumped ahead.
+// Gap is an unusually long interval between two backups. Either no backup was made, or the clock jumped ahead.
 type Gap struct {
 	From time.Time `json:"from"` // when the last backup before the gap was taken
 	To   time.Time `json:"to"`   // when the first backup after the gap was taken
 }
 
 const (
-	clockSkew   = 5 * time.Minute
-	shortestGap = 36 * time.Hour
-	mostGaps    = 3 // so that retention also works where every interval is a gap
+	clockSkew   = 5 * time.Minute // how far in the future a backup may be dated without counting as misdated
+	shortestGap = 36 * time.Hour  // intervals up to this length never count as a gap
+	mostGaps    = 3               // limited, so that retention also works if every interval is a gap
 )
 
-// Gaps returns the recent gaps of a block, the oldest first. A gap that lasts ends now. Each manifest repeats
-// the result, since retention leaves long intervals too.
+// Gaps returns the recent gaps between the regular backups of a backup block, oldest first. A gap that is still open
+// ends at now. Each new manifest stores the result, because gaps can't be computed later: retention also leaves long
+// intervals.
 func Gaps(block string, maxAge time.Duration, backups []Backup, now time.Time) []Gap {
 	misdated := Misdated(backups, now)
 	own := lists.Filter(backups, func(b Backup) bool {
@@ -40,7 +41,7 @@ func Gaps(block string, maxAge time.Duration, backups []Backup, now time.Time) [
 	return gaps[max(0, len(gaps)-mostGaps):]
 }
 
-// WithoutGaps returns what a time would be if each gap before it had only lasted for interval.
+// WithoutGaps returns the time at, moved back as if each gap before it had lasted no longer than interval.
 func WithoutGaps(at time.Time, gaps []Gap, interval time.Duration) time.Time {
 	for _, g := range slices.Backward(gaps) {
 		if end := g.From.Add(interval); at.After(end) {
@@ -50,7 +51,7 @@ func WithoutGaps(at time.Time, gaps []Gap, interval time.Duration) time.Time {
 	return at
 }
 
-// Misdated returns the IDs of the backups that are dated in the future, or were so when another one was made.
+// Misdated returns the IDs of the backups that are dated in the future, or that were when another backup was made.
 func Misdated(backups []Backup, now time.Time) (ids []string) {
 	var named []string
 	for i := range backups {

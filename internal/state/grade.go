@@ -2,42 +2,62 @@ package state
 
 import "slices"
 
-// Grade is the quality of a backup's copy of one source. A copy with several faults has the lowest of their grades.
-// Restores, retention and the verdict all judge copies by it.
+// Grade is the quality of a backup's copy of one source. A copy with several defects gets the lowest of their grades.
+// Restores, retention and the verdict on a backup all rank copies by it.
 type Grade int
 
-// The grades, the worst first.
+// These constants are the values of Grade, from worst to best.
 const (
-	GradeAbsent     Grade = iota // the backup has no copy
-	GradeDamaged                 // a stored database or archive is damaged, so its restore fails
-	GradeRuined                  // its database can't start, it failed a drill, or its service has started again from nothing
-	GradeTorn                    // it had to be of one moment, and is not
-	GradeSuspect                 // it has lost rows, bytes or files, perhaps on purpose
-	GradeStale                   // it has an earlier state of a database, without what that keeps outside its mounts
-	GradeIncomplete              // single stored files are damaged; a restore brings the others and names those
-	GradeBusy                    // plain files changed while they were read, as they may every night
+	// GradeAbsent means that the backup has no copy of the source.
+	GradeAbsent Grade = iota
+	// GradeDamaged means that a stored database or archive is damaged, so its restore fails.
+	GradeDamaged
+	// GradeRuined means that the copy's database can't start, that the copy failed a drill, or that its service had
+	// started again with empty data.
+	GradeRuined
+	// GradeTorn means that the copy had to be a consistent point-in-time copy, and is not.
+	GradeTorn
+	// GradeSuspect means that the source has lost rows, bytes or files since an earlier backup, perhaps on purpose.
+	GradeSuspect
+	// GradeStale means that the copy has an earlier state of a database, without the writes that the server kept
+	// outside its mounts.
+	GradeStale
+	// GradeIncomplete means that individual stored files are damaged. A restore brings back the others, and lists the
+	// damaged ones.
+	GradeIncomplete
+	// GradeBusy means that ordinary files changed while they were read, which may happen in every backup.
+	GradeBusy
+	// GradeGood means that the copy has no known defect.
 	GradeGood
 )
 
-// CanStart reports whether an application can be expected to start on the copy. A recovery takes the newest such copy.
+// CanStart reports whether an application can be expected to start on a copy of this grade. A recovery restores the
+// newest such copy.
 func (g Grade) CanStart() bool { return g >= GradeSuspect }
 
-// IsTrusted reports whether the copy is beyond doubt, as far as it can be read. A restore of parts takes the newest such copy.
+// IsTrusted reports whether all readable files in a copy of this grade can be trusted. A restore of selected parts uses
+// the newest such copy.
 func (g Grade) IsTrusted() bool { return g >= GradeIncomplete }
 
-// IsGood reports whether the copy protects its application, and may push an older one out.
+// IsGood reports whether a copy of this grade protects its application, so that retention may delete an older copy.
 func (g Grade) IsGood() bool { return g >= GradeBusy }
 
-// Grade returns the grade that the copy had when it was made.
+// Grade returns the grade that the copy had when it was made, regardless of later checks and drills. It returns
+// GradeAbsent if d is nil.
 func (d *BackupData) Grade() Grade {
-	isRead := func(db Database) bool { return db.Method == ByReading }
-	isStale := d != nil && slices.ContainsFunc(d.Databases, Database.IsStale)
-	switch {
-	case d == nil || d.Missing:
+	if d == nil || d.Missing {
 		return GradeAbsent
-	case d.Replaces != "" && d.Replaces == d.ID(), d.IsSuspect() && len(d.Crashing) > 0:
+	}
+	wasReadLive := func(db Database) bool { return db.Method == ByReading }
+	isStale := slices.ContainsFunc(d.Databases, Database.IsStale)
+	switch {
+	case d.Replaces != "" && d.Replaces == d.ID():
 		return GradeRuined
-	case slices.ContainsFunc(d.Databases, isRead), d.Disturbed && !d.Busy && !isStale:
+	case d.IsSuspect() && len(d.Crashing) > 0:
+		return GradeRuined
+	case slices.ContainsFunc(d.Databases, wasReadLive):
+		return GradeTorn
+	case d.Disturbed && !d.Busy && !isStale:
 		return GradeTorn
 	case d.IsSuspect():
 		return GradeSuspect
@@ -49,7 +69,8 @@ func (d *BackupData) Grade() Grade {
 	return GradeGood
 }
 
-// Grade returns the grade of a source's copy, with the damage that was found in this repository.
+// Grade returns the current grade of the backup's copy of a source. It accounts for a failed drill, and for damage that
+// was found in this repository.
 func (b *Backup) Grade(source string) Grade {
 	d := b.Source(source)
 	grade := d.Grade()
@@ -60,13 +81,16 @@ func (b *Backup) Grade(source string) Grade {
 		return grade
 	}
 	snapshot := b.SnapshotOf(*d)
-	if isPlainTree := snapshot.Repository != "" && !snapshot.Stream && !d.File && len(d.Databases)+len(d.Instances) == 0; isPlainTree {
+	isStoredAsFiles := snapshot.Repository != "" && !snapshot.Stream
+	hasDatabase := len(d.Databases) > 0 || len(d.Instances) > 0
+	if isStoredAsFiles && !d.File && !hasDatabase {
 		return min(grade, GradeIncomplete)
 	}
 	return GradeDamaged
 }
 
-// Doubt says in a clause why the copy of a source is not good. The source is "it".
+// Doubt returns a clause that explains why the backup's copy of a source is not good, such as "it failed a drill". The
+// clause refers to the source as "it".
 func (b *Backup) Doubt(source string) string {
 	switch b.Grade(source) {
 	case GradeAbsent:

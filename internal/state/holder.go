@@ -2,17 +2,17 @@ package state
 
 import "slices"
 
-// Holder names the owner of holders, which are idle containers that protect volumes and images from a prune.
-// One field is set.
+// Holder identifies on whose behalf requeen runs holder containers, which are idle containers that keep docker prune
+// from deleting volumes and images. Exactly one field is set.
 type Holder struct {
-	Service string // the name of a stopped service
+	Service string // the name of a service that a run has stopped temporarily
 	Restore string // the ID of a restore, a recovery or a move
-	// StoppedService and StoppedContainer name a workload that a run has left stopped for good.
+	// StoppedService and StoppedContainer are the name of a service or container that a run has stopped permanently.
 	StoppedService, StoppedContainer string
 }
 
-// KeepsStopped reports whether the swarm records that a service, or the workloads of a restore, are to stay stopped.
-// The old swarm of a finished move stays stopped for a return.
+// KeepsStopped reports whether the swarm still records that the service or the restore's workloads that h identifies
+// must stay stopped. The old swarm of a finished move stays stopped, so that the move can be undone.
 func (s *Swarm) KeepsStopped(h Holder) bool {
 	if h.Service != "" {
 		service := s.Service(h.Service)
@@ -20,11 +20,17 @@ func (s *Swarm) KeepsStopped(h Holder) bool {
 	}
 	if h.StoppedService != "" {
 		a := s.Application(h.StoppedService)
-		return a != nil && (a.Mode == ModeReplicated && a.Replicas == 0 || slices.Contains(a.Constraints, StoppedConstraint))
+		if a == nil {
+			return false
+		}
+		isScaledToZero := a.Mode == ModeReplicated && a.Replicas == 0
+		return isScaledToZero || slices.Contains(a.Constraints, StoppedConstraint)
 	}
-	if h.StoppedContainer != "" { // only its engine knows
+	if h.StoppedContainer != "" { // only the container's Docker daemon knows its state
 		return false
 	}
-	isPending := slices.ContainsFunc(s.Restores, func(r RestoreRecord) bool { return r.ID == h.Restore })
-	return isPending || s.Move.HasLeft() && s.Move.ID == h.Restore
+	if slices.ContainsFunc(s.Restores, func(r RestoreRecord) bool { return r.ID == h.Restore }) {
+		return true
+	}
+	return s.Move.HasLeft() && s.Move.ID == h.Restore
 }

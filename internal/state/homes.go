@@ -9,63 +9,78 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// DataHome records on which hosts a volume or a directory of a service is live. Any other copy of that name is not.
-// It is the stored form of a binding; see package binding.
+// DataHome records which hosts hold the current data of one of a service's volumes or directories. Those hosts are the
+// data's home, and a copy with the same name on any other host is not current. Package binding interprets and updates
+// the record.
 type DataHome struct {
-	Service string `json:"service"` // its name
-	ID      string `json:"id"`      // of the data, such as volume.pgdata
-	// Hosts has one host, or several where each replica has a copy of its own. It has none once the data are given up,
-	// until the service runs again.
+	Service string `json:"service"` // the name of the service
+	ID      string `json:"id"`      // the ID of the volume or directory, such as volume.pgdata
+	// Hosts are the hosts with the current data: one, or several if each replica has its own copy. The list is empty
+	// for a network share, and after the data were given up until the service runs again.
 	Hosts []HomeHost `json:"hosts"`
-	// Spares are the homes of replicas that the service has no more. They are homes again once it is scaled up.
+	// Spares are the hosts that hold the data of replicas which were removed by scaling down. They count as current
+	// again once the service is scaled up.
 	Spares []HomeHost `json:"spares,omitempty"`
-	// Others have a copy that the service has worked with: a former home, or a host to which the swarm has moved the service.
+	// Others are the hosts with a copy that the service has used but that is not current: a former location of the
+	// data, or a host to which Swarm has rescheduled the service.
 	Others []HomeHost `json:"others,omitempty"`
-	// Since is in the form of a restore's ID. Only a restore with a later ID changes the home.
+	// Since is a timestamp in the form of a restore's ID. Only a restore with a later ID changes which copy is current.
 	Since string `json:"since,omitempty"`
-	// IsUndecided reports that the service has run away from its home, and that nobody has said since which copy counts.
+	// IsUndecided reports a conflict: the service has run on a host without its current data, and nobody has chosen
+	// since which copy to keep.
 	IsUndecided bool `json:"is_undecided,omitempty"`
-	// IsMovedByHand reports that it has run there with what may be a current copy, so its home has older data.
+	// IsMovedByHand reports that the service has run on another host to which somebody may have copied the data
+	// manually. The recorded hosts would then have older data.
 	IsMovedByHand bool `json:"is_moved_by_hand,omitempty"`
-	// IsAccepted reports that a person has given up the data of the former home. No backup of those is compared with these.
+	// IsAccepted reports that a person has approved giving up the previous copy of the data. New backups are not
+	// compared with the backups of that copy.
 	IsAccepted bool `json:"is_accepted,omitempty"`
-	// Directories say which directory holds the data on each of the hosts and spares, or which share.
+	// Directories identify the directory, or the network share, that holds the data on each of the hosts and spares.
 	Directories []HomeDirectory `json:"directories,omitempty"`
-	// ServiceCreatedAt identifies the service that last had those directories, since a stack can be deployed again.
+	// ServiceCreatedAt is the creation time of the service that last used the recorded directories. It reveals that a
+	// stack was removed and deployed again.
 	ServiceCreatedAt time.Time `json:"service_created_at,omitzero"`
-	// AcceptedAt is when a person last accepted a directory that lacked the backed-up files.
+	// AcceptedAt is when a person last approved the use of a directory that lacked the backed-up files.
 	AcceptedAt time.Time `json:"accepted_at,omitzero"`
-	// RenewedAt is when the service was last deployed again with new data.
+	// RenewedAt is when the service was last redeployed with new, empty data.
 	RenewedAt time.Time `json:"renewed_at,omitzero"`
-	// ReviewedAt is the time up to which the service's writes to other copies are known, or were given up.
+	// ReviewedAt is the time up to which the service's writes to copies on other hosts are accounted for: either known,
+	// or given up. Only later writes raise a new alarm.
 	ReviewedAt time.Time `json:"reviewed_at,omitzero"`
-	// HasUnseenWrites reports that the service has written on one of the Others, and that nobody has knowingly sent
-	// the service home from there. No constraint ends that alarm.
+	// HasUnseenWrites reports that a copy on one of the other hosts has writes that the current data lack, and that the
+	// service left that host without a person's decision. Changing the placement constraints does not clear that alarm.
 	HasUnseenWrites bool `json:"has_unseen_writes,omitempty"`
-	// Roles are those of the Others that may have writes which the home lacks. They hold while the flags agree with them.
+	// Roles classify the copies on other hosts that may have writes which the current data lack. They are ignored if
+	// IsUndecided, IsMovedByHand and HasUnseenWrites contradict them, since older releases do not update the roles.
 	Roles []HomeRole `json:"roles,omitempty"`
-	// DefinedAt is when the service was created, or the swarm recovered, before the service was last seen away.
+	// DefinedAt is when the service's constraints had last been replaced, by its creation or a recovery of the swarm,
+	// as of the last time that it was seen on a host without its current data.
 	DefinedAt time.Time `json:"defined_at,omitzero"`
-	// Writers says what writes to a directory. It is absent for a volume, and until the hosts were searched for copies.
+	// Writers records whether programs other than the service write to copies of a bind-mounted directory. It is absent
+	// for a volume, and until the hosts have been searched for copies.
 	Writers DirectoryWriters `json:"writers,omitempty"`
 }
 
-// HomeRole is the role of the copy on a node.
+// HomeRole classifies a node's conflicting copy of a service's data.
 type HomeRole struct {
-	Node string `json:"node"` // the name of the node block
-	Role string `json:"role"` // visited, moved, diverged or unexplained
+	Node string `json:"node"` // the node's name in the configuration
+	// Role is visited (the service was last seen on the node), moved (likewise, and the data may have been copied
+	// there), diverged (the service wrote there and left) or unexplained (the copy has changed for an unknown reason).
+	Role string `json:"role"`
 }
 
-// DirectoryWriters says whether a change of a service's directory on another host may be the service's.
+// DirectoryWriters records what writes to the copies of a service's directory on other hosts, and so whether a change
+// there must be blamed on the service.
 type DirectoryWriters string
 
-// The writers of a directory.
+// These constants are the values of DirectoryWriters.
 const (
 	WrittenByService DirectoryWriters = "service" // no other program is known to keep copies
-	WrittenBySeveral DirectoryWriters = "several" // another program does, such as rsync
+	WrittenBySeveral DirectoryWriters = "several" // another program, such as rsync, keeps copies
 )
 
-// KnownWriters returns the hosts whose writes to the data are expected, or have been reported.
+// KnownWriters returns the hosts on which writes to the data raise no new alarm: the hosts with current or spare data
+// and, while a conflict is already being reported, the other hosts.
 func (h DataHome) KnownWriters() []HomeHost {
 	if h.IsUndecided {
 		return slices.Concat(h.Hosts, h.Spares, h.Others)
@@ -73,25 +88,29 @@ func (h DataHome) KnownWriters() []HomeHost {
 	return slices.Concat(h.Hosts, h.Spares)
 }
 
-// HomeHost is a host as it was when it was last seen. Its node ID identifies it, or else its machine and its address together.
+// HomeHost identifies a host in the record of a service's data location, as the host was when last seen. Hosts are
+// matched by node ID, or else by machine and address together.
 type HomeHost struct {
-	Name     string `json:"name"`               // of its node block
-	NodeID   string `json:"node_id,omitempty"`  // absent before it has joined
-	Hostname string `json:"hostname,omitempty"` // in the swarm
-	Machine  string `json:"machine,omitempty"`  // see BackupData; hosts from one template may share it
-	Address  string `json:"address,omitempty"`  // of its node block
+	Name     string `json:"name"`               // the node's name in the configuration
+	NodeID   string `json:"node_id,omitempty"`  // the node's ID in the swarm; absent before it has joined
+	Hostname string `json:"hostname,omitempty"` // the node's hostname in the swarm
+	// Machine is a digest of the host's machine ID. Hosts that were cloned from one template may share it.
+	Machine string `json:"machine,omitempty"`
+	Address string `json:"address,omitempty"` // the node's address in the configuration
 }
 
-// LocalCopy is a host's copy of a service's volume or directory, where that may not be the only one.
+// LocalCopy holds the measurements of a host's copy of a service's volume or directory, which may also exist on other
+// hosts.
 type LocalCopy struct {
-	ID      string `json:"id"`                 // such as volume.pgdata
-	IsEmpty bool   `json:"is_empty,omitempty"` // it has no entry
-	Bytes   int64  `json:"bytes,omitempty"`    // 0 where it was not measured
-	// ChangedAt is when a file in it was last written, by the host's clock. It is absent where that was not measured.
+	ID      string `json:"id"`                 // the ID of the volume or directory, such as volume.pgdata
+	IsEmpty bool   `json:"is_empty,omitempty"` // whether the copy has no files or subdirectories
+	Bytes   int64  `json:"bytes,omitempty"`    // the size of the copy; 0 if it was not measured
+	// ChangedAt is when a file in the copy was last written, by the host's clock. It is absent if it was not measured.
 	ChangedAt time.Time `json:"changed_at,omitzero"`
 }
 
-// Copy returns what was measured of a volume or directory, nil for nothing. s may be nil.
+// Copy returns the measurements of the host's copy of the volume or directory with the given ID, or nil if there are
+// none. s may be nil.
 func (s *Storage) Copy(id string) *LocalCopy {
 	if s == nil {
 		return nil
@@ -99,10 +118,11 @@ func (s *Storage) Copy(id string) *LocalCopy {
 	return lists.Pointer(s.Copies, func(c *LocalCopy) bool { return c.ID == id })
 }
 
-// LeftBehindNode stands for the node in the source's name under which a host records that it has set a copy aside.
+// LeftBehindNode is the pseudo node name in the ID that LeftBehindSource returns. It marks a host's record of having
+// renamed an outdated copy of a source out of the way.
 const LeftBehindNode = "left.behind"
 
-// Words returns the size and the last change of a copy that was measured, as a clause without its subject.
+// Words describes the size and the last change of a measured copy, as the rest of a sentence about that copy.
 func (c LocalCopy) Words() string {
 	if c.IsEmpty {
 		return "is empty"
@@ -110,7 +130,8 @@ func (c LocalCopy) Words() string {
 	return "has " + words.Size(c.Bytes) + ", and was last changed at " + words.Time(c.ChangedAt)
 }
 
-// LeftBehindSource returns the ID under which a host records that it has set aside its copy of a source.
+// LeftBehindSource returns the ID under which a host records that it has set aside (renamed and kept) its outdated copy
+// of the source with the given ID.
 func LeftBehindSource(id string) string {
 	kind, name, _ := strings.Cut(id, ".")
 	return kind + "." + SourceName(SourceSubject(name), LeftBehindNode)

@@ -5,18 +5,18 @@ import (
 	"strings"
 )
 
-// The stores in which an engine keeps its images.
+// These constants name Docker's two image stores, and are the values of BackupImage.Store.
 const (
 	StoreClassic    = "classic"
 	StoreContainerd = "containerd"
 )
 
-// BackupImage is what a backup records of an image.
+// BackupImage describes an image that is stored in a backup.
 type BackupImage struct {
-	Reference string `json:"reference"`          // as the services' specs have it
-	ID        string `json:"id"`                 // on the engine that it was read from
-	Platform  string `json:"platform,omitempty"` // such as linux/amd64
-	Store     string `json:"store,omitempty"`    // StoreClassic or StoreContainerd
+	Reference string `json:"reference"`          // the image reference, as written in the services' specs
+	ID        string `json:"id"`                 // the image's ID on the Docker daemon that it was read from
+	Platform  string `json:"platform,omitempty"` // the image's platform, such as linux/amd64
+	Store     string `json:"store,omitempty"`    // that daemon's image store: classic or containerd
 }
 
 var imageID = regexp.MustCompile(`^(sha256:[0-9a-f]{12,64}|[0-9a-f]{64})$`)
@@ -24,11 +24,13 @@ var imageID = regexp.MustCompile(`^(sha256:[0-9a-f]{12,64}|[0-9a-f]{64})$`)
 // IsImageID reports whether a reference names an image by its ID.
 func IsImageID(reference string) bool { return imageID.MatchString(reference) }
 
-// SplitImage returns the name and tag of a reference as an engine lists them, and its digest or "".
+// SplitImage splits an image reference into NAME:TAG, normalised as docker image ls shows it, and the digest, which is
+// "" if the reference has none.
 func SplitImage(reference string) (tag, digest string) {
 	tag, digest, _ = strings.Cut(reference, "@")
-	for _, hub := range []string{"docker.io/library/", "docker.io/", "index.docker.io/library/", "index.docker.io/", "library/"} {
-		if short, cut := strings.CutPrefix(tag, hub); cut {
+	hubPrefixes := []string{"docker.io/library/", "docker.io/", "index.docker.io/library/", "index.docker.io/", "library/"}
+	for _, prefix := range hubPrefixes {
+		if short, found := strings.CutPrefix(tag, prefix); found {
 			tag = short
 			break
 		}
@@ -39,8 +41,8 @@ func SplitImage(reference string) (tag, digest string) {
 	return tag, digest
 }
 
-// LocalTag returns the tag that an image gets when it is loaded. A digest or an ID may not survive
-// that, so such a reference gets a tag of its own, which no registry has.
+// LocalTag returns the tag that a restore gives to an image when it loads it. Loading may not preserve a digest or an
+// ID, so a reference with one gets a special tag, which no registry has.
 func LocalTag(reference string) string {
 	tag, digest := SplitImage(reference)
 	switch {
@@ -52,49 +54,59 @@ func LocalTag(reference string) string {
 	return tag
 }
 
-// IsPinned reports whether a reference names its image by a digest or an ID.
+// IsPinned reports whether an image reference contains a digest or is an image ID, so that it can't change like a tag.
 func IsPinned(reference string) bool { return strings.Contains(reference, "@") || IsImageID(reference) }
 
-// ShortDigest returns the first twelve digits of a digest.
+// ShortDigest returns the first twelve hexadecimal digits of a digest, without the prefix sha256:.
 func ShortDigest(digest string) string {
 	digits := strings.TrimPrefix(digest, "sha256:")
 	return digits[:min(12, len(digits))]
 }
 
-// TaskImage is an image that a task ran, of a service that names only a tag.
+// TaskImage records which image a service's task was running, if the service's spec names only a tag.
 type TaskImage struct {
-	Service   string `json:"service"`   // its name
-	Reference string `json:"reference"` // as its spec has it
-	ID        string `json:"id"`        // on the engine of the task
-	Digest    string `json:"digest"`    // by which a registry would have it
+	Service   string `json:"service"`   // the name of the service
+	Reference string `json:"reference"` // the image reference in the task's spec
+	ID        string `json:"id"`        // the image's ID on the task's node
+	Digest    string `json:"digest"`    // the digest under which a registry would serve the image
 }
 
-// RegistryAnswer is what a registry has said of a reference. The zero value stands for no answer.
+// RegistryAnswer is the result of looking up an image reference in its registry. The zero value means that the registry
+// was not asked or did not answer.
 type RegistryAnswer struct {
-	Has    Presence
-	Digest string
+	Has    Presence // whether the registry serves the reference
+	Digest string   // the digest that the reference resolves to, if the registry serves it
 }
 
-// IsLocalImage reports whether a reference is one that no registry has.
+// IsLocalImage reports whether an image reference can't be pulled from any registry: it is an ID, begins with
+// localhost/, or has a tag that LocalTag created.
 func IsLocalImage(reference string) bool {
-	return IsImageID(reference) || strings.HasPrefix(reference, "localhost/") || strings.Contains(reference, ":requeen-")
+	return IsImageID(reference) ||
+		strings.HasPrefix(reference, "localhost/") ||
+		strings.Contains(reference, ":requeen-")
 }
 
-// NamesRegistry reports whether a reference begins with the host of a registry.
+// NamesRegistry reports whether an image reference begins with the hostname of a registry.
 func NamesRegistry(reference string) bool {
 	host, _, hasPath := strings.Cut(reference, "/")
 	return hasPath && strings.ContainsAny(host, ".:")
 }
 
-// IsPinOf reports whether a reference has one of the forms in which a restore pins a tag.
+// IsPinOf reports whether pin is a reference by which a restore may have pinned tag to an exact image: either the tag
+// with a digest, or a tag of the same repository that LocalTag created.
 func IsPinOf(pin, tag string) bool {
+	if IsPinned(tag) || IsLocalImage(tag) {
+		return false
+	}
 	name, _ := SplitImage(pin)
-	own := LocalTag(tag)
-	isPinForm := name == own && IsPinned(pin) || strings.HasPrefix(name, ImageRepository(own)+":requeen-")
-	return isPinForm && !IsPinned(tag) && !IsLocalImage(tag)
+	localTag := LocalTag(tag)
+	if name == localTag && IsPinned(pin) {
+		return true
+	}
+	return strings.HasPrefix(name, ImageRepository(localTag)+":requeen-")
 }
 
-// RunningImages returns the IDs of the images that the tasks of a service run.
+// RunningImages returns the image ID of each of the service's running containers on this host.
 func (s *Storage) RunningImages(service string) (ids []string) {
 	for _, c := range s.Containers {
 		if c.Service == service && c.Running {

@@ -8,34 +8,36 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// LinkedPath is a path of a host that leads through symbolic links of root.
+// LinkedPath is an observed host path that passes through symbolic links which root owns.
 type LinkedPath struct {
 	Path  string     `json:"path"`
-	Real  string     `json:"real"`  // the path without links
-	Kind  string     `json:"kind"`  // of what lies at Real, as in a LocalPath
-	Links []SeenLink `json:"links"` // in the order in which they are followed
+	Real  string     `json:"real"`  // the path with all symbolic links resolved
+	Kind  string     `json:"kind"`  // what exists at the resolved path: directory, empty, file, special or missing
+	Links []SeenLink `json:"links"` // the symbolic links, in the order in which they are followed
 }
 
-// SeenLink is a link that a host has now.
+// SeenLink is a symbolic link as it was observed on a host, with its creation time.
 type SeenLink struct {
 	Link
-	// ModifiedAt is when it was made, by the host's clock. A link can't be changed, only replaced.
+	// ModifiedAt is when the link was created, by the host's clock. A link can't be modified, only replaced.
 	ModifiedAt time.Time `json:"modified_at"`
 }
 
-// IsVacant reports whether the links lead to nothing, or to an empty directory.
+// IsVacant reports whether the path resolves to nothing, or to an empty directory.
 func (p LinkedPath) IsVacant() bool { return p.Kind == PathMissing || p.Kind == PathEmpty }
 
-// LinkedPath returns the links on the way to a path, nil if there are none or the host was not asked.
+// LinkedPath returns the observed symbolic links on the way to a path. It returns nil if there are none, or if the path
+// was not checked.
 func (h *Host) LinkedPath(path string) *LinkedPath {
 	return lists.Pointer(h.LinkedPaths, func(p *LinkedPath) bool { return p.Path == path })
 }
 
-// MovedLinks returns the links on the way to a path that lead elsewhere than when the source was read, or are new.
-// backup is the ID of the backup that holds the source.
+// MovedLinks returns the symbolic links on the way to a path that are new or have another target than when the source
+// was backed up. backup is the ID of the backup that holds the source.
 //
-// A backup has no links of the inner part of a directory, or of a path that was declared later. Older releases recorded
-// none of a declared source. A link that it can't have recorded counts as unchanged if it is older than the backup.
+// A backup records no links for a path inside a directory, or for a path that was declared later, and older releases
+// recorded none for a declared source. A link that the backup can't have recorded counts as unchanged if it is older
+// than the backup.
 func (d BackupData) MovedLinks(now LinkedPath, backup string) (moved []Link) {
 	if d.Resolved.describes(now.Path) {
 		return d.Resolved.movedLinks(now)
@@ -45,18 +47,21 @@ func (d BackupData) MovedLinks(now LinkedPath, backup string) (moved []Link) {
 	}
 	areAllRecorded := d.Layout != nil && d.Inside == nil
 	for _, l := range now.Links {
+		if slices.Contains(d.Links(), l.Link) {
+			continue
+		}
 		isRecorded := slices.ContainsFunc(d.Links(), func(o Link) bool { return o.Path == l.Path })
-		isOlder := !isRecorded && !areAllRecorded && !l.ModifiedAt.After(d.readAt(backup))
-		if !isOlder && !slices.Contains(d.Links(), l.Link) {
+		if isRecorded || areAllRecorded || l.ModifiedAt.After(d.readAt(backup)) {
 			moved = append(moved, l.Link)
 		}
 	}
 	return moved
 }
 
-// NeedsLinkApproval reports whether a restore needs an approval to write through moved links to a path. On a new host, a
-// vacant place needs none. On the machine that was backed up, it may be the mount point of a disk that is not mounted.
-// A restore that replaces nothing writes only to a vacant place.
+// NeedsLinkApproval reports whether a restore needs an approval to write through symbolic links that have changed since
+// the backup. A missing or empty target needs one only on the machine that was backed up, where it may be the mount
+// point of an unmounted disk. A target with data needs one if the restore replaces data; other restores do not write
+// there.
 func (d BackupData) NeedsLinkApproval(now LinkedPath, machineID string, replaces bool) bool {
 	if now.IsVacant() {
 		return d.Machine != "" && d.Machine == MachineMark(machineID)
@@ -64,7 +69,8 @@ func (d BackupData) NeedsLinkApproval(now LinkedPath, machineID string, replaces
 	return replaces
 }
 
-// readAt returns when the source was read. A backup's ID begins with its time.
+// readAt returns when the source was read. If that is not recorded, it returns the time at the start of the backup's
+// ID.
 func (d BackupData) readAt(backup string) time.Time {
 	if !d.TakenAt.IsZero() {
 		return d.TakenAt
@@ -74,7 +80,7 @@ func (d BackupData) readAt(backup string) time.Time {
 	return at
 }
 
-// LinkChange says how a moved link differs from the backup's, in a clause.
+// LinkChange returns a clause that describes how a symbolic link differs from the one that the backup recorded.
 func (d BackupData) LinkChange(l Link) string {
 	if was := lists.Pointer(d.Links(), func(o *Link) bool { return o.Path == l.Path }); was != nil {
 		return "the link " + l.Path + " points to " + l.Target + ", but pointed to " + was.Target + " at the backup"

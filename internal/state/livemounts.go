@@ -5,32 +5,38 @@ import (
 	"time"
 )
 
-// LiveMount is a local volume or a path of the host in a running container.
+// LiveMount is a local volume or a bind mount of a running container, as both the container and the host see it.
 type LiveMount struct {
-	Container  string // its name
-	Service    string // "" outside the swarm
-	Process    int    // the container's first one, on the host
-	Volume     string // "" of a bind mount
-	Subpath    string // of the volume, where only that is mounted
-	Path       string // on the host
-	Target     string // in the container
+	Container  string // the container's name
+	Service    string // the name of the container's service; "" for a standalone container
+	Process    int    // the host PID of the container's first process
+	Volume     string // the volume's name; "" for a bind mount
+	Subpath    string // the path within the volume, if only that part is mounted
+	Path       string // the mounted path on the host
+	Target     string // the mount path in the container
 	IsWritable bool
-	// IsPlainVolume reports that the engine has made its directory, and so has chosen its first owner.
+	// IsPlainVolume reports that Docker created the volume's directory, and so chose its initial owner.
 	IsPlainVolume bool
-	// IsOutdated reports that the container has another file or directory there than the host has at Path now.
+	// IsOutdated reports that the container still sees a file or directory that has since been replaced at Path on the
+	// host.
 	IsOutdated bool
-	// IsUnreadable reports that the container still runs with the mount, and that reading the mount fails or hangs.
+	// IsUnreadable reports that the container is still running with the mount, but reading the mount fails or hangs.
 	IsUnreadable bool
-	// HostOwner is the owner's user ID on the host. UserOffset is what the host adds to the container's user IDs.
-	HostOwner, UserOffset int64
-	// Seen is what the container has there. It is nil where that can't be observed. Of an outdated mount, only files
-	// count that were written after the container's start, and after the host's place was made.
+	// HostOwner is the user ID of the mounted path's owner, as the host sees it.
+	HostOwner int64
+	// UserOffset is what the host adds to the container's user IDs. It is 0 without a user namespace.
+	UserOffset int64
+	// Seen is the mount's owner and content from the container's view, or nil if they can't be observed. In an outdated
+	// mount, a file only counts if it was written after the container started and after the host's path was replaced.
 	Seen *MountedPlace
-	// ChangedAt is when the place's entries or owner last changed, and StartedAt when the container started.
-	ChangedAt, StartedAt time.Time
+	// ChangedAt is when the entries or the owner of the mounted path last changed.
+	ChangedAt time.Time
+	// StartedAt is when the container started.
+	StartedAt time.Time
 }
 
-// PlaceIn returns the mounted path as seen from a volume or a directory, such as "." or "./data". It is "" for one outside.
+// PlaceIn returns the mounted path relative to the given volume or host directory, such as "." or "./data". It returns
+// "" if the mount is in neither. Either argument may be "".
 func (m LiveMount) PlaceIn(volume, directory string) string {
 	switch {
 	case volume != "" && volume == m.Volume:
@@ -41,12 +47,13 @@ func (m LiveMount) PlaceIn(volume, directory string) string {
 	return ""
 }
 
-// ForeignOwner is an owner that is no user of the container, as with another userns-remap.
+// ForeignOwner is the value of MountedPlace.Owner if the owner maps to no user in the container, as after a change of
+// userns-remap.
 const ForeignOwner = -1
 
-// MountedPlace is a path of a source as a container saw it.
+// MountedPlace describes a mounted path of a source from the view of the container that mounted it.
 type MountedPlace struct {
-	Path     string `json:"path"`                // as seen from the source, such as "." or "./data"
-	Owner    int64  `json:"owner"`               // the container's user ID, or ForeignOwner
-	HasFiles bool   `json:"has_files,omitempty"` // it is a file, or a directory with files or directories
+	Path     string `json:"path"`                // the path relative to the source, such as "." or "./data"
+	Owner    int64  `json:"owner"`               // the owner's user ID in the container; -1 if it has none there
+	HasFiles bool   `json:"has_files,omitempty"` // whether the path is a file, or a directory that is not empty
 }

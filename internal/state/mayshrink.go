@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// MayShrinkLabel on a service, a container or a volume declares its data as logs or caches: with the value "true"
-// all of them, or else the files that match its patterns, which are separated by commas.
+// MayShrinkLabel is the label that declares the data of a service, a container or a volume as logs or caches, whose
+// shrinking is no loss. The value "true" covers all data; any other value is a comma-separated list of file patterns.
 const MayShrinkLabel = "io.requeen.may_shrink"
 
-// ParseMayShrink returns what a value of MayShrinkLabel declares.
+// ParseMayShrink parses a value of MayShrinkLabel. It returns whether all data may shrink, or else the file patterns.
 func ParseMayShrink(value string) (isWhole bool, patterns []string) {
 	if isWhole, err := strconv.ParseBool(strings.TrimSpace(value)); err == nil {
 		return isWhole, nil
@@ -24,12 +24,12 @@ func ParseMayShrink(value string) (isWhole bool, patterns []string) {
 	return false, patterns
 }
 
-// LogAndCacheNames returns the names of the directories that hold logs and caches, in lower case.
+// LogAndCacheNames returns the lower-case directory names that requeen takes for logs and caches.
 func LogAndCacheNames() []string {
 	return []string{"log", "logs", "cache", "caches", ".cache", "tmp", "temp"}
 }
 
-// HasLogOrCacheName reports whether a volume or directory is a log or a cache by its name.
+// HasLogOrCacheName reports whether the name or path of the volume or directory suggests that it holds logs or a cache.
 func (d BackupData) HasLogOrCacheName() bool {
 	name := d.Path
 	if d.Anonymous != "" {
@@ -40,8 +40,9 @@ func (d BackupData) HasLogOrCacheName() bool {
 	return IsLogOrCacheName(name)
 }
 
-// IsLogOrCacheName reports whether a volume's name, OWNER:PATH of an anonymous volume, or a path suggests a log or a
-// cache. Only the last word counts: a stack may be called logs, and a disk cache.
+// IsLogOrCacheName reports whether a volume's name, an anonymous volume's OWNER:PATH, or a path suggests logs or a
+// cache. Outside /var/log and /var/cache only the last word counts, because a stack may be named "logs", and a disk
+// "cache".
 func IsLogOrCacheName(name string) bool {
 	if _, target, isAnonymous := strings.Cut(name, ":"); isAnonymous && !path.IsAbs(name) {
 		name = target

@@ -9,39 +9,46 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// StoreLabel on services names the store of which their data are members. With the value NoStore they are members of none.
 const (
+	// StoreLabel is the service label that names the replicated store of which the service's data are a member.
 	StoreLabel = "io.requeen.store"
-	NoStore    = "none"
+	// NoStore is the value of StoreLabel for a service that is a member of no replicated store.
+	NoStore = "none"
 )
 
-// Membership says how a source's data belong to a store that has members on several nodes, or may have.
+// Membership describes a source's part in a replicated store: a database that has, or may have, members on several
+// nodes.
 type Membership struct {
-	// Kind is such as redis or etcd. It is absent for a store that only its label names.
+	// Kind is the kind of database, such as redis or etcd. It is absent for a store that is only known from a label.
 	Kind    string `json:"kind,omitempty"`
-	Service string `json:"service"`         // that runs it
-	Label   string `json:"label,omitempty"` // the value of that service's label io.requeen.store
-	// Role is primary, secondary or peer. It is absent where the member could not be asked, or did not serve.
+	Service string `json:"service"`         // the name of the service that runs the member
+	Label   string `json:"label,omitempty"` // the value of the service's label io.requeen.store
+	// Role is primary, secondary or peer. It is absent if the member could not be queried, or was not serving.
 	Role string `json:"role,omitempty"`
-	// Group is the same for the members of one store. It is absent where the member has not shown it.
+	// Group is an identifier that all members of one store share. It is absent if the member has not reported one.
 	Group string `json:"group,omitempty"`
-	// Shard is the same for the members that hold the same part of the data. It is absent where each member holds all.
+	// Shard is an identifier shared by the members that hold the same part of the data. It is absent if every member
+	// holds all data.
 	Shard string `json:"shard,omitempty"`
-	// Position grows with each write of the store.
+	// Position is the member's replication position, which increases with each write to the store.
 	Position int64 `json:"position,omitempty"`
-	// IsAlone reports that the server is not set up to have peers.
+	// IsAlone reports that the server is not configured to have peers.
 	IsAlone bool `json:"is_alone,omitempty"`
-	// Moment is the same for the members that were paused together. It is absent for one that was not.
+	// Moment is an identifier shared by the members that the backup paused at the same time. It is absent for a member
+	// that was not paused with others.
 	Moment string `json:"moment,omitempty"`
 }
 
-// StoreKey returns a text that all members of a store share, and the members of unrelated stores may. It is "" for no store.
+// StoreKey returns a key for grouping candidates: all members of one replicated store have the same key, but members of
+// unrelated stores may too. It returns "" if the source belongs to no store. m may be nil.
 func (m *Membership) StoreKey(application string) string {
 	switch {
-	case m == nil || m.Label == NoStore || m.Label == "" && m.IsAlone:
+	case m == nil || m.Label == NoStore:
 		return ""
 	case m.Label != "":
 		return "/" + m.Label
+	case m.IsAlone:
+		return ""
 	case database.IsRefilled(m.Kind) && m.Group == "":
 		return ""
 	case database.IsRefilled(m.Kind): // a standby may be in another application
@@ -50,20 +57,24 @@ func (m *Membership) StoreKey(application string) string {
 	return application + "/" + m.Kind
 }
 
-// IsAskedAtBackup reports whether a backup asks a server for its peers. The files of PostgreSQL show those.
+// IsAskedAtBackup reports whether a backup queries this kind of server for its replication role and peers. PostgreSQL
+// needs no query, because its files show them.
 func (d Database) IsAskedAtBackup() bool {
 	return database.Named(d.Kind).HasMembers && d.Kind != PostgreSQL
 }
 
-// memberships returns how the servers of a source belong to stores. An older release has noted only its databases.
+// memberships returns a Membership for each of the source's servers that may belong to a replicated store. For a backup
+// from an older release, which recorded only the databases, it derives the memberships from those.
 func (d *BackupData) memberships() (list []*Membership) {
 	if d.Missing || d.IsLeftBehind {
 		return nil
 	}
 	noted := cmp.Or(d.Member, &Membership{})
 	for _, db := range lists.Filter(d.Databases, func(db Database) bool { return db.Kind == PostgreSQL }) {
-		own := lists.Find(d.Instances, func(i Instance) bool { return i.Kind == db.Kind && i.Directory == db.Directory }) // a standby has its primary's
-		list = append(list, &Membership{Kind: db.Kind, Service: db.Name, Label: noted.Label, Role: db.Role, Group: own.Mark})
+		// A standby has the same instance mark as its primary.
+		instance := lists.Find(d.Instances, func(i Instance) bool { return i.Kind == db.Kind && i.Directory == db.Directory })
+		list = append(list,
+			&Membership{Kind: db.Kind, Service: db.Name, Label: noted.Label, Role: db.Role, Group: instance.Mark})
 	}
 	switch db := lists.Find(d.Databases, Database.IsAskedAtBackup); {
 	case d.Member != nil && (d.Member.Kind != "" || len(list) == 0):
@@ -74,7 +85,8 @@ func (d *BackupData) memberships() (list []*Membership) {
 	return list
 }
 
-// AsMember returns how a source belongs to a store, nil for not at all. A source in a ReplicatedStore has that store's membership.
+// AsMember returns the source's membership in a replicated store, or nil if it has none. For an element of a
+// ReplicatedStore, it returns the membership in that store.
 func (d *BackupData) AsMember() *Membership {
 	if d.Member != nil && d.Member.Kind != "" {
 		return d.Member
@@ -82,17 +94,20 @@ func (d *BackupData) AsMember() *Membership {
 	return cmp.Or(d.memberships()...)
 }
 
-// ReplicatedStore is the sources of a backup that are members of one store.
+// ReplicatedStore lists the sources of a backup that are members of one replicated database, such as a primary and its
+// standbys.
 type ReplicatedStore []*BackupData
 
-// ReplicatedStores returns the stores of a backup. Servers that name different groups are in different stores, unless a label joins them.
+// ReplicatedStores groups the backup's sources into replicated databases. Servers that report different groups belong
+// to different stores, unless StoreLabel joins them.
 func (b *Backup) ReplicatedStores() (list []ReplicatedStore) {
 	var members []*BackupData
 	key := func(d *BackupData) string { return d.AsMember().StoreKey(d.Application) }
 	for i := range b.Data {
 		for _, m := range b.Data[i].memberships() {
 			d := b.Data[i]
-			if d.Member = m; key(&d) != "" {
+			d.Member = m
+			if key(&d) != "" {
 				members = append(members, &d)
 			}
 		}
@@ -110,8 +125,9 @@ func (b *Backup) ReplicatedStores() (list []ReplicatedStore) {
 	return list
 }
 
-// apartFromClones divides servers that are alike. An application with a primary and a secondary is a store, which shares
-// no other application's primary. The secondaries of applications without a primary count to each such store.
+// apartFromClones splits servers with the same store key by application, because a cloned application has the same key
+// as its original. An application with both a primary and a secondary forms a store that includes no other
+// application's primary. Secondaries of applications without a primary are added to each such store.
 func (s ReplicatedStore) apartFromClones() (stores []ReplicatedStore) {
 	has := func(application, role string) bool {
 		return slices.ContainsFunc(s, func(d *BackupData) bool {
@@ -120,7 +136,9 @@ func (s ReplicatedStore) apartFromClones() (stores []ReplicatedStore) {
 	}
 	for _, application := range lists.Set(lists.Map(s, func(d *BackupData) string { return d.Application })) {
 		if has(application, database.Primary) && has(application, database.Secondary) {
-			stores = append(stores, lists.Filter(s, func(d *BackupData) bool { return d.Application == application || !has(d.Application, database.Primary) }))
+			stores = append(stores, lists.Filter(s, func(d *BackupData) bool {
+				return d.Application == application || !has(d.Application, database.Primary)
+			}))
 		}
 	}
 	if stores == nil {
@@ -129,51 +147,68 @@ func (s ReplicatedStore) apartFromClones() (stores []ReplicatedStore) {
 	return stores
 }
 
-// hasPeers reports whether servers that are alike may share their data. Those that all take writes of their own are clones.
+// hasPeers reports whether the servers may replicate to each other. Servers that are all unlabelled primaries are
+// independent clones, unless they are shards.
 func (s ReplicatedStore) hasPeers() bool {
-	areClones := !slices.ContainsFunc(s, func(d *BackupData) bool { return d.AsMember().Role != database.Primary || d.AsMember().Label != "" })
-	return (!areClones || s.IsSharded()) && (len(s.Nodes()) > 1 || s.Size() > 1 && s.hasOneGroup())
+	isUnlabelledPrimary := func(d *BackupData) bool {
+		return d.AsMember().Role == database.Primary && d.AsMember().Label == ""
+	}
+	areClones := lists.Count(s, isUnlabelledPrimary) == len(s)
+	if areClones && !s.IsSharded() {
+		return false
+	}
+	if len(s.Nodes()) > 1 {
+		return true
+	}
+	return s.Size() > 1 && s.hasOneGroup()
 }
 
+// hasOneGroup reports whether all members have reported the same Membership.Group.
 func (s ReplicatedStore) hasOneGroup() bool {
 	groups := lists.Set(lists.Map(s, func(d *BackupData) string { return d.AsMember().Group }))
 	return len(groups) == 1 && groups[0] != ""
 }
 
-// ReplicatedStoreOf returns the store of which a source is a member, nil for none.
+// ReplicatedStoreOf returns the first replicated database of which the source with the given ID is a member, or nil.
 func (b *Backup) ReplicatedStoreOf(id string) ReplicatedStore {
 	return lists.Find(b.ReplicatedStores(), func(s ReplicatedStore) bool { return s.Has(id) })
 }
 
-// ReplicatedStoresOf returns all stores of which a source has members. A directory may hold several servers.
+// ReplicatedStoresOf returns every replicated database with a member in the source with the given ID. There may be
+// several, because one directory may hold the data of several servers.
 func (b *Backup) ReplicatedStoresOf(id string) []ReplicatedStore {
 	return lists.Filter(b.ReplicatedStores(), func(s ReplicatedStore) bool { return s.Has(id) })
 }
 
-// Has reports whether a source is a member.
+// Has reports whether the source with the given ID is a member of the store.
 func (s ReplicatedStore) Has(id string) bool {
 	return slices.ContainsFunc(s, func(d *BackupData) bool { return d.ID() == id })
 }
 
-// IsShown reports whether a label or the members' answers have shown that they are one store. Otherwise they only may be.
+// IsShown reports whether a label or the members' own answers confirm that they form one store. Otherwise that is only
+// a guess.
 func (s ReplicatedStore) IsShown() bool {
 	return slices.ContainsFunc(s, func(d *BackupData) bool {
 		m := d.AsMember()
-		return m.Label != "" || m.Role == database.Secondary || m.Role != "" && s.hasOneGroup()
+		if m.Label != "" || m.Role == database.Secondary {
+			return true
+		}
+		return m.Role != "" && s.hasOneGroup()
 	})
 }
 
-// IsSharded reports whether each member holds only a part of the data. Earlier releases have recorded the nodes of
-// a Redis Cluster as peers, without their shards.
+// IsSharded reports whether each member holds only a part of the data. It also recognises a Redis Cluster that an
+// earlier release recorded as peers without shards.
 func (s ReplicatedStore) IsSharded() bool {
 	return slices.ContainsFunc(s, func(d *BackupData) bool {
 		m := d.AsMember()
-		return m.Shard != "" || m.Role == database.Peer && database.FollowsAnyPrimary(m.Kind)
+		isLegacyRedisCluster := m.Role == database.Peer && database.FollowsAnyPrimary(m.Kind)
+		return m.Shard != "" || isLegacyRedisCluster
 	})
 }
 
-// SurvivesWith reports whether some members are known to stand in for all others. A sharded store needs a member of
-// each shard, and most of its primaries to elect new ones.
+// SurvivesWith reports whether the store is known to keep all its data and keep working if only the members in staying
+// remain. A sharded store needs a member of each shard, and a majority of its primaries to elect new ones.
 func (s ReplicatedStore) SurvivesWith(staying ReplicatedStore) bool {
 	isIrreplaceable := func(d *BackupData) bool {
 		m := d.AsMember()
@@ -193,31 +228,36 @@ func (s ReplicatedStore) SurvivesWith(staying ReplicatedStore) bool {
 	return len(staying) > 0 && canElect && !slices.ContainsFunc(s, isIrreplaceable)
 }
 
-// IsApart reports whether the members that were copied as files were not all paused together.
+// IsApart reports whether the members' copies may be inconsistent with each other, because several members were copied
+// as plain files without all being paused at the same time.
 func (s ReplicatedStore) IsApart() bool {
-	asFiles := lists.Filter(s, func(d *BackupData) bool {
-		return !slices.ContainsFunc(d.Databases, func(db Database) bool { return db.IsByTool() || db.Method == BySnapshot || db.Method == ByNothing })
-	})
+	isCopiedByServer := func(db Database) bool {
+		return db.IsByTool() || db.Method == BySnapshot || db.Method == ByNothing
+	}
+	asFiles := lists.Filter(s, func(d *BackupData) bool { return !slices.ContainsFunc(d.Databases, isCopiedByServer) })
+	if len(asFiles) <= 1 || database.IsRefilled(s.Kind()) {
+		return false
+	}
 	moments := lists.Set(lists.Map(asFiles, func(d *BackupData) string { return d.AsMember().Moment }))
-	return len(asFiles) > 1 && !database.IsRefilled(s.Kind()) && (len(moments) > 1 || moments[0] == "")
+	return len(moments) > 1 || moments[0] == ""
 }
 
-// Nodes returns the names of the members' nodes.
+// Nodes returns the sorted, distinct names of the members' nodes.
 func (s ReplicatedStore) Nodes() []string {
 	return lists.Set(lists.Map(s, func(d *BackupData) string { return d.Node }))
 }
 
-// Size returns how many members there are. One may have several sources.
+// Size returns the number of members. It may be less than len(s), because one member may have several sources.
 func (s ReplicatedStore) Size() int {
 	return len(lists.Set(lists.Map(s, func(d *BackupData) string { return d.AsMember().Service + "@" + d.Node })))
 }
 
-// Kind returns the kind of the store, "" for one that only its label names.
+// Kind returns the kind of database, such as redis, or "" for a store that is only known from a label.
 func (s ReplicatedStore) Kind() string {
 	return cmp.Or(lists.Map(s, func(d *BackupData) string { return d.AsMember().Kind })...)
 }
 
-// Words returns the store as a message names it: Redis of shop.
+// Words returns the store's name for messages, such as "Redis of shop".
 func (s ReplicatedStore) Words() string {
 	if label := s[0].AsMember().Label; label != "" {
 		return "the store " + label
@@ -229,7 +269,8 @@ func (s ReplicatedStore) Words() string {
 	return title + " of " + s[0].Application
 }
 
-// IsRefilled reports whether a restore fills the member from its primary, whatever its own copy holds.
+// IsRefilled reports whether the member is a secondary that a restore fills from its primary's copy, regardless of its
+// own copy.
 func (m *Membership) IsRefilled() bool {
 	return database.IsRefilled(m.Kind) && m.Role == database.Secondary
 }

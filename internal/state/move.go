@@ -7,129 +7,158 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// The labels of the swarm's spec that a cut-over uses: its record, and the lock that keeps a second one away.
 const (
-	MoveLabel     = "io.requeen.move"
+	// MoveLabel is the swarm label that holds the Move record of a cut-over, as JSON.
+	MoveLabel = "io.requeen.move"
+	// MoveLockLabel is the swarm label that holds the lock which prevents two cut-overs from running at once.
 	MoveLockLabel = "io.requeen.move-lock"
 )
 
-// MovePhase is how far a cut-over has come. Each is recorded before its first effect.
+// MovePhase is the current phase of a cut-over, which moves applications from old nodes to new ones. Each phase is
+// recorded before its first change is made.
 type MovePhase string
 
-// The phases, in their order. MoveReturning may follow any of them.
+// These constants are the phases of a cut-over, in order. MoveReturning may follow any of the others.
 const (
-	MoveStopping  MovePhase = "stopping"  // the old side is stopped, and its last backup made
-	MoveRestoring MovePhase = "restoring" // the old side is silent, and the new one gets its data
-	MoveStarting  MovePhase = "starting"  // the new side may run
-	MoveRetiring  MovePhase = "retiring"  // the new side runs, and the old one is put away
+	MoveStopping  MovePhase = "stopping"  // the applications are stopped on the old nodes, and backed up
+	MoveRestoring MovePhase = "restoring" // the applications are stopped, and the new nodes get the data
+	MoveStarting  MovePhase = "starting"  // the applications may be running on the new nodes
+	MoveRetiring  MovePhase = "retiring"  // the applications have moved, and the old nodes are cleaned up
 	MoveDone      MovePhase = "done"
-	MoveReturning MovePhase = "returning" // the new side is stopped, and the old one started
+	MoveReturning MovePhase = "returning" // the move is being undone, and the old nodes run again
 )
 
-// Move is the record of a cut-over. It has all that is needed to finish the move or to give it up.
+// Move is the stored record of a cut-over, which moves applications from old nodes to new ones. It has everything that
+// is needed to finish an interrupted move or to undo it.
 type Move struct {
-	ID    string    `json:"id"`              // in the form of a backup's
-	Phase MovePhase `json:"phase"`           // how far it has come
-	Epoch string    `json:"epoch,omitempty"` // of the swarm that has the record
-	// PlanDigest is the digest of the plan that has begun the cut-over.
+	ID    string    `json:"id"`              // the move's ID, in the same form as a backup's
+	Phase MovePhase `json:"phase"`           // the current phase of the cut-over
+	Epoch string    `json:"epoch,omitempty"` // the epoch of the swarm that holds this record
+	// PlanDigest is the digest of the plan that started the cut-over.
 	PlanDigest string `json:"plan_digest,omitempty"`
-	// Whole reports that the applications go into a new swarm. IsArrival marks the record of that swarm.
-	Whole     bool `json:"whole,omitempty"`
-	IsArrival bool `json:"is_arrival,omitempty"` // see Whole
-	// Applications are those that go to another node while theirs stays. It is empty where nodes are replaced.
+	// Whole reports that all nodes are replaced, so that the applications move into a new swarm.
+	Whole bool `json:"whole,omitempty"`
+	// IsArrival reports that this is the new swarm's record of a move between two swarms.
+	IsArrival bool `json:"is_arrival,omitempty"`
+	// Applications are the names of the applications that move to another node, while their old node stays in the
+	// swarm. The list is empty if the move replaces nodes.
 	Applications []string `json:"applications,omitempty"`
-	Block        string   `json:"block"`            // the backup block that carries the data
-	Backup       string   `json:"backup,omitempty"` // the ID of the backup of the stopped applications
-	// HasStarted reports that the new side may have run.
+	Block        string   `json:"block"`            // the label of the backup block whose backup transfers the data
+	Backup       string   `json:"backup,omitempty"` // the ID of the backup that was made after the applications stopped
+	// HasStarted reports that the applications may already have run on the new nodes.
 	HasStarted bool `json:"has_started,omitempty"`
-	// LacksData reports that the recovery of the new swarm has ended without some of its data.
-	LacksData  bool             `json:"lacks_data,omitempty"`
-	Nodes      []MovedNode      `json:"nodes"`                // that the applications leave
-	Services   []MovedService   `json:"services,omitempty"`   // that are stopped, or get other constraints
-	Containers []MovedContainer `json:"containers,omitempty"` // outside the swarm
-	Sources    []string         `json:"sources,omitempty"`    // the IDs of the volumes and directories
-	// Inner are those of Sources that lie in shared directories.
+	// LacksData reports that the recovery which created the new swarm ended without restoring some of the data.
+	LacksData bool        `json:"lacks_data,omitempty"`
+	Nodes     []MovedNode `json:"nodes"` // the nodes that the applications leave
+	// Services are the services that the move stops, or whose placement constraints it changes.
+	Services   []MovedService   `json:"services,omitempty"`
+	Containers []MovedContainer `json:"containers,omitempty"` // the standalone containers that the move stops
+	Sources    []string         `json:"sources,omitempty"`    // the IDs of the volumes and directories that move
+	// Inner are the IDs of the moved sources that are only a part of a larger directory, which several applications
+	// use.
 	Inner []string `json:"inner,omitempty"`
-	// Divided are the IDs of those directories.
+	// Divided are the IDs of the directories that several applications use, and of which only a part moves.
 	Divided []string `json:"divided,omitempty"`
-	// OldCopies are the services' volumes and directories that are set aside on the old nodes once the new side runs.
+	// OldCopies are the services' volumes and directories on the old nodes. They are set aside (renamed and kept) once
+	// the applications run on the new nodes.
 	OldCopies []MovedCopy `json:"old_copies,omitempty"`
 }
 
-// MovedCopy is a service's volume or directory on the node from which it moves.
+// MovedCopy identifies a service's volume or directory on the node that a move takes it from.
 type MovedCopy struct {
-	Source string `json:"source"` // such as volume.pgdata
+	Source string `json:"source"` // the ID of the volume or directory, such as volume.pgdata
 	Node   string `json:"node"`   // the old node's name
 }
 
+// String returns "SOURCE on NODE".
 func (c MovedCopy) String() string { return c.Source + " on " + c.Node }
 
-// MovedNode is a node that applications leave, as it was before.
+// MovedNode records a node that applications leave in a move, as it was before the cut-over.
 type MovedNode struct {
-	Name         string `json:"name"`         // in the configuration
-	To           string `json:"to"`           // the name of the node that gets them
-	ID           string `json:"id"`           // in the swarm
-	Hostname     string `json:"hostname"`     // in the swarm
-	Availability string `json:"availability"` // active, pause, drain
+	Name         string `json:"name"`         // the old node's name in the configuration
+	To           string `json:"to"`           // the name of the node that receives the applications
+	ID           string `json:"id"`           // the old node's ID in the swarm
+	Hostname     string `json:"hostname"`     // the old node's hostname in the swarm
+	Availability string `json:"availability"` // the old node's availability: active, pause or drain
 }
 
-// MovedService is a service as it was before a cut-over.
+// MovedService records a service as it was before a cut-over, so that it can be started again on the new or the old
+// nodes.
 type MovedService struct {
-	Name        string   `json:"name"`                  // in the swarm
-	Scale       string   `json:"scale,omitempty"`       // as in ScaleLabel; absent if it is not stopped
-	Ran         bool     `json:"ran,omitempty"`         // it is waited for
-	Home        string   `json:"home,omitempty"`        // the name of the one node on which it had tasks and data
-	Volumes     []string `json:"volumes,omitempty"`     // that it used there
-	Constraints []string `json:"constraints,omitempty"` // its owner's
-	Image       string   `json:"image,omitempty"`       // the reference in its spec
-	// Anonymous are the engine's names of its anonymous volumes that have files, by their paths in the container.
+	Name string `json:"name"` // the name of the service
+	// Scale is the service's number of replicas before the move, or "global". It is absent if the move does not stop
+	// the service.
+	Scale string `json:"scale,omitempty"`
+	// Ran reports that the service was running, or only lacked a suitable node, so the move waits for it to start.
+	Ran bool `json:"ran,omitempty"`
+	// Home is the name of the node that had all of the service's tasks and data. It is absent if there was no such
+	// single node.
+	Home    string   `json:"home,omitempty"`
+	Volumes []string `json:"volumes,omitempty"` // the named volumes that the service used on its home node
+	// Constraints are the service's own placement constraints, without those that requeen has added.
+	Constraints []string `json:"constraints,omitempty"`
+	Image       string   `json:"image,omitempty"` // the image reference in the service's spec
+	// Anonymous maps the mount path of each of the service's anonymous volumes that has files to the volume's name in
+	// Docker.
 	Anonymous map[string]string `json:"anonymous,omitempty"`
 }
 
-// MovedContainer is a container outside the swarm as it was before a cut-over.
+// MovedContainer records a standalone container as it was before a cut-over.
 type MovedContainer struct {
-	Name      string `json:"name"`                // for the engine
-	Node      string `json:"node"`                // the old node's name
-	Running   bool   `json:"running,omitempty"`   // it is started again
-	IsSteady  bool   `json:"is_steady,omitempty"` // it is waited for
-	Unhealthy bool   `json:"unhealthy,omitempty"` // its health check did not pass
-	IsHeld    bool   `json:"is_held,omitempty"`   // backups hold it, so the new side gets it
-	Restart   string `json:"restart,omitempty"`   // its restart policy
-	Retries   int    `json:"retries,omitempty"`   // of the policy on-failure
+	Name string `json:"name"` // the container's name in Docker
+	Node string `json:"node"` // the old node's name
+	// Running reports that the container was running or restarting, so it is started again.
+	Running bool `json:"running,omitempty"`
+	// IsSteady reports that the container was running without a restart loop, so the move waits for it to run again.
+	IsSteady  bool `json:"is_steady,omitempty"`
+	Unhealthy bool `json:"unhealthy,omitempty"` // whether the container's health check was not passing
+	// IsHeld reports that backups include the container, so it is recreated on the new node.
+	IsHeld  bool   `json:"is_held,omitempty"`
+	Restart string `json:"restart,omitempty"` // the container's restart policy
+	Retries int    `json:"retries,omitempty"` // the maximum retries of the restart policy on-failure
 }
 
-// Label returns the value of MoveLabel.
+// Label returns the record as JSON, for use as the value of MoveLabel.
 func (m *Move) Label() string {
-	text, _ := json.Marshal(m) // of texts and numbers: it never fails
+	text, _ := json.Marshal(m) // strings and numbers always encode
 	return string(text)
 }
 
-// ParseMove returns the record in a value of MoveLabel, or nil. A swarm that was made from a backup of a moving
-// swarm has that swarm's record, which does not count.
+// ParseMove parses a value of MoveLabel, given the swarm's current epoch. It returns nil for an invalid value, and for
+// the record of a whole-swarm move from another epoch: a new swarm inherits that record from the old swarm's backup.
 func ParseMove(value, epoch string) *Move {
 	var m Move
-	if json.Unmarshal([]byte(value), &m) != nil || m.ID == "" || m.Whole && m.Epoch != epoch {
+	if json.Unmarshal([]byte(value), &m) != nil || m.ID == "" {
+		return nil
+	}
+	if m.Whole && m.Epoch != epoch {
 		return nil
 	}
 	return &m
 }
 
-// IsOpen reports whether a cut-over has begun and not ended. m may be nil.
+// IsOpen reports whether a cut-over is in progress or was interrupted. m may be nil.
 func (m *Move) IsOpen() bool { return m != nil && m.Phase != MoveDone }
 
-// IsDecided reports whether the new side has taken over. m may be nil.
+// IsDecided reports whether the cut-over has succeeded: the applications run on the new nodes, and at most the cleanup
+// of the old nodes remains. m may be nil.
 func (m *Move) IsDecided() bool { return m != nil && (m.Phase == MoveRetiring || m.Phase == MoveDone) }
 
-// HasLeft reports whether the swarm's applications have gone into another swarm. m may be nil.
+// HasLeft reports whether this swarm's applications have moved to another swarm. m may be nil.
 func (m *Move) HasLeft() bool { return m.IsDecided() && m.Whole && !m.IsArrival }
 
-// HasCarried reports whether a finished move has taken a source from one node to another. m may be nil.
+// HasCarried reports whether a successful cut-over has moved the source with the given ID between the two named nodes.
+// m may be nil.
 func (m *Move) HasCarried(source, from, to string) bool {
-	return m.IsDecided() && (m.Whole || slices.Contains(m.Sources, source)) && m.Successors()[from] == to
+	if !m.IsDecided() {
+		return false
+	}
+	isMoved := m.Whole || slices.Contains(m.Sources, source)
+	return isMoved && m.Successors()[from] == to
 }
 
-// HasRetired reports whether a finished move has removed the schedules of a node since a backup, given by its ID.
-// m may be nil.
+// HasRetired reports whether a finished move has replaced the node, and so removed its schedules, after the backup with
+// the given ID was made. m may be nil.
 func (m *Move) HasRetired(node, backup string) bool {
 	if m == nil || m.Phase != MoveDone {
 		return false
@@ -139,7 +168,7 @@ func (m *Move) HasRetired(node, backup string) bool {
 	return isAfterBackup && movesWholeNodes && slices.Contains(m.Origins(), node)
 }
 
-// Successors returns the names of the new nodes by those of the old ones.
+// Successors returns a map from the name of each old node to the name of the node that receives its applications.
 func (m *Move) Successors() map[string]string {
 	successors := map[string]string{}
 	for _, n := range m.Nodes {
@@ -148,25 +177,28 @@ func (m *Move) Successors() map[string]string {
 	return successors
 }
 
-// Origins returns the names of the old nodes.
+// Origins returns the names of the nodes that the applications leave.
 func (m *Move) Origins() []string {
 	return lists.Map(m.Nodes, func(n MovedNode) string { return n.Name })
 }
 
-// Targets returns the names of the new nodes, sorted.
+// Targets returns the sorted names of the nodes that the applications move to.
 func (m *Move) Targets() []string {
 	return lists.Set(lists.Map(m.Nodes, func(n MovedNode) string { return n.To }))
 }
 
-// ReplacesNodes reports whether nodes leave a swarm that stays.
+// ReplacesNodes reports whether the move replaces some nodes within the same swarm, as opposed to moving single
+// applications or the whole swarm.
 func (m *Move) ReplacesNodes() bool { return !m.Whole && len(m.Applications) == 0 }
 
-// StoredSources returns the IDs under which a backup holds the data that move.
+// StoredSources returns the IDs under which a backup stores the moving data. For a part of a larger directory, that is
+// the ID of the whole directory.
 func (m *Move) StoredSources() []string {
-	return slices.DeleteFunc(slices.Concat(m.Sources, m.Divided), func(id string) bool { return slices.Contains(m.Inner, id) })
+	isInner := func(id string) bool { return slices.Contains(m.Inner, id) }
+	return slices.DeleteFunc(slices.Concat(m.Sources, m.Divided), isInner)
 }
 
-// Stopped returns the services that lose their tasks for the move.
+// Stopped returns the services that the move stops during the cut-over.
 func (m *Move) Stopped() []MovedService {
 	return lists.Filter(m.Services, func(s MovedService) bool { return s.Scale != "" })
 }

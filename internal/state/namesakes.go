@@ -9,42 +9,53 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// IsHostnameShared reports whether two hosts have a hostname, in the swarm or before they join it. Hosts from one template do,
-// and the swarm ignores case. A node that is down counts only if its host may still be there.
+// IsHostnameShared reports whether several hosts have the given hostname, counting both the swarm's nodes and the hosts
+// that have not joined yet. That happens with hosts cloned from one template. Like Swarm, it ignores case. A node that
+// is down counts only if its host may still exist.
 func (st *State) IsHostnameShared(hostname string) bool {
 	swarm := cmp.Or(st.Swarm, &Swarm{})
-	isThere := func(n *SwarmNode) bool { return !n.Lost() || st.isUnobserved(n) }
-	count := lists.Count(swarm.Nodes, func(n SwarmNode) bool { return strings.EqualFold(n.Hostname, hostname) && isThere(&n) })
+	mayExist := func(n *SwarmNode) bool { return !n.Lost() || st.isUnobserved(n) }
+	count := lists.Count(swarm.Nodes, func(n SwarmNode) bool {
+		return strings.EqualFold(n.Hostname, hostname) && mayExist(&n)
+	})
 	for i := range st.Hosts {
 		h := &st.Hosts[i]
-		if strings.EqualFold(h.Hostname, hostname) && !slices.ContainsFunc(swarm.Nodes, func(n SwarmNode) bool { return h.IsNode(n.ID) && isThere(&n) }) {
+		isNodeOfHost := func(n SwarmNode) bool { return h.IsNode(n.ID) && mayExist(&n) }
+		if strings.EqualFold(h.Hostname, hostname) && !slices.ContainsFunc(swarm.Nodes, isNodeOfHost) {
 			count++
 		}
 	}
 	return hostname != "" && count > 1
 }
 
-// isUnobserved reports whether a node has the address of a declared host that did not answer.
+// isUnobserved reports whether a swarm node has the address of a configured host that could not be observed.
 func (st *State) isUnobserved(n *SwarmNode) bool {
 	return slices.ContainsFunc(st.Hosts, func(h Host) bool {
-		return h.Looked != Present && h.Address != "" && slices.Contains([]string{n.Addr, HostOf(n.ManagerAddr)}, HostOf(h.Address))
+		if h.Looked == Present || h.Address == "" {
+			return false
+		}
+		return slices.Contains([]string{n.Addr, HostOf(n.ManagerAddr)}, HostOf(h.Address))
 	})
 }
 
-// hasOwnHostname reports whether a node's hostname names it alone.
+// hasOwnHostname reports whether no other node or configured host has the node's hostname.
 func (st *State) hasOwnHostname(n *SwarmNode) bool {
 	return !st.IsHostnameShared(n.Hostname) && (st.Swarm == nil || st.Swarm.hasOwnHostname(n))
 }
 
-// hasOwnHostname reports whether a node has a hostname that no other entry has.
+// hasOwnHostname reports whether the node has a hostname that no other node in the swarm's list has.
 func (s *Swarm) hasOwnHostname(n *SwarmNode) bool {
-	return n.Hostname != "" && !slices.ContainsFunc(s.Nodes, func(o SwarmNode) bool { return o.ID != n.ID && strings.EqualFold(o.Hostname, n.Hostname) })
+	return n.Hostname != "" && !slices.ContainsFunc(s.Nodes, func(o SwarmNode) bool {
+		return o.ID != n.ID && strings.EqualFold(o.Hostname, n.Hostname)
+	})
 }
 
-// Tie returns a placement constraint that one node alone fulfils, also once the declared hosts have joined.
+// Tie returns a placement constraint that matches only node n, even after all configured hosts have joined. It uses the
+// hostname if that is unique, and otherwise the node ID.
 func (st *State) Tie(n *SwarmNode) string { return tie(n, st.hasOwnHostname(n)) }
 
-// Tie returns a placement constraint that no other node of the swarm fulfils. State.Tie also knows the hosts that are to join.
+// Tie returns a placement constraint that matches only node n among the swarm's current nodes. State.Tie also considers
+// the hosts that have not joined yet.
 func (s *Swarm) Tie(n *SwarmNode) string { return tie(n, s.hasOwnHostname(n)) }
 
 func tie(n *SwarmNode, byHostname bool) string {
@@ -54,7 +65,8 @@ func tie(n *SwarmNode, byHostname bool) string {
 	return "node.id==" + n.ID
 }
 
-// NodeArgument returns the word by which docker node commands find one node alone.
+// NodeArgument returns the argument that selects exactly node n in a docker node command: its shell-quoted hostname if
+// that is unique, and otherwise its ID.
 func (st *State) NodeArgument(n *SwarmNode) string {
 	if st.hasOwnHostname(n) {
 		return words.Argument(n.Hostname)
@@ -62,7 +74,8 @@ func (st *State) NodeArgument(n *SwarmNode) string {
 	return n.ID
 }
 
-// ComingHome returns the home on a declared host that gets its ID when it joins.
+// ComingHome returns the Home that refers to a host which has not joined the swarm yet, and so has no node ID. It uses
+// the hostname if that is unique, and otherwise the name of the host's node block.
 func (st *State) ComingHome(block, hostname string) Home {
 	if st.IsHostnameShared(hostname) {
 		return HomeOfBlock(block)

@@ -2,10 +2,10 @@ package state
 
 import "slices"
 
-// A nested source lies inside another service's directory on a share, and is stored separately. Backups of earlier
-// releases contain its files in the copy of the outer directory.
+// A nested source is a directory on a network share that lies inside another service's directory, and is backed up
+// separately. In backups from earlier releases, the copy of the outer directory contains its files.
 
-// NestedPaths returns the paths that a directory's copy lacks because they are sources of their own.
+// NestedPaths returns the paths that the directory's copy omits, because they are backed up as separate sources.
 func (d BackupData) NestedPaths() []string {
 	if d.Layout == nil {
 		return nil
@@ -13,7 +13,8 @@ func (d BackupData) NestedPaths() []string {
 	return d.Layout.Nested
 }
 
-// OuterPath returns the directory around a nested source, and "" for any other source.
+// OuterPath returns the path of the enclosing directory whose copy omits this source, or "" if the source is not nested
+// in one.
 func (d BackupData) OuterPath() string {
 	if d.Layout == nil {
 		return ""
@@ -21,21 +22,29 @@ func (d BackupData) OuterPath() string {
 	return d.Layout.Outer
 }
 
-// IsNestedIn reports whether d is a nested source that lies in another source, at any depth.
+// IsNestedIn reports whether d is backed up separately although it lies, at any depth, inside the directory outer on a
+// network share.
 func (d BackupData) IsNestedIn(outer BackupData) bool {
-	isBelow := d.LiesIn(outer) && d.RealPath() != outer.RealPath()
-	return d.OuterPath() != "" && outer.Kind == DataDirectory && outer.Shared && isBelow
+	if d.OuterPath() == "" {
+		return false
+	}
+	if outer.Kind != DataDirectory || !outer.Shared {
+		return false
+	}
+	return d.LiesIn(outer) && d.RealPath() != outer.RealPath()
 }
 
-// Omits reports whether a directory's copy lacks the files of a nested source.
+// Omits reports whether the copy of directory d omits the files of the source nested, because they are backed up
+// separately.
 func (d BackupData) Omits(nested BackupData) bool {
 	return WithinAny(nested.Subject(), d.NestedPaths()) || WithinAny(nested.RealPath(), d.NestedPaths())
 }
 
-// HasPathsOfOthers reports whether other applications than its users have mounted paths inside a directory.
+// HasPathsOfOthers reports whether the directory contains paths that belong to other applications: owned paths or
+// nested sources.
 func (d BackupData) HasPathsOfOthers() bool { return len(d.Owned)+len(d.NestedPaths()) > 0 }
 
-// WithinAny reports whether a path is one of the directories, or lies in one.
+// WithinAny reports whether a path equals one of the directories, or lies inside one.
 func WithinAny(name string, dirs []string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool { return Within(name, dir) })
 }

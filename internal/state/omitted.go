@@ -1,12 +1,13 @@
 package state
 
-// BackupOmissions is what applications used and no backup block took when a backup was made. It has counts
-// only: a manifest is not encrypted.
+// BackupOmissions counts the data that applications were using, but that no backup block covered, when a backup was
+// made. It has no names of data, because a manifest is not encrypted.
 type BackupOmissions struct {
-	Volumes     int   `json:"volumes,omitempty"`     // with a name
-	Directories int   `json:"directories,omitempty"` // and single files
-	Images      int   `json:"images,omitempty"`      // that no registry is known to have
-	Bytes       int64 `json:"bytes,omitempty"`       // of those whose size was known
-	// NotChecked are the nodes of which it was not known what they keep.
+	Volumes     int `json:"volumes,omitempty"`     // the number of named volumes that were not covered
+	Directories int `json:"directories,omitempty"` // the number of directories and files that were not covered
+	// Images is the number of images that were not covered, and that no registry is known to have.
+	Images int   `json:"images,omitempty"`
+	Bytes  int64 `json:"bytes,omitempty"` // the total size of the omitted data whose size was known
+	// NotChecked are the names of the nodes that could not be checked for such data.
 	NotChecked []string `json:"not_checked,omitempty"`
 }

@@ -7,19 +7,23 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// applicationPrefix stands before the name of an application in -only, in include, and in Backup.Only.
+// applicationPrefix precedes an application's name in the -only flag, in the attribute include, and in Backup.Only.
 const applicationPrefix = "application."
 
-// Includes reports whether patterns such as application.shop name one of the applications. No patterns name all.
+// Includes reports whether a pattern such as application.shop matches one of the named applications. An empty list of
+// patterns includes everything.
 func Includes(patterns []string, applications ...string) bool {
-	return len(patterns) == 0 || slices.ContainsFunc(applications, func(name string) bool { return NamedBy(patterns, applicationPrefix+name) })
+	return len(patterns) == 0 || slices.ContainsFunc(applications, func(name string) bool {
+		return NamedBy(patterns, applicationPrefix+name)
+	})
 }
 
-// IsPartial reports whether a backup holds the data of some applications only. It always holds all objects of the swarm.
+// IsPartial reports whether the backup holds the data of only some applications. Even a partial backup holds all of the
+// swarm's objects.
 func (b *Backup) IsPartial() bool { return len(b.Only) > 0 }
 
-// HoldsParts reports whether a partial backup holds all that -only names. That is never known of a pattern or of
-// the swarm's objects, whose data may be any application's.
+// HoldsParts reports whether a partial backup is known to hold everything that the given -only values select. It
+// returns false for a wildcard pattern and for a swarm object, whose data may belong to any application.
 func (b *Backup) HoldsParts(parts []string) bool {
 	lacks := func(part string) bool {
 		if strings.ContainsAny(part, "*?[") {
@@ -28,12 +32,13 @@ func (b *Backup) HoldsParts(parts []string) bool {
 		if strings.HasPrefix(part, applicationPrefix) {
 			return !NamedBy(b.Only, part)
 		}
-		return !b.Holds(part) && !slices.ContainsFunc(b.Containers, func(c BackupContainer) bool { return NamedBy([]string{part}, c.ID()) })
+		isNamed := func(c BackupContainer) bool { return NamedBy([]string{part}, c.ID()) }
+		return !b.Holds(part) && !slices.ContainsFunc(b.Containers, isNamed)
 	}
 	return len(parts) > 0 && !slices.ContainsFunc(parts, lacks)
 }
 
-// ApplicationParts returns the names of applications as -only takes them.
+// ApplicationParts returns application.NAME for each name, which is the form that the -only flag takes.
 func ApplicationParts(names []string) []string {
 	return lists.Map(names, func(name string) string { return applicationPrefix + name })
 }

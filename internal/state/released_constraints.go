@@ -5,19 +5,24 @@ import (
 	"slices"
 )
 
-// Package placement sets these for two released methods. It imports this package, and so can't be imported here. Each
-// public package that has the methods' types imports placement.
+// Package placement sets these functions to implement two released methods. It imports this package, so this package
+// can't import it. Every public package that exposes the methods' types imports placement.
 var (
-	PlacementUnmet     func(nodes []SwarmNode, constraints []string) []string
+	// PlacementUnmet implements Application.UnmetConstraints.
+	PlacementUnmet func(nodes []SwarmNode, constraints []string) []string
+	// PlacementAfterMove implements Move.Placed.
 	PlacementAfterMove func(m *Move, st *State, constraints []string, targets map[string]SwarmNode) []string
 )
 
-// UnmetConstraints returns the owner's placement constraints of a service if none of the nodes fulfils them all.
+// UnmetConstraints returns the service's own placement constraints, without requeen's, if none of the nodes satisfies
+// them all. Otherwise it returns nil.
 func (a *Application) UnmetConstraints(nodes []SwarmNode) []string {
 	return PlacementUnmet(nodes, a.Constraints)
 }
 
-// Placed returns the constraints of a service on the new side. targets has the new nodes by their names.
+// Placed returns a service's placement constraints, rewritten to refer to the nodes that the move takes it to. targets
+// maps the names of the new nodes to their entries in the swarm.
 func (m *Move) Placed(constraints []string, targets map[string]SwarmNode) []string {
-	return PlacementAfterMove(m, &State{Swarm: &Swarm{Nodes: slices.Collect(maps.Values(targets))}}, constraints, targets)
+	st := &State{Swarm: &Swarm{Nodes: slices.Collect(maps.Values(targets))}}
+	return PlacementAfterMove(m, st, constraints, targets)
 }

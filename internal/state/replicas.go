@@ -1,10 +1,11 @@
 package state
 
-// Replica is a PostgreSQL server of a backup, with the ID of its source.
+// Replica identifies one server of a replicated PostgreSQL database in a backup, by the name of its service or
+// container and the ID of its source.
 type Replica struct{ Name, Source string }
 
-// Replicas returns the members of the PostgreSQL stores of a source, nil for none. It is for programs that were written
-// against an earlier release.
+// Replicas returns all servers of the replicated PostgreSQL databases that have a member in the given source, or nil.
+// It exists only for programs written against an earlier release; new code uses ReplicatedStoresOf.
 func (b *Backup) Replicas(held BackupData) (list []Replica) {
 	for _, store := range b.ReplicatedStoresOf(held.ID()) {
 		for _, d := range store {

@@ -9,28 +9,35 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// ResolvedPath records where the path of a declared source led when it was read. A manifest names no declared paths,
-// so it has only the digests, and a plan compares those.
+// ResolvedPath records how the configured path of a source resolved through symbolic links when it was backed up. A
+// manifest must not reveal configured paths, so it has only the digests, which a plan compares.
 type ResolvedPath struct {
-	Real  string `json:"real,omitempty"`  // the path without links
-	Links []Link `json:"links,omitempty"` // in the order in which they are followed
+	Real  string `json:"real,omitempty"`  // the path with all symbolic links resolved
+	Links []Link `json:"links,omitempty"` // the symbolic links, in the order in which they are followed
 
-	PathDigest  string   `json:"path_digest"`            // identifies the declared path
-	RealDigest  string   `json:"real_digest"`            // identifies Real
-	LinkDigests []string `json:"link_digests,omitempty"` // identify the Links
+	PathDigest  string   `json:"path_digest"`            // a digest of the configured path
+	RealDigest  string   `json:"real_digest"`            // a digest of the resolved path
+	LinkDigests []string `json:"link_digests,omitempty"` // a digest of each symbolic link and its target
 }
 
-// NewResolvedPath returns the record of a path that leads to target, through links or without any.
+// NewResolvedPath returns the record of a path that resolves to target through the given links, which may be empty.
 func NewResolvedPath(path, target string, links []Link) *ResolvedPath {
-	return &ResolvedPath{Real: target, Links: links, PathDigest: pathDigest(path), RealDigest: pathDigest(path, target),
-		LinkDigests: lists.Map(links, func(l Link) string { return pathDigest(path, l.Path, l.Target) })}
+	return &ResolvedPath{
+		Real:        target,
+		Links:       links,
+		PathDigest:  pathDigest(path),
+		RealDigest:  pathDigest(path, target),
+		LinkDigests: lists.Map(links, func(l Link) string { return pathDigest(path, l.Path, l.Target) }),
+	}
 }
 
+// pathDigest returns a short hexadecimal digest of a sequence of paths.
 func pathDigest(paths ...string) string {
 	sum := sha256.Sum256([]byte("requeen path\x00" + strings.Join(paths, "\x00")))
 	return hex.EncodeToString(sum[:6])
 }
 
+// public returns a copy with only the digests, for a manifest. It returns nil if r is nil.
 func (r *ResolvedPath) public() *ResolvedPath {
 	if r == nil {
 		return nil
@@ -38,12 +45,13 @@ func (r *ResolvedPath) public() *ResolvedPath {
 	return &ResolvedPath{PathDigest: r.PathDigest, RealDigest: r.RealDigest, LinkDigests: r.LinkDigests}
 }
 
-// describes reports whether there is a record, and it is of that path.
+// describes reports whether r is the record for the given configured path. It returns false if r is nil.
 func (r *ResolvedPath) describes(path string) bool {
 	return r != nil && r.PathDigest == pathDigest(path)
 }
 
-// movedLinks returns the links that the record lacks, unless the path still leads to the same place.
+// movedLinks returns the observed symbolic links that the record does not contain. It returns nil if the path still
+// resolves to the same target.
 func (r *ResolvedPath) movedLinks(now LinkedPath) (moved []Link) {
 	if r.RealDigest == pathDigest(now.Path, now.Real) {
 		return nil

@@ -8,18 +8,18 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// OldestRestic is the first version of restic that requeen works with.
+// OldestRestic is the minimum version of restic that requeen supports.
 const OldestRestic = "0.14"
 
-// Restic is the restic program of a machine. The zero value is none.
+// Restic describes the restic executable on a machine. The zero value means that none is installed.
 type Restic struct {
-	Version string `json:"version,omitempty"` // such as 0.14.0
-	// System is what the program is built for, such as linux/amd64. Of requeen's machine it is empty where
-	// the program can't be copied to a host, as a script can't.
+	Version string `json:"version,omitempty"` // restic's version, such as 0.14.0
+	// System is the platform that the executable is built for, such as linux/amd64. For the machine where requeen runs,
+	// it is empty if the executable can't be copied to a host, for example because it is a script.
 	System string `json:"system,omitempty"`
 }
 
-// ParseRestic reads the line that restic version prints.
+// ParseRestic parses the output of "restic version". It returns the zero value for any other text.
 func ParseRestic(line string) Restic {
 	fields := strings.Fields(line)
 	if len(fields) < 3 || fields[0] != "restic" {
@@ -28,14 +28,14 @@ func ParseRestic(line string) Restic {
 	return Restic{Version: strings.TrimPrefix(fields[1], "v"), System: fields[len(fields)-1]}
 }
 
-// IsUsable reports whether there is one, and it is OldestRestic or later.
+// IsUsable reports whether restic is installed, and its version is OldestRestic or later.
 func (r Restic) IsUsable() bool {
 	var major, minor int
 	_, err := fmt.Sscanf(r.Version, "%d.%d", &major, &minor)
 	return err == nil && (major > 0 || minor >= 14)
 }
 
-// shortfall names what a machine has in place of a usable one.
+// shortfall returns what a machine has instead of a usable restic: "no restic" or "only restic VERSION".
 func (r Restic) shortfall() string {
 	if r.Version == "" {
 		return "no restic"
@@ -43,50 +43,61 @@ func (r Restic) shortfall() string {
 	return "only restic " + r.Version
 }
 
-// ResticLack is why restic can't run where it is needed. The zero value is no lack.
+// ResticLack explains why restic can't run on a machine that needs it. The zero value means that there is no problem.
 type ResticLack struct {
-	Node   string // "" for requeen's machine
-	Reason string // a clause
-	Remedy string // a sentence that ends with what to type
+	Node   string // the name of the affected node; "" for the machine where requeen runs
+	Reason string // a clause that describes the problem
+	Remedy string // a sentence that ends with the command to run
 }
 
-// Exists reports whether anything is lacking.
+// Exists reports whether l describes a problem, that is, whether restic is missing or too old.
 func (l ResticLack) Exists() bool { return l.Reason != "" }
 
-// Words returns the reason and the remedy.
+// Words returns the reason and the remedy as one message.
 func (l ResticLack) Words() string { return l.Reason + ". " + l.Remedy }
 
-// LackHere judges r as the restic of requeen's machine.
+// LackHere checks r as the restic on the machine where requeen runs. It returns the problem, or the zero value if r is
+// usable.
 func (r Restic) LackHere() ResticLack {
 	if r.IsUsable() {
 		return ResticLack{}
 	}
-	return ResticLack{Reason: "the machine where requeen runs has " + r.shortfall(),
-		Remedy: "Set RQ_RESTIC=/path/to/restic, or install restic " + OldestRestic + " or later on it: apt install restic"}
+	return ResticLack{
+		Reason: "the machine where requeen runs has " + r.shortfall(),
+		Remedy: "Set RQ_RESTIC=/path/to/restic, or install restic " + OldestRestic + " or later on it: apt install restic",
+	}
 }
 
-// LackOn judges r as the restic of requeen's machine for work on a host. Both need one, and a host without
-// one can get a copy of r.
+// LackOn checks whether restic can run for host h, given that r is the restic on the machine where requeen runs. Both
+// machines need one, but a host without one can get a copy of r if the platforms match. It returns the problem, or the
+// zero value.
 func (r Restic) LackOn(h *Host) ResticLack {
 	if lack := r.LackHere(); lack.Exists() {
 		return lack
 	}
-	if h.Restic.IsUsable() || r.System != "" && r.System == h.System {
+	canBeCopied := r.System != "" && r.System == h.System
+	if h.Restic.IsUsable() || canBeCopied {
 		return ResticLack{}
 	}
-	return ResticLack{Node: h.Name, Remedy: InstallRestic(h.Name),
-		Reason: fmt.Sprintf("%s has %s, and the one where requeen runs is no program for %s", h.Name, h.Restic.shortfall(), cmp.Or(h.System, "its system"))}
+	return ResticLack{
+		Node:   h.Name,
+		Remedy: InstallRestic(h.Name),
+		Reason: fmt.Sprintf("%s has %s, and the one where requeen runs is no program for %s",
+			h.Name, h.Restic.shortfall(), cmp.Or(h.System, "its system")),
+	}
 }
 
-// InstallRestic is the remedy for a node without a usable restic.
+// InstallRestic returns the advice to install restic on the named node.
 func InstallRestic(node string) string {
 	return fmt.Sprintf("Install restic %s or later on %s: apt install restic", OldestRestic, node)
 }
 
-// Added returns the bytes that the object's backup has added to the repository for it.
+// Added returns the number of bytes by which the object, including the new data of its restic snapshot, made the
+// repository grow.
 func (o StoredObject) Added() int64 { return o.Size + o.Snapshot.Added }
 
-// Added returns the bytes that a backup has stored. Of a snapshot, only what was new counts.
+// Added returns the number of bytes by which the backup made the repository grow. Of a restic snapshot, only the new
+// data count.
 func (b *Backup) Added() (n int64) {
 	for _, o := range b.Stored {
 		n += o.Added()
@@ -94,23 +105,28 @@ func (b *Backup) Added() (n int64) {
 	return n
 }
 
-// IncrementWords says how much an incremental backup holds and what it has added, "" for another backup.
+// IncrementWords returns a summary of an incremental backup, such as "added 2.0 MiB for 1.5 GiB in 3 sources". It
+// returns "" for a backup that is not incremental.
 func (b *Backup) IncrementWords() string {
 	var sources int
 	var bytes int64
 	isIncremental := false
 	for _, d := range b.Data {
-		if !d.Missing {
-			sources, bytes, isIncremental = sources+1, bytes+d.Bytes, isIncremental || b.SnapshotOf(d).ID != ""
+		if d.Missing {
+			continue
 		}
+		sources++
+		bytes += d.Bytes
+		isIncremental = isIncremental || b.SnapshotOf(d).ID != ""
 	}
 	if !isIncremental {
 		return ""
 	}
-	return fmt.Sprintf("added %s for %s in %s", words.Size(b.Added()), words.Size(bytes), words.Count(sources, "source", "sources"))
+	return fmt.Sprintf("added %s for %s in %s",
+		words.Size(b.Added()), words.Size(bytes), words.Count(sources, "source", "sources"))
 }
 
-// SnapshotOf returns the snapshot that holds a source, the zero value for one in an archive.
+// SnapshotOf returns the restic snapshot that holds a source, or the zero value if the source is stored in an archive.
 func (b *Backup) SnapshotOf(d BackupData) Snapshot {
 	for _, o := range b.Stored {
 		if o.Name == d.Object {
@@ -120,7 +136,8 @@ func (b *Backup) SnapshotOf(d BackupData) Snapshot {
 	return Snapshot{}
 }
 
-// Of returns the snapshot with the place and the form that one of its sources has in it.
+// Of returns the snapshot with Folder, Stream and Dump set for the source d, which it holds among others. A snapshot
+// that holds only d is returned unchanged.
 func (s Snapshot) Of(d BackupData) Snapshot {
 	if d.Folder != "" {
 		s.Folder, s.Stream, s.Dump = d.Folder, d.Stream, d.Dump != nil

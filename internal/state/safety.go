@@ -2,21 +2,23 @@ package state
 
 import "time"
 
-// The values of Safety.Result.
+// These constants are the values of Safety.Result.
 const (
-	Safe          = "safe"
-	Deletable     = "deletable"
-	SafetyUnknown = "unknown"
+	Safe          = "safe"      // the storage keeps backups that the credentials delete
+	Deletable     = "deletable" // the credentials can destroy backups permanently
+	SafetyUnknown = "unknown"   // the storage's protection could not be determined
 )
 
-// Safety says whether the backups in a repository outlive their deletion with one key.
+// Safety records whether the backups in a repository would survive an attempt to delete them with one set of
+// credentials.
 type Safety struct {
 	Result string `json:"result"` // "safe", "deletable" or "unknown"
-	// Days is how long a safe repository keeps a deleted file. It is absent where no rule expires old versions.
+	// Days is how many days a safe repository keeps a deleted file. It is absent if no rule expires old versions.
 	Days   int    `json:"days,omitempty"`
 	Reason string `json:"reason,omitempty"` // why the result is not "safe"
-	// CheckedAt is when the storage was probed; absent where it was not.
+	// CheckedAt is when the storage was probed. It is absent if the storage was not probed.
 	CheckedAt time.Time `json:"checked_at,omitzero"`
-	// IsTransient reports that the probe got no clear answer, so that the result is no change.
+	// IsTransient reports that the probe failed or got no clear answer, so this result does not count as a change from
+	// the previous one.
 	IsTransient bool `json:"-"`
 }

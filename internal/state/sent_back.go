@@ -6,23 +6,30 @@ import (
 	"time"
 )
 
-// SentBackLabel is set on a service by the command that sends it back to its home, if no run has recorded it as away.
-// It tells the next run that a person knows of the writes on the other nodes.
+// SentBackLabel is the service label that the suggested docker service update command sets when it returns a service to
+// the node with its current data. It shows the next run that a person knows about the service's writes on other nodes,
+// for example if no run has recorded them yet.
 const SentBackLabel = "io.requeen.sent_back"
 
-// SentBack is a value of SentBackLabel: nodes with commas between them, an @, and DataHome.ReviewedAt in Unix seconds.
+// SentBack is a value of the label io.requeen.sent_back. It consists of the comma-separated names of the nodes that the
+// service was taken from, an @, and DataHome.ReviewedAt in Unix seconds.
 type SentBack string
 
-// NewSentBack returns the value for a service that leaves some nodes.
+// NewSentBack returns the value of SentBackLabel for a service that is taken off the named nodes. reviewedAt is the
+// current DataHome.ReviewedAt.
 func NewSentBack(nodes []string, reviewedAt time.Time) SentBack {
 	return SentBack(strings.Join(nodes, ",") + "@" + strconv.FormatInt(reviewedAt.Unix(), 10))
 }
 
-// Nodes returns the nodes that the service has left. It returns none once a run has reviewed the home again.
+// Nodes returns the names of the nodes that a person has taken the service from. It returns nil if the value is
+// invalid, or has expired because a later run has advanced h.ReviewedAt.
 func (s SentBack) Nodes(h DataHome) []string {
 	nodes, stamp, _ := strings.Cut(string(s), "@")
 	seconds, err := strconv.ParseInt(stamp, 10, 64)
-	if err != nil || h.ReviewedAt.IsZero() || h.ReviewedAt.Unix() > seconds {
+	if err != nil || h.ReviewedAt.IsZero() {
+		return nil
+	}
+	if hasExpired := h.ReviewedAt.Unix() > seconds; hasExpired {
 		return nil
 	}
 	return strings.Split(nodes, ",")

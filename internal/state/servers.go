@@ -7,15 +7,18 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// A database server that is stopped exits with status 0, like a service that has done its work. Only the backups know
-// which of the two a service is.
+// A database server that is stopped exits with status 0, just like a service that has finished its work. The functions
+// in this file use the backups to distinguish the two.
 
-// Servers returns the database servers that ran on a source.
+// Servers returns the databases in the source that have a server process, which excludes embedded ones such as SQLite.
 func (d BackupData) Servers() []Database {
-	return lists.Filter(d.Databases, func(db Database) bool { return len(database.Named(db.Kind).Server.Processes) > 0 })
+	return lists.Filter(d.Databases, func(db Database) bool {
+		return len(database.Named(db.Kind).Server.Processes) > 0
+	})
 }
 
-// ServerNames returns the names of the database servers that a backup knows, whether or not they ran.
+// ServerNames returns the names of the services and containers that the backup knows to be database servers, whether or
+// not they were running.
 func (b *Backup) ServerNames() []string {
 	names := slices.Clone(b.StoppedServers)
 	for _, d := range append(slices.Clip(b.Data), BackupData{Databases: b.Homeless}) {
@@ -29,7 +32,7 @@ func (b *Backup) ServerNames() []string {
 	return names
 }
 
-// ServerNames returns the names of the database servers that any backup knows.
+// ServerNames returns the names of the services and containers that any backup knows to be database servers.
 func (s *State) ServerNames() (names []string) {
 	for _, r := range s.Repositories {
 		names = lists.AppendNew(names, serverNames(r.Backups)...)
@@ -44,10 +47,12 @@ func serverNames(backups []Backup) (names []string) {
 	return names
 }
 
-// StoppedServers returns the services that are database servers, and ran on none of the copies of a new backup. An earlier
-// backup knows such a server, or it is the only one that writes to a source with a database's files.
+// StoppedServers returns the names of the services that are database servers, but were not found running on any of a
+// new backup's copies. A service counts as a server if an earlier backup says so, or if it is the only writer of a
+// source with a database's files.
 func StoppedServers(services []Application, copies []BackupData, earlier []Backup) (names []string) {
-	known, running := serverNames(earlier), (&Backup{Data: copies}).ServerNames()
+	known := serverNames(earlier)
+	running := (&Backup{Data: copies}).ServerNames()
 	for _, d := range copies {
 		if name := d.PresumedServer(services); name != "" && len(d.Containers) == 0 {
 			known = append(known, name)
@@ -61,19 +66,23 @@ func StoppedServers(services []Application, copies []BackupData, earlier []Backu
 	return names
 }
 
-// PresumedServer returns the only service or container that writes to a source with a database's files, if no server
-// was found running on them. Otherwise it returns "".
+// PresumedServer returns the name of the only service or container that writes to the source, if the source has a
+// database's files but no server was found running on them. Otherwise it returns "".
 func (d BackupData) PresumedServer(services []Application) string {
+	if len(d.Instances) == 0 || len(d.Servers()) > 0 {
+		return ""
+	}
 	writers := lists.Filter(services, func(a Application) bool { return a.writesTo(d) })
 	names := append(lists.Map(writers, func(a Application) string { return a.Name }), d.Containers...)
-	if len(d.Instances) == 0 || len(d.Servers()) > 0 || len(names) != 1 {
+	if len(names) != 1 {
 		return ""
 	}
 	return names[0]
 }
 
-// IsUsedBy reports whether a service or container mounts a new copy's source, or a directory inside or around it.
-// The containers of a declared source are not recorded, so each of them counts.
+// IsUsedBy reports whether the named service or container mounts the source of a new copy, or a directory inside or
+// around it. The containers of a source that the configuration declares are not recorded, so every container counts as
+// its user.
 func (d BackupData) IsUsedBy(name string, services []Application) bool {
 	a := FindApplication(services, name)
 	if a == nil {
@@ -81,27 +90,39 @@ func (d BackupData) IsUsedBy(name string, services []Application) bool {
 	}
 	return a.writesTo(d) || slices.ContainsFunc(a.Mounts, func(m DataMount) bool {
 		dir := m.Directory()
-		return dir != "" && d.Path != "" && (Within(dir, d.Path) || Within(d.Path, dir))
+		if dir == "" || d.Path == "" {
+			return false
+		}
+		return Within(dir, d.Path) || Within(d.Path, dir)
 	})
 }
 
-// writesTo reports whether the service mounts a source itself, and may write to it.
+// writesTo reports whether the service has a writable mount of exactly the volume or path of source d.
 func (a *Application) writesTo(d BackupData) bool {
 	return slices.ContainsFunc(a.Mounts, func(m DataMount) bool {
-		isVolume := m.Type == MountVolume && SourceMatches(m.Source, d.Volume)
-		return !m.ReadOnly && (isVolume || d.Path != "" && SourceMatches(m.Directory(), d.Path))
+		if m.ReadOnly {
+			return false
+		}
+		if m.Type == MountVolume && SourceMatches(m.Source, d.Volume) {
+			return true
+		}
+		return d.Path != "" && SourceMatches(m.Directory(), d.Path)
 	})
 }
 
-// MarkServers corrects the services that are database servers: one whose tasks have ended is down, and has not finished.
+// MarkServers updates, in place, the services that are named in servers as database servers. A server whose tasks have
+// ended is marked as stopped, instead of as having finished its work.
 func MarkServers(services []Application, servers []string) {
 	for i := range services {
-		if a := &services[i]; !a.IsJob() && slices.Contains(servers, a.Name) {
-			a.StoppedServer = a.StoppedServer || a.HasEnded()
-			a.Finished, a.Ended, a.Completed = false, false, 0
-			for j := range a.Tasks {
-				a.Tasks[j].IsBetweenRuns = false
-			}
+		a := &services[i]
+		if a.IsJob() || !slices.Contains(servers, a.Name) {
+			continue
+		}
+		a.StoppedServer = a.StoppedServer || a.HasEnded()
+		a.Finished, a.Ended = false, false
+		a.Completed = 0
+		for j := range a.Tasks {
+			a.Tasks[j].IsBetweenRuns = false
 		}
 	}
 }

@@ -8,28 +8,30 @@ import (
 	"strings"
 )
 
-// Setup holds the settings of a node that decide on paths, owners and addresses. What is not known is empty.
+// Setup holds the settings of a node that determine paths, file owners and addresses, so that a replacement host can be
+// compared with it. Unknown values are empty.
 type Setup struct {
-	Machine      string   `json:"machine,omitempty"`       // marks the host
-	Address      string   `json:"address,omitempty"`       // the declared one
-	DataRoot     string   `json:"data_root,omitempty"`     // as the engine reports it
-	IDRanges     IDRanges `json:"id_ranges,omitzero"`      // of userns-remap
-	AddressPools string   `json:"address_pools,omitempty"` // the elements of default-address-pools
-	Bridge       string   `json:"bridge,omitempty"`        // the address of docker0, as 172.17.0.1/16
-	ListenAddr   string   `json:"listen_addr,omitempty"`   // of a manager
+	Machine      string   `json:"machine,omitempty"`       // a digest of the host's machine ID
+	Address      string   `json:"address,omitempty"`       // the node's address in the configuration
+	DataRoot     string   `json:"data_root,omitempty"`     // Docker's data root, as the daemon reports it
+	IDRanges     IDRanges `json:"id_ranges,omitzero"`      // the user and group ID ranges of userns-remap
+	AddressPools string   `json:"address_pools,omitempty"` // the elements of default-address-pools in daemon.json
+	Bridge       string   `json:"bridge,omitempty"`        // the address of docker0, such as 172.17.0.1/16
+	ListenAddr   string   `json:"listen_addr,omitempty"`   // the address on which a manager listens; empty for a worker
 	DataPathAddr string   `json:"data_path_addr,omitempty"`
 }
 
-// IDRanges are the IDs of the host that containers get with userns-remap: START:COUNT, separated by blanks.
+// IDRanges are the host's user and group IDs that containers are mapped to with userns-remap. Each field is a
+// space-separated list of START:COUNT.
 type IDRanges struct {
-	UserIDs  string `json:"user_ids,omitempty"`  // from /etc/subuid
-	GroupIDs string `json:"group_ids,omitempty"` // from /etc/subgid
+	UserIDs  string `json:"user_ids,omitempty"`  // the user ID ranges from /etc/subuid
+	GroupIDs string `json:"group_ids,omitempty"` // the group ID ranges from /etc/subgid
 }
 
 // InterfaceAddress is an address of a host's network interface.
 type InterfaceAddress struct {
-	Interface string `json:"interface"` // as eth0
-	Prefix    string `json:"prefix"`    // as 10.0.0.11/24
+	Interface string `json:"interface"` // the interface's name, such as eth0
+	Prefix    string `json:"prefix"`    // the address with its prefix length, such as 10.0.0.11/24
 }
 
 // Address returns the address without its prefix length.
@@ -38,13 +40,20 @@ func (a InterfaceAddress) Address() string {
 	return address
 }
 
-// Setup returns the host's settings. They are empty if its engine did not answer.
+// Setup returns the host's settings that determine paths, file owners and addresses. It returns the zero value if the
+// host's Docker daemon did not answer.
 func (h *Host) Setup() Setup {
 	if h.Engine.DataRoot == "" {
 		return Setup{}
 	}
-	s := Setup{Machine: MachineMark(h.MachineID), Address: h.Address, DataRoot: h.Engine.DataRoot, IDRanges: h.IDRanges,
-		AddressPools: h.Engine.AddressPools, DataPathAddr: h.SwarmDir.DataPathAddr}
+	s := Setup{
+		Machine:      MachineMark(h.MachineID),
+		Address:      h.Address,
+		DataRoot:     h.Engine.DataRoot,
+		IDRanges:     h.IDRanges,
+		AddressPools: h.Engine.AddressPools,
+		DataPathAddr: h.SwarmDir.DataPathAddr,
+	}
 	if h.SwarmDir.HasRaft {
 		s.ListenAddr = h.SwarmDir.ListenAddr
 	}
@@ -56,12 +65,12 @@ func (h *Host) Setup() Setup {
 	return s
 }
 
-// remappedDirectory is the directory that an engine with userns-remap uses in its data root. It is named after the
-// user and the group that root becomes.
+// remappedDirectory matches the subdirectory UID.GID that Docker uses in its data root with userns-remap. It captures
+// the host IDs that a container's root is mapped to.
 var remappedDirectory = regexp.MustCompile(`^([0-9]{4,})\.([0-9]+)$`)
 
-// SplitDataRoot returns the setting data-root of an engine that reports a data root, and with userns-remap the IDs of
-// root in its containers.
+// SplitDataRoot splits the data root that Docker reports into the configured data-root and, with userns-remap, the host
+// user and group IDs of root in containers. Without userns-remap, both IDs are "".
 func SplitDataRoot(reported string) (root, user, group string) {
 	if ids := remappedDirectory.FindStringSubmatch(path.Base(reported)); ids != nil {
 		return path.Dir(reported), ids[1], ids[2]
@@ -69,11 +78,11 @@ func SplitDataRoot(reported string) (root, user, group string) {
 	return reported, "", ""
 }
 
-// firstRandomPort begins the range from which the kernel and the engine choose ports.
+// firstRandomPort is the start of the ephemeral port range, from which the kernel and Docker choose ports.
 const firstRandomPort = 32768
 
-// FixedPort returns a port of a host as 80/tcp, or on one address as 127.0.0.1:80/tcp. It returns "" for a port that
-// may have been chosen at random.
+// FixedPort formats a host port as 80/tcp, or as 127.0.0.1:80/tcp if it is bound to one address. It returns "" for port
+// 0 and for a port in the ephemeral range, which may have been chosen at random.
 func FixedPort(address string, number uint16, protocol string) string {
 	if number == 0 || number >= firstRandomPort {
 		return ""
@@ -84,7 +93,7 @@ func FixedPort(address string, number uint16, protocol string) string {
 	return strconv.Itoa(int(number)) + "/" + protocol
 }
 
-// SplitPort returns the address of a FixedPort, "" for all, and the rest.
+// SplitPort splits a result of FixedPort into the address, which is "" for all addresses, and the port, such as 80/tcp.
 func SplitPort(fixed string) (address, port string) {
 	at := strings.LastIndexByte(fixed, ':')
 	return strings.Trim(fixed[:max(at, 0)], "[]"), fixed[at+1:]

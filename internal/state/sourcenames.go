@@ -11,11 +11,12 @@ import (
 	"strings"
 )
 
-// A source that was found has its Docker name, its path or its reference for a name. Where that is not
-// enough, "@" and its node follow.
+// A source that an applications block discovers is named after its subject: the volume's name, the directory's path or
+// the image's reference. If that is ambiguous, "@" and the name of its node follow.
 
-// SourceName returns the name of a found source. What would end a list of names, or be a wildcard in
-// one, is written as %XX.
+// SourceName returns the name of a discovered source, given its volume name, path or image reference. A suffix that is
+// not empty, usually a node's name, is appended after an @. Characters that would act as separators or wildcards in a
+// list of names are escaped as %XX.
 func SourceName(subject, suffix string) string {
 	var name strings.Builder
 	for _, b := range []byte(subject) {
@@ -31,7 +32,8 @@ func SourceName(subject, suffix string) string {
 	return name.String()
 }
 
-// SourceSubject returns the volume's name or the path in the name of a found source.
+// SourceSubject returns the volume name, path or image reference in a discovered source's name. It reverses SourceName,
+// and drops the @NODE suffix.
 func SourceSubject(name string) string {
 	escaped, _, _ := strings.Cut(name, "@")
 	subject, err := url.PathUnescape(escaped)
@@ -41,17 +43,24 @@ func SourceSubject(name string) string {
 	return subject
 }
 
-// SplitRenamed splits the name or the ID of a source that is restored into another place. Plans, records and
-// hosts call that source OLD=NEW, as -only does, so none of them takes it for OLD. into is "" for any other source.
+// SplitRenamed splits the name or ID OLD=NEW of a source that is restored into another volume or directory. Plans,
+// records and hosts use that form of the -only flag, so that none of them mistakes the source for OLD. into is "" for
+// any other source.
 func SplitRenamed(source string) (old, into string) {
 	old, into, _ = strings.Cut(source, "=")
 	return old, into
 }
 
-// WithoutPlace returns the copy without all that ties it to the storage and the users that it had.
+// WithoutPlace returns d without the details of its original location and users, such as the volume driver, the layout
+// and the applications, so that it can be restored elsewhere.
 func (d BackupData) WithoutPlace() BackupData {
-	d.Driver, d.Labels, d.Options, d.Layout, d.Mounted, d.Shared = "", nil, nil, nil, false, false
-	d.Application, d.OtherApplications, d.Containers, d.Anonymous, d.Resolved = "", nil, nil, "", nil
+	// The storage.
+	d.Driver, d.Labels, d.Options = "", nil, nil
+	d.Layout, d.Resolved = nil, nil
+	d.Mounted, d.Shared = false, false
+	d.Anonymous = ""
+	// The users.
+	d.Application, d.OtherApplications, d.Containers = "", nil, nil
 	return d
 }
 
@@ -60,10 +69,10 @@ var (
 	unfitInFile = regexp.MustCompile(`[^A-Za-z0-9_-]+`)
 )
 
-// FileName returns a source's name as it stands in the names of files. The label of a block stays as it
-// is; any other name is shortened and made unique by its digest.
+// FileName converts a source's name into a form that is safe in file names. A simple name, such as a block's label, is
+// unchanged. Any other name is sanitised, shortened, and made unique with its digest.
 func FileName(name string) string {
-	reserved := strings.HasSuffix(name, ".new") || strings.Contains("."+name, ".part.") // by a restore on the host
+	reserved := strings.HasSuffix(name, ".new") || strings.Contains("."+name, ".part.") // restores use such names on hosts
 	if fileName.MatchString(name) && !reserved {
 		return name
 	}
@@ -72,32 +81,39 @@ func FileName(name string) string {
 	return strings.TrimLeft(readable[:min(48, len(readable))]+"-"+hex.EncodeToString(sum[:6]), "-")
 }
 
-// SourceKey returns a source's ID as hosts know it: its kind and its FileName.
+// SourceKey returns the form of a source's ID that hosts use in their records: the kind, a dot, and the FileName of the
+// source's name.
 func SourceKey(id string) string {
 	kind, name, _ := strings.Cut(id, ".")
 	return kind + "." + FileName(name)
 }
 
-// NamedBy reports whether one of the patterns names a part of a backup. * stands for anything, and a
-// pattern without a node names the source on every node.
+// NamedBy reports whether one of the patterns matches the ID of a part of a backup, such as volume.pgdata@m1. A *
+// matches any text, and a pattern without @NODE matches the source on every node.
 func NamedBy(patterns []string, part string) bool {
 	anywhere, _, _ := strings.Cut(part, "@")
-	return slices.ContainsFunc(patterns, func(pattern string) bool { return matches(pattern, part) || matches(pattern, anywhere) })
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		return matches(pattern, part) || matches(pattern, anywhere)
+	})
 }
 
-// matches is path.Match with a * that takes slashes too.
+// matches is like path.Match, except that wildcards also match slashes. A pattern always matches its own text.
 func matches(pattern, text string) bool {
 	fits, err := path.Match(strings.ReplaceAll(pattern, "/", "\x00"), strings.ReplaceAll(text, "/", "\x00"))
 	return pattern == text || err == nil && fits
 }
 
-// RestoreArguments returns the command that restores one source. A plain name also stands for the copies of other nodes.
+// RestoreArguments returns the requeen arguments that restore exactly the source with the given ID, or a
+// comma-separated list of sources, from this backup. An ID without @NODE also matches the copies from other nodes, so
+// the arguments exclude those.
 func (b *Backup) RestoreArguments(id string) []string {
 	arguments := []string{"apply", "-restore=" + b.ID, "-only=" + id}
 	named := strings.Split(id, ",")
 	for _, other := range b.Data {
-		isNamesake := slices.ContainsFunc(named, func(id string) bool { return strings.HasPrefix(other.ID(), id+"@") })
-		if isNamesake && !other.IsLeftBehind && !slices.Contains(named, other.ID()) {
+		if other.IsLeftBehind || slices.Contains(named, other.ID()) {
+			continue
+		}
+		if slices.ContainsFunc(named, func(id string) bool { return strings.HasPrefix(other.ID(), id+"@") }) {
 			arguments = append(arguments, "-exclude="+other.ID())
 		}
 	}

@@ -1,8 +1,9 @@
 package state
 
-// Stall describes a swarm that has a leader and commits nothing: the leader's last entry does not get to a
-// quorum of the managers.
+// Stall describes a swarm that has a leader but can't commit any change, because the leader's last raft entry does not
+// reach a quorum of the managers.
 type Stall struct {
-	Leader string   `json:"leader"` // the node's name in the configuration
-	Behind []string `json:"behind"` // the names of the managers whose logs lack that entry and do not grow, sorted
+	Leader string `json:"leader"` // the leader's name in the configuration
+	// Behind are the sorted names of the managers whose raft logs lack the leader's last entry, and do not grow.
+	Behind []string `json:"behind"`
 }

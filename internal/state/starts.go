@@ -2,17 +2,19 @@ package state
 
 import "time"
 
-// Starts describes the recent starts of one replica of a service, or of a container outside the swarm.
-// All durations are measured by the clock of the engine that reported them.
+// Starts describes the recent start attempts of one replica of a service, or of a standalone container, so that a crash
+// loop can be detected. All durations are measured by the clock of the Docker daemon that reported them.
 type Starts struct {
-	// Attempt identifies the current start. It is empty if the program has failed and nothing will start it again.
+	// Attempt identifies the current start attempt. It is empty if the program has failed and will not be restarted.
 	Attempt string
-	// IsRunning reports that the current attempt runs, and Uptime for how long it has.
+	// IsRunning reports that the current attempt is running.
 	IsRunning bool
-	Uptime    time.Duration
-	// Failures are the lifetimes of the attempts that failed in a row before the current one, the newest first.
-	// Swarm remembers only a few.
+	// Uptime is how long the current attempt has been running.
+	Uptime time.Duration
+	// Failures are the lifetimes of the consecutive failed attempts before the current one, newest first. Swarm
+	// remembers only a few.
 	Failures []time.Duration
-	// HasFailedBefore reports a failure whose lifetime is unknown, as for a container that Docker has restarted.
+	// HasFailedBefore reports an earlier failure whose lifetime is unknown, as for a container that Docker has
+	// restarted.
 	HasFailedBefore bool
 }

@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// SameSubnets reports whether two networks have the same subnets, in whatever order.
+// SameSubnets reports whether two lists contain the same subnets, in any order.
 func SameSubnets(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
-// Overlapping gives the first of some subnets that shares addresses with others, "" for none.
+// Overlapping returns the first of subnets that overlaps any of others, or "" if none does. It ignores invalid subnets.
 func Overlapping(subnets, others []string) string {
 	for _, mine := range subnets {
 		a, err := netip.ParsePrefix(mine)

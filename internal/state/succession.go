@@ -2,15 +2,18 @@ package state
 
 import "strings"
 
-// Succession is a node that takes the place of a lost one. What is empty stays as it is.
+// Succession describes the replacement of a lost node by another one, so that placement constraints can be rewritten.
+// Constraints on an ID or a hostname are left unchanged if its former or its new value is empty.
 type Succession struct {
-	FormerID, ID             string
-	FormerHostname, Hostname string
-	// IsHostnameShared reports that other hosts have Hostname too, so that constraints name the node by its ID.
+	FormerID, ID             string // the swarm node IDs of the lost node and of its replacement
+	FormerHostname, Hostname string // the hostnames of the lost node and of its replacement
+	// IsHostnameShared reports that other hosts also have Hostname, so constraints must refer to the new node by its
+	// ID.
 	IsHostnameShared bool
 }
 
-// Rewrite returns a placement constraint, which is given with its parts, as it names the successor.
+// Rewrite returns a placement constraint with its reference to the lost node replaced by one to the new node. It
+// returns any other constraint unchanged. key, operator and value are the parsed parts of constraint.
 func (s Succession) Rewrite(constraint, key, operator, value string) string {
 	isNewID := isRenamed(s.FormerID, s.ID)
 	isNewHostname := isRenamed(s.FormerHostname, s.Hostname)
@@ -37,6 +40,7 @@ func (s Succession) Rewrite(constraint, key, operator, value string) string {
 	return constraint
 }
 
+// isRenamed reports whether both names are known, and differ by more than case.
 func isRenamed(former, next string) bool {
 	return former != "" && next != "" && !strings.EqualFold(former, next)
 }

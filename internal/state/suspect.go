@@ -8,22 +8,26 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// IsSuspect reports whether a copy does not continue the last good one: it has lost data, or holds another
-// database or one that can't start. It stays suspect until the data are back or a person accepts it.
+// IsSuspect reports whether the copy looks damaged compared with the last good one: it has lost data, holds a different
+// database, or holds one that can't start. Later copies stay suspect until the data are back, or a person accepts the
+// change.
 func (d *BackupData) IsSuspect() bool { return d.Suspect != "" || d.ShrunkFrom > 0 }
 
-// IsRuined reports whether a copy has the grade GradeRuined.
+// IsRuined reports whether the copy is unusable, because its database can't start or its service had started again with
+// empty data.
 func (d *BackupData) IsRuined() bool { return d.Grade() == GradeRuined }
 
-// SuspectWords returns Suspect, also for a backup that has only ShrunkFrom.
+// SuspectWords returns why the copy is suspect, as the rest of a sentence about its source. For a backup that records
+// only ShrunkFrom, it describes the loss of bytes.
 func (d *BackupData) SuspectWords() string {
 	return cmp.Or(d.Suspect, ShrunkWords(d.ShrunkFrom, d.Bytes))
 }
 
-// IsDoubtful reports whether a copy was made, and was not good then.
+// IsDoubtful reports whether the copy exists, but did not have a good grade when it was made.
 func (d *BackupData) IsDoubtful() bool { return !d.Missing && !d.Grade().IsGood() }
 
-// Doubt says in a clause why a copy is doubtful or busy. The source is "it".
+// Doubt returns a clause that explains why the copy is not of the best grade, such as "it has changed while it was
+// read". The clause refers to the source as "it".
 func (d *BackupData) Doubt() string {
 	flawed := slices.IndexFunc(d.Databases, Database.IsFlawed)
 	switch {
@@ -38,32 +42,43 @@ func (d *BackupData) Doubt() string {
 	return "it may have been written to while it was read"
 }
 
-// TakePlaceOf makes an earlier copy stand for a suspect one: it belongs where that one was read, with that one's users.
+// TakePlaceOf prepares the earlier copy d to be restored instead of a newer, suspect one. It gives d the node, location
+// and containers of the suspect copy, and records in PassedOver why that copy was skipped.
 func (d *BackupData) TakePlaceOf(suspect BackupData) {
-	d.Node, d.NodeID, d.Machine, d.Anonymous = suspect.Node, suspect.NodeID, suspect.Machine, suspect.Anonymous
-	d.Layout, d.Shared, d.Containers, d.PassedOver = suspect.Layout, suspect.Shared, suspect.Containers, suspect.Doubt()
-	d.Resolved = suspect.Resolved
+	d.Node, d.NodeID, d.Machine = suspect.Node, suspect.NodeID, suspect.Machine
+	d.Anonymous = suspect.Anonymous
+	d.Layout, d.Resolved = suspect.Layout, suspect.Resolved
+	d.Shared = suspect.Shared
+	d.Containers = suspect.Containers
+	d.PassedOver = suspect.Doubt()
 }
 
-// HoldsGoodDatabase reports whether a backup has a good copy of a service's databases in a source. The flaw of
-// another database in that source does not count.
+// HoldsGoodDatabase reports whether the backup has a good copy of the named service's databases in the source with the
+// given ID. A flawed copy of another service's database in the same source does not matter.
 func (b *Backup) HoldsGoodDatabase(id, service string) bool {
-	if !b.HoldsAny(id) || b.Source(id).IsSuspect() || b.Grade(id) == GradeDamaged || b.HasFailedDrill(id) {
+	if !b.HoldsAny(id) || b.Source(id).IsSuspect() {
 		return false
 	}
+	if b.Grade(id) == GradeDamaged || b.HasFailedDrill(id) {
+		return false
+	}
+	if b.HoldsWhole(id) {
+		return true
+	}
 	own := lists.Filter(b.Source(id).Databases, func(db Database) bool { return db.Name == service })
-	return b.HoldsWhole(id) || len(own) > 0 && !slices.ContainsFunc(own, Database.IsFlawed)
+	return len(own) > 0 && !slices.ContainsFunc(own, Database.IsFlawed)
 }
 
-// ShrunkWords describes a loss of bytes.
+// ShrunkWords returns "has shrunk from X to Y" for two sizes in bytes.
 func ShrunkWords(was, now int64) string {
 	return "has shrunk from " + words.Size(was) + " to " + words.Size(now)
 }
 
-// HasLostRows reports whether a copy is suspect for the rows of a database.
+// HasLostRows reports whether the copy is suspect because a database in it has lost rows.
 func (d *BackupData) HasLostRows() bool { return d.LostSince != "" && d.ShrunkFrom == 0 }
 
-// ShrunkPaths returns the owned paths for whose loss alone a directory is suspect.
+// ShrunkPaths returns the applications' paths whose shrinking is the only reason why the directory's copy is suspect.
+// It returns nil if the copy is suspect for another reason.
 func (d *BackupData) ShrunkPaths() []OwnedPath {
 	if d.Replaces != "" || len(d.Crashing) > 0 {
 		return nil
@@ -71,10 +86,12 @@ func (d *BackupData) ShrunkPaths() []OwnedPath {
 	return lists.Filter(d.Owned, func(o OwnedPath) bool { return o.Shrunk })
 }
 
-// For returns the copy as some applications see it: a loss in the paths of others does not make it suspect.
+// For returns a copy of d as it applies to the applications that isMeant selects. If d is suspect only because paths of
+// other applications have shrunk, the result is not suspect.
 func (d BackupData) For(isMeant func(application string) bool) *BackupData {
 	shrunk := d.ShrunkPaths()
-	if len(shrunk) > 0 && !slices.ContainsFunc(shrunk, func(o OwnedPath) bool { return slices.ContainsFunc(o.Applications, isMeant) }) {
+	isOfMeant := func(o OwnedPath) bool { return slices.ContainsFunc(o.Applications, isMeant) }
+	if len(shrunk) > 0 && !slices.ContainsFunc(shrunk, isOfMeant) {
 		d.Suspect, d.ShrunkFrom, d.LostSince = "", 0, ""
 	}
 	return &d

@@ -8,37 +8,44 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// The thresholds of HasCollapsed.
+// These constants are the thresholds of HasCollapsed.
 const (
-	collapseFloor  = 5 // an earlier count below it is too small for a share to mean anything
-	collapseFactor = 5
+	collapseFloor  = 5 // an earlier count below this is too small for a ratio to be meaningful
+	collapseFactor = 5 // a count has collapsed if it fell by more than this factor
 )
 
-// CountDoubt begins each reason for which a backup is suspect by its numbers of services or nodes. Signed manifests
-// have no other mark for that, so the words never change.
+// CountDoubt is the prefix of each reason in Backup.Suspect that is based on the number of services or nodes. Signed
+// manifests mark such reasons in no other way, so this text must never change.
 const CountDoubt = "it holds "
 
-// releasedCountDoubt matches the reason of releases up to 682e5215, which also counted unused secrets and configs.
-// Its group is the ID of the backup that they compared with.
+// releasedCountDoubt matches the reason for which releases up to 682e5215 marked a backup as suspect, when they also
+// counted unused secrets and configs. It captures the ID of the backup that they compared with.
 var releasedCountDoubt = regexp.MustCompile(`^it holds \d+ services, secrets and configs, backup (\S+) held \d+$`)
 
-// HasCollapsed reports whether a count has fallen to less than a fifth.
+// HasCollapsed reports whether a count of at least 5 has fallen to less than a fifth.
 func HasCollapsed(was, is int) bool { return was >= collapseFloor && is*collapseFactor < was }
 
-// LooksEmptied reports whether a swarm has lost more than half of its services since an earlier count, and nearly all
-// of its objects. Secrets and configs never count by themselves: Docker removes only those that no service uses.
+// LooksEmptied reports whether the swarm has lost more than half of its services since an earlier count, and nearly all
+// of its services, secrets and configs together. Losing only secrets and configs never counts, because Docker removes
+// only those that no service uses.
 func (o Objects) LooksEmptied(earlier Objects) bool {
-	was, is := earlier.Services+earlier.Secrets+earlier.Configs, o.Services+o.Secrets+o.Configs
-	return o.Services*2 < earlier.Services && (is == 0 || HasCollapsed(was, is))
+	if o.Services*2 >= earlier.Services {
+		return false
+	}
+	was := earlier.Services + earlier.Secrets + earlier.Configs
+	is := o.Services + o.Secrets + o.Configs
+	return is == 0 || HasCollapsed(was, is)
 }
 
-// MayBeSuspectForUnusedObjects reports whether ClearUnusedObjectDoubts could change the backup.
+// MayBeSuspectForUnusedObjects reports whether an earlier release marked the backup as suspect by a count that included
+// unused secrets and configs. ClearUnusedObjectDoubts re-evaluates such a reason.
 func (b *Backup) MayBeSuspectForUnusedObjects() bool {
 	return slices.ContainsFunc(b.Suspect, releasedCountDoubt.MatchString)
 }
 
-// ClearUnusedObjectDoubts withdraws the doubts that an earlier release had only because unused secrets or configs were
-// removed. The list has the backups of one repository, the newest first. No manifest is rewritten.
+// ClearUnusedObjectDoubts removes from Backup.Suspect the reasons that an earlier release recorded only because unused
+// secrets or configs were deleted. list must hold the backups of one repository, newest first. It is modified in place,
+// but no stored manifest is rewritten.
 func ClearUnusedObjectDoubts(list []Backup) {
 	for i := range slices.Backward(list) {
 		b := &list[i]
@@ -52,13 +59,15 @@ func ClearUnusedObjectDoubts(list []Backup) {
 	}
 }
 
-// looksEmptiedSince compares a backup with an earlier one. Retention may delete that one as soon as the backup counts
-// again. The newest earlier backup that counts then takes its place, so that the doubt does not return.
+// looksEmptiedSince reports whether the swarm in backup b looks emptied compared with the earlier backup that has the
+// given ID. Retention may delete that backup as soon as b is no longer suspect. The comparison then uses the newest
+// earlier backup that is not suspect, so that b does not become suspect again.
 func looksEmptiedSince(b *Backup, id string, earlier []Backup) bool {
 	baseline := lists.Pointer(earlier, func(o *Backup) bool { return o.ID == id && o.SwarmID == b.SwarmID })
 	if baseline == nil {
 		baseline = lists.Pointer(earlier, func(o *Backup) bool {
-			return o.SwarmID == b.SwarmID && o.Problem == nil && len(o.Suspect) == 0 && o.Kind != KindImported
+			isTrusted := o.Problem == nil && len(o.Suspect) == 0
+			return o.SwarmID == b.SwarmID && isTrusted && o.Kind != KindImported
 		})
 	}
 	if baseline == nil {
@@ -67,9 +76,9 @@ func looksEmptiedSince(b *Backup, id string, earlier []Backup) bool {
 	return b.Raft.Objects.LooksEmptied(baseline.Raft.Objects)
 }
 
-// DoubtSpares reports whether the reasons for which a backup is suspect leave its copy of a source untouched. Counts say
-// nothing about data, and a drill names the sources that have failed. Every other reason suggests another swarm, or one
-// that went back in time, whose volumes may have diverged.
+// DoubtSpares reports whether the backup's copy of a source is unaffected by all reasons for which the backup is
+// suspect. Object counts say nothing about data, and a drill names the sources that failed. Any other reason suggests a
+// different swarm, or one that went back in time, whose volumes may have diverged.
 func (b *Backup) DoubtSpares(source string) bool {
 	return !slices.ContainsFunc(b.Suspect, func(reason string) bool {
 		if strings.HasPrefix(reason, drillDoubt) || strings.HasPrefix(reason, checkDoubt) {
@@ -79,7 +88,7 @@ func (b *Backup) DoubtSpares(source string) bool {
 	})
 }
 
-// drillSpares reports whether the last drill has failed for something else than a source.
+// drillSpares reports whether the failure of the backup's last drill is known not to concern the given source.
 func (b *Backup) drillSpares(source string) bool {
 	if b.Checked == nil || b.Checked.Drill == nil {
 		return false

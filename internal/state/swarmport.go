@@ -2,7 +2,7 @@ package state
 
 import "net"
 
-// Port is the port at which the node listens as a manager.
+// Port returns the port on which the node listens as a manager. It defaults to Docker's 2377.
 func (d SwarmDir) Port() string {
 	for _, address := range []string{d.AdvertiseAddr, d.ListenAddr} {
 		if _, port, err := net.SplitHostPort(address); err == nil && port != "" {

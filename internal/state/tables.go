@@ -14,41 +14,50 @@ import (
 )
 
 const (
-	// CountLimit is the number of rows at which the count of a table stops.
+	// CountLimit is the number of rows at which a backup stops counting a table exactly.
 	CountLimit = 10000
-	// mostMarks is how many tables of a database a manifest has: the largest.
+	// mostMarks is the maximum number of tables that a manifest lists for one database. The largest tables are listed.
 	mostMarks = 100
 )
 
-// Table is a table, a collection, or the keys that don't expire in one of Redis's numbered databases.
+// Table is the row count of a table, of a collection, or of the non-expiring keys in one of Redis's numbered databases.
 type Table struct {
-	Name string `json:"name,omitempty"` // such as shop.orders; in no manifest
-	Mark string `json:"mark"`           // a short digest of the name, by which copies are compared
-	Rows int64  `json:"rows"`           // exact, unless Estimated or Unknown
-	// Estimated reports that the count has stopped at its limit. Rows is then from statistics, and may be far off.
+	Name string `json:"name,omitempty"` // the table's name, such as shop.orders; omitted from manifests
+	Mark string `json:"mark"`           // a short digest of the name, which matches the table across backups
+	Rows int64  `json:"rows"`           // the number of rows; exact unless it is estimated or unknown
+	// Estimated reports that counting stopped at its limit. The number of rows then comes from the database's
+	// statistics, and may be far off.
 	Estimated bool `json:"estimated,omitempty"`
-	// Unknown reports that the table exists and could not be counted, as behind a lock.
+	// Unknown reports that the table exists but could not be counted, for example because it was locked.
 	Unknown bool `json:"unknown,omitempty"`
-	// Transient reports that its name is that of sessions, a queue, a cache or a log.
+	// Transient reports that the table's name suggests short-lived rows, such as sessions, a queue, a cache or a log.
 	Transient bool `json:"transient,omitempty"`
-	// Partition reports that its name has a date or a serial number. Such tables are dropped when they are old.
+	// Partition reports that the table's name contains a date or a serial number. Such tables are usually dropped when
+	// they are old.
 	Partition bool `json:"partition,omitempty"`
 }
 
-var transientTable = regexp.MustCompile(`(?i)(session|cache|queue|transient|outbox|nonce)[^.:]*$|(^|[._:])(jobs?|logs?|locks?|tokens?|te?mp)(_[^.:]*)?$`)
+var transientTable = regexp.MustCompile(`(?i)(session|cache|queue|transient|outbox|nonce)[^.:]*$|` +
+	`(^|[._:])(jobs?|logs?|locks?|tokens?|te?mp)(_[^.:]*)?$`)
 
 var partitionTable = regexp.MustCompile(`(\d{4}|_p?\d+$|_\d+_chunk)[^.:]*$`)
 
-// NewTable returns a table with an exact count.
+// NewTable returns a Table with an exact row count, and derives its digest and classification from the name.
 func NewTable(name string, rows int64) Table {
 	sum := sha256.Sum256([]byte("requeen table\x00" + name))
-	return Table{Name: name, Mark: base64.RawStdEncoding.EncodeToString(sum[:])[:6], Rows: rows, Transient: transientTable.MatchString(name), Partition: partitionTable.MatchString(name)}
+	return Table{
+		Name:      name,
+		Mark:      base64.RawStdEncoding.EncodeToString(sum[:])[:6],
+		Rows:      rows,
+		Transient: transientTable.MatchString(name),
+		Partition: partitionTable.MatchString(name),
+	}
 }
 
-// IsExact reports whether all rows were counted.
+// IsExact reports whether Rows is an exact count, and neither estimated nor unknown.
 func (t Table) IsExact() bool { return !t.Estimated && !t.Unknown }
 
-// LeastRows returns the number of rows that the table certainly had.
+// LeastRows returns a lower bound on the table's number of rows, which does not rely on an estimate.
 func (t Table) LeastRows() int64 {
 	if t.Estimated {
 		return min(t.Rows, CountLimit)
@@ -56,38 +65,45 @@ func (t Table) LeastRows() int64 {
 	return t.Rows
 }
 
-// HasLostMost reports whether the table certainly has less than half of its earlier rows. Statistics have no part in that.
+// HasLostMost reports whether the table certainly has fewer than half the rows of its earlier count, was. It never
+// relies on estimates.
 func (t Table) HasLostMost(was Table) bool { return t.IsExact() && t.Rows*2 < was.LeastRows() }
 
-// Contents are the tables of one database, counted just after its copy. A database that could not be counted has no
-// Contents. An empty one has Contents without tables.
+// Contents holds the row counts of one database's tables, taken just after the database was copied. A database that
+// could not be counted has no Contents, whereas an empty one has Contents without tables.
 type Contents struct {
-	Kind  string `json:"kind"`  // such as postgresql
-	Name  string `json:"name"`  // of its service, or of its container outside the swarm
-	Count int    `json:"count"` // of its tables
-	Rows  int64  `json:"rows"`  // of all tables, estimates included
-	// Inexact reports that some table is estimated or unknown. A fall of Rows then proves no loss.
+	Kind  string `json:"kind"`  // the kind of database, such as postgresql
+	Name  string `json:"name"`  // the name of the database's service or standalone container
+	Count int    `json:"count"` // the number of tables
+	Rows  int64  `json:"rows"`  // the total number of rows in all tables, including estimates
+	// Inexact reports that some table's count is estimated or unknown. A lower total of rows then does not prove a
+	// loss.
 	Inexact bool `json:"inexact,omitempty"`
-	// Marks has the largest tables in a manifest, each as MARK:ROWS:FLAGS. The flags are e, u, t and p, for estimated, unknown, transient and partition.
+	// Marks lists the largest tables in a manifest, as space-separated entries of the form DIGEST:ROWS:FLAGS. The flags
+	// e, u, t and p stand for estimated, unknown, transient and partition.
 	Marks string `json:"marks,omitempty"`
-	// Tables are all of them, the largest first. They are in no manifest.
+	// Tables lists all tables with their names, largest first. Manifests omit it.
 	Tables []Table `json:"tables,omitempty"`
 }
 
-// NewContents returns the contents of a database that has these tables.
+// NewContents returns the Contents of a database with the given tables, sorted and with their totals computed.
 func NewContents(kind, name string, tables []Table) Contents {
 	c := Contents{Kind: kind, Name: name, Count: len(tables), Tables: slices.Clone(tables)}
-	slices.SortFunc(c.Tables, func(a, b Table) int { return cmp.Or(cmp.Compare(b.Rows, a.Rows), cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(c.Tables, func(a, b Table) int {
+		return cmp.Or(cmp.Compare(b.Rows, a.Rows), cmp.Compare(a.Name, b.Name))
+	})
 	for _, t := range tables {
-		c.Rows, c.Inexact = c.Rows+t.Rows, c.Inexact || !t.IsExact()
+		c.Rows += t.Rows
+		c.Inexact = c.Inexact || !t.IsExact()
 	}
 	return c
 }
 
-// Words returns the database as a message names it.
+// Words returns the database's name for messages, such as "PostgreSQL of shop_db".
 func (c Contents) Words() string { return Database{Kind: c.Kind, Name: c.Name}.Words() }
 
-// Public returns the contents for a manifest.
+// Public returns the contents in the form for an unencrypted manifest: without table names, and with the largest tables
+// encoded in Marks.
 func (c Contents) Public() Contents {
 	var marks []string
 	tables := c.List()
@@ -100,27 +116,36 @@ func (c Contents) Public() Contents {
 		}
 		marks = append(marks, strings.TrimSuffix(text, ":"))
 	}
-	c.Marks, c.Tables = strings.Join(marks, " "), nil
+	c.Marks = strings.Join(marks, " ")
+	c.Tables = nil
 	return c
 }
 
-// List returns the tables, the largest first. Those of a manifest have no names, and may be fewer than Count.
+// List returns the database's tables, largest first. Tables that come from a manifest have no names, and there may be
+// fewer of them than Count.
 func (c Contents) List() []Table {
 	tables := slices.Clone(c.Tables)
 	for text := range strings.FieldsSeq(c.Marks) {
 		mark, rest, _ := strings.Cut(text, ":")
 		number, flags, _ := strings.Cut(rest, ":")
 		rows, err := strconv.ParseInt(number, 10, 64)
-		tables = append(tables, Table{Mark: mark, Rows: rows, Estimated: strings.Contains(flags, "e"),
-			Unknown: err != nil || strings.Contains(flags, "u"), Transient: strings.Contains(flags, "t"), Partition: strings.Contains(flags, "p")})
+		tables = append(tables, Table{
+			Mark:      mark,
+			Rows:      rows,
+			Estimated: strings.Contains(flags, "e"),
+			Unknown:   err != nil || strings.Contains(flags, "u"),
+			Transient: strings.Contains(flags, "t"),
+			Partition: strings.Contains(flags, "p"),
+		})
 	}
 	return tables
 }
 
-// Index returns a function that finds a table by its mark. A table that is gone has exactly 0 rows. One that a
-// manifest may have left out is Unknown.
+// Index returns a function that looks up a table by its Mark. For a table that no longer exists, the function returns 0
+// rows and isGone. For one that a manifest may have omitted, it returns a table with Unknown set.
 func (c Contents) Index() func(mark string) (t Table, isGone bool) {
-	tables, byMark := c.List(), map[string]Table{}
+	tables := c.List()
+	byMark := map[string]Table{}
 	for _, t := range tables {
 		byMark[t.Mark] = t
 	}
@@ -128,27 +153,34 @@ func (c Contents) Index() func(mark string) (t Table, isGone bool) {
 		if t, found := byMark[mark]; found {
 			return t, false
 		}
-		return Table{Mark: mark, Unknown: len(tables) < c.Count}, len(tables) >= c.Count
+		isListComplete := len(tables) >= c.Count
+		return Table{Mark: mark, Unknown: !isListComplete}, isListComplete
 	}
 }
 
-// ContentsLike returns the copy's contents of the database that another copy has, nil where they are unknown. The only
-// database of its kind may have got another name.
+// ContentsLike returns this copy's row counts for the database that other describes, or nil if they are unknown. If the
+// copy has only one database of that kind, it matches even under another name, since its service may have been renamed.
 func (d *BackupData) ContentsLike(other Contents) (found *Contents) {
 	for i, c := range d.Contents {
-		hasSibling := slices.ContainsFunc(d.Databases, func(db Database) bool { return db.Kind == c.Kind && db.Name != c.Name })
-		if c.Kind == other.Kind && (c.Name == other.Name || !hasSibling && found == nil) {
+		if c.Kind != other.Kind {
+			continue
+		}
+		hasSibling := slices.ContainsFunc(d.Databases, func(db Database) bool {
+			return db.Kind == c.Kind && db.Name != c.Name
+		})
+		mayBeRenamed := !hasSibling && found == nil
+		if c.Name == other.Name || mayBeRenamed {
 			found = &d.Contents[i]
 		}
 	}
 	return found
 }
 
-// Listening has the TCP ports on which containers accept connections from others, sorted. Its keys are service.NAME
-// and container.NAME.
+// Listening maps service.NAME and container.NAME to the sorted TCP ports on which that service or container accepts
+// connections from others.
 type Listening map[string][]int
 
-// RowsWords returns the number of rows, and how sure that is.
+// RowsWords formats the table's row count with its precision, such as "120", "about 50000" or "not counted".
 func (t Table) RowsWords() string {
 	number := strconv.FormatInt(t.Rows, 10)
 	switch {
@@ -162,7 +194,7 @@ func (t Table) RowsWords() string {
 	return number
 }
 
-// Summary returns the totals, such as "120 rows in 3 tables".
+// Summary returns the database's totals as a phrase, such as "120 rows in 3 tables".
 func (c Contents) Summary() string {
 	if database.Named(c.Kind).IsInMemory() {
 		return words.Count(int(c.Rows), "key that doesn't", "keys that don't") + " expire"

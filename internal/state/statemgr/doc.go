@@ -1,4 +1,5 @@
-// Package statemgr reads and writes the state record: the homes of the services' data, pending checks and approvals.
+// Package statemgr reads and writes the state record, in which requeen keeps the facts about a swarm that it can't
+// observe: which nodes hold each service's current data, pending checks, and approvals.
 //
 // The record is one label of the swarm, and each manager has a copy on its disk. Refresh selects the current version
 // for an observation, and Manager writes the next one. docs/reference/state-record.md describes the format.

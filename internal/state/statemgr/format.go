@@ -10,14 +10,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// formatVersion increases only if an older release would misread the record.
+// formatVersion is the version of the record's JSON format. It increases only if an older release would misread the
+// record.
 const formatVersion = 1
 
-// Record is the content of the state record.
+// Record is the content of the state record, without its version header.
 type Record struct {
-	Homes   []state.DataHome `json:"-"` // stored as a homeTable
-	Pending state.Owed       `json:"pending"`
-	Applied state.Applied    `json:"applied,omitzero"`
+	Homes   []state.DataHome `json:"-"`                // where each service's current data are; stored as a homeTable
+	Pending state.Owed       `json:"pending"`          // the checks, approvals and backups that earlier runs left pending
+	Applied state.Applied    `json:"applied,omitzero"` // the configuration and saved plan that were last applied
 }
 
 // Equal reports whether two records have the same stored form.
@@ -25,36 +26,39 @@ func (r Record) Equal(other Record) bool {
 	return snapshot{Record: r}.encode() == snapshot{Record: other}.encode()
 }
 
-// header has the fields that every format version keeps.
+// header holds the fields that every format version of the record must keep, so that any release can read them.
 type header struct {
-	Version     int    `json:"version"`
-	Serial      uint64 `json:"serial"`
-	Lineage     string `json:"lineage"`
-	Epoch       string `json:"epoch,omitempty"`
-	ParentEpoch string `json:"parent_epoch,omitempty"`
+	Version     int    `json:"version"`                // the format version
+	Serial      uint64 `json:"serial"`                 // the revision number, which increases with each change
+	Lineage     string `json:"lineage"`                // identifies the swarm that the record belongs to
+	Epoch       string `json:"epoch,omitempty"`        // identifies the swarm's last recovery; empty before the first
+	ParentEpoch string `json:"parent_epoch,omitempty"` // the epoch before Epoch
 }
 
-// lineageOf identifies a swarm across recoveries. The ID alone does not: a new swarm on old certificates has it, too.
+// lineageOf returns a text that identifies a swarm across recoveries: its ID and its creation time. The ID alone is not
+// enough, because a new swarm that is created with the old certificates has the same ID.
 func lineageOf(swarm *state.Swarm) string {
 	return fmt.Sprintf("%s/%d", swarm.ID, swarm.CreatedAt.Unix())
 }
 
-// document is the JSON form of a record.
+// document is the JSON representation of the state record.
 type document struct {
 	header
 	Record
 	HomeTable homeTable `json:"homes"`
 }
 
-// snapshot is one version of the record.
+// snapshot is one decoded version of the state record, from the swarm's label or from a host's copy.
 type snapshot struct {
 	header
 	Record
 	status state.RecordStatus
-	text   string // as it was read
-	node   string // that has this copy, or "" for the swarm's label
+	text   string // the JSON that was decoded; "" unless the status is present
+	node   string // the name of the node that has this copy; "" for the swarm's label
 }
 
+// decode parses the stored text of a record. The result's status shows whether the text is empty, unreadable or from a
+// newer release. The header is kept whenever it can be read.
 func decode(text string) snapshot {
 	if text == "" {
 		return snapshot{status: state.RecordAbsent}
@@ -68,37 +72,43 @@ func decode(text string) snapshot {
 		return s
 	}
 	var doc document
-	err := json.Unmarshal([]byte(text), &doc)
-	if err == nil {
-		doc.Homes, err = doc.HomeTable.homes()
+	if json.Unmarshal([]byte(text), &doc) != nil {
+		return s
 	}
-	if err == nil && s.Serial > 0 {
-		s.Record, s.status, s.text = doc.Record, state.RecordPresent, text
+	homes, err := doc.HomeTable.homes()
+	if err != nil || s.Serial == 0 {
+		return s
 	}
+	s.Record = doc.Record
+	s.Homes = homes
+	s.status = state.RecordPresent
+	s.text = text
 	return s
 }
 
-// encode returns the stored form, including the unknown fields of the text that the snapshot was read from.
+// encode returns the snapshot's JSON, including any unknown fields of the text that it was decoded from.
 func (s snapshot) encode() string {
 	return string(keepUnknownFields([]byte(s.text), decode(s.text).knownFields(), s.knownFields()))
 }
 
+// knownFields returns the snapshot's JSON with only the fields that this release knows.
 func (s snapshot) knownFields() json.RawMessage {
 	return marshal(document{s.header, s.Record, newHomeTable(s.Homes)})
 }
 
 func marshal[T any](value T) json.RawMessage {
-	text, _ := json.Marshal(value) // strings, numbers and times never fail
+	text, _ := json.Marshal(value) // strings, numbers and times always encode
 	return text
 }
 
-// homeTable lists each host only once, because every update of the swarm's spec writes all labels to the raft log.
+// homeTable is the compact stored form of a list of state.DataHome. It lists each host only once, because every update
+// of the swarm's spec writes all labels to the raft log.
 type homeTable struct {
 	Hosts []state.HomeHost `json:"hosts,omitempty"`
 	Data  []indexedHome    `json:"data,omitempty"`
 }
 
-// indexedHome is a DataHome whose hosts are replaced by their indexes.
+// indexedHome is a state.DataHome whose lists of hosts are stored as indexes into homeTable.Hosts.
 type indexedHome struct {
 	state.DataHome
 	HostIndexes  []int `json:"hosts,omitempty"`
@@ -118,6 +128,7 @@ func newHomeTable(homes []state.DataHome) (table homeTable) {
 	return table
 }
 
+// homes expands the table into a list of state.DataHome. It returns an error if an index is out of range.
 func (t homeTable) homes() (homes []state.DataHome, err error) {
 	hosts := func(indexes []int) (list []state.HomeHost) {
 		for _, i := range indexes {

@@ -9,25 +9,28 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Releases without the state record use these labels. An installed schedule may still run such a release, so each
-// write mirrors the record to the labels, and each read takes over what was changed in them.
+// These swarm labels are used by releases that predate the state record. An installed schedule may still run such a
+// release, so each write mirrors the record to these labels, and each read imports what was changed in them.
 const (
 	legacyHomesLabel = "io.requeen.homes"
 	legacyOwedLabel  = "io.requeen.owed"
 )
 
-// legacyHome returns the fields of a home that those releases know.
+// legacyHome returns h with only the fields that releases from before the state record know.
 func legacyHome(h state.DataHome) state.DataHome {
 	return state.DataHome{Service: h.Service, ID: h.ID, Hosts: h.Hosts, Spares: h.Spares, Others: h.Others,
 		Since: h.Since, IsUndecided: h.IsUndecided, IsAccepted: h.IsAccepted}
 }
 
-// legacyCheck returns the fields of a pending check that those releases know.
+// legacyCheck returns the JSON of a pending check, with only the fields that releases from before the state record
+// know.
 func legacyCheck(d state.Debt) json.RawMessage {
 	return marshal(as[object](marshal(d)).only("name", "node", "action", "run", "replicas", "all_placed", "may_wait",
 		"since", "must_stay", "volumes", "fault", "fault_runs", "is_fault_of_data", "may_be_unhealthy"))
 }
 
+// legacyLabels returns the values of the legacy labels that mirror the record. A value is "" if there is nothing to
+// store.
 func (r Record) legacyLabels() map[string]string {
 	labels := map[string]string{legacyOwedLabel: r.Pending.Label(), legacyHomesLabel: ""}
 	if len(r.Homes) > 0 {
@@ -36,7 +39,8 @@ func (r Record) legacyLabels() map[string]string {
 	return labels
 }
 
-// importLegacy updates the record from the legacy labels that exist. It returns the name of an unreadable one, or "".
+// importLegacy updates the record from the legacy labels that exist. It returns the name of a label that can't be
+// parsed, or "".
 func (r *Record) importLegacy(labels map[string]string) (unreadable string) {
 	if text, exists := labels[legacyHomesLabel]; exists && r.importHomes(text) != nil {
 		unreadable = legacyHomesLabel
@@ -47,6 +51,8 @@ func (r *Record) importLegacy(labels map[string]string) (unreadable string) {
 	return unreadable
 }
 
+// importHomes replaces r.Homes with the content of the legacy label. An entry whose location is unchanged keeps the
+// fields that the label does not store.
 func (r *Record) importHomes(text string) error {
 	var table homeTable
 	if err := json.Unmarshal([]byte(text), &table); err != nil && text != "" {
@@ -58,11 +64,13 @@ func (r *Record) importHomes(text string) error {
 	}
 	for i, h := range homes {
 		isSameData := func(o state.DataHome) bool {
-			return o.Service == h.Service && o.ID == h.ID && o.Since == h.Since && slices.Equal(o.Hosts, h.Hosts)
+			isSameSource := o.Service == h.Service && o.ID == h.ID
+			return isSameSource && o.Since == h.Since && slices.Equal(o.Hosts, h.Hosts)
 		}
-		if at := slices.IndexFunc(r.Homes, isSameData); at >= 0 { // its newer fields are still true
+		if at := slices.IndexFunc(r.Homes, isSameData); at >= 0 { // the fields that the label lacks are still valid
 			kept := r.Homes[at]
-			kept.Spares, kept.Others, kept.IsUndecided, kept.IsAccepted = h.Spares, h.Others, h.IsUndecided, h.IsAccepted
+			kept.Spares, kept.Others = h.Spares, h.Others
+			kept.IsUndecided, kept.IsAccepted = h.IsUndecided, h.IsAccepted
 			homes[i] = kept
 		}
 	}
@@ -70,6 +78,8 @@ func (r *Record) importHomes(text string) error {
 	return nil
 }
 
+// importPending replaces r.Pending with the content of the legacy label. An unchanged check keeps the fields that older
+// releases drop.
 func (r *Record) importPending(text string) error {
 	var owed state.Owed
 	if err := json.Unmarshal([]byte(text), &owed); err != nil && text != "" {
@@ -82,14 +92,14 @@ func (r *Record) importPending(text string) error {
 		}
 	}
 	r.Pending.Debts, r.Pending.GivenUp = owed.Debts, owed.GivenUp
-	if len(owed.Reverted) > 0 { // some releases drop this field; a later backup ends its entries anyway
+	if len(owed.Reverted) > 0 { // some releases drop this field; a later backup clears its entries anyway
 		r.Pending.Reverted = owed.Reverted
 	}
 	return nil
 }
 
-// addLegacyChecks adds the checks that an older release has stored after the labels were erased. That release's homes
-// are only guesses.
+// addLegacyChecks adds the pending checks that an older release has stored after the swarm's labels were erased. It
+// ignores the data locations that such a release has stored, because without the earlier labels they are only guesses.
 func (r *Record) addLegacyChecks(labels map[string]string) {
 	for _, d := range as[state.Owed]([]byte(labels[legacyOwedLabel])).Debts {
 		if !slices.ContainsFunc(r.Pending.Debts, func(o state.Debt) bool { return o.ID() == d.ID() }) {

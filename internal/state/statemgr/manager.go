@@ -9,31 +9,31 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Backend stores the record of an observed swarm.
+// Backend writes the state record to an observed swarm's labels and to its managers' disks.
 type Backend interface {
-	// UpdateLabels sets the labels that change returns for the current ones, in one update with a version check.
-	// It may call change several times.
+	// UpdateLabels calls change with the swarm's current labels, and sets the labels that it returns, in one update
+	// with a version check. It may call change several times.
 	UpdateLabels(ctx context.Context, seen *state.State, change func(current map[string]string) map[string]string) error
-	// WriteRecordCopy replaces the copy on a host's disk.
+	// WriteRecordCopy replaces the copy of the state record on a host's disk with text.
 	WriteRecordCopy(ctx context.Context, cluster string, host state.Host, text string) error
 }
 
-// Manager writes the record. It needs no lock.
+// Manager writes the state record. It does not need the cluster's lock, because each update has a version check.
 type Manager struct {
 	Backend Backend
-	// Force permits overwriting a record that is unreadable or newer.
+	// Force permits overwriting a record that is unreadable or from a newer release.
 	Force bool
-	// OnCopyError is called for each copy that was not written. The next update tries again.
+	// OnCopyError is called for each node whose copy of the record could not be written. The next update tries again.
 	OnCopyError func(node string, err error)
 }
 
-// UnusableError is the refusal to overwrite a record that is unreadable or newer.
+// UnusableError is returned when Manager refuses to overwrite a record that is unreadable or from a newer release.
 type UnusableError struct{ Info state.RecordInfo }
 
 func (e *UnusableError) Error() string { return e.Info.Reason }
 
-// Update applies a change to the current record, which may be newer than the observed one. It also writes erased
-// labels back, and brings the copies up to date. change may be called several times.
+// Update applies change to the swarm's current record, which may be newer than the one in the observation. It also
+// restores erased labels, and updates the managers' copies. change may be called several times.
 func (m Manager) Update(ctx context.Context, seen *state.State, change func(*Record)) error {
 	var text string
 	var refusal error
@@ -57,28 +57,40 @@ func (m Manager) Update(ctx context.Context, seen *state.State, change func(*Rec
 	return nil
 }
 
-// IsCurrent reports whether, according to an observation, Update would succeed without writing anything.
+// IsCurrent reports whether the observed labels and copies already reflect change, so that Update would succeed without
+// writing anything.
 func (m Manager) IsCurrent(seen *state.State, change func(*Record)) bool {
 	text, changed, err := m.prepare(seen, seen.Swarm.RecordLabels, change)
-	return err == nil && len(changed) == 0 && len(outdatedHosts(seen, text)) == 0
+	if err != nil || len(changed) > 0 {
+		return false
+	}
+	return len(outdatedHosts(seen, text)) == 0
 }
 
-// prepare returns the text of the record after a change, and the labels that have to be set.
-func (m Manager) prepare(seen *state.State, labels map[string]string, change func(*Record)) (string, map[string]string, error) {
+// prepare applies change to the record in labels. It returns the new record's JSON and the labels whose values must be
+// updated, or empty results if there is nothing to store.
+func (m Manager) prepare(
+	seen *state.State, labels map[string]string, change func(*Record),
+) (string, map[string]string, error) {
 	next := read(seen, labels)
 	if next.info.IsUnusable() && !m.Force {
 		return "", nil, &UnusableError{next.info}
 	}
 	change(&next.Record)
-	if hasNothingToStore := next.info.Status == state.RecordAbsent && next.Epoch == "" && next.Equal(Record{}); hasNothingToStore {
+	isFirstWrite := next.info.Status == state.RecordAbsent && next.Epoch == ""
+	if isFirstWrite && next.Equal(Record{}) {
 		return "", nil, nil
 	}
-	next.Version, next.Lineage = formatVersion, lineageOf(seen.Swarm)
+	next.Version = formatVersion
+	next.Lineage = lineageOf(seen.Swarm)
 	if next.encode() != labels[state.RecordLabel] || next.Serial < next.highestSerial {
 		next.Serial = next.highestSerial + 1
 	}
-	text, changed := next.encode(), next.legacyLabels()
-	changed[state.RecordLabel], changed[state.EpochLabel], changed[state.ParentEpochLabel] = text, next.Epoch, next.ParentEpoch
+	text := next.encode()
+	changed := next.legacyLabels()
+	changed[state.RecordLabel] = text
+	changed[state.EpochLabel] = next.Epoch
+	changed[state.ParentEpochLabel] = next.ParentEpoch
 	if isUnreadableMove(labels[state.MoveLabel]) {
 		changed[state.MoveLabel] = ""
 	}
@@ -86,9 +98,14 @@ func (m Manager) prepare(seen *state.State, labels map[string]string, change fun
 	return text, changed, nil
 }
 
-// outdatedHosts returns the reachable managers whose copy differs from a text.
+// outdatedHosts returns the reachable managers whose copy of the record differs from text. It returns nil if text is
+// "".
 func outdatedHosts(seen *state.State, text string) []state.Host {
+	if text == "" {
+		return nil
+	}
 	return lists.Filter(seen.Hosts, func(h state.Host) bool {
-		return text != "" && h.RecordCopy != text && h.Looked == state.Present && isManager(seen.Swarm, h)
+		isReachableManager := h.Looked == state.Present && isManager(seen.Swarm, h)
+		return isReachableManager && h.RecordCopy != text
 	})
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Labels returns those of a swarm's labels that this package reads, or nil.
+// Labels returns the subset of a swarm's labels that this package reads, or nil if the swarm has none of them.
 func Labels(all map[string]string) (labels map[string]string) {
 	for _, name := range []string{state.RecordLabel, state.EpochLabel, state.ParentEpochLabel, state.MoveLabel,
 		legacyHomesLabel, legacyOwedLabel} {
@@ -24,30 +24,36 @@ func Labels(all map[string]string) (labels map[string]string) {
 	return labels
 }
 
-// Refresh sets the homes, the pending checks and the epoch of an observed swarm from its labels and the hosts' copies.
-// If the record is unreadable or newer, they come from the best version that can be read.
+// Refresh fills in the observed swarm's data locations, pending checks and epoch from the state record in its labels
+// and the hosts' copies. If the newest version is unreadable or from a newer release, it uses the best version that can
+// be read.
 func Refresh(st *state.State) {
 	swarm := st.Swarm
 	if swarm == nil {
 		return
 	}
 	current := read(st, swarm.RecordLabels)
-	if swarm.Record = current.info; current.info.Status == state.RecordAbsent {
+	swarm.Record = current.info
+	if current.info.Status == state.RecordAbsent {
 		return
 	}
-	swarm.Homes, swarm.Epoch, swarm.ParentEpoch, swarm.Owed = current.Homes, current.Epoch, current.ParentEpoch, nil
+	swarm.Homes = current.Homes
+	swarm.Epoch, swarm.ParentEpoch = current.Epoch, current.ParentEpoch
+	swarm.Owed = nil
 	if current.Pending.Label() != "" {
 		swarm.Owed = &current.Pending
 	}
 }
 
-// reading is the best readable version of the record, with the swarm's current epoch.
+// reading is the best readable version of the state record, with its epoch set to the swarm's current one.
 type reading struct {
 	snapshot
 	info          state.RecordInfo
-	highestSerial uint64 // of all versions
+	highestSerial uint64 // the highest serial among all versions, including unusable ones
 }
 
+// read selects the best version of the record among the swarm's labels and the hosts' copies, and merges the legacy
+// labels into it.
 func read(st *state.State, labels map[string]string) (r reading) {
 	label := decode(labels[state.RecordLabel])
 	epoch := cmp.Or(labels[state.EpochLabel], label.Epoch)
@@ -57,7 +63,7 @@ func read(st *state.State, labels map[string]string) (r reading) {
 	for _, s := range versions {
 		r.highestSerial = max(r.highestSerial, s.Serial)
 		if !isEpochKnown {
-			epoch = max(epoch, s.Epoch) // the name of an epoch begins with its time
+			epoch = max(epoch, s.Epoch) // an epoch's name begins with its time, so the greatest is the newest
 		}
 	}
 	sortNewestFirst(versions, epoch)
@@ -79,14 +85,16 @@ func read(st *state.State, labels map[string]string) (r reading) {
 	return r
 }
 
-// copies returns the hosts' copies, except those of other swarms. If the epoch has to come from a copy, only the
-// swarm's current managers count: another host may have been part of a trial recovery.
+// copies returns the hosts' copies of the record, except those that belong to other swarms. If the epoch must be taken
+// from a copy, only the swarm's current managers count, because another host may have been part of a trial recovery.
 func copies(st *state.State, isEpochKnown bool) (list []snapshot) {
 	for _, h := range st.Hosts {
 		s := decode(h.RecordCopy)
 		s.node = h.Name
-		isOfOtherSwarm := s.Lineage != "" && s.Lineage != lineageOf(st.Swarm)
-		if !isOfOtherSwarm && (isEpochKnown || isManager(st.Swarm, h)) {
+		if isOfOtherSwarm := s.Lineage != "" && s.Lineage != lineageOf(st.Swarm); isOfOtherSwarm {
+			continue
+		}
+		if isEpochKnown || isManager(st.Swarm, h) {
 			list = append(list, s)
 		}
 	}
@@ -99,8 +107,8 @@ func isManager(swarm *state.Swarm, h state.Host) bool {
 	})
 }
 
-// sortNewestFirst sorts by serial, but puts the current epoch first: a manager that was off during a recovery may
-// have a higher serial from before it.
+// sortNewestFirst sorts versions of the record by descending serial, but puts those of the given epoch first. A manager
+// that was off during a recovery may have a higher serial from before that recovery.
 func sortNewestFirst(versions []snapshot, epoch string) {
 	rank := func(s snapshot) int {
 		if s.Version > 0 && s.Epoch == epoch {
@@ -113,7 +121,9 @@ func sortNewestFirst(versions []snapshot, epoch string) {
 	})
 }
 
-// readLegacy adds what older releases have written. Their labels are outdated whenever the record's label is.
+// readLegacy merges what older releases have written to the legacy labels into the record. If a host's copy was
+// selected, the swarm's record label is outdated, and so are the legacy labels. Only new pending checks are then taken
+// from them, and only if the labels were erased.
 func (r *reading) readLegacy(labels map[string]string, isEpochKnown bool) {
 	if r.node != "" {
 		if !isEpochKnown {
@@ -130,7 +140,7 @@ func (r *reading) readLegacy(labels map[string]string, isEpochKnown bool) {
 	}
 }
 
-// check marks the record as unusable if one of its versions is.
+// check marks the selected record as unusable if the version s is unreadable or from a newer release.
 func (r *reading) check(s snapshot) {
 	place := labelName(state.RecordLabel)
 	if s.node != "" {
@@ -145,14 +155,19 @@ func (r *reading) check(s snapshot) {
 	}
 }
 
+// markUnreadable marks the record as unreadable. place names the label or the copy, as the subject of a sentence.
 func (r *reading) markUnreadable(place string) {
 	r.info.Status, r.info.Reason = state.RecordUnreadable, place+" can't be read."
 }
 
 func labelName(label string) string { return "The swarm's label " + label }
 
-// isUnreadableMove reports whether the label of a cut-over is damaged. The homes depend on whether one is in progress.
+// isUnreadableMove reports whether the value of state.MoveLabel is present but damaged. That makes the record unusable
+// too, because the data locations depend on whether a cut-over is in progress.
 func isUnreadableMove(text string) bool {
+	if text == "" {
+		return false
+	}
 	var move state.Move
-	return text != "" && (json.Unmarshal([]byte(text), &move) != nil || move.ID == "")
+	return json.Unmarshal([]byte(text), &move) != nil || move.ID == ""
 }

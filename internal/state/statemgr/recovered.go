@@ -6,8 +6,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// AfterRecovery returns the homes and the condition of the record with which a recovered swarm will start. labels are
-// those of the state that is brought back, or nil if they are not known. A host's copy wins if it is newer.
+// AfterRecovery predicts the data locations and the status of the state record with which a recovered swarm will start.
+// labels are the swarm labels in the state that the recovery brings back, or nil if they are unknown. A host's copy of
+// the record takes precedence if it is newer.
 func AfterRecovery(hosts []state.Host, swarmID string, labels map[string]string) ([]state.DataHome, state.RecordInfo) {
 	label := decode(labels[state.RecordLabel])
 	var r reading

@@ -8,15 +8,18 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
+// object is a JSON object whose values are not decoded.
 type object map[string]json.RawMessage
 
-// keepUnknownFields adds to next the fields that were lost when stored was decoded and encoded again as known.
+// keepUnknownFields returns the JSON value next, plus the fields of stored that this release does not know. known is
+// stored after being decoded and encoded again, so a field is unknown if known lacks it. Objects and arrays are merged
+// recursively.
 func keepUnknownFields(stored, known, next json.RawMessage) json.RawMessage {
 	switch {
 	case len(stored) == 0 || bytes.Equal(stored, known):
 		return next
 	case bytes.Equal(known, next):
-		return marshal(stored) // on one line
+		return marshal(stored) // marshalling compacts the text to one line
 	}
 	if fields := as[object](next); fields != nil {
 		knownFields := as[object](known)
@@ -37,13 +40,15 @@ func keepUnknownFields(stored, known, next json.RawMessage) json.RawMessage {
 	keys := lists.Map(knownEntries, entryKey)
 	for i, entry := range entries {
 		if at := slices.Index(keys, entryKey(entry)); at >= 0 {
-			entries[i], keys[at] = keepUnknownFields(storedEntries[at], knownEntries[at], entry), ""
+			entries[i] = keepUnknownFields(storedEntries[at], knownEntries[at], entry)
+			keys[at] = "" // each stored entry is matched only once
 		}
 	}
 	return marshal(entries)
 }
 
-// entryKey identifies an entry of a list while its other fields change.
+// entryKey returns a key that identifies an entry of a JSON array even if its other fields change. An entry without
+// identifying fields is its own key.
 func entryKey(entry json.RawMessage) string {
 	key := as[object](entry).only("service", "id", "name", "node", "node_id", "volume", "kind", "source")
 	if len(key) == 0 {
@@ -52,6 +57,7 @@ func entryKey(entry json.RawMessage) string {
 	return string(marshal(key))
 }
 
+// only returns a new object with only the named fields of o.
 func (o object) only(names ...string) object {
 	selected := object{}
 	for _, name := range names {
@@ -62,7 +68,8 @@ func (o object) only(names ...string) object {
 	return selected
 }
 
-// as decodes a JSON value. It returns the zero value for one of another type.
+// as decodes a JSON value into a T, ignoring errors. It returns the zero value if the text is invalid or of another
+// type.
 func as[T any](text json.RawMessage) (value T) {
 	_ = json.Unmarshal(text, &value)
 	return value
