@@ -10,61 +10,86 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 )
 
-// The images that an applications block stores.
+// These constants are the values of the attribute images, which selects the images that an applications block stores.
 const (
-	ImagesLocal = "local" // those that no registry outside the swarm is known to serve
+	ImagesLocal = "local" // only images that no registry outside the swarm is known to serve
 	ImagesAll   = "all"
 	ImagesNone  = "none"
 )
 
-// The containers outside the swarm that an applications block stores.
+// These constants are the values of the attribute containers, which selects whether an applications block stores
+// standalone containers.
 const (
 	ContainersAll  = "all"
 	ContainersNone = "none"
 )
 
-// Applications is the applications block of a backup: it takes the volumes, files and images that
-// services and containers use, found anew at each run.
+// Applications is the applications block of a backup. It backs up the volumes, files and images that services and
+// containers use, and discovers them again in each run.
 type Applications struct {
-	Exclude      []string // patterns of sources, such as volume.cache_*
-	ExcludeFiles []string // patterns of files in every found source
-	Images       string   // ImagesLocal, ImagesAll or ImagesNone
-	// Include are patterns of the only applications that it takes, such as application.shop; nil = all.
+	Exclude      []string // patterns of the sources to leave out, such as volume.cache_*
+	ExcludeFiles []string // patterns of the files to leave out of every discovered source
+	Images       string   // which images to store: ImagesLocal, ImagesAll or ImagesNone
+	// Include limits the block to the applications that match these patterns, such as application.shop. If it is nil,
+	// all applications are included.
 	Include []string `json:",omitempty"`
-	// MayShrink are patterns of sources that are logs or caches; nil = none.
+	// MayShrink are patterns of the sources that are logs or caches, so that their shrinking is no data loss.
 	MayShrink []string `json:",omitempty"`
-	// MayShrinkFiles are patterns of such files in every source; nil = none.
+	// MayShrinkFiles are patterns of the files, in every source, that are logs or caches.
 	MayShrinkFiles []string `json:",omitempty"`
-	// NoContainers reports that no container outside the swarm is stored.
-	NoContainers bool `json:",omitempty"`
-	Timeout      time.Duration
-	// PauseMax is how long the containers of a found volume or directory may be paused; 0 = it is read live.
+	// NoContainers reports that the block stores no standalone containers.
+	NoContainers bool          `json:",omitempty"`
+	Timeout      time.Duration // how long reading each source may take
+	// PauseMax is how long the containers that use a discovered volume or directory may be paused. If it is 0, the data
+	// are read without a pause.
 	PauseMax time.Duration `json:",omitempty"`
-	Range    diag.Range
+	Range    diag.Range    // the block's location in the configuration
 }
 
 const (
-	filePatterns   = "A pattern without a slash, such as `*.log`, matches a file or directory of that name at any depth. One with a slash, such as `/tmp` or `app/cache`, starts at the top of the source."
+	// filePatterns and badFilePattern are texts that several attributes share in the language reference.
+	filePatterns = "A pattern without a slash, such as `*.log`, matches a file or directory of that name at any " +
+		"depth. One with a slash, such as `/tmp` or `app/cache`, starts at the top of the source."
 	badFilePattern = "a pattern that is empty, has `..` or a control character, or leaves out everything"
 )
 
 var applicationsSpec = &blockSpec{
 	name: "applications", count: "at most one",
-	doc: "Backs up what the applications use: volumes, bind-mounted files and directories, images that no registry has, and the containers outside the swarm. requeen finds them anew at each run, on every declared node. A `volume` or `directory` block that names the same data wins. [Application data](../how-to/application-data.md) has the rules.",
+	doc: "Backs up what the applications use: volumes, bind-mounted files and directories, images that no registry " +
+		"has, and the containers outside the swarm. requeen finds them anew at each run, on every declared node. A " +
+		"`volume` or `directory` block that names the same data wins. " +
+		"[Application data](../how-to/application-data.md) has the rules.",
 	attrs: []attrSpec{
-		{name: "include", typ: "list of patterns", def: "all applications", doc: "The only applications to take, as `application.NAME`: stacks, Compose projects, and services or containers on their own. `*` stands for anything. It is for [a second block](../how-to/schedules.md#back-up-selected-applications) that runs more often.",
-			misuse: []string{"an empty list", "a pattern that does not begin with `application.`", "no other backup block has `applications` without `include`"}},
-		{name: "exclude", typ: "list of patterns", def: "none", doc: "Sources to leave out, by their names in the plan: `volume.NAME`, `directory./PATH`, `image.NAME:TAG`, `container.NAME`. `*` stands for anything, and `@NODE` at the end limits a pattern to one node. A directory is left out with all that is in it.",
+		{name: "include", typ: "list of patterns", def: "all applications",
+			doc: "The only applications to take, as `application.NAME`: stacks, Compose projects, and services or " +
+				"containers on their own. `*` stands for anything. It is for " +
+				"[a second block](../how-to/schedules.md#back-up-selected-applications) that runs more often.",
+			misuse: []string{"an empty list", "a pattern that does not begin with `application.`",
+				"no other backup block has `applications` without `include`"}},
+		{name: "exclude", typ: "list of patterns", def: "none",
+			doc: "Sources to leave out, by their names in the plan: `volume.NAME`, `directory./PATH`, " +
+				"`image.NAME:TAG`, `container.NAME`. `*` stands for anything, and `@NODE` at the end limits a " +
+				"pattern to one node. A directory is left out with all that is in it.",
 			misuse: []string{"a pattern that begins with none of these kinds"}},
-		{name: "exclude_files", typ: "list of patterns", def: "none", doc: "Files to leave out of every volume and directory that is found. " + filePatterns,
+		{name: "exclude_files", typ: "list of patterns", def: "none",
+			doc:    "Files to leave out of every volume and directory that is found. " + filePatterns,
 			misuse: []string{badFilePattern}},
-		{name: "may_shrink", typ: "list of patterns", def: "none", doc: "Volumes and directories that are [logs or caches](sources.md#logs-and-caches), whose shrinking is no loss. The patterns are as in `exclude`.",
+		{name: "may_shrink", typ: "list of patterns", def: "none",
+			doc: "Volumes and directories that are [logs or caches](sources.md#logs-and-caches), whose shrinking " +
+				"is no loss. The patterns are as in `exclude`.",
 			misuse: []string{"a pattern that begins with neither `volume.` nor `directory.`"}},
-		{name: "may_shrink_files", typ: "list of patterns", def: "none", doc: "Files in every volume and directory that are logs or caches, beside the usual ones. The patterns are as in `exclude_files`.",
+		{name: "may_shrink_files", typ: "list of patterns", def: "none",
+			doc: "Files in every volume and directory that are logs or caches, beside the usual ones. The patterns " +
+				"are as in `exclude_files`.",
 			misuse: []string{badFilePattern}},
-		{name: "images", typ: `"local", "all" or "none"`, def: `"local"`, doc: "Which images of services and containers are stored. `local`: those that no registry outside the swarm is known to serve. An unchanged image is stored once.",
+		{name: "images", typ: `"local", "all" or "none"`, def: `"local"`,
+			doc: "Which images of services and containers are stored. `local`: those that no registry outside the " +
+				"swarm is known to serve. An unchanged image is stored once.",
 			misuse: []string{"anything else"}},
-		{name: "containers", typ: `"all" or "none"`, def: `"all"`, doc: "Whether [containers outside the swarm](../how-to/application-data.md#standalone-containers) are stored, with their images, anonymous volumes and Compose files. Their named volumes and bind mounts are stored either way.",
+		{name: "containers", typ: `"all" or "none"`, def: `"all"`,
+			doc: "Whether [containers outside the swarm](../how-to/application-data.md#standalone-containers) are " +
+				"stored, with their images, anonymous volumes and Compose files. Their named volumes and bind " +
+				"mounts are stored either way.",
 			misuse: []string{"anything else"}},
 		{name: "timeout", typ: "duration", def: `"1h"`, doc: "How long the reading of each source may take.",
 			misuse: []string{"less than a second, or more than a week"}},
@@ -77,20 +102,29 @@ var applicationsSpec = &blockSpec{
 }
 
 func (l *loader) readApplications(c *content, isIncremental bool) *Applications {
-	a := &Applications{Images: ImagesLocal, Timeout: l.readDataTimeout(c), ExcludeFiles: l.readFilePatterns(c, "exclude_files"), Range: toRange(c.def)}
+	a := &Applications{
+		Images:       ImagesLocal,
+		Timeout:      l.readDataTimeout(c),
+		ExcludeFiles: l.readFilePatterns(c, "exclude_files"),
+		Range:        toRange(c.def),
+	}
 	if s := l.choice(c, "images", "value of images", []string{ImagesLocal, ImagesAll, ImagesNone}, scope{}); s != "" {
 		a.Images = s
 	}
-	a.NoContainers = l.choice(c, "containers", "value of containers", []string{ContainersAll, ContainersNone}, scope{}) == ContainersNone
+	containers := l.choice(c, "containers", "value of containers", []string{ContainersAll, ContainersNone}, scope{})
+	a.NoContainers = containers == ContainersNone
 	f := l.strs(c, "exclude", scope{})
 	for i, pattern := range f.val {
 		if !isSourcePattern(pattern) {
-			l.err(itemRange(c.attrs["exclude"].Expr, i, len(f.val)), "Not a pattern of sources", fmt.Sprintf("%q can't match a volume, a directory, an image or a container.", pattern),
+			l.err(itemRange(c.attrs["exclude"].Expr, i, len(f.val)), "Not a pattern of sources",
+				fmt.Sprintf("%q can't match a volume, a directory, an image or a container.", pattern),
 				`Write the name as the plan lists it, such as "volume.shop_cache", "directory./var/log" or "image.*".`)
 		}
 	}
-	a.Exclude, a.Include = f.val, l.readInclude(c)
-	a.MayShrink, a.MayShrinkFiles = l.readMayShrink(c), l.readFilePatterns(c, "may_shrink_files")
+	a.Exclude = f.val
+	a.Include = l.readInclude(c)
+	a.MayShrink = l.readMayShrink(c)
+	a.MayShrinkFiles = l.readFilePatterns(c, "may_shrink_files")
 	l.readPause(c, a, isIncremental)
 	return a
 }
@@ -98,14 +132,23 @@ func (l *loader) readApplications(c *content, isIncremental bool) *Applications 
 func (l *loader) readMayShrink(c *content) []string {
 	f := l.strs(c, "may_shrink", scope{})
 	for i, pattern := range f.val {
-		if kind, _, _ := strings.Cut(pattern, "."); !isSourcePattern(pattern) || kind != DataVolume && kind != DataDirectory {
-			l.err(itemRange(c.attrs["may_shrink"].Expr, i, len(f.val)), "Not a pattern of sources", fmt.Sprintf("%q can't match a volume or a directory.", pattern),
+		if !isVolumeOrDirectoryPattern(pattern) {
+			l.err(itemRange(c.attrs["may_shrink"].Expr, i, len(f.val)), "Not a pattern of sources",
+				fmt.Sprintf("%q can't match a volume or a directory.", pattern),
 				`Write the name as the plan lists it, such as "volume.shop_queue". Patterns of files belong in may_shrink_files.`)
 		}
 	}
 	return f.val
 }
 
+// isVolumeOrDirectoryPattern reports whether pattern is a valid source pattern that selects volumes or directories.
+func isVolumeOrDirectoryPattern(pattern string) bool {
+	kind, _, _ := strings.Cut(pattern, ".")
+	return isSourcePattern(pattern) && (kind == DataVolume || kind == DataDirectory)
+}
+
+// isSourcePattern reports whether pattern is a well-formed KIND.NAME that can match a volume, a directory, an image or a
+// container.
 func isSourcePattern(pattern string) bool {
 	kind, name, _ := strings.Cut(pattern, ".")
 	if _, err := path.Match(pattern, ""); err != nil || name == "" {
@@ -120,15 +163,30 @@ func isSourcePattern(pattern string) bool {
 func (l *loader) readFilePatterns(c *content, name string) []string {
 	f := l.strs(c, name, scope{})
 	for i, pattern := range f.val {
-		matchesAll := strings.Trim(pattern, "/*.") == "" && !strings.Contains(pattern, ".*") && !strings.Contains(pattern, "*.")
-		leavesSource := slices.Contains(strings.Split(pattern, "/"), "..")
-		if matchesAll || leavesSource || strings.ContainsFunc(pattern, func(r rune) bool { return r < ' ' }) {
-			l.err(itemRange(c.attrs[name].Expr, i, len(f.val)), "Not a pattern of files", fmt.Sprintf("%q does not name a part of the data.", pattern), `Write a pattern such as "*.log" or "/cache".`)
+		if !isValidFilePattern(pattern) {
+			l.err(itemRange(c.attrs[name].Expr, i, len(f.val)), "Not a pattern of files",
+				fmt.Sprintf("%q does not name a part of the data.", pattern),
+				`Write a pattern such as "*.log" or "/cache".`)
 		}
 	}
 	return f.val
 }
 
+// isValidFilePattern reports whether pattern selects a part of a source's files. A pattern that matches everything,
+// leads out of the source or has a control character is invalid.
+func isValidFilePattern(pattern string) bool {
+	hasOnlyPunctuation := strings.Trim(pattern, "/*.") == ""
+	selectsByDot := strings.Contains(pattern, ".*") || strings.Contains(pattern, "*.")
+	if hasOnlyPunctuation && !selectsByDot {
+		return false
+	}
+	if slices.Contains(strings.Split(pattern, "/"), "..") {
+		return false
+	}
+	return !strings.ContainsFunc(pattern, func(r rune) bool { return r < ' ' })
+}
+
+// applications writes an applications block as HCL, without the attributes that have their default values.
 func (w *sourceWriter) applications(a *Applications, isIncremental bool) {
 	if a == nil {
 		return

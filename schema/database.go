@@ -7,53 +7,73 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// The kinds of databases for which requeen has the commands of a dump.
+// dumpKinds are the kinds of databases for which requeen has built-in dump and restore commands.
 var dumpKinds = database.DumpKinds()
 
-// dumpKindChoice returns the kinds as the reference page lists them: "a", "b" or "c".
+// dumpKindChoice returns dumpKinds in the form that the language reference uses: "a", "b" or "c".
 func dumpKindChoice() string {
 	quoted := words.Quoted(dumpKinds)
 	return strings.Join(quoted[:len(quoted)-1], ", ") + " or " + quoted[len(quoted)-1]
 }
 
-// Dump is how a database block takes its data, and how it puts them back.
+// Dump holds the settings of a database block: how the database is dumped, and how the dump is restored.
 type Dump struct {
-	Service string
-	// Kind chooses requeen's own commands. It is empty where the block has Command and Restore.
-	Kind             string
-	Command, Restore []string
-	// Clients are the services that wait for a restore. With StackClients those of Service's stack do.
-	Clients      []string
+	Service string // the name of the service in whose container the commands run
+	// Kind selects requeen's built-in commands. It is empty if the block has its own Command and Restore.
+	Kind    string
+	Command []string // the command that writes the dump to its standard output
+	Restore []string // the command that reads the dump from its standard input
+	// Clients are the names of the services that stay stopped while the dump is restored.
+	Clients []string
+	// StackClients reports that the block has no attribute clients, so the other services of Service's stack stay stopped.
 	StackClients bool
-	SetAside     bool // the current data are dumped to a file before a restore
+	SetAside     bool // whether the current data are dumped to a file before a restore
 }
 
 var databaseSpec = &blockSpec{
 	name: "database", label: "the dump's name in this configuration", count: "any number", many: true,
-	doc:    "A dump of a database, made in the container of its service on whichever node that runs. `applications` copies the usual databases without such a block: [Databases](../how-to/databases.md#dumps) says when to write one.",
-	misuse: []string{"two databases with one label in a backup", "neither kind nor dump and restore, or both", "a label that ends in .new, or has .part. in it"},
+	doc: "A dump of a database, made in the container of its service on whichever node that runs. " +
+		"`applications` copies the usual databases without such a block: [Databases](../how-to/databases.md#dumps) " +
+		"says when to write one.",
+	misuse: []string{"two databases with one label in a backup", "neither kind nor dump and restore, or both",
+		"a label that ends in .new, or has .part. in it"},
 	attrs: []attrSpec{
 		{name: "service", typ: "a service's name", required: true, doc: "The database's service. It has one task.",
 			misuse: []string{"a text that can't be a service's name"}},
-		{name: "kind", typ: dumpKindChoice(), def: "dump and restore", doc: "Dumps all databases and accounts of the server with the tools in its image.",
+		{name: "kind", typ: dumpKindChoice(), def: "dump and restore",
+			doc:    "Dumps all databases and accounts of the server with the tools in its image.",
 			misuse: []string{"anything else"}},
-		{name: "dump", typ: "list of strings", def: "by kind", doc: "A command whose output is stored. It runs as the container's user, with its variables. No shell reads it, unless you start one: `[\"sh\", \"-c\", \"…\"]`. Plans show it, so take a password from a variable or a file of the container.",
+		{name: "dump", typ: "list of strings", def: "by kind",
+			doc: "A command whose output is stored. It runs as the container's user, with its variables. No shell " +
+				"reads it, unless you start one: `[\"sh\", \"-c\", \"…\"]`. Plans show it, so take a password from " +
+				"a variable or a file of the container.",
 			misuse: []string{"an empty list, an empty program, a null byte"}},
-		{name: "restore", typ: "list of strings", def: "by kind", doc: "A command that gets the stored output as its input. It has to replace what is there, and to fail at an error. After an interruption it runs again.",
+		{name: "restore", typ: "list of strings", def: "by kind",
+			doc: "A command that gets the stored output as its input. It has to replace what is there, and to fail " +
+				"at an error. After an interruption it runs again.",
 			misuse: []string{"an empty list, an empty program, a null byte"}},
-		{name: "clients", typ: "list of services' names", def: "the other services of its stack", doc: "The services that have no tasks during a restore, and start once the data are back.",
+		{name: "clients", typ: "list of services' names", def: "the other services of its stack",
+			doc:    "The services that have no tasks during a restore, and start once the data are back.",
 			misuse: []string{"a service that stands twice"}},
-		{name: "set_aside", typ: "bool", def: "true", doc: "Dumps the current data to a file on a node before a restore, which does not begin if that fails."},
+		{name: "set_aside", typ: "bool", def: "true",
+			doc: "Dumps the current data to a file on a node before a restore, which does not begin if that fails."},
 		{name: "timeout", typ: "duration", def: `"1h"`, doc: "How long the dump may take.",
 			misuse: []string{"less than a second, or more than a week"}},
-		{name: "on_error", typ: `"fail" or "continue"`, def: `"fail"`, doc: "What happens if the dump fails. `fail`: there is no backup. `continue`: the backup is made without it, and says so.",
+		{name: "on_error", typ: `"fail" or "continue"`, def: `"fail"`,
+			doc: "What happens if the dump fails. `fail`: there is no backup. `continue`: the backup is made " +
+				"without it, and says so.",
 			misuse: []string{"anything else"}},
 	},
 }
 
 func (l *loader) readDatabase(c *content) Data {
-	dump := &Dump{SetAside: true, StackClients: c.attrs["clients"] == nil, Kind: l.choice(c, "kind", "kind of database", dumpKinds, scope{}),
-		Command: l.readProgram(c, "dump", `["pg_dump", "-Fc", "orders"]`), Restore: l.readProgram(c, "restore", `["pg_restore", "--clean", "-d", "orders"]`)}
+	dump := &Dump{
+		SetAside:     true,
+		StackClients: c.attrs["clients"] == nil,
+		Kind:         l.choice(c, "kind", "kind of database", dumpKinds, scope{}),
+		Command:      l.readProgram(c, "dump", `["pg_dump", "-Fc", "orders"]`),
+		Restore:      l.readProgram(c, "restore", `["pg_restore", "--clean", "-d", "orders"]`),
+	}
 	const serviceRemedy = "Write what docker service ls calls it, such as shop_db."
 	if f := l.str(c, "service", scope{}); f.ok {
 		dump.Service = f.val
@@ -70,12 +90,22 @@ func (l *loader) readDatabase(c *content) Data {
 		dump.SetAside = f.val
 	}
 	hasKind := c.attrs["kind"] != nil
-	if hasKind == (c.attrs["dump"] != nil) || hasKind == (c.attrs["restore"] != nil) {
-		l.err(c.label, "Not one way to dump a database", "A database block has either kind, or both dump and restore.", `Write for instance kind = "postgresql".`)
+	hasDump, hasRestore := c.attrs["dump"] != nil, c.attrs["restore"] != nil
+	if hasKind == hasDump || hasKind == hasRestore {
+		l.err(c.label, "Not one way to dump a database", "A database block has either kind, or both dump and restore.",
+			`Write for instance kind = "postgresql".`)
 	}
-	return Data{Kind: DataDatabase, Name: c.name, Dump: dump, Timeout: l.readDataTimeout(c), OnError: l.readOnError(c), Range: toRange(c.def)}
+	return Data{
+		Kind:    DataDatabase,
+		Name:    c.name,
+		Dump:    dump,
+		Timeout: l.readDataTimeout(c),
+		OnError: l.readOnError(c),
+		Range:   toRange(c.def),
+	}
 }
 
+// dump writes the attributes that are specific to a database block as HCL. It writes nothing if d is nil.
 func (w *sourceWriter) dump(d *Dump) {
 	if d == nil {
 		return
@@ -84,7 +114,8 @@ func (w *sourceWriter) dump(d *Dump) {
 	w.text("kind", d.Kind)
 	w.texts("dump", d.Command)
 	w.texts("restore", d.Restore)
-	if w.texts("clients", d.Clients); len(d.Clients) == 0 && !d.StackClients {
+	w.texts("clients", d.Clients)
+	if len(d.Clients) == 0 && !d.StackClients {
 		w.b.WriteString("clients = []\n")
 	}
 	if !d.SetAside {

@@ -6,59 +6,87 @@ import (
 	"time"
 )
 
-// ConsistencyPaused as the consistency of an applications block pauses the containers of a source while its last changes are read.
+// ConsistencyPaused is the value of an applications block's attribute consistency that pauses a source's containers
+// while its last changes are read.
 const ConsistencyPaused = "paused"
 
-// DefaultPauseMax is how long containers may be paused where pause_max is not set.
+// DefaultPauseMax is how long containers may be paused if pause_max is not set.
 const DefaultPauseMax = 30 * time.Second
 
 var incrementalAttrs = []attrSpec{
-	{name: "incremental", typ: "bool", def: "false", doc: "Stores volumes, directories, databases and images with restic, so that each backup adds only what has changed. The hosts and the machine where requeen runs need restic 0.14 or later. The swarm's state stays a full archive. See [Incremental backups](../how-to/repositories.md#incremental-backups)."},
-	{name: "direct", typ: "bool", def: "false", doc: "Lets the hosts write incremental data to the storage themselves, with its credentials. Otherwise a backup passes through the machine where requeen runs.",
+	{name: "incremental", typ: "bool", def: "false",
+		doc: "Stores volumes, directories, databases and images with restic, so that each backup adds only what " +
+			"has changed. The hosts and the machine where requeen runs need restic 0.14 or later. The swarm's " +
+			"state stays a full archive. See [Incremental backups](../how-to/repositories.md#incremental-backups)."},
+	{name: "direct", typ: "bool", def: "false",
+		doc: "Lets the hosts write incremental data to the storage themselves, with its credentials. Otherwise a " +
+			"backup passes through the machine where requeen runs.",
 		misuse: []string{"without incremental", "with a `file://` repository"}},
 }
 
 var pauseAttrs = []attrSpec{
-	{name: "consistency", typ: `"paused" or "live"`, def: `"paused" with incremental, else "live"`, doc: "How a volume or directory that changes while it is read is copied. `paused`: what has changed is read again while the containers that mount it are paused, so the copy is of one moment. `live`: it is read once, and nothing is paused for it.",
+	{name: "consistency", typ: `"paused" or "live"`, def: `"paused" with incremental, else "live"`,
+		doc: "How a volume or directory that changes while it is read is copied. `paused`: what has changed is " +
+			"read again while the containers that mount it are paused, so the copy is of one moment. `live`: it is " +
+			"read once, and nothing is paused for it.",
 		misuse: []string{"anything else", "`paused` in a backup that is not incremental"}},
-	{name: "pause_max", typ: "duration", def: `"30s"`, doc: "How long the containers of a source may be paused. A copy that needs longer is stored, and marked as not of one moment.",
+	{name: "pause_max", typ: "duration", def: `"30s"`,
+		doc: "How long the containers of a source may be paused. A copy that needs longer is stored, and marked as " +
+			"not of one moment.",
 		misuse: []string{"less than a second, or more than an hour", "where consistency is `live`"}},
 }
 
 const incrementalRemedy = "Add incremental = true to the backup block, or remove this line."
 
+// readIncremental reads a backup block's attributes incremental and direct into out, and the position of direct into
+// at.
 func (l *loader) readIncremental(c *content, out *Backup, at *backupPlaces) {
-	incremental, direct := l.bool(c, "incremental", scope{}), l.bool(c, "direct", scope{})
-	out.Incremental, out.Direct, at.direct = incremental.val, direct.val, direct.at
+	out.Incremental = l.bool(c, "incremental", scope{}).val
+	direct := l.bool(c, "direct", scope{})
+	out.Direct = direct.val
+	at.direct = direct.at
 	if out.Direct && !out.Incremental {
-		l.err(direct.at, "direct without incremental", "Hosts write to the storage themselves only in an incremental backup.", incrementalRemedy)
+		l.err(direct.at, "direct without incremental",
+			"Hosts write to the storage themselves only in an incremental backup.", incrementalRemedy)
 	}
 }
 
-// checkDirect reports the repositories that hosts can't reach by themselves.
+// checkDirect reports an error for each file:// repository of a backup with direct = true, because the hosts can't
+// write to such a repository themselves.
 func (l *loader) checkDirect(b Backup, at backupPlaces) {
+	if !b.Direct {
+		return
+	}
 	for _, name := range b.Places() {
-		if r := l.cfg.Repository(name); b.Direct && r != nil && strings.HasPrefix(strings.ToLower(r.URL), "file:") {
-			l.err(at.direct, "direct with a local repository", fmt.Sprintf("%q is a directory of the machine where requeen runs, so the hosts can't write to it themselves.", name), "Remove direct = true.")
+		if r := l.cfg.Repository(name); r != nil && strings.HasPrefix(strings.ToLower(r.URL), "file:") {
+			l.err(at.direct, "direct with a local repository",
+				fmt.Sprintf("%q is a directory of the machine where requeen runs, "+
+					"so the hosts can't write to it themselves.", name),
+				"Remove direct = true.")
 		}
 	}
 }
 
-// readPause sets how the found sources of a backup become consistent.
+// readPause sets a.PauseMax from the attributes consistency and pause_max, and reports invalid combinations.
 func (l *loader) readPause(c *content, a *Applications, isIncremental bool) {
 	consistency := l.choice(c, "consistency", "consistency", []string{ConsistencyPaused, ConsistencyLive}, scope{})
 	limit := l.str(c, "pause_max", scope{})
 	switch {
 	case consistency == ConsistencyPaused && !isIncremental:
-		l.err(c.attrs["consistency"].Expr.Range(), "Pause without incremental", "A full archive would keep the containers paused for the whole read.", incrementalRemedy)
+		l.err(c.attrs["consistency"].Expr.Range(), "Pause without incremental",
+			"A full archive would keep the containers paused for the whole read.", incrementalRemedy)
 	case limit.ok && consistency == ConsistencyLive:
-		l.err(limit.at, "pause_max without a pause", `Nothing is paused with consistency = "live".`, "Remove one of the two lines.")
+		l.err(limit.at, "pause_max without a pause", `Nothing is paused with consistency = "live".`,
+			"Remove one of the two lines.")
 	case limit.ok && !isIncremental:
-		l.err(limit.at, "pause_max without a pause", "Only an incremental backup pauses containers for their files.", incrementalRemedy)
+		l.err(limit.at, "pause_max without a pause", "Only an incremental backup pauses containers for their files.",
+			incrementalRemedy)
 	case limit.ok:
 		d, ok := l.duration(limit, "pause_max")
 		if ok && (d < time.Second || d > time.Hour) {
-			l.err(limit.at, "Duration out of bounds", fmt.Sprintf("pause_max is from a second to an hour, and this is %s.", limit.val), `Write a duration such as "30s".`)
+			l.err(limit.at, "Duration out of bounds",
+				fmt.Sprintf("pause_max is from a second to an hour, and this is %s.", limit.val),
+				`Write a duration such as "30s".`)
 		}
 		a.PauseMax = d
 	case isIncremental && consistency != ConsistencyLive:
@@ -75,6 +103,7 @@ func (w *sourceWriter) incremental(b *Backup) {
 	}
 }
 
+// pause writes the attribute consistency or pause_max of an incremental backup, unless the default applies.
 func (w *sourceWriter) pause(a *Applications) {
 	switch a.PauseMax {
 	case 0:

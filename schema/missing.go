@@ -13,6 +13,8 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
+// withoutSecret maps the name of each secret attribute to a sentence about what can't be done without its value.
+
 // withoutSecret says what can't be done without the secret of an attribute.
 var withoutSecret = map[string]string{
 	"unlock_key": "If the swarm is locked and no manager runs, a recovery can't unlock it.",
@@ -22,7 +24,7 @@ var withoutSecret = map[string]string{
 	"heartbeat":  "A backup that is made here requests no heartbeat.",
 }
 
-// unsetIn are the environment variables that a value would need, sorted.
+// unsetIn returns the sorted names of the unset environment variables that a value depends on, given the value's marks.
 func unsetIn(marks cty.ValueMarks) []string {
 	var unset []string
 	for m := range marks {
@@ -34,9 +36,13 @@ func unsetIn(marks cty.ValueMarks) []string {
 	return unset
 }
 
-// missingValue warns of a secret that the configuration asks for and that has no value here.
+// missingValue warns that a secret attribute is configured but has no value on this machine. It does nothing unless
+// such warnings are enabled.
 func (l *loader) missingValue(f field[string], attribute string) {
-	if !l.warnMissing || !f.ok || f.known && strings.TrimSpace(f.val) != "" {
+	if !l.warnMissing || !f.ok {
+		return
+	}
+	if f.known && strings.TrimSpace(f.val) != "" {
 		return
 	}
 	why, remedy := "Its value is empty.", "Set it, if this machine is to have it."
@@ -47,17 +53,20 @@ func (l *loader) missingValue(f field[string], attribute string) {
 	l.warn(f.at, fmt.Sprintf("%s has no value here", attribute), why+" "+withoutSecret[attribute], remedy)
 }
 
-// missingFile warns of a key's file that can't be found.
+// missingFile warns that the key file which an attribute names is missing or inaccessible on this machine. It does
+// nothing unless such warnings are enabled.
 func (l *loader) missingFile(f field[string], attribute, path string) {
 	if !l.warnMissing {
 		return
 	}
 	_, err := os.Stat(path)
 	if errors.Is(err, fs.ErrPermission) {
-		l.warn(f.at, fmt.Sprintf("You may not read the file of %s", attribute), path+": permission denied. "+withoutSecret[attribute],
+		l.warn(f.at, fmt.Sprintf("You may not read the file of %s", attribute),
+			path+": permission denied. "+withoutSecret[attribute],
 			"Run requeen as the file's owner, or as root.")
 	} else if err != nil {
-		l.warn(f.at, fmt.Sprintf("The file of %s is missing here", attribute), fmt.Sprintf("%s: %s. %s", path, plainError(err), withoutSecret[attribute]),
+		l.warn(f.at, fmt.Sprintf("The file of %s is missing here", attribute),
+			fmt.Sprintf("%s: %s. %s", path, plainError(err), withoutSecret[attribute]),
 			"If you need it here, copy the file to this path, or correct the path.")
 	}
 }

@@ -12,24 +12,25 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// The results of a run that can be notified (Notify.On).
+// These constants are the values of Notify.On: the results of a run that can trigger a notification.
 const (
 	NotifyFailure = "failure"
 	NotifySuccess = "success"
 )
 
-// Notify is the notify block of a backup: who hears of its runs. Load does not judge
-// the URLs, since a wrong one must not keep a backup from being made.
+// Notify is the notify block of a backup, which says where the results of its runs are sent. Load does not validate the
+// URLs, because a wrong URL must not prevent a backup.
 type Notify struct {
-	URLs      []Secret // of shoutrrr; one that has no value here is not Known
-	On        []string // of the Notify constants, sorted; nil = NotifyFailure
-	Heartbeat Secret   // an http or https URL
+	URLs      []Secret // shoutrrr URLs for messages; one without a value on this machine is not Known
+	On        []string // the results that trigger a message, sorted; nil means NotifyFailure
+	Heartbeat Secret   // an http or https URL that is requested after each good backup
 	Range     diag.Range
-	// URLVariables and HeartbeatVariables are the environment variables that the attributes themselves name, sorted.
+	// URLVariables and HeartbeatVariables are the sorted names of the environment variables that the attributes urls
+	// and heartbeat read directly.
 	URLVariables, HeartbeatVariables []string `json:"-"`
 }
 
-// OnSuccess reports whether every good backup gets a message. Failures always get one.
+// OnSuccess reports whether a message is sent for each successful backup. Failures always cause a message.
 func (n *Notify) OnSuccess() bool { return slices.Contains(n.On, NotifySuccess) }
 
 var notifySpec = &blockSpec{
@@ -38,10 +39,16 @@ var notifySpec = &blockSpec{
 	effect: "[Notifications](../how-to/monitoring.md#notifications) has examples. To try it, type `requeen notify test`.",
 	misuse: []string{"neither urls nor heartbeat"},
 	attrs: []attrSpec{
-		{name: "urls", typ: "list of strings", def: "none", secret: true, doc: "Where messages go: `ntfy://…`, `slack://…`, `telegram://…`, `smtp://…`, `generic+https://…` and the other URLs of shoutrrr. They are always sensitive, so take them from `env()`. If one is wrong or not set, a run warns and makes its backup."},
-		{name: "on", typ: "list of strings", def: `["failure"]`, doc: "With `\"success\"`, every good backup gets a message too. Failures always get one.",
+		{name: "urls", typ: "list of strings", def: "none", secret: true,
+			doc: "Where messages go: `ntfy://…`, `slack://…`, `telegram://…`, `smtp://…`, `generic+https://…` and " +
+				"the other URLs of shoutrrr. They are always sensitive, so take them from `env()`. If one is wrong " +
+				"or not set, a run warns and makes its backup."},
+		{name: "on", typ: "list of strings", def: `["failure"]`,
+			doc:    "With `\"success\"`, every good backup gets a message too. Failures always get one.",
 			misuse: []string{`anything but "failure" and "success"`, "an empty list"}},
-		{name: "heartbeat", typ: "string", def: "none", secret: true, doc: "An `https://` or `http://` URL that is requested after each good backup. The service behind it alerts you when the requests stop. It is always sensitive."},
+		{name: "heartbeat", typ: "string", def: "none", secret: true,
+			doc: "An `https://` or `http://` URL that is requested after each good backup. The service behind it " +
+				"alerts you when the requests stop. It is always sensitive."},
 	},
 	example: `notify {
   urls      = [env("ALERT_URL")]
@@ -54,7 +61,8 @@ func (l *loader) readNotify(c *content) *Notify {
 	from := len(l.diags)
 	asked := len(l.environmentAsked)
 	urls := l.value(c, "urls", cty.List(cty.String), scope{})
-	n.URLVariables, asked = lists.Set(l.environmentAsked[asked:]), len(l.environmentAsked)
+	n.URLVariables = lists.Set(l.environmentAsked[asked:])
+	asked = len(l.environmentAsked)
 	if urls.ok {
 		n.URLs = l.secretURLs(urls.val)
 		l.missingValue(field[string]{at: urls.at, ok: !urls.known, unset: urls.unset}, "urls")
@@ -66,11 +74,12 @@ func (l *loader) readNotify(c *content) *Notify {
 		l.missingValue(field[string]{at: beat.at, ok: !n.Heartbeat.Known(), unset: beat.unset}, "heartbeat")
 	}
 	for i := from; i < len(l.diags); i++ {
-		l.diags[i].Snippet = redacted // the line may have a URL
+		l.diags[i].Snippet = redacted // the quoted line may contain a secret URL
 	}
 	hasURLs := urls.present && (!urls.ok || len(n.URLs) > 0)
 	if !hasURLs && !beat.present {
-		l.err(c.def, "notify without a URL", "It has neither urls nor heartbeat, so nobody would hear anything.", `Write urls = [env("ALERT_URL")], or remove the block.`)
+		l.err(c.def, "notify without a URL", "It has neither urls nor heartbeat, so nobody would hear anything.",
+			`Write urls = [env("ALERT_URL")], or remove the block.`)
 	}
 	return n
 }
@@ -84,13 +93,14 @@ func (l *loader) readNotifyOn(c *content) []string {
 	l.onceEach(c, "on", on)
 	for i, result := range on.val {
 		if result != NotifyFailure && result != NotifySuccess {
-			l.err(itemRange(c.attrs["on"].Expr, i, len(on.val)), "Unknown result", fmt.Sprintf("%q is not a result of a run.", result), remedy)
+			l.err(itemRange(c.attrs["on"].Expr, i, len(on.val)), "Unknown result",
+				fmt.Sprintf("%q is not a result of a run.", result), remedy)
 		}
 	}
 	return slices.Sorted(slices.Values(on.val))
 }
 
-// secretURLs reads a list of URLs. A list that is not known counts as one URL that is not.
+// secretURLs converts a list of URLs to secrets. A list whose value is unknown yields one unknown secret.
 func (l *loader) secretURLs(list cty.Value) (urls []Secret) {
 	if !list.IsKnown() {
 		return []Secret{UnknownSecret()}
@@ -101,7 +111,8 @@ func (l *loader) secretURLs(list cty.Value) (urls []Secret) {
 	return urls
 }
 
-// secretURL reads a URL without the blanks that pasting leaves around it. An empty one is not known.
+// secretURL converts a URL to a secret, and trims the whitespace that pasting may leave around it. A null or empty URL
+// yields an unknown secret.
 func (l *loader) secretURL(v cty.Value) Secret {
 	if !v.IsKnown() || v.IsNull() {
 		return UnknownSecret()
@@ -113,12 +124,14 @@ func (l *loader) secretURL(v cty.Value) Secret {
 	return UnknownSecret()
 }
 
-// notify writes the block with its URLs as env(). Without a variable for any, it is a comment.
+// notify writes a notify block as HCL, with calls of env() in place of its secret URLs. If the options name no
+// environment variable for any of the URLs, it writes a comment instead.
 func (w *sourceWriter) notify(n *Notify, o SourceOptions) {
 	if n == nil {
 		return
 	}
-	hasURLs, hasHeartbeat := len(n.URLs) > 0 && o.NotifyVariable != "", n.Heartbeat.Set() && o.HeartbeatVariable != ""
+	hasURLs := len(n.URLs) > 0 && o.NotifyVariable != ""
+	hasHeartbeat := n.Heartbeat.Set() && o.HeartbeatVariable != ""
 	if !hasURLs && !hasHeartbeat {
 		w.comment("", "notify is left out, because its URLs are secrets:\nnotify { urls = [env(\"ALERT_URL\")] }")
 		return

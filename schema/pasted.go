@@ -11,11 +11,12 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
-// pasted finds characters that HCL can't read, and that a web page or a word processor put in the place of blanks
-// and quotes. Of each kind it tells the first one and how many there are. It gives the file with plain ones in their
-// place, so that HCL reads the rest of it, every place as it was.
+// pasted finds non-ASCII spaces and curly quotes, which text pasted from a web page or a word processor often has, and
+// which HCL can't parse. For each of the two kinds, it records one syntax error with the first position and the total
+// count. It returns the file with plain characters in their place, so that HCL can parse the rest at unchanged byte
+// offsets.
 func (l *loader) pasted(name string, data []byte) []byte {
-	if !bytes.ContainsFunc(data, func(r rune) bool { return strangeBlank(r) || curlyQuote(r) }) {
+	if !bytes.ContainsFunc(data, isLookalike) {
 		return data
 	}
 	out := bytes.Clone(data)
@@ -24,33 +25,44 @@ func (l *loader) pasted(name string, data []byte) []byte {
 		tokens, _ := hclsyntax.LexConfig(data[from.Byte:], name, from)
 		from.Byte = len(data)
 		for _, t := range tokens {
-			at, invalid := t.Range.Start.Byte, t.Type == hclsyntax.TokenInvalid
-			ends := -1 // where a text ends that has // or # in it, as each URL has: what is behind it is no comment
+			at := t.Range.Start.Byte
+			invalid := t.Type == hclsyntax.TokenInvalid
+			// HCL takes a // or # between curly quotes, as in any URL, for the start of a comment. ends is the offset of
+			// the closing quote in that token, where lexing must resume, or -1.
+			ends := -1
 			if t.Type == hclsyntax.TokenComment && count[strangeQuote]%2 == 1 {
 				ends = bytes.IndexFunc(t.Bytes, curlyQuote)
 			}
 			if ends >= 0 {
-				at, invalid = at+ends, true
+				at += ends
+				invalid = true
 			}
 			r, size := utf8.DecodeRune(data[at:])
-			if !invalid || !strangeBlank(r) && !curlyQuote(r) {
+			if !invalid || !isLookalike(r) {
 				continue
 			}
 			kind, like, plain := strangeSpace, "a space", strings.Repeat(" ", size)
 			if curlyQuote(r) {
 				kind, like = strangeQuote, "a quote"
-				if plain = plain[1:] + `"`; count[kind]%2 == 1 { // it ends a text, which gets no blanks
+				plain = plain[1:] + `"`
+				if count[kind]%2 == 1 { // the padding must follow a closing quote, to stay outside the string
 					plain = `"` + plain[:size-1]
 				}
 			}
 			copy(out[at:], plain)
-			if count[kind]++; first[kind] == nil {
+			count[kind]++
+			if first[kind] == nil {
 				first[kind] = &hcl.Diagnostic{Severity: hcl.DiagError, Summary: kind, Subject: &t.Range,
-					Detail: fmt.Sprintf("The character in column %d looks like %s, but is another character (%U).", t.Range.Start.Column, like, r)}
+					Detail: fmt.Sprintf("The character in column %d looks like %s, but is another character (%U).",
+						t.Range.Start.Column, like, r)}
 				l.syntax = append(l.syntax, first[kind])
 			}
 			if ends >= 0 {
-				from = hcl.Pos{Line: t.Range.Start.Line, Column: t.Range.Start.Column + utf8.RuneCount(t.Bytes[:ends]) + 1, Byte: at + size}
+				from = hcl.Pos{
+					Line:   t.Range.Start.Line,
+					Column: t.Range.Start.Column + utf8.RuneCount(t.Bytes[:ends]) + 1,
+					Byte:   at + size,
+				}
 				break
 			}
 		}
@@ -63,10 +75,14 @@ func (l *loader) pasted(name string, data []byte) []byte {
 	return out
 }
 
+// These constants are the summaries of the syntax errors for pasted characters.
 const (
 	strangeSpace = "Not a normal space"
 	strangeQuote = "Not a normal quote"
 )
+
+// isLookalike reports whether r looks like an ASCII space or double quote, but is another character.
+func isLookalike(r rune) bool { return strangeBlank(r) || curlyQuote(r) }
 
 func strangeBlank(r rune) bool { return r > unicode.MaxASCII && unicode.IsSpace(r) }
 

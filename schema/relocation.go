@@ -17,29 +17,35 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// Relocation says where a configuration's repository, identity and hosts are now. What is empty stays.
+// Relocation describes the new locations of a configuration's repository, identity file and hosts, such as after the
+// loss of the original machines. Empty fields leave the configuration unchanged.
 type Relocation struct {
-	URL      string
-	Identity string // an absolute path; only with URL
+	URL      string // the repository's new URL
+	Identity string // the absolute path of the repository's identity file; only used together with URL
 	Hosts    []NewHost
 }
 
-// NewHost is the host that a declared node gets.
+// NewHost describes the replacement host for a declared node.
 type NewHost struct {
-	Node, Address string
-	SSH           Target // unless Local
-	Local, Sudo   bool
-	Successor     string // in place of all that: another node, which takes this one's place
+	Node    string // the node's name in the configuration
+	Address string // the new host's address
+	SSH     Target // how to reach the new host; unused if Local is set
+	Local   bool   // whether the new host is the machine where requeen runs
+	Sudo    bool   // whether commands on the new host need sudo
+	// Successor is the name of another declared node that takes this node's place. If it is set, the node gets no new
+	// host, and only Node is used.
+	Successor string
 }
 
-// editedBlock is a labelled block at the top of a file.
+// editedBlock is an HCL block that is being rewritten, with its type and its label.
 type editedBlock struct {
 	*hclwrite.Body
 	kind, name string
 }
 
-// Rewrite puts the relocation into files, and returns a sentence for each change. It evaluates nothing, so
-// it needs none of the configuration's variables. Comments stay, and a file without a change keeps its bytes.
+// Rewrite edits the configuration files in place to apply the relocation, and returns a sentence for each change. It
+// evaluates nothing, so it needs none of the configuration's variables. Comments are preserved, and a file without a
+// change keeps its exact bytes.
 func (r Relocation) Rewrite(files []File) ([]string, error) {
 	var blocks []editedBlock
 	parsed, before := map[int]*hclwrite.File{}, map[int]string{}
@@ -49,9 +55,10 @@ func (r Relocation) Rewrite(files []File) ([]string, error) {
 		}
 		file, ds := hclwrite.ParseConfig(f.Bytes, f.Name, hcl.InitialPos)
 		if ds.HasErrors() {
-			continue // Load names the mistake
+			continue // Load reports the syntax error
 		}
-		parsed[i], before[i] = file, string(file.Bytes())
+		parsed[i] = file
+		before[i] = string(file.Bytes())
 		for _, b := range file.Body().Blocks() {
 			if len(b.Labels()) == 1 {
 				blocks = append(blocks, editedBlock{b.Body(), b.Type(), b.Labels()[0]})
@@ -59,7 +66,9 @@ func (r Relocation) Rewrite(files []File) ([]string, error) {
 		}
 	}
 	changes := r.rewriteRepository(lists.Filter(blocks, func(b editedBlock) bool { return b.kind == "repository" }))
-	nodes := lists.Filter(blocks, func(b editedBlock) bool { return b.kind == "node" && b.GetAttribute("for_each") == nil })
+	nodes := lists.Filter(blocks, func(b editedBlock) bool {
+		return b.kind == "node" && b.GetAttribute("for_each") == nil
+	})
 	isRewritten := false
 	for _, h := range r.Hosts {
 		at := slices.IndexFunc(nodes, func(b editedBlock) bool { return b.name == h.Node })
@@ -74,15 +83,17 @@ func (r Relocation) Rewrite(files []File) ([]string, error) {
 			if err := merge(nodes[at], nodes[next], slices.Collect(maps.Values(parsed))); err != nil {
 				return nil, err
 			}
-			changes = append(changes, fmt.Sprintf("Node %s is gone. %s takes its place, and gets its data.", h.Node, h.Successor))
+			changes = append(changes,
+				fmt.Sprintf("Node %s is gone. %s takes its place, and gets its data.", h.Node, h.Successor))
 			continue
 		}
 		former := nodes[at].literal("address")
 		h.rewrite(nodes[at])
 		changes = append(changes, fmt.Sprintf("Node %s is at %s now.", h.Node, h.Address))
-		if !isRewritten { // a second host may have had the first one's new address
-			own := h.rewriteCluster(blocks, former)
-			changes, isRewritten = append(changes, own...), len(own) > 0
+		if !isRewritten { // only once, because a later node's former address may be this node's new one
+			clusterChanges := h.rewriteCluster(blocks, former)
+			changes = append(changes, clusterChanges...)
+			isRewritten = len(clusterChanges) > 0
 		}
 	}
 	for i, file := range parsed {
@@ -93,16 +104,24 @@ func (r Relocation) Rewrite(files []File) ([]string, error) {
 	return changes, nil
 }
 
+// noNodeBlock returns the error for a node name that none of the rewritable node blocks has.
 func noNodeBlock(name string, nodes []editedBlock) error {
-	detail, names := "Nothing was written.", lists.Map(nodes, func(b editedBlock) string { return b.name })
+	detail := "Nothing was written."
+	names := lists.Map(nodes, func(b editedBlock) string { return b.name })
 	if len(nodes) > 0 {
 		detail = "It has blocks for " + words.List(names) + ". " + detail
 	}
-	return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("The configuration has no block for a single node %q", name), Detail: detail,
-		Remedy: words.DidYouMean(name, names, "use a node's name from the configuration. For a node of a for_each, leave out -host, and correct its address in the files")}
+	return diag.Diagnostic{
+		Severity: diag.Error,
+		Summary:  fmt.Sprintf("The configuration has no block for a single node %q", name),
+		Detail:   detail,
+		Remedy: words.DidYouMean(name, names, "use a node's name from the configuration. "+
+			"For a node of a for_each, leave out -host, and correct its address in the files"),
+	}
 }
 
-// rewriteRepository gives the URL to its repository, and the identity also to those that name the same one.
+// rewriteRepository sets the new URL and identity in the matching repository block, and the identity also in other
+// blocks that used the same one. It returns a sentence for each change.
 func (r Relocation) rewriteRepository(all []editedBlock) (changes []string) {
 	if r.URL == "" {
 		return nil
@@ -115,10 +134,13 @@ func (r Relocation) rewriteRepository(all []editedBlock) (changes []string) {
 		at.SetAttributeValue("url", cty.StringVal(r.URL))
 		changes = append(changes, fmt.Sprintf("Repository %s is at %s now. New backups go there, too.", at.name, r.URL))
 	}
+	if r.Identity == "" {
+		return changes
+	}
 	former := at.source("identity")
 	for _, b := range all {
 		hasSameIdentity := b.name == at.name || former != "" && b.source("identity") == former
-		if r.Identity != "" && hasSameIdentity && b.literal("identity") != r.Identity {
+		if hasSameIdentity && b.literal("identity") != r.Identity {
 			b.SetAttributeValue("identity", cty.StringVal(r.Identity))
 			changes = append(changes, fmt.Sprintf("The identity of repository %s is %s now.", b.name, r.Identity))
 		}
@@ -126,8 +148,8 @@ func (r Relocation) rewriteRepository(all []editedBlock) (changes []string) {
 	return changes
 }
 
-// repositoryAt finds the block that a URL stands for: the only one, the only one with that URL, or the only one
-// that can have its scheme.
+// repositoryAt returns the repository block that a URL most likely belongs to: the only block, the only one with that
+// URL, or the only one that may have its scheme. It returns false if that is ambiguous.
 func repositoryAt(url string, all []editedBlock) (editedBlock, bool) {
 	scheme, _, _ := strings.Cut(url, ":")
 	for _, fits := range []func(declared string) bool{
@@ -142,10 +164,11 @@ func repositoryAt(url string, all []editedBlock) (editedBlock, bool) {
 	return editedBlock{}, false
 }
 
-// rewrite replaces a node's address and connection. The connection keeps its timeout.
+// rewrite replaces the address and the connection block of a node. The new connection keeps the old one's timeout.
 func (h NewHost) rewrite(node editedBlock) {
 	node.SetAttributeValue("address", cty.StringVal(h.Address))
-	block := hclwrite.NewBlock("connection", nil) // the old one may be on one line, which has room for one attribute
+	// the old block may be a one-line block, which can hold only one attribute
+	block := hclwrite.NewBlock("connection", nil)
 	connection := block.Body()
 	if h.Local {
 		connection.SetAttributeValue("local", cty.True)
@@ -166,15 +189,19 @@ func (h NewHost) rewrite(node editedBlock) {
 	node.AppendBlock(block)
 }
 
-// rewriteCluster replaces the node's former address in the cluster block.
+// rewriteCluster replaces the node's former address in the cluster block's listen_addr and data_path_addr, and returns
+// a sentence for each change.
 func (h NewHost) rewriteCluster(blocks []editedBlock, former string) (changes []string) {
+	if former == "" || former == h.Address {
+		return nil
+	}
 	for _, b := range lists.Filter(blocks, func(b editedBlock) bool { return b.kind == "cluster" }) {
 		for _, name := range []string{"listen_addr", "data_path_addr"} {
 			address, value := b.literal(name), h.Address
 			if host, port, err := net.SplitHostPort(address); err == nil {
 				address, value = host, net.JoinHostPort(h.Address, port)
 			}
-			if address != "" && address == former && former != h.Address {
+			if address == former {
 				b.SetAttributeValue(name, cty.StringVal(value))
 				changes = append(changes, fmt.Sprintf("The cluster's %s is %s now.", name, value))
 			}
@@ -183,7 +210,7 @@ func (h NewHost) rewriteCluster(blocks []editedBlock, former string) (changes []
 	return changes
 }
 
-// source returns an attribute's expression as it is written, "" without one.
+// source returns the source text of the named attribute's expression, or "" if the block lacks the attribute.
 func (b editedBlock) source(name string) string {
 	a := b.GetAttribute(name)
 	if a == nil {
@@ -192,7 +219,7 @@ func (b editedBlock) source(name string) string {
 	return strings.TrimSpace(string(a.Expr().BuildTokens(nil).Bytes()))
 }
 
-// literal returns an attribute's text, "" where it is computed or missing.
+// literal returns the named attribute's value if it is a constant string, or "" if it is computed or missing.
 func (b editedBlock) literal(name string) string {
 	e, ds := hclsyntax.ParseExpression([]byte(b.source(name)), name, hcl.InitialPos)
 	if ds.HasErrors() {

@@ -13,16 +13,21 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// nodeAttributes are the attributes that name one node.
+// nodeAttributes are the names of the attributes whose value is the name of one node.
 var nodeAttributes = []string{"from", "node", "on", "restore_onto"}
 
-// merge removes the block of a lost node, and writes into its successor's that it stands for that node.
+// merge removes a lost node's block, adds that node to its successor's attribute replaces, and redirects all references
+// to the successor.
 func merge(lost, successor editedBlock, files []*hclwrite.File) error {
 	own, isOwnKnown := successor.literals("replaces")
 	inherited, isInheritedKnown := lost.literals("replaces")
 	if !isOwnKnown || !isInheritedKnown {
-		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("requeen can't write that %s replaces %s", successor.name, lost.name),
-			Detail: "One of their blocks computes its replaces. Nothing was written.", Remedy: "leave out this -host, and correct the node blocks in the files"}
+		return diag.Diagnostic{
+			Severity: diag.Error,
+			Summary:  fmt.Sprintf("requeen can't write that %s replaces %s", successor.name, lost.name),
+			Detail:   "One of their blocks computes its replaces. Nothing was written.",
+			Remedy:   "leave out this -host, and correct the node blocks in the files",
+		}
 	}
 	successor.SetAttributeValue("replaces", stringList(lists.Set(slices.Concat(own, inherited, []string{lost.name}))))
 	for _, file := range files {
@@ -32,7 +37,8 @@ func merge(lost, successor editedBlock, files []*hclwrite.File) error {
 	return nil
 }
 
-// renameNode makes the blocks below body name another node. It leaves computed names to Load, which reports them.
+// renameNode replaces the literal references to node from with to, in all blocks nested in body. It leaves computed
+// references alone, and Load reports those later.
 func renameNode(body *hclwrite.Body, from, to string) {
 	for _, block := range body.Blocks() {
 		b := editedBlock{Body: block.Body()}
@@ -48,7 +54,8 @@ func renameNode(body *hclwrite.Body, from, to string) {
 	}
 }
 
-// literals returns an attribute's list of strings, and reports whether it is missing or written out.
+// literals returns the named attribute's value if it is a constant list of strings, or nil if the attribute is missing.
+// ok is false for any other value.
 func (b editedBlock) literals(name string) (list []string, ok bool) {
 	if b.source(name) == "" {
 		return nil, true

@@ -10,15 +10,16 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// blockHead matches a line that begins a block which SalvageNotify needs, and captures its type and its label.
+// blockHead matches the first line of a block that SalvageNotify needs, and captures the block's type and label.
 var blockHead = regexp.MustCompile(`(?m)^[ \t]*(cluster|backup|variable|locals|notify)[ \t]*(?:"?([\w.-]+)"?)?[ \t]*(?:\{|$)`)
 
-// SalvageNotify returns what can be read of a configuration that Load refuses: the cluster's name, or "", and
-// the URLs of a backup's notify block, or nil. If no block of that backup is found, any notify block serves.
+// SalvageNotify reads as much of an invalid configuration as is needed to send a failure notification. It returns the
+// cluster's name, or "", and the URLs of the named backup's notify block, or nil. If that backup block is not found, it
+// uses any notify block.
 //
-// Each block is parsed by itself, so a mistake elsewhere in its file does not hide it.
+// Each block is parsed separately, so a syntax error elsewhere in its file does not hide it.
 func SalvageNotify(dir string, opts Options, backup string) (cluster string, n *Notify) {
-	defer func() { _ = recover() }() // as in Load
+	defer func() { _ = recover() }() // as in Load, a panic on invalid input must not end the program
 	l := newLoader(opts)
 	l.dir, _ = filepath.Abs(dir)
 	l.readDir()
@@ -37,7 +38,8 @@ func SalvageNotify(dir string, opts Options, backup string) (cluster string, n *
 			case "cluster":
 				cluster = label
 			case "backup":
-				within, isDeclared = label, isDeclared || label == backup
+				within = label
+				isDeclared = isDeclared || label == backup
 			case "notify":
 				if b := l.firstBlock(f.name, text[at[0]:]); within == backup {
 					own = b
@@ -65,10 +67,11 @@ func SalvageNotify(dir string, opts Options, backup string) (cluster string, n *
 	return cluster, &Notify{URLs: l.secretURLs(urls.val)}
 }
 
-// maxSalvaged bounds the text in which the end of one block is looked for.
+// maxSalvaged is the maximum number of bytes that are searched for the end of one block.
 const maxSalvaged = 8 << 10
 
-// firstBlock returns the block with which a text begins, or nil if that block has a syntax error.
+// firstBlock parses the block at the start of text, and ignores whatever follows it. It returns nil if that block has a
+// syntax error. name is the file's name.
 func (l *loader) firstBlock(name string, text []byte) *hclsyntax.Block {
 	text = text[:min(len(text), maxSalvaged)]
 	for end := 0; ; {
@@ -81,7 +84,10 @@ func (l *loader) firstBlock(name string, text []byte) *hclsyntax.Block {
 			return nil
 		}
 		f, ds := hclsyntax.ParseConfig(text[:end], name, hcl.InitialPos)
-		if body, ok := f.Body.(*hclsyntax.Body); ok && !ds.HasErrors() && len(body.Blocks) > 0 {
+		if ds.HasErrors() {
+			continue
+		}
+		if body, ok := f.Body.(*hclsyntax.Body); ok && len(body.Blocks) > 0 {
 			l.admit(name, body)
 			return body.Blocks[0]
 		}

@@ -14,18 +14,23 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// lackingFile lists, among the files of a backup, those that the configuration reads and the backup lacks.
+// lackingFile is the name of a file in a backup's stored configuration. It lists the files that the configuration reads
+// but that the backup does not contain.
 const lackingFile = ".not-in-backup"
 
-// keyInFile matches private keys, the swarm's keys and tokens, the secrets of terraform output -json, and Terraform's state.
-var keyInFile = regexp.MustCompile(`(?i)AGE-SECRET-KEY-|AGE-PLUGIN-|PRIVATE KEY|SWMKEY-|SWMTKN-|"sensitive"\s*:\s*true|"terraform_version"|` + regexp.QuoteMeta(signKeyPrefix))
+// keyInFile matches content that must never be stored with a backup: private keys, the swarm's keys and tokens,
+// sensitive values from terraform output -json, and Terraform state.
+var keyInFile = regexp.MustCompile(`(?i)AGE-SECRET-KEY-|AGE-PLUGIN-|PRIVATE KEY|SWMKEY-|SWMTKN-|` +
+	`"sensitive"\s*:\s*true|"terraform_version"|` + regexp.QuoteMeta(signKeyPrefix))
 
-// privateKey matches an identity or a signing key. In a stored variable file, withheldKey takes its place.
+// privateKey matches an age identity or a signing key.
 var privateKey = regexp.MustCompile(`AGE-SECRET-KEY-[0-9A-Z-]+|` + regexp.QuoteMeta(signKeyPrefix) + `[A-Za-z0-9+/=]+`)
 
+// withheldKey replaces each private key in a variable file that is stored with a backup.
 const withheldKey = "KEY-WITHHELD-FROM-THE-BACKUP"
 
-// isPublic reports whether nonsensitive() has let all of a file's text through, and no key is in it.
+// isPublic reports whether a file's text is safe to store with a backup: it contains no key, and the configuration has
+// passed all of it through nonsensitive().
 func (l *loader) isPublic(text string) bool {
 	if keyInFile.MatchString(text) {
 		return false
@@ -41,8 +46,8 @@ func (l *loader) isPublic(text string) bool {
 	return err == nil && l.revealed[string(encoded)]
 }
 
-// StoredFiles returns what a backup keeps of the configuration: its own files, those that it reads
-// and that are no secret, and the names of the others.
+// StoredFiles returns the files of the configuration that a backup stores: the configuration's own files without
+// private keys, the non-secret files that it reads, and a list of the names of the other files that it reads.
 func (c *Config) StoredFiles() []File {
 	files := slices.Clone(c.Files)
 	for i, f := range files {
@@ -67,11 +72,13 @@ func hasFile(files []File, name string) bool {
 	return slices.ContainsFunc(files, func(f File) bool { return f.Name == name })
 }
 
-// SplitStored returns the configuration among what StoredFiles returned, and the files that it reads and lacks.
-// Older backups have no list of those: then they are the arguments of file(), as they are written.
+// SplitStored splits a result of StoredFiles into the configuration's files, and the names of the files that the
+// configuration reads but the backup lacks. Older backups have no such list, so the names are then the arguments of
+// file(), as written in the source.
 func SplitStored(stored []File) (files []File, lacking []string) {
 	if at := slices.IndexFunc(stored, func(f File) bool { return f.Name == lackingFile }); at >= 0 {
-		return slices.Concat(stored[:at], stored[at+1:]), strings.FieldsFunc(string(stored[at].Bytes), func(r rune) bool { return r == '\n' })
+		lacking = strings.FieldsFunc(string(stored[at].Bytes), func(r rune) bool { return r == '\n' })
+		return slices.Concat(stored[:at], stored[at+1:]), lacking
 	}
 	for _, f := range stored {
 		if _, isDeep := tooDeep(f.Name, f.Bytes); isDeep || !strings.HasSuffix(f.Name, configSuffix) {
@@ -88,7 +95,8 @@ func SplitStored(stored []File) (files []File, lacking []string) {
 	return stored, lists.Filter(lists.Set(lacking), func(name string) bool { return !hasFile(stored, name) })
 }
 
-// NeedsVarFileFlag reports whether a stored file has variables, and is read only if -var-file names it.
+// NeedsVarFileFlag reports whether the named file is a variable file that is not loaded automatically, and so must be
+// passed with -var-file.
 func NeedsVarFileFlag(name string) bool {
 	isAutomatic := name == ownVarFile || strings.HasSuffix(name, autoSuffix) && !strings.Contains(name, "/")
 	return strings.HasSuffix(name, ".rqvars") && !isAutomatic

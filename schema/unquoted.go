@@ -10,19 +10,22 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
+// These constants are the summary and the detail of the error for a string without quotes.
 const (
 	unquotedText = "Text without quotes"
 	inQuotes     = "A text stands in double quotes."
 )
 
-// oneWord is an attribute on a line, alone or in a block of one line, whose value is one word without quotes.
-var oneWord = regexp.MustCompile(`(?m)^[ \t]*(?:[\w-]+[ \t]*\{[ \t]*)?([\w-]+)[ \t]*=[ \t]*([\w/~.](?:[^\s"'(){}\[\],$<>#]*[\w/])?)[ \t]*\}?[ \t]*(?:(?:#|//).*)?$`)
+// oneWord matches a line with one attribute, alone or in a one-line block, whose value is a single unquoted word. It
+// captures the attribute's name and the word.
+var oneWord = regexp.MustCompile(`(?m)^[ \t]*(?:[\w-]+[ \t]*\{[ \t]*)?([\w-]+)[ \t]*=[ \t]*` +
+	`([\w/~.](?:[^\s"'(){}\[\],$<>#]*[\w/])?)[ \t]*\}?[ \t]*(?:(?:#|//).*)?$`)
 
-// ofOurs begins a word that refers to a value, and is no text.
+// ofOurs matches a word that starts with var, local or each, and so is a reference instead of an unquoted string.
 var ofOurs = regexp.MustCompile(`^(var|local|each)\b`)
 
-// unquoted finds texts without quotes that HCL can't read, such as 24h, and tells of them. It gives the file
-// with numbers of the same length in their place, so that HCL reads the rest of it, every place as it was.
+// unquoted finds unquoted strings that HCL can't parse, such as 24h, and records a syntax error for each. It returns
+// the file with numbers of the same length in their place, so that HCL can parse the rest at unchanged positions.
 func (l *loader) unquoted(name string, data []byte) []byte {
 	found := oneWord.FindAllSubmatchIndex(data, -1)
 	found = slices.DeleteFunc(found, func(at []int) bool {
@@ -33,7 +36,7 @@ func (l *loader) unquoted(name string, data []byte) []byte {
 	if len(found) == 0 {
 		return data
 	}
-	names := map[int]hcl.Range{} // where they begin: a comment or a text of several lines has none
+	names := map[int]hcl.Range{} // identifiers by byte offset; a match in a comment or a heredoc has none
 	tokens, _ := hclsyntax.LexConfig(data, name, hcl.InitialPos)
 	for _, t := range tokens {
 		if t.Type == hclsyntax.TokenIdent {
@@ -49,14 +52,17 @@ func (l *loader) unquoted(name string, data []byte) []byte {
 		word := data[at[4]:at[5]]
 		copy(out[at[4]:], bytes.Repeat([]byte("1"), len(word)))
 		start := hcl.Pos{Line: begin.Start.Line, Column: begin.Start.Column + at[4] - at[2], Byte: at[4]}
-		where := hcl.Range{Filename: name, Start: start, End: hcl.Pos{Line: start.Line, Column: start.Column + len(word), Byte: at[5]}}
+		end := hcl.Pos{Line: start.Line, Column: start.Column + len(word), Byte: at[5]}
+		where := hcl.Range{Filename: name, Start: start, End: end}
 		l.unquotedAt[where] = fmt.Sprintf("%s = %q", data[at[2]:at[3]], word)
-		l.syntax = append(l.syntax, &hcl.Diagnostic{Severity: hcl.DiagError, Summary: unquotedText, Detail: inQuotes, Subject: &where})
+		l.syntax = append(l.syntax,
+			&hcl.Diagnostic{Severity: hcl.DiagError, Summary: unquotedText, Detail: inQuotes, Subject: &where})
 	}
 	return out
 }
 
-// wordAt is the word of a file around a place, as far as a name of a host or a path goes.
+// wordAt returns the source text of a range, extended in both directions over the characters that a hostname or a path
+// can contain. It returns "" if the range is outside its file.
 func (l *loader) wordAt(at hcl.Range) string {
 	src := l.src[at.Filename]
 	if at.End.Byte > len(src) {

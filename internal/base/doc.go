@@ -1,11 +1,12 @@
-// Package base has the small packages that know nothing of swarms.
+// Package base groups the small utility packages that are independent of Docker Swarm.
 //
-//   - diag has errors with their RQ codes and remedies, and hides secrets in messages.
-//   - sensitive masks the labels that hold a password or a key.
-//   - words writes numbers, lists, times and sizes.
-//   - runlog writes RQ_LOG.
-//   - savedtext reads text as people's programs save it.
-//   - atomicfile writes a file whole or not at all.
-//   - process knows whether another process runs, and the free memory.
-//   - lists and parallel add to the standard library.
+//   - diag provides errors with RQ codes and remedies, and hides secrets in messages.
+//   - sensitive masks the values of labels that hold a password or a key.
+//   - words formats numbers, lists, times and sizes for messages.
+//   - runlog writes the debug log that RQ_LOG enables.
+//   - savedtext normalises the encoding and line endings of text files.
+//   - atomicfile writes a file completely or not at all.
+//   - process checks whether another process is running, and measures and limits memory use.
+//   - lists provides slice helpers that the standard library lacks.
+//   - parallel calls a function concurrently for the items of a slice.
 package base

@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// SyncDisk syncs the whole file system of a directory. That is quicker than a sync for each of many files.
+// SyncDisk flushes the whole file system that contains dir to disk. That is faster than syncing many files one by one.
 func SyncDisk(dir string) error {
 	return SyncDir(dir, func(d *os.File) error { return unix.Syncfs(int(d.Fd())) })
 }

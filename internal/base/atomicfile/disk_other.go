@@ -4,5 +4,5 @@ package atomicfile
 
 import "syscall"
 
-// SyncDisk syncs all file systems, since only Linux can sync a single one.
+// SyncDisk flushes all file systems to disk, because only Linux can sync a single one.
 func SyncDisk(string) error { return syscall.Sync() }

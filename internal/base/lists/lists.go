@@ -1,5 +1,5 @@
-// Package lists has the operations on slices that the standard library lacks. A result without
-// items is nil, which JSON writes as null.
+// Package lists provides slice helpers that the standard library lacks. An empty result is nil, which JSON encodes as
+// null.
 package lists
 
 import (
@@ -38,7 +38,7 @@ func Count[T any](list []T, match func(T) bool) int {
 	return n
 }
 
-// Find returns the first item that matches, or the zero value.
+// Find returns the first item that matches, or the zero value if none does.
 func Find[T any](list []T, match func(T) bool) (found T) {
 	if i := slices.IndexFunc(list, match); i >= 0 {
 		return list[i]
@@ -46,7 +46,7 @@ func Find[T any](list []T, match func(T) bool) (found T) {
 	return found
 }
 
-// Pointer returns the address in list of the first item that matches, or nil.
+// Pointer returns a pointer to the first element of list that matches, or nil if none does.
 func Pointer[T any](list []T, match func(*T) bool) *T {
 	for i := range list {
 		if match(&list[i]) {
@@ -56,10 +56,10 @@ func Pointer[T any](list []T, match func(*T) bool) *T {
 	return nil
 }
 
-// Set returns the items sorted and each once, in a new slice.
+// Set returns the items sorted and without duplicates, in a new slice.
 func Set[T cmp.Ordered](list []T) []T { return slices.Compact(slices.Sorted(slices.Values(list))) }
 
-// AppendNew appends the items that list does not contain yet.
+// AppendNew appends each item that list does not contain yet, and returns the extended list.
 func AppendNew[T comparable](list []T, items ...T) []T {
 	for _, item := range items {
 		if !slices.Contains(list, item) {

@@ -1,32 +1,33 @@
-// Package parallel calls a function for the items of a list side by side, for at most limit at once. Items get their
-// turn in the list's order, and results have that order. A failure cancels nothing: every item gets its call.
+// Package parallel calls a function concurrently for the items of a slice, with at most limit calls at once. Calls
+// start in the slice's order, and results are returned in that order. A failure cancels nothing: the function is called
+// for every item.
 package parallel
 
 import "golang.org/x/sync/errgroup"
 
-// All is the limit that lets all calls run at once.
+// All is the value of limit that lets all calls run at once.
 const All = -1
 
-// Each calls f for each item, and waits for all calls.
+// Each calls f for each item, at most limit at a time, and waits for all calls to return.
 func Each[T any](list []T, limit int, f func(T)) {
 	Indexes(len(list), limit, func(i int) { f(list[i]) })
 }
 
-// Map returns the result of f for each item.
+// Map calls f for each item, at most limit at a time, and returns the results in the items' order.
 func Map[T, U any](list []T, limit int, f func(T) U) []U {
 	results := make([]U, len(list))
 	Indexes(len(list), limit, func(i int) { results[i] = f(list[i]) })
 	return results
 }
 
-// Try returns the result and the error of f for each item.
+// Try is like Map for a function that can fail. It returns one result and one error, which may be nil, for each item.
 func Try[T, U any](list []T, limit int, f func(T) (U, error)) ([]U, []error) {
 	results, errs := make([]U, len(list)), make([]error, len(list))
 	Indexes(len(list), limit, func(i int) { results[i], errs[i] = f(list[i]) })
 	return results, errs
 }
 
-// Indexes is Each for the numbers from 0 to count-1.
+// Indexes calls f for each number from 0 to count-1, at most limit at a time, and waits for all calls to return.
 func Indexes(count, limit int, f func(int)) {
 	var calls errgroup.Group
 	calls.SetLimit(limit)

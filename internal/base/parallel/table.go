@@ -2,26 +2,26 @@ package parallel
 
 import "sync"
 
-// Table is a map for several goroutines. Its zero value is empty.
+// Table is a typed map that is safe for concurrent use. Its zero value is an empty map.
 type Table[K comparable, V any] struct{ entries sync.Map }
 
-// Load returns the value of a key, and whether the table has the key.
+// Load returns the value for a key, and whether the key is present.
 func (t *Table[K, V]) Load(key K) (value V, isThere bool) {
 	stored, isThere := t.entries.Load(key)
 	value, _ = stored.(V)
 	return value, isThere
 }
 
-// Get returns the value of a key, or the zero value.
+// Get returns the value for a key, or the zero value if the key is absent.
 func (t *Table[K, V]) Get(key K) V {
 	value, _ := t.Load(key)
 	return value
 }
 
-// Set gives a key a value.
+// Set stores the value for a key, replacing any previous value.
 func (t *Table[K, V]) Set(key K, value V) { t.entries.Store(key, value) }
 
-// Take removes a key, and returns its value or the zero value.
+// Take removes a key, and returns its value, or the zero value if the key was absent.
 func (t *Table[K, V]) Take(key K) V {
 	stored, _ := t.entries.LoadAndDelete(key)
 	value, _ := stored.(V)

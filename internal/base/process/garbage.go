@@ -5,13 +5,14 @@ import (
 	"sync"
 )
 
-// holders counts the callers of LimitGarbage that are not done.
+// holders tracks the active calls of LimitGarbage, and the GC percentage to restore after the last one.
 var holders struct {
 	sync.Mutex
 	count, formerPercent int
 }
 
-// LimitGarbage has the collector run earlier until done is called. It would allow as much garbage as the large buffers take.
+// LimitGarbage makes the garbage collector run more often until done is called. Use it while large buffers are
+// allocated, because by default the collector allows as much garbage as there is live memory.
 func LimitGarbage() (done func()) {
 	const percent = 15
 	holders.Lock()

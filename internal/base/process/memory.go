@@ -8,19 +8,21 @@ import (
 	"strings"
 )
 
-// AvailableMemory returns the bytes that the machine can still provide without swapping. Only Linux reports them.
+// AvailableMemory returns the number of bytes that the machine can still provide without swapping. isKnown is false on
+// systems other than Linux.
 func AvailableMemory() (bytes int64, isKnown bool) {
 	kilo, isKnown := numberAfter(os.DirFS("/"), "proc/meminfo", "MemAvailable:")
 	return kilo << 10, isKnown
 }
 
-// assumedMemory stands for the free memory of a system that does not report it.
+// assumedMemory is the number of free bytes that is assumed for a system which does not report its free memory.
 const assumedMemory = 2 << 30
 
-// FreeMemory returns the bytes that this process and its children may still take: those that are available, within
-// the limits of its control groups.
+// FreeMemory returns the number of bytes that this process and its children can still allocate: the machine's available
+// memory, capped by the limits of the process's cgroups.
 func FreeMemory() int64 { return freeMemory(os.DirFS("/")) }
 
+// freeMemory implements FreeMemory, and reads /proc and /sys from root.
 func freeMemory(root fs.FS) int64 {
 	free := int64(assumedMemory)
 	if kilo, isKnown := numberAfter(root, "proc/meminfo", "MemAvailable:"); isKnown {
@@ -43,11 +45,15 @@ func freeMemory(root fs.FS) int64 {
 	return max(free, 0)
 }
 
-// memoryFiles names, for each version of control groups, the file with the limit and the line of memory.stat that
-// counts all but the cache. Version 2 has no controller's name.
-var memoryFiles = map[string]struct{ limit, used string }{"": {"memory.max", "anon "}, "memory": {"memory.limit_in_bytes", "total_rss "}}
+// memoryFiles maps a controller's name in /proc/self/cgroup to the file with the memory limit, and to the line of
+// memory.stat that counts the usage without the page cache. The name is "memory" in cgroup v1, and empty in v2.
+var memoryFiles = map[string]struct{ limit, used string }{
+	"":       {"memory.max", "anon "},
+	"memory": {"memory.limit_in_bytes", "total_rss "},
+}
 
-// numberAfter returns the number that follows a prefix in the first line of a file that has the prefix.
+// numberAfter returns the number that follows prefix in the first line of a file that starts with prefix. The second
+// result is false if the file can't be read, has no such line, or has no number there.
 func numberAfter(root fs.FS, file, prefix string) (number int64, isThere bool) {
 	text, _ := fs.ReadFile(root, file)
 	for line := range strings.Lines(string(text)) {

@@ -6,14 +6,16 @@ import (
 	"strconv"
 )
 
-// When memory runs out, Linux kills the process with the highest score first. Children inherit the score.
+// These constants are values for SetOOMScore. When memory runs out, Linux kills the process with the highest score
+// first. Child processes inherit the score.
 const (
-	OOMNormal = 0
-	OOMRun    = 900 // a scheduled run, which should live to report a killed worker
-	OOMWorker = 1000
+	OOMNormal = 0    // the default, for hooks, which may send an alarm or start an application
+	OOMRun    = 900  // a scheduled run, which should survive to report that its worker was killed
+	OOMWorker = 1000 // a worker such as restic, which is killed first
 )
 
-// SetOOMScore sets the score of a process, where the system has one and allows it. It returns the function that undoes that.
+// SetOOMScore sets a process's oom_score_adj, and returns a function that restores the previous value. It does nothing
+// if the system has no such score, or forbids the change.
 func SetOOMScore(pid, score int) (undo func()) {
 	file := fmt.Sprintf("/proc/%d/oom_score_adj", pid)
 	before, _ := os.ReadFile(file)

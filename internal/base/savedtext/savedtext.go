@@ -1,6 +1,6 @@
-// Package savedtext reads text as the programs of people save it. Whoever reads a file that a
-// person has written asks it, so that what is read in one place is read in all. It must not judge
-// what the text says.
+// Package savedtext normalises the encoding and line endings of text files that people have saved with an editor or a
+// shell. All code that reads such a file should use it, so that the same encodings are accepted everywhere. It must not
+// interpret the text.
 package savedtext
 
 import (
@@ -9,8 +9,8 @@ import (
 	"unicode/utf16"
 )
 
-// Plain is a text in UTF-8 without what editors and shells of Windows make of it: a byte order
-// mark in front, or UTF-16.
+// Plain returns the text as UTF-8 without a byte order mark. It converts UTF-16, which some Windows editors and shells
+// write.
 func Plain(data []byte) []byte {
 	order, wide := wideOrder(data)
 	if !wide {
@@ -23,8 +23,8 @@ func Plain(data []byte) []byte {
 	return bytes.TrimPrefix([]byte(string(utf16.Decode(units))), []byte("\xef\xbb\xbf"))
 }
 
-// wideOrder tells UTF-16 by its byte order mark; without one by the zero in its first character,
-// which no other text has.
+// wideOrder reports whether data is UTF-16, and returns its byte order. It checks for a byte order mark, or else for a
+// zero byte in the first character, which no other text has.
 func wideOrder(data []byte) (binary.ByteOrder, bool) {
 	if len(data) < 2 || len(data)%2 != 0 {
 		return nil, false
@@ -38,8 +38,7 @@ func wideOrder(data []byte) (binary.ByteOrder, bool) {
 	return nil, false
 }
 
-// Lines is a Plain text whose lines end in \n: what runs on a host takes a \r for a part of the
-// last word of a line.
+// Lines is like Plain, and also converts \r\n to \n. Programs on a host would take a \r as part of a line's last word.
 func Lines(data []byte) []byte {
 	return bytes.ReplaceAll(Plain(data), []byte("\r\n"), []byte("\n"))
 }

@@ -1,4 +1,4 @@
-// Package sensitive recognises labels that hold a password or a key, and masks their values.
+// Package sensitive recognises Docker labels that hold a password or a key, and masks their values.
 package sensitive
 
 import (
@@ -9,10 +9,10 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 )
 
-// Mask stands for a value that is not shown.
+// Mask is the placeholder that is shown instead of a secret value.
 const Mask = "(sensitive)"
 
-// Label returns the value of a label as it may be shown.
+// Label returns a label's value for display: Mask if the label looks secret, and otherwise the value itself.
 func Label(key, value string) string {
 	if IsLabel(key, value) {
 		return Mask
@@ -20,7 +20,7 @@ func Label(key, value string) string {
 	return value
 }
 
-// Labels returns a copy of labels as they may be shown.
+// Labels returns a copy of labels in which the values that look secret are replaced by Mask.
 func Labels(labels map[string]string) map[string]string {
 	shown := maps.Clone(labels)
 	for key, value := range shown {
@@ -29,38 +29,60 @@ func Labels(labels map[string]string) map[string]string {
 	return shown
 }
 
-// IsLabel reports whether a label holds a password or a key, by its value or by its name.
-func IsLabel(key, value string) bool { return IsValue(value) || value != "" && secretName(key) }
+// IsLabel reports whether a label appears to hold a password or a key, judging by its value or its name. An empty value
+// is never secret.
+func IsLabel(key, value string) bool {
+	if value == "" {
+		return false
+	}
+	return IsValue(value) || secretName(key)
+}
 
-// IsValue reports whether a value looks like a secret, whatever its name is.
+// IsValue reports whether a value looks like a secret or contains one, regardless of its label's name.
 func IsValue(value string) bool {
-	return value != "" && (secretValue.MatchString(value) || secretArgument.MatchString(value) || diag.HasSecret(value))
+	if value == "" {
+		return false
+	}
+	return secretValue.MatchString(value) || secretArgument.MatchString(value) || diag.HasSecret(value)
 }
 
-// secretName tells whether what has this name is secret: where its last word is key, pass, pwd or auth (which
-// passHostHeader and authelia are not) or ends so, but for ordinary words, or where a part of it stands in none.
+// secretName reports whether a label's name suggests a secret value. That is so if its last word is key, pass, pwd or
+// auth (unlike in passHostHeader or authelia), if it contains a term such as token, or if it ends in key, pass or pwd
+// without being an ordinary word such as monkey.
 func secretName(name string) bool {
+	if secretWord.MatchString(beforeWord.ReplaceAllString(name, "$1.$2")) {
+		return true
+	}
 	plain := plainName.Replace(name)
-	return secretWord.MatchString(beforeWord.ReplaceAllString(name, "$1.$2")) || secretPart.MatchString(plain) ||
-		secretEnd.MatchString(plain) && !ordinaryEnd.MatchString(plain)
+	if secretPart.MatchString(plain) {
+		return true
+	}
+	return secretEnd.MatchString(plain) && !ordinaryEnd.MatchString(plain)
 }
 
-// plainName writes api-key and api_key as apikey.
+// plainName removes hyphens and underscores, so that api-key and api_key both become apikey.
 var plainName = strings.NewReplacer("-", "", "_", "")
 
 var (
-	// beforeWord finds where a word begins with a capital: apiKey, APIKey.
+	// beforeWord matches the boundary before a capitalised word, as in apiKey and APIKey.
 	beforeWord = regexp.MustCompile(`([a-zA-Z0-9])([A-Z][a-z])`)
 	secretWord = regexp.MustCompile(`(?i)(^|[._/-])(auth|key|pass|pwd)$`)
-	secretPart = regexp.MustCompile(`(?i)passw|passphrase|secret|token|credential|basicauth|digestauth|authorization|(api|access|private|encryption|auth|license)key`)
-	secretEnd  = regexp.MustCompile(`(?i)(key|pass|pwd)$`)
-	// ordinaryEnd are the words of every day that end like a secret's name.
+	secretPart = regexp.MustCompile(`(?i)passw|passphrase|secret|token|credential|basicauth|digestauth|authorization|` +
+		`(api|access|private|encryption|auth|license)key`)
+	secretEnd = regexp.MustCompile(`(?i)(key|pass|pwd)$`)
+	// ordinaryEnd matches everyday words that end like the name of a secret, such as monkey and bypass.
 	ordinaryEnd = regexp.MustCompile(`(?i)(mon|don|tur|hoc|joc|whis|lac|hic)key$|(by|com|tres|sur|over|under)pass$`)
-	// secretValue finds hashes of passwords, logins in URLs and headers, settings with a password among them,
-	// webhooks, and keys.
-	secretValue = regexp.MustCompile(`(?i)\$(apr1|1|2[abxy]?|5|6|7|y|gy|scrypt|argon2[a-z]*|pbkdf2[a-z0-9-]*)\$|\{S?SHA[0-9]*\}|://[^/\s@]*:[^/\s@]+@|\b(basic|bearer) [a-z0-9+/=_.-]{8,}` +
-		`|(passw(or)?d|passphrase|pwd|secret|token|(api|access|private|encryption)[-_]?key)["']?\s*[:=]|hooks\.slack\.com/|/api/webhooks/|/bot[0-9]+:|PRIVATE KEY-----|AGE-SECRET-KEY-|SWM(KEY|TKN)-|\beyJ[a-z0-9_-]+\.eyJ|\b(AKIA[0-9A-Z]{16}|gh[a-z]_[a-z0-9]{20}|glpat-|xox[a-z]-)`)
-	// secretArgument finds programs that are given a password. To others -p, -u and -a are a port, a path or a user.
-	secretArgument = regexp.MustCompile(`\b(mysql|mariadb|7z|rar)[\w-]*\s([^|;&]*\s)?-p\S|\b(sshpass|mongo\w*|(docker|podman) login)\s([^|;&]*\s)?-p\s*\S` +
-		`|\bcurl\s([^|;&]*\s)?(-[a-zA-Z]*u|--user)[\s=]*[^\s:]+:\S|\bredis-cli\s([^|;&]*\s)?-a\s*\S|(^|[\s'"])--?([a-z]+-)*((require)?pass|password|passphrase|token|api-?key|secret(-key)?)\s+[^\s-]`)
+	// secretValue matches password hashes, credentials in URLs and headers, settings that include a password, webhook
+	// URLs, and keys.
+	secretValue = regexp.MustCompile(`(?i)\$(apr1|1|2[abxy]?|5|6|7|y|gy|scrypt|argon2[a-z]*|pbkdf2[a-z0-9-]*)\$` +
+		`|\{S?SHA[0-9]*\}|://[^/\s@]*:[^/\s@]+@|\b(basic|bearer) [a-z0-9+/=_.-]{8,}` +
+		`|(passw(or)?d|passphrase|pwd|secret|token|(api|access|private|encryption)[-_]?key)["']?\s*[:=]` +
+		`|hooks\.slack\.com/|/api/webhooks/|/bot[0-9]+:|PRIVATE KEY-----|AGE-SECRET-KEY-|SWM(KEY|TKN)-` +
+		`|\beyJ[a-z0-9_-]+\.eyJ|\b(AKIA[0-9A-Z]{16}|gh[a-z]_[a-z0-9]{20}|glpat-|xox[a-z]-)`)
+	// secretArgument matches command lines that pass a password to a program. Short flags only count for specific
+	// programs, because for others -p, -u and -a mean a port, a path or a user.
+	secretArgument = regexp.MustCompile(`\b(mysql|mariadb|7z|rar)[\w-]*\s([^|;&]*\s)?-p\S` +
+		`|\b(sshpass|mongo\w*|(docker|podman) login)\s([^|;&]*\s)?-p\s*\S` +
+		`|\bcurl\s([^|;&]*\s)?(-[a-zA-Z]*u|--user)[\s=]*[^\s:]+:\S|\bredis-cli\s([^|;&]*\s)?-a\s*\S` +
+		`|(^|[\s'"])--?([a-z]+-)*((require)?pass|password|passphrase|token|api-?key|secret(-key)?)\s+[^\s-]`)
 )

@@ -6,25 +6,33 @@ import (
 )
 
 const (
-	program = `(?:requeen (?:-chdir=|(?:abandon|apply|backup|explain|fmt|force-unlock|host|init|keygen|node|notify|observe|plan|show|status|validate)\b)|` +
+	// program matches the start of a command that messages may suggest.
+	program = `(?:requeen (?:-chdir=|(?:abandon|apply|backup|explain|fmt|force-unlock|host|init|keygen|node|notify|` +
+		`observe|plan|show|status|validate)\b)|` +
 		`(?:age -d|apt(?:-get)? install|ctr -n|mkdir -p|rm|ssh -L|ssh-keygen -[tR]) |` +
 		`(?:docker|systemctl|journalctl|timedatectl|sudo|mv|ip route|sed -i|echo dockremap:\S+|ss -lntup) )`
-	// setting is a list or a block of HCL.
+	// setting matches an HCL attribute with a list value, or an HCL block, on one line.
 	setting = `\w+ = \[[^\]\n]*\]|\w+ \{[^{}\n]*\}`
-	// arguments ends as early as it can. Punctuation belongs to it inside a word or quotes, and before a further program.
+	// arguments matches a command's arguments, and ends as early as possible. Punctuation only belongs to the arguments
+	// inside a word or quotes, or before another command.
 	arguments = `(?:'[^']*'|"[^"]*"|\\.|[^'"()\\\n])*?`
 )
 
 var (
-	// offeredCommand matches a command that begins a text or follows a colon, "then", "run" or "type", up to the end of its clause.
-	offeredCommand = regexp.MustCompile(`(?:^|: |\b(?:[Tt]hen|[Rr]un|[Tt]ype) |^or )(` + program + arguments + `(?:; ` + program + arguments + `)*|` + setting + `)(?:[.,;:](?:\s|$)|\n|$| \(| on | there\b)`)
-	inParentheses  = regexp.MustCompile(`\(([^()]+)\)`)
-	// sentenceWord shows that a clause only speaks of a command, as in "requeen plan shows how".
-	sentenceWord = regexp.MustCompile(`^(?:'[^']*'|\\.|[^'\\])*? (?:a|again|and|as|by|does|for|if|in|is|it|its|lists|may|of|or|reads|says|shows|that|the|them|to|where|with|without)(?: |$)`)
+	// offeredCommand matches a command that begins a text or follows a colon, "then", "run" or "type", up to the end of
+	// its clause. It captures the command.
+	offeredCommand = regexp.MustCompile(`(?:^|: |\b(?:[Tt]hen|[Rr]un|[Tt]ype) |^or )(` +
+		program + arguments + `(?:; ` + program + arguments + `)*|` + setting +
+		`)(?:[.,;:](?:\s|$)|\n|$| \(| on | there\b)`)
+	inParentheses = regexp.MustCompile(`\(([^()]+)\)`)
+	// sentenceWord matches a supposed command that contains an English word outside of quotes. Such a clause only
+	// mentions the command, as in "requeen plan shows how".
+	sentenceWord = regexp.MustCompile(`^(?:'[^']*'|\\.|[^'\\])*? (?:a|again|and|as|by|does|for|if|in|is|it|its|lists|` +
+		`may|of|or|reads|says|shows|that|the|them|to|where|with|without)(?: |$)`)
 )
 
-// CutCommand splits a message around the first command that it offers, without the punctuation after that.
-// It is for layout only. command is "" if there is none.
+// CutCommand splits a message around the first command that it suggests, and drops the punctuation after the command.
+// command is "" if the message suggests none. Use it only for layout, never for decisions.
 func CutCommand(text string) (before, command, after string) {
 	start, end := findOffered(text)
 	if start == end {
@@ -33,8 +41,8 @@ func CutCommand(text string) (before, command, after string) {
 	return strings.TrimSpace(text[:start]), text[start:end], strings.TrimLeft(text[end:], ".,;: \n")
 }
 
-// FindCommand returns the bounds of the first command that a message offers or has in parentheses. Without one, both
-// are the message's length.
+// FindCommand returns the byte offsets of the first command that a message suggests or gives in parentheses. If there
+// is none, both offsets are len(text).
 func FindCommand(text string) (start, end int) {
 	start, end = findOffered(text)
 	for _, at := range inParentheses.FindAllStringSubmatchIndex(text[:start], -1) {
@@ -45,6 +53,8 @@ func FindCommand(text string) (start, end int) {
 	return start, end
 }
 
+// findOffered returns the byte offsets of the first command that a message suggests. If there is none, both offsets are
+// len(text).
 func findOffered(text string) (start, end int) {
 	for _, at := range offeredCommand.FindAllStringSubmatchIndex(text, -1) {
 		isForbidden := strings.HasSuffix(text[:at[0]], "n't ")

@@ -8,7 +8,8 @@ import (
 	"github.com/agext/levenshtein"
 )
 
-// DidYouMean returns the remedy for a name that is not known. It offers the nearest known one before the other advice.
+// DidYouMean returns the remedy for an unknown name. If a known name is similar, the remedy suggests it before the
+// advice in otherwise; if not, the remedy is just otherwise.
 func DidYouMean(name string, known []string, otherwise string) string {
 	meant := Nearest(name, known)
 	if meant == "" {
@@ -17,12 +18,13 @@ func DidYouMean(name string, known []string, otherwise string) string {
 	return "Did you mean " + Argument(meant) + "? If not, " + strings.ToLower(otherwise[:1]) + otherwise[1:]
 }
 
-// OneOf is DidYouMean with a list of the known names.
+// OneOf returns the remedy for an unknown name: a suggestion of a similar known name, if any, and a list of the known
+// names.
 func OneOf(name string, known []string) string {
 	return DidYouMean(name, known, "use one of "+Choices(known))
 }
 
-// Nearest returns the known name that was probably meant, or "" if each is an altogether different word.
+// Nearest returns the known name that is most similar to a mistyped one, or "" if none is similar.
 func Nearest(name string, known []string) (nearest string) {
 	var leastCost, leastEdits int
 	for _, other := range known {
@@ -32,21 +34,23 @@ func Nearest(name string, known []string) (nearest string) {
 		}
 		edits := levenshtein.Distance(name, other, nil)
 		if nearest == "" || cmp.Or(cost-leastCost, edits-leastEdits, strings.Compare(other, nearest)) < 0 {
-			nearest, leastCost, leastEdits = other, cost, edits
+			nearest = other
+			leastCost, leastEdits = cost, edits
 		}
 	}
 	return nearest
 }
 
-// What makes one name less likely to be meant than another.
+// These costs rank the candidates of Nearest: the higher the total, the less likely a name was meant.
 const (
-	costOfWords = 1 // volume.uploads for volume.shop_uploads
-	costOfKind  = 2 // service.shop for stack.shop
-	costOfEdit  = 4
-	costOfPiece = 9 // volume.load for volume.uploads
+	costOfWords = 1 // words were left out or added, as in volume.uploads for volume.shop_uploads
+	costOfKind  = 2 // the prefix differs, as in service.shop for stack.shop
+	costOfEdit  = 4 // one character was inserted, deleted or replaced
+	costOfPiece = 9 // only a substring was typed, as in volume.load for volume.uploads
 )
 
-// difference compares two names of the form [KIND.]NAME[@NODE]. A shared kind or directory does not make them alike.
+// difference compares two names of the form [KIND.]NAME[@NODE]. It reports whether they are similar and, if so, returns
+// the cost of their difference. A common kind or directory alone does not make them similar.
 func difference(typed, known string) (cost int, isNear bool) {
 	typedKind, typed := splitName(typed)
 	knownKind, known := splitName(known)
@@ -66,16 +70,18 @@ func difference(typed, known string) (cost int, isNear bool) {
 	for _, end := range endings(typed) {
 		consider(costOfWords, end == known)
 	}
-	rest, begins := strings.CutPrefix(known, typed)
-	consider(costOfWords, begins && typed != "" && strings.IndexAny(rest, separators) == 0)
-	consider(costOfPiece, typedKind == knownKind && len(typed) > 1 && strings.Contains(known, typed))
+	rest, hasPrefix := strings.CutPrefix(known, typed)
+	isLeadingWords := hasPrefix && typed != "" && strings.IndexAny(rest, separators) == 0
+	consider(costOfWords, isLeadingWords)
+	isSubstring := len(typed) > 1 && strings.Contains(known, typed)
+	consider(costOfPiece, typedKind == knownKind && isSubstring)
 	if typedKind != knownKind {
 		cost += costOfKind
 	}
 	return cost, isNear
 }
 
-// splitName returns the kind of a name, if it has one, and the name without kind and node.
+// splitName splits a text of the form [KIND.]NAME[@NODE] into the kind, which may be "", and the name.
 func splitName(text string) (kind, name string) {
 	text, _, _ = strings.Cut(text, "@")
 	if kind, name, hasKind := strings.Cut(text, "."); hasKind && strings.TrimFunc(kind, unicode.IsLetter) == "" {
@@ -91,10 +97,10 @@ func commonLength(a, b string) (n int) {
 	return n
 }
 
-// separators divide the words of a name.
+// separators are the characters that separate the words of a name.
 const separators = "_-./:"
 
-// endings returns what is left of a name after each separator.
+// endings returns the suffix of name after each separator: "b_c" and "c" for "a_b_c".
 func endings(name string) (list []string) {
 	for i, r := range name {
 		if strings.ContainsRune(separators, r) {
@@ -104,8 +110,12 @@ func endings(name string) (list []string) {
 	return list
 }
 
-// typo returns the edits between two words, and whether they are at most two, or 40 % of the letters.
+// typo returns the edit distance between two words, and whether it is small enough for a typo: at most two edits or 40%
+// of the longer word, and fewer than the shorter word has letters.
 func typo(a, b string) (edits int, isTypo bool) {
 	edits = levenshtein.Distance(a, b, nil)
-	return edits, edits < min(len(a), len(b)) && (edits <= 2 || edits*10 <= max(len(a), len(b))*4)
+	if edits >= min(len(a), len(b)) {
+		return edits, false
+	}
+	return edits, edits <= 2 || edits*10 <= max(len(a), len(b))*4
 }

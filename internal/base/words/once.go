@@ -8,10 +8,11 @@ import (
 	"unicode/utf8"
 )
 
-// OfNode is a text about a node.
+// OfNode is a message together with the name of the node that it is about.
 type OfNode struct{ Node, Text string }
 
-// Once gives each text once, with the nodes of which the same is true.
+// Once merges the messages that differ only in their node's name and address. It returns the first message of each
+// group, followed by a sentence that lists the group's other nodes.
 func Once(list []OfNode) []string {
 	var texts []string
 	for _, group := range Alike(list, func(t OfNode) string { return AnyNode(t.Text, t.Node) }) {
@@ -20,7 +21,7 @@ func Once(list []OfNode) []string {
 	return texts
 }
 
-// Alike puts together what has the same key, in the order of the first of each.
+// Alike groups the items by their key. Groups are ordered by their first item, and items keep their order.
 func Alike[T any](list []T, key func(T) string) [][]T {
 	var groups [][]T
 	place := map[string]int{}
@@ -29,14 +30,16 @@ func Alike[T any](list []T, key func(T) string) [][]T {
 		at, known := place[k]
 		if !known {
 			at = len(groups)
-			place[k], groups = at, append(groups, nil)
+			place[k] = at
+			groups = append(groups, nil)
 		}
 		groups[at] = append(groups[at], item)
 	}
 	return groups
 }
 
-// Others are the nodes of a group besides that of its first member, each once.
+// Others returns the distinct node names of a group's items, except that of the first item. The group must not be
+// empty.
 func Others[T any](group []T, node func(T) string) []string {
 	var names []string
 	for _, item := range group[1:] {
@@ -47,11 +50,12 @@ func Others[T any](group []T, node func(T) string) []string {
 	return names
 }
 
-// ownAddress is how a text names the address at which a node is declared: as that where it is
-// reached. Any other address is what the text is about.
+// ownAddress matches the phrases in which a message gives the address that its node is reached at, and captures that
+// address. Any other address in a message is part of its content.
 var ownAddress = regexp.MustCompile(`(?:@|connect to host |declared with )([\w.-]*\w)`)
 
-// AnyNode is a text without what differs with the node alone: its name and its declared address.
+// AnyNode returns a message with the node's name and address replaced by placeholders, so that messages about different
+// nodes can be compared.
 func AnyNode(text, node string) string {
 	if node == "" {
 		return text
@@ -62,7 +66,7 @@ func AnyNode(text, node string) string {
 	return without(text, node)
 }
 
-// without is a text with a mark in place of a name.
+// without returns text with each whole-word occurrence of name replaced by a null byte.
 func without(text, name string) string {
 	var b strings.Builder
 	from := 0
@@ -73,7 +77,9 @@ func without(text, name string) string {
 		}
 		b.WriteString(text[from : from+at])
 		from += at + len(name)
-		if OfName(utf8.DecodeLastRuneInString(text[:from-len(name)])) || OfName(utf8.DecodeRuneInString(text[from:])) {
+		isPartOfLongerName := OfName(utf8.DecodeLastRuneInString(text[:from-len(name)])) ||
+			OfName(utf8.DecodeRuneInString(text[from:]))
+		if isPartOfLongerName {
 			b.WriteString(name)
 		} else {
 			b.WriteByte(0)
@@ -81,7 +87,8 @@ func without(text, name string) string {
 	}
 }
 
-// AlsoTrue is what is said of a node, with the other nodes for which it is true.
+// AlsoTrue appends "The same is true for …" with the given node names to a message. Without names, it returns the
+// message unchanged.
 func AlsoTrue(text string, also []string) string {
 	if len(also) == 0 {
 		return text
@@ -89,7 +96,8 @@ func AlsoTrue(text string, also []string) string {
 	return Sentence(text) + " The same is true for " + List(also) + "."
 }
 
-// OfName tells whether a letter goes on with a name; it takes what utf8 decodes.
+// OfName reports whether a rune can be part of a name: a letter, a digit, a hyphen or an underscore. The unused
+// parameter lets callers pass the results of utf8.DecodeRuneInString directly.
 func OfName(r rune, _ int) bool {
 	return unicode.IsLetter(r) || unicode.IsDigit(r) || r == '-' || r == '_'
 }

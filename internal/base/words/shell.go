@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// shellVariable matches a whole part of a path that a shell would replace by a variable's value.
+// shellVariable matches a path element that is a shell variable, such as $HOME or ${HOME}.
 var shellVariable = regexp.MustCompile(`(?:^|/)(\$[A-Za-z_]\w*|\$\{\w+\})(?:/|$)`)
 
-// Unexpanded is what a shell would have replaced in a path, such as ~ or $HOME; "" if there is nothing.
+// Unexpanded returns the part of a path that a shell would have expanded, such as ~ or $HOME, or "" if there is none.
 func Unexpanded(path string) string {
 	if strings.HasPrefix(path, "~") {
 		return "~"
