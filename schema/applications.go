@@ -47,10 +47,10 @@ type Applications struct {
 }
 
 const (
-	// filePatterns and badFilePattern are texts that several attributes share in the language reference.
-	filePatterns = "A pattern without a slash, such as `*.log`, matches a file or directory of that name at any " +
+	// filePatternsDoc and badFilePatternDoc are texts that several attributes share in the language reference.
+	filePatternsDoc = "A pattern without a slash, such as `*.log`, matches a file or directory of that name at any " +
 		"depth. One with a slash, such as `/tmp` or `app/cache`, starts at the top of the source."
-	badFilePattern = "a pattern that is empty, has `..` or a control character, or leaves out everything"
+	badFilePatternDoc = "a pattern that is empty, has `..` or a control character, or leaves out everything"
 )
 
 var applicationsSpec = &blockSpec{
@@ -72,8 +72,8 @@ var applicationsSpec = &blockSpec{
 				"pattern to one node. A directory is left out with all that is in it.",
 			misuse: []string{"a pattern that begins with none of these kinds"}},
 		{name: "exclude_files", typ: "list of patterns", def: "none",
-			doc:    "Files to leave out of every volume and directory that is found. " + filePatterns,
-			misuse: []string{badFilePattern}},
+			doc:    "Files to leave out of every volume and directory that is found. " + filePatternsDoc,
+			misuse: []string{badFilePatternDoc}},
 		{name: "may_shrink", typ: "list of patterns", def: "none",
 			doc: "Volumes and directories that are [logs or caches](sources.md#logs-and-caches), whose shrinking " +
 				"is no loss. The patterns are as in `exclude`.",
@@ -81,7 +81,7 @@ var applicationsSpec = &blockSpec{
 		{name: "may_shrink_files", typ: "list of patterns", def: "none",
 			doc: "Files in every volume and directory that are logs or caches, beside the usual ones. The patterns " +
 				"are as in `exclude_files`.",
-			misuse: []string{badFilePattern}},
+			misuse: []string{badFilePatternDoc}},
 		{name: "images", typ: `"local", "all" or "none"`, def: `"local"`,
 			doc: "Which images of services and containers are stored. `local`: those that no registry outside the " +
 				"swarm is known to serve. An unchanged image is stored once.",
@@ -125,7 +125,7 @@ func (l *loader) readApplications(c *content, isIncremental bool) *Applications 
 	a.Include = l.readInclude(c)
 	a.MayShrink = l.readMayShrink(c)
 	a.MayShrinkFiles = l.readFilePatterns(c, "may_shrink_files")
-	l.readPause(c, a, isIncremental)
+	l.readPauseSettings(c, a, isIncremental)
 	return a
 }
 
@@ -135,7 +135,8 @@ func (l *loader) readMayShrink(c *content) []string {
 		if !isVolumeOrDirectoryPattern(pattern) {
 			l.err(itemRange(c.attrs["may_shrink"].Expr, i, len(f.val)), "Not a pattern of sources",
 				fmt.Sprintf("%q can't match a volume or a directory.", pattern),
-				`Write the name as the plan lists it, such as "volume.shop_queue". Patterns of files belong in may_shrink_files.`)
+				`Write the name as the plan lists it, such as "volume.shop_queue". `+
+					`Patterns of files belong in may_shrink_files.`)
 		}
 	}
 	return f.val
@@ -147,8 +148,8 @@ func isVolumeOrDirectoryPattern(pattern string) bool {
 	return isSourcePattern(pattern) && (kind == DataVolume || kind == DataDirectory)
 }
 
-// isSourcePattern reports whether pattern is a well-formed KIND.NAME that can match a volume, a directory, an image or a
-// container.
+// isSourcePattern reports whether pattern is a well-formed KIND.NAME that can match a volume, a directory, an image or
+// a container.
 func isSourcePattern(pattern string) bool {
 	kind, name, _ := strings.Cut(pattern, ".")
 	if _, err := path.Match(pattern, ""); err != nil || name == "" {
@@ -186,8 +187,8 @@ func isValidFilePattern(pattern string) bool {
 	return !strings.ContainsFunc(pattern, func(r rune) bool { return r < ' ' })
 }
 
-// applications writes an applications block as HCL, without the attributes that have their default values.
-func (w *sourceWriter) applications(a *Applications, isIncremental bool) {
+// writeApplications writes an applications block as HCL, without the attributes that have their default values.
+func (w *sourceWriter) writeApplications(a *Applications, isIncremental bool) {
 	if a == nil {
 		return
 	}
@@ -207,7 +208,7 @@ func (w *sourceWriter) applications(a *Applications, isIncremental bool) {
 		in.duration("timeout", a.Timeout)
 	}
 	if isIncremental {
-		in.pause(a)
+		in.writePauseAttributes(a)
 	}
 	if in.b.Len() == 0 {
 		w.b.WriteString("applications {}\n")

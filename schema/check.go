@@ -104,14 +104,14 @@ func (l *loader) warnAt(d declared, summary, detail, remedy string) {
 func (l *loader) checkBackup(b Backup, at backupPlaces) {
 	l.checkEscrow(b, at)
 	l.checkCopies(b, at)
-	l.checkDirect(b, at)
+	l.checkDirectRepositories(b, at)
 	l.checkScheduledCopies(b, at)
 	l.checkSchedule(b, at.schedule)
 	if b.Drill != nil && at.drill != (hcl.Range{}) {
 		l.reachable(b.Drill.On, at.drill, "Drill")
 	}
 	l.checkData(b, at.data)
-	l.checkIncluded(b, at.repository)
+	l.checkFullBackupExists(b, at.repository)
 	if len(b.Copies) == 0 && b.Repository != "" && len(l.repositoryBlocks(b.Repository)) == 0 && !l.broken {
 		l.err(at.repository, "Unknown repository", fmt.Sprintf("No repository %q is declared.", b.Repository),
 			l.suggestOr(b.Repository, l.repositoryLabels(), fmt.Sprintf("Declare it: repository %q { … }.", b.Repository)))

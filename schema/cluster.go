@@ -153,7 +153,7 @@ func (l *loader) readUnlockKey(c *content) Secret {
 	l.unneeded++ // a backup is made where a live manager tells it
 	f := l.str(c, "unlock_key", scope{})
 	l.unneeded--
-	l.missingValue(f, "unlock_key")
+	l.warnIfSecretMissing(f, "unlock_key")
 	if !f.ok {
 		return Secret{}
 	}

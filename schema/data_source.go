@@ -5,7 +5,7 @@ func (w *sourceWriter) data(list []Data) {
 	for _, d := range list {
 		in := &sourceWriter{}
 		in.text("node", d.Node)
-		in.dump(d.Dump)
+		in.writeDumpAttributes(d.Dump)
 		if d.Volume != d.Name {
 			in.text("volume", d.Volume)
 		}

@@ -10,8 +10,8 @@ import (
 // dumpKinds are the kinds of databases for which requeen has built-in dump and restore commands.
 var dumpKinds = database.DumpKinds()
 
-// dumpKindChoice returns dumpKinds in the form that the language reference uses: "a", "b" or "c".
-func dumpKindChoice() string {
+// describeDumpKinds returns dumpKinds in the form that the language reference uses: "a", "b" or "c".
+func describeDumpKinds() string {
 	quoted := words.Quoted(dumpKinds)
 	return strings.Join(quoted[:len(quoted)-1], ", ") + " or " + quoted[len(quoted)-1]
 }
@@ -25,7 +25,8 @@ type Dump struct {
 	Restore []string // the command that reads the dump from its standard input
 	// Clients are the names of the services that stay stopped while the dump is restored.
 	Clients []string
-	// StackClients reports that the block has no attribute clients, so the other services of Service's stack stay stopped.
+	// StackClients reports that the block has no attribute clients, so the other services of Service's stack stay
+	// stopped.
 	StackClients bool
 	SetAside     bool // whether the current data are dumped to a file before a restore
 }
@@ -40,7 +41,7 @@ var databaseSpec = &blockSpec{
 	attrs: []attrSpec{
 		{name: "service", typ: "a service's name", required: true, doc: "The database's service. It has one task.",
 			misuse: []string{"a text that can't be a service's name"}},
-		{name: "kind", typ: dumpKindChoice(), def: "dump and restore",
+		{name: "kind", typ: describeDumpKinds(), def: "dump and restore",
 			doc:    "Dumps all databases and accounts of the server with the tools in its image.",
 			misuse: []string{"anything else"}},
 		{name: "dump", typ: "list of strings", def: "by kind",
@@ -105,8 +106,9 @@ func (l *loader) readDatabase(c *content) Data {
 	}
 }
 
-// dump writes the attributes that are specific to a database block as HCL. It writes nothing if d is nil.
-func (w *sourceWriter) dump(d *Dump) {
+// writeDumpAttributes writes the attributes that are specific to a database block as HCL. It writes nothing if d is
+// nil.
+func (w *sourceWriter) writeDumpAttributes(d *Dump) {
 	if d == nil {
 		return
 	}

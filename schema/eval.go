@@ -34,7 +34,7 @@ type each struct{ key, value cty.Value }
 // the failure of what it refers to, has been told.
 func (l *loader) eval(expr hclsyntax.Expression, sc scope) (cty.Value, bool) {
 	if line := l.unquotedAt[expr.Range()]; line != "" {
-		l.err(expr.Range(), unquotedText, inQuotes, "Write: "+line) // told once, see finish; some readers look whether anything was
+		l.err(expr.Range(), unquotedStringSummary, unquotedStringDetail, "Write: "+line) // told once, see finish; some readers look whether anything was
 		return cty.DynamicVal, false
 	}
 	vars, locals := map[string]cty.Value{}, map[string]cty.Value{}
@@ -108,7 +108,7 @@ func (l *loader) rootRemedy(root string, at hcl.Range) string {
 	case n != "":
 		return fmt.Sprintf("Did you mean %s? A text stands in quotes: %q.", n, root)
 	}
-	if word := l.wordAt(at); word != "" {
+	if word := l.sourceWordAround(at); word != "" {
 		root = word
 	}
 	return fmt.Sprintf("A text stands in quotes: %q.", root)
@@ -241,7 +241,7 @@ func (l *loader) value(c *content, name string, want cty.Type, sc scope) field[c
 		l.err(f.at, "Value of the wrong type", fmt.Sprintf("%s in %s: %s.", name, c.title(), why), fmt.Sprintf("Write a value that is: %s.", spec.typ))
 		return f
 	}
-	f.known, f.unset = v.IsWhollyKnown(), unsetIn(marks)
+	f.known, f.unset = v.IsWhollyKnown(), unsetEnvVariables(marks)
 	if !f.known && !f.sensitive {
 		l.unknownHere(f.at, name, f.unset)
 		return f

@@ -38,9 +38,9 @@ func (l *loader) readInclude(c *content) []string {
 	return f.val
 }
 
-// checkIncluded reports an error if backup b is limited by include, and no other block backs up all applications. A
-// swarm can only be recovered from such a complete backup.
-func (l *loader) checkIncluded(b Backup, at hcl.Range) {
+// checkFullBackupExists reports an error if backup b is limited by include, and no other block backs up all
+// applications. A swarm can only be recovered from such a complete backup.
+func (l *loader) checkFullBackupExists(b Backup, at hcl.Range) {
 	if len(b.Included()) == 0 || l.broken {
 		return
 	}

@@ -51,9 +51,9 @@ func (l *loader) readIncremental(c *content, out *Backup, at *backupPlaces) {
 	}
 }
 
-// checkDirect reports an error for each file:// repository of a backup with direct = true, because the hosts can't
-// write to such a repository themselves.
-func (l *loader) checkDirect(b Backup, at backupPlaces) {
+// checkDirectRepositories reports an error for each file:// repository of a backup with direct = true, because the
+// hosts can't write to such a repository themselves.
+func (l *loader) checkDirectRepositories(b Backup, at backupPlaces) {
 	if !b.Direct {
 		return
 	}
@@ -67,8 +67,8 @@ func (l *loader) checkDirect(b Backup, at backupPlaces) {
 	}
 }
 
-// readPause sets a.PauseMax from the attributes consistency and pause_max, and reports invalid combinations.
-func (l *loader) readPause(c *content, a *Applications, isIncremental bool) {
+// readPauseSettings sets a.PauseMax from the attributes consistency and pause_max, and reports invalid combinations.
+func (l *loader) readPauseSettings(c *content, a *Applications, isIncremental bool) {
 	consistency := l.choice(c, "consistency", "consistency", []string{ConsistencyPaused, ConsistencyLive}, scope{})
 	limit := l.str(c, "pause_max", scope{})
 	switch {
@@ -94,7 +94,7 @@ func (l *loader) readPause(c *content, a *Applications, isIncremental bool) {
 	}
 }
 
-func (w *sourceWriter) incremental(b *Backup) {
+func (w *sourceWriter) writeIncrementalAttributes(b *Backup) {
 	if b.Incremental {
 		w.line("incremental", "true")
 	}
@@ -103,8 +103,9 @@ func (w *sourceWriter) incremental(b *Backup) {
 	}
 }
 
-// pause writes the attribute consistency or pause_max of an incremental backup, unless the default applies.
-func (w *sourceWriter) pause(a *Applications) {
+// writePauseAttributes writes the attribute consistency or pause_max of an incremental backup, unless the default
+// applies.
+func (w *sourceWriter) writePauseAttributes(a *Applications) {
 	switch a.PauseMax {
 	case 0:
 		w.text("consistency", ConsistencyLive)

@@ -156,7 +156,7 @@ func (l *loader) addSyntax() {
 		l.addHCL(hcl.Diagnostics{d})
 		if secrets && d.Subject != nil && !strings.HasSuffix(d.Subject.Filename, configSuffix) {
 			l.diags[from].Snippet = redacted
-			if d.Summary == unquotedText {
+			if d.Summary == unquotedStringSummary {
 				l.diags[from].Remedy = "Put the value in quotes."
 			}
 		}

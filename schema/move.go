@@ -46,14 +46,14 @@ func (c *Config) MovesWholeSwarm() bool {
 
 // DuringMove returns a copy of the configuration whose Nodes include both the old nodes and their replacements.
 func (c *Config) DuringMove() *Config {
-	during := c.renamed(nil)
+	during := c.withNodeReferencesRenamed(nil)
 	for _, n := range c.Incoming {
 		n.Replaces = nil
 		if c.Node(n.Name) == nil {
 			during.Nodes = append(during.Nodes, n)
 		}
 	}
-	slices.SortFunc(during.Nodes, byName)
+	slices.SortFunc(during.Nodes, compareNodeNames)
 	return during
 }
 
@@ -61,15 +61,15 @@ func (c *Config) DuringMove() *Config {
 // references to them name their replacements.
 func (c *Config) AfterMove() *Config {
 	successors := c.Successors()
-	after := c.renamed(successors)
+	after := c.withNodeReferencesRenamed(successors)
 	stays := func(n Node) bool { return successors[n.Name] == "" && !c.IsIncoming(n.Name) }
 	after.Nodes = append(lists.Filter(c.Nodes, stays), c.Incoming...)
 	after.Incoming = nil
-	slices.SortFunc(after.Nodes, byName)
+	slices.SortFunc(after.Nodes, compareNodeNames)
 	return after
 }
 
-func byName(a, b Node) int { return strings.Compare(a.Name, b.Name) }
+func compareNodeNames(a, b Node) int { return strings.Compare(a.Name, b.Name) }
 
 // beforeMove returns a validated configuration as it applies before the cut-over. Replacement nodes go from Nodes to
 // Incoming, and references to them name the nodes that they replace, preferably a manager. Without a move, it returns
@@ -87,15 +87,15 @@ func (c *Config) beforeMove() *Config {
 	if len(predecessors) == 0 {
 		return c
 	}
-	before := c.renamed(predecessors)
+	before := c.withNodeReferencesRenamed(predecessors)
 	before.Nodes = lists.Filter(c.Nodes, func(n Node) bool { return predecessors[n.Name] == "" })
 	before.Incoming = lists.Filter(c.Nodes, func(n Node) bool { return predecessors[n.Name] != "" })
 	return before
 }
 
-// renamed returns a copy of the configuration in which the backup and recovery blocks' references to nodes are replaced
-// according to names. The node blocks keep their names.
-func (c *Config) renamed(names map[string]string) *Config {
+// withNodeReferencesRenamed returns a copy of the configuration in which the backup and recovery blocks' references to
+// nodes are replaced according to names. The node blocks keep their names.
+func (c *Config) withNodeReferencesRenamed(names map[string]string) *Config {
 	next := *c
 	name := func(was string) string { return cmp.Or(names[was], was) }
 	next.Nodes, next.Backups = slices.Clone(c.Nodes), slices.Clone(c.Backups)
@@ -128,16 +128,16 @@ func (c *Config) renamed(names map[string]string) *Config {
 // checkMoves reports an error for a node that is replaced twice, an application that is taken twice, and a replacement
 // that can't be carried out.
 func (l *loader) checkMoves() {
-	named := func(name string) *declared {
+	findNode := func(name string) *declared {
 		return lists.Pointer(l.nodes, func(o *declared) bool { return o.Name == name })
 	}
 	isIncoming := func(d *declared) bool {
-		return slices.ContainsFunc(d.Replaces, func(name string) bool { return named(name) != nil })
+		return slices.ContainsFunc(d.Replaces, func(name string) bool { return findNode(name) != nil })
 	}
 	successors, takers := map[string]string{}, map[string]string{}
 	for _, d := range l.nodes {
 		for _, former := range d.Replaces {
-			switch old := named(former); {
+			switch old := findNode(former); {
 			case successors[former] != "":
 				l.err(d.replaces, "Node is replaced twice",
 					fmt.Sprintf("%q is replaced by %q already.", former, successors[former]),

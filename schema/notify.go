@@ -58,26 +58,27 @@ var notifySpec = &blockSpec{
 
 func (l *loader) readNotify(c *content) *Notify {
 	n := &Notify{Range: toRange(c.def), On: l.readNotifyOn(c)}
-	from := len(l.diags)
-	asked := len(l.environmentAsked)
+	firstDiagnostic := len(l.diags)
+	firstVariable := len(l.environmentAsked)
 	urls := l.value(c, "urls", cty.List(cty.String), scope{})
-	n.URLVariables = lists.Set(l.environmentAsked[asked:])
-	asked = len(l.environmentAsked)
+	n.URLVariables = lists.Set(l.environmentAsked[firstVariable:])
+	firstVariable = len(l.environmentAsked)
 	if urls.ok {
-		n.URLs = l.secretURLs(urls.val)
-		l.missingValue(field[string]{at: urls.at, ok: !urls.known, unset: urls.unset}, "urls")
+		n.URLs = l.toSecretURLs(urls.val)
+		l.warnIfSecretMissing(field[string]{at: urls.at, ok: !urls.known, unset: urls.unset}, "urls")
 	}
-	beat := l.value(c, "heartbeat", cty.String, scope{})
-	n.HeartbeatVariables = lists.Set(l.environmentAsked[asked:])
-	if beat.ok {
-		n.Heartbeat = l.secretURL(beat.val)
-		l.missingValue(field[string]{at: beat.at, ok: !n.Heartbeat.Known(), unset: beat.unset}, "heartbeat")
+	heartbeat := l.value(c, "heartbeat", cty.String, scope{})
+	n.HeartbeatVariables = lists.Set(l.environmentAsked[firstVariable:])
+	if heartbeat.ok {
+		n.Heartbeat = l.toSecretURL(heartbeat.val)
+		l.warnIfSecretMissing(
+			field[string]{at: heartbeat.at, ok: !n.Heartbeat.Known(), unset: heartbeat.unset}, "heartbeat")
 	}
-	for i := from; i < len(l.diags); i++ {
+	for i := firstDiagnostic; i < len(l.diags); i++ {
 		l.diags[i].Snippet = redacted // the quoted line may contain a secret URL
 	}
 	hasURLs := urls.present && (!urls.ok || len(n.URLs) > 0)
-	if !hasURLs && !beat.present {
+	if !hasURLs && !heartbeat.present {
 		l.err(c.def, "notify without a URL", "It has neither urls nor heartbeat, so nobody would hear anything.",
 			`Write urls = [env("ALERT_URL")], or remove the block.`)
 	}
@@ -100,20 +101,20 @@ func (l *loader) readNotifyOn(c *content) []string {
 	return slices.Sorted(slices.Values(on.val))
 }
 
-// secretURLs converts a list of URLs to secrets. A list whose value is unknown yields one unknown secret.
-func (l *loader) secretURLs(list cty.Value) (urls []Secret) {
+// toSecretURLs converts a list of URLs to secrets. A list whose value is unknown yields one unknown secret.
+func (l *loader) toSecretURLs(list cty.Value) (urls []Secret) {
 	if !list.IsKnown() {
 		return []Secret{UnknownSecret()}
 	}
 	for _, item := range list.AsValueSlice() {
-		urls = append(urls, l.secretURL(item))
+		urls = append(urls, l.toSecretURL(item))
 	}
 	return urls
 }
 
-// secretURL converts a URL to a secret, and trims the whitespace that pasting may leave around it. A null or empty URL
-// yields an unknown secret.
-func (l *loader) secretURL(v cty.Value) Secret {
+// toSecretURL converts a URL to a secret, and trims the whitespace that pasting may leave around it. A null or empty
+// URL yields an unknown secret.
+func (l *loader) toSecretURL(v cty.Value) Secret {
 	if !v.IsKnown() || v.IsNull() {
 		return UnknownSecret()
 	}
@@ -124,9 +125,9 @@ func (l *loader) secretURL(v cty.Value) Secret {
 	return UnknownSecret()
 }
 
-// notify writes a notify block as HCL, with calls of env() in place of its secret URLs. If the options name no
+// writeNotify writes a notify block as HCL, with calls of env() in place of its secret URLs. If the options name no
 // environment variable for any of the URLs, it writes a comment instead.
-func (w *sourceWriter) notify(n *Notify, o SourceOptions) {
+func (w *sourceWriter) writeNotify(n *Notify, o SourceOptions) {
 	if n == nil {
 		return
 	}

@@ -55,7 +55,7 @@ func (l *loader) outsideOf() Outside {
 		}
 	}
 	for _, name := range keysOf(texts) {
-		if o.Files = append(o.Files, name); l.isPublic(string(texts[name])) {
+		if o.Files = append(o.Files, name); l.isSafeToStore(string(texts[name])) {
 			o.Public = append(o.Public, File{Name: name, Bytes: texts[name]})
 		}
 	}

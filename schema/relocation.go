@@ -69,31 +69,31 @@ func (r Relocation) Rewrite(files []File) ([]string, error) {
 	nodes := lists.Filter(blocks, func(b editedBlock) bool {
 		return b.kind == "node" && b.GetAttribute("for_each") == nil
 	})
-	isRewritten := false
+	isClusterRewritten := false
 	for _, h := range r.Hosts {
 		at := slices.IndexFunc(nodes, func(b editedBlock) bool { return b.name == h.Node })
 		if at < 0 {
-			return nil, noNodeBlock(h.Node, nodes)
+			return nil, missingNodeBlockError(h.Node, nodes)
 		}
 		if h.Successor != "" {
 			next := slices.IndexFunc(nodes, func(b editedBlock) bool { return b.name == h.Successor })
 			if next < 0 {
-				return nil, noNodeBlock(h.Successor, nodes)
+				return nil, missingNodeBlockError(h.Successor, nodes)
 			}
-			if err := merge(nodes[at], nodes[next], slices.Collect(maps.Values(parsed))); err != nil {
+			if err := mergeNodeBlocks(nodes[at], nodes[next], slices.Collect(maps.Values(parsed))); err != nil {
 				return nil, err
 			}
 			changes = append(changes,
 				fmt.Sprintf("Node %s is gone. %s takes its place, and gets its data.", h.Node, h.Successor))
 			continue
 		}
-		former := nodes[at].literal("address")
-		h.rewrite(nodes[at])
+		former := nodes[at].stringLiteral("address")
+		h.rewriteNodeBlock(nodes[at])
 		changes = append(changes, fmt.Sprintf("Node %s is at %s now.", h.Node, h.Address))
-		if !isRewritten { // only once, because a later node's former address may be this node's new one
-			clusterChanges := h.rewriteCluster(blocks, former)
+		if !isClusterRewritten { // only once, because a later node's former address may be this node's new one
+			clusterChanges := h.rewriteClusterAddresses(blocks, former)
 			changes = append(changes, clusterChanges...)
-			isRewritten = len(clusterChanges) > 0
+			isClusterRewritten = len(clusterChanges) > 0
 		}
 	}
 	for i, file := range parsed {
@@ -104,8 +104,8 @@ func (r Relocation) Rewrite(files []File) ([]string, error) {
 	return changes, nil
 }
 
-// noNodeBlock returns the error for a node name that none of the rewritable node blocks has.
-func noNodeBlock(name string, nodes []editedBlock) error {
+// missingNodeBlockError returns the error for a node name that none of the rewritable node blocks has.
+func missingNodeBlockError(name string, nodes []editedBlock) error {
 	detail := "Nothing was written."
 	names := lists.Map(nodes, func(b editedBlock) string { return b.name })
 	if len(nodes) > 0 {
@@ -126,21 +126,21 @@ func (r Relocation) rewriteRepository(all []editedBlock) (changes []string) {
 	if r.URL == "" {
 		return nil
 	}
-	at, found := repositoryAt(r.URL, all)
+	target, found := findRepositoryBlock(r.URL, all)
 	if !found {
 		return []string{"requeen can't tell which repository block has this URL. Check url and identity in each."}
 	}
-	if at.literal("url") != r.URL {
-		at.SetAttributeValue("url", cty.StringVal(r.URL))
-		changes = append(changes, fmt.Sprintf("Repository %s is at %s now. New backups go there, too.", at.name, r.URL))
+	if target.stringLiteral("url") != r.URL {
+		target.SetAttributeValue("url", cty.StringVal(r.URL))
+		changes = append(changes, fmt.Sprintf("Repository %s is at %s now. New backups go there, too.", target.name, r.URL))
 	}
 	if r.Identity == "" {
 		return changes
 	}
-	former := at.source("identity")
+	former := target.attributeSource("identity")
 	for _, b := range all {
-		hasSameIdentity := b.name == at.name || former != "" && b.source("identity") == former
-		if hasSameIdentity && b.literal("identity") != r.Identity {
+		hasSameIdentity := b.name == target.name || former != "" && b.attributeSource("identity") == former
+		if hasSameIdentity && b.stringLiteral("identity") != r.Identity {
 			b.SetAttributeValue("identity", cty.StringVal(r.Identity))
 			changes = append(changes, fmt.Sprintf("The identity of repository %s is %s now.", b.name, r.Identity))
 		}
@@ -148,26 +148,27 @@ func (r Relocation) rewriteRepository(all []editedBlock) (changes []string) {
 	return changes
 }
 
-// repositoryAt returns the repository block that a URL most likely belongs to: the only block, the only one with that
-// URL, or the only one that may have its scheme. It returns false if that is ambiguous.
-func repositoryAt(url string, all []editedBlock) (editedBlock, bool) {
+// findRepositoryBlock returns the repository block that a URL most likely belongs to: the only block, the only one with
+// that URL, or the only one that may have its scheme. It returns false if that is ambiguous.
+func findRepositoryBlock(url string, all []editedBlock) (editedBlock, bool) {
 	scheme, _, _ := strings.Cut(url, ":")
 	for _, fits := range []func(declared string) bool{
 		func(string) bool { return true },
 		func(declared string) bool { return strings.TrimRight(declared, "/") == strings.TrimRight(url, "/") },
 		func(declared string) bool { return declared == "" || strings.HasPrefix(declared, scheme+":") },
 	} {
-		if list := lists.Filter(all, func(b editedBlock) bool { return fits(b.literal("url")) }); len(list) == 1 {
+		if list := lists.Filter(all, func(b editedBlock) bool { return fits(b.stringLiteral("url")) }); len(list) == 1 {
 			return list[0], true
 		}
 	}
 	return editedBlock{}, false
 }
 
-// rewrite replaces the address and the connection block of a node. The new connection keeps the old one's timeout.
-func (h NewHost) rewrite(node editedBlock) {
+// rewriteNodeBlock replaces the address and the connection block of a node. The new connection keeps the old one's
+// timeout.
+func (h NewHost) rewriteNodeBlock(node editedBlock) {
 	node.SetAttributeValue("address", cty.StringVal(h.Address))
-	// the old block may be a one-line block, which can hold only one attribute
+	// The block is created anew, because the old one may be a one-line block, which can hold only one attribute.
 	block := hclwrite.NewBlock("connection", nil)
 	connection := block.Body()
 	if h.Local {
@@ -189,15 +190,15 @@ func (h NewHost) rewrite(node editedBlock) {
 	node.AppendBlock(block)
 }
 
-// rewriteCluster replaces the node's former address in the cluster block's listen_addr and data_path_addr, and returns
-// a sentence for each change.
-func (h NewHost) rewriteCluster(blocks []editedBlock, former string) (changes []string) {
+// rewriteClusterAddresses replaces the node's former address in the cluster block's listen_addr and data_path_addr, and
+// returns a sentence for each change.
+func (h NewHost) rewriteClusterAddresses(blocks []editedBlock, former string) (changes []string) {
 	if former == "" || former == h.Address {
 		return nil
 	}
 	for _, b := range lists.Filter(blocks, func(b editedBlock) bool { return b.kind == "cluster" }) {
 		for _, name := range []string{"listen_addr", "data_path_addr"} {
-			address, value := b.literal(name), h.Address
+			address, value := b.stringLiteral(name), h.Address
 			if host, port, err := net.SplitHostPort(address); err == nil {
 				address, value = host, net.JoinHostPort(h.Address, port)
 			}
@@ -210,8 +211,8 @@ func (h NewHost) rewriteCluster(blocks []editedBlock, former string) (changes []
 	return changes
 }
 
-// source returns the source text of the named attribute's expression, or "" if the block lacks the attribute.
-func (b editedBlock) source(name string) string {
+// attributeSource returns the source text of the named attribute's expression, or "" if the block lacks the attribute.
+func (b editedBlock) attributeSource(name string) string {
 	a := b.GetAttribute(name)
 	if a == nil {
 		return ""
@@ -219,9 +220,9 @@ func (b editedBlock) source(name string) string {
 	return strings.TrimSpace(string(a.Expr().BuildTokens(nil).Bytes()))
 }
 
-// literal returns the named attribute's value if it is a constant string, or "" if it is computed or missing.
-func (b editedBlock) literal(name string) string {
-	e, ds := hclsyntax.ParseExpression([]byte(b.source(name)), name, hcl.InitialPos)
+// stringLiteral returns the named attribute's value if it is a constant string, or "" if it is computed or missing.
+func (b editedBlock) stringLiteral(name string) string {
+	e, ds := hclsyntax.ParseExpression([]byte(b.attributeSource(name)), name, hcl.InitialPos)
 	if ds.HasErrors() {
 		return ""
 	}

@@ -13,14 +13,14 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// nodeAttributes are the names of the attributes whose value is the name of one node.
-var nodeAttributes = []string{"from", "node", "on", "restore_onto"}
+// nodeReferenceAttributes are the names of the attributes whose value is the name of one node.
+var nodeReferenceAttributes = []string{"from", "node", "on", "restore_onto"}
 
-// merge removes a lost node's block, adds that node to its successor's attribute replaces, and redirects all references
-// to the successor.
-func merge(lost, successor editedBlock, files []*hclwrite.File) error {
-	own, isOwnKnown := successor.literals("replaces")
-	inherited, isInheritedKnown := lost.literals("replaces")
+// mergeNodeBlocks removes a lost node's block, adds that node to its successor's attribute replaces, and redirects all
+// references to the successor.
+func mergeNodeBlocks(lost, successor editedBlock, files []*hclwrite.File) error {
+	own, isOwnKnown := successor.stringListLiteral("replaces")
+	inherited, isInheritedKnown := lost.stringListLiteral("replaces")
 	if !isOwnKnown || !isInheritedKnown {
 		return diag.Diagnostic{
 			Severity: diag.Error,
@@ -32,35 +32,35 @@ func merge(lost, successor editedBlock, files []*hclwrite.File) error {
 	successor.SetAttributeValue("replaces", stringList(lists.Set(slices.Concat(own, inherited, []string{lost.name}))))
 	for _, file := range files {
 		file.Body().RemoveBlock(file.Body().FirstMatchingBlock("node", []string{lost.name}))
-		renameNode(file.Body(), lost.name, successor.name)
+		renameNodeReferences(file.Body(), lost.name, successor.name)
 	}
 	return nil
 }
 
-// renameNode replaces the literal references to node from with to, in all blocks nested in body. It leaves computed
-// references alone, and Load reports those later.
-func renameNode(body *hclwrite.Body, from, to string) {
+// renameNodeReferences replaces the literal references to node from with to, in all blocks nested in body. It leaves
+// computed references alone, and Load reports those later.
+func renameNodeReferences(body *hclwrite.Body, from, to string) {
 	for _, block := range body.Blocks() {
 		b := editedBlock{Body: block.Body()}
 		if block.Type() == "locals" {
 			continue
 		}
-		for _, name := range nodeAttributes {
-			if b.literal(name) == from {
+		for _, name := range nodeReferenceAttributes {
+			if b.stringLiteral(name) == from {
 				b.SetAttributeValue(name, cty.StringVal(to))
 			}
 		}
-		renameNode(b.Body, from, to)
+		renameNodeReferences(b.Body, from, to)
 	}
 }
 
-// literals returns the named attribute's value if it is a constant list of strings, or nil if the attribute is missing.
-// ok is false for any other value.
-func (b editedBlock) literals(name string) (list []string, ok bool) {
-	if b.source(name) == "" {
+// stringListLiteral returns the named attribute's value if it is a constant list of strings, or nil if the attribute is
+// missing. ok is false for any other value.
+func (b editedBlock) stringListLiteral(name string) (list []string, ok bool) {
+	if b.attributeSource(name) == "" {
 		return nil, true
 	}
-	e, ds := hclsyntax.ParseExpression([]byte(b.source(name)), name, hcl.InitialPos)
+	e, ds := hclsyntax.ParseExpression([]byte(b.attributeSource(name)), name, hcl.InitialPos)
 	if ds.HasErrors() {
 		return nil, false
 	}

@@ -143,7 +143,7 @@ func (l *loader) readIdentity(c *content) (path string, isUnset bool) {
 	l.unneeded++
 	f := l.str(c, "identity", scope{})
 	l.unneeded--
-	l.missingValue(f, "identity")
+	l.warnIfSecretMissing(f, "identity")
 	if !f.ok || !f.known || f.val == "" {
 		return "", f.ok && !f.known
 	}
@@ -159,7 +159,7 @@ func (l *loader) readIdentity(c *content) (path string, isUnset bool) {
 		return "", false
 	}
 	p = l.beside(p)
-	l.missingFile(f, "identity", p)
+	l.warnIfKeyFileMissing(f, "identity", p)
 	return p, false
 }
 

@@ -10,8 +10,10 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// blockHead matches the first line of a block that SalvageNotify needs, and captures the block's type and label.
-var blockHead = regexp.MustCompile(`(?m)^[ \t]*(cluster|backup|variable|locals|notify)[ \t]*(?:"?([\w.-]+)"?)?[ \t]*(?:\{|$)`)
+// blockHeaderPattern matches the first line of a block that SalvageNotify needs, and captures the block's type and
+// label.
+var blockHeaderPattern = regexp.MustCompile(`(?m)^[ \t]*(cluster|backup|variable|locals|notify)[ \t]*` +
+	`(?:"?([\w.-]+)"?)?[ \t]*(?:\{|$)`)
 
 // SalvageNotify reads as much of an invalid configuration as is needed to send a failure notification. It returns the
 // cluster's name, or "", and the URLs of the named backup's notify block, or nil. If that backup block is not found, it
@@ -28,8 +30,8 @@ func SalvageNotify(dir string, opts Options, backup string) (cluster string, n *
 	var own, other *hclsyntax.Block
 	isDeclared := false
 	for _, f := range files {
-		text, within := l.src[f.name], ""
-		for _, at := range blockHead.FindAllSubmatchIndex(text, -1) {
+		text, currentBackup := l.src[f.name], ""
+		for _, at := range blockHeaderPattern.FindAllSubmatchIndex(text, -1) {
 			kind, label := string(text[at[2]:at[3]]), ""
 			if at[4] >= 0 {
 				label = string(text[at[4]:at[5]])
@@ -38,16 +40,16 @@ func SalvageNotify(dir string, opts Options, backup string) (cluster string, n *
 			case "cluster":
 				cluster = label
 			case "backup":
-				within = label
+				currentBackup = label
 				isDeclared = isDeclared || label == backup
 			case "notify":
-				if b := l.firstBlock(f.name, text[at[0]:]); within == backup {
+				if b := l.parseFirstBlock(f.name, text[at[0]:]); currentBackup == backup {
 					own = b
 				} else if b != nil {
 					other = b
 				}
 			default:
-				if b := l.firstBlock(f.name, text[at[0]:]); b != nil {
+				if b := l.parseFirstBlock(f.name, text[at[0]:]); b != nil {
 					l.blocks[kind] = append(l.blocks[kind], b)
 				}
 			}
@@ -64,16 +66,16 @@ func SalvageNotify(dir string, opts Options, backup string) (cluster string, n *
 	if !urls.ok {
 		return cluster, nil
 	}
-	return cluster, &Notify{URLs: l.secretURLs(urls.val)}
+	return cluster, &Notify{URLs: l.toSecretURLs(urls.val)}
 }
 
-// maxSalvaged is the maximum number of bytes that are searched for the end of one block.
-const maxSalvaged = 8 << 10
+// maxSalvagedBlockBytes is the maximum number of bytes that are searched for the end of one block.
+const maxSalvagedBlockBytes = 8 << 10
 
-// firstBlock parses the block at the start of text, and ignores whatever follows it. It returns nil if that block has a
-// syntax error. name is the file's name.
-func (l *loader) firstBlock(name string, text []byte) *hclsyntax.Block {
-	text = text[:min(len(text), maxSalvaged)]
+// parseFirstBlock parses the block at the start of text, and ignores whatever follows it. It returns nil if that block
+// has a syntax error. name is the file's name.
+func (l *loader) parseFirstBlock(name string, text []byte) *hclsyntax.Block {
+	text = text[:min(len(text), maxSalvagedBlockBytes)]
 	for end := 0; ; {
 		next := bytes.IndexByte(text[end:], '}')
 		if next < 0 {

@@ -48,7 +48,7 @@ func (l *loader) readSigning(c *content, r *Repository) {
 		l.err(f.at, "sign_key without verify_key", "Nobody could tell a backup that is signed from one that is not.", "Add verify_key with the public key that requeen backup keygen prints, or leave sign_key out.")
 		return
 	}
-	l.missingValue(f, "sign_key")
+	l.warnIfSecretMissing(f, "sign_key")
 	l.readSignKey(f, r)
 }
 
@@ -70,7 +70,7 @@ func (l *loader) checkVerifyKey(s string, at hcl.Range) bool {
 func (l *loader) readSignKey(f field[string], r *Repository) {
 	text := strings.TrimSpace(f.val)
 	switch {
-	case !f.known || text == "" || strings.Contains(text, withheldKey):
+	case !f.known || text == "" || strings.Contains(text, privateKeyPlaceholder):
 		r.SignKey = UnknownSecret()
 	case strings.Contains(text, signKeyPrefix):
 		r.SignKey = NewSecret(text)
@@ -84,7 +84,7 @@ func (l *loader) readSignKey(f field[string], r *Repository) {
 	case l.unexpanded(f.at, text, `Write "${env("HOME")}/…".`):
 	default:
 		r.SignKeyFile = l.beside(text)
-		l.missingFile(f, "sign_key", r.SignKeyFile)
+		l.warnIfKeyFileMissing(f, "sign_key", r.SignKeyFile)
 	}
 }
 

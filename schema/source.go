@@ -188,7 +188,7 @@ func (w *sourceWriter) backup(b *Backup, o SourceOptions) {
 	if b.KeyEscrow {
 		w.line("unlock_key_escrow", "true")
 	}
-	w.incremental(b)
+	w.writeIncrementalAttributes(b)
 	swarm := &sourceWriter{}
 	swarm.text("from", b.From)
 	if b.From == "" {
@@ -198,14 +198,14 @@ func (w *sourceWriter) backup(b *Backup, o SourceOptions) {
 		swarm.text("consistency", b.Consistency)
 	}
 	w.nested("swarm", swarm)
-	w.applications(b.Applications, b.Incremental)
+	w.writeApplications(b.Applications, b.Incremental)
 	w.data(b.Data)
 	if b.Keep != nil {
 		w.nested("keep", keepSource(b.Keep))
 	}
 	w.schedule(b.Schedule)
 	w.drill(b)
-	w.notify(b.Notify, o)
+	w.writeNotify(b.Notify, o)
 	w.texts("on_success", b.OnSuccess)
 	w.texts("on_failure", b.OnFailure)
 	w.end()

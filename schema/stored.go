@@ -14,25 +14,26 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// lackingFile is the name of a file in a backup's stored configuration. It lists the files that the configuration reads
-// but that the backup does not contain.
-const lackingFile = ".not-in-backup"
+// omittedFilesListName is the name of a file in a backup's stored configuration. It lists the files that the
+// configuration reads but that the backup does not contain.
+const omittedFilesListName = ".not-in-backup"
 
-// keyInFile matches content that must never be stored with a backup: private keys, the swarm's keys and tokens,
-// sensitive values from terraform output -json, and Terraform state.
-var keyInFile = regexp.MustCompile(`(?i)AGE-SECRET-KEY-|AGE-PLUGIN-|PRIVATE KEY|SWMKEY-|SWMTKN-|` +
+// secretContentPattern matches content that must never be stored with a backup: private keys, the swarm's keys and
+// tokens, sensitive values from terraform output -json, and Terraform state.
+var secretContentPattern = regexp.MustCompile(`(?i)AGE-SECRET-KEY-|AGE-PLUGIN-|PRIVATE KEY|SWMKEY-|SWMTKN-|` +
 	`"sensitive"\s*:\s*true|"terraform_version"|` + regexp.QuoteMeta(signKeyPrefix))
 
-// privateKey matches an age identity or a signing key.
-var privateKey = regexp.MustCompile(`AGE-SECRET-KEY-[0-9A-Z-]+|` + regexp.QuoteMeta(signKeyPrefix) + `[A-Za-z0-9+/=]+`)
+// privateKeyPattern matches an age identity or a signing key.
+var privateKeyPattern = regexp.MustCompile(`AGE-SECRET-KEY-[0-9A-Z-]+|` +
+	regexp.QuoteMeta(signKeyPrefix) + `[A-Za-z0-9+/=]+`)
 
-// withheldKey replaces each private key in a variable file that is stored with a backup.
-const withheldKey = "KEY-WITHHELD-FROM-THE-BACKUP"
+// privateKeyPlaceholder replaces each private key in a variable file that is stored with a backup.
+const privateKeyPlaceholder = "KEY-WITHHELD-FROM-THE-BACKUP"
 
-// isPublic reports whether a file's text is safe to store with a backup: it contains no key, and the configuration has
-// passed all of it through nonsensitive().
-func (l *loader) isPublic(text string) bool {
-	if keyInFile.MatchString(text) {
+// isSafeToStore reports whether a file's text is safe to store with a backup: it contains no key, and the configuration
+// has passed all of it through nonsensitive().
+func (l *loader) isSafeToStore(text string) bool {
+	if secretContentPattern.MatchString(text) {
 		return false
 	}
 	if l.shown[text] || l.shown[strings.TrimSpace(text)] {
@@ -52,7 +53,7 @@ func (c *Config) StoredFiles() []File {
 	files := slices.Clone(c.Files)
 	for i, f := range files {
 		if !strings.HasSuffix(f.Name, configSuffix) {
-			files[i].Bytes = privateKey.ReplaceAllLiteral(f.Bytes, []byte(withheldKey))
+			files[i].Bytes = privateKeyPattern.ReplaceAllLiteral(f.Bytes, []byte(privateKeyPlaceholder))
 		}
 	}
 	read := lists.Set(slices.Concat(c.Outside.Files, c.Outside.Unneeded))
@@ -65,7 +66,7 @@ func (c *Config) StoredFiles() []File {
 		return files
 	}
 	lacking := lists.Filter(read, func(name string) bool { return !hasFile(files, name) })
-	return append(files, File{Name: lackingFile, Bytes: []byte(strings.Join(lacking, "\n"))})
+	return append(files, File{Name: omittedFilesListName, Bytes: []byte(strings.Join(lacking, "\n"))})
 }
 
 func hasFile(files []File, name string) bool {
@@ -76,7 +77,7 @@ func hasFile(files []File, name string) bool {
 // configuration reads but the backup lacks. Older backups have no such list, so the names are then the arguments of
 // file(), as written in the source.
 func SplitStored(stored []File) (files []File, lacking []string) {
-	if at := slices.IndexFunc(stored, func(f File) bool { return f.Name == lackingFile }); at >= 0 {
+	if at := slices.IndexFunc(stored, func(f File) bool { return f.Name == omittedFilesListName }); at >= 0 {
 		lacking = strings.FieldsFunc(string(stored[at].Bytes), func(r rune) bool { return r == '\n' })
 		return slices.Concat(stored[:at], stored[at+1:]), lacking
 	}

@@ -12,26 +12,28 @@ import (
 
 // These constants are the summary and the detail of the error for a string without quotes.
 const (
-	unquotedText = "Text without quotes"
-	inQuotes     = "A text stands in double quotes."
+	unquotedStringSummary = "Text without quotes"
+	unquotedStringDetail  = "A text stands in double quotes."
 )
 
-// oneWord matches a line with one attribute, alone or in a one-line block, whose value is a single unquoted word. It
-// captures the attribute's name and the word.
-var oneWord = regexp.MustCompile(`(?m)^[ \t]*(?:[\w-]+[ \t]*\{[ \t]*)?([\w-]+)[ \t]*=[ \t]*` +
+// unquotedAttributePattern matches a line with one attribute, alone or in a one-line block, whose value is a single
+// unquoted word. It captures the attribute's name and the word.
+var unquotedAttributePattern = regexp.MustCompile(`(?m)^[ \t]*(?:[\w-]+[ \t]*\{[ \t]*)?([\w-]+)[ \t]*=[ \t]*` +
 	`([\w/~.](?:[^\s"'(){}\[\],$<>#]*[\w/])?)[ \t]*\}?[ \t]*(?:(?:#|//).*)?$`)
 
-// ofOurs matches a word that starts with var, local or each, and so is a reference instead of an unquoted string.
-var ofOurs = regexp.MustCompile(`^(var|local|each)\b`)
+// referencePrefixPattern matches a word that starts with var, local or each, and so is a reference instead of an
+// unquoted string.
+var referencePrefixPattern = regexp.MustCompile(`^(var|local|each)\b`)
 
-// unquoted finds unquoted strings that HCL can't parse, such as 24h, and records a syntax error for each. It returns
-// the file with numbers of the same length in their place, so that HCL can parse the rest at unchanged positions.
-func (l *loader) unquoted(name string, data []byte) []byte {
-	found := oneWord.FindAllSubmatchIndex(data, -1)
+// replaceUnquotedStrings finds unquoted strings that HCL can't parse, such as 24h, and records a syntax error for each.
+// It returns the file with numbers of the same length in their place, so that HCL can parse the rest at unchanged
+// positions.
+func (l *loader) replaceUnquotedStrings(name string, data []byte) []byte {
+	found := unquotedAttributePattern.FindAllSubmatchIndex(data, -1)
 	found = slices.DeleteFunc(found, func(at []int) bool {
 		word := data[at[4]:at[5]]
 		_, ds := hclsyntax.ParseExpression(word, name, hcl.InitialPos)
-		return !ds.HasErrors() || ofOurs.Match(word)
+		return !ds.HasErrors() || referencePrefixPattern.Match(word)
 	})
 	if len(found) == 0 {
 		return data
@@ -55,25 +57,29 @@ func (l *loader) unquoted(name string, data []byte) []byte {
 		end := hcl.Pos{Line: start.Line, Column: start.Column + len(word), Byte: at[5]}
 		where := hcl.Range{Filename: name, Start: start, End: end}
 		l.unquotedAt[where] = fmt.Sprintf("%s = %q", data[at[2]:at[3]], word)
-		l.syntax = append(l.syntax,
-			&hcl.Diagnostic{Severity: hcl.DiagError, Summary: unquotedText, Detail: inQuotes, Subject: &where})
+		l.syntax = append(l.syntax, &hcl.Diagnostic{
+			Severity: hcl.DiagError,
+			Summary:  unquotedStringSummary,
+			Detail:   unquotedStringDetail,
+			Subject:  &where,
+		})
 	}
 	return out
 }
 
-// wordAt returns the source text of a range, extended in both directions over the characters that a hostname or a path
-// can contain. It returns "" if the range is outside its file.
-func (l *loader) wordAt(at hcl.Range) string {
+// sourceWordAround returns the source text of a range, extended in both directions over the characters that a hostname
+// or a path can contain. It returns "" if the range is outside its file.
+func (l *loader) sourceWordAround(at hcl.Range) string {
 	src := l.src[at.Filename]
 	if at.End.Byte > len(src) {
 		return ""
 	}
-	part := func(b byte) bool { return bytes.IndexByte([]byte(" \t\n\"'(){}[],$<>=?*+!&|"), b) < 0 }
+	isWordByte := func(b byte) bool { return bytes.IndexByte([]byte(" \t\n\"'(){}[],$<>=?*+!&|"), b) < 0 }
 	from, to := at.Start.Byte, at.End.Byte
-	for from > 0 && part(src[from-1]) {
+	for from > 0 && isWordByte(src[from-1]) {
 		from--
 	}
-	for to < len(src) && part(src[to]) {
+	for to < len(src) && isWordByte(src[to]) {
 		to++
 	}
 	return string(src[from:to])

@@ -68,7 +68,7 @@ type Application struct {
 	// hostname that changes with each task. It is empty for any other service.
 	HostnameBoundData string `json:"-"`
 	// Finished reports that the service's tasks have completed, and that its restart condition starts no new ones. If
-	// the service was read from a raft log, it is also set together with `ended`, except for a job. It is never set for
+	// the service was read from a raft log, it is also set together with Ended, except for a job. It is never set for
 	// a database server.
 	Finished bool `json:"finished,omitempty"`
 	// Ended reports that the service is a completed job, or that it has failed and its restart condition is none.
@@ -308,16 +308,17 @@ func FindApplication(list []Application, name string) *Application {
 }
 
 var (
-	placeholder      = regexp.MustCompile(`\{\{.*?\}\}`)
-	labelPlaceholder = regexp.MustCompile(`^(?:\.Service\.Labels\.(\w+)|index \.Service\.Labels "([^"]*)")$`)
+	placeholderPattern      = regexp.MustCompile(`\{\{.*?\}\}`)
+	labelPlaceholderPattern = regexp.MustCompile(`^(?:\.Service\.Labels\.(\w+)|index \.Service\.Labels "([^"]*)")$`)
 )
 
-// fill replaces each {{field}} placeholder in source with value(field). A placeholder stays if its value is "".
-func fill(source string, value func(field string) string) string {
+// expandPlaceholders replaces each {{field}} placeholder in source with value(field). A placeholder stays if its value
+// is "".
+func expandPlaceholders(source string, value func(field string) string) string {
 	if !IsTemplate(source) {
 		return source
 	}
-	return placeholder.ReplaceAllStringFunc(source, func(p string) string {
+	return placeholderPattern.ReplaceAllStringFunc(source, func(p string) string {
 		if text := value(strings.Trim(p, "{}- ")); text != "" {
 			return text
 		}
@@ -330,8 +331,8 @@ func IsTemplate(source string) bool { return strings.Contains(source, "{{") }
 
 // FillService expands the placeholders for the service's ID, name and labels in a mount's source.
 func FillService(source, id, name string, labels map[string]string) string {
-	return fill(source, func(field string) string {
-		if label := labelPlaceholder.FindStringSubmatch(field); label != nil {
+	return expandPlaceholders(source, func(field string) string {
+		if label := labelPlaceholderPattern.FindStringSubmatch(field); label != nil {
 			return labels[label[1]+label[2]]
 		}
 		return map[string]string{".Service.ID": id, ".Service.Name": name}[field]
@@ -340,7 +341,7 @@ func FillService(source, id, name string, labels map[string]string) string {
 
 // FillNode expands the placeholders for the node's ID and hostname in a mount's source.
 func FillNode(source, nodeID, hostname string) string {
-	return fill(source, func(field string) string {
+	return expandPlaceholders(source, func(field string) string {
 		return map[string]string{".Node.ID": nodeID, ".Node.Hostname": hostname}[field]
 	})
 }
@@ -352,7 +353,7 @@ func FillTask(source string, t PlannedTask, hostname string) string {
 	if t.Slot > 0 {
 		slot = strconv.Itoa(t.Slot)
 	}
-	return fill(FillNode(source, t.NodeID, hostname), func(field string) string {
+	return expandPlaceholders(FillNode(source, t.NodeID, hostname), func(field string) string {
 		return map[string]string{".Task.Slot": slot, ".Task.ID": t.ID}[field]
 	})
 }
@@ -363,17 +364,17 @@ func SourceMatches(source, name string) bool {
 	if !IsTemplate(source) {
 		return source == name
 	}
-	at := placeholder.FindStringIndex(source)
+	at := placeholderPattern.FindStringIndex(source)
 	if at == nil {
 		return source == name
 	}
-	rest, begins := strings.CutPrefix(name, source[:at[0]])
-	fits := func(value string) bool { return !strings.Contains(value, "/") }
+	rest, hasPrefix := strings.CutPrefix(name, source[:at[0]])
+	isValidValue := func(value string) bool { return !strings.Contains(value, "/") }
 	if strings.Contains(source[at[0]:at[1]], ".Task.Slot") {
-		fits = slotForm.MatchString
+		isValidValue = slotValuePattern.MatchString
 	}
-	for end := 1; begins && end <= len(rest); end++ {
-		if fits(rest[:end]) && SourceMatches(source[at[1]:], rest[end:]) {
+	for end := 1; hasPrefix && end <= len(rest); end++ {
+		if isValidValue(rest[:end]) && SourceMatches(source[at[1]:], rest[end:]) {
 			return true
 		}
 	}
@@ -385,5 +386,5 @@ func AnySourceMatches(sources []string, name string) bool {
 	return slices.ContainsFunc(sources, func(source string) bool { return SourceMatches(source, name) })
 }
 
-// slotForm matches the values of {{.Task.Slot}}: a slot number, or a node ID for a global service.
-var slotForm = regexp.MustCompile(`^([0-9]+|[0-9a-z]{25})$`)
+// slotValuePattern matches the values of {{.Task.Slot}}: a slot number, or a node ID for a global service.
+var slotValuePattern = regexp.MustCompile(`^([0-9]+|[0-9a-z]{25})$`)

@@ -15,7 +15,7 @@ func TestSourceNamesAreReversibleAndDistinct(t *testing.T) {
 				t.Errorf("%q is named %q, which stands for %q", subject, name, got)
 			}
 			file := FileName(name)
-			if !fileName.MatchString(file) || strings.HasSuffix(file, ".new") || files[file] != "" {
+			if !safeFileNamePattern.MatchString(file) || strings.HasSuffix(file, ".new") || files[file] != "" {
 				t.Errorf("%q has the file name %q; so has %q", name, file, files[file])
 			}
 			files[file] = name

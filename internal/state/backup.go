@@ -270,9 +270,9 @@ func (d *Drill) Whole() bool { return d.Problem == "" && d.Untried == "" }
 // Doubt is why a backup with this drill is suspect; it is for one with a Problem.
 func (d *Drill) Doubt() string {
 	if d.Damaged {
-		return fmt.Sprintf(checkDoubt+"%s it was damaged: %s", d.Node, d.Problem)
+		return fmt.Sprintf(checkSuspicionPrefix+"%s it was damaged: %s", d.Node, d.Problem)
 	}
-	return fmt.Sprintf(drillDoubt+"%s it did not come back whole: %s", d.Node, d.Problem)
+	return fmt.Sprintf(drillSuspicionPrefix+"%s it did not come back whole: %s", d.Node, d.Problem)
 }
 
 // Pin keeps a backup whatever the rules say.

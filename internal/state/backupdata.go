@@ -288,7 +288,7 @@ func MachineMark(machineID string) string {
 func (d BackupData) Public() BackupData {
 	d.Mounted = d.Mounted || len(d.Options) > 0 || d.Driver != "" && d.Driver != "local"
 	d.Volume, d.Path, d.Driver, d.Labels, d.Options, d.Quiesced, d.Failure = "", "", "", nil, nil, nil, ""
-	d.Exclude, d.Apart, d.Resolved = nil, nil, d.Resolved.public()
+	d.Exclude, d.Apart, d.Resolved = nil, nil, d.Resolved.digestsOnly()
 	if d.Contents != nil {
 		d.Contents = lists.Map(d.Contents, Contents.Public)
 	}

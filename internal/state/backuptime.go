@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// span matches a relative time such as 3d. It allows at most three digits, so that it never matches a backup's short
-// ID.
-var span = regexp.MustCompile(`^([0-9]{1,3})([mhdw])$`)
+// relativeTimePattern matches a relative time such as 3d. It allows at most three digits, so that it never matches a
+// backup's short ID.
+var relativeTimePattern = regexp.MustCompile(`^([0-9]{1,3})([mhdw])$`)
 
-var spanUnits = map[string]time.Duration{
+var relativeTimeUnits = map[string]time.Duration{
 	"m": time.Minute,
 	"h": time.Hour,
 	"d": 24 * time.Hour,
@@ -21,24 +21,24 @@ var spanUnits = map[string]time.Duration{
 // TimeNamed parses a time by which a user selects a backup, such as yesterday, 3d, 2026-03-10 or "2026-03-10 14:00". It
 // returns the time before which the backup must have been taken; a date means the end of that day. Dates and clock
 // times are in the time zone of now, unless they name another.
-func TimeNamed(typed string, now time.Time) (before time.Time, isTime bool) {
-	if typed == "yesterday" {
+func TimeNamed(text string, now time.Time) (before time.Time, isTime bool) {
+	if text == "yesterday" {
 		year, month, day := now.Date()
 		return time.Date(year, month, day, 0, 0, 0, 0, now.Location()), true
 	}
-	if parts := span.FindStringSubmatch(typed); parts != nil {
+	if parts := relativeTimePattern.FindStringSubmatch(text); parts != nil {
 		count, _ := strconv.Atoi(parts[1])
-		return now.Add(-time.Duration(count) * spanUnits[parts[2]]), true
+		return now.Add(-time.Duration(count) * relativeTimeUnits[parts[2]]), true
 	}
 	zone := now.Location()
-	if rest, isUTC := strings.CutSuffix(typed, " UTC"); isUTC {
-		typed, zone = rest, time.UTC
+	if rest, isUTC := strings.CutSuffix(text, " UTC"); isUTC {
+		text, zone = rest, time.UTC
 	}
-	if day, err := time.ParseInLocation(time.DateOnly, typed, zone); err == nil {
+	if day, err := time.ParseInLocation(time.DateOnly, text, zone); err == nil {
 		return day.AddDate(0, 0, 1), true
 	}
 	for _, layout := range []string{"2006-01-02 15:04", time.DateTime, "2006-01-02 15:04:05Z07:00"} {
-		if at, err := time.ParseInLocation(layout, strings.Replace(typed, "T", " ", 1), zone); err == nil {
+		if at, err := time.ParseInLocation(layout, strings.Replace(text, "T", " ", 1), zone); err == nil {
 			return at, true
 		}
 	}

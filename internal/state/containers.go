@@ -95,9 +95,9 @@ const (
 	AsideInfix = "-before-"
 )
 
-// restoresName matches the suffixes that a restore adds to the name of an unfinished or replaced container.
-var restoresName = regexp.MustCompile(UnfinishedEnding + `$|` + AsideInfix + `\d{8}T\d{6}Z-[0-9a-f]{6}$`)
+// restoreSuffixPattern matches the suffixes that a restore adds to the name of an unfinished or replaced container.
+var restoreSuffixPattern = regexp.MustCompile(UnfinishedEnding + `$|` + AsideInfix + `\d{8}T\d{6}Z-[0-9a-f]{6}$`)
 
 // IsLeftByRestore reports whether a container's name shows that a restore has not finished creating the container, or
 // has replaced it and kept it under a new name.
-func IsLeftByRestore(name string) bool { return restoresName.MatchString(name) }
+func IsLeftByRestore(name string) bool { return restoreSuffixPattern.MatchString(name) }

@@ -17,9 +17,9 @@ func (b *Backup) ImageOf(name string) string {
 	return lists.Find(b.Containers, func(c BackupContainer) bool { return c.Name == name }).Image
 }
 
-// storedReference returns a reference under which the backup stores the image with the given ID, or "" if it does not
-// store that image. Among several references, it chooses preferred.
-func (b *Backup) storedReference(id, preferred string) (reference string) {
+// storedImageReference returns a reference under which the backup stores the image with the given ID, or "" if it does
+// not store that image. Among several references, it chooses preferred.
+func (b *Backup) storedImageReference(id, preferred string) (reference string) {
 	for _, d := range b.Data {
 		if d.Image == nil || id == "" || d.Image.ID != id {
 			continue
@@ -31,16 +31,16 @@ func (b *Backup) storedReference(id, preferred string) (reference string) {
 	return reference
 }
 
-// majorVersion matches the tag of an image reference, and captures its leading number.
-var majorVersion = regexp.MustCompile(`:(?:v|pg)?(\d+)[^/@:]*(?:@|$)`)
+// majorVersionPattern matches the tag of an image reference, and captures its leading number.
+var majorVersionPattern = regexp.MustCompile(`:(?:v|pg)?(\d+)[^/@:]*(?:@|$)`)
 
 // ImageChange checks whether a database server on a backed-up source may now have another major version. If so, it
 // returns the server's image in the backup, and the current one, which imageOf returns for the name of a service or
 // container. Otherwise both results are "".
-func (b *Backup) ImageChange(held BackupData, imageOf func(name string) string) (was, now string) {
-	for _, db := range held.Databases {
+func (b *Backup) ImageChange(source BackupData, imageOf func(name string) string) (was, now string) {
+	for _, db := range source.Databases {
 		now = imageOf(db.Name)
-		was = cmp.Or(b.ImageOf(db.Name), b.storedReference(db.Image, now))
+		was = cmp.Or(b.ImageOf(db.Name), b.storedImageReference(db.Image, now))
 		if was == "" || now == "" || isSameMajorVersion(was, now) {
 			continue
 		}
@@ -58,6 +58,6 @@ func isSameMajorVersion(was, now string) bool {
 	}
 	wasTag, _ := SplitImage(was)
 	nowTag, _ := SplitImage(now)
-	wasMatch, nowMatch := majorVersion.FindStringSubmatch(wasTag), majorVersion.FindStringSubmatch(nowTag)
+	wasMatch, nowMatch := majorVersionPattern.FindStringSubmatch(wasTag), majorVersionPattern.FindStringSubmatch(nowTag)
 	return wasMatch != nil && nowMatch != nil && wasMatch[1] == nowMatch[1]
 }

@@ -150,12 +150,12 @@ func (d Database) MethodWords() string {
 // Expected returns d with the copy method that the next backup will probably end up using, given the last backup of its
 // source. If the preferred method failed last time, it is tried again, but usually fails again.
 func (d Database) Expected(last BackupData) Database {
-	for _, held := range last.Databases {
-		toolHasFailed := d.IsByTool() && held.Method == ByPause
-		hadNoSnapshot := d.Method == BySnapshot && held.Method == ByNothing
-		isSameDatabase := held.Kind == d.Kind && held.Name == d.Name
+	for _, previous := range last.Databases {
+		toolHasFailed := d.IsByTool() && previous.Method == ByPause
+		hadNoSnapshot := d.Method == BySnapshot && previous.Method == ByNothing
+		isSameDatabase := previous.Kind == d.Kind && previous.Name == d.Name
 		if isSameDatabase && (toolHasFailed || hadNoSnapshot) {
-			d.Method = held.Method
+			d.Method = previous.Method
 		}
 	}
 	return d
@@ -185,7 +185,7 @@ func (d Database) IsStale() bool { return d.Method == ByOldSnapshot || d.Method 
 
 // Flaw describes a flawed copy of the database for a message: a phrase that continues "the backup has", and the remedy.
 // source is the ID of the volume or directory that holds the database.
-func (d Database) Flaw(source string) (has, remedy string) {
+func (d Database) Flaw(source string) (description, remedy string) {
 	if d.Method == ByOldSnapshot {
 		return "no new snapshot of " + d.Words() + ", since the server could not be made to write one",
 			database.Named(d.Kind).Snapshot.Remedy

@@ -10,10 +10,10 @@ import (
 // These patterns parse the faults that earlier releases stored as text only. They describe that stored format, and must
 // not follow changes to today's messages.
 var (
-	releasedSourceID     = regexp.MustCompile(`(?:^|[\s,='"])((?:volume|directory|database|container)\.[^\s,='"]+)`)
-	releasedForeignOwner = regexp.MustCompile(` on (\S+) can't use the volume ([^\s,]+),`)
-	releasedOtherOwner   = regexp.MustCompile(`On (\S+):\n\$ chown -hR --from=\d+ \d+ '?([^'\n]+)`)
-	releasedVolumePath   = regexp.MustCompile(`/volumes/([^/]+)/_data`)
+	legacySourceIDPattern      = regexp.MustCompile(`(?:^|[\s,='"])((?:volume|directory|database|container)\.[^\s,='"]+)`)
+	legacyUnmappedOwnerPattern = regexp.MustCompile(` on (\S+) can't use the volume ([^\s,]+),`)
+	legacyChownPattern         = regexp.MustCompile(`On (\S+):\n\$ chown -hR --from=\d+ \d+ '?([^'\n]+)`)
+	legacyVolumePathPattern    = regexp.MustCompile(`/volumes/([^/]+)/_data`)
 )
 
 // MigrateFault converts a fault that an earlier release stored as text. It extracts the source IDs, so that the restore
@@ -23,7 +23,7 @@ func MigrateFault(text string, isOfData bool) Fault {
 	if isOfData {
 		f.Kind = FaultNotRestored
 	}
-	for _, match := range releasedSourceID.FindAllStringSubmatch(text, -1) {
+	for _, match := range legacySourceIDPattern.FindAllStringSubmatch(text, -1) {
 		f.Sources = lists.AppendNew(f.Sources, strings.TrimRight(match[1], ".:"))
 	}
 	addPlace := func(kind, subject, node string) {
@@ -31,11 +31,11 @@ func MigrateFault(text string, isOfData bool) Fault {
 		f.Node = node
 		f.Sources = lists.AppendNew(f.Sources, kind+"."+SourceName(subject, ""), kind+"."+SourceName(subject, node))
 	}
-	if match := releasedForeignOwner.FindStringSubmatch(text); match != nil {
+	if match := legacyUnmappedOwnerPattern.FindStringSubmatch(text); match != nil {
 		addPlace(DataVolume, match[2], match[1])
 	}
-	if match := releasedOtherOwner.FindStringSubmatch(text); match != nil {
-		if volume := releasedVolumePath.FindStringSubmatch(match[2]); volume != nil {
+	if match := legacyChownPattern.FindStringSubmatch(text); match != nil {
+		if volume := legacyVolumePathPattern.FindStringSubmatch(match[2]); volume != nil {
 			addPlace(DataVolume, volume[1], match[1])
 		} else {
 			addPlace(DataDirectory, match[2], match[1])

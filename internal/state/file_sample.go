@@ -17,9 +17,9 @@ import (
 type FileSample string
 
 const (
-	sampleNameDigits  = 6  // hexadecimal digits for the hash of a file's name
-	sampleEntryDigits = 8  // hexadecimal digits of a whole entry
-	sampleLength      = 16 // the most entries in the sample of a backup
+	sampleNameDigits      = 6  // hexadecimal digits for the hash of a file's name
+	sampleEntryDigits     = 8  // hexadecimal digits of a whole entry
+	maxBackupSampleLength = 16 // the most entries in the sample of a backup
 )
 
 // SampledFile is one entry of a FileSample: a hash of a file's base name, followed by its approximate size.
@@ -35,8 +35,8 @@ func SampleFile(name string, size int64) SampledFile {
 // NameHash returns the hash of the file's base name, without the digits for its size.
 func (f SampledFile) NameHash() string { return string(f[:sampleNameDigits]) }
 
-// sizeBits returns the bit length of the file's size.
-func (f SampledFile) sizeBits() int64 {
+// sizeBitLength returns the bit length of the file's size.
+func (f SampledFile) sizeBitLength() int64 {
 	length, _ := strconv.ParseInt(string(f[sampleNameDigits:]), 16, 64) // a damaged entry counts as an empty file
 	return length
 }
@@ -44,7 +44,7 @@ func (f SampledFile) sizeBits() int64 {
 // Len returns the number of files in the sample.
 func (s FileSample) Len() int { return len(s) / sampleEntryDigits }
 
-func (s FileSample) at(index int) SampledFile {
+func (s FileSample) entryAt(index int) SampledFile {
 	return SampledFile(s[index*sampleEntryDigits:][:sampleEntryDigits])
 }
 
@@ -52,27 +52,28 @@ func (s FileSample) at(index int) SampledFile {
 func (s FileSample) Files() iter.Seq[SampledFile] {
 	return func(yield func(SampledFile) bool) {
 		for i := range s.Len() {
-			if !yield(s.at(i)) {
+			if !yield(s.entryAt(i)) {
 				return
 			}
 		}
 	}
 }
 
-// search returns the index of the entry with the same name hash as f, or else the index at which f would be inserted.
-func (s FileSample) search(f SampledFile) (index int, found bool) {
-	return sort.Find(s.Len(), func(i int) int { return strings.Compare(f.NameHash(), s.at(i).NameHash()) })
+// searchByName returns the index of the entry with the same name hash as f, or else the index at which f would be
+// inserted.
+func (s FileSample) searchByName(f SampledFile) (index int, found bool) {
+	return sort.Find(s.Len(), func(i int) int { return strings.Compare(f.NameHash(), s.entryAt(i).NameHash()) })
 }
 
 // With returns the sample with f added, without a limit on its length. Of several files with the same name, it keeps
 // the largest.
 func (s FileSample) With(f SampledFile) FileSample {
-	index, found := s.search(f)
+	index, found := s.searchByName(f)
 	before, after := s[:index*sampleEntryDigits], s[index*sampleEntryDigits:]
 	switch {
 	case !found:
 		return before + FileSample(f) + after
-	case f > s.at(index):
+	case f > s.entryAt(index):
 		return before + FileSample(f) + after[sampleEntryDigits:]
 	}
 	return s
@@ -80,18 +81,18 @@ func (s FileSample) With(f SampledFile) FileSample {
 
 // Offer returns the sample with f added, truncated to the sixteen entries that a backup keeps.
 func (s FileSample) Offer(f SampledFile) FileSample {
-	if index, _ := s.search(f); index >= sampleLength {
+	if index, _ := s.searchByName(f); index >= maxBackupSampleLength {
 		return s
 	}
 	s = s.With(f)
-	return s[:min(s.Len(), sampleLength)*sampleEntryDigits]
+	return s[:min(s.Len(), maxBackupSampleLength)*sampleEntryDigits]
 }
 
 // Lacking returns how many files of an earlier sample are missing from s, or have shrunk to about a third of their size
 // or less.
 func (s FileSample) Lacking(earlier FileSample) (count int) {
 	for f := range earlier.Files() {
-		if index, found := s.search(f); !found || s.at(index).sizeBits() < f.sizeBits()-1 {
+		if index, found := s.searchByName(f); !found || s.entryAt(index).sizeBitLength() < f.sizeBitLength()-1 {
 			count++
 		}
 	}
@@ -101,10 +102,10 @@ func (s FileSample) Lacking(earlier FileSample) (count int) {
 // WithinRangeOf returns the entries of s that the sample of a later backup would contain if their files still existed.
 // It drops the entries that new files have pushed off the end of the later sample, if that sample is full.
 func (s FileSample) WithinRangeOf(later FileSample) FileSample {
-	if later.Len() < sampleLength {
+	if later.Len() < maxBackupSampleLength {
 		return s
 	}
-	end, found := s.search(later.at(later.Len() - 1))
+	end, found := s.searchByName(later.entryAt(later.Len() - 1))
 	if found {
 		end++
 	}

@@ -14,11 +14,11 @@ func TestFileSample(t *testing.T) {
 		grown, truncated = grown.With(SampleFile(name, 90000)), truncated.With(SampleFile(name, 100))
 		others = others.With(SampleFile(name+".new", 5000))
 	}
-	if forwards != backwards || forwards.Len() != sampleLength {
+	if forwards != backwards || forwards.Len() != maxBackupSampleLength {
 		t.Errorf("the order or the top directory matters: %s and %s", forwards, backwards)
 	}
 	got := [3]int{grown.Lacking(forwards), truncated.Lacking(forwards), others.Lacking(forwards)}
-	if got != [3]int{0, sampleLength, sampleLength} {
+	if got != [3]int{0, maxBackupSampleLength, maxBackupSampleLength} {
 		t.Errorf("grown, truncated and other files lack %v", got)
 	}
 }

@@ -14,9 +14,9 @@ type Gap struct {
 }
 
 const (
-	clockSkew   = 5 * time.Minute // how far in the future a backup may be dated without counting as misdated
-	shortestGap = 36 * time.Hour  // intervals up to this length never count as a gap
-	mostGaps    = 3               // limited, so that retention also works if every interval is a gap
+	clockSkewTolerance = 5 * time.Minute // how far in the future a backup may be dated without counting as misdated
+	minBackupGap       = 36 * time.Hour  // intervals up to this length never count as a gap
+	maxRecordedGaps    = 3               // limited, so that retention also works if every interval is a gap
 )
 
 // Gaps returns the recent gaps between the regular backups of a backup block, oldest first. A gap that is still open
@@ -24,21 +24,21 @@ const (
 // intervals.
 func Gaps(block string, maxAge time.Duration, backups []Backup, now time.Time) []Gap {
 	misdated := Misdated(backups, now)
-	own := lists.Filter(backups, func(b Backup) bool {
+	regular := lists.Filter(backups, func(b Backup) bool {
 		return b.Backup == block && b.Kind == KindRegular && !slices.Contains(misdated, b.ID)
 	})
-	if len(own) == 0 {
+	if len(regular) == 0 {
 		return nil
 	}
-	newest := slices.MaxFunc(own, func(a, b Backup) int { return a.TakenAt.Compare(b.TakenAt) })
+	newest := slices.MaxFunc(regular, func(a, b Backup) int { return a.TakenAt.Compare(b.TakenAt) })
 	gaps := slices.Clone(newest.Gaps)
-	if now.Sub(newest.TakenAt) > max(shortestGap, maxAge*3/2) {
+	if now.Sub(newest.TakenAt) > max(minBackupGap, maxAge*3/2) {
 		gaps = append(gaps, Gap{From: newest.TakenAt, To: now})
 	}
 	if len(gaps) == 0 || now.Sub(gaps[len(gaps)-1].To) > ChangeRetention {
 		return nil
 	}
-	return gaps[max(0, len(gaps)-mostGaps):]
+	return gaps[max(0, len(gaps)-maxRecordedGaps):]
 }
 
 // WithoutGaps returns the time at, moved back as if each gap before it had lasted no longer than interval.
@@ -53,12 +53,12 @@ func WithoutGaps(at time.Time, gaps []Gap, interval time.Duration) time.Time {
 
 // Misdated returns the IDs of the backups that are dated in the future, or that were when another backup was made.
 func Misdated(backups []Backup, now time.Time) (ids []string) {
-	var named []string
+	var recorded []string
 	for i := range backups {
-		named = lists.AppendNew(named, backups[i].Misdated...)
+		recorded = lists.AppendNew(recorded, backups[i].Misdated...)
 	}
 	for i := range backups {
-		if b := &backups[i]; b.TakenAt.Sub(now) > clockSkew || slices.Contains(named, b.ID) {
+		if b := &backups[i]; b.TakenAt.Sub(now) > clockSkewTolerance || slices.Contains(recorded, b.ID) {
 			ids = append(ids, b.ID)
 		}
 	}

@@ -19,10 +19,10 @@ type BackupImage struct {
 	Store     string `json:"store,omitempty"`    // that daemon's image store: classic or containerd
 }
 
-var imageID = regexp.MustCompile(`^(sha256:[0-9a-f]{12,64}|[0-9a-f]{64})$`)
+var imageIDPattern = regexp.MustCompile(`^(sha256:[0-9a-f]{12,64}|[0-9a-f]{64})$`)
 
 // IsImageID reports whether a reference names an image by its ID.
-func IsImageID(reference string) bool { return imageID.MatchString(reference) }
+func IsImageID(reference string) bool { return imageIDPattern.MatchString(reference) }
 
 // SplitImage splits an image reference into NAME:TAG, normalised as docker image ls shows it, and the digest, which is
 // "" if the reference has none.

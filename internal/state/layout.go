@@ -2,7 +2,7 @@ package state
 
 import "cmp"
 
-// Link is a symbolic link on a host.
+// Link is a symbolic link on a host, with its target.
 type Link struct {
 	Path   string `json:"path"`   // the link's own path, with its parent directories resolved
 	Target string `json:"target"` // the link's target, as readlink prints it

@@ -38,20 +38,20 @@ func (h *Host) LinkedPath(path string) *LinkedPath {
 // A backup records no links for a path inside a directory, or for a path that was declared later, and older releases
 // recorded none for a declared source. A link that the backup can't have recorded counts as unchanged if it is older
 // than the backup.
-func (d BackupData) MovedLinks(now LinkedPath, backup string) (moved []Link) {
-	if d.Resolved.describes(now.Path) {
-		return d.Resolved.movedLinks(now)
+func (d BackupData) MovedLinks(observed LinkedPath, backupID string) (moved []Link) {
+	if d.Resolved.isForPath(observed.Path) {
+		return d.Resolved.changedLinks(observed)
 	}
-	if now.Real == d.RealPath() {
+	if observed.Real == d.RealPath() {
 		return nil
 	}
 	areAllRecorded := d.Layout != nil && d.Inside == nil
-	for _, l := range now.Links {
+	for _, l := range observed.Links {
 		if slices.Contains(d.Links(), l.Link) {
 			continue
 		}
 		isRecorded := slices.ContainsFunc(d.Links(), func(o Link) bool { return o.Path == l.Path })
-		if isRecorded || areAllRecorded || l.ModifiedAt.After(d.readAt(backup)) {
+		if isRecorded || areAllRecorded || l.ModifiedAt.After(d.readTime(backupID)) {
 			moved = append(moved, l.Link)
 		}
 	}
@@ -62,20 +62,20 @@ func (d BackupData) MovedLinks(now LinkedPath, backup string) (moved []Link) {
 // the backup. A missing or empty target needs one only on the machine that was backed up, where it may be the mount
 // point of an unmounted disk. A target with data needs one if the restore replaces data; other restores do not write
 // there.
-func (d BackupData) NeedsLinkApproval(now LinkedPath, machineID string, replaces bool) bool {
-	if now.IsVacant() {
+func (d BackupData) NeedsLinkApproval(observed LinkedPath, machineID string, replacesData bool) bool {
+	if observed.IsVacant() {
 		return d.Machine != "" && d.Machine == MachineMark(machineID)
 	}
-	return replaces
+	return replacesData
 }
 
-// readAt returns when the source was read. If that is not recorded, it returns the time at the start of the backup's
+// readTime returns when the source was read. If that is not recorded, it returns the time at the start of the backup's
 // ID.
-func (d BackupData) readAt(backup string) time.Time {
+func (d BackupData) readTime(backupID string) time.Time {
 	if !d.TakenAt.IsZero() {
 		return d.TakenAt
 	}
-	stamp, _, _ := strings.Cut(backup, "-")
+	stamp, _, _ := strings.Cut(backupID, "-")
 	at, _ := time.Parse(IDTime, stamp) // without a time, every link counts as newer
 	return at
 }

@@ -69,12 +69,14 @@ func (d *BackupData) memberships() (list []*Membership) {
 	if d.Missing || d.IsLeftBehind {
 		return nil
 	}
-	noted := cmp.Or(d.Member, &Membership{})
+	recorded := cmp.Or(d.Member, &Membership{})
 	for _, db := range lists.Filter(d.Databases, func(db Database) bool { return db.Kind == PostgreSQL }) {
 		// A standby has the same instance mark as its primary.
-		instance := lists.Find(d.Instances, func(i Instance) bool { return i.Kind == db.Kind && i.Directory == db.Directory })
+		instance := lists.Find(d.Instances, func(i Instance) bool {
+			return i.Kind == db.Kind && i.Directory == db.Directory
+		})
 		list = append(list,
-			&Membership{Kind: db.Kind, Service: db.Name, Label: noted.Label, Role: db.Role, Group: instance.Mark})
+			&Membership{Kind: db.Kind, Service: db.Name, Label: recorded.Label, Role: db.Role, Group: instance.Mark})
 	}
 	switch db := lists.Find(d.Databases, Database.IsAskedAtBackup); {
 	case d.Member != nil && (d.Member.Kind != "" || len(list) == 0):
@@ -112,32 +114,33 @@ func (b *Backup) ReplicatedStores() (list []ReplicatedStore) {
 			}
 		}
 	}
-	for _, alike := range words.Alike(members, key) {
-		isOpen := func(d *BackupData) bool { return d.AsMember().Group == "" || d.AsMember().Label != "" }
-		groups := [][]*BackupData{alike}
-		if !slices.ContainsFunc(alike, isOpen) {
-			groups = words.Alike(alike, func(d *BackupData) string { return d.AsMember().Group })
+	for _, candidates := range words.Alike(members, key) {
+		mayJoinAnyGroup := func(d *BackupData) bool { return d.AsMember().Group == "" || d.AsMember().Label != "" }
+		groups := [][]*BackupData{candidates}
+		if !slices.ContainsFunc(candidates, mayJoinAnyGroup) {
+			groups = words.Alike(candidates, func(d *BackupData) string { return d.AsMember().Group })
 		}
 		for _, store := range groups {
-			list = append(list, lists.Filter(ReplicatedStore(store).apartFromClones(), ReplicatedStore.hasPeers)...)
+			split := ReplicatedStore(store).splitClonedApplications()
+			list = append(list, lists.Filter(split, ReplicatedStore.mayReplicate)...)
 		}
 	}
 	return list
 }
 
-// apartFromClones splits servers with the same store key by application, because a cloned application has the same key
-// as its original. An application with both a primary and a secondary forms a store that includes no other
+// splitClonedApplications splits servers with the same store key by application, because a cloned application has the
+// same key as its original. An application with both a primary and a secondary forms a store that includes no other
 // application's primary. Secondaries of applications without a primary are added to each such store.
-func (s ReplicatedStore) apartFromClones() (stores []ReplicatedStore) {
-	has := func(application, role string) bool {
+func (s ReplicatedStore) splitClonedApplications() (stores []ReplicatedStore) {
+	hasRole := func(application, role string) bool {
 		return slices.ContainsFunc(s, func(d *BackupData) bool {
 			return d.Application == application && d.AsMember().Role == role && d.AsMember().Label == ""
 		})
 	}
 	for _, application := range lists.Set(lists.Map(s, func(d *BackupData) string { return d.Application })) {
-		if has(application, database.Primary) && has(application, database.Secondary) {
+		if hasRole(application, database.Primary) && hasRole(application, database.Secondary) {
 			stores = append(stores, lists.Filter(s, func(d *BackupData) bool {
-				return d.Application == application || !has(d.Application, database.Primary)
+				return d.Application == application || !hasRole(d.Application, database.Primary)
 			}))
 		}
 	}
@@ -147,9 +150,9 @@ func (s ReplicatedStore) apartFromClones() (stores []ReplicatedStore) {
 	return stores
 }
 
-// hasPeers reports whether the servers may replicate to each other. Servers that are all unlabelled primaries are
+// mayReplicate reports whether the servers may replicate to each other. Servers that are all unlabelled primaries are
 // independent clones, unless they are shards.
-func (s ReplicatedStore) hasPeers() bool {
+func (s ReplicatedStore) mayReplicate() bool {
 	isUnlabelledPrimary := func(d *BackupData) bool {
 		return d.AsMember().Role == database.Primary && d.AsMember().Label == ""
 	}
@@ -160,11 +163,11 @@ func (s ReplicatedStore) hasPeers() bool {
 	if len(s.Nodes()) > 1 {
 		return true
 	}
-	return s.Size() > 1 && s.hasOneGroup()
+	return s.Size() > 1 && s.reportsSameGroup()
 }
 
-// hasOneGroup reports whether all members have reported the same Membership.Group.
-func (s ReplicatedStore) hasOneGroup() bool {
+// reportsSameGroup reports whether all members have reported the same Membership.Group.
+func (s ReplicatedStore) reportsSameGroup() bool {
 	groups := lists.Set(lists.Map(s, func(d *BackupData) string { return d.AsMember().Group }))
 	return len(groups) == 1 && groups[0] != ""
 }
@@ -193,7 +196,7 @@ func (s ReplicatedStore) IsShown() bool {
 		if m.Label != "" || m.Role == database.Secondary {
 			return true
 		}
-		return m.Role != "" && s.hasOneGroup()
+		return m.Role != "" && s.reportsSameGroup()
 	})
 }
 

@@ -159,11 +159,11 @@ func (m *Move) HasCarried(source, from, to string) bool {
 
 // HasRetired reports whether a finished move has replaced the node, and so removed its schedules, after the backup with
 // the given ID was made. m may be nil.
-func (m *Move) HasRetired(node, backup string) bool {
+func (m *Move) HasRetired(node, backupID string) bool {
 	if m == nil || m.Phase != MoveDone {
 		return false
 	}
-	isAfterBackup := m.ID > backup // both IDs begin with their time
+	isAfterBackup := m.ID > backupID // both IDs begin with their time
 	movesWholeNodes := len(m.Applications) == 0
 	return isAfterBackup && movesWholeNodes && slices.Contains(m.Origins(), node)
 }

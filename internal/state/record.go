@@ -2,9 +2,9 @@ package state
 
 import "time"
 
-// RecordLabel is the swarm label that holds the state record, in which requeen keeps the facts that it can't observe.
-// Package statemgr reads and writes it.
-const RecordLabel = "io.requeen.state"
+// StateRecordLabel is the swarm label that holds the state record, in which requeen keeps the facts that it can't
+// observe. Package statemgr reads and writes it.
+const StateRecordLabel = "io.requeen.state"
 
 // RecordStatus is the result of reading the state record.
 type RecordStatus string

@@ -5,9 +5,9 @@ import "strings"
 // Releases up to 0d3a156c stored the facts in this file only as sentences. The texts here are therefore part of the
 // stored format, and must never change.
 
-// drillDoubt and checkDoubt are the prefixes of the reasons that Drill.Doubt returns. In a signed manifest, nothing
-// else shows that a reason in Backup.Suspect comes from a drill or a check.
-const drillDoubt, checkDoubt = "in a drill on ", "in a check on "
+// drillSuspicionPrefix and checkSuspicionPrefix are the prefixes of the reasons that Drill.Doubt returns. In a signed
+// manifest, nothing else shows that a reason in Backup.Suspect comes from a drill or a check.
+const drillSuspicionPrefix, checkSuspicionPrefix = "in a drill on ", "in a check on "
 
 // UndoneRollback returns the ID of the rollback that restoring the pinned backup would undo, or "" if the backup is
 // pinned for another reason.

@@ -37,27 +37,27 @@ func pathDigest(paths ...string) string {
 	return hex.EncodeToString(sum[:6])
 }
 
-// public returns a copy with only the digests, for a manifest. It returns nil if r is nil.
-func (r *ResolvedPath) public() *ResolvedPath {
+// digestsOnly returns a copy with only the digests, for a manifest. It returns nil if r is nil.
+func (r *ResolvedPath) digestsOnly() *ResolvedPath {
 	if r == nil {
 		return nil
 	}
 	return &ResolvedPath{PathDigest: r.PathDigest, RealDigest: r.RealDigest, LinkDigests: r.LinkDigests}
 }
 
-// describes reports whether r is the record for the given configured path. It returns false if r is nil.
-func (r *ResolvedPath) describes(path string) bool {
+// isForPath reports whether r is the record for the given configured path. It returns false if r is nil.
+func (r *ResolvedPath) isForPath(path string) bool {
 	return r != nil && r.PathDigest == pathDigest(path)
 }
 
-// movedLinks returns the observed symbolic links that the record does not contain. It returns nil if the path still
+// changedLinks returns the observed symbolic links that the record does not contain. It returns nil if the path still
 // resolves to the same target.
-func (r *ResolvedPath) movedLinks(now LinkedPath) (moved []Link) {
-	if r.RealDigest == pathDigest(now.Path, now.Real) {
+func (r *ResolvedPath) changedLinks(observed LinkedPath) (moved []Link) {
+	if r.RealDigest == pathDigest(observed.Path, observed.Real) {
 		return nil
 	}
-	for _, l := range now.Links {
-		if !slices.Contains(r.LinkDigests, pathDigest(now.Path, l.Path, l.Target)) {
+	for _, l := range observed.Links {
+		if !slices.Contains(r.LinkDigests, pathDigest(observed.Path, l.Path, l.Target)) {
 			moved = append(moved, l.Link)
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// OldestRestic is the minimum version of restic that requeen supports.
-const OldestRestic = "0.14"
+// MinResticVersion is the minimum version of restic that requeen supports.
+const MinResticVersion = "0.14"
 
 // Restic describes the restic executable on a machine. The zero value means that none is installed.
 type Restic struct {
@@ -28,15 +28,15 @@ func ParseRestic(line string) Restic {
 	return Restic{Version: strings.TrimPrefix(fields[1], "v"), System: fields[len(fields)-1]}
 }
 
-// IsUsable reports whether restic is installed, and its version is OldestRestic or later.
+// IsUsable reports whether restic is installed, and its version is MinResticVersion or later.
 func (r Restic) IsUsable() bool {
 	var major, minor int
 	_, err := fmt.Sscanf(r.Version, "%d.%d", &major, &minor)
 	return err == nil && (major > 0 || minor >= 14)
 }
 
-// shortfall returns what a machine has instead of a usable restic: "no restic" or "only restic VERSION".
-func (r Restic) shortfall() string {
+// describeUnusable returns what a machine has instead of a usable restic: "no restic" or "only restic VERSION".
+func (r Restic) describeUnusable() string {
 	if r.Version == "" {
 		return "no restic"
 	}
@@ -63,8 +63,9 @@ func (r Restic) LackHere() ResticLack {
 		return ResticLack{}
 	}
 	return ResticLack{
-		Reason: "the machine where requeen runs has " + r.shortfall(),
-		Remedy: "Set RQ_RESTIC=/path/to/restic, or install restic " + OldestRestic + " or later on it: apt install restic",
+		Reason: "the machine where requeen runs has " + r.describeUnusable(),
+		Remedy: "Set RQ_RESTIC=/path/to/restic, or install restic " + MinResticVersion +
+			" or later on it: apt install restic",
 	}
 }
 
@@ -83,13 +84,13 @@ func (r Restic) LackOn(h *Host) ResticLack {
 		Node:   h.Name,
 		Remedy: InstallRestic(h.Name),
 		Reason: fmt.Sprintf("%s has %s, and the one where requeen runs is no program for %s",
-			h.Name, h.Restic.shortfall(), cmp.Or(h.System, "its system")),
+			h.Name, h.Restic.describeUnusable(), cmp.Or(h.System, "its system")),
 	}
 }
 
 // InstallRestic returns the advice to install restic on the named node.
 func InstallRestic(node string) string {
-	return fmt.Sprintf("Install restic %s or later on %s: apt install restic", OldestRestic, node)
+	return fmt.Sprintf("Install restic %s or later on %s: apt install restic", MinResticVersion, node)
 }
 
 // Added returns the number of bytes by which the object, including the new data of its restic snapshot, made the

@@ -65,26 +65,26 @@ func (h *Host) Setup() Setup {
 	return s
 }
 
-// remappedDirectory matches the subdirectory UID.GID that Docker uses in its data root with userns-remap. It captures
-// the host IDs that a container's root is mapped to.
-var remappedDirectory = regexp.MustCompile(`^([0-9]{4,})\.([0-9]+)$`)
+// remappedDirectoryPattern matches the subdirectory UID.GID that Docker uses in its data root with userns-remap. It
+// captures the host IDs that a container's root is mapped to.
+var remappedDirectoryPattern = regexp.MustCompile(`^([0-9]{4,})\.([0-9]+)$`)
 
 // SplitDataRoot splits the data root that Docker reports into the configured data-root and, with userns-remap, the host
 // user and group IDs of root in containers. Without userns-remap, both IDs are "".
 func SplitDataRoot(reported string) (root, user, group string) {
-	if ids := remappedDirectory.FindStringSubmatch(path.Base(reported)); ids != nil {
+	if ids := remappedDirectoryPattern.FindStringSubmatch(path.Base(reported)); ids != nil {
 		return path.Dir(reported), ids[1], ids[2]
 	}
 	return reported, "", ""
 }
 
-// firstRandomPort is the start of the ephemeral port range, from which the kernel and Docker choose ports.
-const firstRandomPort = 32768
+// firstEphemeralPort is the start of the ephemeral port range, from which the kernel and Docker choose ports.
+const firstEphemeralPort = 32768
 
 // FixedPort formats a host port as 80/tcp, or as 127.0.0.1:80/tcp if it is bound to one address. It returns "" for port
 // 0 and for a port in the ephemeral range, which may have been chosen at random.
 func FixedPort(address string, number uint16, protocol string) string {
-	if number == 0 || number >= firstRandomPort {
+	if number == 0 || number >= firstEphemeralPort {
 		return ""
 	}
 	if ip, err := netip.ParseAddr(address); err == nil && !ip.IsUnspecified() {

@@ -54,29 +54,29 @@ func SplitRenamed(source string) (old, into string) {
 // WithoutPlace returns d without the details of its original location and users, such as the volume driver, the layout
 // and the applications, so that it can be restored elsewhere.
 func (d BackupData) WithoutPlace() BackupData {
-	// The storage.
+	// Clear the details of the original storage.
 	d.Driver, d.Labels, d.Options = "", nil, nil
 	d.Layout, d.Resolved = nil, nil
 	d.Mounted, d.Shared = false, false
 	d.Anonymous = ""
-	// The users.
+	// Clear the applications and containers that used the source.
 	d.Application, d.OtherApplications, d.Containers = "", nil, nil
 	return d
 }
 
 var (
-	fileName    = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
-	unfitInFile = regexp.MustCompile(`[^A-Za-z0-9_-]+`)
+	safeFileNamePattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
+	unsafeFileNameChars = regexp.MustCompile(`[^A-Za-z0-9_-]+`)
 )
 
 // FileName converts a source's name into a form that is safe in file names. A simple name, such as a block's label, is
 // unchanged. Any other name is sanitised, shortened, and made unique with its digest.
 func FileName(name string) string {
 	reserved := strings.HasSuffix(name, ".new") || strings.Contains("."+name, ".part.") // restores use such names on hosts
-	if fileName.MatchString(name) && !reserved {
+	if safeFileNamePattern.MatchString(name) && !reserved {
 		return name
 	}
-	readable := strings.TrimLeft(unfitInFile.ReplaceAllString(name, "_"), "_-")
+	readable := strings.TrimLeft(unsafeFileNameChars.ReplaceAllString(name, "_"), "_-")
 	sum := sha256.Sum256([]byte(name))
 	return strings.TrimLeft(readable[:min(48, len(readable))]+"-"+hex.EncodeToString(sum[:6]), "-")
 }
@@ -91,16 +91,16 @@ func SourceKey(id string) string {
 // NamedBy reports whether one of the patterns matches the ID of a part of a backup, such as volume.pgdata@m1. A *
 // matches any text, and a pattern without @NODE matches the source on every node.
 func NamedBy(patterns []string, part string) bool {
-	anywhere, _, _ := strings.Cut(part, "@")
+	withoutNode, _, _ := strings.Cut(part, "@")
 	return slices.ContainsFunc(patterns, func(pattern string) bool {
-		return matches(pattern, part) || matches(pattern, anywhere)
+		return matchesGlob(pattern, part) || matchesGlob(pattern, withoutNode)
 	})
 }
 
-// matches is like path.Match, except that wildcards also match slashes. A pattern always matches its own text.
-func matches(pattern, text string) bool {
-	fits, err := path.Match(strings.ReplaceAll(pattern, "/", "\x00"), strings.ReplaceAll(text, "/", "\x00"))
-	return pattern == text || err == nil && fits
+// matchesGlob is like path.Match, except that wildcards also match slashes. A pattern always matches its own text.
+func matchesGlob(pattern, text string) bool {
+	isMatch, err := path.Match(strings.ReplaceAll(pattern, "/", "\x00"), strings.ReplaceAll(text, "/", "\x00"))
+	return pattern == text || err == nil && isMatch
 }
 
 // RestoreArguments returns the requeen arguments that restore exactly the source with the given ID, or a

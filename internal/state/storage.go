@@ -114,7 +114,7 @@ const ProjectLabel = "com.docker.compose.project"
 func (c *LocalContainer) Application() string {
 	name := c.Name
 	if c.Temporary {
-		name = restoresName.ReplaceAllString(name, "")
+		name = restoreSuffixPattern.ReplaceAllString(name, "")
 	}
 	return cmp.Or(c.Stack, c.Service, c.Project, name)
 }

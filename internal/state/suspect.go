@@ -36,8 +36,8 @@ func (d *BackupData) Doubt() string {
 	case d.Busy:
 		return "it has changed while it was read"
 	case flawed >= 0:
-		has, _ := d.Databases[flawed].Flaw(d.ID())
-		return "it has " + has
+		description, _ := d.Databases[flawed].Flaw(d.ID())
+		return "it has " + description
 	}
 	return "it may have been written to while it was read"
 }
@@ -88,10 +88,10 @@ func (d *BackupData) ShrunkPaths() []OwnedPath {
 
 // For returns a copy of d as it applies to the applications that isMeant selects. If d is suspect only because paths of
 // other applications have shrunk, the result is not suspect.
-func (d BackupData) For(isMeant func(application string) bool) *BackupData {
+func (d BackupData) For(isSelected func(application string) bool) *BackupData {
 	shrunk := d.ShrunkPaths()
-	isOfMeant := func(o OwnedPath) bool { return slices.ContainsFunc(o.Applications, isMeant) }
-	if len(shrunk) > 0 && !slices.ContainsFunc(shrunk, isOfMeant) {
+	isOfSelected := func(o OwnedPath) bool { return slices.ContainsFunc(o.Applications, isSelected) }
+	if len(shrunk) > 0 && !slices.ContainsFunc(shrunk, isOfSelected) {
 		d.Suspect, d.ShrunkFrom, d.LostSince = "", 0, ""
 	}
 	return &d

@@ -10,20 +10,20 @@ import (
 
 // These constants are the thresholds of HasCollapsed.
 const (
-	collapseFloor  = 5 // an earlier count below this is too small for a ratio to be meaningful
-	collapseFactor = 5 // a count has collapsed if it fell by more than this factor
+	minCountForCollapse = 5 // an earlier count below this is too small for a ratio to be meaningful
+	collapseFactor      = 5 // a count has collapsed if it fell by more than this factor
 )
 
 // CountDoubt is the prefix of each reason in Backup.Suspect that is based on the number of services or nodes. Signed
 // manifests mark such reasons in no other way, so this text must never change.
 const CountDoubt = "it holds "
 
-// releasedCountDoubt matches the reason for which releases up to 682e5215 marked a backup as suspect, when they also
-// counted unused secrets and configs. It captures the ID of the backup that they compared with.
-var releasedCountDoubt = regexp.MustCompile(`^it holds \d+ services, secrets and configs, backup (\S+) held \d+$`)
+// legacyCountSuspicionPattern matches the reason for which releases up to 682e5215 marked a backup as suspect, when
+// they also counted unused secrets and configs. It captures the ID of the backup that they compared with.
+var legacyCountSuspicionPattern = regexp.MustCompile(`^it holds \d+ services, secrets and configs, backup (\S+) held \d+$`)
 
 // HasCollapsed reports whether a count of at least 5 has fallen to less than a fifth.
-func HasCollapsed(was, is int) bool { return was >= collapseFloor && is*collapseFactor < was }
+func HasCollapsed(was, is int) bool { return was >= minCountForCollapse && is*collapseFactor < was }
 
 // LooksEmptied reports whether the swarm has lost more than half of its services since an earlier count, and nearly all
 // of its services, secrets and configs together. Losing only secrets and configs never counts, because Docker removes
@@ -40,7 +40,7 @@ func (o Objects) LooksEmptied(earlier Objects) bool {
 // MayBeSuspectForUnusedObjects reports whether an earlier release marked the backup as suspect by a count that included
 // unused secrets and configs. ClearUnusedObjectDoubts re-evaluates such a reason.
 func (b *Backup) MayBeSuspectForUnusedObjects() bool {
-	return slices.ContainsFunc(b.Suspect, releasedCountDoubt.MatchString)
+	return slices.ContainsFunc(b.Suspect, legacyCountSuspicionPattern.MatchString)
 }
 
 // ClearUnusedObjectDoubts removes from Backup.Suspect the reasons that an earlier release recorded only because unused
@@ -53,16 +53,16 @@ func ClearUnusedObjectDoubts(list []Backup) {
 			continue
 		}
 		b.Suspect = lists.Filter(b.Suspect, func(reason string) bool {
-			match := releasedCountDoubt.FindStringSubmatch(reason)
-			return match == nil || looksEmptiedSince(b, match[1], list[i+1:])
+			match := legacyCountSuspicionPattern.FindStringSubmatch(reason)
+			return match == nil || swarmLooksEmptiedSince(b, match[1], list[i+1:])
 		})
 	}
 }
 
-// looksEmptiedSince reports whether the swarm in backup b looks emptied compared with the earlier backup that has the
-// given ID. Retention may delete that backup as soon as b is no longer suspect. The comparison then uses the newest
+// swarmLooksEmptiedSince reports whether the swarm in backup b looks emptied compared with the earlier backup that has
+// the given ID. Retention may delete that backup as soon as b is no longer suspect. The comparison then uses the newest
 // earlier backup that is not suspect, so that b does not become suspect again.
-func looksEmptiedSince(b *Backup, id string, earlier []Backup) bool {
+func swarmLooksEmptiedSince(b *Backup, id string, earlier []Backup) bool {
 	baseline := lists.Pointer(earlier, func(o *Backup) bool { return o.ID == id && o.SwarmID == b.SwarmID })
 	if baseline == nil {
 		baseline = lists.Pointer(earlier, func(o *Backup) bool {
@@ -81,15 +81,16 @@ func looksEmptiedSince(b *Backup, id string, earlier []Backup) bool {
 // different swarm, or one that went back in time, whose volumes may have diverged.
 func (b *Backup) DoubtSpares(source string) bool {
 	return !slices.ContainsFunc(b.Suspect, func(reason string) bool {
-		if strings.HasPrefix(reason, drillDoubt) || strings.HasPrefix(reason, checkDoubt) {
-			return !b.drillSpares(source)
+		if strings.HasPrefix(reason, drillSuspicionPrefix) || strings.HasPrefix(reason, checkSuspicionPrefix) {
+			return !b.isUnaffectedByDrillFailure(source)
 		}
 		return !strings.HasPrefix(reason, CountDoubt)
 	})
 }
 
-// drillSpares reports whether the failure of the backup's last drill is known not to concern the given source.
-func (b *Backup) drillSpares(source string) bool {
+// isUnaffectedByDrillFailure reports whether the failure of the backup's last drill is known not to concern the given
+// source.
+func (b *Backup) isUnaffectedByDrillFailure(source string) bool {
 	if b.Checked == nil || b.Checked.Drill == nil {
 		return false
 	}

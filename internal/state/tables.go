@@ -16,8 +16,9 @@ import (
 const (
 	// CountLimit is the number of rows at which a backup stops counting a table exactly.
 	CountLimit = 10000
-	// mostMarks is the maximum number of tables that a manifest lists for one database. The largest tables are listed.
-	mostMarks = 100
+	// maxTablesInManifest is the maximum number of tables that a manifest lists for one database. The largest tables
+	// are listed.
+	maxTablesInManifest = 100
 )
 
 // Table is the row count of a table, of a collection, or of the non-expiring keys in one of Redis's numbered databases.
@@ -37,10 +38,10 @@ type Table struct {
 	Partition bool `json:"partition,omitempty"`
 }
 
-var transientTable = regexp.MustCompile(`(?i)(session|cache|queue|transient|outbox|nonce)[^.:]*$|` +
+var transientTablePattern = regexp.MustCompile(`(?i)(session|cache|queue|transient|outbox|nonce)[^.:]*$|` +
 	`(^|[._:])(jobs?|logs?|locks?|tokens?|te?mp)(_[^.:]*)?$`)
 
-var partitionTable = regexp.MustCompile(`(\d{4}|_p?\d+$|_\d+_chunk)[^.:]*$`)
+var partitionTablePattern = regexp.MustCompile(`(\d{4}|_p?\d+$|_\d+_chunk)[^.:]*$`)
 
 // NewTable returns a Table with an exact row count, and derives its digest and classification from the name.
 func NewTable(name string, rows int64) Table {
@@ -49,8 +50,8 @@ func NewTable(name string, rows int64) Table {
 		Name:      name,
 		Mark:      base64.RawStdEncoding.EncodeToString(sum[:])[:6],
 		Rows:      rows,
-		Transient: transientTable.MatchString(name),
-		Partition: partitionTable.MatchString(name),
+		Transient: transientTablePattern.MatchString(name),
+		Partition: partitionTablePattern.MatchString(name),
 	}
 }
 
@@ -107,7 +108,7 @@ func (c Contents) Words() string { return Database{Kind: c.Kind, Name: c.Name}.W
 func (c Contents) Public() Contents {
 	var marks []string
 	tables := c.List()
-	for _, t := range tables[:min(len(tables), mostMarks)] {
+	for _, t := range tables[:min(len(tables), maxTablesInManifest)] {
 		text := t.Mark + ":" + strconv.FormatInt(t.Rows, 10) + ":"
 		for i, isSet := range []bool{t.Estimated, t.Unknown, t.Transient, t.Partition} {
 			if isSet {

@@ -6,10 +6,10 @@ import "sync"
 type Table[K comparable, V any] struct{ entries sync.Map }
 
 // Load returns the value for a key, and whether the key is present.
-func (t *Table[K, V]) Load(key K) (value V, isThere bool) {
-	stored, isThere := t.entries.Load(key)
+func (t *Table[K, V]) Load(key K) (value V, ok bool) {
+	stored, ok := t.entries.Load(key)
 	value, _ = stored.(V)
-	return value, isThere
+	return value, ok
 }
 
 // Get returns the value for a key, or the zero value if the key is absent.

@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// holders tracks the active calls of LimitGarbage, and the GC percentage to restore after the last one.
-var holders struct {
+// gcOverride tracks the active calls of LimitGarbage, and the GC percentage to restore after the last one.
+var gcOverride struct {
 	sync.Mutex
 	count, formerPercent int
 }
@@ -15,16 +15,16 @@ var holders struct {
 // allocated, because by default the collector allows as much garbage as there is live memory.
 func LimitGarbage() (done func()) {
 	const percent = 15
-	holders.Lock()
-	defer holders.Unlock()
-	if holders.count++; holders.count == 1 {
-		holders.formerPercent = debug.SetGCPercent(percent)
+	gcOverride.Lock()
+	defer gcOverride.Unlock()
+	if gcOverride.count++; gcOverride.count == 1 {
+		gcOverride.formerPercent = debug.SetGCPercent(percent)
 	}
 	return func() {
-		holders.Lock()
-		defer holders.Unlock()
-		if holders.count--; holders.count == 0 {
-			debug.SetGCPercent(holders.formerPercent)
+		gcOverride.Lock()
+		defer gcOverride.Unlock()
+		if gcOverride.count--; gcOverride.count == 0 {
+			debug.SetGCPercent(gcOverride.formerPercent)
 		}
 	}
 }

@@ -11,12 +11,12 @@ import (
 // AvailableMemory returns the number of bytes that the machine can still provide without swapping. isKnown is false on
 // systems other than Linux.
 func AvailableMemory() (bytes int64, isKnown bool) {
-	kilo, isKnown := numberAfter(os.DirFS("/"), "proc/meminfo", "MemAvailable:")
+	kilo, isKnown := readNumberAfterPrefix(os.DirFS("/"), "proc/meminfo", "MemAvailable:")
 	return kilo << 10, isKnown
 }
 
-// assumedMemory is the number of free bytes that is assumed for a system which does not report its free memory.
-const assumedMemory = 2 << 30
+// assumedFreeMemory is the number of free bytes that is assumed for a system which does not report its free memory.
+const assumedFreeMemory = 2 << 30
 
 // FreeMemory returns the number of bytes that this process and its children can still allocate: the machine's available
 // memory, capped by the limits of the process's cgroups.
@@ -24,19 +24,19 @@ func FreeMemory() int64 { return freeMemory(os.DirFS("/")) }
 
 // freeMemory implements FreeMemory, and reads /proc and /sys from root.
 func freeMemory(root fs.FS) int64 {
-	free := int64(assumedMemory)
-	if kilo, isKnown := numberAfter(root, "proc/meminfo", "MemAvailable:"); isKnown {
+	free := int64(assumedFreeMemory)
+	if kilo, isKnown := readNumberAfterPrefix(root, "proc/meminfo", "MemAvailable:"); isKnown {
 		free = kilo << 10
 	}
 	groups, _ := fs.ReadFile(root, "proc/self/cgroup")
 	for line := range strings.Lines(string(groups)) {
 		_, line, _ = strings.Cut(strings.TrimSpace(line), ":")
 		controller, group, _ := strings.Cut(line, ":")
-		files, limitsMemory := memoryFiles[controller]
+		files, limitsMemory := cgroupMemoryFiles[controller]
 		for isTop := false; limitsMemory && !isTop; group = path.Dir(group) {
 			dir := path.Join("sys/fs/cgroup", controller, group)
-			if limit, isLimited := numberAfter(root, path.Join(dir, files.limit), ""); isLimited {
-				used, _ := numberAfter(root, path.Join(dir, "memory.stat"), files.used)
+			if limit, isLimited := readNumberAfterPrefix(root, path.Join(dir, files.limit), ""); isLimited {
+				used, _ := readNumberAfterPrefix(root, path.Join(dir, "memory.stat"), files.used)
 				free = min(free, limit-used)
 			}
 			isTop = group == path.Dir(group)
@@ -45,16 +45,16 @@ func freeMemory(root fs.FS) int64 {
 	return max(free, 0)
 }
 
-// memoryFiles maps a controller's name in /proc/self/cgroup to the file with the memory limit, and to the line of
+// cgroupMemoryFiles maps a controller's name in /proc/self/cgroup to the file with the memory limit, and to the line of
 // memory.stat that counts the usage without the page cache. The name is "memory" in cgroup v1, and empty in v2.
-var memoryFiles = map[string]struct{ limit, used string }{
+var cgroupMemoryFiles = map[string]struct{ limit, used string }{
 	"":       {"memory.max", "anon "},
 	"memory": {"memory.limit_in_bytes", "total_rss "},
 }
 
-// numberAfter returns the number that follows prefix in the first line of a file that starts with prefix. The second
-// result is false if the file can't be read, has no such line, or has no number there.
-func numberAfter(root fs.FS, file, prefix string) (number int64, isThere bool) {
+// readNumberAfterPrefix returns the number that follows prefix in the first line of a file that starts with prefix. The
+// second result is false if the file can't be read, has no such line, or has no number there.
+func readNumberAfterPrefix(root fs.FS, file, prefix string) (number int64, ok bool) {
 	text, _ := fs.ReadFile(root, file)
 	for line := range strings.Lines(string(text)) {
 		if rest, has := strings.CutPrefix(line, prefix); has {

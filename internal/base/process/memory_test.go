@@ -11,7 +11,7 @@ func TestFreeMemoryKeepsToTheTightestLimit(t *testing.T) {
 		files map[string]string
 		want  int64
 	}{
-		"another system": {nil, assumedMemory},
+		"another system": {nil, assumedFreeMemory},
 		"no limit":       {map[string]string{"proc/meminfo": machine, "proc/self/cgroup": "0::/a/b\n", "sys/fs/cgroup/a/b/memory.max": "max\n"}, 4000 << 10},
 		"a parent's limit": {map[string]string{"proc/meminfo": machine, "proc/self/cgroup": "0::/a/b\n", "sys/fs/cgroup/a/b/memory.max": "max\n",
 			"sys/fs/cgroup/a/memory.max": "1000\n", "sys/fs/cgroup/a/memory.stat": "anon_thp 7\nanon 300\nfile 600\n"}, 700},

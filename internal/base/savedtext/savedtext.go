@@ -12,8 +12,8 @@ import (
 // Plain returns the text as UTF-8 without a byte order mark. It converts UTF-16, which some Windows editors and shells
 // write.
 func Plain(data []byte) []byte {
-	order, wide := wideOrder(data)
-	if !wide {
+	order, isUTF16 := detectUTF16(data)
+	if !isUTF16 {
 		return bytes.TrimPrefix(data, []byte("\xef\xbb\xbf"))
 	}
 	units := make([]uint16, len(data)/2)
@@ -23,9 +23,9 @@ func Plain(data []byte) []byte {
 	return bytes.TrimPrefix([]byte(string(utf16.Decode(units))), []byte("\xef\xbb\xbf"))
 }
 
-// wideOrder reports whether data is UTF-16, and returns its byte order. It checks for a byte order mark, or else for a
-// zero byte in the first character, which no other text has.
-func wideOrder(data []byte) (binary.ByteOrder, bool) {
+// detectUTF16 reports whether data is UTF-16, and returns its byte order. It checks for a byte order mark, or else for
+// a zero byte in the first character, which no other text has.
+func detectUTF16(data []byte) (binary.ByteOrder, bool) {
 	if len(data) < 2 || len(data)%2 != 0 {
 		return nil, false
 	}

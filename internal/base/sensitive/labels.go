@@ -35,7 +35,7 @@ func IsLabel(key, value string) bool {
 	if value == "" {
 		return false
 	}
-	return IsValue(value) || secretName(key)
+	return IsValue(value) || isSecretName(key)
 }
 
 // IsValue reports whether a value looks like a secret or contains one, regardless of its label's name.
@@ -43,45 +43,46 @@ func IsValue(value string) bool {
 	if value == "" {
 		return false
 	}
-	return secretValue.MatchString(value) || secretArgument.MatchString(value) || diag.HasSecret(value)
+	return secretValuePattern.MatchString(value) || passwordArgumentPattern.MatchString(value) || diag.HasSecret(value)
 }
 
-// secretName reports whether a label's name suggests a secret value. That is so if its last word is key, pass, pwd or
+// isSecretName reports whether a label's name suggests a secret value. That is so if its last word is key, pass, pwd or
 // auth (unlike in passHostHeader or authelia), if it contains a term such as token, or if it ends in key, pass or pwd
 // without being an ordinary word such as monkey.
-func secretName(name string) bool {
-	if secretWord.MatchString(beforeWord.ReplaceAllString(name, "$1.$2")) {
+func isSecretName(name string) bool {
+	if secretLastWordPattern.MatchString(camelCaseBoundary.ReplaceAllString(name, "$1.$2")) {
 		return true
 	}
-	plain := plainName.Replace(name)
-	if secretPart.MatchString(plain) {
+	plain := separatorRemover.Replace(name)
+	if secretSubstringPattern.MatchString(plain) {
 		return true
 	}
-	return secretEnd.MatchString(plain) && !ordinaryEnd.MatchString(plain)
+	return secretSuffixPattern.MatchString(plain) && !harmlessSuffixPattern.MatchString(plain)
 }
 
-// plainName removes hyphens and underscores, so that api-key and api_key both become apikey.
-var plainName = strings.NewReplacer("-", "", "_", "")
+// separatorRemover removes hyphens and underscores, so that api-key and api_key both become apikey.
+var separatorRemover = strings.NewReplacer("-", "", "_", "")
 
 var (
-	// beforeWord matches the boundary before a capitalised word, as in apiKey and APIKey.
-	beforeWord = regexp.MustCompile(`([a-zA-Z0-9])([A-Z][a-z])`)
-	secretWord = regexp.MustCompile(`(?i)(^|[._/-])(auth|key|pass|pwd)$`)
-	secretPart = regexp.MustCompile(`(?i)passw|passphrase|secret|token|credential|basicauth|digestauth|authorization|` +
-		`(api|access|private|encryption|auth|license)key`)
-	secretEnd = regexp.MustCompile(`(?i)(key|pass|pwd)$`)
-	// ordinaryEnd matches everyday words that end like the name of a secret, such as monkey and bypass.
-	ordinaryEnd = regexp.MustCompile(`(?i)(mon|don|tur|hoc|joc|whis|lac|hic)key$|(by|com|tres|sur|over|under)pass$`)
-	// secretValue matches password hashes, credentials in URLs and headers, settings that include a password, webhook
-	// URLs, and keys.
-	secretValue = regexp.MustCompile(`(?i)\$(apr1|1|2[abxy]?|5|6|7|y|gy|scrypt|argon2[a-z]*|pbkdf2[a-z0-9-]*)\$` +
+	// camelCaseBoundary matches the boundary before a capitalised word, as in apiKey and APIKey.
+	camelCaseBoundary      = regexp.MustCompile(`([a-zA-Z0-9])([A-Z][a-z])`)
+	secretLastWordPattern  = regexp.MustCompile(`(?i)(^|[._/-])(auth|key|pass|pwd)$`)
+	secretSubstringPattern = regexp.MustCompile(`(?i)passw|passphrase|secret|token|credential|` +
+		`basicauth|digestauth|authorization|(api|access|private|encryption|auth|license)key`)
+	secretSuffixPattern = regexp.MustCompile(`(?i)(key|pass|pwd)$`)
+	// harmlessSuffixPattern matches everyday words that end like the name of a secret, such as monkey and bypass.
+	harmlessSuffixPattern = regexp.MustCompile(`(?i)(mon|don|tur|hoc|joc|whis|lac|hic)key$|` +
+		`(by|com|tres|sur|over|under)pass$`)
+	// secretValuePattern matches password hashes, credentials in URLs and headers, settings that include a password,
+	// webhook URLs, and keys.
+	secretValuePattern = regexp.MustCompile(`(?i)\$(apr1|1|2[abxy]?|5|6|7|y|gy|scrypt|argon2[a-z]*|pbkdf2[a-z0-9-]*)\$` +
 		`|\{S?SHA[0-9]*\}|://[^/\s@]*:[^/\s@]+@|\b(basic|bearer) [a-z0-9+/=_.-]{8,}` +
 		`|(passw(or)?d|passphrase|pwd|secret|token|(api|access|private|encryption)[-_]?key)["']?\s*[:=]` +
 		`|hooks\.slack\.com/|/api/webhooks/|/bot[0-9]+:|PRIVATE KEY-----|AGE-SECRET-KEY-|SWM(KEY|TKN)-` +
 		`|\beyJ[a-z0-9_-]+\.eyJ|\b(AKIA[0-9A-Z]{16}|gh[a-z]_[a-z0-9]{20}|glpat-|xox[a-z]-)`)
-	// secretArgument matches command lines that pass a password to a program. Short flags only count for specific
-	// programs, because for others -p, -u and -a mean a port, a path or a user.
-	secretArgument = regexp.MustCompile(`\b(mysql|mariadb|7z|rar)[\w-]*\s([^|;&]*\s)?-p\S` +
+	// passwordArgumentPattern matches command lines that pass a password to a program. Short flags only count for
+	// specific programs, because for others -p, -u and -a mean a port, a path or a user.
+	passwordArgumentPattern = regexp.MustCompile(`\b(mysql|mariadb|7z|rar)[\w-]*\s([^|;&]*\s)?-p\S` +
 		`|\b(sshpass|mongo\w*|(docker|podman) login)\s([^|;&]*\s)?-p\s*\S` +
 		`|\bcurl\s([^|;&]*\s)?(-[a-zA-Z]*u|--user)[\s=]*[^\s:]+:\S|\bredis-cli\s([^|;&]*\s)?-a\s*\S` +
 		`|(^|[\s'"])--?([a-z]+-)*((require)?pass|password|passphrase|token|api-?key|secret(-key)?)\s+[^\s-]`)

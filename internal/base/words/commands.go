@@ -6,35 +6,35 @@ import (
 )
 
 const (
-	// program matches the start of a command that messages may suggest.
-	program = `(?:requeen (?:-chdir=|(?:abandon|apply|backup|explain|fmt|force-unlock|host|init|keygen|node|notify|` +
-		`observe|plan|show|status|validate)\b)|` +
+	// commandStartPattern matches the start of a command that messages may suggest.
+	commandStartPattern = `(?:requeen (?:-chdir=|(?:abandon|apply|backup|explain|fmt|force-unlock|host|init|` +
+		`keygen|node|notify|observe|plan|show|status|validate)\b)|` +
 		`(?:age -d|apt(?:-get)? install|ctr -n|mkdir -p|rm|ssh -L|ssh-keygen -[tR]) |` +
 		`(?:docker|systemctl|journalctl|timedatectl|sudo|mv|ip route|sed -i|echo dockremap:\S+|ss -lntup) )`
-	// setting matches an HCL attribute with a list value, or an HCL block, on one line.
-	setting = `\w+ = \[[^\]\n]*\]|\w+ \{[^{}\n]*\}`
-	// arguments matches a command's arguments, and ends as early as possible. Punctuation only belongs to the arguments
-	// inside a word or quotes, or before another command.
-	arguments = `(?:'[^']*'|"[^"]*"|\\.|[^'"()\\\n])*?`
+	// hclSettingPattern matches an HCL attribute with a list value, or an HCL block, on one line.
+	hclSettingPattern = `\w+ = \[[^\]\n]*\]|\w+ \{[^{}\n]*\}`
+	// argumentsPattern matches a command's arguments, and ends as early as possible. Punctuation only belongs to the
+	// arguments inside a word or quotes, or before another command.
+	argumentsPattern = `(?:'[^']*'|"[^"]*"|\\.|[^'"()\\\n])*?`
 )
 
 var (
-	// offeredCommand matches a command that begins a text or follows a colon, "then", "run" or "type", up to the end of
-	// its clause. It captures the command.
-	offeredCommand = regexp.MustCompile(`(?:^|: |\b(?:[Tt]hen|[Rr]un|[Tt]ype) |^or )(` +
-		program + arguments + `(?:; ` + program + arguments + `)*|` + setting +
-		`)(?:[.,;:](?:\s|$)|\n|$| \(| on | there\b)`)
-	inParentheses = regexp.MustCompile(`\(([^()]+)\)`)
-	// sentenceWord matches a supposed command that contains an English word outside of quotes. Such a clause only
+	// suggestedCommandPattern matches a command that begins a text or follows a colon, "then", "run" or "type", up to
+	// the end of its clause. It captures the command.
+	suggestedCommandPattern = regexp.MustCompile(`(?:^|: |\b(?:[Tt]hen|[Rr]un|[Tt]ype) |^or )(` +
+		commandStartPattern + argumentsPattern + `(?:; ` + commandStartPattern + argumentsPattern + `)*|` +
+		hclSettingPattern + `)(?:[.,;:](?:\s|$)|\n|$| \(| on | there\b)`)
+	parenthesesPattern = regexp.MustCompile(`\(([^()]+)\)`)
+	// proseWordPattern matches a supposed command that contains an English word outside of quotes. Such a clause only
 	// mentions the command, as in "requeen plan shows how".
-	sentenceWord = regexp.MustCompile(`^(?:'[^']*'|\\.|[^'\\])*? (?:a|again|and|as|by|does|for|if|in|is|it|its|lists|` +
+	proseWordPattern = regexp.MustCompile(`^(?:'[^']*'|\\.|[^'\\])*? (?:a|again|and|as|by|does|for|if|in|is|it|its|lists|` +
 		`may|of|or|reads|says|shows|that|the|them|to|where|with|without)(?: |$)`)
 )
 
 // CutCommand splits a message around the first command that it suggests, and drops the punctuation after the command.
 // command is "" if the message suggests none. Use it only for layout, never for decisions.
 func CutCommand(text string) (before, command, after string) {
-	start, end := findOffered(text)
+	start, end := findSuggestedCommand(text)
 	if start == end {
 		return text, "", ""
 	}
@@ -44,21 +44,21 @@ func CutCommand(text string) (before, command, after string) {
 // FindCommand returns the byte offsets of the first command that a message suggests or gives in parentheses. If there
 // is none, both offsets are len(text).
 func FindCommand(text string) (start, end int) {
-	start, end = findOffered(text)
-	for _, at := range inParentheses.FindAllStringSubmatchIndex(text[:start], -1) {
-		if from, to := findOffered(text[at[2]:at[3]]); to-from == at[3]-at[2] {
+	start, end = findSuggestedCommand(text)
+	for _, at := range parenthesesPattern.FindAllStringSubmatchIndex(text[:start], -1) {
+		if from, to := findSuggestedCommand(text[at[2]:at[3]]); to-from == at[3]-at[2] {
 			return at[2], at[3]
 		}
 	}
 	return start, end
 }
 
-// findOffered returns the byte offsets of the first command that a message suggests. If there is none, both offsets are
-// len(text).
-func findOffered(text string) (start, end int) {
-	for _, at := range offeredCommand.FindAllStringSubmatchIndex(text, -1) {
-		isForbidden := strings.HasSuffix(text[:at[0]], "n't ")
-		if !isForbidden && !sentenceWord.MatchString(text[at[2]:at[3]]) {
+// findSuggestedCommand returns the byte offsets of the first command that a message suggests. If there is none, both
+// offsets are len(text).
+func findSuggestedCommand(text string) (start, end int) {
+	for _, at := range suggestedCommandPattern.FindAllStringSubmatchIndex(text, -1) {
+		isNegated := strings.HasSuffix(text[:at[0]], "n't ")
+		if !isNegated && !proseWordPattern.MatchString(text[at[2]:at[3]]) {
 			return at[2], at[3]
 		}
 	}

@@ -28,7 +28,7 @@ func OneOf(name string, known []string) string {
 func Nearest(name string, known []string) (nearest string) {
 	var leastCost, leastEdits int
 	for _, other := range known {
-		cost, isNear := difference(strings.ToLower(name), strings.ToLower(other))
+		cost, isNear := nameDistance(strings.ToLower(name), strings.ToLower(other))
 		if !isNear {
 			continue
 		}
@@ -43,46 +43,46 @@ func Nearest(name string, known []string) (nearest string) {
 
 // These costs rank the candidates of Nearest: the higher the total, the less likely a name was meant.
 const (
-	costOfWords = 1 // words were left out or added, as in volume.uploads for volume.shop_uploads
-	costOfKind  = 2 // the prefix differs, as in service.shop for stack.shop
-	costOfEdit  = 4 // one character was inserted, deleted or replaced
-	costOfPiece = 9 // only a substring was typed, as in volume.load for volume.uploads
+	costOfMissingWords = 1 // words were left out or added, as in volume.uploads for volume.shop_uploads
+	costOfOtherKind    = 2 // the prefix differs, as in service.shop for stack.shop
+	costOfEdit         = 4 // one character was inserted, deleted or replaced
+	costOfSubstring    = 9 // only a substring was typed, as in volume.load for volume.uploads
 )
 
-// difference compares two names of the form [KIND.]NAME[@NODE]. It reports whether they are similar and, if so, returns
-// the cost of their difference. A common kind or directory alone does not make them similar.
-func difference(typed, known string) (cost int, isNear bool) {
-	typedKind, typed := splitName(typed)
-	knownKind, known := splitName(known)
-	shared := strings.LastIndexByte(typed[:commonLength(typed, known)], '/') + 1
+// nameDistance compares two names of the form [KIND.]NAME[@NODE]. It reports whether they are similar and, if so,
+// returns the cost of their difference. A common kind or directory alone does not make them similar.
+func nameDistance(typed, known string) (cost int, isNear bool) {
+	typedKind, typed := splitKindAndName(typed)
+	knownKind, known := splitKindAndName(known)
+	shared := strings.LastIndexByte(typed[:commonPrefixLength(typed, known)], '/') + 1
 	typed, known = typed[shared:], known[shared:]
 	consider := func(c int, fits bool) {
 		if fits && (!isNear || c < cost) {
 			cost, isNear = c, true
 		}
 	}
-	edits, isTypo := typo(typed, known)
+	edits, isTypo := typoDistance(typed, known)
 	consider(edits*costOfEdit, isTypo)
-	for _, end := range endings(known) {
-		edits, isTypo = typo(typed, end)
-		consider(edits*costOfEdit+costOfWords, isTypo)
+	for _, end := range suffixesAfterSeparators(known) {
+		edits, isTypo = typoDistance(typed, end)
+		consider(edits*costOfEdit+costOfMissingWords, isTypo)
 	}
-	for _, end := range endings(typed) {
-		consider(costOfWords, end == known)
+	for _, end := range suffixesAfterSeparators(typed) {
+		consider(costOfMissingWords, end == known)
 	}
 	rest, hasPrefix := strings.CutPrefix(known, typed)
-	isLeadingWords := hasPrefix && typed != "" && strings.IndexAny(rest, separators) == 0
-	consider(costOfWords, isLeadingWords)
+	isLeadingWords := hasPrefix && typed != "" && strings.IndexAny(rest, wordSeparators) == 0
+	consider(costOfMissingWords, isLeadingWords)
 	isSubstring := len(typed) > 1 && strings.Contains(known, typed)
-	consider(costOfPiece, typedKind == knownKind && isSubstring)
+	consider(costOfSubstring, typedKind == knownKind && isSubstring)
 	if typedKind != knownKind {
-		cost += costOfKind
+		cost += costOfOtherKind
 	}
 	return cost, isNear
 }
 
-// splitName splits a text of the form [KIND.]NAME[@NODE] into the kind, which may be "", and the name.
-func splitName(text string) (kind, name string) {
+// splitKindAndName splits a text of the form [KIND.]NAME[@NODE] into the kind, which may be "", and the name.
+func splitKindAndName(text string) (kind, name string) {
 	text, _, _ = strings.Cut(text, "@")
 	if kind, name, hasKind := strings.Cut(text, "."); hasKind && strings.TrimFunc(kind, unicode.IsLetter) == "" {
 		return kind, name
@@ -90,29 +90,29 @@ func splitName(text string) (kind, name string) {
 	return "", text
 }
 
-func commonLength(a, b string) (n int) {
+func commonPrefixLength(a, b string) (n int) {
 	for n < min(len(a), len(b)) && a[n] == b[n] {
 		n++
 	}
 	return n
 }
 
-// separators are the characters that separate the words of a name.
-const separators = "_-./:"
+// wordSeparators are the characters that separate the words of a name.
+const wordSeparators = "_-./:"
 
-// endings returns the suffix of name after each separator: "b_c" and "c" for "a_b_c".
-func endings(name string) (list []string) {
+// suffixesAfterSeparators returns the suffix of name after each separator: "b_c" and "c" for "a_b_c".
+func suffixesAfterSeparators(name string) (list []string) {
 	for i, r := range name {
-		if strings.ContainsRune(separators, r) {
+		if strings.ContainsRune(wordSeparators, r) {
 			list = append(list, name[i+1:])
 		}
 	}
 	return list
 }
 
-// typo returns the edit distance between two words, and whether it is small enough for a typo: at most two edits or 40%
-// of the longer word, and fewer than the shorter word has letters.
-func typo(a, b string) (edits int, isTypo bool) {
+// typoDistance returns the edit distance between two words, and whether it is small enough for a typo: at most two
+// edits or 40% of the longer word, and fewer than the shorter word has letters.
+func typoDistance(a, b string) (edits int, isTypo bool) {
 	edits = levenshtein.Distance(a, b, nil)
 	if edits >= min(len(a), len(b)) {
 		return edits, false

@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// shellVariable matches a path element that is a shell variable, such as $HOME or ${HOME}.
-var shellVariable = regexp.MustCompile(`(?:^|/)(\$[A-Za-z_]\w*|\$\{\w+\})(?:/|$)`)
+// shellVariablePattern matches a path element that is a shell variable, such as $HOME or ${HOME}.
+var shellVariablePattern = regexp.MustCompile(`(?:^|/)(\$[A-Za-z_]\w*|\$\{\w+\})(?:/|$)`)
 
 // Unexpanded returns the part of a path that a shell would have expanded, such as ~ or $HOME, or "" if there is none.
 func Unexpanded(path string) string {
 	if strings.HasPrefix(path, "~") {
 		return "~"
 	}
-	if m := shellVariable.FindStringSubmatch(path); m != nil {
+	if m := shellVariablePattern.FindStringSubmatch(path); m != nil {
 		return m[1]
 	}
 	return ""

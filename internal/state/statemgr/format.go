@@ -23,11 +23,11 @@ type Record struct {
 
 // Equal reports whether two records have the same stored form.
 func (r Record) Equal(other Record) bool {
-	return snapshot{Record: r}.encode() == snapshot{Record: other}.encode()
+	return recordVersion{Record: r}.encode() == recordVersion{Record: other}.encode()
 }
 
-// header holds the fields that every format version of the record must keep, so that any release can read them.
-type header struct {
+// recordHeader holds the fields that every format version of the record must keep, so that any release can read them.
+type recordHeader struct {
 	Version     int    `json:"version"`                // the format version
 	Serial      uint64 `json:"serial"`                 // the revision number, which increases with each change
 	Lineage     string `json:"lineage"`                // identifies the swarm that the record belongs to
@@ -35,68 +35,69 @@ type header struct {
 	ParentEpoch string `json:"parent_epoch,omitempty"` // the epoch before Epoch
 }
 
-// lineageOf returns a text that identifies a swarm across recoveries: its ID and its creation time. The ID alone is not
-// enough, because a new swarm that is created with the old certificates has the same ID.
-func lineageOf(swarm *state.Swarm) string {
+// swarmLineageID returns a text that identifies a swarm across recoveries: its ID and its creation time. The ID alone
+// is not enough, because a new swarm that is created with the old certificates has the same ID.
+func swarmLineageID(swarm *state.Swarm) string {
 	return fmt.Sprintf("%s/%d", swarm.ID, swarm.CreatedAt.Unix())
 }
 
-// document is the JSON representation of the state record.
-type document struct {
-	header
+// recordJSON is the JSON representation of the state record.
+type recordJSON struct {
+	recordHeader
 	Record
 	HomeTable homeTable `json:"homes"`
 }
 
-// snapshot is one decoded version of the state record, from the swarm's label or from a host's copy.
-type snapshot struct {
-	header
+// recordVersion is one decoded version of the state record, from the swarm's label or from a host's copy.
+type recordVersion struct {
+	recordHeader
 	Record
-	status state.RecordStatus
-	text   string // the JSON that was decoded; "" unless the status is present
-	node   string // the name of the node that has this copy; "" for the swarm's label
+	status     state.RecordStatus
+	storedJSON string // the JSON that was decoded; "" unless the status is present
+	copyNode   string // the name of the node that has this copy; "" for the swarm's label
 }
 
-// decode parses the stored text of a record. The result's status shows whether the text is empty, unreadable or from a
-// newer release. The header is kept whenever it can be read.
-func decode(text string) snapshot {
+// decodeRecord parses the stored text of a record. The result's status shows whether the text is empty, unreadable or
+// from a newer release. The header is kept whenever it can be read.
+func decodeRecord(text string) recordVersion {
 	if text == "" {
-		return snapshot{status: state.RecordAbsent}
+		return recordVersion{status: state.RecordAbsent}
 	}
-	s := snapshot{status: state.RecordUnreadable}
-	if json.Unmarshal([]byte(text), &s.header) != nil || s.Version < 1 {
-		return snapshot{status: state.RecordUnreadable}
+	s := recordVersion{status: state.RecordUnreadable}
+	if json.Unmarshal([]byte(text), &s.recordHeader) != nil || s.Version < 1 {
+		return recordVersion{status: state.RecordUnreadable}
 	}
 	if s.Version > formatVersion {
 		s.status = state.RecordNewer
 		return s
 	}
-	var doc document
+	var doc recordJSON
 	if json.Unmarshal([]byte(text), &doc) != nil {
 		return s
 	}
-	homes, err := doc.HomeTable.homes()
+	homes, err := doc.HomeTable.expand()
 	if err != nil || s.Serial == 0 {
 		return s
 	}
 	s.Record = doc.Record
 	s.Homes = homes
 	s.status = state.RecordPresent
-	s.text = text
+	s.storedJSON = text
 	return s
 }
 
-// encode returns the snapshot's JSON, including any unknown fields of the text that it was decoded from.
-func (s snapshot) encode() string {
-	return string(keepUnknownFields([]byte(s.text), decode(s.text).knownFields(), s.knownFields()))
+// encode returns the record's JSON, including any unknown fields of the text that it was decoded from.
+func (s recordVersion) encode() string {
+	known := decodeRecord(s.storedJSON).encodeKnownFields()
+	return string(keepUnknownFields([]byte(s.storedJSON), known, s.encodeKnownFields()))
 }
 
-// knownFields returns the snapshot's JSON with only the fields that this release knows.
-func (s snapshot) knownFields() json.RawMessage {
-	return marshal(document{s.header, s.Record, newHomeTable(s.Homes)})
+// encodeKnownFields returns the record's JSON with only the fields that this release knows.
+func (s recordVersion) encodeKnownFields() json.RawMessage {
+	return toJSON(recordJSON{s.recordHeader, s.Record, newHomeTable(s.Homes)})
 }
 
-func marshal[T any](value T) json.RawMessage {
+func toJSON[T any](value T) json.RawMessage {
 	text, _ := json.Marshal(value) // strings, numbers and times always encode
 	return text
 }
@@ -128,8 +129,8 @@ func newHomeTable(homes []state.DataHome) (table homeTable) {
 	return table
 }
 
-// homes expands the table into a list of state.DataHome. It returns an error if an index is out of range.
-func (t homeTable) homes() (homes []state.DataHome, err error) {
+// expand expands the table into a list of state.DataHome. It returns an error if an index is out of range.
+func (t homeTable) expand() (homes []state.DataHome, err error) {
 	hosts := func(indexes []int) (list []state.HomeHost) {
 		for _, i := range indexes {
 			if i < 0 || i >= len(t.Hosts) {

@@ -12,53 +12,54 @@ import (
 // These swarm labels are used by releases that predate the state record. An installed schedule may still run such a
 // release, so each write mirrors the record to these labels, and each read imports what was changed in them.
 const (
-	legacyHomesLabel = "io.requeen.homes"
-	legacyOwedLabel  = "io.requeen.owed"
+	legacyHomesLabel   = "io.requeen.homes"
+	legacyPendingLabel = "io.requeen.owed"
 )
 
-// legacyHome returns h with only the fields that releases from before the state record know.
-func legacyHome(h state.DataHome) state.DataHome {
+// legacyHomeFields returns h with only the fields that releases from before the state record know.
+func legacyHomeFields(h state.DataHome) state.DataHome {
 	return state.DataHome{Service: h.Service, ID: h.ID, Hosts: h.Hosts, Spares: h.Spares, Others: h.Others,
 		Since: h.Since, IsUndecided: h.IsUndecided, IsAccepted: h.IsAccepted}
 }
 
-// legacyCheck returns the JSON of a pending check, with only the fields that releases from before the state record
+// legacyCheckJSON returns the JSON of a pending check, with only the fields that releases from before the state record
 // know.
-func legacyCheck(d state.Debt) json.RawMessage {
-	return marshal(as[object](marshal(d)).only("name", "node", "action", "run", "replicas", "all_placed", "may_wait",
+func legacyCheckJSON(d state.Debt) json.RawMessage {
+	fields := decodeOrZero[jsonObject](toJSON(d))
+	return toJSON(fields.withOnlyFields("name", "node", "action", "run", "replicas", "all_placed", "may_wait",
 		"since", "must_stay", "volumes", "fault", "fault_runs", "is_fault_of_data", "may_be_unhealthy"))
 }
 
 // legacyLabels returns the values of the legacy labels that mirror the record. A value is "" if there is nothing to
 // store.
 func (r Record) legacyLabels() map[string]string {
-	labels := map[string]string{legacyOwedLabel: r.Pending.Label(), legacyHomesLabel: ""}
+	labels := map[string]string{legacyPendingLabel: r.Pending.Label(), legacyHomesLabel: ""}
 	if len(r.Homes) > 0 {
-		labels[legacyHomesLabel] = string(marshal(newHomeTable(lists.Map(r.Homes, legacyHome))))
+		labels[legacyHomesLabel] = string(toJSON(newHomeTable(lists.Map(r.Homes, legacyHomeFields))))
 	}
 	return labels
 }
 
-// importLegacy updates the record from the legacy labels that exist. It returns the name of a label that can't be
+// importLegacyLabels updates the record from the legacy labels that exist. It returns the name of a label that can't be
 // parsed, or "".
-func (r *Record) importLegacy(labels map[string]string) (unreadable string) {
-	if text, exists := labels[legacyHomesLabel]; exists && r.importHomes(text) != nil {
+func (r *Record) importLegacyLabels(labels map[string]string) (unreadable string) {
+	if text, exists := labels[legacyHomesLabel]; exists && r.importLegacyHomes(text) != nil {
 		unreadable = legacyHomesLabel
 	}
-	if text, exists := labels[legacyOwedLabel]; exists && r.importPending(text) != nil {
-		unreadable = legacyOwedLabel
+	if text, exists := labels[legacyPendingLabel]; exists && r.importLegacyPending(text) != nil {
+		unreadable = legacyPendingLabel
 	}
 	return unreadable
 }
 
-// importHomes replaces r.Homes with the content of the legacy label. An entry whose location is unchanged keeps the
-// fields that the label does not store.
-func (r *Record) importHomes(text string) error {
+// importLegacyHomes replaces r.Homes with the content of the legacy label. An entry whose location is unchanged keeps
+// the fields that the label does not store.
+func (r *Record) importLegacyHomes(text string) error {
 	var table homeTable
 	if err := json.Unmarshal([]byte(text), &table); err != nil && text != "" {
 		return err
 	}
-	homes, err := table.homes()
+	homes, err := table.expand()
 	if err != nil {
 		return err
 	}
@@ -78,15 +79,17 @@ func (r *Record) importHomes(text string) error {
 	return nil
 }
 
-// importPending replaces r.Pending with the content of the legacy label. An unchanged check keeps the fields that older
-// releases drop.
-func (r *Record) importPending(text string) error {
+// importLegacyPending replaces r.Pending with the content of the legacy label. An unchanged check keeps the fields that
+// older releases drop.
+func (r *Record) importLegacyPending(text string) error {
 	var owed state.Owed
 	if err := json.Unmarshal([]byte(text), &owed); err != nil && text != "" {
 		return err
 	}
 	for i, d := range owed.Debts {
-		isUnchanged := func(o state.Debt) bool { return o.Name == d.Name && bytes.Equal(legacyCheck(o), legacyCheck(d)) }
+		isUnchanged := func(o state.Debt) bool {
+			return o.Name == d.Name && bytes.Equal(legacyCheckJSON(o), legacyCheckJSON(d))
+		}
 		if at := slices.IndexFunc(r.Pending.Debts, isUnchanged); at >= 0 {
 			owed.Debts[i] = r.Pending.Debts[at]
 		}
@@ -101,7 +104,7 @@ func (r *Record) importPending(text string) error {
 // addLegacyChecks adds the pending checks that an older release has stored after the swarm's labels were erased. It
 // ignores the data locations that such a release has stored, because without the earlier labels they are only guesses.
 func (r *Record) addLegacyChecks(labels map[string]string) {
-	for _, d := range as[state.Owed]([]byte(labels[legacyOwedLabel])).Debts {
+	for _, d := range decodeOrZero[state.Owed]([]byte(labels[legacyPendingLabel])).Debts {
 		if !slices.ContainsFunc(r.Pending.Debts, func(o state.Debt) bool { return o.ID() == d.ID() }) {
 			r.Pending.Debts = append(r.Pending.Debts, d)
 		}

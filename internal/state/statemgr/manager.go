@@ -34,11 +34,11 @@ func (e *UnusableError) Error() string { return e.Info.Reason }
 
 // Update applies change to the swarm's current record, which may be newer than the one in the observation. It also
 // restores erased labels, and updates the managers' copies. change may be called several times.
-func (m Manager) Update(ctx context.Context, seen *state.State, change func(*Record)) error {
+func (m Manager) Update(ctx context.Context, observed *state.State, change func(*Record)) error {
 	var text string
 	var refusal error
-	err := m.Backend.UpdateLabels(ctx, seen, func(labels map[string]string) (changed map[string]string) {
-		text, changed, refusal = m.prepare(seen, labels, change)
+	err := m.Backend.UpdateLabels(ctx, observed, func(labels map[string]string) (changed map[string]string) {
+		text, changed, refusal = m.prepareUpdate(observed, labels, change)
 		return changed
 	})
 	if err != nil {
@@ -47,8 +47,8 @@ func (m Manager) Update(ctx context.Context, seen *state.State, change func(*Rec
 	if refusal != nil {
 		return refusal
 	}
-	hosts := outdatedHosts(seen, text)
-	write := func(h state.Host) error { return m.Backend.WriteRecordCopy(ctx, seen.Cluster, h, text) }
+	hosts := managersWithOutdatedCopy(observed, text)
+	write := func(h state.Host) error { return m.Backend.WriteRecordCopy(ctx, observed.Cluster, h, text) }
 	for i, err := range parallel.Map(hosts, max(len(hosts), 1), write) {
 		if err != nil {
 			m.OnCopyError(hosts[i].Name, err)
@@ -59,20 +59,20 @@ func (m Manager) Update(ctx context.Context, seen *state.State, change func(*Rec
 
 // IsCurrent reports whether the observed labels and copies already reflect change, so that Update would succeed without
 // writing anything.
-func (m Manager) IsCurrent(seen *state.State, change func(*Record)) bool {
-	text, changed, err := m.prepare(seen, seen.Swarm.RecordLabels, change)
+func (m Manager) IsCurrent(observed *state.State, change func(*Record)) bool {
+	text, changed, err := m.prepareUpdate(observed, observed.Swarm.RecordLabels, change)
 	if err != nil || len(changed) > 0 {
 		return false
 	}
-	return len(outdatedHosts(seen, text)) == 0
+	return len(managersWithOutdatedCopy(observed, text)) == 0
 }
 
-// prepare applies change to the record in labels. It returns the new record's JSON and the labels whose values must be
-// updated, or empty results if there is nothing to store.
-func (m Manager) prepare(
-	seen *state.State, labels map[string]string, change func(*Record),
+// prepareUpdate applies change to the record in labels. It returns the new record's JSON and the labels whose values
+// must be updated, or empty results if there is nothing to store.
+func (m Manager) prepareUpdate(
+	observed *state.State, labels map[string]string, change func(*Record),
 ) (string, map[string]string, error) {
-	next := read(seen, labels)
+	next := readCurrentRecord(observed, labels)
 	if next.info.IsUnusable() && !m.Force {
 		return "", nil, &UnusableError{next.info}
 	}
@@ -82,30 +82,30 @@ func (m Manager) prepare(
 		return "", nil, nil
 	}
 	next.Version = formatVersion
-	next.Lineage = lineageOf(seen.Swarm)
-	if next.encode() != labels[state.RecordLabel] || next.Serial < next.highestSerial {
+	next.Lineage = swarmLineageID(observed.Swarm)
+	if next.encode() != labels[state.StateRecordLabel] || next.Serial < next.highestSerial {
 		next.Serial = next.highestSerial + 1
 	}
 	text := next.encode()
 	changed := next.legacyLabels()
-	changed[state.RecordLabel] = text
+	changed[state.StateRecordLabel] = text
 	changed[state.EpochLabel] = next.Epoch
 	changed[state.ParentEpochLabel] = next.ParentEpoch
-	if isUnreadableMove(labels[state.MoveLabel]) {
+	if isMoveLabelUnreadable(labels[state.MoveLabel]) {
 		changed[state.MoveLabel] = ""
 	}
 	maps.DeleteFunc(changed, func(name, value string) bool { return labels[name] == value })
 	return text, changed, nil
 }
 
-// outdatedHosts returns the reachable managers whose copy of the record differs from text. It returns nil if text is
-// "".
-func outdatedHosts(seen *state.State, text string) []state.Host {
+// managersWithOutdatedCopy returns the reachable managers whose copy of the record differs from text. It returns nil if
+// text is "".
+func managersWithOutdatedCopy(observed *state.State, text string) []state.Host {
 	if text == "" {
 		return nil
 	}
-	return lists.Filter(seen.Hosts, func(h state.Host) bool {
-		isReachableManager := h.Looked == state.Present && isManager(seen.Swarm, h)
-		return isReachableManager && h.RecordCopy != text
+	return lists.Filter(observed.Hosts, func(h state.Host) bool {
+		canHoldCopy := h.Looked == state.Present && isReachableManager(observed.Swarm, h)
+		return canHoldCopy && h.RecordCopy != text
 	})
 }

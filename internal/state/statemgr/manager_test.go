@@ -67,7 +67,9 @@ func stored(epoch string, serial int) string {
 }
 
 func TestNewestVersionCounts(t *testing.T) {
-	in := func(epoch, record string) labels { return labels{state.EpochLabel: epoch, state.RecordLabel: record} }
+	in := func(epoch, record string) labels {
+		return labels{state.EpochLabel: epoch, state.StateRecordLabel: record}
+	}
 	for name, c := range map[string]struct {
 		labels labels
 		copies [3]string
@@ -89,7 +91,7 @@ func TestNewestVersionCounts(t *testing.T) {
 				t.Fatalf("read %+v in epoch %q", s.Record, s.Epoch)
 			}
 			f.update(t, noChange)
-			text := f.labels[state.RecordLabel]
+			text := f.labels[state.StateRecordLabel]
 			if f.labels[state.EpochLabel] != c.epoch || f.copies != [3]string{text, text, c.copies[2]} {
 				t.Errorf("wrote %+v", f)
 			}
@@ -104,15 +106,15 @@ func TestUnusableRecordNeedsForce(t *testing.T) {
 		copy   string
 		want   state.RecordStatus
 	}{
-		"truncated":     {labels{state.RecordLabel: `{"version":1`}, stored("", 2), state.RecordUnreadable},
-		"no version":    {labels{state.RecordLabel: `{}`}, "", state.RecordUnreadable},
-		"unlisted host": {labels{state.RecordLabel: `{"version":1,"serial":1,"homes":{"data":[{"hosts":[0]}]}}`}, "", state.RecordUnreadable},
+		"truncated":     {labels{state.StateRecordLabel: `{"version":1`}, stored("", 2), state.RecordUnreadable},
+		"no version":    {labels{state.StateRecordLabel: `{}`}, "", state.RecordUnreadable},
+		"unlisted host": {labels{state.StateRecordLabel: `{"version":1,"serial":1,"homes":{"data":[{"hosts":[0]}]}}`}, "", state.RecordUnreadable},
 		"the only copy": {labels{}, "{", state.RecordUnreadable},
 		"legacy homes":  {labels{legacyHomesLabel: "{"}, "", state.RecordUnreadable},
-		"legacy checks": {labels{legacyOwedLabel: "{"}, "", state.RecordUnreadable},
+		"legacy checks": {labels{legacyPendingLabel: "{"}, "", state.RecordUnreadable},
 		"move":          {labels{state.MoveLabel: "{"}, "", state.RecordUnreadable},
-		"newer label":   {labels{state.RecordLabel: newer}, newer, state.RecordNewer},
-		"newer copy":    {labels{state.RecordLabel: stored("", 2)}, newer, state.RecordNewer},
+		"newer label":   {labels{state.StateRecordLabel: newer}, newer, state.RecordNewer},
+		"newer copy":    {labels{state.StateRecordLabel: stored("", 2)}, newer, state.RecordNewer},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := &fakeSwarm{labels: c.labels, copies: [3]string{c.copy}}
@@ -135,7 +137,7 @@ const (
 )
 
 func TestLegacyLabelsAreMigrated(t *testing.T) {
-	f := &fakeSwarm{labels: labels{legacyHomesLabel: releasedHomes, legacyOwedLabel: releasedOwed}}
+	f := &fakeSwarm{labels: labels{legacyHomesLabel: releasedHomes, legacyPendingLabel: releasedOwed}}
 	f.update(t, noChange)
 	f.labels = labels{legacyHomesLabel: `{"hosts":[],"data":[]}`} // erased, and then guessed by an older release
 	want := []state.DataHome{{Service: "db", ID: "volume.pg", IsUndecided: true,
@@ -147,26 +149,26 @@ func TestLegacyLabelsAreMigrated(t *testing.T) {
 }
 
 func TestChangesByOlderReleasesCount(t *testing.T) {
-	f := &fakeSwarm{labels: labels{legacyHomesLabel: releasedHomes, legacyOwedLabel: releasedOwed}}
+	f := &fakeSwarm{labels: labels{legacyHomesLabel: releasedHomes, legacyPendingLabel: releasedOwed}}
 	f.update(t, noChange)
-	f.labels[legacyOwedLabel] = ""
+	f.labels[legacyPendingLabel] = ""
 	f.labels[legacyHomesLabel] = `{"hosts":[{"name":"w1"}],"data":[{"service":"db","id":"volume.pg","hosts":[0]}]}`
 	f.update(t, noChange)
 	s := f.observe().Swarm
 	if s.Homes[0].Hosts[0].Name != "w1" || len(s.Owed.Debts) > 0 || len(s.Owed.Reverted) != 1 || s.Record.Serial != 2 {
-		t.Errorf("the record is %s", f.labels[state.RecordLabel])
+		t.Errorf("the record is %s", f.labels[state.StateRecordLabel])
 	}
 }
 
 func TestUnknownFieldsSurvive(t *testing.T) {
-	f := &fakeSwarm{labels: labels{state.RecordLabel: `{"version":1,"serial":1,"lineage":"s/1","x1":18446744073709551615,
+	f := &fakeSwarm{labels: labels{state.StateRecordLabel: `{"version":1,"serial":1,"lineage":"s/1","x1":18446744073709551615,
 		"pending":{"x2":2,"debts":[{"name":"a","gone":1},{"name":"b","replicas":2,"x3":3}]},
 		"homes":{"hosts":[{"name":"w1","x4":4}],"data":[{"service":"b","id":"volume.v","hosts":[0],"x5":{"y":5}}]}}`}}
 	f.update(t, func(r *Record) {
 		r.Pending.Debts = []state.Debt{{Name: "b"}}
 		r.Homes[0].Hosts, r.Homes[0].Others = []state.HomeHost{{Name: "w2"}}, r.Homes[0].Hosts
 	})
-	text := f.labels[state.RecordLabel]
+	text := f.labels[state.StateRecordLabel]
 	for _, want := range []string{`"x1":18446744073709551615`, `"x2":2`, `"b","x3":3`, `"w1","x4":4`, `"x5":{"y":5}`} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%s is missing from %s", want, text)

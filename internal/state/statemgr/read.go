@@ -12,8 +12,8 @@ import (
 
 // Labels returns the subset of a swarm's labels that this package reads, or nil if the swarm has none of them.
 func Labels(all map[string]string) (labels map[string]string) {
-	for _, name := range []string{state.RecordLabel, state.EpochLabel, state.ParentEpochLabel, state.MoveLabel,
-		legacyHomesLabel, legacyOwedLabel} {
+	for _, name := range []string{state.StateRecordLabel, state.EpochLabel, state.ParentEpochLabel, state.MoveLabel,
+		legacyHomesLabel, legacyPendingLabel} {
 		if value, exists := all[name]; exists {
 			if labels == nil {
 				labels = map[string]string{}
@@ -32,7 +32,7 @@ func Refresh(st *state.State) {
 	if swarm == nil {
 		return
 	}
-	current := read(st, swarm.RecordLabels)
+	current := readCurrentRecord(st, swarm.RecordLabels)
 	swarm.Record = current.info
 	if current.info.Status == state.RecordAbsent {
 		return
@@ -45,21 +45,21 @@ func Refresh(st *state.State) {
 	}
 }
 
-// reading is the best readable version of the state record, with its epoch set to the swarm's current one.
-type reading struct {
-	snapshot
+// currentRecord is the best readable version of the state record, with its epoch set to the swarm's current one.
+type currentRecord struct {
+	recordVersion
 	info          state.RecordInfo
 	highestSerial uint64 // the highest serial among all versions, including unusable ones
 }
 
-// read selects the best version of the record among the swarm's labels and the hosts' copies, and merges the legacy
-// labels into it.
-func read(st *state.State, labels map[string]string) (r reading) {
-	label := decode(labels[state.RecordLabel])
+// readCurrentRecord selects the best version of the record among the swarm's labels and the hosts' copies, and merges
+// the legacy labels into it.
+func readCurrentRecord(st *state.State, labels map[string]string) (r currentRecord) {
+	label := decodeRecord(labels[state.StateRecordLabel])
 	epoch := cmp.Or(labels[state.EpochLabel], label.Epoch)
 	isEpochKnown := epoch != "" || label.Version > 0
-	versions := append([]snapshot{label}, copies(st, isEpochKnown)...)
-	versions = lists.Filter(versions, func(s snapshot) bool { return s.status != state.RecordAbsent })
+	versions := append([]recordVersion{label}, hostCopies(st, isEpochKnown)...)
+	versions = lists.Filter(versions, func(s recordVersion) bool { return s.status != state.RecordAbsent })
 	for _, s := range versions {
 		r.highestSerial = max(r.highestSerial, s.Serial)
 		if !isEpochKnown {
@@ -67,41 +67,42 @@ func read(st *state.State, labels map[string]string) (r reading) {
 		}
 	}
 	sortNewestFirst(versions, epoch)
-	r.snapshot = lists.Find(versions, func(s snapshot) bool { return s.status == state.RecordPresent })
-	r.info = state.RecordInfo{Status: r.status, Serial: r.Serial, CopyFrom: r.node, Applied: r.Applied}
-	r.readLegacy(labels, isEpochKnown)
+	r.recordVersion = lists.Find(versions, func(s recordVersion) bool { return s.status == state.RecordPresent })
+	r.info = state.RecordInfo{Status: r.status, Serial: r.Serial, CopyFrom: r.copyNode, Applied: r.Applied}
+	r.mergeLegacyLabels(labels, isEpochKnown)
 
 	r.Epoch, r.ParentEpoch = epoch, labels[state.ParentEpochLabel]
 	if len(versions) > 0 {
 		if labels[state.EpochLabel] == "" {
 			r.ParentEpoch = versions[0].ParentEpoch
 		}
-		r.check(versions[0])
+		r.markIfUnusable(versions[0])
 	}
-	if isUnreadableMove(labels[state.MoveLabel]) {
-		r.markUnreadable(labelName(state.MoveLabel))
+	if isMoveLabelUnreadable(labels[state.MoveLabel]) {
+		r.markUnreadable(describeLabel(state.MoveLabel))
 	}
-	r.check(label)
+	r.markIfUnusable(label)
 	return r
 }
 
-// copies returns the hosts' copies of the record, except those that belong to other swarms. If the epoch must be taken
-// from a copy, only the swarm's current managers count, because another host may have been part of a trial recovery.
-func copies(st *state.State, isEpochKnown bool) (list []snapshot) {
+// hostCopies returns the hosts' copies of the record, except those that belong to other swarms. If the epoch must be
+// taken from a copy, only the swarm's current managers count, because another host may have been part of a trial
+// recovery.
+func hostCopies(st *state.State, isEpochKnown bool) (list []recordVersion) {
 	for _, h := range st.Hosts {
-		s := decode(h.RecordCopy)
-		s.node = h.Name
-		if isOfOtherSwarm := s.Lineage != "" && s.Lineage != lineageOf(st.Swarm); isOfOtherSwarm {
+		s := decodeRecord(h.RecordCopy)
+		s.copyNode = h.Name
+		if isOfOtherSwarm := s.Lineage != "" && s.Lineage != swarmLineageID(st.Swarm); isOfOtherSwarm {
 			continue
 		}
-		if isEpochKnown || isManager(st.Swarm, h) {
+		if isEpochKnown || isReachableManager(st.Swarm, h) {
 			list = append(list, s)
 		}
 	}
 	return list
 }
 
-func isManager(swarm *state.Swarm, h state.Host) bool {
+func isReachableManager(swarm *state.Swarm, h state.Host) bool {
 	return slices.ContainsFunc(swarm.Nodes, func(n state.SwarmNode) bool {
 		return n.ID == h.Engine.NodeID && n.Reachable()
 	})
@@ -109,42 +110,42 @@ func isManager(swarm *state.Swarm, h state.Host) bool {
 
 // sortNewestFirst sorts versions of the record by descending serial, but puts those of the given epoch first. A manager
 // that was off during a recovery may have a higher serial from before that recovery.
-func sortNewestFirst(versions []snapshot, epoch string) {
-	rank := func(s snapshot) int {
+func sortNewestFirst(versions []recordVersion, epoch string) {
+	rank := func(s recordVersion) int {
 		if s.Version > 0 && s.Epoch == epoch {
 			return 1
 		}
 		return 0
 	}
-	slices.SortStableFunc(versions, func(a, b snapshot) int {
+	slices.SortStableFunc(versions, func(a, b recordVersion) int {
 		return cmp.Or(cmp.Compare(rank(b), rank(a)), cmp.Compare(b.Serial, a.Serial))
 	})
 }
 
-// readLegacy merges what older releases have written to the legacy labels into the record. If a host's copy was
+// mergeLegacyLabels merges what older releases have written to the legacy labels into the record. If a host's copy was
 // selected, the swarm's record label is outdated, and so are the legacy labels. Only new pending checks are then taken
 // from them, and only if the labels were erased.
-func (r *reading) readLegacy(labels map[string]string, isEpochKnown bool) {
-	if r.node != "" {
+func (r *currentRecord) mergeLegacyLabels(labels map[string]string, isEpochKnown bool) {
+	if r.copyNode != "" {
 		if !isEpochKnown {
 			r.addLegacyChecks(labels)
 		}
 		return
 	}
-	switch unreadable := r.importLegacy(labels); {
+	switch unreadable := r.importLegacyLabels(labels); {
 	case r.status == state.RecordPresent:
 	case unreadable != "":
-		r.markUnreadable(labelName(unreadable))
+		r.markUnreadable(describeLabel(unreadable))
 	case !r.Equal(Record{}):
 		r.info.Status = state.RecordPresent
 	}
 }
 
-// check marks the selected record as unusable if the version s is unreadable or from a newer release.
-func (r *reading) check(s snapshot) {
-	place := labelName(state.RecordLabel)
-	if s.node != "" {
-		place = "The copy of the state record on " + s.node
+// markIfUnusable marks the selected record as unusable if the version s is unreadable or from a newer release.
+func (r *currentRecord) markIfUnusable(s recordVersion) {
+	place := describeLabel(state.StateRecordLabel)
+	if s.copyNode != "" {
+		place = "The copy of the state record on " + s.copyNode
 	}
 	switch s.status {
 	case state.RecordUnreadable:
@@ -156,15 +157,15 @@ func (r *reading) check(s snapshot) {
 }
 
 // markUnreadable marks the record as unreadable. place names the label or the copy, as the subject of a sentence.
-func (r *reading) markUnreadable(place string) {
+func (r *currentRecord) markUnreadable(place string) {
 	r.info.Status, r.info.Reason = state.RecordUnreadable, place+" can't be read."
 }
 
-func labelName(label string) string { return "The swarm's label " + label }
+func describeLabel(label string) string { return "The swarm's label " + label }
 
-// isUnreadableMove reports whether the value of state.MoveLabel is present but damaged. That makes the record unusable
-// too, because the data locations depend on whether a cut-over is in progress.
-func isUnreadableMove(text string) bool {
+// isMoveLabelUnreadable reports whether the value of state.MoveLabel is present but damaged. That makes the record
+// unusable too, because the data locations depend on whether a cut-over is in progress.
+func isMoveLabelUnreadable(text string) bool {
 	if text == "" {
 		return false
 	}

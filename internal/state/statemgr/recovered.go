@@ -10,22 +10,22 @@ import (
 // labels are the swarm labels in the state that the recovery brings back, or nil if they are unknown. A host's copy of
 // the record takes precedence if it is newer.
 func AfterRecovery(hosts []state.Host, swarmID string, labels map[string]string) ([]state.DataHome, state.RecordInfo) {
-	label := decode(labels[state.RecordLabel])
-	var r reading
+	label := decodeRecord(labels[state.StateRecordLabel])
+	var r currentRecord
 	if label.status == state.RecordPresent {
-		r.snapshot = label
+		r.recordVersion = label
 	}
 	for _, h := range hosts {
-		s := decode(h.RecordCopy)
-		s.node = h.Name
+		s := decodeRecord(h.RecordCopy)
+		s.copyNode = h.Name
 		isOfSwarm := s.status == state.RecordPresent && strings.HasPrefix(s.Lineage, swarmID+"/")
 		isNewer := s.Epoch > r.Epoch || s.Epoch == r.Epoch && s.Serial > r.Serial
 		if isOfSwarm && isNewer {
-			r.snapshot = s
+			r.recordVersion = s
 		}
 	}
-	r.info = state.RecordInfo{Status: r.status, Serial: r.Serial, CopyFrom: r.node}
-	r.readLegacy(labels, true)
-	r.check(label)
+	r.info = state.RecordInfo{Status: r.status, Serial: r.Serial, CopyFrom: r.copyNode}
+	r.mergeLegacyLabels(labels, true)
+	r.markIfUnusable(label)
 	return r.Homes, r.info
 }

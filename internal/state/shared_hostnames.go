@@ -14,7 +14,7 @@ import (
 // is down counts only if its host may still exist.
 func (st *State) IsHostnameShared(hostname string) bool {
 	swarm := cmp.Or(st.Swarm, &Swarm{})
-	mayExist := func(n *SwarmNode) bool { return !n.Lost() || st.isUnobserved(n) }
+	mayExist := func(n *SwarmNode) bool { return !n.Lost() || st.isOnUnobservedHost(n) }
 	count := lists.Count(swarm.Nodes, func(n SwarmNode) bool {
 		return strings.EqualFold(n.Hostname, hostname) && mayExist(&n)
 	})
@@ -28,8 +28,8 @@ func (st *State) IsHostnameShared(hostname string) bool {
 	return hostname != "" && count > 1
 }
 
-// isUnobserved reports whether a swarm node has the address of a configured host that could not be observed.
-func (st *State) isUnobserved(n *SwarmNode) bool {
+// isOnUnobservedHost reports whether a swarm node has the address of a configured host that could not be observed.
+func (st *State) isOnUnobservedHost(n *SwarmNode) bool {
 	return slices.ContainsFunc(st.Hosts, func(h Host) bool {
 		if h.Looked == Present || h.Address == "" {
 			return false
@@ -38,13 +38,13 @@ func (st *State) isUnobserved(n *SwarmNode) bool {
 	})
 }
 
-// hasOwnHostname reports whether no other node or configured host has the node's hostname.
-func (st *State) hasOwnHostname(n *SwarmNode) bool {
-	return !st.IsHostnameShared(n.Hostname) && (st.Swarm == nil || st.Swarm.hasOwnHostname(n))
+// hasUniqueHostname reports whether no other node or configured host has the node's hostname.
+func (st *State) hasUniqueHostname(n *SwarmNode) bool {
+	return !st.IsHostnameShared(n.Hostname) && (st.Swarm == nil || st.Swarm.hasUniqueHostname(n))
 }
 
-// hasOwnHostname reports whether the node has a hostname that no other node in the swarm's list has.
-func (s *Swarm) hasOwnHostname(n *SwarmNode) bool {
+// hasUniqueHostname reports whether the node has a hostname that no other node in the swarm's list has.
+func (s *Swarm) hasUniqueHostname(n *SwarmNode) bool {
 	return n.Hostname != "" && !slices.ContainsFunc(s.Nodes, func(o SwarmNode) bool {
 		return o.ID != n.ID && strings.EqualFold(o.Hostname, n.Hostname)
 	})
@@ -52,13 +52,13 @@ func (s *Swarm) hasOwnHostname(n *SwarmNode) bool {
 
 // Tie returns a placement constraint that matches only node n, even after all configured hosts have joined. It uses the
 // hostname if that is unique, and otherwise the node ID.
-func (st *State) Tie(n *SwarmNode) string { return tie(n, st.hasOwnHostname(n)) }
+func (st *State) Tie(n *SwarmNode) string { return constraintForNode(n, st.hasUniqueHostname(n)) }
 
 // Tie returns a placement constraint that matches only node n among the swarm's current nodes. State.Tie also considers
 // the hosts that have not joined yet.
-func (s *Swarm) Tie(n *SwarmNode) string { return tie(n, s.hasOwnHostname(n)) }
+func (s *Swarm) Tie(n *SwarmNode) string { return constraintForNode(n, s.hasUniqueHostname(n)) }
 
-func tie(n *SwarmNode, byHostname bool) string {
+func constraintForNode(n *SwarmNode, byHostname bool) string {
 	if byHostname {
 		return "node.hostname==" + n.Hostname
 	}
@@ -68,7 +68,7 @@ func tie(n *SwarmNode, byHostname bool) string {
 // NodeArgument returns the argument that selects exactly node n in a docker node command: its shell-quoted hostname if
 // that is unique, and otherwise its ID.
 func (st *State) NodeArgument(n *SwarmNode) string {
-	if st.hasOwnHostname(n) {
+	if st.hasUniqueHostname(n) {
 		return words.Argument(n.Hostname)
 	}
 	return n.ID

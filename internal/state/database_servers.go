@@ -35,12 +35,12 @@ func (b *Backup) ServerNames() []string {
 // ServerNames returns the names of the services and containers that any backup knows to be database servers.
 func (s *State) ServerNames() (names []string) {
 	for _, r := range s.Repositories {
-		names = lists.AppendNew(names, serverNames(r.Backups)...)
+		names = lists.AppendNew(names, databaseServerNames(r.Backups)...)
 	}
 	return names
 }
 
-func serverNames(backups []Backup) (names []string) {
+func databaseServerNames(backups []Backup) (names []string) {
 	for i := range backups {
 		names = lists.AppendNew(names, backups[i].ServerNames()...)
 	}
@@ -51,7 +51,7 @@ func serverNames(backups []Backup) (names []string) {
 // new backup's copies. A service counts as a server if an earlier backup says so, or if it is the only writer of a
 // source with a database's files.
 func StoppedServers(services []Application, copies []BackupData, earlier []Backup) (names []string) {
-	known := serverNames(earlier)
+	known := databaseServerNames(earlier)
 	running := (&Backup{Data: copies}).ServerNames()
 	for _, d := range copies {
 		if name := d.PresumedServer(services); name != "" && len(d.Containers) == 0 {

@@ -67,11 +67,11 @@ type OwnedAnswer struct {
 // InnerID returns the source ID for a path inside the directory d, by which that path can be restored on its own.
 // d.Path must be set.
 func (d BackupData) InnerID(relative string) string {
-	return DataDirectory + "." + d.innerName(relative)
+	return DataDirectory + "." + d.innerSourceName(relative)
 }
 
-// innerName returns the source name for a path inside the directory d, with the same @NODE suffix as d.
-func (d BackupData) innerName(relative string) string {
+// innerSourceName returns the source name for a path inside the directory d, with the same @NODE suffix as d.
+func (d BackupData) innerSourceName(relative string) string {
 	_, node, _ := strings.Cut(d.Name, "@")
 	return SourceName(path.Join(d.Path, relative), node)
 }
@@ -80,7 +80,7 @@ func (d BackupData) innerName(relative string) string {
 func (d BackupData) Inner(o OwnedPath) BackupData {
 	isOwner := func(name string) bool { return slices.Contains(o.Applications, name) }
 	location := Inside{Source: d.Name, Path: o.Path, File: o.File, Files: o.Files, Bytes: o.Bytes}
-	inner := d.For(isOwner).Narrowed(d.innerName(o.Path), location)
+	inner := d.For(isOwner).Narrowed(d.innerSourceName(o.Path), location)
 	if d.Kind == DataVolume {
 		inner.Inside.Kind = DataVolume
 	}

@@ -15,31 +15,31 @@ func (b *Backup) Drilled(d Drill) {
 		c = *b.Checked
 	}
 	if d.Whole() {
-		c.Boot = later(c.Boot, d.At)
+		c.Boot = laterTime(c.Boot, d.At)
 	}
 	if c.Drill == nil || d.Prevails(c.Drill) {
 		c.Drill = &d
 	}
 	b.Checked = &c
-	b.doubtDrilled()
+	b.updateSuspectFromDrill()
 }
 
-func later(a, b time.Time) time.Time {
+func laterTime(a, b time.Time) time.Time {
 	if b.After(a) {
 		return b
 	}
 	return a
 }
 
-// doubtDrilled replaces the drill-related reasons in b.Suspect with the problem, if any, of the backup's current drill
-// result. A drill that could not be run changes nothing.
-func (b *Backup) doubtDrilled() {
+// updateSuspectFromDrill replaces the drill-related reasons in b.Suspect with the problem, if any, of the backup's
+// current drill result. A drill that could not be run changes nothing.
+func (b *Backup) updateSuspectFromDrill() {
 	d := b.Checked.Drill
 	if d.Untried != "" {
 		return
 	}
 	b.Suspect = slices.DeleteFunc(slices.Clone(b.Suspect), func(why string) bool {
-		return strings.HasPrefix(why, drillDoubt) || strings.HasPrefix(why, checkDoubt)
+		return strings.HasPrefix(why, drillSuspicionPrefix) || strings.HasPrefix(why, checkSuspicionPrefix)
 	})
 	if d.Problem != "" {
 		b.Suspect = append(b.Suspect, d.Doubt())
@@ -72,13 +72,13 @@ func (d *Drill) Settles(earlier *Drill) bool {
 	if earlier.Damaged && len(earlier.Data) == 0 && slices.ContainsFunc(d.Data, isUnread) {
 		return false
 	}
-	for _, bad := range earlier.Data {
-		at := slices.IndexFunc(d.Data, func(s DrillData) bool { return s.Source == bad.Source })
+	for _, failed := range earlier.Data {
+		at := slices.IndexFunc(d.Data, func(s DrillData) bool { return s.Source == failed.Source })
 		switch {
-		case bad.Problem == "":
+		case failed.Problem == "":
 		case at < 0:
 			return false
-		case d.Data[at].Untried != "" && (bad.Unpacked || isUnread(d.Data[at])):
+		case d.Data[at].Untried != "" && (failed.Unpacked || isUnread(d.Data[at])):
 			// If the earlier drill unpacked the source, its drill command may have found the problem.
 			return false
 		}

@@ -13,10 +13,9 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// withoutSecret maps the name of each secret attribute to a sentence about what can't be done without its value.
-
-// withoutSecret says what can't be done without the secret of an attribute.
-var withoutSecret = map[string]string{
+// missingSecretConsequences maps the name of each secret attribute to a sentence about what can't be done without its
+// value.
+var missingSecretConsequences = map[string]string{
 	"unlock_key": "If the swarm is locked and no manager runs, a recovery can't unlock it.",
 	"identity":   "Without it, encrypted backups can't be opened or restored here.",
 	"sign_key":   "No backup can be made.",
@@ -24,8 +23,9 @@ var withoutSecret = map[string]string{
 	"heartbeat":  "A backup that is made here requests no heartbeat.",
 }
 
-// unsetIn returns the sorted names of the unset environment variables that a value depends on, given the value's marks.
-func unsetIn(marks cty.ValueMarks) []string {
+// unsetEnvVariables returns the sorted names of the unset environment variables that a value depends on, given the
+// value's marks.
+func unsetEnvVariables(marks cty.ValueMarks) []string {
 	var unset []string
 	for m := range marks {
 		if u, is := m.(unsetEnv); is {
@@ -36,9 +36,9 @@ func unsetIn(marks cty.ValueMarks) []string {
 	return unset
 }
 
-// missingValue warns that a secret attribute is configured but has no value on this machine. It does nothing unless
-// such warnings are enabled.
-func (l *loader) missingValue(f field[string], attribute string) {
+// warnIfSecretMissing warns that a secret attribute is configured but has no value on this machine. It does nothing
+// unless such warnings are enabled.
+func (l *loader) warnIfSecretMissing(f field[string], attribute string) {
 	if !l.warnMissing || !f.ok {
 		return
 	}
@@ -50,23 +50,23 @@ func (l *loader) missingValue(f field[string], attribute string) {
 		why = fmt.Sprintf("Not set in the environment: %s.", strings.Join(f.unset, ", "))
 		remedy = fmt.Sprintf("If you need it here, set %s in the environment.", words.Few(f.unset, 12))
 	}
-	l.warn(f.at, fmt.Sprintf("%s has no value here", attribute), why+" "+withoutSecret[attribute], remedy)
+	l.warn(f.at, fmt.Sprintf("%s has no value here", attribute), why+" "+missingSecretConsequences[attribute], remedy)
 }
 
-// missingFile warns that the key file which an attribute names is missing or inaccessible on this machine. It does
-// nothing unless such warnings are enabled.
-func (l *loader) missingFile(f field[string], attribute, path string) {
+// warnIfKeyFileMissing warns that the key file which an attribute names is missing or inaccessible on this machine. It
+// does nothing unless such warnings are enabled.
+func (l *loader) warnIfKeyFileMissing(f field[string], attribute, path string) {
 	if !l.warnMissing {
 		return
 	}
 	_, err := os.Stat(path)
 	if errors.Is(err, fs.ErrPermission) {
 		l.warn(f.at, fmt.Sprintf("You may not read the file of %s", attribute),
-			path+": permission denied. "+withoutSecret[attribute],
+			path+": permission denied. "+missingSecretConsequences[attribute],
 			"Run requeen as the file's owner, or as root.")
 	} else if err != nil {
 		l.warn(f.at, fmt.Sprintf("The file of %s is missing here", attribute),
-			fmt.Sprintf("%s: %s. %s", path, plainError(err), withoutSecret[attribute]),
+			fmt.Sprintf("%s: %s. %s", path, plainError(err), missingSecretConsequences[attribute]),
 			"If you need it here, copy the file to this path, or correct the path.")
 	}
 }

@@ -9,11 +9,11 @@ import (
 // first backup in its current epoch. Such backups come from a trial recovery, and say nothing about this swarm's data.
 func (s *State) OwnRepositories() []Repository {
 	first := s.firstBackupTimeOfEpoch()
-	isOfAnother := func(b Backup) bool { return !first.IsZero() && b.Epoch != s.Swarm.Epoch && b.TakenAt.After(first) }
+	isOfOtherEpoch := func(b Backup) bool { return !first.IsZero() && b.Epoch != s.Swarm.Epoch && b.TakenAt.After(first) }
 	own := slices.Clone(s.Repositories)
 	for i, r := range own {
-		if slices.ContainsFunc(r.Backups, isOfAnother) {
-			own[i].Backups = slices.DeleteFunc(slices.Clone(r.Backups), isOfAnother)
+		if slices.ContainsFunc(r.Backups, isOfOtherEpoch) {
+			own[i].Backups = slices.DeleteFunc(slices.Clone(r.Backups), isOfOtherEpoch)
 		}
 	}
 	return own

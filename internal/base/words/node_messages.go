@@ -24,13 +24,13 @@ func Once(list []OfNode) []string {
 // Alike groups the items by their key. Groups are ordered by their first item, and items keep their order.
 func Alike[T any](list []T, key func(T) string) [][]T {
 	var groups [][]T
-	place := map[string]int{}
+	indexByKey := map[string]int{}
 	for _, item := range list {
 		k := key(item)
-		at, known := place[k]
+		at, known := indexByKey[k]
 		if !known {
 			at = len(groups)
-			place[k] = at
+			indexByKey[k] = at
 			groups = append(groups, nil)
 		}
 		groups[at] = append(groups[at], item)
@@ -50,9 +50,9 @@ func Others[T any](group []T, node func(T) string) []string {
 	return names
 }
 
-// ownAddress matches the phrases in which a message gives the address that its node is reached at, and captures that
-// address. Any other address in a message is part of its content.
-var ownAddress = regexp.MustCompile(`(?:@|connect to host |declared with )([\w.-]*\w)`)
+// nodeAddressPattern matches the phrases in which a message gives the address that its node is reached at, and captures
+// that address. Any other address in a message is part of its content.
+var nodeAddressPattern = regexp.MustCompile(`(?:@|connect to host |declared with )([\w.-]*\w)`)
 
 // AnyNode returns a message with the node's name and address replaced by placeholders, so that messages about different
 // nodes can be compared.
@@ -60,14 +60,14 @@ func AnyNode(text, node string) string {
 	if node == "" {
 		return text
 	}
-	if own := ownAddress.FindStringSubmatch(text); own != nil {
-		text = without(text, own[1])
+	if own := nodeAddressPattern.FindStringSubmatch(text); own != nil {
+		text = maskName(text, own[1])
 	}
-	return without(text, node)
+	return maskName(text, node)
 }
 
-// without returns text with each whole-word occurrence of name replaced by a null byte.
-func without(text, name string) string {
+// maskName returns text with each whole-word occurrence of name replaced by a null byte.
+func maskName(text, name string) string {
 	var b strings.Builder
 	from := 0
 	for {

@@ -20,19 +20,19 @@ func (s Succession) Rewrite(constraint, key, operator, value string) string {
 	if !isNewID && !isNewHostname {
 		return constraint
 	}
-	pin, home := "node.hostname"+operator+s.Hostname, HomeNamed(s.Hostname)
+	successorConstraint, home := "node.hostname"+operator+s.Hostname, HomeNamed(s.Hostname)
 	if s.IsHostnameShared {
-		pin, home = "node.id"+operator+s.ID, Home(s.ID)
+		successorConstraint, home = "node.id"+operator+s.ID, Home(s.ID)
 	}
-	canBeNamed := isNewHostname && home != ""
+	rewritesHostname := isNewHostname && home != ""
 	switch {
 	case isNewID && key == "node.id" && strings.EqualFold(value, s.FormerID):
 		return "node.id" + operator + s.ID
 	case isNewID && constraint == homeMark+s.FormerID:
 		return homeMark + s.ID
-	case canBeNamed && key == "node.hostname" && strings.EqualFold(value, s.FormerHostname):
-		return pin
-	case canBeNamed && strings.EqualFold(constraint, homeMark+string(HomeNamed(s.FormerHostname))):
+	case rewritesHostname && key == "node.hostname" && strings.EqualFold(value, s.FormerHostname):
+		return successorConstraint
+	case rewritesHostname && strings.EqualFold(constraint, homeMark+string(HomeNamed(s.FormerHostname))):
 		return homeMark + string(home)
 	case isNewHostname && constraint == hostMark+s.FormerHostname:
 		return hostMark + s.Hostname

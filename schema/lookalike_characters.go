@@ -11,11 +11,11 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
-// pasted finds non-ASCII spaces and curly quotes, which text pasted from a web page or a word processor often has, and
-// which HCL can't parse. For each of the two kinds, it records one syntax error with the first position and the total
-// count. It returns the file with plain characters in their place, so that HCL can parse the rest at unchanged byte
-// offsets.
-func (l *loader) pasted(name string, data []byte) []byte {
+// replaceLookalikeCharacters finds non-ASCII spaces and curly quotes, which text pasted from a web page or a word
+// processor often has, and which HCL can't parse. For each of the two kinds, it records one syntax error with the first
+// position and the total count. It returns the file with plain characters in their place, so that HCL can parse the
+// rest at unchanged byte offsets.
+func (l *loader) replaceLookalikeCharacters(name string, data []byte) []byte {
 	if !bytes.ContainsFunc(data, isLookalike) {
 		return data
 	}
@@ -27,23 +27,23 @@ func (l *loader) pasted(name string, data []byte) []byte {
 		for _, t := range tokens {
 			at := t.Range.Start.Byte
 			invalid := t.Type == hclsyntax.TokenInvalid
-			// HCL takes a // or # between curly quotes, as in any URL, for the start of a comment. ends is the offset of
-			// the closing quote in that token, where lexing must resume, or -1.
-			ends := -1
-			if t.Type == hclsyntax.TokenComment && count[strangeQuote]%2 == 1 {
-				ends = bytes.IndexFunc(t.Bytes, curlyQuote)
+			// HCL takes a // or # between curly quotes, as in any URL, for the start of a comment. ends is the offset
+			// of the closing quote in that token, where lexing must resume, or -1.
+			closingQuote := -1
+			if t.Type == hclsyntax.TokenComment && count[lookalikeQuoteSummary]%2 == 1 {
+				closingQuote = bytes.IndexFunc(t.Bytes, isCurlyQuote)
 			}
-			if ends >= 0 {
-				at += ends
+			if closingQuote >= 0 {
+				at += closingQuote
 				invalid = true
 			}
 			r, size := utf8.DecodeRune(data[at:])
 			if !invalid || !isLookalike(r) {
 				continue
 			}
-			kind, like, plain := strangeSpace, "a space", strings.Repeat(" ", size)
-			if curlyQuote(r) {
-				kind, like = strangeQuote, "a quote"
+			kind, like, plain := lookalikeSpaceSummary, "a space", strings.Repeat(" ", size)
+			if isCurlyQuote(r) {
+				kind, like = lookalikeQuoteSummary, "a quote"
 				plain = plain[1:] + `"`
 				if count[kind]%2 == 1 { // the padding must follow a closing quote, to stay outside the string
 					plain = `"` + plain[:size-1]
@@ -57,10 +57,10 @@ func (l *loader) pasted(name string, data []byte) []byte {
 						t.Range.Start.Column, like, r)}
 				l.syntax = append(l.syntax, first[kind])
 			}
-			if ends >= 0 {
+			if closingQuote >= 0 {
 				from = hcl.Pos{
 					Line:   t.Range.Start.Line,
-					Column: t.Range.Start.Column + utf8.RuneCount(t.Bytes[:ends]) + 1,
+					Column: t.Range.Start.Column + utf8.RuneCount(t.Bytes[:closingQuote]) + 1,
 					Byte:   at + size,
 				}
 				break
@@ -77,13 +77,13 @@ func (l *loader) pasted(name string, data []byte) []byte {
 
 // These constants are the summaries of the syntax errors for pasted characters.
 const (
-	strangeSpace = "Not a normal space"
-	strangeQuote = "Not a normal quote"
+	lookalikeSpaceSummary = "Not a normal space"
+	lookalikeQuoteSummary = "Not a normal quote"
 )
 
 // isLookalike reports whether r looks like an ASCII space or double quote, but is another character.
-func isLookalike(r rune) bool { return strangeBlank(r) || curlyQuote(r) }
+func isLookalike(r rune) bool { return isNonASCIISpace(r) || isCurlyQuote(r) }
 
-func strangeBlank(r rune) bool { return r > unicode.MaxASCII && unicode.IsSpace(r) }
+func isNonASCIISpace(r rune) bool { return r > unicode.MaxASCII && unicode.IsSpace(r) }
 
-func curlyQuote(r rune) bool { return strings.ContainsRune("“”„‟", r) }
+func isCurlyQuote(r rune) bool { return strings.ContainsRune("“”„‟", r) }
