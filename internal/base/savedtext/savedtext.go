@@ -38,7 +38,8 @@ func detectUTF16(data []byte) (binary.ByteOrder, bool) {
 	return nil, false
 }
 
-// Lines is like Plain, and also converts \r\n to \n. Programs on a host would take a \r as part of a line's last word.
+// Lines returns the text as UTF-8 without a byte order mark, and with each \r\n converted to \n. Programs on a host
+// would take a \r as part of a line's last word.
 func Lines(data []byte) []byte {
 	return bytes.ReplaceAll(Plain(data), []byte("\r\n"), []byte("\n"))
 }
