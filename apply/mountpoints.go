@@ -8,14 +8,15 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// mountPointSteps returns the remaining steps that restore a copy from a host's own disk where other nodes have a share.
+// mountPointSteps returns the remaining steps that restore a bare mount point: a directory that was backed up from a
+// host's own disk, where other nodes mount a share.
 func (r *runner) mountPointSteps() []plan.Step {
 	return lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
 		return s.DataRestore != nil && s.DataRestore.BareMountPoint != "" && r.Progress.Remains(s)
 	})
 }
 
-// observeMountPoints reads the hosts' paths if mountedShares needs them.
+// observeMountPoints observes the hosts' storage if mountedShares needs that information.
 func (r *runner) observeMountPoints(ctx context.Context) error {
 	if len(r.mountPointSteps()) == 0 {
 		return nil
@@ -23,7 +24,8 @@ func (r *runner) observeMountPoints(ctx context.Context) error {
 	return r.ObserveBy(ctx, r.Optional.ObserveStorage)
 }
 
-// mountedShares reports the shares that were mounted where a step restores the copy of a bare mount point.
+// mountedShares returns a change for each bare mount point to be restored on which a share is now mounted. The restore
+// would replace the share's files.
 func (r *runner) mountedShares() (changes []plan.Change) {
 	for _, s := range r.mountPointSteps() {
 		storage := r.Host(s.Node).Storage

@@ -19,31 +19,31 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// failurePolicy decides what follows a failure: which steps still run, and what is started again. The rooms do what
-// it decides. A failure ends the run, with these exceptions:
+// failurePolicy decides which steps still run after a failure, and what is restarted. The runners carry out its
+// decisions. A failure ends the run, with these exceptions:
 //
-//   - The copy that an interrupted backup has left stays on its host. It holds up no recovery.
-//   - A host that was only to be let back is tried again after the others, and then left to a later plan.
-//   - An application that can't be restored is taken out of the later steps. The journal records that.
-//   - A backup, a copy, a schedule or a node's return holds up no other one. Only those still run.
+//   - A copy from an interrupted backup that can't be stored stays on its host, and does not block a recovery.
+//   - A host that was only to rejoin the swarm is retried after the others, and then left to a later plan.
+//   - An application that can't be restored is removed from the later steps. The journal records that.
+//   - A failed backup, copy, schedule or node restart does not block other steps of these kinds. Only those still run.
 //
-// afterRun, in on_failure_end.go, has the end of a run that has failed.
+// afterRun, in on_failure_end.go, ends a run that has failed.
 type failurePolicy struct {
-	*rooms
+	*stepRunners
 	runStep func(context.Context, plan.Step) error
 
-	postponed []string // nodes that could not be let back, and are tried again after the others
-	retried   bool     // they have had their second try
+	postponed []string // postponed lists the nodes that failed to rejoin, and are retried after the others.
+	retried   bool     // retried is set once the postponed nodes have had their second attempt.
 
-	first         error    // the first failure of a backup or a node, with which the run ends
-	failedBackups []string // the blocks whose backups could not be made
-	failedNodes   []string // that could not be brought back
-	unmade        []string // see Result
+	first         error    // first is the first failure that the run continued after. The run ends with it.
+	failedBackups []string // failedBackups lists the labels of the blocks whose backups failed.
+	failedNodes   []string // failedNodes lists the nodes that could not be brought back.
+	unmade        []string // unmade becomes Result.Unmade.
 
-	skipsCleanup bool // the run ends without bringing anything back: that is for a later plan
+	skipsCleanup bool // skipsCleanup is set if the run ends without restarting anything, and leaves that to a later plan.
 }
 
-// afterStep takes the result of a step. It returns the error with which the run ends, or nil if it continues.
+// afterStep handles the result of a step. It returns the error that ends the run, or nil if the run continues.
 func (f *failurePolicy) afterStep(ctx context.Context, s plan.Step, err error) error {
 	if err = f.continueWithoutPart(ctx, s, err); err == nil {
 		return nil
@@ -51,7 +51,8 @@ func (f *failurePolicy) afterStep(ctx context.Context, s plan.Step, err error) e
 	return f.continueWithOthers(ctx, s, err)
 }
 
-// continueWithoutPart leaves out what a failed step was for, if all else can be done without it.
+// continueWithoutPart returns nil if the run can continue without the old copy, host or application of a failed step.
+// Otherwise it returns the error.
 func (f *failurePolicy) continueWithoutPart(ctx context.Context, s plan.Step, err error) error {
 	for _, rule := range []func(context.Context, plan.Step, error) error{f.continueWithoutOldCopy, f.continueWithoutHost, f.continueWithoutApplication} {
 		if err != nil {
@@ -59,23 +60,25 @@ func (f *failurePolicy) continueWithoutPart(ctx context.Context, s plan.Step, er
 		}
 	}
 	if stale, is := errors.AsType[*StaleError](err); is && !s.OfRecovery() {
-		for _, name := range f.Progress.Behind() { // which may be why
+		for _, name := range f.Progress.Behind() { // a missing host may be why the plan is stale
 			stale.Changes = append(stale.Changes, runerr.Change(plan.HostGone, name, "%s", f.Progress.WhyBehind(name)))
 		}
 	}
 	return err
 }
 
-// continueWithoutOldCopy continues a recovery if the copy of an earlier run can't be stored, as in a repository that
-// is full: a later plan finds on the host what is left there.
+// continueWithoutOldCopy lets a recovery continue if the copy from an earlier backup can't be stored, as in a full
+// repository. A later plan finds the copy on its host. It returns any other failure.
 func (f *failurePolicy) continueWithoutOldCopy(ctx context.Context, s plan.Step, failure error) error {
-	if !f.Progress.OldCopy(s) || !runerr.IsA[*RunError](failure) || ctx.Err() != nil || f.Locks.MayAct() != nil {
+	isFailedOldCopy := f.Progress.OldCopy(s) && runerr.IsA[*RunError](failure)
+	if !isFailedOldCopy || ctx.Err() != nil || f.Locks.MayAct() != nil {
 		return failure
 	}
 	return f.NewTask(s).Omit("the swarm comes first: what the run " + s.Run + " left stays on " + s.Node + ", for a later plan")
 }
 
-// continueWithoutApplication continues without the application of a restore step that has failed.
+// continueWithoutApplication removes the application of a failed restore step from the run and returns nil. It returns
+// the failure if the run must end.
 func (f *failurePolicy) continueWithoutApplication(ctx context.Context, s plan.Step, failure error) error {
 	if !f.restores.IsForApplication(s) || !runerr.IsA[*RunError](failure) || f.Observe(ctx) != nil {
 		return failure
@@ -83,8 +86,9 @@ func (f *failurePolicy) continueWithoutApplication(ctx context.Context, s plan.S
 	return f.giveUpParts(ctx, s, failure, f.restores.PartsLostWith(s))
 }
 
-// afterStaging continues without the application of a step that can't be staged. parts name the failed containers or
-// services of a step that has several, as -only does. It returns the error with which the run ends, if it has to.
+// afterStaging removes the application of a step that can't be staged from the run. For a step with several containers
+// or services, parts holds the IDs of the failed ones. It returns the error that ends the run, or nil if the run
+// continues.
 func (f *failurePolicy) afterStaging(ctx context.Context, s plan.Step, failure error, parts ...string) error {
 	if f.Plan.Recovery != nil && f.Plan.Move == nil {
 		return ctx.Err() // only the recovered swarm knows the applications, so the step itself fails
@@ -102,22 +106,28 @@ func (f *failurePolicy) giveUpParts(ctx context.Context, s plan.Step, failure er
 	return f.restores.GiveUpApplication(ctx, s, failure, parts)
 }
 
-// concernsAll reports whether a failure is the whole run's. A move has all applications on one side.
+// concernsAll reports whether a failure must end the whole run, rather than only one application's restore. That is
+// always so for a move, which keeps all applications in one cluster.
 func (f *failurePolicy) concernsAll(ctx context.Context, s plan.Step, failure error) bool {
-	mustEnd := f.Ends(ctx, failure) || f.StopAsked() || slices.Contains([]string{diag.RunTokenRefused, diag.StorageAway}, runerr.CodeOf(failure, ""))
+	mustEnd := f.Ends(ctx, failure) || f.StopAsked() ||
+		slices.Contains([]string{diag.RunTokenRefused, diag.StorageAway}, runerr.CodeOf(failure, ""))
 	var run *RunError
 	isOfJournal := errors.As(failure, &run) && runerr.TraitsOf(run).OfJournal
 	cannotContinue := f.Seen.Swarm == nil || f.Plan.Move != nil || isOfJournal
 	return mustEnd || cannotContinue || f.Optional.EarlyStarter == nil
 }
 
-// continueWithoutHost goes on without a host that was only to be let back into a swarm that answers, and
-// that has died or can't be let back, as one whose engine does not start: the applications and
-// the other hosts do not wait for it. A later plan lets it back. What else failed is the error;
-// where a recovery can't go on without a dead host, that says what can.
+// continueWithoutHost lets the run continue without a host that was only to rejoin a running swarm, and that is
+// unreachable or fails to rejoin. The applications and the other hosts do not wait for it, and a later plan brings it
+// back. It returns any other failure. If a recovery needs the unreachable host, the remedy explains how to plan without
+// it.
 func (f *failurePolicy) continueWithoutHost(ctx context.Context, s plan.Step, failure error) error {
 	var run *RunError
-	if !s.OfRecovery() && !s.BringsBack() || !errors.As(failure, &run) || ctx.Err() != nil || f.Locks.MayAct() != nil {
+	concernsHost := s.OfRecovery() || s.BringsBack()
+	if !concernsHost || !errors.As(failure, &run) {
+		return failure
+	}
+	if ctx.Err() != nil || f.Locks.MayAct() != nil {
 		return failure
 	}
 	if err := f.Observe(ctx); err != nil {
@@ -130,8 +140,12 @@ func (f *failurePolicy) continueWithoutHost(ctx context.Context, s plan.Step, fa
 		}
 		return failure
 	}
-	if f.Seen.Swarm == nil || !dead && (run.Step != s.ID || s.OfRecovery() && f.halfJoined(s.Node)) {
-		return failure // the next try leaves it to a new plan
+	// In these cases the next attempt leaves the host to a new plan.
+	if f.Seen.Swarm == nil {
+		return failure
+	}
+	if !dead && (run.Step != s.ID || (s.OfRecovery() && f.halfJoined(s.Node))) {
+		return failure
 	}
 	t := f.NewTask(s)
 	if !dead && !f.retried {
@@ -149,8 +163,8 @@ func (f *failurePolicy) continueWithoutHost(ctx context.Context, s plan.Step, fa
 	return t.Omit(f.whyLeftBehind(s))
 }
 
-// halfJoined tells whether a host counts for the quorum and does not help it: another one that
-// joins the same way could cost the swarm its leader.
+// halfJoined reports whether a host counts toward the quorum but is unreachable as a manager. A second host that fails
+// in the same way could cost the swarm its leader.
 func (f *failurePolicy) halfJoined(name string) bool {
 	h := f.Seen.Host(name)
 	return slices.ContainsFunc(f.Seen.Swarm.Nodes, func(n state.SwarmNode) bool {
@@ -160,12 +174,12 @@ func (f *failurePolicy) halfJoined(name string) bool {
 	})
 }
 
-// postpones reports whether a step is for a host that is tried again after the others.
+// postpones reports whether a step is put off because its host is retried after the others.
 func (f *failurePolicy) postpones(s plan.Step) bool {
 	return slices.Contains(f.postponed, s.Node) && f.Plan.LetsBack(s)
 }
 
-// retryBefore retries the postponed hosts if the applications of a recovery have their data before the next step.
+// retryBefore retries the postponed hosts if next is past the steps that restore a recovery's swarm and data.
 func (f *failurePolicy) retryBefore(ctx context.Context, next plan.Step) error {
 	followsRecovery := f.Plan.Recovery != nil && !next.OfRecovery() && !next.RestoresData() && !next.BringsObjects()
 	if followsRecovery || next.OfRecovery() && next.Kind == plan.AwaitServices {
@@ -174,10 +188,11 @@ func (f *failurePolicy) retryBefore(ctx context.Context, next plan.Step) error {
 	return nil
 }
 
-// retryPostponedHosts runs the steps of those hosts again, once.
+// retryPostponedHosts runs the steps of the postponed hosts for a second and last time.
 func (f *failurePolicy) retryPostponedHosts(ctx context.Context) error {
 	steps := lists.Filter(f.Plan.Steps, f.postpones)
-	f.postponed, f.retried = nil, f.retried || len(steps) > 0
+	f.postponed = nil
+	f.retried = f.retried || len(steps) > 0
 	for _, s := range steps {
 		if err := f.continueWithoutPart(ctx, s, f.runStep(ctx, s)); err != nil {
 			return err
@@ -186,7 +201,7 @@ func (f *failurePolicy) retryPostponedHosts(ctx context.Context) error {
 	return nil
 }
 
-// whyOmitted returns why the run continues without a step that it has not tried, or "".
+// whyOmitted returns the reason why the run skips a step without attempting it, or "" if the step should run.
 func (f *failurePolicy) whyOmitted(s plan.Step) string {
 	switch {
 	case f.Progress.LeftBehind(s):
@@ -201,15 +216,15 @@ func (f *failurePolicy) whyLeftBehind(s plan.Step) string {
 	return f.Progress.WhyBehind(s.Node) + ": the run goes on without it, and a later plan lets it back"
 }
 
-// drops reports whether a step is not run, because a backup or a node has failed.
+// drops reports whether a step is skipped because an earlier backup or node has failed.
 func (f *failurePolicy) drops(s plan.Step) bool { return f.first != nil && !f.allows(s) }
 
-// continueWithOthers goes on with the other backups of a plan, and with the nodes that are to come back
-// before them, once one of them has failed. What a backup had stopped is back first; the error is
-// the run's in the end.
+// continueWithOthers returns nil if the plan's other backups, copies, schedules and node restarts can continue after
+// one of them has failed. It first restarts what a failed backup has stopped, and saves the failure as the run's final
+// error. Otherwise it returns the error that ends the run.
 func (f *failurePolicy) continueWithOthers(ctx context.Context, s plan.Step, failure error) error {
 	if f.first != nil && runerr.IsA[*StaleError](failure) {
-		return f.first // which is why the rest does not fit any more
+		return f.first // the first failure is why the rest of the plan is stale
 	}
 	q := f.Progress.BackupOf(s)
 	standsAlone := q != nil || s.BringsBack() || mayFailAlone(s, failure)
@@ -228,7 +243,8 @@ func (f *failurePolicy) continueWithOthers(ctx context.Context, s plan.Step, fai
 	return nil
 }
 
-// runsAgainAfter brings back what a backup that failed has stopped, and tells whether all of it runs.
+// runsAgainAfter restarts the manager and the services that a failed backup has stopped, and reports whether all of
+// them run again.
 func (f *failurePolicy) runsAgainAfter(ctx context.Context, q *progress.Sequence) bool {
 	if f.backups.MayHaveStopped(q) {
 		if back, _ := f.backups.Back(ctx, q, true); !back {
@@ -239,14 +255,13 @@ func (f *failurePolicy) runsAgainAfter(ctx context.Context, q *progress.Sequence
 	return !slices.ContainsFunc(q.Data, f.Progress.Open)
 }
 
-// mayFailAlone tells whether nothing else rests on a step that failed, as on a copy, on the removal of
-// what keep does not keep, and on a schedule. Where a repository loses what is to stay nothing more is
-// removed.
+// mayFailAlone reports whether no other step depends on a failed step, as with a copy, a prune or a schedule. It
+// returns false if a repository has lost a backup that was to stay, so that nothing more is removed.
 func mayFailAlone(s plan.Step, failure error) bool {
 	return s.Schedules() || s.OnRepository() && runerr.CodeOf(failure, "") != diag.RepositoryEmptied
 }
 
-// add records the failure of a step.
+// add records the failure of a step that the run continues after.
 func (f *failurePolicy) add(s plan.Step, makesBackup bool, failure error) {
 	f.first = cmp.Or(f.first, failure)
 	unmade := s.Backup // a node and a schedule have none
@@ -261,7 +276,7 @@ func (f *failurePolicy) add(s plan.Step, makesBackup bool, failure error) {
 	f.unmade = append(f.unmade, unmade)
 }
 
-// othersLeft tells whether anything is still to be done that does not rest on a step.
+// othersLeft reports whether any remaining step can still run after the failure of s.
 func (f *failurePolicy) othersLeft(s plan.Step) bool {
 	return slices.ContainsFunc(f.Plan.Steps, func(o plan.Step) bool {
 		other := o.Backup != s.Backup && f.Progress.BackupOf(o) != nil
@@ -277,7 +292,7 @@ func (f *failurePolicy) othersLeft(s plan.Step) bool {
 	})
 }
 
-// allows reports whether a step is run though another backup or node of the plan has failed.
+// allows reports whether a step may still run after a backup or a node of the plan has failed.
 func (f *failurePolicy) allows(s plan.Step) bool {
 	if s.BringsBack() {
 		return !slices.Contains(f.failedNodes, s.Node)

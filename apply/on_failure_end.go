@@ -15,8 +15,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// afterRun ends a run that has failed or was interrupted. It starts again what the run has stopped, closes the journal
-// if no try can continue it, gives the locks back, and returns the error with what to do next.
+// afterRun ends a run that has failed or was interrupted. It restarts what the run has stopped, closes the journal if
+// no later attempt can continue it, releases the locks, and returns the error with its remedy.
 func (f *failurePolicy) afterRun(ctx context.Context, err error) error {
 	if err = f.inTheWay(err); ctx.Err() != nil {
 		f.Locks.ReleaseAll(ctx)
@@ -40,8 +40,9 @@ func (f *failurePolicy) afterRun(ctx context.Context, err error) error {
 	return err
 }
 
-// restartStopped starts the managers and services that a backup has stopped, and the applications of a restore that
-// has not changed their data. It returns what runs and what does not, in sentences. Without its locks it only observes.
+// restartStopped restarts the managers and services that a backup has stopped, and the applications whose data a
+// restore has not changed yet. It returns sentences on what runs and what does not. If the run has lost its locks, it
+// only observes.
 func (f *failurePolicy) restartStopped(ctx context.Context, err error) string {
 	if f.skipsCleanup {
 		return ""
@@ -56,10 +57,9 @@ func (f *failurePolicy) restartStopped(ctx context.Context, err error) string {
 	return backs
 }
 
-// afterLocking returns the error of a run that can't have a repository's lock. One that was cut
-// ends with that, unless the repository may be back in a moment and nothing serves in its
-// place: what was read of the applications lies there, and is not read anew for a server that
-// was busy.
+// afterLocking returns the error for a run that can't take the named repository's lock. The error closes a resumed run,
+// unless the repository may be back soon and has no substitute. The application data that was already read is stored
+// there, and should not be read again just because a server was busy.
 func (f *failurePolicy) afterLocking(ctx context.Context, name string, err error) error {
 	f.services.RestartLeftByEarlierRun(ctx)
 	restores := f.restores.RestoresHalf()
@@ -68,7 +68,8 @@ func (f *failurePolicy) afterLocking(ctx context.Context, name string, err error
 	if !isUnusable || !canPlanAnew {
 		return err
 	}
-	changed := f.Seen.Repository(name) == nil || f.Request.ConfigSHA256 != "" && f.Request.ConfigSHA256 != f.Plan.ConfigSHA256
+	hasConfigChanged := f.Request.ConfigSHA256 != "" && f.Request.ConfigSHA256 != f.Plan.ConfigSHA256
+	changed := f.Seen.Repository(name) == nil || hasConfigChanged
 	if !changed && !f.copiedElsewhere(name) && f.BegunNow() {
 		return err
 	}
@@ -76,18 +77,22 @@ func (f *failurePolicy) afterLocking(ctx context.Context, name string, err error
 	return runerr.NeedsRepository(name, err)
 }
 
-// copiedElsewhere tells whether what goes into a repository goes into another one too, which
-// can be used.
+// copiedElsewhere reports whether the plan copies the named repository's backups to another repository that is
+// reachable.
 func (f *failurePolicy) copiedElsewhere(name string) bool {
 	return slices.ContainsFunc(f.Plan.Steps, func(s plan.Step) bool {
+		if s.Copy == nil || s.Copy.From != name {
+			return false
+		}
 		other := f.Seen.Repository(s.Repository)
-		return s.Copy != nil && s.Copy.From == name && other != nil && other.Looked == state.Present
+		return other != nil && other.Looked == state.Present
 	})
 }
 
-// inTheWay ends a run that was cut and fails again, where all that is left of it a new plan finds by
-// itself: backups, and the cluster's shape. Those that are due do not wait for it for more than an
-// hour, and one that is asked for does not wait at all. A copy that is whole stays on its host.
+// inTheWay replaces the error of a resumed run that has failed again with a *StaleError that closes the run, if a new
+// plan would find all remaining work by itself: backups, and changes to the cluster's shape. Such a run blocks due
+// backups for at most an hour, and does not block an explicitly requested backup at all. A complete copy stays on its
+// host.
 func (f *failurePolicy) inTheWay(err error) error {
 	var run *RunError
 	hasFailed := errors.As(err, &run) && !runerr.IsHeld(err) && !errors.Is(err, ErrInterrupted)
@@ -96,7 +101,8 @@ func (f *failurePolicy) inTheWay(err error) error {
 		return err
 	}
 	asked := f.Request.Only != "" && !slices.ContainsFunc(f.Plan.Steps, func(s plan.Step) bool { return s.Backup == f.Request.Only })
-	isVerdict := run.Diag.Code == diag.ServicesDown && !f.Journal.Unfinished && f.Request.Only == "" // no new plan would repeat it
+	// No new plan would report again that services are down.
+	isVerdict := run.Diag.Code == diag.ServicesDown && !f.Journal.Unfinished && f.Request.Only == ""
 	if isVerdict || !asked && f.BegunNow() {
 		return err
 	}
@@ -109,21 +115,32 @@ func (f *failurePolicy) inTheWay(err error) error {
 	return &StaleError{Step: run.Step, Node: run.Diag.Node, Closed: true, Begun: true, Changes: changes}
 }
 
-// runState is what a try that has failed leaves: a run to continue, or one that is over for a reason.
+// runState classifies a failed attempt: either the run can be resumed, or it is over for a specific reason.
 type runState int
 
 const (
-	resumable             runState = iota // the next try continues from the journal
-	overNothingBegun                      // no step has had an effect
-	overStale                             // the plan is stale, and nothing is half done that a new one does not find
-	overOnlyRepositories                  // the next plan finds what is to be copied and removed
-	overUselessCopy                       // the copy of an earlier run can't become a backup
-	overRefused                           // the host did not take the backup, and would not the next time
-	overDamagedData                       // no other try fixes the archive that was to be restored
-	overOthersDone                        // everything is done that does not rest on what failed
-	overEngineCrashed                     // an engine that was only to come back has crashed
-	overNoLeader                          // engines were started, and no leader came of it
-	overNothingToContinue                 // the failed step has left nothing
+	// resumable means that the next attempt continues from the journal.
+	resumable runState = iota
+	// overNothingBegun means that no step has changed anything.
+	overNothingBegun
+	// overStale means that the plan is stale, and a new plan finds everything that is half done.
+	overStale
+	// overOnlyRepositories means that only copy and prune steps remain, which the next plan finds again.
+	overOnlyRepositories
+	// overUselessCopy means that the copy left by an earlier run can't be stored as a backup.
+	overUselessCopy
+	// overRefused means that the host refused to begin the backup, and would refuse again.
+	overRefused
+	// overDamagedData means that the archive to be restored is damaged, which no retry can fix.
+	overDamagedData
+	// overOthersDone means that all steps are done that do not depend on the failed ones.
+	overOthersDone
+	// overEngineCrashed means that an engine that was only to be restarted has crashed.
+	overEngineCrashed
+	// overNoLeader means that the engines were started, but elected no leader.
+	overNoLeader
+	// overNothingToContinue means that the failed step has left nothing to resume.
+	overNothingToContinue
 )
 
 // stateAfter returns the state in which an error leaves the run.
@@ -159,7 +176,7 @@ func (f *failurePolicy) stateAfter(ctx context.Context, err error) runState {
 	return resumable
 }
 
-// closeIfOver closes the journal of a run that is over, and reports whether it did.
+// closeIfOver closes the journal of a run that can't be resumed, and reports whether it did.
 func (f *failurePolicy) closeIfOver(ctx context.Context, err error) bool {
 	if f.stateAfter(ctx, err) == resumable || !f.Journal.Unfinished {
 		return false
@@ -167,17 +184,21 @@ func (f *failurePolicy) closeIfOver(ctx context.Context, err error) bool {
 	return f.Record(journal.Record{Type: journal.Closed, Text: err.Error()}) == nil
 }
 
-// startedInVain tells that engines were started, or were to be, and no leader came of it. To do
-// that again brings none: a new plan looks how they stand, and takes the next rung where it has to.
+// startedInVain reports whether a recovery that only starts engines has produced no leader. Repeating it would not
+// help: a new plan observes the engines, and chooses the next recovery strategy if needed.
 func (f *failurePolicy) startedInVain(ctx context.Context) bool {
-	if f.Plan.Recovery == nil || f.Plan.Recovery.Rung != plan.RungStart || slices.ContainsFunc(f.Plan.Steps, func(s plan.Step) bool {
-		return !s.OfRecovery() && f.Journal.Intended(s.ID)
-	}) {
+	if f.Plan.Recovery == nil || f.Plan.Recovery.Rung != plan.RungStart {
+		return false
+	}
+	isBegunOtherStep := func(s plan.Step) bool { return !s.OfRecovery() && f.Journal.Intended(s.ID) }
+	if slices.ContainsFunc(f.Plan.Steps, isBegunOtherStep) {
 		return false
 	}
 	return f.Observe(ctx) == nil && f.Seen.Swarm == nil
 }
 
+// endInterrupted reports that the run has stopped on request, and returns an error that describes its state and how to
+// continue.
 func (f *failurePolicy) endInterrupted(backs string) error {
 	e := &InterruptedError{Done: "nothing was started", Next: "to start again: requeen apply"}
 	if runstate.RestoresData(f.Plan) { // requeen apply alone would find nothing to do
@@ -204,7 +225,8 @@ func (f *failurePolicy) endInterrupted(backs string) error {
 	return e
 }
 
-// withDetail adds what is known of the managers' return to an error.
+// withDetail adds the report on restarted managers and services to an error. If closed is set, it marks a *StaleError
+// as closed.
 func withDetail(err error, backs string, closed bool) error {
 	var e *RunError
 	var lost *LockLostError

@@ -29,8 +29,8 @@ import (
 func newRunner(p Ports, req Request) *runner {
 	run := &runstate.Run{Observer: p.Observer, Clock: p.Clock, Sink: p.Sink, Optional: runstate.OptionalOf(p), Request: req, Plan: req.Plan, Seen: &state.State{}}
 	shared := &step.Shared{Run: run, Locks: locks.New(run, p)}
-	r := &runner{rooms: &rooms{Shared: shared, ports: p}, kinds: step.Table{}}
-	r.onFailure = &failurePolicy{rooms: r.rooms, runStep: r.runStep}
+	r := &runner{stepRunners: &stepRunners{Shared: shared, ports: p}, kinds: step.Table{}}
+	r.onFailure = &failurePolicy{stepRunners: r.stepRunners, runStep: r.runStep}
 	r.services = &scaling.Services{Shared: shared, Data: p.Data, Applications: p.Applications, ImageHolders: p.ImageHolders, Homes: map[string]state.Home{}, SlotHomes: map[string][]state.Home{}}
 
 	r.backups = &backup.Runner{Shared: shared, Services: r.services, Hosts: p.Hosts, Archive: p.Archive, Data: p.Data}
@@ -47,7 +47,7 @@ func newRunner(p Ports, req Request) *runner {
 	return r
 }
 
-// open checks a request and opens its journal.
+// open validates a request and its plan, opens the journal, and returns the runner.
 func open(ports Ports, req Request) (*runner, error) {
 	req, err := runstate.Complete(req)
 	if err != nil {
@@ -65,7 +65,7 @@ func open(ports Ports, req Request) (*runner, error) {
 	return r, r.OpenJournal(sequences, func(stop int) []int { return append(sequences.StepsFrom(stop), restore.StepIDs(r.Plan, stop)...) })
 }
 
-// openApproved is open for a plan that the request approves.
+// openApproved is like open, but returns a *NotApprovedError unless the request's approval covers the plan.
 func openApproved(ports Ports, req Request) (*runner, error) {
 	if req.Plan != nil && !req.Approval.AtWork {
 		if err := Check(req.Plan, req.Digest, req.Approval); err != nil {
@@ -84,12 +84,14 @@ func openApproved(ports Ports, req Request) (*runner, error) {
 	return r, err
 }
 
-// refuse returns the error of a plan with a step that this version can't run, or that does not say what it is to do.
+// refuse returns an error if the plan has a step that this version can't run, that lacks a required field, or whose
+// port is missing.
 func (r *runner) refuse() error {
 	for _, s := range r.Plan.Steps {
 		k := r.kinds.Find(s)
 		ofRecovery := r.Plan.Recovery != nil && r.Plan.Recovery.ID == s.Recovery
-		if k.Run == nil || !ofRecovery && (s.OfRecovery() || s.Purpose() == plan.ForRecovery) {
+		lacksRecovery := !ofRecovery && (s.OfRecovery() || s.Purpose() == plan.ForRecovery)
+		if k.Run == nil || lacksRecovery {
 			return fmt.Errorf("step %d: this version of requeen can't run a step of kind %q", s.ID, s.Kind)
 		}
 		if k.Payload != nil {
@@ -101,7 +103,7 @@ func (r *runner) refuse() error {
 	return carriesOut(r.ports, r.Plan)
 }
 
-// carriesOut refuses a plan that there are no ports for.
+// carriesOut returns an error if a port that the plan needs is nil.
 func carriesOut(p Ports, pl *plan.Plan) error {
 	switch {
 	case pl.Recovery != nil && p.Recoverer == nil:
@@ -128,7 +130,7 @@ func carriesOut(p Ports, pl *plan.Plan) error {
 	return nil
 }
 
-// begin journals the try.
+// begin journals and reports the start of a new or resumed attempt.
 func (r *runner) begin(context.Context) error {
 	rec := journal.Record{Type: journal.Begin, Cluster: r.Plan.Cluster, PlanDigest: r.Request.Digest,
 		Owner: r.Request.Owner, ToolVersion: r.Request.ToolVersion, Format: journal.Format}
@@ -155,14 +157,13 @@ func (r *runner) begin(context.Context) error {
 	return nil
 }
 
-// observeFirst is the observation that a try begins with. It waits for an election that an earlier try has caused.
+// observeFirst makes the first observation of an attempt. It waits for an election that an earlier attempt has caused.
 func (r *runner) observeFirst(ctx context.Context) error {
 	return inOrder(ctx, r.Observe, r.outOfSight, r.awaitLeader, r.observeMountPoints)
 }
 
-// awaitLeader waits, where a run is gone on with that changes the cluster's shape or backs
-// it up, until a manager answers: the leader may have been demoted right before the cut, and
-// another be elected only now.
+// awaitLeader waits until a manager answers, if a resumed run changes the cluster's shape or makes a backup. The leader
+// may have been demoted right before the interruption, so that an election is still under way.
 func (r *runner) awaitLeader(ctx context.Context) error {
 	areAllEmpty := !slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool { return !h.Fresh() })
 	next, isLeft := r.Progress.Next()
@@ -191,14 +192,15 @@ func (r *runner) awaitLeader(ctx context.Context) error {
 	return nil
 }
 
-// lockless refuses to do without the lock what could meet another run in the
-// repository, or in the quorum. What such a run has stopped is brought back all the same.
+// lockless returns a *LockNeededError if the run has -lock=false and a remaining step could conflict with another run,
+// in a repository or in the quorum. Steps that only restart what was stopped are allowed.
 func (r *runner) lockless() error {
 	if !r.Request.NoLock {
 		return nil
 	}
 	for _, s := range r.Plan.Steps {
-		if s.Shapes() && !s.BringsBack() && len(r.Seen.Repositories) > 0 && !r.Journal.Done(s.ID) {
+		changesNodes := s.Shapes() && !s.BringsBack()
+		if changesNodes && len(r.Seen.Repositories) > 0 && !r.Journal.Done(s.ID) {
 			return &LockNeededError{diag.Diagnostic{Severity: diag.Error, Code: diag.LockNeeded,
 				Summary: fmt.Sprintf("Step %d, %s %s, needs the repositories' lock", s.ID, s.Kind, r.NewTask(s).Name()),
 				Detail:  "It changes the nodes of the swarm. Without the lock (-lock=false), two runs at once could demote two managers. No step was started.",
@@ -215,23 +217,23 @@ func (r *runner) lockless() error {
 	return nil
 }
 
-// LockNeededError says that steps which are still to do need a repository's lock,
-// and that none is to be taken. Nothing was begun by this try.
+// LockNeededError reports that a remaining step needs a repository's lock, but locking is disabled. The attempt has not
+// begun any step.
 type LockNeededError struct {
 	Diag diag.Diagnostic
 }
 
 func (e *LockNeededError) Error() string { return e.Diag.Error() }
 
-// Diagnostic is the error with its remedy.
+// Diagnostic returns the error as a diagnostic with a remedy.
 func (e *LockNeededError) Diagnostic() diag.Diagnostic { return e.Diag }
 
-// Unwrap gives the diagnostic.
+// Unwrap returns the error's diagnostic.
 func (e *LockNeededError) Unwrap() error { return e.Diag }
 
-// readyRestic ends a run before its first effect if restic can't run where services would wait for it. A plan
-// can't know that: it may be applied on another machine, and a copied program may lack its libraries. Any other
-// trouble with a host is left to the step that meets it.
+// readyRestic fails the run before its first change if restic can't run on a node where stopped services would wait for
+// it. A plan can't know that: it may be applied on another machine, and a copied program may lack its libraries. Any
+// other problem with a host is left to the step that meets it.
 func (r *runner) readyRestic(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
 		if r.Journal.Done(s.ID) {
@@ -247,7 +249,7 @@ func (r *runner) readyRestic(ctx context.Context) error {
 	return nil
 }
 
-// resticNodes returns the nodes whose restic a step can't do without; "" stands for requeen's machine alone.
+// resticNodes returns the nodes on which a step needs restic. "" stands for the machine that runs requeen.
 func resticNodes(s plan.Step, seen *state.State) (nodes []string) {
 	if s.Kind == plan.Quiesce && s.Data != nil {
 		for _, d := range s.Data.Sources {
@@ -268,7 +270,7 @@ func resticNodes(s plan.Step, seen *state.State) (nodes []string) {
 	return nil
 }
 
-// restoredObject returns the object that a step restores, the zero value for none.
+// restoredObject returns the stored object that a step restores, or the zero value if it is not found.
 func restoredObject(s plan.Step, seen *state.State) state.StoredObject {
 	r := seen.Repository(s.Repository)
 	if r == nil {
@@ -288,14 +290,14 @@ func restoredObject(s plan.Step, seen *state.State) state.StoredObject {
 	return state.StoredObject{}
 }
 
-// NotApprovedError names what would have to be approved.
+// NotApprovedError reports that the given approval does not cover a plan.
 type NotApprovedError struct {
-	Missing []string // codes, or "step:N" where a step has none
-	// Digest is the plan's, where the approval names another one.
+	Missing []string // Missing lists the unapproved hazard codes, or "step:N" for a step without one.
+	// Digest is the plan's actual digest, if the approval names a different one.
 	Digest string
 }
 
-// Diagnostic is the error with its remedy.
+// Diagnostic returns the error as a diagnostic with a remedy.
 func (e *NotApprovedError) Diagnostic() diag.Diagnostic {
 	d := diag.Diagnostic{Severity: diag.Error, Code: diag.NotApproved,
 		Summary: "Some destructive steps are not approved",
@@ -311,11 +313,10 @@ func (e *NotApprovedError) Diagnostic() diag.Diagnostic {
 
 func (e *NotApprovedError) Error() string { return e.Diagnostic().Error() }
 
-// Unwrap gives the diagnostic.
+// Unwrap returns the error's diagnostic.
 func (e *NotApprovedError) Unwrap() error { return e.Diagnostic() }
 
-// Check tells whether an approval covers a plan; its error is a
-// *NotApprovedError.
+// Check returns a *NotApprovedError unless the approval covers the plan with the given digest.
 func Check(p *plan.Plan, digest string, a Approval) error {
 	if a.Digest != "" {
 		if a.Digest != digest {

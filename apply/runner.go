@@ -18,16 +18,17 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// runner carries one plan out. It knows no kind of step: each room adds its own to the table, in its steps.go.
+// runner carries one plan out. It knows no kind of step: each step runner adds its own to the table, in its steps.go.
 type runner struct {
-	*rooms
+	*stepRunners
 	kinds     step.Table // for each kind its payload check, probe, guard, effect and wait
 	onFailure *failurePolicy
 	isClosing bool // it runs none of the remaining steps
 }
 
-// rooms run the steps. Each keeps its own state, and gets only the ports that it needs.
-type rooms struct {
+// stepRunners holds one Runner for each group of steps. Each keeps its own state, and gets only the ports that it
+// needs.
+type stepRunners struct {
 	*step.Shared
 	ports    Ports
 	services *scaling.Services
@@ -109,7 +110,7 @@ func (r *runner) lock(ctx context.Context) error {
 	return nil
 }
 
-// ready lets the rooms do what can fail before anything is stopped: find keys, stage images and data.
+// ready lets the step runners do what can fail before anything is stopped: find keys, stage images and data.
 func (r *runner) ready(ctx context.Context) error {
 	readyBackups := func(ctx context.Context) error { return r.backups.Ready(ctx, r.onFailure.continueWithOthers) }
 	return inOrder(ctx, r.backups.SettleInterrupted, r.restores.LeaveOut, r.readyRestic, r.recoveries.Ready, r.shapes.ReadyKeyDelivery,

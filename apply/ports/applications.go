@@ -7,62 +7,64 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Applications gives services what they need to run after a restore, beside their data. Every method
-// may be called again for the same thing, also after an interruption, and then ends the same.
+// Applications loads the images and changes the specs that services need to run after a restore. Every method is
+// idempotent, even after an interruption.
 type Applications interface {
-	// LoadImage loads an image of a backup into one node's engine, and gives it state.LocalTag of its
-	// reference. It may be called for several nodes at once.
+	// LoadImage loads an image from a backup into one node's engine, and tags it with the state.LocalTag of its
+	// reference. It may be called concurrently for several nodes.
 	LoadImage(ctx context.Context, l ImageLoad, progress func(StoreProgress)) (ImageLoaded, error)
-	// AdaptService changes the placement constraints, the image and the volumes of a service. A service that the
-	// swarm does not have is a *NoServiceError. changes say in words what was changed.
+	// AdaptService changes the placement constraints, the image and the volumes of a service, and returns a description
+	// of each change. It returns a *NoServiceError if the service does not exist.
 	AdaptService(ctx context.Context, a Adaptation) (changes []string, err error)
 }
 
-// ImageLoad is an image to be loaded on a node.
+// ImageLoad is a request to load an image from a backup on a node.
 type ImageLoad struct {
 	// Shape names the node, its host as last seen, the cluster and the run's token.
 	Shape
 	RestoreID    string
 	Repository   string
-	Backup       string // the backup's ID
-	Name         string // the source's name in the backup
-	ObjectSHA256 string // of the stored archive
-	// Replace moves the tag where the engine has another image under it. That image keeps a tag with
-	// the restore's ID. Without Replace nothing is loaded where the reference resolves.
+	Backup       string // Backup is the backup's ID.
+	Name         string // Name is the image's source name in the backup.
+	ObjectSHA256 string // ObjectSHA256 is the checksum of the stored archive.
+	// Replace moves the tag if it points to another image, which keeps a tag with the restore's ID. Without Replace,
+	// nothing is loaded if the engine can resolve the reference.
 	Replace bool
-	// Tag is given in place of state.LocalTag, unless it is empty.
+	// Tag, if set, is the tag that the image gets instead of its state.LocalTag.
 	Tag string
 }
 
 // ImageLoaded is the outcome of LoadImage.
 type ImageLoaded struct {
-	Present bool   // the engine had it, and nothing was loaded
-	Aside   string // the tag under which the image stays that had its tag
-	ID      string // of the image on that engine; empty where it was Present
+	Present bool   // Present is set if the engine already had the image, and nothing was loaded.
+	Aside   string // Aside is the new tag of the image that had the tag before, or "".
+	ID      string // ID is the image's ID on that engine. It is empty if Present is set.
 }
 
-// Adaptation is a change of one service, which Shape.Service names.
+// Adaptation describes changes to the service that Shape.Service names.
 type Adaptation struct {
 	Shape
-	// Successors take the place of lost nodes in its placement constraints.
+	// Successors replace lost nodes in the service's placement constraints.
 	Successors []state.Succession
-	// Image is the reference that it gets in place of FormerImage; "" leaves its image as it is.
+	// Image is the reference that replaces FormerImage in the service's spec. "" leaves the image unchanged.
 	Image, FormerImage string
-	// Dropped are the placement constraints that it loses.
+	// Dropped lists the placement constraints to remove from the service.
 	Dropped []string
-	// Volumes are the paths at which it gets a named volume.
+	// Volumes lists the paths at which the service gets a named volume.
 	Volumes []state.ServiceVolume
-	// Stop takes its tasks away for good, also beyond the end of a restore that it waits for.
+	// Stop removes the service's tasks permanently, even after the end of a restore that the service waits for.
 	Stop bool
-	// Tie is the node on which alone its next tasks start, "" for any; nil leaves that as it is.
+	// Tie constrains the service's next tasks to one node. A pointer to "" removes that constraint, and nil leaves it
+	// unchanged.
 	Tie *state.Home
-	// Restart replaces its tasks.
+	// Restart forces the replacement of the service's tasks.
 	Restart bool
 }
 
-// ImageStager is an Applications that can bring images to nodes while their applications run. No method moves a tag.
+// ImageStager is an optional extension of Applications that transfers images to nodes while their applications still
+// run. No method moves a tag.
 type ImageStager interface {
-	// StageImage does the transfer of LoadImage, which then only has to give the tag.
+	// StageImage transfers an image without tagging it, so that a later LoadImage only has to set the tag.
 	StageImage(ctx context.Context, l ImageLoad, progress func(StoreProgress)) (ImageLoaded, error)
 	// PullImage pulls an image unless the node has it.
 	PullImage(ctx context.Context, image RegistryImage) error
@@ -70,108 +72,116 @@ type ImageStager interface {
 	Storage(ctx context.Context, node string) (state.Storage, error)
 }
 
-// RegistryImage is an image that a node asks its registry for.
+// RegistryImage is a request to pull an image from its registry on a node.
 type RegistryImage struct {
 	Node, Reference string
-	// The login is the one that Service has in Backup.
+	// Service, Repository and Backup identify the backed-up service spec whose registry login is used.
 	Service, Repository, Backup string
 }
 
-// Prefetcher is an Applications that can do transfers ahead of their steps. After an error the steps do them.
+// Prefetcher is an optional extension of Applications that makes transfers ahead of their steps. If a transfer fails,
+// its step repeats it.
 type Prefetcher interface {
-	// SendHelper puts requeen's program on a node's host.
+	// SendHelper uploads requeen's helper program to a node's host.
 	SendHelper(ctx context.Context, node string) error
-	// LoadImages is LoadImage for images of one node and one repository, of which none replaces another. It returns the
-	// results of the first loads, as far as it has come. progress gets the index of a load.
+	// LoadImages is like LoadImage for several images of one node and one repository, none of which replaces an
+	// existing image. After an error it returns the results of the loads that have finished. progress gets the index of
+	// the current load.
 	LoadImages(ctx context.Context, loads []ImageLoad, progress func(int, StoreProgress)) ([]ImageLoaded, error)
 }
 
-// Connector is an optional part of Applications.
+// Connector is an optional extension of Applications that attaches services and containers to networks.
 type Connector interface {
-	// Connect puts a service or a container on a network, unless it is there. For a container the Shape names its node.
+	// Connect attaches a service or a container to a network, unless it is already attached. For a container, s names
+	// its node.
 	Connect(ctx context.Context, s Shape, a state.Attachment) error
 }
 
-// TaskInspector is an optional part of Applications.
+// TaskInspector is an optional extension of Applications that finds and stops tasks that have lost their networks.
 type TaskInspector interface {
-	// DetachedTasks returns the names of a node's running containers that have lost all their networks, by their services.
+	// DetachedTasks returns the names of a node's running containers that have lost all their networks, by service
+	// name.
 	DetachedTasks(ctx context.Context, node string) (map[string][]string, error)
-	// StopTasks stops such containers on the Shape's node.
+	// StopTasks stops the named task containers on the node that s names.
 	StopTasks(ctx context.Context, s Shape, names []string) error
 }
 
-// MountInspector is an optional part of Applications.
+// MountInspector is an optional extension of Applications that inspects mounts from inside running containers.
 type MountInspector interface {
-	// LiveMounts returns some mounts of a node's running containers, as those see them.
+	// LiveMounts returns the mounts of a node's running containers that isWanted selects, as the containers see them.
 	LiveMounts(ctx context.Context, node, machineID string, isWanted func(state.LiveMount) bool) ([]state.LiveMount, error)
 }
 
-// MountMaker is a DataRestorer that can make what applications mount, without data. What is there stays as it is.
+// MountMaker is an optional extension of DataRestorer that creates empty volumes and directories for applications to
+// mount. It leaves existing ones unchanged.
 type MountMaker interface {
-	// MakeDirectory makes an empty directory with its owner and mode, and the links that led to it.
+	// MakeDirectory creates an empty directory with its recorded owner and mode, and the symlinks that led to it.
 	MakeDirectory(ctx context.Context, d DataRestore, e state.ExcludedPath) error
-	// MakeVolume makes the volume of d's source with its driver, options and labels.
+	// MakeVolume creates the volume of d's source with its recorded driver, options and labels.
 	MakeVolume(ctx context.Context, d DataRestore) error
 }
 
-// Objects brings single objects of a backup back into a swarm that lives.
+// Objects restores individual swarm objects, such as services and networks, from a backup into a running swarm.
 type Objects interface {
-	// BringBack makes what the swarm lacks, and updates the service that an update-service step
-	// names. What is there with the same content is left alone, so that it may be called again after
-	// a cut anywhere. told is called with how many are there. The error of a name that something
-	// else has by now is a *NameTakenError; where no manager answers it is ErrNoManager.
+	// BringBack creates the objects that the swarm lacks, and updates the service of an update-service step. It leaves
+	// identical objects alone, so it can be repeated after an interruption. told is called with the number of objects
+	// done. BringBack returns a *NameTakenError if a different object has taken a name, and ErrNoManager if no manager
+	// answers.
 	BringBack(ctx context.Context, o ObjectsBack, told func(done int)) error
 }
 
-// ObjectsBack is what a port is told of a step that brings objects back. The values stay in the
-// backup, which the port opens.
+// ObjectsBack is a request to restore swarm objects. It holds no values of secrets or specs: the port reads those from
+// the backup.
 type ObjectsBack struct {
 	Shape
 	Repository string
 	document.ObjectsBack
 }
 
-// NameTakenError says that a name is taken by something else since the plan was made.
+// NameTakenError reports that a different object has taken a name since the plan was made.
 type NameTakenError struct{ Text string }
 
 func (e *NameTakenError) Error() string { return e.Text }
 
-// Drill is the sandbox of a drill, whose databases are compared with the backup before their clients start.
+// Drill controls the sandbox of a test restore, whose databases are compared with the backup before their clients
+// start.
 type Drill interface {
 	HoldClients(ctx context.Context) error
-	// CheckRows waits for the databases and compares them. The drill judges the result.
+	// CheckRows waits for the databases and compares them with the backup. The drill itself evaluates the result.
 	CheckRows(ctx context.Context)
 	StartClients(ctx context.Context) error
 }
 
-// Containers acts on a node's containers outside the swarm. Every method may be called again for the same thing, also
-// after an interruption, and then ends the same. An error is one of the host, the engine or the repository.
+// Containers acts on a node's standalone containers. Every method is idempotent, even after an interruption. A returned
+// error concerns the host, the engine or the repository, rather than a single container.
 type Containers interface {
-	// StopContainers stops containers. One that is gone is no error.
+	// StopContainers stops the named containers. A container that no longer exists is not an error.
 	StopContainers(ctx context.Context, s Shape, names []string) error
-	// ReadyContainers pulls the images that MakeContainers would pull. It returns why a container lacks its image, by its name.
+	// ReadyContainers pulls the images that MakeContainers would pull. It returns, by container name, why an image is
+	// missing.
 	ReadyContainers(ctx context.Context, r ContainerRestore) (problems map[string]string, err error)
-	// MakeContainers makes containers of backups, unless the engine has them, and starts none. It returns an outcome for each.
+	// MakeContainers creates containers from backups, unless the engine already has them, and starts none. It returns
+	// one outcome for each container.
 	MakeContainers(ctx context.Context, r ContainerRestore) ([]ContainerMade, error)
-	// StartContainers starts containers in Compose's order. It returns why one did not start, by its name. One that was
-	// removed since StopContainers or MakeContainers is made again first.
+	// StartContainers starts containers in Compose's dependency order, and returns, by name, why a container did not
+	// start. It first recreates a container that was removed since StopContainers or MakeContainers.
 	StartContainers(ctx context.Context, s Shape, names []string) (problems map[string]string, err error)
-	// ContainerStates returns how containers stand, by their names.
+	// ContainerStates returns the states of the named containers, by name.
 	ContainerStates(ctx context.Context, node string, names []string) (map[string]state.ContainerState, error)
 }
 
-// ContainerRestore is containers that are to be made on a node.
+// ContainerRestore is a request to recreate standalone containers on a node.
 type ContainerRestore struct {
 	Shape
 	RestoreID, Repository string
 	List                  []ContainerWork
 }
 
-// ContainerWork is one container of a step.
+// ContainerWork describes one standalone container that a step stops or recreates.
 type ContainerWork = document.ContainerWork
 
-// ContainerMade is the outcome for one container.
+// ContainerMade is the outcome of recreating one container.
 type ContainerMade struct {
-	Aside   string // the name under which another container of its name stays
-	Problem string // why it was not made, as a clause
+	Aside   string // Aside is the new name of a different container that had the same name, or "".
+	Problem string // Problem is a clause that explains why the container was not created, or "".
 }

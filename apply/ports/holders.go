@@ -6,35 +6,37 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Holders protects the volumes of a restore from a prune, as ImageHolders does for those of a stopped service. An
-// ImageHolders may implement it. Every method may be called again, and for several nodes at once.
+// Holders manages holders: placeholder containers that protect the volumes of a restore from a prune, as ImageHolders
+// does for a stopped service. An ImageHolders may implement it. Every method is idempotent, and may be called
+// concurrently for several nodes.
 type Holders interface {
-	// StartHolders starts holders on a node. They run until they are released, also after a restart of the engine.
+	// StartHolders starts holder containers on a node. They run until they are released, even across a restart of the
+	// engine.
 	StartHolders(ctx context.Context, node string, h Hold) error
 	// ListHolders returns the services and restores that have a holder on a node.
 	ListHolders(ctx context.Context, node string) ([]state.Holder, error)
-	// ReleaseHolders removes the holders of their owners from a node. The holder of a StoppedContainer stays while that
-	// container exists and is stopped.
+	// ReleaseHolders removes the given owners' holder containers from a node. The holder of a StoppedContainer stays
+	// while that container exists and is stopped.
 	ReleaseHolders(ctx context.Context, node string, owners []state.Holder) error
 }
 
-// Hold says what a restore protects from a prune. No volume is created or changed for it.
+// Hold lists the volumes and images that a restore protects from a prune. No volume is created or changed for it.
 type Hold struct {
-	Restore string // the ID of the restore, recovery or move
+	Restore string // Restore is the ID of the restore, recovery or move.
 	// StoppedService or StoppedContainer is set instead of Restore for a workload that stays stopped after the run.
 	// The Volumes of such a service may have placeholders, and are held where a container uses them.
 	StoppedService, StoppedContainer string
-	// Containers are outside the swarm. Their volumes are held, and with Images their images too.
+	// Containers names standalone containers whose volumes are protected. If Images is set, their images are too.
 	Containers []string
 	Images     bool
-	// AllTasks holds the volumes of the containers of all services.
+	// AllTasks protects the volumes of the task containers of all services.
 	AllTasks bool
 	Volumes  []string
-	// LoadedImages are the tags or IDs of images that the restore has loaded. Each gets a holder of its own.
+	// LoadedImages lists the tags or IDs of images that the restore has loaded. Each gets its own holder container.
 	LoadedImages []string
 }
 
-// Owner returns the owner of the hold's holders.
+// Owner returns the restore or stopped workload to which the holder containers for h belong.
 func (h Hold) Owner() state.Holder {
 	return state.Holder{Restore: h.Restore, StoppedService: h.StoppedService, StoppedContainer: h.StoppedContainer}
 }

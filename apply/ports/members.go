@@ -8,26 +8,28 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Rendezvous lets one node wait for the others that have members of the same store.
+// Rendezvous lets a node that is being backed up wait for the other nodes that have members of the same replicated
+// store.
 type Rendezvous interface {
-	// Announce names the stores that the node has members of. Only its first call counts.
+	// Announce declares the replicated stores that the node has members of. Only the first call has an effect.
 	Announce(stores []string)
-	// Meet waits until each node with a member of the store has called it as often, or has given up.
+	// Meet casts the node's vote, and waits until every node with a member of the store has called Meet equally often
+	// or has given up.
 	Meet(ctx context.Context, store string, agrees bool) Meeting
 }
 
-// Meeting is the result of a Meet.
+// Meeting is the result of one round of Rendezvous.Meet.
 type Meeting struct {
-	ID       string // of the reading; one that is continued has another
-	Nodes    int    // that have announced the store
-	AllAgree bool   // and none has given up
+	ID       string // ID identifies this attempt to read the data. A resumed attempt has a new ID.
+	Nodes    int    // Nodes is the number of nodes that have announced the store.
+	AllAgree bool   // AllAgree is set if all of those nodes voted true, and none has given up.
 }
 
-// MemberAsker is a DataRestorer that can ask the members of stores.
+// MemberAsker is an optional extension of DataRestorer that queries the members of replicated stores.
 type MemberAsker interface {
-	// AskMember returns the standing of a member on a node.
+	// AskMember returns the replication status of a store's member on a node.
 	AskMember(ctx context.Context, node string, m state.Membership) (database.Standing, error)
 }
 
-// ErrNotAskable reports that requeen knows no client by which a member can be asked.
+// ErrNotAskable is returned if requeen has no client that can query this kind of store.
 var ErrNotAskable = errors.New("requeen can't ask this kind of store")

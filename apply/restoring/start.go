@@ -11,18 +11,18 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Standing is how far a restore has come.
+// Standing describes the progress of a restore: which sources are in place, and which services wait for it.
 type Standing struct {
-	Services []state.Application // all of the swarm
-	Waiting  []string            // the names of those that wait for the restore
-	// Back and Pending are the restore's sources that are in their places, and the others.
+	Services []state.Application // Services lists all services of the swarm.
+	Waiting  []string            // Waiting names the services that are stopped for the restore.
+	// Back lists the sources that are already restored, and Pending the remaining ones.
 	Back, Pending []*plan.DataRestore
-	// Aliases are the other names of directories that services mount.
+	// Aliases maps each directory that a service mounts to its other paths, such as through symlinks.
 	Aliases map[string][]string
 }
 
-// Startable returns the waiting services whose application needs nothing that is pending, and the sources that they
-// use. An application is a stack, or a service on its own.
+// Startable returns the waiting services whose application needs no pending source, and the IDs of the restored sources
+// that they use. An application is a stack, or a standalone service.
 func (s Standing) Startable() (services, sources []string) {
 	isBlocked := map[string]bool{}
 	for i := range s.Services {
@@ -46,7 +46,7 @@ func (s Standing) Startable() (services, sources []string) {
 	return services, sources
 }
 
-// Directories returns the paths of hosts that services mount, sorted.
+// Directories returns the sorted host paths that the services mount.
 func (s Standing) Directories() (dirs []string) {
 	for _, a := range s.Services {
 		for _, m := range a.Mounts {
@@ -80,7 +80,8 @@ func bindsVolume(a *state.Application, volume string) bool {
 	return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool { return strings.Contains(m.Directory()+"/", "/volumes/"+volume+"/") })
 }
 
-// withAliases returns a service that also mounts its directories by their other names.
+// withAliases returns an application that has only the mounts of a, plus a bind mount for each alias of their
+// directories.
 func (s Standing) withAliases(a *state.Application) *state.Application {
 	mounts := slices.Clone(a.Mounts)
 	for _, m := range a.Mounts {
@@ -92,17 +93,19 @@ func (s Standing) withAliases(a *state.Application) *state.Application {
 }
 
 const (
-	// WorthUnpacking is the size from which a single source is unpacked ahead of its step.
+	// WorthUnpacking is the minimum size in bytes at which a single source is unpacked ahead of its step.
 	WorthUnpacking = 32 << 20
-	// largeSource is the size from which a source is a wave of its own: no small application waits for it.
+	// largeSource is the size in bytes from which a source is unpacked on its own, so that no small application waits
+	// for it.
 	largeSource = 256 << 20
 	waveBytes   = 1 << 30
-	// waveSources bounds the length of restic's command line.
+	// waveSources is the maximum number of sources that are unpacked together. It limits the length of restic's command
+	// line.
 	waveSources = 200
 )
 
-// Waves returns, for each node, its restore steps in the groups that are unpacked together. They keep their order.
-// One small source alone has no wave.
+// Waves groups each node's restore steps into the batches that are unpacked together, and keeps their order. The result
+// is empty if there is only one step, with a small source.
 func Waves(steps []plan.Step) map[string][][]plan.Step {
 	waves, bytes := map[string][][]plan.Step{}, map[string]int64{}
 	for _, s := range steps {

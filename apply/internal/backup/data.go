@@ -24,7 +24,7 @@ import (
 // dataTask is a step on the data of applications.
 type dataTask struct {
 	*step.Task
-	room     *Runner
+	runner   *Runner
 	services *scaling.Task
 }
 
@@ -273,7 +273,7 @@ func (t *dataTask) dataCommand(ctx context.Context, c plan.DataCommand) error {
 	defer cancel()
 	cmd := ports.DataCommand{Cluster: t.Plan.Cluster, Token: t.Locks.HighestLock(), Node: c.Node, Service: c.Service, Args: c.Args, Seconds: c.TimeoutSeconds, Host: t.Host(c.Node)}
 	t.Note(t.Step, "runs %q for %s", strings.Join(c.Args, " "), c.Source)
-	if err := t.room.Data.RunDataCommand(call, cmd); err != nil {
+	if err := t.runner.Data.RunDataCommand(call, cmd); err != nil {
 		return fmt.Errorf("the command %q of %s: %w", strings.Join(c.Args, " "), c.Source, err)
 	}
 	return nil

@@ -8,8 +8,9 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// candidate returns what is known of a source that may be a member of a store, nil for one that is none: no other node has
-// data of its application, and no label names a store.
+// candidate returns the membership of a source that may belong to a replicated store, such as a database cluster. It
+// returns nil for a source that is shared or unused, and if no label names a store and no other node has data of the
+// source's application.
 func (r *reading) candidate(s plan.DataSource) *state.Membership {
 	isOnOwnDisk := !s.Shared && (s.Kind == state.DataVolume || s.Kind == state.DataDirectory)
 	isInUse := len(s.Services) > 0 && !s.IsLeftBehind
@@ -31,7 +32,7 @@ func (r *reading) candidate(s plan.DataSource) *state.Membership {
 	return m
 }
 
-// storePrefixes returns the beginnings of the keys of the stores that some sources may be members of.
+// storePrefixes returns the key prefixes of the replicated stores that the listed sources may belong to.
 func (r *reading) storePrefixes(list []plan.DataSource) (prefixes []string) {
 	for _, s := range list {
 		if key := r.candidate(s).StoreKey(s.Application); key != "" {

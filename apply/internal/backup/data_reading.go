@@ -46,7 +46,7 @@ func archiveData(ctx context.Context, t *dataTask) error {
 	if len(nodes) == 0 {
 		return nil
 	}
-	r := &reading{t: t, meter: t.room.readingMeter()}
+	r := &reading{t: t, meter: t.runner.readingMeter()}
 	ctx, r.cancel = context.WithCancelCause(ctx)
 	defer r.cancel(nil)
 	t.Locks.WhileLocked(ctx, func() { r.cancel(nil) })

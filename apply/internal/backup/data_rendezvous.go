@@ -9,33 +9,36 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 )
 
-// rendezvous lets the nodes of one reading wait for each other.
+// rendezvous is a barrier at which the nodes of one backup step wait for each other, so that the members of a
+// replicated store are copied at the same time.
 type rendezvous struct {
 	id string
 
 	mu      sync.Mutex
-	changed chan struct{} // is closed and replaced at each change
+	changed chan struct{} // changed is closed and replaced whenever a participant's state changes.
 	parties []*party
 }
 
-// party is one node of a rendezvous.
+// party is one node that takes part in a rendezvous.
 type party struct {
 	*rendezvous
-	freeSlot func() // lets another node begin, since this one may wait for that
-	// prefixes are those of the keys of the stores that the node may have members of.
+	freeSlot func() // freeSlot gives up the node's concurrency slot, so that a node for which it waits can begin.
+	// prefixes are the key prefixes of the replicated stores that the node may have members of.
 	prefixes     []string
 	hasAnnounced bool
 	hasLeft      bool
-	votes        map[string][]bool // by the key of a store that it has announced, one for each Meet
+	votes        map[string][]bool // votes holds the node's vote in each call of Meet, by the key of an announced store.
 }
 
-// join adds a node, before any has begun. It waits only for nodes with which it shares an application or a label.
+// join adds a node, and must be called before any node starts reading. The node waits only for nodes with which it
+// shares an application or a store label.
 func (r *rendezvous) join(prefixes []string) *party {
 	p := &party{rendezvous: r, prefixes: prefixes, votes: map[string][]bool{}}
 	r.parties = append(r.parties, p)
 	return p
 }
 
+// change calls the function under the lock, and wakes all waiting nodes.
 func (r *rendezvous) change(change func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -56,7 +59,7 @@ func (p *party) Announce(stores []string) {
 	})
 }
 
-// leave ends the node's part.
+// leave marks the node as finished, so that no other node waits for it any longer.
 func (p *party) leave() { p.change(func() { p.hasAnnounced, p.hasLeft = true, true }) }
 
 // Meet implements ports.Rendezvous.
@@ -84,7 +87,8 @@ func (p *party) Meet(ctx context.Context, store string, agrees bool) ports.Meeti
 	}
 }
 
-// meeting returns the result of a round, or else a channel that is closed when there may be one.
+// meeting returns the result of a round of votes and a nil channel. If the round is incomplete, it returns a channel
+// that is closed at the next change.
 func (p *party) meeting(store string, round int) (ports.Meeting, chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

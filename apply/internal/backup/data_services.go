@@ -18,7 +18,7 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// needed are the step's services that a source needs which is not left out.
+// needed returns the step's services that must be stopped for a source that is still to be read.
 func (t *dataTask) needed() []string {
 	sources := t.toRead()
 	return slices.DeleteFunc(slices.Clone(t.Step.Data.Services), func(name string) bool {
@@ -26,7 +26,7 @@ func (t *dataTask) needed() []string {
 	})
 }
 
-// restError is why services could not be brought to rest.
+// restError reports that some services could not be scaled to 0.
 type restError struct {
 	services []string
 	error
@@ -34,9 +34,9 @@ type restError struct {
 
 func (e *restError) Unwrap() error { return e.error }
 
-// restServices takes the tasks of the services away that the sources need, and waits until
-// they are gone: for minutes, however long the reading may take. Sources for which that
-// can't be are left out, where they may be, and no service stays down for them.
+// restServices scales the services to 0 that the sources need stopped, and waits until their tasks are gone. The wait
+// has its own limit, independent of the time allowed for reading. If a service can't be stopped, its sources are left
+// out where that is permitted, and services that were stopped only for them start again.
 func (t *dataTask) restServices(ctx context.Context) error {
 	if err := t.services.PrepareStop(ctx, t.needed()); err != nil {
 		return err
@@ -65,6 +65,7 @@ func (t *dataTask) restServices(ctx context.Context) error {
 	}
 }
 
+// servicesDown scales services to 0, clients before their databases, and waits until their tasks are gone.
 func (t *dataTask) servicesDown(ctx context.Context, services []string) error {
 	var scaled []string
 	err := t.services.Stop(ctx, ports.Workloads{Services: services}, func(ctx context.Context, some ports.Workloads) error {
@@ -88,28 +89,28 @@ func (t *dataTask) scaleDown(ctx context.Context, services []string) error {
 		}
 		err := t.services.TellService(ctx, "Scaling the service "+name+" to 0", name, t.rest)
 		if runerr.IsA[*ports.UpdatingError](err) {
-			t.Deadline = t.Deadline.Add(t.Clock.Now().Sub(began)) // the others may go on without it
+			t.Deadline = t.Deadline.Add(t.Clock.Now().Sub(began)) // the remaining services may continue without this one
 		}
 		if err != nil {
 			return &restError{[]string{name}, err}
 		}
 	}
-	t.Deadline = t.Deadline.Add(t.Clock.Now().Sub(began)) // the tasks have their time, whatever was waited for
+	t.Deadline = t.Deadline.Add(t.Clock.Now().Sub(began)) // time spent on scaling does not shorten the wait for the tasks
 	return nil
 }
 
-// rest takes the tasks of a service away and journals its scale: a pipeline may replace the labels that
-// record it.
+// rest scales a service to 0 and journals its former scale, because a deployment may replace the labels that record the
+// scale.
 func (t *dataTask) rest(ctx context.Context, s ports.Shape) error {
-	scale, err := t.room.Data.QuiesceService(ctx, s)
+	scale, err := t.runner.Data.QuiesceService(ctx, s)
 	if err != nil || scale == "" || scale == t.Journal.Rested[s.Service] {
 		return err
 	}
 	return t.Record(journal.Record{Type: journal.Rested, Service: s.Service, Text: scale})
 }
 
-// awaitRest waits until none of the services has a task. One that is gone, or is to have
-// tasks again, ends the wait for all.
+// awaitRest waits until none of the services has a task. It fails at once if one of them was removed or scaled up
+// again.
 func (t *dataTask) awaitRest(ctx context.Context, services []string) error {
 	if len(services) == 0 {
 		return nil
@@ -146,8 +147,8 @@ func (t *dataTask) awaitRest(ctx context.Context, services []string) error {
 	return nil
 }
 
-// wakeUnneeded gives those services their scale back that no source needs any more. Where
-// one does not get it now, the step that gives it to all does so.
+// wakeUnneeded scales the services back up that no remaining source needs stopped. A failure is only noted, because the
+// resume step tries again.
 func (t *dataTask) wakeUnneeded(ctx context.Context) {
 	needed := t.needed()
 	for _, name := range t.Step.Data.Services {
@@ -163,7 +164,7 @@ func (t *dataTask) wakeUnneeded(ctx context.Context) {
 	}
 }
 
-// leftAtRest tells whether a service of the step has no tasks: an earlier try took them away.
+// leftAtRest reports whether an earlier attempt has left a service of the step scaled to 0.
 func (t *dataTask) leftAtRest(ctx context.Context) bool {
 	return slices.ContainsFunc(t.Step.Data.Services, func(name string) bool {
 		_, _, err := t.services.QuiescedNow(ctx, name)
@@ -171,8 +172,8 @@ func (t *dataTask) leftAtRest(ctx context.Context) bool {
 	})
 }
 
-// awaitServices waits for the tasks of the services, and records which do not come. That ends
-// nothing: every service has its scale, and the data is read.
+// awaitServices waits for the services' tasks to run again, and journals a complaint for each service whose tasks do
+// not. Missing tasks do not end the run, since every service has its scale and the data has been read.
 func (t *dataTask) awaitServices(ctx context.Context) error {
 	had := t.hadScale()
 	for _, name := range t.Step.Data.Services {
@@ -200,8 +201,9 @@ func (t *dataTask) awaitServices(ctx context.Context) error {
 	return t.services.Untie(ctx, slices.DeleteFunc(slices.Clone(t.Step.Data.Services), func(name string) bool { return slices.Contains(had, name) }), t.Complain)
 }
 
-// hadScale are the services that had their scale before the step, which only removes what is left of a rest. Whether
-// their tasks run is not its matter: a node that has just joined gets them in a moment.
+// hadScale returns the services that were already scaled back before the step, which only removes their leftover labels
+// and constraints. The step does not wait for their tasks, because a node that has just joined gets them a moment
+// later.
 func (t *dataTask) hadScale() []string {
 	if t.Seen.Swarm == nil || !t.Step.GivesScaleBack() {
 		return nil
@@ -212,7 +214,7 @@ func (t *dataTask) hadScale() []string {
 	})
 }
 
-// awaitTasks waits until a service has its tasks again, but for those that no node can have.
+// awaitTasks waits until a service runs its tasks again, except those that fit on no node.
 func (t *dataTask) awaitTasks(ctx context.Context, name string) error {
 	less := ""
 	err := t.Poll(ctx, name+" has its tasks again", func(ctx context.Context) (bool, error) {
@@ -231,8 +233,8 @@ func (t *dataTask) awaitTasks(ctx context.Context, name string) error {
 	return err
 }
 
-// resumeData gives every service its scale back, waits for its tasks, and runs what comes
-// after. Who took an application down says at the run's end that it is not up again.
+// resumeData scales every service back up, waits for its tasks, and runs the sources' after commands. A service whose
+// tasks do not return is reported at the end of the run.
 func resumeData(ctx context.Context, t *dataTask) error {
 	resting, err := t.services.Wake(ctx)
 	if over := errors.Join(ctx.Err(), t.Locks.MayAct()); over != nil {
@@ -254,7 +256,8 @@ func resumeData(ctx context.Context, t *dataTask) error {
 	return ctx.Err()
 }
 
-// rememberHomes notes where the step's services work that have a volume on one node alone.
+// rememberHomes records the current node of each service of the step that has its volumes on a single node, so that the
+// service starts there again.
 func (t *dataTask) rememberHomes() {
 	if t.Seen.Swarm == nil {
 		return
@@ -264,16 +267,20 @@ func (t *dataTask) rememberHomes() {
 		if s == nil || cluster.LoneNode(s) == "" || t.readsElsewhere(s) {
 			continue
 		}
-		t.room.Services.Homes[name] = state.Home(cluster.LoneNode(s))
-		delete(t.room.Services.OnlyDisposable, name)
+		t.runner.Services.Homes[name] = state.Home(cluster.LoneNode(s))
+		delete(t.runner.Services.OnlyDisposable, name)
 	}
 }
 
-// readsElsewhere tells whether the step is for a volume of a service that is read on another node than the one on
-// which the service works: a deployment has started it there since the plan was made, on an empty volume.
+// readsElsewhere reports whether the step reads a volume of the service on another node than the one where the service
+// runs. That happens if a deployment has moved the service to an empty volume since the plan was made.
 func (t *dataTask) readsElsewhere(s *state.ServiceScale) bool {
 	return slices.ContainsFunc(t.Step.Data.Sources, func(d plan.DataSource) bool {
 		h := t.Seen.Host(d.Node)
-		return state.AnySourceMatches(s.OwnVolumes, d.Volume) && slices.Contains(d.Quiesce, s.Name) && h != nil && h.NodeID() != "" && !h.IsNode(cluster.LoneNode(s))
+		isVolumeOfService := state.AnySourceMatches(s.OwnVolumes, d.Volume) && slices.Contains(d.Quiesce, s.Name)
+		if !isVolumeOfService || h == nil {
+			return false
+		}
+		return h.NodeID() != "" && !h.IsNode(cluster.LoneNode(s))
 	})
 }

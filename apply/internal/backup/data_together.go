@@ -15,7 +15,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// moments groups sources that have to be of one moment, in the order of the list.
+// moments groups the sources that must be copied at the same point in time, because they pause the same containers. The
+// groups keep the order of the list.
 func moments(list []plan.DataSource) (groups [][]plan.DataSource) {
 	for rest := slices.Clone(list); len(rest) > 0; {
 		group := []plan.DataSource{rest[0]}
@@ -34,7 +35,7 @@ func moments(list []plan.DataSource) (groups [][]plan.DataSource) {
 	return groups
 }
 
-// sharesPause reports whether a container that is paused for one source uses the other.
+// sharesPause reports whether two sources on the same node pause a common service or container.
 func sharesPause(a, b plan.DataSource) bool {
 	if a.Node != b.Node || a.PauseSeconds == 0 || b.PauseSeconds == 0 {
 		return false
@@ -45,8 +46,9 @@ func sharesPause(a, b plan.DataSource) bool {
 	return shares(a.Services, b.Services) || shares(a.Containers, b.Containers)
 }
 
-// batches returns the sources of a node as they are read together: all that restic stores. Those on a file server,
-// which may hang, and full archives are read moment by moment.
+// batches splits a node's sources into the groups that are read in one call. All incremental sources on local disks
+// form the first batch. Full archives, and sources on a file server that may hang, get one batch for each point in
+// time.
 func batches(list []plan.DataSource) (all [][]plan.DataSource) {
 	var together []plan.DataSource
 	for _, group := range moments(list) {
@@ -62,8 +64,8 @@ func batches(list []plan.DataSource) (all [][]plan.DataSource) {
 	return all
 }
 
-// read reads the sources of a batch. Where the limit is that of the whole reading,
-// each adds its own to it.
+// read stores a batch of sources, and returns one result for each. If the timeout covers the whole transfer, the batch
+// gets the sum of its sources' timeouts. If it covers only stalls, the batch gets the longest.
 func (r *reading) read(ctx context.Context, group []plan.DataSource, others ports.Rendezvous) (results []ports.DataResult) {
 	momentOf := map[string]int{}
 	for number, moment := range moments(group) {
@@ -102,7 +104,7 @@ func (r *reading) read(ctx context.Context, group []plan.DataSource, others port
 	if len(group) > 1 {
 		results = r.t.Optional.StoreTogether(call, requests, progress)
 	} else {
-		stored, err := r.t.room.Data.StoreData(call, requests[0], func(p ports.StoreProgress) { progress(0, p) })
+		stored, err := r.t.runner.Data.StoreData(call, requests[0], func(p ports.StoreProgress) { progress(0, p) })
 		results = []ports.DataResult{{Stored: stored, Err: err}}
 	}
 	for i, result := range results {
@@ -113,10 +115,12 @@ func (r *reading) read(ctx context.Context, group []plan.DataSource, others port
 	return results
 }
 
+// countsOnlyStalls reports whether a source's timeout limits only the time without progress, instead of the whole
+// transfer.
 func countsOnlyStalls(s plan.DataSource) bool { return s.Incremental && len(s.Quiesce) == 0 }
 
-// withReadLimit bounds a reading. A first incremental upload may take days. So where no service is stopped for
-// it, only the time counts in which no new count of bytes is passed to moves.
+// withReadLimit returns a context that limits the time for reading a source. A first incremental upload may take days.
+// So if no service is stopped for the source, the limit starts again whenever moves gets a new byte count.
 func withReadLimit(ctx context.Context, limit time.Duration, s plan.DataSource) (_ context.Context, moves func(bytes int64), cancel func()) {
 	if !countsOnlyStalls(s) {
 		call, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it was not read within %s", limit))
@@ -133,7 +137,7 @@ func withReadLimit(ctx context.Context, limit time.Duration, s plan.DataSource) 
 	return call, moves, func() { stalled.Stop(); end(nil) }
 }
 
-// notePauses says in one note which containers were paused, and for how long.
+// notePauses emits one note that lists the containers that were paused, and for how long.
 func (r *reading) notePauses(results []ports.DataResult) {
 	var pauses []string
 	for _, result := range results {

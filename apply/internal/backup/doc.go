@@ -1,3 +1,4 @@
-// Package backup runs the steps of backups: it copies a manager, reads the applications' data, and copies and prunes
-// what repositories hold. It also starts again what a failed backup has stopped. steps.go has its kinds of steps.
+// Package backup runs the backup steps of a plan: it copies a manager's swarm state, reads the applications' data, and
+// copies and prunes the backups in repositories. It also restarts the managers and services that a failed backup has
+// stopped. steps.go lists the step kinds.
 package backup

@@ -17,9 +17,9 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Back waits, bounded by the steps' own time, until the manager of a sequence
-// is seen again, and says so or not in a sentence. With effects it does what
-// the start and unlock steps would do; without it only looks.
+// Back waits, within the steps' timeouts, until the manager that a backup has stopped is up again. It reports whether
+// the manager is up, with a sentence for the operator. If effects is true it starts and unlocks the engine as the steps
+// would, and otherwise it only observes.
 func (r *Runner) Back(ctx context.Context, q *progress.Sequence, effects bool) (bool, string) {
 	seen := ""
 	waits := map[plan.Kind]func(context.Context, *task) (string, error){plan.Start: waitStarted, plan.Unlock: waitUnlocked}
@@ -48,6 +48,7 @@ func (r *Runner) Back(ctx context.Context, q *progress.Sequence, effects bool) (
 	return true, q.First().Node + " is back: " + seen + "."
 }
 
+// byHand returns the commands with which the operator can start and unlock a backup's manager.
 func (r *Runner) byHand(q *progress.Sequence) string {
 	s := "systemctl start " + r.Host(q.First().Node).Service.Typed() + " on " + q.First().Node
 	if _, ok := q.Step(plan.Unlock); ok {
@@ -56,8 +57,8 @@ func (r *Runner) byHand(q *progress.Sequence) string {
 	return s
 }
 
-// SettleInterrupted finds out, after a cut, how far each begun backup has come on its
-// host and in its repository, and starts over what can't be gone on with.
+// SettleInterrupted finds out how far each interrupted backup has come on its host and in its repository. It resets the
+// backups that can't be continued, so that they start over.
 func (r *Runner) SettleInterrupted(ctx context.Context) error {
 	for _, q := range r.Progress.Backups {
 		if q.Own && r.Progress.Begun(q) && !r.Progress.Open(q) {
@@ -73,6 +74,8 @@ func (r *Runner) SettleInterrupted(ctx context.Context) error {
 	return nil
 }
 
+// settleOne marks an interrupted backup as stored or as still on its host, or starts it over. It returns a
+// *runerr.StaleError if the host is unreachable or has lost the backup.
 func (r *Runner) settleOne(ctx context.Context, q *progress.Sequence) error {
 	t := r.task(q.First())
 	backup, stored, err := t.find(ctx)
@@ -84,7 +87,7 @@ func (r *Runner) settleOne(ctx context.Context, q *progress.Sequence) error {
 	case err != nil && t.stays(ctx, err):
 		return err
 	case stored && (err != nil || !onHost):
-		q.Gone = true // a later plan removes what a host that gives no answer has of it yet
+		q.Gone = true // a later plan removes any leftovers from an unreachable host
 		r.Result.Backups = append(r.Result.Backups, backup)
 	case err != nil:
 		return t.hostGone(err)
@@ -93,7 +96,7 @@ func (r *Runner) settleOne(ctx context.Context, q *progress.Sequence) error {
 	case slices.ContainsFunc(q.Steps, func(s plan.Step) bool { return r.Journal.Again[s.ID] }):
 		return t.startOver(ctx, "its run could not be finished")
 	case !onHost && !r.Journal.Done(q.First().ID):
-		// The intent was journalled and the effect not had: it is had now.
+		// The intent was journalled, but the backup never began. Its step begins it now.
 	case !onHost:
 		return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Closed: true, Begun: true, Changes: []plan.Change{
 			runerr.Change(plan.RunGone, t.Step.Node, "%s does not know the run %s any more, and its backup is not in %s", t.Step.Node, q.ID, t.Step.Repository)}}
@@ -105,24 +108,24 @@ func (r *Runner) settleOne(ctx context.Context, q *progress.Sequence) error {
 	return nil
 }
 
-// recall adds a backup that an earlier try made to the result; nothing rests on
-// it, so a repository that does not answer is no reason to stop.
+// recall adds a backup that an earlier attempt has completed to the run's result. No step depends on that, so a
+// repository's error is ignored.
 func (r *Runner) recall(ctx context.Context, q *progress.Sequence) {
 	if b, found, err := r.Archive.Find(ctx, q.First().Repository, q.ID); err == nil && found {
 		r.Result.Backups = append(r.Result.Backups, b)
 	}
 }
 
-// cutRun asks for the run's state, and believes that its unit has ended only
-// when that is seen for a while.
+// cutRun returns the state of an interrupted backup on its host. It accepts that the backup's systemd unit has ended
+// only after seeing so for a while.
 func (t *task) cutRun(ctx context.Context) (st state.HostRun, found bool, err error) {
 	return t.awaitRun(ctx, func(st state.HostRun) bool { return st.UnitActive || copied(st) || t.dead(st) })
 }
 
-// startOver brings the manager back, removes the run and forgets it: the
-// sequence begins again with a new ID. Nothing of it is stored.
+// startOver brings the manager back, removes the unfinished backup from its host and resets its steps in the journal.
+// The backup then begins again with a new ID.
 func (t *task) startOver(ctx context.Context, why string) error {
-	back, seen := t.room.Back(ctx, t.Sequence, true)
+	back, seen := t.runner.Back(ctx, t.Sequence, true)
 	if !back {
 		return runerr.OfStep(t.Step, "", "The backup on "+t.Step.Node+" can't be started over", "Of an earlier try, "+why+". "+seen,
 			"Bring the manager back, then run requeen apply again.", ctx.Err())
@@ -138,7 +141,7 @@ func (t *task) startOver(ctx context.Context, why string) error {
 	return nil
 }
 
-// cleanUp removes what an earlier run left on a host.
+// cleanUp removes the files that an earlier backup has left on a host.
 func cleanUp(ctx context.Context, t *task) (string, error) {
 	return "what the run left is removed from " + t.Step.Node, t.removeRun(ctx)
 }
@@ -148,7 +151,7 @@ func probeCleanedUp(ctx context.Context, t *task) (bool, string, error) {
 	return err == nil && !found, "nothing of the run is on the host any more", err
 }
 
-// guardCleanUp refuses while the run is what brings the engine back.
+// guardCleanUp refuses the clean-up while the earlier backup is still running, or has yet to restart the engine.
 func guardCleanUp(ctx context.Context, t *task) error {
 	var why string
 	err := t.Poll(ctx, t.Step.Node+" can be looked at", func(ctx context.Context) (bool, error) {
@@ -160,9 +163,10 @@ func guardCleanUp(ctx context.Context, t *task) error {
 			return false, err
 		}
 		why = ""
+		hasStoppedEngine := !st.StoppedAt.IsZero() && st.StartedAt.IsZero()
 		if found && st.UnitActive {
 			why = "the run " + t.Sequence.ID + " on " + t.Step.Node + " is still at work"
-		} else if !t.Seen.Host(t.Step.Node).Service.Runs() && !st.StoppedAt.IsZero() && st.StartedAt.IsZero() {
+		} else if !t.Seen.Host(t.Step.Node).Service.Runs() && hasStoppedEngine {
 			why = t.Step.Node + "'s engine is down, and the run " + t.Sequence.ID + " is what starts it again"
 		}
 		return true, nil
@@ -173,8 +177,7 @@ func guardCleanUp(ctx context.Context, t *task) error {
 	return t.Stale([]plan.Change{runerr.Change(plan.HostChanged, t.Step.Node, "%s", why)})
 }
 
-// Itself says what the host does without any help; empty where that is not
-// known.
+// Itself returns a clause that describes when the host restarts its engine without requeen, or "" if that is unknown.
 func (t *task) Itself() string {
 	by, ok := t.rescueBy()
 	switch {
@@ -188,18 +191,16 @@ func (t *task) Itself() string {
 	return "its own unit goes on: the engine is started again by the host itself by " + step.TimeOfDay(by)
 }
 
-// What a backup that was cut still needs may be gone for good since: its manager's host, or
-// the repository that it goes into. Then nothing waits for it. The journal is closed, and a
-// new plan goes on from what the hosts show: an engine that is down is started by its own
-// host, and a copy that is whole becomes a backup wherever one can be stored.
+// The manager's host or the repository of an interrupted backup may be lost for good. The run does not wait for them.
+// It closes the journal, and a new plan continues from the state of the hosts: a stopped engine is started by its own
+// host, and a complete copy is stored in any repository that is available.
 
-// stays tells whether an error of cutRun is one of this try, and not of a host that gives no
-// answer.
+// stays reports whether an error of cutRun is due to cancellation or a lost lock, rather than to an unreachable host.
 func (t *task) stays(ctx context.Context, err error) bool {
 	return ctx.Err() != nil || runerr.IsA[*runerr.LockLostError](err)
 }
 
-// unseen is why a host gives no answer.
+// unseen returns the reason why a host does not answer, on one line. It prefers the last polling error to err.
 func (t *task) unseen(err error) string {
 	if t.LastErr != nil {
 		err = t.LastErr
@@ -207,15 +208,16 @@ func (t *task) unseen(err error) string {
 	return runerr.OneText(err)
 }
 
-// hostGone ends a run that was cut on a host which gives no answer.
+// hostGone marks an interrupted backup as lost because its host is unreachable, and returns the error that closes the
+// run.
 func (t *task) hostGone(err error) error {
 	t.Sequence.Lost = true
 	return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Closed: true, Begun: true, Changes: []plan.Change{
 		runerr.Change(plan.HostGone, t.Step.Node, "The run %s was cut on %s, which can't be looked at now: %s", t.Sequence.ID, t.Step.Node, t.unseen(err))}}
 }
 
-// RestartStoppedManagers waits for each manager that this plan has stopped, and removes what
-// a run that can't be finished left. Without effects it only looks.
+// RestartStoppedManagers waits for each manager that the plan has stopped, and removes the files of backups that can't
+// be finished. It returns the outcome as sentences. If effects is false it only observes.
 func (r *Runner) RestartStoppedManagers(ctx context.Context, err error, effects bool) string {
 	var e *runerr.RunError
 	errors.As(err, &e)
@@ -236,7 +238,8 @@ func (r *Runner) RestartStoppedManagers(ctx context.Context, err error, effects 
 		if text != "" {
 			texts = append(texts, text)
 		}
-		if back && effects && e != nil && runerr.TraitsOf(e).Again && r.Progress.ByStep[e.Step] == q {
+		mustStartOver := e != nil && runerr.TraitsOf(e).Again && r.Progress.ByStep[e.Step] == q
+		if back && effects && mustStartOver {
 			r.removeCut(ctx, q)
 		}
 	}
@@ -249,7 +252,7 @@ func (r *Runner) MayHaveStopped(q *progress.Sequence) bool {
 	return q.Own && r.Progress.Open(q) && isOnHost
 }
 
-// removeCut removes from its host what a run left that can't be finished.
+// removeCut removes a backup that can't be finished from its host. A failure is only noted.
 func (r *Runner) removeCut(ctx context.Context, q *progress.Sequence) {
 	t := r.task(q.First())
 	if err := t.removeRun(ctx); err != nil {
@@ -257,8 +260,8 @@ func (r *Runner) removeCut(ctx context.Context, q *progress.Sequence) {
 	}
 }
 
-// Useless tells that the copy of an earlier run, which this plan was to make a backup, can't
-// become one. The next plan takes a new copy.
+// Useless reports whether the error means that a copy left by an earlier run can't be stored as a backup. The next plan
+// then takes a new copy.
 func (r *Runner) Useless(e *runerr.RunError) bool {
 	if e == nil || !runerr.TraitsOf(e).Again || r.Progress.KindOf(e.Step) != plan.Verify {
 		return false
@@ -266,13 +269,15 @@ func (r *Runner) Useless(e *runerr.RunError) bool {
 	return !r.Progress.ByStep[e.Step].Own
 }
 
-// RefusedFor tells whether a host did not take a backup over, and would not the next time
-// either. Nothing was stopped there, and the next plan looks for another manager.
+// RefusedFor reports whether the failed step's host refused to begin the backup, and would refuse again. Nothing was
+// stopped on that host, and the next plan chooses another manager.
 func (r *Runner) RefusedFor(e *runerr.RunError) bool {
 	q := r.Progress.ByStep[e.Step]
 	return q != nil && q.Refused && (r.Result.Resumed || runerr.Permanent(e.Err))
 }
 
+// Abandon gives up an interrupted backup: it brings the manager back and removes the backup's files from the host. A
+// complete copy that is not stored yet stays on the host for a new plan.
 func (r *Runner) Abandon(ctx context.Context, q *progress.Sequence) error {
 	t := r.task(q.First())
 	_, found, err := t.cutRun(ctx)
@@ -286,7 +291,7 @@ func (r *Runner) Abandon(ctx context.Context, q *progress.Sequence) error {
 		return nil
 	}
 	back, seen := r.Back(ctx, q, true)
-	if !back && ctx.Err() == nil && r.Observe(ctx) == nil && r.Seen.Swarm != nil && !r.SwarmLost() {
+	if !back && ctx.Err() == nil && r.observesQuorum(ctx) {
 		t.Note(t.Step, "the other managers are a quorum, so the run ends without %s. %s", t.Step.Node, seen)
 		return nil
 	}
@@ -299,7 +304,7 @@ func (r *Runner) Abandon(ctx context.Context, q *progress.Sequence) error {
 		return err
 	}
 	if copied(st) {
-		if _, stored, _ := t.find(ctx); !stored { // or nobody can tell
+		if _, stored, _ := t.find(ctx); !stored { // an error also keeps the copy
 			t.Note(t.Step, "the copy of the run %s stays on %s, for a new plan", q.ID, t.Step.Node)
 			return nil
 		}
@@ -308,8 +313,13 @@ func (r *Runner) Abandon(ctx context.Context, q *progress.Sequence) error {
 	return t.removeRun(ctx)
 }
 
-// rescueBy is when the host starts its engine at the latest by itself: the
-// archive step's time is the host's own bound (engine.down_max).
+// observesQuorum observes the cluster again, and reports whether a manager answers for the swarm.
+func (r *Runner) observesQuorum(ctx context.Context) bool {
+	return r.Observe(ctx) == nil && r.Seen.Swarm != nil && !r.SwarmLost()
+}
+
+// rescueBy returns the latest time at which the host restarts its engine without requeen, or false if that is unknown
+// or the engine is not stopped. The archive step's timeout is the host's own limit (engine.down_max).
 func (t *task) rescueBy() (time.Time, bool) {
 	archive, ok := t.Sequence.Step(plan.Archive)
 	if !ok || archive.Live {

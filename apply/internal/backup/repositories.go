@@ -17,26 +17,26 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// repositoryTask is a step that copies or removes backups.
+// repositoryTask holds the state of a running step that copies or removes backups.
 type repositoryTask struct {
 	*step.Task
-	room *Runner
+	runner *Runner
 
-	pruning  plan.Pruning // what the guard of a prune step found
-	removed  int          // backups that a prune step has removed
-	retained int          // backups that it could not remove yet
-	copying  string       // the ID of the backup that a copy step copies
+	pruning  plan.Pruning // pruning is the guard's latest decision on which backups must stay.
+	removed  int          // removed counts the backups that a prune step has removed.
+	retained int          // retained counts the backups that the storage's retention policy protects.
+	copying  string       // copying is the ID of the backup that a copy step copies.
 }
 
 func (r *Runner) newRepositoryTask(t *step.Task) *repositoryTask {
-	return &repositoryTask{Task: t, room: r}
+	return &repositoryTask{Task: t, runner: r}
 }
 
 func copiedText(_ context.Context, t *repositoryTask) (string, error) {
 	return fmt.Sprintf("the backup %s is in %s as in %s", t.copying, t.Step.Repository, t.Step.Copy.From), nil
 }
 
-// guardCopy finds which backup it is, and refuses where another run has the lock.
+// guardCopy determines which backup the step copies. It fails if there is none, or if the run has lost a lock.
 func guardCopy(ctx context.Context, t *repositoryTask) error {
 	if t.copying = cmp.Or(t.Step.Copy.ID, t.Progress.MadeFor(t.Step)); t.copying == "" {
 		if err := t.Observe(ctx); err != nil {
@@ -52,7 +52,7 @@ func guardCopy(ctx context.Context, t *repositoryTask) error {
 
 func copyBackup(ctx context.Context, t *repositoryTask) error {
 	copied, err := whileMoving(ctx, t.Task, func(call context.Context, tell func(ports.StoreProgress)) (state.Backup, error) {
-		return t.room.Archive.Copy(call, ports.CopyRequest{Repository: t.Step.Repository, From: t.Step.Copy.From, ID: t.copying, Backup: t.Step.Backup, SwarmID: t.Plan.SwarmID}, tell)
+		return t.runner.Archive.Copy(call, ports.CopyRequest{Repository: t.Step.Repository, From: t.Step.Copy.From, ID: t.copying, Backup: t.Step.Backup, SwarmID: t.Plan.SwarmID}, tell)
 	})
 	if err == nil {
 		t.tidyAfter(ctx, copied)
@@ -66,8 +66,8 @@ func copyBackup(ctx context.Context, t *repositoryTask) error {
 	return notCopied(t.Step, t.copying, err)
 }
 
-// notCopied says that a backup is kept where it is, and what brings it into the other
-// repositories.
+// notCopied returns the error for a backup that is stored in its first repository but could not be copied to the step's
+// repository.
 func notCopied(s plan.Step, id string, err error) error {
 	id = cmp.Or(id, "that this plan makes")
 	return runerr.OfStep(s, runerr.CodeOf(err, diag.RepositoryUnusable), fmt.Sprintf("The backup %s is not in %s", id, s.Repository),
@@ -75,13 +75,13 @@ func notCopied(s plan.Step, id string, err error) error {
 		"Fix what the message names, then run requeen apply again. It copies what is missing, without stopping a manager if the backup is recent enough.", err)
 }
 
-// MissedLock is the error of a step on a repository that the run goes on without.
+// MissedLock returns the error for a step whose repository could not be locked, or nil if the step can run.
 func (r *Runner) MissedLock(s plan.Step) error {
 	err := r.Locks.Missed[s.Repository]
 	switch {
-	case err == nil || s.RestoresData(): // which only reads there
+	case err == nil || s.RestoresData(): // a restore only reads the repository
 		return nil
-	case !s.OnRepository(): // the backup after a recovery, which needed no repository
+	case !s.OnRepository(): // this backup follows a recovery that did not need the repository
 		return runerr.NeedsRepository(s.Repository, err)
 	case s.Copy == nil:
 		return err
@@ -97,8 +97,8 @@ func prunedText(_ context.Context, t *repositoryTask) (string, error) {
 	return fmt.Sprintf("%d of %d were there and are removed%s; %s stays", t.removed, len(t.Step.Prune.Remove), kept, t.pruning.Newest), nil
 }
 
-// guardPrune refuses where the swarm is another, or the backup that every other may go
-// for is not there.
+// guardPrune applies the retention rules again to a new observation. It refuses the step if the swarm has changed, or
+// if no verified backup would remain.
 func guardPrune(ctx context.Context, t *repositoryTask) error {
 	return t.Guarded(ctx, func() []plan.Change {
 		r := t.Seen.Repository(t.Step.Repository)
@@ -119,7 +119,7 @@ func guardPrune(ctx context.Context, t *repositoryTask) error {
 	})
 }
 
-// prune removes one backup after the other, and then what cut uploads left.
+// prune removes the step's backups one by one, and then the leftovers of interrupted uploads.
 func prune(ctx context.Context, t *repositoryTask) error {
 	stays := map[string]bool{}
 	for _, j := range t.pruning.Stay {
@@ -144,7 +144,7 @@ func prune(ctx context.Context, t *repositoryTask) error {
 	}
 	call, cancel := t.Within(ctx)
 	defer cancel()
-	if err := t.room.Archive.Sweep(call, t.Step.Repository); err != nil && ctx.Err() == nil {
+	if err := t.runner.Archive.Sweep(call, t.Step.Repository); err != nil && ctx.Err() == nil {
 		t.Note(t.Step, "what cut uploads left could not be swept, which the next backup does: %v", err)
 	}
 	t.pruneSnapshots(ctx, true)
@@ -154,7 +154,7 @@ func prune(ctx context.Context, t *repositoryTask) error {
 func (t *repositoryTask) removeBackup(ctx context.Context, id string) error {
 	call, cancel := t.Within(ctx)
 	defer cancel()
-	removed, err := t.room.Archive.Remove(call, ports.Removal{Repository: t.Step.Repository, ID: id, Backup: t.Step.Backup, SwarmID: t.Plan.SwarmID, Keeps: t.pruning.Newest, Holders: t.pruning.Holders[id]})
+	removed, err := t.runner.Archive.Remove(call, ports.Removal{Repository: t.Step.Repository, ID: id, Backup: t.Step.Backup, SwarmID: t.Plan.SwarmID, Keeps: t.pruning.Newest, Holders: t.pruning.Holders[id]})
 	if removed {
 		t.removed++
 		t.Result.Removed = append(t.Result.Removed, id)
@@ -176,7 +176,7 @@ func (t *repositoryTask) removeBackup(ctx context.Context, id string) error {
 		runerr.SentencesOf(err)+" "+done, "Fix what the message names, then continue: requeen apply", err)
 }
 
-// keepingPayload refuses a step on a repository that does not say what it is about.
+// keepingPayload returns an error if a copy or prune step lacks a required field.
 func (r *Runner) keepingPayload(s plan.Step) error {
 	of := s.Repository != "" && s.Backup != "" && r.Plan.SwarmID != ""
 	switch {
@@ -188,7 +188,8 @@ func (r *Runner) keepingPayload(s plan.Step) error {
 	return nil
 }
 
-// pruneSnapshots removes the incremental data that no backup needs. What it leaves only takes room, so it fails no step.
+// pruneSnapshots removes the incremental data that no backup needs. A failure only wastes space, so it is noted and
+// does not fail the step.
 func (t *repositoryTask) pruneSnapshots(ctx context.Context, released bool) {
 	if t.Locks.MayAct() != nil {
 		return
@@ -202,10 +203,11 @@ func (t *repositoryTask) pruneSnapshots(ctx context.Context, released bool) {
 	if err != nil && ctx.Err() == nil {
 		t.Note(t.Step, "%v", err)
 	}
-	t.Deadline = t.Clock.Now().Add(t.Step.Timeout()) // for what is left to do
+	t.Deadline = t.Clock.Now().Add(t.Step.Timeout()) // the rest of the step gets the full timeout
 }
 
-// tidyAfter follows an incremental backup, whose block may have no keep rules and so no step that prunes.
+// tidyAfter prunes unused snapshots after an incremental backup is stored, unless a later step does so. A backup block
+// without keep rules has no prune step.
 func (t *repositoryTask) tidyAfter(ctx context.Context, b state.Backup) {
 	prunesLater := slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
 		return s.Kind == plan.PruneBackups && s.Repository == t.Step.Repository && s.ID > t.Step.ID
@@ -215,9 +217,8 @@ func (t *repositoryTask) tidyAfter(ctx context.Context, b state.Backup) {
 	}
 }
 
-// TakeDeferredLock takes the lock that a repository's last steps need. A copy waits for it for as long as
-// the step may take. Where another run has it still, the next plan copies what is missing there,
-// and removes what was to be removed.
+// TakeDeferredLock takes the repository lock that the run has put off until this step. If another run holds the lock, a
+// prune step is omitted, and a copy step waits up to its timeout and then fails. The next plan catches up on both.
 func (r *Runner) TakeDeferredLock(ctx context.Context, s plan.Step) error {
 	if !r.Locks.Deferred[s.Repository] || r.Journal.Done(s.ID) {
 		return nil
@@ -244,15 +245,15 @@ func (r *Runner) TakeDeferredLock(ctx context.Context, s plan.Step) error {
 			return err
 		}
 	}
-	// That a run holds a lock is not to be seen in the error: who waits for that would make the
-	// backup once more.
+	// The error must not wrap the HeldError: a caller that waits for held locks would make the backup again.
 	return notCopied(s, cmp.Or(s.Copy.ID, r.Progress.MadeFor(s)), errors.New("another run is at work there: "+held.Lock.Owner))
 }
 
-// lockRetry is how soon a lock is asked for again that another run has.
+// lockRetry is the interval between attempts to take a lock that another run holds.
 const lockRetry = 10 * time.Second
 
-// whileMoving stores or copies something, and stops when a lock is lost.
+// whileMoving runs a transfer and reports its progress. It cancels the transfer if the run loses a lock, or if there is
+// no progress for the step's timeout.
 func whileMoving[T any](ctx context.Context, t *step.Task, move func(call context.Context, tell func(ports.StoreProgress)) (T, error)) (T, error) {
 	call, cancel := context.WithCancel(ctx)
 	defer cancel()

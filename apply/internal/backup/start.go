@@ -101,7 +101,7 @@ func (t *task) restartUnseen(ctx context.Context) error {
 	t.Deadline = t.Clock.Now().Add(t.Step.Timeout())
 	return t.fromHere(ctx, "%s's engine runs, and the swarm does not see it back: the engine is restarted", func(ctx context.Context, run ports.Run) error {
 		run.Restart, run.Confirm = true, t.Locks.Confirmation()
-		return t.room.Hosts.StartEngine(ctx, run)
+		return t.runner.Hosts.StartEngine(ctx, run)
 	})
 }
 
@@ -137,7 +137,7 @@ func (t *task) startEngine(ctx context.Context) error {
 		t.started = true
 		return nil
 	}
-	if err := t.fromHere(ctx, "%s's unit ended while the engine was down; the engine is started from here", t.room.Hosts.StartEngine); err != nil {
+	if err := t.fromHere(ctx, "%s's unit ended while the engine was down; the engine is started from here", t.runner.Hosts.StartEngine); err != nil {
 		return err
 	}
 	t.started = true
@@ -207,7 +207,7 @@ func (t *task) unlockEngine(ctx context.Context) error {
 	case !t.QuorumWith():
 		return step.ErrNoQuorum
 	}
-	if err := t.fromHere(ctx, "%s's unit ended before the engine was unlocked; it is unlocked from here", t.room.Hosts.Unlock); err != nil {
+	if err := t.fromHere(ctx, "%s's unit ended before the engine was unlocked; it is unlocked from here", t.runner.Hosts.Unlock); err != nil {
 		return err
 	}
 	t.unlocked = true
@@ -218,7 +218,7 @@ func (t *task) unlockEngine(ctx context.Context) error {
 func (t *task) isBack(ctx context.Context) (ok bool, seen string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
 	defer cancel()
-	ok, seen, err = t.room.Hosts.Reachable(ctx, t.Step.Node, t.Step.NodeID)
+	ok, seen, err = t.runner.Hosts.Reachable(ctx, t.Step.Node, t.Step.NodeID)
 	return t.NoteSeen(ok, t.Routine.Mark(seen), err)
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Runner is the state that this package keeps during a run.
+// Runner runs the backup, copy and prune steps of one plan.
 type Runner struct {
 	*step.Shared
 	Services *scaling.Services
@@ -23,39 +23,41 @@ type Runner struct {
 	Archive  ports.Archive
 	Data     ports.Data
 
-	meter *meter.Meter // nil until the first transfer
+	meter *meter.Meter // meter sums the bytes read. It is nil until the first transfer.
 }
 
+// task holds the state of a running step that backs up a manager.
 type task struct {
 	*step.Task
-	room *Runner
+	runner *Runner
 
-	status    state.HostRun // as last seen
-	deadSince time.Time     // the unit was first seen ended
-	started   bool          // StartEngine was called, or found needless
-	unlocked  bool          // Unlock was called, or found needless
-	restarted bool          // the engine was restarted, since the swarm did not see it back
-	// unseenSince is since when its engine has run without the swarm seeing it back.
+	status    state.HostRun // status is the last observed state of the backup on its host.
+	deadSince time.Time     // deadSince is when the backup's systemd unit was first seen to have ended.
+	started   bool          // started is set once StartEngine was called or found unnecessary.
+	unlocked  bool          // unlocked is set once Unlock was called or found unnecessary.
+	restarted bool          // restarted is set once the engine was restarted because it did not rejoin the swarm.
+	// unseenSince is when the engine was first seen running while the swarm still listed the manager as unreachable.
 	unseenSince time.Time
 }
 
 type kind = step.Kind[*task]
 
 func (r *Runner) newTask(base *step.Task) *task {
-	t := &task{Task: base, room: r}
+	t := &task{Task: base, runner: r}
 	t.Unit = t
 	return t
 }
 
 func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 
+// AddKinds registers the backup, copy and prune steps in the table.
 func (r *Runner) AddKinds(table step.Table) {
 	step.Add(table, plan.ForBackup, r.newTask, map[plan.Kind]kind{
-		// The manager is handed over to the detached run on its host, which stops the engine, copies, starts and
-		// unlocks by itself. The step ends when the engine is down, or further.
+		// This step starts a detached unit on the manager's host, which stops the engine, copies the swarm state, and
+		// starts and unlocks the engine by itself. The step ends once the unit has stopped the engine.
 		plan.Stop: {Probe: ifContinued(probeStored), Guard: guardLaunch, Act: beginBackup, Wait: waitStopped},
-		// These wait for that run, and for the leader to see the manager again. Where the run has ended without
-		// that, they start or unlock the engine themselves.
+		// These steps wait for that unit, and for the leader to see the manager again. If the unit has ended early,
+		// they start or unlock the engine themselves.
 		plan.Archive: {Probe: ifContinued(probeStored), Wait: waitCopied, Finishes: true},
 		plan.Start:   {Probe: ifContinued(probeBack), Wait: waitStarted, Finishes: true},
 		plan.Unlock:  {Probe: ifContinued(probeBack), Wait: waitUnlocked, Finishes: true},
@@ -63,7 +65,7 @@ func (r *Runner) AddKinds(table step.Table) {
 		plan.CleanUp: {Probe: ifContinued(probeCleanedUp), Guard: guardCleanUp, Wait: cleanUp},
 	})
 	step.Add(table, step.ForLiveBackup, r.newTask, map[plan.Kind]kind{
-		// The host's run copies the swarm directory while the engine runs on.
+		// The host's unit copies the swarm directory while the engine keeps running.
 		plan.Archive: {Probe: ifContinued(probeStored), Guard: guardLaunch, Act: beginBackup, Wait: waitCopied},
 	})
 	step.Add(table, plan.ForBackup, r.newDataTask, map[plan.Kind]step.Kind[*dataTask]{
@@ -72,17 +74,18 @@ func (r *Runner) AddKinds(table step.Table) {
 		plan.Resume:      {Payload: readingPayload, Guard: guardData, Act: resumeData, Finishes: true},
 	})
 	step.Add(table, plan.ForKeeping, r.newRepositoryTask, map[plan.Kind]step.Kind[*repositoryTask]{
-		// A copy rests on no host and on nothing of the swarm.
+		// A copy between repositories depends on no host, and not on the swarm.
 		plan.CopyBackup: {Payload: r.keepingPayload, Guard: guardCopy, Act: copyBackup, Wait: copiedText},
-		// What is there is judged again right before, so that nothing goes which is needed since. Each backup is asked
-		// for, also one that is gone, since an interrupted try may have left a part of it.
+		// The guard applies the retention rules again, so that no backup is removed that has become necessary. Removal
+		// is requested even for a backup that seems gone, since an interrupted attempt may have left a part of it.
 		plan.PruneBackups: {Payload: r.keepingPayload, Guard: guardPrune, Act: prune, Wait: prunedText},
 	})
 }
 
+// probe reports whether a step's effect is already in place, with a description of the evidence.
 type probe = func(context.Context, *task) (done bool, seen string, err error)
 
-// ifContinued probes only the steps of a backup that an earlier run or try has begun.
+// ifContinued wraps a probe so that it runs only for a backup that an earlier run or attempt has begun.
 func ifContinued(p probe) probe {
 	return func(ctx context.Context, t *task) (bool, string, error) {
 		if t.Step.Run == "" && !t.Result.Resumed {
@@ -92,11 +95,12 @@ func ifContinued(p probe) probe {
 	}
 }
 
-// Ready gives each backup that is still to come its ID, and its host what it needs. continueWithOthers decides
-// whether a host that can't be made ready ends the run.
+// Ready assigns an ID to each remaining backup, and prepares its host. continueWithOthers decides whether a host that
+// can't be prepared ends the run.
 func (r *Runner) Ready(ctx context.Context, continueWithOthers func(context.Context, plan.Step, error) error) error {
 	for _, q := range r.Progress.Backups {
-		if q.Met || q.OnHost || q.Gone || r.Journal.Done(q.Steps[len(q.Steps)-1].ID) || q.First().Kind == plan.CleanUp {
+		isOnHostOrStored := q.OnHost || q.Gone
+		if q.Met || isOnHostOrStored || r.Journal.Done(q.Last().ID) || q.First().Kind == plan.CleanUp {
 			continue
 		}
 		if q.ID == "" {
@@ -125,8 +129,8 @@ func (r *Runner) Ready(ctx context.Context, continueWithOthers func(context.Cont
 	return nil
 }
 
-// ReadShares checks the earlier data of each node that is to be backed up, while all services still run. A storage
-// that fails is left to the step that writes to it.
+// ReadShares checks the incremental data that earlier backups have stored for each node to be backed up, while all
+// services still run. A storage error is only noted, and left to the step that writes to that storage.
 func (r *Runner) ReadShares(ctx context.Context) {
 	if slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Quick }) { // somebody waits for a quick backup
 		return
@@ -145,6 +149,7 @@ func (r *Runner) ReadShares(ctx context.Context) {
 	}
 }
 
+// readShare checks the incremental data that the step's repository already holds for one node.
 func (r *Runner) readShare(ctx context.Context, s plan.Step, node string) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -159,19 +164,22 @@ func (r *Runner) readShare(ctx context.Context, s plan.Step, node string) {
 	}
 }
 
-// sweepTime is how long a run looks at most for what failed backups have left.
+// sweepTime limits the search of one repository for the leftovers of failed backups.
 const sweepTime = 2 * time.Minute
 
-// sweepUnmade removes what was read for backups that then failed, before more is read: until one is
-// stored nothing else does, and a repository that it fills up takes no backup any more. Where this run
-// still counts on what it has read before a cut, all stays.
+// sweepUnmade removes the data that failed backups have uploaded, before the run uploads more. Nothing else removes
+// that data until a backup succeeds, and it could fill the repository. Nothing is removed during a recovery, or if this
+// run reuses data from before an interruption.
 func (r *Runner) sweepUnmade(ctx context.Context) {
 	if r.Plan.Recovery != nil || len(r.Journal.Data) > 0 {
 		return
 	}
 	swept := map[string]bool{}
 	for _, s := range r.Plan.Steps {
-		if q := r.Progress.ByStep[s.ID]; s.Kind != plan.ArchiveData || q.Of == nil || q.Of.Met || r.Journal.Done(s.ID) || swept[s.Repository] {
+		if s.Kind != plan.ArchiveData || r.Journal.Done(s.ID) || swept[s.Repository] {
+			continue
+		}
+		if backup := r.Progress.ByStep[s.ID].Of; backup == nil || backup.Met {
 			continue
 		}
 		swept[s.Repository] = true
@@ -183,9 +191,8 @@ func (r *Runner) sweepUnmade(ctx context.Context) {
 	}
 }
 
-// Strangers are runs on the plan's hosts that began after the plan was made and
-// are not in the journal: the plan was half carried out from elsewhere, or its
-// journal is lost.
+// Strangers returns a change for each backup that began on one of the plan's hosts after the plan was made, and is not
+// in the journal. Either another machine has partly applied the plan, or the journal is lost.
 func (r *Runner) Strangers() []plan.Change {
 	known := map[string]bool{}
 	for _, q := range r.Progress.Backups {

@@ -59,7 +59,7 @@ func guardStop(ctx context.Context, t *task) error {
 			"Make a new plan: requeen plan", nil)
 	}
 	if t.Sequence.Unready {
-		if err := t.room.Hosts.Ready(ctx, t.run()); err != nil {
+		if err := t.runner.Hosts.Ready(ctx, t.run()); err != nil {
 			return runerr.NotReady(t.Step, err)
 		}
 		// Which may have taken minutes: the managers are looked at anew, and the stop has its time.
@@ -90,7 +90,7 @@ func beginBackup(ctx context.Context, t *task) error {
 	defer cancel()
 	run := t.run()
 	run.Confirm = t.Locks.Confirmation()
-	err := t.room.Hosts.BeginBackup(call, run)
+	err := t.runner.Hosts.BeginBackup(call, run)
 	if lost := (*runerr.LockLostError)(nil); err == nil || ctx.Err() != nil || errors.As(err, &lost) {
 		return err
 	}
@@ -234,7 +234,7 @@ func (t *task) run() ports.Run {
 func (t *task) lookRun(ctx context.Context) (state.HostRun, bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
 	defer cancel()
-	st, found, err := t.room.Hosts.RunStatus(ctx, t.Step.Node, t.Sequence.ID)
+	st, found, err := t.runner.Hosts.RunStatus(ctx, t.Step.Node, t.Sequence.ID)
 	if err == nil && found {
 		t.status = st
 	}

@@ -62,7 +62,7 @@ func storeCopy(ctx context.Context, t *task) error {
 }
 
 func (t *task) find(ctx context.Context) (state.Backup, bool, error) {
-	backup, found, err := t.room.Archive.Find(ctx, t.Step.Repository, t.Sequence.ID)
+	backup, found, err := t.runner.Archive.Find(ctx, t.Step.Repository, t.Sequence.ID)
 	if err != nil && ctx.Err() == nil {
 		err = runerr.OfStep(t.Step, diag.RepositoryUnusable, "Repository "+t.Step.Repository+" can't be read",
 			err.Error()+". Whether the backup "+t.Sequence.ID+" is there can't be said, so nothing of it is removed from "+t.Step.Node+".",
@@ -134,10 +134,10 @@ func (t *task) callStore(ctx context.Context, st state.HostRun) (state.Backup, e
 		defer end()
 	}
 	backup, err := whileMoving(ctx, t.Task, func(call context.Context, tell func(ports.StoreProgress)) (state.Backup, error) {
-		return t.room.Archive.Store(call, t.storeRequest(st), tell)
+		return t.runner.Archive.Store(call, t.storeRequest(st), tell)
 	})
 	if err == nil {
-		t.room.newRepositoryTask(t.Task).tidyAfter(ctx, backup)
+		t.runner.newRepositoryTask(t.Task).tidyAfter(ctx, backup)
 	}
 	t.Deadline = t.Clock.Now().Add(t.Step.Timeout()) // for what is left to do
 	return backup, err
@@ -252,7 +252,7 @@ func (t *task) removeRun(ctx context.Context) error {
 		}
 		call, cancel := t.Within(ctx)
 		defer cancel()
-		err := t.room.Hosts.RemoveRun(call, t.Step.Node, t.Sequence.ID, t.Locks.HighestLock())
+		err := t.runner.Hosts.RemoveRun(call, t.Step.Node, t.Sequence.ID, t.Locks.HighestLock())
 		return err == nil, err
 	})
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// lockCluster takes the cluster's lock where the table has it. While no manager answers it is pending.
+// lockCluster takes the cluster lock if the run needs it, and waits out a leader election. If no manager answers for
+// the swarm, it marks the lock as pending and returns nil.
 func (r *Set) lockCluster(ctx context.Context) error {
 	if _, isNeeded := r.lockNeed(""); !isNeeded || r.Locker == nil || r.cluster != nil {
 		return nil
@@ -47,8 +48,8 @@ func (r *Set) lockCluster(ctx context.Context) error {
 	}
 }
 
-// lockedSwarm is the swarm that holds the cluster's lock: the plan's own, and until a restore
-// has replaced it the one that was begun over that.
+// lockedSwarm returns the ID of the swarm that stores the cluster lock. That is normally the plan's swarm. If a restore
+// replaces a swarm that was created in the meantime, it is the latter until the replacement.
 func (r *Set) lockedSwarm() string {
 	if seen := r.Seen.Swarm; seen != nil && seen.ID == r.Plan.Fingerprint.SwarmID {
 		return seen.ID
@@ -56,16 +57,16 @@ func (r *Set) lockedSwarm() string {
 	return r.Plan.SwarmID
 }
 
-// heldByOthers returns the repositories of the table that were locked when they were observed.
+// heldByOthers returns the repositories that this run needs and that were locked when last observed.
 func (r *Set) heldByOthers() []string {
 	return slices.DeleteFunc(r.repositories(), func(name string) bool {
 		return !slices.ContainsFunc(r.Seen.Repositories, func(repo state.Repository) bool { return repo.Name == name && repo.Lock != nil })
 	})
 }
 
-// lockThrough are the managers that may take the lock: first those that steps have just
-// brought back, of which no look has told yet. There are none where no manager answers
-// for the swarm, or only for one that the run is about to replace.
+// lockThrough returns the managers through which the cluster lock can be taken. Managers that steps have just started
+// come first, since no observation shows them yet. The result is empty if no manager answers, or if the run is about to
+// replace the swarm that answers.
 func (r *Set) lockThrough() []ports.Manager {
 	if r.Seen.Swarm == nil && len(r.stepsThatBrought()) == 0 || r.ReplacesSwarm() {
 		return nil
@@ -79,7 +80,7 @@ func (r *Set) lockThrough() []ports.Manager {
 	return list
 }
 
-// ClaimCluster takes the pending lock, once the swarm answers.
+// ClaimCluster takes the cluster lock if it is pending and a manager answers by now.
 func (r *Set) ClaimCluster(ctx context.Context) error {
 	if !r.clusterPending || len(r.lockThrough()) == 0 {
 		return nil
@@ -87,8 +88,8 @@ func (r *Set) ClaimCluster(ctx context.Context) error {
 	return r.lockCluster(ctx)
 }
 
-// claimReserved takes the lock of a new swarm whose creation has failed, so that it can be released. That swarm is
-// locked for this run from its first moment, and perhaps only the reply was lost.
+// claimReserved takes the lock of a new swarm whose creation seems to have failed, so that the lock can be released.
+// Such a swarm is locked for this run from the start, and perhaps only the reply was lost.
 func (r *Set) claimReserved(ctx context.Context) {
 	for _, s := range r.Plan.Steps {
 		isUnconfirmed := s.Kind == plan.Init && r.Journal.Intended(s.ID) && !r.Journal.Done(s.ID)
@@ -104,21 +105,21 @@ func (r *Set) claimReserved(ctx context.Context) {
 	}
 }
 
-// OwnsCluster reports whether no other run acts on the swarm: this one has its lock, or was told so.
+// OwnsCluster reports whether the run may assume that no other run acts on the swarm: it holds the cluster lock, or was
+// started with -lock=false.
 func (r *Set) OwnsCluster() bool { return r.cluster != nil || r.Request.NoLock }
 
-// ReplacesSwarm tells whether the swarm that may answer is the one that a recovery replaces,
-// and whose managers it has stopped.
+// ReplacesSwarm reports whether a recovery is in the middle of replacing the swarm, so that a manager that still
+// answers belongs to the old swarm.
 func (r *Set) ReplacesSwarm() bool {
 	return r.leftOldSwarm && r.stopsSwarm() || r.recovers(plan.Restore, plan.Init)
 }
 
-// stopsSwarm tells whether a recovery has begun to stop the managers of the swarm that it
-// replaces. That one answers until a majority of them is down.
+// stopsSwarm reports whether a recovery has begun to stop the managers of the swarm that it replaces. The old swarm
+// keeps answering until a majority of them is down.
 func (r *Set) stopsSwarm() bool { return r.recovers(plan.Hold, plan.Fence) }
 
-// recovers tells whether a recovery has begun a step of one of the kinds, and not made the
-// new swarm yet.
+// recovers reports whether a recovery has begun a step of one of the kinds, and has not yet created the new swarm.
 func (r *Set) recovers(kinds ...plan.Kind) bool {
 	begun, made := false, true
 	for _, s := range r.Plan.Steps {
@@ -133,7 +134,7 @@ func (r *Set) recovers(kinds ...plan.Kind) bool {
 	return begun && !made && !r.GivesUp
 }
 
-// stepsThatBrought returns the steps that have let the swarm answer again.
+// stepsThatBrought returns the finished steps that have created a swarm or started an engine.
 func (r *Set) stepsThatBrought() []plan.Step {
 	return lists.Filter(r.Plan.Steps, func(s plan.Step) bool { return bringsSwarm(s) && r.Journal.Done(s.ID) })
 }
@@ -142,17 +143,17 @@ func bringsSwarm(s plan.Step) bool {
 	return s.Kind.Effect() == document.SwarmMade || s.Kind.StartsEngine()
 }
 
-// LeaveOld lets go of the lock in a swarm whose managers are stopped, and that is about to be
-// replaced. Until then another run could begin there.
+// LeaveOld drops the cluster lock of a swarm that a recovery has stopped and is about to replace. The lock is kept
+// until then, because another run could otherwise begin in that swarm.
 func (r *Set) LeaveOld() {
 	if r.cluster != nil && r.ReplacesSwarm() {
 		r.leaveSwarm()
 	}
 }
 
-// ReleaseUnneeded gives the cluster's lock back before the last steps where those are for
-// repositories alone: a copy to a distant one can take hours. So it does with the lock of a
-// repository in which nothing is left to do but to remove backups, after that copy.
+// ReleaseUnneeded releases the cluster lock once the remaining steps use only repositories, because a copy to a remote
+// repository can take hours. Before such a copy it also releases the locks of other repositories in which only pruning
+// is left, and defers them until needed.
 func (r *Set) ReleaseUnneeded(ctx context.Context, next plan.Step) {
 	if actsOnCluster(r.Plan, r.Progress, r.unlockable) {
 		return
@@ -174,7 +175,7 @@ func (r *Set) ReleaseUnneeded(ctx context.Context, next plan.Step) {
 	})
 }
 
-// TakeDeferred asks once for a repository's lock that was left to other runs until now.
+// TakeDeferred makes one attempt to take a repository lock that the run has put off until now.
 func (r *Set) TakeDeferred(ctx context.Context, name string) error {
 	err := r.takeLock(ctx, name, r.HighestLock()-1)
 	r.Deferred[name] = err != nil

@@ -9,45 +9,56 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// lockNeed is a row of the table of locks that a run needs.
+// lockNeed describes one lock that a run needs, and when and why it needs the lock.
 type lockNeed struct {
-	repository string // "" for the cluster's lock
-	optional   bool   // the run continues where the repository can't be used
+	repository string // repository is "" for the cluster lock.
+	optional   bool   // optional lets the run continue if the repository can't be used.
 	when       lockMoment
 	why        lockReason
 }
 
-// lockMoment is when a run has to have a lock at the latest. It asks for all of them at its start.
+// lockMoment is the latest point at which a run must hold a lock. The run requests all locks at its start.
 type lockMoment int
 
 const (
-	atStart          lockMoment = iota
-	onceSwarmAnswers            // until then only the hosts fence the run, by refusing a lower token
-	beforeItsSteps              // until then it may stay with a run that has finished with the cluster
+	// atStart requires the lock before the first step.
+	atStart lockMoment = iota
+	// onceSwarmAnswers requires the lock as soon as a manager answers. Until then only the hosts fence the run, by
+	// refusing a lower token.
+	onceSwarmAnswers
+	// beforeItsSteps requires the lock before the first step that uses its repository. Until then another run that has
+	// finished with the cluster may keep the lock.
+	beforeItsSteps
 )
 
 // lockReason is why a run asks for a lock.
 type lockReason int
 
 const (
-	forSteps      lockReason = iota // remaining steps act there
-	forCopies                       // it only gets copies of a backup that is stored elsewhere
-	forLaterSteps                   // a half done recovery has steps there, but the swarm comes first
-	forOtherRuns                    // no step is left there, but older releases know no other lock
+	// forSteps means that remaining steps act on the cluster or the repository.
+	forSteps lockReason = iota
+	// forCopies means that the repository only receives copies of backups that are stored elsewhere first.
+	forCopies
+	// forLaterSteps means that a half-finished recovery uses the repository later, but must bring the swarm back first.
+	forLaterSteps
+	// forOtherRuns means that no remaining step uses the repository. It is locked only to exclude runs of older
+	// releases, which do not know the cluster lock.
+	forOtherRuns
 )
 
-// lockSituation is what the table depends on, besides the plan and its progress.
+// lockSituation holds the facts that decide which locks a run needs, besides the plan and its progress.
 type lockSituation struct {
 	resumed, givenUp bool
-	repositories     []state.Repository // the declared ones, as observed
-	unlockable       map[string]bool    // those whose storage can't hold a lock
-	// The cluster's lock is held, or is pending because no manager answers.
+	repositories     []state.Repository // repositories are the declared repositories, as last observed.
+	unlockable       map[string]bool    // unlockable names the repositories whose storage can't hold a lock.
+	// clusterHeld is set if the run holds the cluster lock, and clusterPending if it can't yet because no manager
+	// answers.
 	clusterHeld, clusterPending bool
 }
 
-// lockTable returns the locks that the rest of a run needs, in the order in which they are taken: the
-// cluster's, then the repositories' by name. A run whose steps are all done takes them only to release
-// those of its interrupted try.
+// lockTable returns the locks that the rest of a run needs, in the order in which they are taken: the cluster lock,
+// then the repositories' locks by name. A run whose steps are all done takes locks only to release those that its
+// interrupted attempt has left.
 func lockTable(p *plan.Plan, run *progress.Tracker, at lockSituation) (table []lockNeed) {
 	if actsOnCluster(p, run, at.unlockable) || run.AllDone() {
 		table = []lockNeed{{when: atStart}}
@@ -74,10 +85,12 @@ func lockTable(p *plan.Plan, run *progress.Tracker, at lockSituation) (table []l
 	return table
 }
 
-// lockedRepositories returns the repositories of the remaining steps, sorted. An interrupted try may have
-// left a lock in any that its plan uses. Steps that change the cluster's shape use none, and lock every
-// declared one: a run of an older release locks at least one of them, and knows no other lock. So do steps
-// that begin while no manager answers, since nothing else shows them to another run.
+// lockedRepositories returns the sorted names of the repositories to lock. These are the repositories of the remaining
+// steps, and after an interruption all that the plan uses, since a stale lock may be left in any of them.
+//
+// Steps that change the cluster's shape use no repository but lock every declared one, because a run of an older
+// release locks at least one of them and knows no other lock. Steps that begin while no manager answers lock every
+// reachable one, since nothing else makes them visible to another run.
 func lockedRepositories(p *plan.Plan, run *progress.Tracker, at lockSituation) []string {
 	names := map[string]bool{}
 	for _, s := range p.Steps {
@@ -96,15 +109,16 @@ func lockedRepositories(p *plan.Plan, run *progress.Tracker, at lockSituation) [
 	return slices.Sorted(maps.Keys(names))
 }
 
-// actsOnCluster reports whether a remaining step is for more than what repositories hold, or for a
-// repository that has no lock of its own.
+// actsOnCluster reports whether a remaining step needs the cluster lock, because it touches more than a repository or
+// uses a repository that can't be locked.
 func actsOnCluster(p *plan.Plan, run *progress.Tracker, unlockable map[string]bool) bool {
 	return slices.ContainsFunc(p.Steps, func(s plan.Step) bool {
 		return run.Remains(s) && (!s.OnRepository() || unlockable[s.Repository])
 	})
 }
 
-// getsOnlyCopies reports whether a run can do without a repository, because its backups are stored in another first.
+// getsOnlyCopies reports whether a run can continue without the named repository, because its backups are stored in
+// another repository first.
 func getsOnlyCopies(p *plan.Plan, run *progress.Tracker, name string) bool {
 	direct := map[string]bool{}
 	for _, s := range p.Steps {
@@ -115,7 +129,8 @@ func getsOnlyCopies(p *plan.Plan, run *progress.Tracker, name string) bool {
 	return len(direct) > 0 && !direct[name] && !run.Shapes()
 }
 
-// isReplacingSwarm reports whether a recovery has begun to replace something, and is not at the data yet.
+// isReplacingSwarm reports whether a recovery has begun a destructive step, and its next step is still for the swarm
+// rather than for application data.
 func isReplacingSwarm(run *progress.Tracker) bool {
 	_, replaces := run.Replacing()
 	next, left := run.Next()

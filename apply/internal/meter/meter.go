@@ -1,4 +1,4 @@
-// Package meter sums the bytes of transfers into one figure of progress.
+// Package meter adds up the bytes of concurrent transfers to report the overall progress of a run.
 package meter
 
 import (
@@ -12,41 +12,44 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// UnknownSize is the size of a part of which nothing is known beforehand.
+// UnknownSize is the expected size of a part whose size is not known in advance.
 const UnknownSize = -1
 
-// overheadShare lets a count exceed its total by a fiftieth: restic also transfers its index and its directories.
+// overheadShare is the divisor that lets a byte count exceed its expected total by a fiftieth, because restic also
+// transfers its index and its directories.
 const overheadShare = 50
 
-// Part is what one step transfers of one source, from or to one node.
+// Part identifies the data of one source that one step transfers from or to one node.
 type Part struct {
 	Step         int
 	Source, Node string
 }
 
-// Meter sums the transfers of a run, of which several may go on at once.
+// Meter adds up the progress of a run's transfers, which may be concurrent.
 type Meter struct {
-	Estimated, Compressed bool // as in ports.Overall
+	Estimated, Compressed bool // Estimated and Compressed are copied to ports.Overall.
 
-	mu              sync.Mutex
-	sizes           map[Part]int64 // as expected
-	waiting         map[Part]bool
-	running         []*transfer
+	mu      sync.Mutex
+	sizes   map[Part]int64 // sizes holds the expected bytes of each part.
+	waiting map[Part]bool  // waiting holds the parts whose transfer has not begun.
+	running []*transfer
+	// finished is the size of the completed transfers, and moved counts the bytes that were actually transferred.
 	finished, moved int64
 }
 
 func New() *Meter { return &Meter{sizes: map[Part]int64{}, waiting: map[Part]bool{}} }
 
+// Expect adds a part to the total. size may be UnknownSize.
 func (m *Meter) Expect(p Part, size int64) { m.sizes[p], m.waiting[p] = size, true }
 
-// Drop takes what a step has not transferred out of the total.
+// Drop removes the parts from the total that a step has not begun to transfer.
 func (m *Meter) Drop(step int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.waiting, func(p Part, _ bool) bool { return p.Step == step })
 }
 
-// sizeOf returns the expected size of some parts, and whether that of each is known.
+// sizeOf returns the sum of the parts' expected sizes, and whether all of these sizes are known.
 func (m *Meter) sizeOf(parts []Part) (size int64, isKnown bool) {
 	isKnown = true
 	for _, p := range parts {
@@ -55,7 +58,8 @@ func (m *Meter) sizeOf(parts []Part) (size int64, isKnown bool) {
 	return size, isKnown
 }
 
-// Overall returns the sum. It has no total while a size is unknown, or once the total is clearly exceeded.
+// Overall returns the combined progress of all transfers. Its Total is 0 while a size is unknown, or once the expected
+// total is clearly exceeded.
 func (m *Meter) Overall() *ports.Overall {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -73,15 +77,17 @@ func (m *Meter) Overall() *ports.Overall {
 	return o
 }
 
-// transfer is parts that have one count of bytes. It begins with its first count, so one that finds its parts
-// transferred already adds nothing, and one that repeats them adds their size again.
+// transfer tracks parts that share one byte count. It begins at its first count. So a transfer whose parts were already
+// transferred adds nothing to the total, and a transfer that repeats them adds their size again.
 type transfer struct {
 	Meter *Meter
 	Name  string
 	parts []Part
 
-	hasBegun              bool
-	bytes, last, measured int64
+	hasBegun bool
+	bytes    int64 // bytes is the sum of all increases of the count.
+	last     int64 // last is the most recent count.
+	measured int64 // measured replaces the expected size, unless it is 0.
 }
 
 func (m *Meter) Transfer(name string, parts ...Part) *transfer {
@@ -93,7 +99,7 @@ func (t *transfer) size() (size int64, isKnown bool) {
 	return cmp.Or(t.measured, size), isKnown || t.measured > 0
 }
 
-// Count takes a growing count, which may start over.
+// Count records the transfer's cumulative byte count, which may start again from zero.
 func (t *transfer) Count(bytes int64) {
 	m := t.Meter
 	m.mu.Lock()
@@ -108,7 +114,7 @@ func (t *transfer) Count(bytes int64) {
 	t.last, t.bytes, m.moved = bytes, t.bytes+more, m.moved+more
 }
 
-// Counting returns a function that counts each progress before it passes it on.
+// Counting returns a progress callback that records the byte count and then calls next.
 func (t *transfer) Counting(next func(ports.StoreProgress)) func(ports.StoreProgress) {
 	return func(p ports.StoreProgress) {
 		t.Count(p.Bytes)
@@ -116,14 +122,14 @@ func (t *transfer) Counting(next func(ports.StoreProgress)) func(ports.StoreProg
 	}
 }
 
-// Measure replaces the expected size, unless total is 0.
+// Measure replaces the transfer's expected size with total, unless total is 0.
 func (t *transfer) Measure(total int64) {
 	t.Meter.mu.Lock()
 	defer t.Meter.mu.Unlock()
 	t.measured = cmp.Or(total, t.measured)
 }
 
-// End counts the parts as done, except those that are left to another transfer.
+// End counts the transfer's parts as done, except those in left, which wait for another transfer.
 func (t *transfer) End(left ...Part) {
 	m := t.Meter
 	m.mu.Lock()
@@ -140,7 +146,7 @@ func (t *transfer) End(left ...Part) {
 	m.running = slices.DeleteFunc(m.running, func(o *transfer) bool { return o == t })
 }
 
-// TransferName names the sources of one transfer.
+// TransferName returns the display name of a transfer: its only source, or the number of sources and their node.
 func TransferName(parts []Part) string {
 	if len(parts) == 1 {
 		return parts[0].Source

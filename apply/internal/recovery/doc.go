@@ -1,3 +1,4 @@
-// Package recovery runs the steps that bring a swarm back: it holds and fences managers, restores or forces the
-// swarm's state, and joins hosts. Their data come back through package restore. steps.go has its kinds of steps.
+// Package recovery runs the steps that bring a swarm back: it stops the old managers, restores the swarm state or
+// forces a new cluster, and joins hosts. Package restore brings back the application data. steps.go lists the step
+// kinds.
 package recovery

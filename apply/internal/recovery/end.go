@@ -23,12 +23,12 @@ import (
 // but the live managers knows it. A run that is cut in between asks them again.
 func rotateUnlockKey(ctx context.Context, t *task) error {
 	op := t.joinOperation()
-	if err := t.Acts(ctx, "Creating a new unlock key", func(ctx context.Context) error { return t.room.Recoverer.RotateUnlockKey(ctx, op) }); err != nil {
+	if err := t.Acts(ctx, "Creating a new unlock key", func(ctx context.Context) error { return t.runner.Recoverer.RotateUnlockKey(ctx, op) }); err != nil {
 		return err
 	}
 	call, cancel := t.Within(ctx)
 	defer cancel()
-	seen, err := t.room.Recoverer.DeliverUnlockKey(call, op)
+	seen, err := t.runner.Recoverer.DeliverUnlockKey(call, op)
 	switch {
 	case err == nil:
 		t.Note(t.Step, "%s", seen)
@@ -61,7 +61,7 @@ func (t *task) sealed(ctx context.Context, what string, ops []ports.Operation) (
 	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) {
 		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
 		defer cancel()
-		return t.room.Recoverer.Resealed(call, ops)
+		return t.runner.Recoverer.Resealed(call, ops)
 	})
 }
 
@@ -69,7 +69,7 @@ func (t *task) sealed(ctx context.Context, what string, ops []ports.Operation) (
 func runCheck(ctx context.Context, t *task) error {
 	call, cancel := t.Within(ctx)
 	defer cancel()
-	err := t.room.Recoverer.RunCheck(call, t.operation(t.Step.Node), func(line string) { t.Note(t.Step, "%s", line) })
+	err := t.runner.Recoverer.RunCheck(call, t.operation(t.Step.Node), func(line string) { t.Note(t.Step, "%s", line) })
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func waitWorkers(ctx context.Context, t *task) (string, error) {
 	err := t.Poll(ctx, "the workers are ready", func(ctx context.Context) (bool, error) {
 		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
 		defer cancel()
-		names, err := t.room.Recoverer.NotReady(call, ops)
+		names, err := t.runner.Recoverer.NotReady(call, ops)
 		if err == nil {
 			absent = names
 		}

@@ -18,26 +18,26 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// guardForce lets every node that can be reached look once more whether a manager
-// answers that was only said to be dead: before anything is stopped and again before the
-// cluster is forced. A forced cluster evicts every old manager that it can reach, also a
-// live majority, which its own host may be the only one not to hear (safety rules 8, 10).
+// guardForce has every reachable node check again that no manager answers that the operator has declared dead. It runs
+// before anything is stopped, and again before the new cluster is forced. A forced cluster evicts every old manager
+// that it can reach, even a live majority that only its own host fails to hear (safety rules 8, 10).
 func guardForce(ctx context.Context, t *task) error {
 	ops := t.listeners()
 	if len(ops[0].Unfenced) == 0 {
 		return t.Locks.StillHolds(ctx)
 	}
-	heard := t.room.Recoverer.Answering(ctx, ops)
+	heard := t.runner.Recoverer.Answering(ctx, ops)
 	isSilent := func(h ports.Hearing) bool { return h.Err != nil }
-	if t.room.whoAnswers(heard) == "" && slices.ContainsFunc(heard, isSilent) && t.room.Restores.FreeLinks() { // data may have delayed its report
-		heard = t.room.Recoverer.Answering(ctx, ops)
+	isInconclusive := t.runner.whoAnswers(heard) == "" && slices.ContainsFunc(heard, isSilent)
+	if isInconclusive && t.runner.Restores.FreeLinks() { // a data transfer may have delayed a node's report
+		heard = t.runner.Recoverer.Answering(ctx, ops)
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if answers := t.room.whoAnswers(heard); answers != "" {
+	if answers := t.runner.whoAnswers(heard); answers != "" {
 		row, _ := diag.Lookup(diag.ManagerAnswers)
-		return runerr.OfStep(t.Step, diag.ManagerAnswers, row.Title, answers+". "+row.Meaning, t.room.answerRemedy(heard), nil)
+		return runerr.OfStep(t.Step, diag.ManagerAnswers, row.Title, answers+". "+row.Meaning, t.runner.answerRemedy(heard), nil)
 	}
 	if err := heard[0].Err; err != nil {
 		return runerr.OfStep(t.Step, diag.HostUnreachable, "requeen could not check if an old manager is still running",
@@ -51,8 +51,8 @@ func guardForce(ctx context.Context, t *task) error {
 	return t.Locks.StillHolds(ctx)
 }
 
-// probeJoinedSince reports whether a worker has joined the recovered swarm while the run was interrupted.
-// A fence would give it yet another ID, which no constraint names.
+// probeJoinedSince reports whether a worker has joined the recovered swarm while the run was interrupted. Fencing that
+// worker would give it yet another node ID, which no constraint names.
 func probeJoinedSince(_ context.Context, t *task) (bool, string, error) {
 	n := t.Listed(t.Host(t.Step.Node).Engine.NodeID)
 	isNewWorker := n != nil && n.ID != t.Step.NodeID && n.Role == state.RoleWorker
@@ -62,8 +62,8 @@ func probeJoinedSince(_ context.Context, t *task) (bool, string, error) {
 	return hasJoined && isUntouched, t.Step.Node + " has joined the swarm meanwhile", nil
 }
 
-// guardFence is guardForce where the fence is the first that a recovery stops: a cut one
-// that goes on holds nothing before.
+// guardFence checks that a manager may be stopped and have its swarm state set aside. It calls guardForce if no earlier
+// step of the plan stops an engine, as in a plan that continues an interrupted recovery.
 func guardFence(ctx context.Context, t *task) error {
 	if t.Plan.Recovery.Rung == plan.RungGrow {
 		return guardOut(ctx, t)
@@ -81,9 +81,9 @@ func guardFence(ctx context.Context, t *task) error {
 	return guardForce(ctx, t)
 }
 
-// guardOut refuses to stop a manager that takes part in the swarm again: somebody has mended
-// it since the plan was made, and the quorum may need it. One that leads may have a quorum of
-// its own, though the managers who answer for the swarm don't reach it.
+// guardOut refuses to stop a manager that takes part in the swarm again: somebody has repaired it since the plan was
+// made, and the quorum may need it. A manager that leads may have a quorum of its own, even if the managers that answer
+// for the swarm can't reach it.
 func guardOut(ctx context.Context, t *task) error {
 	if h := t.Seen.Host(t.Step.Node); h != nil && h.SwarmDir.Role == state.RoleWorker {
 		return nil
@@ -103,9 +103,8 @@ func guardOut(ctx context.Context, t *task) error {
 	return nil
 }
 
-// listeners are all the nodes that can be reached, the step's own first, each with the
-// addresses at which nobody may answer. Besides those of the plan these are the managers
-// that a node has come to be in touch with since.
+// listeners returns an operation for each reachable node, the step's own node first. Each lists the manager addresses
+// that must not answer: those in the plan, and those of unobserved managers that a node has contacted since.
 func (t *task) listeners() []ports.Operation {
 	ops := []ports.Operation{t.operation(t.Step.Node)}
 	unfenced := ops[0].Unfenced
@@ -123,7 +122,8 @@ func (t *task) listeners() []ports.Operation {
 	return ops
 }
 
-// answerRemedy says how to go on beside managers that answer. A new plan helps only if it can observe them.
+// answerRemedy returns the remedy for old managers that still answer. A new plan helps only if they are declared, so
+// that it can observe them.
 func (r *Runner) answerRemedy(heard []ports.Hearing) string {
 	var undeclared []string
 	for _, h := range heard {
@@ -137,7 +137,8 @@ func (r *Runner) answerRemedy(heard []ports.Hearing) string {
 	return "If that manager belongs to this swarm, declare it and plan again. If it is to be replaced, switch it off. " + cluster.BesideOldManagers(undeclared)
 }
 
-// whoAnswers says which managers answer, and to whom; "" where none does.
+// whoAnswers returns a message that names the old managers that answer and the nodes that hear them, or "" if none
+// answers.
 func (r *Runner) whoAnswers(heard []ports.Hearing) string {
 	by := map[string][]string{}
 	var addresses []string
@@ -160,8 +161,9 @@ func (r *Runner) whoAnswers(heard []ports.Hearing) string {
 	return strings.Join(parts, ". ")
 }
 
-// StillStopped asks the hosts whether the recovery still has them stopped: with the quorum gone no lock
-// tells that somebody has given it up. The network may take a moment to come back.
+// StillStopped returns an error unless the hosts confirm that this recovery still keeps their engines stopped. Without
+// a quorum, no lock reveals that somebody has abandoned the recovery. It waits for unreachable hosts, since the network
+// may take a moment to return.
 func (r *Runner) StillStopped(ctx context.Context) error {
 	for late := r.Clock.Now().Add(runstate.ElectionPatience); ; {
 		if err := r.Observe(ctx); err != nil {
@@ -183,16 +185,20 @@ func (r *Runner) StillStopped(ctx context.Context) error {
 	}
 }
 
-// GoneRecovery tells of what the run has prepared or held on a host and is not there any
-// more: it was given up from another machine. That is possible also where the run was cut
-// right before it would have replaced the first thing, and nothing is left to go on with.
+// GoneRecovery returns a change if a host that the run has prepared or stopped no longer knows the recovery, because it
+// was abandoned from another machine. That can happen even if the run was interrupted right before its first
+// destructive step, and leaves nothing to continue.
 func (r *Runner) GoneRecovery() []plan.Change {
 	if r.Plan.Recovery == nil || slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Replaces() && r.Journal.Done(s.ID) }) {
 		return nil
 	}
 	for _, s := range r.Plan.Steps {
+		preparesOrStops := s.Kind == plan.Prepare || s.Kind == plan.Hold
+		if !s.OfRecovery() || !preparesOrStops || !r.Journal.Done(s.ID) {
+			continue
+		}
 		h := r.Seen.Host(s.Node)
-		if !s.OfRecovery() || s.Kind != plan.Prepare && s.Kind != plan.Hold || !r.Journal.Done(s.ID) || h == nil || h.Looked != state.Present {
+		if h == nil || h.Looked != state.Present {
 			continue
 		}
 		if !slices.ContainsFunc(h.Recoveries, func(l state.HostRecovery) bool { return l.ID == s.Recovery }) {
@@ -202,14 +208,17 @@ func (r *Runner) GoneRecovery() []plan.Change {
 	return nil
 }
 
-// LetGoElsewhere tells of a host that the run has held and not let go, and that its recovery does not
-// hold any more: somebody has gone on with it from another machine. What this run would still
-// fence takes part in the swarm that came of that.
+// LetGoElsewhere returns a change if the run has stopped an engine that its recovery no longer holds, although the run
+// has not released it. Somebody has then continued the recovery from another machine, and the hosts that this run would
+// still fence belong to the resulting swarm.
 func (r *Runner) LetGoElsewhere() []plan.Change {
 	begun := func(s plan.Step) bool { return r.Journal.Intended(s.ID) || r.Journal.Done(s.ID) }
 	for _, s := range r.Plan.Steps {
+		if !s.Kind.HoldsEngine() || !r.Journal.Done(s.ID) || r.Progress.LeftBehind(s) {
+			continue
+		}
 		h := r.Seen.Host(s.Node)
-		if !s.Kind.HoldsEngine() || !r.Journal.Done(s.ID) || r.Progress.LeftBehind(s) || h == nil || h.Looked != state.Present {
+		if h == nil || h.Looked != state.Present {
 			continue
 		}
 		letsGo := func(o plan.Step) bool {
@@ -223,10 +232,11 @@ func (r *Runner) LetGoElsewhere() []plan.Change {
 	return nil
 }
 
-// RecoveredSince tells of a recovery that was begun later and has made a cluster of its own:
-// whoever would still join that of this run holds state that the newer one does not know.
-// The epochs that the plan knew are older; of another one the clocks tell, which those who
-// planned may have set differently, unless this run has made its own cluster already.
+// RecoveredSince returns a change if a later recovery has created a cluster of its own. A host that still joined this
+// run's cluster would hold state that the newer cluster does not know.
+//
+// The epochs that the plan knew are older. Any other epoch is newer if this run has already created its cluster.
+// Otherwise the timestamps in the IDs decide, with a margin for the clocks of the planning machines.
 func (r *Runner) RecoveredSince() []plan.Change {
 	rec, sw := r.Plan.Recovery, r.Seen.Swarm
 	if !rec.MakesCluster() || sw == nil || !r.Journal.EverActed {

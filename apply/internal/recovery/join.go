@@ -20,11 +20,11 @@ import (
 // probeJoined lets the host go, too: somebody may have joined it by hand while it was held, and its engine would
 // not start again after a reboot.
 func probeJoined(ctx context.Context, t *task) (bool, string, error) {
-	joined, seen, err := t.room.Recoverer.Joined(ctx, t.joinOperation())
+	joined, seen, err := t.runner.Recoverer.Joined(ctx, t.joinOperation())
 	if err != nil || !joined {
 		return false, seen, nil
 	}
-	return t.room.Recoverer.Lift(ctx, t.operation(t.Step.Node)) == nil, seen, nil
+	return t.runner.Recoverer.Lift(ctx, t.operation(t.Step.Node)) == nil, seen, nil
 }
 
 // guardClocks refuses a host whose clock is far from its manager's: to it the certificate
@@ -65,7 +65,7 @@ func joinSwarm(ctx context.Context, t *task) error {
 	if _, _, err := net.SplitHostPort(op.Address); err != nil {
 		return fmt.Errorf("%s: %q is no manager's address: %w", t.Step.Node, op.Address, err)
 	}
-	return t.Acts(ctx, "Joining the swarm", func(ctx context.Context) error { return t.room.Recoverer.JoinSwarm(ctx, op) })
+	return t.Acts(ctx, "Joining the swarm", func(ctx context.Context) error { return t.runner.Recoverer.JoinSwarm(ctx, op) })
 }
 
 func waitJoined(ctx context.Context, t *task) (string, error) {
@@ -73,7 +73,7 @@ func waitJoined(ctx context.Context, t *task) (string, error) {
 	seen, err := t.PollSeen(ctx, t.Step.Node+" is in the swarm", func(ctx context.Context) (bool, string, error) {
 		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
 		defer cancel()
-		joined, text, err := t.room.Recoverer.Joined(call, op)
+		joined, text, err := t.runner.Recoverer.Joined(call, op)
 		if left, is := errors.AsType[*ports.NotJoinedError](err); is {
 			return false, left.Error(), t.joinsAnew(ctx, op, left)
 		}
@@ -95,24 +95,24 @@ func (t *task) joinsAnew(ctx context.Context, op ports.Operation, left *ports.No
 	}
 	call, cancel := t.Within(ctx)
 	defer cancel()
-	return t.room.Recoverer.JoinSwarm(call, op)
+	return t.runner.Recoverer.JoinSwarm(call, op)
 }
 
 func takeOver(ctx context.Context, t *task) error {
 	return t.Insist(ctx, "Restoring labels and availability", func(ctx context.Context) error {
-		return t.room.Recoverer.TakeOver(ctx, t.joinOperation())
+		return t.runner.Recoverer.TakeOver(ctx, t.joinOperation())
 	})
 }
 
 func removeEntry(ctx context.Context, t *task) error {
 	return t.Insist(ctx, "Removing the old entry", func(ctx context.Context) error {
-		return t.room.Recoverer.RemoveEntry(ctx, t.joinOperation())
+		return t.runner.Recoverer.RemoveEntry(ctx, t.joinOperation())
 	})
 }
 
 func rotateJoinTokens(ctx context.Context, t *task) error {
 	return t.Insist(ctx, "Creating new join tokens", func(ctx context.Context) error {
-		return t.room.Recoverer.RotateJoinTokens(ctx, t.joinOperation())
+		return t.runner.Recoverer.RotateJoinTokens(ctx, t.joinOperation())
 	})
 }
 
@@ -120,9 +120,9 @@ func rotateJoinTokens(ctx context.Context, t *task) error {
 // directory was replaced.
 func letStart(ctx context.Context, t *task) error {
 	if t.Plan.Recovery.Rung != plan.RungStart {
-		return t.Acts(ctx, "Starting Docker", func(ctx context.Context) error { return t.room.Recoverer.Lift(ctx, t.operation(t.Step.Node)) })
+		return t.Acts(ctx, "Starting Docker", func(ctx context.Context) error { return t.runner.Recoverer.Lift(ctx, t.operation(t.Step.Node)) })
 	}
-	err := t.Acts(ctx, "Starting Docker", func(ctx context.Context) error { return t.room.Recoverer.StartEngines(ctx, t.operations()) })
+	err := t.Acts(ctx, "Starting Docker", func(ctx context.Context) error { return t.runner.Recoverer.StartEngines(ctx, t.operations()) })
 	if run, is := errors.AsType[*runerr.RunError](err); is {
 		run.Diag.Remedy += t.withoutEngines(ctx)
 	}
@@ -142,7 +142,7 @@ func (t *task) withoutEngines(ctx context.Context) (text string) {
 			continue
 		}
 		when := fmt.Sprintf("If the engine of %s can't be made to start", op.Node)
-		if t.room.mayBeAhead(op.Host) {
+		if t.runner.mayBeAhead(op.Host) {
 			when = fmt.Sprintf("%s may hold writes that no manager has whose engine runs: make its engine start, with its former release if an upgrade broke it. Only if those writes may be lost", op.Node)
 		}
 		text += fmt.Sprintf(" %s, plan without it: mv -T %s %s.left on %s, then requeen apply.", when, dir, dir, op.Node)
@@ -164,7 +164,7 @@ func (r *Runner) mayBeAhead(down state.Host) bool {
 }
 
 func unlockTogether(ctx context.Context, t *task) error {
-	return t.Acts(ctx, "Unlocking", func(ctx context.Context) error { return t.room.Recoverer.UnlockEngines(ctx, t.operations()) })
+	return t.Acts(ctx, "Unlocking", func(ctx context.Context) error { return t.runner.Recoverer.UnlockEngines(ctx, t.operations()) })
 }
 
 // lastUp is the last step that starts or unlocks engines for the recovery.
@@ -186,7 +186,7 @@ func waitLeader(ctx context.Context, t *task) (string, error) {
 	return t.PollSeen(ctx, "a leader answers", func(ctx context.Context) (bool, string, error) {
 		for _, op := range t.operations() {
 			call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
-			_, text, err := t.room.Recoverer.Leads(call, op)
+			_, text, err := t.runner.Recoverer.Leads(call, op)
 			cancel()
 			if err == nil && text != "" {
 				return true, text, nil

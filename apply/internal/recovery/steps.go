@@ -22,18 +22,19 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Runner is the state that this package keeps during a run.
+// Runner runs the steps of one plan that recover a swarm.
 type Runner struct {
 	*step.Shared
 	Restores  *restore.Runner
 	Recoverer ports.Recoverer
 
-	fenced map[int]fenced // by step: managers that were stopped beside another one
+	fenced map[int]fenced // fenced holds, by step ID, the results of fences that ran concurrently with an earlier step.
 }
 
+// task holds the state of a running recovery step.
 type task struct {
 	*step.Task
-	room *Runner
+	runner *Runner
 }
 
 type kind = step.Kind[*task]
@@ -47,11 +48,11 @@ func (r *Runner) newTask(base *step.Task) *task {
 func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 
 func awaitServices(ctx context.Context, t *task) (string, error) {
-	return t.room.Restores.AwaitServices(ctx, t.Task)
+	return t.runner.Restores.AwaitServices(ctx, t.Task)
 }
 
-// AddKinds adds the steps of recoveries to the table. Their effects can be
-// repeated, so that only what would take long or speak to a swarm has a probe.
+// AddKinds registers the recovery steps in the table. Their effects are idempotent, so only steps that take long or
+// talk to a swarm have a probe.
 func (r *Runner) AddKinds(table step.Table) {
 	step.Add(table, plan.ForRecovery, r.newTask, map[plan.Kind]kind{
 		plan.Retain:     {Act: retainVolumes},
@@ -77,7 +78,7 @@ func (r *Runner) AddKinds(table step.Table) {
 	})
 }
 
-// operation is what a port is told of the step, or of another node's part in it.
+// operation returns the request that the Recoverer port gets for one node of the step.
 func (t *task) operation(node string) ports.Operation {
 	r := t.Plan.Recovery
 	op := ports.Operation{ID: r.ID, Cluster: t.Plan.Cluster, SwarmID: t.Plan.SwarmID, Node: node, Token: t.Locks.HighestLock(),
@@ -86,7 +87,7 @@ func (t *task) operation(node string) ports.Operation {
 		UpToDamage: r.UpToDamage, FreshIdentity: r.FreshIdentity, ToolVersion: t.Request.ToolVersion, Routine: t.Routine}
 	op.Serves = r.Backup != "" && t.Seen.Swarm != nil
 	op.ReplacesLocked = op.Serves && t.Seen.Swarm.Autolock
-	op.Withheld = t.room.Restores.Withheld()
+	op.Withheld = t.runner.Restores.Withheld()
 	op.Unfenced = lists.Map(r.Unfenced, func(u plan.Unfenced) string { return u.Address })
 	if node == t.Step.Node {
 		op.NodeID = t.Step.NodeID
@@ -98,13 +99,13 @@ func (t *task) operation(node string) ports.Operation {
 	if to := t.Step.KeyTo; to != nil {
 		op.KeyTo = *to
 	}
-	op.SourceMachineID = t.room.machineOf(r.Node)
+	op.SourceMachineID = t.runner.machineOf(r.Node)
 	op.Host = t.Host(node)
 	op.NodeID = cmp.Or(op.NodeID, op.Host.SwarmDir.NodeID)
 	return op
 }
 
-// machineOf is the machine of a node's host, as it was seen or else planned for.
+// machineOf returns the machine ID of a node's host from the last observation, or else from the plan.
 func (r *Runner) machineOf(node string) string {
 	if h := r.Seen.Host(node); h != nil && h.MachineID != "" {
 		return h.MachineID
@@ -112,16 +113,18 @@ func (r *Runner) machineOf(node string) string {
 	return lists.Find(r.Plan.Fingerprint.Hosts, func(f plan.HostPrint) bool { return f.Name == node }).MachineID
 }
 
-// operations are those of a step on several nodes.
+// operations returns one Recoverer request for each node of the step.
 func (t *task) operations() []ports.Operation {
 	return lists.Map(append([]string{t.Step.Node}, t.Step.With...), t.operation)
 }
 
-// Ready lets the ports find what the recovery needs before the first
-// effect.
+// Ready has the Recoverer port check and fetch what the recovery needs, before any step changes a host.
 func (r *Runner) Ready(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
-		if !s.OfRecovery() || r.Journal.Done(s.ID) || r.Progress.ByStep[s.ID].Met || r.Plan.LetsBack(s) && r.Unreached(s.Node) {
+		if !s.OfRecovery() || !r.Progress.Remains(s) {
+			continue
+		}
+		if r.Plan.LetsBack(s) && r.Unreached(s.Node) {
 			continue
 		}
 		op := r.task(s).operation(s.Node)
@@ -135,13 +138,14 @@ func (r *Runner) Ready(ctx context.Context) error {
 	return nil
 }
 
-// inClear tells whether a host's node key opens without the unlock key: it does once a
-// prepared directory is in place there.
+// inClear reports whether a host's node key can be read without the unlock key, as it can once a prepared swarm
+// directory is in place.
 func inClear(h *state.Host) bool {
 	return h != nil && h.Looked == state.Present && h.SwarmDir.HasKey && !h.SwarmDir.Locked
 }
 
-// keyTo is where a rotation that is still to come will deliver the key.
+// keyTo returns where a remaining rotation step delivers the new unlock key, or the zero value if there is no such
+// step.
 func (r *Runner) keyTo() ports.KeyTo {
 	for _, s := range r.Plan.Steps {
 		if s.KeyTo != nil && !r.Journal.Done(s.ID) {
@@ -151,24 +155,23 @@ func (r *Runner) keyTo() ports.KeyTo {
 	return ports.KeyTo{}
 }
 
-// saves tells whether a safety copy is still to be stored.
+// saves reports whether a safety copy of the surviving manager is still to be stored.
 func (r *Runner) saves() bool {
 	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Save && !r.Journal.Done(s.ID) })
 }
 
-// standing says how the host is left when a step of a recovery fails.
+// standing returns a sentence on the state in which a failure of the step leaves its host, or "".
 func (t *task) standing() string {
 	switch standing := t.Step.Kind.IfFails(); {
 	case standing == 0:
 		return ""
-	case standing == document.AsBefore && !t.room.HeldAny():
+	case standing == document.AsBefore && !t.runner.HeldAny():
 		return "Nothing was stopped."
 	}
 	return "The old state is still on the host. If Docker is stopped there, it stays so until the recovery continues."
 }
 
-// HeldAny tells whether the recovery has begun to stop an engine, or an earlier run holds one: it
-// may be down then.
+// HeldAny reports whether a recovery may be keeping an engine stopped, through a step of this run or of an earlier one.
 func (r *Runner) HeldAny() bool {
 	isHeldByStep := func(s plan.Step) bool { return s.Kind.HoldsEngine() && r.Journal.Intended(s.ID) && !r.letBack(s.Node) }
 	return slices.ContainsFunc(r.Plan.Steps, isHeldByStep) || slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool {
@@ -176,7 +179,7 @@ func (r *Runner) HeldAny() bool {
 	})
 }
 
-// letBack tells whether the recovery has started a node's engine again.
+// letBack reports whether the recovery has started a node's engine again, or has joined the node to the swarm.
 func (r *Runner) letBack(node string) bool {
 	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		startsEngine := s.Kind.StartsEngine() || s.Kind.Effect() == document.NodeJoins
@@ -184,7 +187,8 @@ func (r *Runner) letBack(node string) bool {
 	})
 }
 
-// stopping is the step's operation on a host that asks before it stops its engine.
+// stopping returns the step's Recoverer request, with a callback that confirms the run's locks right before the host
+// stops its engine.
 func (t *task) stopping() ports.Operation {
 	op := t.operation(t.Step.Node)
 	op.Confirm = t.Locks.Confirmation()
@@ -192,16 +196,16 @@ func (t *task) stopping() ports.Operation {
 }
 
 func holdEngine(ctx context.Context, t *task) error {
-	return t.Acts(ctx, "Stopping Docker", func(ctx context.Context) error { return t.room.Recoverer.Hold(ctx, t.stopping()) })
+	return t.Acts(ctx, "Stopping Docker", func(ctx context.Context) error { return t.runner.Recoverer.Hold(ctx, t.stopping()) })
 }
 
-// saveSurvivor stores what the survivor holds. A repository that takes nothing now, as one
-// without room, need not keep the swarm down.
+// saveSurvivor stores a safety copy of the surviving manager's swarm state. Its error explains how to continue without
+// the copy, because an unusable or full repository need not keep the swarm down.
 func saveSurvivor(ctx context.Context, t *task) error {
 	err := t.Acts(ctx, "Storing the safety copy", func(ctx context.Context) error {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		b, err := t.room.Recoverer.Save(ctx, t.operation(t.Step.Node), t.StoreProgress(cancel))
+		b, err := t.runner.Recoverer.Save(ctx, t.operation(t.Step.Node), t.StoreProgress(cancel))
 		if err == nil {
 			t.Result.Backups = append(t.Result.Backups, b)
 			t.Note(t.Step, "the safety copy is backup %s in repository %s", b.ID, t.Step.Repository)
@@ -214,14 +218,15 @@ func saveSurvivor(ctx context.Context, t *task) error {
 	return err
 }
 
-// prepareDirectory may take as long as what is read for it needs, see step.UnlessStill.
+// prepareDirectory builds the new swarm directory on the step's host. Its timeout limits only the time without
+// progress.
 func prepareDirectory(ctx context.Context, t *task) error {
 	var reached atomic.Bool
 	seen, err := step.UnlessStill(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (string, error) {
 		call, cancel := context.WithCancel(call)
 		defer cancel()
 		tell := t.StoreProgress(cancel)
-		return t.room.Recoverer.Prepare(call, t.operation(t.Step.Node), func(p ports.StoreProgress) {
+		return t.runner.Recoverer.Prepare(call, t.operation(t.Step.Node), func(p ports.StoreProgress) {
 			if p.Stage == ports.StageStore {
 				reached.Store(true)
 			}
@@ -233,7 +238,7 @@ func prepareDirectory(ctx context.Context, t *task) error {
 		t.Run.Emit(ports.Event{Type: ports.Note, Step: t.Step.ID, Kind: string(t.Step.Kind), Node: t.Step.Node, Text: seen, Routine: t.Routine})
 	}
 	err = t.Acted(ctx, "Preparing the swarm directory", err)
-	if run, is := errors.AsType[*runerr.RunError](err); is && !reached.Load() && !t.room.HeldAny() {
+	if run, is := errors.AsType[*runerr.RunError](err); is && !reached.Load() && !t.runner.HeldAny() {
 		runerr.TraitsOf(run).Untouched = true
 	}
 	return err
@@ -241,7 +246,7 @@ func prepareDirectory(ctx context.Context, t *task) error {
 
 func swapDirectory(ctx context.Context, t *task) error {
 	return t.Acts(ctx, "Replacing the swarm state", func(ctx context.Context) error {
-		aside, err := t.room.Recoverer.Swap(ctx, t.operation(t.Step.Node))
+		aside, err := t.runner.Recoverer.Swap(ctx, t.operation(t.Step.Node))
 		if err == nil && aside != "" {
 			t.Note(t.Step, "what was in use on %s is in %s", t.Step.Node, aside)
 		}
@@ -250,30 +255,30 @@ func swapDirectory(ctx context.Context, t *task) error {
 }
 
 func probeLeads(ctx context.Context, t *task) (bool, string, error) {
-	leads, seen, err := t.room.Recoverer.Leads(ctx, t.operation(t.Step.Node))
+	leads, seen, err := t.runner.Recoverer.Leads(ctx, t.operation(t.Step.Node))
 	if err != nil || !leads {
-		return false, "", nil // it is found out by doing it
+		return false, "", nil // if in doubt, the step runs
 	}
 	return true, seen, nil
 }
 
 func forceCluster(ctx context.Context, t *task) error {
-	return t.Acts(ctx, "Creating the new cluster", func(ctx context.Context) error { return t.room.Recoverer.Force(ctx, t.operation(t.Step.Node)) })
+	return t.Acts(ctx, "Creating the new cluster", func(ctx context.Context) error { return t.runner.Recoverer.Force(ctx, t.operation(t.Step.Node)) })
 }
 
-// waitForced waits until the node leads, and compares what the swarm holds with
-// what it was made from.
+// waitForced waits until the node leads the new cluster, and checks that the swarm has all objects of the state that it
+// was created from.
 func waitForced(ctx context.Context, t *task) (string, error) {
 	op := t.operation(t.Step.Node)
 	seen, err := t.PollSeen(ctx, t.Step.Node+" leads", func(ctx context.Context) (bool, string, error) {
 		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
 		defer cancel()
-		return t.room.Recoverer.Leads(call, op)
+		return t.runner.Recoverer.Leads(call, op)
 	})
 	if err != nil {
 		return "", err
 	}
-	missing, compared, err := t.room.Recoverer.Missing(ctx, op)
+	missing, compared, err := t.runner.Recoverer.Missing(ctx, op)
 	switch {
 	case err != nil:
 		return "", runerr.OfStep(t.Step, "", "What the swarm holds could not be compared with what "+t.Step.Node+" was made of",
@@ -294,8 +299,7 @@ func waitForced(ctx context.Context, t *task) (string, error) {
 	return t.Routine.Mark(seen + ", and holds all that it was made from"), nil
 }
 
-// retainVolumes keeps the anonymous volumes of the containers that the plan says
-// are removed.
+// retainVolumes protects the anonymous volumes of the containers that the recovery removes from the step's node.
 func retainVolumes(ctx context.Context, t *task) error {
 	return t.Acts(ctx, "Protecting anonymous volumes", func(ctx context.Context) error {
 		op := t.operation(t.Step.Node)
@@ -303,7 +307,7 @@ func retainVolumes(ctx context.Context, t *task) error {
 			if e.Node != t.Step.Node || len(e.AnonymousVolumes) == 0 {
 				continue
 			}
-			held, err := t.room.Recoverer.Retain(ctx, op, e.Container, e.AnonymousVolumes)
+			held, err := t.runner.Recoverer.Retain(ctx, op, e.Container, e.AnonymousVolumes)
 			switch {
 			case err != nil:
 				return err
@@ -317,57 +321,60 @@ func retainVolumes(ctx context.Context, t *task) error {
 	})
 }
 
-// GoneForGood says how a recovery is had without a host.
+// GoneForGood returns a sentence, with a leading space, that explains how to recover without a host that is permanently
+// lost.
 func GoneForGood(name string) string {
 	return fmt.Sprintf(" If %s is gone for good: requeen plan -out now.plan plans without it, and requeen apply now.plan leaves this run as it is.", name)
 }
 
-// recoveryNotReady is unready for a recovery. A host that is gone for good keeps nobody from planning anew, without it.
+// recoveryNotReady returns the error for a recovery whose preparation has failed. Its remedy includes planning without
+// a host that is permanently lost.
 func recoveryNotReady(s plan.Step, err error) error {
 	summary := fmt.Sprintf("Step %d, %s %s, can't be made ready", s.ID, s.Kind, s.Where())
 	return runerr.Unready(s, err, summary, runerr.FixAndApply+GoneForGood(s.Node), "Nothing was changed by this try.")
 }
 
-// fenced is what came of one fence.
+// fenced is the result of stopping one old manager and setting its swarm state aside.
 type fenced struct {
-	aside string
+	aside string // aside is the path to which the old swarm state was moved, or "".
 	err   error
 }
 
-// fenceManager stops an old manager. With a host that is in no swarm go all others that are in none.
+// fenceManager stops an old manager and sets its swarm state aside. If the step's host is in no swarm, the following
+// hosts that are in no swarm are fenced at the same time.
 func fenceManager(ctx context.Context, t *task) error {
-	f, done := t.room.fenced[t.Step.ID]
+	f, done := t.runner.fenced[t.Step.ID]
 	if !done {
 		all, err := t.fences()
 		if err != nil {
 			return err
 		}
 		t.fenceAll(ctx, all)
-		f = t.room.fenced[t.Step.ID]
+		f = t.runner.fenced[t.Step.ID]
 	}
-	delete(t.room.fenced, t.Step.ID) // another try asks the host again
+	delete(t.runner.fenced, t.Step.ID) // a retry asks the host again
 	if f.err == nil && f.aside != "" {
 		t.Note(t.Step, "what %s held of the old swarm is in %s", t.Step.Node, f.aside)
 	}
 	return t.Acted(ctx, "Stopping the old manager", f.err)
 }
 
-// fences are the step and those right behind it that stop nothing either, each with its intent in the
-// journal. Engines of the old swarm are stopped one by one: where one can't be, the applications of the
-// others run on.
+// fences returns the step's task, plus the directly following fence steps that can run with it because their hosts are
+// in no swarm. It journals the intent of each. Engines of the old swarm are stopped one by one, so that the others keep
+// their applications running if one can't be stopped.
 func (t *task) fences() ([]*task, error) {
 	all := []*task{t}
-	if !t.Plan.Recovery.MakesCluster() || !t.room.fresh(t.Step.Node) {
+	if !t.Plan.Recovery.MakesCluster() || !t.runner.fresh(t.Step.Node) {
 		return all, nil
 	}
 	for _, s := range t.Plan.Steps[t.Step.ID:] {
 		if s.Kind != plan.Fence || !s.OfRecovery() {
 			break
 		}
-		if t.Journal.Done(s.ID) || t.Progress.ByStep[s.ID].Met || t.Progress.LeftBehind(s) || !t.room.fresh(s.Node) {
+		if !t.IsToCome(s) || !t.runner.fresh(s.Node) {
 			continue
 		}
-		next := t.room.task(s)
+		next := t.runner.task(s)
 		if err := next.RecordIntent(false); err != nil {
 			return nil, err
 		}
@@ -376,17 +383,17 @@ func (t *task) fences() ([]*task, error) {
 	return all, nil
 }
 
-// fresh tells whether a node's host was seen in no swarm, with nothing of one.
+// fresh reports whether a node's host was observed to be in no swarm and to have no swarm state.
 func (r *Runner) fresh(node string) bool {
 	h := r.Seen.Host(node)
 	return h != nil && h.Fresh()
 }
 
-// fenceAll fences side by side, and ends when all are done.
+// fenceAll runs the fence steps concurrently, waits for all of them, and saves their results in the Runner.
 func (t *task) fenceAll(ctx context.Context, all []*task) {
 	came, panics := make([]fenced, len(all)), make([]any, len(all))
 	var wg sync.WaitGroup
-	var asking sync.Mutex // the hosts ask whether the run still holds its locks, which one look answers at a time
+	var asking sync.Mutex // serializes the hosts' requests to confirm the run's locks
 	for i, one := range all {
 		op := one.stopping()
 		confirm := op.Confirm
@@ -396,10 +403,10 @@ func (t *task) fenceAll(ctx context.Context, all []*task) {
 			return confirm(ctx)
 		}
 		wg.Go(func() {
-			defer func() { panics[i] = recover() }() // for the caller, whose deferred work is done then
+			defer func() { panics[i] = recover() }() // raised again below, so that the caller's deferred calls run
 			call, cancel := one.Within(ctx)
 			defer cancel()
-			came[i].aside, came[i].err = t.room.Recoverer.Fence(call, op)
+			came[i].aside, came[i].err = t.runner.Recoverer.Fence(call, op)
 		})
 	}
 	wg.Wait()
@@ -408,10 +415,10 @@ func (t *task) fenceAll(ctx context.Context, all []*task) {
 			panic(p)
 		}
 	}
-	if t.room.fenced == nil {
-		t.room.fenced = map[int]fenced{}
+	if t.runner.fenced == nil {
+		t.runner.fenced = map[int]fenced{}
 	}
 	for i, one := range all {
-		t.room.fenced[one.Step.ID] = came[i]
+		t.runner.fenced[one.Step.ID] = came[i]
 	}
 }

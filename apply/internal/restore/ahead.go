@@ -14,10 +14,11 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// A recovery mostly waits until its swarm is back: for its state, for probes of the old managers, and for joins. Meanwhile the new
-// hosts fetch their data. These only lie beside empty places, until the steps that follow the probes put them there.
+// A recovery spends most of its time waiting for the swarm: for its state, for probes of the old managers, and for
+// joins. Meanwhile the new hosts prefetch their data. The data is only staged next to its empty targets, until the
+// steps that follow the probes move it into place.
 
-// SendHelpers sends the helper to the nodes whose data a recovery restores, while the swarm comes up.
+// SendHelpers starts uploading requeen's helper program in the background, to the nodes whose data a recovery restores.
 func (r *Runner) SendHelpers(ctx context.Context) {
 	if r.Plan.Recovery == nil {
 		return
@@ -37,7 +38,7 @@ func (r *Runner) SendHelpers(ctx context.Context) {
 	}
 }
 
-// StopTransfers ends what was sent or unpacked ahead of its steps.
+// StopTransfers cancels the background uploads and prefetches, and waits for them to end.
 func (r *Runner) StopTransfers() {
 	if r.stopSending != nil {
 		r.stopSending()
@@ -45,8 +46,8 @@ func (r *Runner) StopTransfers() {
 	r.stopUnpacking()
 }
 
-// FetchAhead lets the new hosts of a recovery fetch their data, from the step next on. A manager that joins has to get
-// the swarm's state in time, so until the last one has joined, nothing is fetched through any manager's link.
+// FetchAhead starts prefetching data to the new hosts of a recovery, for next and the steps after it. A joining manager
+// must receive the swarm state in time, so no data crosses a manager's network link until the last manager has joined.
 func (r *Runner) FetchAhead(ctx context.Context, next plan.Step) {
 	bringsSwarm := next.OfRecovery() && r.Plan.Recovery.MakesCluster() && r.Plan.Move == nil
 	if !bringsSwarm || r.Journal.Done(next.ID) {
@@ -67,14 +68,15 @@ func (r *Runner) FetchAhead(ctx context.Context, next plan.Step) {
 	r.unpackOn(ctx, r.Plan.Recovery.ID, steps, func(ofNode []plan.Step) bool {
 		node := ofNode[0].Node
 		mayUseLink := !awaitsManager || r.joinsAsWorker(node)
-		hasEmptyPlaces := r.wasNew(ofNode[0]) && !slices.ContainsFunc(ofNode, r.mayServeOthers)
-		hasRoom := node != r.Plan.Recovery.Node || r.leavesRoomForSwarm(ofNode)
-		return mayUseLink && hasEmptyPlaces && hasRoom
+		hasEmptyTargets := r.wasNew(ofNode[0]) && !slices.ContainsFunc(ofNode, r.mayServeOthers)
+		hasFreeSpace := node != r.Plan.Recovery.Node || r.leavesRoomForSwarm(ofNode)
+		return mayUseLink && hasEmptyTargets && hasFreeSpace
 	})
 	r.unpacking.isEarly = true
 }
 
-// leavesRoomForSwarm reports whether the data of a node's steps fit beside the swarm that is to start there.
+// leavesRoomForSwarm reports whether a node has enough free space for the steps' data and for the swarm that is to
+// start there. It returns true if the free space is unknown.
 func (r *Runner) leavesRoomForSwarm(ofNode []plan.Step) bool {
 	free, isKnown := r.Host(ofNode[0].Node).SwarmDir.RootRoom()
 	for _, s := range ofNode {
@@ -83,7 +85,8 @@ func (r *Runner) leavesRoomForSwarm(ofNode []plan.Step) bool {
 	return !isKnown || free >= 3*cluster.ExtraRoom
 }
 
-// FreeLinks ends the transfers that run ahead, and reports whether there may have been any. The next step begins them again.
+// FreeLinks cancels the prefetches to free the network, and reports whether any may have been running. The next step
+// starts them again.
 func (r *Runner) FreeLinks() bool {
 	hasBegun := r.unpacking != nil && len(r.unpacking.waves) > 0
 	if hasBegun {
@@ -99,14 +102,14 @@ func (r *Runner) joinsAsWorker(node string) bool {
 	})
 }
 
-// wasNew reports whether the plan found a step's host without a swarm, and the host is still that machine.
+// wasNew reports whether a step's host was in no swarm when the plan was made, and is still the same machine.
 func (r *Runner) wasNew(s plan.Step) bool {
 	isNew := func(h plan.HostPrint) bool { return h.Name == s.Node && h.NodeID == "" }
 	return slices.ContainsFunc(r.Plan.Fingerprint.Hosts, isNew) && len(r.task(s).OtherMachine()) == 0
 }
 
-// mayServeOthers reports whether a step's place is not known to be empty, or may be one that the old swarm still uses:
-// a share, or the device of a volume with options.
+// mayServeOthers reports whether a step's target is not known to be empty, or may still be used by the old swarm
+// because it is a share or the device of a volume with driver options.
 func (r *Runner) mayServeOthers(s plan.Step) bool {
 	held := r.heldSource(s.DataRestore.Backup, Source(s))
 	return !s.DataRestore.Gone || held.Shared || held.Mounted

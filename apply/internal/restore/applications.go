@@ -12,16 +12,17 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// The beginnings of parts, as -only names them.
+// These prefixes begin the IDs of applications and services, as the -only flag takes them.
 const (
 	ApplicationPrefix = "application."
 	ServicePrefix     = "service."
 )
 
-// Source names the volume, directory, image or dump of a step.
+// Source returns the ID of the volume, directory, image or dump that a step restores, such as "volume.pgdata".
 func Source(s plan.Step) string { return s.DataRestore.Kind + "." + s.DataRestore.Name }
 
-// Parts returns the sources, containers or services that a step is for. A step of the whole restore has none.
+// Parts returns the IDs of the sources, containers or services that a step acts on. It returns nil for a step that
+// concerns the whole restore.
 func Parts(s plan.Step) (parts []string) {
 	switch {
 	case s.RestoresSource():
@@ -34,11 +35,12 @@ func Parts(s plan.Step) (parts []string) {
 	return lists.Map(s.Containers, func(c plan.ContainerWork) string { return state.ContainerID(c.Name, s.Node) })
 }
 
+// definesServices reports whether a step creates services or restores their specs.
 func definesServices(s plan.Step) bool {
 	return s.Objects != nil && s.Objects.Kind == "service" && s.Await == nil
 }
 
-// Names returns the names of the parts that have a prefix.
+// Names returns the IDs in parts that begin with the prefix, with the prefix removed.
 func Names(parts []string, prefix string) (names []string) {
 	for _, part := range parts {
 		if name, has := strings.CutPrefix(part, prefix); has {
@@ -48,19 +50,20 @@ func Names(parts []string, prefix string) (names []string) {
 	return names
 }
 
-// Dependents has, for each part of a plan, the parts that can't come back without it. An application is a stack, a
-// Compose project, or a service or container on its own.
+// Dependents maps the ID of each source, service, container and application of a plan to the IDs that can't be restored
+// without it. An application is a stack, a Compose project, or a standalone service or container.
 type Dependents map[string][]string
 
 // workload is a service or a container that a restore stops, defines or starts.
 type workload struct {
-	part, application string // application is "" where it is not known
-	node              string // of a container
-	spec              state.Application
+	part        string // part is the workload's ID, as the -only flag takes it.
+	application string // application is "" if it is unknown.
+	node        string // node is "" for a service.
+	spec        state.Application
 }
 
-// DependentsOf relates the parts of a plan, by an observation in which the swarm has answered. aliases are the other
-// names of the directories that services mount.
+// DependentsOf builds the dependency graph of what a plan restores. st.Swarm must not be nil. aliases holds the other
+// paths of the directories that services mount.
 func DependentsOf(p *plan.Plan, st *state.State, aliases map[string][]string) Dependents {
 	d := Dependents{}
 	workloads := append(servicesOf(p, st.Swarm), containersOf(p, st)...)
@@ -74,7 +77,7 @@ func DependentsOf(p *plan.Plan, st *state.State, aliases map[string][]string) De
 	}
 	for _, s := range p.Steps {
 		for _, c := range s.Containers {
-			if c.Source != "" { // its name in the backup may be of another node
+			if c.Source != "" { // the container's ID in the backup may name another node
 				d.join(c.Source, state.ContainerID(c.Name, s.Node))
 			}
 		}
@@ -87,14 +90,14 @@ func DependentsOf(p *plan.Plan, st *state.State, aliases map[string][]string) De
 			users = append(users, ApplicationPrefix+s.Origin.Application)
 		}
 		d[source] = append(d[source], users...)
-		// A living application gets all of its data or none. A recovery brings whatever it can.
+		// A running application gets all of its data or none. A recovery restores whatever it can.
 		if r.ID != st.Swarm.Epoch && (s.Kind == plan.RestoreVolume || r.Replace) {
 			d.join(source, users...)
 		}
-		if r.Dump != nil { // to feed it starts its server
+		if r.Dump != nil { // loading a dump starts its database server
 			d.join(source, ServicePrefix+r.Dump.Service)
 		}
-		for _, inner := range p.Steps[s.ID:] { // its data would make the outer place look filled
+		for _, inner := range p.Steps[s.ID:] { // an inner source would make the outer target look non-empty
 			if liesIn(inner, s) {
 				d[source] = append(d[source], Source(inner))
 			}
@@ -103,7 +106,8 @@ func DependentsOf(p *plan.Plan, st *state.State, aliases map[string][]string) De
 	return d
 }
 
-// liesIn reports whether a step restores into the directory of another. On a share their nodes may differ.
+// liesIn reports whether the target of inner is inside the directory that outer restores. On a share, the steps' nodes
+// may differ.
 func liesIn(inner, outer plan.Step) bool {
 	dir := outer.DataRestore.Path
 	if inner.Kind != plan.RestoreVolume || dir == "" {
@@ -113,14 +117,14 @@ func liesIn(inner, outer plan.Step) bool {
 	return isOnSameDisk && state.Within(cmp.Or(inner.DataRestore.Path, inner.DataRestore.Outer), dir)
 }
 
-// join makes a part and each of the others depend on one another.
+// join records a mutual dependency between part and each of the others.
 func (d Dependents) join(part string, others ...string) {
 	for _, other := range others {
 		d[part], d[other] = append(d[part], other), append(d[other], part)
 	}
 }
 
-// Affected returns the failed parts with all that depend on them, sorted.
+// Affected returns the sorted IDs of the failed parts and of everything that depends on them, directly or indirectly.
 func (d Dependents) Affected(failed ...string) []string {
 	parts := slices.Clone(failed)
 	for i := 0; i < len(parts); i++ {
@@ -129,7 +133,8 @@ func (d Dependents) Affected(failed ...string) []string {
 	return lists.Set(parts)
 }
 
-// uses reports whether the workload needs the source of a step. One of which nothing is known may need any.
+// uses reports whether the workload needs the source that a step restores. A workload of an unknown application is
+// assumed to need it.
 func (w workload) uses(s plan.Step, aliases map[string][]string) bool {
 	r := s.DataRestore
 	isElsewhere := w.node != "" && w.node != s.Node && !slices.Contains(s.With, w.node)
@@ -146,6 +151,7 @@ func (w workload) uses(s plan.Step, aliases map[string][]string) bool {
 	return restoring.Standing{Aliases: aliases}.Needs(&w.spec, r)
 }
 
+// servicesOf returns the services that a plan stops, creates or waits for.
 func servicesOf(p *plan.Plan, swarm *state.Swarm) (list []workload) {
 	var names, created, applications []string
 	for _, s := range swarm.Services {
@@ -181,7 +187,8 @@ func servicesOf(p *plan.Plan, swarm *state.Swarm) (list []workload) {
 	return list
 }
 
-// containersOf knows a container by the backups: a run does not observe the containers of an engine.
+// containersOf returns the standalone containers that a plan acts on. Their details come from the backups, because a
+// run does not observe an engine's containers.
 func containersOf(p *plan.Plan, st *state.State) (list []workload) {
 	for _, s := range p.Steps {
 		for _, c := range s.Containers {
@@ -202,8 +209,8 @@ func containersOf(p *plan.Plan, st *state.State) (list []workload) {
 	return list
 }
 
-// Record is what is still to be done of a restore, of which a plan may go on with
-// more than one.
+// Record returns the record that the swarm keeps of the unfinished restore with the given ID. One plan may continue
+// several restores.
 func Record(p *plan.Plan, id string) (r state.RestoreRecord) {
 	backups, targets := map[string]string{}, map[string]string{}
 	for _, s := range p.Steps {
@@ -219,7 +226,9 @@ func Record(p *plan.Plan, id string) (r state.RestoreRecord) {
 		}
 		if s.Kind == plan.RestoreContainers {
 			sources := lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })
-			r.ID, r.Repository, r.Sources, r.Gone = d.ID, s.Repository, append(r.Sources, sources...), append(r.Gone, sources...)
+			r.ID, r.Repository = d.ID, s.Repository
+			r.Sources = append(r.Sources, sources...)
+			r.Gone = append(r.Gone, sources...)
 		}
 		if !s.RestoresSource() {
 			if r.ID != "" { // a source may come from an earlier backup than the restore's own
@@ -229,8 +238,10 @@ func Record(p *plan.Plan, id string) (r state.RestoreRecord) {
 		}
 		source := d.Kind + "." + d.Name
 		r.ID, r.Backup, r.Repository, r.Replace = d.ID, d.Backup, s.Repository, d.Replace
-		r.Sources, backups[source] = append(r.Sources, source), d.Backup
-		r.Targets, targets[source] = targets, s.Node
+		r.Sources = append(r.Sources, source)
+		backups[source] = d.Backup
+		targets[source] = s.Node
+		r.Targets = targets
 		if d.Gone {
 			r.Gone = append(r.Gone, source)
 		}
@@ -249,8 +260,8 @@ func Record(p *plan.Plan, id string) (r state.RestoreRecord) {
 	return r
 }
 
-// updatedServices returns the services whose specs a plan restores, as -only names them, and the repository of those.
-// The swarm's record of a rollback needs them where that brings nothing else.
+// updatedServices returns the IDs of the services whose specs a plan restores, and the repository that holds the specs.
+// The swarm's record of a rollback lists them if the rollback restores nothing else.
 func updatedServices(p *plan.Plan) (repository string, parts []string) {
 	for _, s := range p.Steps {
 		if s.Kind == plan.UpdateService {
@@ -276,13 +287,14 @@ func StoppedContainers(p *plan.Plan, restore string) (ids []string) {
 	return ids
 }
 
+// LeavesStopped reports whether the step stops the named container on the node without starting it again.
 func LeavesStopped(s plan.Step, name, node string) bool {
 	isListed := slices.ContainsFunc(s.Containers, func(c plan.ContainerWork) bool { return c.Name == name && !c.Start })
 	return s.Kind == plan.StopContainers && s.Node == node && isListed
 }
 
-// StartedAlong returns the containers that a rollback has only stopped, and that start with those which a step
-// restores. Those may depend on them.
+// StartedAlong returns the names of the containers that a rollback has stopped but does not restore. They start
+// together with the containers that the step restores, which may depend on them.
 func StartedAlong(p *plan.Plan, s plan.Step) (names []string) {
 	if p.Rollback == nil {
 		return nil

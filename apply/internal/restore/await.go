@@ -21,25 +21,27 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// awaitTask is the wait for the applications.
+// awaitTask holds the state of a running step that waits for services and containers to run.
 type awaitTask struct {
 	*step.Task
-	room  *Runner
-	watch health.Watch
-	debts []state.Debt // for the services and containers that it waits for
+	runner *Runner
+	watch  health.Watch
+	debts  []state.Debt // debts are the pending checks of the services and containers that the step waits for.
 }
 
-func awaitAll(ctx context.Context, t *task) (string, error) { return t.room.AwaitServices(ctx, t.Task) }
+func awaitAll(ctx context.Context, t *task) (string, error) {
+	return t.runner.AwaitServices(ctx, t.Task)
+}
 
-// AwaitServices waits for the services and containers that ran before. It records those that do not run as complaints,
-// which end the run as a failure once everything else is done.
+// AwaitServices waits for the services and containers that ran before, and returns a summary of how many run. It
+// journals a complaint for each that does not run, which fails the run once all other steps are done.
 func (r *Runner) AwaitServices(ctx context.Context, base *step.Task) (string, error) {
-	t := &awaitTask{Task: base, room: r}
+	t := &awaitTask{Task: base, runner: r}
 	list, err := t.awaitRunning(ctx)
 	if err != nil {
 		return "", err
 	}
-	t.room.Services.Awaited = true
+	t.runner.Services.Awaited = true
 	t.EndFaults(ctx, t.restoredParts())
 	wrong := t.wrongImages(ctx)
 	for i, f := range list {
@@ -60,7 +62,8 @@ func (r *Runner) AwaitServices(ctx context.Context, base *step.Task) (string, er
 	return health.Tally(list), t.judgeStores(ctx, list)
 }
 
-// awaitRunning observes until all run, no more waiting helps, or the step's time is over.
+// awaitRunning polls until all awaited workloads run, further waiting can't help, or the step times out. It returns the
+// last findings.
 func (t *awaitTask) awaitRunning(ctx context.Context) (list []health.Finding, err error) {
 	t.RecheckBy(t.recheck)
 	shown := ""
@@ -71,7 +74,8 @@ func (t *awaitTask) awaitRunning(ctx context.Context) (list []health.Finding, er
 		t.owe(ctx)
 		list = t.judge(ctx)
 		hasRestarted := t.restartStuck(ctx, list)
-		if t.Seen.Swarm != nil && !hasRestarted && health.AreSteady(list) && !t.replaceDetachedTasks(ctx, list) {
+		canJudge := t.Seen.Swarm != nil && !hasRestarted
+		if canJudge && health.AreSteady(list) && !t.replaceDetachedTasks(ctx, list) {
 			return true, nil
 		}
 		if text := diag.Hide(health.Progress(list)); text != shown || text != health.Tally(list) { // a log shows only some progress
@@ -89,13 +93,13 @@ func (t *awaitTask) awaitRunning(ctx context.Context) (list []health.Finding, er
 	return list, err
 }
 
-// owe adds the services and containers that the step waits for to the run's debts.
+// owe records a pending check for each service and container that the step waits for.
 func (t *awaitTask) owe(ctx context.Context) {
 	if t.Seen.Swarm == nil {
 		return
 	}
 	earlier := cmp.Or(t.Owed, &state.Owed{}).Debts
-	debts := lists.Filter(t.ServiceDebts(t.Step, nil), func(d state.Debt) bool { return !t.room.Failures().HasService(d.Name) })
+	debts := lists.Filter(t.ServiceDebts(t.Step, nil), func(d state.Debt) bool { return !t.runner.Failures().HasService(d.Name) })
 	for i, d := range debts {
 		debts[i] = lists.Find(append(slices.Clone(earlier), d), func(o state.Debt) bool { return o.ID() == d.ID() })
 		a := cmp.Or(t.Seen.Swarm.Application(d.Name), &state.Application{})
@@ -104,7 +108,7 @@ func (t *awaitTask) owe(ctx context.Context) {
 		}
 	}
 	for _, c := range t.Step.Await.Containers {
-		if d := t.ContainerDebt(t.Step, c); !state.NamedBy(t.Request.LeaveOut, d.ID()) && !t.room.Failures().Has(d.ID()) {
+		if d := t.ContainerDebt(t.Step, c); !state.NamedBy(t.Request.LeaveOut, d.ID()) && !t.runner.Failures().Has(d.ID()) {
 			debts = append(debts, d)
 		}
 	}
@@ -113,8 +117,8 @@ func (t *awaitTask) owe(ctx context.Context) {
 	t.debts = health.Merge(&state.Owed{Debts: t.debts}, state.Owed{Debts: debts}).Debts
 }
 
-// isAwaitedAfterJoin reports whether the plan waits for a service again once a node has joined the running swarm.
-// The service may need that node, so the later wait decides.
+// isAwaitedAfterJoin reports whether the plan waits for a service again after a node has joined the running swarm. The
+// service may need that node, so the later wait decides.
 func (t *awaitTask) isAwaitedAfterJoin(d state.Debt) bool {
 	later := t.Plan.Steps[t.Step.ID:]
 	join := slices.IndexFunc(later, func(s plan.Step) bool { return s.Kind == plan.Join })
@@ -126,17 +130,17 @@ func (t *awaitTask) isAwaitedAfterJoin(d state.Debt) bool {
 	})
 }
 
-// oweFault records how a service, or a node's container, differs from its backup.
+// oweFault records a pending check whose faults describe how a service or container differs from its backup.
 func (t *awaitTask) oweFault(ctx context.Context, d state.Debt) {
 	d = d.WithFaults(lists.Map(d.AllFaults(), withoutSecrets)...)
 	d.Action, d.MayBeUnhealthy = state.DebtRestored, true
 	t.Owe(ctx, d)
 }
 
-// restoredParts returns the IDs of the parts that the run has restored.
+// restoredParts returns the IDs of the sources and containers that the run has restored.
 func (t *awaitTask) restoredParts() (parts []string) {
 	for _, s := range t.Plan.Steps {
-		if t.room.hasRestored(s) {
+		if t.runner.hasRestored(s) {
 			parts = append(parts, Source(s))
 		}
 		if s.Kind == plan.RestoreContainers {
@@ -147,14 +151,14 @@ func (t *awaitTask) restoredParts() (parts []string) {
 	return parts
 }
 
-// judge returns the findings of the newest observation on the services and containers that are waited for.
+// judge returns the health of the awaited services and containers, according to the latest observation.
 func (t *awaitTask) judge(ctx context.Context) []health.Finding {
 	expected := health.Expected{Owed: state.Owed{Debts: t.debts, GivenUp: t.Plan.GivenUp}}
 	expected.Containers = health.ContainerStates(t.debts, func(node string, names []string) (map[string]state.ContainerState, error) {
-		return t.room.Containers.ContainerStates(ctx, node, names)
+		return t.runner.Containers.ContainerStates(ctx, node, names)
 	})
 	for _, d := range lists.Filter(t.debts, func(d state.Debt) bool { return d.Node != "" && t.hasComplainedOf(d.Name, d.Node) }) {
-		expected.Containers[d.ID()] = state.ContainerState{} // it may be another container of that name that runs
+		expected.Containers[d.ID()] = state.ContainerState{} // a running container of that name may be a different one
 	}
 	return lists.Filter(t.watch.Judge(t.Seen, expected, t.Clock.Now()), func(f health.Finding) bool {
 		isDropped := f.State == health.Idle || f.Node == "" && t.Seen.Swarm.Application(f.Name).IsJob()
@@ -167,9 +171,9 @@ func (t *awaitTask) servicesUnknown() error {
 		"To see how the swarm stands: requeen status. To continue: requeen apply", nil)
 }
 
-// replaceDetachedTasks stops the tasks that run without their networks, so that the swarm starts others, and reports
-// whether there were any. A busy engine that had to start a container twice may clean up after the first start
-// during the second. The swarm still lists such a task as running.
+// replaceDetachedTasks stops the tasks that run without their networks, so that the swarm replaces them, and reports
+// whether there were any. A busy engine that had to start a container twice may clean up after the first start during
+// the second. The swarm still lists such a task as running.
 func (t *awaitTask) replaceDetachedTasks(ctx context.Context, list []health.Finding) (found bool) {
 	services := lists.Filter(list, func(f health.Finding) bool { return f.Node == "" && f.Debt == nil })
 	if len(services) == 0 {
@@ -180,7 +184,8 @@ func (t *awaitTask) replaceDetachedTasks(ctx context.Context, list []health.Find
 		for _, f := range lists.Filter(services, func(f health.Finding) bool { return len(detached[f.Name]) > 0 }) {
 			const cause = "Docker has started its task without networks"
 			at := slices.IndexFunc(list, func(o health.Finding) bool { return o.ID() == f.ID() })
-			found, list[at] = true, health.Finding{Name: f.Name, State: health.Short, Wanted: 1, Cause: cause, Failure: cause, Debt: &state.Debt{}}
+			found = true
+			list[at] = health.Finding{Name: f.Name, State: health.Short, Wanted: 1, Cause: cause, Failure: cause, Debt: &state.Debt{}}
 			t.watch.Forget(f.Name)
 			s := t.Shape()
 			s.Node, s.Host = node, t.Host(node)
@@ -193,15 +198,17 @@ func (t *awaitTask) replaceDetachedTasks(ctx context.Context, list []health.Find
 	return found
 }
 
-// hasComplainedOf reports whether a step has said why a container does not run.
+// hasComplainedOf reports whether an earlier step has already journalled why a container does not run.
 func (t *awaitTask) hasComplainedOf(name, node string) bool {
 	return slices.ContainsFunc(t.Plan.Steps[:t.Step.ID-1], func(s plan.Step) bool {
 		return slices.ContainsFunc(t.Journal.Complaints[s.ID], func(c journal.Record) bool { return c.Down == journal.Workload{Name: name, Node: node} })
 	})
 }
 
+// complainOfServices journals a complaint for each failing workload, and for data that is missing or unusable.
 func (t *awaitTask) complainOfServices(ctx context.Context, list []health.Finding) error {
-	for _, f := range lists.Filter(health.Failing(list), func(f health.Finding) bool { return f.Node == "" || !t.hasComplainedOf(f.Name, f.Node) }) {
+	isUnreported := func(f health.Finding) bool { return f.Node == "" || !t.hasComplainedOf(f.Name, f.Node) }
+	for _, f := range lists.Filter(health.Failing(list), isUnreported) {
 		if err := t.Record(complaintOf(f)); err != nil {
 			return err
 		}
@@ -215,7 +222,7 @@ func (t *awaitTask) complainOfServices(ctx context.Context, list []health.Findin
 	return nil
 }
 
-// complaintOf returns the record of a service or container that is not as it is owed.
+// complaintOf returns the journal record for a service or container that has failed its check.
 func complaintOf(f health.Finding) journal.Record {
 	if f.State == health.WithoutData {
 		return journal.Record{Type: journal.Complain, Text: "Service " + f.Name + " " + f.Text() + " " + f.Remedy}
@@ -225,18 +232,19 @@ func complaintOf(f health.Finding) journal.Record {
 	return complaint
 }
 
-// keptOut names the found data that a new host did not get, because something else was in their place, such
-// as the defaults of an installer. A file server is expected to have its data still.
+// keptOut returns a message for each automatically discovered source that was not restored on a new host because its
+// target held other data, such as an installer's defaults. It records a fault for the services that use the source.
+// Shares are exempt, because a file server is expected to have kept its data.
 func (t *awaitTask) keptOut(ctx context.Context) (texts []string) {
 	for _, s := range t.Plan.Steps {
 		if s.Kind != plan.RestoreVolume || !t.Journal.Outcomes[s.ID].Kept {
 			continue
 		}
-		held, h := t.room.heldSource(s.DataRestore.Backup, Source(s)), t.Seen.Host(s.Node)
+		held, h := t.runner.heldSource(s.DataRestore.Backup, Source(s)), t.Seen.Host(s.Node)
 		isOnNewHost := h != nil && held.Machine != state.MachineMark(h.MachineID)
 		wasRestoredSince := h != nil && h.LastRestoreOf(Source(s)) > s.DataRestore.Backup // the IDs begin with their times
 		isNeeded := held.Found && !held.Shared && !held.Durability.IsDisposable()
-		if isOnNewHost && !wasRestoredSince && isNeeded && !t.room.cameWithAnother(s, held) {
+		if isOnNewHost && !wasRestoredSince && isNeeded && !t.runner.cameWithAnother(s, held) {
 			texts = append(texts, fmt.Sprintf("%s is not restored, because its place on %s holds other data. If those are not the ones that you want: requeen plan -restore=%s -only=%s",
 				Source(s), s.Node, s.DataRestore.Backup, words.Argument(Source(s))))
 			for _, a := range t.Seen.Swarm.Applications {
@@ -249,20 +257,22 @@ func (t *awaitTask) keptOut(ctx context.Context) (texts []string) {
 	return texts
 }
 
-// ServiceTally returns how many services run, as the wait for them has found; "" where there was none.
+// ServiceTally returns the summary of running services that the await step has journalled, or "" if no such step has
+// run.
 func (r *Runner) ServiceTally() string {
 	wait := lists.Find(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.AwaitServices && !r.Journal.Outcomes[s.ID].Skipped })
 	return r.Journal.Outcomes[wait.ID].Text
 }
 
-// FoundDataLacking reports whether the wait for the services has complained of more than services that don't run.
+// FoundDataLacking reports whether an await step has journalled a complaint about data, rather than about a workload
+// that does not run.
 func (r *Runner) FoundDataLacking() bool {
 	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		return s.Kind == plan.AwaitServices && slices.ContainsFunc(r.Journal.Complaints[s.ID], func(c journal.Record) bool { return c.Down.Name == "" })
 	})
 }
 
-// downComplaint returns the record of a container that does not run, or of a service if node is empty.
+// downComplaint returns the journal record for a container that does not run, or for a service if node is empty.
 func downComplaint(name, node, why string) journal.Record {
 	subject := "Service " + name
 	if node != "" {
@@ -271,7 +281,7 @@ func downComplaint(name, node, why string) journal.Record {
 	return journal.Record{Type: journal.Complain, Down: journal.Workload{Name: name, Node: node}, Text: subject + " does not run: " + why}
 }
 
-// restoreComplaints returns the complaints of the steps that restore applications.
+// restoreComplaints returns the journalled complaints of the steps that restore applications or wait for them.
 func (r *Runner) restoreComplaints() (list []journal.Record) {
 	for _, s := range r.Plan.Steps {
 		for _, c := range r.Journal.Complaints[s.ID] {
@@ -283,6 +293,7 @@ func (r *Runner) restoreComplaints() (list []journal.Record) {
 	return list
 }
 
+// complaintTexts returns the texts of the complaints as sentences, without duplicates.
 func complaintTexts(list []journal.Record) []string {
 	return lists.AppendNew(nil, lists.Map(list, func(c journal.Record) string {
 		firstWord, _, _ := strings.Cut(c.Text, " ")
@@ -293,7 +304,7 @@ func complaintTexts(list []journal.Record) []string {
 	})...)
 }
 
-// sentenceOrCommand ends a text with a full stop, unless it ends with a command: that would be copied with it.
+// sentenceOrCommand appends a full stop to a text, unless the text ends with a command that the reader may copy.
 func sentenceOrCommand(text string) string {
 	if max(strings.LastIndex(text, ": requeen "), strings.LastIndex(text, "\n$ ")) > strings.LastIndex(text, ". ") {
 		return text
@@ -301,14 +312,16 @@ func sentenceOrCommand(text string) string {
 	return words.Sentence(text)
 }
 
-// NotBackError is the cause of a RunError after a restore has done all its steps.
+// NotBackError is the cause of a RunError when a restore has finished all its steps, but workloads or data are still
+// missing.
 type NotBackError struct {
 	error
-	Down    []journal.Workload // empty if only data are missing
-	Members []string           // that run, and do not serve in their stores
+	Down    []journal.Workload // Down lists the workloads that do not run. It is empty if only data is missing.
+	Members []string           // Members names the services that run but do not serve in their replicated stores.
 }
 
-// ServicesNotBack is the error of a restore after which not everything runs, or not all data are back.
+// ServicesNotBack returns the error for a finished restore after which a workload does not run or data is missing. It
+// returns nil if there are no complaints.
 func (r *Runner) ServicesNotBack() error {
 	complaints := r.restoreComplaints()
 	texts := complaintTexts(complaints)
@@ -338,7 +351,8 @@ func (r *Runner) ServicesNotBack() error {
 	} else if tally == "" {
 		d.Summary += ", but not everything runs"
 	}
-	if areContainers := !slices.ContainsFunc(subjects, func(w journal.Workload) bool { return w.Node == "" }); areContainers && len(r.Progress.Behind()) == 0 {
+	areAllContainers := !slices.ContainsFunc(subjects, func(w journal.Workload) bool { return w.Node == "" })
+	if areAllContainers && len(r.Progress.Behind()) == 0 {
 		d.Remedy = "Fix what the message names, then start each container"
 	}
 	if len(r.Plan.FirstBackups) > 0 {
@@ -347,7 +361,8 @@ func (r *Runner) ServicesNotBack() error {
 	return &runerr.RunError{Step: len(r.Plan.Steps) + 1, Err: &NotBackError{errors.New(strings.Join(texts, " ")), down, members}, Diag: d}
 }
 
-// recheck is Result.CheckStillRunning.
+// recheck returns an error if an awaited service or container has not stayed up. It implements
+// Result.CheckStillRunning.
 func (t *awaitTask) recheck(ctx context.Context) error {
 	var down []health.Finding
 	err := health.Poll(ctx, t.Clock, t.Clock.Now().Add(t.Step.Timeout()), time.Second, func() (bool, error) {
@@ -369,10 +384,10 @@ func (t *awaitTask) recheck(ctx context.Context) error {
 		Detail: strings.Join(complaintTexts(lists.Map(down, complaintOf)), "\n"), Remedy: diag.Remedy(diag.ServicesDown)}
 }
 
-// restartStuck replaces the tasks that stay pending although a node fits, and those that the swarm has given up as the plan
-// has said. It reports whether there were any.
+// restartStuck replaces tasks that stay pending although a node fits. Where the plan has announced it, it also replaces
+// the tasks of services that the swarm has stopped restarting. It reports whether there were any.
 func (t *awaitTask) restartStuck(ctx context.Context, list []health.Finding) (found bool) {
-	for _, f := range lists.Filter(list, func(f health.Finding) bool { return f.Node == "" && t.room.Applications != nil }) {
+	for _, f := range lists.Filter(list, func(f health.Finding) bool { return f.Node == "" && t.runner.Applications != nil }) {
 		if t.Plan.MayForce(f.Name) && t.watch.NeedsForce(t.Seen, f) {
 			t.Result.Forced = append(t.Result.Forced, f.Name)
 			t.Note(t.Step, "the swarm has given up %s, so its tasks are replaced", f.Name)
@@ -380,15 +395,15 @@ func (t *awaitTask) restartStuck(ctx context.Context, list []health.Finding) (fo
 			continue
 		}
 		found = true
-		if _, err := t.room.Services.For(t.Task).AdaptService(ctx, "Replacing the tasks of", f.Name, ports.Adaptation{Restart: true}); err != nil {
+		if _, err := t.runner.Services.For(t.Task).AdaptService(ctx, "Replacing the tasks of", f.Name, ports.Adaptation{Restart: true}); err != nil {
 			t.Note(t.Step, "the tasks of %s can't be replaced: %s", f.Name, runerr.OneText(err))
 		}
 	}
 	return found
 }
 
-// Unawaited returns the services that a restore into a living swarm starts, and for which no step waits. Older plans
-// have such services.
+// Unawaited returns the services that a resume step starts in a running swarm, and that no step of the plan waits for.
+// Only plans of older releases have such services.
 func Unawaited(p *plan.Plan, resume plan.Step) []string {
 	isLivingSwarm := p.Recovery == nil && p.Rollback == nil
 	resumesAfterRestore := resume.Kind == plan.Resume && resume.RestoresData()

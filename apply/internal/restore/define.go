@@ -22,28 +22,29 @@ func (t *task) containerRestore(list []plan.ContainerWork) ports.ContainerRestor
 	return ports.ContainerRestore{Shape: t.Shape(), RestoreID: t.Step.DataRestore.ID, Repository: t.Step.Repository, List: list}
 }
 
-// restoreContainers makes the step's containers and starts those that ran. One that fails holds up no other.
+// restoreContainers creates the step's containers, and starts those that were running at the backup. The failure of one
+// container does not block the others.
 func restoreContainers(ctx context.Context, t *task) error {
 	list := lists.Filter(t.Step.Containers, func(c plan.ContainerWork) bool { return !state.NamedBy(t.Request.LeaveOut, c.Source) })
 	hold := ports.Hold{Restore: t.Step.DataRestore.ID, Containers: ContainerNames(list)}
-	t.services.Hold(ctx, hold, t.Step.Node) // containers that have these names are stopped
-	made, err := t.room.Containers.MakeContainers(ctx, t.containerRestore(list))
+	t.services.Hold(ctx, hold, t.Step.Node) // existing containers with these names are about to be stopped
+	made, err := t.runner.Containers.MakeContainers(ctx, t.containerRestore(list))
 	if err != nil {
 		return t.Acted(ctx, "Making containers on "+t.Step.Node, err)
 	}
-	t.services.Hold(ctx, hold, t.Step.Node) // the new ones may wait for others to start
-	starting := slices.DeleteFunc(StartedAlong(t.Plan, t.Step), func(name string) bool { return t.room.Failures().Has(state.ContainerID(name, t.Step.Node)) })
+	t.services.Hold(ctx, hold, t.Step.Node) // the new containers may have to wait for others before they start
+	starting := slices.DeleteFunc(StartedAlong(t.Plan, t.Step), func(name string) bool { return t.runner.Failures().Has(state.ContainerID(name, t.Step.Node)) })
 	for i, c := range list {
 		if made[i].Aside != "" {
 			t.Note(t.Step, "the other container %s is stopped, and kept as %s", c.Name, made[i].Aside)
 		}
-		why := words.Clause(made[i].Problem) + t.room.unlessMoving(fmt.Sprintf(". Once that is fixed: requeen apply -restore=%s -only=%s", t.Step.DataRestore.Backup, c.Source))
+		why := words.Clause(made[i].Problem) + t.runner.unlessMoving(fmt.Sprintf(". Once that is fixed: requeen apply -restore=%s -only=%s", t.Step.DataRestore.Backup, c.Source))
 		isLeftover := !c.Start && t.Plan.Recovery != nil && !slices.Contains(t.containersToStop(), c.Name)
 		switch {
 		case made[i].Problem == "" && c.Start:
 			starting = append(starting, c.Name)
 		case made[i].Problem == "":
-		case isLeftover: // it fails no recovery
+		case isLeftover: // a container that was stopped anyway does not fail a recovery
 			t.Note(t.Step, "the stopped container %s is not made again: %s", c.Name, why)
 		default:
 			if err := t.Record(downComplaint(c.Name, t.Step.Node, why)); err != nil {
@@ -57,8 +58,8 @@ func restoreContainers(ctx context.Context, t *task) error {
 	return t.Acted(ctx, "Starting containers on "+t.Step.Node, t.startContainers(ctx, t.Step.Node, starting))
 }
 
-// adaptServices changes the services as the step says. One that has ended would run again, and is left alone
-// unless its data were asked for.
+// adaptServices applies the step's changes to the constraints, images and volumes of services. An update would rerun a
+// service that has completed, so such a service is changed only if it gets a restored volume.
 func adaptServices(ctx context.Context, t *task) error {
 	if len(t.Step.Adapt.Connections) > 0 {
 		return t.connectNeighbours(ctx)
@@ -69,7 +70,7 @@ func adaptServices(ctx context.Context, t *task) error {
 		if only := t.Step.DataRestore.Services; len(only) > 0 && !slices.Contains(only, a.Name) {
 			continue
 		}
-		if t.room.Failures().HasService(a.Name) && t.Plan.Recovery == nil {
+		if t.runner.Failures().HasService(a.Name) && t.Plan.Recovery == nil {
 			continue
 		}
 		change := ports.Adaptation{Successors: successions, Volumes: lists.Filter(t.Step.Adapt.Volumes, func(v state.ServiceVolume) bool { return v.Service == a.Name })}
@@ -103,8 +104,9 @@ func adaptServices(ctx context.Context, t *task) error {
 	return nil
 }
 
-// successions returns the step's successors as the swarm lists them. One that has not joined is known by its
-// hostname alone. If other hosts have that too, its services stay on no node until a later plan adapts them.
+// successions returns the nodes that replace lost ones, with their current IDs and hostnames. A node that has not
+// joined yet has only a hostname. If other hosts share that hostname, its services stay unscheduled until a later plan
+// adapts them.
 func (t *task) successions() (list []state.Succession) {
 	for _, s := range t.Step.Adapt.Successors {
 		h := t.Seen.Host(s.Node)
@@ -121,8 +123,8 @@ func (t *task) successions() (list []state.Succession) {
 	return list
 }
 
-// makeMounts makes the step's volume or directories. A directory that a host refuses holds up no other
-// application: the wait for the services reports those that can't start.
+// makeMounts creates the step's shared volume or its empty directories. A directory that can't be created is only
+// noted, so that it blocks no other application. The await step reports the services that can't start.
 func makeMounts(ctx context.Context, t *task) error {
 	d := t.dataRestore()
 	if source := t.Step.SharedVolume; source != "" {
@@ -142,8 +144,8 @@ func makeMounts(ctx context.Context, t *task) error {
 	return nil
 }
 
-// cameWithAnother reports whether an earlier step has restored a source that holds the step's, as the directory
-// in which a link's target lies.
+// cameWithAnother reports whether an earlier step has already restored the step's data as part of an enclosing source,
+// such as the directory that contains a symlink's target.
 func (r *Runner) cameWithAnother(s plan.Step, held state.BackupData) bool {
 	return slices.ContainsFunc(r.Plan.Steps[:s.ID-1], func(o plan.Step) bool {
 		isRestored := o.Kind == plan.RestoreVolume && o.Node == s.Node && !r.Journal.Outcomes[o.ID].Kept
@@ -152,10 +154,11 @@ func (r *Runner) cameWithAnother(s plan.Step, held state.BackupData) bool {
 	})
 }
 
-// connectNeighbours makes the step's connections. One that fails keeps no application down, and fails the run at its end.
+// connectNeighbours attaches services and containers to the networks that the step lists. A failed attachment does not
+// block any application, but fails the run at its end.
 func (t *task) connectNeighbours(ctx context.Context) error {
 	for _, c := range t.Step.Adapt.Connections {
-		if t.room.Failures().Has(ApplicationPrefix + c.For) {
+		if t.runner.Failures().Has(ApplicationPrefix + c.For) {
 			continue
 		}
 		a := c.Attachment
@@ -183,12 +186,14 @@ func guardObjects(ctx context.Context, t *task) error {
 	return t.Guarded(ctx, func() []plan.Change { return nil })
 }
 
+// bringBack creates or updates the step's swarm objects from a backup. It returns a *runerr.StaleError if another
+// object has taken one of the names.
 func bringBack(ctx context.Context, t *task) error {
 	back := ports.ObjectsBack{Repository: t.Step.Repository, ObjectsBack: *t.Step.Objects}
 	total := len(back.Objects)
 	return t.TellSwarm(ctx, "Bringing "+words.Count(total, back.Kind, back.Kind+"s")+" back", func(ctx context.Context) error {
 		back.Shape = t.Shape()
-		refused := t.room.Objects.BringBack(ctx, back, func(done int) {
+		refused := t.runner.Objects.BringBack(ctx, back, func(done int) {
 			if total > 1 {
 				t.Emit(ports.Event{Type: ports.StepProgress, Text: fmt.Sprintf("%d of %d %ss are there", done, total, back.Kind)})
 			}
@@ -201,12 +206,13 @@ func bringBack(ctx context.Context, t *task) error {
 	})
 }
 
-// broughtBack says what the effect has proved: it ends without an error only where all is there.
+// broughtBack returns the outcome text of a step that restores swarm objects, and registers the services that are
+// constrained to a node. It need not wait, because the action succeeds only if all objects exist.
 func broughtBack(_ context.Context, t *task) (string, error) {
 	o := t.Step.Objects
 	for _, object := range o.Objects {
 		if object.Home != "" {
-			t.room.Services.Tied = append(t.room.Services.Tied, object.Name)
+			t.runner.Services.Tied = append(t.runner.Services.Tied, object.Name)
 		}
 	}
 	if t.Step.Kind == plan.UpdateService {
@@ -215,9 +221,10 @@ func broughtBack(_ context.Context, t *task) (string, error) {
 	return words.Count(len(o.Objects), o.Kind+" is there", o.Kind+"s are there"), nil
 }
 
-// objectsPayload refuses a step that does not say what it brings back.
+// objectsPayload returns an error if a step that restores swarm objects lacks a required field.
 func objectsPayload(s plan.Step) error {
-	if o := s.Objects; o == nil || o.Backup == "" || len(o.Objects) == 0 || s.Repository == "" {
+	namesObjects := s.Objects != nil && s.Objects.Backup != "" && len(s.Objects.Objects) > 0
+	if !namesObjects || s.Repository == "" {
 		return fmt.Errorf("step %d (%s %s) does not say what it brings back", s.ID, s.Kind, s.Node)
 	}
 	return ApplicationsPayload(s)

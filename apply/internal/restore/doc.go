@@ -1,4 +1,4 @@
-// Package restore runs the steps that bring applications back: it stages images and data, stops, swaps, defines and
-// starts, and waits until all runs. steps.go has its kinds of steps. give_up.go takes a failed application out of
-// the run, and end.go starts again what a failed run has stopped.
+// Package restore runs the steps that restore applications: it stages images and data, stops the workloads, swaps the
+// data into place, recreates and starts the workloads, and waits until they run. steps.go lists the step kinds.
+// give_up.go removes a failed application from the run, and end.go restarts what a failed run has stopped.
 package restore

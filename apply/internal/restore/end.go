@@ -204,7 +204,7 @@ func (t *task) forgetLeft(ctx context.Context) {
 			d.Node, d.Host, d.Path = h.Name, h, left.Place
 			d.Kind, d.Name, _ = strings.Cut(source, ".")
 			call, cancel := t.Within(ctx)
-			_, err := t.room.Recoverer.ForgetData(call, d)
+			_, err := t.runner.Recoverer.ForgetData(call, d)
 			cancel()
 			if err != nil {
 				t.Note(t.Step, "what the restore has unpacked beside %s on %s can't be removed now: %v", left.Place, h.Name, err)

@@ -13,44 +13,44 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Failures are the applications that a run continues without.
+// Failures lists the applications whose restore has failed, and that the run continues without.
 type Failures []journal.GivenUp
 
-// Has reports whether a part is given up.
+// Has reports whether the source, service, container or application with the given ID belongs to a failure.
 func (f Failures) Has(part string) bool {
 	return slices.ContainsFunc(f, func(g journal.GivenUp) bool { return slices.Contains(g.Parts, part) })
 }
 
-// HasService reports whether a service is given up.
+// HasService reports whether the named service belongs to a failed application.
 func (f Failures) HasService(name string) bool { return f.Has(ServicePrefix + name) }
 
-// WaitsFor reports whether a restore that is not at its end keeps one of the applications stopped.
+// WaitsFor reports whether an unfinished restore covers a source, container or service of the failed applications.
 func (f Failures) WaitsFor(r state.RestoreRecord) bool {
 	return slices.ContainsFunc(slices.Concat(r.Sources, r.Stopped), f.Has) || slices.ContainsFunc(slices.Collect(maps.Keys(r.Services)), f.HasService)
 }
 
-// Stopped returns the applications that wait for a later run of a restore.
+// Stopped returns the failed applications that stay stopped until a later run finishes the given restore.
 func (f Failures) Stopped(restore string) Failures {
 	return lists.Filter(f, func(g journal.GivenUp) bool { return g.Stopped && g.Restore == restore })
 }
 
-// Untouched returns the applications that the run does not stop.
+// Untouched returns the failed applications that the run leaves alone, without stopping them.
 func (f Failures) Untouched() Failures {
 	return lists.Filter(f, func(g journal.GivenUp) bool { return g.Untouched })
 }
 
-// Omits reports whether nothing is left of a step.
+// Omits reports whether the run skips a step entirely because of the failed applications.
 func (f Failures) Omits(p *plan.Plan, s plan.Step) bool {
 	switch {
 	case len(f) == 0:
 		return false
 	case len(Parts(s)) > 0:
 		return f.hasAll(Parts(s))
-	case s.RestoresData(): // a restore of which nothing is left is not begun
+	case s.RestoresData(): // a restore is not begun if all of its sources have failed
 		sources := Record(p, s.DataRestore.ID).Sources
 		return f.Untouched().hasAll(sources) && !slices.ContainsFunc(p.Steps, func(o plan.Step) bool { return definesServices(o) && !f.Omits(p, o) })
 	}
-	// A backup would hold the empty places, and a check would fail for them.
+	// A backup would store the empty targets, and a check would fail because of them.
 	return s.Purpose() == plan.ForBackup || s.Purpose() == plan.ForKeeping || s.Kind == plan.Check
 }
 
@@ -58,7 +58,7 @@ func (f Failures) hasAll(parts []string) bool {
 	return len(parts) > 0 && lists.Count(parts, f.Has) == len(parts)
 }
 
-// Narrow returns a step without the applications that are given up.
+// Narrow returns a copy of a step without the containers and services of the failed applications.
 func (f Failures) Narrow(s plan.Step) plan.Step {
 	if len(f) == 0 {
 		return s
@@ -77,13 +77,15 @@ func (f Failures) Narrow(s plan.Step) plan.Step {
 	return s
 }
 
-// Record returns the swarm's record of a restore, without the applications that the run does not stop.
+// Record returns the swarm's record of a restore, without the failed applications that the run leaves untouched.
 func (f Failures) Record(p *plan.Plan, id string) state.RestoreRecord {
 	r, isUntouched := Record(p, id), f.Untouched().Has
 	if f.Untouched().hasAll(r.Sources) && p.Rollback != nil {
 		r.Repository, r.Sources = updatedServices(p)
 	}
-	r.Sources, r.Gone, r.Stopped = without(r.Sources, isUntouched), without(r.Gone, isUntouched), without(r.Stopped, isUntouched)
+	r.Sources = without(r.Sources, isUntouched)
+	r.Gone = without(r.Gone, isUntouched)
+	r.Stopped = without(r.Stopped, isUntouched)
 	maps.DeleteFunc(r.Targets, func(source, _ string) bool { return isUntouched(source) })
 	return r
 }
@@ -92,7 +94,7 @@ func without[T any](list []T, match func(T) bool) []T {
 	return slices.DeleteFunc(slices.Clone(list), match)
 }
 
-// Flags returns the -only and -exclude flags that ask for just these applications again.
+// Flags returns the -only and -exclude flags that repeat the restore for just the failed applications.
 func (f Failures) Flags(p *plan.Plan) (flags []string) {
 	if back := p.Rollback; back != nil {
 		for _, name := range back.Applications {
@@ -116,7 +118,7 @@ func (f Failures) Flags(p *plan.Plan) (flags []string) {
 	return []string{"-only=" + strings.Join(lists.Set(lists.Filter(parts, f.Has)), ",")}
 }
 
-// Lines says of each application why it is not back, and what to type.
+// Lines returns one message for each failed application, with the cause and the command that retries its restore.
 func (f Failures) Lines(p *plan.Plan) (lines []string) {
 	names := slices.Concat(lists.Map(f, subjects)...)
 	for _, name := range lists.Set(names) {
@@ -124,12 +126,13 @@ func (f Failures) Lines(p *plan.Plan) (lines []string) {
 		g, fate := own[0], "is not restored"
 		again := Failures{g}
 		if g.Stopped {
-			fate, again = "stays stopped", f.Stopped(g.Restore) // the swarm has one record for these
+			fate, again = "stays stopped", f.Stopped(g.Restore) // the swarm has one record for all of them
 		} else if g.Untouched {
 			fate = "was not touched"
 		}
 		command := "requeen apply"
-		if isAllRecorded := g.Stopped && p.Rollback == nil && !slices.ContainsFunc(p.Steps, definesServices); !isAllRecorded {
+		isAllRecorded := g.Stopped && p.Rollback == nil && !slices.ContainsFunc(p.Steps, definesServices)
+		if !isAllRecorded {
 			command += " -restore=" + backupOf(p, g.Restore) + " " + strings.Join(lists.Map(again.Flags(p), words.Argument), " ")
 		}
 		causes := lists.Map(own, func(g journal.GivenUp) string { return g.Cause })
@@ -138,7 +141,7 @@ func (f Failures) Lines(p *plan.Plan) (lines []string) {
 	return lines
 }
 
-// subjects returns the names of a failure's applications, or its sources where no application uses them.
+// subjects returns the names of a failure's applications, or the IDs of its parts if they belong to no application.
 func subjects(g journal.GivenUp) []string {
 	if names := Names(g.Parts, ApplicationPrefix); len(names) > 0 {
 		return names

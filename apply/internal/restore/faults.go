@@ -11,13 +11,13 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// oweLacks records the parts that the plan does not restore, and the files that are lost without an approval.
-// A service that waits for a lost node is judged by itself.
+// oweLacks records faults for the data that the plan does not restore, and for files that were lost without an
+// approval. It leaves out services that wait for a lost node, which have their own health check.
 func (t *awaitTask) oweLacks(ctx context.Context) {
 	faults := lists.Filter(t.plannedFaults(), func(f state.Fault) bool { return f.Kind != state.FaultLostNode })
 	isLossApproved := slices.Contains(t.Request.Approval.Codes, diag.IncompleteCopy)
 	for _, s := range volumeSteps(t.Plan.Steps) {
-		if loss := t.Journal.Complaints[s.ID]; len(loss) > 0 && t.room.hasRestored(s) && !isLossApproved {
+		if loss := t.Journal.Complaints[s.ID]; len(loss) > 0 && t.runner.hasRestored(s) && !isLossApproved {
 			faults = append(faults, state.Fault{Kind: state.FaultIncomplete, Sources: []string{Source(s)}, Node: s.Node,
 				Text: strings.ReplaceAll(loss[0].Text, state.FaultSeparator, "\n")})
 		}
@@ -27,7 +27,8 @@ func (t *awaitTask) oweLacks(ctx context.Context) {
 	}
 }
 
-// plannedFaults returns the faults that the plan has announced. A plan of an earlier release has only their texts.
+// plannedFaults returns the faults that the plan has announced. For a plan of an earlier release, it derives them from
+// their texts.
 func (t *awaitTask) plannedFaults() []state.Fault {
 	if len(t.Step.Await.Faults) > 0 {
 		return t.Step.Await.Faults
@@ -41,7 +42,7 @@ func (t *awaitTask) plannedFaults() []state.Fault {
 	})
 }
 
-// withoutSecrets returns a fault whose text can be stored.
+// withoutSecrets returns the fault with the secrets in its text redacted, so that it can be stored.
 func withoutSecrets(f state.Fault) state.Fault {
 	f.Text = diag.Hide(f.Text)
 	return f

@@ -20,27 +20,30 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// One application's failure keeps no other down. The journal records which parts are given up, and the later steps run
-// without them. The run is over at its last step: the swarm's record leads the next plan to the applications that
-// stay stopped.
+// The failure of one application must not keep the others down. The journal records the parts that have failed, and
+// later steps run without them. The run ends at its last step, and the swarm's restore record leads the next plan to
+// the applications that stay stopped.
 
+// Failures returns the failed applications that the run continues without.
 func (r *Runner) Failures() Failures { return r.Journal.GivenUp }
 
-// isGivenUp reports whether the run continues without a step, because an application has failed.
+// isGivenUp reports whether the run skips a step because an application has failed.
 func (r *Runner) isGivenUp(s plan.Step) bool { return r.Failures().Omits(r.Plan, s) }
 
-// IsForApplication reports whether only some applications depend on a step.
+// IsForApplication reports whether a failure of the step affects only some applications, rather than the whole run.
 func (r *Runner) IsForApplication(s plan.Step) bool {
 	isNewerSpec := s.BringsObjects() && r.Plan.Recovery != nil
 	return s.RestoresSource() || s.Kind == plan.MakeMounts || len(s.Containers) > 0 || isNewerSpec
 }
 
-// PartsLostWith returns the parts that fail with a step. A node that is away takes all its applications with it, so
-// that it is waited for only once.
+// PartsLostWith returns the IDs of the sources, containers and services that fail together with a step. If the step's
+// node is unreachable, these include all that remain to be restored there, so that the run waits for the node only
+// once.
 func (r *Runner) PartsLostWith(s plan.Step) []string {
 	parts := Parts(s)
 	for _, o := range r.Plan.Steps {
-		if s.RestoresData() && o.Node == s.Node && r.needsAbsentNode(o) && o.DataRestore.ID == s.DataRestore.ID {
+		isOnSameNode := s.RestoresData() && o.Node == s.Node
+		if isOnSameNode && r.needsAbsentNode(o) && o.DataRestore.ID == s.DataRestore.ID {
 			parts = append(parts, Parts(o)...)
 		}
 	}
@@ -52,7 +55,7 @@ func (r *Runner) needsAbsentNode(s plan.Step) bool {
 	return isPending && r.task(s).TouchesHost() && r.Unreached(s.Node)
 }
 
-// imagesFor returns the images that finished steps were to load on a node.
+// imagesFor returns the source IDs of the images that finished steps were meant to load on a node.
 func (r *Runner) imagesFor(node string) (sources []string) {
 	for _, s := range r.Plan.Steps {
 		isForNode := s.Node == node || slices.Contains(s.With, node)
@@ -63,8 +66,8 @@ func (r *Runner) imagesFor(node string) (sources []string) {
 	return sources
 }
 
-// GiveUpApplication takes the failed parts out of the run, with all that depends on them. It returns the failure where
-// that would help no other application.
+// GiveUpApplication removes the failed parts and all that depends on them from the run, and returns nil so that the run
+// continues. It returns failure instead if continuing would help no other application.
 func (r *Runner) GiveUpApplication(ctx context.Context, s plan.Step, failure error, failed []string) error {
 	dependents := r.dependents(ctx)
 	d, _ := runerr.DiagnosticOf(failure)
@@ -84,7 +87,7 @@ func (r *Runner) GiveUpApplication(ctx context.Context, s plan.Step, failure err
 	}
 	if r.needsAbsentNode(s) {
 		g.Cause, g.Remedy = s.Node+" can't be reached.", ""
-		g.Parts = lists.AppendNew(g.Parts, r.imagesFor(s.Node)...) // their steps may have passed it over
+		g.Parts = lists.AppendNew(g.Parts, r.imagesFor(s.Node)...) // the image steps may have skipped the node
 	}
 	if err := r.task(s).Record(journal.Record{Type: journal.Failed, Text: g.Cause, GivenUp: &g}); err != nil {
 		return err
@@ -93,7 +96,8 @@ func (r *Runner) GiveUpApplication(ctx context.Context, s plan.Step, failure err
 	return r.omitGivenUp()
 }
 
-// dependents relates the parts of the plan. Where a host can't be asked for its links, paths compare as text.
+// dependents returns the dependency graph of what the plan restores. If the hosts can't resolve symlinks, paths are
+// compared as text.
 func (r *Runner) dependents(ctx context.Context) Dependents {
 	directories := lists.Filter(volumeSteps(r.Plan.Steps), func(s plan.Step) bool { return s.DataRestore.Path != "" && !r.Unreached(s.Node) })
 	places := lists.Map(directories, func(s plan.Step) ports.DataRestore { return r.task(s).dataRestore() })
@@ -107,12 +111,12 @@ func (r *Runner) dependents(ctx context.Context) Dependents {
 	return DependentsOf(r.Plan, r.Seen, aliases)
 }
 
-// fateOf decides whether failed applications stay stopped, or are not stopped at all. With neither they start again:
-// their data are as they were, and what was unpacked for them is removed.
+// fateOf decides whether failed applications stay stopped, or are not stopped in the first place. If both results are
+// false, the applications start again: their data is unchanged, and the data staged for them has been removed.
 func (r *Runner) fateOf(ctx context.Context, id string, own Failures) (stopped, untouched bool) {
 	stop := lists.Find(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Quiesce && s.RestoresData() && s.DataRestore.ID == id })
 	isRecorded := slices.ContainsFunc(r.Seen.Swarm.Restores, func(o state.RestoreRecord) bool { return o.ID == id })
-	if stop.ID == 0 { // a recovery has withheld the services, or none uses the data
+	if stop.ID == 0 { // a recovery has kept the services stopped, or no service uses the data
 		return isRecorded, !isRecorded && !r.Journal.EverActed
 	}
 	hasWaitedBefore := !r.Plan.Opened(id) || len(formerRestores(stop.DataRestore)) > 0
@@ -128,16 +132,16 @@ func (r *Runner) fateOf(ctx context.Context, id string, own Failures) (stopped, 
 	return len(r.unlikeBefore(ctx, steps)) > 0 || r.forgetUnpacked(ctx, steps) != nil, false
 }
 
-// formerRestores returns the IDs of the restores for which a restore's services have waited before.
+// formerRestores returns the IDs of the earlier restores that a restore replaces or takes services over from.
 func formerRestores(r *plan.DataRestore) []string {
 	return slices.AppendSeq(slices.Clone(r.InPlaceOf), maps.Keys(r.TakesOver))
 }
 
-// omitGivenUp ends the steps of which nothing is left.
+// omitGivenUp journals all remaining steps as left out that the run skips because of failed applications.
 func (r *Runner) omitGivenUp() error {
 	for _, s := range r.Plan.Steps {
 		isMountOfAbsentNode := len(r.Failures()) > 0 && s.Kind == plan.MakeMounts && r.needsAbsentNode(s)
-		if r.Journal.Done(s.ID) || !r.isGivenUp(s) && !isMountOfAbsentNode {
+		if r.Journal.Done(s.ID) || (!r.isGivenUp(s) && !isMountOfAbsentNode) {
 			continue
 		}
 		if err := r.task(s).leaveUndone("left out, because an application is not back"); err != nil {
@@ -147,7 +151,7 @@ func (r *Runner) omitGivenUp() error {
 	return nil
 }
 
-// ApplicationsNotBack is the error of a run that has continued without some applications.
+// ApplicationsNotBack returns the error for a run that has continued without some failed applications.
 func (r *Runner) ApplicationsNotBack() error {
 	var remedies []string
 	for _, g := range r.Failures() {
@@ -156,8 +160,15 @@ func (r *Runner) ApplicationsNotBack() error {
 		}
 	}
 	lines := r.Failures().Lines(r.Plan)
-	d := diag.Diagnostic{Severity: diag.Error, Code: diag.ApplicationsNotBack, Summary: words.Count(len(lines), "application is", "applications are") + " not back",
-		Detail: strings.Join(slices.Concat(lines, complaintTexts(r.restoreComplaints()), lists.Map(r.Progress.Behind(), r.Progress.WhyBehind)), "\n"), Remedy: cmp.Or(strings.Join(remedies, " "), diag.Remedy(diag.ApplicationsNotBack))}
+	details := slices.Concat(lines, complaintTexts(r.restoreComplaints()),
+		lists.Map(r.Progress.Behind(), r.Progress.WhyBehind))
+	d := diag.Diagnostic{
+		Severity: diag.Error,
+		Code:     diag.ApplicationsNotBack,
+		Summary:  words.Count(len(lines), "application is", "applications are") + " not back",
+		Detail:   strings.Join(details, "\n"),
+		Remedy:   cmp.Or(strings.Join(remedies, " "), diag.Remedy(diag.ApplicationsNotBack)),
+	}
 	if tally := r.ServiceTally(); tally != "" {
 		d.Summary += ". Of the others, " + tally
 	}
@@ -166,7 +177,7 @@ func (r *Runner) ApplicationsNotBack() error {
 	return err
 }
 
-// applicationOf returns the parts that a failure of a step takes out of the run.
+// applicationOf returns the parts that would be removed from the run if the step failed.
 func (r *Runner) applicationOf(s plan.Step) Failures {
 	st := state.State{Swarm: cmp.Or(r.Answered, &state.Swarm{}), Repositories: r.Seen.Repositories}
 	return Failures{{Parts: DependentsOf(r.Plan, &st, nil).Affected(Parts(s)...)}}

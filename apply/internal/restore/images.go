@@ -22,18 +22,19 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// loadsObservedFor is how long one observation serves the images that are loaded in a row. A load only adds an
-// image, under the host's own guard.
+// loadsObservedFor is how long consecutive image steps may reuse one observation. That is safe because a load only adds
+// an image, and the host runs its own checks.
 const loadsObservedFor = 10 * time.Second
 
-// guardLoad is guardDataRestore for all nodes of the step.
+// guardLoad runs guardDataRestore unless a preceding image step has just done so, and checks that all nodes of the step
+// are still the planned machines.
 func guardLoad(ctx context.Context, t *task) error {
 	followsLoad := t.Step.ID > 1 && t.Plan.Steps[t.Step.ID-2].Kind == plan.LoadImage
-	if isObserved := followsLoad && t.Clock.Now().Before(t.room.loadsObserved.Add(loadsObservedFor)); !isObserved {
+	if isObserved := followsLoad && t.Clock.Now().Before(t.runner.loadsObserved.Add(loadsObservedFor)); !isObserved {
 		if err := guardDataRestore(ctx, t); err != nil {
 			return err
 		}
-		t.room.loadsObserved = t.Clock.Now()
+		t.runner.loadsObserved = t.Clock.Now()
 	}
 	for _, name := range append([]string{t.Step.Node}, t.Step.With...) {
 		if changes := t.OtherMachineOf(name); len(changes) > 0 {
@@ -43,15 +44,15 @@ func guardLoad(ctx context.Context, t *task) error {
 	return nil
 }
 
-// loadImage loads the step's image on each of its nodes that can be reached. The swarm starts no task on the others.
+// loadImage loads the step's image on each of its reachable nodes. The swarm starts no task on unreachable nodes.
 func loadImage(ctx context.Context, t *task) error {
 	if t.Plan.Recovery != nil {
 		t.unpackAhead(ctx)
 		t.prefetchImages(ctx)
 	}
-	err := t.loadOnNodes(ctx, t.room.Applications.LoadImage, finalTag)
+	err := t.loadOnNodes(ctx, t.runner.Applications.LoadImage, finalTag)
 	if err != nil && t.Plan.Recovery != nil && t.hasLostNode(ctx) {
-		err = t.loadOnNodes(ctx, t.room.Applications.LoadImage, finalTag)
+		err = t.loadOnNodes(ctx, t.runner.Applications.LoadImage, finalTag)
 	}
 	err = t.Acted(ctx, "Loading "+Source(t.Step), err)
 	if run, is := errors.AsType[*runerr.RunError](err); is {
@@ -60,13 +61,14 @@ func loadImage(ctx context.Context, t *task) error {
 	return err
 }
 
-// hasLostNode observes again, and reports whether a node of the step has gone away while the swarm still answers.
+// hasLostNode observes the cluster again, and reports whether a node of the step has become unreachable while the swarm
+// still answers.
 func (t *task) hasLostNode(ctx context.Context) bool {
 	reached := slices.DeleteFunc(append([]string{t.Step.Node}, t.Step.With...), t.Unreached)
 	return t.Observe(ctx) == nil && t.Seen.Swarm != nil && slices.ContainsFunc(reached, t.Unreached)
 }
 
-// imageLoader is LoadImage or StageImage.
+// imageLoader transfers an image to a node. It is a port's LoadImage or StageImage method.
 type imageLoader func(context.Context, ports.ImageLoad, func(ports.StoreProgress)) (ports.ImageLoaded, error)
 
 func (t *task) imageLoad(node string) ports.ImageLoad {
@@ -76,6 +78,7 @@ func (t *task) imageLoad(node string) ports.ImageLoad {
 	return l
 }
 
+// loadOnNodes loads the step's image on all of its reachable nodes, and protects the image from a prune.
 func (t *task) loadOnNodes(ctx context.Context, loader imageLoader, reference imageReference) error {
 	var loads []ports.ImageLoad
 	for _, name := range append([]string{t.Step.Node}, t.Step.With...) {
@@ -94,7 +97,7 @@ func (t *task) loadOnNodes(ctx context.Context, loader imageLoader, reference im
 		}
 	}
 	loaded, err := step.UnlessStill(ctx, t.Step.Timeout(), func(call context.Context, moved func()) ([]ports.ImageLoaded, error) {
-		report := t.RestoreProgress(Source(t.Step), t.room.restoringMeter())
+		report := t.RestoreProgress(Source(t.Step), t.runner.restoringMeter())
 		return t.loadAll(call, loader, loads, hold, func(p ports.StoreProgress) {
 			mu.Lock()
 			defer mu.Unlock()
@@ -102,10 +105,10 @@ func (t *task) loadOnNodes(ctx context.Context, loader imageLoader, reference im
 			report(p)
 		})
 	})
-	image := t.room.heldSource(t.Step.DataRestore.Backup, Source(t.Step)).Image
+	image := t.runner.heldSource(t.Step.DataRestore.Backup, Source(t.Step)).Image
 	for i, l := range loaded {
 		if image != nil && l.ID != "" {
-			t.room.loadedImages = append(t.room.loadedImages, loadedImage{loads[i].Node, image.Reference, l.ID})
+			t.runner.loadedImages = append(t.runner.loadedImages, loadedImage{loads[i].Node, image.Reference, l.ID})
 		}
 		if l.Aside != "" {
 			t.Note(t.Step, "the image that had the tag on %s is now %s", loads[i].Node, l.Aside)
@@ -114,15 +117,15 @@ func (t *task) loadOnNodes(ctx context.Context, loader imageLoader, reference im
 	return err
 }
 
-// loadAll calls hold for each node as soon as that node has the image.
+// loadAll runs the image loads concurrently, and calls hold for each node as soon as that node has the image.
 func (t *task) loadAll(ctx context.Context, loader imageLoader, loads []ports.ImageLoad,
 	hold func(ports.ImageLoad, ports.ImageLoaded), progress func(ports.StoreProgress)) ([]ports.ImageLoaded, error) {
-	m := t.room.restoringMeter()
+	m := t.runner.restoringMeter()
 	transferImage := func(l ports.ImageLoad) (ports.ImageLoaded, error) {
 		image := restoredPart(t.Step, l.Node)
 		transfer := m.Transfer(image.Source, image)
 		defer transfer.End()
-		if loaded, is := t.room.loaded[image]; is {
+		if loaded, is := t.runner.loaded[image]; is {
 			return loaded, nil
 		}
 		return loader(ctx, l, transfer.Counting(progress))
@@ -138,12 +141,13 @@ func (t *task) loadAll(ctx context.Context, loader imageLoader, loads []ports.Im
 		loaded, err := load(loads[0])
 		return []ports.ImageLoaded{loaded}, err
 	}
-	loaded, errs := parallel.Try(loads, t.room.nodesAtOnce(), load)
+	loaded, errs := parallel.Try(loads, t.runner.nodesAtOnce(), load)
 	return loaded, errors.Join(errs...)
 }
 
-// ReadyContainers gets the images and networks of the containers that a restore starts, before it replaces any data or
-// rolls anything back. Any other goes ahead: one container that can't be made is no reason to keep the others down.
+// ReadyContainers fetches the images and networks of the containers that a restore starts, before the restore replaces
+// data or rolls anything back. It does nothing for other restores, where a container that can't be created must not
+// keep the others down.
 func (r *Runner) ReadyContainers(ctx context.Context) error {
 	replacesData := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && s.Destroys() })
 	if _, hasBegun := r.Progress.Replacing(); hasBegun || !replacesData && r.Plan.Rollback == nil {
@@ -167,7 +171,8 @@ func (r *Runner) ReadyContainers(ctx context.Context) error {
 		}
 		for _, c := range list {
 			if why := problems[c.Name]; why != "" {
-				lacks, sources = append(lacks, fmt.Sprintf("Container %s on %s can't be made: %s", c.Name, s.Node, words.Sentence(why))), append(sources, c.Source)
+				lacks = append(lacks, fmt.Sprintf("Container %s on %s can't be made: %s", c.Name, s.Node, words.Sentence(why)))
+				sources = append(sources, c.Source)
 				failed = s
 			}
 		}
@@ -176,7 +181,7 @@ func (r *Runner) ReadyContainers(ctx context.Context) error {
 		return nil
 	}
 	err := containersNotReady(strings.Join(lacks, " "), " To restore the rest, add: -exclude="+strings.Join(sources, ","), errNoImage)
-	if r.Plan.Recovery != nil { // it would stop the whole swarm
+	if r.Plan.Recovery != nil { // continuing would stop the whole swarm
 		return err
 	}
 	return r.StageFailed(ctx, failed, err, sources...)
@@ -189,10 +194,10 @@ func containersNotReady(detail, alternative string, err error) error {
 		Detail: detail + " Nothing was stopped or replaced.", Remedy: "Fix that, then run the same command again." + alternative}}
 }
 
-// prefetchImages loads the images of the step and of those that follow it directly, unless they replace others. Their
-// steps then take the results, or meet an error again.
+// prefetchImages loads the images of the step and of the image steps directly after it, up to the first that replaces
+// an existing image. Each step later takes its result, or repeats a load that has failed.
 func (t *task) prefetchImages(ctx context.Context) {
-	if t.Step.ID <= t.room.lastPrefetched {
+	if t.Step.ID <= t.runner.lastPrefetched {
 		return
 	}
 	parts, loads := map[string][]meter.Part{}, map[string][]ports.ImageLoad{} // by node
@@ -200,19 +205,20 @@ func (t *task) prefetchImages(ctx context.Context) {
 		if s.Kind != plan.LoadImage || s.Repository != t.Step.Repository || s.DataRestore.Replace {
 			break
 		}
-		t.room.lastPrefetched = s.ID
+		t.runner.lastPrefetched = s.ID
 		isSkipped := t.Journal.Done(s.ID) || t.Progress.ByStep[s.ID].Met || t.Progress.LeftBehind(s)
 		for _, node := range append([]string{s.Node}, s.With...) {
 			if !isSkipped && !t.Unreached(node) && len(t.OtherMachineOf(node)) == 0 {
-				parts[node], loads[node] = append(parts[node], restoredPart(s, node)), append(loads[node], t.room.task(s).imageLoad(node))
+				parts[node] = append(parts[node], restoredPart(s, node))
+				loads[node] = append(loads[node], t.runner.task(s).imageLoad(node))
 			}
 		}
 	}
-	t.room.loaded = map[meter.Part]ports.ImageLoaded{}
-	m := t.room.restoringMeter()
+	t.runner.loaded = map[meter.Part]ports.ImageLoaded{}
+	m := t.runner.restoringMeter()
 	report := t.RestoreProgress("images", m)
 	var mu sync.Mutex
-	parallel.Each(slices.Sorted(maps.Keys(loads)), t.room.nodesAtOnce(), func(node string) {
+	parallel.Each(slices.Sorted(maps.Keys(loads)), t.runner.nodesAtOnce(), func(node string) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		current, transfer := -1, m.Transfer("")
@@ -235,10 +241,10 @@ func (t *task) prefetchImages(ctx context.Context) {
 		defer mu.Unlock()
 		transfer.End()
 		for i, l := range loaded {
-			t.room.loaded[parts[node][i]] = l
+			t.runner.loaded[parts[node][i]] = l
 		}
 	})
 }
 
-// loadedImage is the ID that an image of a backup has got on a node.
+// loadedImage records the ID that an image from a backup has received on a node.
 type loadedImage struct{ node, reference, id string }

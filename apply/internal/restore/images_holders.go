@@ -9,13 +9,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// No container uses a loaded image until its workload starts, so a holder protects the image from a prune meanwhile.
+// No container uses a loaded image until its workload starts. Until then a holder, which is a placeholder container,
+// protects the image from a prune.
 
-// imageReference returns the reference by which to hold an image after its load, or "" for no holder.
+// imageReference returns the tag or ID by which a loaded image is protected from a prune, or "" to leave it
+// unprotected.
 type imageReference func(ports.ImageLoad, ports.ImageLoaded) string
 
-// finalTag returns the tag that a load gives its image. An image that was present is held too: an interrupted run may
-// have loaded it.
+// finalTag returns the tag that a load gives its image. It does so even if the image was already present, because an
+// interrupted run may have loaded it.
 func finalTag(l ports.ImageLoad, _ ports.ImageLoaded) string {
 	return cmp.Or(l.Tag, state.LocalTag(state.SourceSubject(l.Name)))
 }
@@ -23,7 +25,7 @@ func finalTag(l ports.ImageLoad, _ ports.ImageLoaded) string {
 // stagedID returns the ID of a staged image, which has no tag yet.
 func stagedID(_ ports.ImageLoad, loaded ports.ImageLoaded) string { return loaded.ID }
 
-// holdImages starts the holders of images that one restore has loaded on one node.
+// holdImages starts holder containers on the load's node, which protect the referenced images from a prune.
 func (t *task) holdImages(ctx context.Context, l ports.ImageLoad, references ...string) error {
 	references = lists.Filter(references, func(reference string) bool { return reference != "" })
 	if len(references) == 0 {
@@ -32,7 +34,7 @@ func (t *task) holdImages(ctx context.Context, l ports.ImageLoad, references ...
 	return t.Optional.StartHolders(ctx, l.Node, ports.Hold{Restore: l.RestoreID, LoadedImages: references})
 }
 
-// holdPrefetched holds the images that one node has got ahead of their steps.
+// holdPrefetched protects the images from a prune that were prefetched to one node.
 func (t *task) holdPrefetched(ctx context.Context, loads []ports.ImageLoad, loaded []ports.ImageLoaded) {
 	tags := make([]string, len(loaded))
 	for i := range loaded {

@@ -15,12 +15,13 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// The end of a restore asks whether each task and container has the restored data behind its mounts.
+// At the end of a restore, the run checks that each task and container sees the restored data through its mounts.
 
-// faultsInside names the containers that do not see a place which the run has restored, or can't use its files.
+// faultsInside returns a message for each container that does not see the restored data or can't use its files, and
+// records the faults.
 func (t *awaitTask) faultsInside(ctx context.Context) (texts []string) {
 	restored := lists.Filter(t.Plan.Steps, func(s plan.Step) bool {
-		return t.room.hasRestored(s) && s.DataRestore.Dump == nil
+		return t.runner.hasRestored(s) && s.DataRestore.Dump == nil
 	})
 	nodes := lists.Filter(t.EngineNodes(), func(node string) bool {
 		return slices.ContainsFunc(restored, func(s plan.Step) bool { return s.Node == node })
@@ -34,7 +35,8 @@ func (t *awaitTask) faultsInside(ctx context.Context) (texts []string) {
 		isRestored := func(m state.LiveMount) bool { return len(stepsOf(m)) > 0 }
 		mounts, err := t.Optional.LiveMounts(ctx, node, t.Host(node).MachineID, isRestored)
 		if err != nil || slices.ContainsFunc(mounts, func(m state.LiveMount) bool { return m.IsUnreadable }) {
-			mounts, err = t.Optional.LiveMounts(ctx, node, t.Host(node).MachineID, isRestored) // a container may have been ending
+			// a container may have been exiting
+			mounts, err = t.Optional.LiveMounts(ctx, node, t.Host(node).MachineID, isRestored)
 		}
 		if err != nil {
 			text := fmt.Sprintf("It is not known whether the containers on %s see the restored data: %s", node, runerr.OneText(err))
@@ -61,25 +63,26 @@ func (t *awaitTask) faultsInside(ctx context.Context) (texts []string) {
 	return texts
 }
 
-// hasRestored reports whether a step has put data in their place.
+// hasRestored reports whether a step has finished and has actually written its volume, directory or dump.
 func (r *Runner) hasRestored(s plan.Step) bool {
 	outcome, isDone := r.Journal.Outcomes[s.ID]
 	isPassedOver := outcome.Kept || outcome.LeftOut
 	return s.Kind == plan.RestoreVolume && isDone && !isPassedOver
 }
 
-// placeAtBackup is a mounted path as containers saw it at a backup.
+// placeAtBackup describes a mounted path as containers saw it at the time of a backup.
 type placeAtBackup struct {
 	state.MountedPlace
 	backup, source string
-	restoredAt     time.Time // by the host's clock
+	restoredAt     time.Time // restoredAt is when the path was restored, by the host's clock.
 }
 
-// placesAtBackup returns the backups' notes of a mount that some steps have restored. Older backups have none.
+// placesAtBackup returns what the backups of the given steps recorded about a mount's path. Older backups record
+// nothing.
 func (t *awaitTask) placesAtBackup(m state.LiveMount, steps []plan.Step) (places []placeAtBackup) {
 	for _, s := range steps {
 		r := s.DataRestore
-		for _, p := range t.room.heldSource(r.Backup, Source(s)).Places {
+		for _, p := range t.runner.heldSource(r.Backup, Source(s)).Places {
 			if p.Path == m.PlaceIn(r.Volume, r.Path) {
 				places = append(places, placeAtBackup{p, r.Backup, Source(s), t.Journal.Outcomes[s.ID].At.Add(t.Host(s.Node).ClockSkew)})
 			}
@@ -88,7 +91,8 @@ func (t *awaitTask) placesAtBackup(m state.LiveMount, steps []plan.Step) (places
 	return places
 }
 
-// mountFault says what is wrong with a mount, and how to fix that. The kind is "" if nothing is wrong.
+// mountFault returns the kind of problem that a container has with a restored mount, and a message with the remedy. The
+// kind is "" if there is no problem.
 func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []placeAtBackup) (state.FaultKind, string) {
 	subject, restart := "Container "+m.Container, "On "+node+":\n$ docker restart "+m.Container
 	if m.Service != "" {
@@ -98,8 +102,8 @@ func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []pla
 		return state.FaultUnreadableMount, fmt.Sprintf("%s on %s may not see the restored data, because its mount %s can't be read. "+
 			"Make sure that %s is readable on the host, then restart. %s", subject, node, m.Target, m.Path, restart)
 	}
-	// The container has ended, which the wait for it judges. Or it has changed its root or mounts through a link, which
-	// healthy images do at every start.
+	// Either the container has exited, which the await step reports, or it has changed its root or mounts through a
+	// symlink, as some healthy images do at every start.
 	if m.Seen == nil {
 		return "", ""
 	}
@@ -107,10 +111,14 @@ func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []pla
 	switch {
 	case m.IsOutdated:
 		return state.FaultOutdatedMount, fmt.Sprintf("%s on %s has other files at %s than the restored %s. A restart brings the restored ones. %s", subject, node, m.Target, m.Path, restart)
-	case m.Seen.Owner == state.ForeignOwner && m.IsPlainVolume && !hasItsOwner: // the host's root often owns another directory
+	// other directories are often owned by the host's root
+	case m.Seen.Owner == state.ForeignOwner && m.IsPlainVolume && !hasItsOwner:
 		return state.FaultOwner, fmt.Sprintf("%s on %s can't use the volume %s, whose owner is no user of its container. Set userns-remap in /etc/docker/daemon.json as it was on the old host, and restore again.",
 			subject, node, m.Volume)
-	case len(before) == 0 || m.ChangedAt.After(m.StartedAt) || m.ChangedAt.After(before[0].restoredAt): // an application may empty a directory, or take it over
+	case len(before) == 0:
+		return "", ""
+	case m.ChangedAt.After(m.StartedAt) || m.ChangedAt.After(before[0].restoredAt):
+		// An application may empty a directory, or change its owner.
 		return "", ""
 	case before[0].HasFiles && !m.Seen.HasFiles:
 		return state.FaultNoFiles, fmt.Sprintf("%s on %s has no files at %s, and had some at the backup. To restore them again:\n$ requeen apply -restore=%s -only=%s",
@@ -122,7 +130,8 @@ func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []pla
 	return "", ""
 }
 
-// listedBackup returns a backup of any repository, or an empty one.
+// listedBackup returns the backup with the given ID from any observed repository. If there is none, it returns a backup
+// with only the ID set.
 func (t *awaitTask) listedBackup(id string) *state.Backup {
 	for _, r := range t.Seen.Repositories {
 		if b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == id }); b != nil {
@@ -132,7 +141,8 @@ func (t *awaitTask) listedBackup(id string) *state.Backup {
 	return &state.Backup{ID: id}
 }
 
-// wrongImages returns, by the names of services, why their tasks do not count: they run another image than in the backup.
+// wrongImages returns a message, by service name, for each service with a task that runs a different image than at the
+// backup.
 func (t *awaitTask) wrongImages(ctx context.Context) map[string]string {
 	known := lists.Filter(t.Plan.Images, func(image plan.ServiceImage) bool { return len(image.IDs) > 0 })
 	if t.Optional.ImageStager == nil || len(known) == 0 {
@@ -156,16 +166,19 @@ func (t *awaitTask) wrongImages(ctx context.Context) map[string]string {
 	return wrong
 }
 
-// isWrongImage reports whether the image id of a node is known not to be the one that a service ran.
+// isWrongImage reports whether the image with the given ID on a node is known to differ from the image that the service
+// ran at the backup.
 func (t *awaitTask) isWrongImage(image plan.ServiceImage, id, node string, storage *state.Storage) bool {
 	isIt := func(reference string) bool {
 		found := storage.Resolve(reference)
 		return found != nil && found.ID == id
 	}
-	if isIt(image.Pin) || slices.ContainsFunc(image.IDs, func(known string) bool { return known == id || isIt(image.Reference+"@"+known) }) {
+	isKnownID := func(known string) bool { return known == id || isIt(image.Reference+"@"+known) }
+	if isIt(image.Pin) || slices.ContainsFunc(image.IDs, isKnownID) {
 		return false
 	}
-	if loaded := t.room.loadedImages; slices.ContainsFunc(loaded, func(l loadedImage) bool { return l.node == node && l.reference == image.Reference }) {
+	isLoadOfImage := func(l loadedImage) bool { return l.node == node && l.reference == image.Reference }
+	if loaded := t.runner.loadedImages; slices.ContainsFunc(loaded, isLoadOfImage) {
 		return !slices.Contains(loaded, loadedImage{node, image.Reference, id})
 	}
 	isOtherStore := image.Store != "" && (image.Store == state.StoreContainerd) != t.Host(node).Engine.ContainerdImages

@@ -23,38 +23,39 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// askedMember is a member that runs, with its answer.
+// askedMember is a member of a replicated store, with the replication status that it reported after a restore.
 type askedMember struct {
-	state.Membership // as at the backup
+	state.Membership // Membership is the member's role at the time of the backup.
 	node             string
-	sources          []string // of its data on that node
-	isReturning      bool
+	sources          []string // sources are the IDs of the member's data on its node.
+	isReturning      bool     // isReturning is set if the plan restores this member.
 	standing         database.Standing
 	err              error
-	unfilled         error // why it was not filled from its primary
+	unfilled         error // unfilled is the error from reseeding the member from its primary, or nil.
 }
 
-// isUnchecked reports whether the member has given no answer, and gave none at the backup either.
+// isUnchecked reports whether the member's status can't be verified: the query failed, and either it failed at the
+// backup too or requeen has no client for this kind of store.
 func (m askedMember) isUnchecked() bool {
 	isNeverAnswered := m.Role == "" && m.unfilled == nil
 	return m.err != nil && (isNeverAnswered || errors.Is(m.err, ports.ErrNotAskable))
 }
 
-// isDetached reports whether a former secondary is no longer set up to follow another member.
+// isDetached reports whether a former secondary is no longer configured to replicate from another member.
 func (m askedMember) isDetached() bool { return m.Role == database.Secondary && m.standing.IsAlone }
 
-// detachedPatience is how long the start of a secondary may take to set its replication up.
+// detachedPatience is how long a starting secondary may take to set up its replication.
 const detachedPatience = time.Minute
 
-// isFinal reports whether no more waiting helps the member.
+// isFinal reports whether further waiting can't improve the member's status.
 func (m askedMember) isFinal(waited time.Duration) bool {
 	hasNoServer := m.err != nil && errors.Is(m.unfilled, ports.ErrNoServer)
 	staysDetached := m.isDetached() && waited > detachedPatience
 	return m.standing.IsFinal || hasNoServer || staysDetached
 }
 
-// judgeStores waits until each member of the stores that the run has restored belongs and serves, or complains. It
-// leaves out a store with a service that does not run, which has a complaint already.
+// judgeStores waits until the members of each restored replicated store have rejoined it and serve, and journals a
+// complaint for those that do not. It skips a store with a service that does not run, which has a complaint already.
 func (t *awaitTask) judgeStores(ctx context.Context, findings []health.Finding) error {
 	for _, s := range t.Plan.Stores {
 		own := lists.Filter(findings, func(f health.Finding) bool { return slices.Contains(document.MemberServices(s.Returning), f.Name) })
@@ -104,15 +105,16 @@ func (t *awaitTask) judgeStore(ctx context.Context, s document.StoreReturn) erro
 	return nil
 }
 
-// refillMembers fills the secondaries that the run has just restored from their primary, where their kind of store allows
-// that. It returns the failures. A secondary that is not restored, or has a newer copy than another member, may
-// have the newest data, and stays as it is.
+// refillMembers reseeds the just-restored secondaries from their primary, if the kind of store supports that, and
+// returns the result for each. A secondary that was not restored, or whose backup is newer than another member's, may
+// have the newest data and is left unchanged.
 func (t *awaitTask) refillMembers(ctx context.Context, s document.StoreReturn) (map[memberAt]error, error) {
 	if t.Optional.StandbyKeeper == nil || !database.IsRefilled(s.Kind) {
 		return nil, nil
 	}
 	stepOf := func(m document.StoreMember) plan.Step {
-		none := plan.Step{DataRestore: &plan.DataRestore{Backup: s.Backup}} // an earlier run has restored it, or it stays empty
+		// an earlier run has restored the member, or it stays empty
+		none := plan.Step{DataRestore: &plan.DataRestore{Backup: s.Backup}}
 		return lists.Find(append(slices.Clone(t.Plan.Steps), none), func(step plan.Step) bool {
 			return step.ID == 0 || step.Kind == plan.RestoreVolume && Source(step) == m.Source
 		})
@@ -123,7 +125,7 @@ func (t *awaitTask) refillMembers(ctx context.Context, s document.StoreReturn) (
 		hasNewerCopy := slices.ContainsFunc(s.Returning, func(o document.StoreMember) bool {
 			return stepOf(o).DataRestore.Backup < step.DataRestore.Backup && o.Member.Role != database.Secondary
 		})
-		isJustRestored := t.room.hasRestored(step) && !t.Journal.Outcomes[step.ID].Skipped
+		isJustRestored := t.runner.hasRestored(step) && !t.Journal.Outcomes[step.ID].Skipped
 		isAwaited := slices.ContainsFunc(t.debts, func(d state.Debt) bool { return d.Name == m.Member.Service })
 		if !isJustRestored || !isAwaited || hasNewerCopy {
 			continue
@@ -132,15 +134,15 @@ func (t *awaitTask) refillMembers(ctx context.Context, s document.StoreReturn) (
 			return nil, err
 		}
 		t.Emit(ports.Event{Type: ports.StepProgress, Text: "filling the standbys of " + s.Store + " from their primary"})
-		unfilled[memberAt{m.Member.Service, m.Node}] = t.Optional.StandbyKeeper.RefillStandby(ctx, t.room.task(step).dataRestore(), m.Member.Service)
+		unfilled[memberAt{m.Member.Service, m.Node}] = t.Optional.StandbyKeeper.RefillStandby(ctx, t.runner.task(step).dataRestore(), m.Member.Service)
 	}
 	return unfilled, nil
 }
 
-// memberAt names a member by its service and its node.
+// memberAt identifies a member of a replicated store by its service and node.
 type memberAt struct{ service, node string }
 
-// askMembers asks each running task of a store's services, and its containers outside the swarm.
+// askMembers queries the replication status of each task of a store's services, and of its standalone containers.
 func (t *awaitTask) askMembers(ctx context.Context, s document.StoreReturn, unfilled map[memberAt]error) (list []askedMember) {
 	all := s.Members()
 	for _, service := range document.MemberServices(all) {
@@ -149,11 +151,20 @@ func (t *awaitTask) askMembers(ctx context.Context, s document.StoreReturn, unfi
 		for _, h := range t.Seen.Hosts {
 			at := slices.IndexFunc(own, func(m document.StoreMember) bool { return m.Node == h.Name })
 			runsThere := slices.ContainsFunc(a.Tasks, func(task state.PlannedTask) bool { return task.Running && h.IsNode(task.NodeID) })
-			isContainer, isBetweenTasks := a.Name == "" && t.wasContainer(s, own[0]), a.IsToRun() && !a.Ran()
-			if isExpectedThere := at >= 0 && (isContainer || isBetweenTasks); runsThere || isExpectedThere {
-				list = append(list, askedMember{Membership: own[max(at, 0)].Member, node: h.Name, unfilled: unfilled[memberAt{service, h.Name}],
-					sources: sourcesOn(own, h.Name), isReturning: len(sourcesOn(s.Returning, h.Name)) > 0 && slices.Contains(document.MemberServices(s.Returning), service)})
+			isContainer := a.Name == "" && t.wasContainer(s, own[0])
+			isBetweenTasks := a.IsToRun() && !a.Ran()
+			isExpectedThere := at >= 0 && (isContainer || isBetweenTasks)
+			if !runsThere && !isExpectedThere {
+				continue
 			}
+			list = append(list, askedMember{
+				Membership: own[max(at, 0)].Member,
+				node:       h.Name,
+				unfilled:   unfilled[memberAt{service, h.Name}],
+				sources:    sourcesOn(own, h.Name),
+				isReturning: len(sourcesOn(s.Returning, h.Name)) > 0 &&
+					slices.Contains(document.MemberServices(s.Returning), service),
+			})
 		}
 	}
 	parallel.Indexes(len(list), parallel.All, func(i int) {
@@ -169,12 +180,12 @@ func (t *awaitTask) askMembers(ctx context.Context, s document.StoreReturn, unfi
 	return list
 }
 
-// wasContainer reports whether a member ran outside the swarm when its backup was made.
+// wasContainer reports whether a store's member ran as a standalone container when its backup was made.
 func (t *awaitTask) wasContainer(s document.StoreReturn, m document.StoreMember) bool {
 	return slices.ContainsFunc(t.listedBackup(s.Backup).Containers, func(c state.BackupContainer) bool { return c.Name == m.Member.Service })
 }
 
-// application returns a service as it was last observed, or an empty one.
+// application returns the named service as last observed, or an empty value if it is unknown.
 func (t *awaitTask) application(name string) *state.Application {
 	if t.Seen.Swarm == nil || t.Seen.Swarm.Application(name) == nil {
 		return &state.Application{}
@@ -182,7 +193,8 @@ func (t *awaitTask) application(name string) *state.Application {
 	return t.Seen.Swarm.Application(name)
 }
 
-// storeFaults returns why members do not belong to their store, or do not serve.
+// storeFaults returns a pending check, with the cause and remedy, for each member that has not rejoined its replicated
+// store or does not serve.
 func (t *awaitTask) storeFaults(s document.StoreReturn, members []askedMember) (faults []state.Debt) {
 	hadSecondary := slices.ContainsFunc(members, func(m askedMember) bool { return m.Role == database.Secondary })
 	expectsSecondary := slices.ContainsFunc(members, func(m askedMember) bool { return m.Role != database.Primary && !m.isDetached() && !m.isUnchecked() })
@@ -192,9 +204,14 @@ func (t *awaitTask) storeFaults(s document.StoreReturn, members []askedMember) (
 	hasFurtherPrimary := hadSecondary && primaries > max(lists.Count(members, func(m askedMember) bool { return m.Role == database.Primary }), 1)
 	for _, m := range members {
 		isOfOtherGroup := func(o askedMember) bool {
-			return m.Group != "" && o.Group == m.Group && o.standing.Group != "" && m.standing.Group != "" && o.standing.Group != m.standing.Group
+			if m.Group == "" || o.Group != m.Group {
+				return false
+			}
+			return o.standing.Group != "" && m.standing.Group != "" && o.standing.Group != m.standing.Group
 		}
-		hadPeers := m.Group != "" || expectsSecondary && m.Role == database.Primary && !m.IsAlone // a secondary may still take an old connection for alive
+		// The primary is checked too, because a secondary may still consider an old connection alive.
+		wasPrimaryWithPeers := expectsSecondary && m.Role == database.Primary && !m.IsAlone
+		hadPeers := m.Group != "" || wasPrimaryWithPeers
 		why := m.standing.Fault
 		switch {
 		case m.isUnchecked():
@@ -230,7 +247,7 @@ func (t *awaitTask) storeFaults(s document.StoreReturn, members []askedMember) (
 	return faults
 }
 
-// memberRemedy returns the way to bring a member back into its store.
+// memberRemedy returns the instructions for bringing a member back into its replicated store.
 func (t *awaitTask) memberRemedy(s document.StoreReturn, m askedMember) string {
 	switch {
 	case database.JoinsEmpty(s.Kind):
@@ -250,12 +267,14 @@ func sourcesOn(members []document.StoreMember, node string) []string {
 	return lists.Map(lists.Filter(members, func(m document.StoreMember) bool { return m.Node == node }), func(m document.StoreMember) string { return m.Source })
 }
 
-// lostWrites returns the faults of the living members that are behind their place in the backup which came first.
+// lostWrites returns a fault for each member that was not restored, and whose replication position is now behind its
+// position in the backup taken before the restore.
 func (t *awaitTask) lostWrites(s document.StoreReturn, members []askedMember) (faults []state.Debt) {
 	for _, living := range s.Living {
 		now := lists.Find(members, func(m askedMember) bool { return m.Service == living.Member.Service && m.node == living.Node })
 		b, saved := t.savedFirst(living)
-		if b == nil || now.err != nil || now.standing.Role == "" || now.standing.Position >= saved.Member.Position {
+		hasAnswered := now.err == nil && now.standing.Role != ""
+		if b == nil || !hasAnswered || now.standing.Position >= saved.Member.Position {
 			continue
 		}
 		text := fmt.Sprintf("Member %s on %s has lost writes to an older member of %s. Backup %s has them. Stop the older member, and then: requeen plan -restore=%[4]s -only=%s",
@@ -266,13 +285,17 @@ func (t *awaitTask) lostWrites(s document.StoreReturn, members []askedMember) (f
 	return faults
 }
 
-// savedFirst returns the backup of a living member that was pinned before the first step, and the member's copy. Both are
-// nil for none.
+// savedFirst returns the backup that was pinned before the restore began, and the member's data in that backup. Both
+// are nil if there is no such backup.
 func (t *awaitTask) savedFirst(m document.StoreMember) (*state.Backup, *state.BackupData) {
 	for _, r := range t.Seen.Repositories {
 		for i := range r.Backups {
 			b := &r.Backups[i]
-			if d := m.CopyIn(b); d != nil && d.Member != nil && b.Pinned != nil && !b.Pinned.At.Before(t.Plan.PlannedAt.Truncate(time.Second)) {
+			d := m.CopyIn(b)
+			if d == nil || d.Member == nil {
+				continue
+			}
+			if b.Pinned != nil && !b.Pinned.At.Before(t.Plan.PlannedAt.Truncate(time.Second)) {
 				return b, d
 			}
 		}

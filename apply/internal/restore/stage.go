@@ -19,8 +19,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// StageData stages the data before any service is stopped for them. What a recovery
-// restores its prepare step proves, where applications run until then.
+// StageData stages the data of a restore into a running swarm, before any service is stopped. It skips recoveries,
+// whose prepare step verifies the data if applications are still running.
 func (r *Runner) StageData(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
 		restoresIntoLivingSwarm := s.RestoresData() && s.Kind == plan.RestoreVolume && r.Plan.Recovery == nil && r.Plan.Move == nil
@@ -40,14 +40,14 @@ func (r *Runner) StageData(ctx context.Context) error {
 	return nil
 }
 
-// stageData lays a step's data beside their place. A dump has no place, and one inside another restored directory is
-// there only after that: those are only checked.
+// stageData fetches a step's data to a staging directory next to its target. A dump has no target, and a target inside
+// another restored directory does not exist yet, so these are only verified.
 func (t *task) stageData(ctx context.Context) error {
 	source := Source(t.Step)
 	when := " of backup " + t.Step.DataRestore.Backup + " before anything is stopped"
-	if t.Optional.Stager == nil || t.Step.DataRestore.Dump != nil || t.room.mayLieInAnother(t.Step) {
+	if t.Optional.Stager == nil || t.Step.DataRestore.Dump != nil || t.runner.mayLieInAnother(t.Step) {
 		t.Run.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("checks " + source + when), Routine: t.Routine})
-		return t.room.Recoverer.ReadyData(ctx, t.dataRestore())
+		return t.runner.Recoverer.ReadyData(ctx, t.dataRestore())
 	}
 	if err := t.Locks.MayAct(); err != nil {
 		return err
@@ -63,30 +63,29 @@ func (t *task) stageData(ctx context.Context) error {
 			}
 			if now := t.Clock.Now(); now.Sub(reportedAt) >= runstate.ProgressEvery {
 				reportedAt = now
-				t.Emit(ports.Event{Type: ports.StepProgress, Text: "prepares " + source + ", " + words.RoundSize(p.Bytes) + " compared or fetched", Overall: t.room.restoringMeter().Overall()})
+				t.Emit(ports.Event{Type: ports.StepProgress, Text: "prepares " + source + ", " + words.RoundSize(p.Bytes) + " compared or fetched", Overall: t.runner.restoringMeter().Overall()})
 			}
 		}
 		t.unpackAhead(ctx)
-		if w := t.room.unpacking.waves[t.Step.ID]; w != nil {
+		if w := t.runner.unpacking.waves[t.Step.ID]; w != nil {
 			if err := t.awaitUnpacked(call, w, report); err != nil {
 				return struct{}{}, err
 			}
 		}
-		transfer := t.room.restoringMeter().Transfer(source, restoredPart(t.Step, t.Step.Node))
+		transfer := t.runner.restoringMeter().Transfer(source, restoredPart(t.Step, t.Step.Node))
 		defer transfer.End()
 		return struct{}{}, t.Optional.Stager.StageData(call, t.dataRestore(), transfer.Counting(report))
 	})
 	return err
 }
 
-// withheldFor tells whether services are down for a restore already, as after a cut: to read
-// the archives once more than their steps do would keep them down for as long again.
+// withheldFor reports whether services are already stopped for a restore, as after an interruption. Staging is skipped
+// then, because reading the archives twice would double the downtime.
 func (r *Runner) withheldFor(restore string) bool {
 	return r.Seen.Swarm != nil && slices.ContainsFunc(r.Seen.Swarm.Restores, func(o state.RestoreRecord) bool { return o.ID == restore && !o.WithheldAt.IsZero() })
 }
 
-// dataNotReady says of data that can't be put back why, before a service was stopped for
-// them.
+// dataNotReady returns the error for data that could not be staged or verified, before any service was stopped for it.
 func dataNotReady(s plan.Step, err error) error {
 	id := s.DataRestore.Kind + "." + s.DataRestore.Name
 	d, ok := runerr.DiagnosticOf(err)
@@ -103,11 +102,14 @@ func dataNotReady(s plan.Step, err error) error {
 	return &runerr.RunError{Step: s.ID, Err: err, Diag: d}
 }
 
-// outOfAnother adds to the error of a damaged archive how the data of its application come
-// out of another backup.
+// outOfAnother extends the remedy of an error about a damaged archive with the commands that restore the application
+// from another backup. It returns other errors unchanged.
 func (r *Runner) outOfAnother(damaged plan.Step, err error) error {
 	var run *runerr.RunError
-	if !errors.As(err, &run) || !r.DamagedData(run) || strings.Contains(run.Diag.Remedy, "requeen apply -restore=") { // it offers a copy already
+	if !errors.As(err, &run) || !r.DamagedData(run) {
+		return err
+	}
+	if strings.Contains(run.Diag.Remedy, "requeen apply -restore=") { // the remedy already offers another copy
 		return err
 	}
 	own := r.applicationOf(damaged)
@@ -121,7 +123,7 @@ func (r *Runner) outOfAnother(damaged plan.Step, err error) error {
 	return err
 }
 
-// hasRestoreBegun reports whether this run or an earlier one has begun a step's restore.
+// hasRestoreBegun reports whether this run or an earlier one has begun the restore that a step belongs to.
 func (r *Runner) hasRestoreBegun(s plan.Step) bool {
 	isJournalled := slices.ContainsFunc(r.Plan.Steps[:s.ID], func(o plan.Step) bool {
 		return o.DataRestore != nil && o.DataRestore.ID == s.DataRestore.ID && r.Journal.Intended(o.ID)
@@ -130,8 +132,8 @@ func (r *Runner) hasRestoreBegun(s plan.Step) bool {
 	return r.Progress.ByStep[s.ID].Met || isJournalled || isRecorded
 }
 
-// StageImages brings images to their nodes and makes the swarm's networks, before a restore into a living swarm stops
-// anything. The steps then only give tags.
+// StageImages transfers images to their nodes and creates the swarm's networks, before a restore into a running swarm
+// stops anything. The image steps then only have to set tags.
 func (r *Runner) StageImages(ctx context.Context) error {
 	if r.Optional.ImageStager == nil || r.Plan.Recovery != nil || len(r.Plan.Steps) == 0 {
 		return nil
@@ -156,7 +158,8 @@ func (r *Runner) StageImages(ctx context.Context) error {
 	return nil
 }
 
-// stagedParts returns a step's image with the services that are to run it. Their current specs may name another one.
+// stagedParts returns the IDs of a step's parts. For an image step, it adds the services that are to run the image,
+// whose current specs may name another image.
 func (r *Runner) stagedParts(s plan.Step) []string {
 	parts := Parts(s)
 	for _, image := range r.Plan.Images {
@@ -167,17 +170,18 @@ func (r *Runner) stagedParts(s plan.Step) []string {
 	return parts
 }
 
-// stage does the part of a step that can fail and changes no application.
+// stage performs the part of a step that can fail but changes no application: it loads an image without tagging it, or
+// creates networks.
 func (t *task) stage(ctx context.Context) error {
 	switch s := t.Step; {
-	case t.Journal.Intended(s.ID) || t.Journal.Done(s.ID) || t.room.isGivenUp(s):
+	case t.Journal.Intended(s.ID) || t.Journal.Done(s.ID) || t.runner.isGivenUp(s):
 	case s.Kind == plan.LoadImage && !state.NamedBy(t.Request.LeaveOut, Source(s)):
 		t.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("loads " + Source(s) + " before anything is stopped"), Routine: t.Routine})
 		if err := t.loadOnNodes(ctx, t.Optional.ImageStager.StageImage, stagedID); err != nil {
 			return notStaged(Source(s)+" can't be loaded", "Fix that, then run the same command again. To go on without the image, add: -exclude="+Source(s), err)
 		}
 	case s.Kind == plan.CreateObjects && s.Objects.Kind == "network":
-		if err := t.room.Objects.BringBack(ctx, ports.ObjectsBack{Shape: t.Shape(), Repository: s.Repository, ObjectsBack: *s.Objects}, func(int) {}); err != nil {
+		if err := t.runner.Objects.BringBack(ctx, ports.ObjectsBack{Shape: t.Shape(), Repository: s.Repository, ObjectsBack: *s.Objects}, func(int) {}); err != nil {
 			return notStaged("A network can't be made", "Fix that, then run the same command again.", err)
 		}
 	}
@@ -189,7 +193,8 @@ func notStaged(summary, remedy string, err error) error {
 		Detail: words.Sentence(diag.Hide(runerr.WhatHappened(err))) + " Nothing was stopped or replaced for it.", Remedy: remedy}}
 }
 
-// pullImages pulls the images of the services that work now. The swarm pulls those of the others.
+// pullImages pulls the images that currently running services will need after the restore. The swarm pulls the images
+// of other services itself.
 func (r *Runner) pullImages(ctx context.Context) error {
 	for _, image := range lists.Filter(r.Plan.Images, func(image plan.ServiceImage) bool {
 		return image.Required && !r.Failures().HasService(image.Service)
@@ -201,7 +206,8 @@ func (r *Runner) pullImages(ctx context.Context) error {
 		failed := scaling.EachNode(image.Nodes, func(_ int, node string) error {
 			pull := ports.RegistryImage{Node: node, Reference: image.Pull, Service: image.Service, Repository: image.Repository, Backup: image.Backup}
 			err := r.Optional.ImageStager.PullImage(ctx, pull)
-			if pull.Backup = r.newestBackupIn(image.Repository); err != nil && pull.Backup > image.Backup { // the old login may have expired
+			pull.Backup = r.newestBackupIn(image.Repository)
+			if err != nil && pull.Backup > image.Backup { // the older backup's registry login may have expired
 				err = r.Optional.ImageStager.PullImage(ctx, pull)
 			}
 			return err

@@ -18,6 +18,7 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
+// releaseServices starts the containers and scales up the services that were stopped for the step's restore.
 func releaseServices(ctx context.Context, t *task) error {
 	t.ReuseObservation(nil)
 	t.forgetLeft(ctx)
@@ -28,23 +29,23 @@ func releaseServices(ctx context.Context, t *task) error {
 	if starter := t.Optional.EarlyStarter; starter != nil && len(t.stayStopped()) > 0 {
 		return t.releaseOthers(ctx, starter)
 	}
-	return t.dataTell(ctx, "Scaling the services back", t.room.Recoverer.Release)
+	return t.dataTell(ctx, "Scaling the services back", t.runner.Recoverer.Release)
 }
 
-// stayStopped returns the failed applications that the step's restore does not start.
+// stayStopped returns the failed applications that stay stopped when the step's restore ends.
 func (t *task) stayStopped() Failures {
 	if t.GivesUp {
 		return nil
 	}
-	return t.room.Failures().Stopped(t.Step.DataRestore.ID)
+	return t.runner.Failures().Stopped(t.Step.DataRestore.ID)
 }
 
-// releasedServices returns the services that the step's restore starts.
+// releasedServices returns the services that start again when the step's restore ends.
 func (t *task) releasedServices() []string {
-	return slices.DeleteFunc(t.room.waitFor(t.Step.DataRestore), t.stayStopped().HasService)
+	return slices.DeleteFunc(t.runner.waitFor(t.Step.DataRestore), t.stayStopped().HasService)
 }
 
-// releaseOthers ends the restore for all applications but those that stay stopped.
+// releaseOthers ends the restore for all applications except the failed ones that stay stopped.
 func (t *task) releaseOthers(ctx context.Context, starter ports.EarlyStarter) error {
 	stopped := t.stayStopped()
 	record := lists.Find(t.Answered.Restores, func(r state.RestoreRecord) bool { return r.ID == t.Step.DataRestore.ID })
@@ -57,23 +58,24 @@ func (t *task) releaseOthers(ctx context.Context, starter ports.EarlyStarter) er
 	})
 }
 
-// startContainers complains of each container that does not start.
+// startContainers starts the named containers on a node, and journals a complaint for each that does not start.
 func (t *task) startContainers(ctx context.Context, node string, names []string) error {
 	s := t.Shape()
 	s.Node, s.Host = node, t.Host(node)
-	before, unseen := t.room.Containers.ContainerStates(ctx, node, names)
-	problems, err := t.room.Containers.StartContainers(ctx, s, names)
+	before, unseen := t.runner.Containers.ContainerStates(ctx, node, names)
+	problems, err := t.runner.Containers.StartContainers(ctx, s, names)
 	if err != nil {
 		return err
 	}
 	for _, name := range lists.Set(names) {
 		_, wasThere := before[name]
-		wasRemoved, remedy := unseen == nil && !wasThere, ". Once that is fixed, type there: docker start "+name
+		wasRemoved := unseen == nil && !wasThere
+		remedy := ". Once that is fixed, type there: docker start " + name
 		if wasRemoved {
 			remedy = ". To bring it back: requeen apply -restore=" + t.Step.DataRestore.Backup + " -only=" + state.ContainerID(name, node)
 		}
 		if problems[name] != "" {
-			if err := t.Record(downComplaint(name, node, words.Clause(problems[name])+t.room.unlessMoving(remedy))); err != nil {
+			if err := t.Record(downComplaint(name, node, words.Clause(problems[name])+t.runner.unlessMoving(remedy))); err != nil {
 				return err
 			}
 		} else if wasRemoved {
@@ -83,7 +85,8 @@ func (t *task) startContainers(ctx context.Context, node string, names []string)
 	return nil
 }
 
-// unlessMoving returns the remedy for a container, or "" on the new side of a move: the move returns, and removes it.
+// unlessMoving returns the remedy for a failed container, or "" on the target cluster of a move. A failed move returns
+// to the source cluster and removes the container.
 func (r *Runner) unlessMoving(remedy string) string {
 	if r.Plan.Move != nil && r.Plan.Move.Stage != plan.StageReturn {
 		return ""
@@ -91,8 +94,9 @@ func (r *Runner) unlessMoving(remedy string) string {
 	return remedy
 }
 
-// startStopped starts the containers that the step's restore has stopped, also in an earlier run. It comes before the
-// swarm forgets the restore. A node that is away keeps no service waiting.
+// startStopped starts the containers that the step's restore has stopped, in this run or an earlier one. It must run
+// before the swarm's record of the restore is removed. An unreachable node only causes a complaint, so that no service
+// waits for it.
 func (t *task) startStopped(ctx context.Context) error {
 	r := t.Step.DataRestore
 	ids := StoppedContainers(t.Plan, r.ID)
@@ -110,9 +114,9 @@ func (t *task) startStopped(ctx context.Context) error {
 			return s.Kind == plan.RestoreContainers && s.Node == node && t.Journal.Done(s.ID) &&
 				slices.Contains(append(ContainerNames(s.Containers), StartedAlong(t.Plan, s)...), name)
 		}
-		starts := !t.room.staysStopped(name, node) && (!slices.ContainsFunc(t.Plan.Steps, hasRestored) || state.NamedBy(t.Request.LeaveOut, id))
-		if t.room.Failures().Has(id) {
-			starts = !t.stayStopped().Has(id) && !t.room.Failures().Untouched().Has(id)
+		starts := !t.runner.staysStopped(name, node) && (!slices.ContainsFunc(t.Plan.Steps, hasRestored) || state.NamedBy(t.Request.LeaveOut, id))
+		if t.runner.Failures().Has(id) {
+			starts = !t.stayStopped().Has(id) && !t.runner.Failures().Untouched().Has(id)
 		}
 		if starts {
 			byNode[node] = append(byNode[node], name)
@@ -120,12 +124,12 @@ func (t *task) startStopped(ctx context.Context) error {
 	}
 	for _, node := range slices.Sorted(maps.Keys(byNode)) {
 		err := ErrNoContainers
-		if t.room.Containers != nil {
+		if t.runner.Containers != nil {
 			err = t.startContainers(ctx, node, byNode[node])
 		}
 		if err != nil && !t.Ends(ctx, err) {
 			names := strings.Join(byNode[node], " ")
-			err = t.Record(downComplaint(names, node, words.Clause(runerr.WhatHappened(err))+t.room.unlessMoving(". Type there: docker start "+names)))
+			err = t.Record(downComplaint(names, node, words.Clause(runerr.WhatHappened(err))+t.runner.unlessMoving(". Type there: docker start "+names)))
 		}
 		if err != nil {
 			return err
@@ -134,27 +138,29 @@ func (t *task) startStopped(ctx context.Context) error {
 	return nil
 }
 
+// ErrNoContainers is returned if a plan acts on standalone containers, but the Containers port is nil.
 var ErrNoContainers = errors.New("nothing here can start or stop containers")
 
-// staysStopped reports whether a rollback has stopped a container for good.
+// staysStopped reports whether a rollback has stopped a container permanently.
 func (r *Runner) staysStopped(name, node string) bool {
 	return r.Plan.Rollback != nil && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		return LeavesStopped(s, name, node) && r.Journal.Done(s.ID)
 	})
 }
 
-// waitReleased waits until the services have their scale back. It also waits for those that no later step waits for.
+// waitReleased waits until the services are scaled back up. It also waits for the tasks of services that no later step
+// waits for.
 func waitReleased(ctx context.Context, t *task) (seen string, err error) {
-	t.room.Services.ReleaseHoldersLater(t.Step.DataRestore.Services...)
+	t.runner.Services.ReleaseHoldersLater(t.Step.DataRestore.Services...)
 	if len(t.stayStopped()) == 0 {
-		seen, err = t.dataPoll(ctx, "the services have their scale back", t.room.Recoverer.Released)
+		seen, err = t.dataPoll(ctx, "the services have their scale back", t.runner.Recoverer.Released)
 	}
-	if err != nil || t.room.Services.Data == nil || t.GivesUp {
+	if err != nil || t.runner.Services.Data == nil || t.GivesUp {
 		return seen, err
 	}
-	t.room.Services.Tied = append(t.room.Services.Tied, t.releasedServices()...)
+	t.runner.Services.Tied = append(t.runner.Services.Tied, t.releasedServices()...)
 	if t.Plan.Recovery == nil {
-		t.room.Services.Complain = t.Complain
+		t.runner.Services.Complain = t.Complain
 	}
 	if names := Unawaited(t.Plan, t.Step); len(names) > 0 {
 		defer t.BoundWaits(t.Request.ServiceTimeout)()
@@ -164,8 +170,8 @@ func waitReleased(ctx context.Context, t *task) (seen string, err error) {
 	return seen, nil
 }
 
-// startEarly lets the applications of a recovery run whose data are back, before a step restores those of others.
-// A restore into a living swarm starts none early: it can be given up as a whole.
+// startEarly starts the applications of a recovery whose data is already restored, before the step restores the data of
+// others. A restore into a running swarm starts nothing early, so that it can be abandoned as a whole.
 func (t *task) startEarly(ctx context.Context) error {
 	starter := t.Optional.EarlyStarter
 	if starter == nil || !t.Opens(t.Step.DataRestore.ID) || t.awaitsDatabase() {
@@ -193,34 +199,36 @@ func (t *task) startEarly(ctx context.Context) error {
 	})
 	switch {
 	case err == nil:
-		t.room.Services.Tied = append(t.room.Services.Tied, services...)
+		t.runner.Services.Tied = append(t.runner.Services.Tied, services...)
 		t.Note(t.Step, "starts the services whose data are back: %s", words.Some(services))
 	case t.Ends(ctx, err):
 		return err
-	default: // the other data need not wait for that, and the resume step tries again
+	default: // the remaining data need not wait, and the resume step tries again
 		t.Note(t.Step, "%s could not be started early: %s", words.Some(services), runerr.WhatHappened(err))
 	}
 	return nil
 }
 
-// awaitsDatabase reports whether the step's restore has still to bring a database back. Nothing shows which
-// applications use one. A dump's server runs while it is fed, so a restore with a dump counts until its end.
+// awaitsDatabase reports whether the step's restore has yet to restore a database server. Any application might use
+// that database, so none may start early. A server runs while its dump is loaded, so a restore with a dump counts until
+// its end.
 func (t *task) awaitsDatabase() bool {
 	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
-		if !s.RestoresSource() || s.DataRestore.ID != t.Step.DataRestore.ID || t.room.isGivenUp(s) {
+		if !s.RestoresSource() || s.DataRestore.ID != t.Step.DataRestore.ID || t.runner.isGivenUp(s) {
 			return false
 		}
 		isBack := t.Journal.Done(s.ID) && !t.Journal.Outcomes[s.ID].LeftOut
 		isServer := func(db state.Database) bool { return db.Kind != state.SQLite }
-		return s.DataRestore.Dump != nil || !isBack && slices.ContainsFunc(t.room.heldSource(s.DataRestore.Backup, Source(s)).Databases, isServer)
+		return s.DataRestore.Dump != nil || !isBack && slices.ContainsFunc(t.runner.heldSource(s.DataRestore.Backup, Source(s)).Databases, isServer)
 	})
 }
 
-// restoreStanding returns how far the step's restore has come, and its directories. A source that was left out counts
-// as pending: the resume step clears its place first.
+// restoreStanding returns the progress of the step's restore, and the directories that it restores. A source that was
+// left out counts as pending, because the resume step clears its target first.
 func (t *task) restoreStanding() (s restoring.Standing, directories []ports.DataRestore) {
 	id := t.Step.DataRestore.ID
-	s.Services, s.Waiting = t.Seen.Swarm.Applications, slices.DeleteFunc(t.room.waitFor(&plan.DataRestore{ID: id}), t.room.Failures().HasService)
+	s.Services = t.Seen.Swarm.Applications
+	s.Waiting = slices.DeleteFunc(t.runner.waitFor(&plan.DataRestore{ID: id}), t.runner.Failures().HasService)
 	for _, step := range t.Plan.Steps {
 		if !step.RestoresSource() || step.DataRestore.ID != id {
 			continue
@@ -237,38 +245,39 @@ func (t *task) restoreStanding() (s restoring.Standing, directories []ports.Data
 	return s, directories
 }
 
-// sendToData lets the services that start next do so on the nodes with their data.
+// sendToData selects the nodes that hold the restored data as the nodes on which the services start next.
 func (t *task) sendToData() {
-	t.room.Services.Homes, t.room.Services.OnlyDisposable = t.restoredHomes(t.Step.DataRestore.ID)
-	t.room.Services.SendSlotsToVolumes()
+	t.runner.Services.Homes, t.runner.Services.OnlyDisposable = t.restoredHomes(t.Step.DataRestore.ID)
+	t.runner.Services.SendSlotsToVolumes()
 }
 
-// restoredHomes are the nodes on which services start once their data are back, by their names, as the
-// swarm was seen last. onlyDisposable has the services that follow no durable data.
+// restoredHomes returns, by service name, the node on which each service must start to find its restored data.
+// onlyDisposable marks the services for which all of that data is disposable.
 func (t *task) restoredHomes(restore string) (homes map[string]state.Home, onlyDisposable map[string]bool) {
 	homes, onlyDisposable = map[string]state.Home{}, map[string]bool{}
 	if t.Seen.Swarm == nil {
 		return homes, onlyDisposable
 	}
 	sources := slices.DeleteFunc(t.restoredSources(restore), func(b restoredSource) bool { return b.isDump })
-	// What comes later wins: a volume before a directory, and the copy in use before one that was left behind.
+	// Later sources override earlier ones: a volume overrides a directory, and the copy in use overrides a leftover
+	// copy.
 	slices.SortStableFunc(sources, func(a, b restoredSource) int { return a.weight() - b.weight() })
 	for _, b := range sources {
 		home := state.Home(b.host.Engine.NodeID)
-		if t.room.Services.HomeNode(home) == nil { // it joins once the swarm lives, and gets another ID then
+		if t.runner.Services.HomeNode(home) == nil { // the host joins later, and gets a new node ID then
 			home = t.Seen.ComingHome(b.host.Name, b.host.Hostname)
 		}
 		if b.host.Hostname == "" && home.Comes() {
 			continue
 		}
-		for _, name := range t.room.followers(b, home) {
+		for _, name := range t.runner.followers(b, home) {
 			homes[name], onlyDisposable[name] = home, b.isDisposable
 		}
 	}
 	return homes, onlyDisposable
 }
 
-// followers returns the services that start where a source was restored.
+// followers returns the names of the services that must start on the node where a source was restored.
 func (r *Runner) followers(b restoredSource, home state.Home) (names []string) {
 	workedThere := func(v *state.ServiceScale) bool { return v.Home != "" && (v.Home == b.from || v.Home == home) }
 	if b.volume != "" {
@@ -279,7 +288,7 @@ func (r *Runner) followers(b restoredSource, home state.Home) (names []string) {
 		}
 		return names
 	}
-	for _, name := range b.services { // one with volumes stays with them, as long as their node is there
+	for _, name := range b.services { // a service with volumes stays on their node, as long as that node is ready
 		v := r.Seen.Swarm.Service(name)
 		// The directory may come from a newer backup than the swarm's state, in which the service ran elsewhere.
 		isOnlyHome := func(h state.DataHome) bool { return h.Service == name && h.ID == b.id && len(h.Hosts) == 1 }
@@ -293,6 +302,7 @@ func (r *Runner) followers(b restoredSource, home state.Home) (names []string) {
 	return names
 }
 
+// weight returns the source's priority in deciding where a service starts. The highest value wins.
 func (b restoredSource) weight() int {
 	switch {
 	case b.isDisposable: // a service follows its durable data
@@ -305,36 +315,42 @@ func (b restoredSource) weight() int {
 	return 2
 }
 
-// restoredSource is a volume or directory that a restore has put in its place.
+// restoredSource describes a volume, directory or dump that a restore has written.
 type restoredSource struct {
 	id       string
 	host     *state.Host
-	volume   string     // "" of a directory
-	from     state.Home // where it was read, "" where the backup does not tell
-	services []string   // that have waited
-	// oneOfSeveral reports that the backup has copies of that name from several nodes.
+	volume   string     // volume is "" for a directory.
+	from     state.Home // from is the node where the source was backed up, or "" if unknown.
+	services []string   // services were stopped for the restore.
+	// oneOfSeveral is set if the backup has sources of this name from several nodes.
 	oneOfSeveral bool
-	isDump       bool // it lies on no node
+	isDump       bool // isDump is set for a database dump, which belongs to no node.
 	isDisposable bool
 }
 
-// restoredSources are the data of a restore that are in their places: those that this run has restored, and those that
-// an interrupted one had restored before, which the hosts remember.
+// restoredSources returns the sources of a restore that are in place: those that this run has restored, and those that
+// the hosts have recorded for an earlier, interrupted run.
 func (t *task) restoredSources(restore string) (list []restoredSource) {
-	waited, planned := t.room.waitFor(t.Step.DataRestore), map[string]bool{}
+	waited, planned := t.runner.waitFor(t.Step.DataRestore), map[string]bool{}
 	for _, s := range t.Plan.Steps {
-		if h := t.Seen.Host(s.Node); s.Kind == plan.RestoreVolume && s.DataRestore.ID == restore && h != nil && t.Journal.Done(s.ID) && !t.Journal.Outcomes[s.ID].LeftOut {
-			source := s.DataRestore.Kind + "." + s.DataRestore.Name
-			b := t.room.heldAs(s.DataRestore.Backup, source)
-			b.host, b.volume, b.services = h, s.DataRestore.Volume, t.room.waitFor(s.DataRestore)
-			list, planned[state.SourceKey(source)] = append(list, b), true
+		if s.Kind != plan.RestoreVolume || s.DataRestore.ID != restore {
+			continue
 		}
+		h := t.Seen.Host(s.Node)
+		if h == nil || !t.Journal.Done(s.ID) || t.Journal.Outcomes[s.ID].LeftOut {
+			continue
+		}
+		source := s.DataRestore.Kind + "." + s.DataRestore.Name
+		b := t.runner.heldAs(s.DataRestore.Backup, source)
+		b.host, b.volume, b.services = h, s.DataRestore.Volume, t.runner.waitFor(s.DataRestore)
+		list = append(list, b)
+		planned[state.SourceKey(source)] = true
 	}
 	for i := range t.Seen.Hosts {
 		h := &t.Seen.Hosts[i]
 		for _, r := range h.DataRestores {
 			if source, of := strings.CutPrefix(r.ID, restore+"."); of && r.Phase == state.RestoreDone && !planned[source] {
-				b := t.room.heldAs(t.Step.DataRestore.Backup, source)
+				b := t.runner.heldAs(t.Step.DataRestore.Backup, source)
 				b.host, b.services = h, waited
 				list = append(list, b)
 			}
@@ -343,8 +359,8 @@ func (t *task) restoredSources(restore string) (list []restoredSource) {
 	return list
 }
 
-// waitFor are the services that rest for a restore: those that it names, and others that a recovery has
-// found to use its data.
+// waitFor returns the services that are stopped for a restore: those that the restore names, and those that a recovery
+// has found to use its data.
 func (r *Runner) waitFor(d *plan.DataRestore) []string {
 	names := slices.Clone(d.Services)
 	if r.Seen.Swarm == nil {
@@ -358,8 +374,8 @@ func (r *Runner) waitFor(d *plan.DataRestore) []string {
 	return names
 }
 
-// heldSource returns what a backup says of a source, which may be named as a host knows it. It is empty where
-// the backup is not seen.
+// heldSource returns a backup's manifest entry for a source, given by its ID or by its key on a host. It returns the
+// zero value if the backup or the source was not observed.
 func (r *Runner) heldSource(backup, source string) state.BackupData {
 	for _, repo := range r.Seen.Repositories {
 		at := slices.IndexFunc(repo.Backups, func(b state.Backup) bool { return b.ID == backup })
@@ -380,7 +396,7 @@ func (r *Runner) heldSource(backup, source string) state.BackupData {
 	return state.BackupData{}
 }
 
-// heldAs is heldSource as a source that is restored.
+// heldAs returns a restoredSource with the fields that a backup's manifest provides.
 func (r *Runner) heldAs(backup, source string) restoredSource {
 	d := r.heldSource(backup, source)
 	if d.Found && d.Kind == state.DataVolume {

@@ -19,7 +19,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Runner is the state that this package keeps during a run.
+// Runner runs the steps of one plan that restore data, images, containers and swarm objects.
 type Runner struct {
 	*step.Shared
 	Services     *scaling.Services
@@ -27,39 +27,42 @@ type Runner struct {
 	Applications ports.Applications
 	Containers   ports.Containers
 	Objects      ports.Objects
-	// StageFailed returns nil if the run continues without the parts of a step that can't be staged.
+	// StageFailed is called when a step can't be staged. It returns nil if the run continues without the given parts,
+	// and otherwise the error that ends the run.
 	StageFailed func(ctx context.Context, s plan.Step, failure error, parts ...string) error
 
-	meter     *meter.Meter // nil until the first transfer
+	meter     *meter.Meter // meter sums the restored bytes. It is nil until the first transfer.
 	unpacking *unpacking
-	filled    map[int]ports.DataRestored // by step: data that are in their place
+	// filled holds, by step ID, the data that was moved into place together with a whole batch of sources.
+	filled map[int]ports.DataRestored
 
-	loaded         map[meter.Part]ports.ImageLoaded // by prefetchImages
-	lastPrefetched int                              // the last step whose image prefetchImages has tried
-	loadsObserved  time.Time                        // when the guard of an image's step observed last
-	loadedImages   []loadedImage                    // by any step
-	stopSending    func()                           // ends SendHelpers
+	loaded         map[meter.Part]ports.ImageLoaded // loaded holds the results of prefetchImages.
+	lastPrefetched int                              // lastPrefetched is the ID of the last step whose image prefetchImages has tried.
+	loadsObserved  time.Time                        // loadsObserved is when the guard of an image step last observed the cluster.
+	loadedImages   []loadedImage                    // loadedImages lists the images that any step has loaded.
+	stopSending    func()                           // stopSending cancels the uploads of SendHelpers, and waits for them.
 }
 
+// task holds the state of a running restore step.
 type task struct {
 	*step.Task
-	room     *Runner
+	runner   *Runner
 	services *scaling.Task
 
-	restored ports.DataRestored  // what came of a restore-volume step
-	files    ports.FilesRestored // what came of a restore-files step
+	restored ports.DataRestored  // restored is the result of a restore-volume step.
+	files    ports.FilesRestored // files is the result of a restore-files step.
 }
 
 type kind = step.Kind[*task]
 
 func (r *Runner) newTask(t *step.Task) *task {
-	return &task{Task: t, room: r, services: r.Services.For(t)}
+	return &task{Task: t, runner: r, services: r.Services.For(t)}
 }
 
 func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 
-// AddKinds adds the steps that bring data and objects back to the table. All of them can be begun anew: the
-// services carry what they wait for, and the host keeps what was restored.
+// AddKinds registers the steps that restore data and swarm objects in the table. All of them can be repeated, because
+// each service's label names the restore that it waits for, and each host records what was restored.
 func (r *Runner) AddKinds(table step.Table) {
 	step.Add(table, plan.ForData, r.newTask, map[plan.Kind]kind{
 		plan.Quiesce:           {Payload: DataPayload, Guard: guardDataRestore, Act: withholdServices, Wait: waitWithheld},
@@ -86,7 +89,8 @@ func (r *Runner) AddKinds(table step.Table) {
 	}
 }
 
-// checkRows compares the databases of a drill, and starts their clients for the wait that follows.
+// checkRows compares a drill's databases with the backup, and then starts their clients for the await step that
+// follows.
 func checkRows(ctx context.Context, t *task) error {
 	if isWaitLeftOut := t.Journal.Done(t.Step.ID + 1); isWaitLeftOut {
 		return nil
@@ -95,31 +99,32 @@ func checkRows(ctx context.Context, t *task) error {
 	return t.Request.Drill.StartClients(ctx)
 }
 
-// DataRestore and Guard are for the steps of a move, which is a restore on other nodes.
+// DataRestore returns the port request for a step of a move, which is a restore on other nodes.
 func (r *Runner) DataRestore(t *step.Task) ports.DataRestore { return r.newTask(t).dataRestore() }
 
+// Guard checks the preconditions of a restore for a step of a move.
 func (r *Runner) Guard(ctx context.Context, t *step.Task) error {
 	return guardDataRestore(ctx, r.newTask(t))
 }
 
-// dataRestore is what the port is told of the step.
+// dataRestore returns the request that the restore ports get for the step.
 func (t *task) dataRestore() ports.DataRestore {
 	r := t.Step.DataRestore
-	record := t.room.Failures().Record(t.Plan, r.ID)
-	return ports.DataRestore{Shape: t.Shape(), RestoreID: r.ID, Label: record.Waits(), Record: record, InPlaceOf: r.InPlaceOf, TakesOver: r.TakesOver, Services: r.Services, Homes: t.room.Services.Homes, SlotHomes: t.room.Services.SlotHomes, Repository: t.Step.Repository, Backup: r.Backup,
+	record := t.runner.Failures().Record(t.Plan, r.ID)
+	return ports.DataRestore{Shape: t.Shape(), RestoreID: r.ID, Label: record.Waits(), Record: record, InPlaceOf: r.InPlaceOf, TakesOver: r.TakesOver, Services: r.Services, Homes: t.runner.Services.Homes, SlotHomes: t.runner.Services.SlotHomes, Repository: t.Step.Repository, Backup: r.Backup,
 		Kind: r.Kind, Name: r.Name, Volume: r.Volume, Path: r.Path, Inside: r.Inside, ObjectSHA256: r.ObjectSHA256, Replace: r.Replace,
 		IsNested: r.Outer != "", Replacing: t.replaces, Unheld: t.services.NoteUnheld, Incomplete: t.allowIncomplete, Dump: r.Dump, Gone: r.Gone, MovedLinks: r.MovedLinks, Routes: r.Routes, Stopping: t.containersToStop()}
 }
 
-// replaces journals that the step begins to replace what is there: until then its run can be given up.
+// replaces journals that the step is about to replace existing data. Until then, the run can be abandoned.
 func (t *task) replaces() error { return t.Record(journal.Record{Type: journal.Replaces}) }
 
-// answerPatience is how long a restore waits for the swarm and for the host of the data.
-// The services that use them are down meanwhile.
+// answerPatience is how long a restore step waits for the swarm and the target host to answer. The services that use
+// the data are down meanwhile.
 const answerPatience = 10 * time.Minute
 
-// guardDataRestore looks again, and waits until the swarm answers and the host of the
-// data can be reached: it may have joined just now.
+// guardDataRestore waits until the swarm and the target host answer, since the host may have only just joined. It
+// refuses the step if somebody has ended the restore or restarted its services.
 func guardDataRestore(ctx context.Context, t *task) error {
 	defer t.BoundWaits(min(answerPatience, t.Step.Timeout()))()
 	return t.Guarded(ctx, func() []plan.Change {
@@ -133,7 +138,7 @@ func guardDataRestore(ctx context.Context, t *task) error {
 	})
 }
 
-// guardRestoreVolume guards a step that has still something to do.
+// guardRestoreVolume runs guardDataRestore, unless the step's data is already in place.
 func guardRestoreVolume(ctx context.Context, t *task) error {
 	if t.isFilled() {
 		return nil
@@ -141,9 +146,8 @@ func guardRestoreVolume(ctx context.Context, t *task) error {
 	return guardDataRestore(ctx, t)
 }
 
-// endedMeanwhile tells whether services were withheld for the restore, by a step or in the swarm
-// that a recovery has made, and neither the swarm nor any of them knows of it any more; or whether
-// somebody has said so by their labels.
+// endedMeanwhile reports whether somebody else has ended the step's restore. That is so if the services' labels decline
+// the restore, or if services were stopped for it and neither the swarm nor any service records it any more.
 func (t *task) endedMeanwhile() bool {
 	id, sw := t.Step.DataRestore.ID, t.Seen.Swarm
 	if plan.Declined(t.Seen, id) {
@@ -152,15 +156,16 @@ func (t *task) endedMeanwhile() bool {
 	withheld := t.Opens(id) || slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
 		return s.Kind == plan.Quiesce && s.DataRestore != nil && s.DataRestore.ID == id && s.ID < t.Step.ID
 	})
-	return withheld && !slices.ContainsFunc(sw.Restores, func(r state.RestoreRecord) bool { return r.ID == id }) &&
-		!slices.ContainsFunc(sw.Services, func(s state.ServiceScale) bool {
-			waits, _ := state.ParsePendingRestore(s.Waits)
-			return waits.ID == id
-		})
+	isRecorded := func(r state.RestoreRecord) bool { return r.ID == id }
+	isWaiting := func(s state.ServiceScale) bool {
+		waits, _ := state.ParsePendingRestore(s.Waits)
+		return waits.ID == id
+	}
+	return withheld && !slices.ContainsFunc(sw.Restores, isRecorded) && !slices.ContainsFunc(sw.Services, isWaiting)
 }
 
-// letRunAgain tells of services that run although the restore keeps them from it: they may
-// have written what is not to be set aside without a word.
+// letRunAgain returns a change if services run that the restore had stopped. They may have written data, which must not
+// be set aside unannounced.
 func (t *task) letRunAgain() []plan.Change {
 	names := runAgain(t.Seen, t.Step.DataRestore.ID)
 	if len(names) == 0 {
@@ -179,28 +184,32 @@ func runAgain(st *state.State, id string) []string {
 	return nil
 }
 
-// dataTell has an effect through those managers that may take it.
+// dataTell calls a port method that changes the swarm with the step's request, and retries while no manager accepts it.
 func (t *task) dataTell(ctx context.Context, doing string, tell func(context.Context, ports.DataRestore) error) error {
 	return t.TellSwarm(ctx, doing, func(ctx context.Context) error { return tell(ctx, t.dataRestore()) })
 }
 
+// dataPoll polls a port method with the step's request until the method reports success, and returns its last
+// description.
 func (t *task) dataPoll(ctx context.Context, what string, has func(context.Context, ports.DataRestore) (bool, string, error)) (string, error) {
 	question := func(ctx context.Context) (bool, string, error) { return has(ctx, t.dataRestore()) }
 	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) { return t.NoteSeen(t.AskSwarm(ctx, question)) })
 }
 
-// DataPayload refuses a step that does not say what it is to do.
+// DataPayload returns an error if a step that restores data lacks a required field.
 func DataPayload(s plan.Step) error {
 	r := s.DataRestore
 	hasPlace := r.Volume+r.Path != "" || r.Dump.HasCommands()
-	lacksSource := (s.Kind == plan.RestoreVolume || s.Kind == plan.RestoreFiles) && (slices.Contains([]string{r.Kind, r.Name, s.Repository}, "") || !hasPlace)
+	restoresData := s.Kind == plan.RestoreVolume || s.Kind == plan.RestoreFiles
+	lacksSource := restoresData && (slices.Contains([]string{r.Kind, r.Name, s.Repository}, "") || !hasPlace)
 	if slices.Contains([]string{s.Node, r.ID, r.Backup}, "") || lacksSource {
 		return fmt.Errorf("step %d (%s %s) does not say what it restores, or where", s.ID, s.Kind, s.Node)
 	}
 	return ApplicationsPayload(s)
 }
 
-// ApplicationsPayload refuses a step on images or services that does not say what it is to do.
+// ApplicationsPayload returns an error if a step that loads an image, adapts services or waits for them lacks a
+// required field.
 func ApplicationsPayload(s plan.Step) error {
 	namesImage := s.DataRestore != nil && s.DataRestore.Name != "" && s.Repository != ""
 	loadsNothing := s.Kind == plan.LoadImage && !namesImage
@@ -212,8 +221,8 @@ func ApplicationsPayload(s plan.Step) error {
 	return nil
 }
 
-// LeaveOut ends the steps that restore what is not wanted any more, and begins those again that are wanted after all. It is
-// journalled before anything else, so that a later try does not restore it either.
+// LeaveOut skips the steps for the sources in Request.LeaveOut, and reopens skipped steps for those in Request.Wanted.
+// It journals this before anything else, so that a later attempt skips the same sources.
 func (r *Runner) LeaveOut(context.Context) error {
 	for _, s := range r.Plan.Steps {
 		if !s.RestoresSource() {
@@ -236,7 +245,7 @@ func (r *Runner) LeaveOut(context.Context) error {
 	return r.omitGivenUp()
 }
 
-// leaveUndone journals that a step of a restore is left out.
+// leaveUndone journals and reports that the step is left out of its restore.
 func (t *task) leaveUndone(text string) error {
 	if err := t.Record(journal.Record{Type: journal.Outcome, Text: text, Skipped: true, LeftOut: true}); err != nil {
 		return t.Failed(err)
@@ -246,7 +255,7 @@ func (t *task) leaveUndone(text string) error {
 	return nil
 }
 
-// restoringMeter returns the meter of all that the run has still to restore.
+// restoringMeter returns the progress meter for all remaining restore steps, and creates it on first use.
 func (r *Runner) restoringMeter() *meter.Meter {
 	if r.meter != nil {
 		return r.meter
@@ -259,7 +268,7 @@ func (r *Runner) restoringMeter() *meter.Meter {
 		for _, node := range append([]string{s.Node}, s.With...) {
 			m.Expect(restoredPart(s, node), s.DataRestore.Bytes)
 		}
-		// Of files that restic has stored, only what is read from the repository can be counted.
+		// For files that restic has stored, only the bytes read from the repository can be counted.
 		if s.Kind == plan.RestoreFiles || r.heldSource(s.DataRestore.Backup, Source(s)).Estimated {
 			m.Estimated, m.Compressed = true, true
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Withheld is what a prepared swarm directory must not run before its data are back.
+// Withheld describes the services that a recovered swarm must keep stopped until their data is restored.
 func (r *Runner) Withheld() ports.Withheld {
 	record := Record(r.Plan, r.Plan.Recovery.ID)
 	w := ports.Withheld{Label: record.Waits(), Record: record, Servers: r.Seen.ServerNames(), Untied: r.Plan.Recovery.Untied}
@@ -44,40 +44,43 @@ func (r *Runner) Withheld() ports.Withheld {
 	return w
 }
 
+// withholdServices scales the step's services to 0 for a restore. It also stops the containers of the directly
+// following steps, so that all clients stop before their databases.
 func withholdServices(ctx context.Context, t *task) error {
 	if err := t.services.PrepareStop(ctx, t.Step.DataRestore.Services); err != nil {
 		return err
 	}
 	all := ports.Workloads{Services: t.Step.DataRestore.Services, Containers: map[string][]string{}}
 	var steps []plan.Step
-	for _, s := range t.Plan.Steps[t.Step.ID:] { // a container of the next steps may be a service's client, or its database
+	for _, s := range t.Plan.Steps[t.Step.ID:] { // such a container may be a service's client, or its database
 		if s.Kind != plan.StopContainers || len(all.Services) == 0 {
 			break
 		}
 		steps = append(steps, s)
-		all.Containers[s.Node] = lists.AppendNew(all.Containers[s.Node], ContainerNames(t.room.Failures().Narrow(s).Containers)...)
+		all.Containers[s.Node] = lists.AppendNew(all.Containers[s.Node], ContainerNames(t.runner.Failures().Narrow(s).Containers)...)
 	}
 	return t.services.Stop(ctx, all, func(ctx context.Context, some ports.Workloads) error {
 		err := t.dataTell(ctx, "Scaling the services to 0", func(ctx context.Context, d ports.DataRestore) error {
 			d.StopsLater = lists.Filter(d.Services, func(name string) bool { return !slices.Contains(some.Services, name) })
-			return t.room.Recoverer.Withhold(ctx, d)
+			return t.runner.Recoverer.Withhold(ctx, d)
 		})
 		for _, s := range steps {
 			if names := some.Containers[s.Node]; err == nil && len(names) > 0 {
-				_ = t.room.Containers.StopContainers(ctx, t.room.task(s).Shape(), names) // their own step tries again, and reports a failure
+				_ = t.runner.Containers.StopContainers(ctx, t.runner.task(s).Shape(), names) // their own step tries again, and reports a failure
 			}
 		}
 		return err
 	})
 }
 
-// waitWithheld waits until the tasks have ended, and observes for the next steps meanwhile.
+// waitWithheld waits until the stopped services have no tasks. It first makes an observation that the next steps can
+// reuse.
 func waitWithheld(ctx context.Context, t *task) (string, error) {
 	if err := t.Observe(ctx); err != nil {
 		return "", err
 	}
 	t.ReuseObservation(t.Seen)
-	return t.dataPoll(ctx, "no task of "+strings.Join(t.Step.DataRestore.Services, ", ")+" is left", t.room.Recoverer.Withheld)
+	return t.dataPoll(ctx, "no task of "+strings.Join(t.Step.DataRestore.Services, ", ")+" is left", t.runner.Recoverer.Withheld)
 }
 
 func stopContainers(ctx context.Context, t *task) error {
@@ -85,11 +88,11 @@ func stopContainers(ctx context.Context, t *task) error {
 	node := t.Step.Node
 	all := ports.Workloads{Containers: map[string][]string{node: ContainerNames(t.Step.Containers)}}
 	return t.services.Stop(ctx, all, func(ctx context.Context, some ports.Workloads) error {
-		return t.Acted(ctx, "Stopping containers on "+node, t.room.Containers.StopContainers(ctx, t.Shape(), some.Containers[node]))
+		return t.Acted(ctx, "Stopping containers on "+node, t.runner.Containers.StopContainers(ctx, t.Shape(), some.Containers[node]))
 	})
 }
 
-// containersToStop returns the containers that the step's restore stops on its node.
+// containersToStop returns the names of the containers that the step's restore stops on the step's node.
 func (t *task) containersToStop() (names []string) {
 	for _, s := range t.Plan.Steps {
 		if s.Kind == plan.StopContainers && s.Node == t.Step.Node && s.DataRestore.ID == t.Step.DataRestore.ID {
@@ -99,10 +102,11 @@ func (t *task) containersToStop() (names []string) {
 	return names
 }
 
-// stopAgain stops those users of a place that the restore has stopped before. An engine starts them when it starts itself.
+// stopAgain stops those of the given containers that the restore had already stopped. An engine starts them again when
+// it restarts.
 func (t *task) stopAgain(ctx context.Context, users []string) error {
 	if names := lists.Filter(t.containersToStop(), func(name string) bool { return slices.Contains(users, name) }); len(names) > 0 {
-		return t.room.Containers.StopContainers(ctx, t.Shape(), names)
+		return t.runner.Containers.StopContainers(ctx, t.Shape(), names)
 	}
 	return nil
 }

@@ -20,14 +20,14 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// usedPatience is how long the tasks of services that were withheld may take to end.
+// usedPatience is how long a restore waits for the tasks of stopped services to stop using its target.
 const usedPatience = 3 * time.Minute
 
-// restoreVolume puts one volume or directory back, once no task uses it any more.
+// restoreVolume restores one volume, directory or dump. A volume or directory is replaced only once no task uses it.
 func restoreVolume(ctx context.Context, t *task) (err error) {
 	what := t.Step.DataRestore.Kind + "." + t.Step.DataRestore.Name
 	if t.isFilled() {
-		t.restored = t.room.filled[t.Step.ID]
+		t.restored = t.runner.filled[t.Step.ID]
 		return nil
 	}
 	if err := t.startEarly(ctx); err != nil {
@@ -35,35 +35,37 @@ func restoreVolume(ctx context.Context, t *task) (err error) {
 	}
 	t.restored, err = step.UnlessStill(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (ports.DataRestored, error) {
 		reporter := func(what string) func(ports.StoreProgress) {
-			tell := t.RestoreProgress(what, t.room.restoringMeter())
+			tell := t.RestoreProgress(what, t.runner.restoringMeter())
 			return func(p ports.StoreProgress) {
 				moved()
 				tell(p)
 			}
 		}
-		transfer := t.room.restoringMeter().Transfer(what, restoredPart(t.Step, t.Step.Node))
+		transfer := t.runner.restoringMeter().Transfer(what, restoredPart(t.Step, t.Step.Node))
 		defer transfer.End()
 		if t.Step.DataRestore.Dump != nil {
 			return t.feedDump(call, transfer.Counting(reporter(what)))
 		}
 		t.unpackAhead(ctx)
 		if err := t.fillWave(call, reporter("the data")); err != nil || t.isFilled() {
-			return t.room.filled[t.Step.ID], err
+			return t.runner.filled[t.Step.ID], err
 		}
 		return t.restoreUnused(call, transfer.Counting(reporter(what)))
 	})
-	return t.room.outOfAnother(t.Step, t.Acted(ctx, "Restoring "+what, err))
+	return t.runner.outOfAnother(t.Step, t.Acted(ctx, "Restoring "+what, err))
 }
 
+// restoreUnused restores the step's data, and retries while stopped workloads still use the target. It fails at once if
+// any other container uses the target.
 func (t *task) restoreUnused(ctx context.Context, tell func(ports.StoreProgress)) (ports.DataRestored, error) {
 	late := t.Clock.Now().Add(usedPatience)
 	for told := false; ; told = true {
-		restored, err := t.room.Recoverer.RestoreData(ctx, t.dataRestore(), tell)
+		restored, err := t.runner.Recoverer.RestoreData(ctx, t.dataRestore(), tell)
 		var used *ports.DataUsedError
 		if !errors.As(err, &used) {
 			return restored, err
 		}
-		if t.room.isRestored(t.Step) { // its containers have been started since
+		if t.runner.isRestored(t.Step) { // its containers have been started since
 			return ports.DataRestored{Before: true}, nil
 		}
 		if len(used.Strangers) > 0 || !t.Clock.Now().Before(late) {
@@ -90,7 +92,7 @@ func (t *task) restoreUnused(ctx context.Context, tell func(ports.StoreProgress)
 	}
 }
 
-// dataUsed is the refusal to replace what a container works on.
+// dataUsed returns the diagnostic that refuses to replace data that a container is using.
 func dataUsed(e *ports.DataUsedError) error {
 	row, _ := diag.Lookup(diag.DataUsed)
 	names := e.Containers
@@ -101,15 +103,16 @@ func dataUsed(e *ports.DataUsedError) error {
 		Detail: fmt.Sprintf("%s on %s is in use by %s. Nothing of it was changed", e.Source, e.Node, strings.Join(names, ", ")), Remedy: row.Remedy}
 }
 
+// waitRestored returns the outcome text of a restore-volume step, and records whether existing data was kept.
 func waitRestored(_ context.Context, t *task) (string, error) {
 	r, d := t.restored, t.Step.DataRestore
 	aside := asideWords(r, d.Dump != nil)
 	t.Kept = r.Kept
-	if t.Plan.Rollback != nil { // the last lines have the undo, and status has the paths
+	if t.Plan.Rollback != nil { // the run's last lines show how to undo it, and status lists the paths
 		t.Routine.Mark(strings.TrimPrefix(aside, "; "))
 	}
 	switch {
-	case r.Kept && t.room.cameWithAnother(t.Step, t.room.heldSource(d.Backup, Source(t.Step))):
+	case r.Kept && t.runner.cameWithAnother(t.Step, t.runner.heldSource(d.Backup, Source(t.Step))):
 		return t.Routine.Mark("it came with the directory that it lies in"), nil
 	case r.Kept:
 		return fmt.Sprintf("kept as it is, for %s holds something; to replace it: requeen plan -restore=%s -only=%s.%s", r.Place, d.Backup, d.Kind, d.Name), nil
@@ -123,7 +126,8 @@ func waitRestored(_ context.Context, t *task) (string, error) {
 	return t.Routine.Mark(fmt.Sprintf("%d files are in %s", r.Files, r.Place)) + aside, nil
 }
 
-// asideWords names the data that were set aside. Files that equal the backup's may be missing there.
+// asideWords returns a clause that names where the previous data was moved, or "". Unless isWhole is set, those paths
+// may lack the files that equal the backup's.
 func asideWords(r ports.DataRestored, isWhole bool) string {
 	switch {
 	case len(r.Asides) == 0:
@@ -134,17 +138,17 @@ func asideWords(r ports.DataRestored, isWhole bool) string {
 	return "; what was there is in " + strings.Join(r.Asides, ", ")
 }
 
-// startPatience is how long a server that has just been started may take to accept a dump.
+// startPatience is how long a database server that has just started may take to accept a dump.
 const startPatience = 3 * time.Minute
 
-// feedDump lets a database's service run if it waits for this restore, and feeds its dump to it.
+// feedDump starts a database's service if it is stopped for this restore, and loads the step's dump into it.
 func (t *task) feedDump(ctx context.Context, report func(ports.StoreProgress)) (ports.DataRestored, error) {
 	service := t.Step.DataRestore.Dump.Service
 	t.sendToData()
-	if err := t.dataTell(ctx, "Starting "+service, t.room.Recoverer.Release); err != nil {
+	if err := t.dataTell(ctx, "Starting "+service, t.runner.Recoverer.Release); err != nil {
 		return ports.DataRestored{}, err
 	}
-	t.room.Services.Tied = lists.AppendNew(t.room.Services.Tied, service)
+	t.runner.Services.Tied = lists.AppendNew(t.runner.Services.Tied, service)
 	var late time.Time
 	for {
 		d := t.dataRestore()
@@ -153,7 +157,7 @@ func (t *task) feedDump(ctx context.Context, report func(ports.StoreProgress)) (
 			return ports.DataRestored{}, err
 		}
 		d.RunsOnMachine = t.Host(d.RunsOn).MachineID
-		restored, err := t.room.Recoverer.RestoreData(ctx, d, report)
+		restored, err := t.runner.Recoverer.RestoreData(ctx, d, report)
 		var starting *ports.StartingError
 		if !errors.As(err, &starting) {
 			return restored, err
@@ -174,7 +178,7 @@ func (t *task) feedDump(ctx context.Context, report func(ports.StoreProgress)) (
 	}
 }
 
-// awaitServer returns the declared node on which the only task of a service runs.
+// awaitServer waits until a service runs its only task on a declared node, and returns the name of that node.
 func (t *task) awaitServer(ctx context.Context, service string) (node string, err error) {
 	defer t.BoundWaits(t.Request.ServiceTimeout)()
 	err = t.Poll(ctx, service+" runs one task on a declared node", func(ctx context.Context) (bool, error) {
@@ -200,7 +204,8 @@ func (t *task) awaitServer(ctx context.Context, service string) (node string, er
 	return node, err
 }
 
-// isHalfFed reports whether the last restore that has changed a step's database has not ended, whichever that was.
+// isHalfFed reports whether the step restores a dump into a database that the latest restore, of any run, has left
+// partly loaded.
 func (r *Runner) isHalfFed(s plan.Step) bool {
 	var last state.HostRestore
 	for _, h := range r.Seen.Hosts {
@@ -214,8 +219,8 @@ func (r *Runner) isHalfFed(s plan.Step) bool {
 	return s.DataRestore.Dump != nil && last.Phase == state.RestoreSwapping
 }
 
-// allowIncomplete decides whether the step's source is restored without its lost files, and records the loss.
-// No plan shows the loss, so a plan's digest or a typed name does not approve it.
+// allowIncomplete returns nil if the step's source may be restored although the backup lacks some of its files, and
+// journals the loss. No plan shows the loss, so neither a plan's digest nor a typed cluster name approves it.
 func (t *task) allowIncomplete(loss string, replacesData bool) error {
 	source := Source(t.Step)
 	text := "The copy of " + source + " is incomplete. " + loss
@@ -224,7 +229,8 @@ func (t *task) allowIncomplete(loss string, replacesData bool) error {
 		Remedy: "Use another backup. Or, to restore it without these files, repeat the command with -approve=" + strings.Join(append(runstate.NeedsApproval(t.Plan), diag.IncompleteCopy), ",")}
 	recorded := t.Journal.Complaints[t.Step.ID]
 	switch {
-	case slices.ContainsFunc(recorded, func(c journal.Record) bool { return c.IsIncomplete }): // an earlier try was allowed
+	// an earlier attempt was allowed
+	case slices.ContainsFunc(recorded, func(c journal.Record) bool { return c.IsIncomplete }):
 	case t.Plan.Move != nil:
 		refusal.Remedy = "The old server still has the files. Make a new backup there, then move again."
 		return refusal
@@ -238,7 +244,8 @@ func (t *task) allowIncomplete(loss string, replacesData bool) error {
 	return t.Record(journal.Record{Type: journal.Complain, Text: text, IsIncomplete: true})
 }
 
-// guardRestoreFiles refuses a source that another run has begun to restore as a whole: it would set the files aside.
+// guardRestoreFiles refuses the step if another run has begun to restore the whole source, which would set the restored
+// files aside.
 func guardRestoreFiles(ctx context.Context, t *task) error {
 	defer t.BoundWaits(min(answerPatience, t.Step.Timeout()))()
 	return t.Guarded(ctx, func() []plan.Change {
@@ -251,9 +258,10 @@ func guardRestoreFiles(ctx context.Context, t *task) error {
 	})
 }
 
-// restoreFiles puts single files back. A failure ends the run: nothing waits for it, and the same command repeats it.
+// restoreFiles restores individual files. A failure closes the run, because no service waits for the files and the same
+// command can be repeated.
 func restoreFiles(ctx context.Context, t *task) (err error) {
-	transfer := t.room.restoringMeter().Transfer("files of "+Source(t.Step), restoredPart(t.Step, t.Step.Node))
+	transfer := t.runner.restoringMeter().Transfer("files of "+Source(t.Step), restoredPart(t.Step, t.Step.Node))
 	defer transfer.End()
 	r, report := t.Step.DataRestore, transfer.Counting(t.RestoreProgress(transfer.Name, transfer.Meter))
 	t.files, err = step.UnlessStill(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (ports.FilesRestored, error) {
@@ -283,7 +291,7 @@ func waitFiles(_ context.Context, t *task) (string, error) {
 	return filesWords(t.files), nil
 }
 
-// filesWords says how many files are back, and where the replaced ones are.
+// filesWords returns a message with the number of restored files, and the location of the files that they replaced.
 func filesWords(f ports.FilesRestored) string {
 	text := words.Count(f.Added+f.Replaced, "file is", "files are") + " back"
 	if f.Unchanged > 0 {

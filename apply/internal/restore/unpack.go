@@ -17,45 +17,49 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// leastAtOnce is to how many nodes data and images are sent side by side, however little memory is free.
+// leastAtOnce is the minimum number of nodes that receive data and images concurrently, however little memory is free.
 const leastAtOnce = 4
 
 func (r *Runner) nodesAtOnce() int { return max(leastAtOnce, r.Optional.NodesAtOnce(true)) }
 
 var errOnlyUnpacked = errors.New("the data are unpacked, and their step puts them in place")
 
-// unpacking is the data of a restore on their way to all nodes at once. It only lays them beside their places. The
-// first step of each wave moves the wave's data there; the other steps meet any error again.
+// unpacking tracks the background transfers that stage a restore's data next to its targets, on all nodes at once. The
+// first step of each wave moves the wave's data into place. Errors are dropped, because each step repeats a transfer
+// that has failed.
 type unpacking struct {
-	restore      string
-	meter        *meter.Meter
-	waves        map[int]*wave   // by step
-	nodes        map[string]bool // on which it has begun
-	turns        chan struct{}   // has an element for each wave that is under way
-	isEarly      bool            // FetchAhead has begun it, and no step has come to it yet
-	bytes, moves atomic.Int64
-	cancels      []context.CancelFunc
-	transferred  sync.WaitGroup
+	restore     string // restore is the ID of the restore.
+	meter       *meter.Meter
+	waves       map[int]*wave   // waves maps each step ID to its wave.
+	nodes       map[string]bool // nodes marks the nodes whose transfers have begun.
+	turns       chan struct{}   // turns is a semaphore that limits the number of concurrent waves.
+	isEarly     bool            // isEarly is set if FetchAhead began the transfers, and no step has needed them yet.
+	bytes       atomic.Int64    // bytes counts the bytes of all transfers.
+	moves       atomic.Int64    // moves counts the progress reports of all transfers.
+	cancels     []context.CancelFunc
+	transferred sync.WaitGroup
 }
 
-// wave is the sources of one node that are restored together.
+// wave is a batch of sources that are restored together on one node.
 type wave struct {
 	steps    []plan.Step
 	requests []ports.DataRestore
-	unpacked []ports.Unpacked // by request, once done is closed
+	unpacked []ports.Unpacked // unpacked holds the result of each request, once done is closed.
 	done     chan struct{}
 }
 
-// unpackAhead begins to unpack the data that the step's restore has still to bring, unless they replace others.
+// unpackAhead starts staging the remaining data of the step's restore in the background, except data that replaces a
+// running swarm's data.
 func (t *task) unpackAhead(ctx context.Context) {
-	if u := t.room.unpacking; u != nil && u.isEarly {
+	if u := t.runner.unpacking; u != nil && u.isEarly {
 		u.isEarly = false
 		u.forgetFailedNodes()
 	}
-	t.room.unpackOn(ctx, t.Step.DataRestore.ID, t.Plan.Steps[t.Step.ID-1:], func([]plan.Step) bool { return true })
+	t.runner.unpackOn(ctx, t.Step.DataRestore.ID, t.Plan.Steps[t.Step.ID-1:], func([]plan.Step) bool { return true })
 }
 
-// unpackOn begins to unpack some steps of a restore on each node that isReady for its steps, and has not begun yet.
+// unpackOn starts staging the steps' data in the background, on each node that isReady accepts and that has not begun
+// yet.
 func (r *Runner) unpackOn(ctx context.Context, id string, steps []plan.Step, isReady func(ofNode []plan.Step) bool) {
 	if r.unpacking == nil || r.unpacking.restore != id {
 		r.stopUnpacking()
@@ -77,7 +81,7 @@ func (r *Runner) unpackOn(ctx context.Context, id string, steps []plan.Step, isR
 			}
 			return w
 		})
-		ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // it outlasts the step
+		ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the transfer outlasts the step
 		u.cancels = append(u.cancels, cancel)
 		u.transferred.Go(func() {
 			for _, w := range waves {
@@ -89,8 +93,8 @@ func (r *Runner) unpackOn(ctx context.Context, id string, steps []plan.Step, isR
 	}
 }
 
-// forgetFailedNodes lets the nodes begin again whose waves have all ended with nothing unpacked. Else their steps
-// would fetch one source after the other.
+// forgetFailedNodes lets a node's transfers start again if all its waves have ended with nothing unpacked. Otherwise
+// its steps would fetch their sources one by one.
 func (u *unpacking) forgetFailedNodes() {
 	clear(u.nodes)
 	for _, w := range u.waves {
@@ -114,8 +118,8 @@ func (r *Runner) canUnpackAhead(id string, s plan.Step) bool {
 	return !isSkipped && !replacesLivingData && !r.mayBeNested(s)
 }
 
-// mayBeNested reports whether a step's place may lie in that of another step, which would then look filled.
-// A place behind links is known only once its step has made them.
+// mayBeNested reports whether a step's target may lie inside the target of another step, which staging would make look
+// non-empty. A target behind symlinks is known only after its step has created them.
 func (r *Runner) mayBeNested(s plan.Step) bool {
 	return len(r.heldSource(s.DataRestore.Backup, Source(s)).Links()) > 0 || r.mayLieInAnother(s)
 }
@@ -131,14 +135,15 @@ func (r *Runner) mayLieInAnother(s plan.Step) bool {
 			return liesIn(s, o)
 		}
 		targetLiesIn := held.Kind == state.DataDirectory && held.LiesIn(r.heldSource(o.DataRestore.Backup, Source(o)))
-		// A volume with options may lie anywhere. In living data that are replaced, its stage is at worst set aside.
+		// A volume with driver options may lie anywhere. If both steps replace live data, its staged copy is at worst
+		// set aside.
 		replacesBoth := o.DataRestore.Replace && s.DataRestore.Replace && r.Plan.Recovery == nil
 		mayFill := held.Mounted && !replacesBoth
 		return mayFill || liesIn(s, o) || targetLiesIn
 	})
 }
 
-// unpack unpacks a wave. Large sources that can't go with the others are unpacked one by one.
+// unpack stages the data of a wave. Large sources that can't be unpacked with the others are staged one by one.
 func (u *unpacking) unpack(ctx context.Context, r *Runner, w *wave) {
 	defer close(w.done)
 	parts := lists.Map(w.steps, func(s plan.Step) meter.Part { return restoredPart(s, s.Node) })
@@ -160,7 +165,7 @@ func (u *unpacking) unpack(ctx context.Context, r *Runner, w *wave) {
 
 func (w *wave) isUnpacked(i int) bool { return i < len(w.unpacked) && w.unpacked[i].Place != "" }
 
-// counter returns the function that takes the progress of one transfer.
+// counter returns a progress callback that adds one transfer's bytes to the totals.
 func (u *unpacking) counter() func(ports.StoreProgress) {
 	var counted atomic.Int64
 	return func(p ports.StoreProgress) {
@@ -169,9 +174,9 @@ func (u *unpacking) counter() func(ports.StoreProgress) {
 	}
 }
 
-// fillWave waits until the step's wave is unpacked, and moves its data into their places.
+// fillWave waits until the step's wave is staged, and moves the data of all its steps into place.
 func (t *task) fillWave(ctx context.Context, report func(ports.StoreProgress)) error {
-	u := t.room.unpacking
+	u := t.runner.unpacking
 	w := u.waves[t.Step.ID]
 	if w == nil {
 		return nil
@@ -189,7 +194,7 @@ func (t *task) fillWave(ctx context.Context, report func(ports.StoreProgress)) e
 	for i, s := range w.steps {
 		delete(u.waves, s.ID)
 		if w.isUnpacked(i) && !t.Journal.Done(s.ID) {
-			tasks, unpacked = append(tasks, t.room.task(s)), append(unpacked, w.unpacked[i])
+			tasks, unpacked = append(tasks, t.runner.task(s)), append(unpacked, w.unpacked[i])
 		}
 	}
 	if len(tasks) == 0 {
@@ -206,14 +211,14 @@ func (t *task) fillWave(ctx context.Context, report func(ports.StoreProgress)) e
 	isFilled, _ := t.Optional.FillTogether(ctx, lists.Map(tasks, (*task).dataRestore), unpacked)
 	for i, is := range isFilled {
 		if is {
-			t.room.filled[tasks[i].Step.ID] = ports.DataRestored{Place: unpacked[i].Place, Files: unpacked[i].Files, Bytes: unpacked[i].Bytes}
+			t.runner.filled[tasks[i].Step.ID] = ports.DataRestored{Place: unpacked[i].Place, Files: unpacked[i].Files, Bytes: unpacked[i].Bytes}
 		}
 	}
 	return nil
 }
 
 func (t *task) awaitUnpacked(ctx context.Context, w *wave, report func(ports.StoreProgress)) error {
-	u := t.room.unpacking
+	u := t.runner.unpacking
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for reported := u.moves.Load(); ; {
@@ -234,13 +239,13 @@ func (t *task) awaitUnpacked(ctx context.Context, w *wave, report func(ports.Sto
 	}
 }
 
-// isFilled reports whether the data of the step are in their place since the first step of its wave.
+// isFilled reports whether the step's data was already moved into place, together with the rest of its wave.
 func (t *task) isFilled() bool {
-	_, is := t.room.filled[t.Step.ID]
+	_, is := t.runner.filled[t.Step.ID]
 	return is
 }
 
-// stopUnpacking ends the transfers that no step has waited for.
+// stopUnpacking cancels the background transfers that are still running, and waits for them to end.
 func (r *Runner) stopUnpacking() {
 	if r.unpacking != nil {
 		for _, cancel := range r.unpacking.cancels {

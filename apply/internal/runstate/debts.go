@@ -19,8 +19,9 @@ import (
 // clockSlack is how far a manager's clock may be behind that of the machine that made the plan.
 const clockSlack = 10 * time.Second
 
-// Owe adds debts for what has happened already, and records them. If that fails the run continues, so that stopped
-// services start again. The end of the command records what is still open, or fails.
+// Owe adds pending checks for changes that have already happened, and writes them to the state record. If the write
+// fails the run continues, so that stopped services start again. The end of the command records the checks that are
+// still open, or fails.
 func (r *Run) Owe(ctx context.Context, debts ...state.Debt) {
 	if owed := r.withDebts(debts); owed.Label() != "" && !reflect.DeepEqual(&owed, r.Owed) {
 		r.Owed = &owed
@@ -28,7 +29,7 @@ func (r *Run) Owe(ctx context.Context, debts ...state.Debt) {
 	}
 }
 
-// withDebts returns what the run owes with some further debts.
+// withDebts returns the run's pending checks merged with the given ones, which it marks with the plan's digest.
 func (r *Run) withDebts(debts []state.Debt) state.Owed {
 	for i := range debts {
 		debts[i].Run = r.Request.Digest
@@ -36,7 +37,7 @@ func (r *Run) withDebts(debts []state.Debt) state.Owed {
 	return health.Merge(r.Owed, state.Owed{Debts: debts, GivenUp: r.Plan.GivenUp})
 }
 
-// EndFaults removes the faults that earlier runs have recorded for some parts, which this run has restored.
+// EndFaults removes the faults that earlier runs have recorded for the given parts, which this run has restored.
 func (r *Run) EndFaults(ctx context.Context, parts []string) {
 	hasFault := func(d state.Debt) bool { return d.Fault != "" }
 	if len(parts) > 0 && r.Seen.Swarm.Owed != nil && slices.ContainsFunc(r.Seen.Swarm.Owed.Debts, hasFault) {
@@ -44,7 +45,7 @@ func (r *Run) EndFaults(ctx context.Context, parts []string) {
 	}
 }
 
-// recordOwed writes to the state record where a failure must not stop the run.
+// recordOwed writes pending checks to the state record. A failure is only noted, and does not stop the run.
 func (r *Run) recordOwed(ctx context.Context, owed state.Owed) {
 	if err := r.writeRecord(ctx, owed); err != nil && ctx.Err() == nil {
 		_ = r.Mention("the swarm has not recorded which applications this run changes: " + err.Error())
@@ -58,8 +59,8 @@ func (r *Run) writeRecord(ctx context.Context, owed state.Owed) error {
 	return r.Request.RecordOwed(ctx, r.Seen, owed)
 }
 
-// OweAhead records what the plan promises, before the first step that changes an application. After an error the step
-// must not start. Steps of backups and recoveries get no error.
+// OweAhead writes the plan's pending checks to the state record, before the first step that changes an application. If
+// it returns an error, the step must not start. It returns no error for the steps of backups and recoveries.
 func (r *Run) OweAhead(ctx context.Context, next plan.Step) error {
 	isOldSwarm := r.Plan.Recovery.MakesCluster() && r.Seen.Swarm != nil && !r.Opens(r.Seen.Swarm.Epoch)
 	if r.Seen.Swarm == nil || isOldSwarm || r.hasRecorded {
@@ -76,16 +77,18 @@ func (r *Run) OweAhead(ctx context.Context, next plan.Step) error {
 		return nil
 	}
 	if !r.hasOwed {
-		r.hasOwed, r.Owed = true, new(r.withDebts(r.plannedDebts()))
+		r.Owed = new(r.withDebts(r.plannedDebts()))
+		r.hasOwed = true
 	}
 	err := r.writeRecord(ctx, *r.Owed)
-	if r.hasRecorded = err == nil; isRequired {
+	r.hasRecorded = err == nil
+	if isRequired {
 		return err
 	}
 	return nil // the end of the command tries again, and reports a failure
 }
 
-// isRecovering reports whether the plan is a recovery, or brings back the applications of an interrupted one.
+// isRecovering reports whether the plan is a recovery, or restores the applications of an interrupted recovery.
 func (r *Run) isRecovering() bool {
 	return r.Plan.Recovery != nil || slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		awaitsAll := s.Await != nil && s.Await.All
@@ -94,7 +97,8 @@ func (r *Run) isRecovering() bool {
 	})
 }
 
-// restoreLabels writes erased labels back from a manager's copy. A backup that lacks the epoch would be suspect.
+// restoreLabels rewrites the state record from a manager's copy if its swarm labels were erased. A backup that lacks
+// the epoch label would be suspect.
 func (r *Run) restoreLabels(ctx context.Context) {
 	if r.Seen.Swarm.Record.CopyFrom != "" && !r.hasRestoredLabels {
 		r.hasRestoredLabels = true
@@ -102,7 +106,7 @@ func (r *Run) restoreLabels(ctx context.Context) {
 	}
 }
 
-// plannedDebts returns what the plan promises for the applications.
+// plannedDebts returns a pending check for each service that the plan restarts, stops or waits for.
 func (r *Run) plannedDebts() []state.Debt {
 	before := health.Judge(r.Seen, health.Expected{})
 	var debts []state.Debt
@@ -114,30 +118,33 @@ func (r *Run) plannedDebts() []state.Debt {
 			debts = append(debts, r.ServiceDebts(s, before)...)
 		}
 	}
-	stopsEngine := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Stop }) // a task may end with status 0 then
+	// A task may exit with status 0 when its engine stops.
+	stopsEngine := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Stop })
 	for i, d := range debts {
 		a := r.Seen.Swarm.Application(d.Name)
 		hasRunWithoutFinishing := a != nil && a.Ran() && a.Completed == 0
 		endsOnExitZero := a != nil && a.RestartCondition == "on-failure"
 		mayEndWithEngine := stopsEngine && r.Plan.MayForce(d.Name)
-		debts[i].MustStay = d.MustStay || r.Plan.Recovery == nil && hasRunWithoutFinishing && (endsOnExitZero || mayEndWithEngine)
+		mayLookFinished := hasRunWithoutFinishing && (endsOnExitZero || mayEndWithEngine)
+		debts[i].MustStay = d.MustStay || (r.Plan.Recovery == nil && mayLookFinished)
 		if r.Plan.Recovery == nil && a != nil && slices.ContainsFunc(a.Tasks, r.stopsSlowTask) {
 			newest := slices.MaxFunc(a.Tasks, func(x, y state.PlannedTask) int { return x.CreatedAt.Compare(y.CreatedAt) })
-			debts[i].MustStay, debts[i].Since = true, newest.CreatedAt // which may be later than a saved plan
+			debts[i].MustStay, debts[i].Since = true, newest.CreatedAt // the task may be newer than a saved plan
 		}
 	}
 	return debts
 }
 
-// stopsSlowTask reports whether the plan stops the engine of a task whose successor would wait out a long restart delay.
+// stopsSlowTask reports whether the plan stops the engine of a task whose replacement would wait for a long restart
+// delay.
 func (r *Run) stopsSlowTask(t state.PlannedTask) bool {
 	return t.IsSlowToReplace() && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		return s.Kind == plan.Stop && cmp.Or(r.Seen.Host(s.Node), &state.Host{}).IsNode(t.NodeID)
 	})
 }
 
-// forecastDebts returns the debt for a service that the plan restarts or lets wait: it gets the replicas back that run
-// now. One that is down already is down for its own reasons.
+// forecastDebts returns the pending check for a service that the plan restarts or leaves waiting, which expects the
+// replicas that run now. It returns nil for a service that is already down, since the plan is not the cause.
 func (r *Run) forecastDebts(f plan.Forecast, before []health.Finding) []state.Debt {
 	now := lists.Find(before, func(o health.Finding) bool { return o.Name == f.Name && o.Node == "" })
 	isDrained := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
@@ -145,7 +152,8 @@ func (r *Run) forecastDebts(f plan.Forecast, before []health.Finding) []state.De
 	})
 	debt := state.Debt{Name: f.Name, Action: state.DebtRestarted, Replicas: now.Running, Since: r.Plan.PlannedAt.Add(-clockSlack)}
 	switch {
-	case f.Container || f.Refused || now.Running == 0 || r.Plan.Recovery != nil: // their waits name what comes back
+	// an await step covers whatever must come back
+	case f.Container || f.Refused || now.Running == 0 || r.Plan.Recovery != nil:
 		return nil
 	case f.Outcome == document.Restarts && f.IsForced && f.Replicas != nil:
 		debt.Replicas = max(debt.Replicas, f.Replicas.Least)
@@ -163,8 +171,8 @@ func (r *Run) forecastDebts(f plan.Forecast, before []health.Finding) []state.De
 	return []state.Debt{debt}
 }
 
-// ServiceDebts returns the debts for the services that a step waits for. before are the findings from before the
-// plan's changes, or nil.
+// ServiceDebts returns the pending checks for the services that a step waits for. before holds the health findings from
+// before the plan's changes, and may be nil.
 func (r *Run) ServiceDebts(s plan.Step, before []health.Finding) (debts []state.Debt) {
 	debt := state.Debt{Action: r.action(s), Replicas: 1, AllPlaced: true, MayWait: s.Await.All}
 	leavesDataUnchecked := func(h plan.Hazard) bool { return h.Code == diag.NodeNotChecked }
@@ -181,14 +189,16 @@ func (r *Run) ServiceDebts(s plan.Step, before []health.Finding) (debts []state.
 	for _, debt.Name = range names {
 		was := lists.Find(before, func(o health.Finding) bool { return o.Name == debt.Name && o.Node == "" })
 		debts = append(debts, r.withRestartPolicy(s, debt))
-		if hasOwnFault := was.Blame() == health.Itself && was.Running > 0 && was.Unplaced == 0; hasOwnFault && s.Shapes() {
+		hasOwnFault := was.Blame() == health.Itself && was.Running > 0 && was.Unplaced == 0
+		if hasOwnFault && s.Shapes() {
 			debts[len(debts)-1].AllPlaced = false
 		}
 	}
 	return debts
 }
 
-// withRestartPolicy returns a debt that accounts for tasks which the plan ends, and which the swarm does not replace at once.
+// withRestartPolicy adjusts a pending check for a service whose tasks the plan ends, and which the swarm does not
+// replace at once.
 func (r *Run) withRestartPolicy(s plan.Step, debt state.Debt) state.Debt {
 	swarm := cmp.Or(r.Seen.Swarm, &state.Swarm{})
 	isSlow := slices.Contains(s.Await.SlowToRestart, debt.Name)
@@ -201,12 +211,12 @@ func (r *Run) withRestartPolicy(s plan.Step, debt state.Debt) state.Debt {
 	return debt
 }
 
-// ContainerDebt returns the debt for a container that a step waits for.
+// ContainerDebt returns the pending check for a container that a step waits for.
 func (r *Run) ContainerDebt(s plan.Step, c plan.ContainerAt) state.Debt {
 	return state.Debt{Name: c.Name, Node: c.Node, Action: r.action(s), MayBeUnhealthy: c.Unhealthy}
 }
 
-// action returns what a plan does to the workloads that its step waits for.
+// action returns the state.Debt action that describes what the plan does to the workloads that a step waits for.
 func (r *Run) action(s plan.Step) string {
 	switch {
 	case s.RestoresData() || s.BringsObjects() || r.Plan.Recovery.MakesCluster():

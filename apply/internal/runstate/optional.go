@@ -2,8 +2,8 @@ package runstate
 
 import "github.com/requeen/requeen/apply/ports"
 
-// Optional has the ports that came after the released interfaces, which can't gain methods. The world of a
-// program that was written before may lack them. Each then has a stand-in, unless its comment says otherwise.
+// Optional holds the ports that were added after the released interfaces, which can't gain methods. An implementation
+// written for an earlier release may lack them. Each missing port gets a fallback, unless its comment allows nil.
 type Optional struct {
 	ports.EngineObserver
 	ports.StorageObserver
@@ -31,15 +31,16 @@ type Optional struct {
 	ports.Authorizer
 	// EarlyStarter may be nil. The applications of a restore then start or fail together.
 	EarlyStarter ports.EarlyStarter
-	// Stager, ImageStager and StandbyKeeper may be nil. Nothing is then prepared before a stop, or filled from a primary.
+	// Stager, ImageStager and StandbyKeeper may be nil. Then nothing is staged before services stop, and no standby is
+	// reseeded from its primary.
 	Stager        ports.Stager
 	ImageStager   ports.ImageStager
 	StandbyKeeper ports.StandbyKeeper
-	// Rehearser may be nil. A schedule is then put on its host without a rehearsal.
+	// Rehearser may be nil. A schedule is then installed without a preflight check.
 	Rehearser ports.Rehearser
 }
 
-// OptionalOf finds the optional ports in the released ones.
+// OptionalOf returns the optional ports that the given ports implement, with fallbacks for the others.
 func OptionalOf(p ports.Ports) Optional {
 	none := &standIn{p}
 	return Optional{
@@ -75,7 +76,7 @@ func OptionalOf(p ports.Ports) Optional {
 	}
 }
 
-// within returns a released port as an optional one, or the fallback if it lacks those methods.
+// within returns released as a Port if it implements that interface, and otherwise the fallback.
 func within[Port any](released any, fallback Port) Port {
 	if port, has := released.(Port); has {
 		return port

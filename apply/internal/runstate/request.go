@@ -17,14 +17,13 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// DefaultPollEvery is how often a wait looks where Request says nothing.
+// DefaultPollEvery is the polling interval if Request.PollEvery is not set.
 const DefaultPollEvery = 500 * time.Millisecond
 
-// Request is one run of one plan.
+// Request holds the plan, the approval and the options for one run.
 type Request struct {
 	Plan *plan.Plan
-	// Digest is the plan file's: "sha256:" and 64 hex digits. The journal and
-	// the lock are bound to it.
+	// Digest is the plan file's digest: "sha256:" and 64 hex digits. The journal and the lock are bound to it.
 	Digest string
 	// PlanBytes is the plan file as it was read. The journal keeps it, so that
 	// a run can be finished without the file.
@@ -34,38 +33,39 @@ type Request struct {
 	Approval    Approval
 	// Interrupt is closed, or sent to, when the operator asks to stop.
 	Interrupt <-chan struct{}
-	// NewID makes a backup's ID, YYYYMMDDThhmmssZ-<6 hex>.
+	// NewID returns a new backup ID, in the form YYYYMMDDThhmmssZ-<6 hex>.
 	NewID       func(now time.Time) string
 	ToolVersion string
-	// ConfigSHA256 is the digest of the configuration as it is now; "" is that
-	// of the plan.
+	// ConfigSHA256 is the digest of the current configuration. "" means that it equals the plan's.
 	ConfigSHA256 string
-	Owner        string // user@machine pid
-	// Only is the label of the one backup block that is asked for, "" where there is none: a cut
-	// run for others that fails again is not waited for then.
+	Owner        string // Owner identifies the process in locks and journals, as "user@machine pid".
+	// Only is the label of the single backup block that was requested, or "". If it is set, an interrupted run for
+	// other blocks that fails again is closed instead of blocking the request.
 	Only string
-	// LeaveOut are the parts of a backup that a run which was cut is not to restore any more, where it has
-	// not begun to: names of sources, such as volume.pgdata.
+	// LeaveOut names the sources, such as volume.pgdata, that a resumed run must skip unless it has begun to restore
+	// them.
 	LeaveOut []string
-	// Wanted are those that are asked for now, though an earlier try may have left them out.
+	// Wanted names the sources that must be restored even if an earlier attempt left them out.
 	Wanted []string
-	// NoLock takes neither the cluster's lock nor a repository's (-lock=false): the hosts' own locks remain.
+	// NoLock skips the cluster and repository locks (-lock=false). The hosts' own locks still apply.
 	NoLock bool
-	// PollEvery bounds how often a wait looks; 0 is DefaultPollEvery.
+	// PollEvery is the interval at which waits poll. 0 means DefaultPollEvery.
 	PollEvery time.Duration
-	// ServiceTimeout bounds a wait for services for which the plan names no time; 0 is five minutes.
+	// ServiceTimeout limits a wait for services if the plan sets no timeout. 0 means five minutes.
 	ServiceTimeout time.Duration
-	// Unprotected is asked when all steps are done. It returns a sentence for each application that the run was to
-	// back up and could not plan for; the run fails then. It may be nil.
+	// Unprotected is called when all steps are done. It returns a sentence for each application that should have been
+	// backed up but could not be planned, and any sentence fails the run. It may be nil.
 	Unprotected func(Result) []string
 
-	// RecordOwed has the observed swarm remember what the run owes its applications, before they are changed. It may be nil.
+	// RecordOwed writes the run's pending checks to the observed swarm, before the applications are changed. It may be
+	// nil.
 	RecordOwed func(ctx context.Context, seen *state.State, owed state.Owed) error
-	// RecordRestored gets the steps that have restored sources, before the swarm forgets that restore. It may be nil.
+	// RecordRestored is called with the steps that have restored sources, before the swarm's record of that restore is
+	// removed. It may be nil.
 	RecordRestored func(ctx context.Context, seen *state.State, steps []plan.Step)
 
-	// Confirm is asked under the locks, before the first step of each try, whether the plan's approval still holds.
-	// It is not asked once the run has begun to replace something. It may be nil.
+	// Confirm returns an error if the plan's approval no longer holds. It is called under the locks before the first
+	// step of each attempt, unless the run has begun to replace something. It may be nil.
 	Confirm func(ctx context.Context, seen *state.State, isResumed bool) error
 	// Omits returns why a step that has not begun must not run, or "". It may be nil.
 	Omits func(plan.Step) string
@@ -74,10 +74,10 @@ type Request struct {
 	// Drill is nil unless the plan has the steps of a drill.
 	Drill ports.Drill
 
-	fault journal.Fault // tests only: called around each journal write
+	fault journal.Fault // fault is called around each journal write. Only tests set it.
 }
 
-// Complete checks a request and fills in its defaults.
+// Complete validates a request, and returns it with its defaults filled in.
 func Complete(q Request) (Request, error) {
 	switch {
 	case q.Plan == nil:
@@ -98,8 +98,8 @@ func Complete(q Request) (Request, error) {
 	return q, nil
 }
 
-// CheckStillRunning observes the services and containers again for which the run has waited. It waits only for those
-// that have ended since, and fails if they do not stay up. It changes nothing, and needs no lock.
+// CheckStillRunning observes the services and containers again that the run has waited for. It waits only for those
+// that have exited since, and returns an error if they do not stay up. It changes nothing, and needs no lock.
 func (r Result) CheckStillRunning(ctx context.Context) error {
 	if r.recheck == nil {
 		return nil
@@ -107,30 +107,29 @@ func (r Result) CheckStillRunning(ctx context.Context) error {
 	return r.recheck(ctx)
 }
 
-// Result is what a run did.
+// Result describes what a run did.
 type Result struct {
-	Backups []state.Backup // made or found made by this plan, in the steps' order
-	// LeftOut is the data that they were made without, by their IDs.
+	Backups []state.Backup // Backups are the backups that the plan made or found already made, in step order.
+	// LeftOut lists the sources that each backup lacks, by backup ID.
 	LeftOut map[string][]ports.LeftOut
-	// Unmade are the backups that were not made, or are not in each of their repositories, by their
-	// blocks' labels, of a run that did everything else; nil of any other. It has "" for what else
-	// failed.
+	// Unmade lists the labels of the backup blocks whose backup failed or is missing from one of its repositories, with
+	// "" for any other failure. It is nil unless the run continued after a failure and did everything else.
 	Unmade  []string
-	Removed []string // the IDs of the backups that this try removed
-	Skipped []int    // the steps that had nothing left to do
-	Resumed bool     // an earlier try's journal was continued
-	Journal string   // its directory
-	// LacksData reports that the wait for the services has found data that are not back.
+	Removed []string // Removed lists the IDs of the backups that this attempt removed.
+	Skipped []int    // Skipped lists the IDs of the steps that had nothing left to do.
+	Resumed bool     // Resumed is set if the run continued an earlier attempt.
+	Journal string   // Journal is the directory of the run's journal.
+	// LacksData is set if the wait for the services found that some data was not restored.
 	LacksData bool
-	// IsRolledBack reports that a rollback has changed something, so that there is something to undo.
+	// IsRolledBack is set if a rollback has changed something that can be undone.
 	IsRolledBack bool
 
-	// Awaited are the IDs of the services and containers that its waits have seen stay up.
+	// Awaited lists the IDs of the services and containers that the run has seen stay up.
 	Awaited []string
-	// Forced are the services whose tasks its waits have replaced, because the swarm had given them up.
+	// Forced lists the services whose tasks the run has replaced, because the swarm had stopped restarting them.
 	Forced []string
 
-	recheck func(context.Context) error // see CheckStillRunning
+	recheck func(context.Context) error // recheck implements CheckStillRunning. It is nil if the run waited for nothing.
 }
 
 var (
@@ -138,32 +137,31 @@ var (
 	clusterForm = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
 )
 
-// Accepts reports whether the approval covers the suspect copy of a source that was reported last. RQ191:SOURCE
-// covers that source. A code without a source covers each one that was reported, and no other.
+// Accepts reports whether the approval covers the most recently reported suspect copy of a source. The code
+// RQ191:SOURCE covers that source. A code without a source covers every source that was reported, and no other.
 func (a Approval) Accepts(source string) bool {
 	return slices.ContainsFunc(a.Codes, func(code string) bool {
 		return code == diag.DataShrunk+":"+source || code == diag.DataShrunk || code == diag.SuspectBackup
 	})
 }
 
-// Approval is what the operator agreed to.
+// Approval records which destructive steps the operator has agreed to.
 type Approval struct {
 	// Digest is the digest of the plan that was reviewed; it approves all of
 	// that plan, and no other plan is run with it.
 	Digest string
-	// Codes are the codes that were approved one by one.
+	// Codes are the hazard codes that were approved individually.
 	Codes []string
-	// Typed tells that the cluster's name was typed at the prompt.
+	// Typed is set if the operator typed the cluster's name at the prompt, which approves the whole plan.
 	Typed bool
-	// AtWork tells that another process was at work on the run when it was looked at. That approves
-	// no run which has ended since and replaced nothing.
+	// AtWork is set if another process was executing the run when it was observed. That counts as an approval only if
+	// the run has begun to replace something.
 	AtWork bool
 }
 
-// NeedsApproval lists what of a plan must be approved: the codes of destructive
-// hazards and of every hazard of a destructive step, and "step:N" for a
-// destructive step without one. It is empty for a plan of safe and
-// interrupting steps.
+// NeedsApproval returns the sorted codes that must be approved before a plan runs: those of destructive hazards and of
+// every hazard of a destructive step, and "step:N" for a destructive step without a hazard. The result is empty if
+// nothing is destructive.
 func NeedsApproval(p *plan.Plan) []string {
 	var need []string
 	add := func(s string) {
@@ -193,7 +191,7 @@ func NeedsApproval(p *plan.Plan) []string {
 	return need
 }
 
-// WithFault lets a test interrupt or break the writes of a run's journal.
+// WithFault returns the request with a hook by which a test can interrupt or fail journal writes.
 func WithFault(q Request, f journal.Fault) Request {
 	q.fault = f
 	return q

@@ -1,4 +1,5 @@
-// Package runstate holds what all parts of a run know: its request, its journal and its newest observation.
+// Package runstate holds the state that all steps of a running plan share: the request, the journal and the latest
+// observation.
 package runstate
 
 import (
@@ -17,7 +18,7 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Run is one try of a plan.
+// Run holds the state of one attempt to execute a plan.
 type Run struct {
 	Observer ports.Observer
 	Clock    ports.Clock
@@ -30,19 +31,20 @@ type Run struct {
 	Progress *progress.Tracker
 	Result   Result
 
-	Seen     *state.State // the newest observation
-	Answered *state.Swarm // as a manager reported it last
-	Owed     *state.Owed  // what it has promised of applications, nil for nothing
+	Seen     *state.State // Seen is the latest observation.
+	Answered *state.Swarm // Answered is the swarm from the latest observation in which a manager answered.
+	Owed     *state.Owed  // Owed holds the run's pending checks of applications, or nil if there are none.
 
-	GivesUp           bool // what the run has done is undone
-	Interrupted       bool // the operator has asked to stop
-	ranBefore         bool // the plan came to its end before
-	hasOwed           bool // Owed has the plan's debts
-	hasRecorded       bool // so has the state record
+	GivesUp           bool // GivesUp is set while the run is being abandoned and its changes are undone.
+	Interrupted       bool // Interrupted is set once the operator has asked to stop.
+	ranBefore         bool // ranBefore is set if an earlier run has finished the same plan.
+	hasOwed           bool // hasOwed is set once Owed includes the plan's checks.
+	hasRecorded       bool // hasRecorded is set once the state record includes the plan's checks.
 	hasRestoredLabels bool
 }
 
-// OpenJournal opens the plan's journal. forget returns the steps that begin again with one.
+// OpenJournal opens the plan's journal. forget returns the IDs of the steps that must be repeated when the step first
+// starts over.
 func (r *Run) OpenJournal(sequences *progress.Sequences, forget func(first int) []int) (err error) {
 	if r.Journal, err = journal.Open(r.Request.JournalRoot, r.Plan.Cluster, r.Request.Digest, r.Request.PlanBytes, forget); err != nil {
 		return runerr.JournalFailed(err)
@@ -54,9 +56,10 @@ func (r *Run) OpenJournal(sequences *progress.Sequences, forget func(first int) 
 	return nil
 }
 
-// Observe observes the world again.
+// Observe observes the cluster again, and stores the result in Seen.
 func (r *Run) Observe(ctx context.Context) error { return r.ObserveBy(ctx, r.Observer.Observe) }
 
+// ObserveBy is like Observe, but uses the given function to observe.
 func (r *Run) ObserveBy(ctx context.Context, observe func(context.Context) (*state.State, error)) error {
 	st, err := observe(ctx)
 	if err != nil {
@@ -70,7 +73,7 @@ func (r *Run) ObserveBy(ctx context.Context, observe func(context.Context) (*sta
 	return nil
 }
 
-// learnSwarmID gives the run's copy of a plan the ID of the swarm that its first step has made.
+// learnSwarmID sets the swarm ID in the run's copy of the plan, once the plan's first step has created the swarm.
 func (r *Run) learnSwarmID() {
 	if !r.Plan.Creates() || r.Plan.SwarmID != "" {
 		return
@@ -82,7 +85,7 @@ func (r *Run) learnSwarmID() {
 	}
 }
 
-// Host returns a node's host as it was observed last, or an empty one.
+// Host returns a node's host as last observed, or the zero value if the node is unknown.
 func (r *Run) Host(node string) state.Host {
 	if h := r.Seen.Host(node); h != nil {
 		return *h
@@ -90,9 +93,10 @@ func (r *Run) Host(node string) state.Host {
 	return state.Host{}
 }
 
-// Listed is the swarm's entry of a node as it was last seen, nil where it has none.
+// Listed returns the swarm's entry for a node ID in the latest observation, or nil if there is none.
 func (r *Run) Listed(nodeID string) *state.SwarmNode { return ListedIn(r.Seen, nodeID) }
 
+// ListedIn returns the swarm's entry for a node ID in an observation, or nil if there is none.
 func ListedIn(st *state.State, nodeID string) *state.SwarmNode {
 	if st.Swarm == nil || nodeID == "" {
 		return nil
@@ -100,7 +104,7 @@ func ListedIn(st *state.State, nodeID string) *state.SwarmNode {
 	return lists.Pointer(st.Swarm.Nodes, func(n *state.SwarmNode) bool { return n.ID == nodeID })
 }
 
-// Unreached tells whether a host could not be looked at.
+// Unreached reports whether the latest observation failed to reach the named host.
 func (r *Run) Unreached(name string) bool {
 	h := r.Seen.Host(name)
 	return h == nil || h.Looked != state.Present
@@ -112,7 +116,7 @@ func (r *Run) EngineNodes() []string {
 	return lists.Map(answering, func(h state.Host) string { return h.Name })
 }
 
-// Opens tells whether an epoch is the one that this plan's own recovery opens.
+// Opens reports whether the epoch is the new one that this plan's recovery starts.
 func (r *Run) Opens(epoch string) bool {
 	return r.Plan.Recovery != nil && epoch != "" && r.Plan.Recovery.ID == epoch
 }
@@ -131,13 +135,13 @@ func (r *Run) Note(s plan.Step, format string, args ...any) {
 	r.Emit(ports.Event{Type: ports.Note, Step: s.ID, Kind: string(s.Kind), Node: s.Node, Text: fmt.Sprintf(format, args...)})
 }
 
-// Mention only says it.
+// Mention emits the text as a note and returns nil. It can replace Task.Complain where a problem must not fail the run.
 func (r *Run) Mention(text string) error {
 	r.Emit(ports.Event{Type: ports.Note, Text: text})
 	return nil
 }
 
-// StopAsked tells whether the operator asked to stop, now or earlier.
+// StopAsked reports whether the operator has interrupted the run, now or earlier.
 func (r *Run) StopAsked() bool {
 	if r.Interrupted || r.Request.Interrupt == nil {
 		return r.Interrupted
@@ -150,7 +154,7 @@ func (r *Run) StopAsked() bool {
 	return r.Interrupted
 }
 
-// Sleep lets d pass, or the context end.
+// Sleep waits until d has passed or the context ends, and returns the context's error.
 func (r *Run) Sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
@@ -160,36 +164,36 @@ func (r *Run) Sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// RecheckBy sets the function behind Result.CheckStillRunning.
+// RecheckBy sets the function that Result.CheckStillRunning calls.
 func (r *Run) RecheckBy(recheck func(context.Context) error) { r.Result.recheck = recheck }
 
-// Afresh tells that the plan came to its end before, and that this try has begun
-// nothing.
+// Afresh reports whether an earlier run has finished the same plan, and this attempt has not begun any step.
 func (r *Run) Afresh() bool { return r.ranBefore && !r.Journal.EverActed }
 
+// CarriedOut returns the change that makes a plan stale because it was already applied.
 func (r *Run) CarriedOut() plan.Change {
 	return runerr.Change(plan.RunGone, "", "This plan was carried out already, at %s", r.Journal.FinishedAt.UTC().Format(time.RFC3339))
 }
 
-// BegunNow tells whether the run was begun within the last hour. A clock that was days ahead then, and
-// is right now, lets nobody wait for days.
+// BegunNow reports whether the run began within an hour of the current time. It uses the absolute difference, so that a
+// clock that was days ahead does not cause days of waiting.
 func (r *Run) BegunNow() bool {
 	return r.Clock.Now().Sub(r.Journal.BeganAt).Abs() < DataPatience
 }
 
-// DataPatience is how old the data of a backup may be when its manager is stopped: what
-// a try has read that was cut before that is read anew.
+// DataPatience is the maximum age of a backup's application data when its manager is stopped. Older data from an
+// interrupted attempt is read again.
 const DataPatience = time.Hour
 
-// ElectionPatience is how long a swarm may be without a leader until that counts as
-// lost (safety rule 27).
+// ElectionPatience is how long a swarm may be without a leader before its quorum counts as lost (safety rule 27).
 const ElectionPatience = 120 * time.Second
 
-// Through are the managers by which a swarm is asked and told, the leader first.
+// Through returns the managers that can take API calls for the swarm, the leader first.
 func Through(st *state.State) []ports.Manager {
 	return ThroughWithLast(st, func(*state.Host) bool { return false })
 }
 
+// ThroughWithLast is like Through, but sorts the managers for which last returns true to the end.
 func ThroughWithLast(st *state.State, last func(*state.Host) bool) []ports.Manager {
 	type candidate struct {
 		ports.Manager
@@ -224,25 +228,27 @@ func ThroughWithLast(st *state.State, last func(*state.Host) bool) []ports.Manag
 	return managers
 }
 
-// RestoresData tells whether the plan puts the applications' data back.
+// RestoresData reports whether any step of the plan restores application data.
 func RestoresData(p *plan.Plan) bool {
 	return slices.ContainsFunc(p.Steps, plan.Step.RestoresData)
 }
 
 const (
-	// CallTimeout bounds one look at a host, so that a connection that hangs
-	// does not take the whole step's time.
+	// CallTimeout limits a single call to a host, so that a hanging connection does not use up the step's whole
+	// timeout.
 	CallTimeout = 30 * time.Second
-	// ProgressEvery is how often a wait tells that it is one.
+	// ProgressEvery is the minimum interval between progress events.
 	ProgressEvery = time.Second
-	// QuickPollsFor is how long a restore polls more often: applications are down, and most tasks end within it.
+	// QuickPollsFor is how long a restore polls at a higher rate at the start of a wait. Applications are down then,
+	// and most tasks end within this time.
 	QuickPollsFor = 2 * time.Second
-	// DeadAfter is for how long a unit must be seen ended before that is
-	// believed: systemd tells it a moment before it is so or after.
+	// DeadAfter is how long a systemd unit must be seen inactive before it counts as ended, because systemd may report
+	// a change slightly early or late.
 	DeadAfter = 5 * time.Second
 )
 
-// SwarmLost reports whether no manager answers for the swarm of an interrupted run, and no remaining step changes that.
+// SwarmLost reports whether no manager answers for the swarm of a resumed run, and no remaining step would bring one
+// back.
 func (r *Run) SwarmLost() bool {
 	if !r.Result.Resumed || r.Seen.Swarm != nil {
 		return false
@@ -254,7 +260,7 @@ func (r *Run) SwarmLost() bool {
 	return needsSwarm && !r.Progress.AllDone() && !slices.ContainsFunc(r.Plan.Steps, r.bringsSwarmUp)
 }
 
-// bringsSwarmUp reports whether a step is still to be done, and may be why no manager answers yet.
+// bringsSwarmUp reports whether a step is unfinished and may be the reason why no manager answers yet.
 func (r *Run) bringsSwarmUp(s plan.Step) bool {
 	recovery, q := r.Plan.Recovery, r.Progress.ByStep[s.ID]
 	switch {
@@ -273,13 +279,14 @@ func (r *Run) bringsSwarmUp(s plan.Step) bool {
 	return (copiesOnlyManager || readsDataUnderOneManager) && r.Progress.Open(q)
 }
 
-// StaleOnly leaves out what somebody else has done already.
+// StaleOnly returns the changes that make a plan stale. It drops those that only mean that somebody else has already
+// done a step.
 func StaleOnly(changes []plan.Change) []plan.Change {
 	return slices.DeleteFunc(changes, func(c plan.Change) bool { return c.Kind == plan.AlreadyDone })
 }
 
-// hasLostRecoveredState reports whether the run's recovery has no more swarm state to put in place, and the manager
-// that had the state is seen to be empty, or is no longer declared.
+// hasLostRecoveredState reports whether the recovery's swarm state is gone: no remaining step restores it, and the
+// manager that had it is now empty or no longer declared.
 func (r *Run) hasLostRecoveredState() bool {
 	isStateToCome := func(s plan.Step) bool { return s.Kind == plan.Restore && !r.Journal.Done(s.ID) }
 	if r.Plan.Recovery == nil || r.Plan.Recovery.Node == "" || slices.ContainsFunc(r.Plan.Steps, isStateToCome) {
@@ -290,7 +297,8 @@ func (r *Run) hasLostRecoveredState() bool {
 	return isUndeclared || h != nil && h.Fresh()
 }
 
-// hasLostAllManagers reports whether all managers of the plan's swarm are seen to be empty, and no step recovers it.
+// hasLostAllManagers reports whether all managers of the plan's swarm were observed without swarm state, and the plan
+// has no recovery step.
 func (r *Run) hasLostAllManagers() bool {
 	for _, m := range r.Plan.Fingerprint.Managers {
 		if h := r.Seen.Host(m.Name); h == nil || !h.Fresh() {

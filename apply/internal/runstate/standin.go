@@ -12,13 +12,13 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// standIn does the work of a missing port through the released ones, leaves it out where that only costs time or
-// a check, or refuses it.
+// standIn is the fallback for all optional ports. Each method uses the released ports instead, does nothing if that
+// only costs time or a check, or returns an error.
 type standIn struct{ released ports.Ports }
 
 type report = func(ports.StoreProgress)
 
-// ErrNoPort is a stand-in's refusal.
+// ErrNoPort is returned by the fallback of an optional port that has no substitute.
 var ErrNoPort = errors.New("nothing here can do that")
 
 func (s *standIn) ObserveEngines(ctx context.Context) (*state.State, error) {

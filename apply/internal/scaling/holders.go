@@ -15,24 +15,26 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// A stopped workload has no running container, so a prune would delete its volumes and its image. Holders use them
-// instead, from before the stop until the end of a run that finds the workload no longer stopped.
-// A workload that a step stops for good gets a holder of its own, which stays until it runs again or is removed.
+// A stopped workload has no running container, so a prune would delete its volumes and its image. A holder is a
+// placeholder container that keeps them in use, from before the stop until the end of a run that finds the workload
+// running again. A workload that a step stops permanently gets its own holder, which stays until the workload runs
+// again or is removed.
 
-// holders is what a run knows of holders.
+// holders tracks the placeholder containers that protect the volumes and images of stopped workloads from a prune.
 type holders struct {
-	started []string // the services whose holders this run has started
-	scaled  []string // the services that this run has scaled, whose holders may be those of an earlier run
-	nodes   []string // on which this run holds the volumes of all tasks
+	started []string // started lists the services whose holders this run has started.
+	scaled  []string // scaled lists the services that this run has scaled. Their holders may be from an earlier run.
+	nodes   []string // nodes lists the nodes on which this run protects the volumes of all tasks.
 }
 
-// NoteUnheld reports that a holder could not start. The run continues: to refuse would leave a host without backups
-// and restores.
+// NoteUnheld emits a note that a holder container could not start. The run continues, because a refusal would leave the
+// host without backups and restores.
 func (t *Task) NoteUnheld(err error) {
 	t.Note(t.Step, "a prune could delete the volumes and images of what is stopped, so run none until the end: %s", runerr.OneText(err))
 }
 
-// holdServices starts the holders of services whose tasks are about to be taken away.
+// holdServices starts holder containers that protect the volumes and images of services that are about to be scaled to
+// 0.
 func (t *Task) holdServices(ctx context.Context, services []string) {
 	services = lists.Filter(services, func(name string) bool { return !slices.Contains(t.all.holders.started, name) })
 	if t.all.ImageHolders == nil || len(services) == 0 {
@@ -45,14 +47,15 @@ func (t *Task) holdServices(ctx context.Context, services []string) {
 	}
 }
 
-// Hold starts the holders of a restore on some nodes.
+// Hold starts holder containers on the nodes, which protect the volumes and images in h from a prune. A failure is only
+// noted.
 func (t *Task) Hold(ctx context.Context, h ports.Hold, nodes ...string) {
 	for _, err := range EachNode(nodes, func(_ int, node string) error { return t.Optional.StartHolders(ctx, node, h) }) {
 		t.NoteUnheld(err)
 	}
 }
 
-// HoldLeftStopped holds the volumes of the services and containers that the step stops for good.
+// HoldLeftStopped protects the volumes from a prune whose services or containers the step stops permanently.
 func (t *Task) HoldLeftStopped(ctx context.Context) {
 	for _, c := range t.Step.Containers {
 		if t.Step.Kind == plan.StopContainers && !c.Start {
@@ -71,8 +74,8 @@ func (t *Task) HoldLeftStopped(ctx context.Context) {
 	}
 }
 
-// HoldRestoredVolumes holds the existing volumes that the plan restores, with one holder for each node and restore.
-// A volume that a step creates gets its holder from that step.
+// HoldRestoredVolumes protects the existing volumes that the plan restores from a prune, with one holder container for
+// each node and restore. A volume that a step creates gets its holder from that step.
 func (r *Services) HoldRestoredVolumes(ctx context.Context) error {
 	steps := lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
 		return s.Kind == plan.RestoreVolume && s.DataRestore.Volume != "" && slices.Contains(r.EngineNodes(), s.Node)
@@ -86,10 +89,13 @@ func (r *Services) HoldRestoredVolumes(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// HoldForRecovery holds the volumes of all tasks before a step of a recovery. An engine removes the containers of
-// tasks when it leaves its swarm, or finds itself in a new one.
+// HoldForRecovery protects the volumes of all tasks from a prune before a recovery step. An engine removes its task
+// containers when it leaves its swarm, or finds itself in a new one.
 func (r *Services) HoldForRecovery(ctx context.Context, next plan.Step) {
-	if !next.OfRecovery() || next.Kind == plan.AwaitServices || r.Plan.Recovery == nil || r.Plan.Recovery.Rung == plan.RungStart {
+	if !next.OfRecovery() || next.Kind == plan.AwaitServices {
+		return
+	}
+	if r.Plan.Recovery == nil || r.Plan.Recovery.Rung == plan.RungStart {
 		return
 	}
 	nodes := lists.Filter(r.EngineNodes(), func(node string) bool { return !slices.Contains(r.holders.nodes, node) })
@@ -97,15 +103,16 @@ func (r *Services) HoldForRecovery(ctx context.Context, next plan.Step) {
 	r.task(next).Hold(ctx, ports.Hold{Restore: next.Recovery, AllTasks: true}, nodes...)
 }
 
-// ReleaseHoldersLater has the holders of services removed at the run's end.
+// ReleaseHoldersLater marks the services' holder containers for removal at the end of the run.
 func (r *Services) ReleaseHoldersLater(services ...string) {
 	r.holders.scaled = append(r.holders.scaled, services...)
 }
 
-// releasePatience is how long a run that went well waits for tasks, only to remove their holders.
+// releasePatience is how long a successful run waits for services' tasks just to remove their holder containers.
 const releasePatience = 30 * time.Second
 
-// ReleaseHolders removes the holders that are no longer needed, also those that earlier runs have left.
+// ReleaseHolders removes the holder containers that are no longer needed, including those of earlier runs. If wait is
+// set, it first waits briefly for the tasks of the services that this run has scaled.
 func (r *Services) ReleaseHolders(ctx context.Context, wait bool) {
 	if r.ImageHolders == nil || r.Data == nil || r.Seen == nil || ctx.Err() != nil {
 		return
@@ -153,8 +160,9 @@ func (r *Services) isOwnRestore(h state.Holder) bool {
 	})
 }
 
-// releasable returns the owners that neither this run nor another one keeps stopped. The holders were listed before
-// the swarm is observed here, so a run that has started one is either over by now, or has the cluster's lock.
+// releasable returns the holders whose workloads neither this run nor another one keeps stopped. The caller has listed
+// the holders before this method observes the swarm, so a run that started one has either ended or holds the cluster
+// lock.
 func (r *Services) releasable(ctx context.Context, owners []state.Holder) []state.Holder {
 	scaled := lists.Filter(owners, r.hasScaled)
 	if len(scaled) == len(owners) || r.Plan.Move != nil { // a cut-over releases its holders when it ends
@@ -183,7 +191,8 @@ func (r *Services) releasable(ctx context.Context, owners []state.Holder) []stat
 	})
 }
 
-// withTasks returns the owners without the services that lack tasks, and those of the latter that this run has scaled.
+// withTasks returns the holders that can be removed because no service of theirs lacks tasks. lacking names the
+// services that this run has scaled and that still lack tasks.
 func (r *Services) withTasks(ctx context.Context, owners []state.Holder, wait bool) (rest []state.Holder, lacking []string) {
 	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{}})
 	late := r.Clock.Now()

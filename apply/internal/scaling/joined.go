@@ -10,8 +10,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// TieToJoined ties the services that wait for a node block to the ID that its host has got. Where that fails they stay
-// on no node, and the next plan ties them.
+// TieToJoined constrains the services that wait for a declared node to the node ID that its host got when it joined. If
+// that fails the services stay unscheduled, and the next plan sets their constraints.
 func (r *Services) TieToJoined(ctx context.Context) {
 	mayAct := r.Applications != nil && r.Seen.Swarm != nil && r.Locks.MayAct() == nil
 	if !mayAct || !r.mayAwaitBlock() {
@@ -36,7 +36,8 @@ func (r *Services) TieToJoined(ctx context.Context) {
 	}
 }
 
-// mayAwaitBlock reports whether a service was seen to wait for a node block, or the run may have made one wait.
+// mayAwaitBlock reports whether a service may be waiting for a declared node to join, according to the observation or
+// the plan.
 func (r *Services) mayAwaitBlock() bool {
 	homes := slices.Collect(maps.Values(r.Homes))
 	for _, s := range r.Seen.Swarm.Services {

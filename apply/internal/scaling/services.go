@@ -1,4 +1,5 @@
-// Package scaling stops services and gives them their scale back, with their images and on the nodes with their data.
+// Package scaling scales swarm services to 0 and back up. It protects their volumes and images meanwhile, and restarts
+// them on the nodes that hold their data.
 package scaling
 
 import (
@@ -23,45 +24,50 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Services is what a run knows of the services that it has scaled.
+// Services stops and restarts services for a run, and tracks the services that the run has scaled.
 type Services struct {
 	*step.Shared
 	Data         ports.Data
 	Applications ports.Applications
 	ImageHolders ports.ImageHolders
 
-	// Each node has volumes of its own. A service that was brought to rest is tied to the node that has its data
-	// (state.HomeIn) until its tasks run there again.
-	Homes     map[string]state.Home   // the nodes with their volumes, on which they are to start again
-	SlotHomes map[string][]state.Home // the same for each slot of a service, in their order
-	Tied      []string                // they have their scale back, and nobody has waited for their tasks
-	Awaited   bool                    // a step has waited for all services
-	Complain  func(text string) error // of the resume step of a restore into a living swarm, which fails for a service away from its data
+	// Homes maps each service to the node that holds its volumes. Volumes are local to a node, so a stopped service is
+	// constrained to that node (state.HomeIn) until its tasks run there again.
+	Homes map[string]state.Home
+	// SlotHomes maps each replicated service to the node of each of its slots, in slot order.
+	SlotHomes map[string][]state.Home
+	// Tied lists the services that are scaled back up but may still have their temporary node constraint.
+	Tied []string
+	// Awaited is set once a step has waited for all services.
+	Awaited bool
+	// Complain fails the run for a service that has started on a node without its data. The resume step of a restore
+	// into a running swarm sets it. If it is nil, such a service is only noted.
+	Complain func(text string) error
 
-	// OnlyDisposable tells, by service, that all of its data at Homes are disposable. It may then start elsewhere.
+	// OnlyDisposable marks the services whose data on their node in Homes is all disposable. They may start elsewhere.
 	OnlyDisposable map[string]bool
 
-	scaledBack []string // a dead run had left them without tasks
-	recovered  bool     // those of a recovered swarm have their scale back
+	scaledBack []string // scaledBack lists the services that a crashed run had left at 0, and this run has scaled up.
+	recovered  bool     // recovered is set once the stopped services of a recovered swarm were scaled up.
 	holders    holders
 }
 
-// Task acts on services for a step.
+// Task stops, restarts and changes services on behalf of one step.
 type Task struct {
 	*step.Task
 	all *Services
 }
 
-// For returns the actions on services for a step.
+// For returns a Task that acts on services on behalf of the given step.
 func (r *Services) For(t *step.Task) *Task { return &Task{t, r} }
 
 func (r *Services) task(s plan.Step) *Task { return r.For(r.NewTask(s)) }
 
-// ServiceShape is what a port is told of a service.
+// ServiceShape returns the request that ports get for an operation on the named service.
 func (t *Task) ServiceShape(name string) ports.Shape {
 	s := ports.Shape{Cluster: t.Plan.Cluster, SwarmID: t.Plan.SwarmID, Token: t.Locks.HighestLock(), Through: t.Through(), Engines: t.EngineNodes(), Service: name, Scale: t.Journal.Rested[name],
 		Slots: t.all.SlotHomes[name]}
-	if t.Step.Data == nil { // the data are restored, and are on its own nodes
+	if t.Step.Data == nil { // only backup steps list the nodes of their sources
 		return s
 	}
 	for _, d := range t.Step.Data.Sources {
@@ -72,12 +78,13 @@ func (t *Task) ServiceShape(name string) ports.Shape {
 	return s
 }
 
-// TellService has an effect on a service through those managers that may take it.
+// TellService calls a port method that changes the named service, and retries while no manager accepts the change.
 func (t *Task) TellService(ctx context.Context, doing, name string, tell func(context.Context, ports.Shape) error) error {
 	return t.TellSwarm(ctx, doing, func(ctx context.Context) error { return tell(ctx, t.ServiceShape(name)) })
 }
 
-// AdaptService changes one service, and returns what it has now. One that is gone needs no change.
+// AdaptService applies a change to one service, and returns descriptions of what was changed. A service that no longer
+// exists is not an error.
 func (t *Task) AdaptService(ctx context.Context, doing, name string, change ports.Adaptation) (changes []string, err error) {
 	err = t.TellService(ctx, doing+" the service "+name, name, func(ctx context.Context, s ports.Shape) (err error) {
 		change.Shape = s
@@ -90,19 +97,22 @@ func (t *Task) AdaptService(ctx context.Context, doing, name string, change port
 	return changes, err
 }
 
+// QuiescedNow reports whether a service that was scaled to 0 has no tasks left, with a description of its state.
 func (t *Task) QuiescedNow(ctx context.Context, name string) (bool, string, error) {
 	return t.AskSwarm(ctx, func(ctx context.Context) (bool, string, error) {
 		return t.all.Data.ServiceQuiesced(ctx, t.ServiceShape(name))
 	})
 }
 
+// ResumedNow reports whether a service runs its tasks again, with a description of its state.
 func (t *Task) ResumedNow(ctx context.Context, name string) (bool, string, error) {
 	return t.AskSwarm(ctx, func(ctx context.Context) (bool, string, error) {
 		return t.all.Data.ServiceResumed(ctx, t.ServiceShape(name))
 	})
 }
 
-// Resume gives a service its scale back, and forgets it: its owner may scale it to 0 afterwards.
+// Resume scales a service back up, and clears its saved scale in the journal, because its owner may scale it to 0
+// afterwards.
 func (t *Task) Resume(ctx context.Context, s ports.Shape) error {
 	t.all.ReleaseHoldersLater(s.Service)
 	if err := t.all.Data.ResumeService(ctx, s); err != nil || s.Scale == "" {
@@ -111,8 +121,7 @@ func (t *Task) Resume(ctx context.Context, s ports.Shape) error {
 	return t.Run.Record(journal.Record{Type: journal.Rested, Service: s.Service})
 }
 
-// Wake gives every service of the step its scale back, and names those that may be at rest
-// still, with why.
+// Wake scales every service of the step back up. It returns the services that may still be stopped, and their errors.
 func (t *Task) Wake(ctx context.Context) (resting []string, err error) {
 	var failed []error
 	for i, name := range t.Step.Data.Services {
@@ -131,14 +140,14 @@ func (t *Task) Wake(ctx context.Context) (resting []string, err error) {
 	return resting, errors.Join(failed...)
 }
 
-// runsAgain tells whether a service is seen to have its scale.
+// runsAgain reports whether a service is observed to be scaled up again.
 func (t *Task) runsAgain(ctx context.Context, name string) bool {
 	_, _, err := t.QuiescedNow(ctx, name)
 	return runerr.IsA[*ports.NotAtRestError](err)
 }
 
-// ComesUp waits until a service is seen to have its tasks, or is gone, and says why it does. Nothing is
-// being changed, so that an interrupt ends the wait.
+// ComesUp waits until late for a service to run its tasks or be removed, and reports whether that happened. why is
+// shown as the reason for the wait. An interrupt ends the wait, since nothing is being changed.
 func (t *Task) ComesUp(ctx context.Context, name, why string, late time.Time) bool {
 	isUp, isAnnounced := false, false
 	_ = health.Poll(ctx, t.Clock, late, t.Request.PollEvery, func() (bool, error) { // its only error is the context's
@@ -154,18 +163,19 @@ func (t *Task) ComesUp(ctx context.Context, name, why string, late time.Time) bo
 	return isUp
 }
 
-// isUp tells whether a service is seen to have its tasks, or is gone.
+// isUp reports whether a service runs its tasks or no longer exists.
 func (t *Task) isUp(ctx context.Context, name string) bool {
 	up, _, err := t.ResumedNow(ctx, name)
 	return (err == nil && up) || runerr.IsA[*ports.NoServiceError](err)
 }
 
-// RestartLeftByEarlierRun gives services their scale back that an earlier run has left at rest, where this
-// one is refused for the lock of a repository: a copy into it can take hours, and a run that
-// gave the cluster's lock back needs no service at rest any more.
+// RestartLeftByEarlierRun scales up the services that an earlier run has left stopped, when this run can't get a
+// repository's lock. A copy into that repository can take hours, and a run that has released the cluster lock no longer
+// needs any service stopped.
 func (r *Services) RestartLeftByEarlierRun(ctx context.Context) {
 	for _, s := range r.Plan.Steps {
-		if !r.Locks.HoldsCluster() || !s.GivesScaleBack() || s.Repository != "" || r.Journal.Done(s.ID) {
+		onlyScalesBack := s.GivesScaleBack() && s.Repository == ""
+		if !r.Locks.HoldsCluster() || !onlyScalesBack || r.Journal.Done(s.ID) {
 			continue
 		}
 		t := r.task(s)
@@ -177,21 +187,28 @@ func (r *Services) RestartLeftByEarlierRun(ctx context.Context) {
 	}
 }
 
-// RestartLeftByDeadRun gives services their scale back that are at rest for nobody any more, since this run
-// has the cluster's lock. Whoever took their tasks has died, and the plan leaves them to that run,
-// which passed for one at work when it was made. The next plan may be a day away.
+// RestartLeftByDeadRun scales up the services that a crashed run has left stopped. That run seemed active at planning
+// time, so the plan has no steps for them, but it must have died if this run holds the cluster lock. The next plan may
+// be a day away.
 func (r *Services) RestartLeftByDeadRun(ctx context.Context) {
-	older := func(repo state.Repository) bool { return repo.Lock != nil && !repo.Lock.Cluster } // a run that knows no other lock
-	if !r.Locks.HoldsCluster() || r.Data == nil || r.Plan.Recovery != nil || slices.ContainsFunc(r.Seen.Repositories, older) {
+	if !r.Locks.HoldsCluster() || r.Data == nil || r.Plan.Recovery != nil {
+		return
+	}
+	// A run of an older release takes no cluster lock, so it may still be active.
+	isLockedByOlderRelease := func(repo state.Repository) bool { return repo.Lock != nil && !repo.Lock.Cluster }
+	if slices.ContainsFunc(r.Seen.Repositories, isLockedByOlderRelease) {
 		return
 	}
 	r.wakeAtRest(ctx)
 }
 
-// RestartAfterRecovery gives services their scale back once a recovery has brought the swarm back. When it was
-// planned nobody could see those that a run had brought to rest which was cut as the quorum was lost.
+// RestartAfterRecovery scales up stopped services once a recovery has brought the swarm back. The plan could not see
+// the services that a run had stopped before the loss of the quorum interrupted it.
 func (r *Services) RestartAfterRecovery(ctx context.Context) {
-	if r.Plan.Recovery == nil || r.recovered || r.Data == nil || r.Locks.ReplacesSwarm() || r.Observe(ctx) != nil || r.Seen.Swarm == nil {
+	if r.Plan.Recovery == nil || r.recovered || r.Data == nil {
+		return
+	}
+	if r.Locks.ReplacesSwarm() || r.Observe(ctx) != nil || r.Seen.Swarm == nil {
 		return
 	}
 	if r.Locks.ClaimCluster(ctx) != nil || !r.Locks.OwnsCluster() {
@@ -201,11 +218,14 @@ func (r *Services) RestartAfterRecovery(ctx context.Context) {
 	r.wakeAtRest(ctx)
 }
 
-// wakeAtRest gives the services their scale back that are at rest, and that no step of the plan is for.
+// wakeAtRest scales up the services that an earlier run has stopped, and that no step of the plan handles.
 func (r *Services) wakeAtRest(ctx context.Context) {
 	names := slices.DeleteFunc(plan.AtRest(r.Seen), func(name string) bool {
 		return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
-			return s.Data != nil && slices.Contains(s.Data.Services, name) || s.RestoresData() && slices.Contains(s.DataRestore.Services, name)
+			if s.Data != nil && slices.Contains(s.Data.Services, name) {
+				return true
+			}
+			return s.RestoresData() && slices.Contains(s.DataRestore.Services, name)
 		})
 	})
 	if len(names) == 0 {
@@ -217,14 +237,15 @@ func (r *Services) wakeAtRest(ctx context.Context) {
 		text = fmt.Sprintf("%s may be at rest since a run died, and the next plan gives them their scale back: %v", strings.Join(resting, ", "), err)
 	}
 	r.Emit(ports.Event{Type: ports.Note, Text: text})
-	r.scaledBack, r.Tied = names, append(r.Tied, names...)
+	r.scaledBack = names
+	r.Tied = append(r.Tied, names...)
 }
 
-// wokenPatience is how long a command that judges the swarm waits for services that were at rest.
+// wokenPatience is how long the run waits for restarted services before it runs a check command.
 const wokenPatience = 2 * time.Minute
 
-// AwaitBeforeCheck waits for the tasks of the services that this run has given their scale back. Where they do
-// not come, the command that is next says what is missing.
+// AwaitBeforeCheck waits, if next runs a check command, for the tasks of the services that a crashed run had left
+// stopped. If the tasks do not start, the check command reports what is missing.
 func (r *Services) AwaitBeforeCheck(ctx context.Context, next plan.Step) {
 	if next.Kind != plan.Check {
 		return
@@ -237,18 +258,23 @@ func (r *Services) AwaitBeforeCheck(ctx context.Context, next plan.Step) {
 	r.scaledBack = nil
 }
 
-// HomeNode is the node of a home, nil where the swarm does not have it.
+// HomeNode returns the swarm node that home refers to, or nil if the swarm has no such node.
 func (r *Services) HomeNode(home state.Home) *state.SwarmNode {
 	return lists.Pointer(r.Seen.Swarm.Nodes, home.Is)
 }
 
-// Untie frees services whose tasks run again where their data are, and records which do not.
+// Untie removes the temporary node constraint from the named services that are scaled back up. It calls complain for
+// each service that can't be scheduled, or that runs on a node without its data.
 func (t *Task) Untie(ctx context.Context, names []string, complain func(text string) error) error {
 	tied := func(name string) bool {
 		s := t.Seen.Swarm.Service(name)
 		return s != nil && s.Home != ""
 	}
-	if t.Seen.Swarm == nil || len(t.all.Homes) == 0 && !slices.ContainsFunc(names, tied) || t.Observe(ctx) != nil || t.Seen.Swarm == nil {
+	if t.Seen.Swarm == nil {
+		return ctx.Err()
+	}
+	hasWork := len(t.all.Homes) > 0 || slices.ContainsFunc(names, tied)
+	if !hasWork || t.Observe(ctx) != nil || t.Seen.Swarm == nil {
 		return ctx.Err()
 	}
 	for _, name := range names {
@@ -262,7 +288,7 @@ func (t *Task) Untie(ctx context.Context, names []string, complain func(text str
 			}
 			continue
 		}
-		if !s.ScaledBack { // another run has brought it to rest since
+		if !s.ScaledBack { // another run has stopped the service since
 			continue
 		}
 		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
@@ -275,16 +301,16 @@ func (t *Task) Untie(ctx context.Context, names []string, complain func(text str
 	return t.reportStrays(ctx, complain)
 }
 
-// describe returns a finding with its remedy.
+// describe returns the message for a service's health finding, including the remedy.
 func describe(f health.Finding) string {
 	return "the service " + f.Name + " " + f.Text() + " " + f.Remedy
 }
 
-// untiePatience is how long the end of a run waits for services that nobody has waited for.
+// untiePatience is how long the end of a run waits for the tasks of constrained services that no step has waited for.
 const untiePatience = time.Minute
 
-// UntieFromNodes unties the services that nobody has waited for, as after a recovery. Where that can't be yet,
-// since their node is still to join, or where others may act on the cluster again, the next plan does it.
+// UntieFromNodes removes the temporary node constraints that remain at the end of a run, as after a recovery. It leaves
+// a constraint to the next plan if the node has yet to join, or if the run has released the cluster lock.
 func (r *Services) UntieFromNodes(ctx context.Context) error {
 	for _, tie := range cmp.Or(r.Plan.Recovery, &plan.Recovery{}).Ties {
 		r.Tied = lists.AppendNew(r.Tied, tie.Service)
@@ -312,8 +338,8 @@ func (r *Services) UntieFromNodes(ctx context.Context) error {
 	return t.Untie(ctx, r.Tied, t.Mention)
 }
 
-// reportStrays records which services have started on another node than the one that has their data, as the
-// swarm was seen last. The run owes each its way back.
+// reportStrays calls complain for each service that was last observed on another node than the one with its data. It
+// records a pending check that the service returns to its data.
 func (t *Task) reportStrays(ctx context.Context, complain func(text string) error) error {
 	var debts []state.Debt
 	for _, name := range slices.Sorted(maps.Keys(t.all.Homes)) {
@@ -321,7 +347,10 @@ func (t *Task) reportStrays(ctx context.Context, complain func(text string) erro
 			continue
 		}
 		s, home := t.Seen.Swarm.Service(name), t.all.HomeNode(t.all.Homes[name])
-		if s == nil || home == nil || t.Listed(cluster.LoneNode(s)) == nil || t.all.Homes[name].Is(t.Listed(cluster.LoneNode(s))) {
+		if s == nil || home == nil {
+			continue
+		}
+		if current := t.Listed(cluster.LoneNode(s)); current == nil || t.all.Homes[name].Is(current) {
 			continue
 		}
 		node := cmp.Or(lists.Find(t.Seen.Hosts, func(h state.Host) bool { return h.IsNode(home.ID) }).Name, home.Hostname)

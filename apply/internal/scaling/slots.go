@@ -9,7 +9,7 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// rememberSlots notes the nodes of the slots of services that are about to be stopped.
+// rememberSlots records the node of each slot of the services that are about to be stopped.
 func (r *Services) rememberSlots(services []string) {
 	if r.Seen.Swarm == nil {
 		return
@@ -20,7 +20,7 @@ func (r *Services) rememberSlots(services []string) {
 		var homes []state.Home
 		hasVolumePerSlot := slices.ContainsFunc(a.Mounts, state.DataMount.IsPerSlot)
 		for _, task := range tasks {
-			if task.Slot == len(homes)+1 || !hasVolumePerSlot { // the slots behind a gap start under other numbers
+			if task.Slot == len(homes)+1 || !hasVolumePerSlot { // slots after a gap restart under other numbers
 				homes = append(homes, state.Home(task.NodeID))
 			}
 		}
@@ -30,7 +30,7 @@ func (r *Services) rememberSlots(services []string) {
 	}
 }
 
-// SendSlotsToVolumes lets the slots of services start on the nodes where the plan expects their volumes.
+// SendSlotsToVolumes assigns the slots of replicated services to the nodes where the plan expects their volumes.
 func (r *Services) SendSlotsToVolumes() {
 	var volumes []state.NodeVolume
 	for _, s := range lists.Filter(r.Plan.Steps, func(s plan.Step) bool { return s.Await != nil }) {

@@ -12,7 +12,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// PrepareStop keeps the volumes and the images of services, which a prune could remove while they have no task.
+// PrepareStop records where the services' slots run, and protects their volumes and images, which a prune could remove
+// while they have no tasks.
 func (t *Task) PrepareStop(ctx context.Context, services []string) error {
 	t.all.rememberSlots(services)
 	err := t.keepVolumes(ctx, services)
@@ -22,8 +23,9 @@ func (t *Task) PrepareStop(ctx context.Context, services []string) error {
 	return err
 }
 
-// Stop stops workloads through halt, the clients before their databases. A server that can't save is named, and
-// stopped all the same: it may be the reason for a restore. Waiting for clients and saves takes none of the step's time.
+// Stop stops workloads by calling halt, clients before their databases. A server that fails to save its data is noted
+// and stopped anyway, since that failure may be the reason for a restore. Waiting for clients and saves does not count
+// against the step's timeout.
 func (t *Task) Stop(ctx context.Context, all ports.Workloads, halt func(context.Context, ports.Workloads) error) error {
 	if len(all.Services)+len(all.Containers) == 0 {
 		return halt(ctx, all)
@@ -46,15 +48,15 @@ func (t *Task) Stop(ctx context.Context, all ports.Workloads, halt func(context.
 		}})
 }
 
-// EachNode calls f for all nodes at once, and returns the errors in their order.
+// EachNode calls f concurrently for all nodes, and returns the non-nil errors in the order of the nodes.
 func EachNode(nodes []string, f func(i int, node string) error) []error {
 	failed := make([]error, len(nodes))
 	parallel.Indexes(len(nodes), parallel.All, func(i int) { failed[i] = f(i, nodes[i]) })
 	return slices.DeleteFunc(failed, func(err error) bool { return err == nil })
 }
 
-// keepVolumes keeps the anonymous volumes of services whose tasks are about to be taken away, and names them. It
-// fails if such a volume is found and can't be kept. A node that does not answer stops nothing.
+// keepVolumes preserves the anonymous volumes of services that are about to be scaled to 0, and emits a note for each.
+// It fails if such a volume is found and can't be preserved. A node that does not answer is only noted.
 func (t *Task) keepVolumes(ctx context.Context, services []string) error {
 	if len(services) == 0 {
 		return nil
@@ -86,6 +88,8 @@ func (t *Task) restoresAnonymous(v ports.AnonymousVolume) bool {
 	})
 }
 
+// keptVolumeWords returns the note that explains where a service's old anonymous volume stays, and how to get its
+// files.
 func keptVolumeWords(node string, v ports.AnonymousVolume, isRestored bool) string {
 	next := "a new anonymous volume"
 	if isRestored {

@@ -15,8 +15,8 @@ import (
 // updateTimeout is how long the end of a run waits for Swarm to finish and monitor its updates.
 const updateTimeout = 10 * time.Minute
 
-// RestoreUpdateConfigs gives services their own update settings back, which the run's updates have overridden with
-// stop-first. A service whose update does not end keeps the override, and a later plan has a step for that service.
+// RestoreUpdateConfigs restores the update settings of the services that the run has overridden with stop-first. A
+// service whose update does not finish keeps the override, and a later plan has a step for that service.
 func (r *Services) RestoreUpdateConfigs(ctx context.Context) {
 	if r.Data == nil || !slices.ContainsFunc(r.Plan.Steps, mayReplaceTasks) || !r.mayHaveOverrides() {
 		return
@@ -56,15 +56,15 @@ func mayReplaceTasks(s plan.Step) bool {
 	return slices.Contains([]plan.Kind{plan.UpdateService, plan.Adapt, plan.Rebalance, plan.TieService, plan.AwaitServices}, s.Kind)
 }
 
-// mayHaveOverrides reports whether another observation is worthwhile. A wait for the services has observed the swarm
-// after the updates before it.
+// mayHaveOverrides reports whether a service may still have overridden update settings, so that another observation is
+// worthwhile. An await step has already observed the updates that preceded it.
 func (r *Services) mayHaveOverrides() bool {
 	steps := lists.Filter(r.Plan.Steps, mayReplaceTasks)
 	return steps[len(steps)-1].Kind != plan.AwaitServices || len(r.overridden()) > 0
 }
 
-// overridden returns the services with overridden update settings. One that is stopped or tied to a node gets its
-// settings back when it is resumed.
+// overridden returns the services with overridden update settings. It omits services that are stopped or temporarily
+// constrained to a node, which get their settings back when they are resumed.
 func (r *Services) overridden() []state.Application {
 	if r.Seen.Swarm == nil {
 		return nil

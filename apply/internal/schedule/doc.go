@@ -1,2 +1,3 @@
-// Package schedule runs the steps that put schedules on hosts, rehearse them, and give them their logins.
+// Package schedule runs the steps that install and remove backup timers on hosts, run their preflight checks, and
+// manage their SSH access.
 package schedule

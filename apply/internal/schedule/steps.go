@@ -17,24 +17,26 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Runner is the state that this package keeps during a run.
+// Runner runs the steps of one plan that install, remove and authorize backup schedules.
 type Runner struct {
 	*step.Shared
 	Scheduler ports.Scheduler
 }
 
+// task holds the state of a running schedule step.
 type task struct {
 	*step.Task
-	room      *Runner
-	rehearsed string // what the rehearsal adds to the step's outcome
+	runner    *Runner
+	rehearsed string // rehearsed is the clause about the preflight check that ends the step's outcome text.
 }
 
 type kind = step.Kind[*task]
 
-func (r *Runner) newTask(t *step.Task) *task { return &task{Task: t, room: r} }
+func (r *Runner) newTask(t *step.Task) *task { return &task{Task: t, runner: r} }
 
 func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 
+// AddKinds registers the schedule steps in the table.
 func (r *Runner) AddKinds(table step.Table) {
 	step.Add(table, plan.ForSchedule, r.newTask, map[plan.Kind]kind{
 		plan.PutSchedule:  {Payload: schedulePayload, Probe: isScheduled, Guard: guardSchedule, Act: putSchedule, Wait: waitScheduled},
@@ -45,7 +47,7 @@ func (r *Runner) AddKinds(table step.Table) {
 	})
 }
 
-// schedulePayload refuses a step that does not say what it is to do.
+// schedulePayload returns an error if a schedule step lacks its backup block or its node.
 func schedulePayload(s plan.Step) error {
 	if s.Schedule == nil || s.Schedule.Backup == "" || s.Node == "" {
 		return fmt.Errorf("step %d (%s) does not say which schedule on which node it is for", s.ID, s.Kind)
@@ -53,7 +55,7 @@ func schedulePayload(s plan.Step) error {
 	return nil
 }
 
-// Ready lets the port find what schedules need before the first effect.
+// Ready checks that everything is available that the schedules to be installed need, before any step changes a host.
 func (r *Runner) Ready(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
 		if s.Kind != plan.PutSchedule || r.Journal.Done(s.ID) {
@@ -67,7 +69,8 @@ func (r *Runner) Ready(ctx context.Context) error {
 	return nil
 }
 
-// guardSchedule refuses another machine than was planned for: keys are put there.
+// guardSchedule waits for the step's host, and refuses it if it is not the planned machine, because the step stores
+// keys there.
 func guardSchedule(ctx context.Context, t *task) error {
 	err := t.PollHost(ctx, func(ctx context.Context) error {
 		_, err := t.scheduleThere(ctx)
@@ -82,7 +85,8 @@ func guardSchedule(ctx context.Context, t *task) error {
 	return t.Locks.StillHolds(ctx)
 }
 
-// scheduleThere is the step's schedule as its host has it; nil where it has none.
+// scheduleThere observes the step's host, and returns the step's schedule as installed there, or nil if it is not
+// installed.
 func (t *task) scheduleThere(ctx context.Context) (*state.HostSchedule, error) {
 	if err := t.Observe(ctx); err != nil {
 		return nil, err
@@ -94,7 +98,7 @@ func (t *task) scheduleThere(ctx context.Context) (*state.HostSchedule, error) {
 	return h.Schedule(t.Plan.Cluster, t.Step.Schedule.Backup), nil
 }
 
-// putSchedule puts the step's schedule on its host, with a rehearsal where the port can make one.
+// putSchedule installs the step's schedule on its host, and runs a preflight check if the port supports that.
 func putSchedule(ctx context.Context, t *task) error {
 	var findings diag.Diagnostics
 	err := t.schedules(ctx, "The schedule of "+t.Step.Schedule.Backup+" could not be put on "+t.Step.Node, func(s ports.Scheduler, ctx context.Context, at ports.ScheduleAt) (err error) {
@@ -128,19 +132,20 @@ func isScheduled(ctx context.Context, t *task) (bool, string, error) {
 	return done, "the timer of " + t.Step.Schedule.Backup + " runs on " + t.Step.Node + t.rehearsed, err
 }
 
-// carries reports whether a schedule has the programs for all of the systems.
+// carries reports whether an installed schedule has helper programs for all of the given platforms.
 func carries(s *state.HostSchedule, systems []string) bool {
 	return !slices.ContainsFunc(systems, func(system string) bool { return !slices.Contains(s.Helpers, system) })
 }
 
-// waitScheduled waits until the schedule is there, whole and rehearsed, and its timer runs.
+// waitScheduled waits until the schedule is completely installed, has passed its preflight check, and has a running
+// timer.
 func waitScheduled(ctx context.Context, t *task) (string, error) {
 	what := "the timer of " + t.Step.Schedule.Backup + " runs on " + t.Step.Node
 	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) { return isScheduled(ctx, t) })
 }
 
-// takeSchedule takes a schedule away from its host. A run of it that is under way has
-// no lock, since this one has it, and ends before its files go.
+// takeSchedule removes a schedule from its host. A scheduled run that is under way can't hold the lock, since this run
+// does, and ends before its files are removed.
 func takeSchedule(ctx context.Context, t *task) error {
 	return t.schedules(ctx, "The schedule of "+t.Step.Schedule.Backup+" could not be taken from "+t.Step.Node, ports.Scheduler.TakeSchedule)
 }
@@ -155,12 +160,12 @@ func waitUnscheduled(ctx context.Context, t *task) (string, error) {
 	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) { return isUnscheduled(ctx, t) })
 }
 
-// schedules has the effect. An error of a lost connection may come after it was had: so
-// the step is begun again by the next apply, which sees what is there.
+// schedules calls a Scheduler method for the step, and turns its error into a step failure with the summary what. A
+// connection may be lost after the change was made, so the next apply probes the host and repeats the step if needed.
 func (t *task) schedules(ctx context.Context, what string, act func(ports.Scheduler, context.Context, ports.ScheduleAt) error) error {
 	call, cancel := t.Within(ctx)
 	defer cancel()
-	err := act(t.room.Scheduler, call, t.scheduleAt())
+	err := act(t.runner.Scheduler, call, t.scheduleAt())
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
@@ -168,7 +173,7 @@ func (t *task) schedules(ctx context.Context, what string, act func(ports.Schedu
 		"Fix what the message names, then continue: requeen apply", err)
 }
 
-// scheduleAt is what a port is told of the step.
+// scheduleAt returns the request that the Scheduler port gets for the step.
 func (t *task) scheduleAt() ports.ScheduleAt {
 	d := t.Step.Schedule
 	return ports.ScheduleAt{Cluster: t.Plan.Cluster, Backup: d.Backup, Repository: t.Step.Repository, Node: t.Step.Node, At: d.At, TimeZone: d.TimeZone, Helpers: d.Helpers,
@@ -191,7 +196,7 @@ func revoke(ctx context.Context, t *task) error {
 
 const fixAndContinue = "Fix what the message names, then continue: requeen apply"
 
-// guardAccess refuses other machines than were planned for, at both ends of the login.
+// guardAccess refuses the step unless both ends of the SSH login are the planned machines.
 func guardAccess(ctx context.Context, t *task) error {
 	a := t.Step.Schedule.Access
 	if a == nil {

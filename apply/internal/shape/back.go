@@ -13,7 +13,7 @@ import (
 
 // startAgain starts the engine of a node that the swarm lists.
 func startAgain(ctx context.Context, t *task) error {
-	return t.Acts(ctx, "Starting the engine", func(ctx context.Context) error { return t.room.Hosts.StartEngine(ctx, t.comingBack()) })
+	return t.Acts(ctx, "Starting the engine", func(ctx context.Context) error { return t.runner.Hosts.StartEngine(ctx, t.comingBack()) })
 }
 
 func probeComeBack(ctx context.Context, t *task) (bool, string, error) {
@@ -111,7 +111,7 @@ func (t *task) unlockAgain(ctx context.Context) error {
 	}
 	call, cancel := t.Within(ctx)
 	defer cancel()
-	if err := t.room.Hosts.Unlock(call, t.comingBack()); err != nil {
+	if err := t.runner.Hosts.Unlock(call, t.comingBack()); err != nil {
 		return err
 	}
 	t.unlocked = true

@@ -6,7 +6,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// createSwarmKind makes a new swarm. The run learns its ID by observing: see Run.ObserveBy.
+// createSwarmKind is the step kind that creates a new swarm. The run learns the swarm's ID from its next observation,
+// in Run.ObserveBy.
 var createSwarmKind = kind{
 	Probe: func(_ context.Context, t *task) (bool, string, error) { return t.hasCreated() },
 	Guard: guardEmpty,
@@ -23,16 +24,21 @@ var createSwarmKind = kind{
 	},
 }
 
-// hasCreated reports whether the last observation shows the step's node at work in the run's swarm.
+// hasCreated reports whether the latest observation shows the step's node as a ready manager of the swarm that the plan
+// creates.
 func (t *task) hasCreated() (bool, string, error) {
 	swarm, n := t.Seen.Swarm, t.Listed(t.Host(t.Step.Node).Engine.NodeID)
-	if n == nil || !n.Manages() || !n.Ready() || swarm.ID != t.Plan.SwarmID || swarm.CreatedAs != t.Plan.Cluster {
+	if n == nil || !n.Manages() || !n.Ready() {
+		return false, "", nil
+	}
+	if swarm.ID != t.Plan.SwarmID || swarm.CreatedAs != t.Plan.Cluster {
 		return false, "", nil
 	}
 	return true, t.Routine.Mark(t.Step.Node + " leads the swarm " + swarm.ID), nil
 }
 
-// guardEmpty compares hosts and repositories with the plan once more: the locks may have been waited for.
+// guardEmpty checks again that the plan is not stale before the swarm is created, because the run may have waited for
+// its locks.
 func guardEmpty(ctx context.Context, t *task) error {
 	if !t.Journal.Intended(t.Step.ID) {
 		if err := t.Observe(ctx); err != nil {

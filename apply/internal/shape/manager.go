@@ -16,8 +16,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// addingManager is a kind whose steps may make a manager: its port is checked before, and the node is put back
-// where the step fails.
+// addingManager wraps a step kind that may add a manager. The wrapper checks the node's swarm port first, and reverts
+// the node if the step fails.
 func addingManager(k kind) kind {
 	guard, act, wait := k.Guard, k.Act, k.Wait
 	k.Guard = func(ctx context.Context, t *task) error {
@@ -30,13 +30,14 @@ func addingManager(k kind) kind {
 	k.Act = func(ctx context.Context, t *task) error {
 		err := act(ctx, t)
 		if err == nil || !t.hasGivenUpJoin(ctx) {
-			return err // the change may be under way all the same, and the next run waits for it
+			return err // the change may be under way anyway, and the next run waits for it
 		}
 		return t.orPutBack(ctx, err)
 	}
 	k.Wait = func(ctx context.Context, t *task) (string, error) {
 		seen, err := wait(ctx, t)
-		if err == nil && t.Step.Kind == plan.Promote { // a worker is ready already, and is listed as reachable without a write
+		// a promoted worker is already ready, and is listed as reachable without a write
+		if err == nil && t.Step.Kind == plan.Promote {
 			err = t.Poll(ctx, "the swarm commits writes", func(ctx context.Context) (bool, error) {
 				err := t.Observe(ctx)
 				return err == nil && t.Seen.Swarm != nil, err
@@ -49,7 +50,8 @@ func addingManager(k kind) kind {
 
 func (t *task) addsManager() bool { return t.Shape().Role == state.RoleManager }
 
-// hasGivenUpJoin reports whether the engine that was to join as a manager is in no swarm.
+// hasGivenUpJoin observes the cluster again, and reports whether the engine that was to join as a manager is in no
+// swarm.
 func (t *task) hasGivenUpJoin(ctx context.Context) bool {
 	if t.Step.Kind != plan.Join || !t.addsManager() || t.Observe(ctx) != nil {
 		return false
@@ -58,8 +60,8 @@ func (t *task) hasGivenUpJoin(ctx context.Context) bool {
 	return h != nil && h.Engine.Swarmless()
 }
 
-// guardPort refuses a node whose swarm port the leader does not reach. An engine that is becoming a manager
-// needs the port itself, and is only waited for.
+// guardPort refuses a node whose swarm port the leader can't reach. It skips a node that is already becoming a manager,
+// whose engine needs the port itself.
 func (t *task) guardPort(ctx context.Context) error {
 	if n := t.Listed(t.ownEntry()); n != nil && n.Role == state.RoleManager {
 		return nil
@@ -86,7 +88,7 @@ func openPort(e *ports.PortClosedError) string {
 	return fmt.Sprintf("Open TCP port %s on %s for the other managers, then run: requeen apply", e.Port, e.Node)
 }
 
-// ownEntry is the ID of the node's entry, "" for a host that has none yet.
+// ownEntry returns the swarm node ID of the step's node, or "" if its host has not joined yet.
 func (t *task) ownEntry() string {
 	if h := t.Seen.Host(t.Step.Node); h != nil && t.Step.Kind == plan.Join {
 		return h.NodeID()
@@ -94,8 +96,8 @@ func (t *task) ownEntry() string {
 	return t.Entry()
 }
 
-// orPutBack takes back a step that has failed to make a manager, and adds to its error how the node is left. What
-// was interrupted, or has lost its lock or its host, is left for the next run to continue.
+// orPutBack reverts a step that has failed to add a manager, and returns err with a description of the node's resulting
+// state. After an interrupt, a lost lock or a lost host it reverts nothing, so that the next run can continue.
 func (t *task) orPutBack(ctx context.Context, err error) error {
 	var e *runerr.RunError
 	hasFailed := errors.As(err, &e) && !t.StopAsked() && ctx.Err() == nil
@@ -103,7 +105,8 @@ func (t *task) orPutBack(ctx context.Context, err error) error {
 		return err
 	}
 	if t.Seen.Stall != nil {
-		e.Diag.Code, runerr.TraitsOf(e).PlansAnew = diag.Stalled, true
+		e.Diag.Code = diag.Stalled
+		runerr.TraitsOf(e).PlansAnew = true
 		e.Diag.Detail = fmt.Sprintf("%s So %s can't be put back.", words.Sentence(runerr.ProblemText(t.Seen.SwarmProblem, "the swarm commits no writes")), t.Name())
 		e.Diag.Remedy = "To see the way back to one manager: requeen plan"
 		return err
@@ -120,26 +123,28 @@ func (t *task) orPutBack(ctx context.Context, err error) error {
 	left, failed := t.putBack(ctx, *n)
 	if failed != nil {
 		e.Diag.Detail += fmt.Sprintf(" %s could not be put back: %s.", t.Name(), words.Clause(runerr.OneText(failed)))
-		e.Diag.Remedy, runerr.TraitsOf(e).PlansAnew = "To see what it needs: requeen plan", true
+		e.Diag.Remedy = "To see what it needs: requeen plan"
+		runerr.TraitsOf(e).PlansAnew = true
 		return err
 	}
 	e.Diag.Detail += " " + left
-	e.Diag.Remedy, runerr.TraitsOf(e).PlansAnew = fmt.Sprintf("Find the cause (on %s: journalctl -u %s) and fix it, then run: requeen apply", t.Name(), h.Service.Typed()), true
+	e.Diag.Remedy = fmt.Sprintf("Find the cause (on %s: journalctl -u %s) and fix it, then run: requeen apply", t.Name(), h.Service.Typed())
+	runerr.TraitsOf(e).PlansAnew = true
 	if closed, is := errors.AsType[*ports.PortClosedError](t.checkPort(ctx)); is {
 		e.Diag.Code, e.Diag.Detail, e.Diag.Remedy = diag.PortClosed, closed.Error()+". "+left, openPort(closed)
 	}
 	return err
 }
 
-// halfManager is the entry that the step has given the role of a manager and that does not work as one. It is nil
-// where there is none, or where the swarm or the node's engine does not answer.
+// halfManager returns the swarm node that the step has given the manager role, but that does not work as a manager. It
+// returns nil if there is none, or if the swarm or the node's engine does not answer.
 func (t *task) halfManager() *state.SwarmNode {
 	h := t.Seen.Host(t.Step.Node)
 	if t.Seen.Swarm == nil || h == nil || h.Engine.Answered != state.Present {
 		return nil
 	}
 	if t.Step.Kind == plan.Promote && h.SwarmDir.Role == state.RoleWorker {
-		return nil // it waits for its certificate, and runs its tasks meanwhile
+		return nil // the node waits for its certificate, and runs its tasks meanwhile
 	}
 	at := slices.IndexFunc(t.Seen.Swarm.Nodes, func(n state.SwarmNode) bool {
 		if id := t.ownEntry(); id != "" {
@@ -158,9 +163,9 @@ func (t *task) halfManager() *state.SwarmNode {
 	return nil
 }
 
-// putBack makes a promoted node a worker again and takes a joined one out, and says which. A swarm demotes only
-// a member of its raft: a promoted node that never became one has to join anew. Its old entry goes last, so
-// that a plan after an interruption finds its labels.
+// putBack makes a promoted node a worker again, or removes a joined node, and returns a sentence on the result. A swarm
+// demotes only members of its Raft group, so a promoted node that never became one has to rejoin. Its old entry is
+// removed last, so that a plan after an interruption still finds its labels.
 func (t *task) putBack(ctx context.Context, n state.SwarmNode) (string, error) {
 	demote := plan.Step{Kind: plan.Demote, Entry: n.ID}
 	leave := plan.Step{Kind: plan.Leave, Entry: n.ID}
@@ -178,27 +183,28 @@ func (t *task) putBack(ctx context.Context, n state.SwarmNode) (string, error) {
 	}
 	for _, s := range steps {
 		s.ID, s.Node, s.TimeoutSeconds = t.Step.ID, t.Step.Node, t.Step.TimeoutSeconds
-		if err := t.room.task(s).unjournalled(ctx); err != nil {
+		if err := t.runner.task(s).unjournalled(ctx); err != nil {
 			return "", err
 		}
 	}
 	return fmt.Sprintf(left, t.Name()), nil
 }
 
-// undoingKinds are those by which a node is put back.
+// undoingKinds are the step kinds that putBack uses to revert a node.
 var undoingKinds = map[plan.Kind]kind{
 	plan.Demote: demoteKind, plan.Leave: leaveKind, plan.Join: joinNodeKind, plan.UpdateNode: updateNodeKind, plan.RemoveNode: removeNodeKind,
 }
 
-// unjournalled has the effect of a step that no plan holds, and waits for it. No guard of a plan applies: the
-// engines refuse a demotion that loses the quorum, and the leaving or removal of a manager.
+// unjournalled performs a step that is not in the plan, without journalling it, and waits for its outcome. It runs no
+// guard: the engines themselves refuse a demotion that loses the quorum, and the leaving or removal of a manager.
 func (t *task) unjournalled(ctx context.Context) error {
 	k := undoingKinds[t.Step.Kind]
 	if err := errors.Join(t.Locks.MayAct(), t.Observe(ctx)); err != nil {
 		return err
 	}
 	err := k.Act(ctx, t)
-	// An engine that asks for a vote calls itself a manager, and leaves only between two tries.
+	// An engine that is asking to join the Raft group calls itself a manager, and can leave only between two of its
+	// attempts.
 	for err != nil && t.Step.Kind == plan.Leave && t.Clock.Now().Before(t.Deadline) {
 		if over := errors.Join(t.Sleep(ctx, t.Request.PollEvery), t.Locks.MayAct()); over != nil {
 			return over

@@ -13,7 +13,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// copyAhead brings the copies on the new node of a move to the state of a backup.
+// copyAhead pulls images and updates the data copies on the target node of a move to the state of a backup, before the
+// cut-over.
 func copyAhead(ctx context.Context, t *task) error {
 	if t.Step.Ahead == nil {
 		return fmt.Errorf("step %d: nothing can be copied ahead", t.Step.ID)
@@ -29,7 +30,7 @@ func copyAhead(ctx context.Context, t *task) error {
 	}
 	var list []ports.DataRestore
 	for _, c := range t.Step.Ahead.Copies {
-		d := t.room.Restores.DataRestore(t.Task)
+		d := t.runner.Restores.DataRestore(t.Task)
 		d.Kind, d.Name, d.Volume, d.Path = c.Kind, c.Name, c.Volume, c.Path
 		list = append(list, d)
 	}
@@ -64,7 +65,8 @@ func copyAhead(ctx context.Context, t *task) error {
 	return nil
 }
 
-// StopForMove stops the applications in the last backup of a move, once the swarm is copied.
+// StopForMove stops the applications during the last backup of a move, if s is the step that follows the copy of the
+// swarm state.
 func (r *Runner) StopForMove(ctx context.Context, s plan.Step) error {
 	isLastBackup := r.Plan.Move != nil && r.Plan.Move.Stage == plan.StageLast
 	followsSwarmCopy := s.ID > 1 && r.Plan.Steps[s.ID-2].BeginsBackup()

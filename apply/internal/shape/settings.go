@@ -34,7 +34,7 @@ func changeSwarm(ctx context.Context, t *task) error {
 	}
 	call, cancel := t.Within(ctx)
 	defer cancel()
-	seen, err := t.room.Shaper.DeliverKey(call, t.Shape())
+	seen, err := t.runner.Shaper.DeliverKey(call, t.Shape())
 	if err == nil {
 		t.Note(t.Step, "%s", seen)
 	}
@@ -134,7 +134,7 @@ func tieService(ctx context.Context, t *task) error {
 
 // awaitPlaced waits for the services that the changes of nodes have started, and unties those that run.
 func awaitPlaced(ctx context.Context, t *task) (string, error) {
-	tally, err := t.room.Restores.AwaitServices(ctx, t.Task)
+	tally, err := t.runner.Restores.AwaitServices(ctx, t.Task)
 	if err != nil {
 		return "", err
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Runner is the state that this package keeps during a run.
+// Runner runs the steps of one plan that change a swarm's nodes and settings, or copy data for a move.
 type Runner struct {
 	*step.Shared
 	Services *scaling.Services
@@ -27,27 +27,27 @@ type Runner struct {
 	Hosts    ports.Hosts
 }
 
+// task holds the state of a running step that changes the swarm's nodes or settings.
 type task struct {
 	*step.Task
-	room     *Runner
+	runner   *Runner
 	services *scaling.Task
 
-	deadSince time.Time    // the engine was first seen to join no swarm
-	unlocked  bool         // Unlock was called
-	unchanged *state.State // what the guard of a step that makes a manager saw
+	deadSince time.Time    // deadSince is when the joining engine was first seen to be in no swarm.
+	unlocked  bool         // unlocked is set once Unlock was called.
+	unchanged *state.State // unchanged is the observation from just before the step added a manager.
 }
 
 type kind = step.Kind[*task]
 
 func (r *Runner) newTask(t *step.Task) *task {
-	return &task{Task: t, room: r, services: r.Services.For(t)}
+	return &task{Task: t, runner: r, services: r.Services.For(t)}
 }
 
 func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 
-// AddKinds adds the steps that change a cluster's shape to the table. All of them
-// can be begun anew, and the probe of each sees its effect, so that a run that was
-// cut anywhere is gone on with by what is there.
+// AddKinds registers the steps that change a cluster's nodes and settings in the table. All of them can be repeated,
+// and their probes detect finished work, so a run can resume after an interruption at any point.
 func (r *Runner) AddKinds(table step.Table) {
 	step.Add(table, plan.ForShape, r.newTask, map[plan.Kind]kind{
 		plan.Init:          shapeKind(saysFirst, createSwarmKind),
@@ -69,15 +69,17 @@ func (r *Runner) AddKinds(table step.Table) {
 	})
 }
 
-// shapeKind completes a kind with its payload, and with what the probes of all kinds have in common: a plan that was
-// carried out is not carried out again.
+// shapeKind adds payload validation to a step kind, and extends its probe so that a plan that was already applied is
+// not applied again.
 func shapeKind(needs payload, k kind) kind {
 	probe := k.Probe
 	k.Payload = needs.check
 	k.Probe = func(ctx context.Context, t *task) (bool, string, error) {
 		if probe != nil {
-			// What can't be probed is found out by doing it.
-			if done, seen, err := probe(ctx, t); err == nil && done || err != nil && ctx.Err() != nil {
+			// If the probe fails, the step runs anyway.
+			done, seen, err := probe(ctx, t)
+			isCancelled := err != nil && ctx.Err() != nil
+			if (err == nil && done) || isCancelled {
 				return done, seen, err
 			}
 		}
@@ -100,13 +102,14 @@ var (
 	leaveKind      = shaping{"Leaving the swarm", "%s has left the swarm", guardLeave, ports.Shaper.LeaveSwarm, ports.Shaper.HasLeft}.kind()
 )
 
-// shaping is a change that is told once and then waited for.
+// shaping describes a change to a node that is requested once and then polled until it is complete.
 type shaping struct {
-	doing string // as the subject of "failed"
-	until string // what is waited for, of the node
+	doing string // doing names the action in error messages, as in "Joining the swarm failed".
+	until string // until formats the awaited condition from the node's name.
 	guard func(context.Context, *task) error
-	tell  func(ports.Shaper, context.Context, ports.Shape) error
-	has   func(ports.Shaper, context.Context, ports.Shape) (bool, string, error)
+	tell  func(ports.Shaper, context.Context, ports.Shape) error // tell requests the change.
+	// has reports whether the change is complete.
+	has func(ports.Shaper, context.Context, ports.Shape) (bool, string, error)
 }
 
 func (s shaping) kind() kind {
@@ -120,7 +123,7 @@ func (s shaping) kind() kind {
 	}
 }
 
-// awaitChange waits until the step's change is there, or the swarm has given it up.
+// awaitChange polls until the step's change is complete, or the swarm has given up on it.
 func (t *task) awaitChange(ctx context.Context, what string, has func(ports.Shaper, context.Context, ports.Shape) (bool, string, error)) (string, error) {
 	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) {
 		done, seen, err := t.ask(ctx, has)
@@ -128,16 +131,16 @@ func (t *task) awaitChange(ctx context.Context, what string, has func(ports.Shap
 	})
 }
 
-// asWorker is how long an engine that runs has, from its demotion on, to get the certificate of a
-// worker. It takes 6 s, and nobody but that engine tells (docs/background/engine-versions.md).
+// asWorker is how long a running engine gets after its demotion to obtain a worker certificate. That takes 6 s, and
+// only the engine itself can report it (docs/background/engine-versions.md).
 const asWorker = 30 * time.Second
 
-// awaitWorker waits until a manager that this plan has demoted is a worker by its certificate, too.
-// Removed before that, it joins the raft again as a member that no list has: the swarm then needs a
-// larger quorum, and loses it with nobody knowing why.
+// awaitWorker waits until a manager that this plan has demoted has had time to obtain a worker certificate. A node that
+// is removed earlier rejoins the Raft group as an unlisted member. The swarm then needs a larger quorum, and can lose
+// it for no visible reason.
 func (t *task) awaitWorker(ctx context.Context) error {
-	at := slices.IndexFunc(t.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Demote && t.room.task(s).Entry() == t.Entry() })
-	if n := t.Listed(t.Entry()); at < 0 || n != nil && n.Down() { // unlisted while the others elect a leader
+	at := slices.IndexFunc(t.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Demote && t.runner.task(s).Entry() == t.Entry() })
+	if n := t.Listed(t.Entry()); at < 0 || n != nil && n.Down() { // no node is listed during a leader election
 		return nil
 	}
 	until := t.Journal.Outcomes[t.Plan.Steps[at].ID].At.Add(asWorker)
@@ -146,18 +149,18 @@ func (t *task) awaitWorker(ctx context.Context) error {
 	})
 }
 
-// ask looks once whether the step's change is there.
+// ask checks once whether the step's change is complete, and returns a description of what it saw.
 func (t *task) ask(ctx context.Context, has func(ports.Shaper, context.Context, ports.Shape) (bool, string, error)) (bool, string, error) {
-	return t.NoteSeen(t.AskSwarm(ctx, func(ctx context.Context) (bool, string, error) { return has(t.room.Shaper, ctx, t.Shape()) }))
+	return t.NoteSeen(t.AskSwarm(ctx, func(ctx context.Context) (bool, string, error) { return has(t.runner.Shaper, ctx, t.Shape()) }))
 }
 
-// tell has the step's effect.
+// tell requests the step's change from the Shaper port, and retries while no manager accepts it.
 func (t *task) tell(ctx context.Context, doing string, tell func(ports.Shaper, context.Context, ports.Shape) error) error {
-	return t.TellSwarm(ctx, doing, func(ctx context.Context) error { return tell(t.room.Shaper, ctx, t.Shape()) })
+	return t.TellSwarm(ctx, doing, func(ctx context.Context) error { return tell(t.runner.Shaper, ctx, t.Shape()) })
 }
 
-// gaveUp makes an error final that no waiting mends: an engine that has been seen
-// for a while to join no swarm, and an update that the swarm has stopped.
+// gaveUp marks an error as final if waiting can't fix it: the swarm has stopped a service's update, or a joining engine
+// has been in no swarm for a while. It returns nil while that engine may still join, and other errors unchanged.
 func (t *task) gaveUp(err error) error {
 	if stopped, is := errors.AsType[*ports.UpdateStoppedError](err); is {
 		return step.Final(runerr.OfStep(t.Step, "", "The swarm does not finish the update of the service "+stopped.Service, words.Sentence(words.Capital(stopped.Error())),
@@ -178,26 +181,26 @@ func (t *task) gaveUp(err error) error {
 		"Fix what the engine says (journalctl -u "+t.Host(t.Step.Node).Service.Typed()+" on "+t.Step.Node+" says more), then run requeen apply again: it joins it anew.", err))
 }
 
-// overtaken tells whether a later step of the plan removes the entry that the step is
-// on, or gives it other labels: of what the step has made, once the plan was carried
-// out, nothing is there to be seen.
+// overtaken reports whether a later step of the plan removes the step's node or replaces its labels. The step's effect
+// is then no longer visible after the plan was applied.
 func (t *task) overtaken() bool {
 	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
-		switch entry := t.room.task(s).Entry(); {
+		switch entry := t.runner.task(s).Entry(); {
 		case s.ID <= t.Step.ID || !s.Shapes():
 			return false
 		case s.Kind == plan.UpdateNode && t.Step.Kind == plan.UpdateNode:
-			return s.Node == t.Step.Node && entry == t.Entry() && s.Change.Labels != nil && t.Step.Change.Labels != nil
+			isSameNode := s.Node == t.Step.Node && entry == t.Entry()
+			return isSameNode && s.Change.Labels != nil && t.Step.Change.Labels != nil
 		default:
 			return s.Kind == plan.RemoveNode && t.Entry() != "" && entry == t.Entry()
 		}
 	})
 }
 
-// payload is what a step has to say of what it is to do, and whether one says it.
+// payload describes the fields that a step kind requires.
 type payload struct {
-	what string
-	said func(plan.Step) bool
+	what string               // what names the required information in the error message.
+	said func(plan.Step) bool // said reports whether a step has the required fields.
 }
 
 var (
@@ -215,7 +218,7 @@ var (
 	}}
 )
 
-// check refuses a step that does not say what it is to do.
+// check returns an error if a step lacks the required fields, or joins a host in a way that only a recovery may.
 func (needs payload) check(s plan.Step) error {
 	switch {
 	case !needs.said(s):
@@ -226,7 +229,7 @@ func (needs payload) check(s plan.Step) error {
 	return nil
 }
 
-// shapeNotReady is unready for a change of the cluster's shape.
+// shapeNotReady returns the error for a node or settings step whose preparation has failed.
 func shapeNotReady(s plan.Step, err error) error {
 	return runerr.Unready(s, err, fmt.Sprintf("Step %d, %s, can't be made ready", s.ID, s.Kind), runerr.FixAndApply, "Nothing was changed by this try.")
 }

@@ -16,10 +16,11 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Guarded looks again and refuses where the swarm or the node's machine is not the
-// plan's, where check says so, and where the lock is another's. A swarm without a
-// leader is waited for: the step before may have let it elect one. So is a manager that is
-// missing: a swarm takes one that has just started for away now and then.
+// Guarded observes the cluster and returns a *runerr.StaleError if the swarm, the node's machine or the placement
+// differs from the plan, or if check returns changes. It also fails if the run has lost a lock.
+//
+// It waits for a swarm without a leader, since the previous step may have caused an election. It also waits briefly for
+// a missing manager, since a swarm sometimes lists one that has just started as unreachable.
 func (t *Task) Guarded(ctx context.Context, check func() []plan.Change) error {
 	var list []plan.Change
 	until := t.Clock.Now().Add(missingFor)
@@ -48,14 +49,15 @@ func (t *Task) Guarded(ctx context.Context, check func() []plan.Change) error {
 	return t.Locks.StillHolds(ctx)
 }
 
-// missingFor is how long a step waits for a manager whose loss would refuse it.
+// missingFor is how long a guard waits for an unreachable manager before it refuses the step.
 const missingFor = 15 * time.Second
 
-// TouchesHost tells whether the step is one for the node's own engine.
+// TouchesHost reports whether the step acts on its node's own host or engine, so that the host must be reachable.
 func (t *Task) TouchesHost() bool {
 	return t.Step.Kind.IsOnHost() || len(t.Step.Containers) > 0 || t.Step.BringsBack()
 }
 
+// otherSwarm returns a change if the observed swarm's ID or epoch is not the one that the plan expects.
 func (t *Task) otherSwarm() []plan.Change {
 	switch sw := t.Seen.Swarm; {
 	case sw.ID != t.Plan.SwarmID:
@@ -66,9 +68,12 @@ func (t *Task) otherSwarm() []plan.Change {
 	return nil
 }
 
-// OtherMachine compares what no step changes of a host (safety rule 17).
+// OtherMachine returns a change if the step's host is no longer the machine that the plan was made for (safety rule
+// 17).
 func (t *Task) OtherMachine() []plan.Change { return t.OtherMachineOf(t.Step.Node) }
 
+// OtherMachineOf returns a change if a node's host is reachable and is no longer the machine that the plan was made
+// for.
 func (t *Task) OtherMachineOf(node string) []plan.Change {
 	h := t.Seen.Host(node)
 	if h == nil || h.Looked != state.Present {
@@ -85,11 +90,16 @@ func (t *Task) OtherMachineOf(node string) []plan.Change {
 
 // BeginsPlacement reports whether the step is the first that changes where tasks run, and has not begun.
 func (t *Task) BeginsPlacement() bool {
-	return t.Plan.Fingerprint.Placed != nil && lists.Find(t.Plan.Steps, plan.Step.ChangesPlacement).ID == t.Step.ID && !t.Journal.Intended(t.Step.ID)
+	if t.Plan.Fingerprint.Placed == nil {
+		return false
+	}
+	isFirst := lists.Find(t.Plan.Steps, plan.Step.ChangesPlacement).ID == t.Step.ID
+	return isFirst && !t.Journal.Intended(t.Step.ID)
 }
 
-// otherPlacement refuses the first change of a node if the plan's forecast is outdated: a service with mounts has come
-// to one of the nodes that change or has lost its node, or one that is to be tied has left.
+// otherPlacement returns a change if the step is the first to affect placement and the plan's forecast is outdated.
+// That is so if a service with mounts has moved to an affected node or lost its node, or if a service that is to be
+// constrained has left its node.
 func (t *Task) otherPlacement() []plan.Change {
 	if !t.BeginsPlacement() {
 		return nil
@@ -118,7 +128,8 @@ func (t *Task) hasStarted(service string) bool {
 	})
 }
 
-// Reached looks again; its error may pass while the host can't be reached.
+// Reached observes the cluster again, and returns an error if the step's host is unreachable. Callers may retry that
+// error.
 func (t *Task) Reached(ctx context.Context) error {
 	if err := t.Observe(ctx); err != nil {
 		return err
@@ -133,8 +144,8 @@ func (t *Task) Reached(ctx context.Context) error {
 	return fmt.Errorf("%s can't be reached", t.Step.Node)
 }
 
-// QuorumWith tells whether the others, with the step's manager, can be a quorum: an unlock without
-// one hangs the engine. It counts those that are seen now, as a guard after the planner's own count.
+// QuorumWith reports whether the managers that are up would form a quorum together with the step's manager. An unlock
+// without a quorum hangs the engine. It uses the latest observation, as a second check after the planner's count.
 func (t *Task) QuorumWith() bool {
 	tally := cluster.Tally{Managers: len(t.Plan.Fingerprint.Managers), Up: 1}
 	if sw := t.Seen.Swarm; sw != nil {
@@ -153,17 +164,18 @@ func (t *Task) QuorumWith() bool {
 	return tally.Spare() >= 0
 }
 
-// ErrNoQuorum is why an unlock waits: without a quorum it would hang the engine.
+// ErrNoQuorum is the reason why an unlock waits: without a quorum, the unlock would hang the engine.
 var ErrNoQuorum = errors.New("too few other managers are up for a quorum, and an unlock without one hangs the engine")
 
-// sharesProbes reports whether the step brings a recovery's applications back. Such a step changes no engine, and its
-// scripts check the machine and the run token themselves.
+// sharesProbes reports whether the step may reuse the host probes of the previous step, because it restores or awaits a
+// recovery's applications. Such a step changes no engine, and its scripts check the machine and the run token
+// themselves.
 func (t *Task) sharesProbes() bool {
 	return t.Plan.Recovery != nil && (t.Step.RestoresData() || t.Step.Kind == plan.AwaitServices)
 }
 
-// ObserveSwarm observes again. Steps in a row that share probes ask the engines and the repositories each time, and the
-// hosts every few seconds.
+// ObserveSwarm observes the cluster again. For consecutive steps that share host probes, it queries the engines and
+// repositories each time, but the hosts only every few seconds.
 func (t *Task) ObserveSwarm(ctx context.Context) error {
 	if t.isProbed {
 		return t.ObserveBy(ctx, t.Optional.ObserveEngines)
@@ -173,11 +185,11 @@ func (t *Task) ObserveSwarm(ctx context.Context) error {
 	return err
 }
 
-// stoppedObservedFor is how long one observation serves the guards of steps while applications are down for them. Each
-// guard still checks the locks, and each host checks who uses a place before it replaces anything.
+// stoppedObservedFor is how long guards may reuse one observation while applications are stopped for a restore. Each
+// guard still checks the locks, and each host checks for users of a target before replacing it.
 const stoppedObservedFor = 5 * time.Second
 
-// observeForGuard observes, unless applications are down and the last observation is recent enough for the step.
+// observeForGuard observes the cluster, unless applications are stopped and the step can reuse a recent observation.
 func (t *Task) observeForGuard(ctx context.Context) error {
 	isRecent := t.Seen == t.whileStopped && t.Clock.Now().Sub(t.whileStoppedAt) < stoppedObservedFor
 	if isRecent && t.canReuseObservation() {
@@ -190,12 +202,12 @@ func (t *Task) observeForGuard(ctx context.Context) error {
 	return err
 }
 
-// ReuseObservation lets an observation serve the next guards while applications are down. nil ends that.
+// ReuseObservation lets the next guards reuse st while applications are stopped. Passing nil ends the reuse.
 func (r *Shared) ReuseObservation(st *state.State) {
 	r.whileStopped, r.whileStoppedAt = st, r.Clock.Now()
 }
 
-// canReuseObservation reports whether the step needs nothing that the steps before it have changed.
+// canReuseObservation reports whether the step's guard is independent of what the preceding steps have changed.
 func (t *Task) canReuseObservation() bool {
 	if t.Seen.Swarm == nil || t.Unreached(t.Step.Node) {
 		return false
@@ -203,7 +215,8 @@ func (t *Task) canReuseObservation() bool {
 	switch s := t.Step; {
 	case s.Kind == plan.Quiesce || s.Kind == plan.Adapt:
 		return false
-	case s.RestoresData() && (s.Kind == plan.Resume || s.DataRestore.Dump != nil): // it chooses the nodes on which services start
+	// the step chooses the nodes on which services start
+	case s.RestoresData() && (s.Kind == plan.Resume || s.DataRestore.Dump != nil):
 		return len(t.Seen.Hosts) == 1 && len(t.Seen.Swarm.Nodes) == 1
 	}
 	return t.Step.RestoresData() || t.Step.BringsObjects()

@@ -1,5 +1,6 @@
-// Package step runs one step: probe, guard, intent, effect, wait and outcome. It has the table that the rooms fill,
-// and the waits and guards that they share.
+// Package step runs a single step of a plan: it probes, guards, journals the intent, acts, waits and journals the
+// outcome. It provides the table in which the runners register their step kinds, and the waits and guards that they
+// share.
 package step
 
 import (
@@ -11,30 +12,32 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Kind is how the steps of one kind are run. T is the task of its room. A nil function is one that the
-// kind has no need of.
+// Kind defines how the steps of one kind are run. T is the task type of the runner that owns the kind. Functions that
+// the kind does not need are nil.
 type Kind[T any] struct {
-	// Payload refuses a step that does not say what it is to do, before any step runs.
+	// Payload returns an error if a step lacks a required field. It is called before any step runs.
 	Payload func(plan.Step) error
-	// Probe tells whether the step's effect is there already and what shows it.
+	// Probe reports whether the step's effect is already in place, with a description of the evidence.
 	Probe func(context.Context, T) (done bool, seen string, err error)
-	// Guard checks the precondition on a fresh look, immediately before act.
+	// Guard checks the step's preconditions against a new observation, immediately before Act.
 	Guard func(context.Context, T) error
-	// Act has the effect.
+	// Act makes the step's change.
 	Act func(context.Context, T) error
-	// Wait waits for the outcome and tells what was seen.
+	// Wait waits for the change to take effect, and returns the step's outcome text.
 	Wait func(context.Context, T) (seen string, err error)
 
-	// Finishes reports that the step brings back what its sequence has stopped, so it runs after an interrupt, too.
+	// Finishes is set if the step restarts something that earlier steps have stopped, so that it runs even after an
+	// interrupt.
 	Finishes bool
-	// Announces reports that act journals when it begins to replace something. Until then the run can be given up.
+	// Announces is set if Act itself journals the moment when it begins to replace something. Until then the run can be
+	// abandoned.
 	Announces bool
-	// Owed tells what people have to do where a recovery is given up and the step fails. A kind
-	// with it runs even then.
+	// Owed tells the operator what to do by hand if the step fails while a recovery is being abandoned. A kind that
+	// sets it runs even during the abandonment.
 	Owed string
 }
 
-// run carries a step out unless its probe finds it done, and journals how it has ended.
+// run executes a step unless its probe finds it done, and journals the outcome.
 func (k Kind[T]) run(ctx context.Context, t *Task, own T) error {
 	t.Emit(ports.Event{Type: ports.StepStarted, Text: t.Step.Reason})
 	if k.Probe != nil {
@@ -61,7 +64,7 @@ func (k Kind[T]) run(ctx context.Context, t *Task, own T) error {
 	return nil
 }
 
-// carryOut is guard, intent, effect and wait.
+// carryOut runs the guard, journals the intent, acts and waits. It returns the step's outcome text.
 func (k Kind[T]) carryOut(ctx context.Context, t *Task, own T) (string, error) {
 	if k.Guard != nil {
 		if err := k.Guard(ctx, own); err != nil {
@@ -86,10 +89,10 @@ func (k Kind[T]) carryOut(ctx context.Context, t *Task, own T) (string, error) {
 	return k.Wait(ctx, own)
 }
 
-// Table has a row for each kind of step and each of its purposes. The rooms fill it.
+// Table maps each combination of a step's purpose and kind to its implementation. The runners fill it.
 type Table map[key]Row
 
-// Find returns the row of a step, or one without functions.
+// Find returns the implementation of a step, or the zero Row if there is none.
 func (table Table) Find(s plan.Step) Row {
 	purpose := s.Purpose()
 	if purpose == plan.ForBackup && s.Kind == plan.Archive && s.Live {
@@ -103,7 +106,7 @@ type key struct {
 	kind    plan.Kind
 }
 
-// Row is a kind as the runner sees it.
+// Row is a Kind without its type parameter, as the run loop uses it.
 type Row struct {
 	Payload  func(plan.Step) error
 	Run      func(context.Context, *Task) error
@@ -111,10 +114,10 @@ type Row struct {
 	Owed     string
 }
 
-// ForLiveBackup is the purpose under which the table has the copy of a running manager.
+// ForLiveBackup is the table's purpose for the step that copies a manager's state without stopping its engine.
 const ForLiveBackup plan.Purpose = "live backup"
 
-// Add adds a room's kinds to the table. One with neither an effect nor a wait can't be run.
+// Add registers a runner's step kinds in the table. It ignores kinds that have neither Act nor Wait.
 func Add[T any](table Table, purpose plan.Purpose, newTask func(*Task) T, kinds map[plan.Kind]Kind[T]) {
 	for name, k := range kinds {
 		if k.Act != nil || k.Wait != nil {
@@ -124,5 +127,5 @@ func Add[T any](table Table, purpose plan.Purpose, newTask func(*Task) T, kinds 
 	}
 }
 
-// ErrMet is a guard's word for a backup that somebody else has made just now.
+// ErrMet is returned by a guard if somebody else has just made the backup, so that its steps are skipped.
 var ErrMet = errors.New("the goal is met")

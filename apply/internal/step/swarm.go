@@ -16,7 +16,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Shape is what a port is told of the step.
+// Shape returns the request that ports get for the step, which identifies its cluster, its node and the desired change.
 func (t *Task) Shape() ports.Shape {
 	s := ports.Shape{ID: t.shapeID(), Cluster: t.Plan.Cluster, SwarmID: t.Plan.SwarmID, Node: t.Step.Node, Entry: t.Entry(),
 		Token: t.Locks.HighestLock(), Through: t.Through(), Engines: t.EngineNodes(), Service: t.Step.Service, Routine: t.Routine,
@@ -40,14 +40,14 @@ func (t *Task) Shape() ports.Shape {
 	return s
 }
 
-// shapeID is in the form of the ID of a recovery: what it leaves in the swarm of an
-// unlock key is gone on with by either.
+// shapeID returns an ID for the run in the format of a recovery's ID, so that either kind of run can continue an unlock
+// key rotation that the other has left in the swarm.
 func (t *Task) shapeID() string {
 	return fmt.Sprintf("%s-%.6s", t.Plan.PlannedAt.UTC().Format(state.IDTime), digestHex(t.Request.Digest))
 }
 
-// Entry is the swarm's ID of the node that the step is about; "" is the host's own
-// present one, which nobody knew when the plan was made.
+// Entry returns the swarm node ID that the step acts on. "" stands for the host's current ID, which was unknown when
+// the plan was made.
 func (t *Task) Entry() string {
 	if t.Step.Entry == "" && t.Step.Kind != plan.UpdateNode && t.Step.Kind != plan.Join {
 		return t.Step.NodeID
@@ -55,8 +55,8 @@ func (t *Task) Entry() string {
 	return t.Step.Entry
 }
 
-// called is what the step is on, in a word: the node as declared, else as the swarm
-// calls it.
+// called returns a short name for the step's target: its repository, its declared node, or else the swarm node's
+// hostname or ID.
 func (t *Task) called() string {
 	if t.Step.OnRepository() {
 		return t.Step.Repository
@@ -70,8 +70,8 @@ func (t *Task) called() string {
 	return t.Step.Entry
 }
 
-// Name is called with the ID of an entry that no node block declares: hostnames are
-// not unique.
+// Name returns the name of the step's target for messages. For an undeclared node it adds the node ID, because
+// hostnames are not unique.
 func (t *Task) Name() string {
 	if name := t.called(); t.Step.Node != "" || t.Step.OnRepository() || name == t.Step.Entry {
 		return name
@@ -79,21 +79,22 @@ func (t *Task) Name() string {
 	return t.called() + " (" + t.Step.Entry + ")"
 }
 
-// digestHex is the digest without its prefix: the journal directory's name.
+// digestHex returns a digest without its "sha256:" prefix, which is also the name of the journal's directory.
 func digestHex(digest string) string { return strings.TrimPrefix(digest, "sha256:") }
 
-// Through are the managers by which the step's change goes, the leader first and
-// the step's own node last: it may be a manager no more once it is told.
+// Through returns the managers that can take the step's API calls, the leader first. The step's own node comes last,
+// because the change may demote it.
 func (t *Task) Through() []ports.Manager {
 	return runstate.ThroughWithLast(t.Seen, func(h *state.Host) bool { return t.onNode() && (h.Name == t.Step.Node || h.Engine.NodeID == t.Entry()) })
 }
 
-// onNode tells whether the step is on its node, and not only goes through it.
+// onNode reports whether the step changes its node, rather than only using the node to reach the swarm.
 func (t *Task) onNode() bool {
 	return !t.Step.Kind.IsOnSwarm() && !t.Step.RestoresData() && !t.Step.BringsObjects()
 }
 
-// AskSwarm asks one question within callTimeout. Where no manager answers it looks for those that may.
+// AskSwarm runs one query, limited by runstate.CallTimeout. If no manager answers, it observes again to find other
+// managers for the next query.
 func (t *Task) AskSwarm(ctx context.Context, question func(context.Context) (bool, string, error)) (bool, string, error) {
 	call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
 	defer cancel()
@@ -102,8 +103,8 @@ func (t *Task) AskSwarm(ctx context.Context, question func(context.Context) (boo
 	return done, seen, err
 }
 
-// TellSwarm has an effect through those that may take it: a leader that is demoted, or is
-// lost, is followed by another.
+// TellSwarm runs an idempotent change of the swarm like Insist. It observes again before each retry, because a demoted
+// or lost leader is succeeded by another.
 func (t *Task) TellSwarm(ctx context.Context, doing string, act func(context.Context) error) error {
 	var refused error
 	return t.Insist(ctx, doing, func(ctx context.Context) error {
@@ -113,15 +114,15 @@ func (t *Task) TellSwarm(ctx context.Context, doing string, act func(context.Con
 	})
 }
 
-// Insist has an effect that does no harm when it is had twice. While no manager takes
-// it, as before a new leader is elected, or the swarm is updating the service that is to be
-// changed, it is asked for again until the step's time is over.
+// Insist runs an idempotent action. It retries until the step's deadline while no manager accepts the action, as during
+// an election, or while the swarm is updating the service to be changed.
 func (t *Task) Insist(ctx context.Context, doing string, act func(context.Context) error) error {
 	return t.Acts(ctx, doing, func(ctx context.Context) error {
 		for told := false; ; told = true {
 			err := act(ctx)
 			var updating *ports.UpdatingError
-			if !errors.Is(err, ports.ErrNoManager) && !errors.As(err, &updating) || !t.Clock.Now().Before(t.Deadline) {
+			isTemporary := errors.Is(err, ports.ErrNoManager) || errors.As(err, &updating)
+			if !isTemporary || !t.Clock.Now().Before(t.Deadline) {
 				return err
 			}
 			if !told {
@@ -132,7 +133,7 @@ func (t *Task) Insist(ctx context.Context, doing string, act func(context.Contex
 				t.Note(t.Step, "%s; it is asked again until %s: %v", why, TimeOfDay(t.Deadline), err)
 			}
 			if over := t.Sleep(ctx, t.Request.PollEvery); errors.Is(over, context.DeadlineExceeded) {
-				return err // which says more than that its time is over
+				return err // more informative than the timeout
 			} else if over != nil {
 				return over
 			}
@@ -143,7 +144,7 @@ func (t *Task) Insist(ctx context.Context, doing string, act func(context.Contex
 	})
 }
 
-// lookElsewhere observes again where no manager answered.
+// lookElsewhere observes the cluster again if err is ports.ErrNoManager, to find managers that answer.
 func (t *Task) lookElsewhere(ctx context.Context, err error) {
 	if !errors.Is(err, ports.ErrNoManager) {
 		return
@@ -153,14 +154,15 @@ func (t *Task) lookElsewhere(ctx context.Context, err error) {
 	}
 }
 
-// Acts runs an effect within the step's time and says where it failed.
+// Acts runs an action within the step's deadline, and wraps its error like Acted.
 func (t *Task) Acts(ctx context.Context, what string, act func(context.Context) error) error {
 	call, cancel := t.Within(ctx)
 	defer cancel()
 	return t.Acted(ctx, what, act(call))
 }
 
-// Acted says where an effect failed.
+// Acted turns the error of an action into a step failure that names the action, the node and a remedy. It returns err
+// unchanged if it is nil or already an error of the run, or if the context has ended.
 func (t *Task) Acted(ctx context.Context, what string, err error) error {
 	if err == nil || ctx.Err() != nil {
 		return err
@@ -169,7 +171,7 @@ func (t *Task) Acted(ctx context.Context, what string, err error) error {
 		return err
 	}
 	d, _ := runerr.DiagnosticOf(err)
-	if d.Code == "" { // which is no refusal
+	if d.Code == "" { // an error with a code is a refusal, not a crash
 		if crash := t.crash(ctx); crash != nil {
 			return crash
 		}
@@ -191,7 +193,7 @@ func (t *Task) Acted(ctx context.Context, what string, err error) error {
 	return runerr.OfStep(t.Step, d.Code, what+" failed"+on(t.Name()), strings.TrimSpace(detail), remedy, err)
 }
 
-// withoutName is the text of an error for a message that names the step's node already.
+// withoutName returns an error's text without the leading node name, for a message that already names the step's node.
 func (t *Task) withoutName(err error) string {
 	if len(t.Step.With) > 0 {
 		return err.Error()
@@ -199,7 +201,7 @@ func (t *Task) withoutName(err error) string {
 	return strings.TrimPrefix(err.Error(), t.Step.Node+": ")
 }
 
-// on says of which node, where there is one.
+// on returns " on " and the name, or "" if the name is empty.
 func on(name string) string {
 	if name == "" {
 		return ""

@@ -17,41 +17,41 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Shared is what the steps of one run share.
+// Shared holds the state, locks and progress meters that all steps of one run use.
 type Shared struct {
 	*runstate.Run
 	Locks *locks.Set
 
 	meters   []*meter.Meter
-	isProbed bool // the hosts were probed after the last step that may have changed an engine
+	isProbed bool // isProbed is set if the hosts were probed after the last step that may have changed an engine.
 
-	// whileStopped is the latest observation between a restore's stop and its start, nil at other times.
+	// whileStopped is the latest observation while a restore keeps applications stopped, and nil at other times.
 	whileStopped   *state.State
 	whileStoppedAt time.Time
 }
 
-// Task is one step being run. Each room embeds it in a type with the state of its own steps.
+// Task holds the state of one running step. Each runner embeds it in a type that adds the state of its own step kinds.
 type Task struct {
 	*Shared
 	Step     plan.Step
 	Sequence *progress.Sequence
 	Routine  *ports.Routine
 	Deadline time.Time
-	limit    time.Duration // that the deadline was set by, 0 for the step's own time
+	limit    time.Duration // limit is the timeout from which Deadline was computed, or 0 for the step's own.
 
-	Watching bool   // another run may be at work, so the task only looks
-	LastErr  error  // of the last look, nil when it succeeded
-	LastSeen string // how a manager last saw the step's, which was not as it is to be
-	Kept     bool   // the step has left the data that were in their place
+	Watching bool   // Watching is set if the task must only observe, because another run may be active.
+	LastErr  error  // LastErr is the error of the latest poll, or nil if that succeeded.
+	LastSeen string // LastSeen describes what the latest poll found missing, for the timeout message.
+	Kept     bool   // Kept is set if the step has left existing data in its target unchanged.
 
-	Unit     Unit          // nil unless the step is a backup's
-	Standing func() string // how a failure leaves the host; may be nil
+	Unit     Unit          // Unit is nil unless the step backs up a manager.
+	Standing func() string // Standing describes the state in which a failure leaves the host. It may be nil.
 }
 
-// Unit is the run of a backup on its host, which continues without requeen.
+// Unit represents the detached systemd unit that backs up a manager on its host, and continues without requeen.
 type Unit interface {
 	Phase() state.Phase
-	// Itself returns what the host does without any help, or "".
+	// Itself returns a clause that describes how the host restarts its engine without requeen, or "".
 	Itself() string
 	// HasTriedEngine reports whether the engine was started or unlocked, and the unit no longer tries that.
 	HasTriedEngine() bool
@@ -61,7 +61,7 @@ func (r *Shared) NewTask(s plan.Step) *Task {
 	return &Task{Shared: r, Step: s, Sequence: r.Progress.ByStep[s.ID], Routine: new(ports.Routine), Deadline: r.Clock.Now().Add(s.Timeout())}
 }
 
-// BeginStep returns the task of the step whose turn it is.
+// BeginStep returns the task for the step that runs next, and updates the run's shared state for that step.
 func (r *Shared) BeginStep(s plan.Step) *Task {
 	t := r.NewTask(s)
 	r.isProbed = r.isProbed && t.sharesProbes()
@@ -69,8 +69,8 @@ func (r *Shared) BeginStep(s plan.Step) *Task {
 	return t
 }
 
-// RecordIntent journals that the step's effect begins, once. Only a backup's launch is journalled for each try, with
-// the facts of its copy.
+// RecordIntent journals that the step is about to act, unless an earlier attempt has done so. Only the launch of a
+// backup is journalled on every attempt, with the facts about its copy.
 func (t *Task) RecordIntent(announces bool) error {
 	switch {
 	case t.Step.BeginsBackup() && !t.Sequence.OnHost:
@@ -81,8 +81,8 @@ func (t *Task) RecordIntent(announces bool) error {
 	return t.Record(journal.Record{Type: journal.Intent, Announces: announces})
 }
 
-// Skip journals that there is nothing to do. A step that an earlier try had
-// begun counts as done by it.
+// Skip journals that the step has nothing to do. If an earlier attempt began the step, it is reported as done instead
+// of skipped.
 func (t *Task) Skip(seen string) error {
 	if t.Journal.Intended(t.Step.ID) {
 		return t.pass(ports.Event{Type: ports.StepDone, Text: seen})
@@ -95,7 +95,7 @@ func (t *Task) Omit(why string) error {
 	return t.pass(ports.Event{Type: ports.StepSkipped, Text: why, Omitted: true})
 }
 
-// pass ends a step without carrying it out.
+// pass journals the step's outcome without running the step, and emits the event.
 func (t *Task) pass(e ports.Event) error {
 	earlier := t.Journal.Intended(t.Step.ID)
 	if err := t.Record(journal.Record{Type: journal.Outcome, Text: e.Text, Skipped: !earlier}); err != nil {
@@ -113,7 +113,7 @@ func (t *Task) Record(rec journal.Record) error {
 	if of := RestoresOf(t.Step); len(of) > 0 {
 		rec.Restore = of[0]
 	} else if t.Step.BringsObjects() {
-		rec.Restore = "objects" // no other run finishes it: a plan is about the ones that were asked for
+		rec.Restore = "objects" // no other run finishes this restore, because each plan covers only the requested objects
 	}
 	return t.Run.Record(rec)
 }
@@ -132,44 +132,46 @@ func (t *Task) Emit(e ports.Event) {
 	t.Run.Emit(e)
 }
 
-// Failed journals a step's failure and tells it.
+// Failed journals and reports a step's failure, and returns err. An interrupt is returned without being journalled.
 func (t *Task) Failed(err error) error {
 	if runerr.IsInterrupt(err) {
 		return err
 	}
 	var e *runerr.RunError
 	again := errors.As(err, &e) && runerr.TraitsOf(e).Again
-	// A journal that can't be written is told by what it was written for.
+	// A journal error is ignored, because the step's own error matters more.
 	_ = t.Record(journal.Record{Type: journal.Failed, Again: again, Text: err.Error()})
 	d, _ := runerr.DiagnosticOf(err)
 	t.Emit(ports.Event{Type: ports.StepFailed, Error: err.Error(), Remedy: d.Remedy})
 	return err
 }
 
-// Complain records what makes the run end as a failure once every step is done.
+// Complain journals a problem that lets the run continue, but fails it once every step is done.
 func (t *Task) Complain(text string) error {
 	return t.Record(journal.Record{Type: journal.Complain, Text: text})
 }
 
+// Stale returns the error that refuses the step because of the listed changes since planning.
 func (t *Task) Stale(list []plan.Change) error {
 	return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Changes: list, Begun: t.Journal.EverActed}
 }
 
-// Mine is the one refusal, as a list. It may begin with a node's name, which is not
-// to be written with a capital.
+// Mine returns a list with a single change for the step's node. Unlike runerr.Change it does not capitalize the text,
+// which may begin with a node's name.
 func (t *Task) Mine(kind plan.ChangeKind, format string, args ...any) []plan.Change {
 	c := runerr.Change(kind, t.Step.Node, "")
 	c.Text = fmt.Sprintf(format, args...) + "."
 	return []plan.Change{c}
 }
 
-// Ends tells whether an error is one of the whole run, and says nothing of the data.
+// Ends reports whether the whole run must end, because it was cancelled or interrupted or lacks a lock. The error then
+// says nothing about the step's data.
 func (r *Shared) Ends(ctx context.Context, err error) bool {
 	lacksLock := r.Locks.MayAct() != nil || runerr.IsA[*runerr.LockLostError](err) || runerr.IsHeld(err)
 	return ctx.Err() != nil || lacksLock || errors.Is(err, runerr.ErrInterrupted)
 }
 
-// PortRun is what a port is told of a step's run.
+// PortRun returns the request that the Hosts port gets for the manager backup that a step belongs to.
 func (r *Shared) PortRun(s plan.Step) ports.Run {
 	q := r.Progress.ByStep[s.ID]
 	run := ports.Run{
@@ -186,16 +188,16 @@ func (r *Shared) PortRun(s plan.Step) ports.Run {
 	return run
 }
 
-// AddMeter returns a meter from which each step is dropped when it ends. Its sizes come from the plan and from the
-// last observation, so no host is asked for them.
+// AddMeter returns a new progress meter, from which each step's untransferred parts are dropped when the step ends. The
+// expected sizes come from the plan and the last observation, so no host is queried for them.
 func (r *Shared) AddMeter() *meter.Meter {
 	m := meter.New()
 	r.meters = append(r.meters, m)
 	return m
 }
 
-// RestoresOf are the restores of data that a step belongs to: its own first, then those in whose place
-// it comes.
+// RestoresOf returns the IDs of the data restores that a step belongs to: its own first, then the earlier restores that
+// it replaces.
 func RestoresOf(s plan.Step) []string {
 	if s.DataRestore == nil {
 		return nil
@@ -203,6 +205,8 @@ func RestoresOf(s plan.Step) []string {
 	return append([]string{s.DataRestore.ID}, s.DataRestore.InPlaceOf...)
 }
 
+// IsToCome reports whether a step will still run: it is not done, its goal is not met, and the run has not given up its
+// host.
 func (r *Shared) IsToCome(s plan.Step) bool {
 	return !r.Journal.Done(s.ID) && !r.Progress.ByStep[s.ID].Met && !r.Progress.LeftBehind(s)
 }

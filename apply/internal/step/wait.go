@@ -19,15 +19,16 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Final marks an error as one that a wait does not sit out.
+// Final marks an error so that Poll returns it at once instead of retrying.
 func Final(err error) error { return finalError{err} }
 
 type finalError struct{ error }
 
 func (f finalError) Unwrap() error { return f.error }
 
-// Poll looks until done, a final error, or the end of the step's time. A host
-// that can't be reached is waited for: its own unit goes on meanwhile.
+// Poll calls look until it reports done, returns a final error, or the step's deadline passes. It keeps waiting for an
+// unreachable host, because a backup's unit continues there meanwhile. what describes the awaited condition in
+// messages.
 func (t *Task) Poll(ctx context.Context, what string, look func(context.Context) (bool, error)) error {
 	began := t.Clock.Now()
 	told, diagnosed := began, began
@@ -67,7 +68,7 @@ func (t *Task) Poll(ctx context.Context, what string, look func(context.Context)
 	}
 }
 
-// PollSeen is poll for a condition that says what it has observed, and returns the last of that.
+// PollSeen is like Poll for a condition that also describes what it has observed. It returns the last description.
 func (t *Task) PollSeen(ctx context.Context, what string, observe func(context.Context) (bool, string, error)) (seen string, err error) {
 	err = t.Poll(ctx, what, func(ctx context.Context) (done bool, err error) {
 		done, seen, err = observe(ctx)
@@ -84,7 +85,8 @@ func (t *Task) PollHost(ctx context.Context, observe func(context.Context) error
 	})
 }
 
-// once is one look; an error that may pass is noted and swallowed.
+// once evaluates a polled condition one time. It notes a temporary error and stores it in LastErr, instead of returning
+// it.
 func (t *Task) once(ctx context.Context, look func(context.Context) (bool, error)) (bool, error) {
 	done, err := look(ctx)
 	if err == nil {
@@ -116,7 +118,7 @@ func (t *Task) once(ctx context.Context, look func(context.Context) (bool, error
 	return false, nil
 }
 
-// who gave no answer.
+// who returns the name of what failed to answer: "the swarm" or the step's node.
 func (t *Task) who(err error) string {
 	if errors.Is(err, ports.ErrNoManager) || t.Step.Node == "" {
 		return "the swarm"
@@ -124,7 +126,7 @@ func (t *Task) who(err error) string {
 	return t.Step.Node
 }
 
-// HeedInterrupt tells once that the wait goes on all the same.
+// HeedInterrupt checks for a new interrupt, and tells the operator once that the current work is finished first.
 func (t *Task) HeedInterrupt() {
 	if t.Interrupted || !t.StopAsked() {
 		return
@@ -142,7 +144,7 @@ func (t *Task) HeedInterrupt() {
 		"a second interrupt leaves at once, and the host goes on by itself"})
 }
 
-// NoteSeen passes an answer on, and keeps what it says is missing for the message of a timeout.
+// NoteSeen returns its arguments unchanged. Unless done is set, it saves seen in LastSeen for the timeout message.
 func (t *Task) NoteSeen(done bool, seen string, err error) (bool, string, error) {
 	if t.LastSeen = seen; done {
 		t.LastSeen = ""
@@ -150,12 +152,12 @@ func (t *Task) NoteSeen(done bool, seen string, err error) (bool, string, error)
 	return done, seen, err
 }
 
-// Within bounds an effect by what is left of the step's time.
+// Within returns a context that ends at the step's deadline, but no sooner than runstate.CallTimeout from now.
 func (t *Task) Within(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, max(runstate.CallTimeout, t.Deadline.Sub(t.Clock.Now())))
 }
 
-// patience is how long the step waits now.
+// patience returns the timeout that currently applies to the step's waits.
 func (t *Task) patience() time.Duration {
 	if t.limit > 0 {
 		return t.limit
@@ -163,7 +165,7 @@ func (t *Task) patience() time.Duration {
 	return t.Step.Timeout()
 }
 
-// timedOut is the error of a step whose time has passed.
+// timedOut returns the error for a step whose deadline passed while it waited for the condition what.
 func (t *Task) timedOut(what string) error {
 	code, detail, saysRescue := "", "It was not so after "+t.patience().String()+".", false
 	remedy := "Run requeen apply again: it goes on from here."
@@ -183,7 +185,8 @@ func (t *Task) timedOut(what string) error {
 	if t.Sequence.Purpose == plan.ForData && t.Step.Kind == plan.Quiesce && t.LastErr == nil {
 		remedy = "docker service ps " + strings.Join(t.Step.DataRestore.Services, " ") + " shows the tasks that do not end. Once they have, run requeen apply again: it goes on from here."
 	}
-	if t.LastErr == nil && t.LastSeen != "" && t.Sequence.Purpose != plan.ForShape && !t.Sequence.OnData && t.Sequence.Purpose != plan.ForData {
+	waitsForEngine := t.Sequence.Purpose != plan.ForShape && !t.Sequence.OnData && t.Sequence.Purpose != plan.ForData
+	if t.LastErr == nil && t.LastSeen != "" && waitsForEngine {
 		remedy += " If that stays so while the engine runs, restart it: systemctl restart " + t.Host(t.Step.Node).Service.Typed() + " on " + t.Step.Node + "."
 	}
 	if t.Step.BringsBack() {
@@ -198,17 +201,16 @@ func (t *Task) timedOut(what string) error {
 	return e
 }
 
-// BoundWaits lets the waits of a step end after a time of their own, until what it gives is
-// called.
+// BoundWaits sets the step's deadline to limit from now. The returned function restores the previous deadline.
 func (t *Task) BoundWaits(limit time.Duration) (restore func()) {
 	deadline, was := t.Deadline, t.limit
 	t.Deadline, t.limit = t.Clock.Now().Add(limit), limit
 	return func() { t.Deadline, t.limit = deadline, was }
 }
 
-// UnlessStill lets something go on for as long as anything of it moves. How long all of it takes
-// is for the size of the data and the line to say, and what was ended before its end would begin
-// anew for ever: so the limit is of the time in which nothing moves.
+// UnlessStill runs a transfer, and cancels it if moved is not called for the duration of limit. The total time is
+// unlimited, because it depends on the data size and the bandwidth, and a transfer that always timed out would start
+// over forever.
 func UnlessStill[T any](ctx context.Context, limit time.Duration, move func(call context.Context, moved func()) (T, error)) (T, error) {
 	call, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -220,8 +222,8 @@ func UnlessStill[T any](ctx context.Context, limit time.Duration, move func(call
 	return done, err
 }
 
-// StoreProgress tells how far a store has come, each stage's begin and then at
-// most once a second. It may be called from more than one goroutine.
+// StoreProgress returns a callback that reports a transfer's progress at the start of each stage, and then at most once
+// a second. The callback calls cancel if the run has lost a lock, and is safe for concurrent use.
 func (t *Task) StoreProgress(cancel func()) func(ports.StoreProgress) {
 	var mu sync.Mutex
 	told, stage := t.Clock.Now(), ""
@@ -240,7 +242,7 @@ func (t *Task) StoreProgress(cancel func()) func(ports.StoreProgress) {
 	}
 }
 
-// RestoreProgress tells every so often how far the data have come.
+// RestoreProgress returns a callback that reports the progress of a restore at most once a second.
 func (t *Task) RestoreProgress(what string, m *meter.Meter) func(ports.StoreProgress) {
 	told := t.Clock.Now()
 	return func(p ports.StoreProgress) {
@@ -256,11 +258,11 @@ func (t *Task) RestoreProgress(what string, m *meter.Meter) func(ports.StoreProg
 	}
 }
 
-// diagnoseEvery is how often a wait for an engine observes whether it has crashed.
+// diagnoseEvery is how often a wait for an engine checks whether the engine has crashed.
 const diagnoseEvery = 5 * time.Second
 
-// crash observes the hosts, and returns the error of a start or an unlock whose engines have failed for
-// a cause that lasts. It returns nil where none has, or where the others are a quorum without them.
+// crash observes the hosts, and returns an error if the engines that the step starts or unlocks have failed for a
+// lasting reason. It returns nil if none has, or if the other managers form a quorum without them.
 func (t *Task) crash(ctx context.Context) *runerr.RunError {
 	hasTriedEngine := t.Step.Kind.StartsEngine() && (t.Unit == nil || t.Unit.HasTriedEngine())
 	if !hasTriedEngine || t.Observe(ctx) != nil {
@@ -298,13 +300,14 @@ func (t *Task) crash(ctx context.Context) *runerr.RunError {
 	return e
 }
 
-// isPlannedAnew reports whether a run ends for good when the step's engine crashes: nothing is half done.
+// isPlannedAnew reports whether a crash of the step's engine closes the run, so that a new plan follows. That is so if
+// nothing is half done.
 func (t *Task) isPlannedAnew() bool {
 	return t.Step.BringsBack() || t.Step.OfRecovery() && t.Plan.Recovery.Rung == plan.RungStart
 }
 
-// DamagedFile returns the file that the step sets aside on a node, while that is still what its engine
-// fails on. A step that is run again must not move the new one.
+// DamagedFile returns the damaged file that the step must set aside on a node, or "" if the node's engine no longer
+// fails on that file. A repeated step must not move the file's replacement.
 func (t *Task) DamagedFile(node string) string {
 	h := t.Seen.Host(node)
 	if file := t.Step.SetAside[node]; h != nil && file == cluster.Diagnose(h).File {
@@ -313,13 +316,15 @@ func (t *Task) DamagedFile(node string) string {
 	return ""
 }
 
-// leaveDown says how the rest is had without a node that does not come back.
+// leaveDown returns a sentence, with a leading space, that explains how to continue without a node that does not come
+// back.
 func (t *Task) leaveDown() string {
 	return " To have the rest without it: systemctl mask " + t.Host(t.Step.Node).Service.Name() + " on " + t.Step.Node + ", then plan again."
 }
 
 func TimeOfDay(t time.Time) string { return t.Local().Format("15:04:05") }
 
+// itself returns a clause on how the backup's host restarts its engine without requeen, or "" for other steps.
 func (t *Task) itself() string {
 	if t.Unit == nil {
 		return ""
