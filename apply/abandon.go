@@ -28,15 +28,15 @@ func Abandon(ctx context.Context, ports Ports, req Request) error {
 
 func (r *runner) abandon(ctx context.Context) error {
 	defer r.Locks.ReleaseAll(ctx)
-	if err := inOrder(ctx, r.begin, r.Observe); err != nil {
+	if err := inOrder(ctx, r.recordAttemptStart, r.Observe); err != nil {
 		return err
 	}
-	if r.SwarmLost() {
+	if r.IsSwarmLost() {
 		if err := r.awaitLeader(ctx); err != nil {
 			return err
 		}
 	}
-	if r.SwarmLost() {
+	if r.IsSwarmLost() {
 		if half := r.restores.HalfGivenUp(ctx); half != "" {
 			return &NotGivenUpError{Reason: words.Capital(half)}
 		}
@@ -68,7 +68,7 @@ func (r *runner) abandon(ctx context.Context) error {
 	if text := r.backups.RestartStoppedServices(ctx, isLocked); text != "" {
 		r.Emit(Event{Type: Note, Text: text})
 	}
-	if r.GivesUp {
+	if r.IsAbandoning {
 		if err := r.undo(ctx); err != nil {
 			return err
 		}
@@ -88,7 +88,7 @@ func (r *runner) secretsAnew(ctx context.Context) error {
 	}
 	for _, s := range r.Plan.Steps {
 		k := r.kinds.Find(s)
-		if k.Owed == "" || r.Journal.Done(s.ID) {
+		if k.ManualRemedy == "" || r.Journal.Done(s.ID) {
 			continue
 		}
 		if err := r.runStep(ctx, s); ctx.Err() != nil || errors.Is(err, ErrInterrupted) {
@@ -106,7 +106,7 @@ func (r *runner) abandoned() error {
 	hasCluster := false
 	for _, s := range r.Plan.Steps {
 		hasCluster = hasCluster || s.Kind == plan.Init && r.Journal.Intended(s.ID)
-		if owed := r.kinds.Find(s).Owed; hasCluster && owed != "" && !r.Journal.Done(s.ID) {
+		if owed := r.kinds.Find(s).ManualRemedy; hasCluster && owed != "" && !r.Journal.Done(s.ID) {
 			r.Note(s, "%s", owed)
 		}
 	}
@@ -155,7 +155,7 @@ func abandonOpen(ctx context.Context, ports Ports, req Request, givesUp bool) er
 	if s, begun := r.Progress.Replacing(); begun && givesUp {
 		return &NotGivenUpError{Reason: fmt.Sprintf("Step %d, %s %s, was begun, and it replaces what was there", s.ID, s.Kind, s.Where())}
 	}
-	r.GivesUp, r.isClosing = givesUp, true
+	r.IsAbandoning, r.isClosing = givesUp, true
 	return r.abandon(ctx)
 }
 
@@ -178,7 +178,7 @@ func (r *runner) tellUnseen() {
 	var names []string
 	for _, s := range r.Plan.Steps {
 		hasBegun := s.OfRecovery() && r.Journal.Intended(s.ID)
-		if hasBegun && r.Unreached(s.Node) && !slices.Contains(names, s.Node) {
+		if hasBegun && r.IsUnreachable(s.Node) && !slices.Contains(names, s.Node) {
 			names = append(names, s.Node)
 			r.Note(s, "%s can't be reached: what the recovery left there stays until requeen abandon reaches it", s.Node)
 		}
@@ -261,7 +261,7 @@ func (r *runner) forgetFetchedInVain(ctx context.Context, err error) {
 	if isFailedRecovery := err != nil && r.Plan.Recovery != nil; !isFailedRecovery || !hasBegunNothing {
 		return
 	}
-	if hasFetched := r.restores.FreeLinks(); !hasFetched || r.Observe(ctx) != nil {
+	if hasFetched := r.restores.CancelPrefetches(); !hasFetched || r.Observe(ctx) != nil {
 		return
 	}
 	left := LeftOnHosts{Cluster: r.Plan.Cluster, Recovery: r.Plan.Recovery.ID, Token: r.Locks.HighestLock()}

@@ -24,7 +24,7 @@ func (r *runner) report(ctx context.Context, err error) Result {
 		r.services.ReleaseHolders(ctx, true)
 		r.Emit(Event{Type: RunDone, Digest: r.Request.Digest, Text: r.doneText(), LeftOut: r.Result.LeftOut})
 	}
-	r.Result.LacksData = r.restores.FoundDataLacking() || len(r.restores.Failures()) > 0
+	r.Result.LacksData = r.restores.HasFoundMissingData() || len(r.restores.Failures()) > 0
 	r.Result.IsRolledBack = r.Plan.Rollback != nil && (err == nil || r.restores.IsHalfRolledBack())
 	return r.Result
 }
@@ -94,7 +94,7 @@ func (r *runner) failedAtEnd(code string, texts []string) *RunError {
 // doneText is what a run that came to its end says: also what its backups lack.
 func (r *runner) doneText() string {
 	text := "all steps are done"
-	if tally := r.restores.ServiceTally(); tally != "" {
+	if tally := r.restores.RunningServicesSummary(); tally != "" {
 		text += ", and " + tally
 	}
 	for _, b := range r.Result.Backups {
@@ -116,7 +116,7 @@ const slowStart = 15 * time.Minute
 // it end as a failure once every step is done. A service that has its tasks by then took long to
 // start, and no more.
 func (r *runner) complaints(ctx context.Context) error {
-	if err := r.restores.ServicesNotBack(); err != nil {
+	if err := r.restores.ServicesDownError(); err != nil {
 		if pending := r.recoveries.ServicesWithoutData(); pending != nil {
 			return errors.Join(err, pending)
 		}
@@ -129,7 +129,7 @@ func (r *runner) complaints(ctx context.Context) error {
 			continue
 		}
 		for _, c := range r.Journal.Complaints[s.ID] {
-			if c.Service == "" || !r.services.For(r.NewTask(s)).ComesUp(ctx, c.Service, "everything else is done", late) {
+			if c.Service == "" || !r.services.ForStep(r.NewTask(s)).AwaitTasks(ctx, c.Service, "everything else is done", late) {
 				texts = append(texts, words.Sentence(words.Capital(c.Text)))
 			}
 		}
@@ -192,7 +192,7 @@ func (r *runner) syncDisks(ctx context.Context) error {
 	for _, image := range r.Plan.Images {
 		nodes = append(nodes, image.Nodes...)
 	}
-	nodes = lists.Filter(lists.Set(nodes), func(node string) bool { return !r.Unreached(node) })
+	nodes = lists.Filter(lists.Set(nodes), func(node string) bool { return !r.IsUnreachable(node) })
 	if len(nodes) == 0 {
 		return nil
 	}

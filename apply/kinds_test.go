@@ -32,7 +32,7 @@ func TestEveryKindIsRun(t *testing.T) {
 			if k.Run == nil {
 				t.Errorf("nothing runs %s for %s", kind, purpose)
 			}
-			if purpose == plan.ForShape && (k.Payload == nil || k.Payload(s) == nil) {
+			if purpose == plan.ForShape && (k.Validate == nil || k.Validate(s) == nil) {
 				t.Errorf("a %s that does not say what it is to do is not refused", kind)
 			}
 		}

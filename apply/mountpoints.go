@@ -16,17 +16,17 @@ func (r *runner) mountPointSteps() []plan.Step {
 	})
 }
 
-// observeMountPoints observes the hosts' storage if mountedShares needs that information.
+// observeMountPoints observes the hosts' storage if detectNewlyMountedShares needs that information.
 func (r *runner) observeMountPoints(ctx context.Context) error {
 	if len(r.mountPointSteps()) == 0 {
 		return nil
 	}
-	return r.ObserveBy(ctx, r.Optional.ObserveStorage)
+	return r.ObserveWith(ctx, r.Optional.ObserveStorage)
 }
 
-// mountedShares returns a change for each bare mount point to be restored on which a share is now mounted. The restore
+// detectNewlyMountedShares returns a change for each bare mount point to be restored on which a share is now mounted. The restore
 // would replace the share's files.
-func (r *runner) mountedShares() (changes []plan.Change) {
+func (r *runner) detectNewlyMountedShares() (changes []plan.Change) {
 	for _, s := range r.mountPointSteps() {
 		storage := r.Host(s.Node).Storage
 		if storage == nil {

@@ -139,7 +139,7 @@ const DefaultPollEvery = runstate.DefaultPollEvery
 func NeedsApproval(p *plan.Plan) []string { return runstate.NeedsApproval(p) }
 
 // Through returns the managers by which a swarm is asked and told, the leader first.
-func Through(st *state.State) []Manager { return runstate.Through(st) }
+func Through(st *state.State) []Manager { return runstate.AvailableManagers(st) }
 
 // BusyError says that another process on this machine runs the same plan.
 type BusyError = journal.BusyError

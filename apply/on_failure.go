@@ -27,15 +27,15 @@ import (
 //   - An application that can't be restored is removed from the later steps. The journal records that.
 //   - A failed backup, copy, schedule or node restart does not block other steps of these kinds. Only those still run.
 //
-// afterRun, in on_failure_end.go, ends a run that has failed.
+// endFailedRun, in on_failure_end.go, ends a run that has failed.
 type failurePolicy struct {
 	*stepRunners
 	runStep func(context.Context, plan.Step) error
 
-	postponed []string // postponed lists the nodes that failed to rejoin, and are retried after the others.
-	retried   bool     // retried is set once the postponed nodes have had their second attempt.
+	postponedNodes  []string // postponed lists the nodes that failed to rejoin, and are retried after the others.
+	hasRetriedNodes bool     // retried is set once the postponed nodes have had their second attempt.
 
-	first         error    // first is the first failure that the run continued after. The run ends with it.
+	firstFailure  error    // first is the first failure that the run continued after. The run ends with it.
 	failedBackups []string // failedBackups lists the labels of the blocks whose backups failed.
 	failedNodes   []string // failedNodes lists the nodes that could not be brought back.
 	unmade        []string // unmade becomes Result.Unmade.
@@ -43,8 +43,8 @@ type failurePolicy struct {
 	skipsCleanup bool // skipsCleanup is set if the run ends without restarting anything, and leaves that to a later plan.
 }
 
-// afterStep handles the result of a step. It returns the error that ends the run, or nil if the run continues.
-func (f *failurePolicy) afterStep(ctx context.Context, s plan.Step, err error) error {
+// handleStepResult handles the result of a step. It returns the error that ends the run, or nil if the run continues.
+func (f *failurePolicy) handleStepResult(ctx context.Context, s plan.Step, err error) error {
 	if err = f.continueWithoutPart(ctx, s, err); err == nil {
 		return nil
 	}
@@ -80,36 +80,36 @@ func (f *failurePolicy) continueWithoutOldCopy(ctx context.Context, s plan.Step,
 // continueWithoutApplication removes the application of a failed restore step from the run and returns nil. It returns
 // the failure if the run must end.
 func (f *failurePolicy) continueWithoutApplication(ctx context.Context, s plan.Step, failure error) error {
-	if !f.restores.IsForApplication(s) || !runerr.IsA[*RunError](failure) || f.Observe(ctx) != nil {
+	if !f.restores.AffectsOnlySomeApplications(s) || !runerr.IsA[*RunError](failure) || f.Observe(ctx) != nil {
 		return failure
 	}
-	return f.giveUpParts(ctx, s, failure, f.restores.PartsLostWith(s))
+	return f.giveUpParts(ctx, s, failure, f.restores.PartsFailingWith(s))
 }
 
-// afterStaging removes the application of a step that can't be staged from the run. For a step with several containers
+// handleStagingFailure removes the application of a step that can't be staged from the run. For a step with several containers
 // or services, parts holds the IDs of the failed ones. It returns the error that ends the run, or nil if the run
 // continues.
-func (f *failurePolicy) afterStaging(ctx context.Context, s plan.Step, failure error, parts ...string) error {
+func (f *failurePolicy) handleStagingFailure(ctx context.Context, s plan.Step, failure error, parts ...string) error {
 	if f.Plan.Recovery != nil && f.Plan.Move == nil {
 		return ctx.Err() // only the recovered swarm knows the applications, so the step itself fails
 	}
 	if len(parts) == 0 {
-		parts = restore.Parts(s)
+		parts = restore.PartIDs(s)
 	}
 	return f.giveUpParts(ctx, s, failure, parts)
 }
 
 func (f *failurePolicy) giveUpParts(ctx context.Context, s plan.Step, failure error, parts []string) error {
-	if len(parts) == 0 || f.concernsAll(ctx, s, failure) {
+	if len(parts) == 0 || f.affectsWholeRun(ctx, s, failure) {
 		return failure
 	}
 	return f.restores.GiveUpApplication(ctx, s, failure, parts)
 }
 
-// concernsAll reports whether a failure must end the whole run, rather than only one application's restore. That is
+// affectsWholeRun reports whether a failure must end the whole run, rather than only one application's restore. That is
 // always so for a move, which keeps all applications in one cluster.
-func (f *failurePolicy) concernsAll(ctx context.Context, s plan.Step, failure error) bool {
-	mustEnd := f.Ends(ctx, failure) || f.StopAsked() ||
+func (f *failurePolicy) affectsWholeRun(ctx context.Context, s plan.Step, failure error) bool {
+	mustEnd := f.MustEndRun(ctx, failure) || f.IsStopRequested() ||
 		slices.Contains([]string{diag.RunTokenRefused, diag.StorageAway}, runerr.CodeOf(failure, ""))
 	var run *RunError
 	isOfJournal := errors.As(failure, &run) && runerr.TraitsOf(run).OfJournal
@@ -133,10 +133,10 @@ func (f *failurePolicy) continueWithoutHost(ctx context.Context, s plan.Step, fa
 	if err := f.Observe(ctx); err != nil {
 		return failure
 	}
-	dead := f.Unreached(s.Node)
+	dead := f.IsUnreachable(s.Node)
 	if !f.Plan.LetsBack(s) {
 		if dead {
-			run.Diag.Remedy += recovery.GoneForGood(s.Node)
+			run.Diag.Remedy += recovery.LostHostRemedy(s.Node)
 		}
 		return failure
 	}
@@ -144,12 +144,12 @@ func (f *failurePolicy) continueWithoutHost(ctx context.Context, s plan.Step, fa
 	if f.Seen.Swarm == nil {
 		return failure
 	}
-	if !dead && (run.Step != s.ID || (s.OfRecovery() && f.halfJoined(s.Node))) {
+	if !dead && (run.Step != s.ID || (s.OfRecovery() && f.isUnreachableVoter(s.Node))) {
 		return failure
 	}
 	t := f.NewTask(s)
-	if !dead && !f.retried {
-		f.postponed = append(f.postponed, s.Node)
+	if !dead && !f.hasRetriedNodes {
+		f.postponedNodes = append(f.postponedNodes, s.Node)
 		t.Note(s, "the others come first; %s is tried again after them", s.Node)
 		return nil
 	}
@@ -160,12 +160,12 @@ func (f *failurePolicy) continueWithoutHost(ctx context.Context, s plan.Step, fa
 	if err := t.Record(journal.Record{Type: journal.Complain, Text: why}); err != nil {
 		return err
 	}
-	return t.Omit(f.whyLeftBehind(s))
+	return t.Omit(f.skippedHostReason(s))
 }
 
-// halfJoined reports whether a host counts toward the quorum but is unreachable as a manager. A second host that fails
+// isUnreachableVoter reports whether a host counts toward the quorum but is unreachable as a manager. A second host that fails
 // in the same way could cost the swarm its leader.
-func (f *failurePolicy) halfJoined(name string) bool {
+func (f *failurePolicy) isUnreachableVoter(name string) bool {
 	h := f.Seen.Host(name)
 	return slices.ContainsFunc(f.Seen.Swarm.Nodes, func(n state.SwarmNode) bool {
 		address, _, _ := net.SplitHostPort(n.ManagerAddr)
@@ -174,13 +174,13 @@ func (f *failurePolicy) halfJoined(name string) bool {
 	})
 }
 
-// postpones reports whether a step is put off because its host is retried after the others.
-func (f *failurePolicy) postpones(s plan.Step) bool {
-	return slices.Contains(f.postponed, s.Node) && f.Plan.LetsBack(s)
+// isPostponed reports whether a step is put off because its host is retried after the others.
+func (f *failurePolicy) isPostponed(s plan.Step) bool {
+	return slices.Contains(f.postponedNodes, s.Node) && f.Plan.LetsBack(s)
 }
 
-// retryBefore retries the postponed hosts if next is past the steps that restore a recovery's swarm and data.
-func (f *failurePolicy) retryBefore(ctx context.Context, next plan.Step) error {
+// retryPostponedIfDue retries the postponed hosts if next is past the steps that restore a recovery's swarm and data.
+func (f *failurePolicy) retryPostponedIfDue(ctx context.Context, next plan.Step) error {
 	followsRecovery := f.Plan.Recovery != nil && !next.OfRecovery() && !next.RestoresData() && !next.BringsObjects()
 	if followsRecovery || next.OfRecovery() && next.Kind == plan.AwaitServices {
 		return f.retryPostponedHosts(ctx)
@@ -190,9 +190,9 @@ func (f *failurePolicy) retryBefore(ctx context.Context, next plan.Step) error {
 
 // retryPostponedHosts runs the steps of the postponed hosts for a second and last time.
 func (f *failurePolicy) retryPostponedHosts(ctx context.Context) error {
-	steps := lists.Filter(f.Plan.Steps, f.postpones)
-	f.postponed = nil
-	f.retried = f.retried || len(steps) > 0
+	steps := lists.Filter(f.Plan.Steps, f.isPostponed)
+	f.postponedNodes = nil
+	f.hasRetriedNodes = f.hasRetriedNodes || len(steps) > 0
 	for _, s := range steps {
 		if err := f.continueWithoutPart(ctx, s, f.runStep(ctx, s)); err != nil {
 			return err
@@ -201,53 +201,55 @@ func (f *failurePolicy) retryPostponedHosts(ctx context.Context) error {
 	return nil
 }
 
-// whyOmitted returns the reason why the run skips a step without attempting it, or "" if the step should run.
-func (f *failurePolicy) whyOmitted(s plan.Step) string {
+// omissionReason returns the reason why the run skips a step without attempting it, or "" if the step should run.
+func (f *failurePolicy) omissionReason(s plan.Step) string {
 	switch {
 	case f.Progress.LeftBehind(s):
-		return f.whyLeftBehind(s)
+		return f.skippedHostReason(s)
 	case s.Kind == plan.Save && f.Locks.Missed[s.Repository] != nil:
 		return "repository " + s.Repository + " can't be used: what " + s.Node + " holds stays on it alone, set aside"
 	}
 	return ""
 }
 
-func (f *failurePolicy) whyLeftBehind(s plan.Step) string {
+func (f *failurePolicy) skippedHostReason(s plan.Step) string {
 	return f.Progress.WhyBehind(s.Node) + ": the run goes on without it, and a later plan lets it back"
 }
 
-// drops reports whether a step is skipped because an earlier backup or node has failed.
-func (f *failurePolicy) drops(s plan.Step) bool { return f.first != nil && !f.allows(s) }
+// isSkippedAfterFailure reports whether a step is skipped because an earlier backup or node has failed.
+func (f *failurePolicy) isSkippedAfterFailure(s plan.Step) bool {
+	return f.firstFailure != nil && !f.mayRunAfterFailure(s)
+}
 
 // continueWithOthers returns nil if the plan's other backups, copies, schedules and node restarts can continue after
 // one of them has failed. It first restarts what a failed backup has stopped, and saves the failure as the run's final
 // error. Otherwise it returns the error that ends the run.
 func (f *failurePolicy) continueWithOthers(ctx context.Context, s plan.Step, failure error) error {
-	if f.first != nil && runerr.IsA[*StaleError](failure) {
-		return f.first // the first failure is why the rest of the plan is stale
+	if f.firstFailure != nil && runerr.IsA[*StaleError](failure) {
+		return f.firstFailure // the first failure is why the rest of the plan is stale
 	}
 	q := f.Progress.BackupOf(s)
-	standsAlone := q != nil || s.BringsBack() || mayFailAlone(s, failure)
+	standsAlone := q != nil || s.BringsBack() || isIndependentFailure(s, failure)
 	if !standsAlone || !runerr.IsA[*RunError](failure) {
 		return failure
 	}
-	canContinue := ctx.Err() == nil && !f.StopAsked() && f.Locks.StillHolds(ctx) == nil
-	if !canContinue || !f.othersLeft(s) {
+	canContinue := ctx.Err() == nil && !f.IsStopRequested() && f.Locks.StillHolds(ctx) == nil
+	if !canContinue || !f.hasIndependentStepsLeft(s) {
 		return failure
 	}
-	if q != nil && !f.runsAgainAfter(ctx, q) {
+	if q != nil && !f.restartAfterFailedBackup(ctx, q) {
 		return failure
 	}
-	f.add(s, q != nil, failure)
+	f.recordFailure(s, q != nil, failure)
 	f.Note(s, "what can be done without that is done all the same")
 	return nil
 }
 
-// runsAgainAfter restarts the manager and the services that a failed backup has stopped, and reports whether all of
+// restartAfterFailedBackup restarts the manager and the services that a failed backup has stopped, and reports whether all of
 // them run again.
-func (f *failurePolicy) runsAgainAfter(ctx context.Context, q *progress.Sequence) bool {
-	if f.backups.MayHaveStopped(q) {
-		if back, _ := f.backups.Back(ctx, q, true); !back {
+func (f *failurePolicy) restartAfterFailedBackup(ctx context.Context, q *progress.Sequence) bool {
+	if f.backups.MayHaveStoppedManager(q) {
+		if back, _ := f.backups.AwaitManager(ctx, q, true); !back {
 			return false
 		}
 	}
@@ -255,15 +257,15 @@ func (f *failurePolicy) runsAgainAfter(ctx context.Context, q *progress.Sequence
 	return !slices.ContainsFunc(q.Data, f.Progress.Open)
 }
 
-// mayFailAlone reports whether no other step depends on a failed step, as with a copy, a prune or a schedule. It
+// isIndependentFailure reports whether no other step depends on a failed step, as with a copy, a prune or a schedule. It
 // returns false if a repository has lost a backup that was to stay, so that nothing more is removed.
-func mayFailAlone(s plan.Step, failure error) bool {
+func isIndependentFailure(s plan.Step, failure error) bool {
 	return s.Schedules() || s.OnRepository() && runerr.CodeOf(failure, "") != diag.RepositoryEmptied
 }
 
-// add records the failure of a step that the run continues after.
-func (f *failurePolicy) add(s plan.Step, makesBackup bool, failure error) {
-	f.first = cmp.Or(f.first, failure)
+// recordFailure records the failure of a step that the run continues after.
+func (f *failurePolicy) recordFailure(s plan.Step, makesBackup bool, failure error) {
+	f.firstFailure = cmp.Or(f.firstFailure, failure)
 	unmade := s.Backup // a node and a schedule have none
 	switch {
 	case s.Kind == plan.PruneBackups:
@@ -276,8 +278,8 @@ func (f *failurePolicy) add(s plan.Step, makesBackup bool, failure error) {
 	f.unmade = append(f.unmade, unmade)
 }
 
-// othersLeft reports whether any remaining step can still run after the failure of s.
-func (f *failurePolicy) othersLeft(s plan.Step) bool {
+// hasIndependentStepsLeft reports whether any remaining step can still run after the failure of s.
+func (f *failurePolicy) hasIndependentStepsLeft(s plan.Step) bool {
 	return slices.ContainsFunc(f.Plan.Steps, func(o plan.Step) bool {
 		other := o.Backup != s.Backup && f.Progress.BackupOf(o) != nil
 		switch {
@@ -288,12 +290,12 @@ func (f *failurePolicy) othersLeft(s plan.Step) bool {
 		case o.Schedules():
 			other = true
 		}
-		return other && o.ID != s.ID && f.allows(o) && f.Progress.Remains(o)
+		return other && o.ID != s.ID && f.mayRunAfterFailure(o) && f.Progress.Remains(o)
 	})
 }
 
-// allows reports whether a step may still run after a backup or a node of the plan has failed.
-func (f *failurePolicy) allows(s plan.Step) bool {
+// mayRunAfterFailure reports whether a step may still run after a backup or a node of the plan has failed.
+func (f *failurePolicy) mayRunAfterFailure(s plan.Step) bool {
 	if s.BringsBack() {
 		return !slices.Contains(f.failedNodes, s.Node)
 	}

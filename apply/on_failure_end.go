@@ -15,26 +15,26 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// afterRun ends a run that has failed or was interrupted. It restarts what the run has stopped, closes the journal if
+// endFailedRun ends a run that has failed or was interrupted. It restarts what the run has stopped, closes the journal if
 // no later attempt can continue it, releases the locks, and returns the error with its remedy.
-func (f *failurePolicy) afterRun(ctx context.Context, err error) error {
-	if err = f.inTheWay(err); ctx.Err() != nil {
+func (f *failurePolicy) endFailedRun(ctx context.Context, err error) error {
+	if err = f.closeIfBlockingNewPlans(err); ctx.Err() != nil {
 		f.Locks.ReleaseAll(ctx)
 		f.Emit(Event{Type: RunFailed, Digest: f.Request.Digest, Error: err.Error(),
 			Remedy: "Work on the hosts continues by itself. To continue this run: requeen apply"})
 		return err
 	}
-	backs := f.restartStopped(ctx, err)
+	report := f.restartStopped(ctx, err)
 	stale := f.closeIfOver(ctx, err)
 	f.services.ReleaseHolders(ctx, false)
 	f.Locks.ReleaseAll(ctx)
 	if errors.Is(err, ErrInterrupted) {
-		return f.endInterrupted(backs)
+		return f.endInterrupted(report)
 	}
 	if runerr.CodeOf(err, "") != diag.ApplicationsNotBack {
-		backs = strings.Join(append([]string{backs}, f.restores.Failures().Lines(f.Plan)...), "\n")
+		report = strings.Join(append([]string{report}, f.restores.Failures().Messages(f.Plan)...), "\n")
 	}
-	err = withDetail(err, backs, stale)
+	err = withRestartReport(err, report, stale)
 	d, _ := runerr.DiagnosticOf(err)
 	f.Emit(Event{Type: RunFailed, Digest: f.Request.Digest, Error: err.Error(), Remedy: d.Remedy})
 	return err
@@ -47,20 +47,20 @@ func (f *failurePolicy) restartStopped(ctx context.Context, err error) string {
 	if f.skipsCleanup {
 		return ""
 	}
-	effects := f.Locks.MayUndo(ctx, err)
-	backs := f.backups.RestartStoppedManagers(ctx, err, effects)
-	backs = strings.TrimSpace(backs + " " + f.backups.RestartStoppedServices(ctx, effects))
-	backs = strings.TrimSpace(backs + " " + f.restores.RestartUnchangedApplications(ctx, effects))
-	if effects {
+	mayAct := f.Locks.MayUndo(ctx, err)
+	report := f.backups.RestartStoppedManagers(ctx, err, mayAct)
+	report = strings.TrimSpace(report + " " + f.backups.RestartStoppedServices(ctx, mayAct))
+	report = strings.TrimSpace(report + " " + f.restores.RestartUnchangedApplications(ctx, mayAct))
+	if mayAct {
 		f.services.RestartAfterRecovery(ctx)
 	}
-	return backs
+	return report
 }
 
-// afterLocking returns the error for a run that can't take the named repository's lock. The error closes a resumed run,
+// handleLockFailure returns the error for a run that can't take the named repository's lock. The error closes a resumed run,
 // unless the repository may be back soon and has no substitute. The application data that was already read is stored
 // there, and should not be read again just because a server was busy.
-func (f *failurePolicy) afterLocking(ctx context.Context, name string, err error) error {
+func (f *failurePolicy) handleLockFailure(ctx context.Context, name string, err error) error {
 	f.services.RestartLeftByEarlierRun(ctx)
 	restores := f.restores.RestoresHalf()
 	isUnusable := name != "" && !runerr.IsHeld(err) && !runerr.IsInterrupt(err)
@@ -70,16 +70,16 @@ func (f *failurePolicy) afterLocking(ctx context.Context, name string, err error
 	}
 	hasConfigChanged := f.Request.ConfigSHA256 != "" && f.Request.ConfigSHA256 != f.Plan.ConfigSHA256
 	changed := f.Seen.Repository(name) == nil || hasConfigChanged
-	if !changed && !f.copiedElsewhere(name) && f.BegunNow() {
+	if !changed && !f.hasReachableCopyTarget(name) && f.BeganRecently() {
 		return err
 	}
 	f.skipsCleanup = f.skipsCleanup || restores
 	return runerr.NeedsRepository(name, err)
 }
 
-// copiedElsewhere reports whether the plan copies the named repository's backups to another repository that is
+// hasReachableCopyTarget reports whether the plan copies the named repository's backups to another repository that is
 // reachable.
-func (f *failurePolicy) copiedElsewhere(name string) bool {
+func (f *failurePolicy) hasReachableCopyTarget(name string) bool {
 	return slices.ContainsFunc(f.Plan.Steps, func(s plan.Step) bool {
 		if s.Copy == nil || s.Copy.From != name {
 			return false
@@ -89,11 +89,11 @@ func (f *failurePolicy) copiedElsewhere(name string) bool {
 	})
 }
 
-// inTheWay replaces the error of a resumed run that has failed again with a *StaleError that closes the run, if a new
+// closeIfBlockingNewPlans replaces the error of a resumed run that has failed again with a *StaleError that closes the run, if a new
 // plan would find all remaining work by itself: backups, and changes to the cluster's shape. Such a run blocks due
 // backups for at most an hour, and does not block an explicitly requested backup at all. A complete copy stays on its
 // host.
-func (f *failurePolicy) inTheWay(err error) error {
+func (f *failurePolicy) closeIfBlockingNewPlans(err error) error {
 	var run *RunError
 	hasFailed := errors.As(err, &run) && !runerr.IsHeld(err) && !errors.Is(err, ErrInterrupted)
 	mayBeDropped := f.Result.Resumed && !f.skipsCleanup && !f.Progress.Restores()
@@ -103,7 +103,7 @@ func (f *failurePolicy) inTheWay(err error) error {
 	asked := f.Request.Only != "" && !slices.ContainsFunc(f.Plan.Steps, func(s plan.Step) bool { return s.Backup == f.Request.Only })
 	// No new plan would report again that services are down.
 	isVerdict := run.Diag.Code == diag.ServicesDown && !f.Journal.Unfinished && f.Request.Only == ""
-	if isVerdict || !asked && f.BegunNow() {
+	if isVerdict || !asked && f.BeganRecently() {
 		return err
 	}
 	changes := []plan.Change{runerr.Change(plan.RunGone, run.Diag.Node, "What was begun could not be finished, and is not waited for any longer: %s", strings.TrimSuffix(runerr.WhatHappened(err), "."))}
@@ -121,26 +121,26 @@ type runState int
 const (
 	// resumable means that the next attempt continues from the journal.
 	resumable runState = iota
-	// overNothingBegun means that no step has changed anything.
-	overNothingBegun
-	// overStale means that the plan is stale, and a new plan finds everything that is half done.
-	overStale
-	// overOnlyRepositories means that only copy and prune steps remain, which the next plan finds again.
-	overOnlyRepositories
-	// overUselessCopy means that the copy left by an earlier run can't be stored as a backup.
-	overUselessCopy
-	// overRefused means that the host refused to begin the backup, and would refuse again.
-	overRefused
-	// overDamagedData means that the archive to be restored is damaged, which no retry can fix.
-	overDamagedData
-	// overOthersDone means that all steps are done that do not depend on the failed ones.
-	overOthersDone
-	// overEngineCrashed means that an engine that was only to be restarted has crashed.
-	overEngineCrashed
-	// overNoLeader means that the engines were started, but elected no leader.
-	overNoLeader
-	// overNothingToContinue means that the failed step has left nothing to resume.
-	overNothingToContinue
+	// endedNothingBegun means that no step has changed anything.
+	endedNothingBegun
+	// endedStalePlan means that the plan is stale, and a new plan finds everything that is half done.
+	endedStalePlan
+	// endedOnlyRepositoryStepsLeft means that only copy and prune steps remain, which the next plan finds again.
+	endedOnlyRepositoryStepsLeft
+	// endedOldCopyUnusable means that the copy left by an earlier run can't be stored as a backup.
+	endedOldCopyUnusable
+	// endedHostRefusedBackup means that the host refused to begin the backup, and would refuse again.
+	endedHostRefusedBackup
+	// endedDamagedData means that the archive to be restored is damaged, which no retry can fix.
+	endedDamagedData
+	// endedOtherStepsDone means that all steps are done that do not depend on the failed ones.
+	endedOtherStepsDone
+	// endedEngineCrashed means that an engine that was only to be restarted has crashed.
+	endedEngineCrashed
+	// endedNoLeader means that the engines were started, but elected no leader.
+	endedNoLeader
+	// endedNothingToResume means that the failed step has left nothing to resume.
+	endedNothingToResume
 )
 
 // stateAfter returns the state in which an error leaves the run.
@@ -151,27 +151,27 @@ func (f *failurePolicy) stateAfter(ctx context.Context, err error) runState {
 	hasNothingToFinish := !f.Progress.AnyOpen() && !f.Progress.MayBeDown()
 	switch {
 	case !f.Journal.EverActed, isFailure && runerr.TraitsOf(run).Untouched:
-		return overNothingBegun
+		return endedNothingBegun
 	case errors.As(err, &stale) && (stale.Closed || hasNothingToFinish):
-		return overStale
+		return endedStalePlan
 	case !isFailure:
 		return resumable
 	case f.Progress.OnlyOnRepositories():
-		return overOnlyRepositories
-	case f.backups.Useless(run):
-		return overUselessCopy
-	case f.backups.RefusedFor(run):
-		return overRefused
+		return endedOnlyRepositoryStepsLeft
+	case f.backups.IsOldCopyUnusable(run):
+		return endedOldCopyUnusable
+	case f.backups.HasHostRefusedBackup(run):
+		return endedHostRefusedBackup
 	case f.restores.DamagedData(run):
-		return overDamagedData
+		return endedDamagedData
 	case f.Result.Unmade != nil && !f.Progress.AnyOpen():
-		return overOthersDone
+		return endedOtherStepsDone
 	case runerr.TraitsOf(run).Crashed && f.Plan.Steps[run.Step-1].BringsBack() && !f.Progress.AnyOpen():
-		return overEngineCrashed
-	case f.startedInVain(ctx):
-		return overNoLeader
+		return endedEngineCrashed
+	case f.hasStartFailedToElectLeader(ctx):
+		return endedNoLeader
 	case runerr.TraitsOf(run).PlansAnew:
-		return overNothingToContinue
+		return endedNothingToResume
 	}
 	return resumable
 }
@@ -184,9 +184,9 @@ func (f *failurePolicy) closeIfOver(ctx context.Context, err error) bool {
 	return f.Record(journal.Record{Type: journal.Closed, Text: err.Error()}) == nil
 }
 
-// startedInVain reports whether a recovery that only starts engines has produced no leader. Repeating it would not
+// hasStartFailedToElectLeader reports whether a recovery that only starts engines has produced no leader. Repeating it would not
 // help: a new plan observes the engines, and chooses the next recovery strategy if needed.
-func (f *failurePolicy) startedInVain(ctx context.Context) bool {
+func (f *failurePolicy) hasStartFailedToElectLeader(ctx context.Context) bool {
 	if f.Plan.Recovery == nil || f.Plan.Recovery.Rung != plan.RungStart {
 		return false
 	}
@@ -199,7 +199,7 @@ func (f *failurePolicy) startedInVain(ctx context.Context) bool {
 
 // endInterrupted reports that the run has stopped on request, and returns an error that describes its state and how to
 // continue.
-func (f *failurePolicy) endInterrupted(backs string) error {
+func (f *failurePolicy) endInterrupted(report string) error {
 	e := &InterruptedError{Done: "nothing was started", Next: "to start again: requeen apply"}
 	if runstate.RestoresData(f.Plan) { // requeen apply alone would find nothing to do
 		e.Done, e.Next = "nothing was stopped or replaced", "to start again, repeat the whole command"
@@ -209,7 +209,7 @@ func (f *failurePolicy) endInterrupted(backs string) error {
 		e.Next = "to continue: requeen apply"
 	}
 	if f.Plan.Recovery != nil && f.Journal.EverActed {
-		if f.recoveries.HeldAny() {
+		if f.recoveries.MayKeepEngineStopped() {
 			e.Done = "the current step has finished; Docker does not start again on the hosts of this recovery until it is complete"
 		}
 		if _, replaces := f.Progress.Replacing(); !replaces {
@@ -218,33 +218,33 @@ func (f *failurePolicy) endInterrupted(backs string) error {
 			e.Next += ". To keep the old swarm instead, if it still has its quorum: requeen abandon"
 		}
 	}
-	if backs != "" {
-		e.Done = strings.TrimSuffix(backs, ".")
+	if report != "" {
+		e.Done = strings.TrimSuffix(report, ".")
 	}
 	f.Emit(Event{Type: Interrupted, Digest: f.Request.Digest, Text: e.Done, Remedy: e.Next})
 	return e
 }
 
-// withDetail adds the report on restarted managers and services to an error. If closed is set, it marks a *StaleError
+// withRestartReport adds the report on restarted managers and services to an error. If closed is set, it marks a *StaleError
 // as closed.
-func withDetail(err error, backs string, closed bool) error {
+func withRestartReport(err error, report string, closed bool) error {
 	var e *RunError
 	var lost *LockLostError
 	var stale *StaleError
 	switch {
 	case errors.As(err, &e):
-		e.Diag.Detail = strings.TrimSpace(e.Diag.Detail + " " + backs)
+		e.Diag.Detail = strings.TrimSpace(e.Diag.Detail + " " + report)
 	case errors.As(err, &lost):
-		lost.Back = backs
+		lost.Back = report
 	case errors.As(err, &stale):
-		stale.Closed, stale.Back = stale.Closed || closed, backs
+		stale.Closed, stale.Back = stale.Closed || closed, report
 	default:
 		d, ok := runerr.DiagnosticOf(err)
 		if !ok {
 			d = diag.Diagnostic{Severity: diag.Error, Summary: "The run could not continue", Detail: err.Error() + ".",
 				Remedy: runerr.FixAndApply}
 		}
-		d.Detail = strings.TrimSpace(d.Detail + " " + backs)
+		d.Detail = strings.TrimSpace(d.Detail + " " + report)
 		return &RunError{Err: err, Diag: d}
 	}
 	return err

@@ -35,13 +35,13 @@ func newRunner(p Ports, req Request) *runner {
 
 	r.backups = &backup.Runner{Shared: shared, Services: r.services, Hosts: p.Hosts, Archive: p.Archive, Data: p.Data}
 	r.restores = &restore.Runner{Shared: shared, Services: r.services, Recoverer: p.Recoverer, Applications: p.Applications,
-		Containers: p.Containers, Objects: p.Objects, StageFailed: r.onFailure.afterStaging}
+		Containers: p.Containers, Objects: p.Objects, StageFailed: r.onFailure.handleStagingFailure}
 	r.recoveries = &recovery.Runner{Shared: shared, Restores: r.restores, Recoverer: p.Recoverer}
 	r.shapes = &shape.Runner{Shared: shared, Services: r.services, Restores: r.restores, Shaper: p.Shaper, Hosts: p.Hosts}
 	r.schedules = &schedule.Runner{Shared: shared, Scheduler: p.Scheduler}
-	r.Locks.CheckHolds = r.recoveries.StillStopped
+	r.Locks.CheckHolds = r.recoveries.VerifyEnginesStillStopped
 
-	for _, addKinds := range []func(step.Table){r.backups.AddKinds, r.recoveries.AddKinds, r.shapes.AddKinds, r.restores.AddKinds, r.schedules.AddKinds} {
+	for _, addKinds := range []func(step.Table){r.backups.RegisterStepKinds, r.recoveries.RegisterStepKinds, r.shapes.RegisterStepKinds, r.restores.RegisterStepKinds, r.schedules.RegisterStepKinds} {
 		addKinds(r.kinds)
 	}
 	return r
@@ -49,13 +49,13 @@ func newRunner(p Ports, req Request) *runner {
 
 // open validates a request and its plan, opens the journal, and returns the runner.
 func open(ports Ports, req Request) (*runner, error) {
-	req, err := runstate.Complete(req)
+	req, err := runstate.ValidateAndDefault(req)
 	if err != nil {
 		return nil, err
 	}
 	r := newRunner(ports, req)
 	var sequences *progress.Sequences
-	if err = r.refuse(); err == nil {
+	if err = r.validatePlan(); err == nil {
 		sequences, err = progress.Group(req.Plan)
 	}
 	if err != nil {
@@ -84,9 +84,9 @@ func openApproved(ports Ports, req Request) (*runner, error) {
 	return r, err
 }
 
-// refuse returns an error if the plan has a step that this version can't run, that lacks a required field, or whose
+// validatePlan returns an error if the plan has a step that this version can't run, that lacks a required field, or whose
 // port is missing.
-func (r *runner) refuse() error {
+func (r *runner) validatePlan() error {
 	for _, s := range r.Plan.Steps {
 		k := r.kinds.Find(s)
 		ofRecovery := r.Plan.Recovery != nil && r.Plan.Recovery.ID == s.Recovery
@@ -94,17 +94,17 @@ func (r *runner) refuse() error {
 		if k.Run == nil || lacksRecovery {
 			return fmt.Errorf("step %d: this version of requeen can't run a step of kind %q", s.ID, s.Kind)
 		}
-		if k.Payload != nil {
-			if err := k.Payload(s); err != nil {
+		if k.Validate != nil {
+			if err := k.Validate(s); err != nil {
 				return err
 			}
 		}
 	}
-	return carriesOut(r.ports, r.Plan)
+	return checkRequiredPorts(r.ports, r.Plan)
 }
 
-// carriesOut returns an error if a port that the plan needs is nil.
-func carriesOut(p Ports, pl *plan.Plan) error {
+// checkRequiredPorts returns an error if a port that the plan needs is nil.
+func checkRequiredPorts(p Ports, pl *plan.Plan) error {
 	switch {
 	case pl.Recovery != nil && p.Recoverer == nil:
 		return errors.New("nothing here can carry a recovery out")
@@ -130,8 +130,8 @@ func carriesOut(p Ports, pl *plan.Plan) error {
 	return nil
 }
 
-// begin journals and reports the start of a new or resumed attempt.
-func (r *runner) begin(context.Context) error {
+// recordAttemptStart journals and reports the start of a new or resumed attempt.
+func (r *runner) recordAttemptStart(context.Context) error {
 	rec := journal.Record{Type: journal.Begin, Cluster: r.Plan.Cluster, PlanDigest: r.Request.Digest,
 		Owner: r.Request.Owner, ToolVersion: r.Request.ToolVersion, Format: journal.Format}
 	if r.Journal.Unfinished {
@@ -145,7 +145,7 @@ func (r *runner) begin(context.Context) error {
 	event := Event{Type: RunStarted, Digest: r.Request.Digest, Text: r.Plan.Summary}
 	if r.Result.Resumed {
 		verb := "goes on"
-		if r.GivesUp {
+		if r.IsAbandoning {
 			verb = "is given up"
 		} else if r.isClosing {
 			verb = "is closed"
@@ -168,7 +168,7 @@ func (r *runner) awaitLeader(ctx context.Context) error {
 	areAllEmpty := !slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool { return !h.Fresh() })
 	next, isLeft := r.Progress.Next()
 	continuesWithData := isLeft && r.Progress.ByStep[next.ID].OnData
-	needsLeader := r.Progress.Shapes() || r.SwarmLost() || continuesWithData
+	needsLeader := r.Progress.Shapes() || r.IsSwarmLost() || continuesWithData
 	mayElectLeader := r.Seen.Swarm == nil && !areAllEmpty
 	if !r.Result.Resumed || !needsLeader || !mayElectLeader {
 		return nil
@@ -178,8 +178,8 @@ func (r *runner) awaitLeader(ctx context.Context) error {
 	if first := r.Seen.FirstLookedAt; !first.IsZero() && first.Before(from) {
 		from = first // this command has waited before
 	}
-	for late := from.Add(runstate.ElectionPatience); r.Seen.Swarm == nil && r.Clock.Now().Before(late); {
-		if r.StopAsked() {
+	for late := from.Add(runstate.ElectionTimeout); r.Seen.Swarm == nil && r.Clock.Now().Before(late); {
+		if r.IsStopRequested() {
 			return ErrInterrupted
 		}
 		if err := r.Sleep(ctx, max(r.Request.PollEvery, time.Second)); err != nil {
@@ -192,9 +192,9 @@ func (r *runner) awaitLeader(ctx context.Context) error {
 	return nil
 }
 
-// lockless returns a *LockNeededError if the run has -lock=false and a remaining step could conflict with another run,
+// checkSafeWithoutLocks returns a *LockNeededError if the run has -lock=false and a remaining step could conflict with another run,
 // in a repository or in the quorum. Steps that only restart what was stopped are allowed.
-func (r *runner) lockless() error {
+func (r *runner) checkSafeWithoutLocks() error {
 	if !r.Request.NoLock {
 		return nil
 	}
@@ -202,7 +202,7 @@ func (r *runner) lockless() error {
 		changesNodes := s.Shapes() && !s.BringsBack()
 		if changesNodes && len(r.Seen.Repositories) > 0 && !r.Journal.Done(s.ID) {
 			return &LockNeededError{diag.Diagnostic{Severity: diag.Error, Code: diag.LockNeeded,
-				Summary: fmt.Sprintf("Step %d, %s %s, needs the repositories' lock", s.ID, s.Kind, r.NewTask(s).Name()),
+				Summary: fmt.Sprintf("Step %d, %s %s, needs the repositories' lock", s.ID, s.Kind, r.NewTask(s).TargetName()),
 				Detail:  "It changes the nodes of the swarm. Without the lock (-lock=false), two runs at once could demote two managers. No step was started.",
 				Remedy:  "Run it without -lock=false. If a repository is gone for good, remove its block from the configuration and plan again."}}
 		}
@@ -231,10 +231,10 @@ func (e *LockNeededError) Diagnostic() diag.Diagnostic { return e.Diag }
 // Unwrap returns the error's diagnostic.
 func (e *LockNeededError) Unwrap() error { return e.Diag }
 
-// readyRestic fails the run before its first change if restic can't run on a node where stopped services would wait for
+// checkResticAvailable fails the run before its first change if restic can't run on a node where stopped services would wait for
 // it. A plan can't know that: it may be applied on another machine, and a copied program may lack its libraries. Any
 // other problem with a host is left to the step that meets it.
-func (r *runner) readyRestic(ctx context.Context) error {
+func (r *runner) checkResticAvailable(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
 		if r.Journal.Done(s.ID) {
 			continue
@@ -245,7 +245,7 @@ func (r *runner) readyRestic(ctx context.Context) error {
 			}
 		}
 	}
-	r.backups.ReadShares(ctx)
+	r.backups.CheckEarlierSnapshots(ctx)
 	return nil
 }
 
@@ -261,7 +261,7 @@ func resticNodes(s plan.Step, seen *state.State) (nodes []string) {
 	if s.DataRestore == nil || seen == nil {
 		return nodes
 	}
-	switch o := restoredObject(s, seen); {
+	switch o := storedObjectOf(s, seen); {
 	case o.Snapshot.Stream:
 		return []string{""}
 	case o.InRestic() && s.Kind != plan.RestoreFiles && s.DataRestore.Inside == nil: // requeen reads those files itself
@@ -270,13 +270,13 @@ func resticNodes(s plan.Step, seen *state.State) (nodes []string) {
 	return nil
 }
 
-// restoredObject returns the stored object that a step restores, or the zero value if it is not found.
-func restoredObject(s plan.Step, seen *state.State) state.StoredObject {
+// storedObjectOf returns the stored object that a step restores, or the zero value if it is not found.
+func storedObjectOf(s plan.Step, seen *state.State) state.StoredObject {
 	r := seen.Repository(s.Repository)
 	if r == nil {
 		return state.StoredObject{}
 	}
-	source, _ := state.SplitRenamed(restore.Source(s))
+	source, _ := state.SplitRenamed(restore.SourceID(s))
 	for i := range r.Backups {
 		for _, o := range r.Backups[i].Stored {
 			if r.Backups[i].ID == s.DataRestore.Backup && o.SHA256 == s.DataRestore.ObjectSHA256 {

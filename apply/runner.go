@@ -60,14 +60,14 @@ func (r *runner) try(ctx context.Context) (Result, error) {
 	defer r.Journal.Close()
 	err := r.run(ctx)
 	if err != nil {
-		err = r.onFailure.afterRun(ctx, err) // starts again what the run has stopped, where that is safe
+		err = r.onFailure.endFailedRun(ctx, err) // starts again what the run has stopped, where that is safe
 	}
 	return r.report(ctx, err), err
 }
 
 func (r *runner) canBeGivenUp() bool {
 	_, hasReplaced := r.Progress.Replacing()
-	return !hasReplaced && !r.SwarmLost()
+	return !hasReplaced && !r.IsSwarmLost()
 }
 
 // run is the course of a run. The first phase that fails ends it.
@@ -89,19 +89,19 @@ func inOrder(ctx context.Context, phases ...func(context.Context) error) error {
 
 // check journals the try, observes the world, and refuses a plan that no longer fits it.
 func (r *runner) check(ctx context.Context) error {
-	if err := inOrder(ctx, r.begin, r.recordOmissions, r.observeFirst); err != nil {
+	if err := inOrder(ctx, r.recordAttemptStart, r.recordOmissions, r.observeFirst); err != nil {
 		return err
 	}
 	if err := r.compare(); err != nil && !r.awaitsOtherRun(err) {
 		return err
 	}
-	return r.lockless()
+	return r.checkSafeWithoutLocks()
 }
 
 // lock takes the locks of the cluster and of the repositories.
 func (r *runner) lock(ctx context.Context) error {
 	if repository, err := r.Locks.Take(ctx); err != nil {
-		return r.onFailure.afterLocking(ctx, repository, err)
+		return r.onFailure.handleLockFailure(ctx, repository, err)
 	}
 	r.services.RestartLeftByDeadRun(ctx)
 	if changes := r.outdatedUpkeep(); len(changes) > 0 { // only now is it known which repositories can be locked
@@ -112,31 +112,31 @@ func (r *runner) lock(ctx context.Context) error {
 
 // ready lets the step runners do what can fail before anything is stopped: find keys, stage images and data.
 func (r *runner) ready(ctx context.Context) error {
-	readyBackups := func(ctx context.Context) error { return r.backups.Ready(ctx, r.onFailure.continueWithOthers) }
-	return inOrder(ctx, r.backups.SettleInterrupted, r.restores.LeaveOut, r.readyRestic, r.recoveries.Ready, r.shapes.ReadyKeyDelivery,
-		r.restores.StageImages, r.restores.ReadyContainers, r.services.HoldRestoredVolumes, r.restores.StageData,
-		r.shapes.ReadyUnlocks, r.schedules.Ready, readyBackups)
+	readyBackups := func(ctx context.Context) error { return r.backups.PrepareHosts(ctx, r.onFailure.continueWithOthers) }
+	return inOrder(ctx, r.backups.ReconcileInterrupted, r.restores.SkipExcludedSources, r.checkResticAvailable, r.recoveries.Prepare, r.shapes.ReadyKeyDelivery,
+		r.restores.StageImages, r.restores.PrepareContainers, r.services.ProtectRestoredVolumes, r.restores.StageData,
+		r.shapes.ReadyUnlocks, r.schedules.Prepare, readyBackups)
 }
 
 // runSteps runs the plan's steps in their order. One that fails ends the run, unless onFailure finds that others do
 // not depend on it. So if the restore of one of several applications fails, the others are restored, and finish fails.
 // Either way an application starts again if its data are as they were, and else stays stopped for the next run.
 func (r *runner) runSteps(ctx context.Context) error {
-	r.restores.SendHelpers(ctx)
+	r.restores.StartHelperUploads(ctx)
 	for _, s := range r.Plan.Steps {
-		if r.onFailure.drops(s) {
+		if r.onFailure.isSkippedAfterFailure(s) {
 			continue
 		}
 		if err := r.adjustLocks(ctx, s); err != nil {
 			return err
 		}
-		if r.onFailure.postpones(s) {
+		if r.onFailure.isPostponed(s) {
 			continue
 		}
 		if err := r.beforeStep(ctx, s); err != nil {
 			return err
 		}
-		if err := r.onFailure.afterStep(ctx, s, r.runStep(ctx, s)); err != nil {
+		if err := r.onFailure.handleStepResult(ctx, s, r.runStep(ctx, s)); err != nil {
 			return err
 		}
 	}
@@ -148,23 +148,23 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 	if r.Journal.Done(s.ID) {
 		return nil
 	}
-	t, k := r.BeginStep(r.restores.Failures().Narrow(s)), r.kinds.Find(s)
+	t, k := r.BeginStep(r.restores.Failures().RemoveFromStep(s)), r.kinds.Find(s)
 	if t.Sequence.Met {
 		return t.Skip(t.Sequence.MetBy())
 	}
 	if r.Progress.SkipsData(t.Sequence, s) {
 		return t.Skip(t.Sequence.Of.MetBy())
 	}
-	if why := cmp.Or(r.onFailure.whyOmitted(s), r.Journal.Omitted[s.ID]); why != "" {
+	if why := cmp.Or(r.onFailure.omissionReason(s), r.Journal.Omitted[s.ID]); why != "" {
 		return t.Omit(why)
 	}
 	if err := r.mayBegin(ctx, t, k); err != nil {
 		return err
 	}
-	if err := r.OweAhead(ctx, t.Step); err != nil {
+	if err := r.RecordChecksBeforeChange(ctx, t.Step); err != nil {
 		return err
 	}
-	r.services.HoldForRecovery(ctx, s)
+	r.services.ProtectVolumesForRecovery(ctx, s)
 	r.recordRestored(ctx, s)
 	return k.Run(ctx, t) // probe, guard, journalled intent, effect, wait, journalled outcome
 }
@@ -177,7 +177,7 @@ func (r *runner) recordRestored(ctx context.Context, next plan.Step) {
 		return
 	}
 	r.Request.RecordRestored(ctx, r.Seen, lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.RestoreVolume && r.Journal.Done(s.ID) && r.onFailure.whyOmitted(s) == ""
+		return s.Kind == plan.RestoreVolume && r.Journal.Done(s.ID) && r.onFailure.omissionReason(s) == ""
 	}))
 }
 
@@ -188,19 +188,19 @@ func (r *runner) finish(ctx context.Context) error {
 	if errors.Is(unsynced, ports.ErrDisk) || unsynced != nil && ctx.Err() != nil { // a silent host holds up no other
 		return unsynced
 	}
-	if r.onFailure.first != nil {
+	if r.onFailure.firstFailure != nil {
 		r.Result.Unmade = r.onFailure.unmade
-		return r.onFailure.first
+		return r.onFailure.firstFailure
 	}
 	r.services.RestartAfterRecovery(ctx)
-	r.services.TieToJoined(ctx)
-	if err := r.services.UntieFromNodes(ctx); err != nil {
+	r.services.ConstrainToJoinedNodes(ctx)
+	if err := r.services.RemoveRemainingConstraints(ctx); err != nil {
 		return err
 	}
 	r.services.RestoreUpdateConfigs(ctx)
 	if len(r.restores.Failures()) > 0 {
 		r.closeSuperseded()
-		return r.restores.ApplicationsNotBack()
+		return r.restores.FailedApplicationsError()
 	}
 	if unsynced != nil {
 		return unsynced
@@ -220,20 +220,20 @@ func (r *runner) adjustLocks(ctx context.Context, next plan.Step) error {
 		r.services.RestartAfterRecovery(ctx) // before the cluster's lock is given back, and before a command judges the swarm
 	}
 	r.Locks.RetakeLost(ctx, next)
-	r.services.TieToJoined(ctx)
+	r.services.ConstrainToJoinedNodes(ctx)
 	r.Locks.ReleaseUnneeded(ctx, next)
 	return r.backups.TakeDeferredLock(ctx, next)
 }
 
 // beforeStep does what is due between two steps.
 func (r *runner) beforeStep(ctx context.Context, next plan.Step) error {
-	if err := r.onFailure.retryBefore(ctx, next); err != nil {
+	if err := r.onFailure.retryPostponedIfDue(ctx, next); err != nil {
 		return err
 	}
 	if err := r.shapes.StopForMove(ctx, next); err != nil {
 		return err
 	}
-	r.restores.FetchAhead(ctx, next)
+	r.restores.PrefetchData(ctx, next)
 	r.services.AwaitBeforeCheck(ctx, next)
 	return nil
 }
@@ -244,11 +244,11 @@ func (r *runner) mayBegin(ctx context.Context, t *step.Task, k step.Row) error {
 	if err := r.Locks.Awake(ctx); err != nil {
 		return err
 	}
-	if err := cmp.Or(r.Locks.MayAct(), r.backups.MissedLock(t.Step)); err != nil {
+	if err := cmp.Or(r.Locks.MayAct(), r.backups.MissingLockError(t.Step)); err != nil {
 		return err
 	}
-	if bringsBack := r.Progress.Begun(t.Sequence) && k.Finishes; r.StopAsked() && !bringsBack {
+	if bringsBack := r.Progress.Begun(t.Sequence) && k.RunsAfterInterrupt; r.IsStopRequested() && !bringsBack {
 		return ErrInterrupted
 	}
-	return r.Locks.ClaimCluster(ctx)
+	return r.Locks.TakePendingClusterLock(ctx)
 }

@@ -19,12 +19,12 @@ import (
 // has made meanwhile, and the recovery of a plan that came to its end before, as
 // long as the swarm that it made answers.
 func (r *runner) skipMet() {
-	if r.Afresh() && plan.Recovered(r.Plan, r.Seen) {
+	if r.IsRerunOfFinishedPlan() && plan.Recovered(r.Plan, r.Seen) {
 		for _, q := range r.Progress.ByStep {
 			q.Met = q.Met || q.Purpose == plan.ForRecovery
 		}
 	}
-	if r.Afresh() && (r.Plan.Recovery == nil || plan.Recovered(r.Plan, r.Seen)) {
+	if r.IsRerunOfFinishedPlan() && (r.Plan.Recovery == nil || plan.Recovered(r.Plan, r.Seen)) {
 		for _, q := range r.Progress.ByStep { // what was restored has been written to since
 			q.Met = q.Met || q.Purpose == plan.ForData
 		}
@@ -44,17 +44,17 @@ func (r *runner) compare() error {
 	if len(changes) == 0 {
 		return nil
 	}
-	r.onFailure.skipsCleanup = r.SwarmLost() // nothing can be started before the recovery
+	r.onFailure.skipsCleanup = r.IsSwarmLost() // nothing can be started before the recovery
 	return &StaleError{Changes: changes, Begun: r.Journal.EverActed}
 }
 
 // changes returns the changes that matter to the remaining steps, and that the run has not made itself.
 func (r *runner) changes() []plan.Change {
-	if r.SwarmLost() {
+	if r.IsSwarmLost() {
 		return []plan.Change{runerr.Change(plan.SwarmGone, "", "No manager answers for the swarm any more")}
 	}
-	return slices.Concat(r.configurationChanges(), r.recoveries.GoneRecovery(), r.recoveries.RecoveredSince(),
-		r.recoveries.LetGoElsewhere(), r.restores.FinishedElsewhere(), r.restores.MissingBackup(), r.mountedShares(),
+	return slices.Concat(r.configurationChanges(), r.recoveries.DetectAbandonedElsewhere(), r.recoveries.DetectNewerRecovery(),
+		r.recoveries.DetectContinuedElsewhere(), r.restores.FinishedElsewhere(), r.restores.MissingBackup(), r.detectNewlyMountedShares(),
 		r.outdatedUpkeep(), r.clusterChanges())
 }
 
@@ -80,7 +80,7 @@ func (r *runner) outdatedUpkeep() (changes []plan.Change) {
 	if !r.Result.Resumed || !r.Progress.OnlyOnRepositories() {
 		return nil
 	}
-	if !r.BegunNow() {
+	if !r.BeganRecently() {
 		return []plan.Change{runerr.Change(plan.Expired, "", "The run is over an hour old, so the backups that are due come first")}
 	}
 	for _, s := range lists.Filter(r.Plan.Steps, r.Progress.Remains) {
@@ -186,20 +186,20 @@ func Outdated(ctx context.Context, ports Ports, req Request) ([]plan.Change, err
 // changed is what makes the plan stale. One that came to its end is not carried out
 // a second time: a recovery's ID and epoch are for one.
 func (r *runner) changed(done plan.Done) []plan.Change {
-	changes := slices.Concat(runstate.StaleOnly(plan.Stale(r.Plan, r.Seen, done)), r.backups.Strangers())
-	if !r.Afresh() {
+	changes := slices.Concat(runstate.WithoutAlreadyDone(plan.Stale(r.Plan, r.Seen, done)), r.backups.DetectUnjournalledRuns())
+	if !r.IsRerunOfFinishedPlan() {
 		return changes
 	}
 	if r.Plan.Recovery == nil && r.Progress.Shapes() { // what it made is to be there, not what it was made from
-		changes = append(runstate.StaleOnly(plan.Stale(r.Plan, r.Seen, plan.Done{Steps: len(r.Plan.Steps)})), r.backups.Strangers()...)
+		changes = append(runstate.WithoutAlreadyDone(plan.Stale(r.Plan, r.Seen, plan.Done{Steps: len(r.Plan.Steps)})), r.backups.DetectUnjournalledRuns()...)
 	}
 	if r.Plan.Rollback != nil { // its specs would come back without their data
-		return []plan.Change{r.CarriedOut()}
+		return []plan.Change{r.AlreadyAppliedChange()}
 	}
 	if r.Plan.Recovery == nil && (len(changes) > 0 || !r.Progress.BackupLeft()) {
 		return changes
 	}
-	return []plan.Change{r.CarriedOut()}
+	return []plan.Change{r.AlreadyAppliedChange()}
 }
 
 // outOfSight ends the try of a run that was cut where no host at all can be reached from here.

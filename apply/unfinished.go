@@ -47,7 +47,7 @@ func Unfinished(root, cluster string) ([]Journal, error) {
 	var list []Journal
 	for _, e := range entries {
 		digest := "sha256:" + e.Name()
-		if !e.IsDir() || !runstate.DigestForm.MatchString(digest) {
+		if !e.IsDir() || !runstate.DigestPattern.MatchString(digest) {
 			continue
 		}
 		j, open, err := readJournal(filepath.Join(dir, e.Name()))
@@ -105,7 +105,7 @@ func (r *runner) closeSuperseded() {
 	mine := map[string]bool{}
 	for _, s := range r.Plan.Steps {
 		mine[s.Run] = true
-		for _, id := range step.RestoresOf(s) {
+		for _, id := range step.RestoreIDsOf(s) {
 			mine[id] = true
 		}
 		if s.OfRecovery() {

@@ -133,7 +133,7 @@ func parseRecords(data []byte) ([]Record, int, error) {
 		if r.Format > Format {
 			return nil, 0, &newerError{r.Format, r.ToolVersion}
 		}
-		r.decodeReleased()
+		r.fillFieldsFromLegacyText()
 		records = append(records, r)
 		whole += len(line) + 1
 	}

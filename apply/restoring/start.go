@@ -28,12 +28,12 @@ func (s Standing) Startable() (services, sources []string) {
 	for i := range s.Services {
 		a := &s.Services[i]
 		if slices.ContainsFunc(s.Pending, func(source *plan.DataRestore) bool { return s.Needs(a, source) }) {
-			isBlocked[applicationOf(a)] = true
+			isBlocked[applicationKey(a)] = true
 		}
 	}
 	for i := range s.Services {
 		a := &s.Services[i]
-		if isBlocked[applicationOf(a)] || !slices.Contains(s.Waiting, a.Name) {
+		if isBlocked[applicationKey(a)] || !slices.Contains(s.Waiting, a.Name) {
 			continue
 		}
 		services = append(services, a.Name)
@@ -58,7 +58,7 @@ func (s Standing) Directories() (dirs []string) {
 	return lists.Set(dirs)
 }
 
-func applicationOf(a *state.Application) string { return cmp.Or(a.Stack, "service "+a.Name) }
+func applicationKey(a *state.Application) string { return cmp.Or(a.Stack, "service "+a.Name) }
 
 // Needs reports whether a service uses a source on any node, or is declared to wait for it.
 func (s Standing) Needs(a *state.Application, source *plan.DataRestore) bool {
@@ -95,13 +95,13 @@ func (s Standing) withAliases(a *state.Application) *state.Application {
 const (
 	// WorthUnpacking is the minimum size in bytes at which a single source is unpacked ahead of its step.
 	WorthUnpacking = 32 << 20
-	// largeSource is the size in bytes from which a source is unpacked on its own, so that no small application waits
+	// largeSourceBytes is the size in bytes from which a source is unpacked on its own, so that no small application waits
 	// for it.
-	largeSource = 256 << 20
-	waveBytes   = 1 << 30
-	// waveSources is the maximum number of sources that are unpacked together. It limits the length of restic's command
+	largeSourceBytes = 256 << 20
+	maxBatchBytes    = 1 << 30
+	// maxBatchSources is the maximum number of sources that are unpacked together. It limits the length of restic's command
 	// line.
-	waveSources = 200
+	maxBatchSources = 200
 )
 
 // Waves groups each node's restore steps into the batches that are unpacked together, and keeps their order. The result
@@ -110,7 +110,7 @@ func Waves(steps []plan.Step) map[string][][]plan.Step {
 	waves, bytes := map[string][][]plan.Step{}, map[string]int64{}
 	for _, s := range steps {
 		list, size := waves[s.Node], s.DataRestore.Bytes
-		if last := len(list) - 1; last >= 0 && canJoin(list[last], s) && bytes[s.Node]+size <= waveBytes {
+		if last := len(list) - 1; last >= 0 && canJoinBatch(list[last], s) && bytes[s.Node]+size <= maxBatchBytes {
 			list[last] = append(list[last], s)
 			bytes[s.Node] += size
 		} else {
@@ -123,7 +123,7 @@ func Waves(steps []plan.Step) map[string][][]plan.Step {
 	return waves
 }
 
-func canJoin(wave []plan.Step, s plan.Step) bool {
-	areSmall := max(wave[0].DataRestore.Bytes, s.DataRestore.Bytes) < largeSource
-	return areSmall && len(wave) < waveSources && wave[0].Repository == s.Repository
+func canJoinBatch(wave []plan.Step, s plan.Step) bool {
+	areSmall := max(wave[0].DataRestore.Bytes, s.DataRestore.Bytes) < largeSourceBytes
+	return areSmall && len(wave) < maxBatchSources && wave[0].Repository == s.Repository
 }

@@ -28,14 +28,14 @@ type dataTask struct {
 	services *scaling.Task
 }
 
-func (r *Runner) newDataTask(t *step.Task) *dataTask { return &dataTask{t, r, r.Services.For(t)} }
+func (r *Runner) newDataTask(t *step.Task) *dataTask { return &dataTask{t, r, r.Services.ForStep(t)} }
 
 func (r *Runner) dataTask(s plan.Step) *dataTask { return r.newDataTask(r.NewTask(s)) }
 
 // guardData refuses where the swarm or a host is another than the plan's.
 func guardData(ctx context.Context, t *dataTask) error {
-	return t.Guarded(ctx, func() []plan.Change {
-		return slices.Concat(lists.Map(t.Step.With, t.OtherMachineOf)...)
+	return t.CheckPreconditions(ctx, func() []plan.Change {
+		return slices.Concat(lists.Map(t.Step.With, t.DetectMachineChangeOf)...)
 	})
 }
 
@@ -56,7 +56,7 @@ func quiesce(ctx context.Context, t *dataTask) error {
 			}
 		}
 	}
-	return t.restServices(ctx)
+	return t.stopNeededServices(ctx)
 }
 
 // toRead are the step's sources that are not left out.
@@ -69,7 +69,7 @@ func (t *dataTask) toRead() []plan.DataSource {
 // without leaves the sources out that an error concerns. Where one of them must not be
 // missing, the error is the step's.
 func (t *dataTask) without(ctx context.Context, err error, concerns func(plan.DataSource) bool) error {
-	if t.Ends(ctx, err) {
+	if t.MustEndRun(ctx, err) {
 		return err
 	}
 	list := lists.Filter(t.toRead(), concerns)
@@ -137,10 +137,10 @@ func (t *dataTask) serviceUp(ctx context.Context, name string) error {
 	if name == "" {
 		return nil
 	}
-	if _, _, err := t.services.QuiescedNow(ctx, name); err != nil { // it is not at rest, or nobody knows
+	if _, _, err := t.services.IsQuiesced(ctx, name); err != nil { // it is not at rest, or nobody knows
 		return ctx.Err()
 	}
-	if err := t.services.TellService(ctx, "Giving the service "+name+" its scale back", name, t.services.Resume); err != nil {
+	if err := t.services.ChangeService(ctx, "Giving the service "+name+" its scale back", name, t.services.Resume); err != nil {
 		return err
 	}
 	return t.awaitTasks(ctx, name)
@@ -169,7 +169,7 @@ func (r *Runner) outdated(d *progress.Sequence) string {
 		return "the run was cut before all of it was read, which is to be of one moment"
 	}
 	for _, stored := range r.Journal.Data[d.Reading()] {
-		if at := stored.Data.TakenAt; !at.IsZero() && r.Clock.Now().Sub(at) > runstate.DataPatience {
+		if at := stored.Data.TakenAt; !at.IsZero() && r.Clock.Now().Sub(at) > runstate.MaxBackupDataAge {
 			return "it was read at " + step.TimeOfDay(at) + ", and the backup's manager is still to be stopped"
 		}
 	}
@@ -190,12 +190,12 @@ func (r *Runner) RestartStoppedServices(ctx context.Context, effects bool) strin
 			continue
 		}
 		t := r.dataTask(s)
-		if !r.Progress.Begun(q) && (!effects || !r.Result.Resumed || !t.leftAtRest(ctx)) {
+		if !r.Progress.Begun(q) && (!effects || !r.Result.Resumed || !t.hasStoppedService(ctx)) {
 			continue
 		}
 		asleep, err := s.Data.Services, runerr.ErrNoEffects
 		if effects {
-			asleep, err = t.services.Wake(ctx)
+			asleep, err = t.services.ResumeAll(ctx)
 		}
 		if len(asleep) > 0 {
 			t.Note(s, "%s may be at rest still: %v", strings.Join(asleep, ", "), err)
@@ -245,7 +245,7 @@ func (t *dataTask) afterwards(ctx context.Context) error {
 		if err == nil {
 			continue
 		}
-		if t.Ends(ctx, err) {
+		if t.MustEndRun(ctx, err) {
 			return err
 		}
 		t.Note(t.Step, "%v", err)

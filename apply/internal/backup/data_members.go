@@ -8,10 +8,10 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// candidate returns the membership of a source that may belong to a replicated store, such as a database cluster. It
+// possibleMembership returns the membership of a source that may belong to a replicated store, such as a database cluster. It
 // returns nil for a source that is shared or unused, and if no label names a store and no other node has data of the
 // source's application.
-func (r *reading) candidate(s plan.DataSource) *state.Membership {
+func (r *reading) possibleMembership(s plan.DataSource) *state.Membership {
 	isOnOwnDisk := !s.Shared && (s.Kind == state.DataVolume || s.Kind == state.DataDirectory)
 	isInUse := len(s.Services) > 0 && !s.IsLeftBehind
 	if !isOnOwnDisk || !isInUse || r.t.Seen.Swarm == nil {
@@ -35,7 +35,7 @@ func (r *reading) candidate(s plan.DataSource) *state.Membership {
 // storePrefixes returns the key prefixes of the replicated stores that the listed sources may belong to.
 func (r *reading) storePrefixes(list []plan.DataSource) (prefixes []string) {
 	for _, s := range list {
-		if key := r.candidate(s).StoreKey(s.Application); key != "" {
+		if key := r.possibleMembership(s).StoreKey(s.Application); key != "" {
 			prefixes = lists.AppendNew(prefixes, key)
 		}
 	}

@@ -36,7 +36,7 @@ func archiveData(ctx context.Context, t *dataTask) error {
 	if len(t.unread()) == 0 {
 		return nil
 	}
-	if err := t.restServices(ctx); err != nil {
+	if err := t.stopNeededServices(ctx); err != nil {
 		return err
 	}
 	nodes := map[string][]plan.DataSource{}
@@ -71,7 +71,7 @@ func (t *dataTask) unread() (list []plan.DataSource) {
 		_, done := t.Journal.Data[t.Step.ID][s.ID()]
 		return !done
 	}
-	for _, group := range moments(t.toRead()) {
+	for _, group := range groupByPointInTime(t.toRead()) {
 		if slices.ContainsFunc(group, isUnread) {
 			list = append(list, group...)
 		}
@@ -99,7 +99,7 @@ func (r *reading) all(ctx context.Context, nodes map[string][]plan.DataSource) {
 		atOnce = max(atOnce, r.t.Optional.NodesAtOnce(slices.ContainsFunc(r.t.Step.Data.Sources, func(s plan.DataSource) bool { return !s.Incremental })))
 	}
 	names, meetings := slices.Sorted(maps.Keys(nodes)), &rendezvous{id: r.t.Clock.Now().UTC().Format(state.IDTime), changed: make(chan struct{})}
-	parties := lists.Map(names, func(name string) *party { return meetings.join(r.storePrefixes(nodes[name])) })
+	parties := lists.Map(names, func(name string) *participant { return meetings.addParticipant(r.storePrefixes(nodes[name])) })
 	slots := make(chan struct{}, atOnce)
 	var reading sync.WaitGroup
 	for i, name := range names {
@@ -119,10 +119,10 @@ func (r *reading) all(ctx context.Context, nodes map[string][]plan.DataSource) {
 	reading.Wait()
 }
 
-func (r *reading) node(ctx context.Context, list []plan.DataSource, own *party) {
+func (r *reading) node(ctx context.Context, list []plan.DataSource, own *participant) {
 	mounts := r.mountsOf(ctx, list)
 	defer mounts()
-	for _, group := range batches(list) {
+	for _, group := range splitIntoBatches(list) {
 		if ctx.Err() != nil {
 			return
 		}
@@ -130,7 +130,7 @@ func (r *reading) node(ctx context.Context, list []plan.DataSource, own *party) 
 		if !group[0].Incremental || stopsServices { // the helper alone can hold a pause, and no stopped service waits for other nodes
 			own.leave()
 		}
-		results := r.read(ctx, group, own)
+		results := r.readBatch(ctx, group, own)
 		own.leave()
 		r.notePauses(results)
 		for i, result := range results {
@@ -147,7 +147,7 @@ func (r *reading) request(s plan.DataSource) ports.DataRequest {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return ports.DataRequest{ID: r.t.Sequence.ID, Repository: r.t.Step.Repository, Source: r.t.backupData(s), SideBySide: r.sideBySide, Host: r.t.Host(s.Node),
-		Member: r.candidate(s), IsAhead: r.t.Step.Data.Ahead, MayShrinkFiles: s.MayShrinkFiles, Incremental: s.Incremental, Direct: s.Direct, Pause: time.Duration(s.PauseSeconds) * time.Second}
+		Member: r.possibleMembership(s), IsAhead: r.t.Step.Data.Ahead, MayShrinkFiles: s.MayShrinkFiles, Incremental: s.Incremental, Direct: s.Direct, Pause: time.Duration(s.PauseSeconds) * time.Second}
 }
 
 // progress tells how far the reading has come, at most once a second, and ends it where
@@ -155,11 +155,11 @@ func (r *reading) request(s plan.DataSource) ports.DataRequest {
 func (r *reading) progress(subject string, p ports.StoreProgress) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.t.StopAsked() {
+	if r.t.IsStopRequested() {
 		r.fail(runerr.ErrInterrupted)
 		return
 	}
-	if now := r.t.Clock.Now(); now.Sub(r.told) >= runstate.ProgressEvery {
+	if now := r.t.Clock.Now(); now.Sub(r.told) >= runstate.ProgressInterval {
 		r.told = now
 		r.t.Emit(ports.Event{Type: ports.StepProgress, Stage: p.Stage, Bytes: p.Bytes, Text: "reads " + subject, Overall: r.meter.Overall()})
 	}
@@ -168,7 +168,7 @@ func (r *reading) progress(subject string, p ports.StoreProgress) {
 // heed ends the reading where the operator asked to stop while nothing of it moves, as where a share's
 // server is away.
 func (r *reading) heed(ctx context.Context) {
-	look := time.NewTicker(runstate.ProgressEvery)
+	look := time.NewTicker(runstate.ProgressInterval)
 	defer look.Stop()
 	for {
 		select {
@@ -177,7 +177,7 @@ func (r *reading) heed(ctx context.Context) {
 		case <-look.C:
 		}
 		r.mu.Lock()
-		if r.t.StopAsked() {
+		if r.t.IsStopRequested() {
 			r.fail(runerr.ErrInterrupted)
 		}
 		r.mu.Unlock()
@@ -237,7 +237,7 @@ func (r *reading) ended(ctx context.Context, s plan.DataSource, stored ports.Sto
 // of one moment.
 func (t *dataTask) tellDisturbed(ctx context.Context, nodes map[string][]plan.DataSource) error {
 	up := map[string]string{}
-	for _, name := range t.needed() {
+	for _, name := range t.servicesToStop() {
 		why, err := t.disturbed(ctx, name)
 		if err != nil {
 			return err
@@ -272,9 +272,9 @@ const disturbedPatience = 5 * time.Minute
 // disturbed is why what was read of a service's data may not be of one moment, "" where the
 // service is at rest still. One that is gone meanwhile wrote nothing.
 func (t *dataTask) disturbed(ctx context.Context, name string) (why string, err error) {
-	defer t.BoundWaits(disturbedPatience)()
+	defer t.OverrideTimeout(disturbedPatience)()
 	err = t.Poll(ctx, name+" is seen at rest still", func(ctx context.Context) (bool, error) {
-		down, _, err := t.services.QuiescedNow(ctx, name)
+		down, _, err := t.services.IsQuiesced(ctx, name)
 		switch {
 		case runerr.IsA[*ports.NoServiceError](err), err == nil && down:
 			return true, nil
@@ -284,7 +284,7 @@ func (t *dataTask) disturbed(ctx context.Context, name string) (why string, err 
 		}
 		return false, err
 	})
-	if err != nil && !t.Ends(ctx, err) {
+	if err != nil && !t.MustEndRun(ctx, err) {
 		return "whether " + name + " had no tasks until it was read to its end could not be seen", nil
 	}
 	return why, err
@@ -371,7 +371,7 @@ func (r *Runner) readingMeter() *meter.Meter {
 	m := r.AddMeter()
 	m.Estimated = true
 	for _, s := range r.Plan.Steps {
-		if s.Kind != plan.ArchiveData || !r.IsToCome(s) {
+		if s.Kind != plan.ArchiveData || !r.WillRun(s) {
 			continue
 		}
 		for _, source := range r.dataTask(s).unread() {

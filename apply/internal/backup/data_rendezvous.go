@@ -14,32 +14,32 @@ import (
 type rendezvous struct {
 	id string
 
-	mu      sync.Mutex
-	changed chan struct{} // changed is closed and replaced whenever a participant's state changes.
-	parties []*party
+	mu           sync.Mutex
+	changed      chan struct{} // changed is closed and replaced whenever a participant's state changes.
+	participants []*participant
 }
 
-// party is one node that takes part in a rendezvous.
-type party struct {
+// participant is one node that takes part in a rendezvous.
+type participant struct {
 	*rendezvous
 	freeSlot func() // freeSlot gives up the node's concurrency slot, so that a node for which it waits can begin.
-	// prefixes are the key prefixes of the replicated stores that the node may have members of.
-	prefixes     []string
-	hasAnnounced bool
-	hasLeft      bool
-	votes        map[string][]bool // votes holds the node's vote in each call of Meet, by the key of an announced store.
+	// storePrefixes are the key prefixes of the replicated stores that the node may have members of.
+	storePrefixes []string
+	hasAnnounced  bool
+	hasLeft       bool
+	votes         map[string][]bool // votes holds the node's vote in each call of Meet, by the key of an announced store.
 }
 
-// join adds a node, and must be called before any node starts reading. The node waits only for nodes with which it
+// addParticipant adds a node, and must be called before any node starts reading. The node waits only for nodes with which it
 // shares an application or a store label.
-func (r *rendezvous) join(prefixes []string) *party {
-	p := &party{rendezvous: r, prefixes: prefixes, votes: map[string][]bool{}}
-	r.parties = append(r.parties, p)
+func (r *rendezvous) addParticipant(prefixes []string) *participant {
+	p := &participant{rendezvous: r, storePrefixes: prefixes, votes: map[string][]bool{}}
+	r.participants = append(r.participants, p)
 	return p
 }
 
-// change calls the function under the lock, and wakes all waiting nodes.
-func (r *rendezvous) change(change func()) {
+// updateAndNotify calls the function under the lock, and wakes all waiting nodes.
+func (r *rendezvous) updateAndNotify(change func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	change()
@@ -48,8 +48,8 @@ func (r *rendezvous) change(change func()) {
 }
 
 // Announce implements ports.Rendezvous.
-func (p *party) Announce(stores []string) {
-	p.change(func() {
+func (p *participant) Announce(stores []string) {
+	p.updateAndNotify(func() {
 		if !p.hasAnnounced {
 			for _, store := range stores {
 				p.votes[store] = []bool{}
@@ -60,12 +60,12 @@ func (p *party) Announce(stores []string) {
 }
 
 // leave marks the node as finished, so that no other node waits for it any longer.
-func (p *party) leave() { p.change(func() { p.hasAnnounced, p.hasLeft = true, true }) }
+func (p *participant) leave() { p.updateAndNotify(func() { p.hasAnnounced, p.hasLeft = true, true }) }
 
 // Meet implements ports.Rendezvous.
-func (p *party) Meet(ctx context.Context, store string, agrees bool) ports.Meeting {
+func (p *participant) Meet(ctx context.Context, store string, agrees bool) ports.Meeting {
 	round := -1
-	p.change(func() {
+	p.updateAndNotify(func() {
 		if votes := p.votes[store]; votes != nil && !p.hasLeft {
 			round, p.votes[store] = len(votes), append(votes, agrees)
 		}
@@ -75,7 +75,7 @@ func (p *party) Meet(ctx context.Context, store string, agrees bool) ports.Meeti
 	}
 	p.freeSlot()
 	for {
-		meeting, changed := p.meeting(store, round)
+		meeting, changed := p.roundResult(store, round)
 		if changed == nil {
 			return meeting
 		}
@@ -87,15 +87,15 @@ func (p *party) Meet(ctx context.Context, store string, agrees bool) ports.Meeti
 	}
 }
 
-// meeting returns the result of a round of votes and a nil channel. If the round is incomplete, it returns a channel
+// roundResult returns the result of a round of votes and a nil channel. If the round is incomplete, it returns a channel
 // that is closed at the next change.
-func (p *party) meeting(store string, round int) (ports.Meeting, chan struct{}) {
+func (p *participant) roundResult(store string, round int) (ports.Meeting, chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	result := ports.Meeting{ID: p.id, AllAgree: true}
-	for _, o := range p.parties {
+	for _, o := range p.participants {
 		votes, hasMember := o.votes[store]
-		mayHaveMember := slices.ContainsFunc(o.prefixes, func(prefix string) bool { return strings.HasPrefix(store, prefix) })
+		mayHaveMember := slices.ContainsFunc(o.storePrefixes, func(prefix string) bool { return strings.HasPrefix(store, prefix) })
 		isToAnnounce := !o.hasAnnounced && mayHaveMember
 		isToVote := hasMember && len(votes) <= round && !o.hasLeft
 		if isToAnnounce || isToVote {

@@ -11,10 +11,10 @@ import (
 func TestAMemberWaitsOnlyForNodesThatMayHaveOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rendezvous{changed: make(chan struct{})}
-		first, second, third := r.join([]string{"kv/"}), r.join([]string{"kv/"}), r.join([]string{"kv/"})
-		r.join([]string{"shop/"})
+		first, second, third := r.addParticipant([]string{"kv/"}), r.addParticipant([]string{"kv/"}), r.addParticipant([]string{"kv/"})
+		r.addParticipant([]string{"shop/"})
 		met := make(chan ports.Meeting, 2)
-		for _, p := range []*party{first, second} {
+		for _, p := range []*participant{first, second} {
 			p.freeSlot = func() {}
 			p.Announce([]string{"kv/etcd"})
 			go func() { met <- p.Meet(t.Context(), "kv/etcd", true) }()

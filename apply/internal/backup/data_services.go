@@ -18,55 +18,55 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// needed returns the step's services that must be stopped for a source that is still to be read.
-func (t *dataTask) needed() []string {
+// servicesToStop returns the step's services that must be stopped for a source that is still to be read.
+func (t *dataTask) servicesToStop() []string {
 	sources := t.toRead()
 	return slices.DeleteFunc(slices.Clone(t.Step.Data.Services), func(name string) bool {
 		return !slices.ContainsFunc(sources, func(s plan.DataSource) bool { return slices.Contains(s.Quiesce, name) })
 	})
 }
 
-// restError reports that some services could not be scaled to 0.
-type restError struct {
+// scaleDownError reports that some services could not be scaled to 0.
+type scaleDownError struct {
 	services []string
 	error
 }
 
-func (e *restError) Unwrap() error { return e.error }
+func (e *scaleDownError) Unwrap() error { return e.error }
 
-// restServices scales the services to 0 that the sources need stopped, and waits until their tasks are gone. The wait
+// stopNeededServices scales the services to 0 that the sources need stopped, and waits until their tasks are gone. The wait
 // has its own limit, independent of the time allowed for reading. If a service can't be stopped, its sources are left
 // out where that is permitted, and services that were stopped only for them start again.
-func (t *dataTask) restServices(ctx context.Context) error {
-	if err := t.services.PrepareStop(ctx, t.needed()); err != nil {
+func (t *dataTask) stopNeededServices(ctx context.Context) error {
+	if err := t.services.PrepareStop(ctx, t.servicesToStop()); err != nil {
 		return err
 	}
-	defer t.BoundWaits(t.Step.Data.StopTime())()
-	t.rememberHomes()
-	again := map[string]bool{}
+	defer t.OverrideTimeout(t.Step.Data.StopTime())()
+	t.recordDataNodes()
+	retried := map[string]bool{}
 	for {
-		err := t.servicesDown(ctx, t.needed())
-		var of *restError
-		if !errors.As(err, &of) {
+		err := t.stopServicesAndWait(ctx, t.servicesToStop())
+		var scaleErr *scaleDownError
+		if !errors.As(err, &scaleErr) {
 			return err
 		}
-		if awake, is := errors.AsType[*ports.NotAtRestError](err); is && !again[awake.Service] {
-			again[awake.Service] = true
+		if awake, is := errors.AsType[*ports.NotAtRestError](err); is && !retried[awake.Service] {
+			retried[awake.Service] = true
 			t.Note(t.Step, "%v; its tasks are taken away once more", awake)
 			continue
 		}
 		err = t.without(ctx, err, func(s plan.DataSource) bool {
-			return slices.ContainsFunc(s.Quiesce, func(name string) bool { return slices.Contains(of.services, name) })
+			return slices.ContainsFunc(s.Quiesce, func(name string) bool { return slices.Contains(scaleErr.services, name) })
 		})
 		if err != nil {
 			return err
 		}
-		t.wakeUnneeded(ctx)
+		t.resumeUnneededServices(ctx)
 	}
 }
 
-// servicesDown scales services to 0, clients before their databases, and waits until their tasks are gone.
-func (t *dataTask) servicesDown(ctx context.Context, services []string) error {
+// stopServicesAndWait scales services to 0, clients before their databases, and waits until their tasks are gone.
+func (t *dataTask) stopServicesAndWait(ctx context.Context, services []string) error {
 	var scaled []string
 	err := t.services.Stop(ctx, ports.Workloads{Services: services}, func(ctx context.Context, some ports.Workloads) error {
 		defer func() { scaled = some.Services }()
@@ -75,33 +75,33 @@ func (t *dataTask) servicesDown(ctx context.Context, services []string) error {
 	if err != nil {
 		return err
 	}
-	return t.awaitRest(ctx, services)
+	return t.awaitNoTasks(ctx, services)
 }
 
 func (t *dataTask) scaleDown(ctx context.Context, services []string) error {
 	began := t.Clock.Now()
 	for _, name := range services {
-		if t.StopAsked() {
+		if t.IsStopRequested() {
 			return runerr.ErrInterrupted
 		}
 		if err := t.Locks.StillHolds(ctx); err != nil {
 			return err
 		}
-		err := t.services.TellService(ctx, "Scaling the service "+name+" to 0", name, t.rest)
+		err := t.services.ChangeService(ctx, "Scaling the service "+name+" to 0", name, t.scaleToZero)
 		if runerr.IsA[*ports.UpdatingError](err) {
 			t.Deadline = t.Deadline.Add(t.Clock.Now().Sub(began)) // the remaining services may continue without this one
 		}
 		if err != nil {
-			return &restError{[]string{name}, err}
+			return &scaleDownError{[]string{name}, err}
 		}
 	}
 	t.Deadline = t.Deadline.Add(t.Clock.Now().Sub(began)) // time spent on scaling does not shorten the wait for the tasks
 	return nil
 }
 
-// rest scales a service to 0 and journals its former scale, because a deployment may replace the labels that record the
+// scaleToZero scales a service to 0 and journals its former scale, because a deployment may replace the labels that record the
 // scale.
-func (t *dataTask) rest(ctx context.Context, s ports.Shape) error {
+func (t *dataTask) scaleToZero(ctx context.Context, s ports.Shape) error {
 	scale, err := t.runner.Data.QuiesceService(ctx, s)
 	if err != nil || scale == "" || scale == t.Journal.Rested[s.Service] {
 		return err
@@ -109,54 +109,54 @@ func (t *dataTask) rest(ctx context.Context, s ports.Shape) error {
 	return t.Record(journal.Record{Type: journal.Rested, Service: s.Service, Text: scale})
 }
 
-// awaitRest waits until none of the services has a task. It fails at once if one of them was removed or scaled up
+// awaitNoTasks waits until none of the services has a task. It fails at once if one of them was removed or scaled up
 // again.
-func (t *dataTask) awaitRest(ctx context.Context, services []string) error {
+func (t *dataTask) awaitNoTasks(ctx context.Context, services []string) error {
 	if len(services) == 0 {
 		return nil
 	}
-	waits, told := services, map[string]string{}
+	pending, descriptions := services, map[string]string{}
 	err := t.Poll(ctx, words.List(services)+" "+words.Plural(len(services), "has", "have")+" no task any more", func(ctx context.Context) (bool, error) {
 		var left, seen []string
 		for _, name := range services {
-			done, text, err := t.services.QuiescedNow(ctx, name)
+			done, text, err := t.services.IsQuiesced(ctx, name)
 			switch {
 			case runerr.IsA[*ports.NoServiceError](err), runerr.IsA[*ports.NotAtRestError](err):
-				waits = []string{name}
-				return false, step.Final(err)
+				pending = []string{name}
+				return false, step.NonRetryable(err)
 			case err != nil:
-				waits = services
+				pending = services
 				return false, err
 			case done:
-				told[name] = text
+				descriptions[name] = text
 			default:
 				left, seen = append(left, name), append(seen, text)
 			}
 		}
-		waits, t.LastSeen = left, strings.Join(seen, "; ")
+		pending, t.LastSeen = left, strings.Join(seen, "; ")
 		return len(left) == 0, nil
 	})
 	if err != nil {
-		return &restError{waits, err}
+		return &scaleDownError{pending, err}
 	}
 	for _, name := range services {
-		if told[name] != "" && t.Step.Kind == plan.Quiesce {
-			t.Note(t.Step, "%s", told[name])
+		if descriptions[name] != "" && t.Step.Kind == plan.Quiesce {
+			t.Note(t.Step, "%s", descriptions[name])
 		}
 	}
 	return nil
 }
 
-// wakeUnneeded scales the services back up that no remaining source needs stopped. A failure is only noted, because the
+// resumeUnneededServices scales the services back up that no remaining source needs stopped. A failure is only noted, because the
 // resume step tries again.
-func (t *dataTask) wakeUnneeded(ctx context.Context) {
-	needed := t.needed()
+func (t *dataTask) resumeUnneededServices(ctx context.Context) {
+	needed := t.servicesToStop()
 	for _, name := range t.Step.Data.Services {
 		if slices.Contains(needed, name) || ctx.Err() != nil {
 			continue
 		}
 		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
-		err := t.services.Resume(call, t.services.ServiceShape(name))
+		err := t.services.Resume(call, t.services.ServiceRequest(name))
 		cancel()
 		if err != nil && !runerr.IsA[*ports.NoServiceError](err) {
 			t.Note(t.Step, "%s does not get its scale back yet: %v", name, err)
@@ -164,10 +164,10 @@ func (t *dataTask) wakeUnneeded(ctx context.Context) {
 	}
 }
 
-// leftAtRest reports whether an earlier attempt has left a service of the step scaled to 0.
-func (t *dataTask) leftAtRest(ctx context.Context) bool {
+// hasStoppedService reports whether an earlier attempt has left a service of the step scaled to 0.
+func (t *dataTask) hasStoppedService(ctx context.Context) bool {
 	return slices.ContainsFunc(t.Step.Data.Services, func(name string) bool {
-		_, _, err := t.services.QuiescedNow(ctx, name)
+		_, _, err := t.services.IsQuiesced(ctx, name)
 		return err == nil
 	})
 }
@@ -175,7 +175,7 @@ func (t *dataTask) leftAtRest(ctx context.Context) bool {
 // awaitServices waits for the services' tasks to run again, and journals a complaint for each service whose tasks do
 // not. Missing tasks do not end the run, since every service has its scale and the data has been read.
 func (t *dataTask) awaitServices(ctx context.Context) error {
-	had := t.hadScale()
+	had := t.alreadyResumedServices()
 	for _, name := range t.Step.Data.Services {
 		if slices.Contains(had, name) {
 			continue
@@ -195,16 +195,16 @@ func (t *dataTask) awaitServices(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := t.services.Untie(ctx, had, t.Mention); err != nil {
+	if err := t.services.RemoveNodeConstraints(ctx, had, t.EmitNote); err != nil {
 		return err
 	}
-	return t.services.Untie(ctx, slices.DeleteFunc(slices.Clone(t.Step.Data.Services), func(name string) bool { return slices.Contains(had, name) }), t.Complain)
+	return t.services.RemoveNodeConstraints(ctx, slices.DeleteFunc(slices.Clone(t.Step.Data.Services), func(name string) bool { return slices.Contains(had, name) }), t.RecordComplaint)
 }
 
-// hadScale returns the services that were already scaled back before the step, which only removes their leftover labels
+// alreadyResumedServices returns the services that were already scaled back before the step, which only removes their leftover labels
 // and constraints. The step does not wait for their tasks, because a node that has just joined gets them a moment
 // later.
-func (t *dataTask) hadScale() []string {
+func (t *dataTask) alreadyResumedServices() []string {
 	if t.Seen.Swarm == nil || !t.Step.GivesScaleBack() {
 		return nil
 	}
@@ -216,27 +216,27 @@ func (t *dataTask) hadScale() []string {
 
 // awaitTasks waits until a service runs its tasks again, except those that fit on no node.
 func (t *dataTask) awaitTasks(ctx context.Context, name string) error {
-	less := ""
+	shortfall := ""
 	err := t.Poll(ctx, name+" has its tasks again", func(ctx context.Context) (bool, error) {
-		done, seen, err := t.NoteSeen(t.services.ResumedNow(ctx, name))
+		done, seen, err := t.SaveLastSeen(t.services.IsResumed(ctx, name))
 		if done {
-			less = seen
+			shortfall = seen
 		}
 		if runerr.IsA[*ports.NoServiceError](err) {
-			err = step.Final(err)
+			err = step.NonRetryable(err)
 		}
 		return done, err
 	})
-	if less != "" {
-		t.Note(t.Step, "%s", less)
+	if shortfall != "" {
+		t.Note(t.Step, "%s", shortfall)
 	}
 	return err
 }
 
-// resumeData scales every service back up, waits for its tasks, and runs the sources' after commands. A service whose
+// resumeAfterBackup scales every service back up, waits for its tasks, and runs the sources' after commands. A service whose
 // tasks do not return is reported at the end of the run.
-func resumeData(ctx context.Context, t *dataTask) error {
-	resting, err := t.services.Wake(ctx)
+func resumeAfterBackup(ctx context.Context, t *dataTask) error {
+	stopped, err := t.services.ResumeAll(ctx)
 	if over := errors.Join(ctx.Err(), t.Locks.MayAct()); over != nil {
 		return over
 	}
@@ -250,21 +250,21 @@ func resumeData(ctx context.Context, t *dataTask) error {
 	}
 	if err != nil {
 		row, _ := diag.Lookup(diag.ServicesNotResumed)
-		return runerr.OfStep(t.Step, diag.ServicesNotResumed, "The scale could not be given back to "+strings.Join(resting, ", "),
+		return runerr.OfStep(t.Step, diag.ServicesNotResumed, "The scale could not be given back to "+strings.Join(stopped, ", "),
 			words.Sentence(words.Capital(runerr.OneText(err)))+" "+row.Meaning, row.Remedy, err)
 	}
 	return ctx.Err()
 }
 
-// rememberHomes records the current node of each service of the step that has its volumes on a single node, so that the
+// recordDataNodes records the current node of each service of the step that has its volumes on a single node, so that the
 // service starts there again.
-func (t *dataTask) rememberHomes() {
+func (t *dataTask) recordDataNodes() {
 	if t.Seen.Swarm == nil {
 		return
 	}
 	for _, name := range t.Step.Data.Services {
 		s := t.Seen.Swarm.Service(name)
-		if s == nil || cluster.LoneNode(s) == "" || t.readsElsewhere(s) {
+		if s == nil || cluster.LoneNode(s) == "" || t.readsVolumeOnOtherNode(s) {
 			continue
 		}
 		t.runner.Services.Homes[name] = state.Home(cluster.LoneNode(s))
@@ -272,9 +272,9 @@ func (t *dataTask) rememberHomes() {
 	}
 }
 
-// readsElsewhere reports whether the step reads a volume of the service on another node than the one where the service
+// readsVolumeOnOtherNode reports whether the step reads a volume of the service on another node than the one where the service
 // runs. That happens if a deployment has moved the service to an empty volume since the plan was made.
-func (t *dataTask) readsElsewhere(s *state.ServiceScale) bool {
+func (t *dataTask) readsVolumeOnOtherNode(s *state.ServiceScale) bool {
 	return slices.ContainsFunc(t.Step.Data.Sources, func(d plan.DataSource) bool {
 		h := t.Seen.Host(d.Node)
 		isVolumeOfService := state.AnySourceMatches(s.OwnVolumes, d.Volume) && slices.Contains(d.Quiesce, s.Name)

@@ -15,15 +15,15 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// moments groups the sources that must be copied at the same point in time, because they pause the same containers. The
+// groupByPointInTime groups the sources that must be copied at the same point in time, because they pause the same containers. The
 // groups keep the order of the list.
-func moments(list []plan.DataSource) (groups [][]plan.DataSource) {
+func groupByPointInTime(list []plan.DataSource) (groups [][]plan.DataSource) {
 	for rest := slices.Clone(list); len(rest) > 0; {
 		group := []plan.DataSource{rest[0]}
 		rest = rest[1:]
 		for i := 0; i < len(group); i++ {
 			rest = slices.DeleteFunc(rest, func(s plan.DataSource) bool {
-				belongs := sharesPause(group[i], s)
+				belongs := pauseSameWorkload(group[i], s)
 				if belongs {
 					group = append(group, s)
 				}
@@ -35,8 +35,8 @@ func moments(list []plan.DataSource) (groups [][]plan.DataSource) {
 	return groups
 }
 
-// sharesPause reports whether two sources on the same node pause a common service or container.
-func sharesPause(a, b plan.DataSource) bool {
+// pauseSameWorkload reports whether two sources on the same node pause a common service or container.
+func pauseSameWorkload(a, b plan.DataSource) bool {
 	if a.Node != b.Node || a.PauseSeconds == 0 || b.PauseSeconds == 0 {
 		return false
 	}
@@ -46,12 +46,12 @@ func sharesPause(a, b plan.DataSource) bool {
 	return shares(a.Services, b.Services) || shares(a.Containers, b.Containers)
 }
 
-// batches splits a node's sources into the groups that are read in one call. All incremental sources on local disks
+// splitIntoBatches splits a node's sources into the groups that are read in one call. All incremental sources on local disks
 // form the first batch. Full archives, and sources on a file server that may hang, get one batch for each point in
 // time.
-func batches(list []plan.DataSource) (all [][]plan.DataSource) {
+func splitIntoBatches(list []plan.DataSource) (all [][]plan.DataSource) {
 	var together []plan.DataSource
-	for _, group := range moments(list) {
+	for _, group := range groupByPointInTime(list) {
 		if slices.ContainsFunc(group, func(s plan.DataSource) bool { return !s.Incremental || s.Shared }) {
 			all = append(all, group)
 		} else {
@@ -64,11 +64,11 @@ func batches(list []plan.DataSource) (all [][]plan.DataSource) {
 	return all
 }
 
-// read stores a batch of sources, and returns one result for each. If the timeout covers the whole transfer, the batch
+// readBatch stores a batch of sources, and returns one result for each. If the timeout covers the whole transfer, the batch
 // gets the sum of its sources' timeouts. If it covers only stalls, the batch gets the longest.
-func (r *reading) read(ctx context.Context, group []plan.DataSource, others ports.Rendezvous) (results []ports.DataResult) {
+func (r *reading) readBatch(ctx context.Context, group []plan.DataSource, others ports.Rendezvous) (results []ports.DataResult) {
 	momentOf := map[string]int{}
-	for number, moment := range moments(group) {
+	for number, moment := range groupByPointInTime(group) {
 		for _, s := range moment {
 			momentOf[s.ID()] = number
 		}
@@ -78,7 +78,7 @@ func (r *reading) read(ctx context.Context, group []plan.DataSource, others port
 	for _, s := range group {
 		req, own := r.request(s), time.Duration(s.TimeoutSeconds)*time.Second
 		req.Moment, req.Rendezvous = momentOf[s.ID()], others
-		if requests = append(requests, req); countsOnlyStalls(group[0]) {
+		if requests = append(requests, req); hasIdleTimeout(group[0]) {
 			limit = max(limit, own)
 		} else {
 			limit += own
@@ -87,13 +87,13 @@ func (r *reading) read(ctx context.Context, group []plan.DataSource, others port
 	call, moves, cancel := withReadLimit(ctx, limit, group[0])
 	defer cancel()
 	parts := lists.Map(group, func(s plan.DataSource) meter.Part { return readPart(r.t.Step, s) })
-	transfer := r.meter.Transfer(meter.TransferName(parts), parts...)
+	transfer := r.meter.NewTransfer(meter.TransferName(parts), parts...)
 	defer transfer.End()
 	progress := func(i int, p ports.StoreProgress) {
 		moves(p.Bytes)
 		if p.Stage != ports.StageCheck {
-			transfer.Count(p.Bytes)
-			transfer.Measure(p.Total)
+			transfer.SetByteCount(p.Bytes)
+			transfer.SetTotalSize(p.Total)
 		}
 		if group[i].Incremental {
 			r.progress(transfer.Name, p)
@@ -115,26 +115,26 @@ func (r *reading) read(ctx context.Context, group []plan.DataSource, others port
 	return results
 }
 
-// countsOnlyStalls reports whether a source's timeout limits only the time without progress, instead of the whole
+// hasIdleTimeout reports whether a source's timeout limits only the time without progress, instead of the whole
 // transfer.
-func countsOnlyStalls(s plan.DataSource) bool { return s.Incremental && len(s.Quiesce) == 0 }
+func hasIdleTimeout(s plan.DataSource) bool { return s.Incremental && len(s.Quiesce) == 0 }
 
 // withReadLimit returns a context that limits the time for reading a source. A first incremental upload may take days.
 // So if no service is stopped for the source, the limit starts again whenever moves gets a new byte count.
-func withReadLimit(ctx context.Context, limit time.Duration, s plan.DataSource) (_ context.Context, moves func(bytes int64), cancel func()) {
-	if !countsOnlyStalls(s) {
+func withReadLimit(ctx context.Context, limit time.Duration, s plan.DataSource) (_ context.Context, onProgress func(bytes int64), cancel func()) {
+	if !hasIdleTimeout(s) {
 		call, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it was not read within %s", limit))
 		return call, func(int64) {}, cancel
 	}
 	call, end := context.WithCancelCause(ctx)
 	stalled := time.AfterFunc(limit, func() { end(fmt.Errorf("nothing of it moved for %s", limit)) })
 	var last atomic.Int64
-	moves = func(bytes int64) {
+	onProgress = func(bytes int64) {
 		if last.Swap(bytes) != bytes {
 			stalled.Reset(limit)
 		}
 	}
-	return call, moves, func() { stalled.Stop(); end(nil) }
+	return call, onProgress, func() { stalled.Stop(); end(nil) }
 }
 
 // notePauses emits one note that lists the containers that were paused, and for how long.

@@ -17,10 +17,10 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Back waits, within the steps' timeouts, until the manager that a backup has stopped is up again. It reports whether
+// AwaitManager waits, within the steps' timeouts, until the manager that a backup has stopped is up again. It reports whether
 // the manager is up, with a sentence for the operator. If effects is true it starts and unlocks the engine as the steps
 // would, and otherwise it only observes.
-func (r *Runner) Back(ctx context.Context, q *progress.Sequence, effects bool) (bool, string) {
+func (r *Runner) AwaitManager(ctx context.Context, q *progress.Sequence, mayAct bool) (bool, string) {
 	seen := ""
 	waits := map[plan.Kind]func(context.Context, *task) (string, error){plan.Start: waitStarted, plan.Unlock: waitUnlocked}
 	for _, k := range []plan.Kind{plan.Start, plan.Unlock} {
@@ -29,16 +29,16 @@ func (r *Runner) Back(ctx context.Context, q *progress.Sequence, effects bool) (
 			continue
 		}
 		t := r.task(s)
-		t.Watching = !effects
+		t.IsObserveOnly = !mayAct
 		t.Note(s, "waits for %s to be back", s.Node)
 		text, err := waits[k](ctx, t)
 		if err != nil {
 			parts := []string{fmt.Sprintf("%s was not seen to be back: %v", s.Node, err)}
 			var told *runerr.RunError
-			if by := t.Itself(); by != "" && (!errors.As(err, &told) || !runerr.TraitsOf(told).SaysRescue) {
+			if by := t.DescribeAutoRestart(); by != "" && (!errors.As(err, &told) || !runerr.TraitsOf(told).SaysRescue) {
 				parts = append(parts, words.Capital(by)+".")
 			}
-			return false, strings.Join(append(parts, "requeen plan shows how it is; if it stays away, "+r.byHand(q)+"."), " ")
+			return false, strings.Join(append(parts, "requeen plan shows how it is; if it stays away, "+r.manualStartCommand(q)+"."), " ")
 		}
 		seen = text
 	}
@@ -48,8 +48,8 @@ func (r *Runner) Back(ctx context.Context, q *progress.Sequence, effects bool) (
 	return true, q.First().Node + " is back: " + seen + "."
 }
 
-// byHand returns the commands with which the operator can start and unlock a backup's manager.
-func (r *Runner) byHand(q *progress.Sequence) string {
+// manualStartCommand returns the commands with which the operator can start and unlock a backup's manager.
+func (r *Runner) manualStartCommand(q *progress.Sequence) string {
 	s := "systemctl start " + r.Host(q.First().Node).Service.Typed() + " on " + q.First().Node
 	if _, ok := q.Step(plan.Unlock); ok {
 		s += " and docker swarm unlock"
@@ -57,40 +57,40 @@ func (r *Runner) byHand(q *progress.Sequence) string {
 	return s
 }
 
-// SettleInterrupted finds out how far each interrupted backup has come on its host and in its repository. It resets the
+// ReconcileInterrupted finds out how far each interrupted backup has come on its host and in its repository. It resets the
 // backups that can't be continued, so that they start over.
-func (r *Runner) SettleInterrupted(ctx context.Context) error {
+func (r *Runner) ReconcileInterrupted(ctx context.Context) error {
 	for _, q := range r.Progress.Backups {
 		if q.Own && r.Progress.Begun(q) && !r.Progress.Open(q) {
-			r.recall(ctx, q)
+			r.addFinishedBackupToResult(ctx, q)
 		}
 		if !q.Own || !r.Progress.Open(q) {
 			continue
 		}
-		if err := r.settleOne(ctx, q); err != nil {
+		if err := r.reconcileBackup(ctx, q); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// settleOne marks an interrupted backup as stored or as still on its host, or starts it over. It returns a
+// reconcileBackup marks an interrupted backup as stored or as still on its host, or starts it over. It returns a
 // *runerr.StaleError if the host is unreachable or has lost the backup.
-func (r *Runner) settleOne(ctx context.Context, q *progress.Sequence) error {
+func (r *Runner) reconcileBackup(ctx context.Context, q *progress.Sequence) error {
 	t := r.task(q.First())
 	backup, stored, err := t.find(ctx)
 	if err != nil {
 		return err
 	}
-	st, onHost, err := t.cutRun(ctx)
+	st, onHost, err := t.interruptedRunStatus(ctx)
 	switch {
-	case err != nil && t.stays(ctx, err):
+	case err != nil && t.isCancelledOrLockLost(ctx, err):
 		return err
 	case stored && (err != nil || !onHost):
 		q.Gone = true // a later plan removes any leftovers from an unreachable host
 		r.Result.Backups = append(r.Result.Backups, backup)
 	case err != nil:
-		return t.hostGone(err)
+		return t.markHostLost(err)
 	case stored:
 		q.OnHost = true
 	case slices.ContainsFunc(q.Steps, func(s plan.Step) bool { return r.Journal.Again[s.ID] }):
@@ -108,24 +108,24 @@ func (r *Runner) settleOne(ctx context.Context, q *progress.Sequence) error {
 	return nil
 }
 
-// recall adds a backup that an earlier attempt has completed to the run's result. No step depends on that, so a
+// addFinishedBackupToResult adds a backup that an earlier attempt has completed to the run's result. No step depends on that, so a
 // repository's error is ignored.
-func (r *Runner) recall(ctx context.Context, q *progress.Sequence) {
+func (r *Runner) addFinishedBackupToResult(ctx context.Context, q *progress.Sequence) {
 	if b, found, err := r.Archive.Find(ctx, q.First().Repository, q.ID); err == nil && found {
 		r.Result.Backups = append(r.Result.Backups, b)
 	}
 }
 
-// cutRun returns the state of an interrupted backup on its host. It accepts that the backup's systemd unit has ended
+// interruptedRunStatus returns the state of an interrupted backup on its host. It accepts that the backup's systemd unit has ended
 // only after seeing so for a while.
-func (t *task) cutRun(ctx context.Context) (st state.HostRun, found bool, err error) {
+func (t *task) interruptedRunStatus(ctx context.Context) (st state.HostRun, found bool, err error) {
 	return t.awaitRun(ctx, func(st state.HostRun) bool { return st.UnitActive || copied(st) || t.dead(st) })
 }
 
 // startOver brings the manager back, removes the unfinished backup from its host and resets its steps in the journal.
 // The backup then begins again with a new ID.
 func (t *task) startOver(ctx context.Context, why string) error {
-	back, seen := t.runner.Back(ctx, t.Sequence, true)
+	back, seen := t.runner.AwaitManager(ctx, t.Sequence, true)
 	if !back {
 		return runerr.OfStep(t.Step, "", "The backup on "+t.Step.Node+" can't be started over", "Of an earlier try, "+why+". "+seen,
 			"Bring the manager back, then run requeen apply again.", ctx.Err())
@@ -174,18 +174,18 @@ func guardCleanUp(ctx context.Context, t *task) error {
 	if err != nil || why == "" {
 		return err
 	}
-	return t.Stale([]plan.Change{runerr.Change(plan.HostChanged, t.Step.Node, "%s", why)})
+	return t.StaleError([]plan.Change{runerr.Change(plan.HostChanged, t.Step.Node, "%s", why)})
 }
 
-// Itself returns a clause that describes when the host restarts its engine without requeen, or "" if that is unknown.
-func (t *task) Itself() string {
-	by, ok := t.rescueBy()
+// DescribeAutoRestart returns a clause that describes when the host restarts its engine without requeen, or "" if that is unknown.
+func (t *task) DescribeAutoRestart() string {
+	by, ok := t.autoRestartDeadline()
 	switch {
 	case !ok:
 		return ""
 	case by.Before(t.Clock.Now()):
 		return "its own unit was to start the engine again by " + step.TimeOfDay(by)
-	case t.PortRun(t.Step).Autolocked:
+	case t.BackupRequest(t.Step).Autolocked:
 		return "its own unit goes on: the engine is started and unlocked by the host itself, started at the latest by " + step.TimeOfDay(by)
 	}
 	return "its own unit goes on: the engine is started again by the host itself by " + step.TimeOfDay(by)
@@ -195,83 +195,83 @@ func (t *task) Itself() string {
 // It closes the journal, and a new plan continues from the state of the hosts: a stopped engine is started by its own
 // host, and a complete copy is stored in any repository that is available.
 
-// stays reports whether an error of cutRun is due to cancellation or a lost lock, rather than to an unreachable host.
-func (t *task) stays(ctx context.Context, err error) bool {
+// isCancelledOrLockLost reports whether an error of interruptedRunStatus is due to cancellation or a lost lock, rather than to an unreachable host.
+func (t *task) isCancelledOrLockLost(ctx context.Context, err error) bool {
 	return ctx.Err() != nil || runerr.IsA[*runerr.LockLostError](err)
 }
 
-// unseen returns the reason why a host does not answer, on one line. It prefers the last polling error to err.
-func (t *task) unseen(err error) string {
+// unreachableReason returns the reason why a host does not answer, on one line. It prefers the last polling error to err.
+func (t *task) unreachableReason(err error) string {
 	if t.LastErr != nil {
 		err = t.LastErr
 	}
 	return runerr.OneText(err)
 }
 
-// hostGone marks an interrupted backup as lost because its host is unreachable, and returns the error that closes the
+// markHostLost marks an interrupted backup as lost because its host is unreachable, and returns the error that closes the
 // run.
-func (t *task) hostGone(err error) error {
+func (t *task) markHostLost(err error) error {
 	t.Sequence.Lost = true
 	return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Closed: true, Begun: true, Changes: []plan.Change{
-		runerr.Change(plan.HostGone, t.Step.Node, "The run %s was cut on %s, which can't be looked at now: %s", t.Sequence.ID, t.Step.Node, t.unseen(err))}}
+		runerr.Change(plan.HostGone, t.Step.Node, "The run %s was cut on %s, which can't be looked at now: %s", t.Sequence.ID, t.Step.Node, t.unreachableReason(err))}}
 }
 
 // RestartStoppedManagers waits for each manager that the plan has stopped, and removes the files of backups that can't
 // be finished. It returns the outcome as sentences. If effects is false it only observes.
-func (r *Runner) RestartStoppedManagers(ctx context.Context, err error, effects bool) string {
+func (r *Runner) RestartStoppedManagers(ctx context.Context, err error, mayAct bool) string {
 	var e *runerr.RunError
 	errors.As(err, &e)
 	var texts []string
 	for _, q := range r.Progress.Backups {
-		if r.Useless(e) && effects && r.Progress.ByStep[e.Step] == q {
-			r.removeCut(ctx, q)
+		if r.IsOldCopyUnusable(e) && mayAct && r.Progress.ByStep[e.Step] == q {
+			r.removeUnfinishedRun(ctx, q)
 		}
-		if !r.MayHaveStopped(q) {
+		if !r.MayHaveStoppedManager(q) {
 			continue
 		}
 		hasGivenUp := e != nil && (runerr.TraitsOf(e).TimedOut || runerr.TraitsOf(e).Crashed)
 		if hasGivenUp && r.Progress.ByStep[e.Step] == q && r.Progress.KindOf(e.Step).StartsEngine() {
-			texts = append(texts, q.First().Node+" was not seen to be back; if it stays away, "+r.byHand(q)+".")
+			texts = append(texts, q.First().Node+" was not seen to be back; if it stays away, "+r.manualStartCommand(q)+".")
 			continue
 		}
-		back, text := r.Back(ctx, q, effects)
+		back, text := r.AwaitManager(ctx, q, mayAct)
 		if text != "" {
 			texts = append(texts, text)
 		}
 		mustStartOver := e != nil && runerr.TraitsOf(e).Again && r.Progress.ByStep[e.Step] == q
-		if back && effects && mustStartOver {
-			r.removeCut(ctx, q)
+		if back && mayAct && mustStartOver {
+			r.removeUnfinishedRun(ctx, q)
 		}
 	}
 	return strings.Join(texts, " ")
 }
 
-// MayHaveStopped reports whether a backup of this run may have left a manager stopped that can be waited for.
-func (r *Runner) MayHaveStopped(q *progress.Sequence) bool {
+// MayHaveStoppedManager reports whether a backup of this run may have left a manager stopped that can be waited for.
+func (r *Runner) MayHaveStoppedManager(q *progress.Sequence) bool {
 	isOnHost := !q.Refused && !q.Gone && !q.Lost
 	return q.Own && r.Progress.Open(q) && isOnHost
 }
 
-// removeCut removes a backup that can't be finished from its host. A failure is only noted.
-func (r *Runner) removeCut(ctx context.Context, q *progress.Sequence) {
+// removeUnfinishedRun removes a backup that can't be finished from its host. A failure is only noted.
+func (r *Runner) removeUnfinishedRun(ctx context.Context, q *progress.Sequence) {
 	t := r.task(q.First())
 	if err := t.removeRun(ctx); err != nil {
 		t.Note(t.Step, "what the run left on %s could not be removed now; the next apply does: %v", t.Step.Node, err)
 	}
 }
 
-// Useless reports whether the error means that a copy left by an earlier run can't be stored as a backup. The next plan
+// IsOldCopyUnusable reports whether the error means that a copy left by an earlier run can't be stored as a backup. The next plan
 // then takes a new copy.
-func (r *Runner) Useless(e *runerr.RunError) bool {
+func (r *Runner) IsOldCopyUnusable(e *runerr.RunError) bool {
 	if e == nil || !runerr.TraitsOf(e).Again || r.Progress.KindOf(e.Step) != plan.Verify {
 		return false
 	}
 	return !r.Progress.ByStep[e.Step].Own
 }
 
-// RefusedFor reports whether the failed step's host refused to begin the backup, and would refuse again. Nothing was
+// HasHostRefusedBackup reports whether the failed step's host refused to begin the backup, and would refuse again. Nothing was
 // stopped on that host, and the next plan chooses another manager.
-func (r *Runner) RefusedFor(e *runerr.RunError) bool {
+func (r *Runner) HasHostRefusedBackup(e *runerr.RunError) bool {
 	q := r.Progress.ByStep[e.Step]
 	return q != nil && q.Refused && (r.Result.Resumed || runerr.Permanent(e.Err))
 }
@@ -280,17 +280,17 @@ func (r *Runner) RefusedFor(e *runerr.RunError) bool {
 // complete copy that is not stored yet stays on the host for a new plan.
 func (r *Runner) Abandon(ctx context.Context, q *progress.Sequence) error {
 	t := r.task(q.First())
-	_, found, err := t.cutRun(ctx)
+	_, found, err := t.interruptedRunStatus(ctx)
 	switch {
-	case err != nil && t.stays(ctx, err):
+	case err != nil && t.isCancelledOrLockLost(ctx, err):
 		return err
 	case err != nil:
-		t.Note(t.Step, "%s can't be looked at: what the run %s left there a later plan finds (%s)", t.Step.Node, q.ID, t.unseen(err))
+		t.Note(t.Step, "%s can't be looked at: what the run %s left there a later plan finds (%s)", t.Step.Node, q.ID, t.unreachableReason(err))
 		return nil
 	case !found:
 		return nil
 	}
-	back, seen := r.Back(ctx, q, true)
+	back, seen := r.AwaitManager(ctx, q, true)
 	if !back && ctx.Err() == nil && r.observesQuorum(ctx) {
 		t.Note(t.Step, "the other managers are a quorum, so the run ends without %s. %s", t.Step.Node, seen)
 		return nil
@@ -315,12 +315,12 @@ func (r *Runner) Abandon(ctx context.Context, q *progress.Sequence) error {
 
 // observesQuorum observes the cluster again, and reports whether a manager answers for the swarm.
 func (r *Runner) observesQuorum(ctx context.Context) bool {
-	return r.Observe(ctx) == nil && r.Seen.Swarm != nil && !r.SwarmLost()
+	return r.Observe(ctx) == nil && r.Seen.Swarm != nil && !r.IsSwarmLost()
 }
 
-// rescueBy returns the latest time at which the host restarts its engine without requeen, or false if that is unknown
+// autoRestartDeadline returns the latest time at which the host restarts its engine without requeen, or false if that is unknown
 // or the engine is not stopped. The archive step's timeout is the host's own limit (engine.down_max).
-func (t *task) rescueBy() (time.Time, bool) {
+func (t *task) autoRestartDeadline() (time.Time, bool) {
 	archive, ok := t.Sequence.Step(plan.Archive)
 	if !ok || archive.Live {
 		return time.Time{}, false

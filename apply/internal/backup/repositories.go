@@ -22,40 +22,40 @@ type repositoryTask struct {
 	*step.Task
 	runner *Runner
 
-	pruning  plan.Pruning // pruning is the guard's latest decision on which backups must stay.
-	removed  int          // removed counts the backups that a prune step has removed.
-	retained int          // retained counts the backups that the storage's retention policy protects.
-	copying  string       // copying is the ID of the backup that a copy step copies.
+	pruneDecision plan.Pruning // pruning is the guard's latest decision on which backups must stay.
+	removedCount  int          // removed counts the backups that a prune step has removed.
+	retainedCount int          // retained counts the backups that the storage's retention policy protects.
+	backupID      string       // copying is the ID of the backup that a copy step copies.
 }
 
 func (r *Runner) newRepositoryTask(t *step.Task) *repositoryTask {
 	return &repositoryTask{Task: t, runner: r}
 }
 
-func copiedText(_ context.Context, t *repositoryTask) (string, error) {
-	return fmt.Sprintf("the backup %s is in %s as in %s", t.copying, t.Step.Repository, t.Step.Copy.From), nil
+func describeCopyOutcome(_ context.Context, t *repositoryTask) (string, error) {
+	return fmt.Sprintf("the backup %s is in %s as in %s", t.backupID, t.Step.Repository, t.Step.Copy.From), nil
 }
 
 // guardCopy determines which backup the step copies. It fails if there is none, or if the run has lost a lock.
 func guardCopy(ctx context.Context, t *repositoryTask) error {
-	if t.copying = cmp.Or(t.Step.Copy.ID, t.Progress.MadeFor(t.Step)); t.copying == "" {
+	if t.backupID = cmp.Or(t.Step.Copy.ID, t.Progress.MadeFor(t.Step)); t.backupID == "" {
 		if err := t.Observe(ctx); err != nil {
 			return err
 		}
-		t.copying = plan.CopyNow(t.Plan, t.Step, t.Seen)
+		t.backupID = plan.CopyNow(t.Plan, t.Step, t.Seen)
 	}
-	if t.copying == "" {
-		return t.Stale([]plan.Change{runerr.Change(plan.RepositoryGone, "", "Repository %s holds no verified backup of %s to be copied", t.Step.Copy.From, t.Step.Backup)})
+	if t.backupID == "" {
+		return t.StaleError([]plan.Change{runerr.Change(plan.RepositoryGone, "", "Repository %s holds no verified backup of %s to be copied", t.Step.Copy.From, t.Step.Backup)})
 	}
 	return t.Locks.StillHolds(ctx)
 }
 
 func copyBackup(ctx context.Context, t *repositoryTask) error {
-	copied, err := whileMoving(ctx, t.Task, func(call context.Context, tell func(ports.StoreProgress)) (state.Backup, error) {
-		return t.runner.Archive.Copy(call, ports.CopyRequest{Repository: t.Step.Repository, From: t.Step.Copy.From, ID: t.copying, Backup: t.Step.Backup, SwarmID: t.Plan.SwarmID}, tell)
+	copied, err := runTransfer(ctx, t.Task, func(call context.Context, tell func(ports.StoreProgress)) (state.Backup, error) {
+		return t.runner.Archive.Copy(call, ports.CopyRequest{Repository: t.Step.Repository, From: t.Step.Copy.From, ID: t.backupID, Backup: t.Step.Backup, SwarmID: t.Plan.SwarmID}, tell)
 	})
 	if err == nil {
-		t.tidyAfter(ctx, copied)
+		t.pruneSnapshotsAfterBackup(ctx, copied)
 	}
 	if err == nil || ctx.Err() != nil {
 		return err
@@ -63,20 +63,20 @@ func copyBackup(ctx context.Context, t *repositoryTask) error {
 	if lost := t.Locks.MayAct(); lost != nil {
 		return lost
 	}
-	return notCopied(t.Step, t.copying, err)
+	return copyFailedError(t.Step, t.backupID, err)
 }
 
-// notCopied returns the error for a backup that is stored in its first repository but could not be copied to the step's
+// copyFailedError returns the error for a backup that is stored in its first repository but could not be copied to the step's
 // repository.
-func notCopied(s plan.Step, id string, err error) error {
+func copyFailedError(s plan.Step, id string, err error) error {
 	id = cmp.Or(id, "that this plan makes")
 	return runerr.OfStep(s, runerr.CodeOf(err, diag.RepositoryUnusable), fmt.Sprintf("The backup %s is not in %s", id, s.Repository),
 		fmt.Sprintf("%s It is kept in %s, and counts once each of its repositories holds it.", runerr.SentencesOf(err), s.Copy.From),
 		"Fix what the message names, then run requeen apply again. It copies what is missing, without stopping a manager if the backup is recent enough.", err)
 }
 
-// MissedLock returns the error for a step whose repository could not be locked, or nil if the step can run.
-func (r *Runner) MissedLock(s plan.Step) error {
+// MissingLockError returns the error for a step whose repository could not be locked, or nil if the step can run.
+func (r *Runner) MissingLockError(s plan.Step) error {
 	err := r.Locks.Missed[s.Repository]
 	switch {
 	case err == nil || s.RestoresData(): // a restore only reads the repository
@@ -86,21 +86,21 @@ func (r *Runner) MissedLock(s plan.Step) error {
 	case s.Copy == nil:
 		return err
 	}
-	return notCopied(s, r.Progress.MadeFor(s), err)
+	return copyFailedError(s, r.Progress.MadeFor(s), err)
 }
 
-func prunedText(_ context.Context, t *repositoryTask) (string, error) {
+func describePruneOutcome(_ context.Context, t *repositoryTask) (string, error) {
 	kept := ""
-	if t.retained > 0 {
-		kept = fmt.Sprintf("; %d can't be removed yet, since a retention policy keeps them", t.retained)
+	if t.retainedCount > 0 {
+		kept = fmt.Sprintf("; %d can't be removed yet, since a retention policy keeps them", t.retainedCount)
 	}
-	return fmt.Sprintf("%d of %d were there and are removed%s; %s stays", t.removed, len(t.Step.Prune.Remove), kept, t.pruning.Newest), nil
+	return fmt.Sprintf("%d of %d were there and are removed%s; %s stays", t.removedCount, len(t.Step.Prune.Remove), kept, t.pruneDecision.Newest), nil
 }
 
 // guardPrune applies the retention rules again to a new observation. It refuses the step if the swarm has changed, or
 // if no verified backup would remain.
 func guardPrune(ctx context.Context, t *repositoryTask) error {
-	return t.Guarded(ctx, func() []plan.Change {
+	return t.CheckPreconditions(ctx, func() []plan.Change {
 		r := t.Seen.Repository(t.Step.Repository)
 		if r == nil || r.Looked != state.Present {
 			return []plan.Change{runerr.Change(plan.RepositoryGone, "", "Repository %s can't be looked at any more", t.Step.Repository)}
@@ -114,7 +114,7 @@ func guardPrune(ctx context.Context, t *repositoryTask) error {
 		case now.Last:
 			return []plan.Change{runerr.Change(plan.BackupNeeded, "", "The backup %s is the newest verified one of %s now", now.Newest, t.Step.Backup)}
 		}
-		t.pruning = now
+		t.pruneDecision = now
 		return nil
 	})
 }
@@ -122,7 +122,7 @@ func guardPrune(ctx context.Context, t *repositoryTask) error {
 // prune removes the step's backups one by one, and then the leftovers of interrupted uploads.
 func prune(ctx context.Context, t *repositoryTask) error {
 	stays := map[string]bool{}
-	for _, j := range t.pruning.Stay {
+	for _, j := range t.pruneDecision.Stay {
 		stays[j.ID] = true
 		t.Note(t.Step, "the backup %s stays after all (%s)", j.ID, j.Reason)
 	}
@@ -130,7 +130,7 @@ func prune(ctx context.Context, t *repositoryTask) error {
 		if stays[j.ID] {
 			continue
 		}
-		t.HeedInterrupt()
+		t.AcknowledgeInterrupt()
 		if err := t.Locks.StillHolds(ctx); err != nil {
 			return err
 		}
@@ -142,7 +142,7 @@ func prune(ctx context.Context, t *repositoryTask) error {
 	if err := t.Locks.StillHolds(ctx); err != nil {
 		return err
 	}
-	call, cancel := t.Within(ctx)
+	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
 	if err := t.runner.Archive.Sweep(call, t.Step.Repository); err != nil && ctx.Err() == nil {
 		t.Note(t.Step, "what cut uploads left could not be swept, which the next backup does: %v", err)
@@ -152,22 +152,22 @@ func prune(ctx context.Context, t *repositoryTask) error {
 }
 
 func (t *repositoryTask) removeBackup(ctx context.Context, id string) error {
-	call, cancel := t.Within(ctx)
+	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
-	removed, err := t.runner.Archive.Remove(call, ports.Removal{Repository: t.Step.Repository, ID: id, Backup: t.Step.Backup, SwarmID: t.Plan.SwarmID, Keeps: t.pruning.Newest, Holders: t.pruning.Holders[id]})
+	removed, err := t.runner.Archive.Remove(call, ports.Removal{Repository: t.Step.Repository, ID: id, Backup: t.Step.Backup, SwarmID: t.Plan.SwarmID, Keeps: t.pruneDecision.Newest, Holders: t.pruneDecision.Holders[id]})
 	if removed {
-		t.removed++
+		t.removedCount++
 		t.Result.Removed = append(t.Result.Removed, id)
 	}
 	if stays, is := errors.AsType[*ports.RetainedError](err); is {
-		t.retained++
+		t.retainedCount++
 		t.Note(t.Step, "%v; a plan after that removes it", stays)
 		return nil
 	}
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	done := fmt.Sprintf("This try has removed %d of %d; the others stay as they are.", t.removed, len(t.Step.Prune.Remove))
+	done := fmt.Sprintf("This try has removed %d of %d; the others stay as they are.", t.removedCount, len(t.Step.Prune.Remove))
 	if gone, is := errors.AsType[*ports.NotKeptError](err); is {
 		return runerr.OfStep(t.Step, diag.RepositoryEmptied, "Repository "+t.Step.Repository+" does not hold the backup "+gone.ID+" any more, which was to stay",
 			words.Sentence(words.Capital(gone.Reason))+" It was there when the step began, so something else removes or changes what is kept there. "+done, diag.Remedy(diag.RepositoryEmptied), err)
@@ -176,8 +176,8 @@ func (t *repositoryTask) removeBackup(ctx context.Context, id string) error {
 		runerr.SentencesOf(err)+" "+done, "Fix what the message names, then continue: requeen apply", err)
 }
 
-// keepingPayload returns an error if a copy or prune step lacks a required field.
-func (r *Runner) keepingPayload(s plan.Step) error {
+// validateRepositoryStep returns an error if a copy or prune step lacks a required field.
+func (r *Runner) validateRepositoryStep(s plan.Step) error {
 	of := s.Repository != "" && s.Backup != "" && r.Plan.SwarmID != ""
 	switch {
 	case s.Kind == plan.PruneBackups && (!of || s.Prune == nil):
@@ -194,7 +194,7 @@ func (t *repositoryTask) pruneSnapshots(ctx context.Context, released bool) {
 	if t.Locks.MayAct() != nil {
 		return
 	}
-	notes, err := whileMoving(ctx, t.Task, func(call context.Context, tell func(ports.StoreProgress)) ([]string, error) {
+	notes, err := runTransfer(ctx, t.Task, func(call context.Context, tell func(ports.StoreProgress)) ([]string, error) {
 		return t.Optional.PruneSnapshots(call, t.Step.Repository, released, tell)
 	})
 	for _, note := range notes {
@@ -206,9 +206,9 @@ func (t *repositoryTask) pruneSnapshots(ctx context.Context, released bool) {
 	t.Deadline = t.Clock.Now().Add(t.Step.Timeout()) // the rest of the step gets the full timeout
 }
 
-// tidyAfter prunes unused snapshots after an incremental backup is stored, unless a later step does so. A backup block
+// pruneSnapshotsAfterBackup prunes unused snapshots after an incremental backup is stored, unless a later step does so. A backup block
 // without keep rules has no prune step.
-func (t *repositoryTask) tidyAfter(ctx context.Context, b state.Backup) {
+func (t *repositoryTask) pruneSnapshotsAfterBackup(ctx context.Context, b state.Backup) {
 	prunesLater := slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
 		return s.Kind == plan.PruneBackups && s.Repository == t.Step.Repository && s.ID > t.Step.ID
 	})
@@ -238,31 +238,31 @@ func (r *Runner) TakeDeferredLock(ctx context.Context, s plan.Step) error {
 		if !told {
 			r.Note(s, "waits until %s has done what it does in repository %s, until %s at most", held.Lock.Owner, s.Repository, step.TimeOfDay(late))
 		}
-		if r.StopAsked() {
+		if r.IsStopRequested() {
 			return runerr.ErrInterrupted
 		}
-		if err := r.Sleep(ctx, lockRetry); err != nil {
+		if err := r.Sleep(ctx, lockRetryInterval); err != nil {
 			return err
 		}
 	}
 	// The error must not wrap the HeldError: a caller that waits for held locks would make the backup again.
-	return notCopied(s, cmp.Or(s.Copy.ID, r.Progress.MadeFor(s)), errors.New("another run is at work there: "+held.Lock.Owner))
+	return copyFailedError(s, cmp.Or(s.Copy.ID, r.Progress.MadeFor(s)), errors.New("another run is at work there: "+held.Lock.Owner))
 }
 
-// lockRetry is the interval between attempts to take a lock that another run holds.
-const lockRetry = 10 * time.Second
+// lockRetryInterval is the interval between attempts to take a lock that another run holds.
+const lockRetryInterval = 10 * time.Second
 
-// whileMoving runs a transfer and reports its progress. It cancels the transfer if the run loses a lock, or if there is
+// runTransfer runs a transfer and reports its progress. It cancels the transfer if the run loses a lock, or if there is
 // no progress for the step's timeout.
-func whileMoving[T any](ctx context.Context, t *step.Task, move func(call context.Context, tell func(ports.StoreProgress)) (T, error)) (T, error) {
+func runTransfer[T any](ctx context.Context, t *step.Task, transfer func(call context.Context, report func(ports.StoreProgress)) (T, error)) (T, error) {
 	call, cancel := context.WithCancel(ctx)
 	defer cancel()
 	t.Locks.WhileLocked(call, cancel)
-	tell := t.StoreProgress(cancel)
-	return step.UnlessStill(call, t.Step.Timeout(), func(call context.Context, moved func()) (T, error) {
-		return move(call, func(p ports.StoreProgress) {
+	report := t.StoreProgressReporter(cancel)
+	return step.WithIdleTimeout(call, t.Step.Timeout(), func(call context.Context, moved func()) (T, error) {
+		return transfer(call, func(p ports.StoreProgress) {
 			moved()
-			tell(p)
+			report(p)
 		})
 	})
 }

@@ -29,7 +29,7 @@ func probeBack(ctx context.Context, t *task) (done bool, seen string, err error)
 	if found && (!atLeast(st.Phase, state.PhaseStarted) || st.UnitActive) {
 		return false, "", nil
 	}
-	if found && t.PortRun(t.Step).Autolocked && st.Phase != state.PhaseUnlocked {
+	if found && t.BackupRequest(t.Step).Autolocked && st.Phase != state.PhaseUnlocked {
 		return false, "", nil
 	}
 	ok, seen, err := t.isBack(ctx)
@@ -51,7 +51,7 @@ func waitStarted(ctx context.Context, t *task) (string, error) {
 			if !t.dead(st) {
 				return false, nil
 			}
-			if err := t.startEngine(ctx); err != nil || !t.started {
+			if err := t.startEngine(ctx); err != nil || !t.hasStartedEngine {
 				return false, err
 			}
 		}
@@ -78,17 +78,17 @@ func waitStarted(ctx context.Context, t *task) (string, error) {
 // back. An engine can start so (seen on 28.5.2): the manager takes part, and the node stays down with
 // all its tasks until the engine is started anew.
 func (t *task) restartUnseen(ctx context.Context) error {
-	if t.restarted || t.Watching {
+	if t.hasRestartedEngine || t.IsObserveOnly {
 		return nil
 	}
 	now := t.Clock.Now()
-	if t.unseenSince.IsZero() { // a slow host may have taken most of the step's time to start its engine
-		t.unseenSince = now
+	if t.unreachableSince.IsZero() { // a slow host may have taken most of the step's time to start its engine
+		t.unreachableSince = now
 		if enough := now.Add(restartAfter + runstate.CallTimeout); t.Deadline.Before(enough) {
 			t.Deadline = enough
 		}
 	}
-	if now.Sub(t.unseenSince) < restartAfter {
+	if now.Sub(t.unreachableSince) < restartAfter {
 		return nil
 	}
 	if err := t.bound(ctx); err != nil {
@@ -97,7 +97,7 @@ func (t *task) restartUnseen(ctx context.Context) error {
 	if h := t.Seen.Host(t.Step.Node); !h.Service.Runs() || h.Engine.Locked() || !t.quorumWithout() {
 		return nil
 	}
-	t.restarted, t.started, t.unlocked = true, false, false
+	t.hasRestartedEngine, t.hasStartedEngine, t.hasUnlocked = true, false, false
 	t.Deadline = t.Clock.Now().Add(t.Step.Timeout())
 	return t.fromHere(ctx, "%s's engine runs, and the swarm does not see it back: the engine is restarted", func(ctx context.Context, run ports.Run) error {
 		run.Restart, run.Confirm = true, t.Locks.Confirmation()
@@ -108,7 +108,7 @@ func (t *task) restartUnseen(ctx context.Context) error {
 func (t *task) Phase() state.Phase { return t.status.Phase }
 
 func (t *task) HasTriedEngine() bool {
-	return (t.started || t.unlocked || engineUp(t.status)) && !t.status.UnitActive
+	return (t.hasStartedEngine || t.hasUnlocked || engineUp(t.status)) && !t.status.UnitActive
 }
 
 // engineUp tells whether the run has started the engine, or never stopped it.
@@ -127,30 +127,30 @@ func (t *task) unlockFollows() bool {
 
 // startEngine starts the engine of a cut run, once, unless it is up.
 func (t *task) startEngine(ctx context.Context) error {
-	if t.started || t.Watching {
+	if t.hasStartedEngine || t.IsObserveOnly {
 		return nil
 	}
 	if err := t.bound(ctx); err != nil {
 		return err
 	}
 	if t.Seen.Host(t.Step.Node).Service.Runs() {
-		t.started = true
+		t.hasStartedEngine = true
 		return nil
 	}
 	if err := t.fromHere(ctx, "%s's unit ended while the engine was down; the engine is started from here", t.runner.Hosts.StartEngine); err != nil {
 		return err
 	}
-	t.started = true
+	t.hasStartedEngine = true
 	return nil
 }
 
 // fromHere does what the host's own unit was to do, and tells why with the node's name.
 func (t *task) fromHere(ctx context.Context, why string, do func(context.Context, ports.Run) error) error {
 	if err := t.Locks.MayAct(); err != nil {
-		return step.Final(err)
+		return step.NonRetryable(err)
 	}
 	t.Note(t.Step, why, t.Step.Node)
-	call, cancel := t.Within(ctx)
+	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
 	return do(call, t.run())
 }
@@ -166,7 +166,7 @@ func waitUnlocked(ctx context.Context, t *task) (string, error) {
 			if !t.dead(st) {
 				return false, nil
 			}
-			if err := t.unlockEngine(ctx); err != nil || !t.unlocked {
+			if err := t.unlockEngine(ctx); err != nil || !t.hasUnlocked {
 				return false, err
 			}
 		}
@@ -179,7 +179,7 @@ func waitUnlocked(ctx context.Context, t *task) (string, error) {
 		if seen = text; ok || err != nil {
 			return ok, err
 		}
-		if t.restarted {
+		if t.hasRestartedEngine {
 			return false, t.unlockEngine(ctx)
 		}
 		return false, t.restartUnseen(ctx)
@@ -189,7 +189,7 @@ func waitUnlocked(ctx context.Context, t *task) (string, error) {
 
 // unlockEngine unlocks the engine of a cut run, once, if it is locked.
 func (t *task) unlockEngine(ctx context.Context) error {
-	if t.unlocked || t.Watching {
+	if t.hasUnlocked || t.IsObserveOnly {
 		return nil
 	}
 	if err := t.bound(ctx); err != nil {
@@ -200,17 +200,17 @@ func (t *task) unlockEngine(ctx context.Context) error {
 	case !h.Service.Runs():
 		return t.startEngine(ctx)
 	case h.Engine.Active() && h.Engine.ControlAvailable:
-		t.unlocked = true
+		t.hasUnlocked = true
 		return nil
 	case !h.Engine.Locked():
 		return nil // it is on its way up
-	case !t.QuorumWith():
+	case !t.WouldHaveQuorum():
 		return step.ErrNoQuorum
 	}
 	if err := t.fromHere(ctx, "%s's unit ended before the engine was unlocked; it is unlocked from here", t.runner.Hosts.Unlock); err != nil {
 		return err
 	}
-	t.unlocked = true
+	t.hasUnlocked = true
 	return nil
 }
 
@@ -219,7 +219,7 @@ func (t *task) isBack(ctx context.Context) (ok bool, seen string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
 	defer cancel()
 	ok, seen, err = t.runner.Hosts.Reachable(ctx, t.Step.Node, t.Step.NodeID)
-	return t.NoteSeen(ok, t.Routine.Mark(seen), err)
+	return t.SaveLastSeen(ok, t.Routine.Mark(seen), err)
 }
 
 // quorumWithout tells whether the other managers are a quorum by themselves. It counts those that
@@ -229,7 +229,7 @@ func (t *task) quorumWithout() bool {
 		return false
 	}
 	others := cluster.Counted(t.Seen.Swarm.Nodes)
-	if me := t.Listed(t.Step.NodeID); me != nil && me.Reachable() {
+	if me := t.SwarmNode(t.Step.NodeID); me != nil && me.Reachable() {
 		others.Up--
 	}
 	return others.Spare() >= 0

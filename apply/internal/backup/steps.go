@@ -31,13 +31,13 @@ type task struct {
 	*step.Task
 	runner *Runner
 
-	status    state.HostRun // status is the last observed state of the backup on its host.
-	deadSince time.Time     // deadSince is when the backup's systemd unit was first seen to have ended.
-	started   bool          // started is set once StartEngine was called or found unnecessary.
-	unlocked  bool          // unlocked is set once Unlock was called or found unnecessary.
-	restarted bool          // restarted is set once the engine was restarted because it did not rejoin the swarm.
-	// unseenSince is when the engine was first seen running while the swarm still listed the manager as unreachable.
-	unseenSince time.Time
+	status             state.HostRun // status is the last observed state of the backup on its host.
+	unitEndedSince     time.Time     // unitEndedSince is when the backup's systemd unit was first seen to have ended.
+	hasStartedEngine   bool          // started is set once StartEngine was called or found unnecessary.
+	hasUnlocked        bool          // unlocked is set once Unlock was called or found unnecessary.
+	hasRestartedEngine bool          // restarted is set once the engine was restarted because it did not rejoin the swarm.
+	// unreachableSince is when the engine was first seen running while the swarm still listed the manager as unreachable.
+	unreachableSince time.Time
 }
 
 type kind = step.Kind[*task]
@@ -50,43 +50,43 @@ func (r *Runner) newTask(base *step.Task) *task {
 
 func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 
-// AddKinds registers the backup, copy and prune steps in the table.
-func (r *Runner) AddKinds(table step.Table) {
-	step.Add(table, plan.ForBackup, r.newTask, map[plan.Kind]kind{
+// RegisterStepKinds registers the backup, copy and prune steps in the table.
+func (r *Runner) RegisterStepKinds(table step.Table) {
+	step.Register(table, plan.ForBackup, r.newTask, map[plan.Kind]kind{
 		// This step starts a detached unit on the manager's host, which stops the engine, copies the swarm state, and
 		// starts and unlocks the engine by itself. The step ends once the unit has stopped the engine.
-		plan.Stop: {Probe: ifContinued(probeStored), Guard: guardLaunch, Act: beginBackup, Wait: waitStopped},
+		plan.Stop: {Probe: probeOnlyIfResumed(probeStored), Guard: guardLaunch, Act: beginBackup, Wait: waitStopped},
 		// These steps wait for that unit, and for the leader to see the manager again. If the unit has ended early,
 		// they start or unlock the engine themselves.
-		plan.Archive: {Probe: ifContinued(probeStored), Wait: waitCopied, Finishes: true},
-		plan.Start:   {Probe: ifContinued(probeBack), Wait: waitStarted, Finishes: true},
-		plan.Unlock:  {Probe: ifContinued(probeBack), Wait: waitUnlocked, Finishes: true},
+		plan.Archive: {Probe: probeOnlyIfResumed(probeStored), Wait: waitCopied, RunsAfterInterrupt: true},
+		plan.Start:   {Probe: probeOnlyIfResumed(probeBack), Wait: waitStarted, RunsAfterInterrupt: true},
+		plan.Unlock:  {Probe: probeOnlyIfResumed(probeBack), Wait: waitUnlocked, RunsAfterInterrupt: true},
 		plan.Verify:  {Probe: probeStored, Act: storeCopy, Wait: removeStoredCopy},
-		plan.CleanUp: {Probe: ifContinued(probeCleanedUp), Guard: guardCleanUp, Wait: cleanUp},
+		plan.CleanUp: {Probe: probeOnlyIfResumed(probeCleanedUp), Guard: guardCleanUp, Wait: cleanUp},
 	})
-	step.Add(table, step.ForLiveBackup, r.newTask, map[plan.Kind]kind{
+	step.Register(table, step.ForLiveBackup, r.newTask, map[plan.Kind]kind{
 		// The host's unit copies the swarm directory while the engine keeps running.
-		plan.Archive: {Probe: ifContinued(probeStored), Guard: guardLaunch, Act: beginBackup, Wait: waitCopied},
+		plan.Archive: {Probe: probeOnlyIfResumed(probeStored), Guard: guardLaunch, Act: beginBackup, Wait: waitCopied},
 	})
-	step.Add(table, plan.ForBackup, r.newDataTask, map[plan.Kind]step.Kind[*dataTask]{
-		plan.Quiesce:     {Payload: readingPayload, Guard: guardData, Act: quiesce},
-		plan.ArchiveData: {Payload: readingPayload, Guard: guardData, Act: archiveData, Wait: dataSeen},
-		plan.Resume:      {Payload: readingPayload, Guard: guardData, Act: resumeData, Finishes: true},
+	step.Register(table, plan.ForBackup, r.newDataTask, map[plan.Kind]step.Kind[*dataTask]{
+		plan.Quiesce:     {Validate: readingPayload, Guard: guardData, Act: quiesce},
+		plan.ArchiveData: {Validate: readingPayload, Guard: guardData, Act: archiveData, Wait: dataSeen},
+		plan.Resume:      {Validate: readingPayload, Guard: guardData, Act: resumeAfterBackup, RunsAfterInterrupt: true},
 	})
-	step.Add(table, plan.ForKeeping, r.newRepositoryTask, map[plan.Kind]step.Kind[*repositoryTask]{
+	step.Register(table, plan.ForKeeping, r.newRepositoryTask, map[plan.Kind]step.Kind[*repositoryTask]{
 		// A copy between repositories depends on no host, and not on the swarm.
-		plan.CopyBackup: {Payload: r.keepingPayload, Guard: guardCopy, Act: copyBackup, Wait: copiedText},
+		plan.CopyBackup: {Validate: r.validateRepositoryStep, Guard: guardCopy, Act: copyBackup, Wait: describeCopyOutcome},
 		// The guard applies the retention rules again, so that no backup is removed that has become necessary. Removal
 		// is requested even for a backup that seems gone, since an interrupted attempt may have left a part of it.
-		plan.PruneBackups: {Payload: r.keepingPayload, Guard: guardPrune, Act: prune, Wait: prunedText},
+		plan.PruneBackups: {Validate: r.validateRepositoryStep, Guard: guardPrune, Act: prune, Wait: describePruneOutcome},
 	})
 }
 
 // probe reports whether a step's effect is already in place, with a description of the evidence.
 type probe = func(context.Context, *task) (done bool, seen string, err error)
 
-// ifContinued wraps a probe so that it runs only for a backup that an earlier run or attempt has begun.
-func ifContinued(p probe) probe {
+// probeOnlyIfResumed wraps a probe so that it runs only for a backup that an earlier run or attempt has begun.
+func probeOnlyIfResumed(p probe) probe {
 	return func(ctx context.Context, t *task) (bool, string, error) {
 		if t.Step.Run == "" && !t.Result.Resumed {
 			return false, "", nil
@@ -95,9 +95,9 @@ func ifContinued(p probe) probe {
 	}
 }
 
-// Ready assigns an ID to each remaining backup, and prepares its host. continueWithOthers decides whether a host that
+// PrepareHosts assigns an ID to each remaining backup, and prepares its host. continueWithOthers decides whether a host that
 // can't be prepared ends the run.
-func (r *Runner) Ready(ctx context.Context, continueWithOthers func(context.Context, plan.Step, error) error) error {
+func (r *Runner) PrepareHosts(ctx context.Context, continueWithOthers func(context.Context, plan.Step, error) error) error {
 	for _, q := range r.Progress.Backups {
 		isOnHostOrStored := q.OnHost || q.Gone
 		if q.Met || isOnHostOrStored || r.Journal.Done(q.Last().ID) || q.First().Kind == plan.CleanUp {
@@ -110,7 +110,7 @@ func (r *Runner) Ready(ctx context.Context, continueWithOthers func(context.Cont
 		if err := r.readAnew(q); err != nil {
 			return err
 		}
-		run := r.PortRun(q.First())
+		run := r.BackupRequest(q.First())
 		run.Later = r.Plan.Recovery != nil
 		if err := r.Hosts.Ready(ctx, run); err != nil {
 			if run.Later && r.Progress.Restores() && ctx.Err() == nil {
@@ -125,13 +125,13 @@ func (r *Runner) Ready(ctx context.Context, continueWithOthers func(context.Cont
 			}
 		}
 	}
-	r.sweepUnmade(ctx)
+	r.removeFailedUploads(ctx)
 	return nil
 }
 
-// ReadShares checks the incremental data that earlier backups have stored for each node to be backed up, while all
+// CheckEarlierSnapshots checks the incremental data that earlier backups have stored for each node to be backed up, while all
 // services still run. A storage error is only noted, and left to the step that writes to that storage.
-func (r *Runner) ReadShares(ctx context.Context) {
+func (r *Runner) CheckEarlierSnapshots(ctx context.Context) {
 	if slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Quick }) { // somebody waits for a quick backup
 		return
 	}
@@ -143,19 +143,19 @@ func (r *Runner) ReadShares(ctx context.Context) {
 		for _, d := range s.Data.Sources {
 			if key := [2]string{s.Repository, d.Node}; d.Incremental && !isRead[key] {
 				isRead[key] = true
-				r.readShare(ctx, s, d.Node)
+				r.checkNodeSnapshots(ctx, s, d.Node)
 			}
 		}
 	}
 }
 
-// readShare checks the incremental data that the step's repository already holds for one node.
-func (r *Runner) readShare(ctx context.Context, s plan.Step, node string) {
+// checkNodeSnapshots checks the incremental data that the step's repository already holds for one node.
+func (r *Runner) checkNodeSnapshots(ctx context.Context, s plan.Step, node string) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r.Locks.WhileLocked(ctx, cancel)
 	err := r.Optional.ReadShare(ctx, s.Repository, node, func(ports.StoreProgress) {
-		if r.StopAsked() {
+		if r.IsStopRequested() {
 			cancel()
 		}
 	})
@@ -164,13 +164,13 @@ func (r *Runner) readShare(ctx context.Context, s plan.Step, node string) {
 	}
 }
 
-// sweepTime limits the search of one repository for the leftovers of failed backups.
-const sweepTime = 2 * time.Minute
+// sweepTimeout limits the search of one repository for the leftovers of failed backups.
+const sweepTimeout = 2 * time.Minute
 
-// sweepUnmade removes the data that failed backups have uploaded, before the run uploads more. Nothing else removes
+// removeFailedUploads removes the data that failed backups have uploaded, before the run uploads more. Nothing else removes
 // that data until a backup succeeds, and it could fill the repository. Nothing is removed during a recovery, or if this
 // run reuses data from before an interruption.
-func (r *Runner) sweepUnmade(ctx context.Context) {
+func (r *Runner) removeFailedUploads(ctx context.Context) {
 	if r.Plan.Recovery != nil || len(r.Journal.Data) > 0 {
 		return
 	}
@@ -183,7 +183,7 @@ func (r *Runner) sweepUnmade(ctx context.Context) {
 			continue
 		}
 		swept[s.Repository] = true
-		call, cancel := context.WithTimeout(ctx, sweepTime)
+		call, cancel := context.WithTimeout(ctx, sweepTimeout)
 		if err := r.Archive.Sweep(call, s.Repository); err != nil {
 			r.Note(s, "what failed backups left could not be swept, which the next backup does: %v", err)
 		}
@@ -191,9 +191,9 @@ func (r *Runner) sweepUnmade(ctx context.Context) {
 	}
 }
 
-// Strangers returns a change for each backup that began on one of the plan's hosts after the plan was made, and is not
+// DetectUnjournalledRuns returns a change for each backup that began on one of the plan's hosts after the plan was made, and is not
 // in the journal. Either another machine has partly applied the plan, or the journal is lost.
-func (r *Runner) Strangers() []plan.Change {
+func (r *Runner) DetectUnjournalledRuns() []plan.Change {
 	known := map[string]bool{}
 	for _, q := range r.Progress.Backups {
 		known[q.ID] = true

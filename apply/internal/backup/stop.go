@@ -28,7 +28,7 @@ func probeStored(_ context.Context, t *task) (bool, string, error) {
 // guardLaunch is guardStop, which may take long. After an interrupt no backup begins.
 func guardLaunch(ctx context.Context, t *task) error {
 	err := guardStop(ctx, t)
-	if err == nil && t.Step.BeginsBackup() && t.StopAsked() {
+	if err == nil && t.Step.BeginsBackup() && t.IsStopRequested() {
 		return runerr.ErrInterrupted
 	}
 	return err
@@ -39,18 +39,18 @@ func guardStop(ctx context.Context, t *task) error {
 	if t.Sequence.OnHost {
 		return nil
 	}
-	if err := t.PollHost(ctx, t.Reached); err != nil {
+	if err := t.PollHost(ctx, t.CheckHostReachable); err != nil {
 		return err
 	}
 	if plan.Satisfied(t.Plan, t.Seen, t.Step.Backup) {
-		return step.ErrMet
+		return step.ErrGoalAlreadyMet
 	}
 	unfit := t.unstoppable
 	if t.Step.Live {
 		unfit = t.unreachable
 	}
 	if list := unfit(); len(list) > 0 {
-		return t.Stale(list)
+		return t.StaleError(list)
 	}
 	h := t.Seen.Host(t.Step.Node)
 	if token := t.Locks.HighestLock(); h.RunToken > token {
@@ -120,7 +120,7 @@ func (t *task) pollRun(ctx context.Context, what string, hasReached func(state.H
 		case found:
 			return hasReached(st)
 		case t.dead(state.HostRun{}):
-			return false, step.Final(vanished(t))
+			return false, step.NonRetryable(vanished(t))
 		}
 		return false, nil
 	})
@@ -213,7 +213,7 @@ func (t *task) unitEnded(when string) error {
 func (t *task) again(summary, detail, remedy string) error {
 	e := runerr.OfStep(t.Step, "", summary, detail, remedy, nil)
 	runerr.TraitsOf(e).Again = true
-	return step.Final(e)
+	return step.NonRetryable(e)
 }
 
 // vanished is the error of a run that the host had and does not know any more.
@@ -225,7 +225,7 @@ func vanished(t *task) error {
 
 // run is the port's word for the step's run.
 func (t *task) run() ports.Run {
-	run := t.PortRun(t.Step)
+	run := t.BackupRequest(t.Step)
 	run.Backup, run.Repository = cmp.Or(run.Backup, t.status.Backup), cmp.Or(run.Repository, t.status.Repository)
 	return run
 }
@@ -244,13 +244,13 @@ func (t *task) lookRun(ctx context.Context) (state.HostRun, bool, error) {
 // dead tells that the unit has ended, seen over a few seconds.
 func (t *task) dead(st state.HostRun) bool {
 	if st.UnitActive {
-		t.deadSince = time.Time{}
+		t.unitEndedSince = time.Time{}
 		return false
 	}
-	if t.deadSince.IsZero() {
-		t.deadSince = t.Clock.Now()
+	if t.unitEndedSince.IsZero() {
+		t.unitEndedSince = t.Clock.Now()
 	}
-	return t.Clock.Now().Sub(t.deadSince) >= runstate.DeadAfter
+	return t.Clock.Now().Sub(t.unitEndedSince) >= runstate.InactiveGracePeriod
 }
 
 // knownRun polls until the host has said whether it knows the run.
@@ -293,11 +293,11 @@ func (t *task) unstoppable() []plan.Change {
 // unreachable tells what is in the way of copying the step's manager now: without a leader nobody can
 // say how much of the swarm's state the copy has to hold.
 func (t *task) unreachable() []plan.Change {
-	list := runstate.StaleOnly(plan.Stale(t.Plan, t.Seen, plan.Done{Steps: t.Step.ID - 1, Replaced: true}))
+	list := runstate.WithoutAlreadyDone(plan.Stale(t.Plan, t.Seen, plan.Done{Steps: t.Step.ID - 1, Replaced: true}))
 	if t.Seen.Swarm == nil {
 		return append(list, runerr.Change(plan.SwarmGone, "", "No manager answers for the swarm"))
 	}
-	if me := t.Listed(t.Step.NodeID); me == nil || !me.Reachable() {
+	if me := t.SwarmNode(t.Step.NodeID); me == nil || !me.Reachable() {
 		list = append(list, runerr.Change(plan.ManagerLost, t.Step.Node, "%s is not a reachable manager now", t.Step.Node))
 	}
 	return list
@@ -305,11 +305,11 @@ func (t *task) unreachable() []plan.Change {
 
 // bound looks again and is a final error when the host is not the plan's.
 func (t *task) bound(ctx context.Context) error {
-	if err := t.Reached(ctx); err != nil {
+	if err := t.CheckHostReachable(ctx); err != nil {
 		return err
 	}
 	if list := t.moved(); len(list) > 0 {
-		return step.Final(t.Stale(list))
+		return step.NonRetryable(t.StaleError(list))
 	}
 	return nil
 }

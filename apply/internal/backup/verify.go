@@ -133,11 +133,11 @@ func (t *task) callStore(ctx context.Context, st state.HostRun) (state.Backup, e
 		ctx, end = context.WithTimeout(ctx, oldCopyTime)
 		defer end()
 	}
-	backup, err := whileMoving(ctx, t.Task, func(call context.Context, tell func(ports.StoreProgress)) (state.Backup, error) {
+	backup, err := runTransfer(ctx, t.Task, func(call context.Context, tell func(ports.StoreProgress)) (state.Backup, error) {
 		return t.runner.Archive.Store(call, t.storeRequest(st), tell)
 	})
 	if err == nil {
-		t.runner.newRepositoryTask(t.Task).tidyAfter(ctx, backup)
+		t.runner.newRepositoryTask(t.Task).pruneSnapshotsAfterBackup(ctx, backup)
 	}
 	t.Deadline = t.Clock.Now().Add(t.Step.Timeout()) // for what is left to do
 	return backup, err
@@ -149,7 +149,7 @@ func (t *task) storeRequest(st state.HostRun) ports.StoreRequest {
 		DataRoots: dataRoots(t.Seen), Data: t.Progress.DataOf(t.Sequence), Emptied: slices.Contains(t.Request.Approval.Codes, diag.SuspectBackup), Drill: t.Step.Drill,
 		DrillCommands: t.drillCommands(), Nodes: backupNodes(t.Seen), Omitted: omissions(t.Plan), Containers: t.Step.StoredContainers, Excluded: t.Step.Excluded,
 		Homeless: t.Step.Homeless, TaskImages: t.Step.TaskImages, Only: t.Step.Only, Quick: t.Step.Quick,
-		AfterRestore: t.Step.AfterRestore, Managers: t.Through()}
+		AfterRestore: t.Step.AfterRestore, Managers: t.ManagersToCall()}
 	if t.Seen.Swarm != nil {
 		req.Services = t.Seen.Swarm.Applications
 	}
@@ -248,9 +248,9 @@ func (t *task) copyStays() string {
 func (t *task) removeRun(ctx context.Context) error {
 	return t.Poll(ctx, t.Step.Node+" is tidied up", func(ctx context.Context) (bool, error) {
 		if err := t.Locks.MayAct(); err != nil {
-			return false, step.Final(err)
+			return false, step.NonRetryable(err)
 		}
-		call, cancel := t.Within(ctx)
+		call, cancel := t.WithStepDeadline(ctx)
 		defer cancel()
 		err := t.runner.Hosts.RemoveRun(call, t.Step.Node, t.Sequence.ID, t.Locks.HighestLock())
 		return err == nil, err

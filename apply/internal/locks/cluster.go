@@ -20,11 +20,11 @@ func (r *Set) lockCluster(ctx context.Context) error {
 	if _, isNeeded := r.lockNeed(""); !isNeeded || r.Locker == nil || r.cluster != nil {
 		return nil
 	}
-	for late := r.Clock.Now().Add(runstate.ElectionPatience); ; {
-		through := r.lockThrough()
+	for late := r.Clock.Now().Add(runstate.ElectionTimeout); ; {
+		through := r.managersForLocking()
 		lock, err := r.lockOnce(ctx, "", func(ctx context.Context) (ports.Lock, error) {
-			return r.Locker.LockCluster(ctx, ports.LockRequest{Cluster: r.Plan.Cluster, SwarmID: r.lockedSwarm(), Run: r.Request.Digest, Owner: r.Request.Owner,
-				Above: max(r.HighestLock(), r.highestToken()), Through: through, Locked: r.heldByOthers(),
+			return r.Locker.LockCluster(ctx, ports.LockRequest{Cluster: r.Plan.Cluster, SwarmID: r.lockedSwarmID(), Run: r.Request.Digest, Owner: r.Request.Owner,
+				Above: max(r.HighestLock(), r.highestToken()), Through: through, Locked: r.repositoriesLockedByOthers(),
 				AreSchedulesCurrent: r.Seen.SchedulesRunOnly(r.Request.ToolVersion)})
 		})
 		if err == nil {
@@ -48,31 +48,31 @@ func (r *Set) lockCluster(ctx context.Context) error {
 	}
 }
 
-// lockedSwarm returns the ID of the swarm that stores the cluster lock. That is normally the plan's swarm. If a restore
+// lockedSwarmID returns the ID of the swarm that stores the cluster lock. That is normally the plan's swarm. If a restore
 // replaces a swarm that was created in the meantime, it is the latter until the replacement.
-func (r *Set) lockedSwarm() string {
+func (r *Set) lockedSwarmID() string {
 	if seen := r.Seen.Swarm; seen != nil && seen.ID == r.Plan.Fingerprint.SwarmID {
 		return seen.ID
 	}
 	return r.Plan.SwarmID
 }
 
-// heldByOthers returns the repositories that this run needs and that were locked when last observed.
-func (r *Set) heldByOthers() []string {
+// repositoriesLockedByOthers returns the repositories that this run needs and that were locked when last observed.
+func (r *Set) repositoriesLockedByOthers() []string {
 	return slices.DeleteFunc(r.repositories(), func(name string) bool {
 		return !slices.ContainsFunc(r.Seen.Repositories, func(repo state.Repository) bool { return repo.Name == name && repo.Lock != nil })
 	})
 }
 
-// lockThrough returns the managers through which the cluster lock can be taken. Managers that steps have just started
+// managersForLocking returns the managers through which the cluster lock can be taken. Managers that steps have just started
 // come first, since no observation shows them yet. The result is empty if no manager answers, or if the run is about to
 // replace the swarm that answers.
-func (r *Set) lockThrough() []ports.Manager {
-	if r.Seen.Swarm == nil && len(r.stepsThatBrought()) == 0 || r.ReplacesSwarm() {
+func (r *Set) managersForLocking() []ports.Manager {
+	if r.Seen.Swarm == nil && len(r.finishedSwarmStartSteps()) == 0 || r.IsReplacingSwarm() {
 		return nil
 	}
-	list := lists.Map(r.stepsThatBrought(), func(s plan.Step) ports.Manager { return ports.Manager{Name: s.Node} })
-	for _, m := range runstate.Through(r.Seen) {
+	list := lists.Map(r.finishedSwarmStartSteps(), func(s plan.Step) ports.Manager { return ports.Manager{Name: s.Node} })
+	for _, m := range runstate.AvailableManagers(r.Seen) {
 		if !slices.ContainsFunc(list, func(have ports.Manager) bool { return have.Name == m.Name }) {
 			list = append(list, m)
 		}
@@ -80,17 +80,17 @@ func (r *Set) lockThrough() []ports.Manager {
 	return list
 }
 
-// ClaimCluster takes the cluster lock if it is pending and a manager answers by now.
-func (r *Set) ClaimCluster(ctx context.Context) error {
-	if !r.clusterPending || len(r.lockThrough()) == 0 {
+// TakePendingClusterLock takes the cluster lock if it is pending and a manager answers by now.
+func (r *Set) TakePendingClusterLock(ctx context.Context) error {
+	if !r.clusterPending || len(r.managersForLocking()) == 0 {
 		return nil
 	}
 	return r.lockCluster(ctx)
 }
 
-// claimReserved takes the lock of a new swarm whose creation seems to have failed, so that the lock can be released.
+// takeNewSwarmLock takes the lock of a new swarm whose creation seems to have failed, so that the lock can be released.
 // Such a swarm is locked for this run from the start, and perhaps only the reply was lost.
-func (r *Set) claimReserved(ctx context.Context) {
+func (r *Set) takeNewSwarmLock(ctx context.Context) {
 	for _, s := range r.Plan.Steps {
 		isUnconfirmed := s.Kind == plan.Init && r.Journal.Intended(s.ID) && !r.Journal.Done(s.ID)
 		if !r.clusterPending || !isUnconfirmed {
@@ -109,18 +109,18 @@ func (r *Set) claimReserved(ctx context.Context) {
 // started with -lock=false.
 func (r *Set) OwnsCluster() bool { return r.cluster != nil || r.Request.NoLock }
 
-// ReplacesSwarm reports whether a recovery is in the middle of replacing the swarm, so that a manager that still
+// IsReplacingSwarm reports whether a recovery is in the middle of replacing the swarm, so that a manager that still
 // answers belongs to the old swarm.
-func (r *Set) ReplacesSwarm() bool {
-	return r.leftOldSwarm && r.stopsSwarm() || r.recovers(plan.Restore, plan.Init)
+func (r *Set) IsReplacingSwarm() bool {
+	return r.leftOldSwarm && r.isStoppingOldSwarm() || r.isRecoveryInProgress(plan.Restore, plan.Init)
 }
 
-// stopsSwarm reports whether a recovery has begun to stop the managers of the swarm that it replaces. The old swarm
+// isStoppingOldSwarm reports whether a recovery has begun to stop the managers of the swarm that it replaces. The old swarm
 // keeps answering until a majority of them is down.
-func (r *Set) stopsSwarm() bool { return r.recovers(plan.Hold, plan.Fence) }
+func (r *Set) isStoppingOldSwarm() bool { return r.isRecoveryInProgress(plan.Hold, plan.Fence) }
 
-// recovers reports whether a recovery has begun a step of one of the kinds, and has not yet created the new swarm.
-func (r *Set) recovers(kinds ...plan.Kind) bool {
+// isRecoveryInProgress reports whether a recovery has begun a step of one of the kinds, and has not yet created the new swarm.
+func (r *Set) isRecoveryInProgress(kinds ...plan.Kind) bool {
 	begun, made := false, true
 	for _, s := range r.Plan.Steps {
 		if !s.OfRecovery() {
@@ -131,22 +131,22 @@ func (r *Set) recovers(kinds ...plan.Kind) bool {
 			made = r.Journal.Done(s.ID)
 		}
 	}
-	return begun && !made && !r.GivesUp
+	return begun && !made && !r.IsAbandoning
 }
 
-// stepsThatBrought returns the finished steps that have created a swarm or started an engine.
-func (r *Set) stepsThatBrought() []plan.Step {
-	return lists.Filter(r.Plan.Steps, func(s plan.Step) bool { return bringsSwarm(s) && r.Journal.Done(s.ID) })
+// finishedSwarmStartSteps returns the finished steps that have created a swarm or started an engine.
+func (r *Set) finishedSwarmStartSteps() []plan.Step {
+	return lists.Filter(r.Plan.Steps, func(s plan.Step) bool { return startsSwarmOrEngine(s) && r.Journal.Done(s.ID) })
 }
 
-func bringsSwarm(s plan.Step) bool {
+func startsSwarmOrEngine(s plan.Step) bool {
 	return s.Kind.Effect() == document.SwarmMade || s.Kind.StartsEngine()
 }
 
-// LeaveOld drops the cluster lock of a swarm that a recovery has stopped and is about to replace. The lock is kept
+// DropOldSwarmLock drops the cluster lock of a swarm that a recovery has stopped and is about to replace. The lock is kept
 // until then, because another run could otherwise begin in that swarm.
-func (r *Set) LeaveOld() {
-	if r.cluster != nil && r.ReplacesSwarm() {
+func (r *Set) DropOldSwarmLock() {
+	if r.cluster != nil && r.IsReplacingSwarm() {
 		r.leaveSwarm()
 	}
 }

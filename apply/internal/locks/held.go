@@ -87,7 +87,7 @@ func (r *Set) lost(h heldLock, err error) *runerr.LockLostError {
 // StillHolds looks at every lock, right before an effect that two runs at once
 // would turn into a lost quorum.
 func (r *Set) StillHolds(ctx context.Context) error {
-	if err := r.ClaimCluster(ctx); err != nil {
+	if err := r.TakePendingClusterLock(ctx); err != nil {
 		return err
 	}
 	if err := r.MayAct(); err != nil {
@@ -115,7 +115,7 @@ func (r *Set) checked(ctx context.Context, h heldLock) error {
 	// A leader may be elected just now, and a storage be too busy for a moment.
 	patience := storagePatience
 	if h.repository == "" {
-		patience = runstate.ElectionPatience
+		patience = runstate.ElectionTimeout
 	}
 	for late := r.Clock.Now().Add(patience); ; {
 		err := h.lock.Check(ctx)
@@ -180,7 +180,7 @@ func (r *Set) RetakeLost(ctx context.Context, s plan.Step) {
 		number := r.HighestLock() - 1
 		r.drop(h.repository)
 		if err := r.takeLock(ctx, h.repository, number); err != nil {
-			r.miss(h.repository, forCopies, err)
+			r.miss(h.repository, forCopiesOnly, err)
 		}
 	}
 }
@@ -193,8 +193,8 @@ const releaseTime = 15 * time.Second
 func (r *Set) ReleaseAll(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTime)
 	defer cancel()
-	r.claimReserved(ctx)
-	if err := r.ClaimCluster(ctx); err != nil { // of a swarm that was made locked
+	r.takeNewSwarmLock(ctx)
+	if err := r.TakePendingClusterLock(ctx); err != nil { // of a swarm that was made locked
 		r.Emit(ports.Event{Type: ports.Note, Text: runerr.LockName("") + " could not be looked at; it becomes stale by itself in a minute", Error: err.Error()})
 	}
 	for _, h := range slices.Backward(r.held) { // the cluster's last: who waits for it wants the others too
@@ -225,7 +225,7 @@ func (r *Set) Awake(ctx context.Context) error {
 	if err := r.StillHolds(ctx); err != nil {
 		return err
 	}
-	if r.stopsSwarm() {
+	if r.isStoppingOldSwarm() {
 		if err := r.CheckHolds(ctx); err != nil {
 			return err
 		}
@@ -237,14 +237,14 @@ func (r *Set) Awake(ctx context.Context) error {
 // leaderless tells whether the managers that the recovery has left running are no quorum, by what was last
 // seen of them. Nobody can take a lock in their swarm then, and to ask them takes longer than a host waits.
 func (r *Set) leaderless() bool {
-	if !r.stopsSwarm() {
+	if !r.isStoppingOldSwarm() {
 		return false
 	}
-	if r.Answered == nil {
+	if r.LastKnownSwarm == nil {
 		return true
 	}
-	left := cluster.Counted(r.Answered.Nodes)
-	for _, n := range r.Answered.Nodes {
+	left := cluster.Counted(r.LastKnownSwarm.Nodes)
+	for _, n := range r.LastKnownSwarm.Nodes {
 		if n.Reachable() && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.NodeID == n.ID && r.Progress.HasStopped(s) }) {
 			left.Up--
 		}

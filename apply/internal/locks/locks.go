@@ -58,19 +58,19 @@ func lockPlace(repository string) string {
 }
 
 // lockTable returns the locks that the run needs as it stands now.
-func (r *Set) lockTable() []lockNeed {
-	return lockTable(r.Plan, r.Progress, lockSituation{resumed: r.Result.Resumed, givenUp: r.GivesUp, repositories: r.Seen.Repositories,
+func (r *Set) lockTable() []lockRequirement {
+	return requiredLocks(r.Plan, r.Progress, lockSituation{resumed: r.Result.Resumed, givenUp: r.IsAbandoning, repositories: r.Seen.Repositories,
 		unlockable: r.unlockable, clusterHeld: r.cluster != nil, clusterPending: r.clusterPending})
 }
 
 // lockNeed returns the table's row for a repository, or for the cluster. A lock without a row is optional.
-func (r *Set) lockNeed(repository string) (need lockNeed, found bool) {
+func (r *Set) lockNeed(repository string) (need lockRequirement, found bool) {
 	for _, need := range r.lockTable() {
 		if need.repository == repository {
 			return need, true
 		}
 	}
-	return lockNeed{repository: repository, optional: true, why: forOtherRuns}, false
+	return lockRequirement{repository: repository, optional: true, reason: toExcludeOlderReleases}, false
 }
 
 // Take takes the locks of the table, all with one number: it is the token that the hosts compare, and
@@ -130,15 +130,15 @@ func (r *Set) continuesWithout(name string, err error) bool {
 	switch {
 	case !need.optional, runerr.IsInterrupt(err), runerr.IsHeld(err) && !isShared:
 		return false
-	case need.why == forOtherRuns:
+	case need.reason == toExcludeOlderReleases:
 		r.Emit(ports.Event{Type: ports.Note, Error: err.Error(), Text: "goes on without the lock of repository " + name + ", which no step uses"})
-	case isShared && need.when == atStart:
+	case isShared && need.deadline == atStart:
 		return false
 	case isShared:
 		r.Deferred[name] = true
 		r.Emit(ports.Event{Type: ports.Note, Error: err.Error(), Text: "another run copies into repository " + name + " now; the backup is stored in the others first"})
 	default:
-		r.miss(name, need.why, err)
+		r.miss(name, need.reason, err)
 	}
 	return true
 }
@@ -146,7 +146,7 @@ func (r *Set) continuesWithout(name string, err error) bool {
 // miss records that the run continues without a repository, whose steps fail then.
 func (r *Set) miss(name string, why lockReason, err error) {
 	text := "repository " + name + " can't be locked now; the backup is stored in the others, and is to be copied there later"
-	if why == forLaterSteps {
+	if why == forStepsAfterRecovery {
 		text = "goes on without repository " + name + ", which can't be used: the swarm comes first"
 	}
 	r.Missed[name] = err
@@ -229,7 +229,7 @@ func (r *Set) lockOnce(ctx context.Context, name string, ask func(context.Contex
 			r.Emit(ports.Event{Type: ports.Note, Text: runerr.LockName(name) + " is still that of an earlier try of this plan (" +
 				held.Lock.Owner + "); it is taken over once its heartbeat has been still for a minute"})
 		}
-		if r.StopAsked() {
+		if r.IsStopRequested() {
 			return nil, runerr.ErrInterrupted
 		}
 		if err := r.Sleep(ctx, max(r.Request.PollEvery, time.Second)); err != nil {
@@ -259,7 +259,7 @@ func (r *Set) askLock(ctx context.Context, name string, ask func(context.Context
 
 // repositories returns the names of those in the table.
 func (r *Set) repositories() []string {
-	names := lists.Map(r.lockTable(), func(need lockNeed) string { return need.repository })
+	names := lists.Map(r.lockTable(), func(need lockRequirement) string { return need.repository })
 	return lists.Filter(names, func(name string) bool { return name != "" })
 }
 
@@ -293,7 +293,7 @@ func (r *Set) lockError(name string, err error) error {
 		remedy, code = diag.Remedy(diag.NoClusterLock), diag.NoClusterLock
 	}
 	_, replaces := r.Progress.Replacing()
-	canGiveUp := r.Result.Resumed && !r.GivesUp && !replaces
+	canGiveUp := r.Result.Resumed && !r.IsAbandoning && !replaces
 	if isRestore := r.Plan.Recovery != nil || runstate.RestoresData(r.Plan); name != "" && isRestore && canGiveUp {
 		remedy += " Nothing was replaced yet: requeen abandon gives the run up, and needs no repository."
 	}

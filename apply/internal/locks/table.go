@@ -9,41 +9,41 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// lockNeed describes one lock that a run needs, and when and why it needs the lock.
-type lockNeed struct {
+// lockRequirement describes one lock that a run needs, and when and why it needs the lock.
+type lockRequirement struct {
 	repository string // repository is "" for the cluster lock.
 	optional   bool   // optional lets the run continue if the repository can't be used.
-	when       lockMoment
-	why        lockReason
+	deadline   lockDeadline
+	reason     lockReason
 }
 
-// lockMoment is the latest point at which a run must hold a lock. The run requests all locks at its start.
-type lockMoment int
+// lockDeadline is the latest point at which a run must hold a lock. The run requests all locks at its start.
+type lockDeadline int
 
 const (
 	// atStart requires the lock before the first step.
-	atStart lockMoment = iota
+	atStart lockDeadline = iota
 	// onceSwarmAnswers requires the lock as soon as a manager answers. Until then only the hosts fence the run, by
 	// refusing a lower token.
 	onceSwarmAnswers
-	// beforeItsSteps requires the lock before the first step that uses its repository. Until then another run that has
+	// beforeFirstUse requires the lock before the first step that uses its repository. Until then another run that has
 	// finished with the cluster may keep the lock.
-	beforeItsSteps
+	beforeFirstUse
 )
 
 // lockReason is why a run asks for a lock.
 type lockReason int
 
 const (
-	// forSteps means that remaining steps act on the cluster or the repository.
-	forSteps lockReason = iota
-	// forCopies means that the repository only receives copies of backups that are stored elsewhere first.
-	forCopies
-	// forLaterSteps means that a half-finished recovery uses the repository later, but must bring the swarm back first.
-	forLaterSteps
-	// forOtherRuns means that no remaining step uses the repository. It is locked only to exclude runs of older
+	// forRemainingSteps means that remaining steps act on the cluster or the repository.
+	forRemainingSteps lockReason = iota
+	// forCopiesOnly means that the repository only receives copies of backups that are stored elsewhere first.
+	forCopiesOnly
+	// forStepsAfterRecovery means that a half-finished recovery uses the repository later, but must bring the swarm back first.
+	forStepsAfterRecovery
+	// toExcludeOlderReleases means that no remaining step uses the repository. It is locked only to exclude runs of older
 	// releases, which do not know the cluster lock.
-	forOtherRuns
+	toExcludeOlderReleases
 )
 
 // lockSituation holds the facts that decide which locks a run needs, besides the plan and its progress.
@@ -56,42 +56,42 @@ type lockSituation struct {
 	clusterHeld, clusterPending bool
 }
 
-// lockTable returns the locks that the rest of a run needs, in the order in which they are taken: the cluster lock,
+// requiredLocks returns the locks that the rest of a run needs, in the order in which they are taken: the cluster lock,
 // then the repositories' locks by name. A run whose steps are all done takes locks only to release those that its
 // interrupted attempt has left.
-func lockTable(p *plan.Plan, run *progress.Tracker, at lockSituation) (table []lockNeed) {
+func requiredLocks(p *plan.Plan, run *progress.Tracker, at lockSituation) (table []lockRequirement) {
 	if actsOnCluster(p, run, at.unlockable) || run.AllDone() {
-		table = []lockNeed{{when: atStart}}
+		table = []lockRequirement{{deadline: atStart}}
 		if at.clusterPending {
-			table[0].when = onceSwarmAnswers
+			table[0].deadline = onceSwarmAnswers
 		}
 	}
 	isCovered := at.clusterHeld || at.clusterPending
 	swarmComesFirst := at.resumed && !at.givenUp && isReplacingSwarm(run)
-	for _, name := range lockedRepositories(p, run, at) {
-		need := lockNeed{repository: name}
+	for _, name := range repositoriesToLock(p, run, at) {
+		need := lockRequirement{repository: name}
 		if getsOnlyCopies(p, run, name) {
-			need.why, need.when = forCopies, beforeItsSteps
+			need.reason, need.deadline = forCopiesOnly, beforeFirstUse
 		}
 		isUsed := slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Repository == name && !run.IsDone(s) })
 		if isCovered && !isUsed {
-			need.why = forOtherRuns
+			need.reason = toExcludeOlderReleases
 		} else if isCovered && swarmComesFirst {
-			need.why = forLaterSteps
+			need.reason = forStepsAfterRecovery
 		}
-		need.optional = need.why != forSteps
+		need.optional = need.reason != forRemainingSteps
 		table = append(table, need)
 	}
 	return table
 }
 
-// lockedRepositories returns the sorted names of the repositories to lock. These are the repositories of the remaining
+// repositoriesToLock returns the sorted names of the repositories to lock. These are the repositories of the remaining
 // steps, and after an interruption all that the plan uses, since a stale lock may be left in any of them.
 //
 // Steps that change the cluster's shape use no repository but lock every declared one, because a run of an older
 // release locks at least one of them and knows no other lock. Steps that begin while no manager answers lock every
 // reachable one, since nothing else makes them visible to another run.
-func lockedRepositories(p *plan.Plan, run *progress.Tracker, at lockSituation) []string {
+func repositoriesToLock(p *plan.Plan, run *progress.Tracker, at lockSituation) []string {
 	names := map[string]bool{}
 	for _, s := range p.Steps {
 		if run.Remains(s) || (at.resumed && !run.ByStep[s.ID].Met) {

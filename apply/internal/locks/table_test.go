@@ -55,49 +55,51 @@ func TestLockTable(t *testing.T) {
 		plan.Step{Kind: plan.Init, Node: "m1", Recovery: "r", Risk: plan.Destructive},
 		stop, verify, copying)
 
-	cluster, clusterLater := lockNeed{when: atStart}, lockNeed{when: onceSwarmAnswers}
-	required := func(name string) lockNeed { return lockNeed{name, false, atStart, forSteps} }
-	optional := func(name string, when lockMoment, why lockReason) lockNeed { return lockNeed{name, true, when, why} }
-	unused := func(name string) lockNeed { return optional(name, atStart, forOtherRuns) }
-	copies := optional("bucket", beforeItsSteps, forCopies)
+	cluster, clusterLater := lockRequirement{deadline: atStart}, lockRequirement{deadline: onceSwarmAnswers}
+	required := func(name string) lockRequirement { return lockRequirement{name, false, atStart, forRemainingSteps} }
+	optional := func(name string, when lockDeadline, why lockReason) lockRequirement {
+		return lockRequirement{name, true, when, why}
+	}
+	unused := func(name string) lockRequirement { return optional(name, atStart, toExcludeOlderReleases) }
+	copies := optional("bucket", beforeFirstUse, forCopiesOnly)
 
 	for _, c := range []struct {
 		name string
 		plan *plan.Plan
 		done int
 		at   lockSituation
-		want []lockNeed
+		want []lockRequirement
 	}{
 		{"a backup can do without the repository of its copy", backup, 0, lockSituation{clusterHeld: true},
-			[]lockNeed{cluster, copies, required("nas")}},
+			[]lockRequirement{cluster, copies, required("nas")}},
 		{"a copy alone leaves the cluster to others", onlyCopy, 0, lockSituation{},
-			[]lockNeed{required("bucket")}},
+			[]lockRequirement{required("bucket")}},
 		{"the cluster's lock stands in for a storage that has none", onlyCopy, 0, lockSituation{unlockable: map[string]bool{"bucket": true}},
-			[]lockNeed{cluster, required("bucket")}},
+			[]lockRequirement{cluster, required("bucket")}},
 		{"an interrupted try may have left a lock where it has finished", backup, 2, lockSituation{resumed: true},
-			[]lockNeed{copies, required("nas")}},
+			[]lockRequirement{copies, required("nas")}},
 		{"a finished run takes its locks to release them", backup, 3, lockSituation{resumed: true, clusterHeld: true},
-			[]lockNeed{cluster, optional("bucket", beforeItsSteps, forOtherRuns), unused("nas")}},
+			[]lockRequirement{cluster, optional("bucket", beforeFirstUse, toExcludeOlderReleases), unused("nas")}},
 		{"reshaping locks every repository against older releases", reshaping, 0, lockSituation{clusterHeld: true},
-			[]lockNeed{cluster, unused("away"), unused("bucket"), unused("nas")}},
+			[]lockRequirement{cluster, unused("away"), unused("bucket"), unused("nas")}},
 		{"without the cluster's lock it needs all of them", reshaping, 0, lockSituation{},
-			[]lockNeed{cluster, required("away"), required("bucket"), required("nas")}},
+			[]lockRequirement{cluster, required("away"), required("bucket"), required("nas")}},
 		{"reshaping needs the repository of a copy too", reshapingWithBackup, 0, lockSituation{clusterHeld: true},
-			[]lockNeed{cluster, unused("away"), required("bucket"), required("nas")}},
+			[]lockRequirement{cluster, unused("away"), required("bucket"), required("nas")}},
 		{"without a manager every repository that answers is locked", planOf(recovery.Recovery, recovery.Steps[:3]...), 0, lockSituation{clusterPending: true},
-			[]lockNeed{clusterLater, optional("bucket", beforeItsSteps, forOtherRuns), required("nas")}},
+			[]lockRequirement{clusterLater, optional("bucket", beforeFirstUse, toExcludeOlderReleases), required("nas")}},
 		{"a recovery that has replaced nothing waits for its repository", recovery, 1, lockSituation{resumed: true, clusterPending: true},
-			[]lockNeed{clusterLater, copies, required("nas")}},
+			[]lockRequirement{clusterLater, copies, required("nas")}},
 		{"once it has, the swarm comes first", recovery, 2, lockSituation{resumed: true, clusterPending: true},
-			[]lockNeed{clusterLater, optional("bucket", beforeItsSteps, forLaterSteps), optional("nas", atStart, forLaterSteps)}},
+			[]lockRequirement{clusterLater, optional("bucket", beforeFirstUse, forStepsAfterRecovery), optional("nas", atStart, forStepsAfterRecovery)}},
 		{"unless it is given up", recovery, 2, lockSituation{resumed: true, givenUp: true, clusterPending: true},
-			[]lockNeed{clusterLater, copies, required("nas")}},
+			[]lockRequirement{clusterLater, copies, required("nas")}},
 		{"the backup after a recovery needs its repository", recovery, 3, lockSituation{resumed: true, clusterHeld: true},
-			[]lockNeed{cluster, copies, required("nas")}},
+			[]lockRequirement{cluster, copies, required("nas")}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			c.at.repositories = []state.Repository{{Name: "nas", Looked: state.Present}, {Name: "bucket", Looked: state.Present}, {Name: "away"}}
-			if got := lockTable(c.plan, progressOf(t, c.plan, c.done), c.at); !slices.Equal(got, c.want) {
+			if got := requiredLocks(c.plan, progressOf(t, c.plan, c.done), c.at); !slices.Equal(got, c.want) {
 				t.Errorf("got  %+v\nwant %+v", got, c.want)
 			}
 		})

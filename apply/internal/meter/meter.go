@@ -15,9 +15,9 @@ import (
 // UnknownSize is the expected size of a part whose size is not known in advance.
 const UnknownSize = -1
 
-// overheadShare is the divisor that lets a byte count exceed its expected total by a fiftieth, because restic also
+// overheadDivisor is the divisor that lets a byte count exceed its expected total by a fiftieth, because restic also
 // transfers its index and its directories.
-const overheadShare = 50
+const overheadDivisor = 50
 
 // Part identifies the data of one source that one step transfers from or to one node.
 type Part struct {
@@ -33,8 +33,8 @@ type Meter struct {
 	sizes   map[Part]int64 // sizes holds the expected bytes of each part.
 	waiting map[Part]bool  // waiting holds the parts whose transfer has not begun.
 	running []*transfer
-	// finished is the size of the completed transfers, and moved counts the bytes that were actually transferred.
-	finished, moved int64
+	// finishedBytes is the size of the completed transfers, and moved counts the bytes that were actually transferred.
+	finishedBytes, transferredBytes int64
 }
 
 func New() *Meter { return &Meter{sizes: map[Part]int64{}, waiting: map[Part]bool{}} }
@@ -42,15 +42,15 @@ func New() *Meter { return &Meter{sizes: map[Part]int64{}, waiting: map[Part]boo
 // Expect adds a part to the total. size may be UnknownSize.
 func (m *Meter) Expect(p Part, size int64) { m.sizes[p], m.waiting[p] = size, true }
 
-// Drop removes the parts from the total that a step has not begun to transfer.
-func (m *Meter) Drop(step int) {
+// DropPendingParts removes the parts from the total that a step has not begun to transfer.
+func (m *Meter) DropPendingParts(step int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.waiting, func(p Part, _ bool) bool { return p.Step == step })
 }
 
-// sizeOf returns the sum of the parts' expected sizes, and whether all of these sizes are known.
-func (m *Meter) sizeOf(parts []Part) (size int64, isKnown bool) {
+// expectedSize returns the sum of the parts' expected sizes, and whether all of these sizes are known.
+func (m *Meter) expectedSize(parts []Part) (size int64, isKnown bool) {
 	isKnown = true
 	for _, p := range parts {
 		size, isKnown = size+max(0, m.sizes[p]), isKnown && m.sizes[p] != UnknownSize
@@ -63,14 +63,14 @@ func (m *Meter) sizeOf(parts []Part) (size int64, isKnown bool) {
 func (m *Meter) Overall() *ports.Overall {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	total, isKnown := m.sizeOf(slices.Collect(maps.Keys(m.waiting)))
-	o := &ports.Overall{Bytes: m.finished, Total: m.finished + total, Moved: m.moved, Estimated: m.Estimated, Compressed: m.Compressed}
+	total, isKnown := m.expectedSize(slices.Collect(maps.Keys(m.waiting)))
+	o := &ports.Overall{Bytes: m.finishedBytes, Total: m.finishedBytes + total, Moved: m.transferredBytes, Estimated: m.Estimated, Compressed: m.Compressed}
 	for _, t := range m.running {
 		size, has := t.size()
 		o.Bytes, o.Total, isKnown = o.Bytes+t.bytes, o.Total+size, isKnown && has
 		o.Current = lists.AppendNew(o.Current, t.Name)
 	}
-	isOutgrown := o.Bytes > o.Total+o.Total/overheadShare
+	isOutgrown := o.Bytes > o.Total+o.Total/overheadDivisor
 	if o.Total = max(o.Total, o.Bytes); !isKnown || isOutgrown {
 		o.Total = 0
 	}
@@ -84,23 +84,23 @@ type transfer struct {
 	Name  string
 	parts []Part
 
-	hasBegun bool
-	bytes    int64 // bytes is the sum of all increases of the count.
-	last     int64 // last is the most recent count.
-	measured int64 // measured replaces the expected size, unless it is 0.
+	hasBegun     bool
+	bytes        int64 // bytes is the sum of all increases of the count.
+	lastCount    int64 // last is the most recent count.
+	measuredSize int64 // measured replaces the expected size, unless it is 0.
 }
 
-func (m *Meter) Transfer(name string, parts ...Part) *transfer {
+func (m *Meter) NewTransfer(name string, parts ...Part) *transfer {
 	return &transfer{Meter: m, Name: name, parts: parts}
 }
 
 func (t *transfer) size() (size int64, isKnown bool) {
-	size, isKnown = t.Meter.sizeOf(t.parts)
-	return cmp.Or(t.measured, size), isKnown || t.measured > 0
+	size, isKnown = t.Meter.expectedSize(t.parts)
+	return cmp.Or(t.measuredSize, size), isKnown || t.measuredSize > 0
 }
 
-// Count records the transfer's cumulative byte count, which may start again from zero.
-func (t *transfer) Count(bytes int64) {
+// SetByteCount records the transfer's cumulative byte count, which may start again from zero.
+func (t *transfer) SetByteCount(bytes int64) {
 	m := t.Meter
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -110,23 +110,23 @@ func (t *transfer) Count(bytes int64) {
 			delete(m.waiting, p)
 		}
 	}
-	more := max(0, bytes-t.last)
-	t.last, t.bytes, m.moved = bytes, t.bytes+more, m.moved+more
+	more := max(0, bytes-t.lastCount)
+	t.lastCount, t.bytes, m.transferredBytes = bytes, t.bytes+more, m.transferredBytes+more
 }
 
-// Counting returns a progress callback that records the byte count and then calls next.
-func (t *transfer) Counting(next func(ports.StoreProgress)) func(ports.StoreProgress) {
+// WrapProgress returns a progress callback that records the byte count and then calls next.
+func (t *transfer) WrapProgress(next func(ports.StoreProgress)) func(ports.StoreProgress) {
 	return func(p ports.StoreProgress) {
-		t.Count(p.Bytes)
+		t.SetByteCount(p.Bytes)
 		next(p)
 	}
 }
 
-// Measure replaces the transfer's expected size with total, unless total is 0.
-func (t *transfer) Measure(total int64) {
+// SetTotalSize replaces the transfer's expected size with total, unless total is 0.
+func (t *transfer) SetTotalSize(total int64) {
 	t.Meter.mu.Lock()
 	defer t.Meter.mu.Unlock()
-	t.measured = cmp.Or(total, t.measured)
+	t.measuredSize = cmp.Or(total, t.measuredSize)
 }
 
 // End counts the transfer's parts as done, except those in left, which wait for another transfer.
@@ -142,7 +142,7 @@ func (t *transfer) End(left ...Part) {
 		m.waiting[p] = true
 	}
 	size, _ := t.size()
-	m.finished += max(size, t.bytes)
+	m.finishedBytes += max(size, t.bytes)
 	m.running = slices.DeleteFunc(m.running, func(o *transfer) bool { return o == t })
 }
 

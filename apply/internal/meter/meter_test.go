@@ -28,32 +28,32 @@ func wantSum(t *testing.T, m *Meter, bytes, total, moved int64) {
 
 func TestTheMeterSumsNodesSideBySide(t *testing.T) {
 	m := meterOf(100, 200, 700)
-	first, second := m.Transfer("m1", partA, partB), m.Transfer("w1", partC)
-	first.Count(50)
-	second.Count(300)
+	first, second := m.NewTransfer("m1", partA, partB), m.NewTransfer("w1", partC)
+	first.SetByteCount(50)
+	second.SetByteCount(300)
 	wantSum(t, m, 350, 1000, 350)
 	if got := m.Overall().Current; !slices.Equal(got, []string{"m1", "w1"}) {
 		t.Errorf("current are %q", got)
 	}
 	first.End() // the rest needed no transfer
 	wantSum(t, m, 600, 1000, 350)
-	m.Transfer("its own step", partA).End()
+	m.NewTransfer("its own step", partA).End()
 	wantSum(t, m, 600, 1000, 350)
-	second.Count(0) // it starts over
-	second.Count(100)
+	second.SetByteCount(0) // it starts over
+	second.SetByteCount(100)
 	wantSum(t, m, 700, 1000, 450)
 }
 
 func TestTheMeterHasNoTotalThatItDoesNotKnow(t *testing.T) {
 	m := meterOf(100, UnknownSize, 0)
-	batch := m.Transfer("m1", partA, partB)
-	batch.Count(10)
+	batch := m.NewTransfer("m1", partA, partB)
+	batch.SetByteCount(10)
 	wantSum(t, m, 10, 0, 10)
-	batch.Measure(400)
+	batch.SetTotalSize(400)
 	wantSum(t, m, 10, 400, 10)
-	batch.Count(404)
+	batch.SetByteCount(404)
 	wantSum(t, m, 404, 404, 404)
-	batch.Count(500)
+	batch.SetByteCount(500)
 	wantSum(t, m, 500, 0, 500)
 	batch.End()
 	wantSum(t, m, 500, 500, 500)
@@ -61,12 +61,12 @@ func TestTheMeterHasNoTotalThatItDoesNotKnow(t *testing.T) {
 
 func TestWhatAWaveLeavesOutIsCountedOnce(t *testing.T) {
 	m := meterOf(100, 200, 700)
-	wave := m.Transfer("m1", partA, partB)
-	wave.Count(100)
+	wave := m.NewTransfer("m1", partA, partB)
+	wave.SetByteCount(100)
 	wave.End(partB)
 	wantSum(t, m, 100, 1000, 100)
-	m.Transfer("volume.b", partB).Count(150)
+	m.NewTransfer("volume.b", partB).SetByteCount(150)
 	wantSum(t, m, 250, 1000, 250)
-	m.Drop(partC.Step)
+	m.DropPendingParts(partC.Step)
 	wantSum(t, m, 250, 300, 250)
 }

@@ -23,10 +23,10 @@ import (
 // but the live managers knows it. A run that is cut in between asks them again.
 func rotateUnlockKey(ctx context.Context, t *task) error {
 	op := t.joinOperation()
-	if err := t.Acts(ctx, "Creating a new unlock key", func(ctx context.Context) error { return t.runner.Recoverer.RotateUnlockKey(ctx, op) }); err != nil {
+	if err := t.RunAction(ctx, "Creating a new unlock key", func(ctx context.Context) error { return t.runner.Recoverer.RotateUnlockKey(ctx, op) }); err != nil {
 		return err
 	}
-	call, cancel := t.Within(ctx)
+	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
 	seen, err := t.runner.Recoverer.DeliverUnlockKey(call, op)
 	switch {
@@ -67,7 +67,7 @@ func (t *task) sealed(ctx context.Context, what string, ops []ports.Operation) (
 
 // runCheck runs a command of the plan. Where it fails the swarm stays as it is.
 func runCheck(ctx context.Context, t *task) error {
-	call, cancel := t.Within(ctx)
+	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
 	err := t.runner.Recoverer.RunCheck(call, t.operation(t.Step.Node), func(line string) { t.Note(t.Step, "%s", line) })
 	if err == nil || ctx.Err() != nil {
@@ -124,7 +124,7 @@ func (r *Runner) ServicesWithoutData() error {
 	}
 	var texts []string
 	seen := *r.Seen
-	seen.Swarm = cmp.Or(seen.Swarm, r.Answered)
+	seen.Swarm = cmp.Or(seen.Swarm, r.LastKnownSwarm)
 	for _, p := range cluster.PendingRestores(&seen) {
 		if len(p.Waiting) > 0 {
 			texts = append(texts, fmt.Sprintf("%s %s no tasks yet, since data from backup %s are still to be restored.",

@@ -18,43 +18,43 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// guardForce has every reachable node check again that no manager answers that the operator has declared dead. It runs
+// guardOldManagersDown has every reachable node check again that no manager answers that the operator has declared dead. It runs
 // before anything is stopped, and again before the new cluster is forced. A forced cluster evicts every old manager
 // that it can reach, even a live majority that only its own host fails to hear (safety rules 8, 10).
-func guardForce(ctx context.Context, t *task) error {
-	ops := t.listeners()
+func guardOldManagersDown(ctx context.Context, t *task) error {
+	ops := t.managerProbeRequests()
 	if len(ops[0].Unfenced) == 0 {
 		return t.Locks.StillHolds(ctx)
 	}
-	heard := t.runner.Recoverer.Answering(ctx, ops)
+	reports := t.runner.Recoverer.Answering(ctx, ops)
 	isSilent := func(h ports.Hearing) bool { return h.Err != nil }
-	isInconclusive := t.runner.whoAnswers(heard) == "" && slices.ContainsFunc(heard, isSilent)
-	if isInconclusive && t.runner.Restores.FreeLinks() { // a data transfer may have delayed a node's report
-		heard = t.runner.Recoverer.Answering(ctx, ops)
+	isInconclusive := t.runner.describeLiveManagers(reports) == "" && slices.ContainsFunc(reports, isSilent)
+	if isInconclusive && t.runner.Restores.CancelPrefetches() { // a data transfer may have delayed a node's report
+		reports = t.runner.Recoverer.Answering(ctx, ops)
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if answers := t.runner.whoAnswers(heard); answers != "" {
+	if answers := t.runner.describeLiveManagers(reports); answers != "" {
 		row, _ := diag.Lookup(diag.ManagerAnswers)
-		return runerr.OfStep(t.Step, diag.ManagerAnswers, row.Title, answers+". "+row.Meaning, t.runner.answerRemedy(heard), nil)
+		return runerr.OfStep(t.Step, diag.ManagerAnswers, row.Title, answers+". "+row.Meaning, t.runner.liveManagerRemedy(reports), nil)
 	}
-	if err := heard[0].Err; err != nil {
+	if err := reports[0].Err; err != nil {
 		return runerr.OfStep(t.Step, diag.HostUnreachable, "requeen could not check if an old manager is still running",
 			words.Capital(err.Error())+". No new cluster was created.", "Fix what the message names, then run requeen apply again.", err)
 	}
-	unable := lists.Filter(heard[1:], isSilent)
-	deaf := lists.Map(unable, func(h ports.Hearing) string { return fmt.Sprintf("%s (%v)", h.Node, h.Err) })
-	if len(deaf) > 0 {
-		t.Note(t.Step, "no lost manager answers the nodes that could look; these could not: %s", words.Few(deaf, 3))
+	unable := lists.Filter(reports[1:], isSilent)
+	unableNodes := lists.Map(unable, func(h ports.Hearing) string { return fmt.Sprintf("%s (%v)", h.Node, h.Err) })
+	if len(unableNodes) > 0 {
+		t.Note(t.Step, "no lost manager answers the nodes that could look; these could not: %s", words.Few(unableNodes, 3))
 	}
 	return t.Locks.StillHolds(ctx)
 }
 
-// probeJoinedSince reports whether a worker has joined the recovered swarm while the run was interrupted. Fencing that
+// probeWorkerRejoined reports whether a worker has joined the recovered swarm while the run was interrupted. Fencing that
 // worker would give it yet another node ID, which no constraint names.
-func probeJoinedSince(_ context.Context, t *task) (bool, string, error) {
-	n := t.Listed(t.Host(t.Step.Node).Engine.NodeID)
+func probeWorkerRejoined(_ context.Context, t *task) (bool, string, error) {
+	n := t.SwarmNode(t.Host(t.Step.Node).Engine.NodeID)
 	isNewWorker := n != nil && n.ID != t.Step.NodeID && n.Role == state.RoleWorker
 	isRecovered := t.Plan.Recovery.MakesCluster() && t.Seen.Swarm != nil && t.Seen.Swarm.Epoch == t.Plan.Recovery.ID
 	isUntouched := t.Result.Resumed && !t.Journal.Intended(t.Step.ID)
@@ -62,11 +62,11 @@ func probeJoinedSince(_ context.Context, t *task) (bool, string, error) {
 	return hasJoined && isUntouched, t.Step.Node + " has joined the swarm meanwhile", nil
 }
 
-// guardFence checks that a manager may be stopped and have its swarm state set aside. It calls guardForce if no earlier
+// guardFence checks that a manager may be stopped and have its swarm state set aside. It calls guardOldManagersDown if no earlier
 // step of the plan stops an engine, as in a plan that continues an interrupted recovery.
 func guardFence(ctx context.Context, t *task) error {
 	if t.Plan.Recovery.Rung == plan.RungGrow {
-		return guardOut(ctx, t)
+		return guardManagerNotRejoined(ctx, t)
 	}
 	forces := false
 	for _, s := range t.Plan.Steps {
@@ -78,13 +78,13 @@ func guardFence(ctx context.Context, t *task) error {
 	if !forces {
 		return nil // the host joins a swarm that answers
 	}
-	return guardForce(ctx, t)
+	return guardOldManagersDown(ctx, t)
 }
 
-// guardOut refuses to stop a manager that takes part in the swarm again: somebody has repaired it since the plan was
+// guardManagerNotRejoined refuses to stop a manager that takes part in the swarm again: somebody has repaired it since the plan was
 // made, and the quorum may need it. A manager that leads may have a quorum of its own, even if the managers that answer
 // for the swarm can't reach it.
-func guardOut(ctx context.Context, t *task) error {
+func guardManagerNotRejoined(ctx context.Context, t *task) error {
 	if h := t.Seen.Host(t.Step.Node); h != nil && h.SwarmDir.Role == state.RoleWorker {
 		return nil
 	}
@@ -97,15 +97,15 @@ func guardOut(ctx context.Context, t *task) error {
 	}
 	for _, n := range sw.Nodes {
 		if n.ID == h.Engine.NodeID && (n.Leader || n.Reachable()) {
-			return t.Stale([]plan.Change{runerr.Change(plan.EntryBack, t.Step.Node, "%s takes part in the swarm again, and the plan would stop it", t.Step.Node)})
+			return t.StaleError([]plan.Change{runerr.Change(plan.EntryBack, t.Step.Node, "%s takes part in the swarm again, and the plan would stop it", t.Step.Node)})
 		}
 	}
 	return nil
 }
 
-// listeners returns an operation for each reachable node, the step's own node first. Each lists the manager addresses
+// managerProbeRequests returns an operation for each reachable node, the step's own node first. Each lists the manager addresses
 // that must not answer: those in the plan, and those of unobserved managers that a node has contacted since.
-func (t *task) listeners() []ports.Operation {
+func (t *task) managerProbeRequests() []ports.Operation {
 	ops := []ports.Operation{t.operation(t.Step.Node)}
 	unfenced := ops[0].Unfenced
 	for _, p := range t.Seen.OutOfSight(t.Plan.SwarmID) {
@@ -122,9 +122,9 @@ func (t *task) listeners() []ports.Operation {
 	return ops
 }
 
-// answerRemedy returns the remedy for old managers that still answer. A new plan helps only if they are declared, so
+// liveManagerRemedy returns the remedy for old managers that still answer. A new plan helps only if they are declared, so
 // that it can observe them.
-func (r *Runner) answerRemedy(heard []ports.Hearing) string {
+func (r *Runner) liveManagerRemedy(heard []ports.Hearing) string {
 	var undeclared []string
 	for _, h := range heard {
 		undeclared = lists.AppendNew(undeclared, lists.Filter(h.Answers, func(address string) bool {
@@ -137,9 +137,9 @@ func (r *Runner) answerRemedy(heard []ports.Hearing) string {
 	return "If that manager belongs to this swarm, declare it and plan again. If it is to be replaced, switch it off. " + cluster.BesideOldManagers(undeclared)
 }
 
-// whoAnswers returns a message that names the old managers that answer and the nodes that hear them, or "" if none
+// describeLiveManagers returns a message that names the old managers that answer and the nodes that hear them, or "" if none
 // answers.
-func (r *Runner) whoAnswers(heard []ports.Hearing) string {
+func (r *Runner) describeLiveManagers(heard []ports.Hearing) string {
 	by := map[string][]string{}
 	var addresses []string
 	for _, h := range heard {
@@ -161,18 +161,18 @@ func (r *Runner) whoAnswers(heard []ports.Hearing) string {
 	return strings.Join(parts, ". ")
 }
 
-// StillStopped returns an error unless the hosts confirm that this recovery still keeps their engines stopped. Without
+// VerifyEnginesStillStopped returns an error unless the hosts confirm that this recovery still keeps their engines stopped. Without
 // a quorum, no lock reveals that somebody has abandoned the recovery. It waits for unreachable hosts, since the network
 // may take a moment to return.
-func (r *Runner) StillStopped(ctx context.Context) error {
-	for late := r.Clock.Now().Add(runstate.ElectionPatience); ; {
+func (r *Runner) VerifyEnginesStillStopped(ctx context.Context) error {
+	for late := r.Clock.Now().Add(runstate.ElectionTimeout); ; {
 		if err := r.Observe(ctx); err != nil {
 			return err
 		}
-		if changes := slices.Concat(r.GoneRecovery(), r.LetGoElsewhere()); len(changes) > 0 {
+		if changes := slices.Concat(r.DetectAbandonedElsewhere(), r.DetectContinuedElsewhere()); len(changes) > 0 {
 			return &runerr.StaleError{Changes: changes, Begun: true}
 		}
-		unseen := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return r.Progress.HasStopped(s) && r.Unreached(s.Node) })
+		unseen := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return r.Progress.HasStopped(s) && r.IsUnreachable(s.Node) })
 		if !unseen {
 			return nil
 		}
@@ -185,10 +185,10 @@ func (r *Runner) StillStopped(ctx context.Context) error {
 	}
 }
 
-// GoneRecovery returns a change if a host that the run has prepared or stopped no longer knows the recovery, because it
+// DetectAbandonedElsewhere returns a change if a host that the run has prepared or stopped no longer knows the recovery, because it
 // was abandoned from another machine. That can happen even if the run was interrupted right before its first
 // destructive step, and leaves nothing to continue.
-func (r *Runner) GoneRecovery() []plan.Change {
+func (r *Runner) DetectAbandonedElsewhere() []plan.Change {
 	if r.Plan.Recovery == nil || slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Replaces() && r.Journal.Done(s.ID) }) {
 		return nil
 	}
@@ -208,10 +208,10 @@ func (r *Runner) GoneRecovery() []plan.Change {
 	return nil
 }
 
-// LetGoElsewhere returns a change if the run has stopped an engine that its recovery no longer holds, although the run
+// DetectContinuedElsewhere returns a change if the run has stopped an engine that its recovery no longer holds, although the run
 // has not released it. Somebody has then continued the recovery from another machine, and the hosts that this run would
 // still fence belong to the resulting swarm.
-func (r *Runner) LetGoElsewhere() []plan.Change {
+func (r *Runner) DetectContinuedElsewhere() []plan.Change {
 	begun := func(s plan.Step) bool { return r.Journal.Intended(s.ID) || r.Journal.Done(s.ID) }
 	for _, s := range r.Plan.Steps {
 		if !s.Kind.HoldsEngine() || !r.Journal.Done(s.ID) || r.Progress.LeftBehind(s) {
@@ -232,12 +232,12 @@ func (r *Runner) LetGoElsewhere() []plan.Change {
 	return nil
 }
 
-// RecoveredSince returns a change if a later recovery has created a cluster of its own. A host that still joined this
+// DetectNewerRecovery returns a change if a later recovery has created a cluster of its own. A host that still joined this
 // run's cluster would hold state that the newer cluster does not know.
 //
 // The epochs that the plan knew are older. Any other epoch is newer if this run has already created its cluster.
 // Otherwise the timestamps in the IDs decide, with a margin for the clocks of the planning machines.
-func (r *Runner) RecoveredSince() []plan.Change {
+func (r *Runner) DetectNewerRecovery() []plan.Change {
 	rec, sw := r.Plan.Recovery, r.Seen.Swarm
 	if !rec.MakesCluster() || sw == nil || !r.Journal.EverActed {
 		return nil

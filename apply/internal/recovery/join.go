@@ -65,7 +65,7 @@ func joinSwarm(ctx context.Context, t *task) error {
 	if _, _, err := net.SplitHostPort(op.Address); err != nil {
 		return fmt.Errorf("%s: %q is no manager's address: %w", t.Step.Node, op.Address, err)
 	}
-	return t.Acts(ctx, "Joining the swarm", func(ctx context.Context) error { return t.runner.Recoverer.JoinSwarm(ctx, op) })
+	return t.RunAction(ctx, "Joining the swarm", func(ctx context.Context) error { return t.runner.Recoverer.JoinSwarm(ctx, op) })
 }
 
 func waitJoined(ctx context.Context, t *task) (string, error) {
@@ -77,7 +77,7 @@ func waitJoined(ctx context.Context, t *task) (string, error) {
 		if left, is := errors.AsType[*ports.NotJoinedError](err); is {
 			return false, left.Error(), t.joinsAnew(ctx, op, left)
 		}
-		return t.NoteSeen(joined, text, err)
+		return t.SaveLastSeen(joined, text, err)
 	})
 	locked := op.Autolock || t.Seen.Swarm != nil && t.Seen.Swarm.Autolock
 	if err != nil || !locked || op.Role != state.RoleManager {
@@ -93,25 +93,25 @@ func (t *task) joinsAnew(ctx context.Context, op ports.Operation, left *ports.No
 	if t.LastErr == nil {
 		t.Note(t.Step, "%v; it joins anew", left)
 	}
-	call, cancel := t.Within(ctx)
+	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
 	return t.runner.Recoverer.JoinSwarm(call, op)
 }
 
 func takeOver(ctx context.Context, t *task) error {
-	return t.Insist(ctx, "Restoring labels and availability", func(ctx context.Context) error {
+	return t.RunWithRetry(ctx, "Restoring labels and availability", func(ctx context.Context) error {
 		return t.runner.Recoverer.TakeOver(ctx, t.joinOperation())
 	})
 }
 
 func removeEntry(ctx context.Context, t *task) error {
-	return t.Insist(ctx, "Removing the old entry", func(ctx context.Context) error {
+	return t.RunWithRetry(ctx, "Removing the old entry", func(ctx context.Context) error {
 		return t.runner.Recoverer.RemoveEntry(ctx, t.joinOperation())
 	})
 }
 
 func rotateJoinTokens(ctx context.Context, t *task) error {
-	return t.Insist(ctx, "Creating new join tokens", func(ctx context.Context) error {
+	return t.RunWithRetry(ctx, "Creating new join tokens", func(ctx context.Context) error {
 		return t.runner.Recoverer.RotateJoinTokens(ctx, t.joinOperation())
 	})
 }
@@ -120,9 +120,9 @@ func rotateJoinTokens(ctx context.Context, t *task) error {
 // directory was replaced.
 func letStart(ctx context.Context, t *task) error {
 	if t.Plan.Recovery.Rung != plan.RungStart {
-		return t.Acts(ctx, "Starting Docker", func(ctx context.Context) error { return t.runner.Recoverer.Lift(ctx, t.operation(t.Step.Node)) })
+		return t.RunAction(ctx, "Starting Docker", func(ctx context.Context) error { return t.runner.Recoverer.Lift(ctx, t.operation(t.Step.Node)) })
 	}
-	err := t.Acts(ctx, "Starting Docker", func(ctx context.Context) error { return t.runner.Recoverer.StartEngines(ctx, t.operations()) })
+	err := t.RunAction(ctx, "Starting Docker", func(ctx context.Context) error { return t.runner.Recoverer.StartEngines(ctx, t.operations()) })
 	if run, is := errors.AsType[*runerr.RunError](err); is {
 		run.Diag.Remedy += t.withoutEngines(ctx)
 	}
@@ -164,7 +164,7 @@ func (r *Runner) mayBeAhead(down state.Host) bool {
 }
 
 func unlockTogether(ctx context.Context, t *task) error {
-	return t.Acts(ctx, "Unlocking", func(ctx context.Context) error { return t.runner.Recoverer.UnlockEngines(ctx, t.operations()) })
+	return t.RunAction(ctx, "Unlocking", func(ctx context.Context) error { return t.runner.Recoverer.UnlockEngines(ctx, t.operations()) })
 }
 
 // lastUp is the last step that starts or unlocks engines for the recovery.

@@ -28,7 +28,7 @@ type Runner struct {
 	Restores  *restore.Runner
 	Recoverer ports.Recoverer
 
-	fenced map[int]fenced // fenced holds, by step ID, the results of fences that ran concurrently with an earlier step.
+	fenceResults map[int]fenceResult // fenced holds, by step ID, the results of fences that ran concurrently with an earlier step.
 }
 
 // task holds the state of a running recovery step.
@@ -41,7 +41,7 @@ type kind = step.Kind[*task]
 
 func (r *Runner) newTask(base *step.Task) *task {
 	t := &task{base, r}
-	t.Standing = t.standing
+	t.DescribeHostAfterFailure = t.describeHostAfterFailure
 	return t
 }
 
@@ -51,29 +51,29 @@ func awaitServices(ctx context.Context, t *task) (string, error) {
 	return t.runner.Restores.AwaitServices(ctx, t.Task)
 }
 
-// AddKinds registers the recovery steps in the table. Their effects are idempotent, so only steps that take long or
+// RegisterStepKinds registers the recovery steps in the table. Their effects are idempotent, so only steps that take long or
 // talk to a swarm have a probe.
-func (r *Runner) AddKinds(table step.Table) {
-	step.Add(table, plan.ForRecovery, r.newTask, map[plan.Kind]kind{
+func (r *Runner) RegisterStepKinds(table step.Table) {
+	step.Register(table, plan.ForRecovery, r.newTask, map[plan.Kind]kind{
 		plan.Retain:     {Act: retainVolumes},
-		plan.Hold:       {Guard: guardForce, Act: holdEngine},
-		plan.Fence:      {Probe: probeJoinedSince, Guard: guardFence, Act: fenceManager},
-		plan.Save:       {Act: saveSurvivor},
-		plan.Prepare:    {Act: prepareDirectory},
-		plan.Restore:    {Act: swapDirectory},
-		plan.Start:      {Act: letStart, Wait: waitLeader, Finishes: true},
-		plan.Unlock:     {Act: unlockTogether, Wait: waitLeader, Finishes: true},
-		plan.Init:       {Probe: probeLeads, Guard: guardForce, Act: forceCluster, Wait: waitForced},
+		plan.Hold:       {Guard: guardOldManagersDown, Act: stopAndHoldEngine},
+		plan.Fence:      {Probe: probeWorkerRejoined, Guard: guardFence, Act: fenceManager},
+		plan.Save:       {Act: storeSafetyCopy},
+		plan.Prepare:    {Act: prepareSwarmDirectory},
+		plan.Restore:    {Act: swapSwarmDirectory},
+		plan.Start:      {Act: letStart, Wait: waitLeader, RunsAfterInterrupt: true},
+		plan.Unlock:     {Act: unlockTogether, Wait: waitLeader, RunsAfterInterrupt: true},
+		plan.Init:       {Probe: probeIsLeader, Guard: guardOldManagersDown, Act: forceCluster, Wait: awaitForcedCluster},
 		plan.UpdateNode: {Act: takeOver},
 		plan.RemoveNode: {Act: removeEntry},
 		plan.Await:      {Wait: waitWorkers},
 
 		plan.RotateJoinTokens: {Act: rotateJoinTokens,
-			Owed: "the join tokens of the backup's time are valid. On a manager: docker swarm join-token --rotate worker && docker swarm join-token --rotate manager"},
+			ManualRemedy: "the join tokens of the backup's time are valid. On a manager: docker swarm join-token --rotate worker && docker swarm join-token --rotate manager"},
 		plan.RotateUnlockKey: {Act: rotateUnlockKey, Wait: waitResealed,
-			Owed: "the unlock key is the old one. On a manager: docker swarm unlock-key --rotate"},
+			ManualRemedy: "the unlock key is the old one. On a manager: docker swarm unlock-key --rotate"},
 		plan.Check:         {Act: runCheck},
-		plan.AwaitServices: {Payload: restore.ApplicationsPayload, Wait: awaitServices},
+		plan.AwaitServices: {Validate: restore.ValidateApplicationStep, Wait: awaitServices},
 		plan.Join:          {Probe: probeJoined, Guard: guardClocks, Act: joinSwarm, Wait: waitJoined},
 	})
 }
@@ -87,7 +87,7 @@ func (t *task) operation(node string) ports.Operation {
 		UpToDamage: r.UpToDamage, FreshIdentity: r.FreshIdentity, ToolVersion: t.Request.ToolVersion, Routine: t.Routine}
 	op.Serves = r.Backup != "" && t.Seen.Swarm != nil
 	op.ReplacesLocked = op.Serves && t.Seen.Swarm.Autolock
-	op.Withheld = t.runner.Restores.Withheld()
+	op.Withheld = t.runner.Restores.ServicesToKeepStopped()
 	op.Unfenced = lists.Map(r.Unfenced, func(u plan.Unfenced) string { return u.Address })
 	if node == t.Step.Node {
 		op.NodeID = t.Step.NodeID
@@ -99,14 +99,14 @@ func (t *task) operation(node string) ports.Operation {
 	if to := t.Step.KeyTo; to != nil {
 		op.KeyTo = *to
 	}
-	op.SourceMachineID = t.runner.machineOf(r.Node)
+	op.SourceMachineID = t.runner.machineIDOf(r.Node)
 	op.Host = t.Host(node)
 	op.NodeID = cmp.Or(op.NodeID, op.Host.SwarmDir.NodeID)
 	return op
 }
 
-// machineOf returns the machine ID of a node's host from the last observation, or else from the plan.
-func (r *Runner) machineOf(node string) string {
+// machineIDOf returns the machine ID of a node's host from the last observation, or else from the plan.
+func (r *Runner) machineIDOf(node string) string {
 	if h := r.Seen.Host(node); h != nil && h.MachineID != "" {
 		return h.MachineID
 	}
@@ -118,35 +118,35 @@ func (t *task) operations() []ports.Operation {
 	return lists.Map(append([]string{t.Step.Node}, t.Step.With...), t.operation)
 }
 
-// Ready has the Recoverer port check and fetch what the recovery needs, before any step changes a host.
-func (r *Runner) Ready(ctx context.Context) error {
+// Prepare has the Recoverer port check and fetch what the recovery needs, before any step changes a host.
+func (r *Runner) Prepare(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
 		if !s.OfRecovery() || !r.Progress.Remains(s) {
 			continue
 		}
-		if r.Plan.LetsBack(s) && r.Unreached(s.Node) {
+		if r.Plan.LetsBack(s) && r.IsUnreachable(s.Node) {
 			continue
 		}
 		op := r.task(s).operation(s.Node)
-		op.KeyTo, op.Saves = r.keyTo(), r.saves()
-		op.Autolock = op.Autolock && !inClear(r.Seen.Host(op.Source))
+		op.KeyTo, op.Saves = r.unlockKeyDestination(), r.isSafetyCopyPending()
+		op.Autolock = op.Autolock && !isNodeKeyUnencrypted(r.Seen.Host(op.Source))
 		if err := r.Recoverer.ReadyRecovery(ctx, op); err != nil {
-			return recoveryNotReady(s, err)
+			return recoveryNotReadyError(s, err)
 		}
 		return nil
 	}
 	return nil
 }
 
-// inClear reports whether a host's node key can be read without the unlock key, as it can once a prepared swarm
+// isNodeKeyUnencrypted reports whether a host's node key can be read without the unlock key, as it can once a prepared swarm
 // directory is in place.
-func inClear(h *state.Host) bool {
+func isNodeKeyUnencrypted(h *state.Host) bool {
 	return h != nil && h.Looked == state.Present && h.SwarmDir.HasKey && !h.SwarmDir.Locked
 }
 
-// keyTo returns where a remaining rotation step delivers the new unlock key, or the zero value if there is no such
+// unlockKeyDestination returns where a remaining rotation step delivers the new unlock key, or the zero value if there is no such
 // step.
-func (r *Runner) keyTo() ports.KeyTo {
+func (r *Runner) unlockKeyDestination() ports.KeyTo {
 	for _, s := range r.Plan.Steps {
 		if s.KeyTo != nil && !r.Journal.Done(s.ID) {
 			return r.task(s).operation(s.Node).KeyTo
@@ -155,57 +155,59 @@ func (r *Runner) keyTo() ports.KeyTo {
 	return ports.KeyTo{}
 }
 
-// saves reports whether a safety copy of the surviving manager is still to be stored.
-func (r *Runner) saves() bool {
+// isSafetyCopyPending reports whether a safety copy of the surviving manager is still to be stored.
+func (r *Runner) isSafetyCopyPending() bool {
 	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Save && !r.Journal.Done(s.ID) })
 }
 
-// standing returns a sentence on the state in which a failure of the step leaves its host, or "".
-func (t *task) standing() string {
+// describeHostAfterFailure returns a sentence on the state in which a failure of the step leaves its host, or "".
+func (t *task) describeHostAfterFailure() string {
 	switch standing := t.Step.Kind.IfFails(); {
 	case standing == 0:
 		return ""
-	case standing == document.AsBefore && !t.runner.HeldAny():
+	case standing == document.AsBefore && !t.runner.MayKeepEngineStopped():
 		return "Nothing was stopped."
 	}
 	return "The old state is still on the host. If Docker is stopped there, it stays so until the recovery continues."
 }
 
-// HeldAny reports whether a recovery may be keeping an engine stopped, through a step of this run or of an earlier one.
-func (r *Runner) HeldAny() bool {
-	isHeldByStep := func(s plan.Step) bool { return s.Kind.HoldsEngine() && r.Journal.Intended(s.ID) && !r.letBack(s.Node) }
+// MayKeepEngineStopped reports whether a recovery may be keeping an engine stopped, through a step of this run or of an earlier one.
+func (r *Runner) MayKeepEngineStopped() bool {
+	isHeldByStep := func(s plan.Step) bool {
+		return s.Kind.HoldsEngine() && r.Journal.Intended(s.ID) && !r.hasRestartedNode(s.Node)
+	}
 	return slices.ContainsFunc(r.Plan.Steps, isHeldByStep) || slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool {
-		return !r.letBack(h.Name) && slices.ContainsFunc(h.Recoveries, func(r state.HostRecovery) bool { return r.Held })
+		return !r.hasRestartedNode(h.Name) && slices.ContainsFunc(h.Recoveries, func(r state.HostRecovery) bool { return r.Held })
 	})
 }
 
-// letBack reports whether the recovery has started a node's engine again, or has joined the node to the swarm.
-func (r *Runner) letBack(node string) bool {
+// hasRestartedNode reports whether the recovery has started a node's engine again, or has joined the node to the swarm.
+func (r *Runner) hasRestartedNode(node string) bool {
 	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		startsEngine := s.Kind.StartsEngine() || s.Kind.Effect() == document.NodeJoins
 		return s.OfRecovery() && s.Node == node && startsEngine && r.Journal.Done(s.ID)
 	})
 }
 
-// stopping returns the step's Recoverer request, with a callback that confirms the run's locks right before the host
+// stopOperation returns the step's Recoverer request, with a callback that confirms the run's locks right before the host
 // stops its engine.
-func (t *task) stopping() ports.Operation {
+func (t *task) stopOperation() ports.Operation {
 	op := t.operation(t.Step.Node)
 	op.Confirm = t.Locks.Confirmation()
 	return op
 }
 
-func holdEngine(ctx context.Context, t *task) error {
-	return t.Acts(ctx, "Stopping Docker", func(ctx context.Context) error { return t.runner.Recoverer.Hold(ctx, t.stopping()) })
+func stopAndHoldEngine(ctx context.Context, t *task) error {
+	return t.RunAction(ctx, "Stopping Docker", func(ctx context.Context) error { return t.runner.Recoverer.Hold(ctx, t.stopOperation()) })
 }
 
-// saveSurvivor stores a safety copy of the surviving manager's swarm state. Its error explains how to continue without
+// storeSafetyCopy stores a safety copy of the surviving manager's swarm state. Its error explains how to continue without
 // the copy, because an unusable or full repository need not keep the swarm down.
-func saveSurvivor(ctx context.Context, t *task) error {
-	err := t.Acts(ctx, "Storing the safety copy", func(ctx context.Context) error {
+func storeSafetyCopy(ctx context.Context, t *task) error {
+	err := t.RunAction(ctx, "Storing the safety copy", func(ctx context.Context) error {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		b, err := t.runner.Recoverer.Save(ctx, t.operation(t.Step.Node), t.StoreProgress(cancel))
+		b, err := t.runner.Recoverer.Save(ctx, t.operation(t.Step.Node), t.StoreProgressReporter(cancel))
 		if err == nil {
 			t.Result.Backups = append(t.Result.Backups, b)
 			t.Note(t.Step, "the safety copy is backup %s in repository %s", b.ID, t.Step.Repository)
@@ -218,14 +220,14 @@ func saveSurvivor(ctx context.Context, t *task) error {
 	return err
 }
 
-// prepareDirectory builds the new swarm directory on the step's host. Its timeout limits only the time without
+// prepareSwarmDirectory builds the new swarm directory on the step's host. Its timeout limits only the time without
 // progress.
-func prepareDirectory(ctx context.Context, t *task) error {
+func prepareSwarmDirectory(ctx context.Context, t *task) error {
 	var reached atomic.Bool
-	seen, err := step.UnlessStill(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (string, error) {
+	seen, err := step.WithIdleTimeout(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (string, error) {
 		call, cancel := context.WithCancel(call)
 		defer cancel()
-		tell := t.StoreProgress(cancel)
+		tell := t.StoreProgressReporter(cancel)
 		return t.runner.Recoverer.Prepare(call, t.operation(t.Step.Node), func(p ports.StoreProgress) {
 			if p.Stage == ports.StageStore {
 				reached.Store(true)
@@ -237,15 +239,15 @@ func prepareDirectory(ctx context.Context, t *task) error {
 	if err == nil {
 		t.Run.Emit(ports.Event{Type: ports.Note, Step: t.Step.ID, Kind: string(t.Step.Kind), Node: t.Step.Node, Text: seen, Routine: t.Routine})
 	}
-	err = t.Acted(ctx, "Preparing the swarm directory", err)
-	if run, is := errors.AsType[*runerr.RunError](err); is && !reached.Load() && !t.runner.HeldAny() {
+	err = t.WrapActionError(ctx, "Preparing the swarm directory", err)
+	if run, is := errors.AsType[*runerr.RunError](err); is && !reached.Load() && !t.runner.MayKeepEngineStopped() {
 		runerr.TraitsOf(run).Untouched = true
 	}
 	return err
 }
 
-func swapDirectory(ctx context.Context, t *task) error {
-	return t.Acts(ctx, "Replacing the swarm state", func(ctx context.Context) error {
+func swapSwarmDirectory(ctx context.Context, t *task) error {
+	return t.RunAction(ctx, "Replacing the swarm state", func(ctx context.Context) error {
 		aside, err := t.runner.Recoverer.Swap(ctx, t.operation(t.Step.Node))
 		if err == nil && aside != "" {
 			t.Note(t.Step, "what was in use on %s is in %s", t.Step.Node, aside)
@@ -254,7 +256,7 @@ func swapDirectory(ctx context.Context, t *task) error {
 	})
 }
 
-func probeLeads(ctx context.Context, t *task) (bool, string, error) {
+func probeIsLeader(ctx context.Context, t *task) (bool, string, error) {
 	leads, seen, err := t.runner.Recoverer.Leads(ctx, t.operation(t.Step.Node))
 	if err != nil || !leads {
 		return false, "", nil // if in doubt, the step runs
@@ -263,12 +265,12 @@ func probeLeads(ctx context.Context, t *task) (bool, string, error) {
 }
 
 func forceCluster(ctx context.Context, t *task) error {
-	return t.Acts(ctx, "Creating the new cluster", func(ctx context.Context) error { return t.runner.Recoverer.Force(ctx, t.operation(t.Step.Node)) })
+	return t.RunAction(ctx, "Creating the new cluster", func(ctx context.Context) error { return t.runner.Recoverer.Force(ctx, t.operation(t.Step.Node)) })
 }
 
-// waitForced waits until the node leads the new cluster, and checks that the swarm has all objects of the state that it
+// awaitForcedCluster waits until the node leads the new cluster, and checks that the swarm has all objects of the state that it
 // was created from.
-func waitForced(ctx context.Context, t *task) (string, error) {
+func awaitForcedCluster(ctx context.Context, t *task) (string, error) {
 	op := t.operation(t.Step.Node)
 	seen, err := t.PollSeen(ctx, t.Step.Node+" leads", func(ctx context.Context) (bool, string, error) {
 		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
@@ -301,7 +303,7 @@ func waitForced(ctx context.Context, t *task) (string, error) {
 
 // retainVolumes protects the anonymous volumes of the containers that the recovery removes from the step's node.
 func retainVolumes(ctx context.Context, t *task) error {
-	return t.Acts(ctx, "Protecting anonymous volumes", func(ctx context.Context) error {
+	return t.RunAction(ctx, "Protecting anonymous volumes", func(ctx context.Context) error {
 		op := t.operation(t.Step.Node)
 		for _, e := range t.Plan.Recovery.Containers {
 			if e.Node != t.Step.Node || len(e.AnonymousVolumes) == 0 {
@@ -321,57 +323,57 @@ func retainVolumes(ctx context.Context, t *task) error {
 	})
 }
 
-// GoneForGood returns a sentence, with a leading space, that explains how to recover without a host that is permanently
+// LostHostRemedy returns a sentence, with a leading space, that explains how to recover without a host that is permanently
 // lost.
-func GoneForGood(name string) string {
+func LostHostRemedy(name string) string {
 	return fmt.Sprintf(" If %s is gone for good: requeen plan -out now.plan plans without it, and requeen apply now.plan leaves this run as it is.", name)
 }
 
-// recoveryNotReady returns the error for a recovery whose preparation has failed. Its remedy includes planning without
+// recoveryNotReadyError returns the error for a recovery whose preparation has failed. Its remedy includes planning without
 // a host that is permanently lost.
-func recoveryNotReady(s plan.Step, err error) error {
+func recoveryNotReadyError(s plan.Step, err error) error {
 	summary := fmt.Sprintf("Step %d, %s %s, can't be made ready", s.ID, s.Kind, s.Where())
-	return runerr.Unready(s, err, summary, runerr.FixAndApply+GoneForGood(s.Node), "Nothing was changed by this try.")
+	return runerr.Unready(s, err, summary, runerr.FixAndApply+LostHostRemedy(s.Node), "Nothing was changed by this try.")
 }
 
-// fenced is the result of stopping one old manager and setting its swarm state aside.
-type fenced struct {
-	aside string // aside is the path to which the old swarm state was moved, or "".
-	err   error
+// fenceResult is the result of stopping one old manager and setting its swarm state aside.
+type fenceResult struct {
+	oldStatePath string // aside is the path to which the old swarm state was moved, or "".
+	err          error
 }
 
 // fenceManager stops an old manager and sets its swarm state aside. If the step's host is in no swarm, the following
 // hosts that are in no swarm are fenced at the same time.
 func fenceManager(ctx context.Context, t *task) error {
-	f, done := t.runner.fenced[t.Step.ID]
+	f, done := t.runner.fenceResults[t.Step.ID]
 	if !done {
-		all, err := t.fences()
+		all, err := t.beginConcurrentFences()
 		if err != nil {
 			return err
 		}
 		t.fenceAll(ctx, all)
-		f = t.runner.fenced[t.Step.ID]
+		f = t.runner.fenceResults[t.Step.ID]
 	}
-	delete(t.runner.fenced, t.Step.ID) // a retry asks the host again
-	if f.err == nil && f.aside != "" {
-		t.Note(t.Step, "what %s held of the old swarm is in %s", t.Step.Node, f.aside)
+	delete(t.runner.fenceResults, t.Step.ID) // a retry asks the host again
+	if f.err == nil && f.oldStatePath != "" {
+		t.Note(t.Step, "what %s held of the old swarm is in %s", t.Step.Node, f.oldStatePath)
 	}
-	return t.Acted(ctx, "Stopping the old manager", f.err)
+	return t.WrapActionError(ctx, "Stopping the old manager", f.err)
 }
 
-// fences returns the step's task, plus the directly following fence steps that can run with it because their hosts are
+// beginConcurrentFences returns the step's task, plus the directly following fence steps that can run with it because their hosts are
 // in no swarm. It journals the intent of each. Engines of the old swarm are stopped one by one, so that the others keep
 // their applications running if one can't be stopped.
-func (t *task) fences() ([]*task, error) {
+func (t *task) beginConcurrentFences() ([]*task, error) {
 	all := []*task{t}
-	if !t.Plan.Recovery.MakesCluster() || !t.runner.fresh(t.Step.Node) {
+	if !t.Plan.Recovery.MakesCluster() || !t.runner.hasNoSwarmState(t.Step.Node) {
 		return all, nil
 	}
 	for _, s := range t.Plan.Steps[t.Step.ID:] {
 		if s.Kind != plan.Fence || !s.OfRecovery() {
 			break
 		}
-		if !t.IsToCome(s) || !t.runner.fresh(s.Node) {
+		if !t.WillRun(s) || !t.runner.hasNoSwarmState(s.Node) {
 			continue
 		}
 		next := t.runner.task(s)
@@ -383,19 +385,19 @@ func (t *task) fences() ([]*task, error) {
 	return all, nil
 }
 
-// fresh reports whether a node's host was observed to be in no swarm and to have no swarm state.
-func (r *Runner) fresh(node string) bool {
+// hasNoSwarmState reports whether a node's host was observed to be in no swarm and to have no swarm state.
+func (r *Runner) hasNoSwarmState(node string) bool {
 	h := r.Seen.Host(node)
 	return h != nil && h.Fresh()
 }
 
 // fenceAll runs the fence steps concurrently, waits for all of them, and saves their results in the Runner.
 func (t *task) fenceAll(ctx context.Context, all []*task) {
-	came, panics := make([]fenced, len(all)), make([]any, len(all))
+	results, panics := make([]fenceResult, len(all)), make([]any, len(all))
 	var wg sync.WaitGroup
 	var asking sync.Mutex // serializes the hosts' requests to confirm the run's locks
 	for i, one := range all {
-		op := one.stopping()
+		op := one.stopOperation()
 		confirm := op.Confirm
 		op.Confirm = func(ctx context.Context) error {
 			asking.Lock()
@@ -404,9 +406,9 @@ func (t *task) fenceAll(ctx context.Context, all []*task) {
 		}
 		wg.Go(func() {
 			defer func() { panics[i] = recover() }() // raised again below, so that the caller's deferred calls run
-			call, cancel := one.Within(ctx)
+			call, cancel := one.WithStepDeadline(ctx)
 			defer cancel()
-			came[i].aside, came[i].err = t.runner.Recoverer.Fence(call, op)
+			results[i].oldStatePath, results[i].err = t.runner.Recoverer.Fence(call, op)
 		})
 	}
 	wg.Wait()
@@ -415,10 +417,10 @@ func (t *task) fenceAll(ctx context.Context, all []*task) {
 			panic(p)
 		}
 	}
-	if t.runner.fenced == nil {
-		t.runner.fenced = map[int]fenced{}
+	if t.runner.fenceResults == nil {
+		t.runner.fenceResults = map[int]fenceResult{}
 	}
 	for i, one := range all {
-		t.runner.fenced[one.Step.ID] = came[i]
+		t.runner.fenceResults[one.Step.ID] = results[i]
 	}
 }

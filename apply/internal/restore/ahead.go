@@ -18,21 +18,21 @@ import (
 // joins. Meanwhile the new hosts prefetch their data. The data is only staged next to its empty targets, until the
 // steps that follow the probes move it into place.
 
-// SendHelpers starts uploading requeen's helper program in the background, to the nodes whose data a recovery restores.
-func (r *Runner) SendHelpers(ctx context.Context) {
+// StartHelperUploads starts uploading requeen's helper program in the background, to the nodes whose data a recovery restores.
+func (r *Runner) StartHelperUploads(ctx context.Context) {
 	if r.Plan.Recovery == nil {
 		return
 	}
 	waves := restoring.Waves(lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.RestoreVolume && !r.Journal.Done(s.ID) && !r.Unreached(s.Node)
+		return s.Kind == plan.RestoreVolume && !r.Journal.Done(s.ID) && !r.IsUnreachable(s.Node)
 	}))
 	ctx, cancel := context.WithCancel(ctx)
-	atOnce := r.nodesAtOnce()
+	atOnce := r.maxConcurrentNodes()
 	var sending sync.WaitGroup
 	sending.Go(func() {
 		parallel.Each(slices.Sorted(maps.Keys(waves)), atOnce, func(node string) { _ = r.Optional.SendHelper(ctx, node) })
 	})
-	r.stopSending = func() {
+	r.stopHelperUploads = func() {
 		cancel()
 		sending.Wait()
 	}
@@ -40,20 +40,20 @@ func (r *Runner) SendHelpers(ctx context.Context) {
 
 // StopTransfers cancels the background uploads and prefetches, and waits for them to end.
 func (r *Runner) StopTransfers() {
-	if r.stopSending != nil {
-		r.stopSending()
+	if r.stopHelperUploads != nil {
+		r.stopHelperUploads()
 	}
 	r.stopUnpacking()
 }
 
-// FetchAhead starts prefetching data to the new hosts of a recovery, for next and the steps after it. A joining manager
+// PrefetchData starts prefetching data to the new hosts of a recovery, for next and the steps after it. A joining manager
 // must receive the swarm state in time, so no data crosses a manager's network link until the last manager has joined.
-func (r *Runner) FetchAhead(ctx context.Context, next plan.Step) {
+func (r *Runner) PrefetchData(ctx context.Context, next plan.Step) {
 	bringsSwarm := next.OfRecovery() && r.Plan.Recovery.MakesCluster() && r.Plan.Move == nil
 	if !bringsSwarm || r.Journal.Done(next.ID) {
 		return
 	}
-	if isAboutToEnd := r.StopAsked() || r.Locks.MayAct() != nil; isAboutToEnd {
+	if isAboutToEnd := r.IsStopRequested() || r.Locks.MayAct() != nil; isAboutToEnd {
 		return
 	}
 	steps := r.Plan.Steps[next.ID-1:]
@@ -65,19 +65,19 @@ func (r *Runner) FetchAhead(ctx context.Context, next plan.Step) {
 	if awaitsManager && slices.ContainsFunc(r.Seen.Hosts, isOperatorsManager) {
 		return
 	}
-	r.unpackOn(ctx, r.Plan.Recovery.ID, steps, func(ofNode []plan.Step) bool {
+	r.startUnpackOnNodes(ctx, r.Plan.Recovery.ID, steps, func(ofNode []plan.Step) bool {
 		node := ofNode[0].Node
 		mayUseLink := !awaitsManager || r.joinsAsWorker(node)
-		hasEmptyTargets := r.wasNew(ofNode[0]) && !slices.ContainsFunc(ofNode, r.mayServeOthers)
-		hasFreeSpace := node != r.Plan.Recovery.Node || r.leavesRoomForSwarm(ofNode)
+		hasEmptyTargets := r.isOnNewHost(ofNode[0]) && !slices.ContainsFunc(ofNode, r.mayTargetBeInUse)
+		hasFreeSpace := node != r.Plan.Recovery.Node || r.leavesSpaceForSwarm(ofNode)
 		return mayUseLink && hasEmptyTargets && hasFreeSpace
 	})
-	r.unpacking.isEarly = true
+	r.unpacking.isPrefetch = true
 }
 
-// leavesRoomForSwarm reports whether a node has enough free space for the steps' data and for the swarm that is to
+// leavesSpaceForSwarm reports whether a node has enough free space for the steps' data and for the swarm that is to
 // start there. It returns true if the free space is unknown.
-func (r *Runner) leavesRoomForSwarm(ofNode []plan.Step) bool {
+func (r *Runner) leavesSpaceForSwarm(ofNode []plan.Step) bool {
 	free, isKnown := r.Host(ofNode[0].Node).SwarmDir.RootRoom()
 	for _, s := range ofNode {
 		free -= s.DataRestore.Bytes
@@ -85,10 +85,10 @@ func (r *Runner) leavesRoomForSwarm(ofNode []plan.Step) bool {
 	return !isKnown || free >= 3*cluster.ExtraRoom
 }
 
-// FreeLinks cancels the prefetches to free the network, and reports whether any may have been running. The next step
+// CancelPrefetches cancels the prefetches to free the network, and reports whether any may have been running. The next step
 // starts them again.
-func (r *Runner) FreeLinks() bool {
-	hasBegun := r.unpacking != nil && len(r.unpacking.waves) > 0
+func (r *Runner) CancelPrefetches() bool {
+	hasBegun := r.unpacking != nil && len(r.unpacking.batchByStep) > 0
 	if hasBegun {
 		r.StopTransfers()
 		r.unpacking = nil
@@ -102,15 +102,15 @@ func (r *Runner) joinsAsWorker(node string) bool {
 	})
 }
 
-// wasNew reports whether a step's host was in no swarm when the plan was made, and is still the same machine.
-func (r *Runner) wasNew(s plan.Step) bool {
+// isOnNewHost reports whether a step's host was in no swarm when the plan was made, and is still the same machine.
+func (r *Runner) isOnNewHost(s plan.Step) bool {
 	isNew := func(h plan.HostPrint) bool { return h.Name == s.Node && h.NodeID == "" }
-	return slices.ContainsFunc(r.Plan.Fingerprint.Hosts, isNew) && len(r.task(s).OtherMachine()) == 0
+	return slices.ContainsFunc(r.Plan.Fingerprint.Hosts, isNew) && len(r.task(s).DetectMachineChange()) == 0
 }
 
-// mayServeOthers reports whether a step's target is not known to be empty, or may still be used by the old swarm
+// mayTargetBeInUse reports whether a step's target is not known to be empty, or may still be used by the old swarm
 // because it is a share or the device of a volume with driver options.
-func (r *Runner) mayServeOthers(s plan.Step) bool {
-	held := r.heldSource(s.DataRestore.Backup, Source(s))
+func (r *Runner) mayTargetBeInUse(s plan.Step) bool {
+	held := r.sourceInBackup(s.DataRestore.Backup, SourceID(s))
 	return !s.DataRestore.Gone || held.Shared || held.Mounted
 }

@@ -18,15 +18,15 @@ const (
 	ServicePrefix     = "service."
 )
 
-// Source returns the ID of the volume, directory, image or dump that a step restores, such as "volume.pgdata".
-func Source(s plan.Step) string { return s.DataRestore.Kind + "." + s.DataRestore.Name }
+// SourceID returns the ID of the volume, directory, image or dump that a step restores, such as "volume.pgdata".
+func SourceID(s plan.Step) string { return s.DataRestore.Kind + "." + s.DataRestore.Name }
 
-// Parts returns the IDs of the sources, containers or services that a step acts on. It returns nil for a step that
+// PartIDs returns the IDs of the sources, containers or services that a step acts on. It returns nil for a step that
 // concerns the whole restore.
-func Parts(s plan.Step) (parts []string) {
+func PartIDs(s plan.Step) (parts []string) {
 	switch {
 	case s.RestoresSource():
-		return []string{Source(s)}
+		return []string{SourceID(s)}
 	case s.SharedVolume != "":
 		return []string{s.SharedVolume}
 	case definesServices(s):
@@ -40,8 +40,8 @@ func definesServices(s plan.Step) bool {
 	return s.Objects != nil && s.Objects.Kind == "service" && s.Await == nil
 }
 
-// Names returns the IDs in parts that begin with the prefix, with the prefix removed.
-func Names(parts []string, prefix string) (names []string) {
+// NamesWithPrefix returns the IDs in parts that begin with the prefix, with the prefix removed.
+func NamesWithPrefix(parts []string, prefix string) (names []string) {
 	for _, part := range parts {
 		if name, has := strings.CutPrefix(part, prefix); has {
 			names = append(names, name)
@@ -56,7 +56,7 @@ type Dependents map[string][]string
 
 // workload is a service or a container that a restore stops, defines or starts.
 type workload struct {
-	part        string // part is the workload's ID, as the -only flag takes it.
+	id          string // part is the workload's ID, as the -only flag takes it.
 	application string // application is "" if it is unknown.
 	node        string // node is "" for a service.
 	spec        state.Application
@@ -68,47 +68,47 @@ func DependentsOf(p *plan.Plan, st *state.State, aliases map[string][]string) De
 	d := Dependents{}
 	workloads := append(servicesOf(p, st.Swarm), containersOf(p, st)...)
 	for _, w := range workloads {
-		d.join(w.part, ApplicationPrefix+cmp.Or(w.application, w.spec.Name))
+		d.addMutual(w.id, ApplicationPrefix+cmp.Or(w.application, w.spec.Name))
 	}
 	for name, used := range p.Dependencies {
 		for _, other := range used {
-			d.join(ApplicationPrefix+name, ApplicationPrefix+other)
+			d.addMutual(ApplicationPrefix+name, ApplicationPrefix+other)
 		}
 	}
 	for _, s := range p.Steps {
 		for _, c := range s.Containers {
 			if c.Source != "" { // the container's ID in the backup may name another node
-				d.join(c.Source, state.ContainerID(c.Name, s.Node))
+				d.addMutual(c.Source, state.ContainerID(c.Name, s.Node))
 			}
 		}
 		if !s.RestoresSource() {
 			continue
 		}
-		source, r := Source(s), s.DataRestore
-		users := lists.Map(lists.Filter(workloads, func(w workload) bool { return w.uses(s, aliases) }), func(w workload) string { return w.part })
+		source, r := SourceID(s), s.DataRestore
+		users := lists.Map(lists.Filter(workloads, func(w workload) bool { return w.usesSource(s, aliases) }), func(w workload) string { return w.id })
 		if s.Origin != nil && s.Origin.Application != "" {
 			users = append(users, ApplicationPrefix+s.Origin.Application)
 		}
 		d[source] = append(d[source], users...)
 		// A running application gets all of its data or none. A recovery restores whatever it can.
 		if r.ID != st.Swarm.Epoch && (s.Kind == plan.RestoreVolume || r.Replace) {
-			d.join(source, users...)
+			d.addMutual(source, users...)
 		}
 		if r.Dump != nil { // loading a dump starts its database server
-			d.join(source, ServicePrefix+r.Dump.Service)
+			d.addMutual(source, ServicePrefix+r.Dump.Service)
 		}
 		for _, inner := range p.Steps[s.ID:] { // an inner source would make the outer target look non-empty
-			if liesIn(inner, s) {
-				d[source] = append(d[source], Source(inner))
+			if isTargetInside(inner, s) {
+				d[source] = append(d[source], SourceID(inner))
 			}
 		}
 	}
 	return d
 }
 
-// liesIn reports whether the target of inner is inside the directory that outer restores. On a share, the steps' nodes
+// isTargetInside reports whether the target of inner is inside the directory that outer restores. On a share, the steps' nodes
 // may differ.
-func liesIn(inner, outer plan.Step) bool {
+func isTargetInside(inner, outer plan.Step) bool {
 	dir := outer.DataRestore.Path
 	if inner.Kind != plan.RestoreVolume || dir == "" {
 		return false
@@ -117,8 +117,8 @@ func liesIn(inner, outer plan.Step) bool {
 	return isOnSameDisk && state.Within(cmp.Or(inner.DataRestore.Path, inner.DataRestore.Outer), dir)
 }
 
-// join records a mutual dependency between part and each of the others.
-func (d Dependents) join(part string, others ...string) {
+// addMutual records a mutual dependency between part and each of the others.
+func (d Dependents) addMutual(part string, others ...string) {
 	for _, other := range others {
 		d[part], d[other] = append(d[part], other), append(d[other], part)
 	}
@@ -133,9 +133,9 @@ func (d Dependents) Affected(failed ...string) []string {
 	return lists.Set(parts)
 }
 
-// uses reports whether the workload needs the source that a step restores. A workload of an unknown application is
+// usesSource reports whether the workload needs the source that a step restores. A workload of an unknown application is
 // assumed to need it.
-func (w workload) uses(s plan.Step, aliases map[string][]string) bool {
+func (w workload) usesSource(s plan.Step, aliases map[string][]string) bool {
 	r := s.DataRestore
 	isElsewhere := w.node != "" && w.node != s.Node && !slices.Contains(s.With, w.node)
 	switch {
@@ -160,7 +160,7 @@ func servicesOf(p *plan.Plan, swarm *state.Swarm) (list []workload) {
 		}
 	}
 	for _, s := range p.Steps {
-		created = append(created, Names(Parts(s), ServicePrefix)...)
+		created = append(created, NamesWithPrefix(PartIDs(s), ServicePrefix)...)
 		if s.RestoresData() {
 			names = append(names, s.DataRestore.Services...)
 		}
@@ -178,10 +178,10 @@ func servicesOf(p *plan.Plan, swarm *state.Swarm) (list []workload) {
 	slices.Reverse(applications) // shop_eu before shop
 	for _, name := range lists.Set(append(names, created...)) {
 		if a := swarm.Application(name); a != nil {
-			list = append(list, workload{part: ServicePrefix + name, application: cmp.Or(a.Stack, name), spec: *a})
+			list = append(list, workload{id: ServicePrefix + name, application: cmp.Or(a.Stack, name), spec: *a})
 		} else if slices.Contains(created, name) {
 			owner := lists.Find(applications, func(stack string) bool { return strings.HasPrefix(name+"_", stack+"_") })
-			list = append(list, workload{part: ServicePrefix + name, application: owner, spec: state.Application{Name: name}})
+			list = append(list, workload{id: ServicePrefix + name, application: owner, spec: state.Application{Name: name}})
 		}
 	}
 	return list
@@ -193,7 +193,7 @@ func containersOf(p *plan.Plan, st *state.State) (list []workload) {
 	for _, s := range p.Steps {
 		for _, c := range s.Containers {
 			id := state.ContainerID(c.Name, s.Node)
-			w := workload{part: id, node: s.Node, spec: state.Application{Name: c.Name}}
+			w := workload{id: id, node: s.Node, spec: state.Application{Name: c.Name}}
 			for _, repository := range st.Repositories {
 				for i := range repository.Backups {
 					b := &repository.Backups[i]
@@ -209,9 +209,9 @@ func containersOf(p *plan.Plan, st *state.State) (list []workload) {
 	return list
 }
 
-// Record returns the record that the swarm keeps of the unfinished restore with the given ID. One plan may continue
+// BuildRecord returns the record that the swarm keeps of the unfinished restore with the given ID. One plan may continue
 // several restores.
-func Record(p *plan.Plan, id string) (r state.RestoreRecord) {
+func BuildRecord(p *plan.Plan, id string) (r state.RestoreRecord) {
 	backups, targets := map[string]string{}, map[string]string{}
 	for _, s := range p.Steps {
 		d := s.DataRestore
@@ -287,21 +287,21 @@ func StoppedContainers(p *plan.Plan, restore string) (ids []string) {
 	return ids
 }
 
-// LeavesStopped reports whether the step stops the named container on the node without starting it again.
-func LeavesStopped(s plan.Step, name, node string) bool {
+// LeavesContainerStopped reports whether the step stops the named container on the node without starting it again.
+func LeavesContainerStopped(s plan.Step, name, node string) bool {
 	isListed := slices.ContainsFunc(s.Containers, func(c plan.ContainerWork) bool { return c.Name == name && !c.Start })
 	return s.Kind == plan.StopContainers && s.Node == node && isListed
 }
 
-// StartedAlong returns the names of the containers that a rollback has stopped but does not restore. They start
+// ContainersStartedWith returns the names of the containers that a rollback has stopped but does not restore. They start
 // together with the containers that the step restores, which may depend on them.
-func StartedAlong(p *plan.Plan, s plan.Step) (names []string) {
+func ContainersStartedWith(p *plan.Plan, s plan.Step) (names []string) {
 	if p.Rollback == nil {
 		return nil
 	}
 	for _, id := range StoppedContainers(p, s.DataRestore.ID) {
 		name, node := state.SplitContainerID(id)
-		isAdded := slices.ContainsFunc(p.Steps, func(o plan.Step) bool { return LeavesStopped(o, name, node) })
+		isAdded := slices.ContainsFunc(p.Steps, func(o plan.Step) bool { return LeavesContainerStopped(o, name, node) })
 		if node == s.Node && !isAdded && !slices.Contains(ContainerNames(s.Containers), name) {
 			names = append(names, name)
 		}

@@ -24,12 +24,12 @@ import (
 // awaitTask holds the state of a running step that waits for services and containers to run.
 type awaitTask struct {
 	*step.Task
-	runner *Runner
-	watch  health.Watch
-	debts  []state.Debt // debts are the pending checks of the services and containers that the step waits for.
+	runner        *Runner
+	watch         health.Watch
+	pendingChecks []state.Debt // debts are the pending checks of the services and containers that the step waits for.
 }
 
-func awaitAll(ctx context.Context, t *task) (string, error) {
+func awaitWorkloads(ctx context.Context, t *task) (string, error) {
 	return t.runner.AwaitServices(ctx, t.Task)
 }
 
@@ -41,39 +41,39 @@ func (r *Runner) AwaitServices(ctx context.Context, base *step.Task) (string, er
 	if err != nil {
 		return "", err
 	}
-	t.runner.Services.Awaited = true
-	t.EndFaults(ctx, t.restoredParts())
-	wrong := t.wrongImages(ctx)
+	t.runner.Services.HasAwaitedAll = true
+	t.ClearFaults(ctx, t.restoredParts())
+	wrong := t.findImageMismatches(ctx)
 	for i, f := range list {
 		if why := wrong[f.Name]; why != "" && f.Node == "" {
 			list[i] = health.Finding{Name: f.Name, State: health.Short, Wanted: 1, Cause: why, Debt: &state.Debt{}}
 			fault := state.Fault{Kind: state.FaultImage, Text: words.Sentence(words.Capital(why))}
-			t.oweFault(ctx, state.Debt{Name: f.Name}.WithFaults(fault))
+			t.recordFault(ctx, state.Debt{Name: f.Name}.WithFaults(fault))
 		} else if f.Debt == nil {
 			t.Result.Awaited = append(t.Result.Awaited, f.ID())
 		}
 	}
-	if err := t.complainOfServices(ctx, list); err != nil {
+	if err := t.reportFailures(ctx, list); err != nil {
 		return "", err
 	}
 	if len(list) == 0 {
-		return "", t.judgeStores(ctx, list)
+		return "", t.verifyReplicatedStores(ctx, list)
 	}
-	return health.Tally(list), t.judgeStores(ctx, list)
+	return health.Tally(list), t.verifyReplicatedStores(ctx, list)
 }
 
 // awaitRunning polls until all awaited workloads run, further waiting can't help, or the step times out. It returns the
 // last findings.
 func (t *awaitTask) awaitRunning(ctx context.Context) (list []health.Finding, err error) {
-	t.RecheckBy(t.recheck)
+	t.SetStillRunningCheck(t.checkStillRunning)
 	shown := ""
 	err = health.Poll(ctx, t.Clock, t.Deadline, max(t.Request.PollEvery, time.Second), func() (bool, error) {
 		if err := cmp.Or(t.Locks.MayAct(), t.ObserveSwarm(ctx)); err != nil {
 			return false, err
 		}
-		t.owe(ctx)
-		list = t.judge(ctx)
-		hasRestarted := t.restartStuck(ctx, list)
+		t.addPendingChecks(ctx)
+		list = t.evaluateHealth(ctx)
+		hasRestarted := t.restartStuckServices(ctx, list)
 		canJudge := t.Seen.Swarm != nil && !hasRestarted
 		if canJudge && health.AreSteady(list) && !t.replaceDetachedTasks(ctx, list) {
 			return true, nil
@@ -82,24 +82,24 @@ func (t *awaitTask) awaitRunning(ctx context.Context) (list []health.Finding, er
 			shown = text
 			t.Emit(ports.Event{Type: ports.StepProgress, Text: text})
 		}
-		if t.StopAsked() {
+		if t.IsStopRequested() {
 			return false, runerr.ErrInterrupted
 		}
 		return false, nil
 	})
 	if err == nil && t.Seen.Swarm == nil {
-		err = t.servicesUnknown()
+		err = t.servicesUnknownError()
 	}
 	return list, err
 }
 
-// owe records a pending check for each service and container that the step waits for.
-func (t *awaitTask) owe(ctx context.Context) {
+// addPendingChecks records a pending check for each service and container that the step waits for.
+func (t *awaitTask) addPendingChecks(ctx context.Context) {
 	if t.Seen.Swarm == nil {
 		return
 	}
-	earlier := cmp.Or(t.Owed, &state.Owed{}).Debts
-	debts := lists.Filter(t.ServiceDebts(t.Step, nil), func(d state.Debt) bool { return !t.runner.Failures().HasService(d.Name) })
+	earlier := cmp.Or(t.PendingChecks, &state.Owed{}).Debts
+	debts := lists.Filter(t.ServiceChecks(t.Step, nil), func(d state.Debt) bool { return !t.runner.Failures().HasService(d.Name) })
 	for i, d := range debts {
 		debts[i] = lists.Find(append(slices.Clone(earlier), d), func(o state.Debt) bool { return o.ID() == d.ID() })
 		a := cmp.Or(t.Seen.Swarm.Application(d.Name), &state.Application{})
@@ -108,13 +108,13 @@ func (t *awaitTask) owe(ctx context.Context) {
 		}
 	}
 	for _, c := range t.Step.Await.Containers {
-		if d := t.ContainerDebt(t.Step, c); !state.NamedBy(t.Request.LeaveOut, d.ID()) && !t.runner.Failures().Has(d.ID()) {
+		if d := t.ContainerCheck(t.Step, c); !state.NamedBy(t.Request.LeaveOut, d.ID()) && !t.runner.Failures().Has(d.ID()) {
 			debts = append(debts, d)
 		}
 	}
-	t.Owe(ctx, debts...)
+	t.AddPendingChecks(ctx, debts...)
 	debts = slices.DeleteFunc(slices.Clone(debts), t.isAwaitedAfterJoin)
-	t.debts = health.Merge(&state.Owed{Debts: t.debts}, state.Owed{Debts: debts}).Debts
+	t.pendingChecks = health.Merge(&state.Owed{Debts: t.pendingChecks}, state.Owed{Debts: debts}).Debts
 }
 
 // isAwaitedAfterJoin reports whether the plan waits for a service again after a node has joined the running swarm. The
@@ -130,18 +130,18 @@ func (t *awaitTask) isAwaitedAfterJoin(d state.Debt) bool {
 	})
 }
 
-// oweFault records a pending check whose faults describe how a service or container differs from its backup.
-func (t *awaitTask) oweFault(ctx context.Context, d state.Debt) {
+// recordFault records a pending check whose faults describe how a service or container differs from its backup.
+func (t *awaitTask) recordFault(ctx context.Context, d state.Debt) {
 	d = d.WithFaults(lists.Map(d.AllFaults(), withoutSecrets)...)
 	d.Action, d.MayBeUnhealthy = state.DebtRestored, true
-	t.Owe(ctx, d)
+	t.AddPendingChecks(ctx, d)
 }
 
 // restoredParts returns the IDs of the sources and containers that the run has restored.
 func (t *awaitTask) restoredParts() (parts []string) {
 	for _, s := range t.Plan.Steps {
-		if t.runner.hasRestored(s) {
-			parts = append(parts, Source(s))
+		if t.runner.hasRestoredData(s) {
+			parts = append(parts, SourceID(s))
 		}
 		if s.Kind == plan.RestoreContainers {
 			parts = append(parts, lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })...)
@@ -151,22 +151,22 @@ func (t *awaitTask) restoredParts() (parts []string) {
 	return parts
 }
 
-// judge returns the health of the awaited services and containers, according to the latest observation.
-func (t *awaitTask) judge(ctx context.Context) []health.Finding {
-	expected := health.Expected{Owed: state.Owed{Debts: t.debts, GivenUp: t.Plan.GivenUp}}
-	expected.Containers = health.ContainerStates(t.debts, func(node string, names []string) (map[string]state.ContainerState, error) {
+// evaluateHealth returns the health of the awaited services and containers, according to the latest observation.
+func (t *awaitTask) evaluateHealth(ctx context.Context) []health.Finding {
+	expected := health.Expected{Owed: state.Owed{Debts: t.pendingChecks, GivenUp: t.Plan.GivenUp}}
+	expected.Containers = health.ContainerStates(t.pendingChecks, func(node string, names []string) (map[string]state.ContainerState, error) {
 		return t.runner.Containers.ContainerStates(ctx, node, names)
 	})
-	for _, d := range lists.Filter(t.debts, func(d state.Debt) bool { return d.Node != "" && t.hasComplainedOf(d.Name, d.Node) }) {
+	for _, d := range lists.Filter(t.pendingChecks, func(d state.Debt) bool { return d.Node != "" && t.isContainerFailureReported(d.Name, d.Node) }) {
 		expected.Containers[d.ID()] = state.ContainerState{} // a running container of that name may be a different one
 	}
 	return lists.Filter(t.watch.Judge(t.Seen, expected, t.Clock.Now()), func(f health.Finding) bool {
 		isDropped := f.State == health.Idle || f.Node == "" && t.Seen.Swarm.Application(f.Name).IsJob()
-		return !isDropped && slices.ContainsFunc(t.debts, func(d state.Debt) bool { return d.ID() == f.ID() })
+		return !isDropped && slices.ContainsFunc(t.pendingChecks, func(d state.Debt) bool { return d.ID() == f.ID() })
 	})
 }
 
-func (t *awaitTask) servicesUnknown() error {
+func (t *awaitTask) servicesUnknownError() error {
 	return runerr.OfStep(t.Step, diag.NotHealthy, "It is not known whether the services run", words.Sentence(words.Capital(runerr.ProblemText(t.Seen.SwarmProblem, "no manager answers for the swarm"))),
 		"To see how the swarm stands: requeen status. To continue: requeen apply", nil)
 }
@@ -179,7 +179,7 @@ func (t *awaitTask) replaceDetachedTasks(ctx context.Context, list []health.Find
 	if len(services) == 0 {
 		return false
 	}
-	for _, node := range t.EngineNodes() {
+	for _, node := range t.NodesWithRunningEngine() {
 		detached, err := t.Optional.DetachedTasks(ctx, node)
 		for _, f := range lists.Filter(services, func(f health.Finding) bool { return len(detached[f.Name]) > 0 }) {
 			const cause = "Docker has started its task without networks"
@@ -187,7 +187,7 @@ func (t *awaitTask) replaceDetachedTasks(ctx context.Context, list []health.Find
 			found = true
 			list[at] = health.Finding{Name: f.Name, State: health.Short, Wanted: 1, Cause: cause, Failure: cause, Debt: &state.Debt{}}
 			t.watch.Forget(f.Name)
-			s := t.Shape()
+			s := t.PortRequest()
 			s.Node, s.Host = node, t.Host(node)
 			err = errors.Join(err, t.Optional.StopTasks(ctx, s, detached[f.Name]))
 		}
@@ -198,24 +198,24 @@ func (t *awaitTask) replaceDetachedTasks(ctx context.Context, list []health.Find
 	return found
 }
 
-// hasComplainedOf reports whether an earlier step has already journalled why a container does not run.
-func (t *awaitTask) hasComplainedOf(name, node string) bool {
+// isContainerFailureReported reports whether an earlier step has already journalled why a container does not run.
+func (t *awaitTask) isContainerFailureReported(name, node string) bool {
 	return slices.ContainsFunc(t.Plan.Steps[:t.Step.ID-1], func(s plan.Step) bool {
 		return slices.ContainsFunc(t.Journal.Complaints[s.ID], func(c journal.Record) bool { return c.Down == journal.Workload{Name: name, Node: node} })
 	})
 }
 
-// complainOfServices journals a complaint for each failing workload, and for data that is missing or unusable.
-func (t *awaitTask) complainOfServices(ctx context.Context, list []health.Finding) error {
-	isUnreported := func(f health.Finding) bool { return f.Node == "" || !t.hasComplainedOf(f.Name, f.Node) }
+// reportFailures journals a complaint for each failing workload, and for data that is missing or unusable.
+func (t *awaitTask) reportFailures(ctx context.Context, list []health.Finding) error {
+	isUnreported := func(f health.Finding) bool { return f.Node == "" || !t.isContainerFailureReported(f.Name, f.Node) }
 	for _, f := range lists.Filter(health.Failing(list), isUnreported) {
 		if err := t.Record(complaintOf(f)); err != nil {
 			return err
 		}
 	}
-	t.oweLacks(ctx)
-	for _, text := range slices.Concat(t.faultsInside(ctx), t.keptOut(ctx), t.Step.Await.Lacks) {
-		if err := t.Complain(text); err != nil {
+	t.recordMissingDataFaults(ctx)
+	for _, text := range slices.Concat(t.checkRestoredMounts(ctx), t.reportBlockedRestores(ctx), t.Step.Await.Lacks) {
+		if err := t.RecordComplaint(text); err != nil {
 			return err
 		}
 	}
@@ -227,29 +227,29 @@ func complaintOf(f health.Finding) journal.Record {
 	if f.State == health.WithoutData {
 		return journal.Record{Type: journal.Complain, Text: "Service " + f.Name + " " + f.Text() + " " + f.Remedy}
 	}
-	complaint := downComplaint(f.Name, f.Node, diag.Hide(f.Reason()))
+	complaint := notRunningComplaint(f.Name, f.Node, diag.Hide(f.Reason()))
 	complaint.Text = words.Sentence(complaint.Text)
 	return complaint
 }
 
-// keptOut returns a message for each automatically discovered source that was not restored on a new host because its
+// reportBlockedRestores returns a message for each automatically discovered source that was not restored on a new host because its
 // target held other data, such as an installer's defaults. It records a fault for the services that use the source.
 // Shares are exempt, because a file server is expected to have kept its data.
-func (t *awaitTask) keptOut(ctx context.Context) (texts []string) {
+func (t *awaitTask) reportBlockedRestores(ctx context.Context) (texts []string) {
 	for _, s := range t.Plan.Steps {
 		if s.Kind != plan.RestoreVolume || !t.Journal.Outcomes[s.ID].Kept {
 			continue
 		}
-		held, h := t.runner.heldSource(s.DataRestore.Backup, Source(s)), t.Seen.Host(s.Node)
+		held, h := t.runner.sourceInBackup(s.DataRestore.Backup, SourceID(s)), t.Seen.Host(s.Node)
 		isOnNewHost := h != nil && held.Machine != state.MachineMark(h.MachineID)
-		wasRestoredSince := h != nil && h.LastRestoreOf(Source(s)) > s.DataRestore.Backup // the IDs begin with their times
+		wasRestoredSince := h != nil && h.LastRestoreOf(SourceID(s)) > s.DataRestore.Backup // the IDs begin with their times
 		isNeeded := held.Found && !held.Shared && !held.Durability.IsDisposable()
-		if isOnNewHost && !wasRestoredSince && isNeeded && !t.runner.cameWithAnother(s, held) {
+		if isOnNewHost && !wasRestoredSince && isNeeded && !t.runner.wasRestoredWithParent(s, held) {
 			texts = append(texts, fmt.Sprintf("%s is not restored, because its place on %s holds other data. If those are not the ones that you want: requeen plan -restore=%s -only=%s",
-				Source(s), s.Node, s.DataRestore.Backup, words.Argument(Source(s))))
+				SourceID(s), s.Node, s.DataRestore.Backup, words.Argument(SourceID(s))))
 			for _, a := range t.Seen.Swarm.Applications {
 				if a.MountsVolume(s.DataRestore.Volume) || s.DataRestore.Path != "" && a.UsesPath(s.DataRestore.Path) {
-					t.oweFault(ctx, state.Debt{Name: a.Name}.WithFaults(state.NotRestored(texts[len(texts)-1], Source(s))))
+					t.recordFault(ctx, state.Debt{Name: a.Name}.WithFaults(state.NotRestored(texts[len(texts)-1], SourceID(s))))
 				}
 			}
 		}
@@ -257,23 +257,23 @@ func (t *awaitTask) keptOut(ctx context.Context) (texts []string) {
 	return texts
 }
 
-// ServiceTally returns the summary of running services that the await step has journalled, or "" if no such step has
+// RunningServicesSummary returns the summary of running services that the await step has journalled, or "" if no such step has
 // run.
-func (r *Runner) ServiceTally() string {
+func (r *Runner) RunningServicesSummary() string {
 	wait := lists.Find(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.AwaitServices && !r.Journal.Outcomes[s.ID].Skipped })
 	return r.Journal.Outcomes[wait.ID].Text
 }
 
-// FoundDataLacking reports whether an await step has journalled a complaint about data, rather than about a workload
+// HasFoundMissingData reports whether an await step has journalled a complaint about data, rather than about a workload
 // that does not run.
-func (r *Runner) FoundDataLacking() bool {
+func (r *Runner) HasFoundMissingData() bool {
 	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		return s.Kind == plan.AwaitServices && slices.ContainsFunc(r.Journal.Complaints[s.ID], func(c journal.Record) bool { return c.Down.Name == "" })
 	})
 }
 
-// downComplaint returns the journal record for a container that does not run, or for a service if node is empty.
-func downComplaint(name, node, why string) journal.Record {
+// notRunningComplaint returns the journal record for a container that does not run, or for a service if node is empty.
+func notRunningComplaint(name, node, why string) journal.Record {
 	subject := "Service " + name
 	if node != "" {
 		subject = "Container " + name + " on " + node
@@ -298,14 +298,14 @@ func complaintTexts(list []journal.Record) []string {
 	return lists.AppendNew(nil, lists.Map(list, func(c journal.Record) string {
 		firstWord, _, _ := strings.Cut(c.Text, " ")
 		if isSourceID := strings.Contains(firstWord, "."); isSourceID {
-			return sentenceOrCommand(c.Text)
+			return punctuateUnlessCommand(c.Text)
 		}
-		return sentenceOrCommand(words.Capital(c.Text))
+		return punctuateUnlessCommand(words.Capital(c.Text))
 	})...)
 }
 
-// sentenceOrCommand appends a full stop to a text, unless the text ends with a command that the reader may copy.
-func sentenceOrCommand(text string) string {
+// punctuateUnlessCommand appends a full stop to a text, unless the text ends with a command that the reader may copy.
+func punctuateUnlessCommand(text string) string {
 	if max(strings.LastIndex(text, ": requeen "), strings.LastIndex(text, "\n$ ")) > strings.LastIndex(text, ". ") {
 		return text
 	}
@@ -320,9 +320,9 @@ type NotBackError struct {
 	Members []string           // Members names the services that run but do not serve in their replicated stores.
 }
 
-// ServicesNotBack returns the error for a finished restore after which a workload does not run or data is missing. It
+// ServicesDownError returns the error for a finished restore after which a workload does not run or data is missing. It
 // returns nil if there are no complaints.
-func (r *Runner) ServicesNotBack() error {
+func (r *Runner) ServicesDownError() error {
 	complaints := r.restoreComplaints()
 	texts := complaintTexts(complaints)
 	if len(texts) == 0 {
@@ -335,7 +335,7 @@ func (r *Runner) ServicesNotBack() error {
 	if r.Plan.Recovery != nil {
 		d.Summary = "The swarm is back"
 	}
-	tally := r.ServiceTally()
+	tally := r.RunningServicesSummary()
 	if tally != "" {
 		d.Summary += ", and " + tally
 	}
@@ -361,22 +361,22 @@ func (r *Runner) ServicesNotBack() error {
 	return &runerr.RunError{Step: len(r.Plan.Steps) + 1, Err: &NotBackError{errors.New(strings.Join(texts, " ")), down, members}, Diag: d}
 }
 
-// recheck returns an error if an awaited service or container has not stayed up. It implements
+// checkStillRunning returns an error if an awaited service or container has not stayed up. It implements
 // Result.CheckStillRunning.
-func (t *awaitTask) recheck(ctx context.Context) error {
+func (t *awaitTask) checkStillRunning(ctx context.Context) error {
 	var down []health.Finding
 	err := health.Poll(ctx, t.Clock, t.Clock.Now().Add(t.Step.Timeout()), time.Second, func() (bool, error) {
 		if err := t.ObserveSwarm(ctx); err != nil {
 			return false, err
 		}
-		down = health.Failing(t.judge(ctx))
+		down = health.Failing(t.evaluateHealth(ctx))
 		return t.Seen.Swarm != nil && health.AreSteady(down), nil
 	})
 	switch {
 	case err != nil:
 		return err
 	case t.Seen.Swarm == nil:
-		return t.servicesUnknown()
+		return t.servicesUnknownError()
 	case len(down) == 0:
 		return nil
 	}
@@ -384,9 +384,9 @@ func (t *awaitTask) recheck(ctx context.Context) error {
 		Detail: strings.Join(complaintTexts(lists.Map(down, complaintOf)), "\n"), Remedy: diag.Remedy(diag.ServicesDown)}
 }
 
-// restartStuck replaces tasks that stay pending although a node fits. Where the plan has announced it, it also replaces
+// restartStuckServices replaces tasks that stay pending although a node fits. Where the plan has announced it, it also replaces
 // the tasks of services that the swarm has stopped restarting. It reports whether there were any.
-func (t *awaitTask) restartStuck(ctx context.Context, list []health.Finding) (found bool) {
+func (t *awaitTask) restartStuckServices(ctx context.Context, list []health.Finding) (found bool) {
 	for _, f := range lists.Filter(list, func(f health.Finding) bool { return f.Node == "" && t.runner.Applications != nil }) {
 		if t.Plan.MayForce(f.Name) && t.watch.NeedsForce(t.Seen, f) {
 			t.Result.Forced = append(t.Result.Forced, f.Name)
@@ -395,16 +395,16 @@ func (t *awaitTask) restartStuck(ctx context.Context, list []health.Finding) (fo
 			continue
 		}
 		found = true
-		if _, err := t.runner.Services.For(t.Task).AdaptService(ctx, "Replacing the tasks of", f.Name, ports.Adaptation{Restart: true}); err != nil {
+		if _, err := t.runner.Services.ForStep(t.Task).AdaptService(ctx, "Replacing the tasks of", f.Name, ports.Adaptation{Restart: true}); err != nil {
 			t.Note(t.Step, "the tasks of %s can't be replaced: %s", f.Name, runerr.OneText(err))
 		}
 	}
 	return found
 }
 
-// Unawaited returns the services that a resume step starts in a running swarm, and that no step of the plan waits for.
+// UnawaitedServices returns the services that a resume step starts in a running swarm, and that no step of the plan waits for.
 // Only plans of older releases have such services.
-func Unawaited(p *plan.Plan, resume plan.Step) []string {
+func UnawaitedServices(p *plan.Plan, resume plan.Step) []string {
 	isLivingSwarm := p.Recovery == nil && p.Rollback == nil
 	resumesAfterRestore := resume.Kind == plan.Resume && resume.RestoresData()
 	if !isLivingSwarm || !resumesAfterRestore {

@@ -18,8 +18,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-func (t *task) containerRestore(list []plan.ContainerWork) ports.ContainerRestore {
-	return ports.ContainerRestore{Shape: t.Shape(), RestoreID: t.Step.DataRestore.ID, Repository: t.Step.Repository, List: list}
+func (t *task) containerRequest(list []plan.ContainerWork) ports.ContainerRestore {
+	return ports.ContainerRestore{Shape: t.PortRequest(), RestoreID: t.Step.DataRestore.ID, Repository: t.Step.Repository, List: list}
 }
 
 // restoreContainers creates the step's containers, and starts those that were running at the backup. The failure of one
@@ -27,18 +27,18 @@ func (t *task) containerRestore(list []plan.ContainerWork) ports.ContainerRestor
 func restoreContainers(ctx context.Context, t *task) error {
 	list := lists.Filter(t.Step.Containers, func(c plan.ContainerWork) bool { return !state.NamedBy(t.Request.LeaveOut, c.Source) })
 	hold := ports.Hold{Restore: t.Step.DataRestore.ID, Containers: ContainerNames(list)}
-	t.services.Hold(ctx, hold, t.Step.Node) // existing containers with these names are about to be stopped
-	made, err := t.runner.Containers.MakeContainers(ctx, t.containerRestore(list))
+	t.services.ProtectFromPrune(ctx, hold, t.Step.Node) // existing containers with these names are about to be stopped
+	made, err := t.runner.Containers.MakeContainers(ctx, t.containerRequest(list))
 	if err != nil {
-		return t.Acted(ctx, "Making containers on "+t.Step.Node, err)
+		return t.WrapActionError(ctx, "Making containers on "+t.Step.Node, err)
 	}
-	t.services.Hold(ctx, hold, t.Step.Node) // the new containers may have to wait for others before they start
-	starting := slices.DeleteFunc(StartedAlong(t.Plan, t.Step), func(name string) bool { return t.runner.Failures().Has(state.ContainerID(name, t.Step.Node)) })
+	t.services.ProtectFromPrune(ctx, hold, t.Step.Node) // the new containers may have to wait for others before they start
+	starting := slices.DeleteFunc(ContainersStartedWith(t.Plan, t.Step), func(name string) bool { return t.runner.Failures().Has(state.ContainerID(name, t.Step.Node)) })
 	for i, c := range list {
 		if made[i].Aside != "" {
 			t.Note(t.Step, "the other container %s is stopped, and kept as %s", c.Name, made[i].Aside)
 		}
-		why := words.Clause(made[i].Problem) + t.runner.unlessMoving(fmt.Sprintf(". Once that is fixed: requeen apply -restore=%s -only=%s", t.Step.DataRestore.Backup, c.Source))
+		why := words.Clause(made[i].Problem) + t.runner.remedyUnlessMoving(fmt.Sprintf(". Once that is fixed: requeen apply -restore=%s -only=%s", t.Step.DataRestore.Backup, c.Source))
 		isLeftover := !c.Start && t.Plan.Recovery != nil && !slices.Contains(t.containersToStop(), c.Name)
 		switch {
 		case made[i].Problem == "" && c.Start:
@@ -47,7 +47,7 @@ func restoreContainers(ctx context.Context, t *task) error {
 		case isLeftover: // a container that was stopped anyway does not fail a recovery
 			t.Note(t.Step, "the stopped container %s is not made again: %s", c.Name, why)
 		default:
-			if err := t.Record(downComplaint(c.Name, t.Step.Node, why)); err != nil {
+			if err := t.Record(notRunningComplaint(c.Name, t.Step.Node, why)); err != nil {
 				return err
 			}
 		}
@@ -55,17 +55,17 @@ func restoreContainers(ctx context.Context, t *task) error {
 	if err := t.Locks.MayAct(); err != nil {
 		return err
 	}
-	return t.Acted(ctx, "Starting containers on "+t.Step.Node, t.startContainers(ctx, t.Step.Node, starting))
+	return t.WrapActionError(ctx, "Starting containers on "+t.Step.Node, t.startContainers(ctx, t.Step.Node, starting))
 }
 
 // adaptServices applies the step's changes to the constraints, images and volumes of services. An update would rerun a
 // service that has completed, so such a service is changed only if it gets a restored volume.
 func adaptServices(ctx context.Context, t *task) error {
 	if len(t.Step.Adapt.Connections) > 0 {
-		return t.connectNeighbours(ctx)
+		return t.attachToNetworks(ctx)
 	}
-	t.services.HoldLeftStopped(ctx)
-	successions := t.successions()
+	t.services.ProtectPermanentlyStopped(ctx)
+	successions := t.nodeReplacements()
 	for _, a := range t.Seen.Swarm.Applications {
 		if only := t.Step.DataRestore.Services; len(only) > 0 && !slices.Contains(only, a.Name) {
 			continue
@@ -104,17 +104,17 @@ func adaptServices(ctx context.Context, t *task) error {
 	return nil
 }
 
-// successions returns the nodes that replace lost ones, with their current IDs and hostnames. A node that has not
+// nodeReplacements returns the nodes that replace lost ones, with their current IDs and hostnames. A node that has not
 // joined yet has only a hostname. If other hosts share that hostname, its services stay unscheduled until a later plan
 // adapts them.
-func (t *task) successions() (list []state.Succession) {
+func (t *task) nodeReplacements() (list []state.Succession) {
 	for _, s := range t.Step.Adapt.Successors {
 		h := t.Seen.Host(s.Node)
 		if h == nil {
 			continue
 		}
 		next := state.Succession{FormerID: s.FormerID, FormerHostname: s.FormerHostname, Hostname: h.Hostname}
-		if n := t.Listed(h.Engine.NodeID); n != nil {
+		if n := t.SwarmNode(h.Engine.NodeID); n != nil {
 			next.ID, next.Hostname = n.ID, n.Hostname
 		}
 		next.IsHostnameShared = t.Seen.IsHostnameShared(next.Hostname)
@@ -123,19 +123,19 @@ func (t *task) successions() (list []state.Succession) {
 	return list
 }
 
-// makeMounts creates the step's shared volume or its empty directories. A directory that can't be created is only
+// createEmptyMounts creates the step's shared volume or its empty directories. A directory that can't be created is only
 // noted, so that it blocks no other application. The await step reports the services that can't start.
-func makeMounts(ctx context.Context, t *task) error {
-	d := t.dataRestore()
+func createEmptyMounts(ctx context.Context, t *task) error {
+	d := t.restoreRequest()
 	if source := t.Step.SharedVolume; source != "" {
 		d.Kind, d.Name, _ = strings.Cut(source, ".")
 		d.Volume = state.SourceSubject(d.Name)
-		return t.Acted(ctx, "Making "+source+" on "+t.Step.Node, t.Optional.MakeVolume(ctx, d))
+		return t.WrapActionError(ctx, "Making "+source+" on "+t.Step.Node, t.Optional.MakeVolume(ctx, d))
 	}
 	for _, e := range t.Step.Excluded {
 		err := t.Optional.MakeDirectory(ctx, d, e)
-		if err != nil && (t.Ends(ctx, err) || errors.Is(err, runstate.ErrNoPort)) {
-			return t.Acted(ctx, "Making "+e.Path+" on "+t.Step.Node, err)
+		if err != nil && (t.MustEndRun(ctx, err) || errors.Is(err, runstate.ErrNoPort)) {
+			return t.WrapActionError(ctx, "Making "+e.Path+" on "+t.Step.Node, err)
 		}
 		if err != nil {
 			t.Note(t.Step, "%s is not made: %s", e.Path, runerr.OneText(err))
@@ -144,26 +144,26 @@ func makeMounts(ctx context.Context, t *task) error {
 	return nil
 }
 
-// cameWithAnother reports whether an earlier step has already restored the step's data as part of an enclosing source,
+// wasRestoredWithParent reports whether an earlier step has already restored the step's data as part of an enclosing source,
 // such as the directory that contains a symlink's target.
-func (r *Runner) cameWithAnother(s plan.Step, held state.BackupData) bool {
+func (r *Runner) wasRestoredWithParent(s plan.Step, held state.BackupData) bool {
 	return slices.ContainsFunc(r.Plan.Steps[:s.ID-1], func(o plan.Step) bool {
 		isRestored := o.Kind == plan.RestoreVolume && o.Node == s.Node && !r.Journal.Outcomes[o.ID].Kept
 		hasOwnDisk := held.Layout != nil && held.Layout.Mount != ""
-		return isRestored && !hasOwnDisk && held.LiesIn(r.heldSource(o.DataRestore.Backup, Source(o)))
+		return isRestored && !hasOwnDisk && held.LiesIn(r.sourceInBackup(o.DataRestore.Backup, SourceID(o)))
 	})
 }
 
-// connectNeighbours attaches services and containers to the networks that the step lists. A failed attachment does not
+// attachToNetworks attaches services and containers to the networks that the step lists. A failed attachment does not
 // block any application, but fails the run at its end.
-func (t *task) connectNeighbours(ctx context.Context) error {
+func (t *task) attachToNetworks(ctx context.Context) error {
 	for _, c := range t.Step.Adapt.Connections {
 		if t.runner.Failures().Has(ApplicationPrefix + c.For) {
 			continue
 		}
 		a := c.Attachment
-		err := t.TellSwarm(ctx, "Connecting "+a.Name, func(ctx context.Context) error {
-			s := t.Shape()
+		err := t.ChangeSwarm(ctx, "Connecting "+a.Name, func(ctx context.Context) error {
+			s := t.PortRequest()
 			if a.Node != "" {
 				s.Node, s.Host = a.Node, t.Host(a.Node)
 			}
@@ -172,8 +172,8 @@ func (t *task) connectNeighbours(ctx context.Context) error {
 		switch {
 		case err == nil:
 			t.Note(t.Step, "%s is on the network %s again", a.Name, a.Network)
-		case !t.Ends(ctx, err):
-			err = t.Complain(fmt.Sprintf("The network %s lacks %s: %s. Once that is fixed: %s", a.Network, a.Name, words.Clause(diag.Hide(runerr.WhatHappened(err))), c.Command()))
+		case !t.MustEndRun(ctx, err):
+			err = t.RecordComplaint(fmt.Sprintf("The network %s lacks %s: %s. Once that is fixed: %s", a.Network, a.Name, words.Clause(diag.Hide(runerr.WhatHappened(err))), c.Command()))
 		}
 		if err != nil {
 			return err
@@ -183,16 +183,16 @@ func (t *task) connectNeighbours(ctx context.Context) error {
 }
 
 func guardObjects(ctx context.Context, t *task) error {
-	return t.Guarded(ctx, func() []plan.Change { return nil })
+	return t.CheckPreconditions(ctx, func() []plan.Change { return nil })
 }
 
-// bringBack creates or updates the step's swarm objects from a backup. It returns a *runerr.StaleError if another
+// restoreObjects creates or updates the step's swarm objects from a backup. It returns a *runerr.StaleError if another
 // object has taken one of the names.
-func bringBack(ctx context.Context, t *task) error {
+func restoreObjects(ctx context.Context, t *task) error {
 	back := ports.ObjectsBack{Repository: t.Step.Repository, ObjectsBack: *t.Step.Objects}
 	total := len(back.Objects)
-	return t.TellSwarm(ctx, "Bringing "+words.Count(total, back.Kind, back.Kind+"s")+" back", func(ctx context.Context) error {
-		back.Shape = t.Shape()
+	return t.ChangeSwarm(ctx, "Bringing "+words.Count(total, back.Kind, back.Kind+"s")+" back", func(ctx context.Context) error {
+		back.Shape = t.PortRequest()
 		refused := t.runner.Objects.BringBack(ctx, back, func(done int) {
 			if total > 1 {
 				t.Emit(ports.Event{Type: ports.StepProgress, Text: fmt.Sprintf("%d of %d %ss are there", done, total, back.Kind)})
@@ -206,13 +206,13 @@ func bringBack(ctx context.Context, t *task) error {
 	})
 }
 
-// broughtBack returns the outcome text of a step that restores swarm objects, and registers the services that are
+// finishObjectsStep returns the outcome text of a step that restores swarm objects, and registers the services that are
 // constrained to a node. It need not wait, because the action succeeds only if all objects exist.
-func broughtBack(_ context.Context, t *task) (string, error) {
+func finishObjectsStep(_ context.Context, t *task) (string, error) {
 	o := t.Step.Objects
 	for _, object := range o.Objects {
 		if object.Home != "" {
-			t.runner.Services.Tied = append(t.runner.Services.Tied, object.Name)
+			t.runner.Services.Constrained = append(t.runner.Services.Constrained, object.Name)
 		}
 	}
 	if t.Step.Kind == plan.UpdateService {
@@ -221,11 +221,11 @@ func broughtBack(_ context.Context, t *task) (string, error) {
 	return words.Count(len(o.Objects), o.Kind+" is there", o.Kind+"s are there"), nil
 }
 
-// objectsPayload returns an error if a step that restores swarm objects lacks a required field.
-func objectsPayload(s plan.Step) error {
+// validateObjectsStep returns an error if a step that restores swarm objects lacks a required field.
+func validateObjectsStep(s plan.Step) error {
 	namesObjects := s.Objects != nil && s.Objects.Backup != "" && len(s.Objects.Objects) > 0
 	if !namesObjects || s.Repository == "" {
 		return fmt.Errorf("step %d (%s %s) does not say what it brings back", s.ID, s.Kind, s.Node)
 	}
-	return ApplicationsPayload(s)
+	return ValidateApplicationStep(s)
 }

@@ -47,7 +47,7 @@ func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool)
 		}
 		who := strings.Join(slices.Concat(r.withheldBy(s), StoppedContainers(r.Plan, s.DataRestore.ID)), ", ")
 		reasons := []string{runerr.ErrNoEffects.Error()}
-		if again := runAgain(r.Seen, s.DataRestore.ID); len(again) > 0 {
+		if again := restartedServices(r.Seen, s.DataRestore.ID); len(again) > 0 {
 			texts = append(texts, "The restore is not at its end, and nothing of the data was changed since: requeen plan says what can be done.")
 			continue
 		} else if r.IsHalfRolledBack() {
@@ -69,7 +69,7 @@ func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool)
 			}
 			reasons = []string{err.Error()}
 		}
-		sources := append(r.owedContainers(steps), lists.Map(volumeSteps(steps), Source)...)
+		sources := append(r.owedContainers(steps), lists.Map(volumeSteps(steps), SourceID)...)
 		texts = append(texts, fmt.Sprintf("Without tasks until the data are back: %s, for %s. requeen apply goes on with that. To let them run on what is there now: requeen plan -exclude=%s -out now.plan, then requeen apply now.plan.",
 			who, strings.Join(reasons, "; "), strings.Join(sources, ",")))
 	}
@@ -87,7 +87,7 @@ func (r *Runner) withheldBy(s plan.Step) []string {
 // isRestored reports whether the host remembers that a step's restore has put the data in their place.
 func (r *Runner) isRestored(s plan.Step) bool {
 	h := r.Host(s.Node)
-	was := h.Restore(s.DataRestore.ID, Source(s))
+	was := h.Restore(s.DataRestore.ID, SourceID(s))
 	return was != nil && was.Phase == state.RestoreDone
 }
 
@@ -98,13 +98,13 @@ func volumeSteps(steps []plan.Step) []plan.Step {
 func (r *Runner) observePlace(ctx context.Context, s plan.Step) (ports.DataPlace, error) {
 	ctx, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
 	defer cancel()
-	return r.Recoverer.LookData(ctx, r.task(s).dataRestore())
+	return r.Recoverer.LookData(ctx, r.task(s).restoreRequest())
 }
 
 // unlikeBefore says of which data of a restore it is not sure that they are as they were,
 // and there: nil where it is of all of them.
 func (r *Runner) unlikeBefore(ctx context.Context, steps []plan.Step) (reasons []string) {
-	if r.Answered != nil && r.Answered.Epoch == steps[0].DataRestore.ID {
+	if r.LastKnownSwarm != nil && r.LastKnownSwarm.Epoch == steps[0].DataRestore.ID {
 		reasons = append(reasons, "the recovery has not brought all of them")
 	}
 	if half := r.halfBefore(steps); half != "" {
@@ -115,15 +115,15 @@ func (r *Runner) unlikeBefore(ctx context.Context, steps []plan.Step) (reasons [
 	}
 	for _, s := range volumeSteps(steps) {
 		place, err := r.observePlace(ctx, s)
-		what := Source(s) + " on " + s.Node
+		what := SourceID(s) + " on " + s.Node
 		switch {
-		case r.isHalfFed(s):
-			reasons = append(reasons, s.DataRestore.Dump.Service+" may hold a part of "+Source(s))
+		case r.isDumpPartlyLoaded(s):
+			reasons = append(reasons, s.DataRestore.Dump.Service+" may hold a part of "+SourceID(s))
 		case err != nil && !r.Journal.Intended(s.ID) && !s.DataRestore.Gone && r.Plan.Opened(s.DataRestore.ID): // nothing of this restore has been there
 		case err != nil:
 			reasons = append(reasons, "whether "+what+" is as it was can't be seen ("+strings.TrimSuffix(runerr.OneText(err), ".")+")")
 		case place.Replaced && s.DataRestore.Dump != nil:
-			reasons = append(reasons, s.DataRestore.Dump.Service+" may hold a part of "+Source(s))
+			reasons = append(reasons, s.DataRestore.Dump.Service+" may hold a part of "+SourceID(s))
 		case place.Replaced:
 			reasons = append(reasons, what+" is restored already")
 		case !place.Filled:
@@ -149,14 +149,14 @@ func (r *Runner) lacksData(ctx context.Context, steps []plan.Step) string {
 		place, err := r.observePlace(ctx, s)
 		switch {
 		case err != nil && s.DataRestore.Gone:
-			return "nothing was in " + Source(s) + " on " + s.Node + ", and what is there now can't be seen"
-		case r.isHalfFed(s):
-			return s.DataRestore.Dump.Service + " may hold a part of " + Source(s)
+			return "nothing was in " + SourceID(s) + " on " + s.Node + ", and what is there now can't be seen"
+		case r.isDumpPartlyLoaded(s):
+			return s.DataRestore.Dump.Service + " may hold a part of " + SourceID(s)
 		case err != nil: // the host is gone
 		case place.Replaced:
-			return Source(s) + " on " + s.Node + " is restored already"
+			return SourceID(s) + " on " + s.Node + " is restored already"
 		case !place.Filled:
-			return "there is nothing in " + Source(s) + " on " + s.Node + ", on which " + strings.Join(s.DataRestore.Services, ", ") + " would start"
+			return "there is nothing in " + SourceID(s) + " on " + s.Node + ", on which " + strings.Join(s.DataRestore.Services, ", ") + " would start"
 		}
 	}
 	return ""
@@ -173,14 +173,14 @@ func (r *Runner) halfBefore(steps []plan.Step) string {
 	for _, s := range volumeSteps(steps) {
 		came := slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool {
 			return slices.ContainsFunc(formerRestores(first.DataRestore), func(former string) bool {
-				was := h.Restore(former, Source(s))
+				was := h.Restore(former, SourceID(s))
 				return was != nil && (was.Phase == state.RestoreDone || was.Phase == state.RestoreSwapping)
 			})
 		})
 		if came {
-			back = append(back, Source(s))
+			back = append(back, SourceID(s))
 		} else {
-			late = append(late, Source(s))
+			late = append(late, SourceID(s))
 		}
 	}
 	if len(back) == 0 || len(late) == 0 {
@@ -200,10 +200,10 @@ func (t *task) forgetLeft(ctx context.Context) {
 			if t.keepsUnpacked(source) {
 				continue
 			}
-			d := t.dataRestore()
+			d := t.restoreRequest()
 			d.Node, d.Host, d.Path = h.Name, h, left.Place
 			d.Kind, d.Name, _ = strings.Cut(source, ".")
-			call, cancel := t.Within(ctx)
+			call, cancel := t.WithStepDeadline(ctx)
 			_, err := t.runner.Recoverer.ForgetData(call, d)
 			cancel()
 			if err != nil {
@@ -249,18 +249,18 @@ func (r *Runner) hasRolledBack(steps []plan.Step) bool {
 
 // giveUpRestore ends a restore that has replaced nothing. The next try begins it anew, with all its applications.
 func (r *Runner) giveUpRestore(ctx context.Context, steps []plan.Step) error {
-	first := r.task(r.Failures().Narrow(steps[0]))
+	first := r.task(r.Failures().RemoveFromStep(steps[0]))
 	if err := r.forgetUnpacked(ctx, steps); err != nil {
 		return err
 	}
-	if err := first.startStopped(ctx); err != nil {
+	if err := first.startStoppedContainers(ctx); err != nil {
 		return err
 	}
-	if err := first.dataTell(ctx, "Scaling the services back", r.Recoverer.Release); err != nil {
+	if err := first.changeSwarmForRestore(ctx, "Scaling the services back", r.Recoverer.Release); err != nil {
 		return err
 	}
 	for _, s := range r.Plan.Steps {
-		if r.isGivenUp(s) && !s.RestoresData() {
+		if r.isSkippedAfterFailure(s) && !s.RestoresData() {
 			if err := r.task(s).Record(journal.Record{Type: journal.Restart, Steps: []int{s.ID}}); err != nil {
 				return err
 			}
@@ -276,14 +276,14 @@ func (r *Runner) forgetUnpacked(ctx context.Context, steps []plan.Step) error {
 		if !r.Journal.Intended(s.ID) {
 			continue
 		}
-		call, cancel := first.Within(ctx)
-		replaced, err := r.Recoverer.ForgetData(call, r.task(s).dataRestore())
+		call, cancel := first.WithStepDeadline(ctx)
+		replaced, err := r.Recoverer.ForgetData(call, r.task(s).restoreRequest())
 		cancel()
 		switch {
 		case err != nil:
 			return err
 		case replaced:
-			return fmt.Errorf("%s on %s is restored already", Source(s), s.Node)
+			return fmt.Errorf("%s on %s is restored already", SourceID(s), s.Node)
 		}
 	}
 	return nil
@@ -292,19 +292,19 @@ func (r *Runner) forgetUnpacked(ctx context.Context, steps []plan.Step) error {
 // keepsUnpacked reports whether a source, named as its host does, is in its place or waits for a later run.
 func (t *task) keepsUnpacked(source string) bool {
 	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
-		if s.Kind != plan.RestoreVolume || state.SourceKey(Source(s)) != source {
+		if s.Kind != plan.RestoreVolume || state.SourceKey(SourceID(s)) != source {
 			return false
 		}
 		outcome, isDone := t.Journal.Outcomes[s.ID]
 		isInPlace := isDone && !outcome.Skipped && !outcome.Kept
-		return isInPlace || t.stayStopped().Has(Source(s))
+		return isInPlace || t.failuresStayingStopped().Has(SourceID(s))
 	})
 }
 
 // HalfGivenUp says why services can't run again that the run would let run, "" where they can.
 func (r *Runner) HalfGivenUp(ctx context.Context) string {
 	for _, s := range r.Plan.Steps {
-		if r.GivesUp && r.Progress.LetsRun(s) {
+		if r.IsAbandoning && r.Progress.LetsRun(s) {
 			if r.Seen.Swarm == nil {
 				return "no manager answers for the swarm, by which " + strings.Join(s.DataRestore.Services, ", ") + " could be let run again"
 			}
@@ -325,10 +325,10 @@ func (r *Runner) UndoStops(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
 		if r.Progress.LetsRun(s) {
 			t := r.task(s)
-			if err := releaseServices(ctx, t); err != nil {
+			if err := resumeWorkloads(ctx, t); err != nil {
 				return err
 			}
-			if _, err := waitReleased(ctx, t); err != nil {
+			if _, err := awaitResumedServices(ctx, t); err != nil {
 				return err
 			}
 			t.Note(s, "the services that waited for their data run again, on what is there")
@@ -354,7 +354,7 @@ func (r *Runner) FinishedElsewhere() []plan.Change {
 		return nil
 	}
 	h := r.Host(s.Node)
-	if was := h.Restore(s.DataRestore.ID, Source(s)); was == nil || was.Phase != state.RestoreDone || !r.task(s).endedMeanwhile() {
+	if was := h.Restore(s.DataRestore.ID, SourceID(s)); was == nil || was.Phase != state.RestoreDone || !r.task(s).wasRestoreEndedElsewhere() {
 		return nil
 	}
 	return []plan.Change{runerr.Change(plan.ServicesBack, s.Node, "Another run has finished the restore %s", s.DataRestore.ID)}
@@ -373,11 +373,11 @@ func (r *Runner) MissingBackup() []plan.Change {
 		return nil
 	}
 	h := r.Host(s.Node)
-	if was := h.Restore(s.DataRestore.ID, Source(s)); was != nil && was.Phase != state.RestoreBegun {
+	if was := h.Restore(s.DataRestore.ID, SourceID(s)); was != nil && was.Phase != state.RestoreBegun {
 		return nil
 	}
 	return []plan.Change{runerr.Change(plan.RepositoryGone, s.Node,
-		"Backup %s, which has %s, is not in repository %s any more", s.DataRestore.Backup, Source(s), s.Repository)}
+		"Backup %s, which has %s, is not in repository %s any more", s.DataRestore.Backup, SourceID(s), s.Repository)}
 }
 
 // DamagedData tells that the archive of data which were to be put back is damaged. No other try

@@ -24,8 +24,8 @@ func (f Failures) Has(part string) bool {
 // HasService reports whether the named service belongs to a failed application.
 func (f Failures) HasService(name string) bool { return f.Has(ServicePrefix + name) }
 
-// WaitsFor reports whether an unfinished restore covers a source, container or service of the failed applications.
-func (f Failures) WaitsFor(r state.RestoreRecord) bool {
+// OverlapsRestore reports whether an unfinished restore covers a source, container or service of the failed applications.
+func (f Failures) OverlapsRestore(r state.RestoreRecord) bool {
 	return slices.ContainsFunc(slices.Concat(r.Sources, r.Stopped), f.Has) || slices.ContainsFunc(slices.Collect(maps.Keys(r.Services)), f.HasService)
 }
 
@@ -39,16 +39,16 @@ func (f Failures) Untouched() Failures {
 	return lists.Filter(f, func(g journal.GivenUp) bool { return g.Untouched })
 }
 
-// Omits reports whether the run skips a step entirely because of the failed applications.
-func (f Failures) Omits(p *plan.Plan, s plan.Step) bool {
+// OmitsStep reports whether the run skips a step entirely because of the failed applications.
+func (f Failures) OmitsStep(p *plan.Plan, s plan.Step) bool {
 	switch {
 	case len(f) == 0:
 		return false
-	case len(Parts(s)) > 0:
-		return f.hasAll(Parts(s))
+	case len(PartIDs(s)) > 0:
+		return f.hasAll(PartIDs(s))
 	case s.RestoresData(): // a restore is not begun if all of its sources have failed
-		sources := Record(p, s.DataRestore.ID).Sources
-		return f.Untouched().hasAll(sources) && !slices.ContainsFunc(p.Steps, func(o plan.Step) bool { return definesServices(o) && !f.Omits(p, o) })
+		sources := BuildRecord(p, s.DataRestore.ID).Sources
+		return f.Untouched().hasAll(sources) && !slices.ContainsFunc(p.Steps, func(o plan.Step) bool { return definesServices(o) && !f.OmitsStep(p, o) })
 	}
 	// A backup would store the empty targets, and a check would fail because of them.
 	return s.Purpose() == plan.ForBackup || s.Purpose() == plan.ForKeeping || s.Kind == plan.Check
@@ -58,8 +58,8 @@ func (f Failures) hasAll(parts []string) bool {
 	return len(parts) > 0 && lists.Count(parts, f.Has) == len(parts)
 }
 
-// Narrow returns a copy of a step without the containers and services of the failed applications.
-func (f Failures) Narrow(s plan.Step) plan.Step {
+// RemoveFromStep returns a copy of a step without the containers and services of the failed applications.
+func (f Failures) RemoveFromStep(s plan.Step) plan.Step {
 	if len(f) == 0 {
 		return s
 	}
@@ -77,9 +77,9 @@ func (f Failures) Narrow(s plan.Step) plan.Step {
 	return s
 }
 
-// Record returns the swarm's record of a restore, without the failed applications that the run leaves untouched.
-func (f Failures) Record(p *plan.Plan, id string) state.RestoreRecord {
-	r, isUntouched := Record(p, id), f.Untouched().Has
+// RestoreRecord returns the swarm's record of a restore, without the failed applications that the run leaves untouched.
+func (f Failures) RestoreRecord(p *plan.Plan, id string) state.RestoreRecord {
+	r, isUntouched := BuildRecord(p, id), f.Untouched().Has
 	if f.Untouched().hasAll(r.Sources) && p.Rollback != nil {
 		r.Repository, r.Sources = updatedServices(p)
 	}
@@ -94,8 +94,8 @@ func without[T any](list []T, match func(T) bool) []T {
 	return slices.DeleteFunc(slices.Clone(list), match)
 }
 
-// Flags returns the -only and -exclude flags that repeat the restore for just the failed applications.
-func (f Failures) Flags(p *plan.Plan) (flags []string) {
+// RetryFlags returns the -only and -exclude flags that repeat the restore for just the failed applications.
+func (f Failures) RetryFlags(p *plan.Plan) (flags []string) {
 	if back := p.Rollback; back != nil {
 		for _, name := range back.Applications {
 			if f.Has(ApplicationPrefix + name) {
@@ -112,17 +112,17 @@ func (f Failures) Flags(p *plan.Plan) (flags []string) {
 		if len(s.Containers) > 0 {
 			parts = append(parts, lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })...)
 		} else {
-			parts = append(parts, Parts(s)...)
+			parts = append(parts, PartIDs(s)...)
 		}
 	}
 	return []string{"-only=" + strings.Join(lists.Set(lists.Filter(parts, f.Has)), ",")}
 }
 
-// Lines returns one message for each failed application, with the cause and the command that retries its restore.
-func (f Failures) Lines(p *plan.Plan) (lines []string) {
-	names := slices.Concat(lists.Map(f, subjects)...)
+// Messages returns one message for each failed application, with the cause and the command that retries its restore.
+func (f Failures) Messages(p *plan.Plan) (lines []string) {
+	names := slices.Concat(lists.Map(f, failedApplicationNames)...)
 	for _, name := range lists.Set(names) {
-		own := lists.Filter(f, func(g journal.GivenUp) bool { return slices.Contains(subjects(g), name) })
+		own := lists.Filter(f, func(g journal.GivenUp) bool { return slices.Contains(failedApplicationNames(g), name) })
 		g, fate := own[0], "is not restored"
 		again := Failures{g}
 		if g.Stopped {
@@ -133,7 +133,7 @@ func (f Failures) Lines(p *plan.Plan) (lines []string) {
 		command := "requeen apply"
 		isAllRecorded := g.Stopped && p.Rollback == nil && !slices.ContainsFunc(p.Steps, definesServices)
 		if !isAllRecorded {
-			command += " -restore=" + backupOf(p, g.Restore) + " " + strings.Join(lists.Map(again.Flags(p), words.Argument), " ")
+			command += " -restore=" + backupIDOf(p, g.Restore) + " " + strings.Join(lists.Map(again.RetryFlags(p), words.Argument), " ")
 		}
 		causes := lists.Map(own, func(g journal.GivenUp) string { return g.Cause })
 		lines = append(lines, fmt.Sprintf("%s %s. %s Once that is fixed: %s", name, fate, strings.Join(causes, " "), command))
@@ -141,17 +141,17 @@ func (f Failures) Lines(p *plan.Plan) (lines []string) {
 	return lines
 }
 
-// subjects returns the names of a failure's applications, or the IDs of its parts if they belong to no application.
-func subjects(g journal.GivenUp) []string {
-	if names := Names(g.Parts, ApplicationPrefix); len(names) > 0 {
+// failedApplicationNames returns the names of a failure's applications, or the IDs of its parts if they belong to no application.
+func failedApplicationNames(g journal.GivenUp) []string {
+	if names := NamesWithPrefix(g.Parts, ApplicationPrefix); len(names) > 0 {
 		return names
 	}
 	return g.Parts
 }
 
-func backupOf(p *plan.Plan, restore string) string {
+func backupIDOf(p *plan.Plan, restore string) string {
 	if s := lists.Find(p.Steps, plan.Step.BringsObjects); s.Objects != nil {
 		return s.Objects.Backup
 	}
-	return Record(p, restore).Backup
+	return BuildRecord(p, restore).Backup
 }

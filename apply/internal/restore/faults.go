@@ -11,19 +11,19 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// oweLacks records faults for the data that the plan does not restore, and for files that were lost without an
+// recordMissingDataFaults records faults for the data that the plan does not restore, and for files that were lost without an
 // approval. It leaves out services that wait for a lost node, which have their own health check.
-func (t *awaitTask) oweLacks(ctx context.Context) {
+func (t *awaitTask) recordMissingDataFaults(ctx context.Context) {
 	faults := lists.Filter(t.plannedFaults(), func(f state.Fault) bool { return f.Kind != state.FaultLostNode })
 	isLossApproved := slices.Contains(t.Request.Approval.Codes, diag.IncompleteCopy)
 	for _, s := range volumeSteps(t.Plan.Steps) {
-		if loss := t.Journal.Complaints[s.ID]; len(loss) > 0 && t.runner.hasRestored(s) && !isLossApproved {
-			faults = append(faults, state.Fault{Kind: state.FaultIncomplete, Sources: []string{Source(s)}, Node: s.Node,
+		if loss := t.Journal.Complaints[s.ID]; len(loss) > 0 && t.runner.hasRestoredData(s) && !isLossApproved {
+			faults = append(faults, state.Fault{Kind: state.FaultIncomplete, Sources: []string{SourceID(s)}, Node: s.Node,
 				Text: strings.ReplaceAll(loss[0].Text, state.FaultSeparator, "\n")})
 		}
 	}
 	if len(faults) > 0 {
-		t.oweFault(ctx, state.Debt{}.WithFaults(faults...))
+		t.recordFault(ctx, state.Debt{}.WithFaults(faults...))
 	}
 }
 

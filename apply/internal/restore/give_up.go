@@ -27,40 +27,40 @@ import (
 // Failures returns the failed applications that the run continues without.
 func (r *Runner) Failures() Failures { return r.Journal.GivenUp }
 
-// isGivenUp reports whether the run skips a step because an application has failed.
-func (r *Runner) isGivenUp(s plan.Step) bool { return r.Failures().Omits(r.Plan, s) }
+// isSkippedAfterFailure reports whether the run skips a step because an application has failed.
+func (r *Runner) isSkippedAfterFailure(s plan.Step) bool { return r.Failures().OmitsStep(r.Plan, s) }
 
-// IsForApplication reports whether a failure of the step affects only some applications, rather than the whole run.
-func (r *Runner) IsForApplication(s plan.Step) bool {
+// AffectsOnlySomeApplications reports whether a failure of the step affects only some applications, rather than the whole run.
+func (r *Runner) AffectsOnlySomeApplications(s plan.Step) bool {
 	isNewerSpec := s.BringsObjects() && r.Plan.Recovery != nil
 	return s.RestoresSource() || s.Kind == plan.MakeMounts || len(s.Containers) > 0 || isNewerSpec
 }
 
-// PartsLostWith returns the IDs of the sources, containers and services that fail together with a step. If the step's
+// PartsFailingWith returns the IDs of the sources, containers and services that fail together with a step. If the step's
 // node is unreachable, these include all that remain to be restored there, so that the run waits for the node only
 // once.
-func (r *Runner) PartsLostWith(s plan.Step) []string {
-	parts := Parts(s)
+func (r *Runner) PartsFailingWith(s plan.Step) []string {
+	parts := PartIDs(s)
 	for _, o := range r.Plan.Steps {
 		isOnSameNode := s.RestoresData() && o.Node == s.Node
-		if isOnSameNode && r.needsAbsentNode(o) && o.DataRestore.ID == s.DataRestore.ID {
-			parts = append(parts, Parts(o)...)
+		if isOnSameNode && r.needsUnreachableNode(o) && o.DataRestore.ID == s.DataRestore.ID {
+			parts = append(parts, PartIDs(o)...)
 		}
 	}
 	return lists.Filter(parts, func(part string) bool { return !r.Failures().Has(part) })
 }
 
-func (r *Runner) needsAbsentNode(s plan.Step) bool {
+func (r *Runner) needsUnreachableNode(s plan.Step) bool {
 	isPending := s.RestoresData() && !r.Journal.Done(s.ID)
-	return isPending && r.task(s).TouchesHost() && r.Unreached(s.Node)
+	return isPending && r.task(s).TouchesHost() && r.IsUnreachable(s.Node)
 }
 
-// imagesFor returns the source IDs of the images that finished steps were meant to load on a node.
-func (r *Runner) imagesFor(node string) (sources []string) {
+// imagesLoadedFor returns the source IDs of the images that finished steps were meant to load on a node.
+func (r *Runner) imagesLoadedFor(node string) (sources []string) {
 	for _, s := range r.Plan.Steps {
 		isForNode := s.Node == node || slices.Contains(s.With, node)
 		if s.Kind == plan.LoadImage && isForNode && r.Journal.Done(s.ID) {
-			sources = append(sources, Source(s))
+			sources = append(sources, SourceID(s))
 		}
 	}
 	return sources
@@ -81,26 +81,26 @@ func (r *Runner) GiveUpApplication(ctx context.Context, s plan.Step, failure err
 	if of := cmp.Or(s.DataRestore, lists.Find(r.Plan.Steps, plan.Step.RestoresData).DataRestore); of != nil {
 		g.Restore = of.ID
 	}
-	g.Stopped, g.Untouched = r.fateOf(ctx, g.Restore, own)
-	if g.Stopped && !slices.ContainsFunc(Record(r.Plan, g.Restore).Sources, own.Has) {
+	g.Stopped, g.Untouched = r.decideFailedApplicationState(ctx, g.Restore, own)
+	if g.Stopped && !slices.ContainsFunc(BuildRecord(r.Plan, g.Restore).Sources, own.Has) {
 		return failure // the swarm keeps no record without a source
 	}
-	if r.needsAbsentNode(s) {
+	if r.needsUnreachableNode(s) {
 		g.Cause, g.Remedy = s.Node+" can't be reached.", ""
-		g.Parts = lists.AppendNew(g.Parts, r.imagesFor(s.Node)...) // the image steps may have skipped the node
+		g.Parts = lists.AppendNew(g.Parts, r.imagesLoadedFor(s.Node)...) // the image steps may have skipped the node
 	}
 	if err := r.task(s).Record(journal.Record{Type: journal.Failed, Text: g.Cause, GivenUp: &g}); err != nil {
 		return err
 	}
-	r.Note(s, "continues without %s", cmp.Or(words.Some(Names(g.Parts, ApplicationPrefix)), words.Some(failed)))
-	return r.omitGivenUp()
+	r.Note(s, "continues without %s", cmp.Or(words.Some(NamesWithPrefix(g.Parts, ApplicationPrefix)), words.Some(failed)))
+	return r.skipStepsOfFailedApplications()
 }
 
 // dependents returns the dependency graph of what the plan restores. If the hosts can't resolve symlinks, paths are
 // compared as text.
 func (r *Runner) dependents(ctx context.Context) Dependents {
-	directories := lists.Filter(volumeSteps(r.Plan.Steps), func(s plan.Step) bool { return s.DataRestore.Path != "" && !r.Unreached(s.Node) })
-	places := lists.Map(directories, func(s plan.Step) ports.DataRestore { return r.task(s).dataRestore() })
+	directories := lists.Filter(volumeSteps(r.Plan.Steps), func(s plan.Step) bool { return s.DataRestore.Path != "" && !r.IsUnreachable(s.Node) })
+	places := lists.Map(directories, func(s plan.Step) ports.DataRestore { return r.task(s).restoreRequest() })
 	var aliases map[string][]string
 	dirs := restoring.Standing{Services: r.Seen.Swarm.Applications}.Directories()
 	if starter := r.Optional.EarlyStarter; starter != nil && len(dirs) > 0 {
@@ -111,9 +111,9 @@ func (r *Runner) dependents(ctx context.Context) Dependents {
 	return DependentsOf(r.Plan, r.Seen, aliases)
 }
 
-// fateOf decides whether failed applications stay stopped, or are not stopped in the first place. If both results are
+// decideFailedApplicationState decides whether failed applications stay stopped, or are not stopped in the first place. If both results are
 // false, the applications start again: their data is unchanged, and the data staged for them has been removed.
-func (r *Runner) fateOf(ctx context.Context, id string, own Failures) (stopped, untouched bool) {
+func (r *Runner) decideFailedApplicationState(ctx context.Context, id string, own Failures) (stopped, untouched bool) {
 	stop := lists.Find(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Quiesce && s.RestoresData() && s.DataRestore.ID == id })
 	isRecorded := slices.ContainsFunc(r.Seen.Swarm.Restores, func(o state.RestoreRecord) bool { return o.ID == id })
 	if stop.ID == 0 { // a recovery has kept the services stopped, or no service uses the data
@@ -122,10 +122,10 @@ func (r *Runner) fateOf(ctx context.Context, id string, own Failures) (stopped, 
 	hasWaitedBefore := !r.Plan.Opened(id) || len(formerRestores(stop.DataRestore)) > 0
 	getsEmptyHost := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Join })
 	if !r.Journal.Intended(stop.ID) {
-		stopped = getsEmptyHost || slices.ContainsFunc(r.Seen.Swarm.Restores, own.WaitsFor)
+		stopped = getsEmptyHost || slices.ContainsFunc(r.Seen.Swarm.Restores, own.OverlapsRestore)
 		return stopped, !stopped
 	}
-	steps := lists.Filter(r.Plan.Steps, func(s plan.Step) bool { return s.ID == stop.ID || slices.ContainsFunc(Parts(s), own.Has) })
+	steps := lists.Filter(r.Plan.Steps, func(s plan.Step) bool { return s.ID == stop.ID || slices.ContainsFunc(PartIDs(s), own.Has) })
 	if hasWaitedBefore || getsEmptyHost || r.hasRolledBack(steps) {
 		return true, false
 	}
@@ -137,29 +137,29 @@ func formerRestores(r *plan.DataRestore) []string {
 	return slices.AppendSeq(slices.Clone(r.InPlaceOf), maps.Keys(r.TakesOver))
 }
 
-// omitGivenUp journals all remaining steps as left out that the run skips because of failed applications.
-func (r *Runner) omitGivenUp() error {
+// skipStepsOfFailedApplications journals all remaining steps as left out that the run skips because of failed applications.
+func (r *Runner) skipStepsOfFailedApplications() error {
 	for _, s := range r.Plan.Steps {
-		isMountOfAbsentNode := len(r.Failures()) > 0 && s.Kind == plan.MakeMounts && r.needsAbsentNode(s)
-		if r.Journal.Done(s.ID) || (!r.isGivenUp(s) && !isMountOfAbsentNode) {
+		isMountOfAbsentNode := len(r.Failures()) > 0 && s.Kind == plan.MakeMounts && r.needsUnreachableNode(s)
+		if r.Journal.Done(s.ID) || (!r.isSkippedAfterFailure(s) && !isMountOfAbsentNode) {
 			continue
 		}
-		if err := r.task(s).leaveUndone("left out, because an application is not back"); err != nil {
+		if err := r.task(s).recordLeftOut("left out, because an application is not back"); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// ApplicationsNotBack returns the error for a run that has continued without some failed applications.
-func (r *Runner) ApplicationsNotBack() error {
+// FailedApplicationsError returns the error for a run that has continued without some failed applications.
+func (r *Runner) FailedApplicationsError() error {
 	var remedies []string
 	for _, g := range r.Failures() {
 		if g.Remedy != "" && !strings.HasPrefix(g.Remedy, "Fix what the message names") {
 			remedies = lists.AppendNew(remedies, words.Sentence(g.Remedy))
 		}
 	}
-	lines := r.Failures().Lines(r.Plan)
+	lines := r.Failures().Messages(r.Plan)
 	details := slices.Concat(lines, complaintTexts(r.restoreComplaints()),
 		lists.Map(r.Progress.Behind(), r.Progress.WhyBehind))
 	d := diag.Diagnostic{
@@ -169,7 +169,7 @@ func (r *Runner) ApplicationsNotBack() error {
 		Detail:   strings.Join(details, "\n"),
 		Remedy:   cmp.Or(strings.Join(remedies, " "), diag.Remedy(diag.ApplicationsNotBack)),
 	}
-	if tally := r.ServiceTally(); tally != "" {
+	if tally := r.RunningServicesSummary(); tally != "" {
 		d.Summary += ". Of the others, " + tally
 	}
 	err := &runerr.RunError{Step: len(r.Plan.Steps) + 1, Err: errors.New(d.Summary), Diag: d}
@@ -177,8 +177,8 @@ func (r *Runner) ApplicationsNotBack() error {
 	return err
 }
 
-// applicationOf returns the parts that would be removed from the run if the step failed.
-func (r *Runner) applicationOf(s plan.Step) Failures {
-	st := state.State{Swarm: cmp.Or(r.Answered, &state.Swarm{}), Repositories: r.Seen.Repositories}
-	return Failures{{Parts: DependentsOf(r.Plan, &st, nil).Affected(Parts(s)...)}}
+// partsAffectedBy returns the parts that would be removed from the run if the step failed.
+func (r *Runner) partsAffectedBy(s plan.Step) Failures {
+	st := state.State{Swarm: cmp.Or(r.LastKnownSwarm, &state.Swarm{}), Repositories: r.Seen.Repositories}
+	return Failures{{Parts: DependentsOf(r.Plan, &st, nil).Affected(PartIDs(s)...)}}
 }

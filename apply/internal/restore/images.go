@@ -22,23 +22,23 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// loadsObservedFor is how long consecutive image steps may reuse one observation. That is safe because a load only adds
+// imageObservationMaxAge is how long consecutive image steps may reuse one observation. That is safe because a load only adds
 // an image, and the host runs its own checks.
-const loadsObservedFor = 10 * time.Second
+const imageObservationMaxAge = 10 * time.Second
 
-// guardLoad runs guardDataRestore unless a preceding image step has just done so, and checks that all nodes of the step
+// guardImageLoad runs guardDataRestore unless a preceding image step has just done so, and checks that all nodes of the step
 // are still the planned machines.
-func guardLoad(ctx context.Context, t *task) error {
+func guardImageLoad(ctx context.Context, t *task) error {
 	followsLoad := t.Step.ID > 1 && t.Plan.Steps[t.Step.ID-2].Kind == plan.LoadImage
-	if isObserved := followsLoad && t.Clock.Now().Before(t.runner.loadsObserved.Add(loadsObservedFor)); !isObserved {
+	if isObserved := followsLoad && t.Clock.Now().Before(t.runner.imageGuardObservedAt.Add(imageObservationMaxAge)); !isObserved {
 		if err := guardDataRestore(ctx, t); err != nil {
 			return err
 		}
-		t.runner.loadsObserved = t.Clock.Now()
+		t.runner.imageGuardObservedAt = t.Clock.Now()
 	}
 	for _, name := range append([]string{t.Step.Node}, t.Step.With...) {
-		if changes := t.OtherMachineOf(name); len(changes) > 0 {
-			return t.Stale(changes)
+		if changes := t.DetectMachineChangeOf(name); len(changes) > 0 {
+			return t.StaleError(changes)
 		}
 	}
 	return nil
@@ -47,16 +47,16 @@ func guardLoad(ctx context.Context, t *task) error {
 // loadImage loads the step's image on each of its reachable nodes. The swarm starts no task on unreachable nodes.
 func loadImage(ctx context.Context, t *task) error {
 	if t.Plan.Recovery != nil {
-		t.unpackAhead(ctx)
+		t.startBackgroundUnpack(ctx)
 		t.prefetchImages(ctx)
 	}
 	err := t.loadOnNodes(ctx, t.runner.Applications.LoadImage, finalTag)
 	if err != nil && t.Plan.Recovery != nil && t.hasLostNode(ctx) {
 		err = t.loadOnNodes(ctx, t.runner.Applications.LoadImage, finalTag)
 	}
-	err = t.Acted(ctx, "Loading "+Source(t.Step), err)
+	err = t.WrapActionError(ctx, "Loading "+SourceID(t.Step), err)
 	if run, is := errors.AsType[*runerr.RunError](err); is {
-		run.Diag.Remedy += ". To go on without the image: requeen apply -exclude=" + Source(t.Step)
+		run.Diag.Remedy += ". To go on without the image: requeen apply -exclude=" + SourceID(t.Step)
 	}
 	return err
 }
@@ -64,16 +64,16 @@ func loadImage(ctx context.Context, t *task) error {
 // hasLostNode observes the cluster again, and reports whether a node of the step has become unreachable while the swarm
 // still answers.
 func (t *task) hasLostNode(ctx context.Context) bool {
-	reached := slices.DeleteFunc(append([]string{t.Step.Node}, t.Step.With...), t.Unreached)
-	return t.Observe(ctx) == nil && t.Seen.Swarm != nil && slices.ContainsFunc(reached, t.Unreached)
+	reached := slices.DeleteFunc(append([]string{t.Step.Node}, t.Step.With...), t.IsUnreachable)
+	return t.Observe(ctx) == nil && t.Seen.Swarm != nil && slices.ContainsFunc(reached, t.IsUnreachable)
 }
 
 // imageLoader transfers an image to a node. It is a port's LoadImage or StageImage method.
 type imageLoader func(context.Context, ports.ImageLoad, func(ports.StoreProgress)) (ports.ImageLoaded, error)
 
-func (t *task) imageLoad(node string) ports.ImageLoad {
+func (t *task) imageLoadRequest(node string) ports.ImageLoad {
 	r := t.Step.DataRestore
-	l := ports.ImageLoad{Shape: t.Shape(), RestoreID: r.ID, Repository: t.Step.Repository, Backup: r.Backup, Name: r.Name, ObjectSHA256: r.ObjectSHA256, Replace: r.Replace, Tag: r.Tag}
+	l := ports.ImageLoad{Shape: t.PortRequest(), RestoreID: r.ID, Repository: t.Step.Repository, Backup: r.Backup, Name: r.Name, ObjectSHA256: r.ObjectSHA256, Replace: r.Replace, Tag: r.Tag}
 	l.Node, l.Host = node, *t.Seen.Host(node)
 	return l
 }
@@ -82,22 +82,22 @@ func (t *task) imageLoad(node string) ports.ImageLoad {
 func (t *task) loadOnNodes(ctx context.Context, loader imageLoader, reference imageReference) error {
 	var loads []ports.ImageLoad
 	for _, name := range append([]string{t.Step.Node}, t.Step.With...) {
-		if t.Unreached(name) {
+		if t.IsUnreachable(name) {
 			t.Note(t.Step, "%s can't be reached, and does not get the image", name)
 			continue
 		}
-		loads = append(loads, t.imageLoad(name))
+		loads = append(loads, t.imageLoadRequest(name))
 	}
 	var mu sync.Mutex
 	hold := func(l ports.ImageLoad, loaded ports.ImageLoaded) {
-		if err := t.holdImages(ctx, l, reference(l, loaded)); err != nil {
+		if err := t.protectImagesFromPrune(ctx, l, reference(l, loaded)); err != nil {
 			mu.Lock()
 			defer mu.Unlock()
-			t.services.NoteUnheld(err)
+			t.services.NotePruneProtectionFailure(err)
 		}
 	}
-	loaded, err := step.UnlessStill(ctx, t.Step.Timeout(), func(call context.Context, moved func()) ([]ports.ImageLoaded, error) {
-		report := t.RestoreProgress(Source(t.Step), t.runner.restoringMeter())
+	loaded, err := step.WithIdleTimeout(ctx, t.Step.Timeout(), func(call context.Context, moved func()) ([]ports.ImageLoaded, error) {
+		report := t.RestoreProgressReporter(SourceID(t.Step), t.runner.progressMeter())
 		return t.loadAll(call, loader, loads, hold, func(p ports.StoreProgress) {
 			mu.Lock()
 			defer mu.Unlock()
@@ -105,7 +105,7 @@ func (t *task) loadOnNodes(ctx context.Context, loader imageLoader, reference im
 			report(p)
 		})
 	})
-	image := t.runner.heldSource(t.Step.DataRestore.Backup, Source(t.Step)).Image
+	image := t.runner.sourceInBackup(t.Step.DataRestore.Backup, SourceID(t.Step)).Image
 	for i, l := range loaded {
 		if image != nil && l.ID != "" {
 			t.runner.loadedImages = append(t.runner.loadedImages, loadedImage{loads[i].Node, image.Reference, l.ID})
@@ -120,15 +120,15 @@ func (t *task) loadOnNodes(ctx context.Context, loader imageLoader, reference im
 // loadAll runs the image loads concurrently, and calls hold for each node as soon as that node has the image.
 func (t *task) loadAll(ctx context.Context, loader imageLoader, loads []ports.ImageLoad,
 	hold func(ports.ImageLoad, ports.ImageLoaded), progress func(ports.StoreProgress)) ([]ports.ImageLoaded, error) {
-	m := t.runner.restoringMeter()
+	m := t.runner.progressMeter()
 	transferImage := func(l ports.ImageLoad) (ports.ImageLoaded, error) {
-		image := restoredPart(t.Step, l.Node)
-		transfer := m.Transfer(image.Source, image)
+		image := meterPart(t.Step, l.Node)
+		transfer := m.NewTransfer(image.Source, image)
 		defer transfer.End()
-		if loaded, is := t.runner.loaded[image]; is {
+		if loaded, is := t.runner.prefetchedImages[image]; is {
 			return loaded, nil
 		}
-		return loader(ctx, l, transfer.Counting(progress))
+		return loader(ctx, l, transfer.WrapProgress(progress))
 	}
 	load := func(l ports.ImageLoad) (ports.ImageLoaded, error) {
 		loaded, err := transferImage(l)
@@ -141,14 +141,14 @@ func (t *task) loadAll(ctx context.Context, loader imageLoader, loads []ports.Im
 		loaded, err := load(loads[0])
 		return []ports.ImageLoaded{loaded}, err
 	}
-	loaded, errs := parallel.Try(loads, t.runner.nodesAtOnce(), load)
+	loaded, errs := parallel.Try(loads, t.runner.maxConcurrentNodes(), load)
 	return loaded, errors.Join(errs...)
 }
 
-// ReadyContainers fetches the images and networks of the containers that a restore starts, before the restore replaces
+// PrepareContainers fetches the images and networks of the containers that a restore starts, before the restore replaces
 // data or rolls anything back. It does nothing for other restores, where a container that can't be created must not
 // keep the others down.
-func (r *Runner) ReadyContainers(ctx context.Context) error {
+func (r *Runner) PrepareContainers(ctx context.Context) error {
 	replacesData := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && s.Destroys() })
 	if _, hasBegun := r.Progress.Replacing(); hasBegun || !replacesData && r.Plan.Rollback == nil {
 		return nil
@@ -156,18 +156,18 @@ func (r *Runner) ReadyContainers(ctx context.Context) error {
 	var lacks, sources []string
 	var failed plan.Step
 	for _, s := range r.Plan.Steps {
-		if s.Kind != plan.RestoreContainers || r.withheldFor(s.DataRestore.ID) || !slices.Contains(r.EngineNodes(), s.Node) {
+		if s.Kind != plan.RestoreContainers || r.areServicesStoppedFor(s.DataRestore.ID) || !slices.Contains(r.NodesWithRunningEngine(), s.Node) {
 			continue
 		}
-		list := lists.Filter(r.Failures().Narrow(s).Containers, func(c plan.ContainerWork) bool {
+		list := lists.Filter(r.Failures().RemoveFromStep(s).Containers, func(c plan.ContainerWork) bool {
 			return c.Start && !state.NamedBy(r.Request.LeaveOut, c.Source)
 		})
 		if len(list) == 0 {
 			continue
 		}
-		problems, err := r.Containers.ReadyContainers(ctx, r.task(s).containerRestore(list))
+		problems, err := r.Containers.ReadyContainers(ctx, r.task(s).containerRequest(list))
 		if err != nil {
-			return containersNotReady("The images of the containers on "+s.Node+" can't be checked: "+words.Sentence(runerr.WhatHappened(err)), "", err)
+			return containersNotReadyError("The images of the containers on "+s.Node+" can't be checked: "+words.Sentence(runerr.WhatHappened(err)), "", err)
 		}
 		for _, c := range list {
 			if why := problems[c.Name]; why != "" {
@@ -180,7 +180,7 @@ func (r *Runner) ReadyContainers(ctx context.Context) error {
 	if len(lacks) == 0 {
 		return nil
 	}
-	err := containersNotReady(strings.Join(lacks, " "), " To restore the rest, add: -exclude="+strings.Join(sources, ","), errNoImage)
+	err := containersNotReadyError(strings.Join(lacks, " "), " To restore the rest, add: -exclude="+strings.Join(sources, ","), errNoImage)
 	if r.Plan.Recovery != nil { // continuing would stop the whole swarm
 		return err
 	}
@@ -189,7 +189,7 @@ func (r *Runner) ReadyContainers(ctx context.Context) error {
 
 var errNoImage = errors.New("a container lacks its image")
 
-func containersNotReady(detail, alternative string, err error) error {
+func containersNotReadyError(detail, alternative string, err error) error {
 	return &runerr.RunError{Err: err, Diag: diag.Diagnostic{Severity: diag.Error, Code: diag.NotStaged, Summary: "The restore would leave containers without their images or networks",
 		Detail: detail + " Nothing was stopped or replaced.", Remedy: "Fix that, then run the same command again." + alternative}}
 }
@@ -197,7 +197,7 @@ func containersNotReady(detail, alternative string, err error) error {
 // prefetchImages loads the images of the step and of the image steps directly after it, up to the first that replaces
 // an existing image. Each step later takes its result, or repeats a load that has failed.
 func (t *task) prefetchImages(ctx context.Context) {
-	if t.Step.ID <= t.runner.lastPrefetched {
+	if t.Step.ID <= t.runner.lastPrefetchedStep {
 		return
 	}
 	parts, loads := map[string][]meter.Part{}, map[string][]ports.ImageLoad{} // by node
@@ -205,43 +205,43 @@ func (t *task) prefetchImages(ctx context.Context) {
 		if s.Kind != plan.LoadImage || s.Repository != t.Step.Repository || s.DataRestore.Replace {
 			break
 		}
-		t.runner.lastPrefetched = s.ID
+		t.runner.lastPrefetchedStep = s.ID
 		isSkipped := t.Journal.Done(s.ID) || t.Progress.ByStep[s.ID].Met || t.Progress.LeftBehind(s)
 		for _, node := range append([]string{s.Node}, s.With...) {
-			if !isSkipped && !t.Unreached(node) && len(t.OtherMachineOf(node)) == 0 {
-				parts[node] = append(parts[node], restoredPart(s, node))
-				loads[node] = append(loads[node], t.runner.task(s).imageLoad(node))
+			if !isSkipped && !t.IsUnreachable(node) && len(t.DetectMachineChangeOf(node)) == 0 {
+				parts[node] = append(parts[node], meterPart(s, node))
+				loads[node] = append(loads[node], t.runner.task(s).imageLoadRequest(node))
 			}
 		}
 	}
-	t.runner.loaded = map[meter.Part]ports.ImageLoaded{}
-	m := t.runner.restoringMeter()
-	report := t.RestoreProgress("images", m)
+	t.runner.prefetchedImages = map[meter.Part]ports.ImageLoaded{}
+	m := t.runner.progressMeter()
+	report := t.RestoreProgressReporter("images", m)
 	var mu sync.Mutex
-	parallel.Each(slices.Sorted(maps.Keys(loads)), t.runner.nodesAtOnce(), func(node string) {
+	parallel.Each(slices.Sorted(maps.Keys(loads)), t.runner.maxConcurrentNodes(), func(node string) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		current, transfer := -1, m.Transfer("")
-		loaded, _ := step.UnlessStill(ctx, t.Step.Timeout(), func(ctx context.Context, moved func()) ([]ports.ImageLoaded, error) {
+		current, transfer := -1, m.NewTransfer("")
+		loaded, _ := step.WithIdleTimeout(ctx, t.Step.Timeout(), func(ctx context.Context, moved func()) ([]ports.ImageLoaded, error) {
 			return t.Optional.LoadImages(ctx, loads[node], func(i int, p ports.StoreProgress) {
 				mu.Lock()
 				defer mu.Unlock()
 				if i > current {
 					transfer.End()
-					current, transfer = i, m.Transfer(parts[node][i].Source, parts[node][i])
+					current, transfer = i, m.NewTransfer(parts[node][i].Source, parts[node][i])
 				}
-				transfer.Counting(report)(p)
-				if moved(); parts[node][i].Step != t.Step.ID && t.StopAsked() {
+				transfer.WrapProgress(report)(p)
+				if moved(); parts[node][i].Step != t.Step.ID && t.IsStopRequested() {
 					cancel()
 				}
 			})
 		})
-		t.holdPrefetched(ctx, loads[node], loaded)
+		t.protectPrefetchedImages(ctx, loads[node], loaded)
 		mu.Lock()
 		defer mu.Unlock()
 		transfer.End()
 		for i, l := range loaded {
-			t.runner.loaded[parts[node][i]] = l
+			t.runner.prefetchedImages[parts[node][i]] = l
 		}
 	})
 }

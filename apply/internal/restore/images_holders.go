@@ -22,11 +22,11 @@ func finalTag(l ports.ImageLoad, _ ports.ImageLoaded) string {
 	return cmp.Or(l.Tag, state.LocalTag(state.SourceSubject(l.Name)))
 }
 
-// stagedID returns the ID of a staged image, which has no tag yet.
-func stagedID(_ ports.ImageLoad, loaded ports.ImageLoaded) string { return loaded.ID }
+// stagedImageID returns the ID of a staged image, which has no tag yet.
+func stagedImageID(_ ports.ImageLoad, loaded ports.ImageLoaded) string { return loaded.ID }
 
-// holdImages starts holder containers on the load's node, which protect the referenced images from a prune.
-func (t *task) holdImages(ctx context.Context, l ports.ImageLoad, references ...string) error {
+// protectImagesFromPrune starts holder containers on the load's node, which protect the referenced images from a prune.
+func (t *task) protectImagesFromPrune(ctx context.Context, l ports.ImageLoad, references ...string) error {
 	references = lists.Filter(references, func(reference string) bool { return reference != "" })
 	if len(references) == 0 {
 		return nil
@@ -34,11 +34,11 @@ func (t *task) holdImages(ctx context.Context, l ports.ImageLoad, references ...
 	return t.Optional.StartHolders(ctx, l.Node, ports.Hold{Restore: l.RestoreID, LoadedImages: references})
 }
 
-// holdPrefetched protects the images from a prune that were prefetched to one node.
-func (t *task) holdPrefetched(ctx context.Context, loads []ports.ImageLoad, loaded []ports.ImageLoaded) {
+// protectPrefetchedImages protects the images from a prune that were prefetched to one node.
+func (t *task) protectPrefetchedImages(ctx context.Context, loads []ports.ImageLoad, loaded []ports.ImageLoaded) {
 	tags := make([]string, len(loaded))
 	for i := range loaded {
 		tags[i] = finalTag(loads[i], loaded[i])
 	}
-	_ = t.holdImages(ctx, loads[0], tags...) // the step of each image tries again, and reports a failure
+	_ = t.protectImagesFromPrune(ctx, loads[0], tags...) // the step of each image tries again, and reports a failure
 }

@@ -17,13 +17,13 @@ import (
 
 // At the end of a restore, the run checks that each task and container sees the restored data through its mounts.
 
-// faultsInside returns a message for each container that does not see the restored data or can't use its files, and
+// checkRestoredMounts returns a message for each container that does not see the restored data or can't use its files, and
 // records the faults.
-func (t *awaitTask) faultsInside(ctx context.Context) (texts []string) {
+func (t *awaitTask) checkRestoredMounts(ctx context.Context) (texts []string) {
 	restored := lists.Filter(t.Plan.Steps, func(s plan.Step) bool {
-		return t.runner.hasRestored(s) && s.DataRestore.Dump == nil
+		return t.runner.hasRestoredData(s) && s.DataRestore.Dump == nil
 	})
-	nodes := lists.Filter(t.EngineNodes(), func(node string) bool {
+	nodes := lists.Filter(t.NodesWithRunningEngine(), func(node string) bool {
 		return slices.ContainsFunc(restored, func(s plan.Step) bool { return s.Node == node })
 	})
 	found := parallel.Map(nodes, parallel.All, func(node string) []state.Debt {
@@ -48,8 +48,8 @@ func (t *awaitTask) faultsInside(ctx context.Context) (texts []string) {
 			if m.Service != "" {
 				debt = state.Debt{Name: m.Service}
 			}
-			if kind, text := mountFault(t.Seen.Swarm, m, node, t.placesAtBackup(m, stepsOf(m))); kind != "" {
-				fault := state.Fault{Kind: kind, Sources: lists.Map(stepsOf(m), Source), Node: node, Target: m.Target, Text: text}
+			if kind, text := mountFault(t.Seen.Swarm, m, node, t.mountsAtBackup(m, stepsOf(m))); kind != "" {
+				fault := state.Fault{Kind: kind, Sources: lists.Map(stepsOf(m), SourceID), Node: node, Target: m.Target, Text: text}
 				debts = append(debts, debt.WithFaults(fault))
 			}
 		}
@@ -57,34 +57,34 @@ func (t *awaitTask) faultsInside(ctx context.Context) (texts []string) {
 	})
 	for _, d := range slices.Concat(found...) {
 		if texts = lists.AppendNew(texts, d.Fault); d.Name != "" {
-			t.oweFault(ctx, d)
+			t.recordFault(ctx, d)
 		}
 	}
 	return texts
 }
 
-// hasRestored reports whether a step has finished and has actually written its volume, directory or dump.
-func (r *Runner) hasRestored(s plan.Step) bool {
+// hasRestoredData reports whether a step has finished and has actually written its volume, directory or dump.
+func (r *Runner) hasRestoredData(s plan.Step) bool {
 	outcome, isDone := r.Journal.Outcomes[s.ID]
 	isPassedOver := outcome.Kept || outcome.LeftOut
 	return s.Kind == plan.RestoreVolume && isDone && !isPassedOver
 }
 
-// placeAtBackup describes a mounted path as containers saw it at the time of a backup.
-type placeAtBackup struct {
+// mountAtBackup describes a mounted path as containers saw it at the time of a backup.
+type mountAtBackup struct {
 	state.MountedPlace
 	backup, source string
 	restoredAt     time.Time // restoredAt is when the path was restored, by the host's clock.
 }
 
-// placesAtBackup returns what the backups of the given steps recorded about a mount's path. Older backups record
+// mountsAtBackup returns what the backups of the given steps recorded about a mount's path. Older backups record
 // nothing.
-func (t *awaitTask) placesAtBackup(m state.LiveMount, steps []plan.Step) (places []placeAtBackup) {
+func (t *awaitTask) mountsAtBackup(m state.LiveMount, steps []plan.Step) (places []mountAtBackup) {
 	for _, s := range steps {
 		r := s.DataRestore
-		for _, p := range t.runner.heldSource(r.Backup, Source(s)).Places {
+		for _, p := range t.runner.sourceInBackup(r.Backup, SourceID(s)).Places {
 			if p.Path == m.PlaceIn(r.Volume, r.Path) {
-				places = append(places, placeAtBackup{p, r.Backup, Source(s), t.Journal.Outcomes[s.ID].At.Add(t.Host(s.Node).ClockSkew)})
+				places = append(places, mountAtBackup{p, r.Backup, SourceID(s), t.Journal.Outcomes[s.ID].At.Add(t.Host(s.Node).ClockSkew)})
 			}
 		}
 	}
@@ -93,7 +93,7 @@ func (t *awaitTask) placesAtBackup(m state.LiveMount, steps []plan.Step) (places
 
 // mountFault returns the kind of problem that a container has with a restored mount, and a message with the remedy. The
 // kind is "" if there is no problem.
-func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []placeAtBackup) (state.FaultKind, string) {
+func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []mountAtBackup) (state.FaultKind, string) {
 	subject, restart := "Container "+m.Container, "On "+node+":\n$ docker restart "+m.Container
 	if m.Service != "" {
 		subject, restart = "Service "+m.Service, "On a manager:\n$ "+health.RestartCommand(swarm, m.Service)
@@ -107,7 +107,7 @@ func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []pla
 	if m.Seen == nil {
 		return "", ""
 	}
-	hasItsOwner := slices.ContainsFunc(before, func(p placeAtBackup) bool { return p.Owner == m.Seen.Owner })
+	hasItsOwner := slices.ContainsFunc(before, func(p mountAtBackup) bool { return p.Owner == m.Seen.Owner })
 	switch {
 	case m.IsOutdated:
 		return state.FaultOutdatedMount, fmt.Sprintf("%s on %s has other files at %s than the restored %s. A restart brings the restored ones. %s", subject, node, m.Target, m.Path, restart)
@@ -130,9 +130,9 @@ func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []pla
 	return "", ""
 }
 
-// listedBackup returns the backup with the given ID from any observed repository. If there is none, it returns a backup
+// findBackup returns the backup with the given ID from any observed repository. If there is none, it returns a backup
 // with only the ID set.
-func (t *awaitTask) listedBackup(id string) *state.Backup {
+func (t *awaitTask) findBackup(id string) *state.Backup {
 	for _, r := range t.Seen.Repositories {
 		if b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == id }); b != nil {
 			return b
@@ -141,15 +141,15 @@ func (t *awaitTask) listedBackup(id string) *state.Backup {
 	return &state.Backup{ID: id}
 }
 
-// wrongImages returns a message, by service name, for each service with a task that runs a different image than at the
+// findImageMismatches returns a message, by service name, for each service with a task that runs a different image than at the
 // backup.
-func (t *awaitTask) wrongImages(ctx context.Context) map[string]string {
+func (t *awaitTask) findImageMismatches(ctx context.Context) map[string]string {
 	known := lists.Filter(t.Plan.Images, func(image plan.ServiceImage) bool { return len(image.IDs) > 0 })
 	if t.Optional.ImageStager == nil || len(known) == 0 {
 		return nil
 	}
 	wrong := map[string]string{}
-	for _, node := range t.EngineNodes() {
+	for _, node := range t.NodesWithRunningEngine() {
 		storage, err := t.Optional.ImageStager.Storage(ctx, node)
 		if err != nil {
 			t.Note(t.Step, "the images of the tasks on %s are not compared with the backup: %s", node, runerr.OneText(err))

@@ -23,63 +23,63 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// askedMember is a member of a replicated store, with the replication status that it reported after a restore.
-type askedMember struct {
+// memberStatus is a member of a replicated store, with the replication status that it reported after a restore.
+type memberStatus struct {
 	state.Membership // Membership is the member's role at the time of the backup.
 	node             string
 	sources          []string // sources are the IDs of the member's data on its node.
-	isReturning      bool     // isReturning is set if the plan restores this member.
-	standing         database.Standing
+	isRestored       bool     // isRestored is set if the plan restores this member.
+	current          database.Standing
 	err              error
-	unfilled         error // unfilled is the error from reseeding the member from its primary, or nil.
+	reseedErr        error // unfilled is the error from reseeding the member from its primary, or nil.
 }
 
 // isUnchecked reports whether the member's status can't be verified: the query failed, and either it failed at the
 // backup too or requeen has no client for this kind of store.
-func (m askedMember) isUnchecked() bool {
-	isNeverAnswered := m.Role == "" && m.unfilled == nil
+func (m memberStatus) isUnchecked() bool {
+	isNeverAnswered := m.Role == "" && m.reseedErr == nil
 	return m.err != nil && (isNeverAnswered || errors.Is(m.err, ports.ErrNotAskable))
 }
 
 // isDetached reports whether a former secondary is no longer configured to replicate from another member.
-func (m askedMember) isDetached() bool { return m.Role == database.Secondary && m.standing.IsAlone }
+func (m memberStatus) isDetached() bool { return m.Role == database.Secondary && m.current.IsAlone }
 
-// detachedPatience is how long a starting secondary may take to set up its replication.
-const detachedPatience = time.Minute
+// replicationSetupTimeout is how long a starting secondary may take to set up its replication.
+const replicationSetupTimeout = time.Minute
 
-// isFinal reports whether further waiting can't improve the member's status.
-func (m askedMember) isFinal(waited time.Duration) bool {
-	hasNoServer := m.err != nil && errors.Is(m.unfilled, ports.ErrNoServer)
-	staysDetached := m.isDetached() && waited > detachedPatience
-	return m.standing.IsFinal || hasNoServer || staysDetached
+// isWaitingFutile reports whether further waiting can't improve the member's status.
+func (m memberStatus) isWaitingFutile(waited time.Duration) bool {
+	hasNoServer := m.err != nil && errors.Is(m.reseedErr, ports.ErrNoServer)
+	staysDetached := m.isDetached() && waited > replicationSetupTimeout
+	return m.current.IsFinal || hasNoServer || staysDetached
 }
 
-// judgeStores waits until the members of each restored replicated store have rejoined it and serve, and journals a
+// verifyReplicatedStores waits until the members of each restored replicated store have rejoined it and serve, and journals a
 // complaint for those that do not. It skips a store with a service that does not run, which has a complaint already.
-func (t *awaitTask) judgeStores(ctx context.Context, findings []health.Finding) error {
+func (t *awaitTask) verifyReplicatedStores(ctx context.Context, findings []health.Finding) error {
 	for _, s := range t.Plan.Stores {
 		own := lists.Filter(findings, func(f health.Finding) bool { return slices.Contains(document.MemberServices(s.Returning), f.Name) })
 		if len(own) == 0 || len(health.Failing(own)) > 0 {
 			continue
 		}
-		if err := t.judgeStore(ctx, s); err != nil {
+		if err := t.verifyReplicatedStore(ctx, s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (t *awaitTask) judgeStore(ctx context.Context, s document.StoreReturn) error {
-	unfilled, err := t.refillMembers(ctx, s)
+func (t *awaitTask) verifyReplicatedStore(ctx context.Context, s document.StoreReturn) error {
+	unfilled, err := t.reseedSecondaries(ctx, s)
 	if err != nil {
 		return err
 	}
-	var members []askedMember
+	var members []memberStatus
 	var faults []state.Debt
 	began := t.Clock.Now()
-	isFinal := func(m askedMember) bool { return m.isFinal(t.Clock.Now().Sub(began)) }
+	isFinal := func(m memberStatus) bool { return m.isWaitingFutile(t.Clock.Now().Sub(began)) }
 	err = health.Poll(ctx, t.Clock, t.Deadline, time.Second, func() (bool, error) {
-		if members = t.askMembers(ctx, s, unfilled); t.StopAsked() {
+		if members = t.queryMembers(ctx, s, unfilled); t.IsStopRequested() {
 			return false, runerr.ErrInterrupted
 		}
 		if faults = t.storeFaults(s, members); len(faults) > 0 && !slices.ContainsFunc(members, isFinal) {
@@ -91,13 +91,13 @@ func (t *awaitTask) judgeStore(ctx context.Context, s document.StoreReturn) erro
 	if err != nil {
 		return err
 	}
-	if unchecked := lists.Filter(members, askedMember.isUnchecked); len(unchecked) > 0 {
+	if unchecked := lists.Filter(members, memberStatus.isUnchecked); len(unchecked) > 0 {
 		t.Note(t.Step, "it is not checked whether the members of %s serve: %s", s.Store, diag.Hide(runerr.OneText(unchecked[0].err)))
-	} else if serving := lists.Count(members, func(m askedMember) bool { return !m.standing.IsAlone }); len(faults) == 0 && serving > 0 {
+	} else if serving := lists.Count(members, func(m memberStatus) bool { return !m.current.IsAlone }); len(faults) == 0 && serving > 0 {
 		t.Note(t.Step, "%s of %s %s", words.Count(serving, "member", "members"), s.Store, words.Plural(serving, "serves", "serve"))
 	}
-	for _, d := range append(faults, t.lostWrites(s, members)...) {
-		t.oweFault(ctx, d)
+	for _, d := range append(faults, t.lostWriteFaults(s, members)...) {
+		t.recordFault(ctx, d)
 		if err := t.Record(journal.Record{Type: journal.Complain, Text: diag.Hide(d.Fault), Member: d.Name}); err != nil {
 			return err
 		}
@@ -105,10 +105,10 @@ func (t *awaitTask) judgeStore(ctx context.Context, s document.StoreReturn) erro
 	return nil
 }
 
-// refillMembers reseeds the just-restored secondaries from their primary, if the kind of store supports that, and
+// reseedSecondaries reseeds the just-restored secondaries from their primary, if the kind of store supports that, and
 // returns the result for each. A secondary that was not restored, or whose backup is newer than another member's, may
 // have the newest data and is left unchanged.
-func (t *awaitTask) refillMembers(ctx context.Context, s document.StoreReturn) (map[memberAt]error, error) {
+func (t *awaitTask) reseedSecondaries(ctx context.Context, s document.StoreReturn) (map[memberKey]error, error) {
 	if t.Optional.StandbyKeeper == nil || !database.IsRefilled(s.Kind) {
 		return nil, nil
 	}
@@ -116,17 +116,17 @@ func (t *awaitTask) refillMembers(ctx context.Context, s document.StoreReturn) (
 		// an earlier run has restored the member, or it stays empty
 		none := plan.Step{DataRestore: &plan.DataRestore{Backup: s.Backup}}
 		return lists.Find(append(slices.Clone(t.Plan.Steps), none), func(step plan.Step) bool {
-			return step.ID == 0 || step.Kind == plan.RestoreVolume && Source(step) == m.Source
+			return step.ID == 0 || step.Kind == plan.RestoreVolume && SourceID(step) == m.Source
 		})
 	}
-	unfilled := map[memberAt]error{}
+	unfilled := map[memberKey]error{}
 	for _, m := range s.Returning {
 		step := stepOf(m)
 		hasNewerCopy := slices.ContainsFunc(s.Returning, func(o document.StoreMember) bool {
 			return stepOf(o).DataRestore.Backup < step.DataRestore.Backup && o.Member.Role != database.Secondary
 		})
-		isJustRestored := t.runner.hasRestored(step) && !t.Journal.Outcomes[step.ID].Skipped
-		isAwaited := slices.ContainsFunc(t.debts, func(d state.Debt) bool { return d.Name == m.Member.Service })
+		isJustRestored := t.runner.hasRestoredData(step) && !t.Journal.Outcomes[step.ID].Skipped
+		isAwaited := slices.ContainsFunc(t.pendingChecks, func(d state.Debt) bool { return d.Name == m.Member.Service })
 		if !isJustRestored || !isAwaited || hasNewerCopy {
 			continue
 		}
@@ -134,16 +134,16 @@ func (t *awaitTask) refillMembers(ctx context.Context, s document.StoreReturn) (
 			return nil, err
 		}
 		t.Emit(ports.Event{Type: ports.StepProgress, Text: "filling the standbys of " + s.Store + " from their primary"})
-		unfilled[memberAt{m.Member.Service, m.Node}] = t.Optional.StandbyKeeper.RefillStandby(ctx, t.runner.task(step).dataRestore(), m.Member.Service)
+		unfilled[memberKey{m.Member.Service, m.Node}] = t.Optional.StandbyKeeper.RefillStandby(ctx, t.runner.task(step).restoreRequest(), m.Member.Service)
 	}
 	return unfilled, nil
 }
 
-// memberAt identifies a member of a replicated store by its service and node.
-type memberAt struct{ service, node string }
+// memberKey identifies a member of a replicated store by its service and node.
+type memberKey struct{ service, node string }
 
-// askMembers queries the replication status of each task of a store's services, and of its standalone containers.
-func (t *awaitTask) askMembers(ctx context.Context, s document.StoreReturn, unfilled map[memberAt]error) (list []askedMember) {
+// queryMembers queries the replication status of each task of a store's services, and of its standalone containers.
+func (t *awaitTask) queryMembers(ctx context.Context, s document.StoreReturn, unfilled map[memberKey]error) (list []memberStatus) {
 	all := s.Members()
 	for _, service := range document.MemberServices(all) {
 		own := lists.Filter(all, func(m document.StoreMember) bool { return m.Member.Service == service })
@@ -151,38 +151,38 @@ func (t *awaitTask) askMembers(ctx context.Context, s document.StoreReturn, unfi
 		for _, h := range t.Seen.Hosts {
 			at := slices.IndexFunc(own, func(m document.StoreMember) bool { return m.Node == h.Name })
 			runsThere := slices.ContainsFunc(a.Tasks, func(task state.PlannedTask) bool { return task.Running && h.IsNode(task.NodeID) })
-			isContainer := a.Name == "" && t.wasContainer(s, own[0])
+			isContainer := a.Name == "" && t.wasStandaloneContainer(s, own[0])
 			isBetweenTasks := a.IsToRun() && !a.Ran()
 			isExpectedThere := at >= 0 && (isContainer || isBetweenTasks)
 			if !runsThere && !isExpectedThere {
 				continue
 			}
-			list = append(list, askedMember{
+			list = append(list, memberStatus{
 				Membership: own[max(at, 0)].Member,
 				node:       h.Name,
-				unfilled:   unfilled[memberAt{service, h.Name}],
+				reseedErr:  unfilled[memberKey{service, h.Name}],
 				sources:    sourcesOn(own, h.Name),
-				isReturning: len(sourcesOn(s.Returning, h.Name)) > 0 &&
+				isRestored: len(sourcesOn(s.Returning, h.Name)) > 0 &&
 					slices.Contains(document.MemberServices(s.Returning), service),
 			})
 		}
 	}
 	parallel.Indexes(len(list), parallel.All, func(i int) {
-		list[i].standing, list[i].err = t.Optional.AskMember(ctx, list[i].node, list[i].Membership)
+		list[i].current, list[i].err = t.Optional.AskMember(ctx, list[i].node, list[i].Membership)
 	})
-	hasOldPrimary := slices.ContainsFunc(list, func(m askedMember) bool { return m.isReturning && m.standing.Role == database.Primary })
+	hasOldPrimary := slices.ContainsFunc(list, func(m memberStatus) bool { return m.isRestored && m.current.Role == database.Primary })
 	for i, m := range list {
-		isLivingSecondary := !m.isReturning && m.standing.Role == database.Secondary
+		isLivingSecondary := !m.isRestored && m.current.Role == database.Secondary
 		if hasOldPrimary && isLivingSecondary && database.FollowsBlindly(s.Kind) {
-			list[i].standing.Fault, list[i].standing.IsFinal = "it may have rows that its restored primary lacks", true
+			list[i].current.Fault, list[i].current.IsFinal = "it may have rows that its restored primary lacks", true
 		}
 	}
 	return list
 }
 
-// wasContainer reports whether a store's member ran as a standalone container when its backup was made.
-func (t *awaitTask) wasContainer(s document.StoreReturn, m document.StoreMember) bool {
-	return slices.ContainsFunc(t.listedBackup(s.Backup).Containers, func(c state.BackupContainer) bool { return c.Name == m.Member.Service })
+// wasStandaloneContainer reports whether a store's member ran as a standalone container when its backup was made.
+func (t *awaitTask) wasStandaloneContainer(s document.StoreReturn, m document.StoreMember) bool {
+	return slices.ContainsFunc(t.findBackup(s.Backup).Containers, func(c state.BackupContainer) bool { return c.Name == m.Member.Service })
 }
 
 // application returns the named service as last observed, or an empty value if it is unknown.
@@ -195,43 +195,43 @@ func (t *awaitTask) application(name string) *state.Application {
 
 // storeFaults returns a pending check, with the cause and remedy, for each member that has not rejoined its replicated
 // store or does not serve.
-func (t *awaitTask) storeFaults(s document.StoreReturn, members []askedMember) (faults []state.Debt) {
-	hadSecondary := slices.ContainsFunc(members, func(m askedMember) bool { return m.Role == database.Secondary })
-	expectsSecondary := slices.ContainsFunc(members, func(m askedMember) bool { return m.Role != database.Primary && !m.isDetached() && !m.isUnchecked() })
-	lacksPrimary := slices.ContainsFunc(members, func(m askedMember) bool { return m.Role == database.Primary }) &&
-		!slices.ContainsFunc(members, func(m askedMember) bool { return m.standing.Role != database.Secondary })
-	primaries := lists.Count(members, func(m askedMember) bool { return m.standing.Role == database.Primary && !m.standing.IsAlone })
-	hasFurtherPrimary := hadSecondary && primaries > max(lists.Count(members, func(m askedMember) bool { return m.Role == database.Primary }), 1)
+func (t *awaitTask) storeFaults(s document.StoreReturn, members []memberStatus) (faults []state.Debt) {
+	hadSecondary := slices.ContainsFunc(members, func(m memberStatus) bool { return m.Role == database.Secondary })
+	expectsSecondary := slices.ContainsFunc(members, func(m memberStatus) bool { return m.Role != database.Primary && !m.isDetached() && !m.isUnchecked() })
+	lacksPrimary := slices.ContainsFunc(members, func(m memberStatus) bool { return m.Role == database.Primary }) &&
+		!slices.ContainsFunc(members, func(m memberStatus) bool { return m.current.Role != database.Secondary })
+	primaries := lists.Count(members, func(m memberStatus) bool { return m.current.Role == database.Primary && !m.current.IsAlone })
+	hasFurtherPrimary := hadSecondary && primaries > max(lists.Count(members, func(m memberStatus) bool { return m.Role == database.Primary }), 1)
 	for _, m := range members {
-		isOfOtherGroup := func(o askedMember) bool {
+		isOfOtherGroup := func(o memberStatus) bool {
 			if m.Group == "" || o.Group != m.Group {
 				return false
 			}
-			return o.standing.Group != "" && m.standing.Group != "" && o.standing.Group != m.standing.Group
+			return o.current.Group != "" && m.current.Group != "" && o.current.Group != m.current.Group
 		}
 		// The primary is checked too, because a secondary may still consider an old connection alive.
 		wasPrimaryWithPeers := expectsSecondary && m.Role == database.Primary && !m.IsAlone
 		hadPeers := m.Group != "" || wasPrimaryWithPeers
-		why := m.standing.Fault
+		why := m.current.Fault
 		switch {
 		case m.isUnchecked():
 			continue
-		case m.unfilled != nil && (m.err != nil || why != ""):
-			why = "it can't be filled from its primary (" + runerr.OneText(m.unfilled) + ")"
+		case m.reseedErr != nil && (m.err != nil || why != ""):
+			why = "it can't be filled from its primary (" + runerr.OneText(m.reseedErr) + ")"
 		case m.err != nil:
 			why = "it does not answer (" + runerr.OneText(m.err) + ")"
 		case why != "":
 		case m.isDetached():
 			why = "it has no replication settings"
-		case m.standing.IsAlone && hadPeers:
+		case m.current.IsAlone && hadPeers:
 			why = "it runs without its peers"
-		case m.standing.IsAlone:
+		case m.current.IsAlone:
 			continue
-		case hasFurtherPrimary && m.standing.Role == database.Primary:
+		case hasFurtherPrimary && m.current.Role == database.Primary:
 			why = "it is one of several primaries"
-		case m.isReturning && lacksPrimary:
+		case m.isRestored && lacksPrimary:
 			why = "no member is the primary"
-		case m.isReturning && slices.ContainsFunc(members, isOfOtherGroup):
+		case m.isRestored && slices.ContainsFunc(members, isOfOtherGroup):
 			why = "it is in another cluster than other members"
 		default:
 			continue
@@ -248,16 +248,16 @@ func (t *awaitTask) storeFaults(s document.StoreReturn, members []askedMember) (
 }
 
 // memberRemedy returns the instructions for bringing a member back into its replicated store.
-func (t *awaitTask) memberRemedy(s document.StoreReturn, m askedMember) string {
+func (t *awaitTask) memberRemedy(s document.StoreReturn, m memberStatus) string {
 	switch {
 	case database.JoinsEmpty(s.Kind):
 		return "Stop it, and rename its data directory to keep the files. Then remove it from the store, and add it again empty, as the store's manual says"
-	case database.FollowsBlindly(s.Kind) && m.standing.Role == database.Peer:
+	case database.FollowsBlindly(s.Kind) && m.current.Role == database.Peer:
 		return "Make it join its cluster again. If no member serves, bootstrap the one with the newest data first, as the store's manual says"
 	case database.FollowsBlindly(s.Kind):
 		return "Fill the replicas from the primary, and set their replication up again, as the store's manual says"
-	case database.IsRefilled(s.Kind) && m.standing.Fault != "" && len(m.sources) > 0:
-		arguments := t.listedBackup(s.Backup).RestoreArguments(strings.Join(m.sources, ","))
+	case database.IsRefilled(s.Kind) && m.current.Fault != "" && len(m.sources) > 0:
+		arguments := t.findBackup(s.Backup).RestoreArguments(strings.Join(m.sources, ","))
 		return "To set its data aside, and fill it from the primary: requeen " + strings.Join(lists.Map(arguments, words.Argument), " ")
 	}
 	return "To see why: docker service logs " + m.Service
@@ -267,14 +267,14 @@ func sourcesOn(members []document.StoreMember, node string) []string {
 	return lists.Map(lists.Filter(members, func(m document.StoreMember) bool { return m.Node == node }), func(m document.StoreMember) string { return m.Source })
 }
 
-// lostWrites returns a fault for each member that was not restored, and whose replication position is now behind its
+// lostWriteFaults returns a fault for each member that was not restored, and whose replication position is now behind its
 // position in the backup taken before the restore.
-func (t *awaitTask) lostWrites(s document.StoreReturn, members []askedMember) (faults []state.Debt) {
+func (t *awaitTask) lostWriteFaults(s document.StoreReturn, members []memberStatus) (faults []state.Debt) {
 	for _, living := range s.Living {
-		now := lists.Find(members, func(m askedMember) bool { return m.Service == living.Member.Service && m.node == living.Node })
-		b, saved := t.savedFirst(living)
-		hasAnswered := now.err == nil && now.standing.Role != ""
-		if b == nil || !hasAnswered || now.standing.Position >= saved.Member.Position {
+		now := lists.Find(members, func(m memberStatus) bool { return m.Service == living.Member.Service && m.node == living.Node })
+		b, saved := t.preRestoreBackup(living)
+		hasAnswered := now.err == nil && now.current.Role != ""
+		if b == nil || !hasAnswered || now.current.Position >= saved.Member.Position {
 			continue
 		}
 		text := fmt.Sprintf("Member %s on %s has lost writes to an older member of %s. Backup %s has them. Stop the older member, and then: requeen plan -restore=%[4]s -only=%s",
@@ -285,9 +285,9 @@ func (t *awaitTask) lostWrites(s document.StoreReturn, members []askedMember) (f
 	return faults
 }
 
-// savedFirst returns the backup that was pinned before the restore began, and the member's data in that backup. Both
+// preRestoreBackup returns the backup that was pinned before the restore began, and the member's data in that backup. Both
 // are nil if there is no such backup.
-func (t *awaitTask) savedFirst(m document.StoreMember) (*state.Backup, *state.BackupData) {
+func (t *awaitTask) preRestoreBackup(m document.StoreMember) (*state.Backup, *state.BackupData) {
 	for _, r := range t.Seen.Repositories {
 		for i := range r.Backups {
 			b := &r.Backups[i]

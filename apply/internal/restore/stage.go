@@ -24,15 +24,15 @@ import (
 func (r *Runner) StageData(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
 		restoresIntoLivingSwarm := s.RestoresData() && s.Kind == plan.RestoreVolume && r.Plan.Recovery == nil && r.Plan.Move == nil
-		if !restoresIntoLivingSwarm || r.hasRestoreBegun(s) || r.isGivenUp(s) {
+		if !restoresIntoLivingSwarm || r.hasRestoreBegun(s) || r.isSkippedAfterFailure(s) {
 			continue
 		}
 		err := r.task(s).stageData(ctx)
-		if r.StopAsked() {
+		if r.IsStopRequested() {
 			return runerr.ErrInterrupted
 		}
 		if err != nil {
-			if err := r.StageFailed(ctx, s, r.outOfAnother(s, dataNotReady(s, err))); err != nil {
+			if err := r.StageFailed(ctx, s, r.suggestOtherBackup(s, dataNotReadyError(s, err))); err != nil {
 				return err
 			}
 		}
@@ -43,56 +43,56 @@ func (r *Runner) StageData(ctx context.Context) error {
 // stageData fetches a step's data to a staging directory next to its target. A dump has no target, and a target inside
 // another restored directory does not exist yet, so these are only verified.
 func (t *task) stageData(ctx context.Context) error {
-	source := Source(t.Step)
+	source := SourceID(t.Step)
 	when := " of backup " + t.Step.DataRestore.Backup + " before anything is stopped"
-	if t.Optional.Stager == nil || t.Step.DataRestore.Dump != nil || t.runner.mayLieInAnother(t.Step) {
+	if t.Optional.Stager == nil || t.Step.DataRestore.Dump != nil || t.runner.mayBeInsideOtherTarget(t.Step) {
 		t.Run.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("checks " + source + when), Routine: t.Routine})
-		return t.runner.Recoverer.ReadyData(ctx, t.dataRestore())
+		return t.runner.Recoverer.ReadyData(ctx, t.restoreRequest())
 	}
 	if err := t.Locks.MayAct(); err != nil {
 		return err
 	}
 	t.Run.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("prepares " + source + when), Routine: t.Routine})
-	_, err := step.UnlessStill(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (struct{}, error) {
+	_, err := step.WithIdleTimeout(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (struct{}, error) {
 		call, cancel := context.WithCancel(call)
 		defer cancel()
 		reportedAt := t.Clock.Now()
 		report := func(p ports.StoreProgress) {
-			if moved(); t.StopAsked() { // the host keeps what it has fetched
+			if moved(); t.IsStopRequested() { // the host keeps what it has fetched
 				cancel()
 			}
-			if now := t.Clock.Now(); now.Sub(reportedAt) >= runstate.ProgressEvery {
+			if now := t.Clock.Now(); now.Sub(reportedAt) >= runstate.ProgressInterval {
 				reportedAt = now
-				t.Emit(ports.Event{Type: ports.StepProgress, Text: "prepares " + source + ", " + words.RoundSize(p.Bytes) + " compared or fetched", Overall: t.runner.restoringMeter().Overall()})
+				t.Emit(ports.Event{Type: ports.StepProgress, Text: "prepares " + source + ", " + words.RoundSize(p.Bytes) + " compared or fetched", Overall: t.runner.progressMeter().Overall()})
 			}
 		}
-		t.unpackAhead(ctx)
-		if w := t.runner.unpacking.waves[t.Step.ID]; w != nil {
+		t.startBackgroundUnpack(ctx)
+		if w := t.runner.unpacking.batchByStep[t.Step.ID]; w != nil {
 			if err := t.awaitUnpacked(call, w, report); err != nil {
 				return struct{}{}, err
 			}
 		}
-		transfer := t.runner.restoringMeter().Transfer(source, restoredPart(t.Step, t.Step.Node))
+		transfer := t.runner.progressMeter().NewTransfer(source, meterPart(t.Step, t.Step.Node))
 		defer transfer.End()
-		return struct{}{}, t.Optional.Stager.StageData(call, t.dataRestore(), transfer.Counting(report))
+		return struct{}{}, t.Optional.Stager.StageData(call, t.restoreRequest(), transfer.WrapProgress(report))
 	})
 	return err
 }
 
-// withheldFor reports whether services are already stopped for a restore, as after an interruption. Staging is skipped
+// areServicesStoppedFor reports whether services are already stopped for a restore, as after an interruption. Staging is skipped
 // then, because reading the archives twice would double the downtime.
-func (r *Runner) withheldFor(restore string) bool {
+func (r *Runner) areServicesStoppedFor(restore string) bool {
 	return r.Seen.Swarm != nil && slices.ContainsFunc(r.Seen.Swarm.Restores, func(o state.RestoreRecord) bool { return o.ID == restore && !o.WithheldAt.IsZero() })
 }
 
-// dataNotReady returns the error for data that could not be staged or verified, before any service was stopped for it.
-func dataNotReady(s plan.Step, err error) error {
+// dataNotReadyError returns the error for data that could not be staged or verified, before any service was stopped for it.
+func dataNotReadyError(s plan.Step, err error) error {
 	id := s.DataRestore.Kind + "." + s.DataRestore.Name
 	d, ok := runerr.DiagnosticOf(err)
 	var used *ports.DataUsedError
 	switch {
 	case errors.As(err, &used):
-		d, _ = runerr.DiagnosticOf(dataUsed(used))
+		d, _ = runerr.DiagnosticOf(dataInUseError(used))
 	case !ok:
 		d = diag.Diagnostic{Summary: fmt.Sprintf("%s can't be restored on %s", id, s.Node), Detail: words.Sentence(err.Error()),
 			Remedy: "Fix what the message names, then run requeen apply again. To restore without it, plan with -exclude=" + id + "."}
@@ -102,9 +102,9 @@ func dataNotReady(s plan.Step, err error) error {
 	return &runerr.RunError{Step: s.ID, Err: err, Diag: d}
 }
 
-// outOfAnother extends the remedy of an error about a damaged archive with the commands that restore the application
+// suggestOtherBackup extends the remedy of an error about a damaged archive with the commands that restore the application
 // from another backup. It returns other errors unchanged.
-func (r *Runner) outOfAnother(damaged plan.Step, err error) error {
+func (r *Runner) suggestOtherBackup(damaged plan.Step, err error) error {
 	var run *runerr.RunError
 	if !errors.As(err, &run) || !r.DamagedData(run) {
 		return err
@@ -112,14 +112,14 @@ func (r *Runner) outOfAnother(damaged plan.Step, err error) error {
 	if strings.Contains(run.Diag.Remedy, "requeen apply -restore=") { // the remedy already offers another copy
 		return err
 	}
-	own := r.applicationOf(damaged)
+	own := r.partsAffectedBy(damaged)
 	if r.Plan.Rollback != nil {
-		run.Diag.Remedy = words.Sentence(words.Capital(run.Diag.Remedy)) + " To roll back to another backup: requeen apply -restore=ID " + strings.Join(lists.Map(own.Flags(r.Plan), words.Argument), " ")
+		run.Diag.Remedy = words.Sentence(words.Capital(run.Diag.Remedy)) + " To roll back to another backup: requeen apply -restore=ID " + strings.Join(lists.Map(own.RetryFlags(r.Plan), words.Argument), " ")
 		return err
 	}
-	left := lists.Filter(lists.Map(volumeSteps(r.Plan.Steps), Source), own.Has)
+	left := lists.Filter(lists.Map(volumeSteps(r.Plan.Steps), SourceID), own.Has)
 	run.Diag.Remedy = words.Sentence(words.Capital(run.Diag.Remedy)) + fmt.Sprintf(" Out of an older backup, which requeen backup list names: requeen plan -restore=ID -only=%s -out older.plan, then requeen apply older.plan. Without %s: requeen plan -exclude=%s -out now.plan, then requeen apply now.plan.",
-		strings.Join(left, ","), Source(damaged), Source(damaged))
+		strings.Join(left, ","), SourceID(damaged), SourceID(damaged))
 	return err
 }
 
@@ -128,7 +128,7 @@ func (r *Runner) hasRestoreBegun(s plan.Step) bool {
 	isJournalled := slices.ContainsFunc(r.Plan.Steps[:s.ID], func(o plan.Step) bool {
 		return o.DataRestore != nil && o.DataRestore.ID == s.DataRestore.ID && r.Journal.Intended(o.ID)
 	})
-	isRecorded := r.withheldFor(s.DataRestore.ID) || r.isRestored(s)
+	isRecorded := r.areServicesStoppedFor(s.DataRestore.ID) || r.isRestored(s)
 	return r.Progress.ByStep[s.ID].Met || isJournalled || isRecorded
 }
 
@@ -139,17 +139,17 @@ func (r *Runner) StageImages(ctx context.Context) error {
 		return nil
 	}
 	stop := slices.IndexFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Quiesce && s.RestoresData() })
-	if stop >= 0 && r.withheldFor(r.Plan.Steps[stop].DataRestore.ID) {
+	if stop >= 0 && r.areServicesStoppedFor(r.Plan.Steps[stop].DataRestore.ID) {
 		return nil
 	}
 	if err := r.pullImages(ctx); err != nil || stop < 0 {
 		return err
 	}
 	for _, s := range r.Plan.Steps[stop:] {
-		if r.StopAsked() {
+		if r.IsStopRequested() {
 			return runerr.ErrInterrupted
 		}
-		if err := r.task(s).stage(ctx); err != nil {
+		if err := r.task(s).stageImageOrNetwork(ctx); err != nil {
 			if err := r.StageFailed(ctx, s, err, r.stagedParts(s)...); err != nil {
 				return err
 			}
@@ -161,7 +161,7 @@ func (r *Runner) StageImages(ctx context.Context) error {
 // stagedParts returns the IDs of a step's parts. For an image step, it adds the services that are to run the image,
 // whose current specs may name another image.
 func (r *Runner) stagedParts(s plan.Step) []string {
-	parts := Parts(s)
+	parts := PartIDs(s)
 	for _, image := range r.Plan.Images {
 		if s.Kind == plan.LoadImage && state.LocalTag(image.Reference) == state.LocalTag(state.SourceSubject(s.DataRestore.Name)) {
 			parts = append(parts, ServicePrefix+image.Service)
@@ -170,25 +170,25 @@ func (r *Runner) stagedParts(s plan.Step) []string {
 	return parts
 }
 
-// stage performs the part of a step that can fail but changes no application: it loads an image without tagging it, or
+// stageImageOrNetwork performs the part of a step that can fail but changes no application: it loads an image without tagging it, or
 // creates networks.
-func (t *task) stage(ctx context.Context) error {
+func (t *task) stageImageOrNetwork(ctx context.Context) error {
 	switch s := t.Step; {
-	case t.Journal.Intended(s.ID) || t.Journal.Done(s.ID) || t.runner.isGivenUp(s):
-	case s.Kind == plan.LoadImage && !state.NamedBy(t.Request.LeaveOut, Source(s)):
-		t.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("loads " + Source(s) + " before anything is stopped"), Routine: t.Routine})
-		if err := t.loadOnNodes(ctx, t.Optional.ImageStager.StageImage, stagedID); err != nil {
-			return notStaged(Source(s)+" can't be loaded", "Fix that, then run the same command again. To go on without the image, add: -exclude="+Source(s), err)
+	case t.Journal.Intended(s.ID) || t.Journal.Done(s.ID) || t.runner.isSkippedAfterFailure(s):
+	case s.Kind == plan.LoadImage && !state.NamedBy(t.Request.LeaveOut, SourceID(s)):
+		t.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("loads " + SourceID(s) + " before anything is stopped"), Routine: t.Routine})
+		if err := t.loadOnNodes(ctx, t.Optional.ImageStager.StageImage, stagedImageID); err != nil {
+			return stagingError(SourceID(s)+" can't be loaded", "Fix that, then run the same command again. To go on without the image, add: -exclude="+SourceID(s), err)
 		}
 	case s.Kind == plan.CreateObjects && s.Objects.Kind == "network":
-		if err := t.runner.Objects.BringBack(ctx, ports.ObjectsBack{Shape: t.Shape(), Repository: s.Repository, ObjectsBack: *s.Objects}, func(int) {}); err != nil {
-			return notStaged("A network can't be made", "Fix that, then run the same command again.", err)
+		if err := t.runner.Objects.BringBack(ctx, ports.ObjectsBack{Shape: t.PortRequest(), Repository: s.Repository, ObjectsBack: *s.Objects}, func(int) {}); err != nil {
+			return stagingError("A network can't be made", "Fix that, then run the same command again.", err)
 		}
 	}
 	return nil
 }
 
-func notStaged(summary, remedy string, err error) error {
+func stagingError(summary, remedy string, err error) error {
 	return &runerr.RunError{Err: err, Diag: diag.Diagnostic{Severity: diag.Error, Code: diag.NotStaged, Summary: summary,
 		Detail: words.Sentence(diag.Hide(runerr.WhatHappened(err))) + " Nothing was stopped or replaced for it.", Remedy: remedy}}
 }
@@ -199,7 +199,7 @@ func (r *Runner) pullImages(ctx context.Context) error {
 	for _, image := range lists.Filter(r.Plan.Images, func(image plan.ServiceImage) bool {
 		return image.Required && !r.Failures().HasService(image.Service)
 	}) {
-		if r.StopAsked() {
+		if r.IsStopRequested() {
 			return runerr.ErrInterrupted
 		}
 		r.Emit(ports.Event{Type: ports.Note, Text: "pulls " + image.Pull + " before anything is stopped"})
@@ -219,7 +219,7 @@ func (r *Runner) pullImages(ctx context.Context) error {
 		if r.Plan.Rollback != nil && image.Pin != "" {
 			remedy += ". To keep the current image, add: -exclude=" + state.DataImage + "." + state.SourceName(image.Reference, "")
 		}
-		err := notStaged("The image of service "+image.Service+" can't be pulled", remedy, failed[0])
+		err := stagingError("The image of service "+image.Service+" can't be pulled", remedy, failed[0])
 		if err := r.StageFailed(ctx, r.Plan.Steps[0], err, ServicePrefix+image.Service); err != nil {
 			return err
 		}

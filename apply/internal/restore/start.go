@@ -18,41 +18,41 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// releaseServices starts the containers and scales up the services that were stopped for the step's restore.
-func releaseServices(ctx context.Context, t *task) error {
+// resumeWorkloads starts the containers and scales up the services that were stopped for the step's restore.
+func resumeWorkloads(ctx context.Context, t *task) error {
 	t.ReuseObservation(nil)
 	t.forgetLeft(ctx)
-	if err := t.startStopped(ctx); err != nil {
+	if err := t.startStoppedContainers(ctx); err != nil {
 		return err
 	}
-	t.sendToData()
-	if starter := t.Optional.EarlyStarter; starter != nil && len(t.stayStopped()) > 0 {
-		return t.releaseOthers(ctx, starter)
+	t.assignServicesToDataNodes()
+	if starter := t.Optional.EarlyStarter; starter != nil && len(t.failuresStayingStopped()) > 0 {
+		return t.resumeAllButFailed(ctx, starter)
 	}
-	return t.dataTell(ctx, "Scaling the services back", t.runner.Recoverer.Release)
+	return t.changeSwarmForRestore(ctx, "Scaling the services back", t.runner.Recoverer.Release)
 }
 
-// stayStopped returns the failed applications that stay stopped when the step's restore ends.
-func (t *task) stayStopped() Failures {
-	if t.GivesUp {
+// failuresStayingStopped returns the failed applications that stay stopped when the step's restore ends.
+func (t *task) failuresStayingStopped() Failures {
+	if t.IsAbandoning {
 		return nil
 	}
 	return t.runner.Failures().Stopped(t.Step.DataRestore.ID)
 }
 
-// releasedServices returns the services that start again when the step's restore ends.
-func (t *task) releasedServices() []string {
-	return slices.DeleteFunc(t.runner.waitFor(t.Step.DataRestore), t.stayStopped().HasService)
+// servicesToResume returns the services that start again when the step's restore ends.
+func (t *task) servicesToResume() []string {
+	return slices.DeleteFunc(t.runner.servicesStoppedFor(t.Step.DataRestore), t.failuresStayingStopped().HasService)
 }
 
-// releaseOthers ends the restore for all applications except the failed ones that stay stopped.
-func (t *task) releaseOthers(ctx context.Context, starter ports.EarlyStarter) error {
-	stopped := t.stayStopped()
-	record := lists.Find(t.Answered.Restores, func(r state.RestoreRecord) bool { return r.ID == t.Step.DataRestore.ID })
-	services := lists.AppendNew(t.releasedServices(), slices.DeleteFunc(slices.Sorted(maps.Keys(record.Services)), stopped.HasService)...)
-	return t.dataTell(ctx, "Scaling the services back", func(ctx context.Context, d ports.DataRestore) error {
+// resumeAllButFailed ends the restore for all applications except the failed ones that stay stopped.
+func (t *task) resumeAllButFailed(ctx context.Context, starter ports.EarlyStarter) error {
+	stopped := t.failuresStayingStopped()
+	record := lists.Find(t.LastKnownSwarm.Restores, func(r state.RestoreRecord) bool { return r.ID == t.Step.DataRestore.ID })
+	services := lists.AppendNew(t.servicesToResume(), slices.DeleteFunc(slices.Sorted(maps.Keys(record.Services)), stopped.HasService)...)
+	return t.changeSwarmForRestore(ctx, "Scaling the services back", func(ctx context.Context, d ports.DataRestore) error {
 		if d.Services = services; d.Record.Rollback != nil {
-			d.Record.Rollback.Parts = stopped.Flags(t.Plan)
+			d.Record.Rollback.Parts = stopped.RetryFlags(t.Plan)
 		}
 		return starter.ReleaseEarly(ctx, d, slices.DeleteFunc(slices.Concat(record.Sources, record.Stopped), stopped.Has))
 	})
@@ -60,7 +60,7 @@ func (t *task) releaseOthers(ctx context.Context, starter ports.EarlyStarter) er
 
 // startContainers starts the named containers on a node, and journals a complaint for each that does not start.
 func (t *task) startContainers(ctx context.Context, node string, names []string) error {
-	s := t.Shape()
+	s := t.PortRequest()
 	s.Node, s.Host = node, t.Host(node)
 	before, unseen := t.runner.Containers.ContainerStates(ctx, node, names)
 	problems, err := t.runner.Containers.StartContainers(ctx, s, names)
@@ -75,7 +75,7 @@ func (t *task) startContainers(ctx context.Context, node string, names []string)
 			remedy = ". To bring it back: requeen apply -restore=" + t.Step.DataRestore.Backup + " -only=" + state.ContainerID(name, node)
 		}
 		if problems[name] != "" {
-			if err := t.Record(downComplaint(name, node, words.Clause(problems[name])+t.runner.unlessMoving(remedy))); err != nil {
+			if err := t.Record(notRunningComplaint(name, node, words.Clause(problems[name])+t.runner.remedyUnlessMoving(remedy))); err != nil {
 				return err
 			}
 		} else if wasRemoved {
@@ -85,23 +85,23 @@ func (t *task) startContainers(ctx context.Context, node string, names []string)
 	return nil
 }
 
-// unlessMoving returns the remedy for a failed container, or "" on the target cluster of a move. A failed move returns
+// remedyUnlessMoving returns the remedy for a failed container, or "" on the target cluster of a move. A failed move returns
 // to the source cluster and removes the container.
-func (r *Runner) unlessMoving(remedy string) string {
+func (r *Runner) remedyUnlessMoving(remedy string) string {
 	if r.Plan.Move != nil && r.Plan.Move.Stage != plan.StageReturn {
 		return ""
 	}
 	return remedy
 }
 
-// startStopped starts the containers that the step's restore has stopped, in this run or an earlier one. It must run
+// startStoppedContainers starts the containers that the step's restore has stopped, in this run or an earlier one. It must run
 // before the swarm's record of the restore is removed. An unreachable node only causes a complaint, so that no service
 // waits for it.
-func (t *task) startStopped(ctx context.Context) error {
+func (t *task) startStoppedContainers(ctx context.Context) error {
 	r := t.Step.DataRestore
 	ids := StoppedContainers(t.Plan, r.ID)
-	if t.Answered != nil {
-		for _, record := range t.Answered.Restores {
+	if t.LastKnownSwarm != nil {
+		for _, record := range t.LastKnownSwarm.Restores {
 			if record.ID == r.ID || slices.Contains(r.InPlaceOf, record.ID) {
 				ids = lists.AppendNew(ids, record.Stopped...)
 			}
@@ -112,11 +112,11 @@ func (t *task) startStopped(ctx context.Context) error {
 		name, node := state.SplitContainerID(id)
 		hasRestored := func(s plan.Step) bool {
 			return s.Kind == plan.RestoreContainers && s.Node == node && t.Journal.Done(s.ID) &&
-				slices.Contains(append(ContainerNames(s.Containers), StartedAlong(t.Plan, s)...), name)
+				slices.Contains(append(ContainerNames(s.Containers), ContainersStartedWith(t.Plan, s)...), name)
 		}
-		starts := !t.runner.staysStopped(name, node) && (!slices.ContainsFunc(t.Plan.Steps, hasRestored) || state.NamedBy(t.Request.LeaveOut, id))
+		starts := !t.runner.isStoppedPermanently(name, node) && (!slices.ContainsFunc(t.Plan.Steps, hasRestored) || state.NamedBy(t.Request.LeaveOut, id))
 		if t.runner.Failures().Has(id) {
-			starts = !t.stayStopped().Has(id) && !t.runner.Failures().Untouched().Has(id)
+			starts = !t.failuresStayingStopped().Has(id) && !t.runner.Failures().Untouched().Has(id)
 		}
 		if starts {
 			byNode[node] = append(byNode[node], name)
@@ -127,9 +127,9 @@ func (t *task) startStopped(ctx context.Context) error {
 		if t.runner.Containers != nil {
 			err = t.startContainers(ctx, node, byNode[node])
 		}
-		if err != nil && !t.Ends(ctx, err) {
+		if err != nil && !t.MustEndRun(ctx, err) {
 			names := strings.Join(byNode[node], " ")
-			err = t.Record(downComplaint(names, node, words.Clause(runerr.WhatHappened(err))+t.runner.unlessMoving(". Type there: docker start "+names)))
+			err = t.Record(notRunningComplaint(names, node, words.Clause(runerr.WhatHappened(err))+t.runner.remedyUnlessMoving(". Type there: docker start "+names)))
 		}
 		if err != nil {
 			return err
@@ -141,43 +141,43 @@ func (t *task) startStopped(ctx context.Context) error {
 // ErrNoContainers is returned if a plan acts on standalone containers, but the Containers port is nil.
 var ErrNoContainers = errors.New("nothing here can start or stop containers")
 
-// staysStopped reports whether a rollback has stopped a container permanently.
-func (r *Runner) staysStopped(name, node string) bool {
+// isStoppedPermanently reports whether a rollback has stopped a container permanently.
+func (r *Runner) isStoppedPermanently(name, node string) bool {
 	return r.Plan.Rollback != nil && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
-		return LeavesStopped(s, name, node) && r.Journal.Done(s.ID)
+		return LeavesContainerStopped(s, name, node) && r.Journal.Done(s.ID)
 	})
 }
 
-// waitReleased waits until the services are scaled back up. It also waits for the tasks of services that no later step
+// awaitResumedServices waits until the services are scaled back up. It also waits for the tasks of services that no later step
 // waits for.
-func waitReleased(ctx context.Context, t *task) (seen string, err error) {
+func awaitResumedServices(ctx context.Context, t *task) (seen string, err error) {
 	t.runner.Services.ReleaseHoldersLater(t.Step.DataRestore.Services...)
-	if len(t.stayStopped()) == 0 {
-		seen, err = t.dataPoll(ctx, "the services have their scale back", t.runner.Recoverer.Released)
+	if len(t.failuresStayingStopped()) == 0 {
+		seen, err = t.pollRestoreCondition(ctx, "the services have their scale back", t.runner.Recoverer.Released)
 	}
-	if err != nil || t.runner.Services.Data == nil || t.GivesUp {
+	if err != nil || t.runner.Services.Data == nil || t.IsAbandoning {
 		return seen, err
 	}
-	t.runner.Services.Tied = append(t.runner.Services.Tied, t.releasedServices()...)
+	t.runner.Services.Constrained = append(t.runner.Services.Constrained, t.servicesToResume()...)
 	if t.Plan.Recovery == nil {
-		t.runner.Services.Complain = t.Complain
+		t.runner.Services.ReportMisplaced = t.RecordComplaint
 	}
-	if names := Unawaited(t.Plan, t.Step); len(names) > 0 {
-		defer t.BoundWaits(t.Request.ServiceTimeout)()
+	if names := UnawaitedServices(t.Plan, t.Step); len(names) > 0 {
+		defer t.OverrideTimeout(t.Request.ServiceTimeout)()
 		t.Step.Await = &plan.ServiceWait{Services: names}
-		return awaitAll(ctx, t)
+		return awaitWorkloads(ctx, t)
 	}
 	return seen, nil
 }
 
-// startEarly starts the applications of a recovery whose data is already restored, before the step restores the data of
+// startRestoredApplications starts the applications of a recovery whose data is already restored, before the step restores the data of
 // others. A restore into a running swarm starts nothing early, so that it can be abandoned as a whole.
-func (t *task) startEarly(ctx context.Context) error {
+func (t *task) startRestoredApplications(ctx context.Context) error {
 	starter := t.Optional.EarlyStarter
-	if starter == nil || !t.Opens(t.Step.DataRestore.ID) || t.awaitsDatabase() {
+	if starter == nil || !t.StartsEpoch(t.Step.DataRestore.ID) || t.isDatabasePending() {
 		return nil
 	}
-	standing, directories := t.restoreStanding()
+	standing, directories := t.restoreStatus()
 	services, sources := standing.Startable()
 	if dirs := standing.Directories(); len(services) > 0 && len(directories) > 0 && len(dirs) > 0 {
 		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
@@ -192,16 +192,16 @@ func (t *task) startEarly(ctx context.Context) error {
 	if len(services) == 0 {
 		return nil
 	}
-	t.sendToData()
-	err := t.dataTell(ctx, "Starting "+words.Some(services), func(ctx context.Context, d ports.DataRestore) error {
+	t.assignServicesToDataNodes()
+	err := t.changeSwarmForRestore(ctx, "Starting "+words.Some(services), func(ctx context.Context, d ports.DataRestore) error {
 		d.Services = services
 		return starter.ReleaseEarly(ctx, d, sources)
 	})
 	switch {
 	case err == nil:
-		t.runner.Services.Tied = append(t.runner.Services.Tied, services...)
+		t.runner.Services.Constrained = append(t.runner.Services.Constrained, services...)
 		t.Note(t.Step, "starts the services whose data are back: %s", words.Some(services))
-	case t.Ends(ctx, err):
+	case t.MustEndRun(ctx, err):
 		return err
 	default: // the remaining data need not wait, and the resume step tries again
 		t.Note(t.Step, "%s could not be started early: %s", words.Some(services), runerr.WhatHappened(err))
@@ -209,26 +209,26 @@ func (t *task) startEarly(ctx context.Context) error {
 	return nil
 }
 
-// awaitsDatabase reports whether the step's restore has yet to restore a database server. Any application might use
+// isDatabasePending reports whether the step's restore has yet to restore a database server. Any application might use
 // that database, so none may start early. A server runs while its dump is loaded, so a restore with a dump counts until
 // its end.
-func (t *task) awaitsDatabase() bool {
+func (t *task) isDatabasePending() bool {
 	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
-		if !s.RestoresSource() || s.DataRestore.ID != t.Step.DataRestore.ID || t.runner.isGivenUp(s) {
+		if !s.RestoresSource() || s.DataRestore.ID != t.Step.DataRestore.ID || t.runner.isSkippedAfterFailure(s) {
 			return false
 		}
 		isBack := t.Journal.Done(s.ID) && !t.Journal.Outcomes[s.ID].LeftOut
 		isServer := func(db state.Database) bool { return db.Kind != state.SQLite }
-		return s.DataRestore.Dump != nil || !isBack && slices.ContainsFunc(t.runner.heldSource(s.DataRestore.Backup, Source(s)).Databases, isServer)
+		return s.DataRestore.Dump != nil || !isBack && slices.ContainsFunc(t.runner.sourceInBackup(s.DataRestore.Backup, SourceID(s)).Databases, isServer)
 	})
 }
 
-// restoreStanding returns the progress of the step's restore, and the directories that it restores. A source that was
+// restoreStatus returns the progress of the step's restore, and the directories that it restores. A source that was
 // left out counts as pending, because the resume step clears its target first.
-func (t *task) restoreStanding() (s restoring.Standing, directories []ports.DataRestore) {
+func (t *task) restoreStatus() (s restoring.Standing, directories []ports.DataRestore) {
 	id := t.Step.DataRestore.ID
 	s.Services = t.Seen.Swarm.Applications
-	s.Waiting = slices.DeleteFunc(t.runner.waitFor(&plan.DataRestore{ID: id}), t.runner.Failures().HasService)
+	s.Waiting = slices.DeleteFunc(t.runner.servicesStoppedFor(&plan.DataRestore{ID: id}), t.runner.Failures().HasService)
 	for _, step := range t.Plan.Steps {
 		if !step.RestoresSource() || step.DataRestore.ID != id {
 			continue
@@ -245,15 +245,15 @@ func (t *task) restoreStanding() (s restoring.Standing, directories []ports.Data
 	return s, directories
 }
 
-// sendToData selects the nodes that hold the restored data as the nodes on which the services start next.
-func (t *task) sendToData() {
-	t.runner.Services.Homes, t.runner.Services.OnlyDisposable = t.restoredHomes(t.Step.DataRestore.ID)
-	t.runner.Services.SendSlotsToVolumes()
+// assignServicesToDataNodes selects the nodes that hold the restored data as the nodes on which the services start next.
+func (t *task) assignServicesToDataNodes() {
+	t.runner.Services.Homes, t.runner.Services.OnlyDisposable = t.dataNodesByService(t.Step.DataRestore.ID)
+	t.runner.Services.AssignSlotsToVolumeNodes()
 }
 
-// restoredHomes returns, by service name, the node on which each service must start to find its restored data.
+// dataNodesByService returns, by service name, the node on which each service must start to find its restored data.
 // onlyDisposable marks the services for which all of that data is disposable.
-func (t *task) restoredHomes(restore string) (homes map[string]state.Home, onlyDisposable map[string]bool) {
+func (t *task) dataNodesByService(restore string) (homes map[string]state.Home, onlyDisposable map[string]bool) {
 	homes, onlyDisposable = map[string]state.Home{}, map[string]bool{}
 	if t.Seen.Swarm == nil {
 		return homes, onlyDisposable
@@ -261,7 +261,7 @@ func (t *task) restoredHomes(restore string) (homes map[string]state.Home, onlyD
 	sources := slices.DeleteFunc(t.restoredSources(restore), func(b restoredSource) bool { return b.isDump })
 	// Later sources override earlier ones: a volume overrides a directory, and the copy in use overrides a leftover
 	// copy.
-	slices.SortStableFunc(sources, func(a, b restoredSource) int { return a.weight() - b.weight() })
+	slices.SortStableFunc(sources, func(a, b restoredSource) int { return a.placementPriority() - b.placementPriority() })
 	for _, b := range sources {
 		home := state.Home(b.host.Engine.NodeID)
 		if t.runner.Services.HomeNode(home) == nil { // the host joins later, and gets a new node ID then
@@ -270,19 +270,19 @@ func (t *task) restoredHomes(restore string) (homes map[string]state.Home, onlyD
 		if b.host.Hostname == "" && home.Comes() {
 			continue
 		}
-		for _, name := range t.runner.followers(b, home) {
+		for _, name := range t.runner.servicesFollowingSource(b, home) {
 			homes[name], onlyDisposable[name] = home, b.isDisposable
 		}
 	}
 	return homes, onlyDisposable
 }
 
-// followers returns the names of the services that must start on the node where a source was restored.
-func (r *Runner) followers(b restoredSource, home state.Home) (names []string) {
-	workedThere := func(v *state.ServiceScale) bool { return v.Home != "" && (v.Home == b.from || v.Home == home) }
+// servicesFollowingSource returns the names of the services that must start on the node where a source was restored.
+func (r *Runner) servicesFollowingSource(b restoredSource, home state.Home) (names []string) {
+	workedThere := func(v *state.ServiceScale) bool { return v.Home != "" && (v.Home == b.originalNode || v.Home == home) }
 	if b.volume != "" {
-		for _, v := range cluster.UsersOf(r.Seen.Swarm, b.services, b.volume, home, b.from) {
-			if !b.oneOfSeveral || workedThere(v) {
+		for _, v := range cluster.UsersOf(r.Seen.Swarm, b.services, b.volume, home, b.originalNode) {
+			if !b.hasCopiesOnOtherNodes || workedThere(v) {
 				names = append(names, v.Name)
 			}
 		}
@@ -302,14 +302,14 @@ func (r *Runner) followers(b restoredSource, home state.Home) (names []string) {
 	return names
 }
 
-// weight returns the source's priority in deciding where a service starts. The highest value wins.
-func (b restoredSource) weight() int {
+// placementPriority returns the source's priority in deciding where a service starts. The highest value wins.
+func (b restoredSource) placementPriority() int {
 	switch {
 	case b.isDisposable: // a service follows its durable data
 		return -1
 	case b.volume == "":
 		return 0
-	case b.oneOfSeveral:
+	case b.hasCopiesOnOtherNodes:
 		return 1
 	}
 	return 2
@@ -317,21 +317,21 @@ func (b restoredSource) weight() int {
 
 // restoredSource describes a volume, directory or dump that a restore has written.
 type restoredSource struct {
-	id       string
-	host     *state.Host
-	volume   string     // volume is "" for a directory.
-	from     state.Home // from is the node where the source was backed up, or "" if unknown.
-	services []string   // services were stopped for the restore.
-	// oneOfSeveral is set if the backup has sources of this name from several nodes.
-	oneOfSeveral bool
-	isDump       bool // isDump is set for a database dump, which belongs to no node.
-	isDisposable bool
+	id           string
+	host         *state.Host
+	volume       string     // volume is "" for a directory.
+	originalNode state.Home // from is the node where the source was backed up, or "" if unknown.
+	services     []string   // services were stopped for the restore.
+	// hasCopiesOnOtherNodes is set if the backup has sources of this name from several nodes.
+	hasCopiesOnOtherNodes bool
+	isDump                bool // isDump is set for a database dump, which belongs to no node.
+	isDisposable          bool
 }
 
 // restoredSources returns the sources of a restore that are in place: those that this run has restored, and those that
 // the hosts have recorded for an earlier, interrupted run.
 func (t *task) restoredSources(restore string) (list []restoredSource) {
-	waited, planned := t.runner.waitFor(t.Step.DataRestore), map[string]bool{}
+	waited, planned := t.runner.servicesStoppedFor(t.Step.DataRestore), map[string]bool{}
 	for _, s := range t.Plan.Steps {
 		if s.Kind != plan.RestoreVolume || s.DataRestore.ID != restore {
 			continue
@@ -341,8 +341,8 @@ func (t *task) restoredSources(restore string) (list []restoredSource) {
 			continue
 		}
 		source := s.DataRestore.Kind + "." + s.DataRestore.Name
-		b := t.runner.heldAs(s.DataRestore.Backup, source)
-		b.host, b.volume, b.services = h, s.DataRestore.Volume, t.runner.waitFor(s.DataRestore)
+		b := t.runner.restoredSourceFromBackup(s.DataRestore.Backup, source)
+		b.host, b.volume, b.services = h, s.DataRestore.Volume, t.runner.servicesStoppedFor(s.DataRestore)
 		list = append(list, b)
 		planned[state.SourceKey(source)] = true
 	}
@@ -350,7 +350,7 @@ func (t *task) restoredSources(restore string) (list []restoredSource) {
 		h := &t.Seen.Hosts[i]
 		for _, r := range h.DataRestores {
 			if source, of := strings.CutPrefix(r.ID, restore+"."); of && r.Phase == state.RestoreDone && !planned[source] {
-				b := t.runner.heldAs(t.Step.DataRestore.Backup, source)
+				b := t.runner.restoredSourceFromBackup(t.Step.DataRestore.Backup, source)
 				b.host, b.services = h, waited
 				list = append(list, b)
 			}
@@ -359,9 +359,9 @@ func (t *task) restoredSources(restore string) (list []restoredSource) {
 	return list
 }
 
-// waitFor returns the services that are stopped for a restore: those that the restore names, and those that a recovery
+// servicesStoppedFor returns the services that are stopped for a restore: those that the restore names, and those that a recovery
 // has found to use its data.
-func (r *Runner) waitFor(d *plan.DataRestore) []string {
+func (r *Runner) servicesStoppedFor(d *plan.DataRestore) []string {
 	names := slices.Clone(d.Services)
 	if r.Seen.Swarm == nil {
 		return names
@@ -374,9 +374,9 @@ func (r *Runner) waitFor(d *plan.DataRestore) []string {
 	return names
 }
 
-// heldSource returns a backup's manifest entry for a source, given by its ID or by its key on a host. It returns the
+// sourceInBackup returns a backup's manifest entry for a source, given by its ID or by its key on a host. It returns the
 // zero value if the backup or the source was not observed.
-func (r *Runner) heldSource(backup, source string) state.BackupData {
+func (r *Runner) sourceInBackup(backup, source string) state.BackupData {
 	for _, repo := range r.Seen.Repositories {
 		at := slices.IndexFunc(repo.Backups, func(b state.Backup) bool { return b.ID == backup })
 		if at < 0 {
@@ -388,20 +388,20 @@ func (r *Runner) heldSource(backup, source string) state.BackupData {
 			}
 		}
 		for _, s := range r.Plan.Steps {
-			if d := s.DataRestore; d != nil && d.Inside != nil && Source(s) == source {
-				return r.heldSource(backup, d.Inside.OuterID()).Narrowed(d.Name, *d.Inside)
+			if d := s.DataRestore; d != nil && d.Inside != nil && SourceID(s) == source {
+				return r.sourceInBackup(backup, d.Inside.OuterID()).Narrowed(d.Name, *d.Inside)
 			}
 		}
 	}
 	return state.BackupData{}
 }
 
-// heldAs returns a restoredSource with the fields that a backup's manifest provides.
-func (r *Runner) heldAs(backup, source string) restoredSource {
-	d := r.heldSource(backup, source)
+// restoredSourceFromBackup returns a restoredSource with the fields that a backup's manifest provides.
+func (r *Runner) restoredSourceFromBackup(backup, source string) restoredSource {
+	d := r.sourceInBackup(backup, source)
 	if d.Found && d.Kind == state.DataVolume {
 		d.Volume = d.RestoredSubject()
 	}
-	return restoredSource{id: d.ID(), from: state.Home(d.NodeID), volume: d.Volume, oneOfSeveral: strings.Contains(d.Name, "@"), isDump: d.Dump != nil,
+	return restoredSource{id: d.ID(), originalNode: state.Home(d.NodeID), volume: d.Volume, hasCopiesOnOtherNodes: strings.Contains(d.Name, "@"), isDump: d.Dump != nil,
 		isDisposable: d.Durability.IsDisposable()}
 }

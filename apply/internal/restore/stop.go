@@ -11,9 +11,9 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Withheld describes the services that a recovered swarm must keep stopped until their data is restored.
-func (r *Runner) Withheld() ports.Withheld {
-	record := Record(r.Plan, r.Plan.Recovery.ID)
+// ServicesToKeepStopped describes the services that a recovered swarm must keep stopped until their data is restored.
+func (r *Runner) ServicesToKeepStopped() ports.Withheld {
+	record := BuildRecord(r.Plan, r.Plan.Recovery.ID)
 	w := ports.Withheld{Label: record.Waits(), Record: record, Servers: r.Seen.ServerNames(), Untied: r.Plan.Recovery.Untied}
 	for _, s := range r.Plan.Steps {
 		d := s.DataRestore
@@ -44,9 +44,9 @@ func (r *Runner) Withheld() ports.Withheld {
 	return w
 }
 
-// withholdServices scales the step's services to 0 for a restore. It also stops the containers of the directly
+// stopServicesForRestore scales the step's services to 0 for a restore. It also stops the containers of the directly
 // following steps, so that all clients stop before their databases.
-func withholdServices(ctx context.Context, t *task) error {
+func stopServicesForRestore(ctx context.Context, t *task) error {
 	if err := t.services.PrepareStop(ctx, t.Step.DataRestore.Services); err != nil {
 		return err
 	}
@@ -57,38 +57,38 @@ func withholdServices(ctx context.Context, t *task) error {
 			break
 		}
 		steps = append(steps, s)
-		all.Containers[s.Node] = lists.AppendNew(all.Containers[s.Node], ContainerNames(t.runner.Failures().Narrow(s).Containers)...)
+		all.Containers[s.Node] = lists.AppendNew(all.Containers[s.Node], ContainerNames(t.runner.Failures().RemoveFromStep(s).Containers)...)
 	}
 	return t.services.Stop(ctx, all, func(ctx context.Context, some ports.Workloads) error {
-		err := t.dataTell(ctx, "Scaling the services to 0", func(ctx context.Context, d ports.DataRestore) error {
+		err := t.changeSwarmForRestore(ctx, "Scaling the services to 0", func(ctx context.Context, d ports.DataRestore) error {
 			d.StopsLater = lists.Filter(d.Services, func(name string) bool { return !slices.Contains(some.Services, name) })
 			return t.runner.Recoverer.Withhold(ctx, d)
 		})
 		for _, s := range steps {
 			if names := some.Containers[s.Node]; err == nil && len(names) > 0 {
-				_ = t.runner.Containers.StopContainers(ctx, t.runner.task(s).Shape(), names) // their own step tries again, and reports a failure
+				_ = t.runner.Containers.StopContainers(ctx, t.runner.task(s).PortRequest(), names) // their own step tries again, and reports a failure
 			}
 		}
 		return err
 	})
 }
 
-// waitWithheld waits until the stopped services have no tasks. It first makes an observation that the next steps can
+// awaitServicesStopped waits until the stopped services have no tasks. It first makes an observation that the next steps can
 // reuse.
-func waitWithheld(ctx context.Context, t *task) (string, error) {
+func awaitServicesStopped(ctx context.Context, t *task) (string, error) {
 	if err := t.Observe(ctx); err != nil {
 		return "", err
 	}
 	t.ReuseObservation(t.Seen)
-	return t.dataPoll(ctx, "no task of "+strings.Join(t.Step.DataRestore.Services, ", ")+" is left", t.runner.Recoverer.Withheld)
+	return t.pollRestoreCondition(ctx, "no task of "+strings.Join(t.Step.DataRestore.Services, ", ")+" is left", t.runner.Recoverer.Withheld)
 }
 
 func stopContainers(ctx context.Context, t *task) error {
-	t.services.HoldLeftStopped(ctx)
+	t.services.ProtectPermanentlyStopped(ctx)
 	node := t.Step.Node
 	all := ports.Workloads{Containers: map[string][]string{node: ContainerNames(t.Step.Containers)}}
 	return t.services.Stop(ctx, all, func(ctx context.Context, some ports.Workloads) error {
-		return t.Acted(ctx, "Stopping containers on "+node, t.runner.Containers.StopContainers(ctx, t.Shape(), some.Containers[node]))
+		return t.WrapActionError(ctx, "Stopping containers on "+node, t.runner.Containers.StopContainers(ctx, t.PortRequest(), some.Containers[node]))
 	})
 }
 
@@ -102,11 +102,11 @@ func (t *task) containersToStop() (names []string) {
 	return names
 }
 
-// stopAgain stops those of the given containers that the restore had already stopped. An engine starts them again when
+// stopRestartedContainers stops those of the given containers that the restore had already stopped. An engine starts them again when
 // it restarts.
-func (t *task) stopAgain(ctx context.Context, users []string) error {
+func (t *task) stopRestartedContainers(ctx context.Context, users []string) error {
 	if names := lists.Filter(t.containersToStop(), func(name string) bool { return slices.Contains(users, name) }); len(names) > 0 {
-		return t.runner.Containers.StopContainers(ctx, t.Shape(), names)
+		return t.runner.Containers.StopContainers(ctx, t.PortRequest(), names)
 	}
 	return nil
 }

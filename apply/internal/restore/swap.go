@@ -20,47 +20,47 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// usedPatience is how long a restore waits for the tasks of stopped services to stop using its target.
-const usedPatience = 3 * time.Minute
+// targetInUseTimeout is how long a restore waits for the tasks of stopped services to stop using its target.
+const targetInUseTimeout = 3 * time.Minute
 
 // restoreVolume restores one volume, directory or dump. A volume or directory is replaced only once no task uses it.
 func restoreVolume(ctx context.Context, t *task) (err error) {
 	what := t.Step.DataRestore.Kind + "." + t.Step.DataRestore.Name
-	if t.isFilled() {
-		t.restored = t.runner.filled[t.Step.ID]
+	if t.isAlreadyInPlace() {
+		t.volumeResult = t.runner.restoredByStep[t.Step.ID]
 		return nil
 	}
-	if err := t.startEarly(ctx); err != nil {
+	if err := t.startRestoredApplications(ctx); err != nil {
 		return err
 	}
-	t.restored, err = step.UnlessStill(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (ports.DataRestored, error) {
+	t.volumeResult, err = step.WithIdleTimeout(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (ports.DataRestored, error) {
 		reporter := func(what string) func(ports.StoreProgress) {
-			tell := t.RestoreProgress(what, t.runner.restoringMeter())
+			tell := t.RestoreProgressReporter(what, t.runner.progressMeter())
 			return func(p ports.StoreProgress) {
 				moved()
 				tell(p)
 			}
 		}
-		transfer := t.runner.restoringMeter().Transfer(what, restoredPart(t.Step, t.Step.Node))
+		transfer := t.runner.progressMeter().NewTransfer(what, meterPart(t.Step, t.Step.Node))
 		defer transfer.End()
 		if t.Step.DataRestore.Dump != nil {
-			return t.feedDump(call, transfer.Counting(reporter(what)))
+			return t.loadDump(call, transfer.WrapProgress(reporter(what)))
 		}
-		t.unpackAhead(ctx)
-		if err := t.fillWave(call, reporter("the data")); err != nil || t.isFilled() {
-			return t.runner.filled[t.Step.ID], err
+		t.startBackgroundUnpack(ctx)
+		if err := t.moveBatchIntoPlace(call, reporter("the data")); err != nil || t.isAlreadyInPlace() {
+			return t.runner.restoredByStep[t.Step.ID], err
 		}
-		return t.restoreUnused(call, transfer.Counting(reporter(what)))
+		return t.restoreOnceUnused(call, transfer.WrapProgress(reporter(what)))
 	})
-	return t.runner.outOfAnother(t.Step, t.Acted(ctx, "Restoring "+what, err))
+	return t.runner.suggestOtherBackup(t.Step, t.WrapActionError(ctx, "Restoring "+what, err))
 }
 
-// restoreUnused restores the step's data, and retries while stopped workloads still use the target. It fails at once if
+// restoreOnceUnused restores the step's data, and retries while stopped workloads still use the target. It fails at once if
 // any other container uses the target.
-func (t *task) restoreUnused(ctx context.Context, tell func(ports.StoreProgress)) (ports.DataRestored, error) {
-	late := t.Clock.Now().Add(usedPatience)
+func (t *task) restoreOnceUnused(ctx context.Context, tell func(ports.StoreProgress)) (ports.DataRestored, error) {
+	late := t.Clock.Now().Add(targetInUseTimeout)
 	for told := false; ; told = true {
-		restored, err := t.runner.Recoverer.RestoreData(ctx, t.dataRestore(), tell)
+		restored, err := t.runner.Recoverer.RestoreData(ctx, t.restoreRequest(), tell)
 		var used *ports.DataUsedError
 		if !errors.As(err, &used) {
 			return restored, err
@@ -69,17 +69,17 @@ func (t *task) restoreUnused(ctx context.Context, tell func(ports.StoreProgress)
 			return ports.DataRestored{Before: true}, nil
 		}
 		if len(used.Strangers) > 0 || !t.Clock.Now().Before(late) {
-			return restored, dataUsed(used)
+			return restored, dataInUseError(used)
 		}
-		if err := t.stopAgain(ctx, used.Containers); err != nil {
+		if err := t.stopRestartedContainers(ctx, used.Containers); err != nil {
 			return restored, err
 		}
 		if !told {
 			if err := t.Observe(ctx); err != nil {
 				return restored, err
 			}
-			if again := t.letRunAgain(); len(again) > 0 {
-				return restored, t.Stale(again)
+			if again := t.detectRestartedServices(); len(again) > 0 {
+				return restored, t.StaleError(again)
 			}
 			t.Note(t.Step, "%s; they are waited for until %s", used.Error(), step.TimeOfDay(late))
 		}
@@ -92,8 +92,8 @@ func (t *task) restoreUnused(ctx context.Context, tell func(ports.StoreProgress)
 	}
 }
 
-// dataUsed returns the diagnostic that refuses to replace data that a container is using.
-func dataUsed(e *ports.DataUsedError) error {
+// dataInUseError returns the diagnostic that refuses to replace data that a container is using.
+func dataInUseError(e *ports.DataUsedError) error {
 	row, _ := diag.Lookup(diag.DataUsed)
 	names := e.Containers
 	if len(e.Strangers) > 0 {
@@ -103,16 +103,16 @@ func dataUsed(e *ports.DataUsedError) error {
 		Detail: fmt.Sprintf("%s on %s is in use by %s. Nothing of it was changed", e.Source, e.Node, strings.Join(names, ", ")), Remedy: row.Remedy}
 }
 
-// waitRestored returns the outcome text of a restore-volume step, and records whether existing data was kept.
-func waitRestored(_ context.Context, t *task) (string, error) {
-	r, d := t.restored, t.Step.DataRestore
-	aside := asideWords(r, d.Dump != nil)
-	t.Kept = r.Kept
+// describeVolumeOutcome returns the outcome text of a restore-volume step, and records whether existing data was kept.
+func describeVolumeOutcome(_ context.Context, t *task) (string, error) {
+	r, d := t.volumeResult, t.Step.DataRestore
+	aside := describeSetAsideData(r, d.Dump != nil)
+	t.KeptExistingData = r.Kept
 	if t.Plan.Rollback != nil { // the run's last lines show how to undo it, and status lists the paths
 		t.Routine.Mark(strings.TrimPrefix(aside, "; "))
 	}
 	switch {
-	case r.Kept && t.runner.cameWithAnother(t.Step, t.runner.heldSource(d.Backup, Source(t.Step))):
+	case r.Kept && t.runner.wasRestoredWithParent(t.Step, t.runner.sourceInBackup(d.Backup, SourceID(t.Step))):
 		return t.Routine.Mark("it came with the directory that it lies in"), nil
 	case r.Kept:
 		return fmt.Sprintf("kept as it is, for %s holds something; to replace it: requeen plan -restore=%s -only=%s.%s", r.Place, d.Backup, d.Kind, d.Name), nil
@@ -126,9 +126,9 @@ func waitRestored(_ context.Context, t *task) (string, error) {
 	return t.Routine.Mark(fmt.Sprintf("%d files are in %s", r.Files, r.Place)) + aside, nil
 }
 
-// asideWords returns a clause that names where the previous data was moved, or "". Unless isWhole is set, those paths
+// describeSetAsideData returns a clause that names where the previous data was moved, or "". Unless isWhole is set, those paths
 // may lack the files that equal the backup's.
-func asideWords(r ports.DataRestored, isWhole bool) string {
+func describeSetAsideData(r ports.DataRestored, isWhole bool) string {
 	switch {
 	case len(r.Asides) == 0:
 		return ""
@@ -138,22 +138,22 @@ func asideWords(r ports.DataRestored, isWhole bool) string {
 	return "; what was there is in " + strings.Join(r.Asides, ", ")
 }
 
-// startPatience is how long a database server that has just started may take to accept a dump.
-const startPatience = 3 * time.Minute
+// serverStartTimeout is how long a database server that has just started may take to accept a dump.
+const serverStartTimeout = 3 * time.Minute
 
-// feedDump starts a database's service if it is stopped for this restore, and loads the step's dump into it.
-func (t *task) feedDump(ctx context.Context, report func(ports.StoreProgress)) (ports.DataRestored, error) {
+// loadDump starts a database's service if it is stopped for this restore, and loads the step's dump into it.
+func (t *task) loadDump(ctx context.Context, report func(ports.StoreProgress)) (ports.DataRestored, error) {
 	service := t.Step.DataRestore.Dump.Service
-	t.sendToData()
-	if err := t.dataTell(ctx, "Starting "+service, t.runner.Recoverer.Release); err != nil {
+	t.assignServicesToDataNodes()
+	if err := t.changeSwarmForRestore(ctx, "Starting "+service, t.runner.Recoverer.Release); err != nil {
 		return ports.DataRestored{}, err
 	}
-	t.runner.Services.Tied = lists.AppendNew(t.runner.Services.Tied, service)
+	t.runner.Services.Constrained = lists.AppendNew(t.runner.Services.Constrained, service)
 	var late time.Time
 	for {
-		d := t.dataRestore()
+		d := t.restoreRequest()
 		var err error
-		if d.RunsOn, err = t.awaitServer(ctx, service); err != nil {
+		if d.RunsOn, err = t.awaitDatabaseTask(ctx, service); err != nil {
 			return ports.DataRestored{}, err
 		}
 		d.RunsOnMachine = t.Host(d.RunsOn).MachineID
@@ -163,13 +163,13 @@ func (t *task) feedDump(ctx context.Context, report func(ports.StoreProgress)) (
 			return restored, err
 		}
 		if late.IsZero() {
-			late = t.Clock.Now().Add(startPatience)
+			late = t.Clock.Now().Add(serverStartTimeout)
 			t.Note(t.Step, "%s may still be starting, and is tried until %s: %s", service, step.TimeOfDay(late), runerr.WhatHappened(starting.Err))
 		}
 		if !t.Clock.Now().Before(late) {
 			return restored, starting.Err
 		}
-		if t.StopAsked() {
+		if t.IsStopRequested() {
 			return restored, runerr.ErrInterrupted
 		}
 		if err := errors.Join(t.Sleep(ctx, 2*time.Second), t.Locks.MayAct()); err != nil {
@@ -178,19 +178,19 @@ func (t *task) feedDump(ctx context.Context, report func(ports.StoreProgress)) (
 	}
 }
 
-// awaitServer waits until a service runs its only task on a declared node, and returns the name of that node.
-func (t *task) awaitServer(ctx context.Context, service string) (node string, err error) {
-	defer t.BoundWaits(t.Request.ServiceTimeout)()
+// awaitDatabaseTask waits until a service runs its only task on a declared node, and returns the name of that node.
+func (t *task) awaitDatabaseTask(ctx context.Context, service string) (node string, err error) {
+	defer t.OverrideTimeout(t.Request.ServiceTimeout)()
 	err = t.Poll(ctx, service+" runs one task on a declared node", func(ctx context.Context) (bool, error) {
 		if err := t.Observe(ctx); err != nil || t.Seen.Swarm == nil {
 			return false, err
 		}
-		if again := t.letRunAgain(); len(again) > 0 {
-			return false, step.Final(t.Stale(again))
+		if again := t.detectRestartedServices(); len(again) > 0 {
+			return false, step.NonRetryable(t.StaleError(again))
 		}
 		a := t.Seen.Swarm.Application(service)
 		if a == nil {
-			return false, step.Final(fmt.Errorf("the swarm has no service %s", service))
+			return false, step.NonRetryable(fmt.Errorf("the swarm has no service %s", service))
 		}
 		for _, h := range t.Seen.Hosts {
 			if a.OnlyNode() != "" && h.IsNode(a.OnlyNode()) {
@@ -204,14 +204,14 @@ func (t *task) awaitServer(ctx context.Context, service string) (node string, er
 	return node, err
 }
 
-// isHalfFed reports whether the step restores a dump into a database that the latest restore, of any run, has left
+// isDumpPartlyLoaded reports whether the step restores a dump into a database that the latest restore, of any run, has left
 // partly loaded.
-func (r *Runner) isHalfFed(s plan.Step) bool {
+func (r *Runner) isDumpPartlyLoaded(s plan.Step) bool {
 	var last state.HostRestore
 	for _, h := range r.Seen.Hosts {
 		for _, was := range h.DataRestores {
 			hasChanged := was.Phase == state.RestoreSwapping || was.Phase == state.RestoreDone
-			if hasChanged && was.ID > last.ID && strings.HasSuffix(was.ID, "."+state.SourceKey(Source(s))) {
+			if hasChanged && was.ID > last.ID && strings.HasSuffix(was.ID, "."+state.SourceKey(SourceID(s))) {
 				last = was
 			}
 		}
@@ -219,10 +219,10 @@ func (r *Runner) isHalfFed(s plan.Step) bool {
 	return s.DataRestore.Dump != nil && last.Phase == state.RestoreSwapping
 }
 
-// allowIncomplete returns nil if the step's source may be restored although the backup lacks some of its files, and
+// checkIncompleteRestore returns nil if the step's source may be restored although the backup lacks some of its files, and
 // journals the loss. No plan shows the loss, so neither a plan's digest nor a typed cluster name approves it.
-func (t *task) allowIncomplete(loss string, replacesData bool) error {
-	source := Source(t.Step)
+func (t *task) checkIncompleteRestore(loss string, replacesData bool) error {
+	source := SourceID(t.Step)
 	text := "The copy of " + source + " is incomplete. " + loss
 	refusal := diag.Diagnostic{Severity: diag.Error, Code: diag.IncompleteCopy, Node: t.Step.Node,
 		Summary: "An incomplete copy would replace " + source, Detail: words.Sentence(loss),
@@ -247,11 +247,11 @@ func (t *task) allowIncomplete(loss string, replacesData bool) error {
 // guardRestoreFiles refuses the step if another run has begun to restore the whole source, which would set the restored
 // files aside.
 func guardRestoreFiles(ctx context.Context, t *task) error {
-	defer t.BoundWaits(min(answerPatience, t.Step.Timeout()))()
-	return t.Guarded(ctx, func() []plan.Change {
+	defer t.OverrideTimeout(min(hostAnswerTimeout, t.Step.Timeout()))()
+	return t.CheckPreconditions(ctx, func() []plan.Change {
 		for _, r := range t.Seen.Swarm.Restores {
-			if plan.NamedBy(r.Sources, Source(t.Step)) {
-				return []plan.Change{runerr.Change(plan.RunBegun, t.Step.Node, "A restore of all of %s has begun since the plan was made", Source(t.Step))}
+			if plan.NamedBy(r.Sources, SourceID(t.Step)) {
+				return []plan.Change{runerr.Change(plan.RunBegun, t.Step.Node, "A restore of all of %s has begun since the plan was made", SourceID(t.Step))}
 			}
 		}
 		return nil
@@ -261,38 +261,38 @@ func guardRestoreFiles(ctx context.Context, t *task) error {
 // restoreFiles restores individual files. A failure closes the run, because no service waits for the files and the same
 // command can be repeated.
 func restoreFiles(ctx context.Context, t *task) (err error) {
-	transfer := t.runner.restoringMeter().Transfer("files of "+Source(t.Step), restoredPart(t.Step, t.Step.Node))
+	transfer := t.runner.progressMeter().NewTransfer("files of "+SourceID(t.Step), meterPart(t.Step, t.Step.Node))
 	defer transfer.End()
-	r, report := t.Step.DataRestore, transfer.Counting(t.RestoreProgress(transfer.Name, transfer.Meter))
-	t.files, err = step.UnlessStill(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (ports.FilesRestored, error) {
-		return t.Optional.RestoreFiles(call, t.dataRestore(), r.Paths, r.Bytes, func(p ports.StoreProgress) {
+	r, report := t.Step.DataRestore, transfer.WrapProgress(t.RestoreProgressReporter(transfer.Name, transfer.Meter))
+	t.filesResult, err = step.WithIdleTimeout(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (ports.FilesRestored, error) {
+		return t.Optional.RestoreFiles(call, t.restoreRequest(), r.Paths, r.Bytes, func(p ports.StoreProgress) {
 			moved()
 			report(p)
 		})
 	})
 	cause, _ := runerr.DiagnosticOf(err)
-	err = t.Acted(ctx, "Putting files back into "+Source(t.Step), err)
+	err = t.WrapActionError(ctx, "Putting files back into "+SourceID(t.Step), err)
 	if failure := new(runerr.RunError); errors.As(err, &failure) {
 		runerr.TraitsOf(failure).PlansAnew = true
 		if cause.Remedy == "" {
 			failure.Diag.Remedy = "Fix what the message names, then repeat the command."
 		}
-		if t.files.Added+t.files.Replaced+len(t.files.Asides) > 0 {
-			failure.Diag.Detail += " Until then: " + words.Sentence(filesWords(t.files))
+		if t.filesResult.Added+t.filesResult.Replaced+len(t.filesResult.Asides) > 0 {
+			failure.Diag.Detail += " Until then: " + words.Sentence(describeRestoredFiles(t.filesResult))
 		}
 	}
 	return err
 }
 
-func waitFiles(_ context.Context, t *task) (string, error) {
-	if len(t.Step.DataRestore.Routes) > 0 && t.files.Added+t.files.Replaced == 0 {
+func describeFilesOutcome(_ context.Context, t *task) (string, error) {
+	if len(t.Step.DataRestore.Routes) > 0 && t.filesResult.Added+t.filesResult.Replaced == 0 {
 		return "no redirect or login is missing", nil
 	}
-	return filesWords(t.files), nil
+	return describeRestoredFiles(t.filesResult), nil
 }
 
-// filesWords returns a message with the number of restored files, and the location of the files that they replaced.
-func filesWords(f ports.FilesRestored) string {
+// describeRestoredFiles returns a message with the number of restored files, and the location of the files that they replaced.
+func describeRestoredFiles(f ports.FilesRestored) string {
 	text := words.Count(f.Added+f.Replaced, "file is", "files are") + " back"
 	if f.Unchanged > 0 {
 		text += fmt.Sprintf(", and %d %s as in the backup already", f.Unchanged, words.Plural(f.Unchanged, "was", "were"))

@@ -17,77 +17,79 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// leastAtOnce is the minimum number of nodes that receive data and images concurrently, however little memory is free.
-const leastAtOnce = 4
+// minConcurrentNodes is the minimum number of nodes that receive data and images concurrently, however little memory is free.
+const minConcurrentNodes = 4
 
-func (r *Runner) nodesAtOnce() int { return max(leastAtOnce, r.Optional.NodesAtOnce(true)) }
+func (r *Runner) maxConcurrentNodes() int {
+	return max(minConcurrentNodes, r.Optional.NodesAtOnce(true))
+}
 
 var errOnlyUnpacked = errors.New("the data are unpacked, and their step puts them in place")
 
-// unpacking tracks the background transfers that stage a restore's data next to its targets, on all nodes at once. The
+// backgroundUnpack tracks the background transfers that stage a restore's data next to its targets, on all nodes at once. The
 // first step of each wave moves the wave's data into place. Errors are dropped, because each step repeats a transfer
 // that has failed.
-type unpacking struct {
-	restore     string // restore is the ID of the restore.
-	meter       *meter.Meter
-	waves       map[int]*wave   // waves maps each step ID to its wave.
-	nodes       map[string]bool // nodes marks the nodes whose transfers have begun.
-	turns       chan struct{}   // turns is a semaphore that limits the number of concurrent waves.
-	isEarly     bool            // isEarly is set if FetchAhead began the transfers, and no step has needed them yet.
-	bytes       atomic.Int64    // bytes counts the bytes of all transfers.
-	moves       atomic.Int64    // moves counts the progress reports of all transfers.
-	cancels     []context.CancelFunc
-	transferred sync.WaitGroup
+type backgroundUnpack struct {
+	restoreID       string // restore is the ID of the restore.
+	meter           *meter.Meter
+	batchByStep     map[int]*unpackBatch // waves maps each step ID to its wave.
+	startedNodes    map[string]bool      // nodes marks the nodes whose transfers have begun.
+	semaphore       chan struct{}        // turns is a semaphore that limits the number of concurrent waves.
+	isPrefetch      bool                 // isPrefetch is set if PrefetchData began the transfers, and no step has needed them yet.
+	bytes           atomic.Int64         // bytes counts the bytes of all transfers.
+	progressReports atomic.Int64         // moves counts the progress reports of all transfers.
+	cancels         []context.CancelFunc
+	workers         sync.WaitGroup
 }
 
-// wave is a batch of sources that are restored together on one node.
-type wave struct {
+// unpackBatch is a batch of sources that are restored together on one node.
+type unpackBatch struct {
 	steps    []plan.Step
 	requests []ports.DataRestore
 	unpacked []ports.Unpacked // unpacked holds the result of each request, once done is closed.
 	done     chan struct{}
 }
 
-// unpackAhead starts staging the remaining data of the step's restore in the background, except data that replaces a
+// startBackgroundUnpack starts staging the remaining data of the step's restore in the background, except data that replaces a
 // running swarm's data.
-func (t *task) unpackAhead(ctx context.Context) {
-	if u := t.runner.unpacking; u != nil && u.isEarly {
-		u.isEarly = false
+func (t *task) startBackgroundUnpack(ctx context.Context) {
+	if u := t.runner.unpacking; u != nil && u.isPrefetch {
+		u.isPrefetch = false
 		u.forgetFailedNodes()
 	}
-	t.runner.unpackOn(ctx, t.Step.DataRestore.ID, t.Plan.Steps[t.Step.ID-1:], func([]plan.Step) bool { return true })
+	t.runner.startUnpackOnNodes(ctx, t.Step.DataRestore.ID, t.Plan.Steps[t.Step.ID-1:], func([]plan.Step) bool { return true })
 }
 
-// unpackOn starts staging the steps' data in the background, on each node that isReady accepts and that has not begun
+// startUnpackOnNodes starts staging the steps' data in the background, on each node that isReady accepts and that has not begun
 // yet.
-func (r *Runner) unpackOn(ctx context.Context, id string, steps []plan.Step, isReady func(ofNode []plan.Step) bool) {
-	if r.unpacking == nil || r.unpacking.restore != id {
+func (r *Runner) startUnpackOnNodes(ctx context.Context, id string, steps []plan.Step, isReady func(ofNode []plan.Step) bool) {
+	if r.unpacking == nil || r.unpacking.restoreID != id {
 		r.stopUnpacking()
-		r.unpacking = &unpacking{restore: id, meter: r.restoringMeter(), waves: map[int]*wave{}, nodes: map[string]bool{},
-			turns: make(chan struct{}, r.nodesAtOnce())}
+		r.unpacking = &backgroundUnpack{restoreID: id, meter: r.progressMeter(), batchByStep: map[int]*unpackBatch{}, startedNodes: map[string]bool{},
+			semaphore: make(chan struct{}, r.maxConcurrentNodes())}
 	}
 	u := r.unpacking
-	steps = lists.Filter(steps, func(s plan.Step) bool { return !u.nodes[s.Node] && r.canUnpackAhead(id, s) })
+	steps = lists.Filter(steps, func(s plan.Step) bool { return !u.startedNodes[s.Node] && r.canUnpackAhead(id, s) })
 	for node, ofNode := range restoring.Waves(steps) {
-		if u.nodes[node] = isReady(slices.Concat(ofNode...)); !u.nodes[node] {
+		if u.startedNodes[node] = isReady(slices.Concat(ofNode...)); !u.startedNodes[node] {
 			continue
 		}
-		waves := lists.Map(ofNode, func(steps []plan.Step) *wave {
-			w := &wave{steps: steps, done: make(chan struct{})}
+		waves := lists.Map(ofNode, func(steps []plan.Step) *unpackBatch {
+			w := &unpackBatch{steps: steps, done: make(chan struct{})}
 			for _, s := range steps {
-				d := r.task(s).dataRestore()
+				d := r.task(s).restoreRequest()
 				d.LatestToken = r.Locks.LatestToken
-				u.waves[s.ID], w.requests = w, append(w.requests, d)
+				u.batchByStep[s.ID], w.requests = w, append(w.requests, d)
 			}
 			return w
 		})
 		ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the transfer outlasts the step
 		u.cancels = append(u.cancels, cancel)
-		u.transferred.Go(func() {
+		u.workers.Go(func() {
 			for _, w := range waves {
-				u.turns <- struct{}{}
+				u.semaphore <- struct{}{}
 				u.unpack(ctx, r, w)
-				<-u.turns
+				<-u.semaphore
 			}
 		})
 	}
@@ -95,9 +97,9 @@ func (r *Runner) unpackOn(ctx context.Context, id string, steps []plan.Step, isR
 
 // forgetFailedNodes lets a node's transfers start again if all its waves have ended with nothing unpacked. Otherwise
 // its steps would fetch their sources one by one.
-func (u *unpacking) forgetFailedNodes() {
-	clear(u.nodes)
-	for _, w := range u.waves {
+func (u *backgroundUnpack) forgetFailedNodes() {
+	clear(u.startedNodes)
+	for _, w := range u.batchByStep {
 		select {
 		case <-w.done:
 			if !slices.ContainsFunc(w.unpacked, func(u ports.Unpacked) bool { return u.Place != "" }) {
@@ -105,7 +107,7 @@ func (u *unpacking) forgetFailedNodes() {
 			}
 		default:
 		}
-		u.nodes[w.steps[0].Node] = true
+		u.startedNodes[w.steps[0].Node] = true
 	}
 }
 
@@ -113,7 +115,7 @@ func (r *Runner) canUnpackAhead(id string, s plan.Step) bool {
 	if s.Kind != plan.RestoreVolume || s.DataRestore.ID != id || s.DataRestore.Dump != nil {
 		return false
 	}
-	isSkipped := r.Journal.Done(s.ID) || r.Progress.ByStep[s.ID].Met || r.Progress.LeftBehind(s) || r.Unreached(s.Node)
+	isSkipped := r.Journal.Done(s.ID) || r.Progress.ByStep[s.ID].Met || r.Progress.LeftBehind(s) || r.IsUnreachable(s.Node)
 	replacesLivingData := s.DataRestore.Replace && r.Plan.Recovery == nil
 	return !isSkipped && !replacesLivingData && !r.mayBeNested(s)
 }
@@ -121,70 +123,70 @@ func (r *Runner) canUnpackAhead(id string, s plan.Step) bool {
 // mayBeNested reports whether a step's target may lie inside the target of another step, which staging would make look
 // non-empty. A target behind symlinks is known only after its step has created them.
 func (r *Runner) mayBeNested(s plan.Step) bool {
-	return len(r.heldSource(s.DataRestore.Backup, Source(s)).Links()) > 0 || r.mayLieInAnother(s)
+	return len(r.sourceInBackup(s.DataRestore.Backup, SourceID(s)).Links()) > 0 || r.mayBeInsideOtherTarget(s)
 }
 
-func (r *Runner) mayLieInAnother(s plan.Step) bool {
-	held := r.heldSource(s.DataRestore.Backup, Source(s))
+func (r *Runner) mayBeInsideOtherTarget(s plan.Step) bool {
+	held := r.sourceInBackup(s.DataRestore.Backup, SourceID(s))
 	return slices.ContainsFunc(r.Plan.Steps, func(o plan.Step) bool {
 		isDirectory := o.Kind == plan.RestoreVolume && o.DataRestore.Path != ""
 		if !isDirectory || o.ID == s.ID {
 			return false
 		}
 		if o.Node != s.Node {
-			return liesIn(s, o)
+			return isTargetInside(s, o)
 		}
-		targetLiesIn := held.Kind == state.DataDirectory && held.LiesIn(r.heldSource(o.DataRestore.Backup, Source(o)))
+		targetLiesIn := held.Kind == state.DataDirectory && held.LiesIn(r.sourceInBackup(o.DataRestore.Backup, SourceID(o)))
 		// A volume with driver options may lie anywhere. If both steps replace live data, its staged copy is at worst
 		// set aside.
 		replacesBoth := o.DataRestore.Replace && s.DataRestore.Replace && r.Plan.Recovery == nil
 		mayFill := held.Mounted && !replacesBoth
-		return mayFill || liesIn(s, o) || targetLiesIn
+		return mayFill || isTargetInside(s, o) || targetLiesIn
 	})
 }
 
 // unpack stages the data of a wave. Large sources that can't be unpacked with the others are staged one by one.
-func (u *unpacking) unpack(ctx context.Context, r *Runner, w *wave) {
+func (u *backgroundUnpack) unpack(ctx context.Context, r *Runner, w *unpackBatch) {
 	defer close(w.done)
-	parts := lists.Map(w.steps, func(s plan.Step) meter.Part { return restoredPart(s, s.Node) })
+	parts := lists.Map(w.steps, func(s plan.Step) meter.Part { return meterPart(s, s.Node) })
 	if ctx.Err() == nil {
-		transfer := u.meter.Transfer(meter.TransferName(parts), parts...)
-		w.unpacked, _ = r.Optional.UnpackTogether(ctx, w.requests, transfer.Counting(u.counter()))
+		transfer := u.meter.NewTransfer(meter.TransferName(parts), parts...)
+		w.unpacked, _ = r.Optional.UnpackTogether(ctx, w.requests, transfer.WrapProgress(u.newProgressCallback()))
 		transfer.End(lists.Filter(parts, func(p meter.Part) bool { return !w.isUnpacked(slices.Index(parts, p)) })...)
 	}
 	for i, d := range w.requests {
 		if ctx.Err() == nil && !w.isUnpacked(i) && w.steps[i].DataRestore.Bytes >= restoring.WorthUnpacking {
 			d.OnlyStage, d.Replacing = true, func() error { return errOnlyUnpacked }
 			d.Incomplete = nil // only its step may write the journal
-			transfer := u.meter.Transfer(Source(w.steps[i]), parts[i])
-			_, _ = r.Recoverer.RestoreData(ctx, d, transfer.Counting(u.counter()))
+			transfer := u.meter.NewTransfer(SourceID(w.steps[i]), parts[i])
+			_, _ = r.Recoverer.RestoreData(ctx, d, transfer.WrapProgress(u.newProgressCallback()))
 			transfer.End()
 		}
 	}
 }
 
-func (w *wave) isUnpacked(i int) bool { return i < len(w.unpacked) && w.unpacked[i].Place != "" }
+func (w *unpackBatch) isUnpacked(i int) bool { return i < len(w.unpacked) && w.unpacked[i].Place != "" }
 
-// counter returns a progress callback that adds one transfer's bytes to the totals.
-func (u *unpacking) counter() func(ports.StoreProgress) {
+// newProgressCallback returns a progress callback that adds one transfer's bytes to the totals.
+func (u *backgroundUnpack) newProgressCallback() func(ports.StoreProgress) {
 	var counted atomic.Int64
 	return func(p ports.StoreProgress) {
 		u.bytes.Add(p.Bytes - counted.Swap(p.Bytes))
-		u.moves.Add(1)
+		u.progressReports.Add(1)
 	}
 }
 
-// fillWave waits until the step's wave is staged, and moves the data of all its steps into place.
-func (t *task) fillWave(ctx context.Context, report func(ports.StoreProgress)) error {
+// moveBatchIntoPlace waits until the step's wave is staged, and moves the data of all its steps into place.
+func (t *task) moveBatchIntoPlace(ctx context.Context, report func(ports.StoreProgress)) error {
 	u := t.runner.unpacking
-	w := u.waves[t.Step.ID]
+	w := u.batchByStep[t.Step.ID]
 	if w == nil {
 		return nil
 	}
 	if err := t.awaitUnpacked(ctx, w, report); err != nil {
 		return err
 	}
-	if t.StopAsked() {
+	if t.IsStopRequested() {
 		return runerr.ErrInterrupted
 	}
 	var (
@@ -192,7 +194,7 @@ func (t *task) fillWave(ctx context.Context, report func(ports.StoreProgress)) e
 		unpacked []ports.Unpacked
 	)
 	for i, s := range w.steps {
-		delete(u.waves, s.ID)
+		delete(u.batchByStep, s.ID)
 		if w.isUnpacked(i) && !t.Journal.Done(s.ID) {
 			tasks, unpacked = append(tasks, t.runner.task(s)), append(unpacked, w.unpacked[i])
 		}
@@ -208,20 +210,20 @@ func (t *task) fillWave(ctx context.Context, report func(ports.StoreProgress)) e
 	if err := t.Locks.MayAct(); err != nil {
 		return err
 	}
-	isFilled, _ := t.Optional.FillTogether(ctx, lists.Map(tasks, (*task).dataRestore), unpacked)
+	isFilled, _ := t.Optional.FillTogether(ctx, lists.Map(tasks, (*task).restoreRequest), unpacked)
 	for i, is := range isFilled {
 		if is {
-			t.runner.filled[tasks[i].Step.ID] = ports.DataRestored{Place: unpacked[i].Place, Files: unpacked[i].Files, Bytes: unpacked[i].Bytes}
+			t.runner.restoredByStep[tasks[i].Step.ID] = ports.DataRestored{Place: unpacked[i].Place, Files: unpacked[i].Files, Bytes: unpacked[i].Bytes}
 		}
 	}
 	return nil
 }
 
-func (t *task) awaitUnpacked(ctx context.Context, w *wave, report func(ports.StoreProgress)) error {
+func (t *task) awaitUnpacked(ctx context.Context, w *unpackBatch, report func(ports.StoreProgress)) error {
 	u := t.runner.unpacking
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	for reported := u.moves.Load(); ; {
+	for reported := u.progressReports.Load(); ; {
 		select {
 		case <-w.done:
 			return nil
@@ -229,19 +231,19 @@ func (t *task) awaitUnpacked(ctx context.Context, w *wave, report func(ports.Sto
 			return ctx.Err()
 		case <-tick.C:
 		}
-		if t.StopAsked() {
+		if t.IsStopRequested() {
 			return runerr.ErrInterrupted
 		}
-		if moves := u.moves.Load(); moves != reported {
+		if moves := u.progressReports.Load(); moves != reported {
 			reported = moves
 			report(ports.StoreProgress{Bytes: u.bytes.Load()})
 		}
 	}
 }
 
-// isFilled reports whether the step's data was already moved into place, together with the rest of its wave.
-func (t *task) isFilled() bool {
-	_, is := t.runner.filled[t.Step.ID]
+// isAlreadyInPlace reports whether the step's data was already moved into place, together with the rest of its wave.
+func (t *task) isAlreadyInPlace() bool {
+	_, is := t.runner.restoredByStep[t.Step.ID]
 	return is
 }
 
@@ -251,7 +253,7 @@ func (r *Runner) stopUnpacking() {
 		for _, cancel := range r.unpacking.cancels {
 			cancel()
 		}
-		r.unpacking.transferred.Wait()
+		r.unpacking.workers.Wait()
 	}
-	r.filled = map[int]ports.DataRestored{}
+	r.restoredByStep = map[int]ports.DataRestored{}
 }

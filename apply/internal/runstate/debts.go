@@ -16,72 +16,72 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// clockSlack is how far a manager's clock may be behind that of the machine that made the plan.
-const clockSlack = 10 * time.Second
+// maxClockSkew is how far a manager's clock may be behind that of the machine that made the plan.
+const maxClockSkew = 10 * time.Second
 
-// Owe adds pending checks for changes that have already happened, and writes them to the state record. If the write
+// AddPendingChecks adds pending checks for changes that have already happened, and writes them to the state record. If the write
 // fails the run continues, so that stopped services start again. The end of the command records the checks that are
 // still open, or fails.
-func (r *Run) Owe(ctx context.Context, debts ...state.Debt) {
-	if owed := r.withDebts(debts); owed.Label() != "" && !reflect.DeepEqual(&owed, r.Owed) {
-		r.Owed = &owed
-		r.recordOwed(ctx, owed)
+func (r *Run) AddPendingChecks(ctx context.Context, debts ...state.Debt) {
+	if owed := r.mergePendingChecks(debts); owed.Label() != "" && !reflect.DeepEqual(&owed, r.PendingChecks) {
+		r.PendingChecks = &owed
+		r.tryWritePendingChecks(ctx, owed)
 	}
 }
 
-// withDebts returns the run's pending checks merged with the given ones, which it marks with the plan's digest.
-func (r *Run) withDebts(debts []state.Debt) state.Owed {
+// mergePendingChecks returns the run's pending checks merged with the given ones, which it marks with the plan's digest.
+func (r *Run) mergePendingChecks(debts []state.Debt) state.Owed {
 	for i := range debts {
 		debts[i].Run = r.Request.Digest
 	}
-	return health.Merge(r.Owed, state.Owed{Debts: debts, GivenUp: r.Plan.GivenUp})
+	return health.Merge(r.PendingChecks, state.Owed{Debts: debts, GivenUp: r.Plan.GivenUp})
 }
 
-// EndFaults removes the faults that earlier runs have recorded for the given parts, which this run has restored.
-func (r *Run) EndFaults(ctx context.Context, parts []string) {
+// ClearFaults removes the faults that earlier runs have recorded for the given parts, which this run has restored.
+func (r *Run) ClearFaults(ctx context.Context, parts []string) {
 	hasFault := func(d state.Debt) bool { return d.Fault != "" }
 	if len(parts) > 0 && r.Seen.Swarm.Owed != nil && slices.ContainsFunc(r.Seen.Swarm.Owed.Debts, hasFault) {
-		r.recordOwed(ctx, state.Owed{Restored: parts})
+		r.tryWritePendingChecks(ctx, state.Owed{Restored: parts})
 	}
 }
 
-// recordOwed writes pending checks to the state record. A failure is only noted, and does not stop the run.
-func (r *Run) recordOwed(ctx context.Context, owed state.Owed) {
-	if err := r.writeRecord(ctx, owed); err != nil && ctx.Err() == nil {
-		_ = r.Mention("the swarm has not recorded which applications this run changes: " + err.Error())
+// tryWritePendingChecks writes pending checks to the state record. A failure is only noted, and does not stop the run.
+func (r *Run) tryWritePendingChecks(ctx context.Context, owed state.Owed) {
+	if err := r.writePendingChecks(ctx, owed); err != nil && ctx.Err() == nil {
+		_ = r.EmitNote("the swarm has not recorded which applications this run changes: " + err.Error())
 	}
 }
 
-func (r *Run) writeRecord(ctx context.Context, owed state.Owed) error {
+func (r *Run) writePendingChecks(ctx context.Context, owed state.Owed) error {
 	if r.Request.RecordOwed == nil || r.Seen.Swarm == nil {
 		return nil
 	}
 	return r.Request.RecordOwed(ctx, r.Seen, owed)
 }
 
-// OweAhead writes the plan's pending checks to the state record, before the first step that changes an application. If
+// RecordChecksBeforeChange writes the plan's pending checks to the state record, before the first step that changes an application. If
 // it returns an error, the step must not start. It returns no error for the steps of backups and recoveries.
-func (r *Run) OweAhead(ctx context.Context, next plan.Step) error {
-	isOldSwarm := r.Plan.Recovery.MakesCluster() && r.Seen.Swarm != nil && !r.Opens(r.Seen.Swarm.Epoch)
-	if r.Seen.Swarm == nil || isOldSwarm || r.hasRecorded {
+func (r *Run) RecordChecksBeforeChange(ctx context.Context, next plan.Step) error {
+	isOldSwarm := r.Plan.Recovery.MakesCluster() && r.Seen.Swarm != nil && !r.StartsEpoch(r.Seen.Swarm.Epoch)
+	if r.Seen.Swarm == nil || isOldSwarm || r.hasRecordedChecks {
 		return nil
 	}
 	isChange := next.Shapes() || next.RestoresData() || next.BringsObjects()
 	stopsOrAwaits := next.Kind == plan.Quiesce || next.Kind == plan.Stop || next.Await != nil
 	if !isChange && !stopsOrAwaits {
-		r.restoreLabels(ctx)
+		r.restoreStateLabels(ctx)
 		return nil
 	}
 	isRequired := isChange && !r.isRecovering()
-	if r.hasOwed && !isRequired {
+	if r.hasPlannedChecks && !isRequired {
 		return nil
 	}
-	if !r.hasOwed {
-		r.Owed = new(r.withDebts(r.plannedDebts()))
-		r.hasOwed = true
+	if !r.hasPlannedChecks {
+		r.PendingChecks = new(r.mergePendingChecks(r.plannedChecks()))
+		r.hasPlannedChecks = true
 	}
-	err := r.writeRecord(ctx, *r.Owed)
-	r.hasRecorded = err == nil
+	err := r.writePendingChecks(ctx, *r.PendingChecks)
+	r.hasRecordedChecks = err == nil
 	if isRequired {
 		return err
 	}
@@ -97,25 +97,25 @@ func (r *Run) isRecovering() bool {
 	})
 }
 
-// restoreLabels rewrites the state record from a manager's copy if its swarm labels were erased. A backup that lacks
+// restoreStateLabels rewrites the state record from a manager's copy if its swarm labels were erased. A backup that lacks
 // the epoch label would be suspect.
-func (r *Run) restoreLabels(ctx context.Context) {
+func (r *Run) restoreStateLabels(ctx context.Context) {
 	if r.Seen.Swarm.Record.CopyFrom != "" && !r.hasRestoredLabels {
 		r.hasRestoredLabels = true
-		_ = r.writeRecord(ctx, state.Owed{}) // the end of the command tries again
+		_ = r.writePendingChecks(ctx, state.Owed{}) // the end of the command tries again
 	}
 }
 
-// plannedDebts returns a pending check for each service that the plan restarts, stops or waits for.
-func (r *Run) plannedDebts() []state.Debt {
+// plannedChecks returns a pending check for each service that the plan restarts, stops or waits for.
+func (r *Run) plannedChecks() []state.Debt {
 	before := health.Judge(r.Seen, health.Expected{})
 	var debts []state.Debt
 	for _, f := range r.Plan.Applications {
-		debts = append(debts, r.forecastDebts(f, before)...)
+		debts = append(debts, r.checksForForecast(f, before)...)
 	}
 	for _, s := range r.Plan.Steps {
 		if s.Await != nil && !r.Journal.Done(s.ID) {
-			debts = append(debts, r.ServiceDebts(s, before)...)
+			debts = append(debts, r.ServiceChecks(s, before)...)
 		}
 	}
 	// A task may exit with status 0 when its engine stops.
@@ -127,7 +127,7 @@ func (r *Run) plannedDebts() []state.Debt {
 		mayEndWithEngine := stopsEngine && r.Plan.MayForce(d.Name)
 		mayLookFinished := hasRunWithoutFinishing && (endsOnExitZero || mayEndWithEngine)
 		debts[i].MustStay = d.MustStay || (r.Plan.Recovery == nil && mayLookFinished)
-		if r.Plan.Recovery == nil && a != nil && slices.ContainsFunc(a.Tasks, r.stopsSlowTask) {
+		if r.Plan.Recovery == nil && a != nil && slices.ContainsFunc(a.Tasks, r.stopsSlowRestartingTask) {
 			newest := slices.MaxFunc(a.Tasks, func(x, y state.PlannedTask) int { return x.CreatedAt.Compare(y.CreatedAt) })
 			debts[i].MustStay, debts[i].Since = true, newest.CreatedAt // the task may be newer than a saved plan
 		}
@@ -135,22 +135,22 @@ func (r *Run) plannedDebts() []state.Debt {
 	return debts
 }
 
-// stopsSlowTask reports whether the plan stops the engine of a task whose replacement would wait for a long restart
+// stopsSlowRestartingTask reports whether the plan stops the engine of a task whose replacement would wait for a long restart
 // delay.
-func (r *Run) stopsSlowTask(t state.PlannedTask) bool {
+func (r *Run) stopsSlowRestartingTask(t state.PlannedTask) bool {
 	return t.IsSlowToReplace() && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		return s.Kind == plan.Stop && cmp.Or(r.Seen.Host(s.Node), &state.Host{}).IsNode(t.NodeID)
 	})
 }
 
-// forecastDebts returns the pending check for a service that the plan restarts or leaves waiting, which expects the
+// checksForForecast returns the pending check for a service that the plan restarts or leaves waiting, which expects the
 // replicas that run now. It returns nil for a service that is already down, since the plan is not the cause.
-func (r *Run) forecastDebts(f plan.Forecast, before []health.Finding) []state.Debt {
+func (r *Run) checksForForecast(f plan.Forecast, before []health.Finding) []state.Debt {
 	now := lists.Find(before, func(o health.Finding) bool { return o.Name == f.Name && o.Node == "" })
 	isDrained := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		return s.Change != nil && s.Change.Availability == state.AvailabilityDrain && slices.Contains(f.Before, s.Node)
 	})
-	debt := state.Debt{Name: f.Name, Action: state.DebtRestarted, Replicas: now.Running, Since: r.Plan.PlannedAt.Add(-clockSlack)}
+	debt := state.Debt{Name: f.Name, Action: state.DebtRestarted, Replicas: now.Running, Since: r.Plan.PlannedAt.Add(-maxClockSkew)}
 	switch {
 	// an await step covers whatever must come back
 	case f.Container || f.Refused || now.Running == 0 || r.Plan.Recovery != nil:
@@ -171,10 +171,10 @@ func (r *Run) forecastDebts(f plan.Forecast, before []health.Finding) []state.De
 	return []state.Debt{debt}
 }
 
-// ServiceDebts returns the pending checks for the services that a step waits for. before holds the health findings from
+// ServiceChecks returns the pending checks for the services that a step waits for. before holds the health findings from
 // before the plan's changes, and may be nil.
-func (r *Run) ServiceDebts(s plan.Step, before []health.Finding) (debts []state.Debt) {
-	debt := state.Debt{Action: r.action(s), Replicas: 1, AllPlaced: true, MayWait: s.Await.All}
+func (r *Run) ServiceChecks(s plan.Step, before []health.Finding) (debts []state.Debt) {
+	debt := state.Debt{Action: r.checkAction(s), Replicas: 1, AllPlaced: true, MayWait: s.Await.All}
 	leavesDataUnchecked := func(h plan.Hazard) bool { return h.Code == diag.NodeNotChecked }
 	debt.HasUncheckedData = slices.Contains(r.Plan.Asked, "-only=missing") && slices.ContainsFunc(r.Plan.Hazards, leavesDataUnchecked)
 	names := s.Await.Services
@@ -184,7 +184,7 @@ func (r *Run) ServiceDebts(s plan.Step, before []health.Finding) (debts []state.
 		}
 		names = lists.Map(lists.Filter(cmp.Or(r.Seen.Swarm, &state.Swarm{}).Applications, isToRun), func(a state.Application) string { return a.Name })
 	} else {
-		debt.Since = r.Plan.PlannedAt.Add(-clockSlack)
+		debt.Since = r.Plan.PlannedAt.Add(-maxClockSkew)
 	}
 	for _, debt.Name = range names {
 		was := lists.Find(before, func(o health.Finding) bool { return o.Name == debt.Name && o.Node == "" })
@@ -211,13 +211,13 @@ func (r *Run) withRestartPolicy(s plan.Step, debt state.Debt) state.Debt {
 	return debt
 }
 
-// ContainerDebt returns the pending check for a container that a step waits for.
-func (r *Run) ContainerDebt(s plan.Step, c plan.ContainerAt) state.Debt {
-	return state.Debt{Name: c.Name, Node: c.Node, Action: r.action(s), MayBeUnhealthy: c.Unhealthy}
+// ContainerCheck returns the pending check for a container that a step waits for.
+func (r *Run) ContainerCheck(s plan.Step, c plan.ContainerAt) state.Debt {
+	return state.Debt{Name: c.Name, Node: c.Node, Action: r.checkAction(s), MayBeUnhealthy: c.Unhealthy}
 }
 
-// action returns the state.Debt action that describes what the plan does to the workloads that a step waits for.
-func (r *Run) action(s plan.Step) string {
+// checkAction returns the state.Debt action that describes what the plan does to the workloads that a step waits for.
+func (r *Run) checkAction(s plan.Step) string {
 	switch {
 	case s.RestoresData() || s.BringsObjects() || r.Plan.Recovery.MakesCluster():
 		return state.DebtRestored

@@ -42,42 +42,42 @@ type Optional struct {
 
 // OptionalOf returns the optional ports that the given ports implement, with fallbacks for the others.
 func OptionalOf(p ports.Ports) Optional {
-	none := &standIn{p}
+	none := &fallbackPorts{p}
 	return Optional{
-		EngineObserver:   within[ports.EngineObserver](p.Observer, none),
-		StorageObserver:  within[ports.StorageObserver](p.Observer, none),
-		Sleeper:          within[ports.Sleeper](p.Clock, none),
-		DiskSyncer:       within[ports.DiskSyncer](p.Hosts, none),
-		SnapshotPruner:   within[ports.SnapshotPruner](p.Archive, none),
-		Operator:         within(p.Data, within[ports.Operator](p.Recoverer, none)),
-		ResticKeeper:     within[ports.ResticKeeper](p.Data, none),
-		ShareReader:      within[ports.ShareReader](p.Data, none),
-		Stopper:          within[ports.Stopper](p.Data, none),
-		DataTogether:     within[ports.DataTogether](p.Data, none),
-		VolumeKeepers:    within[ports.VolumeKeepers](p.ImageHolders, none),
-		Holders:          within[ports.Holders](p.ImageHolders, none),
-		Stager:           within[ports.Stager](p.Recoverer, nil),
-		TogetherRestorer: within[ports.TogetherRestorer](p.Recoverer, none),
-		FilesRestorer:    within[ports.FilesRestorer](p.Recoverer, none),
-		MountMaker:       within[ports.MountMaker](p.Recoverer, none),
-		AheadCopier:      within[ports.AheadCopier](p.Recoverer, none),
-		MemberAsker:      within[ports.MemberAsker](p.Recoverer, none),
-		StandbyKeeper:    within[ports.StandbyKeeper](p.Recoverer, nil),
-		ImageStager:      within[ports.ImageStager](p.Applications, nil),
-		Prefetcher:       within[ports.Prefetcher](p.Applications, none),
-		Connector:        within[ports.Connector](p.Applications, none),
-		TaskInspector:    within[ports.TaskInspector](p.Applications, none),
-		MountInspector:   within[ports.MountInspector](p.Applications, none),
-		SwarmCreator:     within[ports.SwarmCreator](p.Shaper, none),
-		PortChecker:      within[ports.PortChecker](p.Shaper, none),
-		Authorizer:       within[ports.Authorizer](p.Scheduler, none),
-		EarlyStarter:     within[ports.EarlyStarter](p.Recoverer, nil),
-		Rehearser:        within[ports.Rehearser](p.Scheduler, nil),
+		EngineObserver:   portOrFallback[ports.EngineObserver](p.Observer, none),
+		StorageObserver:  portOrFallback[ports.StorageObserver](p.Observer, none),
+		Sleeper:          portOrFallback[ports.Sleeper](p.Clock, none),
+		DiskSyncer:       portOrFallback[ports.DiskSyncer](p.Hosts, none),
+		SnapshotPruner:   portOrFallback[ports.SnapshotPruner](p.Archive, none),
+		Operator:         portOrFallback(p.Data, portOrFallback[ports.Operator](p.Recoverer, none)),
+		ResticKeeper:     portOrFallback[ports.ResticKeeper](p.Data, none),
+		ShareReader:      portOrFallback[ports.ShareReader](p.Data, none),
+		Stopper:          portOrFallback[ports.Stopper](p.Data, none),
+		DataTogether:     portOrFallback[ports.DataTogether](p.Data, none),
+		VolumeKeepers:    portOrFallback[ports.VolumeKeepers](p.ImageHolders, none),
+		Holders:          portOrFallback[ports.Holders](p.ImageHolders, none),
+		Stager:           portOrFallback[ports.Stager](p.Recoverer, nil),
+		TogetherRestorer: portOrFallback[ports.TogetherRestorer](p.Recoverer, none),
+		FilesRestorer:    portOrFallback[ports.FilesRestorer](p.Recoverer, none),
+		MountMaker:       portOrFallback[ports.MountMaker](p.Recoverer, none),
+		AheadCopier:      portOrFallback[ports.AheadCopier](p.Recoverer, none),
+		MemberAsker:      portOrFallback[ports.MemberAsker](p.Recoverer, none),
+		StandbyKeeper:    portOrFallback[ports.StandbyKeeper](p.Recoverer, nil),
+		ImageStager:      portOrFallback[ports.ImageStager](p.Applications, nil),
+		Prefetcher:       portOrFallback[ports.Prefetcher](p.Applications, none),
+		Connector:        portOrFallback[ports.Connector](p.Applications, none),
+		TaskInspector:    portOrFallback[ports.TaskInspector](p.Applications, none),
+		MountInspector:   portOrFallback[ports.MountInspector](p.Applications, none),
+		SwarmCreator:     portOrFallback[ports.SwarmCreator](p.Shaper, none),
+		PortChecker:      portOrFallback[ports.PortChecker](p.Shaper, none),
+		Authorizer:       portOrFallback[ports.Authorizer](p.Scheduler, none),
+		EarlyStarter:     portOrFallback[ports.EarlyStarter](p.Recoverer, nil),
+		Rehearser:        portOrFallback[ports.Rehearser](p.Scheduler, nil),
 	}
 }
 
-// within returns released as a Port if it implements that interface, and otherwise the fallback.
-func within[Port any](released any, fallback Port) Port {
+// portOrFallback returns released as a Port if it implements that interface, and otherwise the fallback.
+func portOrFallback[Port any](released any, fallback Port) Port {
 	if port, has := released.(Port); has {
 		return port
 	}

@@ -77,14 +77,14 @@ type Request struct {
 	fault journal.Fault // fault is called around each journal write. Only tests set it.
 }
 
-// Complete validates a request, and returns it with its defaults filled in.
-func Complete(q Request) (Request, error) {
+// ValidateAndDefault validates a request, and returns it with its defaults filled in.
+func ValidateAndDefault(q Request) (Request, error) {
 	switch {
 	case q.Plan == nil:
 		return q, errors.New("apply: no plan")
-	case !DigestForm.MatchString(q.Digest):
+	case !DigestPattern.MatchString(q.Digest):
 		return q, fmt.Errorf("apply: %q is not a plan's digest", q.Digest)
-	case !clusterForm.MatchString(q.Plan.Cluster):
+	case !clusterNamePattern.MatchString(q.Plan.Cluster):
 		return q, fmt.Errorf("apply: %q can't name a journal", q.Plan.Cluster)
 	case q.JournalRoot == "":
 		return q, errors.New("apply: no place for the journal")
@@ -133,8 +133,8 @@ type Result struct {
 }
 
 var (
-	DigestForm  = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
-	clusterForm = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
+	DigestPattern      = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
+	clusterNamePattern = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
 )
 
 // Accepts reports whether the approval covers the most recently reported suspect copy of a source. The code

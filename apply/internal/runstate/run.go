@@ -31,15 +31,15 @@ type Run struct {
 	Progress *progress.Tracker
 	Result   Result
 
-	Seen     *state.State // Seen is the latest observation.
-	Answered *state.Swarm // Answered is the swarm from the latest observation in which a manager answered.
-	Owed     *state.Owed  // Owed holds the run's pending checks of applications, or nil if there are none.
+	Seen           *state.State // Seen is the latest observation.
+	LastKnownSwarm *state.Swarm // Answered is the swarm from the latest observation in which a manager answered.
+	PendingChecks  *state.Owed  // Owed holds the run's pending checks of applications, or nil if there are none.
 
-	GivesUp           bool // GivesUp is set while the run is being abandoned and its changes are undone.
+	IsAbandoning      bool // IsAbandoning is set while the run is being abandoned and its changes are undone.
 	Interrupted       bool // Interrupted is set once the operator has asked to stop.
-	ranBefore         bool // ranBefore is set if an earlier run has finished the same plan.
-	hasOwed           bool // hasOwed is set once Owed includes the plan's checks.
-	hasRecorded       bool // hasRecorded is set once the state record includes the plan's checks.
+	wasFinishedBefore bool // wasFinishedBefore is set if an earlier run has finished the same plan.
+	hasPlannedChecks  bool // hasPlannedChecks is set once Owed includes the plan's checks.
+	hasRecordedChecks bool // hasRecordedChecks is set once the state record includes the plan's checks.
 	hasRestoredLabels bool
 }
 
@@ -51,23 +51,23 @@ func (r *Run) OpenJournal(sequences *progress.Sequences, forget func(first int) 
 	}
 	r.Progress = progress.Track(r.Plan, sequences, r.Journal)
 	r.Journal.Fault = r.Request.fault
-	r.ranBefore = !r.Journal.FinishedAt.IsZero()
+	r.wasFinishedBefore = !r.Journal.FinishedAt.IsZero()
 	r.Result.Journal = r.Journal.Dir
 	return nil
 }
 
 // Observe observes the cluster again, and stores the result in Seen.
-func (r *Run) Observe(ctx context.Context) error { return r.ObserveBy(ctx, r.Observer.Observe) }
+func (r *Run) Observe(ctx context.Context) error { return r.ObserveWith(ctx, r.Observer.Observe) }
 
-// ObserveBy is like Observe, but uses the given function to observe.
-func (r *Run) ObserveBy(ctx context.Context, observe func(context.Context) (*state.State, error)) error {
+// ObserveWith is like Observe, but uses the given function to observe.
+func (r *Run) ObserveWith(ctx context.Context, observe func(context.Context) (*state.State, error)) error {
 	st, err := observe(ctx)
 	if err != nil {
 		return err
 	}
 	r.Seen = st
 	if st.Swarm != nil {
-		r.Answered = st.Swarm
+		r.LastKnownSwarm = st.Swarm
 	}
 	r.learnSwarmID()
 	return nil
@@ -78,7 +78,7 @@ func (r *Run) learnSwarmID() {
 	if !r.Plan.Creates() || r.Plan.SwarmID != "" {
 		return
 	}
-	if first := r.Plan.Steps[0]; r.Journal.Intended(first.ID) || r.ranBefore {
+	if first := r.Plan.Steps[0]; r.Journal.Intended(first.ID) || r.wasFinishedBefore {
 		known, h := *r.Plan, r.Host(first.Node)
 		known.SwarmID = h.SwarmID()
 		r.Plan = &known
@@ -93,31 +93,31 @@ func (r *Run) Host(node string) state.Host {
 	return state.Host{}
 }
 
-// Listed returns the swarm's entry for a node ID in the latest observation, or nil if there is none.
-func (r *Run) Listed(nodeID string) *state.SwarmNode { return ListedIn(r.Seen, nodeID) }
+// SwarmNode returns the swarm's entry for a node ID in the latest observation, or nil if there is none.
+func (r *Run) SwarmNode(nodeID string) *state.SwarmNode { return FindSwarmNode(r.Seen, nodeID) }
 
-// ListedIn returns the swarm's entry for a node ID in an observation, or nil if there is none.
-func ListedIn(st *state.State, nodeID string) *state.SwarmNode {
+// FindSwarmNode returns the swarm's entry for a node ID in an observation, or nil if there is none.
+func FindSwarmNode(st *state.State, nodeID string) *state.SwarmNode {
 	if st.Swarm == nil || nodeID == "" {
 		return nil
 	}
 	return lists.Pointer(st.Swarm.Nodes, func(n *state.SwarmNode) bool { return n.ID == nodeID })
 }
 
-// Unreached reports whether the latest observation failed to reach the named host.
-func (r *Run) Unreached(name string) bool {
+// IsUnreachable reports whether the latest observation failed to reach the named host.
+func (r *Run) IsUnreachable(name string) bool {
 	h := r.Seen.Host(name)
 	return h == nil || h.Looked != state.Present
 }
 
-// EngineNodes returns the nodes whose engines answered when they were last observed.
-func (r *Run) EngineNodes() []string {
+// NodesWithRunningEngine returns the nodes whose engines answered when they were last observed.
+func (r *Run) NodesWithRunningEngine() []string {
 	answering := lists.Filter(r.Seen.Hosts, func(h state.Host) bool { return h.Engine.Answered == state.Present })
 	return lists.Map(answering, func(h state.Host) string { return h.Name })
 }
 
-// Opens reports whether the epoch is the new one that this plan's recovery starts.
-func (r *Run) Opens(epoch string) bool {
+// StartsEpoch reports whether the epoch is the new one that this plan's recovery starts.
+func (r *Run) StartsEpoch(epoch string) bool {
 	return r.Plan.Recovery != nil && epoch != "" && r.Plan.Recovery.ID == epoch
 }
 
@@ -135,14 +135,14 @@ func (r *Run) Note(s plan.Step, format string, args ...any) {
 	r.Emit(ports.Event{Type: ports.Note, Step: s.ID, Kind: string(s.Kind), Node: s.Node, Text: fmt.Sprintf(format, args...)})
 }
 
-// Mention emits the text as a note and returns nil. It can replace Task.Complain where a problem must not fail the run.
-func (r *Run) Mention(text string) error {
+// EmitNote emits the text as a note and returns nil. It can replace Task.Complain where a problem must not fail the run.
+func (r *Run) EmitNote(text string) error {
 	r.Emit(ports.Event{Type: ports.Note, Text: text})
 	return nil
 }
 
-// StopAsked reports whether the operator has interrupted the run, now or earlier.
-func (r *Run) StopAsked() bool {
+// IsStopRequested reports whether the operator has interrupted the run, now or earlier.
+func (r *Run) IsStopRequested() bool {
 	if r.Interrupted || r.Request.Interrupt == nil {
 		return r.Interrupted
 	}
@@ -164,37 +164,37 @@ func (r *Run) Sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// RecheckBy sets the function that Result.CheckStillRunning calls.
-func (r *Run) RecheckBy(recheck func(context.Context) error) { r.Result.recheck = recheck }
+// SetStillRunningCheck sets the function that Result.CheckStillRunning calls.
+func (r *Run) SetStillRunningCheck(recheck func(context.Context) error) { r.Result.recheck = recheck }
 
-// Afresh reports whether an earlier run has finished the same plan, and this attempt has not begun any step.
-func (r *Run) Afresh() bool { return r.ranBefore && !r.Journal.EverActed }
+// IsRerunOfFinishedPlan reports whether an earlier run has finished the same plan, and this attempt has not begun any step.
+func (r *Run) IsRerunOfFinishedPlan() bool { return r.wasFinishedBefore && !r.Journal.EverActed }
 
-// CarriedOut returns the change that makes a plan stale because it was already applied.
-func (r *Run) CarriedOut() plan.Change {
+// AlreadyAppliedChange returns the change that makes a plan stale because it was already applied.
+func (r *Run) AlreadyAppliedChange() plan.Change {
 	return runerr.Change(plan.RunGone, "", "This plan was carried out already, at %s", r.Journal.FinishedAt.UTC().Format(time.RFC3339))
 }
 
-// BegunNow reports whether the run began within an hour of the current time. It uses the absolute difference, so that a
+// BeganRecently reports whether the run began within an hour of the current time. It uses the absolute difference, so that a
 // clock that was days ahead does not cause days of waiting.
-func (r *Run) BegunNow() bool {
-	return r.Clock.Now().Sub(r.Journal.BeganAt).Abs() < DataPatience
+func (r *Run) BeganRecently() bool {
+	return r.Clock.Now().Sub(r.Journal.BeganAt).Abs() < MaxBackupDataAge
 }
 
-// DataPatience is the maximum age of a backup's application data when its manager is stopped. Older data from an
+// MaxBackupDataAge is the maximum age of a backup's application data when its manager is stopped. Older data from an
 // interrupted attempt is read again.
-const DataPatience = time.Hour
+const MaxBackupDataAge = time.Hour
 
-// ElectionPatience is how long a swarm may be without a leader before its quorum counts as lost (safety rule 27).
-const ElectionPatience = 120 * time.Second
+// ElectionTimeout is how long a swarm may be without a leader before its quorum counts as lost (safety rule 27).
+const ElectionTimeout = 120 * time.Second
 
-// Through returns the managers that can take API calls for the swarm, the leader first.
-func Through(st *state.State) []ports.Manager {
-	return ThroughWithLast(st, func(*state.Host) bool { return false })
+// AvailableManagers returns the managers that can take API calls for the swarm, the leader first.
+func AvailableManagers(st *state.State) []ports.Manager {
+	return AvailableManagersWithLast(st, func(*state.Host) bool { return false })
 }
 
-// ThroughWithLast is like Through, but sorts the managers for which last returns true to the end.
-func ThroughWithLast(st *state.State, last func(*state.Host) bool) []ports.Manager {
+// AvailableManagersWithLast is like Through, but sorts the managers for which last returns true to the end.
+func AvailableManagersWithLast(st *state.State, last func(*state.Host) bool) []ports.Manager {
 	type candidate struct {
 		ports.Manager
 		rank int
@@ -206,7 +206,7 @@ func ThroughWithLast(st *state.State, last func(*state.Host) bool) []ports.Manag
 			continue
 		}
 		c := candidate{ports.Manager{Name: h.Name, NodeID: h.Engine.NodeID, MachineID: h.MachineID}, 2}
-		if n := ListedIn(st, h.Engine.NodeID); n != nil {
+		if n := FindSwarmNode(st, h.Engine.NodeID); n != nil {
 			c.Address = n.ManagerAddr
 			switch {
 			case n.Leader:
@@ -237,19 +237,19 @@ const (
 	// CallTimeout limits a single call to a host, so that a hanging connection does not use up the step's whole
 	// timeout.
 	CallTimeout = 30 * time.Second
-	// ProgressEvery is the minimum interval between progress events.
-	ProgressEvery = time.Second
-	// QuickPollsFor is how long a restore polls at a higher rate at the start of a wait. Applications are down then,
+	// ProgressInterval is the minimum interval between progress events.
+	ProgressInterval = time.Second
+	// FastPollingPeriod is how long a restore polls at a higher rate at the start of a wait. Applications are down then,
 	// and most tasks end within this time.
-	QuickPollsFor = 2 * time.Second
-	// DeadAfter is how long a systemd unit must be seen inactive before it counts as ended, because systemd may report
+	FastPollingPeriod = 2 * time.Second
+	// InactiveGracePeriod is how long a systemd unit must be seen inactive before it counts as ended, because systemd may report
 	// a change slightly early or late.
-	DeadAfter = 5 * time.Second
+	InactiveGracePeriod = 5 * time.Second
 )
 
-// SwarmLost reports whether no manager answers for the swarm of a resumed run, and no remaining step would bring one
+// IsSwarmLost reports whether no manager answers for the swarm of a resumed run, and no remaining step would bring one
 // back.
-func (r *Run) SwarmLost() bool {
+func (r *Run) IsSwarmLost() bool {
 	if !r.Result.Resumed || r.Seen.Swarm != nil {
 		return false
 	}
@@ -279,9 +279,9 @@ func (r *Run) bringsSwarmUp(s plan.Step) bool {
 	return (copiesOnlyManager || readsDataUnderOneManager) && r.Progress.Open(q)
 }
 
-// StaleOnly returns the changes that make a plan stale. It drops those that only mean that somebody else has already
+// WithoutAlreadyDone returns the changes that make a plan stale. It drops those that only mean that somebody else has already
 // done a step.
-func StaleOnly(changes []plan.Change) []plan.Change {
+func WithoutAlreadyDone(changes []plan.Change) []plan.Change {
 	return slices.DeleteFunc(changes, func(c plan.Change) bool { return c.Kind == plan.AlreadyDone })
 }
 

@@ -12,24 +12,24 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// standIn is the fallback for all optional ports. Each method uses the released ports instead, does nothing if that
+// fallbackPorts is the fallback for all optional ports. Each method uses the released ports instead, does nothing if that
 // only costs time or a check, or returns an error.
-type standIn struct{ released ports.Ports }
+type fallbackPorts struct{ released ports.Ports }
 
-type report = func(ports.StoreProgress)
+type progressFunc = func(ports.StoreProgress)
 
 // ErrNoPort is returned by the fallback of an optional port that has no substitute.
 var ErrNoPort = errors.New("nothing here can do that")
 
-func (s *standIn) ObserveEngines(ctx context.Context) (*state.State, error) {
+func (s *fallbackPorts) ObserveEngines(ctx context.Context) (*state.State, error) {
 	return s.released.Observer.Observe(ctx)
 }
 
-func (s *standIn) ObserveStorage(ctx context.Context) (*state.State, error) {
+func (s *fallbackPorts) ObserveStorage(ctx context.Context) (*state.State, error) {
 	return s.released.Observer.Observe(ctx)
 }
 
-func (s *standIn) StoreTogether(ctx context.Context, list []ports.DataRequest, progress func(int, ports.StoreProgress)) (results []ports.DataResult) {
+func (s *fallbackPorts) StoreTogether(ctx context.Context, list []ports.DataRequest, progress func(int, ports.StoreProgress)) (results []ports.DataResult) {
 	for i, request := range list {
 		stored, err := s.released.Data.StoreData(ctx, request, func(p ports.StoreProgress) { progress(i, p) })
 		results = append(results, ports.DataResult{Stored: stored, Err: err})
@@ -37,42 +37,44 @@ func (s *standIn) StoreTogether(ctx context.Context, list []ports.DataRequest, p
 	return results
 }
 
-func (*standIn) Stop(ctx context.Context, s ports.Stop) error { return s.Halt(ctx, s.Workloads) }
+func (*fallbackPorts) Stop(ctx context.Context, s ports.Stop) error { return s.Halt(ctx, s.Workloads) }
 
-func (*standIn) Slept() time.Duration                                               { return 0 }
-func (*standIn) NodesAtOnce(bool) int                                               { return 0 }
-func (*standIn) IsOperator(state.Host) bool                                         { return false }
-func (*standIn) SyncDisks(context.Context, []state.Host) error                      { return nil }
-func (*standIn) ReadyRestic(context.Context, string) error                          { return nil }
-func (*standIn) ReadShare(context.Context, string, string, report) error            { return nil }
-func (*standIn) SendHelper(context.Context, string) error                           { return nil }
-func (*standIn) CheckPort(context.Context, ports.Shape) error                       { return nil }
-func (*standIn) StopTasks(context.Context, ports.Shape, []string) error             { return nil }
-func (*standIn) MakeVolume(context.Context, ports.DataRestore) error                { return ErrNoPort }
-func (*standIn) PullAhead(context.Context, string, string) error                    { return ErrNoPort }
-func (*standIn) DropAhead(context.Context, ports.DataRestore) error                 { return ErrNoPort }
-func (*standIn) CreateSwarm(context.Context, ports.Shape) error                     { return ErrNoPort }
-func (*standIn) Authorize(context.Context, ports.AccessAt) error                    { return ErrNoPort }
-func (*standIn) Revoke(context.Context, ports.AccessAt) error                       { return ErrNoPort }
-func (*standIn) Connect(context.Context, ports.Shape, state.Attachment) error       { return ErrNoPort }
-func (*standIn) DetachedTasks(context.Context, string) (map[string][]string, error) { return nil, nil }
-
-func (*standIn) PruneSnapshots(context.Context, string, bool, report) ([]string, error) {
+func (*fallbackPorts) Slept() time.Duration                                          { return 0 }
+func (*fallbackPorts) NodesAtOnce(bool) int                                          { return 0 }
+func (*fallbackPorts) IsOperator(state.Host) bool                                    { return false }
+func (*fallbackPorts) SyncDisks(context.Context, []state.Host) error                 { return nil }
+func (*fallbackPorts) ReadyRestic(context.Context, string) error                     { return nil }
+func (*fallbackPorts) ReadShare(context.Context, string, string, progressFunc) error { return nil }
+func (*fallbackPorts) SendHelper(context.Context, string) error                      { return nil }
+func (*fallbackPorts) CheckPort(context.Context, ports.Shape) error                  { return nil }
+func (*fallbackPorts) StopTasks(context.Context, ports.Shape, []string) error        { return nil }
+func (*fallbackPorts) MakeVolume(context.Context, ports.DataRestore) error           { return ErrNoPort }
+func (*fallbackPorts) PullAhead(context.Context, string, string) error               { return ErrNoPort }
+func (*fallbackPorts) DropAhead(context.Context, ports.DataRestore) error            { return ErrNoPort }
+func (*fallbackPorts) CreateSwarm(context.Context, ports.Shape) error                { return ErrNoPort }
+func (*fallbackPorts) Authorize(context.Context, ports.AccessAt) error               { return ErrNoPort }
+func (*fallbackPorts) Revoke(context.Context, ports.AccessAt) error                  { return ErrNoPort }
+func (*fallbackPorts) Connect(context.Context, ports.Shape, state.Attachment) error  { return ErrNoPort }
+func (*fallbackPorts) DetachedTasks(context.Context, string) (map[string][]string, error) {
 	return nil, nil
 }
 
-func (*standIn) KeepVolumes(context.Context, string, []string) ([]ports.AnonymousVolume, error) {
+func (*fallbackPorts) PruneSnapshots(context.Context, string, bool, progressFunc) ([]string, error) {
 	return nil, nil
 }
 
-func (*standIn) StartHolders(context.Context, string, ports.Hold) error { return nil }
+func (*fallbackPorts) KeepVolumes(context.Context, string, []string) ([]ports.AnonymousVolume, error) {
+	return nil, nil
+}
 
-func (s *standIn) ListHolders(ctx context.Context, node string) ([]state.Holder, error) {
+func (*fallbackPorts) StartHolders(context.Context, string, ports.Hold) error { return nil }
+
+func (s *fallbackPorts) ListHolders(ctx context.Context, node string) ([]state.Holder, error) {
 	services, err := s.released.ImageHolders.HeldImages(ctx, node)
 	return lists.Map(services, func(name string) state.Holder { return state.Holder{Service: name} }), err
 }
 
-func (s *standIn) ReleaseHolders(ctx context.Context, node string, owners []state.Holder) error {
+func (s *fallbackPorts) ReleaseHolders(ctx context.Context, node string, owners []state.Holder) error {
 	services := slices.DeleteFunc(lists.Map(owners, func(h state.Holder) string { return h.Service }), func(name string) bool { return name == "" })
 	if len(services) == 0 {
 		return nil
@@ -80,34 +82,34 @@ func (s *standIn) ReleaseHolders(ctx context.Context, node string, owners []stat
 	return s.released.ImageHolders.ReleaseImages(ctx, node, services)
 }
 
-func (*standIn) LiveMounts(context.Context, string, string, func(state.LiveMount) bool) ([]state.LiveMount, error) {
+func (*fallbackPorts) LiveMounts(context.Context, string, string, func(state.LiveMount) bool) ([]state.LiveMount, error) {
 	return nil, nil
 }
 
-func (*standIn) LoadImages(context.Context, []ports.ImageLoad, func(int, ports.StoreProgress)) ([]ports.ImageLoaded, error) {
+func (*fallbackPorts) LoadImages(context.Context, []ports.ImageLoad, func(int, ports.StoreProgress)) ([]ports.ImageLoaded, error) {
 	return nil, ErrNoPort
 }
 
-func (*standIn) UnpackTogether(context.Context, []ports.DataRestore, report) ([]ports.Unpacked, error) {
+func (*fallbackPorts) UnpackTogether(context.Context, []ports.DataRestore, progressFunc) ([]ports.Unpacked, error) {
 	return nil, ErrNoPort
 }
 
-func (*standIn) FillTogether(context.Context, []ports.DataRestore, []ports.Unpacked) ([]bool, error) {
+func (*fallbackPorts) FillTogether(context.Context, []ports.DataRestore, []ports.Unpacked) ([]bool, error) {
 	return nil, ErrNoPort
 }
 
-func (*standIn) RestoreFiles(context.Context, ports.DataRestore, []string, int64, report) (ports.FilesRestored, error) {
+func (*fallbackPorts) RestoreFiles(context.Context, ports.DataRestore, []string, int64, progressFunc) (ports.FilesRestored, error) {
 	return ports.FilesRestored{}, ErrNoPort
 }
 
-func (*standIn) MakeDirectory(context.Context, ports.DataRestore, state.ExcludedPath) error {
+func (*fallbackPorts) MakeDirectory(context.Context, ports.DataRestore, state.ExcludedPath) error {
 	return ErrNoPort
 }
 
-func (*standIn) CopyAhead(context.Context, []ports.DataRestore, report) (ports.CopiedAhead, error) {
+func (*fallbackPorts) CopyAhead(context.Context, []ports.DataRestore, progressFunc) (ports.CopiedAhead, error) {
 	return ports.CopiedAhead{}, ErrNoPort
 }
 
-func (*standIn) AskMember(context.Context, string, state.Membership) (database.Standing, error) {
+func (*fallbackPorts) AskMember(context.Context, string, state.Membership) (database.Standing, error) {
 	return database.Standing{}, ports.ErrNotAskable
 }

@@ -20,46 +20,46 @@ import (
 // running again. A workload that a step stops permanently gets its own holder, which stays until the workload runs
 // again or is removed.
 
-// holders tracks the placeholder containers that protect the volumes and images of stopped workloads from a prune.
-type holders struct {
-	started []string // started lists the services whose holders this run has started.
-	scaled  []string // scaled lists the services that this run has scaled. Their holders may be from an earlier run.
-	nodes   []string // nodes lists the nodes on which this run protects the volumes of all tasks.
+// pruneProtection tracks the placeholder containers that protect the volumes and images of stopped workloads from a prune.
+type pruneProtection struct {
+	protectedServices []string // started lists the services whose holders this run has started.
+	scaledServices    []string // scaled lists the services that this run has scaled. Their holders may be from an earlier run.
+	protectedNodes    []string // nodes lists the nodes on which this run protects the volumes of all tasks.
 }
 
-// NoteUnheld emits a note that a holder container could not start. The run continues, because a refusal would leave the
+// NotePruneProtectionFailure emits a note that a holder container could not start. The run continues, because a refusal would leave the
 // host without backups and restores.
-func (t *Task) NoteUnheld(err error) {
+func (t *Task) NotePruneProtectionFailure(err error) {
 	t.Note(t.Step, "a prune could delete the volumes and images of what is stopped, so run none until the end: %s", runerr.OneText(err))
 }
 
-// holdServices starts holder containers that protect the volumes and images of services that are about to be scaled to
+// protectServicesFromPrune starts holder containers that protect the volumes and images of services that are about to be scaled to
 // 0.
-func (t *Task) holdServices(ctx context.Context, services []string) {
-	services = lists.Filter(services, func(name string) bool { return !slices.Contains(t.all.holders.started, name) })
-	if t.all.ImageHolders == nil || len(services) == 0 {
+func (t *Task) protectServicesFromPrune(ctx context.Context, services []string) {
+	services = lists.Filter(services, func(name string) bool { return !slices.Contains(t.services.protection.protectedServices, name) })
+	if t.services.ImageHolders == nil || len(services) == 0 {
 		return
 	}
-	t.all.holders.started = append(t.all.holders.started, services...)
-	t.all.ReleaseHoldersLater(services...)
-	for _, err := range EachNode(t.EngineNodes(), func(_ int, node string) error { return t.all.ImageHolders.HoldImages(ctx, node, services) }) {
-		t.NoteUnheld(err)
+	t.services.protection.protectedServices = append(t.services.protection.protectedServices, services...)
+	t.services.ReleaseHoldersLater(services...)
+	for _, err := range EachNode(t.NodesWithRunningEngine(), func(_ int, node string) error { return t.services.ImageHolders.HoldImages(ctx, node, services) }) {
+		t.NotePruneProtectionFailure(err)
 	}
 }
 
-// Hold starts holder containers on the nodes, which protect the volumes and images in h from a prune. A failure is only
+// ProtectFromPrune starts holder containers on the nodes, which protect the volumes and images in h from a prune. A failure is only
 // noted.
-func (t *Task) Hold(ctx context.Context, h ports.Hold, nodes ...string) {
+func (t *Task) ProtectFromPrune(ctx context.Context, h ports.Hold, nodes ...string) {
 	for _, err := range EachNode(nodes, func(_ int, node string) error { return t.Optional.StartHolders(ctx, node, h) }) {
-		t.NoteUnheld(err)
+		t.NotePruneProtectionFailure(err)
 	}
 }
 
-// HoldLeftStopped protects the volumes from a prune whose services or containers the step stops permanently.
-func (t *Task) HoldLeftStopped(ctx context.Context) {
+// ProtectPermanentlyStopped protects the volumes from a prune whose services or containers the step stops permanently.
+func (t *Task) ProtectPermanentlyStopped(ctx context.Context) {
 	for _, c := range t.Step.Containers {
 		if t.Step.Kind == plan.StopContainers && !c.Start {
-			t.Hold(ctx, ports.Hold{StoppedContainer: c.Name, Containers: []string{c.Name}}, t.Step.Node)
+			t.ProtectFromPrune(ctx, ports.Hold{StoppedContainer: c.Name, Containers: []string{c.Name}}, t.Step.Node)
 		}
 	}
 	if t.Step.Adapt == nil || t.Seen.Swarm == nil {
@@ -69,16 +69,16 @@ func (t *Task) HoldLeftStopped(ctx context.Context) {
 		if a := t.Seen.Swarm.Application(name); a != nil {
 			mounts := lists.Filter(a.Mounts, func(m state.DataMount) bool { return m.Type == state.MountVolume })
 			volumes := lists.Map(mounts, func(m state.DataMount) string { return m.Source })
-			t.Hold(ctx, ports.Hold{StoppedService: name, Volumes: volumes}, t.EngineNodes()...)
+			t.ProtectFromPrune(ctx, ports.Hold{StoppedService: name, Volumes: volumes}, t.NodesWithRunningEngine()...)
 		}
 	}
 }
 
-// HoldRestoredVolumes protects the existing volumes that the plan restores from a prune, with one holder container for
+// ProtectRestoredVolumes protects the existing volumes that the plan restores from a prune, with one holder container for
 // each node and restore. A volume that a step creates gets its holder from that step.
-func (r *Services) HoldRestoredVolumes(ctx context.Context) error {
+func (r *Services) ProtectRestoredVolumes(ctx context.Context) error {
 	steps := lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.RestoreVolume && s.DataRestore.Volume != "" && slices.Contains(r.EngineNodes(), s.Node)
+		return s.Kind == plan.RestoreVolume && s.DataRestore.Volume != "" && slices.Contains(r.NodesWithRunningEngine(), s.Node)
 	})
 	groups := words.Alike(steps, func(s plan.Step) string { return s.Node + " " + s.DataRestore.ID })
 	parallel.Each(groups, parallel.All, func(group []plan.Step) {
@@ -89,27 +89,27 @@ func (r *Services) HoldRestoredVolumes(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// HoldForRecovery protects the volumes of all tasks from a prune before a recovery step. An engine removes its task
+// ProtectVolumesForRecovery protects the volumes of all tasks from a prune before a recovery step. An engine removes its task
 // containers when it leaves its swarm, or finds itself in a new one.
-func (r *Services) HoldForRecovery(ctx context.Context, next plan.Step) {
+func (r *Services) ProtectVolumesForRecovery(ctx context.Context, next plan.Step) {
 	if !next.OfRecovery() || next.Kind == plan.AwaitServices {
 		return
 	}
 	if r.Plan.Recovery == nil || r.Plan.Recovery.Rung == plan.RungStart {
 		return
 	}
-	nodes := lists.Filter(r.EngineNodes(), func(node string) bool { return !slices.Contains(r.holders.nodes, node) })
-	r.holders.nodes = append(r.holders.nodes, nodes...)
-	r.task(next).Hold(ctx, ports.Hold{Restore: next.Recovery, AllTasks: true}, nodes...)
+	nodes := lists.Filter(r.NodesWithRunningEngine(), func(node string) bool { return !slices.Contains(r.protection.protectedNodes, node) })
+	r.protection.protectedNodes = append(r.protection.protectedNodes, nodes...)
+	r.task(next).ProtectFromPrune(ctx, ports.Hold{Restore: next.Recovery, AllTasks: true}, nodes...)
 }
 
 // ReleaseHoldersLater marks the services' holder containers for removal at the end of the run.
 func (r *Services) ReleaseHoldersLater(services ...string) {
-	r.holders.scaled = append(r.holders.scaled, services...)
+	r.protection.scaledServices = append(r.protection.scaledServices, services...)
 }
 
-// releasePatience is how long a successful run waits for services' tasks just to remove their holder containers.
-const releasePatience = 30 * time.Second
+// holderReleaseTimeout is how long a successful run waits for services' tasks just to remove their holder containers.
+const holderReleaseTimeout = 30 * time.Second
 
 // ReleaseHolders removes the holder containers that are no longer needed, including those of earlier runs. If wait is
 // set, it first waits briefly for the tasks of the services that this run has scaled.
@@ -119,20 +119,20 @@ func (r *Services) ReleaseHolders(ctx context.Context, wait bool) {
 	}
 	for _, s := range r.Plan.Steps {
 		if s.Adapt != nil && r.Journal.Done(s.ID) { // a recovery restores a service's volumes after it has stopped the service
-			r.task(s).HoldLeftStopped(ctx)
+			r.task(s).ProtectPermanentlyStopped(ctx)
 		}
 	}
-	nodes := r.EngineNodes()
+	nodes := r.NodesWithRunningEngine()
 	held := make([][]state.Holder, len(nodes))
 	failed := EachNode(nodes, func(i int, node string) (err error) {
 		held[i], err = r.Optional.ListHolders(ctx, node)
 		return err
 	})
-	if len(r.holders.scaled) == 0 { // a node that has failed meanwhile is no concern of a run that has stopped nothing
+	if len(r.protection.scaledServices) == 0 { // a node that has failed meanwhile is no concern of a run that has stopped nothing
 		failed = nil
 	}
 	owners := lists.AppendNew(nil, slices.Concat(held...)...)
-	unneeded, lacking := r.withTasks(ctx, r.releasable(ctx, owners), wait)
+	unneeded, lacking := r.filterHoldersWithTasks(ctx, r.releasableHolders(ctx, owners), wait)
 	failed = append(failed, EachNode(nodes, func(i int, node string) error {
 		released := lists.Filter(held[i], func(h state.Holder) bool { return slices.Contains(unneeded, h) })
 		if len(released) == 0 {
@@ -150,7 +150,7 @@ func (r *Services) ReleaseHolders(ctx context.Context, wait bool) {
 }
 
 func (r *Services) hasScaled(h state.Holder) bool {
-	return slices.Contains(r.holders.scaled, h.Service)
+	return slices.Contains(r.protection.scaledServices, h.Service)
 }
 
 // isOwnRestore reports whether a holder belongs to a restore or recovery of this run.
@@ -160,10 +160,10 @@ func (r *Services) isOwnRestore(h state.Holder) bool {
 	})
 }
 
-// releasable returns the holders whose workloads neither this run nor another one keeps stopped. The caller has listed
+// releasableHolders returns the holders whose workloads neither this run nor another one keeps stopped. The caller has listed
 // the holders before this method observes the swarm, so a run that started one has either ended or holds the cluster
 // lock.
-func (r *Services) releasable(ctx context.Context, owners []state.Holder) []state.Holder {
+func (r *Services) releasableHolders(ctx context.Context, owners []state.Holder) []state.Holder {
 	scaled := lists.Filter(owners, r.hasScaled)
 	if len(scaled) == len(owners) || r.Plan.Move != nil { // a cut-over releases its holders when it ends
 		return scaled
@@ -180,7 +180,7 @@ func (r *Services) releasable(ctx context.Context, owners []state.Holder) []stat
 		case r.isOwnRestore(h) && r.Journal.Unfinished:
 			return false
 		case swarm == nil:
-			return r.isOwnRestore(h) && (r.GivesUp || !r.Journal.EverActed)
+			return r.isOwnRestore(h) && (r.IsAbandoning || !r.Journal.EverActed)
 		case swarm.KeepsStopped(h):
 			return false
 		case r.isOwnRestore(h):
@@ -191,13 +191,13 @@ func (r *Services) releasable(ctx context.Context, owners []state.Holder) []stat
 	})
 }
 
-// withTasks returns the holders that can be removed because no service of theirs lacks tasks. lacking names the
+// filterHoldersWithTasks returns the holders that can be removed because no service of theirs lacks tasks. lacking names the
 // services that this run has scaled and that still lack tasks.
-func (r *Services) withTasks(ctx context.Context, owners []state.Holder, wait bool) (rest []state.Holder, lacking []string) {
+func (r *Services) filterHoldersWithTasks(ctx context.Context, owners []state.Holder, wait bool) (rest []state.Holder, lacking []string) {
 	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{}})
-	late := r.Clock.Now()
+	deadline := r.Clock.Now()
 	if wait {
-		late = late.Add(releasePatience)
+		deadline = deadline.Add(holderReleaseTimeout)
 	}
 	for _, h := range owners {
 		switch {
@@ -205,7 +205,7 @@ func (r *Services) withTasks(ctx context.Context, owners []state.Holder, wait bo
 		case h.Service == "", !r.hasScaled(h) && t.isUp(ctx, h.Service):
 			rest = append(rest, h)
 		case !r.hasScaled(h):
-		case t.ComesUp(ctx, h.Service, "a container keeps its volumes from a prune", late):
+		case t.AwaitTasks(ctx, h.Service, "a container keeps its volumes from a prune", deadline):
 			rest = append(rest, h)
 		default:
 			lacking = append(lacking, h.Service)

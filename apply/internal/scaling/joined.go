@@ -10,11 +10,11 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// TieToJoined constrains the services that wait for a declared node to the node ID that its host got when it joined. If
+// ConstrainToJoinedNodes constrains the services that wait for a declared node to the node ID that its host got when it joined. If
 // that fails the services stay unscheduled, and the next plan sets their constraints.
-func (r *Services) TieToJoined(ctx context.Context) {
+func (r *Services) ConstrainToJoinedNodes(ctx context.Context) {
 	mayAct := r.Applications != nil && r.Seen.Swarm != nil && r.Locks.MayAct() == nil
-	if !mayAct || !r.mayAwaitBlock() {
+	if !mayAct || !r.mayServiceAwaitNodeJoin() {
 		return
 	}
 	if err := r.Observe(ctx); err != nil || r.Seen.Swarm == nil {
@@ -36,9 +36,9 @@ func (r *Services) TieToJoined(ctx context.Context) {
 	}
 }
 
-// mayAwaitBlock reports whether a service may be waiting for a declared node to join, according to the observation or
+// mayServiceAwaitNodeJoin reports whether a service may be waiting for a declared node to join, according to the observation or
 // the plan.
-func (r *Services) mayAwaitBlock() bool {
+func (r *Services) mayServiceAwaitNodeJoin() bool {
 	homes := slices.Collect(maps.Values(r.Homes))
 	for _, s := range r.Seen.Swarm.Services {
 		homes = append(homes, s.Home)

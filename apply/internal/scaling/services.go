@@ -36,37 +36,37 @@ type Services struct {
 	Homes map[string]state.Home
 	// SlotHomes maps each replicated service to the node of each of its slots, in slot order.
 	SlotHomes map[string][]state.Home
-	// Tied lists the services that are scaled back up but may still have their temporary node constraint.
-	Tied []string
-	// Awaited is set once a step has waited for all services.
-	Awaited bool
-	// Complain fails the run for a service that has started on a node without its data. The resume step of a restore
+	// Constrained lists the services that are scaled back up but may still have their temporary node constraint.
+	Constrained []string
+	// HasAwaitedAll is set once a step has waited for all services.
+	HasAwaitedAll bool
+	// ReportMisplaced fails the run for a service that has started on a node without its data. The resume step of a restore
 	// into a running swarm sets it. If it is nil, such a service is only noted.
-	Complain func(text string) error
+	ReportMisplaced func(text string) error
 
 	// OnlyDisposable marks the services whose data on their node in Homes is all disposable. They may start elsewhere.
 	OnlyDisposable map[string]bool
 
-	scaledBack []string // scaledBack lists the services that a crashed run had left at 0, and this run has scaled up.
-	recovered  bool     // recovered is set once the stopped services of a recovered swarm were scaled up.
-	holders    holders
+	resumedAfterCrash       []string // resumedAfterCrash lists the services that a crashed run had left at 0, and this run has scaled up.
+	hasResumedAfterRecovery bool     // recovered is set once the stopped services of a recovered swarm were scaled up.
+	protection              pruneProtection
 }
 
 // Task stops, restarts and changes services on behalf of one step.
 type Task struct {
 	*step.Task
-	all *Services
+	services *Services
 }
 
-// For returns a Task that acts on services on behalf of the given step.
-func (r *Services) For(t *step.Task) *Task { return &Task{t, r} }
+// ForStep returns a Task that acts on services on behalf of the given step.
+func (r *Services) ForStep(t *step.Task) *Task { return &Task{t, r} }
 
-func (r *Services) task(s plan.Step) *Task { return r.For(r.NewTask(s)) }
+func (r *Services) task(s plan.Step) *Task { return r.ForStep(r.NewTask(s)) }
 
-// ServiceShape returns the request that ports get for an operation on the named service.
-func (t *Task) ServiceShape(name string) ports.Shape {
-	s := ports.Shape{Cluster: t.Plan.Cluster, SwarmID: t.Plan.SwarmID, Token: t.Locks.HighestLock(), Through: t.Through(), Engines: t.EngineNodes(), Service: name, Scale: t.Journal.Rested[name],
-		Slots: t.all.SlotHomes[name]}
+// ServiceRequest returns the request that ports get for an operation on the named service.
+func (t *Task) ServiceRequest(name string) ports.Shape {
+	s := ports.Shape{Cluster: t.Plan.Cluster, SwarmID: t.Plan.SwarmID, Token: t.Locks.HighestLock(), Through: t.ManagersToCall(), Engines: t.NodesWithRunningEngine(), Service: name, Scale: t.Journal.Rested[name],
+		Slots: t.services.SlotHomes[name]}
 	if t.Step.Data == nil { // only backup steps list the nodes of their sources
 		return s
 	}
@@ -78,17 +78,17 @@ func (t *Task) ServiceShape(name string) ports.Shape {
 	return s
 }
 
-// TellService calls a port method that changes the named service, and retries while no manager accepts the change.
-func (t *Task) TellService(ctx context.Context, doing, name string, tell func(context.Context, ports.Shape) error) error {
-	return t.TellSwarm(ctx, doing, func(ctx context.Context) error { return tell(ctx, t.ServiceShape(name)) })
+// ChangeService calls a port method that changes the named service, and retries while no manager accepts the change.
+func (t *Task) ChangeService(ctx context.Context, doing, name string, change func(context.Context, ports.Shape) error) error {
+	return t.ChangeSwarm(ctx, doing, func(ctx context.Context) error { return change(ctx, t.ServiceRequest(name)) })
 }
 
 // AdaptService applies a change to one service, and returns descriptions of what was changed. A service that no longer
 // exists is not an error.
 func (t *Task) AdaptService(ctx context.Context, doing, name string, change ports.Adaptation) (changes []string, err error) {
-	err = t.TellService(ctx, doing+" the service "+name, name, func(ctx context.Context, s ports.Shape) (err error) {
+	err = t.ChangeService(ctx, doing+" the service "+name, name, func(ctx context.Context, s ports.Shape) (err error) {
 		change.Shape = s
-		changes, err = t.all.Applications.AdaptService(ctx, change)
+		changes, err = t.services.Applications.AdaptService(ctx, change)
 		return err
 	})
 	if runerr.IsA[*ports.NoServiceError](err) {
@@ -97,65 +97,65 @@ func (t *Task) AdaptService(ctx context.Context, doing, name string, change port
 	return changes, err
 }
 
-// QuiescedNow reports whether a service that was scaled to 0 has no tasks left, with a description of its state.
-func (t *Task) QuiescedNow(ctx context.Context, name string) (bool, string, error) {
-	return t.AskSwarm(ctx, func(ctx context.Context) (bool, string, error) {
-		return t.all.Data.ServiceQuiesced(ctx, t.ServiceShape(name))
+// IsQuiesced reports whether a service that was scaled to 0 has no tasks left, with a description of its state.
+func (t *Task) IsQuiesced(ctx context.Context, name string) (bool, string, error) {
+	return t.QuerySwarm(ctx, func(ctx context.Context) (bool, string, error) {
+		return t.services.Data.ServiceQuiesced(ctx, t.ServiceRequest(name))
 	})
 }
 
-// ResumedNow reports whether a service runs its tasks again, with a description of its state.
-func (t *Task) ResumedNow(ctx context.Context, name string) (bool, string, error) {
-	return t.AskSwarm(ctx, func(ctx context.Context) (bool, string, error) {
-		return t.all.Data.ServiceResumed(ctx, t.ServiceShape(name))
+// IsResumed reports whether a service runs its tasks again, with a description of its state.
+func (t *Task) IsResumed(ctx context.Context, name string) (bool, string, error) {
+	return t.QuerySwarm(ctx, func(ctx context.Context) (bool, string, error) {
+		return t.services.Data.ServiceResumed(ctx, t.ServiceRequest(name))
 	})
 }
 
 // Resume scales a service back up, and clears its saved scale in the journal, because its owner may scale it to 0
 // afterwards.
 func (t *Task) Resume(ctx context.Context, s ports.Shape) error {
-	t.all.ReleaseHoldersLater(s.Service)
-	if err := t.all.Data.ResumeService(ctx, s); err != nil || s.Scale == "" {
+	t.services.ReleaseHoldersLater(s.Service)
+	if err := t.services.Data.ResumeService(ctx, s); err != nil || s.Scale == "" {
 		return err
 	}
 	return t.Run.Record(journal.Record{Type: journal.Rested, Service: s.Service})
 }
 
-// Wake scales every service of the step back up. It returns the services that may still be stopped, and their errors.
-func (t *Task) Wake(ctx context.Context) (resting []string, err error) {
+// ResumeAll scales every service of the step back up. It returns the services that may still be stopped, and their errors.
+func (t *Task) ResumeAll(ctx context.Context) (stopped []string, err error) {
 	var failed []error
 	for i, name := range t.Step.Data.Services {
-		err := t.TellService(ctx, "Giving the service "+name+" its scale back", name, t.Resume)
+		err := t.ChangeService(ctx, "Giving the service "+name+" its scale back", name, t.Resume)
 		switch {
 		case ctx.Err() != nil || t.Locks.MayAct() != nil:
-			return append(resting, t.Step.Data.Services[i:]...), errors.Join(append(failed, ctx.Err(), t.Locks.MayAct())...)
+			return append(stopped, t.Step.Data.Services[i:]...), errors.Join(append(failed, ctx.Err(), t.Locks.MayAct())...)
 		case runerr.IsA[*ports.NoServiceError](err):
 			t.Note(t.Step, "the service %s is gone: there is no scale to give back", name)
-		case err != nil && t.runsAgain(ctx, name):
+		case err != nil && t.isScaledUp(ctx, name):
 			t.Note(t.Step, "%s has its scale back; the next plan removes a label that it still has: %v", name, err)
 		case err != nil:
-			resting, failed = append(resting, name), append(failed, fmt.Errorf("%s: %w", name, err))
+			stopped, failed = append(stopped, name), append(failed, fmt.Errorf("%s: %w", name, err))
 		}
 	}
-	return resting, errors.Join(failed...)
+	return stopped, errors.Join(failed...)
 }
 
-// runsAgain reports whether a service is observed to be scaled up again.
-func (t *Task) runsAgain(ctx context.Context, name string) bool {
-	_, _, err := t.QuiescedNow(ctx, name)
+// isScaledUp reports whether a service is observed to be scaled up again.
+func (t *Task) isScaledUp(ctx context.Context, name string) bool {
+	_, _, err := t.IsQuiesced(ctx, name)
 	return runerr.IsA[*ports.NotAtRestError](err)
 }
 
-// ComesUp waits until late for a service to run its tasks or be removed, and reports whether that happened. why is
+// AwaitTasks waits until late for a service to run its tasks or be removed, and reports whether that happened. why is
 // shown as the reason for the wait. An interrupt ends the wait, since nothing is being changed.
-func (t *Task) ComesUp(ctx context.Context, name, why string, late time.Time) bool {
+func (t *Task) AwaitTasks(ctx context.Context, name, why string, deadline time.Time) bool {
 	isUp, isAnnounced := false, false
-	_ = health.Poll(ctx, t.Clock, late, t.Request.PollEvery, func() (bool, error) { // its only error is the context's
-		if isUp = t.isUp(ctx, name); isUp || t.StopAsked() {
+	_ = health.Poll(ctx, t.Clock, deadline, t.Request.PollEvery, func() (bool, error) { // its only error is the context's
+		if isUp = t.isUp(ctx, name); isUp || t.IsStopRequested() {
 			return true, nil
 		}
-		if !isAnnounced && t.Clock.Now().Before(late) {
-			t.Note(t.Step, "%s; the tasks of %s are waited for until %s, or an interrupt", why, name, step.TimeOfDay(late))
+		if !isAnnounced && t.Clock.Now().Before(deadline) {
+			t.Note(t.Step, "%s; the tasks of %s are waited for until %s, or an interrupt", why, name, step.TimeOfDay(deadline))
 		}
 		isAnnounced = true
 		return false, nil
@@ -165,7 +165,7 @@ func (t *Task) ComesUp(ctx context.Context, name, why string, late time.Time) bo
 
 // isUp reports whether a service runs its tasks or no longer exists.
 func (t *Task) isUp(ctx context.Context, name string) bool {
-	up, _, err := t.ResumedNow(ctx, name)
+	up, _, err := t.IsResumed(ctx, name)
 	return (err == nil && up) || runerr.IsA[*ports.NoServiceError](err)
 }
 
@@ -179,7 +179,7 @@ func (r *Services) RestartLeftByEarlierRun(ctx context.Context) {
 			continue
 		}
 		t := r.task(s)
-		if resting, err := t.Wake(ctx); len(resting) > 0 {
+		if resting, err := t.ResumeAll(ctx); len(resting) > 0 {
 			t.Note(s, "%s may be at rest still: %v", strings.Join(resting, ", "), err)
 		} else {
 			t.Note(s, "%s: the scale that an earlier run took is given back, whatever else this run can do", strings.Join(s.Data.Services, ", "))
@@ -199,27 +199,27 @@ func (r *Services) RestartLeftByDeadRun(ctx context.Context) {
 	if slices.ContainsFunc(r.Seen.Repositories, isLockedByOlderRelease) {
 		return
 	}
-	r.wakeAtRest(ctx)
+	r.resumeOrphanedServices(ctx)
 }
 
 // RestartAfterRecovery scales up stopped services once a recovery has brought the swarm back. The plan could not see
 // the services that a run had stopped before the loss of the quorum interrupted it.
 func (r *Services) RestartAfterRecovery(ctx context.Context) {
-	if r.Plan.Recovery == nil || r.recovered || r.Data == nil {
+	if r.Plan.Recovery == nil || r.hasResumedAfterRecovery || r.Data == nil {
 		return
 	}
-	if r.Locks.ReplacesSwarm() || r.Observe(ctx) != nil || r.Seen.Swarm == nil {
+	if r.Locks.IsReplacingSwarm() || r.Observe(ctx) != nil || r.Seen.Swarm == nil {
 		return
 	}
-	if r.Locks.ClaimCluster(ctx) != nil || !r.Locks.OwnsCluster() {
+	if r.Locks.TakePendingClusterLock(ctx) != nil || !r.Locks.OwnsCluster() {
 		return
 	}
-	r.recovered = true
-	r.wakeAtRest(ctx)
+	r.hasResumedAfterRecovery = true
+	r.resumeOrphanedServices(ctx)
 }
 
-// wakeAtRest scales up the services that an earlier run has stopped, and that no step of the plan handles.
-func (r *Services) wakeAtRest(ctx context.Context) {
+// resumeOrphanedServices scales up the services that an earlier run has stopped, and that no step of the plan handles.
+func (r *Services) resumeOrphanedServices(ctx context.Context) {
 	names := slices.DeleteFunc(plan.AtRest(r.Seen), func(name string) bool {
 		return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 			if s.Data != nil && slices.Contains(s.Data.Services, name) {
@@ -233,16 +233,16 @@ func (r *Services) wakeAtRest(ctx context.Context) {
 	}
 	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: names}, TimeoutSeconds: 60})
 	text := "a run has died that had brought services to rest; they have their scale back: " + strings.Join(names, ", ")
-	if resting, err := t.Wake(ctx); len(resting) > 0 {
+	if resting, err := t.ResumeAll(ctx); len(resting) > 0 {
 		text = fmt.Sprintf("%s may be at rest since a run died, and the next plan gives them their scale back: %v", strings.Join(resting, ", "), err)
 	}
 	r.Emit(ports.Event{Type: ports.Note, Text: text})
-	r.scaledBack = names
-	r.Tied = append(r.Tied, names...)
+	r.resumedAfterCrash = names
+	r.Constrained = append(r.Constrained, names...)
 }
 
-// wokenPatience is how long the run waits for restarted services before it runs a check command.
-const wokenPatience = 2 * time.Minute
+// resumedTasksTimeout is how long the run waits for restarted services before it runs a check command.
+const resumedTasksTimeout = 2 * time.Minute
 
 // AwaitBeforeCheck waits, if next runs a check command, for the tasks of the services that a crashed run had left
 // stopped. If the tasks do not start, the check command reports what is missing.
@@ -250,12 +250,12 @@ func (r *Services) AwaitBeforeCheck(ctx context.Context, next plan.Step) {
 	if next.Kind != plan.Check {
 		return
 	}
-	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: r.scaledBack}})
-	late := r.Clock.Now().Add(wokenPatience)
-	for _, name := range r.scaledBack {
-		t.ComesUp(ctx, name, "a command judges the swarm next", late)
+	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: r.resumedAfterCrash}})
+	late := r.Clock.Now().Add(resumedTasksTimeout)
+	for _, name := range r.resumedAfterCrash {
+		t.AwaitTasks(ctx, name, "a command judges the swarm next", late)
 	}
-	r.scaledBack = nil
+	r.resumedAfterCrash = nil
 }
 
 // HomeNode returns the swarm node that home refers to, or nil if the swarm has no such node.
@@ -263,9 +263,9 @@ func (r *Services) HomeNode(home state.Home) *state.SwarmNode {
 	return lists.Pointer(r.Seen.Swarm.Nodes, home.Is)
 }
 
-// Untie removes the temporary node constraint from the named services that are scaled back up. It calls complain for
+// RemoveNodeConstraints removes the temporary node constraint from the named services that are scaled back up. It calls complain for
 // each service that can't be scheduled, or that runs on a node without its data.
-func (t *Task) Untie(ctx context.Context, names []string, complain func(text string) error) error {
+func (t *Task) RemoveNodeConstraints(ctx context.Context, names []string, complain func(text string) error) error {
 	tied := func(name string) bool {
 		s := t.Seen.Swarm.Service(name)
 		return s != nil && s.Home != ""
@@ -273,7 +273,7 @@ func (t *Task) Untie(ctx context.Context, names []string, complain func(text str
 	if t.Seen.Swarm == nil {
 		return ctx.Err()
 	}
-	hasWork := len(t.all.Homes) > 0 || slices.ContainsFunc(names, tied)
+	hasWork := len(t.services.Homes) > 0 || slices.ContainsFunc(names, tied)
 	if !hasWork || t.Observe(ctx) != nil || t.Seen.Swarm == nil {
 		return ctx.Err()
 	}
@@ -283,7 +283,7 @@ func (t *Task) Untie(ctx context.Context, names []string, complain func(text str
 		}
 		s := t.Seen.Swarm.Service(name)
 		if s.Unplaced > 0 && len(s.RunsOn) == 0 {
-			if err := complain(describe(health.Service(t.Seen, name))); err != nil {
+			if err := complain(describeFinding(health.Service(t.Seen, name))); err != nil {
 				return err
 			}
 			continue
@@ -292,35 +292,35 @@ func (t *Task) Untie(ctx context.Context, names []string, complain func(text str
 			continue
 		}
 		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
-		err := t.all.Data.ResumeService(call, t.ServiceShape(name))
+		err := t.services.Data.ResumeService(call, t.ServiceRequest(name))
 		cancel()
 		if err != nil {
 			t.Note(t.Step, "%s stays tied to its node until the next plan: %v", name, err)
 		}
 	}
-	return t.reportStrays(ctx, complain)
+	return t.reportMisplacedServices(ctx, complain)
 }
 
-// describe returns the message for a service's health finding, including the remedy.
-func describe(f health.Finding) string {
+// describeFinding returns the message for a service's health finding, including the remedy.
+func describeFinding(f health.Finding) string {
 	return "the service " + f.Name + " " + f.Text() + " " + f.Remedy
 }
 
-// untiePatience is how long the end of a run waits for the tasks of constrained services that no step has waited for.
-const untiePatience = time.Minute
+// constrainedTasksTimeout is how long the end of a run waits for the tasks of constrained services that no step has waited for.
+const constrainedTasksTimeout = time.Minute
 
-// UntieFromNodes removes the temporary node constraints that remain at the end of a run, as after a recovery. It leaves
+// RemoveRemainingConstraints removes the temporary node constraints that remain at the end of a run, as after a recovery. It leaves
 // a constraint to the next plan if the node has yet to join, or if the run has released the cluster lock.
-func (r *Services) UntieFromNodes(ctx context.Context) error {
+func (r *Services) RemoveRemainingConstraints(ctx context.Context) error {
 	for _, tie := range cmp.Or(r.Plan.Recovery, &plan.Recovery{}).Ties {
-		r.Tied = lists.AppendNew(r.Tied, tie.Service)
+		r.Constrained = lists.AppendNew(r.Constrained, tie.Service)
 	}
-	if len(r.Tied) == 0 || r.Seen.Swarm == nil || !r.Locks.OwnsCluster() {
+	if len(r.Constrained) == 0 || r.Seen.Swarm == nil || !r.Locks.OwnsCluster() {
 		return nil
 	}
-	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: r.Tied}})
-	late := r.Clock.Now().Add(untiePatience)
-	for _, name := range r.Tied {
+	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: r.Constrained}})
+	late := r.Clock.Now().Add(constrainedTasksTimeout)
+	for _, name := range r.Constrained {
 		if r.Seen.Swarm == nil {
 			return nil // no manager answers any more
 		}
@@ -328,29 +328,29 @@ func (r *Services) UntieFromNodes(ctx context.Context) error {
 		if s == nil || s.Home == "" {
 			continue
 		}
-		if n := t.all.HomeNode(s.Home); n != nil && n.Ready() && !r.Awaited {
-			t.ComesUp(ctx, name, "it is tied to the node that has its data", late)
+		if n := t.services.HomeNode(s.Home); n != nil && n.Ready() && !r.HasAwaitedAll {
+			t.AwaitTasks(ctx, name, "it is tied to the node that has its data", late)
 		}
 	}
-	if r.Complain != nil {
-		return t.Untie(ctx, r.Tied, r.Complain)
+	if r.ReportMisplaced != nil {
+		return t.RemoveNodeConstraints(ctx, r.Constrained, r.ReportMisplaced)
 	}
-	return t.Untie(ctx, r.Tied, t.Mention)
+	return t.RemoveNodeConstraints(ctx, r.Constrained, t.EmitNote)
 }
 
-// reportStrays calls complain for each service that was last observed on another node than the one with its data. It
+// reportMisplacedServices calls complain for each service that was last observed on another node than the one with its data. It
 // records a pending check that the service returns to its data.
-func (t *Task) reportStrays(ctx context.Context, complain func(text string) error) error {
+func (t *Task) reportMisplacedServices(ctx context.Context, complain func(text string) error) error {
 	var debts []state.Debt
-	for _, name := range slices.Sorted(maps.Keys(t.all.Homes)) {
-		if t.all.OnlyDisposable[name] {
+	for _, name := range slices.Sorted(maps.Keys(t.services.Homes)) {
+		if t.services.OnlyDisposable[name] {
 			continue
 		}
-		s, home := t.Seen.Swarm.Service(name), t.all.HomeNode(t.all.Homes[name])
+		s, home := t.Seen.Swarm.Service(name), t.services.HomeNode(t.services.Homes[name])
 		if s == nil || home == nil {
 			continue
 		}
-		if current := t.Listed(cluster.LoneNode(s)); current == nil || t.all.Homes[name].Is(current) {
+		if current := t.SwarmNode(cluster.LoneNode(s)); current == nil || t.services.Homes[name].Is(current) {
 			continue
 		}
 		node := cmp.Or(lists.Find(t.Seen.Hosts, func(h state.Host) bool { return h.IsNode(home.ID) }).Name, home.Hostname)
@@ -360,12 +360,12 @@ func (t *Task) reportStrays(ctx context.Context, complain func(text string) erro
 		})
 		debts = append(debts, state.Debt{Name: name, Action: state.DebtRestarted, Replicas: 1, Volumes: volumes})
 	}
-	t.Owe(ctx, debts...)
+	t.AddPendingChecks(ctx, debts...)
 	for _, f := range health.Judge(t.Seen, health.Expected{Owed: state.Owed{Debts: debts}}) {
 		if f.State != health.WithoutData {
 			continue
 		}
-		if err := complain(describe(f)); err != nil {
+		if err := complain(describeFinding(f)); err != nil {
 			return err
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// rememberSlots records the node of each slot of the services that are about to be stopped.
-func (r *Services) rememberSlots(services []string) {
+// recordSlotNodes records the node of each slot of the services that are about to be stopped.
+func (r *Services) recordSlotNodes(services []string) {
 	if r.Seen.Swarm == nil {
 		return
 	}
@@ -30,8 +30,8 @@ func (r *Services) rememberSlots(services []string) {
 	}
 }
 
-// SendSlotsToVolumes assigns the slots of replicated services to the nodes where the plan expects their volumes.
-func (r *Services) SendSlotsToVolumes() {
+// AssignSlotsToVolumeNodes assigns the slots of replicated services to the nodes where the plan expects their volumes.
+func (r *Services) AssignSlotsToVolumeNodes() {
 	var volumes []state.NodeVolume
 	for _, s := range lists.Filter(r.Plan.Steps, func(s plan.Step) bool { return s.Await != nil }) {
 		volumes = lists.AppendNew(volumes, lists.Map(s.Await.Volumes, func(v plan.VolumeAt) state.NodeVolume { return state.NodeVolume(v) })...)

@@ -15,10 +15,10 @@ import (
 // PrepareStop records where the services' slots run, and protects their volumes and images, which a prune could remove
 // while they have no tasks.
 func (t *Task) PrepareStop(ctx context.Context, services []string) error {
-	t.all.rememberSlots(services)
-	err := t.keepVolumes(ctx, services)
+	t.services.recordSlotNodes(services)
+	err := t.preserveAnonymousVolumes(ctx, services)
 	if err == nil {
-		t.holdServices(ctx, services)
+		t.protectServicesFromPrune(ctx, services)
 	}
 	return err
 }
@@ -32,9 +32,9 @@ func (t *Task) Stop(ctx context.Context, all ports.Workloads, halt func(context.
 	}
 	left := t.Deadline.Sub(t.Clock.Now())
 	for node, names := range all.Containers {
-		t.Hold(ctx, ports.Hold{Restore: t.Step.DataRestore.ID, Containers: names, Images: true}, node)
+		t.ProtectFromPrune(ctx, ports.Hold{Restore: t.Step.DataRestore.ID, Containers: names, Images: true}, node)
 	}
-	return t.Optional.Stop(ctx, ports.Stop{Workloads: all, Nodes: t.EngineNodes(),
+	return t.Optional.Stop(ctx, ports.Stop{Workloads: all, Nodes: t.NodesWithRunningEngine(),
 		Halt: func(ctx context.Context, some ports.Workloads) error {
 			if err := t.Locks.MayAct(); err != nil {
 				return err
@@ -55,13 +55,13 @@ func EachNode(nodes []string, f func(i int, node string) error) []error {
 	return slices.DeleteFunc(failed, func(err error) bool { return err == nil })
 }
 
-// keepVolumes preserves the anonymous volumes of services that are about to be scaled to 0, and emits a note for each.
+// preserveAnonymousVolumes preserves the anonymous volumes of services that are about to be scaled to 0, and emits a note for each.
 // It fails if such a volume is found and can't be preserved. A node that does not answer is only noted.
-func (t *Task) keepVolumes(ctx context.Context, services []string) error {
+func (t *Task) preserveAnonymousVolumes(ctx context.Context, services []string) error {
 	if len(services) == 0 {
 		return nil
 	}
-	nodes := t.EngineNodes()
+	nodes := t.NodesWithRunningEngine()
 	found, failed := parallel.Try(nodes, parallel.All, func(node string) ([]ports.AnonymousVolume, error) {
 		return t.Optional.KeepVolumes(ctx, node, services)
 	})
@@ -72,7 +72,7 @@ func (t *Task) keepVolumes(ctx context.Context, services []string) error {
 				refusal = fmt.Errorf("%s is not scaled to 0, because its anonymous volume %s on %s can't be kept: %w", v.Service, v.Name, node, failed[i])
 				continue
 			}
-			t.Note(t.Step, "%s", keptVolumeWords(node, v, t.restoresAnonymous(v)))
+			t.Note(t.Step, "%s", describePreservedVolume(node, v, t.restoresAnonymous(v)))
 		}
 		if failed[i] != nil && refusal == nil {
 			t.Note(t.Step, "the anonymous volumes on %s could not all be checked: %s", node, runerr.OneText(failed[i]))
@@ -88,9 +88,9 @@ func (t *Task) restoresAnonymous(v ports.AnonymousVolume) bool {
 	})
 }
 
-// keptVolumeWords returns the note that explains where a service's old anonymous volume stays, and how to get its
+// describePreservedVolume returns the note that explains where a service's old anonymous volume stays, and how to get its
 // files.
-func keptVolumeWords(node string, v ports.AnonymousVolume, isRestored bool) string {
+func describePreservedVolume(node string, v ports.AnonymousVolume, isRestored bool) string {
 	next := "a new anonymous volume"
 	if isRestored {
 		next = "the restored volume"

@@ -27,20 +27,20 @@ func (r *Services) RestoreUpdateConfigs(ctx context.Context) {
 		if err := t.ObserveSwarm(ctx); err != nil {
 			return false, err
 		}
-		updating := lists.Filter(r.overridden(), func(a state.Application) bool { return a.IsUpdating() && !a.IsUnplaced() })
+		updating := lists.Filter(r.servicesWithUpdateOverride(), func(a state.Application) bool { return a.IsUpdating() && !a.IsUnplaced() })
 		for _, a := range updating {
 			if !slices.Contains(awaited, a.Name) {
 				awaited = append(awaited, a.Name)
 				r.Emit(ports.Event{Type: ports.Note, Text: "waiting until Swarm has finished the update of " + a.Name})
 			}
 		}
-		return len(updating) == 0 || t.StopAsked(), r.Locks.MayAct()
+		return len(updating) == 0 || t.IsStopRequested(), r.Locks.MayAct()
 	})
-	for _, a := range r.overridden() {
+	for _, a := range r.servicesWithUpdateOverride() {
 		failure, cause := err, "its update is not over"
 		if err == nil && a.HasSettled() {
 			t := r.task(t.Step) // with a deadline of its own
-			if failure = t.TellService(ctx, "Restoring the update settings of "+a.Name, a.Name, r.Data.ResumeService); failure == nil {
+			if failure = t.ChangeService(ctx, "Restoring the update settings of "+a.Name, a.Name, r.Data.ResumeService); failure == nil {
 				continue
 			}
 		}
@@ -60,12 +60,12 @@ func mayReplaceTasks(s plan.Step) bool {
 // worthwhile. An await step has already observed the updates that preceded it.
 func (r *Services) mayHaveOverrides() bool {
 	steps := lists.Filter(r.Plan.Steps, mayReplaceTasks)
-	return steps[len(steps)-1].Kind != plan.AwaitServices || len(r.overridden()) > 0
+	return steps[len(steps)-1].Kind != plan.AwaitServices || len(r.servicesWithUpdateOverride()) > 0
 }
 
-// overridden returns the services with overridden update settings. It omits services that are stopped or temporarily
+// servicesWithUpdateOverride returns the services with overridden update settings. It omits services that are stopped or temporarily
 // constrained to a node, which get their settings back when they are resumed.
-func (r *Services) overridden() []state.Application {
+func (r *Services) servicesWithUpdateOverride() []state.Application {
 	if r.Seen.Swarm == nil {
 		return nil
 	}

@@ -26,8 +26,8 @@ type Runner struct {
 // task holds the state of a running schedule step.
 type task struct {
 	*step.Task
-	runner    *Runner
-	rehearsed string // rehearsed is the clause about the preflight check that ends the step's outcome text.
+	runner           *Runner
+	preflightSummary string // rehearsed is the clause about the preflight check that ends the step's outcome text.
 }
 
 type kind = step.Kind[*task]
@@ -36,32 +36,32 @@ func (r *Runner) newTask(t *step.Task) *task { return &task{Task: t, runner: r} 
 
 func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 
-// AddKinds registers the schedule steps in the table.
-func (r *Runner) AddKinds(table step.Table) {
-	step.Add(table, plan.ForSchedule, r.newTask, map[plan.Kind]kind{
-		plan.PutSchedule:  {Payload: schedulePayload, Probe: isScheduled, Guard: guardSchedule, Act: putSchedule, Wait: waitScheduled},
-		plan.TakeSchedule: {Payload: schedulePayload, Probe: isUnscheduled, Guard: guardSchedule, Act: takeSchedule, Wait: waitUnscheduled},
+// RegisterStepKinds registers the schedule steps in the table.
+func (r *Runner) RegisterStepKinds(table step.Table) {
+	step.Register(table, plan.ForSchedule, r.newTask, map[plan.Kind]kind{
+		plan.PutSchedule:  {Validate: validateScheduleStep, Probe: isScheduled, Guard: guardSchedule, Act: installSchedule, Wait: waitScheduled},
+		plan.TakeSchedule: {Validate: validateScheduleStep, Probe: isUnscheduled, Guard: guardSchedule, Act: removeSchedule, Wait: waitUnscheduled},
 		// These effects may be repeated and check their own outcome, so they need neither a probe nor a wait.
-		plan.Authorize: {Payload: schedulePayload, Guard: guardAccess, Act: authorize},
-		plan.Revoke:    {Payload: schedulePayload, Guard: guardAccess, Act: revoke},
+		plan.Authorize: {Validate: validateScheduleStep, Guard: guardAccess, Act: authorize},
+		plan.Revoke:    {Validate: validateScheduleStep, Guard: guardAccess, Act: revoke},
 	})
 }
 
-// schedulePayload returns an error if a schedule step lacks its backup block or its node.
-func schedulePayload(s plan.Step) error {
+// validateScheduleStep returns an error if a schedule step lacks its backup block or its node.
+func validateScheduleStep(s plan.Step) error {
 	if s.Schedule == nil || s.Schedule.Backup == "" || s.Node == "" {
 		return fmt.Errorf("step %d (%s) does not say which schedule on which node it is for", s.ID, s.Kind)
 	}
 	return nil
 }
 
-// Ready checks that everything is available that the schedules to be installed need, before any step changes a host.
-func (r *Runner) Ready(ctx context.Context) error {
+// Prepare checks that everything is available that the schedules to be installed need, before any step changes a host.
+func (r *Runner) Prepare(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
 		if s.Kind != plan.PutSchedule || r.Journal.Done(s.ID) {
 			continue
 		}
-		if err := r.Scheduler.ReadySchedule(ctx, r.task(s).scheduleAt()); err != nil {
+		if err := r.Scheduler.ReadySchedule(ctx, r.task(s).scheduleRequest()); err != nil {
 			return runerr.OfStep(s, runerr.CodeOf(err, diag.ScheduleUnplaced), "What the schedule on "+s.Node+" needs is not at hand",
 				words.Sentence(err.Error())+" No step was begun.", runerr.FixAndApply, err)
 		}
@@ -73,21 +73,21 @@ func (r *Runner) Ready(ctx context.Context) error {
 // keys there.
 func guardSchedule(ctx context.Context, t *task) error {
 	err := t.PollHost(ctx, func(ctx context.Context) error {
-		_, err := t.scheduleThere(ctx)
+		_, err := t.installedSchedule(ctx)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	if list := t.OtherMachine(); len(list) > 0 {
-		return t.Stale(list)
+	if list := t.DetectMachineChange(); len(list) > 0 {
+		return t.StaleError(list)
 	}
 	return t.Locks.StillHolds(ctx)
 }
 
-// scheduleThere observes the step's host, and returns the step's schedule as installed there, or nil if it is not
+// installedSchedule observes the step's host, and returns the step's schedule as installed there, or nil if it is not
 // installed.
-func (t *task) scheduleThere(ctx context.Context) (*state.HostSchedule, error) {
+func (t *task) installedSchedule(ctx context.Context) (*state.HostSchedule, error) {
 	if err := t.Observe(ctx); err != nil {
 		return nil, err
 	}
@@ -98,17 +98,17 @@ func (t *task) scheduleThere(ctx context.Context) (*state.HostSchedule, error) {
 	return h.Schedule(t.Plan.Cluster, t.Step.Schedule.Backup), nil
 }
 
-// putSchedule installs the step's schedule on its host, and runs a preflight check if the port supports that.
-func putSchedule(ctx context.Context, t *task) error {
+// installSchedule installs the step's schedule on its host, and runs a preflight check if the port supports that.
+func installSchedule(ctx context.Context, t *task) error {
 	var findings diag.Diagnostics
-	err := t.schedules(ctx, "The schedule of "+t.Step.Schedule.Backup+" could not be put on "+t.Step.Node, func(s ports.Scheduler, ctx context.Context, at ports.ScheduleAt) (err error) {
+	err := t.callScheduler(ctx, "The schedule of "+t.Step.Schedule.Backup+" could not be put on "+t.Step.Node, func(s ports.Scheduler, ctx context.Context, at ports.ScheduleAt) (err error) {
 		if t.Optional.Rehearser == nil {
 			return s.PutSchedule(ctx, at)
 		}
-		t.rehearsed = ", and its rehearsal passed"
+		t.preflightSummary = ", and its rehearsal passed"
 		untried, err := t.Optional.Rehearser.PutRehearsed(ctx, at)
 		if len(untried) > 0 {
-			t.rehearsed += "; not tried: " + words.List(untried) + ", which this machine can't reach now"
+			t.preflightSummary += "; not tried: " + words.List(untried) + ", which this machine can't reach now"
 		}
 		if errors.As(err, &findings) {
 			return nil
@@ -126,14 +126,14 @@ func putSchedule(ctx context.Context, t *task) error {
 }
 
 func isScheduled(ctx context.Context, t *task) (bool, string, error) {
-	s, err := t.scheduleThere(ctx)
-	isCurrent := s != nil && s.Declared == t.Step.Schedule.Declared && len(s.Stale) == 0 && carries(s, t.Step.Schedule.Helpers)
+	s, err := t.installedSchedule(ctx)
+	isCurrent := s != nil && s.Declared == t.Step.Schedule.Declared && len(s.Stale) == 0 && hasHelpersFor(s, t.Step.Schedule.Helpers)
 	done := isCurrent && s.Sound() && s.Rehearsal == ""
-	return done, "the timer of " + t.Step.Schedule.Backup + " runs on " + t.Step.Node + t.rehearsed, err
+	return done, "the timer of " + t.Step.Schedule.Backup + " runs on " + t.Step.Node + t.preflightSummary, err
 }
 
-// carries reports whether an installed schedule has helper programs for all of the given platforms.
-func carries(s *state.HostSchedule, systems []string) bool {
+// hasHelpersFor reports whether an installed schedule has helper programs for all of the given platforms.
+func hasHelpersFor(s *state.HostSchedule, systems []string) bool {
 	return !slices.ContainsFunc(systems, func(system string) bool { return !slices.Contains(s.Helpers, system) })
 }
 
@@ -144,14 +144,14 @@ func waitScheduled(ctx context.Context, t *task) (string, error) {
 	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) { return isScheduled(ctx, t) })
 }
 
-// takeSchedule removes a schedule from its host. A scheduled run that is under way can't hold the lock, since this run
+// removeSchedule removes a schedule from its host. A scheduled run that is under way can't hold the lock, since this run
 // does, and ends before its files are removed.
-func takeSchedule(ctx context.Context, t *task) error {
-	return t.schedules(ctx, "The schedule of "+t.Step.Schedule.Backup+" could not be taken from "+t.Step.Node, ports.Scheduler.TakeSchedule)
+func removeSchedule(ctx context.Context, t *task) error {
+	return t.callScheduler(ctx, "The schedule of "+t.Step.Schedule.Backup+" could not be taken from "+t.Step.Node, ports.Scheduler.TakeSchedule)
 }
 
 func isUnscheduled(ctx context.Context, t *task) (bool, string, error) {
-	s, err := t.scheduleThere(ctx)
+	s, err := t.installedSchedule(ctx)
 	return err == nil && s == nil, "no schedule of " + t.Step.Schedule.Backup + " is on " + t.Step.Node, err
 }
 
@@ -160,12 +160,12 @@ func waitUnscheduled(ctx context.Context, t *task) (string, error) {
 	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) { return isUnscheduled(ctx, t) })
 }
 
-// schedules calls a Scheduler method for the step, and turns its error into a step failure with the summary what. A
+// callScheduler calls a Scheduler method for the step, and turns its error into a step failure with the summary what. A
 // connection may be lost after the change was made, so the next apply probes the host and repeats the step if needed.
-func (t *task) schedules(ctx context.Context, what string, act func(ports.Scheduler, context.Context, ports.ScheduleAt) error) error {
-	call, cancel := t.Within(ctx)
+func (t *task) callScheduler(ctx context.Context, what string, act func(ports.Scheduler, context.Context, ports.ScheduleAt) error) error {
+	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
-	err := act(t.runner.Scheduler, call, t.scheduleAt())
+	err := act(t.runner.Scheduler, call, t.scheduleRequest())
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
@@ -173,8 +173,8 @@ func (t *task) schedules(ctx context.Context, what string, act func(ports.Schedu
 		"Fix what the message names, then continue: requeen apply", err)
 }
 
-// scheduleAt returns the request that the Scheduler port gets for the step.
-func (t *task) scheduleAt() ports.ScheduleAt {
+// scheduleRequest returns the request that the Scheduler port gets for the step.
+func (t *task) scheduleRequest() ports.ScheduleAt {
 	d := t.Step.Schedule
 	return ports.ScheduleAt{Cluster: t.Plan.Cluster, Backup: d.Backup, Repository: t.Step.Repository, Node: t.Step.Node, At: d.At, TimeZone: d.TimeZone, Helpers: d.Helpers,
 		EverySeconds: d.EverySeconds, FreshSeconds: d.FreshSeconds, Exported: d.Exported, Textfile: d.Textfile, Declared: d.Declared,
@@ -182,7 +182,7 @@ func (t *task) scheduleAt() ports.ScheduleAt {
 }
 
 func authorize(ctx context.Context, t *task) error {
-	remedy := fixAndContinue
+	remedy := fixAndContinueRemedy
 	if a := t.Step.Schedule.Access; a.On != t.Step.Node {
 		remedy = fmt.Sprintf("Check that %s reaches port %d of %s from the address %s, and that sshd there reads ~%s/.ssh/authorized_keys. "+
 			"If it can't, remove authorize and give root on %[1]s its own ssh key. Then continue: requeen apply", a.On, a.Port, a.Address, a.From, a.User)
@@ -191,10 +191,10 @@ func authorize(ctx context.Context, t *task) error {
 }
 
 func revoke(ctx context.Context, t *task) error {
-	return t.changeAccess(ctx, "revoked", fixAndContinue, ports.Authorizer.Revoke)
+	return t.changeAccess(ctx, "revoked", fixAndContinueRemedy, ports.Authorizer.Revoke)
 }
 
-const fixAndContinue = "Fix what the message names, then continue: requeen apply"
+const fixAndContinueRemedy = "Fix what the message names, then continue: requeen apply"
 
 // guardAccess refuses the step unless both ends of the SSH login are the planned machines.
 func guardAccess(ctx context.Context, t *task) error {
@@ -205,14 +205,14 @@ func guardAccess(ctx context.Context, t *task) error {
 	if err := guardSchedule(ctx, t); err != nil {
 		return err
 	}
-	if list := t.OtherMachineOf(a.On); len(list) > 0 {
-		return t.Stale(list)
+	if list := t.DetectMachineChangeOf(a.On); len(list) > 0 {
+		return t.StaleError(list)
 	}
 	return nil
 }
 
 func (t *task) changeAccess(ctx context.Context, done, remedy string, act func(ports.Authorizer, context.Context, ports.AccessAt) error) error {
-	call, cancel := t.Within(ctx)
+	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
 	s := t.Step.Schedule
 	err := act(t.Optional, call, ports.AccessAt{Access: *s.Access, Cluster: t.Plan.Cluster, Backup: s.Backup, Node: t.Step.Node,

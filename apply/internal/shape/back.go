@@ -13,14 +13,14 @@ import (
 
 // startAgain starts the engine of a node that the swarm lists.
 func startAgain(ctx context.Context, t *task) error {
-	return t.Acts(ctx, "Starting the engine", func(ctx context.Context) error { return t.runner.Hosts.StartEngine(ctx, t.comingBack()) })
+	return t.RunAction(ctx, "Starting the engine", func(ctx context.Context) error { return t.runner.Hosts.StartEngine(ctx, t.comingBack()) })
 }
 
 func probeComeBack(ctx context.Context, t *task) (bool, string, error) {
 	if t.Step.Kind == plan.Start && t.unlockComes() {
 		return t.waitsForKey(ctx)
 	}
-	return t.ask(ctx, comeBack)
+	return t.checkChange(ctx, comeBack)
 }
 
 // comeBack tells whether a node takes part. An engine that has just started says of a
@@ -42,7 +42,7 @@ func (t *task) unlockComes() bool {
 
 // waitsForKey tells whether the engine runs, and is locked or takes part already.
 func (t *task) waitsForKey(ctx context.Context) (bool, string, error) {
-	if err := t.Reached(ctx); err != nil {
+	if err := t.CheckHostReachable(ctx); err != nil {
 		return false, "", err
 	}
 	switch e := t.Seen.Host(t.Step.Node).Engine; {
@@ -57,18 +57,18 @@ func (t *task) waitsForKey(ctx context.Context) (bool, string, error) {
 // guardComeBack refuses a host that is not the plan's, and a manager's state that the
 // swarm knows nothing of any more: started, it would not be what the plan says.
 func guardComeBack(ctx context.Context, t *task) error {
-	return t.Guarded(ctx, func() []plan.Change {
-		h, n := t.Seen.Host(t.Step.Node), t.Listed(t.Step.NodeID)
+	return t.CheckPreconditions(ctx, func() []plan.Change {
+		h, n := t.Seen.Host(t.Step.Node), t.SwarmNode(t.Step.NodeID)
 		holds := slices.ContainsFunc(h.Recoveries, func(r state.HostRecovery) bool { return r.Held })
 		switch id := h.NodeID(); {
 		case n == nil:
-			return t.Mine(plan.EntryGone, "The swarm has no node %s any more", t.Step.NodeID)
+			return t.NodeChange(plan.EntryGone, "The swarm has no node %s any more", t.Step.NodeID)
 		case id != t.Step.NodeID || h.SwarmID() != "" && h.SwarmID() != t.Plan.SwarmID:
-			return t.Mine(plan.HostChanged, "%s is the node %q of the swarm %q; it was %s of %s", t.Step.Node, id, h.SwarmID(), t.Step.NodeID, t.Plan.SwarmID)
+			return t.NodeChange(plan.HostChanged, "%s is the node %q of the swarm %q; it was %s of %s", t.Step.Node, id, h.SwarmID(), t.Step.NodeID, t.Plan.SwarmID)
 		case holds:
-			return t.Mine(plan.HostChanged, "A recovery holds the engine of %s", t.Step.Node)
+			return t.NodeChange(plan.HostChanged, "A recovery holds the engine of %s", t.Step.Node)
 		case h.SwarmDir.HasRaft && !n.Votes():
-			return t.Mine(plan.VotersChanged, "%s holds a manager's state, and the swarm has it as no manager any more", t.Step.Node)
+			return t.NodeChange(plan.VotersChanged, "%s holds a manager's state, and the swarm has it as no manager any more", t.Step.Node)
 		}
 		return nil
 	})
@@ -77,7 +77,7 @@ func guardComeBack(ctx context.Context, t *task) error {
 // comingBack is what the hosts' port is told. An engine that has forgotten its swarm, or gave
 // it up, is restarted: it remembers only when it starts.
 func (t *task) comingBack() ports.Run {
-	run := t.PortRun(t.Step)
+	run := t.BackupRequest(t.Step)
 	run.Token, run.SetAside = t.Locks.HighestLock(), t.DamagedFile(t.Step.Node)
 	run.Restart = run.Host.Engine.Answered == state.Present && (run.Host.Engine.Swarmless() || run.Host.Engine.Failed())
 	return run
@@ -87,7 +87,7 @@ func (t *task) comingBack() ports.Run {
 func waitComeBack(ctx context.Context, t *task) (string, error) {
 	return t.PollSeen(ctx, t.Step.Node+" takes part in the swarm", func(ctx context.Context) (bool, string, error) {
 		done, seen, err := probeComeBack(ctx, t)
-		if !done && t.Step.Kind == plan.Unlock && !t.unlocked {
+		if !done && t.Step.Kind == plan.Unlock && !t.hasUnlocked {
 			err = t.unlockAgain(ctx)
 		}
 		return done, seen, err
@@ -97,24 +97,24 @@ func waitComeBack(ctx context.Context, t *task) (string, error) {
 // unlockAgain gives the key, once, to an engine that waits for it while the others are a
 // quorum: an unlock without one hangs it.
 func (t *task) unlockAgain(ctx context.Context) error {
-	if err := t.Reached(ctx); err != nil {
+	if err := t.CheckHostReachable(ctx); err != nil {
 		return err
 	}
 	switch h := t.Seen.Host(t.Step.Node); {
 	case !h.Engine.Locked():
 		return nil // it is on its way up
-	case !t.QuorumWith():
+	case !t.WouldHaveQuorum():
 		return step.ErrNoQuorum
 	}
 	if err := t.Locks.MayAct(); err != nil {
-		return step.Final(err)
+		return step.NonRetryable(err)
 	}
-	call, cancel := t.Within(ctx)
+	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
 	if err := t.runner.Hosts.Unlock(call, t.comingBack()); err != nil {
 		return err
 	}
-	t.unlocked = true
+	t.hasUnlocked = true
 	return nil
 }
 
@@ -125,11 +125,11 @@ func (r *Runner) ReadyUnlocks(ctx context.Context) error {
 		if s.Kind != plan.Unlock || !s.BringsBack() || r.Journal.Done(s.ID) {
 			continue
 		}
-		if r.Unreached(s.Node) {
+		if r.IsUnreachable(s.Node) {
 			continue // the guard tells of that
 		}
-		if err := r.Hosts.Ready(ctx, r.PortRun(s)); err != nil {
-			return shapeNotReady(s, err)
+		if err := r.Hosts.Ready(ctx, r.BackupRequest(s)); err != nil {
+			return shapeNotReadyError(s, err)
 		}
 	}
 	return nil

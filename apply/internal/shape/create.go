@@ -7,27 +7,27 @@ import (
 )
 
 // createSwarmKind is the step kind that creates a new swarm. The run learns the swarm's ID from its next observation,
-// in Run.ObserveBy.
+// in Run.ObserveWith.
 var createSwarmKind = kind{
-	Probe: func(_ context.Context, t *task) (bool, string, error) { return t.hasCreated() },
-	Guard: guardEmpty,
+	Probe: func(_ context.Context, t *task) (bool, string, error) { return t.hasCreatedSwarm() },
+	Guard: guardCreateSwarm,
 	Act: func(ctx context.Context, t *task) error {
-		return t.Insist(ctx, "Creating the swarm", func(ctx context.Context) error { return t.Optional.CreateSwarm(ctx, t.Shape()) })
+		return t.RunWithRetry(ctx, "Creating the swarm", func(ctx context.Context) error { return t.Optional.CreateSwarm(ctx, t.PortRequest()) })
 	},
 	Wait: func(ctx context.Context, t *task) (string, error) {
 		return t.PollSeen(ctx, t.Step.Node+" leads", func(ctx context.Context) (bool, string, error) {
 			if err := t.Observe(ctx); err != nil {
 				return false, "", err
 			}
-			return t.hasCreated()
+			return t.hasCreatedSwarm()
 		})
 	},
 }
 
-// hasCreated reports whether the latest observation shows the step's node as a ready manager of the swarm that the plan
+// hasCreatedSwarm reports whether the latest observation shows the step's node as a ready manager of the swarm that the plan
 // creates.
-func (t *task) hasCreated() (bool, string, error) {
-	swarm, n := t.Seen.Swarm, t.Listed(t.Host(t.Step.Node).Engine.NodeID)
+func (t *task) hasCreatedSwarm() (bool, string, error) {
+	swarm, n := t.Seen.Swarm, t.SwarmNode(t.Host(t.Step.Node).Engine.NodeID)
 	if n == nil || !n.Manages() || !n.Ready() {
 		return false, "", nil
 	}
@@ -37,15 +37,15 @@ func (t *task) hasCreated() (bool, string, error) {
 	return true, t.Routine.Mark(t.Step.Node + " leads the swarm " + swarm.ID), nil
 }
 
-// guardEmpty checks again that the plan is not stale before the swarm is created, because the run may have waited for
+// guardCreateSwarm checks again that the plan is not stale before the swarm is created, because the run may have waited for
 // its locks.
-func guardEmpty(ctx context.Context, t *task) error {
+func guardCreateSwarm(ctx context.Context, t *task) error {
 	if !t.Journal.Intended(t.Step.ID) {
 		if err := t.Observe(ctx); err != nil {
 			return err
 		}
 		if changes := plan.Stale(t.Plan, t.Seen, plan.Done{}); len(changes) > 0 {
-			return t.Stale(changes)
+			return t.StaleError(changes)
 		}
 	}
 	return t.Locks.StillHolds(ctx)

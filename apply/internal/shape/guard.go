@@ -15,18 +15,18 @@ import (
 // the host holds of a swarm (safety rule 2). A join that was cut is under way, and
 // is only waited for.
 func guardJoin(ctx context.Context, t *task) error {
-	return t.Guarded(ctx, func() []plan.Change {
+	return t.CheckPreconditions(ctx, func() []plan.Change {
 		h := t.Seen.Host(t.Step.Node)
 		switch e := h.Engine; {
 		case e.Answered != state.Present:
-			return t.Mine(plan.HostGone, "The engine of %s does not answer", t.Step.Node)
+			return t.NodeChange(plan.HostGone, "The engine of %s does not answer", t.Step.Node)
 		case e.InSwarm():
 			return t.otherJoin(h)
 		case !e.Swarmless():
-			return t.Mine(plan.HostChanged, "The engine of %s says %q of the swarm; it has to be in none. If it holds nothing that is needed: docker swarm leave --force on %s",
+			return t.NodeChange(plan.HostChanged, "The engine of %s says %q of the swarm; it has to be in none. If it holds nothing that is needed: docker swarm leave --force on %s",
 				t.Step.Node, e.LocalNodeState, t.Step.Node)
 		case e.LiveRestore:
-			return t.Mine(plan.HostChanged, "The engine of %s has live-restore, which no swarm takes: take it out of its daemon.json", t.Step.Node)
+			return t.NodeChange(plan.HostChanged, "The engine of %s has live-restore, which no swarm takes: take it out of its daemon.json", t.Step.Node)
 		}
 		if list := t.holdsState(h); list != nil {
 			return list
@@ -38,10 +38,10 @@ func guardJoin(ctx context.Context, t *task) error {
 // otherJoin refuses a host that is in another swarm, or in this one in another role.
 func (t *task) otherJoin(h *state.Host) []plan.Change {
 	if id := h.SwarmID(); id != "" && id != t.Plan.SwarmID {
-		return t.Mine(plan.HostChanged, "%s is in the swarm %s", t.Step.Node, id)
+		return t.NodeChange(plan.HostChanged, "%s is in the swarm %s", t.Step.Node, id)
 	}
-	if n := t.Listed(h.Engine.NodeID); n != nil && n.Role != t.Step.Join.Role {
-		return t.Mine(plan.HostChanged, "%s is in the swarm already, as a %s", t.Step.Node, n.Role)
+	if n := t.SwarmNode(h.Engine.NodeID); n != nil && n.Role != t.Step.Join.Role {
+		return t.NodeChange(plan.HostChanged, "%s is in the swarm already, as a %s", t.Step.Node, n.Role)
 	}
 	return nil
 }
@@ -53,24 +53,24 @@ func (t *task) holdsState(h *state.Host) []plan.Change {
 	case d.Presence == state.Absent, d.Bare():
 		return nil
 	case d.Presence != state.Present:
-		return t.Mine(plan.HostChanged, "What the swarm directory of %s holds could not be read (%s), and a join that fails erases it", t.Step.Node, runerr.ProblemText(d.Problem, "no reason was given"))
+		return t.NodeChange(plan.HostChanged, "What the swarm directory of %s holds could not be read (%s), and a join that fails erases it", t.Step.Node, runerr.ProblemText(d.Problem, "no reason was given"))
 	}
 	whose := "of a swarm"
 	if d.ClusterID != "" {
 		whose = "of the swarm " + d.ClusterID
 	}
-	return t.Mine(plan.HostChanged, "%s on %s holds state %s, and a join that fails erases it: move the directory aside if that state is not needed", d.Path, t.Step.Node, whose)
+	return t.NodeChange(plan.HostChanged, "%s on %s holds state %s, and a join that fails erases it: move the directory aside if that state is not needed", d.Path, t.Step.Node, whose)
 }
 
 // skewed refuses a host whose clock is too far from this machine's or a manager's:
 // a new certificate is valid from an hour before its time.
 func (t *task) skewed(h *state.Host) []plan.Change {
 	if far(h.ClockSkew) {
-		return t.Mine(plan.HostChanged, "The clock of %s differs by %s from this machine's; set it right (NTP)", t.Step.Node, h.ClockSkew.Round(time.Second))
+		return t.NodeChange(plan.HostChanged, "The clock of %s differs by %s from this machine's; set it right (NTP)", t.Step.Node, h.ClockSkew.Round(time.Second))
 	}
-	for _, m := range t.Through() {
+	for _, m := range t.ManagersToCall() {
 		if p := t.Seen.Host(m.Name); p != nil && far(h.ClockSkew-p.ClockSkew) {
-			return t.Mine(plan.HostChanged, "The clocks of %s and the manager %s differ by %s; set them right (NTP)", t.Step.Node, m.Name, (h.ClockSkew - p.ClockSkew).Round(time.Second))
+			return t.NodeChange(plan.HostChanged, "The clocks of %s and the manager %s differ by %s; set them right (NTP)", t.Step.Node, m.Name, (h.ClockSkew - p.ClockSkew).Round(time.Second))
 		}
 	}
 	return nil
@@ -80,12 +80,12 @@ func (t *task) skewed(h *state.Host) []plan.Change {
 func far(skew time.Duration) bool { return skew.Abs() > cluster.MaxSkew }
 
 func guardPromote(ctx context.Context, t *task) error {
-	return t.Guarded(ctx, func() []plan.Change {
-		switch n := t.Listed(t.Entry()); {
+	return t.CheckPreconditions(ctx, func() []plan.Change {
+		switch n := t.SwarmNode(t.TargetNodeID()); {
 		case n == nil:
-			return t.Mine(plan.HostChanged, "The swarm has no node %s any more", t.Entry())
+			return t.NodeChange(plan.HostChanged, "The swarm has no node %s any more", t.TargetNodeID())
 		case !n.Ready():
-			return t.Mine(plan.HostGone, "%s is %s and not ready: as a manager it would count for the quorum and not help it", t.Name(), n.Status)
+			return t.NodeChange(plan.HostGone, "%s is %s and not ready: as a manager it would count for the quorum and not help it", t.TargetName(), n.Status)
 		}
 		return nil
 	})
@@ -94,10 +94,10 @@ func guardPromote(ctx context.Context, t *task) error {
 // guardDemote counts by itself, apart from the planner: of those that remain, a
 // quorum must be up, and one at least.
 func guardDemote(ctx context.Context, t *task) error {
-	return t.Guarded(ctx, func() []plan.Change {
-		n := t.Listed(t.Entry())
+	return t.CheckPreconditions(ctx, func() []plan.Change {
+		n := t.SwarmNode(t.TargetNodeID())
 		if n == nil {
-			return t.Mine(plan.VotersChanged, "The swarm has no node %s any more", t.Entry())
+			return t.NodeChange(plan.VotersChanged, "The swarm has no node %s any more", t.TargetNodeID())
 		}
 		if list := t.seenAgain(n); list != nil {
 			return list
@@ -113,7 +113,7 @@ func guardDemote(ctx context.Context, t *task) error {
 			}
 		}
 		if rest.Managers == 0 || rest.Spare() < 0 {
-			return t.Mine(plan.ManagerLost, "Demoting %s would lose the quorum: %d of the %d other managers are up, and they need %d", t.Name(), rest.Up, rest.Managers, rest.Needed())
+			return t.NodeChange(plan.ManagerLost, "Demoting %s would lose the quorum: %d of the %d other managers are up, and they need %d", t.TargetName(), rest.Up, rest.Managers, rest.Needed())
 		}
 		return nil
 	})
@@ -122,17 +122,17 @@ func guardDemote(ctx context.Context, t *task) error {
 // guardLeave refuses a manager: it would take its vote along without the others'
 // consent.
 func guardLeave(ctx context.Context, t *task) error {
-	return t.Guarded(ctx, func() []plan.Change {
-		h, n := t.Seen.Host(t.Step.Node), t.Listed(t.Entry())
+	return t.CheckPreconditions(ctx, func() []plan.Change {
+		h, n := t.Seen.Host(t.Step.Node), t.SwarmNode(t.TargetNodeID())
 		switch {
 		case h.Engine.Swarmless():
 			return nil
 		case h.Engine.ControlAvailable || n != nil && (n.Votes() || n.Role == state.RoleManager):
-			return t.Mine(plan.VotersChanged, "%s is a manager: it has to be demoted before it leaves", t.Step.Node)
+			return t.NodeChange(plan.VotersChanged, "%s is a manager: it has to be demoted before it leaves", t.Step.Node)
 		case h.SwarmID() != "" && h.SwarmID() != t.Plan.SwarmID:
-			return t.Mine(plan.HostChanged, "%s is in the swarm %s", t.Step.Node, h.SwarmID())
-		case h.Engine.NodeID != "" && h.Engine.NodeID != t.Entry():
-			return t.Mine(plan.HostChanged, "%s is the node %s now; it was %s", t.Step.Node, h.Engine.NodeID, t.Entry())
+			return t.NodeChange(plan.HostChanged, "%s is in the swarm %s", t.Step.Node, h.SwarmID())
+		case h.Engine.NodeID != "" && h.Engine.NodeID != t.TargetNodeID():
+			return t.NodeChange(plan.HostChanged, "%s is the node %s now; it was %s", t.Step.Node, h.Engine.NodeID, t.TargetNodeID())
 		}
 		return nil
 	})
@@ -143,19 +143,19 @@ func guardLeave(ctx context.Context, t *task) error {
 // A manager by its role alone, which counts for no quorum, is removed as it is: an
 // engine demotes nobody who has no vote.
 func guardRemove(ctx context.Context, t *task) error {
-	if err := t.awaitWorker(ctx); err != nil {
+	if err := t.awaitWorkerCertificate(ctx); err != nil {
 		return err
 	}
-	return t.Guarded(ctx, func() []plan.Change {
-		n := t.Listed(t.Entry())
+	return t.CheckPreconditions(ctx, func() []plan.Change {
+		n := t.SwarmNode(t.TargetNodeID())
 		if n == nil {
 			return nil
 		}
 		if n.Votes() {
-			return t.Mine(plan.VotersChanged, "%s is a manager: it has to be demoted before its entry is removed", t.Name())
+			return t.NodeChange(plan.VotersChanged, "%s is a manager: it has to be demoted before its entry is removed", t.TargetName())
 		}
 		if h := t.Seen.Host(t.Step.Node); h != nil && h.Looked == state.Present && h.Engine.NodeID == n.ID && h.Engine.Active() {
-			return t.Mine(plan.HostChanged, "%s takes part in the swarm under the entry that was to be removed", h.Name)
+			return t.NodeChange(plan.HostChanged, "%s takes part in the swarm under the entry that was to be removed", h.Name)
 		}
 		return t.seenAgain(n)
 	})
@@ -168,5 +168,5 @@ func (t *task) seenAgain(n *state.SwarmNode) []plan.Change {
 	if !dead || n.Lost() {
 		return nil
 	}
-	return t.Mine(plan.EntryBack, "%s was down, and is %s now; the plan removes it as one that is gone", t.Name(), n.Status)
+	return t.NodeChange(plan.EntryBack, "%s was down, and is %s now; the plan removes it as one that is gone", t.TargetName(), n.Status)
 }

@@ -16,15 +16,15 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// addingManager wraps a step kind that may add a manager. The wrapper checks the node's swarm port first, and reverts
+// withManagerSafeguards wraps a step kind that may add a manager. The wrapper checks the node's swarm port first, and reverts
 // the node if the step fails.
-func addingManager(k kind) kind {
+func withManagerSafeguards(k kind) kind {
 	guard, act, wait := k.Guard, k.Act, k.Wait
 	k.Guard = func(ctx context.Context, t *task) error {
 		if err := guard(ctx, t); err != nil || !t.addsManager() {
 			return err
 		}
-		t.unchanged = t.Seen
+		t.stateBeforeChange = t.Seen
 		return t.guardPort(ctx)
 	}
 	k.Act = func(ctx context.Context, t *task) error {
@@ -32,7 +32,7 @@ func addingManager(k kind) kind {
 		if err == nil || !t.hasGivenUpJoin(ctx) {
 			return err // the change may be under way anyway, and the next run waits for it
 		}
-		return t.orPutBack(ctx, err)
+		return t.revertOnFailure(ctx, err)
 	}
 	k.Wait = func(ctx context.Context, t *task) (string, error) {
 		seen, err := wait(ctx, t)
@@ -43,12 +43,12 @@ func addingManager(k kind) kind {
 				return err == nil && t.Seen.Swarm != nil, err
 			})
 		}
-		return seen, t.orPutBack(ctx, err)
+		return seen, t.revertOnFailure(ctx, err)
 	}
 	return k
 }
 
-func (t *task) addsManager() bool { return t.Shape().Role == state.RoleManager }
+func (t *task) addsManager() bool { return t.PortRequest().Role == state.RoleManager }
 
 // hasGivenUpJoin observes the cluster again, and reports whether the engine that was to join as a manager is in no
 // swarm.
@@ -63,13 +63,13 @@ func (t *task) hasGivenUpJoin(ctx context.Context) bool {
 // guardPort refuses a node whose swarm port the leader can't reach. It skips a node that is already becoming a manager,
 // whose engine needs the port itself.
 func (t *task) guardPort(ctx context.Context) error {
-	if n := t.Listed(t.ownEntry()); n != nil && n.Role == state.RoleManager {
+	if n := t.SwarmNode(t.currentNodeID()); n != nil && n.Role == state.RoleManager {
 		return nil
 	}
 	var closed *ports.PortClosedError
 	switch err := t.checkPort(ctx); {
 	case errors.As(err, &closed):
-		e := runerr.OfStep(t.Step, diag.PortClosed, closed.Error(), "The managers must reach each other at that port. "+t.Name()+" was not changed.", openPort(closed), err)
+		e := runerr.OfStep(t.Step, diag.PortClosed, closed.Error(), "The managers must reach each other at that port. "+t.TargetName()+" was not changed.", openPortRemedy(closed), err)
 		runerr.TraitsOf(e).PlansAnew = true
 		return e
 	case err != nil && ctx.Err() == nil:
@@ -81,37 +81,37 @@ func (t *task) guardPort(ctx context.Context) error {
 func (t *task) checkPort(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
 	defer cancel()
-	return t.Optional.CheckPort(ctx, t.Shape())
+	return t.Optional.CheckPort(ctx, t.PortRequest())
 }
 
-func openPort(e *ports.PortClosedError) string {
+func openPortRemedy(e *ports.PortClosedError) string {
 	return fmt.Sprintf("Open TCP port %s on %s for the other managers, then run: requeen apply", e.Port, e.Node)
 }
 
-// ownEntry returns the swarm node ID of the step's node, or "" if its host has not joined yet.
-func (t *task) ownEntry() string {
+// currentNodeID returns the swarm node ID of the step's node, or "" if its host has not joined yet.
+func (t *task) currentNodeID() string {
 	if h := t.Seen.Host(t.Step.Node); h != nil && t.Step.Kind == plan.Join {
 		return h.NodeID()
 	}
-	return t.Entry()
+	return t.TargetNodeID()
 }
 
-// orPutBack reverts a step that has failed to add a manager, and returns err with a description of the node's resulting
+// revertOnFailure reverts a step that has failed to add a manager, and returns err with a description of the node's resulting
 // state. After an interrupt, a lost lock or a lost host it reverts nothing, so that the next run can continue.
-func (t *task) orPutBack(ctx context.Context, err error) error {
+func (t *task) revertOnFailure(ctx context.Context, err error) error {
 	var e *runerr.RunError
-	hasFailed := errors.As(err, &e) && !t.StopAsked() && ctx.Err() == nil
+	hasFailed := errors.As(err, &e) && !t.IsStopRequested() && ctx.Err() == nil
 	if !hasFailed || !t.addsManager() || t.Observe(ctx) != nil {
 		return err
 	}
 	if t.Seen.Stall != nil {
 		e.Diag.Code = diag.Stalled
 		runerr.TraitsOf(e).PlansAnew = true
-		e.Diag.Detail = fmt.Sprintf("%s So %s can't be put back.", words.Sentence(runerr.ProblemText(t.Seen.SwarmProblem, "the swarm commits no writes")), t.Name())
+		e.Diag.Detail = fmt.Sprintf("%s So %s can't be put back.", words.Sentence(runerr.ProblemText(t.Seen.SwarmProblem, "the swarm commits no writes")), t.TargetName())
 		e.Diag.Remedy = "To see the way back to one manager: requeen plan"
 		return err
 	}
-	n := t.halfManager()
+	n := t.incompleteManager()
 	if n == nil {
 		return err
 	}
@@ -119,26 +119,26 @@ func (t *task) orPutBack(ctx context.Context, err error) error {
 	if h.Engine.SwarmError != "" && !strings.Contains(e.Diag.Detail, h.Engine.SwarmError) {
 		e.Diag.Detail += fmt.Sprintf(" Its engine says %q.", h.Engine.SwarmError)
 	}
-	t.Note(t.Step, "%s did not become a manager, and is put back", t.Name())
-	left, failed := t.putBack(ctx, *n)
+	t.Note(t.Step, "%s did not become a manager, and is put back", t.TargetName())
+	left, failed := t.revertNode(ctx, *n)
 	if failed != nil {
-		e.Diag.Detail += fmt.Sprintf(" %s could not be put back: %s.", t.Name(), words.Clause(runerr.OneText(failed)))
+		e.Diag.Detail += fmt.Sprintf(" %s could not be put back: %s.", t.TargetName(), words.Clause(runerr.OneText(failed)))
 		e.Diag.Remedy = "To see what it needs: requeen plan"
 		runerr.TraitsOf(e).PlansAnew = true
 		return err
 	}
 	e.Diag.Detail += " " + left
-	e.Diag.Remedy = fmt.Sprintf("Find the cause (on %s: journalctl -u %s) and fix it, then run: requeen apply", t.Name(), h.Service.Typed())
+	e.Diag.Remedy = fmt.Sprintf("Find the cause (on %s: journalctl -u %s) and fix it, then run: requeen apply", t.TargetName(), h.Service.Typed())
 	runerr.TraitsOf(e).PlansAnew = true
 	if closed, is := errors.AsType[*ports.PortClosedError](t.checkPort(ctx)); is {
-		e.Diag.Code, e.Diag.Detail, e.Diag.Remedy = diag.PortClosed, closed.Error()+". "+left, openPort(closed)
+		e.Diag.Code, e.Diag.Detail, e.Diag.Remedy = diag.PortClosed, closed.Error()+". "+left, openPortRemedy(closed)
 	}
 	return err
 }
 
-// halfManager returns the swarm node that the step has given the manager role, but that does not work as a manager. It
+// incompleteManager returns the swarm node that the step has given the manager role, but that does not work as a manager. It
 // returns nil if there is none, or if the swarm or the node's engine does not answer.
-func (t *task) halfManager() *state.SwarmNode {
+func (t *task) incompleteManager() *state.SwarmNode {
 	h := t.Seen.Host(t.Step.Node)
 	if t.Seen.Swarm == nil || h == nil || h.Engine.Answered != state.Present {
 		return nil
@@ -147,11 +147,11 @@ func (t *task) halfManager() *state.SwarmNode {
 		return nil // the node waits for its certificate, and runs its tasks meanwhile
 	}
 	at := slices.IndexFunc(t.Seen.Swarm.Nodes, func(n state.SwarmNode) bool {
-		if id := t.ownEntry(); id != "" {
+		if id := t.currentNodeID(); id != "" {
 			return n.ID == id
 		}
 		// An engine that gives up a join forgets its ID, and its entry stays.
-		isNew := runstate.ListedIn(t.unchanged, n.ID) == nil && !n.Votes()
+		isNew := runstate.FindSwarmNode(t.stateBeforeChange, n.ID) == nil && !n.Votes()
 		return isNew && (n.Addr == "" || n.Addr == h.Address)
 	})
 	if at < 0 {
@@ -163,10 +163,10 @@ func (t *task) halfManager() *state.SwarmNode {
 	return nil
 }
 
-// putBack makes a promoted node a worker again, or removes a joined node, and returns a sentence on the result. A swarm
+// revertNode makes a promoted node a worker again, or removes a joined node, and returns a sentence on the result. A swarm
 // demotes only members of its Raft group, so a promoted node that never became one has to rejoin. Its old entry is
 // removed last, so that a plan after an interruption still finds its labels.
-func (t *task) putBack(ctx context.Context, n state.SwarmNode) (string, error) {
+func (t *task) revertNode(ctx context.Context, n state.SwarmNode) (string, error) {
 	demote := plan.Step{Kind: plan.Demote, Entry: n.ID}
 	leave := plan.Step{Kind: plan.Leave, Entry: n.ID}
 	remove := plan.Step{Kind: plan.RemoveNode, Entry: n.ID}
@@ -183,22 +183,22 @@ func (t *task) putBack(ctx context.Context, n state.SwarmNode) (string, error) {
 	}
 	for _, s := range steps {
 		s.ID, s.Node, s.TimeoutSeconds = t.Step.ID, t.Step.Node, t.Step.TimeoutSeconds
-		if err := t.runner.task(s).unjournalled(ctx); err != nil {
+		if err := t.runner.task(s).runWithoutJournal(ctx); err != nil {
 			return "", err
 		}
 	}
-	return fmt.Sprintf(left, t.Name()), nil
+	return fmt.Sprintf(left, t.TargetName()), nil
 }
 
-// undoingKinds are the step kinds that putBack uses to revert a node.
-var undoingKinds = map[plan.Kind]kind{
+// revertKinds are the step kinds that revertNode uses to revert a node.
+var revertKinds = map[plan.Kind]kind{
 	plan.Demote: demoteKind, plan.Leave: leaveKind, plan.Join: joinNodeKind, plan.UpdateNode: updateNodeKind, plan.RemoveNode: removeNodeKind,
 }
 
-// unjournalled performs a step that is not in the plan, without journalling it, and waits for its outcome. It runs no
+// runWithoutJournal performs a step that is not in the plan, without journalling it, and waits for its outcome. It runs no
 // guard: the engines themselves refuse a demotion that loses the quorum, and the leaving or removal of a manager.
-func (t *task) unjournalled(ctx context.Context) error {
-	k := undoingKinds[t.Step.Kind]
+func (t *task) runWithoutJournal(ctx context.Context) error {
+	k := revertKinds[t.Step.Kind]
 	if err := errors.Join(t.Locks.MayAct(), t.Observe(ctx)); err != nil {
 		return err
 	}

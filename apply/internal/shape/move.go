@@ -20,7 +20,7 @@ func copyAhead(ctx context.Context, t *task) error {
 		return fmt.Errorf("step %d: nothing can be copied ahead", t.Step.ID)
 	}
 	for _, digest := range t.Step.Ahead.Pulls {
-		if t.StopAsked() {
+		if t.IsStopRequested() {
 			return runerr.ErrInterrupted
 		}
 		t.Emit(ports.Event{Type: ports.StepProgress, Text: "pulls " + digest})
@@ -30,22 +30,22 @@ func copyAhead(ctx context.Context, t *task) error {
 	}
 	var list []ports.DataRestore
 	for _, c := range t.Step.Ahead.Copies {
-		d := t.runner.Restores.DataRestore(t.Task)
+		d := t.runner.Restores.RestoreRequest(t.Task)
 		d.Kind, d.Name, d.Volume, d.Path = c.Kind, c.Name, c.Volume, c.Path
 		list = append(list, d)
 	}
-	copied, err := step.UnlessStill(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (ports.CopiedAhead, error) {
+	copied, err := step.WithIdleTimeout(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (ports.CopiedAhead, error) {
 		call, cancel := context.WithCancelCause(call)
 		defer cancel(nil)
 		m, copies := meter.New(), meter.Part{Step: t.Step.ID}
 		m.Estimated = true
 		m.Expect(copies, meter.UnknownSize) // until the differences are known
-		transfer := m.Transfer("the copies on "+t.Step.Node, copies)
-		report := transfer.Counting(t.RestoreProgress("the copies", m))
+		transfer := m.NewTransfer("the copies on "+t.Step.Node, copies)
+		report := transfer.WrapProgress(t.RestoreProgressReporter("the copies", m))
 		copied, err := t.Optional.CopyAhead(call, list, func(p ports.StoreProgress) {
 			moved()
-			transfer.Measure(p.Total)
-			if report(p); t.StopAsked() {
+			transfer.SetTotalSize(p.Total)
+			if report(p); t.IsStopRequested() {
 				cancel(runerr.ErrInterrupted)
 			}
 		})
@@ -55,7 +55,7 @@ func copyAhead(ctx context.Context, t *task) error {
 		return runerr.ErrInterrupted
 	}
 	if err != nil {
-		return t.Acted(ctx, "Copying ahead to "+t.Step.Node, err)
+		return t.WrapActionError(ctx, "Copying ahead to "+t.Step.Node, err)
 	}
 	t.Note(t.Step, "%s has copies of %s; %s in %s were transferred", t.Step.Node, words.Count(copied.Sources, "source", "sources"),
 		words.DecimalSize(copied.Bytes), words.Count(int(copied.Files), "file", "files"))
@@ -76,7 +76,7 @@ func (r *Runner) StopForMove(ctx context.Context, s plan.Step) error {
 	if r.Request.StopForMove == nil || r.Result.Resumed {
 		return errors.New("the last backup of a move can't be continued")
 	}
-	if r.StopAsked() {
+	if r.IsStopRequested() {
 		return runerr.ErrInterrupted
 	}
 	return r.Request.StopForMove(ctx)

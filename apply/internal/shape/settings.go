@@ -16,7 +16,7 @@ import (
 // knows it; and every manager is waited for until it has sealed its key: one that is
 // stopped before would come back as if there were no auto-lock.
 var updateSwarmKind = kind{
-	Probe: func(ctx context.Context, t *task) (bool, string, error) { return t.ask(ctx, t.swarmHas) },
+	Probe: func(ctx context.Context, t *task) (bool, string, error) { return t.checkChange(ctx, t.swarmHas) },
 	Guard: func(ctx context.Context, t *task) error { return t.Locks.StillHolds(ctx) },
 	Act:   changeSwarm,
 	Wait: func(ctx context.Context, t *task) (string, error) {
@@ -25,16 +25,16 @@ var updateSwarmKind = kind{
 }
 
 func changeSwarm(ctx context.Context, t *task) error {
-	if err := t.tell(ctx, "Updating the swarm", ports.Shaper.ChangeSwarm); err != nil || !t.autolocks() {
+	if err := t.requestChange(ctx, "Updating the swarm", ports.Shaper.ChangeSwarm); err != nil || !t.autolocks() {
 		return err
 	}
 	if t.Step.KeyTo == nil {
 		t.Note(t.Step, "auto-lock is on, and the unlock key is in no place yet but the managers' memory: docker swarm unlock-key on one of them tells it; keep it")
 		return nil
 	}
-	call, cancel := t.Within(ctx)
+	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
-	seen, err := t.runner.Shaper.DeliverKey(call, t.Shape())
+	seen, err := t.runner.Shaper.DeliverKey(call, t.PortRequest())
 	if err == nil {
 		t.Note(t.Step, "%s", seen)
 	}
@@ -63,8 +63,8 @@ func (r *Runner) ReadyKeyDelivery(ctx context.Context) error {
 		if !s.Shapes() || s.KeyTo == nil || r.Journal.Done(s.ID) {
 			continue
 		}
-		if err := r.Shaper.ReadyShape(ctx, r.task(s).Shape()); err != nil {
-			return shapeNotReady(s, err)
+		if err := r.Shaper.ReadyShape(ctx, r.task(s).PortRequest()); err != nil {
+			return shapeNotReadyError(s, err)
 		}
 	}
 	return nil
@@ -73,10 +73,10 @@ func (r *Runner) ReadyKeyDelivery(ctx context.Context) error {
 // updateNodeKind gives an entry its labels and availability. One that is drained is
 // waited for until its tasks have ended: what is removed next would run on unseen.
 var updateNodeKind = kind{
-	Probe: func(ctx context.Context, t *task) (bool, string, error) { return t.ask(ctx, nodeHas) },
+	Probe: func(ctx context.Context, t *task) (bool, string, error) { return t.checkChange(ctx, nodeHas) },
 	Guard: guardPlacement,
 	Act: func(ctx context.Context, t *task) error {
-		return t.tell(ctx, "Updating the node", ports.Shaper.ChangeNode)
+		return t.requestChange(ctx, "Updating the node", ports.Shaper.ChangeNode)
 	},
 	Wait: waitNode,
 }
@@ -93,10 +93,10 @@ func nodeHas(p ports.Shaper, ctx context.Context, s ports.Shape) (bool, string, 
 }
 
 func waitNode(ctx context.Context, t *task) (string, error) {
-	return t.PollSeen(ctx, t.Name()+" is as declared", func(ctx context.Context) (bool, string, error) {
-		done, seen, err := t.ask(ctx, nodeHas)
+	return t.PollSeen(ctx, t.TargetName()+" is as declared", func(ctx context.Context) (bool, string, error) {
+		done, seen, err := t.checkChange(ctx, nodeHas)
 		if over := !t.Clock.Now().Add(t.Request.PollEvery).Before(t.Deadline); over && err == nil && seen != "" && !done {
-			t.Note(t.Step, "%s is drained, and not empty yet: %s", t.Name(), seen)
+			t.Note(t.Step, "%s is drained, and not empty yet: %s", t.TargetName(), seen)
 			return true, seen, nil
 		}
 		return done, seen, err
@@ -106,10 +106,10 @@ func waitNode(ctx context.Context, t *task) (string, error) {
 // rebalanceKind updates a service with force, once for the step: the swarm keeps by
 // which step it was.
 var rebalanceKind = kind{
-	Probe: func(ctx context.Context, t *task) (bool, string, error) { return t.ask(ctx, converged) },
+	Probe: func(ctx context.Context, t *task) (bool, string, error) { return t.checkChange(ctx, converged) },
 	Guard: guardPlacement,
 	Act: func(ctx context.Context, t *task) error {
-		return t.tell(ctx, "Updating the service "+t.Step.Service+" with force", ports.Shaper.ForceService)
+		return t.requestChange(ctx, "Updating the service "+t.Step.Service+" with force", ports.Shaper.ForceService)
 	},
 	Wait: func(ctx context.Context, t *task) (string, error) {
 		return t.awaitChange(ctx, "the update of "+t.Step.Service+" is over", converged)
@@ -138,13 +138,13 @@ func awaitPlaced(ctx context.Context, t *task) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return tally, t.services.Untie(ctx, t.Step.Await.Services, t.Mention)
+	return tally, t.services.RemoveNodeConstraints(ctx, t.Step.Await.Services, t.EmitNote)
 }
 
 // guardPlacement is the guard of a step that needs an observation only for otherPlacement.
 func guardPlacement(ctx context.Context, t *task) error {
-	if !t.BeginsPlacement() {
+	if !t.IsFirstPlacementChange() {
 		return t.Locks.StillHolds(ctx)
 	}
-	return t.Guarded(ctx, func() []plan.Change { return nil })
+	return t.CheckPreconditions(ctx, func() []plan.Change { return nil })
 }

@@ -16,14 +16,14 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Guarded observes the cluster and returns a *runerr.StaleError if the swarm, the node's machine or the placement
+// CheckPreconditions observes the cluster and returns a *runerr.StaleError if the swarm, the node's machine or the placement
 // differs from the plan, or if check returns changes. It also fails if the run has lost a lock.
 //
 // It waits for a swarm without a leader, since the previous step may have caused an election. It also waits briefly for
 // a missing manager, since a swarm sometimes lists one that has just started as unreachable.
-func (t *Task) Guarded(ctx context.Context, check func() []plan.Change) error {
+func (t *Task) CheckPreconditions(ctx context.Context, check func() []plan.Change) error {
 	var list []plan.Change
-	until := t.Clock.Now().Add(missingFor)
+	until := t.Clock.Now().Add(missingManagerTimeout)
 	err := t.Poll(ctx, "the managers answer", func(ctx context.Context) (bool, error) {
 		if err := t.observeForGuard(ctx); err != nil {
 			return false, err
@@ -34,7 +34,7 @@ func (t *Task) Guarded(ctx context.Context, check func() []plan.Change) error {
 		if h := t.Seen.Host(t.Step.Node); t.TouchesHost() && (h == nil || h.Looked != state.Present) {
 			return false, fmt.Errorf("%s can't be reached", t.Step.Node)
 		}
-		if list = slices.Concat(t.otherSwarm(), t.OtherMachine(), t.otherPlacement()); len(list) == 0 {
+		if list = slices.Concat(t.detectSwarmChange(), t.DetectMachineChange(), t.detectPlacementChange()); len(list) == 0 {
 			list = check()
 		}
 		missing := slices.ContainsFunc(list, func(c plan.Change) bool { return c.Kind == plan.ManagerLost })
@@ -44,52 +44,52 @@ func (t *Task) Guarded(ctx context.Context, check func() []plan.Change) error {
 		return err
 	}
 	if len(list) > 0 {
-		return t.Stale(list)
+		return t.StaleError(list)
 	}
 	return t.Locks.StillHolds(ctx)
 }
 
-// missingFor is how long a guard waits for an unreachable manager before it refuses the step.
-const missingFor = 15 * time.Second
+// missingManagerTimeout is how long a guard waits for an unreachable manager before it refuses the step.
+const missingManagerTimeout = 15 * time.Second
 
 // TouchesHost reports whether the step acts on its node's own host or engine, so that the host must be reachable.
 func (t *Task) TouchesHost() bool {
 	return t.Step.Kind.IsOnHost() || len(t.Step.Containers) > 0 || t.Step.BringsBack()
 }
 
-// otherSwarm returns a change if the observed swarm's ID or epoch is not the one that the plan expects.
-func (t *Task) otherSwarm() []plan.Change {
+// detectSwarmChange returns a change if the observed swarm's ID or epoch is not the one that the plan expects.
+func (t *Task) detectSwarmChange() []plan.Change {
 	switch sw := t.Seen.Swarm; {
 	case sw.ID != t.Plan.SwarmID:
 		return []plan.Change{runerr.Change(plan.SwarmChanged, "", "The swarm is %s; it was %s", sw.ID, t.Plan.SwarmID)}
-	case sw.Epoch != t.Plan.Epoch && !t.Opens(sw.Epoch):
+	case sw.Epoch != t.Plan.Epoch && !t.StartsEpoch(sw.Epoch):
 		return []plan.Change{runerr.Change(plan.SwarmChanged, "", "The swarm was recovered meanwhile: it is in %s, and was in %s", cluster.EpochName(sw.Epoch), cluster.EpochName(t.Plan.Epoch))}
 	}
 	return nil
 }
 
-// OtherMachine returns a change if the step's host is no longer the machine that the plan was made for (safety rule
+// DetectMachineChange returns a change if the step's host is no longer the machine that the plan was made for (safety rule
 // 17).
-func (t *Task) OtherMachine() []plan.Change { return t.OtherMachineOf(t.Step.Node) }
+func (t *Task) DetectMachineChange() []plan.Change { return t.DetectMachineChangeOf(t.Step.Node) }
 
-// OtherMachineOf returns a change if a node's host is reachable and is no longer the machine that the plan was made
+// DetectMachineChangeOf returns a change if a node's host is reachable and is no longer the machine that the plan was made
 // for.
-func (t *Task) OtherMachineOf(node string) []plan.Change {
+func (t *Task) DetectMachineChangeOf(node string) []plan.Change {
 	h := t.Seen.Host(node)
 	if h == nil || h.Looked != state.Present {
 		return nil
 	}
 	for _, f := range t.Plan.Fingerprint.Hosts {
 		if f.Name == h.Name && f.MachineID != "" && !f.SameMachine(h) {
-			return t.Mine(plan.HostChanged, "%s is the machine %s with the host key %s; it was %s with %s",
+			return t.NodeChange(plan.HostChanged, "%s is the machine %s with the host key %s; it was %s with %s",
 				h.Name, h.MachineID, h.HostKey, f.MachineID, f.HostKey)
 		}
 	}
 	return nil
 }
 
-// BeginsPlacement reports whether the step is the first that changes where tasks run, and has not begun.
-func (t *Task) BeginsPlacement() bool {
+// IsFirstPlacementChange reports whether the step is the first that changes where tasks run, and has not begun.
+func (t *Task) IsFirstPlacementChange() bool {
 	if t.Plan.Fingerprint.Placed == nil {
 		return false
 	}
@@ -97,11 +97,11 @@ func (t *Task) BeginsPlacement() bool {
 	return isFirst && !t.Journal.Intended(t.Step.ID)
 }
 
-// otherPlacement returns a change if the step is the first to affect placement and the plan's forecast is outdated.
+// detectPlacementChange returns a change if the step is the first to affect placement and the plan's forecast is outdated.
 // That is so if a service with mounts has moved to an affected node or lost its node, or if a service that is to be
 // constrained has left its node.
-func (t *Task) otherPlacement() []plan.Change {
-	if !t.BeginsPlacement() {
+func (t *Task) detectPlacementChange() []plan.Change {
+	if !t.IsFirstPlacementChange() {
 		return nil
 	}
 	was, now := t.Plan.Fingerprint.Placed, t.Plan.Fingerprint.PlacedIn(t.Seen.Swarm)
@@ -109,7 +109,7 @@ func (t *Task) otherPlacement() []plan.Change {
 	for _, placed := range slices.Concat(was, now) {
 		name, _, _ := strings.Cut(placed, "@")
 		isTied := slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool { return s.Tie != nil && s.Tie.Service == name })
-		isNew := !slices.Contains(was, placed) && !t.hasStarted(name)
+		isNew := !slices.Contains(was, placed) && !t.hasRestoredAndStarted(name)
 		if isNew || isTied && !slices.Contains(now, placed) {
 			moved = lists.AppendNew(moved, name)
 		}
@@ -117,20 +117,20 @@ func (t *Task) otherPlacement() []plan.Change {
 	if len(moved) == 0 {
 		return nil
 	}
-	return t.Mine(plan.ServicesMoved, "The tasks of %s have changed their nodes since the plan was made, so its steps could part them from their data", words.Some(moved))
+	return t.NodeChange(plan.ServicesMoved, "The tasks of %s have changed their nodes since the plan was made, so its steps could part them from their data", words.Some(moved))
 }
 
-// hasStarted reports whether this run has restored the data of a service, and has started it.
-func (t *Task) hasStarted(service string) bool {
+// hasRestoredAndStarted reports whether this run has restored the data of a service, and has started it.
+func (t *Task) hasRestoredAndStarted(service string) bool {
 	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
 		endsRestore := s.Kind == plan.Resume && s.RestoresData()
 		return endsRestore && t.Journal.Done(s.ID) && slices.Contains(s.DataRestore.Services, service)
 	})
 }
 
-// Reached observes the cluster again, and returns an error if the step's host is unreachable. Callers may retry that
+// CheckHostReachable observes the cluster again, and returns an error if the step's host is unreachable. Callers may retry that
 // error.
-func (t *Task) Reached(ctx context.Context) error {
+func (t *Task) CheckHostReachable(ctx context.Context) error {
 	if err := t.Observe(ctx); err != nil {
 		return err
 	}
@@ -144,13 +144,13 @@ func (t *Task) Reached(ctx context.Context) error {
 	return fmt.Errorf("%s can't be reached", t.Step.Node)
 }
 
-// QuorumWith reports whether the managers that are up would form a quorum together with the step's manager. An unlock
+// WouldHaveQuorum reports whether the managers that are up would form a quorum together with the step's manager. An unlock
 // without a quorum hangs the engine. It uses the latest observation, as a second check after the planner's count.
-func (t *Task) QuorumWith() bool {
+func (t *Task) WouldHaveQuorum() bool {
 	tally := cluster.Tally{Managers: len(t.Plan.Fingerprint.Managers), Up: 1}
 	if sw := t.Seen.Swarm; sw != nil {
 		tally = cluster.Counted(sw.Nodes)
-		if me := t.Listed(t.Step.NodeID); me == nil || !me.Reachable() {
+		if me := t.SwarmNode(t.Step.NodeID); me == nil || !me.Reachable() {
 			tally.Up++
 		}
 	} else {
@@ -167,36 +167,36 @@ func (t *Task) QuorumWith() bool {
 // ErrNoQuorum is the reason why an unlock waits: without a quorum, the unlock would hang the engine.
 var ErrNoQuorum = errors.New("too few other managers are up for a quorum, and an unlock without one hangs the engine")
 
-// sharesProbes reports whether the step may reuse the host probes of the previous step, because it restores or awaits a
+// canReuseHostProbes reports whether the step may reuse the host probes of the previous step, because it restores or awaits a
 // recovery's applications. Such a step changes no engine, and its scripts check the machine and the run token
 // themselves.
-func (t *Task) sharesProbes() bool {
+func (t *Task) canReuseHostProbes() bool {
 	return t.Plan.Recovery != nil && (t.Step.RestoresData() || t.Step.Kind == plan.AwaitServices)
 }
 
 // ObserveSwarm observes the cluster again. For consecutive steps that share host probes, it queries the engines and
 // repositories each time, but the hosts only every few seconds.
 func (t *Task) ObserveSwarm(ctx context.Context) error {
-	if t.isProbed {
-		return t.ObserveBy(ctx, t.Optional.ObserveEngines)
+	if t.areHostProbesCurrent {
+		return t.ObserveWith(ctx, t.Optional.ObserveEngines)
 	}
 	err := t.Observe(ctx)
-	t.isProbed = err == nil && t.sharesProbes()
+	t.areHostProbesCurrent = err == nil && t.canReuseHostProbes()
 	return err
 }
 
-// stoppedObservedFor is how long guards may reuse one observation while applications are stopped for a restore. Each
+// reusedObservationMaxAge is how long guards may reuse one observation while applications are stopped for a restore. Each
 // guard still checks the locks, and each host checks for users of a target before replacing it.
-const stoppedObservedFor = 5 * time.Second
+const reusedObservationMaxAge = 5 * time.Second
 
 // observeForGuard observes the cluster, unless applications are stopped and the step can reuse a recent observation.
 func (t *Task) observeForGuard(ctx context.Context) error {
-	isRecent := t.Seen == t.whileStopped && t.Clock.Now().Sub(t.whileStoppedAt) < stoppedObservedFor
+	isRecent := t.Seen == t.reusableObservation && t.Clock.Now().Sub(t.reusableObservationAt) < reusedObservationMaxAge
 	if isRecent && t.canReuseObservation() {
 		return nil
 	}
 	err := t.ObserveSwarm(ctx)
-	if t.whileStopped != nil && err == nil {
+	if t.reusableObservation != nil && err == nil {
 		t.ReuseObservation(t.Seen)
 	}
 	return err
@@ -204,12 +204,12 @@ func (t *Task) observeForGuard(ctx context.Context) error {
 
 // ReuseObservation lets the next guards reuse st while applications are stopped. Passing nil ends the reuse.
 func (r *Shared) ReuseObservation(st *state.State) {
-	r.whileStopped, r.whileStoppedAt = st, r.Clock.Now()
+	r.reusableObservation, r.reusableObservationAt = st, r.Clock.Now()
 }
 
 // canReuseObservation reports whether the step's guard is independent of what the preceding steps have changed.
 func (t *Task) canReuseObservation() bool {
-	if t.Seen.Swarm == nil || t.Unreached(t.Step.Node) {
+	if t.Seen.Swarm == nil || t.IsUnreachable(t.Step.Node) {
 		return false
 	}
 	switch s := t.Step; {

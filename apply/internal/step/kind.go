@@ -15,8 +15,8 @@ import (
 // Kind defines how the steps of one kind are run. T is the task type of the runner that owns the kind. Functions that
 // the kind does not need are nil.
 type Kind[T any] struct {
-	// Payload returns an error if a step lacks a required field. It is called before any step runs.
-	Payload func(plan.Step) error
+	// Validate returns an error if a step lacks a required field. It is called before any step runs.
+	Validate func(plan.Step) error
 	// Probe reports whether the step's effect is already in place, with a description of the evidence.
 	Probe func(context.Context, T) (done bool, seen string, err error)
 	// Guard checks the step's preconditions against a new observation, immediately before Act.
@@ -26,15 +26,15 @@ type Kind[T any] struct {
 	// Wait waits for the change to take effect, and returns the step's outcome text.
 	Wait func(context.Context, T) (seen string, err error)
 
-	// Finishes is set if the step restarts something that earlier steps have stopped, so that it runs even after an
+	// RunsAfterInterrupt is set if the step restarts something that earlier steps have stopped, so that it runs even after an
 	// interrupt.
-	Finishes bool
-	// Announces is set if Act itself journals the moment when it begins to replace something. Until then the run can be
+	RunsAfterInterrupt bool
+	// JournalsReplacement is set if Act itself journals the moment when it begins to replace something. Until then the run can be
 	// abandoned.
-	Announces bool
-	// Owed tells the operator what to do by hand if the step fails while a recovery is being abandoned. A kind that
+	JournalsReplacement bool
+	// ManualRemedy tells the operator what to do by hand if the step fails while a recovery is being abandoned. A kind that
 	// sets it runs even during the abandonment.
-	Owed string
+	ManualRemedy string
 }
 
 // run executes a step unless its probe finds it done, and journals the outcome.
@@ -43,42 +43,42 @@ func (k Kind[T]) run(ctx context.Context, t *Task, own T) error {
 	if k.Probe != nil {
 		done, seen, err := k.Probe(ctx, own)
 		if err != nil {
-			return t.Failed(err)
+			return t.RecordFailure(err)
 		}
 		if done {
 			return t.Skip(seen)
 		}
 	}
-	seen, err := k.carryOut(ctx, t, own)
-	if errors.Is(err, ErrMet) {
+	seen, err := k.execute(ctx, t, own)
+	if errors.Is(err, ErrGoalAlreadyMet) {
 		t.Sequence.Met = true
 		return t.Skip(t.Sequence.MetBy())
 	}
 	if err == nil {
-		err = t.Record(journal.Record{Type: journal.Outcome, Text: seen, Kept: t.Kept})
+		err = t.Record(journal.Record{Type: journal.Outcome, Text: seen, Kept: t.KeptExistingData})
 	}
 	if err != nil {
-		return t.Failed(err)
+		return t.RecordFailure(err)
 	}
 	t.Emit(ports.Event{Type: ports.StepDone, Text: seen})
 	return nil
 }
 
-// carryOut runs the guard, journals the intent, acts and waits. It returns the step's outcome text.
-func (k Kind[T]) carryOut(ctx context.Context, t *Task, own T) (string, error) {
+// execute runs the guard, journals the intent, acts and waits. It returns the step's outcome text.
+func (k Kind[T]) execute(ctx context.Context, t *Task, own T) (string, error) {
 	if k.Guard != nil {
 		if err := k.Guard(ctx, own); err != nil {
 			return "", err
 		}
 	}
-	if err := t.RecordIntent(k.Announces); err != nil {
+	if err := t.RecordIntent(k.JournalsReplacement); err != nil {
 		return "", err
 	}
 	if k.Act != nil {
 		if err := t.Locks.MayAct(); err != nil {
 			return "", err
 		}
-		t.Locks.LeaveOld()
+		t.Locks.DropOldSwarmLock()
 		if err := k.Act(ctx, own); err != nil {
 			return "", err
 		}
@@ -108,24 +108,24 @@ type key struct {
 
 // Row is a Kind without its type parameter, as the run loop uses it.
 type Row struct {
-	Payload  func(plan.Step) error
-	Run      func(context.Context, *Task) error
-	Finishes bool
-	Owed     string
+	Validate           func(plan.Step) error
+	Run                func(context.Context, *Task) error
+	RunsAfterInterrupt bool
+	ManualRemedy       string
 }
 
 // ForLiveBackup is the table's purpose for the step that copies a manager's state without stopping its engine.
 const ForLiveBackup plan.Purpose = "live backup"
 
-// Add registers a runner's step kinds in the table. It ignores kinds that have neither Act nor Wait.
-func Add[T any](table Table, purpose plan.Purpose, newTask func(*Task) T, kinds map[plan.Kind]Kind[T]) {
+// Register registers a runner's step kinds in the table. It ignores kinds that have neither Act nor Wait.
+func Register[T any](table Table, purpose plan.Purpose, newTask func(*Task) T, kinds map[plan.Kind]Kind[T]) {
 	for name, k := range kinds {
 		if k.Act != nil || k.Wait != nil {
 			run := func(ctx context.Context, t *Task) error { return k.run(ctx, t, newTask(t)) }
-			table[key{purpose, name}] = Row{k.Payload, run, k.Finishes, k.Owed}
+			table[key{purpose, name}] = Row{k.Validate, run, k.RunsAfterInterrupt, k.ManualRemedy}
 		}
 	}
 }
 
-// ErrMet is returned by a guard if somebody else has just made the backup, so that its steps are skipped.
-var ErrMet = errors.New("the goal is met")
+// ErrGoalAlreadyMet is returned by a guard if somebody else has just made the backup, so that its steps are skipped.
+var ErrGoalAlreadyMet = errors.New("the goal is met")

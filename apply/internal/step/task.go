@@ -22,37 +22,37 @@ type Shared struct {
 	*runstate.Run
 	Locks *locks.Set
 
-	meters   []*meter.Meter
-	isProbed bool // isProbed is set if the hosts were probed after the last step that may have changed an engine.
+	meters               []*meter.Meter
+	areHostProbesCurrent bool // areHostProbesCurrent is set if the hosts were probed after the last step that may have changed an engine.
 
-	// whileStopped is the latest observation while a restore keeps applications stopped, and nil at other times.
-	whileStopped   *state.State
-	whileStoppedAt time.Time
+	// reusableObservation is the latest observation while a restore keeps applications stopped, and nil at other times.
+	reusableObservation   *state.State
+	reusableObservationAt time.Time
 }
 
 // Task holds the state of one running step. Each runner embeds it in a type that adds the state of its own step kinds.
 type Task struct {
 	*Shared
-	Step     plan.Step
-	Sequence *progress.Sequence
-	Routine  *ports.Routine
-	Deadline time.Time
-	limit    time.Duration // limit is the timeout from which Deadline was computed, or 0 for the step's own.
+	Step        plan.Step
+	Sequence    *progress.Sequence
+	Routine     *ports.Routine
+	Deadline    time.Time
+	waitTimeout time.Duration // limit is the timeout from which Deadline was computed, or 0 for the step's own.
 
-	Watching bool   // Watching is set if the task must only observe, because another run may be active.
-	LastErr  error  // LastErr is the error of the latest poll, or nil if that succeeded.
-	LastSeen string // LastSeen describes what the latest poll found missing, for the timeout message.
-	Kept     bool   // Kept is set if the step has left existing data in its target unchanged.
+	IsObserveOnly    bool   // Watching is set if the task must only observe, because another run may be active.
+	LastErr          error  // LastErr is the error of the latest poll, or nil if that succeeded.
+	LastSeen         string // LastSeen describes what the latest poll found missing, for the timeout message.
+	KeptExistingData bool   // Kept is set if the step has left existing data in its target unchanged.
 
-	Unit     Unit          // Unit is nil unless the step backs up a manager.
-	Standing func() string // Standing describes the state in which a failure leaves the host. It may be nil.
+	Unit                     Unit          // Unit is nil unless the step backs up a manager.
+	DescribeHostAfterFailure func() string // Standing describes the state in which a failure leaves the host. It may be nil.
 }
 
 // Unit represents the detached systemd unit that backs up a manager on its host, and continues without requeen.
 type Unit interface {
 	Phase() state.Phase
-	// Itself returns a clause that describes how the host restarts its engine without requeen, or "".
-	Itself() string
+	// DescribeAutoRestart returns a clause that describes how the host restarts its engine without requeen, or "".
+	DescribeAutoRestart() string
 	// HasTriedEngine reports whether the engine was started or unlocked, and the unit no longer tries that.
 	HasTriedEngine() bool
 }
@@ -64,7 +64,7 @@ func (r *Shared) NewTask(s plan.Step) *Task {
 // BeginStep returns the task for the step that runs next, and updates the run's shared state for that step.
 func (r *Shared) BeginStep(s plan.Step) *Task {
 	t := r.NewTask(s)
-	r.isProbed = r.isProbed && t.sharesProbes()
+	r.areHostProbesCurrent = r.areHostProbesCurrent && t.canReuseHostProbes()
 	r.Locks.CountFor(s)
 	return t
 }
@@ -85,21 +85,21 @@ func (t *Task) RecordIntent(announces bool) error {
 // of skipped.
 func (t *Task) Skip(seen string) error {
 	if t.Journal.Intended(t.Step.ID) {
-		return t.pass(ports.Event{Type: ports.StepDone, Text: seen})
+		return t.finishWithoutRunning(ports.Event{Type: ports.StepDone, Text: seen})
 	}
-	return t.pass(ports.Event{Type: ports.StepSkipped, Text: seen})
+	return t.finishWithoutRunning(ports.Event{Type: ports.StepSkipped, Text: seen})
 }
 
 // Omit journals that the run continues without a step, which may have failed.
 func (t *Task) Omit(why string) error {
-	return t.pass(ports.Event{Type: ports.StepSkipped, Text: why, Omitted: true})
+	return t.finishWithoutRunning(ports.Event{Type: ports.StepSkipped, Text: why, Omitted: true})
 }
 
-// pass journals the step's outcome without running the step, and emits the event.
-func (t *Task) pass(e ports.Event) error {
+// finishWithoutRunning journals the step's outcome without running the step, and emits the event.
+func (t *Task) finishWithoutRunning(e ports.Event) error {
 	earlier := t.Journal.Intended(t.Step.ID)
 	if err := t.Record(journal.Record{Type: journal.Outcome, Text: e.Text, Skipped: !earlier}); err != nil {
-		return t.Failed(err)
+		return t.RecordFailure(err)
 	}
 	if !earlier {
 		t.Result.Skipped = append(t.Result.Skipped, t.Step.ID)
@@ -110,7 +110,7 @@ func (t *Task) pass(e ports.Event) error {
 
 func (t *Task) Record(rec journal.Record) error {
 	rec.Step, rec.Kind, rec.Node, rec.Run = t.Step.ID, t.Step.Kind, t.Step.Node, t.Sequence.ID
-	if of := RestoresOf(t.Step); len(of) > 0 {
+	if of := RestoreIDsOf(t.Step); len(of) > 0 {
 		rec.Restore = of[0]
 	} else if t.Step.BringsObjects() {
 		rec.Restore = "objects" // no other run finishes this restore, because each plan covers only the requested objects
@@ -119,21 +119,21 @@ func (t *Task) Record(rec journal.Record) error {
 }
 
 func (t *Task) Emit(e ports.Event) {
-	e.Step, e.Kind, e.Node = t.Step.ID, string(t.Step.Kind), t.called()
+	e.Step, e.Kind, e.Node = t.Step.ID, string(t.Step.Kind), t.shortTargetName()
 	if !t.Step.OfRecovery() {
 		e.Backup = t.Sequence.ID
 	}
 	if e.Type == ports.StepDone || e.Type == ports.StepSkipped || e.Type == ports.StepFailed {
 		e.Routine = t.Routine
 		for _, m := range t.meters {
-			m.Drop(t.Step.ID)
+			m.DropPendingParts(t.Step.ID)
 		}
 	}
 	t.Run.Emit(e)
 }
 
-// Failed journals and reports a step's failure, and returns err. An interrupt is returned without being journalled.
-func (t *Task) Failed(err error) error {
+// RecordFailure journals and reports a step's failure, and returns err. An interrupt is returned without being journalled.
+func (t *Task) RecordFailure(err error) error {
 	if runerr.IsInterrupt(err) {
 		return err
 	}
@@ -146,33 +146,33 @@ func (t *Task) Failed(err error) error {
 	return err
 }
 
-// Complain journals a problem that lets the run continue, but fails it once every step is done.
-func (t *Task) Complain(text string) error {
+// RecordComplaint journals a problem that lets the run continue, but fails it once every step is done.
+func (t *Task) RecordComplaint(text string) error {
 	return t.Record(journal.Record{Type: journal.Complain, Text: text})
 }
 
-// Stale returns the error that refuses the step because of the listed changes since planning.
-func (t *Task) Stale(list []plan.Change) error {
+// StaleError returns the error that refuses the step because of the listed changes since planning.
+func (t *Task) StaleError(list []plan.Change) error {
 	return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Changes: list, Begun: t.Journal.EverActed}
 }
 
-// Mine returns a list with a single change for the step's node. Unlike runerr.Change it does not capitalize the text,
+// NodeChange returns a list with a single change for the step's node. Unlike runerr.Change it does not capitalize the text,
 // which may begin with a node's name.
-func (t *Task) Mine(kind plan.ChangeKind, format string, args ...any) []plan.Change {
+func (t *Task) NodeChange(kind plan.ChangeKind, format string, args ...any) []plan.Change {
 	c := runerr.Change(kind, t.Step.Node, "")
 	c.Text = fmt.Sprintf(format, args...) + "."
 	return []plan.Change{c}
 }
 
-// Ends reports whether the whole run must end, because it was cancelled or interrupted or lacks a lock. The error then
+// MustEndRun reports whether the whole run must end, because it was cancelled or interrupted or lacks a lock. The error then
 // says nothing about the step's data.
-func (r *Shared) Ends(ctx context.Context, err error) bool {
+func (r *Shared) MustEndRun(ctx context.Context, err error) bool {
 	lacksLock := r.Locks.MayAct() != nil || runerr.IsA[*runerr.LockLostError](err) || runerr.IsHeld(err)
 	return ctx.Err() != nil || lacksLock || errors.Is(err, runerr.ErrInterrupted)
 }
 
-// PortRun returns the request that the Hosts port gets for the manager backup that a step belongs to.
-func (r *Shared) PortRun(s plan.Step) ports.Run {
+// BackupRequest returns the request that the Hosts port gets for the manager backup that a step belongs to.
+func (r *Shared) BackupRequest(s plan.Step) ports.Run {
 	q := r.Progress.ByStep[s.ID]
 	run := ports.Run{
 		ID: q.ID, Cluster: r.Plan.Cluster, Backup: s.Backup, Repository: s.Repository,
@@ -196,17 +196,17 @@ func (r *Shared) AddMeter() *meter.Meter {
 	return m
 }
 
-// RestoresOf returns the IDs of the data restores that a step belongs to: its own first, then the earlier restores that
+// RestoreIDsOf returns the IDs of the data restores that a step belongs to: its own first, then the earlier restores that
 // it replaces.
-func RestoresOf(s plan.Step) []string {
+func RestoreIDsOf(s plan.Step) []string {
 	if s.DataRestore == nil {
 		return nil
 	}
 	return append([]string{s.DataRestore.ID}, s.DataRestore.InPlaceOf...)
 }
 
-// IsToCome reports whether a step will still run: it is not done, its goal is not met, and the run has not given up its
+// WillRun reports whether a step will still run: it is not done, its goal is not met, and the run has not given up its
 // host.
-func (r *Shared) IsToCome(s plan.Step) bool {
+func (r *Shared) WillRun(s plan.Step) bool {
 	return !r.Journal.Done(s.ID) && !r.Progress.ByStep[s.ID].Met && !r.Progress.LeftBehind(s)
 }

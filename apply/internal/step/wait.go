@@ -19,47 +19,47 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Final marks an error so that Poll returns it at once instead of retrying.
-func Final(err error) error { return finalError{err} }
+// NonRetryable marks an error so that Poll returns it at once instead of retrying.
+func NonRetryable(err error) error { return nonRetryableError{err} }
 
-type finalError struct{ error }
+type nonRetryableError struct{ error }
 
-func (f finalError) Unwrap() error { return f.error }
+func (f nonRetryableError) Unwrap() error { return f.error }
 
 // Poll calls look until it reports done, returns a final error, or the step's deadline passes. It keeps waiting for an
 // unreachable host, because a backup's unit continues there meanwhile. what describes the awaited condition in
 // messages.
-func (t *Task) Poll(ctx context.Context, what string, look func(context.Context) (bool, error)) error {
+func (t *Task) Poll(ctx context.Context, what string, check func(context.Context) (bool, error)) error {
 	began := t.Clock.Now()
-	told, diagnosed := began, began
+	reportedAt, diagnosed := began, began
 	for {
-		done, err := t.once(ctx, look)
+		done, err := t.pollOnce(ctx, check)
 		if done || err != nil {
 			return err
 		}
-		if !t.Watching {
+		if !t.IsObserveOnly {
 			if err := t.Locks.MayAct(); err != nil {
 				return err
 			}
 		}
-		t.HeedInterrupt()
-		if t.Clock.Now().Sub(diagnosed) >= diagnoseEvery {
-			if crash := t.crash(ctx); crash != nil {
+		t.AcknowledgeInterrupt()
+		if t.Clock.Now().Sub(diagnosed) >= crashCheckInterval {
+			if crash := t.detectEngineCrash(ctx); crash != nil {
 				return crash
 			}
 			diagnosed = t.Clock.Now()
 		}
 		now := t.Clock.Now()
 		if !now.Before(t.Deadline) {
-			return t.timedOut(what)
+			return t.timeoutError(what)
 		}
-		if now.Sub(told) >= runstate.ProgressEvery {
-			told = now
+		if now.Sub(reportedAt) >= runstate.ProgressInterval {
+			reportedAt = now
 			t.Emit(ports.Event{Type: ports.StepProgress, Text: fmt.Sprintf("waits until %s: %s of at most %s",
-				what, now.Sub(began).Round(time.Second), t.patience())})
+				what, now.Sub(began).Round(time.Second), t.currentTimeout())})
 		}
 		pause := t.Request.PollEvery
-		if t.Step.RestoresData() && now.Sub(began) < runstate.QuickPollsFor {
+		if t.Step.RestoresData() && now.Sub(began) < runstate.FastPollingPeriod {
 			pause /= 5
 		}
 		if err := t.Sleep(ctx, pause); err != nil {
@@ -85,13 +85,13 @@ func (t *Task) PollHost(ctx context.Context, observe func(context.Context) error
 	})
 }
 
-// once evaluates a polled condition one time. It notes a temporary error and stores it in LastErr, instead of returning
+// pollOnce evaluates a polled condition one time. It notes a temporary error and stores it in LastErr, instead of returning
 // it.
-func (t *Task) once(ctx context.Context, look func(context.Context) (bool, error)) (bool, error) {
-	done, err := look(ctx)
+func (t *Task) pollOnce(ctx context.Context, check func(context.Context) (bool, error)) (bool, error) {
+	done, err := check(ctx)
 	if err == nil {
 		if t.LastErr != nil {
-			t.Note(t.Step, "%s answers again", t.who(t.LastErr))
+			t.Note(t.Step, "%s answers again", t.unresponsiveName(t.LastErr))
 		}
 		t.LastErr = nil
 		return done, nil
@@ -99,7 +99,7 @@ func (t *Task) once(ctx context.Context, look func(context.Context) (bool, error
 	if ctx.Err() != nil {
 		return false, ctx.Err()
 	}
-	var f finalError
+	var f nonRetryableError
 	if errors.As(err, &f) {
 		return false, f.error
 	}
@@ -107,28 +107,28 @@ func (t *Task) once(ctx context.Context, look func(context.Context) (bool, error
 		return false, err
 	}
 	if t.LastErr == nil {
-		what := t.itself()
+		what := t.describeAutoRestart()
 		if what == "" {
 			what = "it is asked again until " + TimeOfDay(t.Deadline)
 		}
 		t.Run.Emit(ports.Event{Type: ports.Note, Step: t.Step.ID, Kind: string(t.Step.Kind), Node: t.Step.Node, Error: err.Error(),
-			Text: t.who(err) + " gives no answer now; " + what})
+			Text: t.unresponsiveName(err) + " gives no answer now; " + what})
 	}
 	t.LastErr = err
 	return false, nil
 }
 
-// who returns the name of what failed to answer: "the swarm" or the step's node.
-func (t *Task) who(err error) string {
+// unresponsiveName returns the name of what failed to answer: "the swarm" or the step's node.
+func (t *Task) unresponsiveName(err error) string {
 	if errors.Is(err, ports.ErrNoManager) || t.Step.Node == "" {
 		return "the swarm"
 	}
 	return t.Step.Node
 }
 
-// HeedInterrupt checks for a new interrupt, and tells the operator once that the current work is finished first.
-func (t *Task) HeedInterrupt() {
-	if t.Interrupted || !t.StopAsked() {
+// AcknowledgeInterrupt checks for a new interrupt, and tells the operator once that the current work is finished first.
+func (t *Task) AcknowledgeInterrupt() {
+	if t.Interrupted || !t.IsStopRequested() {
 		return
 	}
 	if t.Sequence.OnData {
@@ -144,35 +144,35 @@ func (t *Task) HeedInterrupt() {
 		"a second interrupt leaves at once, and the host goes on by itself"})
 }
 
-// NoteSeen returns its arguments unchanged. Unless done is set, it saves seen in LastSeen for the timeout message.
-func (t *Task) NoteSeen(done bool, seen string, err error) (bool, string, error) {
+// SaveLastSeen returns its arguments unchanged. Unless done is set, it saves seen in LastSeen for the timeout message.
+func (t *Task) SaveLastSeen(done bool, seen string, err error) (bool, string, error) {
 	if t.LastSeen = seen; done {
 		t.LastSeen = ""
 	}
 	return done, seen, err
 }
 
-// Within returns a context that ends at the step's deadline, but no sooner than runstate.CallTimeout from now.
-func (t *Task) Within(ctx context.Context) (context.Context, context.CancelFunc) {
+// WithStepDeadline returns a context that ends at the step's deadline, but no sooner than runstate.CallTimeout from now.
+func (t *Task) WithStepDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, max(runstate.CallTimeout, t.Deadline.Sub(t.Clock.Now())))
 }
 
-// patience returns the timeout that currently applies to the step's waits.
-func (t *Task) patience() time.Duration {
-	if t.limit > 0 {
-		return t.limit
+// currentTimeout returns the timeout that currently applies to the step's waits.
+func (t *Task) currentTimeout() time.Duration {
+	if t.waitTimeout > 0 {
+		return t.waitTimeout
 	}
 	return t.Step.Timeout()
 }
 
-// timedOut returns the error for a step whose deadline passed while it waited for the condition what.
-func (t *Task) timedOut(what string) error {
-	code, detail, saysRescue := "", "It was not so after "+t.patience().String()+".", false
+// timeoutError returns the error for a step whose deadline passed while it waited for the condition what.
+func (t *Task) timeoutError(what string) error {
+	code, detail, saysRescue := "", "It was not so after "+t.currentTimeout().String()+".", false
 	remedy := "Run requeen apply again: it goes on from here."
 	if t.LastErr != nil {
 		code = diag.HostUnreachable
-		detail = fmt.Sprintf("It gave no answer in the last part of %s: %v.", t.patience(), t.LastErr)
-		if by := t.itself(); by != "" {
+		detail = fmt.Sprintf("It gave no answer in the last part of %s: %v.", t.currentTimeout(), t.LastErr)
+		if by := t.describeAutoRestart(); by != "" {
 			detail += " " + words.Capital(by) + "."
 			saysRescue = true
 		}
@@ -190,7 +190,7 @@ func (t *Task) timedOut(what string) error {
 		remedy += " If that stays so while the engine runs, restart it: systemctl restart " + t.Host(t.Step.Node).Service.Typed() + " on " + t.Step.Node + "."
 	}
 	if t.Step.BringsBack() {
-		remedy += t.leaveDown()
+		remedy += t.skipNodeRemedy()
 	}
 	if t.Step.Kind == plan.Unlock {
 		code = diag.ManagerLeftLocked
@@ -201,17 +201,17 @@ func (t *Task) timedOut(what string) error {
 	return e
 }
 
-// BoundWaits sets the step's deadline to limit from now. The returned function restores the previous deadline.
-func (t *Task) BoundWaits(limit time.Duration) (restore func()) {
-	deadline, was := t.Deadline, t.limit
-	t.Deadline, t.limit = t.Clock.Now().Add(limit), limit
-	return func() { t.Deadline, t.limit = deadline, was }
+// OverrideTimeout sets the step's deadline to limit from now. The returned function restores the previous deadline.
+func (t *Task) OverrideTimeout(limit time.Duration) (restore func()) {
+	deadline, was := t.Deadline, t.waitTimeout
+	t.Deadline, t.waitTimeout = t.Clock.Now().Add(limit), limit
+	return func() { t.Deadline, t.waitTimeout = deadline, was }
 }
 
-// UnlessStill runs a transfer, and cancels it if moved is not called for the duration of limit. The total time is
+// WithIdleTimeout runs a transfer, and cancels it if moved is not called for the duration of limit. The total time is
 // unlimited, because it depends on the data size and the bandwidth, and a transfer that always timed out would start
 // over forever.
-func UnlessStill[T any](ctx context.Context, limit time.Duration, move func(call context.Context, moved func()) (T, error)) (T, error) {
+func WithIdleTimeout[T any](ctx context.Context, limit time.Duration, move func(call context.Context, moved func()) (T, error)) (T, error) {
 	call, cancel := context.WithCancel(ctx)
 	defer cancel()
 	still := time.AfterFunc(limit, cancel)
@@ -222,9 +222,9 @@ func UnlessStill[T any](ctx context.Context, limit time.Duration, move func(call
 	return done, err
 }
 
-// StoreProgress returns a callback that reports a transfer's progress at the start of each stage, and then at most once
+// StoreProgressReporter returns a callback that reports a transfer's progress at the start of each stage, and then at most once
 // a second. The callback calls cancel if the run has lost a lock, and is safe for concurrent use.
-func (t *Task) StoreProgress(cancel func()) func(ports.StoreProgress) {
+func (t *Task) StoreProgressReporter(cancel func()) func(ports.StoreProgress) {
 	var mu sync.Mutex
 	told, stage := t.Clock.Now(), ""
 	return func(p ports.StoreProgress) {
@@ -234,20 +234,20 @@ func (t *Task) StoreProgress(cancel func()) func(ports.StoreProgress) {
 			cancel()
 			return
 		}
-		t.HeedInterrupt()
-		if now := t.Clock.Now(); p.Stage != stage || now.Sub(told) >= runstate.ProgressEvery {
+		t.AcknowledgeInterrupt()
+		if now := t.Clock.Now(); p.Stage != stage || now.Sub(told) >= runstate.ProgressInterval {
 			told, stage = now, p.Stage
 			t.Emit(ports.Event{Type: ports.StepProgress, Stage: p.Stage, Bytes: p.Bytes, Total: p.Total})
 		}
 	}
 }
 
-// RestoreProgress returns a callback that reports the progress of a restore at most once a second.
-func (t *Task) RestoreProgress(what string, m *meter.Meter) func(ports.StoreProgress) {
+// RestoreProgressReporter returns a callback that reports the progress of a restore at most once a second.
+func (t *Task) RestoreProgressReporter(what string, m *meter.Meter) func(ports.StoreProgress) {
 	told := t.Clock.Now()
 	return func(p ports.StoreProgress) {
-		t.HeedInterrupt()
-		if now := t.Clock.Now(); now.Sub(told) >= runstate.ProgressEvery {
+		t.AcknowledgeInterrupt()
+		if now := t.Clock.Now(); now.Sub(told) >= runstate.ProgressInterval {
 			told = now
 			total := " read" // restic's stored size is not known beforehand
 			if p.Total > 0 {
@@ -258,12 +258,12 @@ func (t *Task) RestoreProgress(what string, m *meter.Meter) func(ports.StoreProg
 	}
 }
 
-// diagnoseEvery is how often a wait for an engine checks whether the engine has crashed.
-const diagnoseEvery = 5 * time.Second
+// crashCheckInterval is how often a wait for an engine checks whether the engine has crashed.
+const crashCheckInterval = 5 * time.Second
 
-// crash observes the hosts, and returns an error if the engines that the step starts or unlocks have failed for a
+// detectEngineCrash observes the hosts, and returns an error if the engines that the step starts or unlocks have failed for a
 // lasting reason. It returns nil if none has, or if the other managers form a quorum without them.
-func (t *Task) crash(ctx context.Context) *runerr.RunError {
+func (t *Task) detectEngineCrash(ctx context.Context) *runerr.RunError {
 	hasTriedEngine := t.Step.Kind.StartsEngine() && (t.Unit == nil || t.Unit.HasTriedEngine())
 	if !hasTriedEngine || t.Observe(ctx) != nil {
 		return nil
@@ -280,7 +280,7 @@ func (t *Task) crash(ctx context.Context) *runerr.RunError {
 			continue
 		}
 		remedy := "requeen plan shows how " + name + " comes back."
-		if d.Repair == cluster.FixByHand || !t.isPlannedAnew() {
+		if d.Repair == cluster.FixByHand || !t.needsNewPlanAfterCrash() {
 			remedy = words.Sentence(d.Remedy(h.Service))
 		}
 		detail := d.Text()
@@ -295,14 +295,14 @@ func (t *Task) crash(ctx context.Context) *runerr.RunError {
 	e := runerr.OfStep(t.Step, "", "Docker does not come up on "+words.List(names), strings.Join(details, " "), strings.Join(slices.Compact(remedies), " "), nil)
 	e.Diag.Node, runerr.TraitsOf(e).Crashed = names[0], true
 	if t.Step.BringsBack() {
-		e.Diag.Remedy += t.leaveDown()
+		e.Diag.Remedy += t.skipNodeRemedy()
 	}
 	return e
 }
 
-// isPlannedAnew reports whether a crash of the step's engine closes the run, so that a new plan follows. That is so if
+// needsNewPlanAfterCrash reports whether a crash of the step's engine closes the run, so that a new plan follows. That is so if
 // nothing is half done.
-func (t *Task) isPlannedAnew() bool {
+func (t *Task) needsNewPlanAfterCrash() bool {
 	return t.Step.BringsBack() || t.Step.OfRecovery() && t.Plan.Recovery.Rung == plan.RungStart
 }
 
@@ -316,18 +316,18 @@ func (t *Task) DamagedFile(node string) string {
 	return ""
 }
 
-// leaveDown returns a sentence, with a leading space, that explains how to continue without a node that does not come
+// skipNodeRemedy returns a sentence, with a leading space, that explains how to continue without a node that does not come
 // back.
-func (t *Task) leaveDown() string {
+func (t *Task) skipNodeRemedy() string {
 	return " To have the rest without it: systemctl mask " + t.Host(t.Step.Node).Service.Name() + " on " + t.Step.Node + ", then plan again."
 }
 
 func TimeOfDay(t time.Time) string { return t.Local().Format("15:04:05") }
 
-// itself returns a clause on how the backup's host restarts its engine without requeen, or "" for other steps.
-func (t *Task) itself() string {
+// describeAutoRestart returns a clause on how the backup's host restarts its engine without requeen, or "" for other steps.
+func (t *Task) describeAutoRestart() string {
 	if t.Unit == nil {
 		return ""
 	}
-	return t.Unit.Itself()
+	return t.Unit.DescribeAutoRestart()
 }
