@@ -24,8 +24,8 @@ func (r *runner) observeMountPoints(ctx context.Context) error {
 	return r.ObserveWith(ctx, r.Optional.ObserveStorage)
 }
 
-// detectNewlyMountedShares returns a change for each bare mount point to be restored on which a share is now mounted. The restore
-// would replace the share's files.
+// detectNewlyMountedShares returns a change for each bare mount point to be restored on which a share is now mounted.
+// The restore would replace the share's files.
 func (r *runner) detectNewlyMountedShares() (changes []plan.Change) {
 	for _, s := range r.mountPointSteps() {
 		storage := r.Host(s.Node).Storage
@@ -34,7 +34,8 @@ func (r *runner) detectNewlyMountedShares() (changes []plan.Change) {
 		}
 		if at := storage.Path(s.DataRestore.BareMountPoint); at != nil && at.Server != "" {
 			changes = append(changes, runerr.Change(plan.HostChanged, s.Node,
-				"%s has mounted a share at %s, so the copy from its own disk would replace the share's files", s.Node, at.Path))
+				"%s has mounted a share at %s, so the copy from its own disk would replace the share's files", s.Node,
+				at.Path))
 		}
 	}
 	return changes

@@ -32,10 +32,10 @@ type failurePolicy struct {
 	*stepRunners
 	runStep func(context.Context, plan.Step) error
 
-	postponedNodes  []string // postponed lists the nodes that failed to rejoin, and are retried after the others.
-	hasRetriedNodes bool     // retried is set once the postponed nodes have had their second attempt.
+	postponedNodes  []string // postponedNodes lists the nodes that failed to rejoin, and are retried after the others.
+	hasRetriedNodes bool     // hasRetriedNodes is set once the postponed nodes have had their second attempt.
 
-	firstFailure  error    // first is the first failure that the run continued after. The run ends with it.
+	firstFailure  error    // firstFailure is the first failure that the run continued after. The run ends with it.
 	failedBackups []string // failedBackups lists the labels of the blocks whose backups failed.
 	failedNodes   []string // failedNodes lists the nodes that could not be brought back.
 	unmade        []string // unmade becomes Result.Unmade.
@@ -54,7 +54,8 @@ func (f *failurePolicy) handleStepResult(ctx context.Context, s plan.Step, err e
 // continueWithoutPart returns nil if the run can continue without the old copy, host or application of a failed step.
 // Otherwise it returns the error.
 func (f *failurePolicy) continueWithoutPart(ctx context.Context, s plan.Step, err error) error {
-	for _, rule := range []func(context.Context, plan.Step, error) error{f.continueWithoutOldCopy, f.continueWithoutHost, f.continueWithoutApplication} {
+	for _, rule := range []func(context.Context, plan.Step, error) error{f.continueWithoutOldCopy,
+		f.continueWithoutHost, f.continueWithoutApplication} {
 		if err != nil {
 			err = rule(ctx, s, err)
 		}
@@ -74,7 +75,8 @@ func (f *failurePolicy) continueWithoutOldCopy(ctx context.Context, s plan.Step,
 	if !isFailedOldCopy || ctx.Err() != nil || f.Locks.MayAct() != nil {
 		return failure
 	}
-	return f.NewTask(s).Omit("the swarm comes first: what the run " + s.Run + " left stays on " + s.Node + ", for a later plan")
+	return f.NewTask(s).Omit("the swarm comes first: what the run " + s.Run + " left stays on " + s.Node +
+		", for a later plan")
 }
 
 // continueWithoutApplication removes the application of a failed restore step from the run and returns nil. It returns
@@ -86,9 +88,9 @@ func (f *failurePolicy) continueWithoutApplication(ctx context.Context, s plan.S
 	return f.giveUpParts(ctx, s, failure, f.restores.PartsFailingWith(s))
 }
 
-// handleStagingFailure removes the application of a step that can't be staged from the run. For a step with several containers
-// or services, parts holds the IDs of the failed ones. It returns the error that ends the run, or nil if the run
-// continues.
+// handleStagingFailure removes the application of a step that can't be staged from the run. For a step with several
+// containers or services, parts holds the IDs of the failed ones. It returns the error that ends the run, or nil if the
+// run continues.
 func (f *failurePolicy) handleStagingFailure(ctx context.Context, s plan.Step, failure error, parts ...string) error {
 	if f.Plan.Recovery != nil && f.Plan.Move == nil {
 		return ctx.Err() // only the recovered swarm knows the applications, so the step itself fails
@@ -163,8 +165,8 @@ func (f *failurePolicy) continueWithoutHost(ctx context.Context, s plan.Step, fa
 	return t.Omit(f.skippedHostReason(s))
 }
 
-// isUnreachableVoter reports whether a host counts toward the quorum but is unreachable as a manager. A second host that fails
-// in the same way could cost the swarm its leader.
+// isUnreachableVoter reports whether a host counts toward the quorum but is unreachable as a manager. A second host
+// that fails in the same way could cost the swarm its leader.
 func (f *failurePolicy) isUnreachableVoter(name string) bool {
 	h := f.Seen.Host(name)
 	return slices.ContainsFunc(f.Seen.Swarm.Nodes, func(n state.SwarmNode) bool {
@@ -245,8 +247,8 @@ func (f *failurePolicy) continueWithOthers(ctx context.Context, s plan.Step, fai
 	return nil
 }
 
-// restartAfterFailedBackup restarts the manager and the services that a failed backup has stopped, and reports whether all of
-// them run again.
+// restartAfterFailedBackup restarts the manager and the services that a failed backup has stopped, and reports whether
+// all of them run again.
 func (f *failurePolicy) restartAfterFailedBackup(ctx context.Context, q *progress.Sequence) bool {
 	if f.backups.MayHaveStoppedManager(q) {
 		if back, _ := f.backups.AwaitManager(ctx, q, true); !back {
@@ -257,8 +259,8 @@ func (f *failurePolicy) restartAfterFailedBackup(ctx context.Context, q *progres
 	return !slices.ContainsFunc(q.Data, f.Progress.Open)
 }
 
-// isIndependentFailure reports whether no other step depends on a failed step, as with a copy, a prune or a schedule. It
-// returns false if a repository has lost a backup that was to stay, so that nothing more is removed.
+// isIndependentFailure reports whether no other step depends on a failed step, as with a copy, a prune or a schedule.
+// It returns false if a repository has lost a backup that was to stay, so that nothing more is removed.
 func isIndependentFailure(s plan.Step, failure error) bool {
 	return s.Schedules() || s.OnRepository() && runerr.CodeOf(failure, "") != diag.RepositoryEmptied
 }

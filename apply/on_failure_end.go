@@ -15,8 +15,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// endFailedRun ends a run that has failed or was interrupted. It restarts what the run has stopped, closes the journal if
-// no later attempt can continue it, releases the locks, and returns the error with its remedy.
+// endFailedRun ends a run that has failed or was interrupted. It restarts what the run has stopped, closes the journal
+// if no later attempt can continue it, releases the locks, and returns the error with its remedy.
 func (f *failurePolicy) endFailedRun(ctx context.Context, err error) error {
 	if err = f.closeIfBlockingNewPlans(err); ctx.Err() != nil {
 		f.Locks.ReleaseAll(ctx)
@@ -57,9 +57,9 @@ func (f *failurePolicy) restartStopped(ctx context.Context, err error) string {
 	return report
 }
 
-// handleLockFailure returns the error for a run that can't take the named repository's lock. The error closes a resumed run,
-// unless the repository may be back soon and has no substitute. The application data that was already read is stored
-// there, and should not be read again just because a server was busy.
+// handleLockFailure returns the error for a run that can't take the named repository's lock. The error closes a resumed
+// run, unless the repository may be back soon and has no substitute. The application data that was already read is
+// stored there, and should not be read again just because a server was busy.
 func (f *failurePolicy) handleLockFailure(ctx context.Context, name string, err error) error {
 	f.services.RestartLeftByEarlierRun(ctx)
 	restores := f.restores.RestoresHalf()
@@ -89,10 +89,10 @@ func (f *failurePolicy) hasReachableCopyTarget(name string) bool {
 	})
 }
 
-// closeIfBlockingNewPlans replaces the error of a resumed run that has failed again with a *StaleError that closes the run, if a new
-// plan would find all remaining work by itself: backups, and changes to the cluster's shape. Such a run blocks due
-// backups for at most an hour, and does not block an explicitly requested backup at all. A complete copy stays on its
-// host.
+// closeIfBlockingNewPlans replaces the error of a resumed run that has failed again with a *StaleError that closes the
+// run, if a new plan would find all remaining work by itself: backups, and changes to the cluster's shape. Such a run
+// blocks due backups for at most an hour, and does not block an explicitly requested backup at all. A complete copy
+// stays on its host.
 func (f *failurePolicy) closeIfBlockingNewPlans(err error) error {
 	var run *RunError
 	hasFailed := errors.As(err, &run) && !runerr.IsHeld(err) && !errors.Is(err, ErrInterrupted)
@@ -100,16 +100,21 @@ func (f *failurePolicy) closeIfBlockingNewPlans(err error) error {
 	if !hasFailed || !mayBeDropped {
 		return err
 	}
-	asked := f.Request.Only != "" && !slices.ContainsFunc(f.Plan.Steps, func(s plan.Step) bool { return s.Backup == f.Request.Only })
+	asked := f.Request.Only != "" && !slices.ContainsFunc(f.Plan.Steps, func(s plan.Step) bool {
+		return s.Backup == f.Request.Only
+	})
 	// No new plan would report again that services are down.
 	isVerdict := run.Diag.Code == diag.ServicesDown && !f.Journal.Unfinished && f.Request.Only == ""
 	if isVerdict || !asked && f.BeganRecently() {
 		return err
 	}
-	changes := []plan.Change{runerr.Change(plan.RunGone, run.Diag.Node, "What was begun could not be finished, and is not waited for any longer: %s", strings.TrimSuffix(runerr.WhatHappened(err), "."))}
+	changes := []plan.Change{runerr.Change(plan.RunGone, run.Diag.Node,
+		"What was begun could not be finished, and is not waited for any longer: %s",
+		strings.TrimSuffix(runerr.WhatHappened(err), "."))}
 	for _, s := range f.Plan.Steps {
 		if s.Kind == plan.Check && !f.Journal.Done(s.ID) {
-			changes = append(changes, runerr.Change(plan.RunGone, "", "No later run tries the command %q again: run it by hand", s.Command))
+			changes = append(changes,
+				runerr.Change(plan.RunGone, "", "No later run tries the command %q again: run it by hand", s.Command))
 		}
 	}
 	return &StaleError{Step: run.Step, Node: run.Diag.Node, Closed: true, Begun: true, Changes: changes}
@@ -184,8 +189,8 @@ func (f *failurePolicy) closeIfOver(ctx context.Context, err error) bool {
 	return f.Record(journal.Record{Type: journal.Closed, Text: err.Error()}) == nil
 }
 
-// hasStartFailedToElectLeader reports whether a recovery that only starts engines has produced no leader. Repeating it would not
-// help: a new plan observes the engines, and chooses the next recovery strategy if needed.
+// hasStartFailedToElectLeader reports whether a recovery that only starts engines has produced no leader. Repeating it
+// would not help: a new plan observes the engines, and chooses the next recovery strategy if needed.
 func (f *failurePolicy) hasStartFailedToElectLeader(ctx context.Context) bool {
 	if f.Plan.Recovery == nil || f.Plan.Recovery.Rung != plan.RungStart {
 		return false
@@ -210,7 +215,8 @@ func (f *failurePolicy) endInterrupted(report string) error {
 	}
 	if f.Plan.Recovery != nil && f.Journal.EverActed {
 		if f.recoveries.MayKeepEngineStopped() {
-			e.Done = "the current step has finished; Docker does not start again on the hosts of this recovery until it is complete"
+			e.Done = "the current step has finished; Docker does not start again on the hosts of this recovery " +
+				"until it is complete"
 		}
 		if _, replaces := f.Progress.Replacing(); !replaces {
 			e.Next += ". Nothing was replaced yet; to give it up: requeen abandon"
@@ -225,8 +231,8 @@ func (f *failurePolicy) endInterrupted(report string) error {
 	return e
 }
 
-// withRestartReport adds the report on restarted managers and services to an error. If closed is set, it marks a *StaleError
-// as closed.
+// withRestartReport adds the report on restarted managers and services to an error. If closed is set, it marks a
+// *StaleError as closed.
 func withRestartReport(err error, report string, closed bool) error {
 	var e *RunError
 	var lost *LockLostError

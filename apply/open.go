@@ -27,11 +27,26 @@ import (
 )
 
 func newRunner(p Ports, req Request) *runner {
-	run := &runstate.Run{Observer: p.Observer, Clock: p.Clock, Sink: p.Sink, Optional: runstate.OptionalOf(p), Request: req, Plan: req.Plan, Seen: &state.State{}}
+	run := &runstate.Run{
+		Observer: p.Observer,
+		Clock:    p.Clock,
+		Sink:     p.Sink,
+		Optional: runstate.OptionalOf(p),
+		Request:  req,
+		Plan:     req.Plan,
+		Seen:     &state.State{},
+	}
 	shared := &step.Shared{Run: run, Locks: locks.New(run, p)}
 	r := &runner{stepRunners: &stepRunners{Shared: shared, ports: p}, kinds: step.Table{}}
 	r.onFailure = &failurePolicy{stepRunners: r.stepRunners, runStep: r.runStep}
-	r.services = &scaling.Services{Shared: shared, Data: p.Data, Applications: p.Applications, ImageHolders: p.ImageHolders, Homes: map[string]state.Home{}, SlotHomes: map[string][]state.Home{}}
+	r.services = &scaling.Services{
+		Shared:       shared,
+		Data:         p.Data,
+		Applications: p.Applications,
+		ImageHolders: p.ImageHolders,
+		Homes:        map[string]state.Home{},
+		SlotHomes:    map[string][]state.Home{},
+	}
 
 	r.backups = &backup.Runner{Shared: shared, Services: r.services, Hosts: p.Hosts, Archive: p.Archive, Data: p.Data}
 	r.restores = &restore.Runner{Shared: shared, Services: r.services, Recoverer: p.Recoverer, Applications: p.Applications,
@@ -41,7 +56,8 @@ func newRunner(p Ports, req Request) *runner {
 	r.schedules = &schedule.Runner{Shared: shared, Scheduler: p.Scheduler}
 	r.Locks.CheckHolds = r.recoveries.VerifyEnginesStillStopped
 
-	for _, addKinds := range []func(step.Table){r.backups.RegisterStepKinds, r.recoveries.RegisterStepKinds, r.shapes.RegisterStepKinds, r.restores.RegisterStepKinds, r.schedules.RegisterStepKinds} {
+	for _, addKinds := range []func(step.Table){r.backups.RegisterStepKinds, r.recoveries.RegisterStepKinds,
+		r.shapes.RegisterStepKinds, r.restores.RegisterStepKinds, r.schedules.RegisterStepKinds} {
 		addKinds(r.kinds)
 	}
 	return r
@@ -59,10 +75,16 @@ func open(ports Ports, req Request) (*runner, error) {
 		sequences, err = progress.Group(req.Plan)
 	}
 	if err != nil {
-		return nil, &RunError{Err: err, Diag: diag.Diagnostic{Severity: diag.Error, Summary: "requeen can't run this plan",
-			Detail: fmt.Sprintf("%v. Nothing was changed.", err), Remedy: "Make a new plan with this version: requeen plan"}}
+		return nil, &RunError{Err: err, Diag: diag.Diagnostic{
+			Severity: diag.Error,
+			Summary:  "requeen can't run this plan",
+			Detail:   fmt.Sprintf("%v. Nothing was changed.", err),
+			Remedy:   "Make a new plan with this version: requeen plan",
+		}}
 	}
-	return r, r.OpenJournal(sequences, func(stop int) []int { return append(sequences.StepsFrom(stop), restore.StepIDs(r.Plan, stop)...) })
+	return r, r.OpenJournal(sequences, func(stop int) []int {
+		return append(sequences.StepsFrom(stop), restore.StepIDs(r.Plan, stop)...)
+	})
 }
 
 // openApproved is like open, but returns a *NotApprovedError unless the request's approval covers the plan.
@@ -84,8 +106,8 @@ func openApproved(ports Ports, req Request) (*runner, error) {
 	return r, err
 }
 
-// validatePlan returns an error if the plan has a step that this version can't run, that lacks a required field, or whose
-// port is missing.
+// validatePlan returns an error if the plan has a step that this version can't run, that lacks a required field, or
+// whose port is missing.
 func (r *runner) validatePlan() error {
 	for _, s := range r.Plan.Steps {
 		k := r.kinds.Find(s)
@@ -173,7 +195,10 @@ func (r *runner) awaitLeader(ctx context.Context) error {
 	if !r.Result.Resumed || !needsLeader || !mayElectLeader {
 		return nil
 	}
-	r.Emit(Event{Type: Note, Text: "no manager answers for the swarm now; another may be about to lead it, so an election is waited for"})
+	r.Emit(Event{
+		Type: Note,
+		Text: "no manager answers for the swarm now; another may be about to lead it, so an election is waited for",
+	})
 	from := r.Clock.Now()
 	if first := r.Seen.FirstLookedAt; !first.IsZero() && first.Before(from) {
 		from = first // this command has waited before
@@ -192,8 +217,8 @@ func (r *runner) awaitLeader(ctx context.Context) error {
 	return nil
 }
 
-// checkSafeWithoutLocks returns a *LockNeededError if the run has -lock=false and a remaining step could conflict with another run,
-// in a repository or in the quorum. Steps that only restart what was stopped are allowed.
+// checkSafeWithoutLocks returns a *LockNeededError if the run has -lock=false and a remaining step could conflict with
+// another run, in a repository or in the quorum. Steps that only restart what was stopped are allowed.
 func (r *runner) checkSafeWithoutLocks() error {
 	if !r.Request.NoLock {
 		return nil
@@ -202,9 +227,12 @@ func (r *runner) checkSafeWithoutLocks() error {
 		changesNodes := s.Shapes() && !s.BringsBack()
 		if changesNodes && len(r.Seen.Repositories) > 0 && !r.Journal.Done(s.ID) {
 			return &LockNeededError{diag.Diagnostic{Severity: diag.Error, Code: diag.LockNeeded,
-				Summary: fmt.Sprintf("Step %d, %s %s, needs the repositories' lock", s.ID, s.Kind, r.NewTask(s).TargetName()),
-				Detail:  "It changes the nodes of the swarm. Without the lock (-lock=false), two runs at once could demote two managers. No step was started.",
-				Remedy:  "Run it without -lock=false. If a repository is gone for good, remove its block from the configuration and plan again."}}
+				Summary: fmt.Sprintf("Step %d, %s %s, needs the repositories' lock", s.ID, s.Kind,
+					r.NewTask(s).TargetName()),
+				Detail: "It changes the nodes of the swarm. " +
+					"Without the lock (-lock=false), two runs at once could demote two managers. No step was started.",
+				Remedy: "Run it without -lock=false. " +
+					"If a repository is gone for good, remove its block from the configuration and plan again."}}
 		}
 		if !s.Writes() || !r.Progress.Remains(s) {
 			continue
@@ -212,7 +240,9 @@ func (r *runner) checkSafeWithoutLocks() error {
 		return &LockNeededError{diag.Diagnostic{Severity: diag.Error, Code: diag.LockNeeded,
 			Summary: fmt.Sprintf("Step %d, %s %s, needs the lock of repository %s", s.ID, s.Kind, s.Where(), s.Repository),
 			Detail:  "It stores or deletes backups there, which needs the lock (-lock=false was set). No step was started.",
-			Remedy:  "Run it without -lock=false. If the repository can't be locked, use a plan that makes no backup: requeen plan -lock=false -out FILE, then requeen apply -lock=false FILE"}}
+			Remedy: "Run it without -lock=false. " +
+				"If the repository can't be locked, " +
+				"use a plan that makes no backup: requeen plan -lock=false -out FILE, then requeen apply -lock=false FILE"}}
 	}
 	return nil
 }
@@ -231,9 +261,9 @@ func (e *LockNeededError) Diagnostic() diag.Diagnostic { return e.Diag }
 // Unwrap returns the error's diagnostic.
 func (e *LockNeededError) Unwrap() error { return e.Diag }
 
-// checkResticAvailable fails the run before its first change if restic can't run on a node where stopped services would wait for
-// it. A plan can't know that: it may be applied on another machine, and a copied program may lack its libraries. Any
-// other problem with a host is left to the step that meets it.
+// checkResticAvailable fails the run before its first change if restic can't run on a node where stopped services would
+// wait for it. A plan can't know that: it may be applied on another machine, and a copied program may lack its
+// libraries. Any other problem with a host is left to the step that meets it.
 func (r *runner) checkResticAvailable(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
 		if r.Journal.Done(s.ID) {
@@ -302,7 +332,8 @@ func (e *NotApprovedError) Diagnostic() diag.Diagnostic {
 	d := diag.Diagnostic{Severity: diag.Error, Code: diag.NotApproved,
 		Summary: "Some destructive steps are not approved",
 		Detail:  "Missing: " + strings.Join(e.Missing, ", ") + ". Nothing was changed.",
-		Remedy:  "Review the plan. Then approve these steps with -approve=" + strings.Join(e.Missing, ",") + ", or the whole plan with -digest."}
+		Remedy: "Review the plan. Then approve these steps with -approve=" + strings.Join(e.Missing, ",") +
+			", or the whole plan with -digest."}
 	if e.Digest != "" {
 		d.Summary = "This is not the plan that was approved"
 		d.Detail = "Its digest is " + e.Digest + ", not the one that you gave. Nothing was changed."

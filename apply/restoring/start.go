@@ -77,7 +77,9 @@ func (s Standing) Needs(a *state.Application, source *plan.DataRestore) bool {
 
 // bindsVolume reports whether a service mounts a volume's files by their path below an engine's data root.
 func bindsVolume(a *state.Application, volume string) bool {
-	return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool { return strings.Contains(m.Directory()+"/", "/volumes/"+volume+"/") })
+	return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
+		return strings.Contains(m.Directory()+"/", "/volumes/"+volume+"/")
+	})
 }
 
 // withAliases returns an application that has only the mounts of a, plus a bind mount for each alias of their
@@ -95,12 +97,12 @@ func (s Standing) withAliases(a *state.Application) *state.Application {
 const (
 	// WorthUnpacking is the minimum size in bytes at which a single source is unpacked ahead of its step.
 	WorthUnpacking = 32 << 20
-	// largeSourceBytes is the size in bytes from which a source is unpacked on its own, so that no small application waits
-	// for it.
+	// largeSourceBytes is the size in bytes from which a source is unpacked on its own, so that no small application
+	// waits for it.
 	largeSourceBytes = 256 << 20
 	maxBatchBytes    = 1 << 30
-	// maxBatchSources is the maximum number of sources that are unpacked together. It limits the length of restic's command
-	// line.
+	// maxBatchSources is the maximum number of sources that are unpacked together. It limits the length of restic's
+	// command line.
 	maxBatchSources = 200
 )
 

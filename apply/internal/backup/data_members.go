@@ -8,9 +8,9 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// possibleMembership returns the membership of a source that may belong to a replicated store, such as a database cluster. It
-// returns nil for a source that is shared or unused, and if no label names a store and no other node has data of the
-// source's application.
+// possibleMembership returns the membership of a source that may belong to a replicated store, such as a database
+// cluster. It returns nil for a source that is shared or unused, and if no label names a store and no other node has
+// data of the source's application.
 func (r *reading) possibleMembership(s plan.DataSource) *state.Membership {
 	isOnOwnDisk := !s.Shared && (s.Kind == state.DataVolume || s.Kind == state.DataDirectory)
 	isInUse := len(s.Services) > 0 && !s.IsLeftBehind

@@ -30,8 +30,8 @@ type participant struct {
 	votes         map[string][]bool // votes holds the node's vote in each call of Meet, by the key of an announced store.
 }
 
-// addParticipant adds a node, and must be called before any node starts reading. The node waits only for nodes with which it
-// shares an application or a store label.
+// addParticipant adds a node, and must be called before any node starts reading. The node waits only for nodes with
+// which it shares an application or a store label.
 func (r *rendezvous) addParticipant(prefixes []string) *participant {
 	p := &participant{rendezvous: r, storePrefixes: prefixes, votes: map[string][]bool{}}
 	r.participants = append(r.participants, p)
@@ -87,15 +87,17 @@ func (p *participant) Meet(ctx context.Context, store string, agrees bool) ports
 	}
 }
 
-// roundResult returns the result of a round of votes and a nil channel. If the round is incomplete, it returns a channel
-// that is closed at the next change.
+// roundResult returns the result of a round of votes and a nil channel. If the round is incomplete, it returns a
+// channel that is closed at the next change.
 func (p *participant) roundResult(store string, round int) (ports.Meeting, chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	result := ports.Meeting{ID: p.id, AllAgree: true}
 	for _, o := range p.participants {
 		votes, hasMember := o.votes[store]
-		mayHaveMember := slices.ContainsFunc(o.storePrefixes, func(prefix string) bool { return strings.HasPrefix(store, prefix) })
+		mayHaveMember := slices.ContainsFunc(o.storePrefixes, func(prefix string) bool {
+			return strings.HasPrefix(store, prefix)
+		})
 		isToAnnounce := !o.hasAnnounced && mayHaveMember
 		isToVote := hasMember && len(votes) <= round && !o.hasLeft
 		if isToAnnounce || isToVote {

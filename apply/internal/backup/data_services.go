@@ -34,9 +34,9 @@ type scaleDownError struct {
 
 func (e *scaleDownError) Unwrap() error { return e.error }
 
-// stopNeededServices scales the services to 0 that the sources need stopped, and waits until their tasks are gone. The wait
-// has its own limit, independent of the time allowed for reading. If a service can't be stopped, its sources are left
-// out where that is permitted, and services that were stopped only for them start again.
+// stopNeededServices scales the services to 0 that the sources need stopped, and waits until their tasks are gone. The
+// wait has its own limit, independent of the time allowed for reading. If a service can't be stopped, its sources are
+// left out where that is permitted, and services that were stopped only for them start again.
 func (t *dataTask) stopNeededServices(ctx context.Context) error {
 	if err := t.services.PrepareStop(ctx, t.servicesToStop()); err != nil {
 		return err
@@ -56,7 +56,9 @@ func (t *dataTask) stopNeededServices(ctx context.Context) error {
 			continue
 		}
 		err = t.without(ctx, err, func(s plan.DataSource) bool {
-			return slices.ContainsFunc(s.Quiesce, func(name string) bool { return slices.Contains(scaleErr.services, name) })
+			return slices.ContainsFunc(s.Quiesce, func(name string) bool {
+				return slices.Contains(scaleErr.services, name)
+			})
 		})
 		if err != nil {
 			return err
@@ -70,7 +72,9 @@ func (t *dataTask) stopServicesAndWait(ctx context.Context, services []string) e
 	var scaled []string
 	err := t.services.Stop(ctx, ports.Workloads{Services: services}, func(ctx context.Context, some ports.Workloads) error {
 		defer func() { scaled = some.Services }()
-		return t.scaleDown(ctx, slices.DeleteFunc(slices.Clone(some.Services), func(name string) bool { return slices.Contains(scaled, name) }))
+		return t.scaleDown(ctx, slices.DeleteFunc(slices.Clone(some.Services), func(name string) bool {
+			return slices.Contains(scaled, name)
+		}))
 	})
 	if err != nil {
 		return err
@@ -99,8 +103,8 @@ func (t *dataTask) scaleDown(ctx context.Context, services []string) error {
 	return nil
 }
 
-// scaleToZero scales a service to 0 and journals its former scale, because a deployment may replace the labels that record the
-// scale.
+// scaleToZero scales a service to 0 and journals its former scale, because a deployment may replace the labels that
+// record the scale.
 func (t *dataTask) scaleToZero(ctx context.Context, s ports.Shape) error {
 	scale, err := t.runner.Data.QuiesceService(ctx, s)
 	if err != nil || scale == "" || scale == t.Journal.Rested[s.Service] {
@@ -116,26 +120,27 @@ func (t *dataTask) awaitNoTasks(ctx context.Context, services []string) error {
 		return nil
 	}
 	pending, descriptions := services, map[string]string{}
-	err := t.Poll(ctx, words.List(services)+" "+words.Plural(len(services), "has", "have")+" no task any more", func(ctx context.Context) (bool, error) {
-		var left, seen []string
-		for _, name := range services {
-			done, text, err := t.services.IsQuiesced(ctx, name)
-			switch {
-			case runerr.IsA[*ports.NoServiceError](err), runerr.IsA[*ports.NotAtRestError](err):
-				pending = []string{name}
-				return false, step.NonRetryable(err)
-			case err != nil:
-				pending = services
-				return false, err
-			case done:
-				descriptions[name] = text
-			default:
-				left, seen = append(left, name), append(seen, text)
+	err := t.Poll(ctx, words.List(services)+" "+words.Plural(len(services), "has", "have")+" no task any more",
+		func(ctx context.Context) (bool, error) {
+			var left, seen []string
+			for _, name := range services {
+				done, text, err := t.services.IsQuiesced(ctx, name)
+				switch {
+				case runerr.IsA[*ports.NoServiceError](err), runerr.IsA[*ports.NotAtRestError](err):
+					pending = []string{name}
+					return false, step.NonRetryable(err)
+				case err != nil:
+					pending = services
+					return false, err
+				case done:
+					descriptions[name] = text
+				default:
+					left, seen = append(left, name), append(seen, text)
+				}
 			}
-		}
-		pending, t.LastSeen = left, strings.Join(seen, "; ")
-		return len(left) == 0, nil
-	})
+			pending, t.LastSeen = left, strings.Join(seen, "; ")
+			return len(left) == 0, nil
+		})
 	if err != nil {
 		return &scaleDownError{pending, err}
 	}
@@ -147,8 +152,8 @@ func (t *dataTask) awaitNoTasks(ctx context.Context, services []string) error {
 	return nil
 }
 
-// resumeUnneededServices scales the services back up that no remaining source needs stopped. A failure is only noted, because the
-// resume step tries again.
+// resumeUnneededServices scales the services back up that no remaining source needs stopped. A failure is only noted,
+// because the resume step tries again.
 func (t *dataTask) resumeUnneededServices(ctx context.Context) {
 	needed := t.servicesToStop()
 	for _, name := range t.Step.Data.Services {
@@ -191,19 +196,26 @@ func (t *dataTask) awaitServices(ctx context.Context) error {
 		if t.LastSeen == "" {
 			continue
 		}
-		if err := t.Record(journal.Record{Type: journal.Complain, Service: name, Text: t.LastSeen + ", though it has its scale back"}); err != nil {
+		if err := t.Record(journal.Record{
+			Type:    journal.Complain,
+			Service: name,
+			Text:    t.LastSeen + ", though it has its scale back",
+		}); err != nil {
 			return err
 		}
 	}
 	if err := t.services.RemoveNodeConstraints(ctx, had, t.EmitNote); err != nil {
 		return err
 	}
-	return t.services.RemoveNodeConstraints(ctx, slices.DeleteFunc(slices.Clone(t.Step.Data.Services), func(name string) bool { return slices.Contains(had, name) }), t.RecordComplaint)
+	return t.services.RemoveNodeConstraints(ctx,
+		slices.DeleteFunc(slices.Clone(t.Step.Data.Services), func(name string) bool {
+			return slices.Contains(had, name)
+		}), t.RecordComplaint)
 }
 
-// alreadyResumedServices returns the services that were already scaled back before the step, which only removes their leftover labels
-// and constraints. The step does not wait for their tasks, because a node that has just joined gets them a moment
-// later.
+// alreadyResumedServices returns the services that were already scaled back before the step, which only removes their
+// leftover labels and constraints. The step does not wait for their tasks, because a node that has just joined gets
+// them a moment later.
 func (t *dataTask) alreadyResumedServices() []string {
 	if t.Seen.Swarm == nil || !t.Step.GivesScaleBack() {
 		return nil
@@ -233,8 +245,8 @@ func (t *dataTask) awaitTasks(ctx context.Context, name string) error {
 	return err
 }
 
-// resumeAfterBackup scales every service back up, waits for its tasks, and runs the sources' after commands. A service whose
-// tasks do not return is reported at the end of the run.
+// resumeAfterBackup scales every service back up, waits for its tasks, and runs the sources' after commands. A service
+// whose tasks do not return is reported at the end of the run.
 func resumeAfterBackup(ctx context.Context, t *dataTask) error {
 	stopped, err := t.services.ResumeAll(ctx)
 	if over := errors.Join(ctx.Err(), t.Locks.MayAct()); over != nil {
@@ -250,14 +262,15 @@ func resumeAfterBackup(ctx context.Context, t *dataTask) error {
 	}
 	if err != nil {
 		row, _ := diag.Lookup(diag.ServicesNotResumed)
-		return runerr.OfStep(t.Step, diag.ServicesNotResumed, "The scale could not be given back to "+strings.Join(stopped, ", "),
+		return runerr.OfStep(t.Step, diag.ServicesNotResumed,
+			"The scale could not be given back to "+strings.Join(stopped, ", "),
 			words.Sentence(words.Capital(runerr.OneText(err)))+" "+row.Meaning, row.Remedy, err)
 	}
 	return ctx.Err()
 }
 
-// recordDataNodes records the current node of each service of the step that has its volumes on a single node, so that the
-// service starts there again.
+// recordDataNodes records the current node of each service of the step that has its volumes on a single node, so that
+// the service starts there again.
 func (t *dataTask) recordDataNodes() {
 	if t.Seen.Swarm == nil {
 		return
@@ -272,8 +285,8 @@ func (t *dataTask) recordDataNodes() {
 	}
 }
 
-// readsVolumeOnOtherNode reports whether the step reads a volume of the service on another node than the one where the service
-// runs. That happens if a deployment has moved the service to an empty volume since the plan was made.
+// readsVolumeOnOtherNode reports whether the step reads a volume of the service on another node than the one where the
+// service runs. That happens if a deployment has moved the service to an empty volume since the plan was made.
 func (t *dataTask) readsVolumeOnOtherNode(s *state.ServiceScale) bool {
 	return slices.ContainsFunc(t.Step.Data.Sources, func(d plan.DataSource) bool {
 		h := t.Seen.Host(d.Node)

@@ -15,8 +15,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// groupByPointInTime groups the sources that must be copied at the same point in time, because they pause the same containers. The
-// groups keep the order of the list.
+// groupByPointInTime groups the sources that must be copied at the same point in time, because they pause the same
+// containers. The groups keep the order of the list.
 func groupByPointInTime(list []plan.DataSource) (groups [][]plan.DataSource) {
 	for rest := slices.Clone(list); len(rest) > 0; {
 		group := []plan.DataSource{rest[0]}
@@ -46,9 +46,9 @@ func pauseSameWorkload(a, b plan.DataSource) bool {
 	return shares(a.Services, b.Services) || shares(a.Containers, b.Containers)
 }
 
-// splitIntoBatches splits a node's sources into the groups that are read in one call. All incremental sources on local disks
-// form the first batch. Full archives, and sources on a file server that may hang, get one batch for each point in
-// time.
+// splitIntoBatches splits a node's sources into the groups that are read in one call. All incremental sources on local
+// disks form the first batch. Full archives, and sources on a file server that may hang, get one batch for each point
+// in time.
 func splitIntoBatches(list []plan.DataSource) (all [][]plan.DataSource) {
 	var together []plan.DataSource
 	for _, group := range groupByPointInTime(list) {
@@ -64,9 +64,13 @@ func splitIntoBatches(list []plan.DataSource) (all [][]plan.DataSource) {
 	return all
 }
 
-// readBatch stores a batch of sources, and returns one result for each. If the timeout covers the whole transfer, the batch
-// gets the sum of its sources' timeouts. If it covers only stalls, the batch gets the longest.
-func (r *reading) readBatch(ctx context.Context, group []plan.DataSource, others ports.Rendezvous) (results []ports.DataResult) {
+// readBatch stores a batch of sources, and returns one result for each. If the timeout covers the whole transfer, the
+// batch gets the sum of its sources' timeouts. If it covers only stalls, the batch gets the longest.
+func (r *reading) readBatch(
+	ctx context.Context,
+	group []plan.DataSource,
+	others ports.Rendezvous,
+) (results []ports.DataResult) {
 	momentOf := map[string]int{}
 	for number, moment := range groupByPointInTime(group) {
 		for _, s := range moment {
@@ -120,8 +124,12 @@ func (r *reading) readBatch(ctx context.Context, group []plan.DataSource, others
 func hasIdleTimeout(s plan.DataSource) bool { return s.Incremental && len(s.Quiesce) == 0 }
 
 // withReadLimit returns a context that limits the time for reading a source. A first incremental upload may take days.
-// So if no service is stopped for the source, the limit starts again whenever moves gets a new byte count.
-func withReadLimit(ctx context.Context, limit time.Duration, s plan.DataSource) (_ context.Context, onProgress func(bytes int64), cancel func()) {
+// So if no service is stopped for the source, the limit starts again whenever onProgress gets a new byte count.
+func withReadLimit(
+	ctx context.Context,
+	limit time.Duration,
+	s plan.DataSource,
+) (_ context.Context, onProgress func(bytes int64), cancel func()) {
 	if !hasIdleTimeout(s) {
 		call, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it was not read within %s", limit))
 		return call, func(int64) {}, cancel
@@ -142,7 +150,8 @@ func (r *reading) notePauses(results []ports.DataResult) {
 	var pauses []string
 	for _, result := range results {
 		if s := result.Stored; s.Paused > 0 {
-			pauses = lists.AppendNew(pauses, fmt.Sprintf("%s for %.1f s", words.Few(s.PausedContainers, 4), s.Paused.Seconds()))
+			pauses = lists.AppendNew(pauses,
+				fmt.Sprintf("%s for %.1f s", words.Few(s.PausedContainers, 4), s.Paused.Seconds()))
 		}
 	}
 	r.mu.Lock()

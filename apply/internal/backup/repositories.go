@@ -22,10 +22,10 @@ type repositoryTask struct {
 	*step.Task
 	runner *Runner
 
-	pruneDecision plan.Pruning // pruning is the guard's latest decision on which backups must stay.
-	removedCount  int          // removed counts the backups that a prune step has removed.
-	retainedCount int          // retained counts the backups that the storage's retention policy protects.
-	backupID      string       // copying is the ID of the backup that a copy step copies.
+	pruneDecision plan.Pruning // pruneDecision is the guard's latest decision on which backups must stay.
+	removedCount  int          // removedCount counts the backups that a prune step has removed.
+	retainedCount int          // retainedCount counts the backups that the storage's retention policy protects.
+	backupID      string       // backupID is the ID of the backup that a copy step copies.
 }
 
 func (r *Runner) newRepositoryTask(t *step.Task) *repositoryTask {
@@ -45,15 +45,23 @@ func guardCopy(ctx context.Context, t *repositoryTask) error {
 		t.backupID = plan.CopyNow(t.Plan, t.Step, t.Seen)
 	}
 	if t.backupID == "" {
-		return t.StaleError([]plan.Change{runerr.Change(plan.RepositoryGone, "", "Repository %s holds no verified backup of %s to be copied", t.Step.Copy.From, t.Step.Backup)})
+		return t.StaleError([]plan.Change{runerr.Change(plan.RepositoryGone, "",
+			"Repository %s holds no verified backup of %s to be copied", t.Step.Copy.From, t.Step.Backup)})
 	}
 	return t.Locks.StillHolds(ctx)
 }
 
 func copyBackup(ctx context.Context, t *repositoryTask) error {
-	copied, err := runTransfer(ctx, t.Task, func(call context.Context, tell func(ports.StoreProgress)) (state.Backup, error) {
-		return t.runner.Archive.Copy(call, ports.CopyRequest{Repository: t.Step.Repository, From: t.Step.Copy.From, ID: t.backupID, Backup: t.Step.Backup, SwarmID: t.Plan.SwarmID}, tell)
-	})
+	copied, err := runTransfer(ctx, t.Task,
+		func(call context.Context, tell func(ports.StoreProgress)) (state.Backup, error) {
+			return t.runner.Archive.Copy(call, ports.CopyRequest{
+				Repository: t.Step.Repository,
+				From:       t.Step.Copy.From,
+				ID:         t.backupID,
+				Backup:     t.Step.Backup,
+				SwarmID:    t.Plan.SwarmID,
+			}, tell)
+		})
 	if err == nil {
 		t.pruneSnapshotsAfterBackup(ctx, copied)
 	}
@@ -66,13 +74,16 @@ func copyBackup(ctx context.Context, t *repositoryTask) error {
 	return copyFailedError(t.Step, t.backupID, err)
 }
 
-// copyFailedError returns the error for a backup that is stored in its first repository but could not be copied to the step's
-// repository.
+// copyFailedError returns the error for a backup that is stored in its first repository but could not be copied to the
+// step's repository.
 func copyFailedError(s plan.Step, id string, err error) error {
 	id = cmp.Or(id, "that this plan makes")
-	return runerr.OfStep(s, runerr.CodeOf(err, diag.RepositoryUnusable), fmt.Sprintf("The backup %s is not in %s", id, s.Repository),
-		fmt.Sprintf("%s It is kept in %s, and counts once each of its repositories holds it.", runerr.SentencesOf(err), s.Copy.From),
-		"Fix what the message names, then run requeen apply again. It copies what is missing, without stopping a manager if the backup is recent enough.", err)
+	return runerr.OfStep(s, runerr.CodeOf(err, diag.RepositoryUnusable),
+		fmt.Sprintf("The backup %s is not in %s", id, s.Repository),
+		fmt.Sprintf("%s It is kept in %s, and counts once each of its repositories holds it.", runerr.SentencesOf(err),
+			s.Copy.From),
+		"Fix what the message names, then run requeen apply again. "+
+			"It copies what is missing, without stopping a manager if the backup is recent enough.", err)
 }
 
 // MissingLockError returns the error for a step whose repository could not be locked, or nil if the step can run.
@@ -94,7 +105,8 @@ func describePruneOutcome(_ context.Context, t *repositoryTask) (string, error) 
 	if t.retainedCount > 0 {
 		kept = fmt.Sprintf("; %d can't be removed yet, since a retention policy keeps them", t.retainedCount)
 	}
-	return fmt.Sprintf("%d of %d were there and are removed%s; %s stays", t.removedCount, len(t.Step.Prune.Remove), kept, t.pruneDecision.Newest), nil
+	return fmt.Sprintf("%d of %d were there and are removed%s; %s stays", t.removedCount, len(t.Step.Prune.Remove),
+		kept, t.pruneDecision.Newest), nil
 }
 
 // guardPrune applies the retention rules again to a new observation. It refuses the step if the swarm has changed, or
@@ -103,16 +115,20 @@ func guardPrune(ctx context.Context, t *repositoryTask) error {
 	return t.CheckPreconditions(ctx, func() []plan.Change {
 		r := t.Seen.Repository(t.Step.Repository)
 		if r == nil || r.Looked != state.Present {
-			return []plan.Change{runerr.Change(plan.RepositoryGone, "", "Repository %s can't be looked at any more", t.Step.Repository)}
+			return []plan.Change{runerr.Change(plan.RepositoryGone, "", "Repository %s can't be looked at any more",
+				t.Step.Repository)}
 		}
 		now, err := plan.PruneNow(t.Plan, t.Step, t.Seen)
 		switch {
 		case err != nil:
-			return []plan.Change{runerr.Change(plan.BackupNeeded, "", "What is to be removed can't be judged again: %v", err)}
+			return []plan.Change{runerr.Change(plan.BackupNeeded, "", "What is to be removed can't be judged again: %v",
+				err)}
 		case now.Newest == "":
-			return []plan.Change{runerr.Change(plan.BackupNeeded, "", "Repository %s holds no verified backup of %s any more", t.Step.Repository, t.Step.Backup)}
+			return []plan.Change{runerr.Change(plan.BackupNeeded, "",
+				"Repository %s holds no verified backup of %s any more", t.Step.Repository, t.Step.Backup)}
 		case now.Last:
-			return []plan.Change{runerr.Change(plan.BackupNeeded, "", "The backup %s is the newest verified one of %s now", now.Newest, t.Step.Backup)}
+			return []plan.Change{runerr.Change(plan.BackupNeeded, "",
+				"The backup %s is the newest verified one of %s now", now.Newest, t.Step.Backup)}
 		}
 		t.pruneDecision = now
 		return nil
@@ -134,7 +150,10 @@ func prune(ctx context.Context, t *repositoryTask) error {
 		if err := t.Locks.StillHolds(ctx); err != nil {
 			return err
 		}
-		t.Emit(ports.Event{Type: ports.StepProgress, Text: fmt.Sprintf("removes %s, %d of %d", j.ID, i+1, len(t.Step.Prune.Remove))})
+		t.Emit(ports.Event{
+			Type: ports.StepProgress,
+			Text: fmt.Sprintf("removes %s, %d of %d", j.ID, i+1, len(t.Step.Prune.Remove)),
+		})
 		if err := t.removeBackup(ctx, j.ID); err != nil {
 			return err
 		}
@@ -154,7 +173,14 @@ func prune(ctx context.Context, t *repositoryTask) error {
 func (t *repositoryTask) removeBackup(ctx context.Context, id string) error {
 	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
-	removed, err := t.runner.Archive.Remove(call, ports.Removal{Repository: t.Step.Repository, ID: id, Backup: t.Step.Backup, SwarmID: t.Plan.SwarmID, Keeps: t.pruneDecision.Newest, Holders: t.pruneDecision.Holders[id]})
+	removed, err := t.runner.Archive.Remove(call, ports.Removal{
+		Repository: t.Step.Repository,
+		ID:         id,
+		Backup:     t.Step.Backup,
+		SwarmID:    t.Plan.SwarmID,
+		Keeps:      t.pruneDecision.Newest,
+		Holders:    t.pruneDecision.Holders[id],
+	})
 	if removed {
 		t.removedCount++
 		t.Result.Removed = append(t.Result.Removed, id)
@@ -167,12 +193,17 @@ func (t *repositoryTask) removeBackup(ctx context.Context, id string) error {
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	done := fmt.Sprintf("This try has removed %d of %d; the others stay as they are.", t.removedCount, len(t.Step.Prune.Remove))
+	done := fmt.Sprintf("This try has removed %d of %d; the others stay as they are.", t.removedCount,
+		len(t.Step.Prune.Remove))
 	if gone, is := errors.AsType[*ports.NotKeptError](err); is {
-		return runerr.OfStep(t.Step, diag.RepositoryEmptied, "Repository "+t.Step.Repository+" does not hold the backup "+gone.ID+" any more, which was to stay",
-			words.Sentence(words.Capital(gone.Reason))+" It was there when the step began, so something else removes or changes what is kept there. "+done, diag.Remedy(diag.RepositoryEmptied), err)
+		return runerr.OfStep(t.Step, diag.RepositoryEmptied,
+			"Repository "+t.Step.Repository+" does not hold the backup "+gone.ID+" any more, which was to stay",
+			words.Sentence(words.Capital(gone.Reason))+
+				" It was there when the step began, so something else removes or changes what is kept there. "+done,
+			diag.Remedy(diag.RepositoryEmptied), err)
 	}
-	return runerr.OfStep(t.Step, runerr.CodeOf(err, diag.RepositoryUnusable), "The backup "+id+" could not be removed from "+t.Step.Repository,
+	return runerr.OfStep(t.Step, runerr.CodeOf(err, diag.RepositoryUnusable),
+		"The backup "+id+" could not be removed from "+t.Step.Repository,
 		runerr.SentencesOf(err)+" "+done, "Fix what the message names, then continue: requeen apply", err)
 }
 
@@ -206,8 +237,8 @@ func (t *repositoryTask) pruneSnapshots(ctx context.Context, released bool) {
 	t.Deadline = t.Clock.Now().Add(t.Step.Timeout()) // the rest of the step gets the full timeout
 }
 
-// pruneSnapshotsAfterBackup prunes unused snapshots after an incremental backup is stored, unless a later step does so. A backup block
-// without keep rules has no prune step.
+// pruneSnapshotsAfterBackup prunes unused snapshots after an incremental backup is stored, unless a later step does so.
+// A backup block without keep rules has no prune step.
 func (t *repositoryTask) pruneSnapshotsAfterBackup(ctx context.Context, b state.Backup) {
 	prunesLater := slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
 		return s.Kind == plan.PruneBackups && s.Repository == t.Step.Repository && s.ID > t.Step.ID
@@ -230,13 +261,15 @@ func (r *Runner) TakeDeferredLock(ctx context.Context, s plan.Step) error {
 			return err
 		}
 		if s.Kind != plan.CopyBackup {
-			return r.NewTask(s).Omit("another run is at work in repository " + s.Repository + ": what is to be removed there, the next plan removes")
+			return r.NewTask(s).Omit("another run is at work in repository " + s.Repository +
+				": what is to be removed there, the next plan removes")
 		}
 		if !r.Clock.Now().Before(late) {
 			break
 		}
 		if !told {
-			r.Note(s, "waits until %s has done what it does in repository %s, until %s at most", held.Lock.Owner, s.Repository, step.TimeOfDay(late))
+			r.Note(s, "waits until %s has done what it does in repository %s, until %s at most", held.Lock.Owner,
+				s.Repository, step.TimeOfDay(late))
 		}
 		if r.IsStopRequested() {
 			return runerr.ErrInterrupted
@@ -246,7 +279,8 @@ func (r *Runner) TakeDeferredLock(ctx context.Context, s plan.Step) error {
 		}
 	}
 	// The error must not wrap the HeldError: a caller that waits for held locks would make the backup again.
-	return copyFailedError(s, cmp.Or(s.Copy.ID, r.Progress.MadeFor(s)), errors.New("another run is at work there: "+held.Lock.Owner))
+	return copyFailedError(s, cmp.Or(s.Copy.ID, r.Progress.MadeFor(s)),
+		errors.New("another run is at work there: "+held.Lock.Owner))
 }
 
 // lockRetryInterval is the interval between attempts to take a lock that another run holds.
@@ -254,7 +288,11 @@ const lockRetryInterval = 10 * time.Second
 
 // runTransfer runs a transfer and reports its progress. It cancels the transfer if the run loses a lock, or if there is
 // no progress for the step's timeout.
-func runTransfer[T any](ctx context.Context, t *step.Task, transfer func(call context.Context, report func(ports.StoreProgress)) (T, error)) (T, error) {
+func runTransfer[T any](
+	ctx context.Context,
+	t *step.Task,
+	transfer func(call context.Context, report func(ports.StoreProgress)) (T, error),
+) (T, error) {
 	call, cancel := context.WithCancel(ctx)
 	defer cancel()
 	t.Locks.WhileLocked(call, cancel)

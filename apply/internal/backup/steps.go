@@ -31,12 +31,14 @@ type task struct {
 	*step.Task
 	runner *Runner
 
-	status             state.HostRun // status is the last observed state of the backup on its host.
-	unitEndedSince     time.Time     // unitEndedSince is when the backup's systemd unit was first seen to have ended.
-	hasStartedEngine   bool          // started is set once StartEngine was called or found unnecessary.
-	hasUnlocked        bool          // unlocked is set once Unlock was called or found unnecessary.
-	hasRestartedEngine bool          // restarted is set once the engine was restarted because it did not rejoin the swarm.
-	// unreachableSince is when the engine was first seen running while the swarm still listed the manager as unreachable.
+	status           state.HostRun // status is the last observed state of the backup on its host.
+	unitEndedSince   time.Time     // unitEndedSince is when the backup's systemd unit was first seen to have ended.
+	hasStartedEngine bool          // hasStartedEngine is set once StartEngine was called or found unnecessary.
+	hasUnlocked      bool          // hasUnlocked is set once Unlock was called or found unnecessary.
+	// hasRestartedEngine is set once the engine was restarted because it did not rejoin the swarm.
+	hasRestartedEngine bool
+	// unreachableSince is when the engine was first seen running while the swarm still listed the manager as
+	// unreachable.
 	unreachableSince time.Time
 }
 
@@ -95,8 +97,8 @@ func probeOnlyIfResumed(p probe) probe {
 	}
 }
 
-// PrepareHosts assigns an ID to each remaining backup, and prepares its host. continueWithOthers decides whether a host that
-// can't be prepared ends the run.
+// PrepareHosts assigns an ID to each remaining backup, and prepares its host. continueWithOthers decides whether a host
+// that can't be prepared ends the run.
 func (r *Runner) PrepareHosts(ctx context.Context, continueWithOthers func(context.Context, plan.Step, error) error) error {
 	for _, q := range r.Progress.Backups {
 		isOnHostOrStored := q.OnHost || q.Gone
@@ -129,8 +131,8 @@ func (r *Runner) PrepareHosts(ctx context.Context, continueWithOthers func(conte
 	return nil
 }
 
-// CheckEarlierSnapshots checks the incremental data that earlier backups have stored for each node to be backed up, while all
-// services still run. A storage error is only noted, and left to the step that writes to that storage.
+// CheckEarlierSnapshots checks the incremental data that earlier backups have stored for each node to be backed up,
+// while all services still run. A storage error is only noted, and left to the step that writes to that storage.
 func (r *Runner) CheckEarlierSnapshots(ctx context.Context) {
 	if slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Quick }) { // somebody waits for a quick backup
 		return
@@ -167,9 +169,9 @@ func (r *Runner) checkNodeSnapshots(ctx context.Context, s plan.Step, node strin
 // sweepTimeout limits the search of one repository for the leftovers of failed backups.
 const sweepTimeout = 2 * time.Minute
 
-// removeFailedUploads removes the data that failed backups have uploaded, before the run uploads more. Nothing else removes
-// that data until a backup succeeds, and it could fill the repository. Nothing is removed during a recovery, or if this
-// run reuses data from before an interruption.
+// removeFailedUploads removes the data that failed backups have uploaded, before the run uploads more. Nothing else
+// removes that data until a backup succeeds, and it could fill the repository. Nothing is removed during a recovery, or
+// if this run reuses data from before an interruption.
 func (r *Runner) removeFailedUploads(ctx context.Context) {
 	if r.Plan.Recovery != nil || len(r.Journal.Data) > 0 {
 		return
@@ -191,8 +193,8 @@ func (r *Runner) removeFailedUploads(ctx context.Context) {
 	}
 }
 
-// DetectUnjournalledRuns returns a change for each backup that began on one of the plan's hosts after the plan was made, and is not
-// in the journal. Either another machine has partly applied the plan, or the journal is lost.
+// DetectUnjournalledRuns returns a change for each backup that began on one of the plan's hosts after the plan was
+// made, and is not in the journal. Either another machine has partly applied the plan, or the journal is lost.
 func (r *Runner) DetectUnjournalledRuns() []plan.Change {
 	known := map[string]bool{}
 	for _, q := range r.Progress.Backups {
@@ -208,7 +210,8 @@ func (r *Runner) DetectUnjournalledRuns() []plan.Change {
 		for _, run := range h.Runs {
 			if run.Cluster == r.Plan.Cluster && !known[run.ID] && run.ID >= planned {
 				list = append(list, runerr.Change(plan.RunBegun, h.Name,
-					"The run %s was begun on %s after the plan was made, and there is no journal of it here; a new plan finishes it", run.ID, h.Name))
+					"The run %s was begun on %s after the plan was made, "+
+						"and there is no journal of it here; a new plan finishes it", run.ID, h.Name))
 			}
 		}
 	}

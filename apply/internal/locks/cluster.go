@@ -23,9 +23,16 @@ func (r *Set) lockCluster(ctx context.Context) error {
 	for late := r.Clock.Now().Add(runstate.ElectionTimeout); ; {
 		through := r.managersForLocking()
 		lock, err := r.lockOnce(ctx, "", func(ctx context.Context) (ports.Lock, error) {
-			return r.Locker.LockCluster(ctx, ports.LockRequest{Cluster: r.Plan.Cluster, SwarmID: r.lockedSwarmID(), Run: r.Request.Digest, Owner: r.Request.Owner,
-				Above: max(r.HighestLock(), r.highestToken()), Through: through, Locked: r.repositoriesLockedByOthers(),
-				AreSchedulesCurrent: r.Seen.SchedulesRunOnly(r.Request.ToolVersion)})
+			return r.Locker.LockCluster(ctx, ports.LockRequest{
+				Cluster:             r.Plan.Cluster,
+				SwarmID:             r.lockedSwarmID(),
+				Run:                 r.Request.Digest,
+				Owner:               r.Request.Owner,
+				Above:               max(r.HighestLock(), r.highestToken()),
+				Through:             through,
+				Locked:              r.repositoriesLockedByOthers(),
+				AreSchedulesCurrent: r.Seen.SchedulesRunOnly(r.Request.ToolVersion),
+			})
 		})
 		if err == nil {
 			r.cluster, r.clusterPending = lock.(ports.ClusterLock), false
@@ -48,8 +55,8 @@ func (r *Set) lockCluster(ctx context.Context) error {
 	}
 }
 
-// lockedSwarmID returns the ID of the swarm that stores the cluster lock. That is normally the plan's swarm. If a restore
-// replaces a swarm that was created in the meantime, it is the latter until the replacement.
+// lockedSwarmID returns the ID of the swarm that stores the cluster lock. That is normally the plan's swarm. If a
+// restore replaces a swarm that was created in the meantime, it is the latter until the replacement.
 func (r *Set) lockedSwarmID() string {
 	if seen := r.Seen.Swarm; seen != nil && seen.ID == r.Plan.Fingerprint.SwarmID {
 		return seen.ID
@@ -60,13 +67,15 @@ func (r *Set) lockedSwarmID() string {
 // repositoriesLockedByOthers returns the repositories that this run needs and that were locked when last observed.
 func (r *Set) repositoriesLockedByOthers() []string {
 	return slices.DeleteFunc(r.repositories(), func(name string) bool {
-		return !slices.ContainsFunc(r.Seen.Repositories, func(repo state.Repository) bool { return repo.Name == name && repo.Lock != nil })
+		return !slices.ContainsFunc(r.Seen.Repositories, func(repo state.Repository) bool {
+			return repo.Name == name && repo.Lock != nil
+		})
 	})
 }
 
-// managersForLocking returns the managers through which the cluster lock can be taken. Managers that steps have just started
-// come first, since no observation shows them yet. The result is empty if no manager answers, or if the run is about to
-// replace the swarm that answers.
+// managersForLocking returns the managers through which the cluster lock can be taken. Managers that steps have just
+// started come first, since no observation shows them yet. The result is empty if no manager answers, or if the run is
+// about to replace the swarm that answers.
 func (r *Set) managersForLocking() []ports.Manager {
 	if r.Seen.Swarm == nil && len(r.finishedSwarmStartSteps()) == 0 || r.IsReplacingSwarm() {
 		return nil
@@ -115,11 +124,12 @@ func (r *Set) IsReplacingSwarm() bool {
 	return r.leftOldSwarm && r.isStoppingOldSwarm() || r.isRecoveryInProgress(plan.Restore, plan.Init)
 }
 
-// isStoppingOldSwarm reports whether a recovery has begun to stop the managers of the swarm that it replaces. The old swarm
-// keeps answering until a majority of them is down.
+// isStoppingOldSwarm reports whether a recovery has begun to stop the managers of the swarm that it replaces. The old
+// swarm keeps answering until a majority of them is down.
 func (r *Set) isStoppingOldSwarm() bool { return r.isRecoveryInProgress(plan.Hold, plan.Fence) }
 
-// isRecoveryInProgress reports whether a recovery has begun a step of one of the kinds, and has not yet created the new swarm.
+// isRecoveryInProgress reports whether a recovery has begun a step of one of the kinds, and has not yet created the new
+// swarm.
 func (r *Set) isRecoveryInProgress(kinds ...plan.Kind) bool {
 	begun, made := false, true
 	for _, s := range r.Plan.Steps {
@@ -143,8 +153,8 @@ func startsSwarmOrEngine(s plan.Step) bool {
 	return s.Kind.Effect() == document.SwarmMade || s.Kind.StartsEngine()
 }
 
-// DropOldSwarmLock drops the cluster lock of a swarm that a recovery has stopped and is about to replace. The lock is kept
-// until then, because another run could otherwise begin in that swarm.
+// DropOldSwarmLock drops the cluster lock of a swarm that a recovery has stopped and is about to replace. The lock is
+// kept until then, because another run could otherwise begin in that swarm.
 func (r *Set) DropOldSwarmLock() {
 	if r.cluster != nil && r.IsReplacingSwarm() {
 		r.leaveSwarm()

@@ -39,10 +39,11 @@ const (
 	forRemainingSteps lockReason = iota
 	// forCopiesOnly means that the repository only receives copies of backups that are stored elsewhere first.
 	forCopiesOnly
-	// forStepsAfterRecovery means that a half-finished recovery uses the repository later, but must bring the swarm back first.
+	// forStepsAfterRecovery means that a half-finished recovery uses the repository later, but must bring the swarm
+	// back first.
 	forStepsAfterRecovery
-	// toExcludeOlderReleases means that no remaining step uses the repository. It is locked only to exclude runs of older
-	// releases, which do not know the cluster lock.
+	// toExcludeOlderReleases means that no remaining step uses the repository. It is locked only to exclude runs of
+	// older releases, which do not know the cluster lock.
 	toExcludeOlderReleases
 )
 

@@ -64,7 +64,13 @@ func (m *Meter) Overall() *ports.Overall {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	total, isKnown := m.expectedSize(slices.Collect(maps.Keys(m.waiting)))
-	o := &ports.Overall{Bytes: m.finishedBytes, Total: m.finishedBytes + total, Moved: m.transferredBytes, Estimated: m.Estimated, Compressed: m.Compressed}
+	o := &ports.Overall{
+		Bytes:      m.finishedBytes,
+		Total:      m.finishedBytes + total,
+		Moved:      m.transferredBytes,
+		Estimated:  m.Estimated,
+		Compressed: m.Compressed,
+	}
 	for _, t := range m.running {
 		size, has := t.size()
 		o.Bytes, o.Total, isKnown = o.Bytes+t.bytes, o.Total+size, isKnown && has
@@ -86,8 +92,8 @@ type transfer struct {
 
 	hasBegun     bool
 	bytes        int64 // bytes is the sum of all increases of the count.
-	lastCount    int64 // last is the most recent count.
-	measuredSize int64 // measured replaces the expected size, unless it is 0.
+	lastCount    int64 // lastCount is the most recent count.
+	measuredSize int64 // measuredSize replaces the expected size, unless it is 0.
 }
 
 func (m *Meter) NewTransfer(name string, parts ...Part) *transfer {
@@ -134,7 +140,9 @@ func (t *transfer) End(left ...Part) {
 	m := t.Meter
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	t.parts = slices.DeleteFunc(slices.Clone(t.parts), func(p Part) bool { return slices.Contains(left, p) || !t.hasBegun && !m.waiting[p] })
+	t.parts = slices.DeleteFunc(slices.Clone(t.parts), func(p Part) bool {
+		return slices.Contains(left, p) || !t.hasBegun && !m.waiting[p]
+	})
 	for _, p := range t.parts {
 		delete(m.waiting, p)
 	}

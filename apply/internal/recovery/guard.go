@@ -18,9 +18,9 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// guardOldManagersDown has every reachable node check again that no manager answers that the operator has declared dead. It runs
-// before anything is stopped, and again before the new cluster is forced. A forced cluster evicts every old manager
-// that it can reach, even a live majority that only its own host fails to hear (safety rules 8, 10).
+// guardOldManagersDown has every reachable node check again that no manager answers that the operator has declared
+// dead. It runs before anything is stopped, and again before the new cluster is forced. A forced cluster evicts every
+// old manager that it can reach, even a live majority that only its own host fails to hear (safety rules 8, 10).
 func guardOldManagersDown(ctx context.Context, t *task) error {
 	ops := t.managerProbeRequests()
 	if len(ops[0].Unfenced) == 0 {
@@ -37,11 +37,13 @@ func guardOldManagersDown(ctx context.Context, t *task) error {
 	}
 	if answers := t.runner.describeLiveManagers(reports); answers != "" {
 		row, _ := diag.Lookup(diag.ManagerAnswers)
-		return runerr.OfStep(t.Step, diag.ManagerAnswers, row.Title, answers+". "+row.Meaning, t.runner.liveManagerRemedy(reports), nil)
+		return runerr.OfStep(t.Step, diag.ManagerAnswers, row.Title, answers+". "+row.Meaning,
+			t.runner.liveManagerRemedy(reports), nil)
 	}
 	if err := reports[0].Err; err != nil {
 		return runerr.OfStep(t.Step, diag.HostUnreachable, "requeen could not check if an old manager is still running",
-			words.Capital(err.Error())+". No new cluster was created.", "Fix what the message names, then run requeen apply again.", err)
+			words.Capital(err.Error())+". No new cluster was created.",
+			"Fix what the message names, then run requeen apply again.", err)
 	}
 	unable := lists.Filter(reports[1:], isSilent)
 	unableNodes := lists.Map(unable, func(h ports.Hearing) string { return fmt.Sprintf("%s (%v)", h.Node, h.Err) })
@@ -51,8 +53,8 @@ func guardOldManagersDown(ctx context.Context, t *task) error {
 	return t.Locks.StillHolds(ctx)
 }
 
-// probeWorkerRejoined reports whether a worker has joined the recovered swarm while the run was interrupted. Fencing that
-// worker would give it yet another node ID, which no constraint names.
+// probeWorkerRejoined reports whether a worker has joined the recovered swarm while the run was interrupted. Fencing
+// that worker would give it yet another node ID, which no constraint names.
 func probeWorkerRejoined(_ context.Context, t *task) (bool, string, error) {
 	n := t.SwarmNode(t.Host(t.Step.Node).Engine.NodeID)
 	isNewWorker := n != nil && n.ID != t.Step.NodeID && n.Role == state.RoleWorker
@@ -62,8 +64,8 @@ func probeWorkerRejoined(_ context.Context, t *task) (bool, string, error) {
 	return hasJoined && isUntouched, t.Step.Node + " has joined the swarm meanwhile", nil
 }
 
-// guardFence checks that a manager may be stopped and have its swarm state set aside. It calls guardOldManagersDown if no earlier
-// step of the plan stops an engine, as in a plan that continues an interrupted recovery.
+// guardFence checks that a manager may be stopped and have its swarm state set aside. It calls guardOldManagersDown if
+// no earlier step of the plan stops an engine, as in a plan that continues an interrupted recovery.
 func guardFence(ctx context.Context, t *task) error {
 	if t.Plan.Recovery.Rung == plan.RungGrow {
 		return guardManagerNotRejoined(ctx, t)
@@ -81,9 +83,9 @@ func guardFence(ctx context.Context, t *task) error {
 	return guardOldManagersDown(ctx, t)
 }
 
-// guardManagerNotRejoined refuses to stop a manager that takes part in the swarm again: somebody has repaired it since the plan was
-// made, and the quorum may need it. A manager that leads may have a quorum of its own, even if the managers that answer
-// for the swarm can't reach it.
+// guardManagerNotRejoined refuses to stop a manager that takes part in the swarm again: somebody has repaired it since
+// the plan was made, and the quorum may need it. A manager that leads may have a quorum of its own, even if the
+// managers that answer for the swarm can't reach it.
 func guardManagerNotRejoined(ctx context.Context, t *task) error {
 	if h := t.Seen.Host(t.Step.Node); h != nil && h.SwarmDir.Role == state.RoleWorker {
 		return nil
@@ -97,14 +99,15 @@ func guardManagerNotRejoined(ctx context.Context, t *task) error {
 	}
 	for _, n := range sw.Nodes {
 		if n.ID == h.Engine.NodeID && (n.Leader || n.Reachable()) {
-			return t.StaleError([]plan.Change{runerr.Change(plan.EntryBack, t.Step.Node, "%s takes part in the swarm again, and the plan would stop it", t.Step.Node)})
+			return t.StaleError([]plan.Change{runerr.Change(plan.EntryBack, t.Step.Node,
+				"%s takes part in the swarm again, and the plan would stop it", t.Step.Node)})
 		}
 	}
 	return nil
 }
 
-// managerProbeRequests returns an operation for each reachable node, the step's own node first. Each lists the manager addresses
-// that must not answer: those in the plan, and those of unobserved managers that a node has contacted since.
+// managerProbeRequests returns an operation for each reachable node, the step's own node first. Each lists the manager
+// addresses that must not answer: those in the plan, and those of unobserved managers that a node has contacted since.
 func (t *task) managerProbeRequests() []ports.Operation {
 	ops := []ports.Operation{t.operation(t.Step.Node)}
 	unfenced := ops[0].Unfenced
@@ -122,23 +125,26 @@ func (t *task) managerProbeRequests() []ports.Operation {
 	return ops
 }
 
-// liveManagerRemedy returns the remedy for old managers that still answer. A new plan helps only if they are declared, so
-// that it can observe them.
+// liveManagerRemedy returns the remedy for old managers that still answer. A new plan helps only if they are declared,
+// so that it can observe them.
 func (r *Runner) liveManagerRemedy(heard []ports.Hearing) string {
 	var undeclared []string
 	for _, h := range heard {
 		undeclared = lists.AppendNew(undeclared, lists.Filter(h.Answers, func(address string) bool {
-			return !slices.ContainsFunc(r.Plan.Recovery.Unfenced, func(u plan.Unfenced) bool { return u.Address == address && u.Node != "" })
+			return !slices.ContainsFunc(r.Plan.Recovery.Unfenced, func(u plan.Unfenced) bool {
+				return u.Address == address && u.Node != ""
+			})
 		})...)
 	}
 	if len(undeclared) == 0 {
 		return "Plan again. With that manager back, the quorum may be back too."
 	}
-	return "If that manager belongs to this swarm, declare it and plan again. If it is to be replaced, switch it off. " + cluster.BesideOldManagers(undeclared)
+	return "If that manager belongs to this swarm, declare it and plan again. " +
+		"If it is to be replaced, switch it off. " + cluster.BesideOldManagers(undeclared)
 }
 
-// describeLiveManagers returns a message that names the old managers that answer and the nodes that hear them, or "" if none
-// answers.
+// describeLiveManagers returns a message that names the old managers that answer and the nodes that hear them, or "" if
+// none answers.
 func (r *Runner) describeLiveManagers(heard []ports.Hearing) string {
 	by := map[string][]string{}
 	var addresses []string
@@ -153,7 +159,9 @@ func (r *Runner) describeLiveManagers(heard []ports.Hearing) string {
 	var parts []string
 	for _, a := range addresses {
 		name := "The manager at " + a
-		if i := slices.IndexFunc(r.Plan.Recovery.Unfenced, func(u plan.Unfenced) bool { return u.Address == a && u.Node != "" }); i >= 0 {
+		if i := slices.IndexFunc(r.Plan.Recovery.Unfenced, func(u plan.Unfenced) bool {
+			return u.Address == a && u.Node != ""
+		}); i >= 0 {
 			name = r.Plan.Recovery.Unfenced[i].Node + " (" + a + ")"
 		}
 		parts = append(parts, fmt.Sprintf("%s answers %s at the managers' port", name, words.Few(by[a], 3)))
@@ -161,9 +169,9 @@ func (r *Runner) describeLiveManagers(heard []ports.Hearing) string {
 	return strings.Join(parts, ". ")
 }
 
-// VerifyEnginesStillStopped returns an error unless the hosts confirm that this recovery still keeps their engines stopped. Without
-// a quorum, no lock reveals that somebody has abandoned the recovery. It waits for unreachable hosts, since the network
-// may take a moment to return.
+// VerifyEnginesStillStopped returns an error unless the hosts confirm that this recovery still keeps their engines
+// stopped. Without a quorum, no lock reveals that somebody has abandoned the recovery. It waits for unreachable hosts,
+// since the network may take a moment to return.
 func (r *Runner) VerifyEnginesStillStopped(ctx context.Context) error {
 	for late := r.Clock.Now().Add(runstate.ElectionTimeout); ; {
 		if err := r.Observe(ctx); err != nil {
@@ -172,7 +180,9 @@ func (r *Runner) VerifyEnginesStillStopped(ctx context.Context) error {
 		if changes := slices.Concat(r.DetectAbandonedElsewhere(), r.DetectContinuedElsewhere()); len(changes) > 0 {
 			return &runerr.StaleError{Changes: changes, Begun: true}
 		}
-		unseen := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return r.Progress.HasStopped(s) && r.IsUnreachable(s.Node) })
+		unseen := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+			return r.Progress.HasStopped(s) && r.IsUnreachable(s.Node)
+		})
 		if !unseen {
 			return nil
 		}
@@ -185,11 +195,13 @@ func (r *Runner) VerifyEnginesStillStopped(ctx context.Context) error {
 	}
 }
 
-// DetectAbandonedElsewhere returns a change if a host that the run has prepared or stopped no longer knows the recovery, because it
-// was abandoned from another machine. That can happen even if the run was interrupted right before its first
-// destructive step, and leaves nothing to continue.
+// DetectAbandonedElsewhere returns a change if a host that the run has prepared or stopped no longer knows the
+// recovery, because it was abandoned from another machine. That can happen even if the run was interrupted right before
+// its first destructive step, and leaves nothing to continue.
 func (r *Runner) DetectAbandonedElsewhere() []plan.Change {
-	if r.Plan.Recovery == nil || slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Replaces() && r.Journal.Done(s.ID) }) {
+	if r.Plan.Recovery == nil || slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+		return s.Replaces() && r.Journal.Done(s.ID)
+	}) {
 		return nil
 	}
 	for _, s := range r.Plan.Steps {
@@ -202,15 +214,16 @@ func (r *Runner) DetectAbandonedElsewhere() []plan.Change {
 			continue
 		}
 		if !slices.ContainsFunc(h.Recoveries, func(l state.HostRecovery) bool { return l.ID == s.Recovery }) {
-			return []plan.Change{runerr.Change(plan.RunGone, s.Node, "%s has nothing of the recovery %s any more: it was given up", s.Node, s.Recovery)}
+			return []plan.Change{runerr.Change(plan.RunGone, s.Node,
+				"%s has nothing of the recovery %s any more: it was given up", s.Node, s.Recovery)}
 		}
 	}
 	return nil
 }
 
-// DetectContinuedElsewhere returns a change if the run has stopped an engine that its recovery no longer holds, although the run
-// has not released it. Somebody has then continued the recovery from another machine, and the hosts that this run would
-// still fence belong to the resulting swarm.
+// DetectContinuedElsewhere returns a change if the run has stopped an engine that its recovery no longer holds,
+// although the run has not released it. Somebody has then continued the recovery from another machine, and the hosts
+// that this run would still fence belong to the resulting swarm.
 func (r *Runner) DetectContinuedElsewhere() []plan.Change {
 	begun := func(s plan.Step) bool { return r.Journal.Intended(s.ID) || r.Journal.Done(s.ID) }
 	for _, s := range r.Plan.Steps {
@@ -226,14 +239,16 @@ func (r *Runner) DetectContinuedElsewhere() []plan.Change {
 		}
 		holds := func(l state.HostRecovery) bool { return l.ID == s.Recovery && l.Held }
 		if !slices.ContainsFunc(r.Plan.Steps, letsGo) && !slices.ContainsFunc(h.Recoveries, holds) {
-			return []plan.Change{runerr.Change(plan.RunGone, s.Node, "The recovery %s does not hold %s any more: somebody has finished it from another machine, or given it up", s.Recovery, s.Node)}
+			return []plan.Change{runerr.Change(plan.RunGone, s.Node,
+				"The recovery %s does not hold %s any more: somebody has finished it from another machine, "+
+					"or given it up", s.Recovery, s.Node)}
 		}
 	}
 	return nil
 }
 
-// DetectNewerRecovery returns a change if a later recovery has created a cluster of its own. A host that still joined this
-// run's cluster would hold state that the newer cluster does not know.
+// DetectNewerRecovery returns a change if a later recovery has created a cluster of its own. A host that still joined
+// this run's cluster would hold state that the newer cluster does not know.
 //
 // The epochs that the plan knew are older. Any other epoch is newer if this run has already created its cluster.
 // Otherwise the timestamps in the IDs decide, with a margin for the clocks of the planning machines.
@@ -249,5 +264,6 @@ func (r *Runner) DetectNewerRecovery() []plan.Change {
 	if !made && cluster.LongBefore(sw.Epoch, rec.ID) {
 		return nil
 	}
-	return []plan.Change{runerr.Change(plan.SwarmChanged, "", "The swarm is in epoch %q: it was recovered again since this recovery, %s, was begun", sw.Epoch, rec.ID)}
+	return []plan.Change{runerr.Change(plan.SwarmChanged, "",
+		"The swarm is in epoch %q: it was recovered again since this recovery, %s, was begun", sw.Epoch, rec.ID)}
 }

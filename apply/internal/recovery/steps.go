@@ -28,7 +28,8 @@ type Runner struct {
 	Restores  *restore.Runner
 	Recoverer ports.Recoverer
 
-	fenceResults map[int]fenceResult // fenced holds, by step ID, the results of fences that ran concurrently with an earlier step.
+	// fenceResults holds, by step ID, the results of fences that ran concurrently with an earlier step.
+	fenceResults map[int]fenceResult
 }
 
 // task holds the state of a running recovery step.
@@ -51,8 +52,8 @@ func awaitServices(ctx context.Context, t *task) (string, error) {
 	return t.runner.Restores.AwaitServices(ctx, t.Task)
 }
 
-// RegisterStepKinds registers the recovery steps in the table. Their effects are idempotent, so only steps that take long or
-// talk to a swarm have a probe.
+// RegisterStepKinds registers the recovery steps in the table. Their effects are idempotent, so only steps that take
+// long or talk to a swarm have a probe.
 func (r *Runner) RegisterStepKinds(table step.Table) {
 	step.Register(table, plan.ForRecovery, r.newTask, map[plan.Kind]kind{
 		plan.Retain:     {Act: retainVolumes},
@@ -69,7 +70,8 @@ func (r *Runner) RegisterStepKinds(table step.Table) {
 		plan.Await:      {Wait: waitWorkers},
 
 		plan.RotateJoinTokens: {Act: rotateJoinTokens,
-			ManualRemedy: "the join tokens of the backup's time are valid. On a manager: docker swarm join-token --rotate worker && docker swarm join-token --rotate manager"},
+			ManualRemedy: "the join tokens of the backup's time are valid. " +
+				"On a manager: docker swarm join-token --rotate worker && docker swarm join-token --rotate manager"},
 		plan.RotateUnlockKey: {Act: rotateUnlockKey, Wait: waitResealed,
 			ManualRemedy: "the unlock key is the old one. On a manager: docker swarm unlock-key --rotate"},
 		plan.Check:         {Act: runCheck},
@@ -81,10 +83,26 @@ func (r *Runner) RegisterStepKinds(table step.Table) {
 // operation returns the request that the Recoverer port gets for one node of the step.
 func (t *task) operation(node string) ports.Operation {
 	r := t.Plan.Recovery
-	op := ports.Operation{ID: r.ID, Cluster: t.Plan.Cluster, SwarmID: t.Plan.SwarmID, Node: node, Token: t.Locks.HighestLock(),
-		Source: r.Node, Address: r.Address, ListenAddr: r.ListenAddr, DataPathAddr: r.DataPathAddr, Autolock: r.Autolock,
-		Repository: r.Repository, Backup: r.Backup, RaftIDs: r.RaftIDs, TermAbove: r.TermAbove,
-		UpToDamage: r.UpToDamage, FreshIdentity: r.FreshIdentity, ToolVersion: t.Request.ToolVersion, Routine: t.Routine}
+	op := ports.Operation{
+		ID:            r.ID,
+		Cluster:       t.Plan.Cluster,
+		SwarmID:       t.Plan.SwarmID,
+		Node:          node,
+		Token:         t.Locks.HighestLock(),
+		Source:        r.Node,
+		Address:       r.Address,
+		ListenAddr:    r.ListenAddr,
+		DataPathAddr:  r.DataPathAddr,
+		Autolock:      r.Autolock,
+		Repository:    r.Repository,
+		Backup:        r.Backup,
+		RaftIDs:       r.RaftIDs,
+		TermAbove:     r.TermAbove,
+		UpToDamage:    r.UpToDamage,
+		FreshIdentity: r.FreshIdentity,
+		ToolVersion:   t.Request.ToolVersion,
+		Routine:       t.Routine,
+	}
 	op.Serves = r.Backup != "" && t.Seen.Swarm != nil
 	op.ReplacesLocked = op.Serves && t.Seen.Swarm.Autolock
 	op.Withheld = t.runner.Restores.ServicesToKeepStopped()
@@ -138,14 +156,14 @@ func (r *Runner) Prepare(ctx context.Context) error {
 	return nil
 }
 
-// isNodeKeyUnencrypted reports whether a host's node key can be read without the unlock key, as it can once a prepared swarm
-// directory is in place.
+// isNodeKeyUnencrypted reports whether a host's node key can be read without the unlock key, as it can once a prepared
+// swarm directory is in place.
 func isNodeKeyUnencrypted(h *state.Host) bool {
 	return h != nil && h.Looked == state.Present && h.SwarmDir.HasKey && !h.SwarmDir.Locked
 }
 
-// unlockKeyDestination returns where a remaining rotation step delivers the new unlock key, or the zero value if there is no such
-// step.
+// unlockKeyDestination returns where a remaining rotation step delivers the new unlock key, or the zero value if there
+// is no such step.
 func (r *Runner) unlockKeyDestination() ports.KeyTo {
 	for _, s := range r.Plan.Steps {
 		if s.KeyTo != nil && !r.Journal.Done(s.ID) {
@@ -171,13 +189,15 @@ func (t *task) describeHostAfterFailure() string {
 	return "The old state is still on the host. If Docker is stopped there, it stays so until the recovery continues."
 }
 
-// MayKeepEngineStopped reports whether a recovery may be keeping an engine stopped, through a step of this run or of an earlier one.
+// MayKeepEngineStopped reports whether a recovery may be keeping an engine stopped, through a step of this run or of an
+// earlier one.
 func (r *Runner) MayKeepEngineStopped() bool {
 	isHeldByStep := func(s plan.Step) bool {
 		return s.Kind.HoldsEngine() && r.Journal.Intended(s.ID) && !r.hasRestartedNode(s.Node)
 	}
 	return slices.ContainsFunc(r.Plan.Steps, isHeldByStep) || slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool {
-		return !r.hasRestartedNode(h.Name) && slices.ContainsFunc(h.Recoveries, func(r state.HostRecovery) bool { return r.Held })
+		return !r.hasRestartedNode(h.Name) &&
+			slices.ContainsFunc(h.Recoveries, func(r state.HostRecovery) bool { return r.Held })
 	})
 }
 
@@ -189,8 +209,8 @@ func (r *Runner) hasRestartedNode(node string) bool {
 	})
 }
 
-// stopOperation returns the step's Recoverer request, with a callback that confirms the run's locks right before the host
-// stops its engine.
+// stopOperation returns the step's Recoverer request, with a callback that confirms the run's locks right before the
+// host stops its engine.
 func (t *task) stopOperation() ports.Operation {
 	op := t.operation(t.Step.Node)
 	op.Confirm = t.Locks.Confirmation()
@@ -198,11 +218,13 @@ func (t *task) stopOperation() ports.Operation {
 }
 
 func stopAndHoldEngine(ctx context.Context, t *task) error {
-	return t.RunAction(ctx, "Stopping Docker", func(ctx context.Context) error { return t.runner.Recoverer.Hold(ctx, t.stopOperation()) })
+	return t.RunAction(ctx, "Stopping Docker", func(ctx context.Context) error {
+		return t.runner.Recoverer.Hold(ctx, t.stopOperation())
+	})
 }
 
-// storeSafetyCopy stores a safety copy of the surviving manager's swarm state. Its error explains how to continue without
-// the copy, because an unusable or full repository need not keep the swarm down.
+// storeSafetyCopy stores a safety copy of the surviving manager's swarm state. Its error explains how to continue
+// without the copy, because an unusable or full repository need not keep the swarm down.
 func storeSafetyCopy(ctx context.Context, t *task) error {
 	err := t.RunAction(ctx, "Storing the safety copy", func(ctx context.Context) error {
 		ctx, cancel := context.WithCancel(ctx)
@@ -215,7 +237,8 @@ func storeSafetyCopy(ctx context.Context, t *task) error {
 		return err
 	})
 	if run, is := errors.AsType[*runerr.RunError](err); is && !t.Plan.Recovery.Asked {
-		run.Diag.Remedy += " Where that takes too long: requeen apply -lock=false plans without the repository, and what " + t.Step.Node + " holds stays there alone, set aside."
+		run.Diag.Remedy += " Where that takes too long: requeen apply -lock=false plans without the repository, " +
+			"and what " + t.Step.Node + " holds stays there alone, set aside."
 	}
 	return err
 }
@@ -237,7 +260,14 @@ func prepareSwarmDirectory(ctx context.Context, t *task) error {
 		})
 	})
 	if err == nil {
-		t.Run.Emit(ports.Event{Type: ports.Note, Step: t.Step.ID, Kind: string(t.Step.Kind), Node: t.Step.Node, Text: seen, Routine: t.Routine})
+		t.Run.Emit(ports.Event{
+			Type:    ports.Note,
+			Step:    t.Step.ID,
+			Kind:    string(t.Step.Kind),
+			Node:    t.Step.Node,
+			Text:    seen,
+			Routine: t.Routine,
+		})
 	}
 	err = t.WrapActionError(ctx, "Preparing the swarm directory", err)
 	if run, is := errors.AsType[*runerr.RunError](err); is && !reached.Load() && !t.runner.MayKeepEngineStopped() {
@@ -265,11 +295,13 @@ func probeIsLeader(ctx context.Context, t *task) (bool, string, error) {
 }
 
 func forceCluster(ctx context.Context, t *task) error {
-	return t.RunAction(ctx, "Creating the new cluster", func(ctx context.Context) error { return t.runner.Recoverer.Force(ctx, t.operation(t.Step.Node)) })
+	return t.RunAction(ctx, "Creating the new cluster", func(ctx context.Context) error {
+		return t.runner.Recoverer.Force(ctx, t.operation(t.Step.Node))
+	})
 }
 
-// awaitForcedCluster waits until the node leads the new cluster, and checks that the swarm has all objects of the state that it
-// was created from.
+// awaitForcedCluster waits until the node leads the new cluster, and checks that the swarm has all objects of the state
+// that it was created from.
 func awaitForcedCluster(ctx context.Context, t *task) (string, error) {
 	op := t.operation(t.Step.Node)
 	seen, err := t.PollSeen(ctx, t.Step.Node+" leads", func(ctx context.Context) (bool, string, error) {
@@ -283,8 +315,10 @@ func awaitForcedCluster(ctx context.Context, t *task) (string, error) {
 	missing, compared, err := t.runner.Recoverer.Missing(ctx, op)
 	switch {
 	case err != nil:
-		return "", runerr.OfStep(t.Step, "", "What the swarm holds could not be compared with what "+t.Step.Node+" was made of",
-			words.Capital(err.Error())+". The new cluster is made, and its other managers are still held.", "Fix what the message names, then continue: requeen apply", err)
+		return "", runerr.OfStep(t.Step, "",
+			"What the swarm holds could not be compared with what "+t.Step.Node+" was made of",
+			words.Capital(err.Error())+". The new cluster is made, and its other managers are still held.",
+			"Fix what the message names, then continue: requeen apply", err)
 	case missing != "":
 		row, _ := diag.Lookup(diag.NotRestored)
 		return "", runerr.OfStep(t.Step, diag.NotRestored, row.Title, words.Capital(missing)+".", row.Remedy, nil)
@@ -323,14 +357,15 @@ func retainVolumes(ctx context.Context, t *task) error {
 	})
 }
 
-// LostHostRemedy returns a sentence, with a leading space, that explains how to recover without a host that is permanently
-// lost.
+// LostHostRemedy returns a sentence, with a leading space, that explains how to recover without a host that is
+// permanently lost.
 func LostHostRemedy(name string) string {
-	return fmt.Sprintf(" If %s is gone for good: requeen plan -out now.plan plans without it, and requeen apply now.plan leaves this run as it is.", name)
+	return fmt.Sprintf(" If %s is gone for good: requeen plan -out now.plan plans without it, "+
+		"and requeen apply now.plan leaves this run as it is.", name)
 }
 
-// recoveryNotReadyError returns the error for a recovery whose preparation has failed. Its remedy includes planning without
-// a host that is permanently lost.
+// recoveryNotReadyError returns the error for a recovery whose preparation has failed. Its remedy includes planning
+// without a host that is permanently lost.
 func recoveryNotReadyError(s plan.Step, err error) error {
 	summary := fmt.Sprintf("Step %d, %s %s, can't be made ready", s.ID, s.Kind, s.Where())
 	return runerr.Unready(s, err, summary, runerr.FixAndApply+LostHostRemedy(s.Node), "Nothing was changed by this try.")
@@ -338,7 +373,7 @@ func recoveryNotReadyError(s plan.Step, err error) error {
 
 // fenceResult is the result of stopping one old manager and setting its swarm state aside.
 type fenceResult struct {
-	oldStatePath string // aside is the path to which the old swarm state was moved, or "".
+	oldStatePath string // oldStatePath is the path to which the old swarm state was moved, or "".
 	err          error
 }
 
@@ -361,9 +396,9 @@ func fenceManager(ctx context.Context, t *task) error {
 	return t.WrapActionError(ctx, "Stopping the old manager", f.err)
 }
 
-// beginConcurrentFences returns the step's task, plus the directly following fence steps that can run with it because their hosts are
-// in no swarm. It journals the intent of each. Engines of the old swarm are stopped one by one, so that the others keep
-// their applications running if one can't be stopped.
+// beginConcurrentFences returns the step's task, plus the directly following fence steps that can run with it because
+// their hosts are in no swarm. It journals the intent of each. Engines of the old swarm are stopped one by one, so that
+// the others keep their applications running if one can't be stopped.
 func (t *task) beginConcurrentFences() ([]*task, error) {
 	all := []*task{t}
 	if !t.Plan.Recovery.MakesCluster() || !t.runner.hasNoSwarmState(t.Step.Node) {

@@ -56,7 +56,7 @@ type Dependents map[string][]string
 
 // workload is a service or a container that a restore stops, defines or starts.
 type workload struct {
-	id          string // part is the workload's ID, as the -only flag takes it.
+	id          string // id is the workload's ID, as the -only flag takes it.
 	application string // application is "" if it is unknown.
 	node        string // node is "" for a service.
 	spec        state.Application
@@ -85,7 +85,9 @@ func DependentsOf(p *plan.Plan, st *state.State, aliases map[string][]string) De
 			continue
 		}
 		source, r := SourceID(s), s.DataRestore
-		users := lists.Map(lists.Filter(workloads, func(w workload) bool { return w.usesSource(s, aliases) }), func(w workload) string { return w.id })
+		users := lists.Map(lists.Filter(workloads, func(w workload) bool {
+			return w.usesSource(s, aliases)
+		}), func(w workload) string { return w.id })
 		if s.Origin != nil && s.Origin.Application != "" {
 			users = append(users, ApplicationPrefix+s.Origin.Application)
 		}
@@ -106,8 +108,8 @@ func DependentsOf(p *plan.Plan, st *state.State, aliases map[string][]string) De
 	return d
 }
 
-// isTargetInside reports whether the target of inner is inside the directory that outer restores. On a share, the steps' nodes
-// may differ.
+// isTargetInside reports whether the target of inner is inside the directory that outer restores. On a share, the
+// steps' nodes may differ.
 func isTargetInside(inner, outer plan.Step) bool {
 	dir := outer.DataRestore.Path
 	if inner.Kind != plan.RestoreVolume || dir == "" {
@@ -133,8 +135,8 @@ func (d Dependents) Affected(failed ...string) []string {
 	return lists.Set(parts)
 }
 
-// usesSource reports whether the workload needs the source that a step restores. A workload of an unknown application is
-// assumed to need it.
+// usesSource reports whether the workload needs the source that a step restores. A workload of an unknown application
+// is assumed to need it.
 func (w workload) usesSource(s plan.Step, aliases map[string][]string) bool {
 	r := s.DataRestore
 	isElsewhere := w.node != "" && w.node != s.Node && !slices.Contains(s.With, w.node)
@@ -197,7 +199,8 @@ func containersOf(p *plan.Plan, st *state.State) (list []workload) {
 			for _, repository := range st.Repositories {
 				for i := range repository.Backups {
 					b := &repository.Backups[i]
-					if held := b.Container(cmp.Or(c.Source, id)); held != nil && b.ID >= cmp.Or(c.Backup, s.DataRestore.Backup) {
+					if held := b.Container(cmp.Or(c.Source, id)); held != nil &&
+						b.ID >= cmp.Or(c.Backup, s.DataRestore.Backup) {
 						w.application, w.spec.Image = held.Application, cmp.Or(w.spec.Image, held.Image)
 						w.spec.Mounts = lists.AppendNew(w.spec.Mounts, held.Mounts...)
 					}
@@ -209,8 +212,8 @@ func containersOf(p *plan.Plan, st *state.State) (list []workload) {
 	return list
 }
 
-// BuildRecord returns the record that the swarm keeps of the unfinished restore with the given ID. One plan may continue
-// several restores.
+// BuildRecord returns the record that the swarm keeps of the unfinished restore with the given ID. One plan may
+// continue several restores.
 func BuildRecord(p *plan.Plan, id string) (r state.RestoreRecord) {
 	backups, targets := map[string]string{}, map[string]string{}
 	for _, s := range p.Steps {
@@ -293,8 +296,8 @@ func LeavesContainerStopped(s plan.Step, name, node string) bool {
 	return s.Kind == plan.StopContainers && s.Node == node && isListed
 }
 
-// ContainersStartedWith returns the names of the containers that a rollback has stopped but does not restore. They start
-// together with the containers that the step restores, which may depend on them.
+// ContainersStartedWith returns the names of the containers that a rollback has stopped but does not restore. They
+// start together with the containers that the step restores, which may depend on them.
 func ContainersStartedWith(p *plan.Plan, s plan.Step) (names []string) {
 	if p.Rollback == nil {
 		return nil

@@ -24,9 +24,10 @@ import (
 // awaitTask holds the state of a running step that waits for services and containers to run.
 type awaitTask struct {
 	*step.Task
-	runner        *Runner
-	watch         health.Watch
-	pendingChecks []state.Debt // debts are the pending checks of the services and containers that the step waits for.
+	runner *Runner
+	watch  health.Watch
+	// pendingChecks are the pending checks of the services and containers that the step waits for.
+	pendingChecks []state.Debt
 }
 
 func awaitWorkloads(ctx context.Context, t *task) (string, error) {
@@ -78,7 +79,8 @@ func (t *awaitTask) awaitRunning(ctx context.Context) (list []health.Finding, er
 		if canJudge && health.AreSteady(list) && !t.replaceDetachedTasks(ctx, list) {
 			return true, nil
 		}
-		if text := diag.Hide(health.Progress(list)); text != shown || text != health.Tally(list) { // a log shows only some progress
+		// A log shows only some progress.
+		if text := diag.Hide(health.Progress(list)); text != shown || text != health.Tally(list) {
 			shown = text
 			t.Emit(ports.Event{Type: ports.StepProgress, Text: text})
 		}
@@ -99,16 +101,21 @@ func (t *awaitTask) addPendingChecks(ctx context.Context) {
 		return
 	}
 	earlier := cmp.Or(t.PendingChecks, &state.Owed{}).Debts
-	debts := lists.Filter(t.ServiceChecks(t.Step, nil), func(d state.Debt) bool { return !t.runner.Failures().HasService(d.Name) })
+	debts := lists.Filter(t.ServiceChecks(t.Step, nil), func(d state.Debt) bool {
+		return !t.runner.Failures().HasService(d.Name)
+	})
 	for i, d := range debts {
 		debts[i] = lists.Find(append(slices.Clone(earlier), d), func(o state.Debt) bool { return o.ID() == d.ID() })
 		a := cmp.Or(t.Seen.Swarm.Application(d.Name), &state.Application{})
-		for _, v := range lists.Filter(t.Step.Await.Volumes, func(v plan.VolumeAt) bool { return a.MountsVolume(v.Volume) }) {
+		for _, v := range lists.Filter(t.Step.Await.Volumes, func(v plan.VolumeAt) bool {
+			return a.MountsVolume(v.Volume)
+		}) {
 			debts[i].Volumes = lists.AppendNew(slices.Clone(debts[i].Volumes), state.NodeVolume(v))
 		}
 	}
 	for _, c := range t.Step.Await.Containers {
-		if d := t.ContainerCheck(t.Step, c); !state.NamedBy(t.Request.LeaveOut, d.ID()) && !t.runner.Failures().Has(d.ID()) {
+		if d := t.ContainerCheck(t.Step, c); !state.NamedBy(t.Request.LeaveOut, d.ID()) &&
+			!t.runner.Failures().Has(d.ID()) {
 			debts = append(debts, d)
 		}
 	}
@@ -145,7 +152,9 @@ func (t *awaitTask) restoredParts() (parts []string) {
 		}
 		if s.Kind == plan.RestoreContainers {
 			parts = append(parts, lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })...)
-			parts = append(parts, lists.Map(s.Containers, func(c plan.ContainerWork) string { return state.ContainerPart + "." + c.Name })...)
+			parts = append(parts, lists.Map(s.Containers, func(c plan.ContainerWork) string {
+				return state.ContainerPart + "." + c.Name
+			})...)
 		}
 	}
 	return parts
@@ -154,10 +163,13 @@ func (t *awaitTask) restoredParts() (parts []string) {
 // evaluateHealth returns the health of the awaited services and containers, according to the latest observation.
 func (t *awaitTask) evaluateHealth(ctx context.Context) []health.Finding {
 	expected := health.Expected{Owed: state.Owed{Debts: t.pendingChecks, GivenUp: t.Plan.GivenUp}}
-	expected.Containers = health.ContainerStates(t.pendingChecks, func(node string, names []string) (map[string]state.ContainerState, error) {
-		return t.runner.Containers.ContainerStates(ctx, node, names)
-	})
-	for _, d := range lists.Filter(t.pendingChecks, func(d state.Debt) bool { return d.Node != "" && t.isContainerFailureReported(d.Name, d.Node) }) {
+	expected.Containers = health.ContainerStates(t.pendingChecks,
+		func(node string, names []string) (map[string]state.ContainerState, error) {
+			return t.runner.Containers.ContainerStates(ctx, node, names)
+		})
+	for _, d := range lists.Filter(t.pendingChecks, func(d state.Debt) bool {
+		return d.Node != "" && t.isContainerFailureReported(d.Name, d.Node)
+	}) {
 		expected.Containers[d.ID()] = state.ContainerState{} // a running container of that name may be a different one
 	}
 	return lists.Filter(t.watch.Judge(t.Seen, expected, t.Clock.Now()), func(f health.Finding) bool {
@@ -167,7 +179,8 @@ func (t *awaitTask) evaluateHealth(ctx context.Context) []health.Finding {
 }
 
 func (t *awaitTask) servicesUnknownError() error {
-	return runerr.OfStep(t.Step, diag.NotHealthy, "It is not known whether the services run", words.Sentence(words.Capital(runerr.ProblemText(t.Seen.SwarmProblem, "no manager answers for the swarm"))),
+	return runerr.OfStep(t.Step, diag.NotHealthy, "It is not known whether the services run",
+		words.Sentence(words.Capital(runerr.ProblemText(t.Seen.SwarmProblem, "no manager answers for the swarm"))),
 		"To see how the swarm stands: requeen status. To continue: requeen apply", nil)
 }
 
@@ -185,7 +198,14 @@ func (t *awaitTask) replaceDetachedTasks(ctx context.Context, list []health.Find
 			const cause = "Docker has started its task without networks"
 			at := slices.IndexFunc(list, func(o health.Finding) bool { return o.ID() == f.ID() })
 			found = true
-			list[at] = health.Finding{Name: f.Name, State: health.Short, Wanted: 1, Cause: cause, Failure: cause, Debt: &state.Debt{}}
+			list[at] = health.Finding{
+				Name:    f.Name,
+				State:   health.Short,
+				Wanted:  1,
+				Cause:   cause,
+				Failure: cause,
+				Debt:    &state.Debt{},
+			}
 			t.watch.Forget(f.Name)
 			s := t.PortRequest()
 			s.Node, s.Host = node, t.Host(node)
@@ -201,7 +221,9 @@ func (t *awaitTask) replaceDetachedTasks(ctx context.Context, list []health.Find
 // isContainerFailureReported reports whether an earlier step has already journalled why a container does not run.
 func (t *awaitTask) isContainerFailureReported(name, node string) bool {
 	return slices.ContainsFunc(t.Plan.Steps[:t.Step.ID-1], func(s plan.Step) bool {
-		return slices.ContainsFunc(t.Journal.Complaints[s.ID], func(c journal.Record) bool { return c.Down == journal.Workload{Name: name, Node: node} })
+		return slices.ContainsFunc(t.Journal.Complaints[s.ID], func(c journal.Record) bool {
+			return c.Down == journal.Workload{Name: name, Node: node}
+		})
 	})
 }
 
@@ -232,9 +254,9 @@ func complaintOf(f health.Finding) journal.Record {
 	return complaint
 }
 
-// reportBlockedRestores returns a message for each automatically discovered source that was not restored on a new host because its
-// target held other data, such as an installer's defaults. It records a fault for the services that use the source.
-// Shares are exempt, because a file server is expected to have kept its data.
+// reportBlockedRestores returns a message for each automatically discovered source that was not restored on a new host
+// because its target held other data, such as an installer's defaults. It records a fault for the services that use the
+// source. Shares are exempt, because a file server is expected to have kept its data.
 func (t *awaitTask) reportBlockedRestores(ctx context.Context) (texts []string) {
 	for _, s := range t.Plan.Steps {
 		if s.Kind != plan.RestoreVolume || !t.Journal.Outcomes[s.ID].Kept {
@@ -242,14 +264,17 @@ func (t *awaitTask) reportBlockedRestores(ctx context.Context) (texts []string) 
 		}
 		held, h := t.runner.sourceInBackup(s.DataRestore.Backup, SourceID(s)), t.Seen.Host(s.Node)
 		isOnNewHost := h != nil && held.Machine != state.MachineMark(h.MachineID)
-		wasRestoredSince := h != nil && h.LastRestoreOf(SourceID(s)) > s.DataRestore.Backup // the IDs begin with their times
+		// The IDs begin with their times.
+		wasRestoredSince := h != nil && h.LastRestoreOf(SourceID(s)) > s.DataRestore.Backup
 		isNeeded := held.Found && !held.Shared && !held.Durability.IsDisposable()
 		if isOnNewHost && !wasRestoredSince && isNeeded && !t.runner.wasRestoredWithParent(s, held) {
-			texts = append(texts, fmt.Sprintf("%s is not restored, because its place on %s holds other data. If those are not the ones that you want: requeen plan -restore=%s -only=%s",
+			texts = append(texts, fmt.Sprintf("%s is not restored, because its place on %s holds other data. "+
+				"If those are not the ones that you want: requeen plan -restore=%s -only=%s",
 				SourceID(s), s.Node, s.DataRestore.Backup, words.Argument(SourceID(s))))
 			for _, a := range t.Seen.Swarm.Applications {
 				if a.MountsVolume(s.DataRestore.Volume) || s.DataRestore.Path != "" && a.UsesPath(s.DataRestore.Path) {
-					t.recordFault(ctx, state.Debt{Name: a.Name}.WithFaults(state.NotRestored(texts[len(texts)-1], SourceID(s))))
+					t.recordFault(ctx,
+						state.Debt{Name: a.Name}.WithFaults(state.NotRestored(texts[len(texts)-1], SourceID(s))))
 				}
 			}
 		}
@@ -257,10 +282,12 @@ func (t *awaitTask) reportBlockedRestores(ctx context.Context) (texts []string) 
 	return texts
 }
 
-// RunningServicesSummary returns the summary of running services that the await step has journalled, or "" if no such step has
-// run.
+// RunningServicesSummary returns the summary of running services that the await step has journalled, or "" if no such
+// step has run.
 func (r *Runner) RunningServicesSummary() string {
-	wait := lists.Find(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.AwaitServices && !r.Journal.Outcomes[s.ID].Skipped })
+	wait := lists.Find(r.Plan.Steps, func(s plan.Step) bool {
+		return s.Kind == plan.AwaitServices && !r.Journal.Outcomes[s.ID].Skipped
+	})
 	return r.Journal.Outcomes[wait.ID].Text
 }
 
@@ -268,7 +295,9 @@ func (r *Runner) RunningServicesSummary() string {
 // that does not run.
 func (r *Runner) HasFoundMissingData() bool {
 	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.AwaitServices && slices.ContainsFunc(r.Journal.Complaints[s.ID], func(c journal.Record) bool { return c.Down.Name == "" })
+		return s.Kind == plan.AwaitServices && slices.ContainsFunc(r.Journal.Complaints[s.ID], func(c journal.Record) bool {
+			return c.Down.Name == ""
+		})
 	})
 }
 
@@ -278,7 +307,11 @@ func notRunningComplaint(name, node, why string) journal.Record {
 	if node != "" {
 		subject = "Container " + name + " on " + node
 	}
-	return journal.Record{Type: journal.Complain, Down: journal.Workload{Name: name, Node: node}, Text: subject + " does not run: " + why}
+	return journal.Record{
+		Type: journal.Complain,
+		Down: journal.Workload{Name: name, Node: node},
+		Text: subject + " does not run: " + why,
+	}
 }
 
 // restoreComplaints returns the journalled complaints of the steps that restore applications or wait for them.
@@ -331,7 +364,13 @@ func (r *Runner) ServicesDownError() error {
 	for _, name := range r.Progress.Behind() {
 		texts = append(texts, r.Progress.WhyBehind(name)+": a later plan lets it back.")
 	}
-	d := diag.Diagnostic{Severity: diag.Error, Code: diag.ServicesDown, Summary: "All steps are done", Detail: strings.Join(texts, "\n"), Remedy: diag.Remedy(diag.ServicesDown)}
+	d := diag.Diagnostic{
+		Severity: diag.Error,
+		Code:     diag.ServicesDown,
+		Summary:  "All steps are done",
+		Detail:   strings.Join(texts, "\n"),
+		Remedy:   diag.Remedy(diag.ServicesDown),
+	}
 	if r.Plan.Recovery != nil {
 		d.Summary = "The swarm is back"
 	}
@@ -341,7 +380,8 @@ func (r *Runner) ServicesDownError() error {
 	}
 	subjects := lists.Map(complaints, func(c journal.Record) journal.Workload { return c.Down })
 	down := lists.Filter(subjects, func(w journal.Workload) bool { return w.Name != "" })
-	members := lists.Filter(lists.Map(complaints, func(c journal.Record) string { return c.Member }), func(name string) bool { return name != "" })
+	members := lists.Filter(lists.Map(complaints, func(c journal.Record) string { return c.Member }),
+		func(name string) bool { return name != "" })
 	if len(members) == len(complaints) {
 		d.Summary += ", but not all members of a store serve"
 		d.Remedy = "Fix what the message names. Later runs fail until you restore that member, or accept it as it is"
@@ -358,7 +398,11 @@ func (r *Runner) ServicesDownError() error {
 	if len(r.Plan.FirstBackups) > 0 {
 		d.Remedy += ". When all is back, make the first backup: requeen apply"
 	}
-	return &runerr.RunError{Step: len(r.Plan.Steps) + 1, Err: &NotBackError{errors.New(strings.Join(texts, " ")), down, members}, Diag: d}
+	return &runerr.RunError{
+		Step: len(r.Plan.Steps) + 1,
+		Err:  &NotBackError{errors.New(strings.Join(texts, " ")), down, members},
+		Diag: d,
+	}
 }
 
 // checkStillRunning returns an error if an awaited service or container has not stayed up. It implements
@@ -380,14 +424,21 @@ func (t *awaitTask) checkStillRunning(ctx context.Context) error {
 	case len(down) == 0:
 		return nil
 	}
-	return diag.Diagnostic{Severity: diag.Error, Code: diag.ServicesDown, Summary: "All steps are done, but not everything has stayed up",
-		Detail: strings.Join(complaintTexts(lists.Map(down, complaintOf)), "\n"), Remedy: diag.Remedy(diag.ServicesDown)}
+	return diag.Diagnostic{
+		Severity: diag.Error,
+		Code:     diag.ServicesDown,
+		Summary:  "All steps are done, but not everything has stayed up",
+		Detail:   strings.Join(complaintTexts(lists.Map(down, complaintOf)), "\n"),
+		Remedy:   diag.Remedy(diag.ServicesDown),
+	}
 }
 
-// restartStuckServices replaces tasks that stay pending although a node fits. Where the plan has announced it, it also replaces
-// the tasks of services that the swarm has stopped restarting. It reports whether there were any.
+// restartStuckServices replaces tasks that stay pending although a node fits. Where the plan has announced it, it also
+// replaces the tasks of services that the swarm has stopped restarting. It reports whether there were any.
 func (t *awaitTask) restartStuckServices(ctx context.Context, list []health.Finding) (found bool) {
-	for _, f := range lists.Filter(list, func(f health.Finding) bool { return f.Node == "" && t.runner.Applications != nil }) {
+	for _, f := range lists.Filter(list, func(f health.Finding) bool {
+		return f.Node == "" && t.runner.Applications != nil
+	}) {
 		if t.Plan.MayForce(f.Name) && t.watch.NeedsForce(t.Seen, f) {
 			t.Result.Forced = append(t.Result.Forced, f.Name)
 			t.Note(t.Step, "the swarm has given up %s, so its tasks are replaced", f.Name)
@@ -395,15 +446,16 @@ func (t *awaitTask) restartStuckServices(ctx context.Context, list []health.Find
 			continue
 		}
 		found = true
-		if _, err := t.runner.Services.ForStep(t.Task).AdaptService(ctx, "Replacing the tasks of", f.Name, ports.Adaptation{Restart: true}); err != nil {
+		if _, err := t.runner.Services.ForStep(t.Task).AdaptService(ctx, "Replacing the tasks of", f.Name,
+			ports.Adaptation{Restart: true}); err != nil {
 			t.Note(t.Step, "the tasks of %s can't be replaced: %s", f.Name, runerr.OneText(err))
 		}
 	}
 	return found
 }
 
-// UnawaitedServices returns the services that a resume step starts in a running swarm, and that no step of the plan waits for.
-// Only plans of older releases have such services.
+// UnawaitedServices returns the services that a resume step starts in a running swarm, and that no step of the plan
+// waits for. Only plans of older releases have such services.
 func UnawaitedServices(p *plan.Plan, resume plan.Step) []string {
 	isLivingSwarm := p.Recovery == nil && p.Rollback == nil
 	resumesAfterRestore := resume.Kind == plan.Resume && resume.RestoresData()

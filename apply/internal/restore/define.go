@@ -19,13 +19,20 @@ import (
 )
 
 func (t *task) containerRequest(list []plan.ContainerWork) ports.ContainerRestore {
-	return ports.ContainerRestore{Shape: t.PortRequest(), RestoreID: t.Step.DataRestore.ID, Repository: t.Step.Repository, List: list}
+	return ports.ContainerRestore{
+		Shape:      t.PortRequest(),
+		RestoreID:  t.Step.DataRestore.ID,
+		Repository: t.Step.Repository,
+		List:       list,
+	}
 }
 
 // restoreContainers creates the step's containers, and starts those that were running at the backup. The failure of one
 // container does not block the others.
 func restoreContainers(ctx context.Context, t *task) error {
-	list := lists.Filter(t.Step.Containers, func(c plan.ContainerWork) bool { return !state.NamedBy(t.Request.LeaveOut, c.Source) })
+	list := lists.Filter(t.Step.Containers, func(c plan.ContainerWork) bool {
+		return !state.NamedBy(t.Request.LeaveOut, c.Source)
+	})
 	hold := ports.Hold{Restore: t.Step.DataRestore.ID, Containers: ContainerNames(list)}
 	t.services.ProtectFromPrune(ctx, hold, t.Step.Node) // existing containers with these names are about to be stopped
 	made, err := t.runner.Containers.MakeContainers(ctx, t.containerRequest(list))
@@ -33,12 +40,16 @@ func restoreContainers(ctx context.Context, t *task) error {
 		return t.WrapActionError(ctx, "Making containers on "+t.Step.Node, err)
 	}
 	t.services.ProtectFromPrune(ctx, hold, t.Step.Node) // the new containers may have to wait for others before they start
-	starting := slices.DeleteFunc(ContainersStartedWith(t.Plan, t.Step), func(name string) bool { return t.runner.Failures().Has(state.ContainerID(name, t.Step.Node)) })
+	starting := slices.DeleteFunc(ContainersStartedWith(t.Plan, t.Step), func(name string) bool {
+		return t.runner.Failures().Has(state.ContainerID(name, t.Step.Node))
+	})
 	for i, c := range list {
 		if made[i].Aside != "" {
 			t.Note(t.Step, "the other container %s is stopped, and kept as %s", c.Name, made[i].Aside)
 		}
-		why := words.Clause(made[i].Problem) + t.runner.remedyUnlessMoving(fmt.Sprintf(". Once that is fixed: requeen apply -restore=%s -only=%s", t.Step.DataRestore.Backup, c.Source))
+		why := words.Clause(made[i].Problem) +
+			t.runner.remedyUnlessMoving(fmt.Sprintf(". Once that is fixed: requeen apply -restore=%s -only=%s",
+				t.Step.DataRestore.Backup, c.Source))
 		isLeftover := !c.Start && t.Plan.Recovery != nil && !slices.Contains(t.containersToStop(), c.Name)
 		switch {
 		case made[i].Problem == "" && c.Start:
@@ -73,7 +84,10 @@ func adaptServices(ctx context.Context, t *task) error {
 		if t.runner.Failures().HasService(a.Name) && t.Plan.Recovery == nil {
 			continue
 		}
-		change := ports.Adaptation{Successors: successions, Volumes: lists.Filter(t.Step.Adapt.Volumes, func(v state.ServiceVolume) bool { return v.Service == a.Name })}
+		change := ports.Adaptation{
+			Successors: successions,
+			Volumes:    lists.Filter(t.Step.Adapt.Volumes, func(v state.ServiceVolume) bool { return v.Service == a.Name }),
+		}
 		change.Stop = slices.Contains(t.Step.Adapt.Stopped, a.Name)
 		if a.HasEnded() && len(change.Volumes) == 0 {
 			continue
@@ -123,8 +137,8 @@ func (t *task) nodeReplacements() (list []state.Succession) {
 	return list
 }
 
-// createEmptyMounts creates the step's shared volume or its empty directories. A directory that can't be created is only
-// noted, so that it blocks no other application. The await step reports the services that can't start.
+// createEmptyMounts creates the step's shared volume or its empty directories. A directory that can't be created is
+// only noted, so that it blocks no other application. The await step reports the services that can't start.
 func createEmptyMounts(ctx context.Context, t *task) error {
 	d := t.restoreRequest()
 	if source := t.Step.SharedVolume; source != "" {
@@ -144,8 +158,8 @@ func createEmptyMounts(ctx context.Context, t *task) error {
 	return nil
 }
 
-// wasRestoredWithParent reports whether an earlier step has already restored the step's data as part of an enclosing source,
-// such as the directory that contains a symlink's target.
+// wasRestoredWithParent reports whether an earlier step has already restored the step's data as part of an enclosing
+// source, such as the directory that contains a symlink's target.
 func (r *Runner) wasRestoredWithParent(s plan.Step, held state.BackupData) bool {
 	return slices.ContainsFunc(r.Plan.Steps[:s.ID-1], func(o plan.Step) bool {
 		isRestored := o.Kind == plan.RestoreVolume && o.Node == s.Node && !r.Journal.Outcomes[o.ID].Kept
@@ -173,7 +187,8 @@ func (t *task) attachToNetworks(ctx context.Context) error {
 		case err == nil:
 			t.Note(t.Step, "%s is on the network %s again", a.Name, a.Network)
 		case !t.MustEndRun(ctx, err):
-			err = t.RecordComplaint(fmt.Sprintf("The network %s lacks %s: %s. Once that is fixed: %s", a.Network, a.Name, words.Clause(diag.Hide(runerr.WhatHappened(err))), c.Command()))
+			err = t.RecordComplaint(fmt.Sprintf("The network %s lacks %s: %s. Once that is fixed: %s", a.Network,
+				a.Name, words.Clause(diag.Hide(runerr.WhatHappened(err))), c.Command()))
 		}
 		if err != nil {
 			return err
@@ -191,19 +206,23 @@ func guardObjects(ctx context.Context, t *task) error {
 func restoreObjects(ctx context.Context, t *task) error {
 	back := ports.ObjectsBack{Repository: t.Step.Repository, ObjectsBack: *t.Step.Objects}
 	total := len(back.Objects)
-	return t.ChangeSwarm(ctx, "Bringing "+words.Count(total, back.Kind, back.Kind+"s")+" back", func(ctx context.Context) error {
-		back.Shape = t.PortRequest()
-		refused := t.runner.Objects.BringBack(ctx, back, func(done int) {
-			if total > 1 {
-				t.Emit(ports.Event{Type: ports.StepProgress, Text: fmt.Sprintf("%d of %d %ss are there", done, total, back.Kind)})
+	return t.ChangeSwarm(ctx, "Bringing "+words.Count(total, back.Kind, back.Kind+"s")+" back",
+		func(ctx context.Context) error {
+			back.Shape = t.PortRequest()
+			refused := t.runner.Objects.BringBack(ctx, back, func(done int) {
+				if total > 1 {
+					t.Emit(ports.Event{
+						Type: ports.StepProgress,
+						Text: fmt.Sprintf("%d of %d %ss are there", done, total, back.Kind),
+					})
+				}
+			})
+			if taken, is := errors.AsType[*ports.NameTakenError](refused); is {
+				changes := []plan.Change{runerr.Change(plan.SwarmChanged, "", "%s", taken.Text)}
+				return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Closed: true, Begun: true, Changes: changes}
 			}
+			return refused
 		})
-		if taken, is := errors.AsType[*ports.NameTakenError](refused); is {
-			changes := []plan.Change{runerr.Change(plan.SwarmChanged, "", "%s", taken.Text)}
-			return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Closed: true, Begun: true, Changes: changes}
-		}
-		return refused
-	})
 }
 
 // finishObjectsStep returns the outcome text of a step that restores swarm objects, and registers the services that are

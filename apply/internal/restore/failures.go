@@ -24,9 +24,11 @@ func (f Failures) Has(part string) bool {
 // HasService reports whether the named service belongs to a failed application.
 func (f Failures) HasService(name string) bool { return f.Has(ServicePrefix + name) }
 
-// OverlapsRestore reports whether an unfinished restore covers a source, container or service of the failed applications.
+// OverlapsRestore reports whether an unfinished restore covers a source, container or service of the failed
+// applications.
 func (f Failures) OverlapsRestore(r state.RestoreRecord) bool {
-	return slices.ContainsFunc(slices.Concat(r.Sources, r.Stopped), f.Has) || slices.ContainsFunc(slices.Collect(maps.Keys(r.Services)), f.HasService)
+	return slices.ContainsFunc(slices.Concat(r.Sources, r.Stopped), f.Has) ||
+		slices.ContainsFunc(slices.Collect(maps.Keys(r.Services)), f.HasService)
 }
 
 // Stopped returns the failed applications that stay stopped until a later run finishes the given restore.
@@ -48,7 +50,9 @@ func (f Failures) OmitsStep(p *plan.Plan, s plan.Step) bool {
 		return f.hasAll(PartIDs(s))
 	case s.RestoresData(): // a restore is not begun if all of its sources have failed
 		sources := BuildRecord(p, s.DataRestore.ID).Sources
-		return f.Untouched().hasAll(sources) && !slices.ContainsFunc(p.Steps, func(o plan.Step) bool { return definesServices(o) && !f.OmitsStep(p, o) })
+		return f.Untouched().hasAll(sources) && !slices.ContainsFunc(p.Steps, func(o plan.Step) bool {
+			return definesServices(o) && !f.OmitsStep(p, o)
+		})
 	}
 	// A backup would store the empty targets, and a check would fail because of them.
 	return s.Purpose() == plan.ForBackup || s.Purpose() == plan.ForKeeping || s.Kind == plan.Check
@@ -63,7 +67,9 @@ func (f Failures) RemoveFromStep(s plan.Step) plan.Step {
 	if len(f) == 0 {
 		return s
 	}
-	s.Containers = without(s.Containers, func(c plan.ContainerWork) bool { return f.Has(state.ContainerID(c.Name, s.Node)) })
+	s.Containers = without(s.Containers, func(c plan.ContainerWork) bool {
+		return f.Has(state.ContainerID(c.Name, s.Node))
+	})
 	switch {
 	case definesServices(s):
 		objects := *s.Objects
@@ -133,15 +139,18 @@ func (f Failures) Messages(p *plan.Plan) (lines []string) {
 		command := "requeen apply"
 		isAllRecorded := g.Stopped && p.Rollback == nil && !slices.ContainsFunc(p.Steps, definesServices)
 		if !isAllRecorded {
-			command += " -restore=" + backupIDOf(p, g.Restore) + " " + strings.Join(lists.Map(again.RetryFlags(p), words.Argument), " ")
+			command += " -restore=" + backupIDOf(p, g.Restore) + " " +
+				strings.Join(lists.Map(again.RetryFlags(p), words.Argument), " ")
 		}
 		causes := lists.Map(own, func(g journal.GivenUp) string { return g.Cause })
-		lines = append(lines, fmt.Sprintf("%s %s. %s Once that is fixed: %s", name, fate, strings.Join(causes, " "), command))
+		lines = append(lines,
+			fmt.Sprintf("%s %s. %s Once that is fixed: %s", name, fate, strings.Join(causes, " "), command))
 	}
 	return lines
 }
 
-// failedApplicationNames returns the names of a failure's applications, or the IDs of its parts if they belong to no application.
+// failedApplicationNames returns the names of a failure's applications, or the IDs of its parts if they belong to no
+// application.
 func failedApplicationNames(g journal.GivenUp) []string {
 	if names := NamesWithPrefix(g.Parts, ApplicationPrefix); len(names) > 0 {
 		return names

@@ -11,8 +11,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// recordMissingDataFaults records faults for the data that the plan does not restore, and for files that were lost without an
-// approval. It leaves out services that wait for a lost node, which have their own health check.
+// recordMissingDataFaults records faults for the data that the plan does not restore, and for files that were lost
+// without an approval. It leaves out services that wait for a lost node, which have their own health check.
 func (t *awaitTask) recordMissingDataFaults(ctx context.Context) {
 	faults := lists.Filter(t.plannedFaults(), func(f state.Fault) bool { return f.Kind != state.FaultLostNode })
 	isLossApproved := slices.Contains(t.Request.Approval.Codes, diag.IncompleteCopy)

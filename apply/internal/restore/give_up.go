@@ -30,15 +30,16 @@ func (r *Runner) Failures() Failures { return r.Journal.GivenUp }
 // isSkippedAfterFailure reports whether the run skips a step because an application has failed.
 func (r *Runner) isSkippedAfterFailure(s plan.Step) bool { return r.Failures().OmitsStep(r.Plan, s) }
 
-// AffectsOnlySomeApplications reports whether a failure of the step affects only some applications, rather than the whole run.
+// AffectsOnlySomeApplications reports whether a failure of the step affects only some applications, rather than the
+// whole run.
 func (r *Runner) AffectsOnlySomeApplications(s plan.Step) bool {
 	isNewerSpec := s.BringsObjects() && r.Plan.Recovery != nil
 	return s.RestoresSource() || s.Kind == plan.MakeMounts || len(s.Containers) > 0 || isNewerSpec
 }
 
-// PartsFailingWith returns the IDs of the sources, containers and services that fail together with a step. If the step's
-// node is unreachable, these include all that remain to be restored there, so that the run waits for the node only
-// once.
+// PartsFailingWith returns the IDs of the sources, containers and services that fail together with a step. If the
+// step's node is unreachable, these include all that remain to be restored there, so that the run waits for the node
+// only once.
 func (r *Runner) PartsFailingWith(s plan.Step) []string {
 	parts := PartIDs(s)
 	for _, o := range r.Plan.Steps {
@@ -72,7 +73,8 @@ func (r *Runner) GiveUpApplication(ctx context.Context, s plan.Step, failure err
 	dependents := r.dependents(ctx)
 	d, _ := runerr.DiagnosticOf(failure)
 	g := journal.GivenUp{Parts: dependents.Affected(failed...), Remedy: d.Remedy,
-		Cause: strings.Join(strings.Fields(words.Sentence(cmp.Or(d.Summary, failure.Error()))+" "+words.Sentence(d.Detail)), " ")}
+		Cause: strings.Join(strings.Fields(words.Sentence(cmp.Or(d.Summary, failure.Error()))+" "+
+			words.Sentence(d.Detail)), " ")}
 	own := Failures{g}
 	isOther := func(part string) bool { return strings.HasPrefix(part, ApplicationPrefix) && !own.Has(part) }
 	if len(r.Failures()) == 0 && !slices.ContainsFunc(slices.Collect(maps.Keys(dependents)), isOther) {
@@ -99,7 +101,9 @@ func (r *Runner) GiveUpApplication(ctx context.Context, s plan.Step, failure err
 // dependents returns the dependency graph of what the plan restores. If the hosts can't resolve symlinks, paths are
 // compared as text.
 func (r *Runner) dependents(ctx context.Context) Dependents {
-	directories := lists.Filter(volumeSteps(r.Plan.Steps), func(s plan.Step) bool { return s.DataRestore.Path != "" && !r.IsUnreachable(s.Node) })
+	directories := lists.Filter(volumeSteps(r.Plan.Steps), func(s plan.Step) bool {
+		return s.DataRestore.Path != "" && !r.IsUnreachable(s.Node)
+	})
 	places := lists.Map(directories, func(s plan.Step) ports.DataRestore { return r.task(s).restoreRequest() })
 	var aliases map[string][]string
 	dirs := restoring.Standing{Services: r.Seen.Swarm.Applications}.Directories()
@@ -111,10 +115,13 @@ func (r *Runner) dependents(ctx context.Context) Dependents {
 	return DependentsOf(r.Plan, r.Seen, aliases)
 }
 
-// decideFailedApplicationState decides whether failed applications stay stopped, or are not stopped in the first place. If both results are
-// false, the applications start again: their data is unchanged, and the data staged for them has been removed.
+// decideFailedApplicationState decides whether failed applications stay stopped, or are not stopped in the first place.
+// If both results are false, the applications start again: their data is unchanged, and the data staged for them has
+// been removed.
 func (r *Runner) decideFailedApplicationState(ctx context.Context, id string, own Failures) (stopped, untouched bool) {
-	stop := lists.Find(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Quiesce && s.RestoresData() && s.DataRestore.ID == id })
+	stop := lists.Find(r.Plan.Steps, func(s plan.Step) bool {
+		return s.Kind == plan.Quiesce && s.RestoresData() && s.DataRestore.ID == id
+	})
 	isRecorded := slices.ContainsFunc(r.Seen.Swarm.Restores, func(o state.RestoreRecord) bool { return o.ID == id })
 	if stop.ID == 0 { // a recovery has kept the services stopped, or no service uses the data
 		return isRecorded, !isRecorded && !r.Journal.EverActed
@@ -125,7 +132,9 @@ func (r *Runner) decideFailedApplicationState(ctx context.Context, id string, ow
 		stopped = getsEmptyHost || slices.ContainsFunc(r.Seen.Swarm.Restores, own.OverlapsRestore)
 		return stopped, !stopped
 	}
-	steps := lists.Filter(r.Plan.Steps, func(s plan.Step) bool { return s.ID == stop.ID || slices.ContainsFunc(PartIDs(s), own.Has) })
+	steps := lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
+		return s.ID == stop.ID || slices.ContainsFunc(PartIDs(s), own.Has)
+	})
 	if hasWaitedBefore || getsEmptyHost || r.hasRolledBack(steps) {
 		return true, false
 	}
@@ -137,7 +146,8 @@ func formerRestores(r *plan.DataRestore) []string {
 	return slices.AppendSeq(slices.Clone(r.InPlaceOf), maps.Keys(r.TakesOver))
 }
 
-// skipStepsOfFailedApplications journals all remaining steps as left out that the run skips because of failed applications.
+// skipStepsOfFailedApplications journals all remaining steps as left out that the run skips because of failed
+// applications.
 func (r *Runner) skipStepsOfFailedApplications() error {
 	for _, s := range r.Plan.Steps {
 		isMountOfAbsentNode := len(r.Failures()) > 0 && s.Kind == plan.MakeMounts && r.needsUnreachableNode(s)

@@ -22,15 +22,16 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// imageObservationMaxAge is how long consecutive image steps may reuse one observation. That is safe because a load only adds
-// an image, and the host runs its own checks.
+// imageObservationMaxAge is how long consecutive image steps may reuse one observation. That is safe because a load
+// only adds an image, and the host runs its own checks.
 const imageObservationMaxAge = 10 * time.Second
 
-// guardImageLoad runs guardDataRestore unless a preceding image step has just done so, and checks that all nodes of the step
-// are still the planned machines.
+// guardImageLoad runs guardDataRestore unless a preceding image step has just done so, and checks that all nodes of the
+// step are still the planned machines.
 func guardImageLoad(ctx context.Context, t *task) error {
 	followsLoad := t.Step.ID > 1 && t.Plan.Steps[t.Step.ID-2].Kind == plan.LoadImage
-	if isObserved := followsLoad && t.Clock.Now().Before(t.runner.imageGuardObservedAt.Add(imageObservationMaxAge)); !isObserved {
+	if isObserved := followsLoad &&
+		t.Clock.Now().Before(t.runner.imageGuardObservedAt.Add(imageObservationMaxAge)); !isObserved {
 		if err := guardDataRestore(ctx, t); err != nil {
 			return err
 		}
@@ -73,7 +74,16 @@ type imageLoader func(context.Context, ports.ImageLoad, func(ports.StoreProgress
 
 func (t *task) imageLoadRequest(node string) ports.ImageLoad {
 	r := t.Step.DataRestore
-	l := ports.ImageLoad{Shape: t.PortRequest(), RestoreID: r.ID, Repository: t.Step.Repository, Backup: r.Backup, Name: r.Name, ObjectSHA256: r.ObjectSHA256, Replace: r.Replace, Tag: r.Tag}
+	l := ports.ImageLoad{
+		Shape:        t.PortRequest(),
+		RestoreID:    r.ID,
+		Repository:   t.Step.Repository,
+		Backup:       r.Backup,
+		Name:         r.Name,
+		ObjectSHA256: r.ObjectSHA256,
+		Replace:      r.Replace,
+		Tag:          r.Tag,
+	}
 	l.Node, l.Host = node, *t.Seen.Host(node)
 	return l
 }
@@ -96,15 +106,16 @@ func (t *task) loadOnNodes(ctx context.Context, loader imageLoader, reference im
 			t.services.NotePruneProtectionFailure(err)
 		}
 	}
-	loaded, err := step.WithIdleTimeout(ctx, t.Step.Timeout(), func(call context.Context, moved func()) ([]ports.ImageLoaded, error) {
-		report := t.RestoreProgressReporter(SourceID(t.Step), t.runner.progressMeter())
-		return t.loadAll(call, loader, loads, hold, func(p ports.StoreProgress) {
-			mu.Lock()
-			defer mu.Unlock()
-			moved()
-			report(p)
+	loaded, err := step.WithIdleTimeout(ctx, t.Step.Timeout(),
+		func(call context.Context, moved func()) ([]ports.ImageLoaded, error) {
+			report := t.RestoreProgressReporter(SourceID(t.Step), t.runner.progressMeter())
+			return t.loadAll(call, loader, loads, hold, func(p ports.StoreProgress) {
+				mu.Lock()
+				defer mu.Unlock()
+				moved()
+				report(p)
+			})
 		})
-	})
 	image := t.runner.sourceInBackup(t.Step.DataRestore.Backup, SourceID(t.Step)).Image
 	for i, l := range loaded {
 		if image != nil && l.ID != "" {
@@ -145,18 +156,21 @@ func (t *task) loadAll(ctx context.Context, loader imageLoader, loads []ports.Im
 	return loaded, errors.Join(errs...)
 }
 
-// PrepareContainers fetches the images and networks of the containers that a restore starts, before the restore replaces
-// data or rolls anything back. It does nothing for other restores, where a container that can't be created must not
-// keep the others down.
+// PrepareContainers fetches the images and networks of the containers that a restore starts, before the restore
+// replaces data or rolls anything back. It does nothing for other restores, where a container that can't be created
+// must not keep the others down.
 func (r *Runner) PrepareContainers(ctx context.Context) error {
-	replacesData := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && s.Destroys() })
+	replacesData := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+		return s.Kind == plan.RestoreVolume && s.Destroys()
+	})
 	if _, hasBegun := r.Progress.Replacing(); hasBegun || !replacesData && r.Plan.Rollback == nil {
 		return nil
 	}
 	var lacks, sources []string
 	var failed plan.Step
 	for _, s := range r.Plan.Steps {
-		if s.Kind != plan.RestoreContainers || r.areServicesStoppedFor(s.DataRestore.ID) || !slices.Contains(r.NodesWithRunningEngine(), s.Node) {
+		if s.Kind != plan.RestoreContainers || r.areServicesStoppedFor(s.DataRestore.ID) ||
+			!slices.Contains(r.NodesWithRunningEngine(), s.Node) {
 			continue
 		}
 		list := lists.Filter(r.Failures().RemoveFromStep(s).Containers, func(c plan.ContainerWork) bool {
@@ -167,11 +181,13 @@ func (r *Runner) PrepareContainers(ctx context.Context) error {
 		}
 		problems, err := r.Containers.ReadyContainers(ctx, r.task(s).containerRequest(list))
 		if err != nil {
-			return containersNotReadyError("The images of the containers on "+s.Node+" can't be checked: "+words.Sentence(runerr.WhatHappened(err)), "", err)
+			return containersNotReadyError("The images of the containers on "+s.Node+" can't be checked: "+
+				words.Sentence(runerr.WhatHappened(err)), "", err)
 		}
 		for _, c := range list {
 			if why := problems[c.Name]; why != "" {
-				lacks = append(lacks, fmt.Sprintf("Container %s on %s can't be made: %s", c.Name, s.Node, words.Sentence(why)))
+				lacks = append(lacks,
+					fmt.Sprintf("Container %s on %s can't be made: %s", c.Name, s.Node, words.Sentence(why)))
 				sources = append(sources, c.Source)
 				failed = s
 			}
@@ -180,7 +196,8 @@ func (r *Runner) PrepareContainers(ctx context.Context) error {
 	if len(lacks) == 0 {
 		return nil
 	}
-	err := containersNotReadyError(strings.Join(lacks, " "), " To restore the rest, add: -exclude="+strings.Join(sources, ","), errNoImage)
+	err := containersNotReadyError(strings.Join(lacks, " "),
+		" To restore the rest, add: -exclude="+strings.Join(sources, ","), errNoImage)
 	if r.Plan.Recovery != nil { // continuing would stop the whole swarm
 		return err
 	}
@@ -190,8 +207,16 @@ func (r *Runner) PrepareContainers(ctx context.Context) error {
 var errNoImage = errors.New("a container lacks its image")
 
 func containersNotReadyError(detail, alternative string, err error) error {
-	return &runerr.RunError{Err: err, Diag: diag.Diagnostic{Severity: diag.Error, Code: diag.NotStaged, Summary: "The restore would leave containers without their images or networks",
-		Detail: detail + " Nothing was stopped or replaced.", Remedy: "Fix that, then run the same command again." + alternative}}
+	return &runerr.RunError{
+		Err: err,
+		Diag: diag.Diagnostic{
+			Severity: diag.Error,
+			Code:     diag.NotStaged,
+			Summary:  "The restore would leave containers without their images or networks",
+			Detail:   detail + " Nothing was stopped or replaced.",
+			Remedy:   "Fix that, then run the same command again." + alternative,
+		},
+	}
 }
 
 // prefetchImages loads the images of the step and of the image steps directly after it, up to the first that replaces
@@ -222,20 +247,21 @@ func (t *task) prefetchImages(ctx context.Context) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		current, transfer := -1, m.NewTransfer("")
-		loaded, _ := step.WithIdleTimeout(ctx, t.Step.Timeout(), func(ctx context.Context, moved func()) ([]ports.ImageLoaded, error) {
-			return t.Optional.LoadImages(ctx, loads[node], func(i int, p ports.StoreProgress) {
-				mu.Lock()
-				defer mu.Unlock()
-				if i > current {
-					transfer.End()
-					current, transfer = i, m.NewTransfer(parts[node][i].Source, parts[node][i])
-				}
-				transfer.WrapProgress(report)(p)
-				if moved(); parts[node][i].Step != t.Step.ID && t.IsStopRequested() {
-					cancel()
-				}
+		loaded, _ := step.WithIdleTimeout(ctx, t.Step.Timeout(),
+			func(ctx context.Context, moved func()) ([]ports.ImageLoaded, error) {
+				return t.Optional.LoadImages(ctx, loads[node], func(i int, p ports.StoreProgress) {
+					mu.Lock()
+					defer mu.Unlock()
+					if i > current {
+						transfer.End()
+						current, transfer = i, m.NewTransfer(parts[node][i].Source, parts[node][i])
+					}
+					transfer.WrapProgress(report)(p)
+					if moved(); parts[node][i].Step != t.Step.ID && t.IsStopRequested() {
+						cancel()
+					}
+				})
 			})
-		})
 		t.protectPrefetchedImages(ctx, loads[node], loaded)
 		mu.Lock()
 		defer mu.Unlock()

@@ -31,7 +31,7 @@ type memberStatus struct {
 	isRestored       bool     // isRestored is set if the plan restores this member.
 	current          database.Standing
 	err              error
-	reseedErr        error // unfilled is the error from reseeding the member from its primary, or nil.
+	reseedErr        error // reseedErr is the error from reseeding the member from its primary, or nil.
 }
 
 // isUnchecked reports whether the member's status can't be verified: the query failed, and either it failed at the
@@ -54,11 +54,14 @@ func (m memberStatus) isWaitingFutile(waited time.Duration) bool {
 	return m.current.IsFinal || hasNoServer || staysDetached
 }
 
-// verifyReplicatedStores waits until the members of each restored replicated store have rejoined it and serve, and journals a
-// complaint for those that do not. It skips a store with a service that does not run, which has a complaint already.
+// verifyReplicatedStores waits until the members of each restored replicated store have rejoined it and serve, and
+// journals a complaint for those that do not. It skips a store with a service that does not run, which has a complaint
+// already.
 func (t *awaitTask) verifyReplicatedStores(ctx context.Context, findings []health.Finding) error {
 	for _, s := range t.Plan.Stores {
-		own := lists.Filter(findings, func(f health.Finding) bool { return slices.Contains(document.MemberServices(s.Returning), f.Name) })
+		own := lists.Filter(findings, func(f health.Finding) bool {
+			return slices.Contains(document.MemberServices(s.Returning), f.Name)
+		})
 		if len(own) == 0 || len(health.Failing(own)) > 0 {
 			continue
 		}
@@ -92,9 +95,13 @@ func (t *awaitTask) verifyReplicatedStore(ctx context.Context, s document.StoreR
 		return err
 	}
 	if unchecked := lists.Filter(members, memberStatus.isUnchecked); len(unchecked) > 0 {
-		t.Note(t.Step, "it is not checked whether the members of %s serve: %s", s.Store, diag.Hide(runerr.OneText(unchecked[0].err)))
-	} else if serving := lists.Count(members, func(m memberStatus) bool { return !m.current.IsAlone }); len(faults) == 0 && serving > 0 {
-		t.Note(t.Step, "%s of %s %s", words.Count(serving, "member", "members"), s.Store, words.Plural(serving, "serves", "serve"))
+		t.Note(t.Step, "it is not checked whether the members of %s serve: %s", s.Store,
+			diag.Hide(runerr.OneText(unchecked[0].err)))
+	} else if serving := lists.Count(members, func(m memberStatus) bool {
+		return !m.current.IsAlone
+	}); len(faults) == 0 && serving > 0 {
+		t.Note(t.Step, "%s of %s %s", words.Count(serving, "member", "members"), s.Store,
+			words.Plural(serving, "serves", "serve"))
 	}
 	for _, d := range append(faults, t.lostWriteFaults(s, members)...) {
 		t.recordFault(ctx, d)
@@ -134,7 +141,8 @@ func (t *awaitTask) reseedSecondaries(ctx context.Context, s document.StoreRetur
 			return nil, err
 		}
 		t.Emit(ports.Event{Type: ports.StepProgress, Text: "filling the standbys of " + s.Store + " from their primary"})
-		unfilled[memberKey{m.Member.Service, m.Node}] = t.Optional.StandbyKeeper.RefillStandby(ctx, t.runner.task(step).restoreRequest(), m.Member.Service)
+		unfilled[memberKey{m.Member.Service, m.Node}] = t.Optional.StandbyKeeper.RefillStandby(ctx,
+			t.runner.task(step).restoreRequest(), m.Member.Service)
 	}
 	return unfilled, nil
 }
@@ -143,14 +151,20 @@ func (t *awaitTask) reseedSecondaries(ctx context.Context, s document.StoreRetur
 type memberKey struct{ service, node string }
 
 // queryMembers queries the replication status of each task of a store's services, and of its standalone containers.
-func (t *awaitTask) queryMembers(ctx context.Context, s document.StoreReturn, unfilled map[memberKey]error) (list []memberStatus) {
+func (t *awaitTask) queryMembers(
+	ctx context.Context,
+	s document.StoreReturn,
+	unfilled map[memberKey]error,
+) (list []memberStatus) {
 	all := s.Members()
 	for _, service := range document.MemberServices(all) {
 		own := lists.Filter(all, func(m document.StoreMember) bool { return m.Member.Service == service })
 		a := t.application(service)
 		for _, h := range t.Seen.Hosts {
 			at := slices.IndexFunc(own, func(m document.StoreMember) bool { return m.Node == h.Name })
-			runsThere := slices.ContainsFunc(a.Tasks, func(task state.PlannedTask) bool { return task.Running && h.IsNode(task.NodeID) })
+			runsThere := slices.ContainsFunc(a.Tasks, func(task state.PlannedTask) bool {
+				return task.Running && h.IsNode(task.NodeID)
+			})
 			isContainer := a.Name == "" && t.wasStandaloneContainer(s, own[0])
 			isBetweenTasks := a.IsToRun() && !a.Ran()
 			isExpectedThere := at >= 0 && (isContainer || isBetweenTasks)
@@ -170,7 +184,9 @@ func (t *awaitTask) queryMembers(ctx context.Context, s document.StoreReturn, un
 	parallel.Indexes(len(list), parallel.All, func(i int) {
 		list[i].current, list[i].err = t.Optional.AskMember(ctx, list[i].node, list[i].Membership)
 	})
-	hasOldPrimary := slices.ContainsFunc(list, func(m memberStatus) bool { return m.isRestored && m.current.Role == database.Primary })
+	hasOldPrimary := slices.ContainsFunc(list, func(m memberStatus) bool {
+		return m.isRestored && m.current.Role == database.Primary
+	})
 	for i, m := range list {
 		isLivingSecondary := !m.isRestored && m.current.Role == database.Secondary
 		if hasOldPrimary && isLivingSecondary && database.FollowsBlindly(s.Kind) {
@@ -182,7 +198,9 @@ func (t *awaitTask) queryMembers(ctx context.Context, s document.StoreReturn, un
 
 // wasStandaloneContainer reports whether a store's member ran as a standalone container when its backup was made.
 func (t *awaitTask) wasStandaloneContainer(s document.StoreReturn, m document.StoreMember) bool {
-	return slices.ContainsFunc(t.findBackup(s.Backup).Containers, func(c state.BackupContainer) bool { return c.Name == m.Member.Service })
+	return slices.ContainsFunc(t.findBackup(s.Backup).Containers, func(c state.BackupContainer) bool {
+		return c.Name == m.Member.Service
+	})
 }
 
 // application returns the named service as last observed, or an empty value if it is unknown.
@@ -197,11 +215,17 @@ func (t *awaitTask) application(name string) *state.Application {
 // store or does not serve.
 func (t *awaitTask) storeFaults(s document.StoreReturn, members []memberStatus) (faults []state.Debt) {
 	hadSecondary := slices.ContainsFunc(members, func(m memberStatus) bool { return m.Role == database.Secondary })
-	expectsSecondary := slices.ContainsFunc(members, func(m memberStatus) bool { return m.Role != database.Primary && !m.isDetached() && !m.isUnchecked() })
+	expectsSecondary := slices.ContainsFunc(members, func(m memberStatus) bool {
+		return m.Role != database.Primary && !m.isDetached() && !m.isUnchecked()
+	})
 	lacksPrimary := slices.ContainsFunc(members, func(m memberStatus) bool { return m.Role == database.Primary }) &&
 		!slices.ContainsFunc(members, func(m memberStatus) bool { return m.current.Role != database.Secondary })
-	primaries := lists.Count(members, func(m memberStatus) bool { return m.current.Role == database.Primary && !m.current.IsAlone })
-	hasFurtherPrimary := hadSecondary && primaries > max(lists.Count(members, func(m memberStatus) bool { return m.Role == database.Primary }), 1)
+	primaries := lists.Count(members, func(m memberStatus) bool {
+		return m.current.Role == database.Primary && !m.current.IsAlone
+	})
+	hasFurtherPrimary := hadSecondary && primaries > max(lists.Count(members, func(m memberStatus) bool {
+		return m.Role == database.Primary
+	}), 1)
 	for _, m := range members {
 		isOfOtherGroup := func(o memberStatus) bool {
 			if m.Group == "" || o.Group != m.Group {
@@ -237,8 +261,14 @@ func (t *awaitTask) storeFaults(s document.StoreReturn, members []memberStatus) 
 			continue
 		}
 		text := fmt.Sprintf("Member %s on %s does not serve in %s, with %s: %s. %s",
-			m.Service, m.node, s.Store, cmp.Or(words.List(m.sources), "no data of its own"), words.Clause(why), t.memberRemedy(s, m))
-		d := state.Debt{Name: m.Service}.WithFaults(state.Fault{Kind: state.FaultMember, Sources: m.sources, Node: m.node, Text: text})
+			m.Service, m.node, s.Store, cmp.Or(words.List(m.sources), "no data of its own"), words.Clause(why),
+			t.memberRemedy(s, m))
+		d := state.Debt{Name: m.Service}.WithFaults(state.Fault{
+			Kind:    state.FaultMember,
+			Sources: m.sources,
+			Node:    m.node,
+			Text:    text,
+		})
 		if t.application(m.Service).Name == "" {
 			d.Node = m.node
 		}
@@ -251,33 +281,40 @@ func (t *awaitTask) storeFaults(s document.StoreReturn, members []memberStatus) 
 func (t *awaitTask) memberRemedy(s document.StoreReturn, m memberStatus) string {
 	switch {
 	case database.JoinsEmpty(s.Kind):
-		return "Stop it, and rename its data directory to keep the files. Then remove it from the store, and add it again empty, as the store's manual says"
+		return "Stop it, and rename its data directory to keep the files. " +
+			"Then remove it from the store, and add it again empty, as the store's manual says"
 	case database.FollowsBlindly(s.Kind) && m.current.Role == database.Peer:
-		return "Make it join its cluster again. If no member serves, bootstrap the one with the newest data first, as the store's manual says"
+		return "Make it join its cluster again. " +
+			"If no member serves, bootstrap the one with the newest data first, as the store's manual says"
 	case database.FollowsBlindly(s.Kind):
 		return "Fill the replicas from the primary, and set their replication up again, as the store's manual says"
 	case database.IsRefilled(s.Kind) && m.current.Fault != "" && len(m.sources) > 0:
 		arguments := t.findBackup(s.Backup).RestoreArguments(strings.Join(m.sources, ","))
-		return "To set its data aside, and fill it from the primary: requeen " + strings.Join(lists.Map(arguments, words.Argument), " ")
+		return "To set its data aside, and fill it from the primary: requeen " +
+			strings.Join(lists.Map(arguments, words.Argument), " ")
 	}
 	return "To see why: docker service logs " + m.Service
 }
 
 func sourcesOn(members []document.StoreMember, node string) []string {
-	return lists.Map(lists.Filter(members, func(m document.StoreMember) bool { return m.Node == node }), func(m document.StoreMember) string { return m.Source })
+	return lists.Map(lists.Filter(members, func(m document.StoreMember) bool { return m.Node == node }),
+		func(m document.StoreMember) string { return m.Source })
 }
 
-// lostWriteFaults returns a fault for each member that was not restored, and whose replication position is now behind its
-// position in the backup taken before the restore.
+// lostWriteFaults returns a fault for each member that was not restored, and whose replication position is now behind
+// its position in the backup taken before the restore.
 func (t *awaitTask) lostWriteFaults(s document.StoreReturn, members []memberStatus) (faults []state.Debt) {
 	for _, living := range s.Living {
-		now := lists.Find(members, func(m memberStatus) bool { return m.Service == living.Member.Service && m.node == living.Node })
+		now := lists.Find(members, func(m memberStatus) bool {
+			return m.Service == living.Member.Service && m.node == living.Node
+		})
 		b, saved := t.preRestoreBackup(living)
 		hasAnswered := now.err == nil && now.current.Role != ""
 		if b == nil || !hasAnswered || now.current.Position >= saved.Member.Position {
 			continue
 		}
-		text := fmt.Sprintf("Member %s on %s has lost writes to an older member of %s. Backup %s has them. Stop the older member, and then: requeen plan -restore=%[4]s -only=%s",
+		text := fmt.Sprintf("Member %s on %s has lost writes to an older member of %s. Backup %s has them. "+
+			"Stop the older member, and then: requeen plan -restore=%[4]s -only=%s",
 			now.Service, now.node, s.Store, b.ID, words.Argument(saved.ID()))
 		fault := state.Fault{Kind: state.FaultLostWrites, Sources: []string{saved.ID()}, Node: now.node, Text: text}
 		faults = append(faults, state.Debt{Name: now.Service}.WithFaults(fault))
@@ -285,8 +322,8 @@ func (t *awaitTask) lostWriteFaults(s document.StoreReturn, members []memberStat
 	return faults
 }
 
-// preRestoreBackup returns the backup that was pinned before the restore began, and the member's data in that backup. Both
-// are nil if there is no such backup.
+// preRestoreBackup returns the backup that was pinned before the restore began, and the member's data in that backup.
+// Both are nil if there is no such backup.
 func (t *awaitTask) preRestoreBackup(m document.StoreMember) (*state.Backup, *state.BackupData) {
 	for _, r := range t.Seen.Repositories {
 		for i := range r.Backups {

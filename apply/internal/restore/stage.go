@@ -23,7 +23,8 @@ import (
 // whose prepare step verifies the data if applications are still running.
 func (r *Runner) StageData(ctx context.Context) error {
 	for _, s := range r.Plan.Steps {
-		restoresIntoLivingSwarm := s.RestoresData() && s.Kind == plan.RestoreVolume && r.Plan.Recovery == nil && r.Plan.Move == nil
+		restoresIntoLivingSwarm := s.RestoresData() && s.Kind == plan.RestoreVolume && r.Plan.Recovery == nil &&
+			r.Plan.Move == nil
 		if !restoresIntoLivingSwarm || r.hasRestoreBegun(s) || r.isSkippedAfterFailure(s) {
 			continue
 		}
@@ -63,7 +64,11 @@ func (t *task) stageData(ctx context.Context) error {
 			}
 			if now := t.Clock.Now(); now.Sub(reportedAt) >= runstate.ProgressInterval {
 				reportedAt = now
-				t.Emit(ports.Event{Type: ports.StepProgress, Text: "prepares " + source + ", " + words.RoundSize(p.Bytes) + " compared or fetched", Overall: t.runner.progressMeter().Overall()})
+				t.Emit(ports.Event{
+					Type:    ports.StepProgress,
+					Text:    "prepares " + source + ", " + words.RoundSize(p.Bytes) + " compared or fetched",
+					Overall: t.runner.progressMeter().Overall(),
+				})
 			}
 		}
 		t.startBackgroundUnpack(ctx)
@@ -79,13 +84,16 @@ func (t *task) stageData(ctx context.Context) error {
 	return err
 }
 
-// areServicesStoppedFor reports whether services are already stopped for a restore, as after an interruption. Staging is skipped
-// then, because reading the archives twice would double the downtime.
+// areServicesStoppedFor reports whether services are already stopped for a restore, as after an interruption. Staging
+// is skipped then, because reading the archives twice would double the downtime.
 func (r *Runner) areServicesStoppedFor(restore string) bool {
-	return r.Seen.Swarm != nil && slices.ContainsFunc(r.Seen.Swarm.Restores, func(o state.RestoreRecord) bool { return o.ID == restore && !o.WithheldAt.IsZero() })
+	return r.Seen.Swarm != nil && slices.ContainsFunc(r.Seen.Swarm.Restores, func(o state.RestoreRecord) bool {
+		return o.ID == restore && !o.WithheldAt.IsZero()
+	})
 }
 
-// dataNotReadyError returns the error for data that could not be staged or verified, before any service was stopped for it.
+// dataNotReadyError returns the error for data that could not be staged or verified, before any service was stopped for
+// it.
 func dataNotReadyError(s plan.Step, err error) error {
 	id := s.DataRestore.Kind + "." + s.DataRestore.Name
 	d, ok := runerr.DiagnosticOf(err)
@@ -94,16 +102,20 @@ func dataNotReadyError(s plan.Step, err error) error {
 	case errors.As(err, &used):
 		d, _ = runerr.DiagnosticOf(dataInUseError(used))
 	case !ok:
-		d = diag.Diagnostic{Summary: fmt.Sprintf("%s can't be restored on %s", id, s.Node), Detail: words.Sentence(err.Error()),
-			Remedy: "Fix what the message names, then run requeen apply again. To restore without it, plan with -exclude=" + id + "."}
+		d = diag.Diagnostic{
+			Summary: fmt.Sprintf("%s can't be restored on %s", id, s.Node),
+			Detail:  words.Sentence(err.Error()),
+			Remedy: "Fix what the message names, then run requeen apply again. " +
+				"To restore without it, plan with -exclude=" + id + ".",
+		}
 	}
 	d.Severity, d.Node = diag.Error, s.Node
 	d.Detail = strings.TrimSpace(words.Sentence(d.Detail) + " No service was stopped for it.")
 	return &runerr.RunError{Step: s.ID, Err: err, Diag: d}
 }
 
-// suggestOtherBackup extends the remedy of an error about a damaged archive with the commands that restore the application
-// from another backup. It returns other errors unchanged.
+// suggestOtherBackup extends the remedy of an error about a damaged archive with the commands that restore the
+// application from another backup. It returns other errors unchanged.
 func (r *Runner) suggestOtherBackup(damaged plan.Step, err error) error {
 	var run *runerr.RunError
 	if !errors.As(err, &run) || !r.DamagedData(run) {
@@ -114,12 +126,18 @@ func (r *Runner) suggestOtherBackup(damaged plan.Step, err error) error {
 	}
 	own := r.partsAffectedBy(damaged)
 	if r.Plan.Rollback != nil {
-		run.Diag.Remedy = words.Sentence(words.Capital(run.Diag.Remedy)) + " To roll back to another backup: requeen apply -restore=ID " + strings.Join(lists.Map(own.RetryFlags(r.Plan), words.Argument), " ")
+		run.Diag.Remedy = words.Sentence(words.Capital(run.Diag.Remedy)) +
+			" To roll back to another backup: requeen apply -restore=ID " +
+			strings.Join(lists.Map(own.RetryFlags(r.Plan), words.Argument), " ")
 		return err
 	}
 	left := lists.Filter(lists.Map(volumeSteps(r.Plan.Steps), SourceID), own.Has)
-	run.Diag.Remedy = words.Sentence(words.Capital(run.Diag.Remedy)) + fmt.Sprintf(" Out of an older backup, which requeen backup list names: requeen plan -restore=ID -only=%s -out older.plan, then requeen apply older.plan. Without %s: requeen plan -exclude=%s -out now.plan, then requeen apply now.plan.",
-		strings.Join(left, ","), SourceID(damaged), SourceID(damaged))
+	run.Diag.Remedy = words.Sentence(words.Capital(run.Diag.Remedy)) +
+		fmt.Sprintf(" Out of an older backup, "+
+			"which requeen backup list names: requeen plan -restore=ID -only=%s -out older.plan, "+
+			"then requeen apply older.plan. "+
+			"Without %s: requeen plan -exclude=%s -out now.plan, then requeen apply now.plan.",
+			strings.Join(left, ","), SourceID(damaged), SourceID(damaged))
 	return err
 }
 
@@ -163,25 +181,35 @@ func (r *Runner) StageImages(ctx context.Context) error {
 func (r *Runner) stagedParts(s plan.Step) []string {
 	parts := PartIDs(s)
 	for _, image := range r.Plan.Images {
-		if s.Kind == plan.LoadImage && state.LocalTag(image.Reference) == state.LocalTag(state.SourceSubject(s.DataRestore.Name)) {
+		if s.Kind == plan.LoadImage &&
+			state.LocalTag(image.Reference) == state.LocalTag(state.SourceSubject(s.DataRestore.Name)) {
 			parts = append(parts, ServicePrefix+image.Service)
 		}
 	}
 	return parts
 }
 
-// stageImageOrNetwork performs the part of a step that can fail but changes no application: it loads an image without tagging it, or
-// creates networks.
+// stageImageOrNetwork performs the part of a step that can fail but changes no application: it loads an image without
+// tagging it, or creates networks.
 func (t *task) stageImageOrNetwork(ctx context.Context) error {
 	switch s := t.Step; {
 	case t.Journal.Intended(s.ID) || t.Journal.Done(s.ID) || t.runner.isSkippedAfterFailure(s):
 	case s.Kind == plan.LoadImage && !state.NamedBy(t.Request.LeaveOut, SourceID(s)):
-		t.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("loads " + SourceID(s) + " before anything is stopped"), Routine: t.Routine})
+		t.Emit(ports.Event{
+			Type:    ports.Note,
+			Text:    t.Routine.Mark("loads " + SourceID(s) + " before anything is stopped"),
+			Routine: t.Routine,
+		})
 		if err := t.loadOnNodes(ctx, t.Optional.ImageStager.StageImage, stagedImageID); err != nil {
-			return stagingError(SourceID(s)+" can't be loaded", "Fix that, then run the same command again. To go on without the image, add: -exclude="+SourceID(s), err)
+			return stagingError(SourceID(s)+" can't be loaded",
+				"Fix that, then run the same command again. To go on without the image, add: -exclude="+SourceID(s), err)
 		}
 	case s.Kind == plan.CreateObjects && s.Objects.Kind == "network":
-		if err := t.runner.Objects.BringBack(ctx, ports.ObjectsBack{Shape: t.PortRequest(), Repository: s.Repository, ObjectsBack: *s.Objects}, func(int) {}); err != nil {
+		if err := t.runner.Objects.BringBack(ctx, ports.ObjectsBack{
+			Shape:       t.PortRequest(),
+			Repository:  s.Repository,
+			ObjectsBack: *s.Objects,
+		}, func(int) {}); err != nil {
 			return stagingError("A network can't be made", "Fix that, then run the same command again.", err)
 		}
 	}
@@ -189,8 +217,13 @@ func (t *task) stageImageOrNetwork(ctx context.Context) error {
 }
 
 func stagingError(summary, remedy string, err error) error {
-	return &runerr.RunError{Err: err, Diag: diag.Diagnostic{Severity: diag.Error, Code: diag.NotStaged, Summary: summary,
-		Detail: words.Sentence(diag.Hide(runerr.WhatHappened(err))) + " Nothing was stopped or replaced for it.", Remedy: remedy}}
+	return &runerr.RunError{Err: err, Diag: diag.Diagnostic{
+		Severity: diag.Error,
+		Code:     diag.NotStaged,
+		Summary:  summary,
+		Detail:   words.Sentence(diag.Hide(runerr.WhatHappened(err))) + " Nothing was stopped or replaced for it.",
+		Remedy:   remedy,
+	}}
 }
 
 // pullImages pulls the images that currently running services will need after the restore. The swarm pulls the images
@@ -204,7 +237,13 @@ func (r *Runner) pullImages(ctx context.Context) error {
 		}
 		r.Emit(ports.Event{Type: ports.Note, Text: "pulls " + image.Pull + " before anything is stopped"})
 		failed := scaling.EachNode(image.Nodes, func(_ int, node string) error {
-			pull := ports.RegistryImage{Node: node, Reference: image.Pull, Service: image.Service, Repository: image.Repository, Backup: image.Backup}
+			pull := ports.RegistryImage{
+				Node:       node,
+				Reference:  image.Pull,
+				Service:    image.Service,
+				Repository: image.Repository,
+				Backup:     image.Backup,
+			}
 			err := r.Optional.ImageStager.PullImage(ctx, pull)
 			pull.Backup = r.newestBackupIn(image.Repository)
 			if err != nil && pull.Backup > image.Backup { // the older backup's registry login may have expired
@@ -215,9 +254,11 @@ func (r *Runner) pullImages(ctx context.Context) error {
 		if len(failed) == 0 {
 			continue
 		}
-		remedy := fmt.Sprintf("Pull it on %s, after docker login if need be, then run the same command again: docker pull %s", words.List(image.Nodes), image.Pull)
+		remedy := fmt.Sprintf("Pull it on %s, after docker login if need be, "+
+			"then run the same command again: docker pull %s", words.List(image.Nodes), image.Pull)
 		if r.Plan.Rollback != nil && image.Pin != "" {
-			remedy += ". To keep the current image, add: -exclude=" + state.DataImage + "." + state.SourceName(image.Reference, "")
+			remedy += ". To keep the current image, add: -exclude=" + state.DataImage + "." +
+				state.SourceName(image.Reference, "")
 		}
 		err := stagingError("The image of service "+image.Service+" can't be pulled", remedy, failed[0])
 		if err := r.StageFailed(ctx, r.Plan.Steps[0], err, ServicePrefix+image.Service); err != nil {

@@ -48,8 +48,11 @@ func (t *task) servicesToResume() []string {
 // resumeAllButFailed ends the restore for all applications except the failed ones that stay stopped.
 func (t *task) resumeAllButFailed(ctx context.Context, starter ports.EarlyStarter) error {
 	stopped := t.failuresStayingStopped()
-	record := lists.Find(t.LastKnownSwarm.Restores, func(r state.RestoreRecord) bool { return r.ID == t.Step.DataRestore.ID })
-	services := lists.AppendNew(t.servicesToResume(), slices.DeleteFunc(slices.Sorted(maps.Keys(record.Services)), stopped.HasService)...)
+	record := lists.Find(t.LastKnownSwarm.Restores, func(r state.RestoreRecord) bool {
+		return r.ID == t.Step.DataRestore.ID
+	})
+	services := lists.AppendNew(t.servicesToResume(),
+		slices.DeleteFunc(slices.Sorted(maps.Keys(record.Services)), stopped.HasService)...)
 	return t.changeSwarmForRestore(ctx, "Scaling the services back", func(ctx context.Context, d ports.DataRestore) error {
 		if d.Services = services; d.Record.Rollback != nil {
 			d.Record.Rollback.Parts = stopped.RetryFlags(t.Plan)
@@ -72,21 +75,24 @@ func (t *task) startContainers(ctx context.Context, node string, names []string)
 		wasRemoved := unseen == nil && !wasThere
 		remedy := ". Once that is fixed, type there: docker start " + name
 		if wasRemoved {
-			remedy = ". To bring it back: requeen apply -restore=" + t.Step.DataRestore.Backup + " -only=" + state.ContainerID(name, node)
+			remedy = ". To bring it back: requeen apply -restore=" + t.Step.DataRestore.Backup + " -only=" +
+				state.ContainerID(name, node)
 		}
 		if problems[name] != "" {
-			if err := t.Record(notRunningComplaint(name, node, words.Clause(problems[name])+t.runner.remedyUnlessMoving(remedy))); err != nil {
+			if err := t.Record(notRunningComplaint(name, node,
+				words.Clause(problems[name])+t.runner.remedyUnlessMoving(remedy))); err != nil {
 				return err
 			}
 		} else if wasRemoved {
-			t.Note(t.Step, "the container %s was removed while it was stopped, and is made again. Files outside its volumes are lost", name)
+			t.Note(t.Step, "the container %s was removed while it was stopped, and is made again. "+
+				"Files outside its volumes are lost", name)
 		}
 	}
 	return nil
 }
 
-// remedyUnlessMoving returns the remedy for a failed container, or "" on the target cluster of a move. A failed move returns
-// to the source cluster and removes the container.
+// remedyUnlessMoving returns the remedy for a failed container, or "" on the target cluster of a move. A failed move
+// returns to the source cluster and removes the container.
 func (r *Runner) remedyUnlessMoving(remedy string) string {
 	if r.Plan.Move != nil && r.Plan.Move.Stage != plan.StageReturn {
 		return ""
@@ -94,9 +100,9 @@ func (r *Runner) remedyUnlessMoving(remedy string) string {
 	return remedy
 }
 
-// startStoppedContainers starts the containers that the step's restore has stopped, in this run or an earlier one. It must run
-// before the swarm's record of the restore is removed. An unreachable node only causes a complaint, so that no service
-// waits for it.
+// startStoppedContainers starts the containers that the step's restore has stopped, in this run or an earlier one. It
+// must run before the swarm's record of the restore is removed. An unreachable node only causes a complaint, so that no
+// service waits for it.
 func (t *task) startStoppedContainers(ctx context.Context) error {
 	r := t.Step.DataRestore
 	ids := StoppedContainers(t.Plan, r.ID)
@@ -114,7 +120,8 @@ func (t *task) startStoppedContainers(ctx context.Context) error {
 			return s.Kind == plan.RestoreContainers && s.Node == node && t.Journal.Done(s.ID) &&
 				slices.Contains(append(ContainerNames(s.Containers), ContainersStartedWith(t.Plan, s)...), name)
 		}
-		starts := !t.runner.isStoppedPermanently(name, node) && (!slices.ContainsFunc(t.Plan.Steps, hasRestored) || state.NamedBy(t.Request.LeaveOut, id))
+		starts := !t.runner.isStoppedPermanently(name, node) &&
+			(!slices.ContainsFunc(t.Plan.Steps, hasRestored) || state.NamedBy(t.Request.LeaveOut, id))
 		if t.runner.Failures().Has(id) {
 			starts = !t.failuresStayingStopped().Has(id) && !t.runner.Failures().Untouched().Has(id)
 		}
@@ -129,7 +136,8 @@ func (t *task) startStoppedContainers(ctx context.Context) error {
 		}
 		if err != nil && !t.MustEndRun(ctx, err) {
 			names := strings.Join(byNode[node], " ")
-			err = t.Record(notRunningComplaint(names, node, words.Clause(runerr.WhatHappened(err))+t.runner.remedyUnlessMoving(". Type there: docker start "+names)))
+			err = t.Record(notRunningComplaint(names, node,
+				words.Clause(runerr.WhatHappened(err))+t.runner.remedyUnlessMoving(". Type there: docker start "+names)))
 		}
 		if err != nil {
 			return err
@@ -148,8 +156,8 @@ func (r *Runner) isStoppedPermanently(name, node string) bool {
 	})
 }
 
-// awaitResumedServices waits until the services are scaled back up. It also waits for the tasks of services that no later step
-// waits for.
+// awaitResumedServices waits until the services are scaled back up. It also waits for the tasks of services that no
+// later step waits for.
 func awaitResumedServices(ctx context.Context, t *task) (seen string, err error) {
 	t.runner.Services.ReleaseHoldersLater(t.Step.DataRestore.Services...)
 	if len(t.failuresStayingStopped()) == 0 {
@@ -170,8 +178,9 @@ func awaitResumedServices(ctx context.Context, t *task) (seen string, err error)
 	return seen, nil
 }
 
-// startRestoredApplications starts the applications of a recovery whose data is already restored, before the step restores the data of
-// others. A restore into a running swarm starts nothing early, so that it can be abandoned as a whole.
+// startRestoredApplications starts the applications of a recovery whose data is already restored, before the step
+// restores the data of others. A restore into a running swarm starts nothing early, so that it can be abandoned as a
+// whole.
 func (t *task) startRestoredApplications(ctx context.Context) error {
 	starter := t.Optional.EarlyStarter
 	if starter == nil || !t.StartsEpoch(t.Step.DataRestore.ID) || t.isDatabasePending() {
@@ -184,7 +193,8 @@ func (t *task) startRestoredApplications(ctx context.Context) error {
 		defer cancel()
 		var err error
 		if standing.Aliases, err = starter.Aliases(call, directories, dirs); err != nil {
-			t.Note(t.Step, "no service starts early, since it is not known which directories are the same: %s", runerr.OneText(err))
+			t.Note(t.Step, "no service starts early, since it is not known which directories are the same: %s",
+				runerr.OneText(err))
 			return ctx.Err()
 		}
 		services, sources = standing.Startable()
@@ -193,10 +203,11 @@ func (t *task) startRestoredApplications(ctx context.Context) error {
 		return nil
 	}
 	t.assignServicesToDataNodes()
-	err := t.changeSwarmForRestore(ctx, "Starting "+words.Some(services), func(ctx context.Context, d ports.DataRestore) error {
-		d.Services = services
-		return starter.ReleaseEarly(ctx, d, sources)
-	})
+	err := t.changeSwarmForRestore(ctx, "Starting "+words.Some(services),
+		func(ctx context.Context, d ports.DataRestore) error {
+			d.Services = services
+			return starter.ReleaseEarly(ctx, d, sources)
+		})
 	switch {
 	case err == nil:
 		t.runner.Services.Constrained = append(t.runner.Services.Constrained, services...)
@@ -219,7 +230,8 @@ func (t *task) isDatabasePending() bool {
 		}
 		isBack := t.Journal.Done(s.ID) && !t.Journal.Outcomes[s.ID].LeftOut
 		isServer := func(db state.Database) bool { return db.Kind != state.SQLite }
-		return s.DataRestore.Dump != nil || !isBack && slices.ContainsFunc(t.runner.sourceInBackup(s.DataRestore.Backup, SourceID(s)).Databases, isServer)
+		return s.DataRestore.Dump != nil ||
+			!isBack && slices.ContainsFunc(t.runner.sourceInBackup(s.DataRestore.Backup, SourceID(s)).Databases, isServer)
 	})
 }
 
@@ -239,13 +251,17 @@ func (t *task) restoreStatus() (s restoring.Standing, directories []ports.DataRe
 			s.Pending = append(s.Pending, step.DataRestore)
 		}
 		if step.DataRestore.Kind == state.DataDirectory {
-			directories = append(directories, ports.DataRestore{Shape: ports.Shape{Node: step.Node, Host: t.Host(step.Node)}, Path: step.DataRestore.Path})
+			directories = append(directories, ports.DataRestore{
+				Shape: ports.Shape{Node: step.Node, Host: t.Host(step.Node)},
+				Path:  step.DataRestore.Path,
+			})
 		}
 	}
 	return s, directories
 }
 
-// assignServicesToDataNodes selects the nodes that hold the restored data as the nodes on which the services start next.
+// assignServicesToDataNodes selects the nodes that hold the restored data as the nodes on which the services start
+// next.
 func (t *task) assignServicesToDataNodes() {
 	t.runner.Services.Homes, t.runner.Services.OnlyDisposable = t.dataNodesByService(t.Step.DataRestore.ID)
 	t.runner.Services.AssignSlotsToVolumeNodes()
@@ -320,7 +336,7 @@ type restoredSource struct {
 	id           string
 	host         *state.Host
 	volume       string     // volume is "" for a directory.
-	originalNode state.Home // from is the node where the source was backed up, or "" if unknown.
+	originalNode state.Home // originalNode is the node where the source was backed up, or "" if unknown.
 	services     []string   // services were stopped for the restore.
 	// hasCopiesOnOtherNodes is set if the backup has sources of this name from several nodes.
 	hasCopiesOnOtherNodes bool
@@ -359,8 +375,8 @@ func (t *task) restoredSources(restore string) (list []restoredSource) {
 	return list
 }
 
-// servicesStoppedFor returns the services that are stopped for a restore: those that the restore names, and those that a recovery
-// has found to use its data.
+// servicesStoppedFor returns the services that are stopped for a restore: those that the restore names, and those that
+// a recovery has found to use its data.
 func (r *Runner) servicesStoppedFor(d *plan.DataRestore) []string {
 	names := slices.Clone(d.Services)
 	if r.Seen.Swarm == nil {
@@ -374,8 +390,8 @@ func (r *Runner) servicesStoppedFor(d *plan.DataRestore) []string {
 	return names
 }
 
-// sourceInBackup returns a backup's manifest entry for a source, given by its ID or by its key on a host. It returns the
-// zero value if the backup or the source was not observed.
+// sourceInBackup returns a backup's manifest entry for a source, given by its ID or by its key on a host. It returns
+// the zero value if the backup or the source was not observed.
 func (r *Runner) sourceInBackup(backup, source string) state.BackupData {
 	for _, repo := range r.Seen.Repositories {
 		at := slices.IndexFunc(repo.Backups, func(b state.Backup) bool { return b.ID == backup })
@@ -402,6 +418,12 @@ func (r *Runner) restoredSourceFromBackup(backup, source string) restoredSource 
 	if d.Found && d.Kind == state.DataVolume {
 		d.Volume = d.RestoredSubject()
 	}
-	return restoredSource{id: d.ID(), originalNode: state.Home(d.NodeID), volume: d.Volume, hasCopiesOnOtherNodes: strings.Contains(d.Name, "@"), isDump: d.Dump != nil,
-		isDisposable: d.Durability.IsDisposable()}
+	return restoredSource{
+		id:                    d.ID(),
+		originalNode:          state.Home(d.NodeID),
+		volume:                d.Volume,
+		hasCopiesOnOtherNodes: strings.Contains(d.Name, "@"),
+		isDump:                d.Dump != nil,
+		isDisposable:          d.Durability.IsDisposable(),
+	}
 }

@@ -36,11 +36,12 @@ type Runner struct {
 	// restoredByStep holds, by step ID, the data that was moved into place together with a whole batch of sources.
 	restoredByStep map[int]ports.DataRestored
 
-	prefetchedImages     map[meter.Part]ports.ImageLoaded // loaded holds the results of prefetchImages.
-	lastPrefetchedStep   int                              // lastPrefetchedStep is the ID of the last step whose image prefetchImages has tried.
-	imageGuardObservedAt time.Time                        // imageGuardObservedAt is when the guard of an image step last observed the cluster.
-	loadedImages         []loadedImage                    // loadedImages lists the images that any step has loaded.
-	stopHelperUploads    func()                           // stopHelperUploads cancels the uploads of StartHelperUploads, and waits for them.
+	prefetchedImages map[meter.Part]ports.ImageLoaded // prefetchedImages holds the results of prefetchImages.
+	// lastPrefetchedStep is the ID of the last step whose image prefetchImages has tried.
+	lastPrefetchedStep   int
+	imageGuardObservedAt time.Time     // imageGuardObservedAt is when the guard of an image step last observed the cluster.
+	loadedImages         []loadedImage // loadedImages lists the images that any step has loaded.
+	stopHelperUploads    func()        // stopHelperUploads cancels the uploads of StartHelperUploads, and waits for them.
 }
 
 // task holds the state of a running restore step.
@@ -49,8 +50,8 @@ type task struct {
 	runner   *Runner
 	services *scaling.Task
 
-	volumeResult ports.DataRestored  // restored is the result of a restore-volume step.
-	filesResult  ports.FilesRestored // files is the result of a restore-files step.
+	volumeResult ports.DataRestored  // volumeResult is the result of a restore-volume step.
+	filesResult  ports.FilesRestored // filesResult is the result of a restore-files step.
 }
 
 type kind = step.Kind[*task]
@@ -61,24 +62,57 @@ func (r *Runner) newTask(t *step.Task) *task {
 
 func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 
-// RegisterStepKinds registers the steps that restore data and swarm objects in the table. All of them can be repeated, because
-// each service's label names the restore that it waits for, and each host records what was restored.
+// RegisterStepKinds registers the steps that restore data and swarm objects in the table. All of them can be repeated,
+// because each service's label names the restore that it waits for, and each host records what was restored.
 func (r *Runner) RegisterStepKinds(table step.Table) {
 	step.Register(table, plan.ForData, r.newTask, map[plan.Kind]kind{
-		plan.Quiesce:           {Validate: ValidateDataStep, Guard: guardDataRestore, Act: stopServicesForRestore, Wait: awaitServicesStopped},
-		plan.RestoreVolume:     {Validate: ValidateDataStep, Guard: guardRestoreVolume, Act: restoreVolume, Wait: describeVolumeOutcome, JournalsReplacement: true},
-		plan.RestoreFiles:      {Validate: ValidateDataStep, Guard: guardRestoreFiles, Act: restoreFiles, Wait: describeFilesOutcome, JournalsReplacement: true},
+		plan.Quiesce: {
+			Validate: ValidateDataStep,
+			Guard:    guardDataRestore,
+			Act:      stopServicesForRestore,
+			Wait:     awaitServicesStopped,
+		},
+		plan.RestoreVolume: {
+			Validate:            ValidateDataStep,
+			Guard:               guardRestoreVolume,
+			Act:                 restoreVolume,
+			Wait:                describeVolumeOutcome,
+			JournalsReplacement: true,
+		},
+		plan.RestoreFiles: {
+			Validate:            ValidateDataStep,
+			Guard:               guardRestoreFiles,
+			Act:                 restoreFiles,
+			Wait:                describeFilesOutcome,
+			JournalsReplacement: true,
+		},
 		plan.LoadImage:         {Validate: ValidateDataStep, Guard: guardImageLoad, Act: loadImage},
 		plan.Adapt:             {Validate: ValidateDataStep, Guard: guardDataRestore, Act: adaptServices},
 		plan.MakeMounts:        {Validate: ValidateDataStep, Guard: guardDataRestore, Act: createEmptyMounts},
 		plan.StopContainers:    {Validate: ValidateDataStep, Guard: guardDataRestore, Act: stopContainers},
 		plan.RestoreContainers: {Validate: ValidateDataStep, Guard: guardDataRestore, Act: restoreContainers},
 		plan.AwaitServices:     {Validate: ValidateDataStep, Wait: awaitWorkloads},
-		plan.Resume:            {Validate: ValidateDataStep, Guard: guardDataRestore, Act: resumeWorkloads, Wait: awaitResumedServices, RunsAfterInterrupt: true},
+		plan.Resume: {
+			Validate:           ValidateDataStep,
+			Guard:              guardDataRestore,
+			Act:                resumeWorkloads,
+			Wait:               awaitResumedServices,
+			RunsAfterInterrupt: true,
+		},
 	})
 	step.Register(table, plan.ForObjects, r.newTask, map[plan.Kind]kind{
-		plan.CreateObjects: {Validate: validateObjectsStep, Guard: guardObjects, Act: restoreObjects, Wait: finishObjectsStep},
-		plan.UpdateService: {Validate: validateObjectsStep, Guard: guardObjects, Act: restoreObjects, Wait: finishObjectsStep},
+		plan.CreateObjects: {
+			Validate: validateObjectsStep,
+			Guard:    guardObjects,
+			Act:      restoreObjects,
+			Wait:     finishObjectsStep,
+		},
+		plan.UpdateService: {
+			Validate: validateObjectsStep,
+			Guard:    guardObjects,
+			Act:      restoreObjects,
+			Wait:     finishObjectsStep,
+		},
 		plan.AwaitServices: {Validate: validateObjectsStep, Wait: awaitWorkloads},
 	})
 	if drill := r.Request.Drill; drill != nil {
@@ -89,8 +123,8 @@ func (r *Runner) RegisterStepKinds(table step.Table) {
 	}
 }
 
-// checkDrillDatabases compares a drill's databases with the backup, and then starts their clients for the await step that
-// follows.
+// checkDrillDatabases compares a drill's databases with the backup, and then starts their clients for the await step
+// that follows.
 func checkDrillDatabases(ctx context.Context, t *task) error {
 	if isWaitLeftOut := t.Journal.Done(t.Step.ID + 1); isWaitLeftOut {
 		return nil
@@ -111,12 +145,39 @@ func (r *Runner) Guard(ctx context.Context, t *step.Task) error {
 func (t *task) restoreRequest() ports.DataRestore {
 	r := t.Step.DataRestore
 	record := t.runner.Failures().RestoreRecord(t.Plan, r.ID)
-	return ports.DataRestore{Shape: t.PortRequest(), RestoreID: r.ID, Label: record.Waits(), Record: record, InPlaceOf: r.InPlaceOf, TakesOver: r.TakesOver, Services: r.Services, Homes: t.runner.Services.Homes, SlotHomes: t.runner.Services.SlotHomes, Repository: t.Step.Repository, Backup: r.Backup,
-		Kind: r.Kind, Name: r.Name, Volume: r.Volume, Path: r.Path, Inside: r.Inside, ObjectSHA256: r.ObjectSHA256, Replace: r.Replace,
-		IsNested: r.Outer != "", Replacing: t.recordReplacementStart, Unheld: t.services.NotePruneProtectionFailure, Incomplete: t.checkIncompleteRestore, Dump: r.Dump, Gone: r.Gone, MovedLinks: r.MovedLinks, Routes: r.Routes, Stopping: t.containersToStop()}
+	return ports.DataRestore{
+		Shape:        t.PortRequest(),
+		RestoreID:    r.ID,
+		Label:        record.Waits(),
+		Record:       record,
+		InPlaceOf:    r.InPlaceOf,
+		TakesOver:    r.TakesOver,
+		Services:     r.Services,
+		Homes:        t.runner.Services.Homes,
+		SlotHomes:    t.runner.Services.SlotHomes,
+		Repository:   t.Step.Repository,
+		Backup:       r.Backup,
+		Kind:         r.Kind,
+		Name:         r.Name,
+		Volume:       r.Volume,
+		Path:         r.Path,
+		Inside:       r.Inside,
+		ObjectSHA256: r.ObjectSHA256,
+		Replace:      r.Replace,
+		IsNested:     r.Outer != "",
+		Replacing:    t.recordReplacementStart,
+		Unheld:       t.services.NotePruneProtectionFailure,
+		Incomplete:   t.checkIncompleteRestore,
+		Dump:         r.Dump,
+		Gone:         r.Gone,
+		MovedLinks:   r.MovedLinks,
+		Routes:       r.Routes,
+		Stopping:     t.containersToStop(),
+	}
 }
 
-// recordReplacementStart journals that the step is about to replace existing data. Until then, the run can be abandoned.
+// recordReplacementStart journals that the step is about to replace existing data. Until then, the run can be
+// abandoned.
 func (t *task) recordReplacementStart() error {
 	return t.Record(journal.Record{Type: journal.Replaces})
 }
@@ -134,7 +195,9 @@ func guardDataRestore(ctx context.Context, t *task) error {
 		case t.Step.Kind == plan.Resume || t.Step.Kind == plan.Adapt:
 			return nil
 		case t.Step.Kind == plan.RestoreVolume && t.wasRestoreEndedElsewhere():
-			return []plan.Change{runerr.Change(plan.ServicesBack, t.Step.Node, "The restore %s was ended or given up meanwhile: its services are to run on what is there", t.Step.DataRestore.ID)}
+			return []plan.Change{runerr.Change(plan.ServicesBack, t.Step.Node,
+				"The restore %s was ended or given up meanwhile: its services are to run on what is there",
+				t.Step.DataRestore.ID)}
 		}
 		return t.detectRestartedServices()
 	})
@@ -148,8 +211,9 @@ func guardRestoreVolume(ctx context.Context, t *task) error {
 	return guardDataRestore(ctx, t)
 }
 
-// wasRestoreEndedElsewhere reports whether somebody else has ended the step's restore. That is so if the services' labels decline
-// the restore, or if services were stopped for it and neither the swarm nor any service records it any more.
+// wasRestoreEndedElsewhere reports whether somebody else has ended the step's restore. That is so if the services'
+// labels decline the restore, or if services were stopped for it and neither the swarm nor any service records it any
+// more.
 func (t *task) wasRestoreEndedElsewhere() bool {
 	id, sw := t.Step.DataRestore.ID, t.Seen.Swarm
 	if plan.Declined(t.Seen, id) {
@@ -166,14 +230,16 @@ func (t *task) wasRestoreEndedElsewhere() bool {
 	return withheld && !slices.ContainsFunc(sw.Restores, isRecorded) && !slices.ContainsFunc(sw.Services, isWaiting)
 }
 
-// detectRestartedServices returns a change if services run that the restore had stopped. They may have written data, which must not
-// be set aside unannounced.
+// detectRestartedServices returns a change if services run that the restore had stopped. They may have written data,
+// which must not be set aside unannounced.
 func (t *task) detectRestartedServices() []plan.Change {
 	names := restartedServices(t.Seen, t.Step.DataRestore.ID)
 	if len(names) == 0 {
 		return nil
 	}
-	return []plan.Change{runerr.Change(plan.ServicesBack, t.Step.Node, "Somebody has let %s run again, as docker stack deploy does, and the restore is not at its end", strings.Join(names, ", "))}
+	return []plan.Change{runerr.Change(plan.ServicesBack, t.Step.Node,
+		"Somebody has let %s run again, as docker stack deploy does, and the restore is not at its end",
+		strings.Join(names, ", "))}
 }
 
 func restartedServices(st *state.State, id string) []string {
@@ -186,16 +252,27 @@ func restartedServices(st *state.State, id string) []string {
 	return nil
 }
 
-// changeSwarmForRestore calls a port method that changes the swarm with the step's request, and retries while no manager accepts it.
-func (t *task) changeSwarmForRestore(ctx context.Context, doing string, change func(context.Context, ports.DataRestore) error) error {
+// changeSwarmForRestore calls a port method that changes the swarm with the step's request, and retries while no
+// manager accepts it.
+func (t *task) changeSwarmForRestore(
+	ctx context.Context,
+	doing string,
+	change func(context.Context, ports.DataRestore) error,
+) error {
 	return t.ChangeSwarm(ctx, doing, func(ctx context.Context) error { return change(ctx, t.restoreRequest()) })
 }
 
-// pollRestoreCondition polls a port method with the step's request until the method reports success, and returns its last
-// description.
-func (t *task) pollRestoreCondition(ctx context.Context, what string, isDone func(context.Context, ports.DataRestore) (bool, string, error)) (string, error) {
+// pollRestoreCondition polls a port method with the step's request until the method reports success, and returns its
+// last description.
+func (t *task) pollRestoreCondition(
+	ctx context.Context,
+	what string,
+	isDone func(context.Context, ports.DataRestore) (bool, string, error),
+) (string, error) {
 	question := func(ctx context.Context) (bool, string, error) { return isDone(ctx, t.restoreRequest()) }
-	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) { return t.SaveLastSeen(t.QuerySwarm(ctx, question)) })
+	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) {
+		return t.SaveLastSeen(t.QuerySwarm(ctx, question))
+	})
 }
 
 // ValidateDataStep returns an error if a step that restores data lacks a required field.
@@ -223,8 +300,8 @@ func ValidateApplicationStep(s plan.Step) error {
 	return nil
 }
 
-// SkipExcludedSources skips the steps for the sources in Request.SkipExcludedSources, and reopens skipped steps for those in Request.Wanted.
-// It journals this before anything else, so that a later attempt skips the same sources.
+// SkipExcludedSources skips the steps for the sources in Request.LeaveOut, and reopens skipped steps for those in
+// Request.Wanted. It journals this before anything else, so that a later attempt skips the same sources.
 func (r *Runner) SkipExcludedSources(context.Context) error {
 	for _, s := range r.Plan.Steps {
 		if !s.RestoresSource() {

@@ -14,7 +14,12 @@ import (
 // ServicesToKeepStopped describes the services that a recovered swarm must keep stopped until their data is restored.
 func (r *Runner) ServicesToKeepStopped() ports.Withheld {
 	record := BuildRecord(r.Plan, r.Plan.Recovery.ID)
-	w := ports.Withheld{Label: record.Waits(), Record: record, Servers: r.Seen.ServerNames(), Untied: r.Plan.Recovery.Untied}
+	w := ports.Withheld{
+		Label:   record.Waits(),
+		Record:  record,
+		Servers: r.Seen.ServerNames(),
+		Untied:  r.Plan.Recovery.Untied,
+	}
 	for _, s := range r.Plan.Steps {
 		d := s.DataRestore
 		if d == nil || !s.RestoresSource() {
@@ -57,30 +62,36 @@ func stopServicesForRestore(ctx context.Context, t *task) error {
 			break
 		}
 		steps = append(steps, s)
-		all.Containers[s.Node] = lists.AppendNew(all.Containers[s.Node], ContainerNames(t.runner.Failures().RemoveFromStep(s).Containers)...)
+		all.Containers[s.Node] = lists.AppendNew(all.Containers[s.Node],
+			ContainerNames(t.runner.Failures().RemoveFromStep(s).Containers)...)
 	}
 	return t.services.Stop(ctx, all, func(ctx context.Context, some ports.Workloads) error {
-		err := t.changeSwarmForRestore(ctx, "Scaling the services to 0", func(ctx context.Context, d ports.DataRestore) error {
-			d.StopsLater = lists.Filter(d.Services, func(name string) bool { return !slices.Contains(some.Services, name) })
-			return t.runner.Recoverer.Withhold(ctx, d)
-		})
+		err := t.changeSwarmForRestore(ctx, "Scaling the services to 0",
+			func(ctx context.Context, d ports.DataRestore) error {
+				d.StopsLater = lists.Filter(d.Services, func(name string) bool {
+					return !slices.Contains(some.Services, name)
+				})
+				return t.runner.Recoverer.Withhold(ctx, d)
+			})
 		for _, s := range steps {
 			if names := some.Containers[s.Node]; err == nil && len(names) > 0 {
-				_ = t.runner.Containers.StopContainers(ctx, t.runner.task(s).PortRequest(), names) // their own step tries again, and reports a failure
+				// Their own step tries again, and reports a failure.
+				_ = t.runner.Containers.StopContainers(ctx, t.runner.task(s).PortRequest(), names)
 			}
 		}
 		return err
 	})
 }
 
-// awaitServicesStopped waits until the stopped services have no tasks. It first makes an observation that the next steps can
-// reuse.
+// awaitServicesStopped waits until the stopped services have no tasks. It first makes an observation that the next
+// steps can reuse.
 func awaitServicesStopped(ctx context.Context, t *task) (string, error) {
 	if err := t.Observe(ctx); err != nil {
 		return "", err
 	}
 	t.ReuseObservation(t.Seen)
-	return t.pollRestoreCondition(ctx, "no task of "+strings.Join(t.Step.DataRestore.Services, ", ")+" is left", t.runner.Recoverer.Withheld)
+	return t.pollRestoreCondition(ctx, "no task of "+strings.Join(t.Step.DataRestore.Services, ", ")+" is left",
+		t.runner.Recoverer.Withheld)
 }
 
 func stopContainers(ctx context.Context, t *task) error {
@@ -88,7 +99,8 @@ func stopContainers(ctx context.Context, t *task) error {
 	node := t.Step.Node
 	all := ports.Workloads{Containers: map[string][]string{node: ContainerNames(t.Step.Containers)}}
 	return t.services.Stop(ctx, all, func(ctx context.Context, some ports.Workloads) error {
-		return t.WrapActionError(ctx, "Stopping containers on "+node, t.runner.Containers.StopContainers(ctx, t.PortRequest(), some.Containers[node]))
+		return t.WrapActionError(ctx, "Stopping containers on "+node,
+			t.runner.Containers.StopContainers(ctx, t.PortRequest(), some.Containers[node]))
 	})
 }
 
@@ -102,10 +114,12 @@ func (t *task) containersToStop() (names []string) {
 	return names
 }
 
-// stopRestartedContainers stops those of the given containers that the restore had already stopped. An engine starts them again when
-// it restarts.
+// stopRestartedContainers stops those of the given containers that the restore had already stopped. An engine starts
+// them again when it restarts.
 func (t *task) stopRestartedContainers(ctx context.Context, users []string) error {
-	if names := lists.Filter(t.containersToStop(), func(name string) bool { return slices.Contains(users, name) }); len(names) > 0 {
+	if names := lists.Filter(t.containersToStop(), func(name string) bool {
+		return slices.Contains(users, name)
+	}); len(names) > 0 {
 		return t.runner.Containers.StopContainers(ctx, t.PortRequest(), names)
 	}
 	return nil

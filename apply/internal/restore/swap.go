@@ -33,30 +33,31 @@ func restoreVolume(ctx context.Context, t *task) (err error) {
 	if err := t.startRestoredApplications(ctx); err != nil {
 		return err
 	}
-	t.volumeResult, err = step.WithIdleTimeout(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (ports.DataRestored, error) {
-		reporter := func(what string) func(ports.StoreProgress) {
-			tell := t.RestoreProgressReporter(what, t.runner.progressMeter())
-			return func(p ports.StoreProgress) {
-				moved()
-				tell(p)
+	t.volumeResult, err = step.WithIdleTimeout(ctx, t.Step.Timeout(),
+		func(call context.Context, moved func()) (ports.DataRestored, error) {
+			reporter := func(what string) func(ports.StoreProgress) {
+				tell := t.RestoreProgressReporter(what, t.runner.progressMeter())
+				return func(p ports.StoreProgress) {
+					moved()
+					tell(p)
+				}
 			}
-		}
-		transfer := t.runner.progressMeter().NewTransfer(what, meterPart(t.Step, t.Step.Node))
-		defer transfer.End()
-		if t.Step.DataRestore.Dump != nil {
-			return t.loadDump(call, transfer.WrapProgress(reporter(what)))
-		}
-		t.startBackgroundUnpack(ctx)
-		if err := t.moveBatchIntoPlace(call, reporter("the data")); err != nil || t.isAlreadyInPlace() {
-			return t.runner.restoredByStep[t.Step.ID], err
-		}
-		return t.restoreOnceUnused(call, transfer.WrapProgress(reporter(what)))
-	})
+			transfer := t.runner.progressMeter().NewTransfer(what, meterPart(t.Step, t.Step.Node))
+			defer transfer.End()
+			if t.Step.DataRestore.Dump != nil {
+				return t.loadDump(call, transfer.WrapProgress(reporter(what)))
+			}
+			t.startBackgroundUnpack(ctx)
+			if err := t.moveBatchIntoPlace(call, reporter("the data")); err != nil || t.isAlreadyInPlace() {
+				return t.runner.restoredByStep[t.Step.ID], err
+			}
+			return t.restoreOnceUnused(call, transfer.WrapProgress(reporter(what)))
+		})
 	return t.runner.suggestOtherBackup(t.Step, t.WrapActionError(ctx, "Restoring "+what, err))
 }
 
-// restoreOnceUnused restores the step's data, and retries while stopped workloads still use the target. It fails at once if
-// any other container uses the target.
+// restoreOnceUnused restores the step's data, and retries while stopped workloads still use the target. It fails at
+// once if any other container uses the target.
 func (t *task) restoreOnceUnused(ctx context.Context, tell func(ports.StoreProgress)) (ports.DataRestored, error) {
 	late := t.Clock.Now().Add(targetInUseTimeout)
 	for told := false; ; told = true {
@@ -99,8 +100,15 @@ func dataInUseError(e *ports.DataUsedError) error {
 	if len(e.Strangers) > 0 {
 		names = e.Strangers
 	}
-	return diag.Diagnostic{Severity: diag.Error, Code: diag.DataUsed, Node: e.Node, Summary: row.Title,
-		Detail: fmt.Sprintf("%s on %s is in use by %s. Nothing of it was changed", e.Source, e.Node, strings.Join(names, ", ")), Remedy: row.Remedy}
+	return diag.Diagnostic{
+		Severity: diag.Error,
+		Code:     diag.DataUsed,
+		Node:     e.Node,
+		Summary:  row.Title,
+		Detail: fmt.Sprintf("%s on %s is in use by %s. Nothing of it was changed", e.Source, e.Node,
+			strings.Join(names, ", ")),
+		Remedy: row.Remedy,
+	}
 }
 
 // describeVolumeOutcome returns the outcome text of a restore-volume step, and records whether existing data was kept.
@@ -115,7 +123,8 @@ func describeVolumeOutcome(_ context.Context, t *task) (string, error) {
 	case r.Kept && t.runner.wasRestoredWithParent(t.Step, t.runner.sourceInBackup(d.Backup, SourceID(t.Step))):
 		return t.Routine.Mark("it came with the directory that it lies in"), nil
 	case r.Kept:
-		return fmt.Sprintf("kept as it is, for %s holds something; to replace it: requeen plan -restore=%s -only=%s.%s", r.Place, d.Backup, d.Kind, d.Name), nil
+		return fmt.Sprintf("kept as it is, for %s holds something; to replace it: requeen plan -restore=%s -only=%s.%s",
+			r.Place, d.Backup, d.Kind, d.Name), nil
 	case r.Before:
 		return t.Routine.Mark("it was restored before") + aside, nil
 	case len(t.Journal.Complaints[t.Step.ID]) > 0 && d.Dump == nil:
@@ -126,8 +135,8 @@ func describeVolumeOutcome(_ context.Context, t *task) (string, error) {
 	return t.Routine.Mark(fmt.Sprintf("%d files are in %s", r.Files, r.Place)) + aside, nil
 }
 
-// describeSetAsideData returns a clause that names where the previous data was moved, or "". Unless isWhole is set, those paths
-// may lack the files that equal the backup's.
+// describeSetAsideData returns a clause that names where the previous data was moved, or "". Unless isWhole is set,
+// those paths may lack the files that equal the backup's.
 func describeSetAsideData(r ports.DataRestored, isWhole bool) string {
 	switch {
 	case len(r.Asides) == 0:
@@ -164,7 +173,8 @@ func (t *task) loadDump(ctx context.Context, report func(ports.StoreProgress)) (
 		}
 		if late.IsZero() {
 			late = t.Clock.Now().Add(serverStartTimeout)
-			t.Note(t.Step, "%s may still be starting, and is tried until %s: %s", service, step.TimeOfDay(late), runerr.WhatHappened(starting.Err))
+			t.Note(t.Step, "%s may still be starting, and is tried until %s: %s", service, step.TimeOfDay(late),
+				runerr.WhatHappened(starting.Err))
 		}
 		if !t.Clock.Now().Before(late) {
 			return restored, starting.Err
@@ -204,8 +214,8 @@ func (t *task) awaitDatabaseTask(ctx context.Context, service string) (node stri
 	return node, err
 }
 
-// isDumpPartlyLoaded reports whether the step restores a dump into a database that the latest restore, of any run, has left
-// partly loaded.
+// isDumpPartlyLoaded reports whether the step restores a dump into a database that the latest restore, of any run, has
+// left partly loaded.
 func (r *Runner) isDumpPartlyLoaded(s plan.Step) bool {
 	var last state.HostRestore
 	for _, h := range r.Seen.Hosts {
@@ -219,14 +229,15 @@ func (r *Runner) isDumpPartlyLoaded(s plan.Step) bool {
 	return s.DataRestore.Dump != nil && last.Phase == state.RestoreSwapping
 }
 
-// checkIncompleteRestore returns nil if the step's source may be restored although the backup lacks some of its files, and
-// journals the loss. No plan shows the loss, so neither a plan's digest nor a typed cluster name approves it.
+// checkIncompleteRestore returns nil if the step's source may be restored although the backup lacks some of its files,
+// and journals the loss. No plan shows the loss, so neither a plan's digest nor a typed cluster name approves it.
 func (t *task) checkIncompleteRestore(loss string, replacesData bool) error {
 	source := SourceID(t.Step)
 	text := "The copy of " + source + " is incomplete. " + loss
 	refusal := diag.Diagnostic{Severity: diag.Error, Code: diag.IncompleteCopy, Node: t.Step.Node,
 		Summary: "An incomplete copy would replace " + source, Detail: words.Sentence(loss),
-		Remedy: "Use another backup. Or, to restore it without these files, repeat the command with -approve=" + strings.Join(append(runstate.NeedsApproval(t.Plan), diag.IncompleteCopy), ",")}
+		Remedy: "Use another backup. Or, to restore it without these files, repeat the command with -approve=" +
+			strings.Join(append(runstate.NeedsApproval(t.Plan), diag.IncompleteCopy), ",")}
 	recorded := t.Journal.Complaints[t.Step.ID]
 	switch {
 	// an earlier attempt was allowed
@@ -251,7 +262,8 @@ func guardRestoreFiles(ctx context.Context, t *task) error {
 	return t.CheckPreconditions(ctx, func() []plan.Change {
 		for _, r := range t.Seen.Swarm.Restores {
 			if plan.NamedBy(r.Sources, SourceID(t.Step)) {
-				return []plan.Change{runerr.Change(plan.RunBegun, t.Step.Node, "A restore of all of %s has begun since the plan was made", SourceID(t.Step))}
+				return []plan.Change{runerr.Change(plan.RunBegun, t.Step.Node,
+					"A restore of all of %s has begun since the plan was made", SourceID(t.Step))}
 			}
 		}
 		return nil
@@ -264,12 +276,13 @@ func restoreFiles(ctx context.Context, t *task) (err error) {
 	transfer := t.runner.progressMeter().NewTransfer("files of "+SourceID(t.Step), meterPart(t.Step, t.Step.Node))
 	defer transfer.End()
 	r, report := t.Step.DataRestore, transfer.WrapProgress(t.RestoreProgressReporter(transfer.Name, transfer.Meter))
-	t.filesResult, err = step.WithIdleTimeout(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (ports.FilesRestored, error) {
-		return t.Optional.RestoreFiles(call, t.restoreRequest(), r.Paths, r.Bytes, func(p ports.StoreProgress) {
-			moved()
-			report(p)
+	t.filesResult, err = step.WithIdleTimeout(ctx, t.Step.Timeout(),
+		func(call context.Context, moved func()) (ports.FilesRestored, error) {
+			return t.Optional.RestoreFiles(call, t.restoreRequest(), r.Paths, r.Bytes, func(p ports.StoreProgress) {
+				moved()
+				report(p)
+			})
 		})
-	})
 	cause, _ := runerr.DiagnosticOf(err)
 	err = t.WrapActionError(ctx, "Putting files back into "+SourceID(t.Step), err)
 	if failure := new(runerr.RunError); errors.As(err, &failure) {
@@ -291,7 +304,8 @@ func describeFilesOutcome(_ context.Context, t *task) (string, error) {
 	return describeRestoredFiles(t.filesResult), nil
 }
 
-// describeRestoredFiles returns a message with the number of restored files, and the location of the files that they replaced.
+// describeRestoredFiles returns a message with the number of restored files, and the location of the files that they
+// replaced.
 func describeRestoredFiles(f ports.FilesRestored) string {
 	text := words.Count(f.Added+f.Replaced, "file is", "files are") + " back"
 	if f.Unchanged > 0 {

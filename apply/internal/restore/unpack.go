@@ -17,7 +17,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// minConcurrentNodes is the minimum number of nodes that receive data and images concurrently, however little memory is free.
+// minConcurrentNodes is the minimum number of nodes that receive data and images concurrently, however little memory is
+// free.
 const minConcurrentNodes = 4
 
 func (r *Runner) maxConcurrentNodes() int {
@@ -26,18 +27,19 @@ func (r *Runner) maxConcurrentNodes() int {
 
 var errOnlyUnpacked = errors.New("the data are unpacked, and their step puts them in place")
 
-// backgroundUnpack tracks the background transfers that stage a restore's data next to its targets, on all nodes at once. The
-// first step of each wave moves the wave's data into place. Errors are dropped, because each step repeats a transfer
-// that has failed.
+// backgroundUnpack tracks the background transfers that stage a restore's data next to its targets, on all nodes at
+// once. The first step of each batch moves the batch's data into place. Errors are dropped, because each step repeats a
+// transfer that has failed.
 type backgroundUnpack struct {
-	restoreID       string // restore is the ID of the restore.
-	meter           *meter.Meter
-	batchByStep     map[int]*unpackBatch // waves maps each step ID to its wave.
-	startedNodes    map[string]bool      // nodes marks the nodes whose transfers have begun.
-	semaphore       chan struct{}        // turns is a semaphore that limits the number of concurrent waves.
-	isPrefetch      bool                 // isPrefetch is set if PrefetchData began the transfers, and no step has needed them yet.
-	bytes           atomic.Int64         // bytes counts the bytes of all transfers.
-	progressReports atomic.Int64         // moves counts the progress reports of all transfers.
+	restoreID    string // restoreID is the ID of the restore.
+	meter        *meter.Meter
+	batchByStep  map[int]*unpackBatch // batchByStep maps each step ID to its batch.
+	startedNodes map[string]bool      // startedNodes marks the nodes whose transfers have begun.
+	semaphore    chan struct{}        // semaphore limits the number of concurrent batches.
+	// isPrefetch is set if PrefetchData began the transfers, and no step has needed them yet.
+	isPrefetch      bool
+	bytes           atomic.Int64 // bytes counts the bytes of all transfers.
+	progressReports atomic.Int64 // progressReports counts the progress reports of all transfers.
 	cancels         []context.CancelFunc
 	workers         sync.WaitGroup
 }
@@ -50,23 +52,34 @@ type unpackBatch struct {
 	done     chan struct{}
 }
 
-// startBackgroundUnpack starts staging the remaining data of the step's restore in the background, except data that replaces a
-// running swarm's data.
+// startBackgroundUnpack starts staging the remaining data of the step's restore in the background, except data that
+// replaces a running swarm's data.
 func (t *task) startBackgroundUnpack(ctx context.Context) {
 	if u := t.runner.unpacking; u != nil && u.isPrefetch {
 		u.isPrefetch = false
 		u.forgetFailedNodes()
 	}
-	t.runner.startUnpackOnNodes(ctx, t.Step.DataRestore.ID, t.Plan.Steps[t.Step.ID-1:], func([]plan.Step) bool { return true })
+	t.runner.startUnpackOnNodes(ctx, t.Step.DataRestore.ID, t.Plan.Steps[t.Step.ID-1:],
+		func([]plan.Step) bool { return true })
 }
 
-// startUnpackOnNodes starts staging the steps' data in the background, on each node that isReady accepts and that has not begun
-// yet.
-func (r *Runner) startUnpackOnNodes(ctx context.Context, id string, steps []plan.Step, isReady func(ofNode []plan.Step) bool) {
+// startUnpackOnNodes starts staging the steps' data in the background, on each node that isReady accepts and that has
+// not begun yet.
+func (r *Runner) startUnpackOnNodes(
+	ctx context.Context,
+	id string,
+	steps []plan.Step,
+	isReady func(ofNode []plan.Step) bool,
+) {
 	if r.unpacking == nil || r.unpacking.restoreID != id {
 		r.stopUnpacking()
-		r.unpacking = &backgroundUnpack{restoreID: id, meter: r.progressMeter(), batchByStep: map[int]*unpackBatch{}, startedNodes: map[string]bool{},
-			semaphore: make(chan struct{}, r.maxConcurrentNodes())}
+		r.unpacking = &backgroundUnpack{
+			restoreID:    id,
+			meter:        r.progressMeter(),
+			batchByStep:  map[int]*unpackBatch{},
+			startedNodes: map[string]bool{},
+			semaphore:    make(chan struct{}, r.maxConcurrentNodes()),
+		}
 	}
 	u := r.unpacking
 	steps = lists.Filter(steps, func(s plan.Step) bool { return !u.startedNodes[s.Node] && r.canUnpackAhead(id, s) })
@@ -95,7 +108,7 @@ func (r *Runner) startUnpackOnNodes(ctx context.Context, id string, steps []plan
 	}
 }
 
-// forgetFailedNodes lets a node's transfers start again if all its waves have ended with nothing unpacked. Otherwise
+// forgetFailedNodes lets a node's transfers start again if all its batches have ended with nothing unpacked. Otherwise
 // its steps would fetch their sources one by one.
 func (u *backgroundUnpack) forgetFailedNodes() {
 	clear(u.startedNodes)
@@ -145,7 +158,7 @@ func (r *Runner) mayBeInsideOtherTarget(s plan.Step) bool {
 	})
 }
 
-// unpack stages the data of a wave. Large sources that can't be unpacked with the others are staged one by one.
+// unpack stages the data of a batch. Large sources that can't be unpacked with the others are staged one by one.
 func (u *backgroundUnpack) unpack(ctx context.Context, r *Runner, w *unpackBatch) {
 	defer close(w.done)
 	parts := lists.Map(w.steps, func(s plan.Step) meter.Part { return meterPart(s, s.Node) })
@@ -176,7 +189,7 @@ func (u *backgroundUnpack) newProgressCallback() func(ports.StoreProgress) {
 	}
 }
 
-// moveBatchIntoPlace waits until the step's wave is staged, and moves the data of all its steps into place.
+// moveBatchIntoPlace waits until the step's batch is staged, and moves the data of all its steps into place.
 func (t *task) moveBatchIntoPlace(ctx context.Context, report func(ports.StoreProgress)) error {
 	u := t.runner.unpacking
 	w := u.batchByStep[t.Step.ID]
@@ -213,7 +226,11 @@ func (t *task) moveBatchIntoPlace(ctx context.Context, report func(ports.StorePr
 	isFilled, _ := t.Optional.FillTogether(ctx, lists.Map(tasks, (*task).restoreRequest), unpacked)
 	for i, is := range isFilled {
 		if is {
-			t.runner.restoredByStep[tasks[i].Step.ID] = ports.DataRestored{Place: unpacked[i].Place, Files: unpacked[i].Files, Bytes: unpacked[i].Bytes}
+			t.runner.restoredByStep[tasks[i].Step.ID] = ports.DataRestored{
+				Place: unpacked[i].Place,
+				Files: unpacked[i].Files,
+				Bytes: unpacked[i].Bytes,
+			}
 		}
 	}
 	return nil
@@ -241,7 +258,7 @@ func (t *task) awaitUnpacked(ctx context.Context, w *unpackBatch, report func(po
 	}
 }
 
-// isAlreadyInPlace reports whether the step's data was already moved into place, together with the rest of its wave.
+// isAlreadyInPlace reports whether the step's data was already moved into place, together with the rest of its batch.
 func (t *task) isAlreadyInPlace() bool {
 	_, is := t.runner.restoredByStep[t.Step.ID]
 	return is

@@ -32,13 +32,13 @@ type Run struct {
 	Result   Result
 
 	Seen           *state.State // Seen is the latest observation.
-	LastKnownSwarm *state.Swarm // Answered is the swarm from the latest observation in which a manager answered.
-	PendingChecks  *state.Owed  // Owed holds the run's pending checks of applications, or nil if there are none.
+	LastKnownSwarm *state.Swarm // LastKnownSwarm is the swarm from the latest observation in which a manager answered.
+	PendingChecks  *state.Owed  // PendingChecks holds the run's pending checks of applications, or nil if there are none.
 
 	IsAbandoning      bool // IsAbandoning is set while the run is being abandoned and its changes are undone.
 	Interrupted       bool // Interrupted is set once the operator has asked to stop.
 	wasFinishedBefore bool // wasFinishedBefore is set if an earlier run has finished the same plan.
-	hasPlannedChecks  bool // hasPlannedChecks is set once Owed includes the plan's checks.
+	hasPlannedChecks  bool // hasPlannedChecks is set once PendingChecks includes the plan's checks.
 	hasRecordedChecks bool // hasRecordedChecks is set once the state record includes the plan's checks.
 	hasRestoredLabels bool
 }
@@ -46,7 +46,8 @@ type Run struct {
 // OpenJournal opens the plan's journal. forget returns the IDs of the steps that must be repeated when the step first
 // starts over.
 func (r *Run) OpenJournal(sequences *progress.Sequences, forget func(first int) []int) (err error) {
-	if r.Journal, err = journal.Open(r.Request.JournalRoot, r.Plan.Cluster, r.Request.Digest, r.Request.PlanBytes, forget); err != nil {
+	if r.Journal, err = journal.Open(r.Request.JournalRoot, r.Plan.Cluster, r.Request.Digest, r.Request.PlanBytes,
+		forget); err != nil {
 		return runerr.JournalFailed(err)
 	}
 	r.Progress = progress.Track(r.Plan, sequences, r.Journal)
@@ -132,10 +133,17 @@ func (r *Run) Emit(e ports.Event) {
 }
 
 func (r *Run) Note(s plan.Step, format string, args ...any) {
-	r.Emit(ports.Event{Type: ports.Note, Step: s.ID, Kind: string(s.Kind), Node: s.Node, Text: fmt.Sprintf(format, args...)})
+	r.Emit(ports.Event{
+		Type: ports.Note,
+		Step: s.ID,
+		Kind: string(s.Kind),
+		Node: s.Node,
+		Text: fmt.Sprintf(format, args...),
+	})
 }
 
-// EmitNote emits the text as a note and returns nil. It can replace Task.Complain where a problem must not fail the run.
+// EmitNote emits the text as a note and returns nil. It can replace Task.RecordComplaint where a problem must not fail
+// the run.
 func (r *Run) EmitNote(text string) error {
 	r.Emit(ports.Event{Type: ports.Note, Text: text})
 	return nil
@@ -167,16 +175,18 @@ func (r *Run) Sleep(ctx context.Context, d time.Duration) error {
 // SetStillRunningCheck sets the function that Result.CheckStillRunning calls.
 func (r *Run) SetStillRunningCheck(recheck func(context.Context) error) { r.Result.recheck = recheck }
 
-// IsRerunOfFinishedPlan reports whether an earlier run has finished the same plan, and this attempt has not begun any step.
+// IsRerunOfFinishedPlan reports whether an earlier run has finished the same plan, and this attempt has not begun any
+// step.
 func (r *Run) IsRerunOfFinishedPlan() bool { return r.wasFinishedBefore && !r.Journal.EverActed }
 
 // AlreadyAppliedChange returns the change that makes a plan stale because it was already applied.
 func (r *Run) AlreadyAppliedChange() plan.Change {
-	return runerr.Change(plan.RunGone, "", "This plan was carried out already, at %s", r.Journal.FinishedAt.UTC().Format(time.RFC3339))
+	return runerr.Change(plan.RunGone, "", "This plan was carried out already, at %s",
+		r.Journal.FinishedAt.UTC().Format(time.RFC3339))
 }
 
-// BeganRecently reports whether the run began within an hour of the current time. It uses the absolute difference, so that a
-// clock that was days ahead does not cause days of waiting.
+// BeganRecently reports whether the run began within an hour of the current time. It uses the absolute difference, so
+// that a clock that was days ahead does not cause days of waiting.
 func (r *Run) BeganRecently() bool {
 	return r.Clock.Now().Sub(r.Journal.BeganAt).Abs() < MaxBackupDataAge
 }
@@ -193,7 +203,7 @@ func AvailableManagers(st *state.State) []ports.Manager {
 	return AvailableManagersWithLast(st, func(*state.Host) bool { return false })
 }
 
-// AvailableManagersWithLast is like Through, but sorts the managers for which last returns true to the end.
+// AvailableManagersWithLast is like AvailableManagers, but sorts the managers for which last returns true to the end.
 func AvailableManagersWithLast(st *state.State, last func(*state.Host) bool) []ports.Manager {
 	type candidate struct {
 		ports.Manager
@@ -220,7 +230,9 @@ func AvailableManagersWithLast(st *state.State, last func(*state.Host) bool) []p
 		}
 		list = append(list, c)
 	}
-	slices.SortStableFunc(list, func(a, b candidate) int { return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.Name, b.Name)) })
+	slices.SortStableFunc(list, func(a, b candidate) int {
+		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.Name, b.Name))
+	})
 	managers := make([]ports.Manager, len(list))
 	for i, c := range list {
 		managers[i] = c.Manager
@@ -239,11 +251,11 @@ const (
 	CallTimeout = 30 * time.Second
 	// ProgressInterval is the minimum interval between progress events.
 	ProgressInterval = time.Second
-	// FastPollingPeriod is how long a restore polls at a higher rate at the start of a wait. Applications are down then,
-	// and most tasks end within this time.
+	// FastPollingPeriod is how long a restore polls at a higher rate at the start of a wait. Applications are down
+	// then, and most tasks end within this time.
 	FastPollingPeriod = 2 * time.Second
-	// InactiveGracePeriod is how long a systemd unit must be seen inactive before it counts as ended, because systemd may report
-	// a change slightly early or late.
+	// InactiveGracePeriod is how long a systemd unit must be seen inactive before it counts as ended, because systemd
+	// may report a change slightly early or late.
 	InactiveGracePeriod = 5 * time.Second
 )
 
@@ -279,8 +291,8 @@ func (r *Run) bringsSwarmUp(s plan.Step) bool {
 	return (copiesOnlyManager || readsDataUnderOneManager) && r.Progress.Open(q)
 }
 
-// WithoutAlreadyDone returns the changes that make a plan stale. It drops those that only mean that somebody else has already
-// done a step.
+// WithoutAlreadyDone returns the changes that make a plan stale. It drops those that only mean that somebody else has
+// already done a step.
 func WithoutAlreadyDone(changes []plan.Change) []plan.Change {
 	return slices.DeleteFunc(changes, func(c plan.Change) bool { return c.Kind == plan.AlreadyDone })
 }

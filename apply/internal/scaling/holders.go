@@ -20,35 +20,42 @@ import (
 // running again. A workload that a step stops permanently gets its own holder, which stays until the workload runs
 // again or is removed.
 
-// pruneProtection tracks the placeholder containers that protect the volumes and images of stopped workloads from a prune.
+// pruneProtection tracks the placeholder containers that protect the volumes and images of stopped workloads from a
+// prune.
 type pruneProtection struct {
-	protectedServices []string // started lists the services whose holders this run has started.
-	scaledServices    []string // scaled lists the services that this run has scaled. Their holders may be from an earlier run.
-	protectedNodes    []string // nodes lists the nodes on which this run protects the volumes of all tasks.
+	protectedServices []string // protectedServices lists the services whose holders this run has started.
+	// scaledServices lists the services that this run has scaled. Their holders may be from an earlier run.
+	scaledServices []string
+	protectedNodes []string // protectedNodes lists the nodes on which this run protects the volumes of all tasks.
 }
 
-// NotePruneProtectionFailure emits a note that a holder container could not start. The run continues, because a refusal would leave the
-// host without backups and restores.
+// NotePruneProtectionFailure emits a note that a holder container could not start. The run continues, because a refusal
+// would leave the host without backups and restores.
 func (t *Task) NotePruneProtectionFailure(err error) {
-	t.Note(t.Step, "a prune could delete the volumes and images of what is stopped, so run none until the end: %s", runerr.OneText(err))
+	t.Note(t.Step, "a prune could delete the volumes and images of what is stopped, so run none until the end: %s",
+		runerr.OneText(err))
 }
 
-// protectServicesFromPrune starts holder containers that protect the volumes and images of services that are about to be scaled to
-// 0.
+// protectServicesFromPrune starts holder containers that protect the volumes and images of services that are about to
+// be scaled to 0.
 func (t *Task) protectServicesFromPrune(ctx context.Context, services []string) {
-	services = lists.Filter(services, func(name string) bool { return !slices.Contains(t.services.protection.protectedServices, name) })
+	services = lists.Filter(services, func(name string) bool {
+		return !slices.Contains(t.services.protection.protectedServices, name)
+	})
 	if t.services.ImageHolders == nil || len(services) == 0 {
 		return
 	}
 	t.services.protection.protectedServices = append(t.services.protection.protectedServices, services...)
 	t.services.ReleaseHoldersLater(services...)
-	for _, err := range EachNode(t.NodesWithRunningEngine(), func(_ int, node string) error { return t.services.ImageHolders.HoldImages(ctx, node, services) }) {
+	for _, err := range EachNode(t.NodesWithRunningEngine(), func(_ int, node string) error {
+		return t.services.ImageHolders.HoldImages(ctx, node, services)
+	}) {
 		t.NotePruneProtectionFailure(err)
 	}
 }
 
-// ProtectFromPrune starts holder containers on the nodes, which protect the volumes and images in h from a prune. A failure is only
-// noted.
+// ProtectFromPrune starts holder containers on the nodes, which protect the volumes and images in h from a prune. A
+// failure is only noted.
 func (t *Task) ProtectFromPrune(ctx context.Context, h ports.Hold, nodes ...string) {
 	for _, err := range EachNode(nodes, func(_ int, node string) error { return t.Optional.StartHolders(ctx, node, h) }) {
 		t.NotePruneProtectionFailure(err)
@@ -74,11 +81,12 @@ func (t *Task) ProtectPermanentlyStopped(ctx context.Context) {
 	}
 }
 
-// ProtectRestoredVolumes protects the existing volumes that the plan restores from a prune, with one holder container for
-// each node and restore. A volume that a step creates gets its holder from that step.
+// ProtectRestoredVolumes protects the existing volumes that the plan restores from a prune, with one holder container
+// for each node and restore. A volume that a step creates gets its holder from that step.
 func (r *Services) ProtectRestoredVolumes(ctx context.Context) error {
 	steps := lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.RestoreVolume && s.DataRestore.Volume != "" && slices.Contains(r.NodesWithRunningEngine(), s.Node)
+		return s.Kind == plan.RestoreVolume && s.DataRestore.Volume != "" &&
+			slices.Contains(r.NodesWithRunningEngine(), s.Node)
 	})
 	groups := words.Alike(steps, func(s plan.Step) string { return s.Node + " " + s.DataRestore.ID })
 	parallel.Each(groups, parallel.All, func(group []plan.Step) {
@@ -89,8 +97,8 @@ func (r *Services) ProtectRestoredVolumes(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// ProtectVolumesForRecovery protects the volumes of all tasks from a prune before a recovery step. An engine removes its task
-// containers when it leaves its swarm, or finds itself in a new one.
+// ProtectVolumesForRecovery protects the volumes of all tasks from a prune before a recovery step. An engine removes
+// its task containers when it leaves its swarm, or finds itself in a new one.
 func (r *Services) ProtectVolumesForRecovery(ctx context.Context, next plan.Step) {
 	if !next.OfRecovery() || next.Kind == plan.AwaitServices {
 		return
@@ -98,7 +106,9 @@ func (r *Services) ProtectVolumesForRecovery(ctx context.Context, next plan.Step
 	if r.Plan.Recovery == nil || r.Plan.Recovery.Rung == plan.RungStart {
 		return
 	}
-	nodes := lists.Filter(r.NodesWithRunningEngine(), func(node string) bool { return !slices.Contains(r.protection.protectedNodes, node) })
+	nodes := lists.Filter(r.NodesWithRunningEngine(), func(node string) bool {
+		return !slices.Contains(r.protection.protectedNodes, node)
+	})
 	r.protection.protectedNodes = append(r.protection.protectedNodes, nodes...)
 	r.task(next).ProtectFromPrune(ctx, ports.Hold{Restore: next.Recovery, AllTasks: true}, nodes...)
 }
@@ -118,7 +128,8 @@ func (r *Services) ReleaseHolders(ctx context.Context, wait bool) {
 		return
 	}
 	for _, s := range r.Plan.Steps {
-		if s.Adapt != nil && r.Journal.Done(s.ID) { // a recovery restores a service's volumes after it has stopped the service
+		// A recovery restores a service's volumes after it has stopped the service.
+		if s.Adapt != nil && r.Journal.Done(s.ID) {
 			r.task(s).ProtectPermanentlyStopped(ctx)
 		}
 	}
@@ -128,7 +139,8 @@ func (r *Services) ReleaseHolders(ctx context.Context, wait bool) {
 		held[i], err = r.Optional.ListHolders(ctx, node)
 		return err
 	})
-	if len(r.protection.scaledServices) == 0 { // a node that has failed meanwhile is no concern of a run that has stopped nothing
+	// A node that has failed meanwhile is no concern of a run that has stopped nothing.
+	if len(r.protection.scaledServices) == 0 {
 		failed = nil
 	}
 	owners := lists.AppendNew(nil, slices.Concat(held...)...)
@@ -141,11 +153,18 @@ func (r *Services) ReleaseHolders(ctx context.Context, wait bool) {
 		return r.Optional.ReleaseHolders(ctx, node, released)
 	})...)
 	for _, err := range failed {
-		r.Emit(ports.Event{Type: ports.Note, Text: "a container requeen-holder-* may be left until the next run: " + runerr.OneText(err)})
+		r.Emit(ports.Event{
+			Type: ports.Note,
+			Text: "a container requeen-holder-* may be left until the next run: " + runerr.OneText(err),
+		})
 	}
 	if len(lacking) > 0 {
-		r.Emit(ports.Event{Type: ports.Note, Text: fmt.Sprintf("tasks of %s are missing, so containers requeen-holder-* keep the volumes and images from a prune; "+
-			"a later run removes them once the tasks are back", words.List(lacking))})
+		r.Emit(ports.Event{
+			Type: ports.Note,
+			Text: fmt.Sprintf("tasks of %s are missing, "+
+				"so containers requeen-holder-* keep the volumes and images from a prune; "+
+				"a later run removes them once the tasks are back", words.List(lacking)),
+		})
 	}
 }
 
@@ -160,9 +179,9 @@ func (r *Services) isOwnRestore(h state.Holder) bool {
 	})
 }
 
-// releasableHolders returns the holders whose workloads neither this run nor another one keeps stopped. The caller has listed
-// the holders before this method observes the swarm, so a run that started one has either ended or holds the cluster
-// lock.
+// releasableHolders returns the holders whose workloads neither this run nor another one keeps stopped. The caller has
+// listed the holders before this method observes the swarm, so a run that started one has either ended or holds the
+// cluster lock.
 func (r *Services) releasableHolders(ctx context.Context, owners []state.Holder) []state.Holder {
 	scaled := lists.Filter(owners, r.hasScaled)
 	if len(scaled) == len(owners) || r.Plan.Move != nil { // a cut-over releases its holders when it ends
@@ -191,9 +210,13 @@ func (r *Services) releasableHolders(ctx context.Context, owners []state.Holder)
 	})
 }
 
-// filterHoldersWithTasks returns the holders that can be removed because no service of theirs lacks tasks. lacking names the
-// services that this run has scaled and that still lack tasks.
-func (r *Services) filterHoldersWithTasks(ctx context.Context, owners []state.Holder, wait bool) (rest []state.Holder, lacking []string) {
+// filterHoldersWithTasks returns the holders that can be removed because no service of theirs lacks tasks. lacking
+// names the services that this run has scaled and that still lack tasks.
+func (r *Services) filterHoldersWithTasks(
+	ctx context.Context,
+	owners []state.Holder,
+	wait bool,
+) (rest []state.Holder, lacking []string) {
 	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{}})
 	deadline := r.Clock.Now()
 	if wait {

@@ -10,8 +10,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// ConstrainToJoinedNodes constrains the services that wait for a declared node to the node ID that its host got when it joined. If
-// that fails the services stay unscheduled, and the next plan sets their constraints.
+// ConstrainToJoinedNodes constrains the services that wait for a declared node to the node ID that its host got when it
+// joined. If that fails the services stay unscheduled, and the next plan sets their constraints.
 func (r *Services) ConstrainToJoinedNodes(ctx context.Context) {
 	mayAct := r.Applications != nil && r.Seen.Swarm != nil && r.Locks.MayAct() == nil
 	if !mayAct || !r.mayServiceAwaitNodeJoin() {
@@ -31,13 +31,16 @@ func (r *Services) ConstrainToJoinedNodes(ctx context.Context) {
 		}
 		t := r.task(plan.Step{Kind: plan.TieService, TimeoutSeconds: 60})
 		if _, err := t.AdaptService(ctx, "Changing the constraints of", s.Name, ports.Adaptation{Tie: &home}); err != nil {
-			r.Emit(ports.Event{Type: ports.Note, Text: s.Name + " has no node until the next plan ties it to " + h.Name + ": " + err.Error()})
+			r.Emit(ports.Event{
+				Type: ports.Note,
+				Text: s.Name + " has no node until the next plan ties it to " + h.Name + ": " + err.Error(),
+			})
 		}
 	}
 }
 
-// mayServiceAwaitNodeJoin reports whether a service may be waiting for a declared node to join, according to the observation or
-// the plan.
+// mayServiceAwaitNodeJoin reports whether a service may be waiting for a declared node to join, according to the
+// observation or the plan.
 func (r *Services) mayServiceAwaitNodeJoin() bool {
 	homes := slices.Collect(maps.Values(r.Homes))
 	for _, s := range r.Seen.Swarm.Services {

@@ -40,15 +40,17 @@ type Services struct {
 	Constrained []string
 	// HasAwaitedAll is set once a step has waited for all services.
 	HasAwaitedAll bool
-	// ReportMisplaced fails the run for a service that has started on a node without its data. The resume step of a restore
-	// into a running swarm sets it. If it is nil, such a service is only noted.
+	// ReportMisplaced fails the run for a service that has started on a node without its data. The resume step of a
+	// restore into a running swarm sets it. If it is nil, such a service is only noted.
 	ReportMisplaced func(text string) error
 
 	// OnlyDisposable marks the services whose data on their node in Homes is all disposable. They may start elsewhere.
 	OnlyDisposable map[string]bool
 
-	resumedAfterCrash       []string // resumedAfterCrash lists the services that a crashed run had left at 0, and this run has scaled up.
-	hasResumedAfterRecovery bool     // recovered is set once the stopped services of a recovered swarm were scaled up.
+	// resumedAfterCrash lists the services that a crashed run had left at 0, and this run has scaled up.
+	resumedAfterCrash []string
+	// hasResumedAfterRecovery is set once the stopped services of a recovered swarm were scaled up.
+	hasResumedAfterRecovery bool
 	protection              pruneProtection
 }
 
@@ -65,8 +67,16 @@ func (r *Services) task(s plan.Step) *Task { return r.ForStep(r.NewTask(s)) }
 
 // ServiceRequest returns the request that ports get for an operation on the named service.
 func (t *Task) ServiceRequest(name string) ports.Shape {
-	s := ports.Shape{Cluster: t.Plan.Cluster, SwarmID: t.Plan.SwarmID, Token: t.Locks.HighestLock(), Through: t.ManagersToCall(), Engines: t.NodesWithRunningEngine(), Service: name, Scale: t.Journal.Rested[name],
-		Slots: t.services.SlotHomes[name]}
+	s := ports.Shape{
+		Cluster: t.Plan.Cluster,
+		SwarmID: t.Plan.SwarmID,
+		Token:   t.Locks.HighestLock(),
+		Through: t.ManagersToCall(),
+		Engines: t.NodesWithRunningEngine(),
+		Service: name,
+		Scale:   t.Journal.Rested[name],
+		Slots:   t.services.SlotHomes[name],
+	}
 	if t.Step.Data == nil { // only backup steps list the nodes of their sources
 		return s
 	}
@@ -79,13 +89,21 @@ func (t *Task) ServiceRequest(name string) ports.Shape {
 }
 
 // ChangeService calls a port method that changes the named service, and retries while no manager accepts the change.
-func (t *Task) ChangeService(ctx context.Context, doing, name string, change func(context.Context, ports.Shape) error) error {
+func (t *Task) ChangeService(
+	ctx context.Context,
+	doing, name string,
+	change func(context.Context, ports.Shape) error,
+) error {
 	return t.ChangeSwarm(ctx, doing, func(ctx context.Context) error { return change(ctx, t.ServiceRequest(name)) })
 }
 
 // AdaptService applies a change to one service, and returns descriptions of what was changed. A service that no longer
 // exists is not an error.
-func (t *Task) AdaptService(ctx context.Context, doing, name string, change ports.Adaptation) (changes []string, err error) {
+func (t *Task) AdaptService(
+	ctx context.Context,
+	doing, name string,
+	change ports.Adaptation,
+) (changes []string, err error) {
 	err = t.ChangeService(ctx, doing+" the service "+name, name, func(ctx context.Context, s ports.Shape) (err error) {
 		change.Shape = s
 		changes, err = t.services.Applications.AdaptService(ctx, change)
@@ -121,7 +139,8 @@ func (t *Task) Resume(ctx context.Context, s ports.Shape) error {
 	return t.Run.Record(journal.Record{Type: journal.Rested, Service: s.Service})
 }
 
-// ResumeAll scales every service of the step back up. It returns the services that may still be stopped, and their errors.
+// ResumeAll scales every service of the step back up. It returns the services that may still be stopped, and their
+// errors.
 func (t *Task) ResumeAll(ctx context.Context) (stopped []string, err error) {
 	var failed []error
 	for i, name := range t.Step.Data.Services {
@@ -146,8 +165,8 @@ func (t *Task) isScaledUp(ctx context.Context, name string) bool {
 	return runerr.IsA[*ports.NotAtRestError](err)
 }
 
-// AwaitTasks waits until late for a service to run its tasks or be removed, and reports whether that happened. why is
-// shown as the reason for the wait. An interrupt ends the wait, since nothing is being changed.
+// AwaitTasks waits until the deadline for a service to run its tasks or be removed, and reports whether that happened.
+// why is shown as the reason for the wait. An interrupt ends the wait, since nothing is being changed.
 func (t *Task) AwaitTasks(ctx context.Context, name, why string, deadline time.Time) bool {
 	isUp, isAnnounced := false, false
 	_ = health.Poll(ctx, t.Clock, deadline, t.Request.PollEvery, func() (bool, error) { // its only error is the context's
@@ -155,7 +174,8 @@ func (t *Task) AwaitTasks(ctx context.Context, name, why string, deadline time.T
 			return true, nil
 		}
 		if !isAnnounced && t.Clock.Now().Before(deadline) {
-			t.Note(t.Step, "%s; the tasks of %s are waited for until %s, or an interrupt", why, name, step.TimeOfDay(deadline))
+			t.Note(t.Step, "%s; the tasks of %s are waited for until %s, or an interrupt", why, name,
+				step.TimeOfDay(deadline))
 		}
 		isAnnounced = true
 		return false, nil
@@ -182,7 +202,8 @@ func (r *Services) RestartLeftByEarlierRun(ctx context.Context) {
 		if resting, err := t.ResumeAll(ctx); len(resting) > 0 {
 			t.Note(s, "%s may be at rest still: %v", strings.Join(resting, ", "), err)
 		} else {
-			t.Note(s, "%s: the scale that an earlier run took is given back, whatever else this run can do", strings.Join(s.Data.Services, ", "))
+			t.Note(s, "%s: the scale that an earlier run took is given back, whatever else this run can do",
+				strings.Join(s.Data.Services, ", "))
 		}
 	}
 }
@@ -234,7 +255,8 @@ func (r *Services) resumeOrphanedServices(ctx context.Context) {
 	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: names}, TimeoutSeconds: 60})
 	text := "a run has died that had brought services to rest; they have their scale back: " + strings.Join(names, ", ")
 	if resting, err := t.ResumeAll(ctx); len(resting) > 0 {
-		text = fmt.Sprintf("%s may be at rest since a run died, and the next plan gives them their scale back: %v", strings.Join(resting, ", "), err)
+		text = fmt.Sprintf("%s may be at rest since a run died, and the next plan gives them their scale back: %v",
+			strings.Join(resting, ", "), err)
 	}
 	r.Emit(ports.Event{Type: ports.Note, Text: text})
 	r.resumedAfterCrash = names
@@ -263,8 +285,8 @@ func (r *Services) HomeNode(home state.Home) *state.SwarmNode {
 	return lists.Pointer(r.Seen.Swarm.Nodes, home.Is)
 }
 
-// RemoveNodeConstraints removes the temporary node constraint from the named services that are scaled back up. It calls complain for
-// each service that can't be scheduled, or that runs on a node without its data.
+// RemoveNodeConstraints removes the temporary node constraint from the named services that are scaled back up. It calls
+// complain for each service that can't be scheduled, or that runs on a node without its data.
 func (t *Task) RemoveNodeConstraints(ctx context.Context, names []string, complain func(text string) error) error {
 	tied := func(name string) bool {
 		s := t.Seen.Swarm.Service(name)
@@ -306,11 +328,13 @@ func describeFinding(f health.Finding) string {
 	return "the service " + f.Name + " " + f.Text() + " " + f.Remedy
 }
 
-// constrainedTasksTimeout is how long the end of a run waits for the tasks of constrained services that no step has waited for.
+// constrainedTasksTimeout is how long the end of a run waits for the tasks of constrained services that no step has
+// waited for.
 const constrainedTasksTimeout = time.Minute
 
-// RemoveRemainingConstraints removes the temporary node constraints that remain at the end of a run, as after a recovery. It leaves
-// a constraint to the next plan if the node has yet to join, or if the run has released the cluster lock.
+// RemoveRemainingConstraints removes the temporary node constraints that remain at the end of a run, as after a
+// recovery. It leaves a constraint to the next plan if the node has yet to join, or if the run has released the cluster
+// lock.
 func (r *Services) RemoveRemainingConstraints(ctx context.Context) error {
 	for _, tie := range cmp.Or(r.Plan.Recovery, &plan.Recovery{}).Ties {
 		r.Constrained = lists.AppendNew(r.Constrained, tie.Service)
@@ -338,8 +362,8 @@ func (r *Services) RemoveRemainingConstraints(ctx context.Context) error {
 	return t.RemoveNodeConstraints(ctx, r.Constrained, t.EmitNote)
 }
 
-// reportMisplacedServices calls complain for each service that was last observed on another node than the one with its data. It
-// records a pending check that the service returns to its data.
+// reportMisplacedServices calls complain for each service that was last observed on another node than the one with its
+// data. It records a pending check that the service returns to its data.
 func (t *Task) reportMisplacedServices(ctx context.Context, complain func(text string) error) error {
 	var debts []state.Debt
 	for _, name := range slices.Sorted(maps.Keys(t.services.Homes)) {
@@ -356,7 +380,10 @@ func (t *Task) reportMisplacedServices(ctx context.Context, complain func(text s
 		node := cmp.Or(lists.Find(t.Seen.Hosts, func(h state.Host) bool { return h.IsNode(home.ID) }).Name, home.Hostname)
 		isOfAllSlots := func(volume string) bool { return s.Replicas <= 1 || !strings.Contains(volume, ".Task.Slot") }
 		volumes := lists.Map(lists.Filter(s.OwnVolumes, isOfAllSlots), func(volume string) state.NodeVolume {
-			return state.NodeVolume{Volume: state.FillTask(volume, state.PlannedTask{Slot: 1, NodeID: home.ID}, home.Hostname), Node: node}
+			return state.NodeVolume{
+				Volume: state.FillTask(volume, state.PlannedTask{Slot: 1, NodeID: home.ID}, home.Hostname),
+				Node:   node,
+			}
 		})
 		debts = append(debts, state.Debt{Name: name, Action: state.DebtRestarted, Replicas: 1, Volumes: volumes})
 	}

@@ -34,7 +34,9 @@ func (r *Services) recordSlotNodes(services []string) {
 func (r *Services) AssignSlotsToVolumeNodes() {
 	var volumes []state.NodeVolume
 	for _, s := range lists.Filter(r.Plan.Steps, func(s plan.Step) bool { return s.Await != nil }) {
-		volumes = lists.AppendNew(volumes, lists.Map(s.Await.Volumes, func(v plan.VolumeAt) state.NodeVolume { return state.NodeVolume(v) })...)
+		volumes = lists.AppendNew(volumes, lists.Map(s.Await.Volumes, func(v plan.VolumeAt) state.NodeVolume {
+			return state.NodeVolume(v)
+		})...)
 	}
 	if r.Seen.Swarm == nil || len(volumes) < 2 {
 		return
@@ -42,7 +44,8 @@ func (r *Services) AssignSlotsToVolumeNodes() {
 	for i := range r.Seen.Swarm.Applications {
 		a := &r.Seen.Swarm.Applications[i]
 		homes := health.SlotHomes(r.Seen, a, volumes)
-		isKnownOrder := !slices.ContainsFunc(a.Mounts, state.DataMount.IsPerSlot) && slices.Equal(lists.Set(homes), lists.Set(r.SlotHomes[a.Name]))
+		isKnownOrder := !slices.ContainsFunc(a.Mounts, state.DataMount.IsPerSlot) &&
+			slices.Equal(lists.Set(homes), lists.Set(r.SlotHomes[a.Name]))
 		if len(homes) > 1 && !isKnownOrder {
 			r.SlotHomes[a.Name] = homes
 		}

@@ -55,8 +55,8 @@ func EachNode(nodes []string, f func(i int, node string) error) []error {
 	return slices.DeleteFunc(failed, func(err error) bool { return err == nil })
 }
 
-// preserveAnonymousVolumes preserves the anonymous volumes of services that are about to be scaled to 0, and emits a note for each.
-// It fails if such a volume is found and can't be preserved. A node that does not answer is only noted.
+// preserveAnonymousVolumes preserves the anonymous volumes of services that are about to be scaled to 0, and emits a
+// note for each. It fails if such a volume is found and can't be preserved. A node that does not answer is only noted.
 func (t *Task) preserveAnonymousVolumes(ctx context.Context, services []string) error {
 	if len(services) == 0 {
 		return nil
@@ -69,7 +69,8 @@ func (t *Task) preserveAnonymousVolumes(ctx context.Context, services []string) 
 	for i, node := range nodes {
 		for _, v := range found[i] {
 			if v.Keeper == "" {
-				refusal = fmt.Errorf("%s is not scaled to 0, because its anonymous volume %s on %s can't be kept: %w", v.Service, v.Name, node, failed[i])
+				refusal = fmt.Errorf("%s is not scaled to 0, because its anonymous volume %s on %s can't be kept: %w",
+					v.Service, v.Name, node, failed[i])
 				continue
 			}
 			t.Note(t.Step, "%s", describePreservedVolume(node, v, t.restoresAnonymous(v)))
@@ -88,8 +89,8 @@ func (t *Task) restoresAnonymous(v ports.AnonymousVolume) bool {
 	})
 }
 
-// describePreservedVolume returns the note that explains where a service's old anonymous volume stays, and how to get its
-// files.
+// describePreservedVolume returns the note that explains where a service's old anonymous volume stays, and how to get
+// its files.
 func describePreservedVolume(node string, v ports.AnonymousVolume, isRestored bool) string {
 	next := "a new anonymous volume"
 	if isRestored {

@@ -23,24 +23,28 @@ func (r *Services) RestoreUpdateConfigs(ctx context.Context) {
 	}
 	t := r.task(plan.Step{Kind: plan.Resume, TimeoutSeconds: 60})
 	var awaited []string
-	err := health.Poll(ctx, r.Clock, r.Clock.Now().Add(updateTimeout), max(r.Request.PollEvery, time.Second), func() (bool, error) {
-		if err := t.ObserveSwarm(ctx); err != nil {
-			return false, err
-		}
-		updating := lists.Filter(r.servicesWithUpdateOverride(), func(a state.Application) bool { return a.IsUpdating() && !a.IsUnplaced() })
-		for _, a := range updating {
-			if !slices.Contains(awaited, a.Name) {
-				awaited = append(awaited, a.Name)
-				r.Emit(ports.Event{Type: ports.Note, Text: "waiting until Swarm has finished the update of " + a.Name})
+	err := health.Poll(ctx, r.Clock, r.Clock.Now().Add(updateTimeout), max(r.Request.PollEvery, time.Second),
+		func() (bool, error) {
+			if err := t.ObserveSwarm(ctx); err != nil {
+				return false, err
 			}
-		}
-		return len(updating) == 0 || t.IsStopRequested(), r.Locks.MayAct()
-	})
+			updating := lists.Filter(r.servicesWithUpdateOverride(), func(a state.Application) bool {
+				return a.IsUpdating() && !a.IsUnplaced()
+			})
+			for _, a := range updating {
+				if !slices.Contains(awaited, a.Name) {
+					awaited = append(awaited, a.Name)
+					r.Emit(ports.Event{Type: ports.Note, Text: "waiting until Swarm has finished the update of " + a.Name})
+				}
+			}
+			return len(updating) == 0 || t.IsStopRequested(), r.Locks.MayAct()
+		})
 	for _, a := range r.servicesWithUpdateOverride() {
 		failure, cause := err, "its update is not over"
 		if err == nil && a.HasSettled() {
 			t := r.task(t.Step) // with a deadline of its own
-			if failure = t.ChangeService(ctx, "Restoring the update settings of "+a.Name, a.Name, r.Data.ResumeService); failure == nil {
+			if failure = t.ChangeService(ctx, "Restoring the update settings of "+a.Name, a.Name,
+				r.Data.ResumeService); failure == nil {
 				continue
 			}
 		}
@@ -53,7 +57,8 @@ func (r *Services) RestoreUpdateConfigs(ctx context.Context) {
 }
 
 func mayReplaceTasks(s plan.Step) bool {
-	return slices.Contains([]plan.Kind{plan.UpdateService, plan.Adapt, plan.Rebalance, plan.TieService, plan.AwaitServices}, s.Kind)
+	return slices.Contains([]plan.Kind{plan.UpdateService, plan.Adapt, plan.Rebalance, plan.TieService,
+		plan.AwaitServices}, s.Kind)
 }
 
 // mayHaveOverrides reports whether a service may still have overridden update settings, so that another observation is
@@ -63,8 +68,8 @@ func (r *Services) mayHaveOverrides() bool {
 	return steps[len(steps)-1].Kind != plan.AwaitServices || len(r.servicesWithUpdateOverride()) > 0
 }
 
-// servicesWithUpdateOverride returns the services with overridden update settings. It omits services that are stopped or temporarily
-// constrained to a node, which get their settings back when they are resumed.
+// servicesWithUpdateOverride returns the services with overridden update settings. It omits services that are stopped
+// or temporarily constrained to a node, which get their settings back when they are resumed.
 func (r *Services) servicesWithUpdateOverride() []state.Application {
 	if r.Seen.Swarm == nil {
 		return nil

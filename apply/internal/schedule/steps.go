@@ -27,7 +27,7 @@ type Runner struct {
 type task struct {
 	*step.Task
 	runner           *Runner
-	preflightSummary string // rehearsed is the clause about the preflight check that ends the step's outcome text.
+	preflightSummary string // preflightSummary is the clause about the preflight check that ends the step's outcome text.
 }
 
 type kind = step.Kind[*task]
@@ -39,8 +39,20 @@ func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 // RegisterStepKinds registers the schedule steps in the table.
 func (r *Runner) RegisterStepKinds(table step.Table) {
 	step.Register(table, plan.ForSchedule, r.newTask, map[plan.Kind]kind{
-		plan.PutSchedule:  {Validate: validateScheduleStep, Probe: isScheduled, Guard: guardSchedule, Act: installSchedule, Wait: waitScheduled},
-		plan.TakeSchedule: {Validate: validateScheduleStep, Probe: isUnscheduled, Guard: guardSchedule, Act: removeSchedule, Wait: waitUnscheduled},
+		plan.PutSchedule: {
+			Validate: validateScheduleStep,
+			Probe:    isScheduled,
+			Guard:    guardSchedule,
+			Act:      installSchedule,
+			Wait:     waitScheduled,
+		},
+		plan.TakeSchedule: {
+			Validate: validateScheduleStep,
+			Probe:    isUnscheduled,
+			Guard:    guardSchedule,
+			Act:      removeSchedule,
+			Wait:     waitUnscheduled,
+		},
 		// These effects may be repeated and check their own outcome, so they need neither a probe nor a wait.
 		plan.Authorize: {Validate: validateScheduleStep, Guard: guardAccess, Act: authorize},
 		plan.Revoke:    {Validate: validateScheduleStep, Guard: guardAccess, Act: revoke},
@@ -62,7 +74,8 @@ func (r *Runner) Prepare(ctx context.Context) error {
 			continue
 		}
 		if err := r.Scheduler.ReadySchedule(ctx, r.task(s).scheduleRequest()); err != nil {
-			return runerr.OfStep(s, runerr.CodeOf(err, diag.ScheduleUnplaced), "What the schedule on "+s.Node+" needs is not at hand",
+			return runerr.OfStep(s, runerr.CodeOf(err, diag.ScheduleUnplaced),
+				"What the schedule on "+s.Node+" needs is not at hand",
 				words.Sentence(err.Error())+" No step was begun.", runerr.FixAndApply, err)
 		}
 	}
@@ -101,33 +114,38 @@ func (t *task) installedSchedule(ctx context.Context) (*state.HostSchedule, erro
 // installSchedule installs the step's schedule on its host, and runs a preflight check if the port supports that.
 func installSchedule(ctx context.Context, t *task) error {
 	var findings diag.Diagnostics
-	err := t.callScheduler(ctx, "The schedule of "+t.Step.Schedule.Backup+" could not be put on "+t.Step.Node, func(s ports.Scheduler, ctx context.Context, at ports.ScheduleAt) (err error) {
-		if t.Optional.Rehearser == nil {
-			return s.PutSchedule(ctx, at)
-		}
-		t.preflightSummary = ", and its rehearsal passed"
-		untried, err := t.Optional.Rehearser.PutRehearsed(ctx, at)
-		if len(untried) > 0 {
-			t.preflightSummary += "; not tried: " + words.List(untried) + ", which this machine can't reach now"
-		}
-		if errors.As(err, &findings) {
-			return nil
-		}
-		return err
-	})
+	err := t.callScheduler(ctx, "The schedule of "+t.Step.Schedule.Backup+" could not be put on "+t.Step.Node,
+		func(s ports.Scheduler, ctx context.Context, at ports.ScheduleAt) (err error) {
+			if t.Optional.Rehearser == nil {
+				return s.PutSchedule(ctx, at)
+			}
+			t.preflightSummary = ", and its rehearsal passed"
+			untried, err := t.Optional.Rehearser.PutRehearsed(ctx, at)
+			if len(untried) > 0 {
+				t.preflightSummary += "; not tried: " + words.List(untried) + ", which this machine can't reach now"
+			}
+			if errors.As(err, &findings) {
+				return nil
+			}
+			return err
+		})
 	if len(findings) == 0 {
 		return err
 	}
 	// The findings are the cause, so that each is shown with its own remedy.
-	failure := runerr.OfStep(t.Step, diag.ScheduleUnrehearsed, "The schedule is installed on "+t.Step.Node+", but its rehearsal failed",
-		strings.Join(lists.Map(findings, func(d diag.Diagnostic) string { return words.Sentence(d.Summary) }), " "), "", findings)
+	failure := runerr.OfStep(t.Step, diag.ScheduleUnrehearsed,
+		"The schedule is installed on "+t.Step.Node+", but its rehearsal failed",
+		strings.Join(lists.Map(findings, func(d diag.Diagnostic) string {
+			return words.Sentence(d.Summary)
+		}), " "), "", findings)
 	runerr.TraitsOf(failure).PlansAnew = true
 	return failure
 }
 
 func isScheduled(ctx context.Context, t *task) (bool, string, error) {
 	s, err := t.installedSchedule(ctx)
-	isCurrent := s != nil && s.Declared == t.Step.Schedule.Declared && len(s.Stale) == 0 && hasHelpersFor(s, t.Step.Schedule.Helpers)
+	isCurrent := s != nil && s.Declared == t.Step.Schedule.Declared && len(s.Stale) == 0 &&
+		hasHelpersFor(s, t.Step.Schedule.Helpers)
 	done := isCurrent && s.Sound() && s.Rehearsal == ""
 	return done, "the timer of " + t.Step.Schedule.Backup + " runs on " + t.Step.Node + t.preflightSummary, err
 }
@@ -144,10 +162,11 @@ func waitScheduled(ctx context.Context, t *task) (string, error) {
 	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) { return isScheduled(ctx, t) })
 }
 
-// removeSchedule removes a schedule from its host. A scheduled run that is under way can't hold the lock, since this run
-// does, and ends before its files are removed.
+// removeSchedule removes a schedule from its host. A scheduled run that is under way can't hold the lock, since this
+// run does, and ends before its files are removed.
 func removeSchedule(ctx context.Context, t *task) error {
-	return t.callScheduler(ctx, "The schedule of "+t.Step.Schedule.Backup+" could not be taken from "+t.Step.Node, ports.Scheduler.TakeSchedule)
+	return t.callScheduler(ctx, "The schedule of "+t.Step.Schedule.Backup+" could not be taken from "+t.Step.Node,
+		ports.Scheduler.TakeSchedule)
 }
 
 func isUnscheduled(ctx context.Context, t *task) (bool, string, error) {
@@ -162,7 +181,11 @@ func waitUnscheduled(ctx context.Context, t *task) (string, error) {
 
 // callScheduler calls a Scheduler method for the step, and turns its error into a step failure with the summary what. A
 // connection may be lost after the change was made, so the next apply probes the host and repeats the step if needed.
-func (t *task) callScheduler(ctx context.Context, what string, act func(ports.Scheduler, context.Context, ports.ScheduleAt) error) error {
+func (t *task) callScheduler(
+	ctx context.Context,
+	what string,
+	act func(ports.Scheduler, context.Context, ports.ScheduleAt) error,
+) error {
 	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
 	err := act(t.runner.Scheduler, call, t.scheduleRequest())
@@ -176,16 +199,32 @@ func (t *task) callScheduler(ctx context.Context, what string, act func(ports.Sc
 // scheduleRequest returns the request that the Scheduler port gets for the step.
 func (t *task) scheduleRequest() ports.ScheduleAt {
 	d := t.Step.Schedule
-	return ports.ScheduleAt{Cluster: t.Plan.Cluster, Backup: d.Backup, Repository: t.Step.Repository, Node: t.Step.Node, At: d.At, TimeZone: d.TimeZone, Helpers: d.Helpers,
-		EverySeconds: d.EverySeconds, FreshSeconds: d.FreshSeconds, Exported: d.Exported, Textfile: d.Textfile, Declared: d.Declared,
-		Version: t.Request.ToolVersion, Token: t.Locks.HighestLock(), Host: t.Host(t.Step.Node)}
+	return ports.ScheduleAt{
+		Cluster:      t.Plan.Cluster,
+		Backup:       d.Backup,
+		Repository:   t.Step.Repository,
+		Node:         t.Step.Node,
+		At:           d.At,
+		TimeZone:     d.TimeZone,
+		Helpers:      d.Helpers,
+		EverySeconds: d.EverySeconds,
+		FreshSeconds: d.FreshSeconds,
+		Exported:     d.Exported,
+		Textfile:     d.Textfile,
+		Declared:     d.Declared,
+		Version:      t.Request.ToolVersion,
+		Token:        t.Locks.HighestLock(),
+		Host:         t.Host(t.Step.Node),
+	}
 }
 
 func authorize(ctx context.Context, t *task) error {
 	remedy := fixAndContinueRemedy
 	if a := t.Step.Schedule.Access; a.On != t.Step.Node {
-		remedy = fmt.Sprintf("Check that %s reaches port %d of %s from the address %s, and that sshd there reads ~%s/.ssh/authorized_keys. "+
-			"If it can't, remove authorize and give root on %[1]s its own ssh key. Then continue: requeen apply", a.On, a.Port, a.Address, a.From, a.User)
+		remedy = fmt.Sprintf("Check that %s reaches port %d of %s from the address %s, "+
+			"and that sshd there reads ~%s/.ssh/authorized_keys. "+
+			"If it can't, remove authorize and give root on %[1]s its own ssh key. Then continue: requeen apply", a.On,
+			a.Port, a.Address, a.From, a.User)
 	}
 	return t.changeAccess(ctx, "authorized", remedy, ports.Authorizer.Authorize)
 }
@@ -211,12 +250,23 @@ func guardAccess(ctx context.Context, t *task) error {
 	return nil
 }
 
-func (t *task) changeAccess(ctx context.Context, done, remedy string, act func(ports.Authorizer, context.Context, ports.AccessAt) error) error {
+func (t *task) changeAccess(
+	ctx context.Context,
+	done, remedy string,
+	act func(ports.Authorizer, context.Context, ports.AccessAt) error,
+) error {
 	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
 	s := t.Step.Schedule
-	err := act(t.Optional, call, ports.AccessAt{Access: *s.Access, Cluster: t.Plan.Cluster, Backup: s.Backup, Node: t.Step.Node,
-		MachineID: t.Host(t.Step.Node).MachineID, OnMachineID: t.Host(s.Access.On).MachineID, Token: t.Locks.HighestLock()})
+	err := act(t.Optional, call, ports.AccessAt{
+		Access:      *s.Access,
+		Cluster:     t.Plan.Cluster,
+		Backup:      s.Backup,
+		Node:        t.Step.Node,
+		MachineID:   t.Host(t.Step.Node).MachineID,
+		OnMachineID: t.Host(s.Access.On).MachineID,
+		Token:       t.Locks.HighestLock(),
+	})
 	if err == nil || ctx.Err() != nil {
 		return err
 	}

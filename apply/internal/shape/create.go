@@ -12,7 +12,9 @@ var createSwarmKind = kind{
 	Probe: func(_ context.Context, t *task) (bool, string, error) { return t.hasCreatedSwarm() },
 	Guard: guardCreateSwarm,
 	Act: func(ctx context.Context, t *task) error {
-		return t.RunWithRetry(ctx, "Creating the swarm", func(ctx context.Context) error { return t.Optional.CreateSwarm(ctx, t.PortRequest()) })
+		return t.RunWithRetry(ctx, "Creating the swarm", func(ctx context.Context) error {
+			return t.Optional.CreateSwarm(ctx, t.PortRequest())
+		})
 	},
 	Wait: func(ctx context.Context, t *task) (string, error) {
 		return t.PollSeen(ctx, t.Step.Node+" leads", func(ctx context.Context) (bool, string, error) {
@@ -24,8 +26,8 @@ var createSwarmKind = kind{
 	},
 }
 
-// hasCreatedSwarm reports whether the latest observation shows the step's node as a ready manager of the swarm that the plan
-// creates.
+// hasCreatedSwarm reports whether the latest observation shows the step's node as a ready manager of the swarm that the
+// plan creates.
 func (t *task) hasCreatedSwarm() (bool, string, error) {
 	swarm, n := t.Seen.Swarm, t.SwarmNode(t.Host(t.Step.Node).Engine.NodeID)
 	if n == nil || !n.Manages() || !n.Ready() {
@@ -37,8 +39,8 @@ func (t *task) hasCreatedSwarm() (bool, string, error) {
 	return true, t.Routine.Mark(t.Step.Node + " leads the swarm " + swarm.ID), nil
 }
 
-// guardCreateSwarm checks again that the plan is not stale before the swarm is created, because the run may have waited for
-// its locks.
+// guardCreateSwarm checks again that the plan is not stale before the swarm is created, because the run may have waited
+// for its locks.
 func guardCreateSwarm(ctx context.Context, t *task) error {
 	if !t.Journal.Intended(t.Step.ID) {
 		if err := t.Observe(ctx); err != nil {

@@ -16,8 +16,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// withManagerSafeguards wraps a step kind that may add a manager. The wrapper checks the node's swarm port first, and reverts
-// the node if the step fails.
+// withManagerSafeguards wraps a step kind that may add a manager. The wrapper checks the node's swarm port first, and
+// reverts the node if the step fails.
 func withManagerSafeguards(k kind) kind {
 	guard, act, wait := k.Guard, k.Act, k.Wait
 	k.Guard = func(ctx context.Context, t *task) error {
@@ -69,7 +69,9 @@ func (t *task) guardPort(ctx context.Context) error {
 	var closed *ports.PortClosedError
 	switch err := t.checkPort(ctx); {
 	case errors.As(err, &closed):
-		e := runerr.OfStep(t.Step, diag.PortClosed, closed.Error(), "The managers must reach each other at that port. "+t.TargetName()+" was not changed.", openPortRemedy(closed), err)
+		e := runerr.OfStep(t.Step, diag.PortClosed, closed.Error(),
+			"The managers must reach each other at that port. "+t.TargetName()+" was not changed.",
+			openPortRemedy(closed), err)
 		runerr.TraitsOf(e).PlansAnew = true
 		return e
 	case err != nil && ctx.Err() == nil:
@@ -96,8 +98,9 @@ func (t *task) currentNodeID() string {
 	return t.TargetNodeID()
 }
 
-// revertOnFailure reverts a step that has failed to add a manager, and returns err with a description of the node's resulting
-// state. After an interrupt, a lost lock or a lost host it reverts nothing, so that the next run can continue.
+// revertOnFailure reverts a step that has failed to add a manager, and returns err with a description of the node's
+// resulting state. After an interrupt, a lost lock or a lost host it reverts nothing, so that the next run can
+// continue.
 func (t *task) revertOnFailure(ctx context.Context, err error) error {
 	var e *runerr.RunError
 	hasFailed := errors.As(err, &e) && !t.IsStopRequested() && ctx.Err() == nil
@@ -107,7 +110,8 @@ func (t *task) revertOnFailure(ctx context.Context, err error) error {
 	if t.Seen.Stall != nil {
 		e.Diag.Code = diag.Stalled
 		runerr.TraitsOf(e).PlansAnew = true
-		e.Diag.Detail = fmt.Sprintf("%s So %s can't be put back.", words.Sentence(runerr.ProblemText(t.Seen.SwarmProblem, "the swarm commits no writes")), t.TargetName())
+		e.Diag.Detail = fmt.Sprintf("%s So %s can't be put back.",
+			words.Sentence(runerr.ProblemText(t.Seen.SwarmProblem, "the swarm commits no writes")), t.TargetName())
 		e.Diag.Remedy = "To see the way back to one manager: requeen plan"
 		return err
 	}
@@ -128,7 +132,8 @@ func (t *task) revertOnFailure(ctx context.Context, err error) error {
 		return err
 	}
 	e.Diag.Detail += " " + left
-	e.Diag.Remedy = fmt.Sprintf("Find the cause (on %s: journalctl -u %s) and fix it, then run: requeen apply", t.TargetName(), h.Service.Typed())
+	e.Diag.Remedy = fmt.Sprintf("Find the cause (on %s: journalctl -u %s) and fix it, then run: requeen apply",
+		t.TargetName(), h.Service.Typed())
 	runerr.TraitsOf(e).PlansAnew = true
 	if closed, is := errors.AsType[*ports.PortClosedError](t.checkPort(ctx)); is {
 		e.Diag.Code, e.Diag.Detail, e.Diag.Remedy = diag.PortClosed, closed.Error()+". "+left, openPortRemedy(closed)
@@ -136,8 +141,8 @@ func (t *task) revertOnFailure(ctx context.Context, err error) error {
 	return err
 }
 
-// incompleteManager returns the swarm node that the step has given the manager role, but that does not work as a manager. It
-// returns nil if there is none, or if the swarm or the node's engine does not answer.
+// incompleteManager returns the swarm node that the step has given the manager role, but that does not work as a
+// manager. It returns nil if there is none, or if the swarm or the node's engine does not answer.
 func (t *task) incompleteManager() *state.SwarmNode {
 	h := t.Seen.Host(t.Step.Node)
 	if t.Seen.Swarm == nil || h == nil || h.Engine.Answered != state.Present {
@@ -163,9 +168,9 @@ func (t *task) incompleteManager() *state.SwarmNode {
 	return nil
 }
 
-// revertNode makes a promoted node a worker again, or removes a joined node, and returns a sentence on the result. A swarm
-// demotes only members of its Raft group, so a promoted node that never became one has to rejoin. Its old entry is
-// removed last, so that a plan after an interruption still finds its labels.
+// revertNode makes a promoted node a worker again, or removes a joined node, and returns a sentence on the result. A
+// swarm demotes only members of its Raft group, so a promoted node that never became one has to rejoin. Its old entry
+// is removed last, so that a plan after an interruption still finds its labels.
 func (t *task) revertNode(ctx context.Context, n state.SwarmNode) (string, error) {
 	demote := plan.Step{Kind: plan.Demote, Entry: n.ID}
 	leave := plan.Step{Kind: plan.Leave, Entry: n.ID}
@@ -177,7 +182,8 @@ func (t *task) revertNode(ctx context.Context, n state.SwarmNode) (string, error
 	case promoted:
 		steps = []plan.Step{leave, {Kind: plan.Join, Join: &plan.JoinAs{Role: state.RoleWorker}},
 			{Kind: plan.UpdateNode, Change: &plan.NodeChange{Availability: n.Availability, Labels: n.Labels}}, remove}
-		left = "%s was put back: it is a worker again, with its labels. It has a new node ID, because a swarm can't demote a node that never had a vote."
+		left = "%s was put back: it is a worker again, with its labels. " +
+			"It has a new node ID, because a swarm can't demote a node that never had a vote."
 	case n.Votes():
 		steps = []plan.Step{demote, leave, remove}
 	}
@@ -192,11 +198,15 @@ func (t *task) revertNode(ctx context.Context, n state.SwarmNode) (string, error
 
 // revertKinds are the step kinds that revertNode uses to revert a node.
 var revertKinds = map[plan.Kind]kind{
-	plan.Demote: demoteKind, plan.Leave: leaveKind, plan.Join: joinNodeKind, plan.UpdateNode: updateNodeKind, plan.RemoveNode: removeNodeKind,
+	plan.Demote:     demoteKind,
+	plan.Leave:      leaveKind,
+	plan.Join:       joinNodeKind,
+	plan.UpdateNode: updateNodeKind,
+	plan.RemoveNode: removeNodeKind,
 }
 
-// runWithoutJournal performs a step that is not in the plan, without journalling it, and waits for its outcome. It runs no
-// guard: the engines themselves refuse a demotion that loses the quorum, and the leaving or removal of a manager.
+// runWithoutJournal performs a step that is not in the plan, without journalling it, and waits for its outcome. It runs
+// no guard: the engines themselves refuse a demotion that loses the quorum, and the leaving or removal of a manager.
 func (t *task) runWithoutJournal(ctx context.Context) error {
 	k := revertKinds[t.Step.Kind]
 	if err := errors.Join(t.Locks.MayAct(), t.Observe(ctx)); err != nil {

@@ -25,7 +25,8 @@ func copyAhead(ctx context.Context, t *task) error {
 		}
 		t.Emit(ports.Event{Type: ports.StepProgress, Text: "pulls " + digest})
 		if err := t.Optional.PullAhead(ctx, t.Step.Node, digest); err != nil {
-			t.Note(t.Step, "%s could not be pulled ahead (%s). The swarm pulls it when the service starts", digest, runerr.OneText(err))
+			t.Note(t.Step, "%s could not be pulled ahead (%s). The swarm pulls it when the service starts", digest,
+				runerr.OneText(err))
 		}
 	}
 	var list []ports.DataRestore
@@ -34,30 +35,32 @@ func copyAhead(ctx context.Context, t *task) error {
 		d.Kind, d.Name, d.Volume, d.Path = c.Kind, c.Name, c.Volume, c.Path
 		list = append(list, d)
 	}
-	copied, err := step.WithIdleTimeout(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (ports.CopiedAhead, error) {
-		call, cancel := context.WithCancelCause(call)
-		defer cancel(nil)
-		m, copies := meter.New(), meter.Part{Step: t.Step.ID}
-		m.Estimated = true
-		m.Expect(copies, meter.UnknownSize) // until the differences are known
-		transfer := m.NewTransfer("the copies on "+t.Step.Node, copies)
-		report := transfer.WrapProgress(t.RestoreProgressReporter("the copies", m))
-		copied, err := t.Optional.CopyAhead(call, list, func(p ports.StoreProgress) {
-			moved()
-			transfer.SetTotalSize(p.Total)
-			if report(p); t.IsStopRequested() {
-				cancel(runerr.ErrInterrupted)
-			}
+	copied, err := step.WithIdleTimeout(ctx, t.Step.Timeout(),
+		func(call context.Context, moved func()) (ports.CopiedAhead, error) {
+			call, cancel := context.WithCancelCause(call)
+			defer cancel(nil)
+			m, copies := meter.New(), meter.Part{Step: t.Step.ID}
+			m.Estimated = true
+			m.Expect(copies, meter.UnknownSize) // until the differences are known
+			transfer := m.NewTransfer("the copies on "+t.Step.Node, copies)
+			report := transfer.WrapProgress(t.RestoreProgressReporter("the copies", m))
+			copied, err := t.Optional.CopyAhead(call, list, func(p ports.StoreProgress) {
+				moved()
+				transfer.SetTotalSize(p.Total)
+				if report(p); t.IsStopRequested() {
+					cancel(runerr.ErrInterrupted)
+				}
+			})
+			return copied, errors.Join(context.Cause(call), err)
 		})
-		return copied, errors.Join(context.Cause(call), err)
-	})
 	if errors.Is(err, runerr.ErrInterrupted) {
 		return runerr.ErrInterrupted
 	}
 	if err != nil {
 		return t.WrapActionError(ctx, "Copying ahead to "+t.Step.Node, err)
 	}
-	t.Note(t.Step, "%s has copies of %s; %s in %s were transferred", t.Step.Node, words.Count(copied.Sources, "source", "sources"),
+	t.Note(t.Step, "%s has copies of %s; %s in %s were transferred", t.Step.Node,
+		words.Count(copied.Sources, "source", "sources"),
 		words.DecimalSize(copied.Bytes), words.Count(int(copied.Files), "file", "files"))
 	if len(copied.LeftOut) > 0 {
 		t.Note(t.Step, "the cut-over transfers these whole: %s", words.Few(copied.LeftOut, 8))

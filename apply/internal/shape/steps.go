@@ -34,8 +34,8 @@ type task struct {
 	services *scaling.Task
 
 	outsideSwarmSince time.Time    // outsideSwarmSince is when the joining engine was first seen to be in no swarm.
-	hasUnlocked       bool         // unlocked is set once Unlock was called.
-	stateBeforeChange *state.State // unchanged is the observation from just before the step added a manager.
+	hasUnlocked       bool         // hasUnlocked is set once Unlock was called.
+	stateBeforeChange *state.State // stateBeforeChange is the observation from just before the step added a manager.
 }
 
 type kind = step.Kind[*task]
@@ -46,8 +46,8 @@ func (r *Runner) newTask(t *step.Task) *task {
 
 func (r *Runner) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
 
-// RegisterStepKinds registers the steps that change a cluster's nodes and settings in the table. All of them can be repeated,
-// and their probes detect finished work, so a run can resume after an interruption at any point.
+// RegisterStepKinds registers the steps that change a cluster's nodes and settings in the table. All of them can be
+// repeated, and their probes detect finished work, so a run can resume after an interruption at any point.
 func (r *Runner) RegisterStepKinds(table step.Table) {
 	step.Register(table, plan.ForShape, r.newTask, map[plan.Kind]kind{
 		plan.Init:          withCommonChecks(requiresFirstHost, createSwarmKind),
@@ -61,16 +61,29 @@ func (r *Runner) RegisterStepKinds(table step.Table) {
 		plan.Rebalance:     withCommonChecks(requiresService, rebalanceKind),
 		plan.TieService:    withCommonChecks(requiresConstraint, kind{Guard: guardPlacement, Act: tieService}),
 		plan.AwaitServices: withCommonChecks(requiresAwait, kind{Wait: awaitPlaced}),
-		plan.Start:         withCommonChecks(requiresReturningNode, kind{Probe: probeComeBack, Guard: guardComeBack, Act: startAgain, Wait: waitComeBack}),
-		plan.Unlock:        withCommonChecks(requiresReturningNode, kind{Probe: probeComeBack, Guard: guardComeBack, Wait: waitComeBack}),
+		plan.Start: withCommonChecks(requiresReturningNode, kind{
+			Probe: probeComeBack,
+			Guard: guardComeBack,
+			Act:   startAgain,
+			Wait:  waitComeBack,
+		}),
+		plan.Unlock: withCommonChecks(requiresReturningNode, kind{
+			Probe: probeComeBack,
+			Guard: guardComeBack,
+			Wait:  waitComeBack,
+		}),
 	})
 	step.Register(table, plan.ForData, r.newTask, map[plan.Kind]kind{
-		plan.CopyAhead: {Validate: restore.ValidateDataStep, Guard: func(ctx context.Context, t *task) error { return r.Restores.Guard(ctx, t.Task) }, Act: copyAhead},
+		plan.CopyAhead: {
+			Validate: restore.ValidateDataStep,
+			Guard:    func(ctx context.Context, t *task) error { return r.Restores.Guard(ctx, t.Task) },
+			Act:      copyAhead,
+		},
 	})
 }
 
-// withCommonChecks adds payload validation to a step kind, and extends its probe so that a plan that was already applied is
-// not applied again.
+// withCommonChecks adds payload validation to a step kind, and extends its probe so that a plan that was already
+// applied is not applied again.
 func withCommonChecks(needs fieldRequirement, k kind) kind {
 	probe := k.Probe
 	k.Validate = needs.check
@@ -95,19 +108,24 @@ func withCommonChecks(needs fieldRequirement, k kind) kind {
 }
 
 var (
-	joinNodeKind   = nodeChange{"Joining the swarm", "%s is in the swarm", guardJoin, ports.Shaper.JoinNode, ports.Shaper.NodeReady}.kind()
-	promoteKind    = nodeChange{"Promoting the node", "%s is a reachable manager", guardPromote, ports.Shaper.SetRole, ports.Shaper.HasRole}.kind()
-	removeNodeKind = nodeChange{"Removing the entry", "the entry of %s is gone", guardRemove, ports.Shaper.RemoveNode, ports.Shaper.IsRemoved}.kind()
-	demoteKind     = nodeChange{"Demoting the manager", "%s is no manager any more", guardDemote, ports.Shaper.SetRole, ports.Shaper.HasRole}.kind()
-	leaveKind      = nodeChange{"Leaving the swarm", "%s has left the swarm", guardLeave, ports.Shaper.LeaveSwarm, ports.Shaper.HasLeft}.kind()
+	joinNodeKind = nodeChange{"Joining the swarm", "%s is in the swarm", guardJoin, ports.Shaper.JoinNode,
+		ports.Shaper.NodeReady}.kind()
+	promoteKind = nodeChange{"Promoting the node", "%s is a reachable manager", guardPromote, ports.Shaper.SetRole,
+		ports.Shaper.HasRole}.kind()
+	removeNodeKind = nodeChange{"Removing the entry", "the entry of %s is gone", guardRemove, ports.Shaper.RemoveNode,
+		ports.Shaper.IsRemoved}.kind()
+	demoteKind = nodeChange{"Demoting the manager", "%s is no manager any more", guardDemote, ports.Shaper.SetRole,
+		ports.Shaper.HasRole}.kind()
+	leaveKind = nodeChange{"Leaving the swarm", "%s has left the swarm", guardLeave, ports.Shaper.LeaveSwarm,
+		ports.Shaper.HasLeft}.kind()
 )
 
 // nodeChange describes a change to a node that is requested once and then polled until it is complete.
 type nodeChange struct {
-	actionName      string // doing names the action in error messages, as in "Joining the swarm failed".
-	conditionFormat string // until formats the awaited condition from the node's name.
+	actionName      string // actionName names the action in error messages, as in "Joining the swarm failed".
+	conditionFormat string // conditionFormat formats the awaited condition from the node's name.
 	guard           func(context.Context, *task) error
-	request         func(ports.Shaper, context.Context, ports.Shape) error // tell requests the change.
+	request         func(ports.Shaper, context.Context, ports.Shape) error // request requests the change.
 	// isDone reports whether the change is complete.
 	isDone func(ports.Shaper, context.Context, ports.Shape) (bool, string, error)
 }
@@ -124,20 +142,24 @@ func (s nodeChange) kind() kind {
 }
 
 // awaitChange polls until the step's change is complete, or the swarm has given up on it.
-func (t *task) awaitChange(ctx context.Context, what string, has func(ports.Shaper, context.Context, ports.Shape) (bool, string, error)) (string, error) {
+func (t *task) awaitChange(
+	ctx context.Context,
+	what string,
+	has func(ports.Shaper, context.Context, ports.Shape) (bool, string, error),
+) (string, error) {
 	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) {
 		done, seen, err := t.checkChange(ctx, has)
 		return done, seen, t.classifyWaitError(err)
 	})
 }
 
-// workerCertificateDelay is how long a running engine gets after its demotion to obtain a worker certificate. That takes 6 s, and
-// only the engine itself can report it (docs/background/engine-versions.md).
+// workerCertificateDelay is how long a running engine gets after its demotion to obtain a worker certificate. That
+// takes 6 s, and only the engine itself can report it (docs/background/engine-versions.md).
 const workerCertificateDelay = 30 * time.Second
 
-// awaitWorkerCertificate waits until a manager that this plan has demoted has had time to obtain a worker certificate. A node that
-// is removed earlier rejoins the Raft group as an unlisted member. The swarm then needs a larger quorum, and can lose
-// it for no visible reason.
+// awaitWorkerCertificate waits until a manager that this plan has demoted has had time to obtain a worker certificate.
+// A node that is removed earlier rejoins the Raft group as an unlisted member. The swarm then needs a larger quorum,
+// and can lose it for no visible reason.
 func (t *task) awaitWorkerCertificate(ctx context.Context) error {
 	at := slices.IndexFunc(t.Plan.Steps, func(s plan.Step) bool {
 		return s.Kind == plan.Demote && t.runner.task(s).TargetNodeID() == t.TargetNodeID()
@@ -152,21 +174,35 @@ func (t *task) awaitWorkerCertificate(ctx context.Context) error {
 }
 
 // checkChange checks once whether the step's change is complete, and returns a description of what it saw.
-func (t *task) checkChange(ctx context.Context, has func(ports.Shaper, context.Context, ports.Shape) (bool, string, error)) (bool, string, error) {
-	return t.SaveLastSeen(t.QuerySwarm(ctx, func(ctx context.Context) (bool, string, error) { return has(t.runner.Shaper, ctx, t.PortRequest()) }))
+func (t *task) checkChange(
+	ctx context.Context,
+	has func(ports.Shaper, context.Context, ports.Shape) (bool, string, error),
+) (bool, string, error) {
+	return t.SaveLastSeen(t.QuerySwarm(ctx, func(ctx context.Context) (bool, string, error) {
+		return has(t.runner.Shaper, ctx, t.PortRequest())
+	}))
 }
 
 // requestChange requests the step's change from the Shaper port, and retries while no manager accepts it.
-func (t *task) requestChange(ctx context.Context, doing string, tell func(ports.Shaper, context.Context, ports.Shape) error) error {
+func (t *task) requestChange(
+	ctx context.Context,
+	doing string,
+	tell func(ports.Shaper, context.Context, ports.Shape) error,
+) error {
 	return t.ChangeSwarm(ctx, doing, func(ctx context.Context) error { return tell(t.runner.Shaper, ctx, t.PortRequest()) })
 }
 
-// classifyWaitError marks an error as final if waiting can't fix it: the swarm has stopped a service's update, or a joining engine
-// has been in no swarm for a while. It returns nil while that engine may still join, and other errors unchanged.
+// classifyWaitError marks an error as non-retryable if waiting can't fix it: the swarm has stopped a service's update,
+// or a joining engine has been in no swarm for a while. It returns nil while that engine may still join, and other
+// errors unchanged.
 func (t *task) classifyWaitError(err error) error {
 	if stopped, is := errors.AsType[*ports.UpdateStoppedError](err); is {
-		return step.NonRetryable(runerr.OfStep(t.Step, "", "The swarm does not finish the update of the service "+stopped.Service, words.Sentence(words.Capital(stopped.Error())),
-			"Look at its tasks (docker service ps "+stopped.Service+"), fix what they say, then docker service update --force "+stopped.Service+" and run requeen apply again.", err))
+		return step.NonRetryable(runerr.OfStep(t.Step, "",
+			"The swarm does not finish the update of the service "+stopped.Service,
+			words.Sentence(words.Capital(stopped.Error())),
+			"Look at its tasks (docker service ps "+stopped.Service+
+				"), fix what they say, then docker service update --force "+stopped.Service+
+				" and run requeen apply again.", err))
 	}
 	var left *ports.NotJoinedError
 	if !errors.As(err, &left) {
@@ -179,12 +215,14 @@ func (t *task) classifyWaitError(err error) error {
 	if t.Clock.Now().Sub(t.outsideSwarmSince) < runstate.InactiveGracePeriod {
 		return nil
 	}
-	return step.NonRetryable(runerr.OfStep(t.Step, "", t.Step.Node+" did not get into the swarm", words.Sentence(words.Capital(left.Error()))+" A join that fails leaves nothing of a swarm on the host.",
-		"Fix what the engine says (journalctl -u "+t.Host(t.Step.Node).Service.Typed()+" on "+t.Step.Node+" says more), then run requeen apply again: it joins it anew.", err))
+	return step.NonRetryable(runerr.OfStep(t.Step, "", t.Step.Node+" did not get into the swarm",
+		words.Sentence(words.Capital(left.Error()))+" A join that fails leaves nothing of a swarm on the host.",
+		"Fix what the engine says (journalctl -u "+t.Host(t.Step.Node).Service.Typed()+" on "+t.Step.Node+
+			" says more), then run requeen apply again: it joins it anew.", err))
 }
 
-// isUndoneByLaterStep reports whether a later step of the plan removes the step's node or replaces its labels. The step's effect
-// is then no longer visible after the plan was applied.
+// isUndoneByLaterStep reports whether a later step of the plan removes the step's node or replaces its labels. The
+// step's effect is then no longer visible after the plan was applied.
 func (t *task) isUndoneByLaterStep() bool {
 	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
 		switch entry := t.runner.task(s).TargetNodeID(); {
@@ -201,21 +239,33 @@ func (t *task) isUndoneByLaterStep() bool {
 
 // fieldRequirement describes the fields that a step kind requires.
 type fieldRequirement struct {
-	description string               // what names the required information in the error message.
-	isMet       func(plan.Step) bool // said reports whether a step has the required fields.
+	description string               // description names the required information in the error message.
+	isMet       func(plan.Step) bool // isMet reports whether a step has the required fields.
 }
 
 var (
-	requiresNodeID        = fieldRequirement{"which entry it is for", func(s plan.Step) bool { return s.Entry != "" || s.NodeID != "" }}
-	requiresFirstHost     = fieldRequirement{"on which host the plan begins", func(s plan.Step) bool { return s.Node != "" && s.ID == 1 }}
-	requiresLeavingHost   = fieldRequirement{"which host leaves", func(s plan.Step) bool { return s.Node != "" && requiresNodeID.isMet(s) }}
-	requiresReturningNode = fieldRequirement{"which node comes back", func(s plan.Step) bool { return s.Node != "" && s.NodeID != "" }}
-	requiresNodeChange    = fieldRequirement{"what is to change of which node", func(s plan.Step) bool { return s.Change != nil && (s.Entry != "" || s.Node != "") }}
-	requiresSettings      = fieldRequirement{"what is to change", func(s plan.Step) bool { return s.Settings != nil }}
-	requiresService       = fieldRequirement{"which service it is for", func(s plan.Step) bool { return s.Service != "" }}
-	requiresConstraint    = fieldRequirement{"which service it ties", func(s plan.Step) bool { return s.Tie != nil && s.Tie.Service != "" }}
-	requiresAwait         = fieldRequirement{"which services it waits for", func(s plan.Step) bool { return s.Await != nil }}
-	requiresJoinRole      = fieldRequirement{"which host joins, in which role", func(s plan.Step) bool {
+	requiresNodeID = fieldRequirement{"which entry it is for", func(s plan.Step) bool {
+		return s.Entry != "" || s.NodeID != ""
+	}}
+	requiresFirstHost = fieldRequirement{"on which host the plan begins", func(s plan.Step) bool {
+		return s.Node != "" && s.ID == 1
+	}}
+	requiresLeavingHost = fieldRequirement{"which host leaves", func(s plan.Step) bool {
+		return s.Node != "" && requiresNodeID.isMet(s)
+	}}
+	requiresReturningNode = fieldRequirement{"which node comes back", func(s plan.Step) bool {
+		return s.Node != "" && s.NodeID != ""
+	}}
+	requiresNodeChange = fieldRequirement{"what is to change of which node", func(s plan.Step) bool {
+		return s.Change != nil && (s.Entry != "" || s.Node != "")
+	}}
+	requiresSettings   = fieldRequirement{"what is to change", func(s plan.Step) bool { return s.Settings != nil }}
+	requiresService    = fieldRequirement{"which service it is for", func(s plan.Step) bool { return s.Service != "" }}
+	requiresConstraint = fieldRequirement{"which service it ties", func(s plan.Step) bool {
+		return s.Tie != nil && s.Tie.Service != ""
+	}}
+	requiresAwait    = fieldRequirement{"which services it waits for", func(s plan.Step) bool { return s.Await != nil }}
+	requiresJoinRole = fieldRequirement{"which host joins, in which role", func(s plan.Step) bool {
 		return s.Node != "" && s.Join != nil && (s.Join.Role == state.RoleManager || s.Join.Role == state.RoleWorker)
 	}}
 )
@@ -226,12 +276,14 @@ func (needs fieldRequirement) check(s plan.Step) error {
 	case !needs.isMet(s):
 		return fmt.Errorf("step %d (%s %s) does not say %s", s.ID, s.Kind, s.Node, needs.description)
 	case s.Join != nil && s.Join.Keep:
-		return fmt.Errorf("step %d (%s %s): only a recovery joins a host with the certificates that it has", s.ID, s.Kind, s.Node)
+		return fmt.Errorf("step %d (%s %s): only a recovery joins a host with the certificates that it has", s.ID,
+			s.Kind, s.Node)
 	}
 	return nil
 }
 
 // shapeNotReadyError returns the error for a node or settings step whose preparation has failed.
 func shapeNotReadyError(s plan.Step, err error) error {
-	return runerr.Unready(s, err, fmt.Sprintf("Step %d, %s, can't be made ready", s.ID, s.Kind), runerr.FixAndApply, "Nothing was changed by this try.")
+	return runerr.Unready(s, err, fmt.Sprintf("Step %d, %s, can't be made ready", s.ID, s.Kind), runerr.FixAndApply,
+		"Nothing was changed by this try.")
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// CheckPreconditions observes the cluster and returns a *runerr.StaleError if the swarm, the node's machine or the placement
-// differs from the plan, or if check returns changes. It also fails if the run has lost a lock.
+// CheckPreconditions observes the cluster and returns a *runerr.StaleError if the swarm, the node's machine or the
+// placement differs from the plan, or if check returns changes. It also fails if the run has lost a lock.
 //
 // It waits for a swarm without a leader, since the previous step may have caused an election. It also waits briefly for
 // a missing manager, since a swarm sometimes lists one that has just started as unreachable.
@@ -63,17 +63,19 @@ func (t *Task) detectSwarmChange() []plan.Change {
 	case sw.ID != t.Plan.SwarmID:
 		return []plan.Change{runerr.Change(plan.SwarmChanged, "", "The swarm is %s; it was %s", sw.ID, t.Plan.SwarmID)}
 	case sw.Epoch != t.Plan.Epoch && !t.StartsEpoch(sw.Epoch):
-		return []plan.Change{runerr.Change(plan.SwarmChanged, "", "The swarm was recovered meanwhile: it is in %s, and was in %s", cluster.EpochName(sw.Epoch), cluster.EpochName(t.Plan.Epoch))}
+		return []plan.Change{runerr.Change(plan.SwarmChanged, "",
+			"The swarm was recovered meanwhile: it is in %s, and was in %s", cluster.EpochName(sw.Epoch),
+			cluster.EpochName(t.Plan.Epoch))}
 	}
 	return nil
 }
 
-// DetectMachineChange returns a change if the step's host is no longer the machine that the plan was made for (safety rule
-// 17).
+// DetectMachineChange returns a change if the step's host is no longer the machine that the plan was made for (safety
+// rule 17).
 func (t *Task) DetectMachineChange() []plan.Change { return t.DetectMachineChangeOf(t.Step.Node) }
 
-// DetectMachineChangeOf returns a change if a node's host is reachable and is no longer the machine that the plan was made
-// for.
+// DetectMachineChangeOf returns a change if a node's host is reachable and is no longer the machine that the plan was
+// made for.
 func (t *Task) DetectMachineChangeOf(node string) []plan.Change {
 	h := t.Seen.Host(node)
 	if h == nil || h.Looked != state.Present {
@@ -97,9 +99,9 @@ func (t *Task) IsFirstPlacementChange() bool {
 	return isFirst && !t.Journal.Intended(t.Step.ID)
 }
 
-// detectPlacementChange returns a change if the step is the first to affect placement and the plan's forecast is outdated.
-// That is so if a service with mounts has moved to an affected node or lost its node, or if a service that is to be
-// constrained has left its node.
+// detectPlacementChange returns a change if the step is the first to affect placement and the plan's forecast is
+// outdated. That is so if a service with mounts has moved to an affected node or lost its node, or if a service that is
+// to be constrained has left its node.
 func (t *Task) detectPlacementChange() []plan.Change {
 	if !t.IsFirstPlacementChange() {
 		return nil
@@ -117,7 +119,9 @@ func (t *Task) detectPlacementChange() []plan.Change {
 	if len(moved) == 0 {
 		return nil
 	}
-	return t.NodeChange(plan.ServicesMoved, "The tasks of %s have changed their nodes since the plan was made, so its steps could part them from their data", words.Some(moved))
+	return t.NodeChange(plan.ServicesMoved,
+		"The tasks of %s have changed their nodes since the plan was made, "+
+			"so its steps could part them from their data", words.Some(moved))
 }
 
 // hasRestoredAndStarted reports whether this run has restored the data of a service, and has started it.
@@ -128,8 +132,8 @@ func (t *Task) hasRestoredAndStarted(service string) bool {
 	})
 }
 
-// CheckHostReachable observes the cluster again, and returns an error if the step's host is unreachable. Callers may retry that
-// error.
+// CheckHostReachable observes the cluster again, and returns an error if the step's host is unreachable. Callers may
+// retry that error.
 func (t *Task) CheckHostReachable(ctx context.Context) error {
 	if err := t.Observe(ctx); err != nil {
 		return err
@@ -144,8 +148,9 @@ func (t *Task) CheckHostReachable(ctx context.Context) error {
 	return fmt.Errorf("%s can't be reached", t.Step.Node)
 }
 
-// WouldHaveQuorum reports whether the managers that are up would form a quorum together with the step's manager. An unlock
-// without a quorum hangs the engine. It uses the latest observation, as a second check after the planner's count.
+// WouldHaveQuorum reports whether the managers that are up would form a quorum together with the step's manager. An
+// unlock without a quorum hangs the engine. It uses the latest observation, as a second check after the planner's
+// count.
 func (t *Task) WouldHaveQuorum() bool {
 	tally := cluster.Tally{Managers: len(t.Plan.Fingerprint.Managers), Up: 1}
 	if sw := t.Seen.Swarm; sw != nil {
@@ -167,8 +172,8 @@ func (t *Task) WouldHaveQuorum() bool {
 // ErrNoQuorum is the reason why an unlock waits: without a quorum, the unlock would hang the engine.
 var ErrNoQuorum = errors.New("too few other managers are up for a quorum, and an unlock without one hangs the engine")
 
-// canReuseHostProbes reports whether the step may reuse the host probes of the previous step, because it restores or awaits a
-// recovery's applications. Such a step changes no engine, and its scripts check the machine and the run token
+// canReuseHostProbes reports whether the step may reuse the host probes of the previous step, because it restores or
+// awaits a recovery's applications. Such a step changes no engine, and its scripts check the machine and the run token
 // themselves.
 func (t *Task) canReuseHostProbes() bool {
 	return t.Plan.Recovery != nil && (t.Step.RestoresData() || t.Step.Kind == plan.AwaitServices)
@@ -185,8 +190,8 @@ func (t *Task) ObserveSwarm(ctx context.Context) error {
 	return err
 }
 
-// reusedObservationMaxAge is how long guards may reuse one observation while applications are stopped for a restore. Each
-// guard still checks the locks, and each host checks for users of a target before replacing it.
+// reusedObservationMaxAge is how long guards may reuse one observation while applications are stopped for a restore.
+// Each guard still checks the locks, and each host checks for users of a target before replacing it.
 const reusedObservationMaxAge = 5 * time.Second
 
 // observeForGuard observes the cluster, unless applications are stopped and the step can reuse a recent observation.

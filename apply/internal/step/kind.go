@@ -26,14 +26,14 @@ type Kind[T any] struct {
 	// Wait waits for the change to take effect, and returns the step's outcome text.
 	Wait func(context.Context, T) (seen string, err error)
 
-	// RunsAfterInterrupt is set if the step restarts something that earlier steps have stopped, so that it runs even after an
-	// interrupt.
+	// RunsAfterInterrupt is set if the step restarts something that earlier steps have stopped, so that it runs even
+	// after an interrupt.
 	RunsAfterInterrupt bool
-	// JournalsReplacement is set if Act itself journals the moment when it begins to replace something. Until then the run can be
-	// abandoned.
+	// JournalsReplacement is set if Act itself journals the moment when it begins to replace something. Until then the
+	// run can be abandoned.
 	JournalsReplacement bool
-	// ManualRemedy tells the operator what to do by hand if the step fails while a recovery is being abandoned. A kind that
-	// sets it runs even during the abandonment.
+	// ManualRemedy tells the operator what to do by hand if the step fails while a recovery is being abandoned. A kind
+	// that sets it runs even during the abandonment.
 	ManualRemedy string
 }
 

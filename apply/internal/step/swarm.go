@@ -16,11 +16,22 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// PortRequest returns the request that ports get for the step, which identifies its cluster, its node and the desired change.
+// PortRequest returns the request that ports get for the step, which identifies its cluster, its node and the desired
+// change.
 func (t *Task) PortRequest() ports.Shape {
-	s := ports.Shape{ID: t.operationID(), Cluster: t.Plan.Cluster, SwarmID: t.Plan.SwarmID, Node: t.Step.Node, Entry: t.TargetNodeID(),
-		Token: t.Locks.HighestLock(), Through: t.ManagersToCall(), Engines: t.NodesWithRunningEngine(), Service: t.Step.Service, Routine: t.Routine,
-		Mark: fmt.Sprintf("%.12s-%d", digestHex(t.Request.Digest), t.Step.ID)}
+	s := ports.Shape{
+		ID:      t.operationID(),
+		Cluster: t.Plan.Cluster,
+		SwarmID: t.Plan.SwarmID,
+		Node:    t.Step.Node,
+		Entry:   t.TargetNodeID(),
+		Token:   t.Locks.HighestLock(),
+		Through: t.ManagersToCall(),
+		Engines: t.NodesWithRunningEngine(),
+		Service: t.Step.Service,
+		Routine: t.Routine,
+		Mark:    fmt.Sprintf("%.12s-%d", digestHex(t.Request.Digest), t.Step.ID),
+	}
 	s.Host = t.Host(t.Step.Node)
 	switch s.Role = t.Step.Role(); t.Step.Kind.Effect() {
 	case document.NodeJoins:
@@ -40,14 +51,14 @@ func (t *Task) PortRequest() ports.Shape {
 	return s
 }
 
-// operationID returns an ID for the run in the format of a recovery's ID, so that either kind of run can continue an unlock
-// key rotation that the other has left in the swarm.
+// operationID returns an ID for the run in the format of a recovery's ID, so that either kind of run can continue an
+// unlock key rotation that the other has left in the swarm.
 func (t *Task) operationID() string {
 	return fmt.Sprintf("%s-%.6s", t.Plan.PlannedAt.UTC().Format(state.IDTime), digestHex(t.Request.Digest))
 }
 
-// TargetNodeID returns the swarm node ID that the step acts on. "" stands for the host's current ID, which was unknown when
-// the plan was made.
+// TargetNodeID returns the swarm node ID that the step acts on. "" stands for the host's current ID, which was unknown
+// when the plan was made.
 func (t *Task) TargetNodeID() string {
 	if t.Step.Entry == "" && t.Step.Kind != plan.UpdateNode && t.Step.Kind != plan.Join {
 		return t.Step.NodeID
@@ -55,8 +66,8 @@ func (t *Task) TargetNodeID() string {
 	return t.Step.Entry
 }
 
-// shortTargetName returns a short name for the step's target: its repository, its declared node, or else the swarm node's
-// hostname or ID.
+// shortTargetName returns a short name for the step's target: its repository, its declared node, or else the swarm
+// node's hostname or ID.
 func (t *Task) shortTargetName() string {
 	if t.Step.OnRepository() {
 		return t.Step.Repository
@@ -82,8 +93,8 @@ func (t *Task) TargetName() string {
 // digestHex returns a digest without its "sha256:" prefix, which is also the name of the journal's directory.
 func digestHex(digest string) string { return strings.TrimPrefix(digest, "sha256:") }
 
-// ManagersToCall returns the managers that can take the step's API calls, the leader first. The step's own node comes last,
-// because the change may demote it.
+// ManagersToCall returns the managers that can take the step's API calls, the leader first. The step's own node comes
+// last, because the change may demote it.
 func (t *Task) ManagersToCall() []ports.Manager {
 	return runstate.AvailableManagersWithLast(t.Seen, func(h *state.Host) bool {
 		return t.changesOwnNode() && (h.Name == t.Step.Node || h.Engine.NodeID == t.TargetNodeID())
@@ -105,8 +116,8 @@ func (t *Task) QuerySwarm(ctx context.Context, question func(context.Context) (b
 	return done, seen, err
 }
 
-// ChangeSwarm runs an idempotent change of the swarm like Insist. It observes again before each retry, because a demoted
-// or lost leader is succeeded by another.
+// ChangeSwarm runs an idempotent change of the swarm like RunWithRetry. It observes again before each retry, because a
+// demoted or lost leader is succeeded by another.
 func (t *Task) ChangeSwarm(ctx context.Context, doing string, act func(context.Context) error) error {
 	var refused error
 	return t.RunWithRetry(ctx, doing, func(ctx context.Context) error {
@@ -116,8 +127,8 @@ func (t *Task) ChangeSwarm(ctx context.Context, doing string, act func(context.C
 	})
 }
 
-// RunWithRetry runs an idempotent action. It retries until the step's deadline while no manager accepts the action, as during
-// an election, or while the swarm is updating the service to be changed.
+// RunWithRetry runs an idempotent action. It retries until the step's deadline while no manager accepts the action, as
+// during an election, or while the swarm is updating the service to be changed.
 func (t *Task) RunWithRetry(ctx context.Context, doing string, act func(context.Context) error) error {
 	return t.RunAction(ctx, doing, func(ctx context.Context) error {
 		for told := false; ; told = true {
@@ -156,15 +167,15 @@ func (t *Task) observeIfNoManager(ctx context.Context, err error) {
 	}
 }
 
-// RunAction runs an action within the step's deadline, and wraps its error like Acted.
+// RunAction runs an action within the step's deadline, and wraps its error like WrapActionError.
 func (t *Task) RunAction(ctx context.Context, what string, act func(context.Context) error) error {
 	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
 	return t.WrapActionError(ctx, what, act(call))
 }
 
-// WrapActionError turns the error of an action into a step failure that names the action, the node and a remedy. It returns err
-// unchanged if it is nil or already an error of the run, or if the context has ended.
+// WrapActionError turns the error of an action into a step failure that names the action, the node and a remedy. It
+// returns err unchanged if it is nil or already an error of the run, or if the context has ended.
 func (t *Task) WrapActionError(ctx context.Context, what string, err error) error {
 	if err == nil || ctx.Err() != nil {
 		return err
@@ -192,10 +203,12 @@ func (t *Task) WrapActionError(ctx context.Context, what string, err error) erro
 	if t.DescribeHostAfterFailure != nil {
 		detail += " " + t.DescribeHostAfterFailure()
 	}
-	return runerr.OfStep(t.Step, d.Code, what+" failed"+onNodeSuffix(t.TargetName()), strings.TrimSpace(detail), remedy, err)
+	return runerr.OfStep(t.Step, d.Code, what+" failed"+onNodeSuffix(t.TargetName()), strings.TrimSpace(detail), remedy,
+		err)
 }
 
-// errorWithoutNodeName returns an error's text without the leading node name, for a message that already names the step's node.
+// errorWithoutNodeName returns an error's text without the leading node name, for a message that already names the
+// step's node.
 func (t *Task) errorWithoutNodeName(err error) string {
 	if len(t.Step.With) > 0 {
 		return err.Error()

@@ -22,8 +22,9 @@ type Shared struct {
 	*runstate.Run
 	Locks *locks.Set
 
-	meters               []*meter.Meter
-	areHostProbesCurrent bool // areHostProbesCurrent is set if the hosts were probed after the last step that may have changed an engine.
+	meters []*meter.Meter
+	// areHostProbesCurrent is set if the hosts were probed after the last step that may have changed an engine.
+	areHostProbesCurrent bool
 
 	// reusableObservation is the latest observation while a restore keeps applications stopped, and nil at other times.
 	reusableObservation   *state.State
@@ -37,15 +38,16 @@ type Task struct {
 	Sequence    *progress.Sequence
 	Routine     *ports.Routine
 	Deadline    time.Time
-	waitTimeout time.Duration // limit is the timeout from which Deadline was computed, or 0 for the step's own.
+	waitTimeout time.Duration // waitTimeout is the timeout from which Deadline was computed, or 0 for the step's own.
 
-	IsObserveOnly    bool   // Watching is set if the task must only observe, because another run may be active.
+	IsObserveOnly    bool   // IsObserveOnly is set if the task must only observe, because another run may be active.
 	LastErr          error  // LastErr is the error of the latest poll, or nil if that succeeded.
 	LastSeen         string // LastSeen describes what the latest poll found missing, for the timeout message.
-	KeptExistingData bool   // Kept is set if the step has left existing data in its target unchanged.
+	KeptExistingData bool   // KeptExistingData is set if the step has left existing data in its target unchanged.
 
-	Unit                     Unit          // Unit is nil unless the step backs up a manager.
-	DescribeHostAfterFailure func() string // Standing describes the state in which a failure leaves the host. It may be nil.
+	Unit Unit // Unit is nil unless the step backs up a manager.
+	// DescribeHostAfterFailure describes the state in which a failure leaves the host. It may be nil.
+	DescribeHostAfterFailure func() string
 }
 
 // Unit represents the detached systemd unit that backs up a manager on its host, and continues without requeen.
@@ -58,7 +60,13 @@ type Unit interface {
 }
 
 func (r *Shared) NewTask(s plan.Step) *Task {
-	return &Task{Shared: r, Step: s, Sequence: r.Progress.ByStep[s.ID], Routine: new(ports.Routine), Deadline: r.Clock.Now().Add(s.Timeout())}
+	return &Task{
+		Shared:   r,
+		Step:     s,
+		Sequence: r.Progress.ByStep[s.ID],
+		Routine:  new(ports.Routine),
+		Deadline: r.Clock.Now().Add(s.Timeout()),
+	}
 }
 
 // BeginStep returns the task for the step that runs next, and updates the run's shared state for that step.
@@ -132,7 +140,8 @@ func (t *Task) Emit(e ports.Event) {
 	t.Run.Emit(e)
 }
 
-// RecordFailure journals and reports a step's failure, and returns err. An interrupt is returned without being journalled.
+// RecordFailure journals and reports a step's failure, and returns err. An interrupt is returned without being
+// journalled.
 func (t *Task) RecordFailure(err error) error {
 	if runerr.IsInterrupt(err) {
 		return err
@@ -156,16 +165,16 @@ func (t *Task) StaleError(list []plan.Change) error {
 	return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Changes: list, Begun: t.Journal.EverActed}
 }
 
-// NodeChange returns a list with a single change for the step's node. Unlike runerr.Change it does not capitalize the text,
-// which may begin with a node's name.
+// NodeChange returns a list with a single change for the step's node. Unlike runerr.Change it does not capitalize the
+// text, which may begin with a node's name.
 func (t *Task) NodeChange(kind plan.ChangeKind, format string, args ...any) []plan.Change {
 	c := runerr.Change(kind, t.Step.Node, "")
 	c.Text = fmt.Sprintf(format, args...) + "."
 	return []plan.Change{c}
 }
 
-// MustEndRun reports whether the whole run must end, because it was cancelled or interrupted or lacks a lock. The error then
-// says nothing about the step's data.
+// MustEndRun reports whether the whole run must end, because it was cancelled or interrupted or lacks a lock. The error
+// then says nothing about the step's data.
 func (r *Shared) MustEndRun(ctx context.Context, err error) bool {
 	lacksLock := r.Locks.MayAct() != nil || runerr.IsA[*runerr.LockLostError](err) || runerr.IsHeld(err)
 	return ctx.Err() != nil || lacksLock || errors.Is(err, runerr.ErrInterrupted)
@@ -196,8 +205,8 @@ func (r *Shared) AddMeter() *meter.Meter {
 	return m
 }
 
-// RestoreIDsOf returns the IDs of the data restores that a step belongs to: its own first, then the earlier restores that
-// it replaces.
+// RestoreIDsOf returns the IDs of the data restores that a step belongs to: its own first, then the earlier restores
+// that it replaces.
 func RestoreIDsOf(s plan.Step) []string {
 	if s.DataRestore == nil {
 		return nil

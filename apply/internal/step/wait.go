@@ -26,9 +26,9 @@ type nonRetryableError struct{ error }
 
 func (f nonRetryableError) Unwrap() error { return f.error }
 
-// Poll calls look until it reports done, returns a final error, or the step's deadline passes. It keeps waiting for an
-// unreachable host, because a backup's unit continues there meanwhile. what describes the awaited condition in
-// messages.
+// Poll calls check until it reports done, returns a non-retryable error, or the step's deadline passes. It keeps
+// waiting for an unreachable host, because a backup's unit continues there meanwhile. what describes the awaited
+// condition in messages.
 func (t *Task) Poll(ctx context.Context, what string, check func(context.Context) (bool, error)) error {
 	began := t.Clock.Now()
 	reportedAt, diagnosed := began, began
@@ -69,7 +69,11 @@ func (t *Task) Poll(ctx context.Context, what string, check func(context.Context
 }
 
 // PollSeen is like Poll for a condition that also describes what it has observed. It returns the last description.
-func (t *Task) PollSeen(ctx context.Context, what string, observe func(context.Context) (bool, string, error)) (seen string, err error) {
+func (t *Task) PollSeen(
+	ctx context.Context,
+	what string,
+	observe func(context.Context) (bool, string, error),
+) (seen string, err error) {
 	err = t.Poll(ctx, what, func(ctx context.Context) (done bool, err error) {
 		done, seen, err = observe(ctx)
 		return done, err
@@ -85,8 +89,8 @@ func (t *Task) PollHost(ctx context.Context, observe func(context.Context) error
 	})
 }
 
-// pollOnce evaluates a polled condition one time. It notes a temporary error and stores it in LastErr, instead of returning
-// it.
+// pollOnce evaluates a polled condition one time. It notes a temporary error and stores it in LastErr, instead of
+// returning it.
 func (t *Task) pollOnce(ctx context.Context, check func(context.Context) (bool, error)) (bool, error) {
 	done, err := check(ctx)
 	if err == nil {
@@ -111,8 +115,14 @@ func (t *Task) pollOnce(ctx context.Context, check func(context.Context) (bool, 
 		if what == "" {
 			what = "it is asked again until " + TimeOfDay(t.Deadline)
 		}
-		t.Run.Emit(ports.Event{Type: ports.Note, Step: t.Step.ID, Kind: string(t.Step.Kind), Node: t.Step.Node, Error: err.Error(),
-			Text: t.unresponsiveName(err) + " gives no answer now; " + what})
+		t.Run.Emit(ports.Event{
+			Type:  ports.Note,
+			Step:  t.Step.ID,
+			Kind:  string(t.Step.Kind),
+			Node:  t.Step.Node,
+			Error: err.Error(),
+			Text:  t.unresponsiveName(err) + " gives no answer now; " + what,
+		})
 	}
 	t.LastErr = err
 	return false, nil
@@ -132,12 +142,18 @@ func (t *Task) AcknowledgeInterrupt() {
 		return
 	}
 	if t.Sequence.OnData {
-		t.Emit(ports.Event{Type: ports.Interrupted, Text: "finishes this first and gives the services their scale back; a second interrupt leaves at once, " +
-			"and the next apply or plan gives it back"})
+		t.Emit(ports.Event{
+			Type: ports.Interrupted,
+			Text: "finishes this first and gives the services their scale back; a second interrupt leaves at once, " +
+				"and the next apply or plan gives it back",
+		})
 		return
 	}
 	if p := t.Step.Purpose(); p != plan.ForBackup && p != plan.ForRecovery {
-		t.Emit(ports.Event{Type: ports.Interrupted, Text: "finishes this step first; a second interrupt leaves at once, and requeen apply goes on from there"})
+		t.Emit(ports.Event{
+			Type: ports.Interrupted,
+			Text: "finishes this step first; a second interrupt leaves at once, and requeen apply goes on from there",
+		})
 		return
 	}
 	t.Emit(ports.Event{Type: ports.Interrupted, Text: "finishes this first, so that no manager stays stopped; " +
@@ -152,7 +168,8 @@ func (t *Task) SaveLastSeen(done bool, seen string, err error) (bool, string, er
 	return done, seen, err
 }
 
-// WithStepDeadline returns a context that ends at the step's deadline, but no sooner than runstate.CallTimeout from now.
+// WithStepDeadline returns a context that ends at the step's deadline, but no sooner than runstate.CallTimeout from
+// now.
 func (t *Task) WithStepDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, max(runstate.CallTimeout, t.Deadline.Sub(t.Clock.Now())))
 }
@@ -183,11 +200,13 @@ func (t *Task) timeoutError(what string) error {
 		detail += " " + words.Capital(t.LastSeen) + "."
 	}
 	if t.Sequence.Purpose == plan.ForData && t.Step.Kind == plan.Quiesce && t.LastErr == nil {
-		remedy = "docker service ps " + strings.Join(t.Step.DataRestore.Services, " ") + " shows the tasks that do not end. Once they have, run requeen apply again: it goes on from here."
+		remedy = "docker service ps " + strings.Join(t.Step.DataRestore.Services, " ") +
+			" shows the tasks that do not end. Once they have, run requeen apply again: it goes on from here."
 	}
 	waitsForEngine := t.Sequence.Purpose != plan.ForShape && !t.Sequence.OnData && t.Sequence.Purpose != plan.ForData
 	if t.LastErr == nil && t.LastSeen != "" && waitsForEngine {
-		remedy += " If that stays so while the engine runs, restart it: systemctl restart " + t.Host(t.Step.Node).Service.Typed() + " on " + t.Step.Node + "."
+		remedy += " If that stays so while the engine runs, restart it: systemctl restart " +
+			t.Host(t.Step.Node).Service.Typed() + " on " + t.Step.Node + "."
 	}
 	if t.Step.BringsBack() {
 		remedy += t.skipNodeRemedy()
@@ -211,7 +230,11 @@ func (t *Task) OverrideTimeout(limit time.Duration) (restore func()) {
 // WithIdleTimeout runs a transfer, and cancels it if moved is not called for the duration of limit. The total time is
 // unlimited, because it depends on the data size and the bandwidth, and a transfer that always timed out would start
 // over forever.
-func WithIdleTimeout[T any](ctx context.Context, limit time.Duration, move func(call context.Context, moved func()) (T, error)) (T, error) {
+func WithIdleTimeout[T any](
+	ctx context.Context,
+	limit time.Duration,
+	move func(call context.Context, moved func()) (T, error),
+) (T, error) {
 	call, cancel := context.WithCancel(ctx)
 	defer cancel()
 	still := time.AfterFunc(limit, cancel)
@@ -222,8 +245,8 @@ func WithIdleTimeout[T any](ctx context.Context, limit time.Duration, move func(
 	return done, err
 }
 
-// StoreProgressReporter returns a callback that reports a transfer's progress at the start of each stage, and then at most once
-// a second. The callback calls cancel if the run has lost a lock, and is safe for concurrent use.
+// StoreProgressReporter returns a callback that reports a transfer's progress at the start of each stage, and then at
+// most once a second. The callback calls cancel if the run has lost a lock, and is safe for concurrent use.
 func (t *Task) StoreProgressReporter(cancel func()) func(ports.StoreProgress) {
 	var mu sync.Mutex
 	told, stage := t.Clock.Now(), ""
@@ -253,7 +276,11 @@ func (t *Task) RestoreProgressReporter(what string, m *meter.Meter) func(ports.S
 			if p.Total > 0 {
 				total = " of " + words.RoundSize(p.Total)
 			}
-			t.Emit(ports.Event{Type: ports.StepProgress, Text: fmt.Sprintf("restores %s, %s%s", what, words.RoundSize(p.Bytes), total), Overall: m.Overall()})
+			t.Emit(ports.Event{
+				Type:    ports.StepProgress,
+				Text:    fmt.Sprintf("restores %s, %s%s", what, words.RoundSize(p.Bytes), total),
+				Overall: m.Overall(),
+			})
 		}
 	}
 }
@@ -261,8 +288,8 @@ func (t *Task) RestoreProgressReporter(what string, m *meter.Meter) func(ports.S
 // crashCheckInterval is how often a wait for an engine checks whether the engine has crashed.
 const crashCheckInterval = 5 * time.Second
 
-// detectEngineCrash observes the hosts, and returns an error if the engines that the step starts or unlocks have failed for a
-// lasting reason. It returns nil if none has, or if the other managers form a quorum without them.
+// detectEngineCrash observes the hosts, and returns an error if the engines that the step starts or unlocks have failed
+// for a lasting reason. It returns nil if none has, or if the other managers form a quorum without them.
 func (t *Task) detectEngineCrash(ctx context.Context) *runerr.RunError {
 	hasTriedEngine := t.Step.Kind.StartsEngine() && (t.Unit == nil || t.Unit.HasTriedEngine())
 	if !hasTriedEngine || t.Observe(ctx) != nil {
@@ -292,7 +319,8 @@ func (t *Task) detectEngineCrash(ctx context.Context) *runerr.RunError {
 	if len(names) == 0 || len(t.Step.With) > 0 && len(names) <= t.Step.Margin.Spare {
 		return nil
 	}
-	e := runerr.OfStep(t.Step, "", "Docker does not come up on "+words.List(names), strings.Join(details, " "), strings.Join(slices.Compact(remedies), " "), nil)
+	e := runerr.OfStep(t.Step, "", "Docker does not come up on "+words.List(names), strings.Join(details, " "),
+		strings.Join(slices.Compact(remedies), " "), nil)
 	e.Diag.Node, runerr.TraitsOf(e).Crashed = names[0], true
 	if t.Step.BringsBack() {
 		e.Diag.Remedy += t.skipNodeRemedy()
@@ -300,8 +328,8 @@ func (t *Task) detectEngineCrash(ctx context.Context) *runerr.RunError {
 	return e
 }
 
-// needsNewPlanAfterCrash reports whether a crash of the step's engine closes the run, so that a new plan follows. That is so if
-// nothing is half done.
+// needsNewPlanAfterCrash reports whether a crash of the step's engine closes the run, so that a new plan follows. That
+// is so if nothing is half done.
 func (t *Task) needsNewPlanAfterCrash() bool {
 	return t.Step.BringsBack() || t.Step.OfRecovery() && t.Plan.Recovery.Rung == plan.RungStart
 }
@@ -316,15 +344,17 @@ func (t *Task) DamagedFile(node string) string {
 	return ""
 }
 
-// skipNodeRemedy returns a sentence, with a leading space, that explains how to continue without a node that does not come
-// back.
+// skipNodeRemedy returns a sentence, with a leading space, that explains how to continue without a node that does not
+// come back.
 func (t *Task) skipNodeRemedy() string {
-	return " To have the rest without it: systemctl mask " + t.Host(t.Step.Node).Service.Name() + " on " + t.Step.Node + ", then plan again."
+	return " To have the rest without it: systemctl mask " + t.Host(t.Step.Node).Service.Name() + " on " + t.Step.Node +
+		", then plan again."
 }
 
 func TimeOfDay(t time.Time) string { return t.Local().Format("15:04:05") }
 
-// describeAutoRestart returns a clause on how the backup's host restarts its engine without requeen, or "" for other steps.
+// describeAutoRestart returns a clause on how the backup's host restarts its engine without requeen, or "" for other
+// steps.
 func (t *Task) describeAutoRestart() string {
 	if t.Unit == nil {
 		return ""

@@ -19,9 +19,9 @@ import (
 // maxClockSkew is how far a manager's clock may be behind that of the machine that made the plan.
 const maxClockSkew = 10 * time.Second
 
-// AddPendingChecks adds pending checks for changes that have already happened, and writes them to the state record. If the write
-// fails the run continues, so that stopped services start again. The end of the command records the checks that are
-// still open, or fails.
+// AddPendingChecks adds pending checks for changes that have already happened, and writes them to the state record. If
+// the write fails the run continues, so that stopped services start again. The end of the command records the checks
+// that are still open, or fails.
 func (r *Run) AddPendingChecks(ctx context.Context, debts ...state.Debt) {
 	if owed := r.mergePendingChecks(debts); owed.Label() != "" && !reflect.DeepEqual(&owed, r.PendingChecks) {
 		r.PendingChecks = &owed
@@ -29,7 +29,8 @@ func (r *Run) AddPendingChecks(ctx context.Context, debts ...state.Debt) {
 	}
 }
 
-// mergePendingChecks returns the run's pending checks merged with the given ones, which it marks with the plan's digest.
+// mergePendingChecks returns the run's pending checks merged with the given ones, which it marks with the plan's
+// digest.
 func (r *Run) mergePendingChecks(debts []state.Debt) state.Owed {
 	for i := range debts {
 		debts[i].Run = r.Request.Digest
@@ -59,8 +60,9 @@ func (r *Run) writePendingChecks(ctx context.Context, owed state.Owed) error {
 	return r.Request.RecordOwed(ctx, r.Seen, owed)
 }
 
-// RecordChecksBeforeChange writes the plan's pending checks to the state record, before the first step that changes an application. If
-// it returns an error, the step must not start. It returns no error for the steps of backups and recoveries.
+// RecordChecksBeforeChange writes the plan's pending checks to the state record, before the first step that changes an
+// application. If it returns an error, the step must not start. It returns no error for the steps of backups and
+// recoveries.
 func (r *Run) RecordChecksBeforeChange(ctx context.Context, next plan.Step) error {
 	isOldSwarm := r.Plan.Recovery.MakesCluster() && r.Seen.Swarm != nil && !r.StartsEpoch(r.Seen.Swarm.Epoch)
 	if r.Seen.Swarm == nil || isOldSwarm || r.hasRecordedChecks {
@@ -97,8 +99,8 @@ func (r *Run) isRecovering() bool {
 	})
 }
 
-// restoreStateLabels rewrites the state record from a manager's copy if its swarm labels were erased. A backup that lacks
-// the epoch label would be suspect.
+// restoreStateLabels rewrites the state record from a manager's copy if its swarm labels were erased. A backup that
+// lacks the epoch label would be suspect.
 func (r *Run) restoreStateLabels(ctx context.Context) {
 	if r.Seen.Swarm.Record.CopyFrom != "" && !r.hasRestoredLabels {
 		r.hasRestoredLabels = true
@@ -135,8 +137,8 @@ func (r *Run) plannedChecks() []state.Debt {
 	return debts
 }
 
-// stopsSlowRestartingTask reports whether the plan stops the engine of a task whose replacement would wait for a long restart
-// delay.
+// stopsSlowRestartingTask reports whether the plan stops the engine of a task whose replacement would wait for a long
+// restart delay.
 func (r *Run) stopsSlowRestartingTask(t state.PlannedTask) bool {
 	return t.IsSlowToReplace() && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		return s.Kind == plan.Stop && cmp.Or(r.Seen.Host(s.Node), &state.Host{}).IsNode(t.NodeID)
@@ -150,7 +152,12 @@ func (r *Run) checksForForecast(f plan.Forecast, before []health.Finding) []stat
 	isDrained := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		return s.Change != nil && s.Change.Availability == state.AvailabilityDrain && slices.Contains(f.Before, s.Node)
 	})
-	debt := state.Debt{Name: f.Name, Action: state.DebtRestarted, Replicas: now.Running, Since: r.Plan.PlannedAt.Add(-maxClockSkew)}
+	debt := state.Debt{
+		Name:     f.Name,
+		Action:   state.DebtRestarted,
+		Replicas: now.Running,
+		Since:    r.Plan.PlannedAt.Add(-maxClockSkew),
+	}
 	switch {
 	// an await step covers whatever must come back
 	case f.Container || f.Refused || now.Running == 0 || r.Plan.Recovery != nil:
@@ -171,18 +178,20 @@ func (r *Run) checksForForecast(f plan.Forecast, before []health.Finding) []stat
 	return []state.Debt{debt}
 }
 
-// ServiceChecks returns the pending checks for the services that a step waits for. before holds the health findings from
-// before the plan's changes, and may be nil.
+// ServiceChecks returns the pending checks for the services that a step waits for. before holds the health findings
+// from before the plan's changes, and may be nil.
 func (r *Run) ServiceChecks(s plan.Step, before []health.Finding) (debts []state.Debt) {
 	debt := state.Debt{Action: r.checkAction(s), Replicas: 1, AllPlaced: true, MayWait: s.Await.All}
 	leavesDataUnchecked := func(h plan.Hazard) bool { return h.Code == diag.NodeNotChecked }
-	debt.HasUncheckedData = slices.Contains(r.Plan.Asked, "-only=missing") && slices.ContainsFunc(r.Plan.Hazards, leavesDataUnchecked)
+	debt.HasUncheckedData = slices.Contains(r.Plan.Asked, "-only=missing") &&
+		slices.ContainsFunc(r.Plan.Hazards, leavesDataUnchecked)
 	names := s.Await.Services
 	if s.Await.All {
 		isToRun := func(a state.Application) bool {
 			return a.IsToRun() || health.Service(r.Seen, a.Name).State == health.Stopped
 		}
-		names = lists.Map(lists.Filter(cmp.Or(r.Seen.Swarm, &state.Swarm{}).Applications, isToRun), func(a state.Application) string { return a.Name })
+		names = lists.Map(lists.Filter(cmp.Or(r.Seen.Swarm, &state.Swarm{}).Applications, isToRun),
+			func(a state.Application) string { return a.Name })
 	} else {
 		debt.Since = r.Plan.PlannedAt.Add(-maxClockSkew)
 	}

@@ -18,7 +18,8 @@ import (
 // joins. Meanwhile the new hosts prefetch their data. The data is only staged next to its empty targets, until the
 // steps that follow the probes move it into place.
 
-// StartHelperUploads starts uploading requeen's helper program in the background, to the nodes whose data a recovery restores.
+// StartHelperUploads starts uploading requeen's helper program in the background, to the nodes whose data a recovery
+// restores.
 func (r *Runner) StartHelperUploads(ctx context.Context) {
 	if r.Plan.Recovery == nil {
 		return
@@ -46,8 +47,9 @@ func (r *Runner) StopTransfers() {
 	r.stopUnpacking()
 }
 
-// PrefetchData starts prefetching data to the new hosts of a recovery, for next and the steps after it. A joining manager
-// must receive the swarm state in time, so no data crosses a manager's network link until the last manager has joined.
+// PrefetchData starts prefetching data to the new hosts of a recovery, for next and the steps after it. A joining
+// manager must receive the swarm state in time, so no data crosses a manager's network link until the last manager has
+// joined.
 func (r *Runner) PrefetchData(ctx context.Context, next plan.Step) {
 	bringsSwarm := next.OfRecovery() && r.Plan.Recovery.MakesCluster() && r.Plan.Move == nil
 	if !bringsSwarm || r.Journal.Done(next.ID) {
@@ -60,7 +62,9 @@ func (r *Runner) PrefetchData(ctx context.Context, next plan.Step) {
 	if len(volumeSteps(steps)) == 0 {
 		return
 	}
-	awaitsManager := slices.ContainsFunc(steps, func(s plan.Step) bool { return s.Kind == plan.Join && s.Join.Role == state.RoleManager })
+	awaitsManager := slices.ContainsFunc(steps, func(s plan.Step) bool {
+		return s.Kind == plan.Join && s.Join.Role == state.RoleManager
+	})
 	isOperatorsManager := func(h state.Host) bool { return !r.joinsAsWorker(h.Name) && r.Optional.IsOperator(h) }
 	if awaitsManager && slices.ContainsFunc(r.Seen.Hosts, isOperatorsManager) {
 		return
@@ -85,8 +89,8 @@ func (r *Runner) leavesSpaceForSwarm(ofNode []plan.Step) bool {
 	return !isKnown || free >= 3*cluster.ExtraRoom
 }
 
-// CancelPrefetches cancels the prefetches to free the network, and reports whether any may have been running. The next step
-// starts them again.
+// CancelPrefetches cancels the prefetches to free the network, and reports whether any may have been running. The next
+// step starts them again.
 func (r *Runner) CancelPrefetches() bool {
 	hasBegun := r.unpacking != nil && len(r.unpacking.batchByStep) > 0
 	if hasBegun {

@@ -17,9 +17,9 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// AwaitManager waits, within the steps' timeouts, until the manager that a backup has stopped is up again. It reports whether
-// the manager is up, with a sentence for the operator. If effects is true it starts and unlocks the engine as the steps
-// would, and otherwise it only observes.
+// AwaitManager waits, within the steps' timeouts, until the manager that a backup has stopped is up again. It reports
+// whether the manager is up, with a sentence for the operator. If mayAct is true it starts and unlocks the engine as
+// the steps would, and otherwise it only observes.
 func (r *Runner) AwaitManager(ctx context.Context, q *progress.Sequence, mayAct bool) (bool, string) {
 	seen := ""
 	waits := map[plan.Kind]func(context.Context, *task) (string, error){plan.Start: waitStarted, plan.Unlock: waitUnlocked}
@@ -38,7 +38,8 @@ func (r *Runner) AwaitManager(ctx context.Context, q *progress.Sequence, mayAct 
 			if by := t.DescribeAutoRestart(); by != "" && (!errors.As(err, &told) || !runerr.TraitsOf(told).SaysRescue) {
 				parts = append(parts, words.Capital(by)+".")
 			}
-			return false, strings.Join(append(parts, "requeen plan shows how it is; if it stays away, "+r.manualStartCommand(q)+"."), " ")
+			return false, strings.Join(append(parts,
+				"requeen plan shows how it is; if it stays away, "+r.manualStartCommand(q)+"."), " ")
 		}
 		seen = text
 	}
@@ -57,8 +58,8 @@ func (r *Runner) manualStartCommand(q *progress.Sequence) string {
 	return s
 }
 
-// ReconcileInterrupted finds out how far each interrupted backup has come on its host and in its repository. It resets the
-// backups that can't be continued, so that they start over.
+// ReconcileInterrupted finds out how far each interrupted backup has come on its host and in its repository. It resets
+// the backups that can't be continued, so that they start over.
 func (r *Runner) ReconcileInterrupted(ctx context.Context) error {
 	for _, q := range r.Progress.Backups {
 		if q.Own && r.Progress.Begun(q) && !r.Progress.Open(q) {
@@ -99,7 +100,8 @@ func (r *Runner) reconcileBackup(ctx context.Context, q *progress.Sequence) erro
 		// The intent was journalled, but the backup never began. Its step begins it now.
 	case !onHost:
 		return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Closed: true, Begun: true, Changes: []plan.Change{
-			runerr.Change(plan.RunGone, t.Step.Node, "%s does not know the run %s any more, and its backup is not in %s", t.Step.Node, q.ID, t.Step.Repository)}}
+			runerr.Change(plan.RunGone, t.Step.Node,
+				"%s does not know the run %s any more, and its backup is not in %s", t.Step.Node, q.ID, t.Step.Repository)}}
 	case !copied(st) && !st.UnitActive:
 		return t.startOver(ctx, "its run ended before the copy was whole")
 	default:
@@ -108,16 +110,16 @@ func (r *Runner) reconcileBackup(ctx context.Context, q *progress.Sequence) erro
 	return nil
 }
 
-// addFinishedBackupToResult adds a backup that an earlier attempt has completed to the run's result. No step depends on that, so a
-// repository's error is ignored.
+// addFinishedBackupToResult adds a backup that an earlier attempt has completed to the run's result. No step depends on
+// that, so a repository's error is ignored.
 func (r *Runner) addFinishedBackupToResult(ctx context.Context, q *progress.Sequence) {
 	if b, found, err := r.Archive.Find(ctx, q.First().Repository, q.ID); err == nil && found {
 		r.Result.Backups = append(r.Result.Backups, b)
 	}
 }
 
-// interruptedRunStatus returns the state of an interrupted backup on its host. It accepts that the backup's systemd unit has ended
-// only after seeing so for a while.
+// interruptedRunStatus returns the state of an interrupted backup on its host. It accepts that the backup's systemd
+// unit has ended only after seeing so for a while.
 func (t *task) interruptedRunStatus(ctx context.Context) (st state.HostRun, found bool, err error) {
 	return t.awaitRun(ctx, func(st state.HostRun) bool { return st.UnitActive || copied(st) || t.dead(st) })
 }
@@ -127,7 +129,8 @@ func (t *task) interruptedRunStatus(ctx context.Context) (st state.HostRun, foun
 func (t *task) startOver(ctx context.Context, why string) error {
 	back, seen := t.runner.AwaitManager(ctx, t.Sequence, true)
 	if !back {
-		return runerr.OfStep(t.Step, "", "The backup on "+t.Step.Node+" can't be started over", "Of an earlier try, "+why+". "+seen,
+		return runerr.OfStep(t.Step, "", "The backup on "+t.Step.Node+" can't be started over",
+			"Of an earlier try, "+why+". "+seen,
 			"Bring the manager back, then run requeen apply again.", ctx.Err())
 	}
 	t.Note(t.Step, "starts over on %s: %s", t.Step.Node, why)
@@ -177,7 +180,8 @@ func guardCleanUp(ctx context.Context, t *task) error {
 	return t.StaleError([]plan.Change{runerr.Change(plan.HostChanged, t.Step.Node, "%s", why)})
 }
 
-// DescribeAutoRestart returns a clause that describes when the host restarts its engine without requeen, or "" if that is unknown.
+// DescribeAutoRestart returns a clause that describes when the host restarts its engine without requeen, or "" if that
+// is unknown.
 func (t *task) DescribeAutoRestart() string {
 	by, ok := t.autoRestartDeadline()
 	switch {
@@ -186,7 +190,8 @@ func (t *task) DescribeAutoRestart() string {
 	case by.Before(t.Clock.Now()):
 		return "its own unit was to start the engine again by " + step.TimeOfDay(by)
 	case t.BackupRequest(t.Step).Autolocked:
-		return "its own unit goes on: the engine is started and unlocked by the host itself, started at the latest by " + step.TimeOfDay(by)
+		return "its own unit goes on: the engine is started and unlocked by the host itself, " +
+			"started at the latest by " + step.TimeOfDay(by)
 	}
 	return "its own unit goes on: the engine is started again by the host itself by " + step.TimeOfDay(by)
 }
@@ -195,12 +200,14 @@ func (t *task) DescribeAutoRestart() string {
 // It closes the journal, and a new plan continues from the state of the hosts: a stopped engine is started by its own
 // host, and a complete copy is stored in any repository that is available.
 
-// isCancelledOrLockLost reports whether an error of interruptedRunStatus is due to cancellation or a lost lock, rather than to an unreachable host.
+// isCancelledOrLockLost reports whether an error of interruptedRunStatus is due to cancellation or a lost lock, rather
+// than to an unreachable host.
 func (t *task) isCancelledOrLockLost(ctx context.Context, err error) bool {
 	return ctx.Err() != nil || runerr.IsA[*runerr.LockLostError](err)
 }
 
-// unreachableReason returns the reason why a host does not answer, on one line. It prefers the last polling error to err.
+// unreachableReason returns the reason why a host does not answer, on one line. It prefers the last polling error to
+// err.
 func (t *task) unreachableReason(err error) string {
 	if t.LastErr != nil {
 		err = t.LastErr
@@ -208,16 +215,17 @@ func (t *task) unreachableReason(err error) string {
 	return runerr.OneText(err)
 }
 
-// markHostLost marks an interrupted backup as lost because its host is unreachable, and returns the error that closes the
-// run.
+// markHostLost marks an interrupted backup as lost because its host is unreachable, and returns the error that closes
+// the run.
 func (t *task) markHostLost(err error) error {
 	t.Sequence.Lost = true
 	return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Closed: true, Begun: true, Changes: []plan.Change{
-		runerr.Change(plan.HostGone, t.Step.Node, "The run %s was cut on %s, which can't be looked at now: %s", t.Sequence.ID, t.Step.Node, t.unreachableReason(err))}}
+		runerr.Change(plan.HostGone, t.Step.Node, "The run %s was cut on %s, which can't be looked at now: %s",
+			t.Sequence.ID, t.Step.Node, t.unreachableReason(err))}}
 }
 
 // RestartStoppedManagers waits for each manager that the plan has stopped, and removes the files of backups that can't
-// be finished. It returns the outcome as sentences. If effects is false it only observes.
+// be finished. It returns the outcome as sentences. If mayAct is false it only observes.
 func (r *Runner) RestartStoppedManagers(ctx context.Context, err error, mayAct bool) string {
 	var e *runerr.RunError
 	errors.As(err, &e)
@@ -260,8 +268,8 @@ func (r *Runner) removeUnfinishedRun(ctx context.Context, q *progress.Sequence) 
 	}
 }
 
-// IsOldCopyUnusable reports whether the error means that a copy left by an earlier run can't be stored as a backup. The next plan
-// then takes a new copy.
+// IsOldCopyUnusable reports whether the error means that a copy left by an earlier run can't be stored as a backup. The
+// next plan then takes a new copy.
 func (r *Runner) IsOldCopyUnusable(e *runerr.RunError) bool {
 	if e == nil || !runerr.TraitsOf(e).Again || r.Progress.KindOf(e.Step) != plan.Verify {
 		return false
@@ -269,8 +277,8 @@ func (r *Runner) IsOldCopyUnusable(e *runerr.RunError) bool {
 	return !r.Progress.ByStep[e.Step].Own
 }
 
-// HasHostRefusedBackup reports whether the failed step's host refused to begin the backup, and would refuse again. Nothing was
-// stopped on that host, and the next plan chooses another manager.
+// HasHostRefusedBackup reports whether the failed step's host refused to begin the backup, and would refuse again.
+// Nothing was stopped on that host, and the next plan chooses another manager.
 func (r *Runner) HasHostRefusedBackup(e *runerr.RunError) bool {
 	q := r.Progress.ByStep[e.Step]
 	return q != nil && q.Refused && (r.Result.Resumed || runerr.Permanent(e.Err))
@@ -285,7 +293,8 @@ func (r *Runner) Abandon(ctx context.Context, q *progress.Sequence) error {
 	case err != nil && t.isCancelledOrLockLost(ctx, err):
 		return err
 	case err != nil:
-		t.Note(t.Step, "%s can't be looked at: what the run %s left there a later plan finds (%s)", t.Step.Node, q.ID, t.unreachableReason(err))
+		t.Note(t.Step, "%s can't be looked at: what the run %s left there a later plan finds (%s)", t.Step.Node, q.ID,
+			t.unreachableReason(err))
 		return nil
 	case !found:
 		return nil
@@ -299,7 +308,8 @@ func (r *Runner) Abandon(ctx context.Context, q *progress.Sequence) error {
 		return runerr.OfStep(t.Step, "", "The run on "+t.Step.Node+" can't be given up while the manager is away", seen,
 			"Bring that manager back, then try again.", nil)
 	}
-	st, found, err := t.awaitRun(ctx, func(st state.HostRun) bool { return copied(st) && !st.UnitActive || t.dead(st) }) // a live copy may still run
+	// A live copy may still run.
+	st, found, err := t.awaitRun(ctx, func(st state.HostRun) bool { return copied(st) && !st.UnitActive || t.dead(st) })
 	if err != nil || !found {
 		return err
 	}
@@ -318,8 +328,8 @@ func (r *Runner) observesQuorum(ctx context.Context) bool {
 	return r.Observe(ctx) == nil && r.Seen.Swarm != nil && !r.IsSwarmLost()
 }
 
-// autoRestartDeadline returns the latest time at which the host restarts its engine without requeen, or false if that is unknown
-// or the engine is not stopped. The archive step's timeout is the host's own limit (engine.down_max).
+// autoRestartDeadline returns the latest time at which the host restarts its engine without requeen, or false if that
+// is unknown or the engine is not stopped. The archive step's timeout is the host's own limit (engine.down_max).
 func (t *task) autoRestartDeadline() (time.Time, bool) {
 	archive, ok := t.Sequence.Step(plan.Archive)
 	if !ok || archive.Live {

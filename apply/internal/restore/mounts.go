@@ -17,8 +17,8 @@ import (
 
 // At the end of a restore, the run checks that each task and container sees the restored data through its mounts.
 
-// checkRestoredMounts returns a message for each container that does not see the restored data or can't use its files, and
-// records the faults.
+// checkRestoredMounts returns a message for each container that does not see the restored data or can't use its files,
+// and records the faults.
 func (t *awaitTask) checkRestoredMounts(ctx context.Context) (texts []string) {
 	restored := lists.Filter(t.Plan.Steps, func(s plan.Step) bool {
 		return t.runner.hasRestoredData(s) && s.DataRestore.Dump == nil
@@ -39,8 +39,13 @@ func (t *awaitTask) checkRestoredMounts(ctx context.Context) (texts []string) {
 			mounts, err = t.Optional.LiveMounts(ctx, node, t.Host(node).MachineID, isRestored)
 		}
 		if err != nil {
-			text := fmt.Sprintf("It is not known whether the containers on %s see the restored data: %s", node, runerr.OneText(err))
-			return []state.Debt{state.Debt{}.WithFaults(state.Fault{Kind: state.FaultUnreadableMount, Node: node, Text: text})}
+			text := fmt.Sprintf("It is not known whether the containers on %s see the restored data: %s", node,
+				runerr.OneText(err))
+			return []state.Debt{state.Debt{}.WithFaults(state.Fault{
+				Kind: state.FaultUnreadableMount,
+				Node: node,
+				Text: text,
+			})}
 		}
 		var debts []state.Debt
 		for _, m := range mounts {
@@ -49,7 +54,13 @@ func (t *awaitTask) checkRestoredMounts(ctx context.Context) (texts []string) {
 				debt = state.Debt{Name: m.Service}
 			}
 			if kind, text := mountFault(t.Seen.Swarm, m, node, t.mountsAtBackup(m, stepsOf(m))); kind != "" {
-				fault := state.Fault{Kind: kind, Sources: lists.Map(stepsOf(m), SourceID), Node: node, Target: m.Target, Text: text}
+				fault := state.Fault{
+					Kind:    kind,
+					Sources: lists.Map(stepsOf(m), SourceID),
+					Node:    node,
+					Target:  m.Target,
+					Text:    text,
+				}
 				debts = append(debts, debt.WithFaults(fault))
 			}
 		}
@@ -84,7 +95,8 @@ func (t *awaitTask) mountsAtBackup(m state.LiveMount, steps []plan.Step) (places
 		r := s.DataRestore
 		for _, p := range t.runner.sourceInBackup(r.Backup, SourceID(s)).Places {
 			if p.Path == m.PlaceIn(r.Volume, r.Path) {
-				places = append(places, mountAtBackup{p, r.Backup, SourceID(s), t.Journal.Outcomes[s.ID].At.Add(t.Host(s.Node).ClockSkew)})
+				places = append(places,
+					mountAtBackup{p, r.Backup, SourceID(s), t.Journal.Outcomes[s.ID].At.Add(t.Host(s.Node).ClockSkew)})
 			}
 		}
 	}
@@ -99,8 +111,9 @@ func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []mou
 		subject, restart = "Service "+m.Service, "On a manager:\n$ "+health.RestartCommand(swarm, m.Service)
 	}
 	if m.IsUnreadable {
-		return state.FaultUnreadableMount, fmt.Sprintf("%s on %s may not see the restored data, because its mount %s can't be read. "+
-			"Make sure that %s is readable on the host, then restart. %s", subject, node, m.Target, m.Path, restart)
+		return state.FaultUnreadableMount,
+			fmt.Sprintf("%s on %s may not see the restored data, because its mount %s can't be read. "+
+				"Make sure that %s is readable on the host, then restart. %s", subject, node, m.Target, m.Path, restart)
 	}
 	// Either the container has exited, which the await step reports, or it has changed its root or mounts through a
 	// symlink, as some healthy images do at every start.
@@ -110,10 +123,14 @@ func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []mou
 	hasItsOwner := slices.ContainsFunc(before, func(p mountAtBackup) bool { return p.Owner == m.Seen.Owner })
 	switch {
 	case m.IsOutdated:
-		return state.FaultOutdatedMount, fmt.Sprintf("%s on %s has other files at %s than the restored %s. A restart brings the restored ones. %s", subject, node, m.Target, m.Path, restart)
+		return state.FaultOutdatedMount,
+			fmt.Sprintf("%s on %s has other files at %s than the restored %s. A restart brings the restored ones. %s",
+				subject, node, m.Target, m.Path, restart)
 	// other directories are often owned by the host's root
 	case m.Seen.Owner == state.ForeignOwner && m.IsPlainVolume && !hasItsOwner:
-		return state.FaultOwner, fmt.Sprintf("%s on %s can't use the volume %s, whose owner is no user of its container. Set userns-remap in /etc/docker/daemon.json as it was on the old host, and restore again.",
+		return state.FaultOwner, fmt.Sprintf("%s on %s can't use the volume %s, "+
+			"whose owner is no user of its container. "+
+			"Set userns-remap in /etc/docker/daemon.json as it was on the old host, and restore again.",
 			subject, node, m.Volume)
 	case len(before) == 0:
 		return "", ""
@@ -121,10 +138,12 @@ func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []mou
 		// An application may empty a directory, or change its owner.
 		return "", ""
 	case before[0].HasFiles && !m.Seen.HasFiles:
-		return state.FaultNoFiles, fmt.Sprintf("%s on %s has no files at %s, and had some at the backup. To restore them again:\n$ requeen apply -restore=%s -only=%s",
+		return state.FaultNoFiles, fmt.Sprintf("%s on %s has no files at %s, and had some at the backup. "+
+			"To restore them again:\n$ requeen apply -restore=%s -only=%s",
 			subject, node, m.Target, before[0].backup, words.Argument(before[0].source))
 	case !hasItsOwner && before[0].Owner != state.ForeignOwner:
-		return state.FaultOwner, fmt.Sprintf("%s on %s sees another owner of %s than user %d, who had it at the backup. On %[2]s:\n$ chown -hR --from=%[5]d %[6]d %[7]s",
+		return state.FaultOwner, fmt.Sprintf("%s on %s sees another owner of %s than user %d, "+
+			"who had it at the backup. On %[2]s:\n$ chown -hR --from=%[5]d %[6]d %[7]s",
 			subject, node, m.Target, before[0].Owner, m.HostOwner, before[0].Owner+m.UserOffset, words.Argument(m.Path))
 	}
 	return "", ""
@@ -141,8 +160,8 @@ func (t *awaitTask) findBackup(id string) *state.Backup {
 	return &state.Backup{ID: id}
 }
 
-// findImageMismatches returns a message, by service name, for each service with a task that runs a different image than at the
-// backup.
+// findImageMismatches returns a message, by service name, for each service with a task that runs a different image than
+// at the backup.
 func (t *awaitTask) findImageMismatches(ctx context.Context) map[string]string {
 	known := lists.Filter(t.Plan.Images, func(image plan.ServiceImage) bool { return len(image.IDs) > 0 })
 	if t.Optional.ImageStager == nil || len(known) == 0 {
@@ -157,7 +176,8 @@ func (t *awaitTask) findImageMismatches(ctx context.Context) map[string]string {
 		for _, image := range known {
 			for _, id := range storage.RunningImages(image.Service) {
 				if t.isWrongImage(image, id, node, &storage) {
-					wrong[image.Service] = fmt.Sprintf("its task on %s has the image %s, not %s as in backup %s. Its tag has moved, so roll its application back to that backup with a new plan",
+					wrong[image.Service] = fmt.Sprintf("its task on %s has the image %s, not %s as in backup %s. "+
+						"Its tag has moved, so roll its application back to that backup with a new plan",
 						node, state.ShortDigest(id), state.ShortDigest(image.IDs[0]), image.Backup)
 				}
 			}

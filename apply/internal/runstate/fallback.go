@@ -12,8 +12,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// fallbackPorts is the fallback for all optional ports. Each method uses the released ports instead, does nothing if that
-// only costs time or a check, or returns an error.
+// fallbackPorts is the fallback for all optional ports. Each method uses the released ports instead, does nothing if
+// that only costs time or a check, or returns an error.
 type fallbackPorts struct{ released ports.Ports }
 
 type progressFunc = func(ports.StoreProgress)
@@ -29,7 +29,11 @@ func (s *fallbackPorts) ObserveStorage(ctx context.Context) (*state.State, error
 	return s.released.Observer.Observe(ctx)
 }
 
-func (s *fallbackPorts) StoreTogether(ctx context.Context, list []ports.DataRequest, progress func(int, ports.StoreProgress)) (results []ports.DataResult) {
+func (s *fallbackPorts) StoreTogether(
+	ctx context.Context,
+	list []ports.DataRequest,
+	progress func(int, ports.StoreProgress),
+) (results []ports.DataResult) {
 	for i, request := range list {
 		stored, err := s.released.Data.StoreData(ctx, request, func(p ports.StoreProgress) { progress(i, p) })
 		results = append(results, ports.DataResult{Stored: stored, Err: err})
@@ -75,7 +79,8 @@ func (s *fallbackPorts) ListHolders(ctx context.Context, node string) ([]state.H
 }
 
 func (s *fallbackPorts) ReleaseHolders(ctx context.Context, node string, owners []state.Holder) error {
-	services := slices.DeleteFunc(lists.Map(owners, func(h state.Holder) string { return h.Service }), func(name string) bool { return name == "" })
+	services := slices.DeleteFunc(lists.Map(owners, func(h state.Holder) string { return h.Service }),
+		func(name string) bool { return name == "" })
 	if len(services) == 0 {
 		return nil
 	}
@@ -86,7 +91,11 @@ func (*fallbackPorts) LiveMounts(context.Context, string, string, func(state.Liv
 	return nil, nil
 }
 
-func (*fallbackPorts) LoadImages(context.Context, []ports.ImageLoad, func(int, ports.StoreProgress)) ([]ports.ImageLoaded, error) {
+func (*fallbackPorts) LoadImages(
+	context.Context,
+	[]ports.ImageLoad,
+	func(int, ports.StoreProgress),
+) ([]ports.ImageLoaded, error) {
 	return nil, ErrNoPort
 }
 
@@ -98,7 +107,13 @@ func (*fallbackPorts) FillTogether(context.Context, []ports.DataRestore, []ports
 	return nil, ErrNoPort
 }
 
-func (*fallbackPorts) RestoreFiles(context.Context, ports.DataRestore, []string, int64, progressFunc) (ports.FilesRestored, error) {
+func (*fallbackPorts) RestoreFiles(
+	context.Context,
+	ports.DataRestore,
+	[]string,
+	int64,
+	progressFunc,
+) (ports.FilesRestored, error) {
 	return ports.FilesRestored{}, ErrNoPort
 }
 
