@@ -121,7 +121,7 @@ func (r *Runner) PrepareHosts(ctx context.Context, continueWithOthers func(conte
 				continue
 			}
 			err = runerr.NotReady(q.First(), err)
-			_ = r.task(q.First()).Record(journal.Record{Type: journal.Failed, Text: err.Error()}) // see Refusing
+			_ = r.task(q.First()).Record(journal.Record{Type: journal.Failed, Text: err.Error()}) // for apply.Refusing
 			if err = continueWithOthers(ctx, q.First(), err); err != nil {
 				return err
 			}
