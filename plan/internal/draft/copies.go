@@ -10,10 +10,11 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// IsSelectable reports whether a selector may resolve to a source of a backup. Every kind of selector follows this
-// rule: a copy from another node than the home of its data is restored only if the user has typed its full name, for
-// this plan or for the interrupted restore that the plan continues.
-// Such a copy is restored instead of the home's if both would go to the same place.
+// IsSelectable reports whether a selector of -only may resolve to a source of a backup. Every kind of selector follows
+// the same rule: a copy that was read on another node than the one that holds the service's current data (the data
+// home) is restored only if the user has typed its full name, either for this plan or for the interrupted restore that
+// the plan continues. Such a copy replaces the data home's copy in the plan if both would be restored to the same
+// place.
 func (p *Draft) IsSelectable(b *state.Backup, held state.BackupData) bool {
 	if p.Cluster.Homes.IsOldCopy(b, held) || p.yieldsToNamedCopy(b, held) {
 		isFullName := func(part string) bool { return part == held.ID() || selection.StoredName(part) == held.ID() }
@@ -22,10 +23,14 @@ func (p *Draft) IsSelectable(b *state.Backup, held state.BackupData) bool {
 	return true
 }
 
-// yieldsToNamedCopy reports whether -only names another copy of a source, which goes to the same node.
+// yieldsToNamedCopy reports whether -only names another node's copy of a source, and that copy would be restored to the
+// same node and volume or path.
 func (p *Draft) yieldsToNamedCopy(b *state.Backup, home state.BackupData) bool {
 	return slices.ContainsFunc(p.typedOnly, func(part string) bool {
-		if !strings.HasPrefix(part, home.ID()+"@") || !b.Holds(part) || !b.Source(part).IsLeftBehind {
+		if !strings.HasPrefix(part, home.ID()+"@") {
+			return false
+		}
+		if !b.Holds(part) || !b.Source(part).IsLeftBehind {
 			return false
 		}
 		own, _ := p.Cluster.Locator.PlaceOf(b, home)
@@ -34,7 +39,7 @@ func (p *Draft) yieldsToNamedCopy(b *state.Backup, home state.BackupData) bool {
 	})
 }
 
-// Selectable returns a backup with only the sources that a selector may resolve to.
+// Selectable returns b, or a copy of b without the sources that IsSelectable rejects.
 func (p *Draft) Selectable(b *state.Backup) *state.Backup {
 	if !slices.ContainsFunc(b.Data, func(held state.BackupData) bool { return !p.IsSelectable(b, held) }) {
 		return b

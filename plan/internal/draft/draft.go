@@ -1,5 +1,5 @@
-// Package draft holds what all rooms share of a plan that is being made: its input, the joined cluster, and the
-// steps so far. It decides on no step.
+// Package draft holds a plan under construction, which all planners share: its input, the cluster model and the steps
+// that have been added so far. The package does not choose any step itself.
 package draft
 
 import (
@@ -21,21 +21,21 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Draft is a plan that is being made.
+// Draft is a plan under construction, together with the input and the cluster model that it is built from.
 type Draft struct {
 	In      Input
 	Cluster *cluster.Cluster
 	Plan    *document.Plan
-	Sim     *simulation.Simulation // the cluster after the steps so far
-	Was     document.Margin        // before the first step
-	Needs   []*cluster.Need        // how each backup block stands; nil in a plan that is about no backup
-	Busy    []string               // the nodes on which another run is at work
-	Err     error                  // the first invariant that a step breaks
-	// World is the swarm after the steps. It is nil unless the plan has a forecast.
+	Sim     *simulation.Simulation // Sim simulates the cluster's membership after the steps that have been added so far.
+	Was     document.Margin        // Was is the quorum margin before the first step.
+	Needs   []*cluster.Need        // Needs holds the status of each backup block. It is nil if the plan does not consider backups.
+	Busy    []string               // Busy lists the nodes on which another requeen run is active.
+	Err     error                  // Err is the first invariant violation that the simulation found in a step.
+	// World is the forecast of the swarm after the steps. It is nil unless the plan has a forecast.
 	World *forecast.World
 
-	findings  []health.Finding // see Findings
-	typedOnly []string         // In.Only before databases and applications are expanded to their sources
+	findings  []health.Finding // findings caches the result of Findings.
+	typedOnly []string         // typedOnly is In.Only as the user typed it, before its selectors were expanded to sources.
 }
 
 // New joins the configuration with the observation, and returns a plan without steps.
@@ -62,15 +62,16 @@ func New(in Input) *Draft {
 	return p
 }
 
-// IsBusy reports whether another run is at work on a host.
+// IsBusy reports whether another requeen run is active on any host.
 func (p *Draft) IsBusy() bool { return len(p.Busy) > 0 }
 
-// WantsPart reports whether a part of a backup is to be restored.
+// WantsPart reports whether -only and -exclude select a part of a backup. Without -only, every part that is not
+// excluded is selected.
 func (p *Draft) WantsPart(part string) bool {
 	return (len(p.In.Only) == 0 || state.NamedBy(p.In.Only, part)) && !state.NamedBy(p.In.Exclude, part)
 }
 
-// NamesPart reports whether -only asks for a part of a backup.
+// NamesPart reports whether -only explicitly selects a part of a backup, and -exclude does not exclude that part.
 func (p *Draft) NamesPart(part string) bool { return len(p.In.Only) > 0 && p.WantsPart(part) }
 
 // WantsApplication reports whether -only names an application, and -exclude does not.
@@ -78,20 +79,21 @@ func (p *Draft) WantsApplication(name string) bool {
 	return name != "" && p.NamesPart(selection.ApplicationPrefix+name)
 }
 
-// RollsBack reports whether -only names an application.
+// RollsBack reports whether the plan is a rollback, which is the case if -only names an application.
 func (p *Draft) RollsBack() bool { return slices.ContainsFunc(p.In.Only, selection.IsApplication) }
 
-// Wanted returns the backups that are planned where they are due.
+// Wanted returns the status of the backup blocks that the plan covers: all of them, or only those that -target names.
 func (p *Draft) Wanted() []*cluster.Need {
 	return lists.Filter(p.Needs, func(n *cluster.Need) bool {
 		return !p.Partial() || slices.Contains(p.In.Targets, TargetBackup+n.Block.Name)
 	})
 }
 
+// Seconds returns d in whole seconds, rounded towards zero.
 func Seconds(d time.Duration) int { return int(d / time.Second) }
 
-// CannotSign says why no backup that counts can be stored in a repository, "" where
-// one can: a verify key is declared, and its private half is not at hand.
+// CannotSign returns the reason why this machine can't sign backups for a repository that has a verify_key. It returns
+// "" if the private key is usable, or if the repository needs no signatures.
 func (p *Draft) CannotSign(repository string) string {
 	r := p.Cluster.Declared.Repository(repository)
 	switch {
@@ -103,13 +105,14 @@ func (p *Draft) CannotSign(repository string) string {
 	return p.In.Here.CannotSign[repository]
 }
 
-// Mended tells whether the steps so far bring a quorum back.
+// Mended reports whether the swarm was unavailable when it was observed, and the steps so far restore its quorum.
 func (p *Draft) Mended() bool {
 	return len(p.Plan.Steps) > 0 && p.Cluster.Observed.Swarm == nil && p.Cluster.Quorum.Tally().Spare() >= 0
 }
 
-// UpToRun leaves a goal to the run that is at work, where one is: what it has begun looks like
-// what a cut one has left. A backup's run does not bring a manager back.
+// UpToRun reports whether another run holds the cluster's lock, and if so records goal as unmet. The unfinished work of
+// an active run looks like the remains of an interrupted one, so this plan must leave the goal to that run. A backup
+// run does not bring a manager back.
 func (p *Draft) UpToRun(goal cluster.Goal) bool {
 	l := cluster.ActiveLock(p.Cluster.Observed)
 	if l == nil {
@@ -121,22 +124,25 @@ func (p *Draft) UpToRun(goal cluster.Goal) bool {
 	return true
 }
 
+// Unmet records in the plan that a goal can't be reached.
 func (p *Draft) Unmet(u cluster.Unmet) { p.Plan.Unmet = append(p.Plan.Unmet, u.Worded()) }
 
+// UnmetNeed records in the plan that a backup can't be made, and marks the status of its block as unmet.
 func (p *Draft) UnmetNeed(n *cluster.Need, u cluster.Unmet) {
 	n.Unmet = true
 	p.Unmet(u)
 }
 
-// Add appends a step on a declared node: its place, margin and binding are found here.
+// Add appends a step that runs on the declared node n, and returns the step's ID.
 func (p *Draft) Add(n *cluster.Node, s document.Step) int {
 	s.Node, s.NodeID = n.Declared.Name, cmp.Or(n.NodeID(), n.State.NodeID)
 	return p.Append(s)
 }
 
-// Append gives a step its place and margin.
+// Append numbers a step, simulates it to find the quorum margin, adds it to the plan, and returns its ID.
 func (p *Draft) Append(s document.Step) int {
-	s.ID, s.Reason = len(p.Plan.Steps)+1, diag.Hide(s.Reason) // a command in it may hold a key
+	s.ID = len(p.Plan.Steps) + 1
+	s.Reason = diag.Hide(s.Reason) // A command in the reason may contain a key.
 	if err := p.Sim.Step(s); err != nil && p.Err == nil {
 		p.Err = err
 	}
@@ -145,34 +151,37 @@ func (p *Draft) Append(s document.Step) int {
 	return s.ID
 }
 
+// Hazard adds a warning with the default remedy of its code to the plan. step is 0 and node is "" if the warning is not
+// about a particular step or node.
 func (p *Draft) Hazard(code string, step int, node, format string, args ...any) {
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: code, Step: step, Node: node,
 		Text: words.Sentence(fmt.Sprintf(format, args...)), Remedy: diag.Remedy(code)})
 }
 
+// IsMissing reports whether a secret is set in the configuration, but its value is not available on this machine.
 func IsMissing(s schema.Secret) bool { return s.Set() && !s.Known() }
 
-// GoalLeader returns the goal that the declared cluster is brought back.
+// GoalLeader returns the goal that the declared swarm has a leader.
 func (p *Draft) GoalLeader() cluster.Goal { return GoalLeader(p.Cluster.Declared) }
 
-// GoalLeader is the goal of a plan that the swarm is brought back.
+// GoalLeader returns the goal that the swarm declared in cfg has a leader.
 func GoalLeader(cfg *schema.Config) cluster.Goal {
 	return cluster.Goal{Aspect: cluster.Led, Subject: cfg.Cluster.Name}
 }
 
-// Shapes tells whether the plan changes the cluster's shape.
+// Shapes reports whether any step so far changes the cluster's shape, such as its members or their roles.
 func (p *Draft) Shapes() bool { return slices.ContainsFunc(p.Plan.Steps, document.Step.Shapes) }
 
-// GoalBack is the goal of a plan that a declared node takes part in the swarm again.
+// GoalBack returns the goal that a declared node is a working member of the swarm again.
 func GoalBack(name string) cluster.Goal { return cluster.Goal{Aspect: cluster.Back, Subject: name} }
 
-// CodesOf are the codes of unmet goals, each once.
+// CodesOf returns the distinct RQ codes of a list of unmet goals.
 func CodesOf(list []cluster.Unmet) []string {
 	return lists.AppendNew(nil, lists.Map(list, func(u cluster.Unmet) string { return u.Code })...)
 }
 
-// Verb says what a step does to the nodes that follow. It is safe to remove the entry from before of a node that is
-// back: the node stays.
+// Verb returns the verb phrase that precedes a step's node names in a summary. A safe RemoveNode step only removes the
+// stale entry of a node that has rejoined, so its phrase must not suggest that the node is removed.
 func Verb(s document.Step) string {
 	if s.Kind == document.RemoveNode && s.Risk == document.Safe {
 		return "remove the old entry of"
@@ -183,13 +192,12 @@ func Verb(s document.Step) string {
 	return s.Kind.Word()
 }
 
-// Partial tells whether the plan is about its targets alone.
+// Partial reports whether -target limits the plan to some nodes or backups.
 func (p *Draft) Partial() bool { return len(p.In.Targets) > 0 }
 
-// WantsNode tells whether what a node is to be is planned; "" stands for what is
-// about the swarm as a whole, which no target names. What a cut run left on a
-// host is planned whatever the targets: it belongs to nothing that could be left
-// for later.
+// WantsNode reports whether the plan covers the declared state of a node, given -target. The name "" stands for the
+// swarm as a whole, which no target can name. The remains of an interrupted run on a host are cleaned up regardless of
+// the targets, because they belong to nothing that could be planned later.
 func (p *Draft) WantsNode(name string) bool {
 	return !p.Partial() || name != "" && slices.Contains(p.In.Targets, name)
 }

@@ -6,7 +6,8 @@ import (
 	"github.com/requeen/requeen/internal/rules/health"
 )
 
-// Findings returns the judgement on the services and containers before the first step.
+// Findings returns the health of the services and containers before the plan's first step. It returns nil if the swarm
+// is not usable.
 func (p *Draft) Findings() []health.Finding {
 	if p.findings == nil && p.Cluster.Quorum.IsSwarmUsable() {
 		p.findings = health.Judge(p.Cluster.Observed, forecast.Expected(p.Cluster))
@@ -14,7 +15,7 @@ func (p *Draft) Findings() []health.Finding {
 	return p.findings
 }
 
-// Finding returns that on one service.
+// Finding returns the health of one service before the plan's first step, or the zero value if that is not known.
 func (p *Draft) Finding(service string) health.Finding {
 	return lists.Find(p.Findings(), func(f health.Finding) bool { return f.Name == service && f.Node == "" })
 }

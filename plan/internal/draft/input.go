@@ -8,110 +8,107 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Input is all that a plan is made from.
+// Input holds everything that a plan is built from: the configuration, the observed state and the command's options.
 type Input struct {
 	Config *schema.Config
 	State  *state.State
-	Now    time.Time // read once by the caller; stored as PlannedAt
-	// Zone is that of the days and clock times in Restore; nil = UTC.
+	Now    time.Time // Now is read once by the caller, and stored as the plan's PlannedAt.
+	// Zone is the time zone of a date or time in Restore. A nil Zone means UTC.
 	Zone        *time.Location
 	ToolVersion string
-	Backup      bool // every backup is asked for, whatever the age of the newest
-	// Create makes the declared swarm of empty hosts (-create). It changes no plan for the swarm that it has made.
+	Backup      bool // Backup requests every declared backup, even if its newest one is recent enough.
+	// Create builds the declared swarm from empty hosts (-create). It has no effect once that swarm exists.
 	Create bool
-	// Made are the backup blocks whose backup was asked for and is there already, since an interrupted
-	// run with the same request was finished.
+	// Made lists the backup blocks whose requested backup already exists, because an interrupted run with the same
+	// request has just been finished.
 	Made []string
-	// Quick limits the backups that are asked for to these applications, such as application.shop. Such a backup
-	// counts for nothing in its block.
+	// Quick limits the requested backups to these applications, such as application.shop. A quick backup does not count
+	// as a backup of its block.
 	Quick []string
 	// AfterRestore is set if the backup is made only because a restore has ended.
 	AfterRestore *state.AfterRestore
-	// Restore asks for a restore of this backup (an ID, "latest", or a time such as "yesterday"), also where
-	// the swarm is well; Onto names the manager, "" leaves it to the configuration.
+	// Restore requests a restore from this backup (an ID, "latest", or a time such as "yesterday"), even if the swarm
+	// is healthy. Onto names the manager to restore onto. If Onto is "", the configuration decides.
 	Restore, Onto string
-	// Only and Exclude say which parts of a backup are restored: PartSwarm, and its data
-	// by kind and name; without Only all that is not excluded.
+	// Only and Exclude select the parts of a backup that are restored: the swarm itself, or data by kind and name. If
+	// Only is empty, every part that is not excluded is restored.
 	Only, Exclude []string
 	// SkipBackup rolls applications back without a backup of what is replaced (-skip-backup).
 	SkipBackup bool
-	// Files are the clean, relative paths that are put back into the one volume or directory of Only (-files).
+	// Files lists the clean, relative paths to restore in the single volume or directory that Only names (-files).
 	Files []string
-	// Targets make the plan a partial one: names of declared nodes, and "backup."
-	// with the name of a declared backup (-target).
+	// Targets limits the plan to some declared nodes and backups (-target). Each entry is a node's name, or "backup."
+	// followed by the name of a backup block.
 	Targets []string
-	// NoLock plans what runs without any repository's lock (-lock=false): nothing
-	// is written to a repository then, and nothing that another run may be storing
-	// is removed from a host.
+	// NoLock plans a run that takes no repository lock (-lock=false). Such a run writes nothing to a repository, and
+	// removes nothing from a host that another run may be uploading.
 	NoLock bool
-	// AsOf is set where the repositories were observed as they once were (-as-of). No step writes to one.
+	// AsOf is set if the repositories were observed as they were at an earlier time (-as-of). No step then writes to a
+	// repository.
 	AsOf string
-	// Prune plans the removal of backups that no rule keeps, and nothing else
-	// (backup prune).
+	// Prune plans only the removal of the backups that no retention rule keeps (backup prune).
 	Prune bool
-	// First plans the backups that follow a run (Plan.FollowingBackups): they stop no manager, and no
-	// backup is removed.
+	// First plans the backups that follow a run (Plan.FollowingBackups). These backups stop no manager, and nothing is
+	// pruned.
 	First bool
 	// HasRecovered reports that the same command has just finished an interrupted recovery.
 	HasRecovered bool
-	// Schedules plans these schedules, which follow a recovery (Plan.LaterSchedules), and nothing else.
+	// Schedules, if set, limits the plan to installing these schedules after a recovery (Plan.LaterSchedules).
 	Schedules []document.LaterSchedule
-	// Move is what the plan does for a move.
+	// Move selects the part of a move to other hosts that the plan covers.
 	Move MoveRequest
-	// HelperSystems are the systems ("linux/amd64") for which a helper is at
-	// hand; nil says that there is one for any.
+	// HelperSystems lists the platforms, such as "linux/amd64", for which a requeen binary is available to run on
+	// hosts. A nil list means that one is available for every platform.
 	HelperSystems []string
-	// HelperLacks say why there is none for other systems, by system.
+	// HelperLacks explains, by platform, why no requeen binary is available for the other platforms.
 	HelperLacks map[string]HelperLack
-	// Here is what is at hand where the plan is made.
+	// Here describes the machine that builds the plan, and the keys that are available on that machine.
 	Here Here
 }
 
-// HelperLack is why there is no requeen program for the hosts of a system.
+// HelperLack explains why no requeen binary is available for the hosts of a platform.
 type HelperLack struct {
-	Reason string // a clause
-	Remedy string // a sentence that names the file, and where it belongs
+	Reason string // Reason is a clause that is appended to a sentence.
+	Remedy string // Remedy is a sentence that names the missing file and where to put it.
 }
 
-// Here is what is known of the machine on which requeen runs and of the secrets that
-// are at hand on it. Nothing of it is secret. The zero Here knows nothing, and says
-// no more than the configuration does.
+// Here describes the machine on which requeen runs, and which keys and credentials are usable on that machine. It
+// contains no secret values. The zero value adds no information to the configuration.
 type Here struct {
-	// Known tells that this was looked at, as it is but for a plan that is made from a
-	// file: only then does the plan say what could keep the backups from being opened.
+	// Known reports whether the machine was inspected, which is the case unless the plan is built from a state file.
+	// Only then does the plan warn about problems that could prevent decrypting the backups.
 	Known bool
-	// CannotSign says of repositories with a verify_key, by name, why the private key
-	// does not serve.
+	// CannotSign maps the name of each repository with a verify_key to the reason why its private key is unusable.
 	CannotSign map[string]string
-	// IdentityOn are the declared nodes on whose machine a repository's identity lies,
-	// by the repository's name.
+	// IdentityOn maps a repository's name to the declared node on whose machine its identity file is stored.
 	IdentityOn map[string]string
-	// OpensNone are the public keys of a repository's identity, by the repository's name, where
-	// none of them is a recipient.
+	// OpensNone maps a repository's name to the public keys of its identity, if none of those keys is a recipient of
+	// the repository.
 	OpensNone map[string][]string
-	// CannotDecrypt says why the identity file of a repository can't be used, by the repository's name.
+	// CannotDecrypt maps a repository's name to the reason why its identity file is unusable.
 	CannotDecrypt map[string]string
-	// Unset are the environment variables that the configuration or a schedule asks for, and that are not set.
+	// Unset lists the environment variables that the configuration or a schedule needs, and that are not set.
 	Unset []string
-	// CannotStore says why this machine can't write to a repository, by its name. It is only tried for new hosts.
+	// CannotStore maps a repository's name to the reason why this machine can't write to it. Writing is only tested
+	// when there are new hosts.
 	CannotStore map[string]string
-	// LoginLacks are the logins and mounts that new hosts need for repositories after a recovery, and will not have.
+	// LoginLacks lists the repository logins and mounts that new hosts will need after a recovery, but will not have.
 	LoginLacks []LoginLack
-	// UnlockKey is the fingerprint of cluster.unlock_key, "" where it is not known.
+	// UnlockKey is the fingerprint of cluster.unlock_key, or "" if the key is not known.
 	UnlockKey string
-	// Restoring are the IDs of backups that a plan which was saved here, or a run that
-	// was cut, restores: none of them is pruned.
+	// Restoring lists the IDs of the backups that a locally saved plan or an interrupted run restores. These backups
+	// are never pruned.
 	Restoring []string
-	// Refusing are the managers, by their names, of which no backup could be made lately:
-	// another is copied where one can be.
+	// Refusing lists the names of the managers on which a backup has recently failed. Another manager is backed up if
+	// possible.
 	Refusing []string
 }
 
-// MoveRequest is what a plan is to do for a move. The zero value is nothing.
+// MoveRequest selects the part of a move to other hosts that a plan covers. The zero value selects nothing.
 type MoveRequest struct {
-	// Ahead lets the plan make a backup that is copied ahead, if a move is declared.
+	// Ahead allows a backup whose data is copied to the new hosts ahead of the cut-over, if a move is declared.
 	Ahead bool
-	// CutOver plans the cut-over and nothing else. Arriving are the hosts of the incoming nodes.
+	// CutOver plans the cut-over and nothing else. Arriving holds the observed hosts of the incoming nodes.
 	CutOver  bool
 	Arriving []state.Host
 	// Stage plans one part of the move that Record describes.
@@ -119,14 +116,15 @@ type MoveRequest struct {
 	Record *state.Move
 }
 
-// LoginLack is the access to a repository, by a login or a mount, that a new host will not have.
+// LoginLack describes a login or a mount that a new host needs to reach a repository, but will not have.
 type LoginLack struct {
-	Backup, Repository, Node string // the labels of the blocks
-	IsDirect                 bool   // the host writes data there itself; else only the schedule needs the login
-	Reason                   string // a clause
-	Remedy                   string // a sentence or more
+	Backup, Repository, Node string // These are the names of the configuration blocks.
+	// IsDirect is true if the host itself writes data to the repository, and false if only the schedule needs the
+	// login.
+	IsDirect bool
+	Reason   string // Reason is a clause.
+	Remedy   string // Remedy is one or more sentences.
 }
 
-// TargetBackup stands before the name of a backup among the targets of a plan; a
-// target without it is the name of a node.
+// TargetBackup is the prefix of a -target value that names a backup block. A value without this prefix names a node.
 const TargetBackup = "backup."

@@ -2,11 +2,15 @@ package draft
 
 import "github.com/requeen/requeen/internal/application/applications"
 
-// StopFirstNotice returns what a step that replaces the tasks of a service says about the order, with a leading
-// space. startsFirst reports whether the update's own settings could start a task beside its predecessor.
+// StopFirstNotice returns the notice, with a leading space, that an update stops each old task before it starts the new
+// one. It returns "" unless the service has writable mounts, is not a job, and startsFirst is set. startsFirst means
+// that the update's own settings could start a new task while the old one still runs.
 func (p *Draft) StopFirstNotice(service string, startsFirst bool) string {
 	a := p.Cluster.Workloads.Application(service)
-	if a == nil || a.IsJob() || !startsFirst || !applications.HasWritableMounts(a) {
+	if a == nil || a.IsJob() {
+		return ""
+	}
+	if !startsFirst || !applications.HasWritableMounts(a) {
 		return ""
 	}
 	return " " + service + " has data, so each old task stops before the new one starts, despite start-first." +

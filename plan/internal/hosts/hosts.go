@@ -1,5 +1,5 @@
-// Package hosts answers what several rooms ask about a host: whether its engine can be stopped, unlocked or joined,
-// and whether requeen's program runs there. It adds no step.
+// Package hosts provides the checks on a host that several planners need: whether its Docker engine can be stopped,
+// unlocked or joined to the swarm, and whether a requeen binary is available for it. The package adds no steps.
 package hosts
 
 import (
@@ -22,16 +22,16 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// How long the steps may take that several rooms plan, their waits included.
+// These are the timeouts of the steps that several planners add. Each includes the step's wait for its result.
 const (
 	StartTimeout  = 120 * time.Second
 	UnlockTimeout = 120 * time.Second
 	JoinTimeout   = 180 * time.Second
-	NodeTimeout   = 120 * time.Second // two managers may need 45 s and more to elect a leader
+	NodeTimeout   = 120 * time.Second // Two managers may need 45 s or more to elect a leader.
 	KeyTimeout    = 180 * time.Second
 )
 
-// Checks answers for the hosts of one draft.
+// Checks provides the host checks for one plan under construction.
 type Checks struct {
 	*draft.Draft
 	finder *latest.Finder
@@ -40,10 +40,11 @@ type Checks struct {
 // NewChecks returns the Checks of a draft.
 func NewChecks(d *draft.Draft, finder *latest.Finder) *Checks { return &Checks{d, finder} }
 
-// CanJoin reports whether a host can join the swarm as it is.
+// CanJoin reports whether a node's host can join the swarm without any change to the host.
 func (p *Checks) CanJoin(n *cluster.Node) bool { return Unjoinable(p.Cluster.Membership, n) == nil }
 
-// HelperLack says why there is no requeen program for a node, or returns nil.
+// HelperLack returns an unmet goal if no requeen binary is available for a node's platform. It returns nil if one is
+// available, or if the platform is not known.
 func (p *Checks) HelperLack(goal cluster.Goal, n *cluster.Node) *cluster.Unmet {
 	if !p.IsKnownToLackHelper(n) {
 		return nil
@@ -51,6 +52,7 @@ func (p *Checks) HelperLack(goal cluster.Goal, n *cluster.Node) *cluster.Unmet {
 	return new(p.HelperUnmet(goal, n))
 }
 
+// UnlockReason returns the description of a step that unlocks the named manager, including where the key comes from.
 func (p *Checks) UnlockReason(name string) string {
 	from := "cluster.unlock_key"
 	if p.Cluster.Observed.Swarm != nil && p.Cluster.Observed.Swarm.UnlockKeyKnown {
@@ -59,8 +61,10 @@ func (p *Checks) UnlockReason(name string) string {
 	return fmt.Sprintf("The swarm is auto-locked. Unlocks %s with the key from %s, so that it takes part again", name, from)
 }
 
+// NoRoom returns an obstacle if a manager's host has too little free disk space, and the zero value otherwise.
 func NoRoom(v *cluster.Voter) cluster.Obstacle { return v.Node.LacksRoom() }
 
+// NoClock returns an obstacle if a manager's clock differs too much from this machine's, and the zero value otherwise.
 func NoClock(v *cluster.Voter) cluster.Obstacle {
 	skew := v.Node.Host.ClockSkew
 	switch {
@@ -72,6 +76,8 @@ func NoClock(v *cluster.Voter) cluster.Obstacle {
 	return cluster.Obstacle{}
 }
 
+// NoSwarmMode returns an obstacle if a manager's engine has live-restore enabled, which is incompatible with swarm
+// mode. It returns the zero value otherwise.
 func NoSwarmMode(v *cluster.Voter) cluster.Obstacle {
 	if v.Node.Host.HasLiveRestore() {
 		return cluster.Obstacle{Code: diag.LiveRestore, Text: "has live-restore turned on, and then an engine does not start in swarm mode"}
@@ -79,6 +85,7 @@ func NoSwarmMode(v *cluster.Voter) cluster.Obstacle {
 	return cluster.Obstacle{}
 }
 
+// NoKey returns the unmet goal for a manager that could not be unlocked, because the swarm's unlock key is not known.
 func (p *Checks) NoKey(goal cluster.Goal, n *cluster.Node) *cluster.Unmet {
 	return &cluster.Unmet{Code: diag.NoUnlockKey, About: goal, Node: n.Declared.Name,
 		Reason: fmt.Sprintf("The swarm is auto-locked, and its unlock key is not known: no running manager gives it, and cluster.unlock_key is %s. Without the key, %s can't come back after its engine has stopped.",
@@ -86,6 +93,7 @@ func (p *Checks) NoKey(goal cluster.Goal, n *cluster.Node) *cluster.Unmet {
 		Remedy: diag.Remedy(diag.NoUnlockKey) + p.keyBeside()}
 }
 
+// KeyWord describes why an unlock key is unavailable, in words that follow "cluster.unlock_key is".
 func KeyWord(s schema.Secret) string {
 	if s.Set() {
 		return "set to a value that is not known here"
@@ -93,7 +101,8 @@ func KeyWord(s schema.Secret) string {
 	return "not set"
 }
 
-// OutsidersEnd tells of containers outside the swarm, beside those of so many tasks.
+// OutsidersEnd adds a warning about the standalone containers that end when a step stops a node's engine. tasks is the
+// number of the node's containers that belong to the swarm, which are not counted.
 func (p *Checks) OutsidersEnd(step int, n *cluster.Node, tasks int) {
 	others := n.Host.Engine.Containers - tasks
 	if others > 0 && n.Host.Service.NoClient {
@@ -109,17 +118,20 @@ func (p *Checks) OutsidersEnd(step int, n *cluster.Node, tasks int) {
 	}
 }
 
-// LacksHelper reports whether there is no program for the node's system.
+// LacksHelper reports whether no requeen binary is available for the node's platform. It does not check that the
+// platform was observed.
 func (p *Checks) LacksHelper(n *cluster.Node) bool {
 	return p.In.HelperSystems != nil && !slices.Contains(p.In.HelperSystems, n.Host.System)
 }
 
-// IsKnownToLackHelper reports whether the node's system was observed, and there is no program for it.
+// IsKnownToLackHelper reports whether the node's platform was observed, and no requeen binary is available for that
+// platform. n may be nil.
 func (p *Checks) IsKnownToLackHelper(n *cluster.Node) bool {
 	return n != nil && n.Host.System != "" && p.LacksHelper(n)
 }
 
-// HelperNeed returns a clause without its subject: what the node needs, and why that is missing.
+// HelperNeed returns a clause, to follow the node's name, that states which requeen binary the node needs and why that
+// binary is missing.
 func (p *Checks) HelperNeed(n *cluster.Node) string {
 	why := p.In.HelperLacks[n.Host.System].Reason
 	if why == "" {
@@ -128,42 +140,46 @@ func (p *Checks) HelperNeed(n *cluster.Node) string {
 	return fmt.Sprintf("needs the requeen program for %s, and %s", cmp.Or(n.Host.System, "its system, which is not known"), why)
 }
 
+// HelperRemedy returns the instructions for providing the requeen binary that a node needs.
 func (p *Checks) HelperRemedy(n *cluster.Node) string {
 	return cmp.Or(p.In.HelperLacks[n.Host.System].Remedy, diag.Remedy(diag.HelperMissing))
 }
 
+// HelperUnmet returns the unmet goal for a node whose platform has no requeen binary.
 func (p *Checks) HelperUnmet(goal cluster.Goal, n *cluster.Node) cluster.Unmet {
 	return cluster.Unmet{Code: diag.HelperMissing, About: goal, Node: n.Declared.Name,
 		Reason: words.Sentence(n.Declared.Name + " " + p.HelperNeed(n)), Remedy: p.HelperRemedy(n)}
 }
 
-// IsUnrelayed reports whether the node's engine is reached through the program, and there is none.
+// IsUnrelayed reports whether the node's engine is unreachable because its connection uses become. Such a connection is
+// relayed by the requeen binary on the host, and no binary is available for the node's platform.
 func (p *Checks) IsUnrelayed(n *cluster.Node) bool {
 	return p.IsKnownToLackHelper(n) && n.Declared.Connection.Become != ""
 }
 
+// IsUp reports whether a container is running, paused or restarting.
 func IsUp(c state.Container) bool {
 	return c.State == "running" || c.State == "paused" || c.State == "restarting"
 }
 
-// OthersEnd tells of containers that are not the swarm's and end with a survivor's
-// engine: those of tasks are among the endings. Forcing the engine as it runs would
-// save no task: it removes those of the swarm all the same, and waits for an election
+// OthersEnd adds a warning about the standalone containers that end when a step stops the engine of a surviving
+// manager. The containers of tasks are reported separately. Forcing a new cluster on the running engine would not save
+// any task: the engine removes the swarm's containers anyway, and waits for an election
 // (docs/background/engine-versions.md).
 func (p *Checks) OthersEnd(step int, n *cluster.Node) {
 	if n.Host.ContainersLooked != state.Present {
-		return // which is told
+		return // The plan reports elsewhere that the containers are unknown.
 	}
 	tasks := lists.Count(n.Host.Containers, IsUp)
 	p.OutsidersEnd(step, n, tasks)
 }
 
-// Joins tells whether a step lets a node join.
+// Joins reports whether the plan has a step that joins the named node to the swarm.
 func (p *Checks) Joins(name string) bool {
 	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Join && s.Node == name })
 }
 
-// EmptyHosts returns the declared hosts that are in no swarm, managers first.
+// EmptyHosts returns the declared nodes whose hosts are in no swarm and that the plan covers, managers first.
 func (p *Checks) EmptyHosts() (hosts []*cluster.Node) {
 	for _, n := range slices.Concat(p.Cluster.Membership.Managers(), p.Cluster.Membership.Workers()) {
 		isUnknown := n.Entry == nil && n.Doubt == nil && len(n.Rivals) == 0
@@ -174,7 +190,8 @@ func (p *Checks) EmptyHosts() (hosts []*cluster.Node) {
 	return hosts
 }
 
-// Unjoinable says why a host does not join as it is, nil if it can.
+// Unjoinable returns the reason why a node's host can't join the swarm in its current state, or nil if the host can
+// join.
 func Unjoinable(membership *cluster.Membership, n *cluster.Node) *cluster.Unmet {
 	name := n.Declared.Name
 	if skew := n.Host.ClockSkew.Abs(); skew > cluster.MaxSkew {
@@ -197,7 +214,7 @@ func Unjoinable(membership *cluster.Membership, n *cluster.Node) *cluster.Unmet 
 	return nil
 }
 
-// KeyGoes says where the key goes, as the end of a sentence.
+// KeyGoes describes where a new unlock key is sent, in words that follow "the key".
 func KeyGoes(to *document.KeyTo) string {
 	if to.Command != "" {
 		return "goes to the standard input of this command, on the machine that runs requeen: `" + to.Command + "`"
@@ -205,9 +222,9 @@ func KeyGoes(to *document.KeyTo) string {
 	return fmt.Sprintf("is written to %s, encrypted for the recipients of repository %q", to.File, to.Repository)
 }
 
-// KeyTo is where a rotated unlock key goes, nil with the reason where there is no
-// place. In clear it is written nowhere, so a file needs a repository with
-// recipients: the one that the recovery uses, else another.
+// KeyTo returns the destination of a rotated unlock key, or nil and the reason why there is none. The key is never
+// written in plain text, so a file needs a repository with recipients to encrypt it for. The recovery's repository is
+// preferred.
 func (p *Checks) KeyTo() (to *document.KeyTo, lacking string) {
 	declared := cluster.RecoveryRules(p.Cluster.Declared).UnlockKeyTo
 	switch {
@@ -231,8 +248,8 @@ func (p *Checks) KeyTo() (to *document.KeyTo, lacking string) {
 	return nil, "no repository has recipients for whom the key's file could be encrypted"
 }
 
-// within gives a path relative to the directory where it lies in it, so that the
-// plan is the same in another checkout.
+// within returns path relative to dir if path is inside dir, and unchanged otherwise. This keeps a plan identical in
+// another checkout.
 func within(dir, path string) string {
 	rel, err := filepath.Rel(dir, path)
 	if dir == "" || err != nil || rel == ".." || strings.HasPrefix(rel, "../") {
@@ -241,8 +258,9 @@ func within(dir, path string) string {
 	return rel
 }
 
-// keyBeside says where the unlock key of a backup's time lies, where it is kept with the backups: the
-// managers may be sealed with it still, and a restore would go back to that time. It is "" without one.
+// keyBeside returns sentences that explain how to get the unlock key that is stored with the newest backup that has
+// one, or "" if no backup does. The managers may still be locked with that key, and using it avoids a restore that
+// would go back to the backup's time.
 func (p *Checks) keyBeside() string {
 	c := p.finder.NewestUsable((*state.Backup).KeyEscrowed)
 	if c == nil {

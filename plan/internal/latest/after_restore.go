@@ -9,8 +9,8 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// partsAskedOf returns the parts of -only by their names in a backup. The backup after a rollback has a stack as the
-// application of that name.
+// partsAskedOf returns the parts that -only names, spelled as they are in b. In the backup that follows a rollback,
+// stack.NAME is stored as application.NAME.
 func (p *Finder) partsAskedOf(b *state.Backup) []string {
 	return lists.Map(p.storedParts(), func(part string) string {
 		if name, isStack := strings.CutPrefix(part, "stack."); isStack && followsRollbackOf(b, name) {
@@ -20,12 +20,14 @@ func (p *Finder) partsAskedOf(b *state.Backup) []string {
 	})
 }
 
+// followsRollbackOf reports whether b was made automatically after a rollback of the application.
 func followsRollbackOf(b *state.Backup, application string) bool {
 	return b.AfterRestore != nil && slices.Contains(b.AfterRestore.Parts, selection.ApplicationPrefix+application)
 }
 
-// asksOnlyForRestored reports whether latest may mean a backup that has followed a restore. The data that were not
-// restored may still have been damaged then, so they come from the backup that was the latest before.
+// asksOnlyForRestored reports whether the request selects only parts of b that were restored just before b was made.
+// Only then may "latest" resolve to b. The data that was not restored may still have been damaged at that time, so it
+// has to come from the backup that was the latest one before.
 func (p *Finder) asksOnlyForRestored(b *state.Backup) bool {
 	asked := lists.Filter(p.storedParts(), func(part string) bool { return !slices.Contains(b.AfterRestore.Parts, part) })
 	asked = lists.Map(asked, p.storedID)
@@ -35,7 +37,8 @@ func (p *Finder) asksOnlyForRestored(b *state.Backup) bool {
 	return !slices.ContainsFunc(asked, selection.IsApplication) && !selection.Holds(withoutRestored(b), isWanted)
 }
 
-// withoutRestored returns a backup without the sources and containers that the restore before it has brought back.
+// withoutRestored returns a copy of b without the sources and containers that were restored just before b was made, and
+// without copies that were left behind on other nodes.
 func withoutRestored(b *state.Backup) *state.Backup {
 	rest := *b
 	rest.Data = lists.Filter(b.Data, func(d state.BackupData) bool {

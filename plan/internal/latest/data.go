@@ -15,8 +15,8 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// GradeIn returns the grade of a source of b, which may be borrowed, in the best of the repositories: a run reads a
-// damaged part from another one.
+// GradeIn returns the best grade that any repository gives to a source of b. The source may have been taken from
+// another backup. The best grade counts because a run reads a damaged part from another repository.
 func GradeIn(st *state.State, b *state.Backup, held state.BackupData) state.Grade {
 	var grades []state.Grade
 	for _, r := range st.Repositories {
@@ -31,28 +31,33 @@ func GradeIn(st *state.State, b *state.Backup, held state.BackupData) state.Grad
 	return slices.Max(grades)
 }
 
-// Serves reports whether requeen may choose a copy by itself. A recovery needs one that can start: a loss may
-// have been on purpose. Whoever asks for parts of a working swarm wants the copy from before the loss.
+// Serves reports whether a copy of a source is good enough for requeen to choose it automatically. A recovery only
+// needs a copy that the application can start on, because a loss of data may have been intended. A user who restores
+// parts into a working swarm wants the trusted copy from before the loss.
 func (p *Finder) Serves(b *state.Backup, d state.BackupData) bool {
 	grade := GradeIn(p.Cluster.Observed, b, d)
 	if p.WantsPart(selection.PartSwarm) {
-		isShared := d.Kind == state.DataDirectory && len(d.OtherApplications) > 0 // one torn store must not take all its users back
+		// One inconsistent database must not send all the users of a shared directory back to an older backup.
+		isShared := d.Kind == state.DataDirectory && len(d.OtherApplications) > 0
 		return grade.CanStart() || isShared && grade == state.GradeTorn
 	}
 	return grade.IsTrusted() || p.holdsGood(b, d.ID())
 }
 
-// Completed returns a backup as a restore sees it. A found source that it was made without, as while a node was
-// down, comes from the newest earlier backup of its branch in the same repository that holds it. If requeen has chosen
-// the backup, so does a source whose copy does not serve, unless a later backup with a suspect swarm state has a good one.
+// Completed returns c with its gaps filled from other backups. A container or automatically found source that c could
+// not read, for example because a node was down, comes from the newest earlier backup on the same branch and in the
+// same repository. If isChosen is set, requeen has chosen c itself, and sources whose copies are not good enough are
+// replaced as well: by a good copy from a later backup with a suspect swarm state, or else from an earlier backup.
 func (p *Finder) Completed(c *lineage.Candidate, isChosen bool) *lineage.Candidate {
 	if isChosen {
 		c = p.withLaterCopies(c)
 	}
 	repository := p.Cluster.Observed.Repository(c.Repository)
 	isLacking := func(d state.BackupData) bool {
-		isPassedOver := isChosen && !d.Missing && d.Image == nil && !p.Serves(c.Backup, d)
-		return d.Found && d.Missing || isPassedOver
+		if d.Missing {
+			return d.Found
+		}
+		return isChosen && d.Image == nil && !p.Serves(c.Backup, d)
 	}
 	lacksContainer := slices.ContainsFunc(c.Backup.Containers, func(o state.BackupContainer) bool { return o.Missing })
 	if repository == nil || !lacksContainer && !slices.ContainsFunc(c.Backup.Data, isLacking) {
@@ -64,7 +69,10 @@ func (p *Finder) Completed(c *lineage.Candidate, isChosen bool) *lineage.Candida
 		if !held.Missing {
 			continue
 		}
-		if earlier := p.newestBefore(&b, func(o *state.Backup) bool { return holdsContainer(o, held.ID()) && p.CopyIn(repository, o) != nil }); earlier != nil {
+		earlier := p.newestBefore(&b, func(o *state.Backup) bool {
+			return holdsContainer(o, held.ID()) && p.CopyIn(repository, o) != nil
+		})
+		if earlier != nil {
 			b.Containers[i] = *earlier.Backup.Container(held.ID())
 			b.Containers[i].Earlier = earlier.Backup.ID
 		}
@@ -76,34 +84,45 @@ func (p *Finder) Completed(c *lineage.Candidate, isChosen bool) *lineage.Candida
 		holds := func(o *state.Backup) bool { return o.Holds(d.ID()) && p.CopyIn(repository, o) != nil }
 		earlier := p.newestBefore(&b, func(o *state.Backup) bool {
 			hasLossBegun := !p.WantsPart(selection.PartSwarm) && d.HasLostRows() && o.ID > d.LostSince
-			return holds(o) && (d.Missing || o.HoldsAny(d.ID())) && !hasLossBegun && (!isChosen || p.Serves(o, *o.Source(d.ID())))
+			if !holds(o) || hasLossBegun {
+				return false
+			}
+			if !d.Missing && !o.HoldsAny(d.ID()) {
+				return false
+			}
+			return !isChosen || p.Serves(o, *o.Source(d.ID()))
 		})
 		if earlier == nil && d.Missing {
 			earlier = p.newestBefore(&b, holds)
 		}
-		isNoBetter := earlier != nil && d.Grade() == state.GradeTorn && earlier.Backup.Grade(d.ID()) == state.GradeBusy // as older versions graded a torn store
-		if earlier != nil && !isNoBetter {
+		if earlier == nil {
+			continue
+		}
+		// Older versions of requeen graded an inconsistent database as busy.
+		isNoBetter := d.Grade() == state.GradeTorn && earlier.Backup.Grade(d.ID()) == state.GradeBusy
+		if !isNoBetter {
 			replaceCopy(&b, &b.Data[i], earlier.Backup)
 		}
 	}
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}
 }
 
-// replaceCopy replaces a source of b by another backup's copy.
+// replaceCopy replaces d, a source of b, with the copy of the same source in the backup other.
 func replaceCopy(b *state.Backup, d *state.BackupData, other *state.Backup) {
 	listed := *d
 	*d = Borrow(b, other, *other.Source(d.ID()))
 	if listed.Missing {
 		return
 	}
-	d.TakePlaceOf(listed) // the data go where the service is
+	d.TakePlaceOf(listed) // The data is restored where the service runs.
 	if other.TakenAt.After(b.TakenAt) {
 		d.PassedOver = ""
 		inheritUsers(d, listed)
 	}
 }
 
-// WithRecordedCopies returns a backup with the copies that an interrupted restore has chosen, or why it can't.
+// WithRecordedCopies returns c with the copies from other backups that an interrupted restore has recorded as its
+// choice. If one of those backups is unavailable, it returns nil and the reason.
 func (p *Finder) WithRecordedCopies(c *lineage.Candidate, r *cluster.PendingRestore) (*lineage.Candidate, string) {
 	b := *c.Backup
 	b.Data = slices.Clone(b.Data)
@@ -125,51 +144,60 @@ func (p *Finder) WithRecordedCopies(c *lineage.Candidate, r *cluster.PendingRest
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}, ""
 }
 
-// Borrow returns a source of another backup as a source of b, and adds its stored object to b.
+// Borrow returns d, a source of the backup other, in the form that it needs as a source of b. It adds the source's
+// stored object to b.
 func Borrow(b, other *state.Backup, d state.BackupData) state.BackupData {
 	if other.ID == b.ID {
 		return d
 	}
 	d.Earlier, d.TakenAt = other.ID, other.TakenAt
 	if object := lists.Find(other.Stored, func(o state.StoredObject) bool { return o.Name == d.Object }); object.Name != "" {
-		object.Name = other.ID + "/" + object.Name // b may have another object of that name
+		object.Name = other.ID + "/" + object.Name // b may have another object of that name.
 		b.Stored, d.Object = append(slices.Clip(b.Stored), object), object.Name
 	}
 	return d
 }
 
+// holdsContainer reports whether a backup lists a container and was able to read it.
 func holdsContainer(b *state.Backup, id string) bool {
 	return b.Container(id) != nil && !b.Container(id).Missing
 }
 
-// newestBefore returns the newest regular backup that has something, of those before b in its block and on its branch.
-// The backup after a restore counts too, since older ones hold what that restore has undone.
+// newestBefore returns the newest regular backup that satisfies has, among those made before b in the same block and on
+// the same branch of history. It returns nil if there is none. A backup that followed a restore counts too, because
+// older backups hold the state that the restore has undone.
 func (p *Finder) newestBefore(b *state.Backup, has lineage.Want) *lineage.Candidate {
 	return p.selector.In(b.Epoch, b.ParentEpoch).WithPartial().Likeliest(func(o *state.Backup) bool {
-		isOfBlock := o.Backup == b.Backup || p.In.Config.Backup(o.Backup) == nil // which may have been its former name
+		// An undeclared name may be the block's former name.
+		isOfBlock := o.Backup == b.Backup || p.In.Config.Backup(o.Backup) == nil
 		isEarlier := isOfBlock && o.TakenAt.Before(b.TakenAt)
 		isRegularOrAfterRestore := o.Kind == state.KindRegular || o.AfterRestore != nil
 		return isEarlier && isRegularOrAfterRestore && has(o)
 	})
 }
 
-// latestData are the parts that are asked for by name out of the latest backup, where they
-// are data alone: the latest is the newest backup that holds them then. A swarm is never
-// taken further back for the sake of its data.
+// latestData returns the sources that -only names without a wildcard, if the request is for "latest" and does not
+// include the swarm. "latest" then means the newest backup that has these sources. The swarm itself is never restored
+// from an older backup for the sake of its data.
 func (p *Finder) latestData() []string {
 	if p.In.Restore != "latest" || p.WantsPart(selection.PartSwarm) {
 		return nil
 	}
 	return lists.Map(slices.DeleteFunc(slices.Clone(p.In.Only), func(id string) bool {
 		isContainer := strings.HasPrefix(id, state.ContainerPart+".")
-		return id == selection.PartSwarm || selection.IsObject(id) || isContainer || strings.Contains(id, "*") || !p.WantsPart(id)
+		if id == selection.PartSwarm || selection.IsObject(id) || isContainer {
+			return true
+		}
+		return strings.Contains(id, "*") || !p.WantsPart(id)
 	}), selection.StoredName)
 }
 
-// latestHolding is the newest verified backup that holds all of the sources, and anything
-// of them where one does; nil where none holds any.
+// latestHolding returns the newest usable backup that has all the sources, each at the best grade that any backup has
+// for that source. If there is none, it returns nil, with a reason if the choice is ambiguous or the sources are spread
+// over several backups.
 func (p *Finder) latestHolding(sources []string) (*lineage.Candidate, string) {
-	// Each source is to be as good as any backup has it: one that was always empty lowers no other's bar.
+	// The required grade is found for each source separately, so that a source that was always empty does not lower the
+	// requirement for the others.
 	bars := slices.Clone(lineage.Grades)
 	const whole, some = 0, 1
 	bars[whole] = p.holdsGood
@@ -179,17 +207,22 @@ func (p *Finder) latestHolding(sources []string) (*lineage.Candidate, string) {
 			return p.NewestUsable(func(b *state.Backup) bool { return holds(b, id) }) != nil
 		})
 		if bar[id] < 0 {
-			bar[id] = len(bars) - 1 // another branch may hold it
+			bar[id] = len(bars) - 1 // Another branch may have the source.
 		}
 	}
-	isHeldTogether := p.NewestUsable(p.hasNamedData) != nil // with the named containers
+	isHeldTogether := p.NewestUsable(p.hasNamedData) != nil // This includes the named containers.
 	all := func(lowest int) func(*state.Backup) bool {
 		return func(b *state.Backup) bool {
-			return (!isHeldTogether || p.hasNamedData(b)) && !slices.ContainsFunc(sources, func(id string) bool { return !bars[max(bar[id], lowest)](b, id) })
+			if isHeldTogether && !p.hasNamedData(b) {
+				return false
+			}
+			return !slices.ContainsFunc(sources, func(id string) bool { return !bars[max(bar[id], lowest)](b, id) })
 		}
 	}
-	best, why := p.latest(p.selector, all(whole), all(some))        // the second with one that was disturbed
-	if best == nil && why == "" && len(sources) == len(p.In.Only) { // they may be newer than the last sound swarm state
+	// The second choice accepts any copy that is not empty.
+	best, why := p.latest(p.selector, all(whole), all(some))
+	if best == nil && why == "" && len(sources) == len(p.In.Only) {
+		// The sources may be newer than the last backup with a trusted swarm state.
 		best, why = p.latest(p.sources, func(b *state.Backup) bool { return p.Admits(b) && p.isSuspect(b.ID) && all(whole)(b) })
 	}
 	if best == nil {
@@ -209,7 +242,8 @@ func (p *Finder) latestHolding(sources []string) (*lineage.Candidate, string) {
 	return p.FirstCopy(best), ""
 }
 
-// holdsGood reports whether a backup has a good copy of a source, or of the databases in it that are asked for.
+// holdsGood reports whether a backup has a good copy of a source. If -only names databases in that source, only those
+// databases have to be good.
 func (p *Finder) holdsGood(b *state.Backup, id string) bool {
 	if len(p.askedDatabases[id]) == 0 {
 		return b.HoldsWhole(id) || p.sparesNamedPaths(b, id)
@@ -217,7 +251,8 @@ func (p *Finder) holdsGood(b *state.Backup, id string) bool {
 	return !slices.ContainsFunc(p.askedDatabases[id], func(service string) bool { return !b.HoldsGoodDatabase(id, service) })
 }
 
-// heldApart says where sources are that no backup holds together.
+// heldApart returns a message that names a backup for each source, for sources that no single backup holds together. It
+// returns "" if one of the sources is in no backup.
 func (p *Finder) heldApart(sources []string) string {
 	var parts []string
 	for _, id := range sources {
@@ -230,8 +265,9 @@ func (p *Finder) heldApart(sources []string) string {
 	return "no backup holds all of them. Restore one after the other: " + strings.Join(parts, ", ")
 }
 
-// RefusesPartial reports whether a backup of some applications is asked for the swarm, for all that is missing, or for
-// a service of another application, and says so. It has their specs, but not their data.
+// RefusesPartial reports whether b is a partial backup and the request needs more than b covers: the swarm, everything
+// that is missing, or a service of another application. If so, it records goal as unmet. A partial backup has the specs
+// of the other applications, but not their data.
 func (p *Finder) RefusesPartial(goal cluster.Goal, b *state.Backup, asked []state.Spec) bool {
 	isOfAnother := func(s state.Spec) bool {
 		return selection.IsService(s) && !state.Includes(b.Only, selection.OwnerOf(s))
@@ -246,7 +282,8 @@ func (p *Finder) RefusesPartial(goal cluster.Goal, b *state.Backup, asked []stat
 	return true
 }
 
-// WithNewerSources returns a backup that also lists the sources which only newer partial or suspect backups have.
+// WithNewerSources returns a copy of the backup whole that also lists the sources that only newer partial or suspect
+// backups have.
 func (p *Finder) WithNewerSources(whole *state.Backup) *state.Backup {
 	all := *whole
 	isNew := func(d state.BackupData) bool { return all.Source(d.ID()) == nil && all.CopyOf(d) == nil }

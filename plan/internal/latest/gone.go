@@ -19,38 +19,44 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// Search chooses among the backups by their decrypted content.
+// Search chooses the backup to restore by the backups' decrypted content, which is needed to find services, secrets and
+// other objects of the swarm.
 type Search struct {
 	*draft.Draft
 	finder *Finder
-	// EarlierLosses are the tasks for missing parts that only older backups have.
+	// EarlierLosses holds follow-up tasks for deleted parts that only older backups than the chosen one have.
 	EarlierLosses []document.Hazard
 }
 
-// NewSearch returns a Search that goes on from the choices of a Finder.
+// NewSearch returns a Search that shares its draft and its choices with finder.
 func NewSearch(finder *Finder) *Search { return &Search{Draft: finder.Draft, finder: finder} }
 
-// Backups go on after a deletion. This file finds the last one that has the deleted parts.
+// Backups continue after a deletion, so the newest backup may lack the deleted parts. This file finds the last backup
+// that has them.
 
-// A manifest names no object of the swarm, so a search decrypts backups.
+// A manifest does not name the swarm's objects, so a search has to decrypt backups. These constants limit how many.
 const (
-	alwaysSearched = 10 // the newest ones, even if their manifests show no change
-	mostSearched   = 30 // of those after which a manifest shows a change
+	// alwaysSearched is the number of newest backups that are searched even if their manifests show no change.
+	alwaysSearched = 10
+	// mostSearched is the maximum number of backups that are searched because the next manifest shows a change.
+	mostSearched = 30
 )
 
-// pastBackup is a backup that latest may mean.
+// pastBackup is a backup that "latest" may resolve to when deleted parts are searched for.
 type pastBackup struct {
 	*lineage.Candidate
 	choice lineage.Choice
-	next   *pastBackup // the next newer one of its block, or nil
+	next   *pastBackup // next is the next newer backup of the same block, or nil.
 }
 
-// precedesChange reports whether a backup is the newest of its block, or the next one's manifest has other contents.
+// precedesChange reports whether a backup is the newest of its block, or the manifest of the next backup lists
+// different objects, containers or sources.
 func (b *pastBackup) precedesChange() bool {
 	return b.next == nil || !slices.Equal(outlineOf(b.Backup), outlineOf(b.next.Backup))
 }
 
-// outlineOf returns all that a manifest shows of which objects, containers and sources there were.
+// outlineOf returns a sorted summary of the objects, containers and sources that a manifest lists, for comparison with
+// another manifest.
 func outlineOf(b *state.Backup) []string {
 	read := lists.Filter(b.Data, func(d state.BackupData) bool { return !d.Missing })
 	return lists.Set(slices.Concat([]string{b.Raft.Objects.All()}, slices.Collect(maps.Keys(b.Listening)), lists.Map(b.Containers, state.BackupContainer.ID),
@@ -58,7 +64,8 @@ func outlineOf(b *state.Backup) []string {
 		lists.Map(read, func(d state.BackupData) string { return d.ID() + " " + d.Application })))
 }
 
-// pastBackups returns the backups that latest may mean, the newest first. advice names a backup that ends the list early.
+// pastBackups returns the backups that "latest" may resolve to, newest first. If an unreadable backup or another branch
+// of history ends the list early, advice is a sentence that names that backup.
 func (p *Search) pastBackups() (list []*pastBackup, advice string) {
 	isListed, oldest := map[string]bool{}, map[string]*pastBackup{}
 	for {
@@ -72,12 +79,15 @@ func (p *Search) pastBackups() (list []*pastBackup, advice string) {
 			return list, ""
 		}
 		b := &pastBackup{p.finder.UsableCopy(choice.Latest), choice, oldest[choice.Latest.Backup.Backup]}
-		list, isListed[b.Backup.ID], oldest[b.Backup.Backup] = append(list, b), true, b
+		list = append(list, b)
+		isListed[b.Backup.ID] = true
+		oldest[b.Backup.Backup] = b
 	}
 }
 
-// lackedParts returns the parts of -only that an opened backup does not have. With needsServices the networks and
-// secrets that a removed stack has left behind do not count as that stack.
+// lackedParts returns the parts that -only names and a decrypted backup does not have. If needsServices is set, a stack
+// counts as present only if the backup has one of its services, and not just the networks and secrets that a removed
+// stack leaves behind.
 func (p *Search) lackedParts(parts *state.Parts, needsServices bool) []string {
 	b := p.CandidateOf(parts).Backup
 	_, unknown := selection.AskedObjects(p.In.Only, nil, parts)
@@ -95,7 +105,8 @@ func (p *Search) lackedParts(parts *state.Parts, needsServices bool) []string {
 	})
 }
 
-// lastHolder returns the newest backup that has all that -only names. Without one, advice may say where else to search.
+// lastHolder returns the newest backup that has all the parts that -only names. If there is none, advice may suggest
+// where else to search. u is set if a backup that had to be searched could not be opened.
 func (p *Search) lastHolder(goal cluster.Goal, needsServices bool) (last *pastBackup, advice string, u *cluster.Unmet) {
 	holds := func(b *pastBackup) bool {
 		if u != nil {
@@ -116,14 +127,16 @@ func (p *Search) lastHolder(goal cluster.Goal, needsServices bool) (last *pastBa
 	if last == nil && len(all) > alwaysSearched {
 		advice += "If it was lost earlier, name an older backup (requeen backup list): -restore=ID. "
 	}
-	// One object may have been added when another was deleted, which no manifest shows. Or a backup is damaged.
+	// A newer backup may have the parts too: manifests show no change if one object was added while another was
+	// deleted, and a damaged backup may have been skipped.
 	for b := last; b != nil && b.next != nil && holds(b.next); b = b.next {
 		last = b.next
 	}
 	return last, advice, u
 }
 
-// PartsToUse opens the backup that is asked for. For latest, that is the last one with all that is named.
+// PartsToUse returns the decrypted content of the requested backup, or an unmet goal if the backup can't be opened or
+// lacks a part that -only names. For "latest", it uses the newest backup that has all those parts.
 func (p *Search) PartsToUse(goal cluster.Goal) (*state.Parts, *cluster.Unmet) {
 	hazards := len(p.Plan.Hazards)
 	c, why := p.finder.AskedBackup()
@@ -132,7 +145,8 @@ func (p *Search) PartsToUse(goal cluster.Goal) (*state.Parts, *cluster.Unmet) {
 	}
 	isLatest := p.In.Restore == "latest"
 	parts, damaged := p.Opened(goal, c)
-	if damaged != nil && (parts == nil || !parts.Damaged || !isLatest) {
+	canSearchOlder := isLatest && parts != nil && parts.Damaged
+	if damaged != nil && !canSearchOlder {
 		return nil, damaged
 	}
 	if damaged == nil && len(p.lackedParts(parts, isLatest)) == 0 {
@@ -157,24 +171,29 @@ func (p *Search) PartsToUse(goal cluster.Goal) (*state.Parts, *cluster.Unmet) {
 		return parts, nil
 	}
 	u = cmp.Or(p.UnknownApplications(goal, parts, c.Backup), u)
-	if u.Remedy = advice + p.separateHolders(lacked) + u.Remedy; last != nil {
+	u.Remedy = advice + p.separateHolders(lacked) + u.Remedy
+	if last != nil {
 		u.Remedy = p.finder.holderRemedy(last.Backup)
 	}
 	return nil, u
 }
 
-// openedHolder returns the newest of the opened backups that has one part of -only, or nil.
+// openedHolder returns the newest of the decrypted backups that has the given part of -only, or nil.
 func (p *Search) openedHolder(part string) (newest *state.Backup) {
 	for i := range p.Cluster.Observed.Parts {
 		parts := &p.Cluster.Observed.Parts[i]
-		if parts.Problem == nil && !slices.Contains(p.lackedParts(parts, true), part) && (newest == nil || parts.Backup > newest.ID) {
+		if parts.Problem != nil || slices.Contains(p.lackedParts(parts, true), part) {
+			continue
+		}
+		if newest == nil || parts.Backup > newest.ID {
 			newest = p.CandidateOf(parts).Backup
 		}
 	}
 	return newest
 }
 
-// separateHolders returns a sentence for each of the parts that some backup has, though none has them all.
+// separateHolders returns one sentence for each part that names a backup with that part. It is used when no single
+// backup has all the parts.
 func (p *Search) separateHolders(parts []string) (text string) {
 	for _, part := range parts {
 		if b := p.openedHolder(part); b != nil {
@@ -184,7 +203,9 @@ func (p *Search) separateHolders(parts []string) (text string) {
 	return text
 }
 
-// partsBeforeLoss chooses as latest did when the last backup with the parts was the newest: its data may be suspect.
+// partsBeforeLoss returns the decrypted content of the backup that "latest" resolved to at the time when last, the last
+// backup with the requested parts, was the newest. That may be an older backup, because the data in last may be
+// suspect.
 func (p *Search) partsBeforeLoss(goal cluster.Goal, last *pastBackup) (*state.Parts, *cluster.Unmet) {
 	hazards := len(p.Plan.Hazards)
 	p.finder.timed.before = last.Backup.Taken().Add(time.Nanosecond)
@@ -213,12 +234,13 @@ func (p *Search) partsBeforeLoss(goal cluster.Goal, last *pastBackup) (*state.Pa
 	return parts, nil
 }
 
-// recentLoss is how long -only=missing searches for a deleted part. A part that nobody has missed for longer was
+// recentLoss is how far back -only=missing searches for a deleted part. A part that nobody has missed for longer was
 // probably deleted on purpose.
 const recentLoss = 7 * 24 * time.Hour
 
-// PartsWithMissing returns the backup from before the latest loss. One plan restores from one backup, so each earlier
-// loss becomes a task. Without -only=missing, only the services of the named stacks count.
+// PartsWithMissing returns the decrypted content of the last backup before the most recent deletion. A plan restores
+// from a single backup, so each earlier deletion is added to EarlierLosses as a follow-up task. Without -only=missing,
+// only deleted services of the named stacks count.
 func (p *Search) PartsWithMissing(goal cluster.Goal, newest *state.Parts) (*state.Parts, *cluster.Unmet) {
 	used, known := newest, p.goneParts(newest, true)
 	isChosen := len(known) > 0 || !slices.Equal(p.In.Only, []string{selection.PartMissing}) || len(cluster.PendingRestores(p.Cluster.Observed)) > 0
@@ -240,7 +262,9 @@ func (p *Search) PartsWithMissing(goal cluster.Goal, newest *state.Parts) (*stat
 		switch age := words.Span(p.In.Now.Sub(b.Backup.TakenAt)); {
 		case len(gone) == 0:
 		case !isChosen:
-			used, isChosen, p.finder.choice, p.finder.timed.before = parts, true, b.choice, b.Backup.Taken().Add(time.Nanosecond)
+			used, isChosen = parts, true
+			p.finder.choice = b.choice
+			p.finder.timed.before = b.Backup.Taken().Add(time.Nanosecond)
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderCopyUsed, Remedy: "Approve this, or leave out with -exclude what you deleted on purpose.",
 				Text: fmt.Sprintf("Uses the older backup %s (%s old), the last one with %s.", parts.Backup, age, words.Few(gone, selection.MostNamed))})
 		default:
@@ -256,14 +280,18 @@ func (p *Search) PartsWithMissing(goal cluster.Goal, newest *state.Parts) (*stat
 	return used, nil
 }
 
-// isSearchedFor reports whether -only asks for a gone part of an older backup.
+// isSearchedFor reports whether -only requests a deleted part of an older backup, either as "missing" or as a service
+// of a named stack.
 func (p *Search) isSearchedFor(parts *state.Parts, part string) bool {
 	s := selection.Find(parts.Held, part)
-	return slices.Contains(p.In.Only, selection.PartMissing) || s != nil && selection.IsService(*s) && state.NamedBy(p.In.Only, "stack."+s.Stack())
+	if slices.Contains(p.In.Only, selection.PartMissing) {
+		return true
+	}
+	return s != nil && selection.IsService(*s) && state.NamedBy(p.In.Only, "stack."+s.Stack())
 }
 
-// goneParts returns the parts of an opened backup that the swarm and its hosts lack. Each release leaves an image
-// behind, and some leave a container's name, so those count only in the newest backup.
+// goneParts returns the parts of a decrypted backup that no longer exist in the swarm or on its hosts. Every deployment
+// drops an image, and some drop a container's name, so images and replaced containers count only if isNewest is set.
 func (p *Search) goneParts(parts *state.Parts, isNewest bool) []string {
 	b := p.CandidateOf(parts).Backup
 	objects, _ := selection.AskedObjects([]string{selection.PartMissing}, p.In.Exclude, parts)
@@ -278,30 +306,40 @@ func (p *Search) goneParts(parts *state.Parts, isNewest bool) []string {
 			return c.Application() == held.Application && b.Container(c.Id()) == nil
 		})
 		hasNode := p.Cluster.Membership.Successor(held.Node, held.NodeID) != nil
-		if hasNode && !held.Missing && (isNewest || !isReplaced) && p.Cluster.Locator.ContainerPresence(held) == state.Absent {
+		if !hasNode || held.Missing {
+			continue
+		}
+		if (isNewest || !isReplaced) && p.Cluster.Locator.ContainerPresence(held) == state.Absent {
 			add(held.ID(), held.Application)
 		}
 	}
 	for _, held := range b.Data {
 		_, isPlaced := p.Cluster.Locator.PlaceOf(b, held)
 		counts := isNewest || isPlaced && held.Image == nil && !held.IsLeftBehind
-		if !held.Missing && held.Dump == nil && counts && p.Cluster.Locator.Presence(b, held) == state.Absent {
+		if held.Missing || held.Dump != nil {
+			continue
+		}
+		if counts && p.Cluster.Locator.Presence(b, held) == state.Absent {
 			add(held.ID(), held.Application)
 		}
 	}
 	return ids
 }
 
-// DeletedEarlier warns of data that an older backup holds, and that were gone before this one was made.
+// DeletedEarlier warns about data that is not restored because it was deleted before b was made, and that an older
+// backup still has.
 func (p *Search) DeletedEarlier(b *state.Backup) {
 	var ids []string
-	lists := func(d state.BackupData) bool {
+	isListed := func(d state.BackupData) bool {
 		return slices.ContainsFunc(b.Data, func(o state.BackupData) bool { return state.SourceSubject(o.Name) == state.SourceSubject(d.Name) })
 	}
 	deleted := func(o *state.Backup) []state.BackupData {
 		return slices.DeleteFunc(slices.Clone(o.Data), func(d state.BackupData) bool {
 			isData := d.Found && !d.Missing && d.Kind != state.DataImage
-			return !isData || lists(d) || p.Cluster.Durability.IsDisposableCopy(d) || p.Cluster.Locator.Presence(o, d) != state.Absent
+			if !isData || isListed(d) {
+				return true
+			}
+			return p.Cluster.Durability.IsDisposableCopy(d) || p.Cluster.Locator.Presence(o, d) != state.Absent
 		})
 	}
 	older := p.finder.newestBefore(b, func(o *state.Backup) bool { return len(deleted(o)) > 0 })
@@ -316,14 +354,16 @@ func (p *Search) DeletedEarlier(b *state.Backup) {
 		Remedy: "If that is what you miss: requeen plan -restore=" + older.Backup.ID + " -only=missing"})
 }
 
-// CandidateOf returns the backup that was opened.
+// CandidateOf returns the manifest and the repository of the backup that parts was decrypted from.
 func (p *Search) CandidateOf(parts *state.Parts) *lineage.Candidate {
 	backups := p.Cluster.Observed.Repository(parts.Repository).Backups
 	at := slices.IndexFunc(backups, func(b state.Backup) bool { return b.ID == parts.Backup })
 	return &lineage.Candidate{Backup: &backups[at], Repository: parts.Repository}
 }
 
-// Opened is what was read of a backup, or why it was not.
+// Opened returns the decrypted content of a backup. If the backup has not been decrypted yet, Opened requests that in
+// Plan.Opens, and returns nil and an unmet goal. If decrypting or comparing it failed, Opened returns both the content,
+// which describes the problem, and an unmet goal.
 func (p *Search) Opened(goal cluster.Goal, c *lineage.Candidate) (*state.Parts, *cluster.Unmet) {
 	parts := p.Cluster.Observed.PartsOf(c.Repository, c.Backup.ID)
 	switch {
@@ -338,7 +378,8 @@ func (p *Search) Opened(goal cluster.Goal, c *lineage.Candidate) (*state.Parts, 
 	return parts, nil
 }
 
-// holdsNot names what no object of a backup is called, with the nearest name.
+// holdsNot returns the unmet goal for names in -only that match nothing in a backup, and suggests the most similar
+// name. It returns nil if there are no such names.
 func (p *Search) holdsNot(goal cluster.Goal, parts *state.Parts, nothing []string) *cluster.Unmet {
 	if len(nothing) == 0 {
 		return nil
@@ -353,7 +394,8 @@ func (p *Search) holdsNot(goal cluster.Goal, parts *state.Parts, nothing []strin
 	return &cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: fmt.Sprintf("Backup %s does not hold %s. Nothing is changed.", parts.Backup, words.List(nothing)), Remedy: remedy}
 }
 
-// HeldApplications returns the names of the backup's applications, sorted. A partial one has the specs of others too.
+// HeldApplications returns the sorted names of the applications that a backup covers. A partial backup also contains
+// the specs of other applications, which are not returned.
 func HeldApplications(parts *state.Parts, b *state.Backup) []string {
 	names := lists.Map(lists.Filter(parts.Held, selection.IsService), selection.OwnerOf)
 	for _, c := range b.Containers {
@@ -362,7 +404,8 @@ func HeldApplications(parts *state.Parts, b *state.Backup) []string {
 	return lists.Filter(lists.Set(names), func(name string) bool { return state.Includes(b.Only, name) })
 }
 
-// UnknownApplications refuses the patterns that name no application of the backup.
+// UnknownApplications returns an unmet goal if an application.NAME pattern in -only matches no application of the
+// backup, and nil otherwise.
 func (p *Search) UnknownApplications(goal cluster.Goal, parts *state.Parts, b *state.Backup) *cluster.Unmet {
 	held := HeldApplications(parts, b)
 	unknown := lists.Filter(p.In.Only, func(part string) bool {

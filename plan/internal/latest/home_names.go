@@ -8,7 +8,8 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// resolveHomeNames replaces NAME@NODE in -only by NAME, if the backup has that node's copy under the plain name.
+// resolveHomeNames replaces NAME@NODE in -only with NAME if the backup stores that node's copy under the plain name. It
+// records the node in askedNodes.
 func (p *Finder) resolveHomeNames() {
 	p.In.Only, p.askedNodes = slices.Clone(p.In.Only), map[string]string{}
 	for i, part := range p.In.Only {
@@ -25,14 +26,19 @@ func (p *Finder) resolveHomeNames() {
 			continue
 		}
 		home := c.Backup.Source(id)
-		if home == nil || !home.Found || home.Node != node || c.Backup.HoldsPerNode(*home) {
-			continue // the plain name would select other data
+		if home == nil || !home.Found {
+			continue
 		}
-		p.In.Only[i], p.askedNodes[id] = id+strings.TrimPrefix(part, fullName), node
+		if home.Node != node || c.Backup.HoldsPerNode(*home) {
+			continue // The plain name would select other data.
+		}
+		p.In.Only[i] = id + strings.TrimPrefix(part, fullName)
+		p.askedNodes[id] = node
 	}
 }
 
-// isFromAskedNodes reports whether a backup has read the sources on the nodes that -only has named with them.
+// isFromAskedNodes reports whether each source that -only names as NAME@NODE was read on that node, if b lists the
+// source.
 func (p *Finder) isFromAskedNodes(b *state.Backup) bool {
 	for id, node := range p.askedNodes {
 		if held := b.Source(id); held != nil && held.Node != node {

@@ -14,9 +14,11 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// This file reports what no step of a plan shows: the swarm states and sources of the backups that it passes over.
+// This file warns about what the steps of a plan can't show: the swarm states and sources in newer backups that the
+// plan skips.
 
-// chosenBase returns the backup that requeen has chosen for a recovery or for -only=missing, or nil.
+// chosenBase returns the backup that requeen has chosen for a recovery or for -only=missing. It returns nil for other
+// plans, and if the user has named the backup by its ID.
 func (p *Finder) chosenBase() *state.Backup {
 	switch r := p.Plan.Recovery; {
 	case !p.MeansLatest():
@@ -31,7 +33,8 @@ func (p *Finder) chosenBase() *state.Backup {
 	return nil
 }
 
-// reportLaterBackups names the swarm state and the sources that a plan leaves in later backups, which it can't trust.
+// reportLaterBackups warns about the swarm state and the sources that are not restored because they are only in newer
+// backups that can't be trusted.
 func (p *Finder) reportLaterBackups() {
 	base := p.chosenBase()
 	if base == nil {
@@ -58,9 +61,13 @@ func (p *Finder) reportLaterBackups() {
 	}
 }
 
-// staysLost reports whether a source has durable data that are asked for, and that neither a host nor a step provides.
+// staysLost reports whether a source has requested, non-disposable data that will be missing after the plan, because no
+// host has the data and no step restores it.
 func (p *Finder) staysLost(b *state.Backup, d state.BackupData) bool {
-	if d.Kind == state.DataImage || d.IsLeftBehind || !b.HoldsAny(d.ID()) || p.Cluster.Durability.IsDisposableCopy(d) {
+	if d.Kind == state.DataImage || d.IsLeftBehind {
+		return false
+	}
+	if !b.HoldsAny(d.ID()) || p.Cluster.Durability.IsDisposableCopy(d) {
 		return false
 	}
 	if state.NamedBy(p.In.Exclude, d.ID()) || state.NamedBy(p.In.Exclude, selection.ApplicationPrefix+d.Application) {
@@ -77,6 +84,8 @@ func (p *Finder) staysLost(b *state.Backup, d state.BackupData) bool {
 	return p.WantsPart(d.ID()) && p.Cluster.Locator.Presence(b, d) != state.Present
 }
 
+// laterSourcesHazard returns the warning that the sources in lost are not restored from base and are only in the
+// skipped backup later, with the command that restores them.
 func (p *Finder) laterSourcesHazard(base, later *state.Backup, lost []state.BackupData) document.Hazard {
 	ids := lists.Set(lists.Map(lost, func(d state.BackupData) string { return d.ID() }))
 	them := words.Plural(len(ids), "it", "them")
@@ -85,7 +94,7 @@ func (p *Finder) laterSourcesHazard(base, later *state.Backup, lost []state.Back
 			words.Few(ids, selection.MostNamed), words.Plural(len(ids), "is", "are"), base.ID, words.Time(base.TakenAt), them,
 			later.ID, words.Time(later.TakenAt), words.Sentence(lineage.Fault(later, p.In.Now))),
 		Remedy: "To keep " + them + ", pin that backup now (requeen backup pin " + later.ID + "), and run after this plan"}
-	if len(p.Plan.Steps) == 0 { // there is nothing to approve
+	if len(p.Plan.Steps) == 0 { // There is nothing to approve.
 		h.Code = diag.OlderHoldsData
 	}
 	arguments := lists.Map(later.RestoreArguments(strings.Join(ids, ",")), words.Argument)

@@ -1,5 +1,5 @@
-// Package latest finds the backup that a restore means: by its ID, by a time, or as the latest one with the parts
-// that are asked for. It adds no step.
+// Package latest resolves the backup that a restore refers to: by its ID, by a time, or as the latest backup that has
+// the requested parts. The package adds warnings and unmet goals to a plan, but no steps.
 package latest
 
 import (
@@ -21,21 +21,21 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Finder chooses among the backups by their manifests.
+// Finder chooses the backup to restore, using only the backups' manifests.
 type Finder struct {
 	*draft.Draft
 	selector lineage.Selector
-	sources  lineage.Selector // for single sources, whatever -only asks for
-	choice   lineage.Choice   // the last answer to "latest"
+	sources  lineage.Selector // sources selects backups for single sources, regardless of -only.
+	choice   lineage.Choice   // choice is the result of the most recent search for "latest".
 	timed    timed
-	// askedDatabases are the services whose databases -only names, by the sources that hold them.
+	// askedDatabases maps a source's ID to the services in that source whose databases -only names.
 	askedDatabases map[string][]string
-	// askedNodes are the nodes that -only has named with the home's copy of a source, by the source's plain ID.
+	// askedNodes maps a source's plain ID to the node that -only named with it as NAME@NODE.
 	askedNodes map[string]string
 }
 
-// NewFinder returns the Finder of a draft. In the draft's input it puts a backup's ID in place of a time, and sources
-// in place of databases.
+// NewFinder returns the Finder of a draft. It rewrites the draft's input: a time in Restore becomes a backup's ID, and
+// the databases in Only and Exclude become the sources that hold them.
 func NewFinder(d *draft.Draft) *Finder {
 	p := &Finder{Draft: d, selector: d.Cluster.History.Selector(d.Cluster.History.ObservedRepositories(), d.In.Now)}
 	p.sources = p.selector.ForSources()
@@ -53,7 +53,8 @@ func NewFinder(d *draft.Draft) *Finder {
 	return p
 }
 
-// latest asks the selector for the backup to restore. why is set where it refuses to choose.
+// latest returns the backup that s selects, and records the search in p.choice. It returns nil and a reason if the
+// choice is ambiguous or a newer backup is unreadable, and nil and "" if no backup matches.
 func (p *Finder) latest(s lineage.Selector, wants ...lineage.Want) (c *lineage.Candidate, why string) {
 	p.choice = s.Select(wants...)
 	c, unread := p.choice.Latest, p.choice.Unread
@@ -67,8 +68,10 @@ func (p *Finder) latest(s lineage.Selector, wants ...lineage.Want) (c *lineage.C
 	return c, ""
 }
 
-// NewestBackup returns the latest backup of the whole swarm, or why there is none. A safety copy serves where
-// nothing else is left of the state; who asks for latest does not mean what an interrupted run has just saved.
+// NewestBackup returns the latest backup of the whole swarm, or nil and the reason why there is none. It adds a warning
+// for each damaged backup. withSafety also admits the safety copies that runs make before a change. Those are useful if
+// nothing else is left of the swarm's state, but a user who asks for "latest" does not mean the copy that an
+// interrupted run has just saved.
 func (p *Finder) NewestBackup(withSafety bool) (*lineage.Candidate, string) {
 	isDamaged := func(b *state.Backup) bool { return b.Opening != nil && b.Opening.Damaged }
 	s := p.selector
@@ -100,12 +103,13 @@ func (p *Finder) NewestBackup(withSafety bool) (*lineage.Candidate, string) {
 	return p.FirstCopy(best), cmp.Or(refusal, why)
 }
 
-// NewestUsable returns the newest backup of a block on the swarm's branch that has something, or nil. It may be partial.
+// NewestUsable returns the newest usable regular or quick backup on the swarm's branch of history that satisfies has,
+// or nil. The backup may be partial.
 func (p *Finder) NewestUsable(has lineage.Want) *lineage.Candidate {
 	return p.selector.WithPartial().Likeliest(func(b *state.Backup) bool { return isOfBlock(b) && has(b) })
 }
 
-// NoBackup is the refusal where the backup that is asked for was not found, or latest is ambiguous.
+// NoBackup returns the unmet goal for a restore whose backup was not found, or for which "latest" is ambiguous.
 func (p *Finder) NoBackup(goal cluster.Goal, why string) cluster.Unmet {
 	remedy := "To see the existing backups: requeen backup list"
 	if p.choice.IsAmbiguous() {
@@ -118,7 +122,8 @@ func (p *Finder) NoBackup(goal cluster.Goal, why string) cluster.Unmet {
 	return cluster.Unmet{Code: diag.BackupUnfit, About: goal, Reason: words.Capital(words.Sentence(why)), Remedy: remedy}
 }
 
-// OtherBranch returns sentences about a backup of another branch that latest has passed over, or "".
+// OtherBranch returns text, to be appended to a sentence, about a backup from another branch of the swarm's history
+// that "latest" has skipped. It returns "" if there is no such backup.
 func (p *Finder) OtherBranch() string {
 	if p.choice.Latest == nil || len(p.choice.Others) == 0 {
 		return ""
@@ -128,7 +133,8 @@ func (p *Finder) OtherBranch() string {
 		other.ID, words.Span(p.In.Now.Sub(other.TakenAt)), p.Command(other.ID, p.In.Onto))
 }
 
-// UsesOneBranch reports what otherBranch has found, in a plan that replaces nothing.
+// UsesOneBranch warns that the plan uses b although another branch of the swarm's history has backups too. other is the
+// result of OtherBranch, and nothing is added if it is "". The warning is for plans that replace nothing.
 func (p *Finder) UsesOneBranch(b *state.Backup, other string) {
 	if other == "" {
 		return
@@ -138,7 +144,7 @@ func (p *Finder) UsesOneBranch(b *state.Backup, other string) {
 		Remedy: "Check that this backup is of the real swarm before you apply the plan: requeen backup show -verbose " + b.ID})
 }
 
-// AskedBackup is the backup that the operator asks for.
+// AskedBackup returns the backup that -restore and -only refer to, or nil and the reason why there is none.
 func (p *Finder) AskedBackup() (*lineage.Candidate, string) {
 	if p.In.Restore == "latest" && slices.ContainsFunc(p.In.Only, selection.IsApplication) {
 		return p.latestOfApplications()
@@ -154,7 +160,8 @@ func (p *Finder) AskedBackup() (*lineage.Candidate, string) {
 	return p.BackupByID(p.In.Restore)
 }
 
-// wholeID is the ID of the backup that begins or ends as was typed, or why none is meant.
+// wholeID expands an abbreviated backup ID, which may be the start or the end of the full ID. It returns typed
+// unchanged if no backup matches, and "" with a reason if several do.
 func (p *Finder) wholeID(typed string) (id, why string) {
 	var fit []string
 	for _, r := range p.Cluster.History.ObservedRepositories() {
@@ -177,7 +184,8 @@ func (p *Finder) wholeID(typed string) (id, why string) {
 	return "", fmt.Sprintf("%q fits %d backups: %s. Type more of the ID", typed, len(fit), words.Some(fit))
 }
 
-// BackupByID finds a backup of this cluster that can be read, whatever its epoch.
+// BackupByID returns the readable backup of this cluster that has a full or abbreviated ID, from any epoch. Otherwise
+// it returns nil and the reason.
 func (p *Finder) BackupByID(typed string) (*lineage.Candidate, string) {
 	id, why := p.wholeID(typed)
 	if why != "" {
@@ -186,6 +194,8 @@ func (p *Finder) BackupByID(typed string) (*lineage.Candidate, string) {
 	return p.BackupNamed(id)
 }
 
+// BackupNamed returns the readable backup of this cluster that has exactly this ID, with its missing sources filled in
+// from earlier backups. Otherwise it returns nil and the reason.
 func (p *Finder) BackupNamed(id string) (*lineage.Candidate, string) {
 	why := "no repository that could be read has backup " + id
 	for _, r := range p.Cluster.History.ObservedRepositories() {
@@ -195,7 +205,7 @@ func (p *Finder) BackupNamed(id string) (*lineage.Candidate, string) {
 			case b.ID != id:
 			case b.Problem != nil:
 				why = "backup " + id + " can't be used: " + b.Problem.Text
-			case b.Cluster != p.Cluster.Declared.Cluster.Name || p.Cluster.Membership.Identity.ID != "" && b.SwarmID != p.Cluster.Membership.Identity.ID:
+			case p.isOfOtherCluster(b):
 				return nil, "backup " + id + " belongs to another cluster"
 			default:
 				return p.Completed(p.UsableCopy(&lineage.Candidate{Backup: b, Repository: r.Name}), p.timed.typed != ""), ""
@@ -205,8 +215,17 @@ func (p *Finder) BackupNamed(id string) (*lineage.Candidate, string) {
 	return nil, why
 }
 
-// FirstCopy is the first repository, in the order of copies, from which a backup can
-// be restored; c itself where none of the others serves better. The backup is completed.
+// isOfOtherCluster reports whether a backup has another cluster name, or another swarm ID than the known one.
+func (p *Finder) isOfOtherCluster(b *state.Backup) bool {
+	if b.Cluster != p.Cluster.Declared.Cluster.Name {
+		return true
+	}
+	swarmID := p.Cluster.Membership.Identity.ID
+	return swarmID != "" && b.SwarmID != swarmID
+}
+
+// FirstCopy returns the backup c from the first repository that it can be restored from, with its missing or unusable
+// sources filled in from other backups. It returns nil if c is nil.
 func (p *Finder) FirstCopy(c *lineage.Candidate) *lineage.Candidate {
 	if c == nil {
 		return nil
@@ -214,6 +233,8 @@ func (p *Finder) FirstCopy(c *lineage.Candidate) *lineage.Candidate {
 	return p.Completed(p.UsableCopy(c), p.MeansLatest())
 }
 
+// UsableCopy returns the backup c from the first repository, in the order of copies, that it can be restored from. It
+// returns c itself if no repository has a usable copy.
 func (p *Finder) UsableCopy(c *lineage.Candidate) *lineage.Candidate {
 	for _, r := range p.Cluster.History.ObservedRepositories() {
 		if b := p.CopyIn(r, c.Backup); b != nil && p.CopyFault(r, b) == "" {
@@ -223,18 +244,22 @@ func (p *Finder) UsableCopy(c *lineage.Candidate) *lineage.Candidate {
 	return c
 }
 
-// CopyIn is what a repository holds of the same backup, nil where it does not.
+// CopyIn returns the manifest that repository r has of a backup, or nil if r does not have the backup or could not be
+// read.
 func (p *Finder) CopyIn(r *state.Repository, of *state.Backup) *state.Backup {
+	if r.Looked != state.Present {
+		return nil
+	}
 	for i := range r.Backups {
-		if b := &r.Backups[i]; r.Looked == state.Present && b.ID == of.ID && (b.SwarmID == of.SwarmID || b.SwarmID == "") {
+		if b := &r.Backups[i]; b.ID == of.ID && (b.SwarmID == of.SwarmID || b.SwarmID == "") {
 			return b
 		}
 	}
 	return nil
 }
 
-// CopyFault says why a backup is not restored from a repository while another one
-// serves, "" where it is.
+// CopyFault returns the reason why repository r's copy of a backup should not be restored if another repository has a
+// usable copy. It returns "" if the copy is usable.
 func (p *Finder) CopyFault(r *state.Repository, b *state.Backup) string {
 	if fault := lineage.Fault(b, p.In.Now); fault != "" {
 		return fault
@@ -248,8 +273,9 @@ func (p *Finder) CopyFault(r *state.Repository, b *state.Backup) string {
 	return ""
 }
 
-// RefusesClock says so where the clocks of all hosts are ahead of the one here, and tells whether that
-// is so and backups seem to be of the future for it: an older one would be taken for the latest.
+// RefusesClock reports whether this machine's clock is behind the clocks of all reachable hosts and some backups
+// therefore appear to be from the future. If so, it records goal as unmet, because "latest" would resolve to an older
+// backup.
 func (p *Finder) RefusesClock(goal cluster.Goal) bool {
 	if !slices.ContainsFunc(p.Cluster.History.Manifests(), func(b state.Backup) bool { return b.TakenAt.After(p.In.Now.Add(cluster.MaxSkew)) }) {
 		return false
@@ -274,8 +300,8 @@ func (p *Finder) RefusesClock(goal cluster.Goal) bool {
 	return true
 }
 
-// UnseenRepositories names those that may hold a newer backup than the one that is restored, for
-// nobody could look, as at a NAS that is not up yet; "" where there is none.
+// UnseenRepositories returns text, to be appended to a sentence, that names the repositories that could not be read and
+// may hold a newer backup, such as a NAS that is not up yet. It returns "" if all repositories were read.
 func (p *Finder) UnseenRepositories() string {
 	var names []string
 	for _, r := range p.Cluster.Observed.Repositories {
@@ -289,7 +315,8 @@ func (p *Finder) UnseenRepositories() string {
 	return fmt.Sprintf(". A newer backup may be in %s, which can't be read now", words.List(names))
 }
 
-// IdentityLack says why this machine's identity file can't decrypt a backup, "" where nothing of the kind is known.
+// IdentityLack returns a sentence on why this machine's identity file can't decrypt a backup, or "" if no such problem
+// is known.
 func (p *Finder) IdentityLack(c *lineage.Candidate) string {
 	why := p.In.Here.CannotDecrypt[c.Repository]
 	if why == "" || c.Backup.PlainStored {
@@ -298,7 +325,8 @@ func (p *Finder) IdentityLack(c *lineage.Candidate) string {
 	return words.Sentence(fmt.Sprintf("Backup %s can't be decrypted here: %s", c.Backup.ID, why))
 }
 
-// Unreadable says why a backup can't be decrypted here, "" where it can.
+// Unreadable returns a sentence on why this machine can't decrypt a backup: the repository has no identity, or the
+// identity file is unusable. It returns "" if no such problem is known.
 func (p *Finder) Unreadable(c *lineage.Candidate) string {
 	if repo := p.Cluster.Declared.Repository(c.Repository); repo != nil && !repo.Plaintext && repo.Identity == "" {
 		return fmt.Sprintf("Repository %q has no identity, and its backups can't be decrypted without one.", c.Repository)
@@ -306,7 +334,8 @@ func (p *Finder) Unreadable(c *lineage.Candidate) string {
 	return p.IdentityLack(c)
 }
 
-// MissingIdentity says why this machine could not decrypt a new backup of a repository, "" if it could or that is not known.
+// MissingIdentity returns a sentence on why this machine could not decrypt a new backup in a repository. It returns ""
+// if the machine could, or if that is not known.
 func (p *Finder) MissingIdentity(repository string) string {
 	switch repo, why := p.Cluster.Declared.Repository(repository), p.In.Here.CannotDecrypt[repository]; {
 	case !p.In.Here.Known || repo == nil || repo.Plaintext:
@@ -318,10 +347,11 @@ func (p *Finder) MissingIdentity(repository string) string {
 	return ""
 }
 
-// ProvideIdentity is the remedy if a backup can't be decrypted here.
+// ProvideIdentity is the remedy for a backup that this machine can't decrypt.
 const ProvideIdentity = "Put the identity file on this machine, and name it in identity of the repository block. Then plan again."
 
-// Command restores the parts that are asked for out of another backup, or on another manager.
+// Command returns the plan command that repeats the current -only and -exclude with another backup. onto is the value
+// of -onto, or "" to omit that flag.
 func (p *Finder) Command(backup, onto string) string {
 	command := "requeen plan -restore=" + backup
 	if onto != "" {
@@ -336,33 +366,35 @@ func (p *Finder) Command(backup, onto string) string {
 	return command
 }
 
+// NeverOpened reports whether a repository is encrypted and has no identity, so that requeen can't decrypt its backups.
 func NeverOpened(r *schema.Repository) bool { return r.Identity == "" && !r.Plaintext }
 
 // IsAmbiguous reports whether the last search for the latest backup found several branches to choose from.
 func (p *Finder) IsAmbiguous() bool { return p.choice.IsAmbiguous() }
 
-// timed is a restore of the backup that a time names.
+// timed describes a restore whose backup is chosen by a time instead of an ID.
 type timed struct {
-	typed   string
-	before  time.Time
-	meaning string // for the end of the summary
-	refusal *cluster.Unmet
+	typed   string         // typed is the value of -restore, or "" if that value is not a time.
+	before  time.Time      // before is the time before which the backup must have been made. Zero means no limit.
+	meaning string         // meaning names the resolved backup, for the end of the plan's summary.
+	refusal *cluster.Unmet // refusal is set if no backup matches the time.
 }
 
-// Admits reports whether a backup is from before the named time, or from before the loss of the parts that are asked for.
+// Admits reports whether a backup was made before the restore's time limit, or there is no limit. The limit is the time
+// in -restore, or the time at which the requested parts were deleted.
 func (p *Finder) Admits(b *state.Backup) bool {
 	return p.timed.before.IsZero() || b.Taken().Before(p.timed.before)
 }
 
-// All returns all backups, also the partial and the unusable ones.
+// All returns all backups, including partial and unusable ones.
 func (p *Finder) All() []lineage.Candidate { return p.selector.WithPartial().Select().Newer }
 
-// MeansLatest reports whether requeen chooses the backup: nobody has named one by its ID.
+// MeansLatest reports whether requeen chooses the backup itself, because the user has not named one by its ID.
 func (p *Finder) MeansLatest() bool {
 	return p.In.Restore == "" || p.In.Restore == "latest" || p.timed.typed != ""
 }
 
-// limitToTime makes a time in Restore mean latest, among the backups before that time.
+// limitToTime replaces a time in Restore with "latest", and limits the search to the backups before that time.
 func (p *Finder) limitToTime() {
 	if before, isTime := state.TimeNamed(p.In.Restore, p.In.Now.In(cmp.Or(p.In.Zone, time.UTC))); isTime {
 		p.timed = timed{typed: p.In.Restore, before: before}
@@ -370,7 +402,8 @@ func (p *Finder) limitToTime() {
 	}
 }
 
-// resolveTime puts that backup's ID in Restore, so that the rest of the planner need not search by time.
+// resolveTime finds the backup for a time in -restore and stores its ID in Restore, so that the rest of the planner
+// need not search by time. If no backup matches, it records a refusal instead.
 func (p *Finder) resolveTime() {
 	if p.timed.typed == "" {
 		return
@@ -389,13 +422,15 @@ func (p *Finder) resolveTime() {
 	p.timed.refusal = new(p.NoBackup(cluster.RestoreGoal(p.timed.typed), why))
 }
 
-// TimeMeaning returns the end of the summary that says which backup a time means, or "".
+// TimeMeaning returns the text for the end of the plan's summary that names the backup that a time in -restore resolved
+// to, or "" if there is none.
 func (p *Finder) TimeMeaning() string { return p.timed.meaning }
 
-// TimeRefusal says why no backup fits the time, nil if one does or no time is named.
+// TimeRefusal returns the unmet goal if no backup matches the time in -restore. It returns nil if a backup matches, or
+// if -restore is not a time.
 func (p *Finder) TimeRefusal() *cluster.Unmet { return p.timed.refusal }
 
-// ProtectsApplications reports whether a backup is of a block that has applications, and holds all of them.
+// ProtectsApplications reports whether b is a complete backup from a block that backs up applications.
 func (p *Finder) ProtectsApplications(b *state.Backup) bool {
 	block := p.Cluster.Declared.Backup(b.Backup)
 	return block != nil && block.Applications != nil && !b.IsPartial()

@@ -8,8 +8,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// selectNestedSources makes the name of a directory in -only or -exclude mean the whole directory, with its nested
-// sources. only and exclude are the parts as they were typed: a database or an application means only its own sources.
+// selectNestedSources extends -only and -exclude so that the name of a directory also selects the sources that are
+// nested in it. only and exclude must be the parts as the user typed them, because a database or an application selects
+// only its own sources.
 func (p *Finder) selectNestedSources(only, exclude []string) {
 	if len(p.In.Files) > 0 {
 		return
@@ -26,8 +27,8 @@ func (p *Finder) selectNestedSources(only, exclude []string) {
 	}
 }
 
-// nestedIn returns the further sources that lie in the directories among some parts, in the backup that is asked for.
-// For latest, that is the newest complete backup with such a directory.
+// nestedIn returns the IDs of the other sources that are nested in the shared directories that parts name. It looks
+// them up in the requested backup. For "latest", that is the newest complete backup with such a directory.
 func (p *Finder) nestedIn(parts []string) (ids []string) {
 	if !slices.ContainsFunc(parts, func(part string) bool { return strings.HasPrefix(part, state.DataDirectory+".") }) {
 		return nil

@@ -16,38 +16,41 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// This file checks the steps of a finished plan, so that no way of choosing a backup passes over a newer copy in silence.
+// This file checks the steps of a finished plan, so that the plan always reports a newer copy that it skips, however
+// its backup was chosen.
 
 // restoredCopy is the copy of a source that a step restores.
 type restoredCopy struct {
 	step   document.Step
-	part   string // its name in -only
+	part   string // part is the source's name in -only.
 	held   state.BackupData
 	holder *state.Backup
 }
 
-// passedOver is a restored copy, and the backup with a newer one.
+// passedOver pairs a restored copy with a backup that has a newer copy of the same source.
 type passedOver struct {
 	restoredCopy
 	newer *state.Backup
 	code  string
-	cause string // a clause on why the newer copy is not used; empty if nothing is wrong with it
+	cause string // cause is a clause on why the newer copy is not used, or "" if nothing is wrong with that copy.
 }
 
-// ReportChosenCopies names each newer copy that the plan's steps pass over, and each suspect backup that requeen has
-// chosen a copy from. If nobody has asked for the older copy, the plan needs an approval.
+// ReportChosenCopies warns about each newer copy that the plan's steps skip, and about each suspect backup that requeen
+// has chosen a copy from. If the user has not asked for the older copy, the warning requires an approval.
 func (p *Finder) ReportChosenCopies() {
-	if p.Plan.Move != nil { // a move restores the backups that it makes
+	if p.Plan.Move != nil { // A move restores the backups that it makes itself.
 		return
 	}
 	copies := p.restoredCopies()
 	var passed []passedOver
-	later := map[*state.Backup][]*state.Backup{} // by holder
+	later := map[*state.Backup][]*state.Backup{} // later caches the backups that were made after each restored backup.
 	for _, c := range copies {
 		if _, isKnown := later[c.holder]; !isKnown {
 			later[c.holder] = p.laterBackups(c.holder)
 		}
-		for _, isAfterTime := range []bool{false, true} { // a copy from after a named time must not hide one from before it
+		// The two groups are searched separately, so that a copy from after the time in -restore does not hide one from
+		// before that time.
+		for _, isAfterTime := range []bool{false, true} {
 			among := lists.Filter(later[c.holder], func(b *state.Backup) bool {
 				return p.isAfterNamedTime(b) == isAfterTime && !p.wasUndone(c, b)
 			})
@@ -69,7 +72,8 @@ func (p *Finder) ReportChosenCopies() {
 	}
 }
 
-// restoredCopies returns the copies that this plan chooses. An interrupted restore keeps the choice that was approved.
+// restoredCopies returns the copies that this plan chooses to restore. It omits those of an interrupted restore, which
+// keeps the choice that was already approved.
 func (p *Finder) restoredCopies() (copies []restoredCopy) {
 	for _, s := range p.Plan.Steps {
 		if isAskedFiles := s.Kind == document.RestoreFiles && len(p.In.Files) > 0; s.Kind != document.RestoreVolume && !isAskedFiles {
@@ -91,7 +95,8 @@ func (p *Finder) restoredCopies() (copies []restoredCopy) {
 	return copies
 }
 
-// holderOf returns the manifest of a backup that holds a source, or nil.
+// holderOf returns the manifest of the backup with the given ID from the first repository in which it has the source,
+// or nil.
 func (p *Finder) holderOf(backup, source string) *state.Backup {
 	for _, r := range p.Cluster.Observed.Repositories {
 		if b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == backup && b.Holds(source) }); b != nil {
@@ -101,7 +106,8 @@ func (p *Finder) holderOf(backup, source string) *state.Backup {
 	return nil
 }
 
-// laterBackups returns the backups that were made after one, the newest first.
+// laterBackups returns the backups that were made after the given one, newest first. It omits unsigned backups, and
+// backups that only appear later because of a wrong clock.
 func (p *Finder) laterBackups(than *state.Backup) (later []*state.Backup) {
 	misdated := state.Misdated(p.Cluster.History.Manifests(), p.In.Now)
 	for _, o := range p.selector.Later(than) {
@@ -114,17 +120,20 @@ func (p *Finder) laterBackups(than *state.Backup) (later []*state.Backup) {
 	return later
 }
 
+// isAfterNamedTime reports whether -restore is a time, and b was made at or after that time.
 func (p *Finder) isAfterNamedTime(b *state.Backup) bool { return p.timed.typed != "" && !p.Admits(b) }
 
-// newerBackups returns newerBackup, and the newest backup with a trusted copy if a flawed one would hide it.
+// newerBackups returns the backups to mention for a restored copy: the result of newerBackup, and also the newest
+// backup with a trusted copy, which a newer flawed copy would otherwise hide.
 func (p *Finder) newerBackups(c restoredCopy, later []*state.Backup) []*state.Backup {
 	isTrusted := func(b *state.Backup) bool { return c.hasFilesIn(b) && b.Grade(c.idIn(b)).IsTrusted() }
 	found := lists.AppendNew(nil, p.newerBackup(c, later), lists.Find(later, isTrusted))
 	return lists.Filter(found, func(b *state.Backup) bool { return b != nil })
 }
 
-// newerBackup returns the newest backup with later work than a restored copy has, or nil. Without one it returns the
-// newest that has the source empty, or that failed to read it before the swarm was lost.
+// newerBackup returns the newest backup in later that has files of the restored source. Failing that, it returns the
+// newest one that could not read the source (in a recovery), and then the newest one in which the source has become
+// empty. It returns nil if there is none.
 func (p *Finder) newerBackup(c restoredCopy, later []*state.Backup) *state.Backup {
 	return cmp.Or(
 		lists.Find(later, c.hasFilesIn),
@@ -132,17 +141,20 @@ func (p *Finder) newerBackup(c restoredCopy, later []*state.Backup) *state.Backu
 		lists.Find(later, func(b *state.Backup) bool { return b.CopyOf(c.held) != nil && !c.held.Empty() }))
 }
 
+// hasFilesIn reports whether b has a non-empty copy of the same source.
 func (c restoredCopy) hasFilesIn(b *state.Backup) bool {
 	other := b.CopyOf(c.held)
 	return other != nil && !other.Empty()
 }
 
+// hasFailedIn reports whether b tried to read the same source, and failed.
 func (c restoredCopy) hasFailedIn(b *state.Backup) bool {
 	other := b.Source(c.held.ID())
 	return other != nil && other.Missing && !other.Skipped
 }
 
-// wasUndone reports whether an earlier restore has given up a backup's copy, and the step only repeats that restore.
+// wasUndone reports whether an earlier restore has deliberately discarded the copy in b, and the step only repeats that
+// restore.
 func (p *Finder) wasUndone(c restoredCopy, b *state.Backup) bool {
 	swarm := p.Cluster.Observed.Swarm
 	if swarm == nil || p.In.Restore != "" {
@@ -157,7 +169,8 @@ func (p *Finder) wasUndone(c restoredCopy, b *state.Backup) bool {
 	})
 }
 
-// codeFor returns the code under which a newer copy is reported. Only OlderCopyUsed adds an approval.
+// codeFor returns the RQ code of the warning about a skipped newer copy. Only OlderCopyUsed requires an additional
+// approval.
 func (p *Finder) codeFor(c restoredCopy, newer *state.Backup) string {
 	hasLaterWork := (c.hasFilesIn(newer) || c.hasFailedIn(newer)) && !p.Cluster.Durability.IsDisposableCopy(c.held)
 	restoresWhatIsLost := p.WantsPart(selection.PartSwarm) || slices.Contains(p.In.Only, selection.PartMissing)
@@ -175,9 +188,10 @@ func (p *Finder) codeFor(c restoredCopy, newer *state.Backup) string {
 	return diag.OlderCopyUsed
 }
 
-// idIn returns the ID that a backup has for the source.
+// idIn returns the ID that the restored source has in b, or its own ID if b has no copy of it.
 func (c restoredCopy) idIn(b *state.Backup) string { return cmp.Or(b.CopyOf(c.held), &c.held).ID() }
 
+// causeFor returns a clause on why the copy in the backup newer is not used, or "" if nothing is wrong with that copy.
 func (p *Finder) causeFor(c restoredCopy, newer *state.Backup) string {
 	switch id, fault := c.idIn(newer), lineage.Fault(newer, p.In.Now); {
 	case !newer.Grade(id).IsTrusted():
@@ -190,7 +204,7 @@ func (p *Finder) causeFor(c restoredCopy, newer *state.Backup) string {
 	return ""
 }
 
-// key is the same for the copies that one hazard can name.
+// key returns a string that is equal for all skipped copies that one warning can describe together.
 func (o passedOver) key() string {
 	step := 0
 	if o.code == diag.DataReplaced {
@@ -199,6 +213,7 @@ func (o passedOver) key() string {
 	return fmt.Sprintln(o.code, step, o.holder.ID, o.newer.ID, o.cause)
 }
 
+// passedOverHazard returns the warning for a group of skipped newer copies that have the same key.
 func (p *Finder) passedOverHazard(group []passedOver) document.Hazard {
 	o := group[0]
 	parts := lists.Set(lists.Map(group, func(o passedOver) string { return o.part }))
@@ -211,7 +226,7 @@ func (p *Finder) passedOverHazard(group []passedOver) document.Hazard {
 	if o.code == diag.DataReplaced {
 		h.Step = o.step.ID
 	}
-	if o.newer.CopyOf(o.held) == nil || o.newer.Problem != nil { // the planner would refuse that backup
+	if o.newer.CopyOf(o.held) == nil || o.newer.Problem != nil { // The planner would refuse that backup.
 		h.Remedy = "To go on without these data, leave them out with -exclude."
 		return h
 	}
@@ -226,8 +241,8 @@ func (p *Finder) passedOverHazard(group []passedOver) document.Hazard {
 	return h.AsTask(document.TaskOptional, p.newerCommand(group))
 }
 
-// newerCommand returns the command that restores the newer copies. If the plan also restores services, it names whole
-// applications of a partial backup: their data may need a newer release.
+// newerCommand returns the command that restores the skipped newer copies. If the plan also restores services and the
+// newer backup is partial, the command names whole applications, because their data may need a newer release.
 func (p *Finder) newerCommand(group []passedOver) string {
 	newer := group[0].newer
 	restoresServices := slices.ContainsFunc(p.Plan.Steps, document.Step.BringsObjects)
@@ -238,7 +253,7 @@ func (p *Finder) newerCommand(group []passedOver) string {
 			parts = lists.AppendNew(parts, selection.ApplicationPrefix+other.Application)
 		case o.part == o.held.ID():
 			parts = lists.AppendNew(parts, other.ID())
-		default: // a folder in the source, or a new name for it
+		default: // The part is a folder in the source, or gives the source a new name.
 			parts = lists.AppendNew(parts, o.part)
 		}
 	}

@@ -15,9 +15,9 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// withDatabaseSources returns parts with each database.NAME replaced by the sources that hold such a database
-// in the backup that is asked for. For latest, that is the newest one that has such a database.
-// services are those whose databases are named, by source.
+// withDatabaseSources returns parts with each database.NAME replaced by the sources that hold that database in the
+// requested backup. For "latest", that is the newest backup with such a database. services maps each of those sources
+// to the services whose databases were named.
 func (p *Finder) withDatabaseSources(parts []string) (list []string, services map[string][]string) {
 	services = map[string][]string{}
 	for _, part := range parts {
@@ -40,6 +40,8 @@ func (p *Finder) withDatabaseSources(parts []string) (list []string, services ma
 	return list, services
 }
 
+// heldDatabases returns the sources that a database.NAME part selects in the requested backup, or nil if there is no
+// such backup.
 func (p *Finder) heldDatabases(part string) []state.BackupData {
 	c := p.NewestUsable(func(b *state.Backup) bool {
 		held := p.databasesNamed(b, part)
@@ -56,8 +58,9 @@ func (p *Finder) heldDatabases(part string) []state.BackupData {
 	return p.databasesNamed(c.Backup, part)
 }
 
-// databasesNamed returns the sources of a backup that database.NAME means: the dump of that label, else those with
-// the files of that service's database, else its dumps. A pattern also means the dumps of other services.
+// databasesNamed returns the sources of a backup that a database.NAME part selects. In order of preference, these are
+// the dump with that label, the sources with the files of that service's database, or that service's dumps. A pattern
+// also selects the dumps of the other services that it matches.
 func (p *Finder) databasesNamed(b *state.Backup, part string) []state.BackupData {
 	isNamed := func(name string) bool { return state.NamedBy([]string{part}, state.DatabasePart+"."+name) }
 	if d := b.Source(part); d != nil {
@@ -87,33 +90,40 @@ func (p *Finder) databasesNamed(b *state.Backup, part string) []state.BackupData
 	return list
 }
 
-// isHomeCopy reports whether a source has the data of a server that ran on another copy. A backup recognises a
-// database only where its server runs, so the home's copy does not list that database.
+// isHomeCopy reports whether held is the copy from the data home (the node with the current data) of a database whose
+// server was running on the copy other. A backup recognises a database only where its server runs, so the data home's
+// copy does not list that database.
 func isHomeCopy(held, other state.BackupData) bool {
 	isOnlyHome := !strings.Contains(held.Name, "@")
 	isIdleHome := held.Application == other.Application && len(held.Databases) == 0
 	return held.Kind == other.Kind && held.Subject() == other.Subject() && (isOnlyHome || isIdleHome)
 }
 
-// hasPart reports whether a manifest has a container, a source, or an application's path in a source.
+// hasPart reports whether a manifest has the container, the source, or the application's path inside a source that part
+// names.
 func hasPart(b *state.Backup, part string) bool {
 	isNamed := func(id string) bool { return state.NamedBy([]string{part}, id) }
 	return selection.Holds(b, isNamed) || slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
 		d.Path = d.Subject()
-		if d.Owned == nil { // backups of earlier releases do not list the paths
+		if d.Owned == nil { // Backups of earlier releases do not list the paths.
 			return d.Kind == state.DataDirectory && len(d.OtherApplications) > 0 && state.Within(part, d.ID())
 		}
-		return state.Within(part, d.ID()) && selection.HasPanelPath(b, part) || slices.ContainsFunc(d.Owned, func(o state.OwnedPath) bool {
+		if state.Within(part, d.ID()) && selection.HasPanelPath(b, part) {
+			return true
+		}
+		return slices.ContainsFunc(d.Owned, func(o state.OwnedPath) bool {
 			hasFiles := o.Lasting == nil || o.Lasting.Files > 0
 			return hasFiles && (isNamed(d.InnerID(o.Path)) || state.Within(d.InnerID(o.Path), part))
 		})
 	})
 }
 
+// holderRemedy returns a remedy with the command that restores the requested parts from b, which has them.
 func (p *Finder) holderRemedy(b *state.Backup) string {
 	return fmt.Sprintf("Backup %s (%s old) has it: %s", b.ID, words.Span(p.In.Now.Sub(b.TakenAt)), p.Command(b.ID, ""))
 }
 
+// noteLastHolder warns that the plan uses the older backup b, because no newer backup has the requested parts.
 func (p *Finder) noteLastHolder(b *state.Backup) {
 	p.Hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s", b.ID, words.Span(p.In.Now.Sub(b.TakenAt)), words.List(p.storedParts()))
 }
@@ -124,7 +134,8 @@ func (p *Finder) hasNamedData(b *state.Backup) bool {
 	return p.isFromAskedNodes(b) && !slices.ContainsFunc(p.storedParts(), func(part string) bool { return !selection.IsObject(part) && !hasPart(b, part) })
 }
 
-// latestWithNamedData returns the newest backup, or the last one with the containers and sources that it lacks.
+// latestWithNamedData returns the latest backup. If that backup lacks containers or sources that -only names, it
+// returns the newest backup that has them instead, and adds a warning.
 func (p *Finder) latestWithNamedData() (*lineage.Candidate, string) {
 	c, why := p.NewestBackup(false)
 	if c == nil || p.WantsPart(selection.PartSwarm) || p.hasNamedData(c.Backup) {
@@ -138,7 +149,8 @@ func (p *Finder) latestWithNamedData() (*lineage.Candidate, string) {
 	return p.FirstCopy(last), ""
 }
 
-// WithHolder returns the refusal of a backup that lacks named containers or sources, with a backup that has them.
+// WithHolder returns u, the refusal to restore from b. If b lacks containers or sources that -only names and another
+// backup has them, the remedy is replaced by one that names the other backup.
 func (p *Finder) WithHolder(u cluster.Unmet, b *state.Backup) cluster.Unmet {
 	if c := p.NewestUsable(p.hasNamedData); c != nil && !p.hasNamedData(b) {
 		u.Remedy = p.holderRemedy(c.Backup)
@@ -146,7 +158,8 @@ func (p *Finder) WithHolder(u cluster.Unmet, b *state.Backup) cluster.Unmet {
 	return u
 }
 
-// storedID returns the ID of the found directory that holds a path, unless a backup has a source of that very ID.
+// storedID returns the ID of the source that stores a path: the automatically found directory that contains the path.
+// It returns id unchanged if some backup has a source with exactly that ID, or if no directory contains the path.
 func (p *Finder) storedID(id string) string {
 	stored := id
 	for _, b := range p.Cluster.History.Manifests() {
@@ -162,27 +175,31 @@ func (p *Finder) storedID(id string) string {
 	return stored
 }
 
-// sparesNamedPaths reports whether -only names just paths in a directory, which is suspect only for others.
+// sparesNamedPaths reports whether a directory is suspect only because of paths that -only does not name. It requires
+// that -only names nothing but paths inside that directory.
 func (p *Finder) sparesNamedPaths(b *state.Backup, id string) bool {
 	if b.Grade(id) != state.GradeSuspect || p.WantsPart(id) {
 		return false
 	}
 	d := b.Source(id)
 	named, shrunk := selection.PathsInside(p.In.Only, d.Subject(), d.Node), d.ShrunkPaths()
-	return len(named) == len(p.In.Only) && len(shrunk) > 0 && !slices.ContainsFunc(shrunk, func(o state.OwnedPath) bool {
+	if len(named) != len(p.In.Only) || len(shrunk) == 0 {
+		return false
+	}
+	return !slices.ContainsFunc(shrunk, func(o state.OwnedPath) bool {
 		lost := d.Subject() + "/" + o.Path
 		return slices.ContainsFunc(named, func(name string) bool { return state.Within(name, lost) || state.Within(lost, name) })
 	})
 }
 
-// For -only=volume.OLD=NEW a backup gets a further source of that very name: the copy of OLD, with the place of NEW.
-// The rest of the planner restores it like any other.
-
-// storedParts returns the parts of -only by the names that they have in a backup.
+// storedParts returns the parts that -only names, by the names that they have in a backup: volume.OLD=NEW becomes
+// volume.OLD. The restore planner later adds a source named volume.OLD=NEW to the backup, which has the data of OLD and
+// the location of NEW, and is restored like any other source.
 func (p *Finder) storedParts() []string { return lists.Map(p.In.Only, selection.StoredName) }
 
-// latestOfApplications returns the newest backup without a doubtful copy of the applications' data, else the newest.
-// The blocks that take most of them count. What an old backup holds never makes it the better one.
+// latestOfApplications returns the backup for a rollback to "latest": the newest one in which all data of the named
+// applications is trusted, or else the newest one. It prefers blocks that back up applications to blocks that only
+// declare data. An old backup is never preferred merely because it holds more.
 func (p *Finder) latestOfApplications() (*lineage.Candidate, string) {
 	takesApplications := func(b *state.Backup) bool {
 		block := p.Cluster.Declared.Backup(b.Backup)
@@ -202,14 +219,14 @@ func (p *Finder) latestOfApplications() (*lineage.Candidate, string) {
 	return p.FirstCopy(c), why
 }
 
-// flawedCopies returns the IDs of the applications' sources that are missing or doubtful in a backup.
+// flawedCopies returns the IDs of the named applications' sources that are missing or not trusted in a backup.
 func (p *Finder) flawedCopies(b *state.Backup) (ids []string) {
 	for _, held := range p.Selectable(b).Data {
 		isOthersLoss := b.Grade(held.ID()) == state.GradeSuspect && held.For(p.WantsApplication).Grade().IsTrusted()
 		if b.Grade(held.ID()).IsTrusted() || isOthersLoss || state.NamedBy(p.In.Exclude, held.ID()) {
 			continue
 		}
-		place, _ := p.Cluster.Locator.PlaceOf(b, held) // a manifest names no application of a declared source
+		place, _ := p.Cluster.Locator.PlaceOf(b, held) // A manifest does not name the applications of a declared source.
 		if slices.ContainsFunc(slices.Concat([]string{held.Application}, held.OtherApplications, place.Applications), p.WantsApplication) {
 			ids = append(ids, held.ID())
 		}

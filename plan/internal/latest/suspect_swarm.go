@@ -9,13 +9,15 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// This file takes good copies from backups whose swarm state is suspect (safety rule 16).
+// This file takes good copies of sources from backups whose swarm state is suspect (safety rule 16).
 
-// NewestWithSources is NewestUsable for single sources: the good copies in a backup with a suspect swarm state count.
+// NewestWithSources returns the newest regular or quick backup that satisfies has, or nil. Unlike NewestUsable, it
+// accepts a backup whose swarm state is suspect, because the copies of single sources in such a backup may be good.
 func (p *Finder) NewestWithSources(has lineage.Want) *lineage.Candidate {
 	return p.sources.Likeliest(func(b *state.Backup) bool { return isOfBlock(b) && has(b) })
 }
 
+// isOfBlock reports whether b is a regular or quick backup, as opposed to a safety copy or another special kind.
 func isOfBlock(b *state.Backup) bool { return b.Kind == state.KindRegular || b.Kind == state.KindQuick }
 
 // isSuspect reports whether a backup is suspect in every repository that has it.
@@ -33,8 +35,8 @@ func (p *Finder) isSuspect(id string) bool {
 	return isListed
 }
 
-// withLaterCopies returns a chosen backup with the good copies of the later backups that were passed over for their
-// swarm state. A rollback gets none, because it returns an application to one moment.
+// withLaterCopies returns c with its sources replaced by good copies from newer backups that were skipped because their
+// swarm state is suspect. A rollback gets no such copies, because it returns an application to a single point in time.
 func (p *Finder) withLaterCopies(c *lineage.Candidate) *lineage.Candidate {
 	isSuspect := func(o lineage.Candidate) bool { return len(o.Backup.Suspect) > 0 }
 	if p.RollsBack() || !slices.ContainsFunc(p.selector.Later(c.Backup), isSuspect) {
@@ -45,7 +47,11 @@ func (p *Finder) withLaterCopies(c *lineage.Candidate) *lineage.Candidate {
 	restoresServices := p.WantsPart(selection.PartSwarm) || slices.ContainsFunc(p.In.Only, selection.IsObject)
 	for i, d := range b.Data {
 		later := p.sources.Likeliest(func(o *state.Backup) bool {
-			if !isOfBlock(o) || !o.Holds(d.ID()) || o.Epoch != b.Epoch || !o.TakenAt.After(b.TakenAt) || !p.Admits(o) {
+			if !isOfBlock(o) || !o.Holds(d.ID()) {
+				return false
+			}
+			isLater := o.Epoch == b.Epoch && o.TakenAt.After(b.TakenAt)
+			if !isLater || !p.Admits(o) {
 				return false
 			}
 			return p.isSuspect(o.ID) && (!restoresServices || ranSameImages(c.Backup, o, d))
@@ -57,8 +63,8 @@ func (p *Finder) withLaterCopies(c *lineage.Candidate) *lineage.Candidate {
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}
 }
 
-// ranSameImages reports whether the services that may use a source ran the same release in two backups. The older
-// release may not start on data that a newer one has migrated.
+// ranSameImages reports whether the services that may use a source ran the same images in two backups. An older release
+// may not start on data that a newer release has migrated.
 func ranSameImages(older, newer *state.Backup, d state.BackupData) bool {
 	mayUse := func(service string) bool {
 		isOf := func(application string) bool {
@@ -75,12 +81,13 @@ func ranSameImages(older, newer *state.Backup, d state.BackupData) bool {
 	})
 }
 
-// inheritUsers gives a later copy the users of an earlier one, if their services were gone when it was read.
+// inheritUsers copies the applications and databases that use a source from an earlier copy to a later one, if their
+// services no longer existed when the later copy was read.
 func inheritUsers(later *state.BackupData, earlier state.BackupData) {
 	if later.Application == "" || later.Unused {
 		later.Application, later.OtherApplications, later.Unused = earlier.Application, earlier.OtherApplications, earlier.Unused
 	}
-	if len(later.Databases) == 0 && earlier.Grade().IsGood() { // or else an older dump would be fed over these files
+	if len(later.Databases) == 0 && earlier.Grade().IsGood() { // Otherwise an older dump would be loaded over these files.
 		later.Databases = earlier.Databases
 	}
 }

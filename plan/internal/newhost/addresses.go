@@ -15,10 +15,10 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// defaultBridge is the address of docker0 where no setting names one.
+// defaultBridge is the address of docker0 if daemon.json does not set one.
 const defaultBridge = "172.17.0.1/16"
 
-// sharedRange has the addresses of carriers' NATs and of mesh VPNs.
+// sharedRange is the address range of carrier-grade NAT, which mesh VPNs use too.
 var sharedRange = netip.MustParsePrefix("100.64.0.0/10")
 
 func isPublic(address string) bool {
@@ -26,18 +26,22 @@ func isPublic(address string) bool {
 	return err == nil && ip.IsGlobalUnicast() && !ip.IsPrivate() && !sharedRange.Contains(ip)
 }
 
-// isSpecific reports whether a setting names one address or interface.
+// isSpecific reports whether a setting names a particular address or interface, as opposed to being empty or a wildcard
+// such as 0.0.0.0.
 func isSpecific(setting string) bool {
 	return setting != "" && !net.ParseIP(state.HostOf(setting)).IsUnspecified()
 }
 
-// outwardAddresses returns the addresses of a host that others may reach.
+// outwardAddresses returns the addresses of a host that other hosts may be able to reach, which excludes loopback and
+// Docker's bridges.
 func outwardAddresses(h *state.Host) []state.InterfaceAddress {
 	return lists.Filter(h.Addresses, func(a state.InterfaceAddress) bool {
 		return a.Interface != "lo" && !strings.HasPrefix(a.Interface, "docker") && !strings.HasPrefix(a.Interface, "br-")
 	})
 }
 
+// describeAddresses returns a sentence, with a leading space, that lists a host's external addresses, or "" if none is
+// known.
 func describeAddresses(h *state.Host) string {
 	list := lists.Map(outwardAddresses(h), func(a state.InterfaceAddress) string { return a.Address() + " on " + a.Interface })
 	if len(list) == 0 {
@@ -46,8 +50,9 @@ func describeAddresses(h *state.Host) string {
 	return fmt.Sprintf(" %s has %s.", h.Name, words.Few(list, 6))
 }
 
-// clusterLine returns the line of the cluster block that names an interface of the host. It prefers the one with its
-// declared address, except in place of a separate network.
+// clusterLine returns a line for the cluster block that sets the attribute name to an interface of the host, keeping
+// the port of the former value. It prefers the interface with the host's declared address. If isSeparate is set, the
+// setting is for a separate network, and another private interface is preferred.
 func clusterLine(h *state.Host, name, former string, isSeparate bool) string {
 	outward := outwardAddresses(h)
 	declared := lists.Find(outward, func(a state.InterfaceAddress) bool { return a.Address() == h.Address }).Interface
@@ -61,13 +66,15 @@ func clusterLine(h *state.Host, name, former string, isSeparate bool) string {
 	return fmt.Sprintf("%s = %q", name, value)
 }
 
-// LackedAddress returns why the engine of a host can't use an address or interface of the cluster block, or nil.
+// LackedAddress returns a Difference if the cluster block's listen_addr or data_path_addr names an address or interface
+// that the host does not have, and nil otherwise.
 func LackedAddress(c schema.Cluster, h *state.Host) *Difference {
 	for _, setting := range [][2]string{{"listen_addr", c.ListenAddr}, {"data_path_addr", c.DataPathAddr}} {
 		name, wanted := setting[0], state.HostOf(setting[1])
 		mayBeForwarded := name == "data_path_addr" && wanted == h.Address
 		hasIt := slices.ContainsFunc(h.Addresses, func(a state.InterfaceAddress) bool { return a.Interface == wanted || a.Address() == wanted })
-		if isSpecific(wanted) && len(h.Addresses) > 0 && !h.IsSandbox && !hasIt && !mayBeForwarded {
+		canCheck := isSpecific(wanted) && len(h.Addresses) > 0 && !h.IsSandbox
+		if canCheck && !hasIt && !mayBeForwarded {
 			return &Difference{Reason: fmt.Sprintf("cluster.%s names %s, which %s does not have.%s", name, wanted, h.Name, describeAddresses(h)),
 				Remedy: "Remove that line from the cluster block, or name an interface that all nodes have: " + clusterLine(h, name, setting[1], name == "data_path_addr")}
 		}
@@ -78,12 +85,16 @@ func LackedAddress(c schema.Cluster, h *state.Host) *Difference {
 // networkCard matches the names that Linux gives to network cards. Docker ignores tunnels, bridges and VLANs.
 var networkCard = regexp.MustCompile(`^(eth|en|wl)\w+$`)
 
-// AmbiguousAddress returns why Docker can't initialize a swarm on a host, or nil. If the host lacks the address that it
-// advertises, as behind a NAT, Docker needs a listen address or a single address on the network cards.
+// AmbiguousAddress returns a Difference if Docker can't choose an address to initialize a swarm on a host, and nil
+// otherwise. If the host does not have the address that it advertises, as behind a NAT, Docker needs either a listen
+// address or exactly one address on the network cards.
 func AmbiguousAddress(c schema.Cluster, h *state.Host) *Difference {
 	declared := net.ParseIP(h.Address)
 	isOwn := slices.ContainsFunc(h.Addresses, func(a state.InterfaceAddress) bool { return declared.Equal(net.ParseIP(a.Address())) })
-	if declared == nil || isOwn || h.IsSandbox || isSpecific(cmp.Or(c.ListenAddr, h.SwarmDir.ListenAddr)) {
+	if declared == nil || isOwn {
+		return nil
+	}
+	if h.IsSandbox || isSpecific(cmp.Or(c.ListenAddr, h.SwarmDir.ListenAddr)) {
 		return nil
 	}
 	candidates := lists.Filter(h.Addresses, func(a state.InterfaceAddress) bool {
@@ -98,6 +109,8 @@ func AmbiguousAddress(c schema.Cluster, h *state.Host) *Difference {
 		Remedy: "Correct the address. If a NAT forwards it, write the interface that it leads to into the cluster block: " + clusterLine(h, "listen_addr", c.ListenAddr, false)}
 }
 
+// publicAddress returns a Difference if the old node had a private address and the new host has a public one, and nil
+// otherwise.
 func (s Succession) publicAddress() *Difference {
 	h, was := s.Host, s.Old.Setup.Address
 	if net.ParseIP(was) == nil || isPublic(was) || !isPublic(h.Address) {
@@ -111,8 +124,12 @@ func (s Succession) publicAddress() *Difference {
 		was, h.Address, h.Name, describeAddresses(h))}
 }
 
+// orApprove starts the remedy for a difference that the user can either approve, or remove with a line in the cluster
+// block.
 const orApprove = "If you want that, approve this code. Otherwise write into the cluster block: "
 
+// listenAddress returns a Difference if the old manager listened on one address and the new host would listen on all,
+// and nil otherwise.
 func (s Succession) listenAddress() *Difference {
 	was := s.Old.Setup.ListenAddr
 	if s.Cluster.ListenAddr != "" || !isSpecific(was) {
@@ -122,6 +139,8 @@ func (s Succession) listenAddress() *Difference {
 		Reason: fmt.Sprintf("The old manager listened only on %s. %s would listen on all its addresses.%s", was, s.Host.Name, describeAddresses(s.Host))}
 }
 
+// dataPath returns a Difference if the old node had a separate address for overlay traffic and the cluster block
+// declares none, and nil otherwise.
 func (s Succession) dataPath() *Difference {
 	was := s.Old.Setup.DataPathAddr
 	if s.Cluster.DataPathAddr != "" || was == "" || was == s.Old.Setup.Address {
@@ -131,7 +150,8 @@ func (s Succession) dataPath() *Difference {
 		Reason: fmt.Sprintf("Overlay traffic had a network of its own, at %s. On %s it would use %s.%s", was, s.Host.Name, s.Host.Address, describeAddresses(s.Host))}
 }
 
-// containerAddresses finds the settings by which the old engine kept its bridges out of other networks.
+// containerAddresses returns a Difference if the new host lacks the old engine's default-address-pools or bip setting,
+// and nil otherwise. These settings keep Docker's bridges from overlapping other networks.
 func (s Succession) containerAddresses() *Difference {
 	was, now, line := s.Old.Setup, s.Host.Setup(), ""
 	switch {

@@ -1,4 +1,5 @@
-// Package newhost compares a host with the node whose place it takes, in a recovery, a refill or a move.
+// Package newhost compares a replacement host with the node that it replaces, in a recovery, a move, or the replacement
+// of a single lost node.
 package newhost
 
 import (
@@ -13,24 +14,25 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Succession is a host with the node whose applications it gets.
+// Succession pairs a replacement host with the backed-up node whose applications it takes over.
 type Succession struct {
 	Cluster schema.Cluster
 	Old     state.BackupNode
 	Host    *state.Host
-	// Services and Containers are those that come, of any node.
+	// Services and Containers list everything that is restored, on any node.
 	Services   []state.Application
 	Containers []state.BackupContainer
-	HasData    bool // files come, and their owners are still to be compared
+	HasData    bool // HasData is set if files are restored to the host, and their ownership has not been compared yet.
 }
 
-// Difference is one with the lines that remove it.
+// Difference describes a way in which a replacement host differs from the old node, and how to fix that.
 type Difference struct {
 	Reason, Remedy string
-	MayBeWanted    bool // an approval lets it pass
+	MayBeWanted    bool // MayBeWanted is set if the difference may be intended, so that the user can approve it.
 }
 
-// Differences returns all that matters to what comes.
+// Differences returns the differences between the host and the old node that affect the restored applications. It
+// returns nil for a drill's sandbox.
 func (s Succession) Differences() (list []Difference) {
 	if s.Host.IsSandbox {
 		return nil
@@ -39,7 +41,7 @@ func (s Succession) Differences() (list []Difference) {
 	if s.HasData {
 		found = append(found, OtherOwners(s.Old, s.Host))
 	}
-	if s.Host.Fresh() { // a member of the swarm keeps its addresses
+	if s.Host.Fresh() { // A member of the swarm keeps its addresses.
 		found = append(found, LackedAddress(s.Cluster, s.Host), s.publicAddress(), s.listenAddress(), s.dataPath(), s.containerAddresses())
 	}
 	for _, d := range found {
@@ -50,7 +52,8 @@ func (s Succession) Differences() (list []Difference) {
 	return list
 }
 
-// OtherOwners returns why the files of a node would belong to other users in the containers of a host, or nil.
+// OtherOwners returns a Difference if the host has other userns-remap settings than the old node, so that restored
+// files would belong to other users inside containers. It returns nil if the settings match or are not known.
 func OtherOwners(old state.BackupNode, h *state.Host) *Difference {
 	was, now := old.Setup, h.Setup()
 	if was.DataRoot == "" || now.DataRoot == "" || h.IsSandbox {
@@ -81,7 +84,9 @@ func OtherOwners(old state.BackupNode, h *state.Host) *Difference {
 		Remedy: edit(h, `write "userns-remap": "default" into`, commands...)}
 }
 
-// edit words a change of daemon.json. Where that moves the data root, a member of the swarm starts empty.
+// edit returns instructions to change a host's daemon.json, run commands and restart Docker. change is the phrase
+// before the file's name. The changes move the data root, so for a swarm member the text warns that Docker will start
+// empty.
 func edit(h *state.Host, change string, commands ...string) string {
 	text := fmt.Sprintf("On %s, %s /etc/docker/daemon.json. Then type there, as root: %s", h.Name, change, strings.Join(append(commands, "systemctl restart "+h.Service.Typed()), "; "))
 	if !h.Fresh() {
@@ -95,11 +100,13 @@ func (s Succession) ranThere(a state.Application) bool {
 	return slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.LastNodeID() == s.Old.NodeID })
 }
 
+// containers returns the restored containers that were on the old node.
 func (s Succession) containers() []state.BackupContainer {
 	return lists.Filter(s.Containers, func(c state.BackupContainer) bool { return c.Node == s.Old.Name })
 }
 
-// dataRoot finds the mounts of paths in the old data root, which the host does not use.
+// dataRoot returns a Difference if the host has another Docker data root than the old node, and services or containers
+// mount paths in the old one. It returns nil otherwise.
 func (s Succession) dataRoot() *Difference {
 	was, _, _ := state.SplitDataRoot(s.Old.Setup.DataRoot)
 	now, _, _ := state.SplitDataRoot(s.Host.Engine.DataRoot)
@@ -107,7 +114,7 @@ func (s Succession) dataRoot() *Difference {
 		return nil
 	}
 	var users []string
-	isOnlyRead := true // as by a monitor, for which no recovery is to wait
+	isOnlyRead := true // Read-only mounts, as a monitoring agent has them, must not block a recovery.
 	isInRoot := func(m state.DataMount) bool {
 		isIn := state.Within(m.Directory(), was)
 		isOnlyRead = isOnlyRead && (!isIn || m.ReadOnly)
@@ -130,7 +137,8 @@ func (s Succession) dataRoot() *Difference {
 		Remedy: "If Docker has a disk of its own, mount it at " + was + ". " + edit(s.Host, fmt.Sprintf(`write "data-root": %q into`, was)), MayBeWanted: isOnlyRead}
 }
 
-// takenPorts finds the published ports on which something else listens. On the same machine that may be the application itself.
+// takenPorts returns a Difference if another process on the host listens on a port that the applications publish, and
+// nil otherwise. It skips the check if the host is the old machine, where the listener may be the application itself.
 func (s Succession) takenPorts() *Difference {
 	h := s.Host
 	if s.Old.Setup.Machine != "" && s.Old.Setup.Machine == state.MachineMark(h.MachineID) {
@@ -152,7 +160,7 @@ func (s Succession) takenPorts() *Difference {
 	}
 	outward := lists.Filter(h.TakenPorts, func(port string) bool { return !strings.HasPrefix(port, "127.") && !strings.HasPrefix(port, "[::1]") })
 	for _, a := range s.Services {
-		if h.Fresh() { // the swarm routes such a port past a listener on loopback
+		if h.Fresh() { // The swarm routes an ingress port past a listener on loopback.
 			check(a.Name, a.Ports, outward)
 		}
 		if runsHere := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return h.IsNode(t.NodeID) }); s.ranThere(a) && !runsHere {

@@ -15,15 +15,15 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// restoresAnonymous reports whether a step restores the volume that holds a database.
+// restoresAnonymous reports whether a step restores the anonymous volume that holds a database.
 func (p *Planner) restoresAnonymous(db *cluster.AnonymousDatabase) bool {
 	return slices.ContainsFunc(p.Cluster.Sources.All, func(s *cluster.Source) bool {
 		return s.Volume == db.Volume && s.IsAnonymous && p.Data.Restores(data.Restore{}, state.BackupData{Kind: s.Kind, Name: s.Name})
 	})
 }
 
-// restoreDataAsked plans the restore of data into a swarm that lives, of which nothing
-// else is touched.
+// restoreDataAsked plans a requested restore of data, images and containers into a running swarm. It changes none of
+// the swarm's objects.
 func (p *Planner) restoreDataAsked() {
 	if p.IsBusy() {
 		return
@@ -96,7 +96,8 @@ func (p *Planner) restoreDataAsked() {
 	}
 }
 
-// DataSummary names what is restored, and the steps in their order.
+// DataSummary returns the plan's one-line summary of a data restore: the backup, and the steps in order. It returns ""
+// if the plan restores no data.
 func (p *Planner) DataSummary() string {
 	var parts, sources []string
 	backup, at := "", 0
@@ -105,12 +106,13 @@ func (p *Planner) DataSummary() string {
 		if r == nil {
 			continue
 		}
-		if len(sources) == 0 || s.RestoresSource() { // a source may come from a newer backup than the other steps name
+		if len(sources) == 0 || s.RestoresSource() { // A source may come from a newer backup than the other steps name.
 			backup = r.Backup
 		}
 		switch s.Kind {
 		case document.RestoreVolume, document.LoadImage:
-			if sources = append(sources, "restore "+r.Kind+"."+r.Name+" on "+s.Node); len(sources) == 1 {
+			sources = append(sources, "restore "+r.Kind+"."+r.Name+" on "+s.Node)
+			if len(sources) == 1 {
 				at = len(parts)
 			}
 			parts = append(parts, sources[len(sources)-1])
@@ -137,7 +139,8 @@ func (p *Planner) DataSummary() string {
 	return "data from backup " + backup + ": " + strings.Join(parts, ", ")
 }
 
-// refusesTwoVersions says why nothing is restored into a swarm that is forked or split, and tells whether it is.
+// refusesTwoVersions reports whether the swarm is forked or split. If so, it records goal as unmet, because nothing is
+// restored into such a swarm.
 func (p *Planner) refusesTwoVersions(goal cluster.Goal) bool {
 	is := p.Cluster.Quorum.Condition
 	if is.Name != cluster.Forked && is.Name != cluster.Split {
@@ -147,8 +150,8 @@ func (p *Planner) refusesTwoVersions(goal cluster.Goal) bool {
 	return true
 }
 
-// restorePartsAsked plans the restore of parts into a swarm that lives: of the applications'
-// data first, so that no service begins without them, then of single objects.
+// restorePartsAsked plans a requested restore of parts into a running swarm. The applications' data is restored first,
+// so that no service starts without its data, and the swarm's objects follow.
 func (p *Planner) restorePartsAsked() {
 	if !slices.ContainsFunc(p.In.Only, selection.IsObject) {
 		p.restoreDataAsked()
@@ -197,13 +200,15 @@ func (p *Planner) restorePartsAsked() {
 	b.choice().choose()
 	r, u := b.dataChoice().chooseData()
 	for _, o := range b.updated {
-		if withData { // they would be back before the release that they belong to
+		if withData { // The data would be restored before the release that it belongs to.
 			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data. Or roll its application back: -only="+selection.ApplicationPrefix+selection.OwnerOf(o.Spec), "Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
 		}
 	}
 	hasNoWork := len(b.made)+len(b.updated)+len(r.List)+len(r.Images)+len(r.Containers)+len(b.lacks) == 0
 	asksForStack := p.In.Restore == "latest" && slices.ContainsFunc(p.In.Only, selection.IsStack) && !slices.Contains(p.In.Only, selection.PartMissing)
-	if u == nil && !b.refused && hasNoWork && asksForStack { // a later backup may hide the loss of some of its services
+	// A later backup may hide the loss of some of the stack's services.
+	mayHaveLostServices := hasNoWork && asksForStack
+	if u == nil && !b.refused && mayHaveLostServices {
 		_, u = p.search.PartsWithMissing(goal, parts)
 	}
 	if u == nil && !b.refused {
@@ -230,7 +235,8 @@ func (p *Planner) restorePartsAsked() {
 	}
 }
 
-// ObjectsSummary names what comes back.
+// ObjectsSummary returns the plan's one-line summary of the swarm objects that are created or updated, or "" if there
+// are none.
 func (p *Planner) ObjectsSummary() string {
 	var made []string
 	backup := ""

@@ -14,7 +14,8 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// comparisonWith returns the plan's comparison with a backup, and adds it if need be.
+// comparisonWith returns the plan's comparison with a backup, which it adds if the plan has none yet. A comparison
+// lists what apply checks against the backup after the restore.
 func (p *comparer) comparisonWith(c *lineage.Candidate) *document.Comparison {
 	if found := lists.Pointer(p.Plan.Comparisons, func(o *document.Comparison) bool { return o.Backup == c.Backup.ID }); found != nil {
 		return found
@@ -23,7 +24,7 @@ func (p *comparer) comparisonWith(c *lineage.Candidate) *document.Comparison {
 	return &p.Plan.Comparisons[len(p.Plan.Comparisons)-1]
 }
 
-// compareServices plans the comparison of services with a backup.
+// compareServices adds services to those that apply compares with a backup after the restore.
 func (p *comparer) compareServices(from *lineage.Candidate, names ...string) {
 	if len(names) > 0 {
 		c := p.comparisonWith(from)
@@ -31,7 +32,8 @@ func (p *comparer) compareServices(from *lineage.Candidate, names ...string) {
 	}
 }
 
-// compareContainers plans the comparison of those containers with their backups that ran.
+// compareContainers adds containers to those that apply compares with their backups after the restore. It skips
+// containers that were not running when they were backed up.
 func (p *comparer) compareContainers(from *lineage.Candidate, list ...data.Container) {
 	for _, one := range list {
 		if one.Held.Running && !one.Held.Restarting && !one.Held.Missing {
@@ -41,7 +43,9 @@ func (p *comparer) compareContainers(from *lineage.Candidate, list ...data.Conta
 	}
 }
 
-// compareRecovered plans the comparison after a recovery. A survivor's services are newer than any backup.
+// compareRecovered plans the comparison of the containers and services with their backups after a recovery. Services
+// are compared only if the swarm was restored from a backup, because those of a surviving manager are newer than any
+// backup.
 func (p *Planner) compareRecovered(r data.Restore) {
 	p.comparer.compareContainers(r.From, r.Containers...)
 	// A continued run may have only the new unlock key, which does not open the backup.
@@ -53,7 +57,8 @@ func (p *Planner) compareRecovered(r data.Restore) {
 	}
 }
 
-// compareAsked plans the comparison of the services and containers that are asked for, whether or not a step changes them.
+// compareAsked plans the comparison of the requested services and containers with the backup, whether or not a step
+// changes them. It includes their mounts whose data is not restored, and warns about databases that the backup lacks.
 func (p *comparer) compareAsked(r data.Restore, objects []state.Spec) {
 	services := lists.Map(lists.Filter(objects, selection.IsService), applicationOf)
 	p.compareServices(r.From, lists.Map(services, func(a *state.Application) string { return a.Name })...)
@@ -89,21 +94,28 @@ func (p *comparer) compareAsked(r data.Restore, objects []state.Spec) {
 	}
 }
 
-// keptMounts returns the mounts whose files are in a source, and which a restore leaves as they are.
+// keptMounts returns the mounts of a backed-up source that the restore leaves unchanged, so that apply can check that
+// they still have files.
 func (p *comparer) keptMounts(r data.Restore, held state.BackupData, place *cluster.Source, mounts []state.DataMount) (kept []document.KeptMount) {
 	n := p.Cluster.Membership.Node(place.Node)
 	mayHaveFiles := !held.Empty() && (held.Lasting == nil || held.Lasting.Files > 0)
-	hasData := !held.Missing && mayHaveFiles && !held.MayShrink && !held.Unused && !held.IsLeftBehind
+	hasData := !held.Missing && mayHaveFiles && !held.MayShrink
+	isInUse := !held.Unused && !held.IsLeftBehind
 	isRestored := slices.ContainsFunc(r.List, func(d data.Restored) bool { return d.Held.ID() == held.ID() })
-	if n == nil || n.Host.Storage == nil || !hasData || isRestored || held.Inside != nil || state.NamedBy(p.In.Exclude, held.ID()) {
+	switch {
+	case n == nil || n.Host.Storage == nil:
+		return nil
+	case !hasData || !isInUse:
+		return nil
+	case isRestored, held.Inside != nil, state.NamedBy(p.In.Exclude, held.ID()):
 		return nil
 	}
 	isMounted := data.Uses(&state.Application{Mounts: mounts}, place)
 	isWanted := isMounted || slices.Contains(p.In.Only, selection.PartMissing)
-	if v := n.Host.Storage.Volume(place.Volume); v != nil && isWanted && v.Driver == "local" && v.Type+v.Device == "" {
+	if v := n.Host.Storage.Volume(place.Volume); isWanted && isPlainLocalVolume(v) {
 		m := document.KeptMount{Source: held.ID(), Node: place.Node, Path: v.Mountpoint, Optional: !isMounted}
 		isSameHost := held.Machine == state.MachineMark(n.Host.MachineID)
-		knowsCreation := state.NewerEngine(n.Host.Engine.Version, "23.0") // older engines report the last change
+		knowsCreation := state.NewerEngine(n.Host.Engine.Version, "23.0") // Older engines report the last change instead.
 		wasRestoredSince := slices.ContainsFunc(n.RestoresOf(held.ID()), func(o state.HostRestore) bool { return o.ID >= held.TakenAt.Format(state.IDTime) })
 		if isSameHost && knowsCreation && !held.TakenAt.IsZero() && !wasRestoredSince {
 			m.Volume, m.ReadAt = v.Name, held.TakenAt
@@ -115,14 +127,26 @@ func (p *comparer) keptMounts(r data.Restore, held state.BackupData, place *clus
 		isCovered := slices.ContainsFunc(r.List, func(d data.Restored) bool {
 			return d.Node == n && d.Place.Path != "" && state.Within(m.Directory(), d.Place.Path)
 		})
-		if place.Path != "" && isInside && !isCovered && !p.excludesPath(m.Directory(), held.Node) {
+		if place.Path == "" || !isInside {
+			continue
+		}
+		if !isCovered && !p.excludesPath(m.Directory(), held.Node) {
 			kept = append(kept, document.KeptMount{Source: held.ID(), Node: place.Node, Path: m.Directory(), Inner: inner})
 		}
 	}
 	return kept
 }
 
-// excludesPath reports whether -exclude names a path of a node, or a directory above it.
+// isPlainLocalVolume reports whether a volume uses the local driver, and mounts no device or share. v may be nil.
+func isPlainLocalVolume(v *state.LocalVolume) bool {
+	return v != nil && v.Driver == "local" && v.Type+v.Device == ""
+}
+
+// excludesPath reports whether -exclude names a path on a node, or one of the path's parent directories.
 func (p *comparer) excludesPath(name, node string) bool {
-	return name != path.Dir(name) && (state.NamedBy(p.In.Exclude, state.DataDirectory+"."+state.SourceName(name, node)) || p.excludesPath(path.Dir(name), node))
+	if name == path.Dir(name) {
+		return false
+	}
+	id := state.DataDirectory + "." + state.SourceName(name, node)
+	return state.NamedBy(p.In.Exclude, id) || p.excludesPath(path.Dir(name), node)
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// DefinitionIn returns a service as a backup defines it, or nil if that was not read.
+// DefinitionIn returns a service as it is defined in a backup. It returns nil if the backup has not been decrypted, or
+// has no such service.
 func (p *Planner) DefinitionIn(backup, name string) *state.Application {
 	parts := lists.Find(p.Cluster.Observed.Parts, func(p state.Parts) bool { return p.Backup == backup })
 	spec := lists.Pointer(parts.Held, func(s *state.Spec) bool { return s.Kind == "service" && s.Name == name })

@@ -1,4 +1,7 @@
-// Package restore plans the applications' way back: files, data, single objects and rollbacks that are asked for,
-// the applications of a recovery, the refill of a new host, and the continuation of each. phases.go is its entry.
-// Package latest chooses the backup, and package data writes the steps on data. It changes no member of the swarm.
+// Package restore plans the steps that restore applications. It covers requested restores of files, data and single
+// objects, rollbacks, the applications in a recovery, the refill of a replacement host with a lost node's data, and the
+// continuation of each after an interruption. It never changes the swarm's membership.
+//
+// The entry points are in phases.go. Package latest chooses the backup, and package data builds the steps that restore
+// data.
 package restore

@@ -15,9 +15,11 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// A recovery fails if a service or container starts without data that any backup of the cluster holds.
+// This file makes a recovery fail if a service or container would start without data that any backup of the cluster
+// holds.
 
-// heldElsewhere returns a fault for each such source, with the newest backup that has it.
+// heldElsewhere returns a fault for each source that a recovered service or container needs, that the recovery's backup
+// lacks, and that another backup has. Each fault names the newest backup with the source.
 func (p *Planner) heldElsewhere(r data.Restore) (faults []state.Fault) {
 	if p.Plan.Move != nil {
 		return nil
@@ -25,10 +27,13 @@ func (p *Planner) heldElsewhere(r data.Restore) (faults []state.Fault) {
 	own, users := r.From.Backup, p.recoveredUsers(r)
 	named, lacks := map[string]bool{}, map[[4]string]bool{}
 	isLacking := func(b *state.Backup, held state.BackupData) bool {
-		if held.Image != nil || held.Missing || held.Empty() || held.IsLeftBehind || named[held.ID()] {
+		if held.Image != nil || named[held.ID()] {
 			return false
 		}
-		key := [4]string{b.Backup, held.ID(), held.Node, held.Machine} // most backups repeat the sources of others
+		if held.Missing || held.Empty() || held.IsLeftBehind {
+			return false
+		}
+		key := [4]string{b.Backup, held.ID(), held.Node, held.Machine} // Most backups list the same sources.
 		if _, isKnown := lacks[key]; !isKnown {
 			s := otherSource{common: p.common, own: own, holder: b, held: held}
 			lacks[key] = s.isWanted() && !p.Cluster.Durability.IsDisposableCopy(held) && slices.ContainsFunc(users, s.isLackedBy)
@@ -60,7 +65,8 @@ func (p *Planner) heldElsewhere(r data.Restore) (faults []state.Fault) {
 	}
 }
 
-// recoveredUsers returns the services and containers that a recovery brings back, each container as a service of one task.
+// recoveredUsers returns the services and containers that a recovery restores. Each container is represented as a
+// service with one task.
 func (p *Planner) recoveredUsers(r data.Restore) []state.Application {
 	users := slices.Clone(r.To.Services)
 	for _, c := range r.From.Backup.Containers {
@@ -71,13 +77,16 @@ func (p *Planner) recoveredUsers(r data.Restore) []state.Application {
 	return users
 }
 
-// otherSource is a source of any backup, as seen by the recovery from the backup own.
+// otherSource is a source in any of the cluster's backups, which a recovery may be missing.
 type otherSource struct {
 	*common
-	own, holder *state.Backup
-	held        state.BackupData
+	own    *state.Backup    // own is the backup that the recovery restores.
+	holder *state.Backup    // holder is the backup that has the source.
+	held   state.BackupData // held is the source's entry in holder.
 }
 
+// isWanted reports whether the recovery should have the source: it is selected, the configuration neither excludes nor
+// forgets it, and it is neither unnecessary nor covered by another source.
 func (s otherSource) isWanted() bool {
 	id := s.held.ID()
 	isForgotten := slices.ContainsFunc(s.Cluster.Declared.Backups, func(b schema.Backup) bool {
@@ -87,7 +96,8 @@ func (s otherSource) isWanted() bool {
 	return s.WantsPart(id) && !isForgotten && !s.places.IsNeedless(s.held) && !s.places.IsRedundant(s.own, s.held, s.WantsPart)
 }
 
-// placeOf is Locator.PlaceOf, also for a source whose block is gone.
+// placeOf returns the location to which a backed-up source would be restored. Unlike Locator.PlaceOf, it also works for
+// a source whose block has been removed from the configuration.
 func (p *common) placeOf(b *state.Backup, held state.BackupData) *cluster.Source {
 	place, _ := p.Cluster.Locator.PlaceOf(b, held)
 	if place.Kind == "" {
@@ -99,7 +109,8 @@ func (p *common) placeOf(b *state.Backup, held state.BackupData) *cluster.Source
 	return place
 }
 
-// isLackedBy reports whether a service uses the source, and finds it neither on its host nor among the restored data.
+// isLackedBy reports whether a service uses the source, and would find the source's data neither on its host nor among
+// the restored data.
 func (s otherSource) isLackedBy(a state.Application) bool {
 	if a.Excluded && s.held.Found || state.NamedBy(s.In.Exclude, selection.ApplicationPrefix+cmp.Or(a.Stack, a.Name)) {
 		return false
@@ -109,8 +120,9 @@ func (s otherSource) isLackedBy(a state.Application) bool {
 	isMissed := func(mounts ...state.DataMount) bool {
 		user := &state.Application{Name: a.Name, Mounts: mounts}
 		return usesSource(user, s.held, place) && !slices.ContainsFunc(s.own.Data, func(d state.BackupData) bool {
-			isOfOtherNode := isThere && !d.Shared && !s.held.Shared && d.Dump == nil && s.held.Dump == nil && d.NodeID != s.held.NodeID && d.Node != s.held.Node
-			isAccounted := d.Found || !d.Missing // lackingFound names a found source that is missing
+			isPerNode := !d.Shared && !s.held.Shared && d.Dump == nil && s.held.Dump == nil
+			isOfOtherNode := isThere && isPerNode && d.NodeID != s.held.NodeID && d.Node != s.held.Node
+			isAccounted := d.Found || !d.Missing // lackingFound reports a found source that is missing.
 			hasMoved := d.ID() == s.held.ID() && d.Earlier > s.holder.ID && !s.own.HoldsPerNode(d)
 			return isAccounted && (!isOfOtherNode || hasMoved) && s.standsIn(d, user, place)
 		})
@@ -124,7 +136,7 @@ func (s otherSource) isLackedBy(a state.Application) bool {
 	return slices.ContainsFunc(s.mountsOf(a), func(m state.DataMount) bool { return isMissed(m) }) && !s.survives(a, place)
 }
 
-// mountsOf returns the mounts of a service as its tasks have them.
+// mountsOf returns the mounts of a service, with the templates in their sources expanded for each of its tasks.
 func (s otherSource) mountsOf(a state.Application) (mounts []state.DataMount) {
 	if len(a.Tasks) == 0 {
 		return a.Mounts
@@ -139,15 +151,17 @@ func (s otherSource) mountsOf(a state.Application) (mounts []state.DataMount) {
 	return mounts
 }
 
-// mayStillBeAnonymous reports whether a service may still have the source as an anonymous volume, which no spec shows.
-// It has not if its own block no longer finds that, or if it has got another mount since.
+// mayStillBeAnonymous reports whether a service may still use the source as an anonymous volume, which its spec does
+// not show. That is ruled out if the source's own backup block no longer finds the volume, or if the service has been
+// given another mount since.
 func (s otherSource) mayStillBeAnonymous(a *state.Application) bool {
 	return s.holder.Backup != s.own.Backup && !slices.ContainsFunc(s.own.Data, func(d state.BackupData) bool {
 		return d.Image == nil && s.holder.CopyOf(d) == nil && usesSource(a, d, s.placeOf(s.own, d))
 	})
 }
 
-// standsIn reports whether a source of the recovered backup has what a user with at most one mount finds in a place.
+// standsIn reports whether d, a source of the recovery's backup, provides the data that user expects at place. user
+// must have at most one mount.
 func (s otherSource) standsIn(d state.BackupData, user *state.Application, place *cluster.Source) bool {
 	at, dir := s.placeOf(s.own, d), place.Path
 	if len(user.Mounts) > 0 && (dir == "" || state.Within(user.Mounts[0].Directory(), dir)) {
@@ -166,7 +180,7 @@ func (s otherSource) standsIn(d state.BackupData, user *state.Application, place
 	return at.Path != "" && dir != "" && state.Within(dir, at.Path) && !isExcluded
 }
 
-// survives reports whether the source is known to be where its user ran.
+// survives reports whether the source's data is known to still exist on the node on which service a ran.
 func (s otherSource) survives(a state.Application, place *cluster.Source) bool {
 	former := state.BackupNode{Name: s.held.Node, NodeID: s.held.NodeID}
 	ranOn := func(n state.BackupNode) bool {
@@ -179,7 +193,7 @@ func (s otherSource) survives(a state.Application, place *cluster.Source) bool {
 	switch {
 	case n == nil:
 		return false
-	case n.Host.Looked != state.Present: // a worker stays in a swarm that is made of a survivor
+	case n.Host.Looked != state.Present: // A worker remains in a cluster that is forced on a surviving manager.
 		isForced := s.Plan.Recovery != nil && s.Plan.Recovery.Rung == document.RungForce
 		return !n.IsManager() && (isForced || n.Entry != nil && n.Entry.Ready())
 	case s.held.Found && place.Replaces == nil && n.Host.Storage != nil && n.Content(place).IsVacant():

@@ -17,26 +17,28 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// A directory such as /etc/dokploy is stored as one source. This file adds the paths that applications own in it to a
-// backup as inner sources, which are then restored like any other directory or file. So are the subpaths that several
-// applications mount of one volume.
+// A directory such as /etc/dokploy is stored as one source, although several applications have files in it. This file
+// adds the paths that each application owns in such a directory to a backup as "inner sources", which are then restored
+// like any other directory or file. The same applies to the subpaths of one volume that several applications mount.
 
-// innerChoice selects inner sources.
+// innerChoice selects the paths inside shared directories that are restored as sources of their own.
 type innerChoice struct {
-	named    []string // as in -only
-	replaced []string // the applications that get all their paths
-	filled   []string // the applications that get the paths that are gone
+	named    []string // named lists paths by their names in -only.
+	replaced []string // replaced lists the applications of which all paths are restored.
+	filled   []string // filled lists the applications of which only the missing paths are restored.
 	// isWhole reports whether a directory is restored as a whole. It may be nil.
 	isWhole func(outer state.BackupData) bool
 }
 
-// WithInner returns a backup with the inner sources of some IDs.
+// WithInner returns c with an additional source for each of the IDs that names a path inside a shared directory. It
+// returns an unmet goal if such a directory can't be read.
 func (p *InnerSources) WithInner(c *lineage.Candidate, ids []string) (*lineage.Candidate, *cluster.Unmet) {
 	c, _, u := p.withInner(c, innerChoice{named: ids})
 	return c, u
 }
 
-// withInner returns a backup with the chosen inner sources, and the IDs of the directories that they stand for.
+// withInner returns c with an additional source for each chosen path inside a shared directory. divided lists the IDs
+// of the directories that those sources replace. u is set if a directory can't be read.
 func (p *InnerSources) withInner(c *lineage.Candidate, choice innerChoice) (_ *lineage.Candidate, divided []string, u *cluster.Unmet) {
 	b := *c.Backup
 	for _, outer := range c.Backup.Data {
@@ -45,7 +47,13 @@ func (p *InnerSources) withInner(c *lineage.Candidate, choice innerChoice) (_ *l
 		outer.Path = cmp.Or(place.Path, p.sharedVolumeDirectory(outer, place))
 		isVolume := outer.Kind == state.DataVolume && outer.Path != ""
 		isDecided := state.NamedBy(choice.named, outer.ID()) || state.NamedBy(p.In.Exclude, outer.ID())
-		if !isPlaced || isDecided || !applications.MayBeDivided(outer) && !isVolume || choice.isWhole != nil && choice.isWhole(outer) {
+		if !isPlaced || isDecided {
+			continue
+		}
+		if !applications.MayBeDivided(outer) && !isVolume {
+			continue
+		}
+		if choice.isWhole != nil && choice.isWhole(outer) {
 			continue
 		}
 		named := lists.Filter(choice.named, func(id string) bool {
@@ -60,14 +68,14 @@ func (p *InnerSources) withInner(c *lineage.Candidate, choice innerChoice) (_ *l
 		parts := slices.Concat(named, lists.Map(choice.replaced, func(name string) string { return selection.ApplicationPrefix + name }))
 		answer := p.ownedPaths(state.OwnedQuery{Repository: c.Repository, Backup: b.ID, Outer: outer, Node: place.Node, Parts: parts})
 		switch {
-		case answer == nil && len(named) == 0: // a rollback then refuses to replace the shared directory
+		case answer == nil && len(named) == 0: // A rollback then refuses to replace the shared directory.
 			continue
 		case answer == nil:
 			return c, nil, unreadDirectory(&b, outer, "it was not opened")
 		case answer.Problem != nil:
 			return c, nil, unreadDirectory(&b, outer, answer.Problem.Text)
 		}
-		if (!outer.Found || isVolume) && outer.Node != place.Node { // it is on another node now
+		if (!outer.Found || isVolume) && outer.Node != place.Node { // The source is on another node now.
 			outer.Node, outer.NodeID = place.Node, ""
 		}
 		chosen := p.chosenPaths(&b, outer, p.Cluster.Workloads.OwnedPathsIn(place), answer.Paths, choice)
@@ -75,26 +83,32 @@ func (p *InnerSources) withInner(c *lineage.Candidate, choice innerChoice) (_ *l
 			return isVolume && isUsedBy(&outer, name) && !slices.ContainsFunc(answer.Paths, func(o state.OwnedPath) bool { return slices.Contains(o.Applications, name) })
 		}
 		if lists.Count(chosen, outer.IsSeparable) == len(chosen) && !slices.ContainsFunc(choice.replaced, mountsWhole) {
-			b.Data, divided = slices.Concat(b.Data, lists.Map(chosen, outer.Inner)), append(divided, outer.ID())
+			b.Data = slices.Concat(b.Data, lists.Map(chosen, outer.Inner))
+			divided = append(divided, outer.ID())
 		}
 	}
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}, divided, nil
 }
 
-// sharedVolumeDirectory returns where a node has the files of a plain volume that several applications use, or "".
+// sharedVolumeDirectory returns the mountpoint of a plain local volume that several applications use. It returns "" for
+// any other source.
 func (p *InnerSources) sharedVolumeDirectory(held state.BackupData, place *cluster.Source) string {
 	n := p.Cluster.Membership.Node(place.Node)
-	if n == nil || n.Host.Storage == nil || len(held.OtherApplications) == 0 || held.Missing || held.Mounted {
+	if n == nil || n.Host.Storage == nil {
 		return ""
 	}
-	if v := n.Host.Storage.Volume(place.Volume); v != nil && v.Driver == "local" && v.Type+v.Device == "" {
+	if len(held.OtherApplications) == 0 || held.Missing || held.Mounted {
+		return ""
+	}
+	if v := n.Host.Storage.Volume(place.Volume); isPlainLocalVolume(v) {
 		return v.Mountpoint
 	}
 	return ""
 }
 
-// copyFor returns the backup's own copy of a directory that was passed over only for a loss of other applications, or
-// for a copy from before one of the chosen applications existed.
+// copyFor returns the copy of a shared directory to take the chosen applications' paths from. That is normally outer,
+// which may come from an earlier backup. It is the backup's own copy if that copy was rejected only because other
+// applications lost data, or if one of the chosen applications did not exist yet in the earlier copy.
 func (p *InnerSources) copyFor(c *lineage.Candidate, outer state.BackupData, choice innerChoice) state.BackupData {
 	names := slices.Concat(choice.replaced, choice.filled)
 	if outer.PassedOver == "" || len(names) == 0 {
@@ -108,17 +122,20 @@ func (p *InnerSources) copyFor(c *lineage.Candidate, outer state.BackupData, cho
 	isChosen := func(name string) bool { return slices.Contains(names, name) }
 	own, earlier := stored.Source(outer.ID()), p.places.Holder(c, outer.Earlier).Backup.Source(outer.ID())
 	isNewer := func(name string) bool { return isUsedBy(own, name) && !isUsedBy(earlier, name) }
-	if stored.Grade(outer.ID()) == state.GradeSuspect && own.For(isChosen).Grade().IsTrusted() || slices.ContainsFunc(names, isNewer) {
+	isOthersLoss := stored.Grade(outer.ID()) == state.GradeSuspect && own.For(isChosen).Grade().IsTrusted()
+	if isOthersLoss || slices.ContainsFunc(names, isNewer) {
 		return *own
 	}
 	return outer
 }
 
+// isUsedBy reports whether a backup lists an application as a user of a source. d may be nil.
 func isUsedBy(d *state.BackupData, application string) bool {
 	return d != nil && (d.Application == application || slices.Contains(d.OtherApplications, application))
 }
 
-// ownedPaths returns the answer to a query. Without one it asks for it in the plan, and returns nil.
+// ownedPaths returns the observed answer to a query for the applications' paths in a backed-up directory. If the
+// observation has no answer yet, ownedPaths adds the query to the plan and returns nil.
 func (p *InnerSources) ownedPaths(q state.OwnedQuery) *state.OwnedAnswer {
 	answer := lists.Pointer(p.Cluster.Observed.Owned, func(a *state.OwnedAnswer) bool {
 		return a.Backup == q.Backup && a.Outer.Name == q.Outer.Name && slices.Equal(a.Parts, q.Parts)
@@ -129,14 +146,16 @@ func (p *InnerSources) ownedPaths(q state.OwnedQuery) *state.OwnedAnswer {
 	return answer
 }
 
+// unreadDirectory returns the unmet goal for a shared directory whose contents can't be read from a backup.
 func unreadDirectory(b *state.Backup, outer state.BackupData, why string) *cluster.Unmet {
 	return &cluster.Unmet{Code: diag.BackupUnfit, About: cluster.Goal{Value: "restore the applications' files in " + outer.Path},
 		Reason: words.Sentence(fmt.Sprintf("%s of backup %s can't be read: %s", outer.ID(), b.ID, why)),
 		Remedy: "Fix that, or name another backup. To keep the current files, add -exclude=" + words.Argument(outer.ID())}
 }
 
-// chosenPaths returns the outermost of the chosen paths. A project's folder gives way to the paths in it if one of those
-// is excluded, or if another application has moved in since the backup.
+// chosenPaths returns the outermost of the backed-up paths that choice selects. A project's folder is replaced by the
+// paths inside it if one of those paths is excluded, or if another application has started to use the folder since the
+// backup.
 func (p *InnerSources) chosenPaths(b *state.Backup, outer state.BackupData, live, held []state.OwnedPath, choice innerChoice) []state.OwnedPath {
 	excluded := lists.Filter(held, func(o state.OwnedPath) bool { return p.comparer.excludesPath(outer.Inner(o).Path, outer.Node) })
 	return state.Outermost(lists.Filter(held, func(o state.OwnedPath) bool {
@@ -159,8 +178,9 @@ func (p *InnerSources) chosenPaths(b *state.Backup, outer state.BackupData, live
 	}))
 }
 
-// withGoneInner returns a backup with the inner sources that -only names, and with those that are gone of the
-// applications whose services or containers are asked for. A directory that is gone comes back whole.
+// withGoneInner returns c with additional sources for paths inside shared directories: the paths that -only names, and
+// the missing paths of the applications whose services or containers are requested. A directory that is missing
+// entirely is restored as a whole.
 func (p *InnerSources) withGoneInner(c *lineage.Candidate, objects []state.Spec) (*lineage.Candidate, *cluster.Unmet) {
 	filled := lists.Map(lists.Filter(objects, func(s state.Spec) bool { return selection.IsService(s) && !selection.Excluded(p.In.Exclude, s) }), selection.OwnerOf)
 	for _, held := range c.Backup.Containers {
@@ -174,11 +194,13 @@ func (p *InnerSources) withGoneInner(c *lineage.Candidate, objects []state.Spec)
 	return with, u
 }
 
+// isInner reports whether id names a source of b that is a path inside another source.
 func isInner(b *state.Backup, id string) bool {
 	return b.Source(id) != nil && b.Source(id).Inside != nil
 }
 
-// addGoneInner is withGoneInner for a restore of objects.
+// addGoneInner adds the named and the missing paths inside shared directories to the backup from which objects are
+// restored. It returns an unmet goal if such a directory can't be read.
 func (b objectData) addGoneInner() (u *cluster.Unmet) {
 	objects, _ := selection.AskedObjects(b.In.Only, b.In.Exclude, b.parts)
 	if slices.Contains(b.In.Only, selection.PartMissing) {
@@ -188,7 +210,8 @@ func (b objectData) addGoneInner() (u *cluster.Unmet) {
 	return u
 }
 
-// divideDirectories lets the applications' own paths stand for the directories that they share with others.
+// divideDirectories makes the rollback restore only the applications' own paths in the directories that they share with
+// other applications. It returns an unmet goal if such a directory can't be read.
 func (b *rollback) divideDirectories() (u *cluster.Unmet) {
 	users := b.heldUsers()
 	isWhole := func(outer state.BackupData) bool {
@@ -211,7 +234,8 @@ func (b *rollback) hasOtherUsers(outer state.BackupData) bool {
 	})
 }
 
-// withRenamed returns a backup with a source for each OLD=NEW among parts.
+// withRenamed returns c with an additional source for each OLD=NEW in parts. That source has the data of OLD and the
+// location of NEW. withRenamed returns an unmet goal if OLD is missing, or NEW is not a valid destination.
 func (p *InnerSources) withRenamed(c *lineage.Candidate, parts []string) (*lineage.Candidate, *cluster.Unmet) {
 	b := *c.Backup
 	for _, part := range lists.Set(parts) {
@@ -234,7 +258,9 @@ func (p *InnerSources) withRenamed(c *lineage.Candidate, parts []string) (*linea
 		}
 		from, _ := p.Cluster.Locator.PlaceOf(&b, *held)
 		d := held.WithoutPlace()
-		d.Name, d.Found, d.Node, d.NodeID = held.Name+"="+into, true, cmp.Or(from.Node, held.Node), ""
+		d.Name = held.Name + "=" + into
+		d.Found = true
+		d.Node, d.NodeID = cmp.Or(from.Node, held.Node), ""
 		to, _ := p.Cluster.Locator.PlaceOf(&b, d)
 		if reason, remedy := p.unfitPlace(d, from, to); reason != "" {
 			return c, refuse(reason, remedy)
@@ -245,7 +271,8 @@ func (p *InnerSources) withRenamed(c *lineage.Candidate, parts []string) (*linea
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}, nil
 }
 
-// unfitPlace says why a copy can't go from one place into another, or returns "".
+// unfitPlace returns the reason and the remedy if a source that was backed up at from can't be restored to the location
+// to. It returns two empty strings if the destination is valid.
 func (p *InnerSources) unfitPlace(held state.BackupData, from, to *cluster.Source) (reason, remedy string) {
 	const another = "Name another place after the equals sign."
 	n, old, into := p.Cluster.Membership.Node(to.Node), cmp.Or(from.Volume, from.Path), cmp.Or(to.Volume, to.Path)
@@ -275,7 +302,8 @@ func (p *InnerSources) unfitPlace(held state.BackupData, from, to *cluster.Sourc
 	return "", ""
 }
 
-// realPathOf returns the path of a place on a host, without links as far as they were observed. It is "" for an unknown volume.
+// realPathOf returns the path of a volume or directory on a host, with symbolic links resolved as far as they were
+// observed. It returns "" for an unknown volume.
 func realPathOf(s *cluster.Source, storage *state.Storage) string {
 	name := s.Path
 	if v := storage.Volume(s.Volume); v != nil {

@@ -19,27 +19,30 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// A recovery takes the swarm from a backup of all applications. An application that a newer partial backup holds
-// comes from that one: its sources, images and containers, and its specs.
+// A recovery restores the swarm from a backup of all applications. If a newer partial backup holds an application, that
+// application's sources, images, containers and specs come from the newer backup instead.
 
-// newer is a partial backup, and the applications that come from it.
+// newer is a partial backup that is newer than the recovery's backup, with the applications that are restored from it.
 type newer struct {
 	*lineage.Candidate
 	applications []string
 }
 
-// has reports whether a service comes from the backup.
+// has reports whether a service belongs to one of the applications that are restored from this backup.
 func (n newer) has(a state.Application) bool {
 	return slices.Contains(n.applications, cmp.Or(a.Stack, a.Name))
 }
 
-// WithNewer returns the backup of a swarm with each application as its newest good backup has it. A backup that is
-// named by its ID stays as it is.
+// WithNewer returns base, a backup of the whole swarm, with each application replaced by its version in the newest good
+// partial backup. No newer backup is used if the user has named base by its ID.
 func (p *Planner) WithNewer(base *lineage.Candidate) *lineage.Candidate {
 	services := cmp.Or(base.Backup.Opening.Content(), &state.Store{}).Applications
 	p.chooseNewer(base, services, func(n newer) string {
 		c := p.composed(base, []newer{n}, services)
-		if _, u := p.places.Recoverable(c, func(id string) bool { return c.Backup.Source(id).Earlier == n.Backup.ID && p.places.ComesAlong(c)(id) }); u != nil {
+		isFromNewer := func(id string) bool {
+			return c.Backup.Source(id).Earlier == n.Backup.ID && p.places.ComesAlong(c)(id)
+		}
+		if _, u := p.places.Recoverable(c, isFromNewer); u != nil {
 			return u.Reason
 		}
 		_, why := p.newerSpecs(n, c)
@@ -48,8 +51,8 @@ func (p *Planner) WithNewer(base *lineage.Candidate) *lineage.Candidate {
 	return p.withServers(p.composed(base, p.newer, services))
 }
 
-// chooseNewer finds the newest good partial backup of each application. obstacle says why an application can't come
-// from a backup, or returns "".
+// chooseNewer finds the newest good partial backup of each application, and stores the result in p.newer. obstacle
+// returns the reason why an application can't be restored from a backup, or "" if it can.
 func (p *Planner) chooseNewer(base *lineage.Candidate, services []state.Application, obstacle func(newer) string) {
 	if !p.finder.MeansLatest() {
 		return
@@ -73,8 +76,12 @@ func (p *Planner) chooseNewer(base *lineage.Candidate, services []state.Applicat
 				why = obstacle(newer{n.Candidate, []string{name}})
 			}
 			if why == "" {
-				n.applications, chosen = append(n.applications, name), append(chosen, name)
-			} else if failures[name]++; failures[name] == 1 {
+				n.applications = append(n.applications, name)
+				chosen = append(chosen, name)
+				continue
+			}
+			failures[name]++
+			if failures[name] == 1 {
 				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
 					Text:   fmt.Sprintf("%s does not come from its newest backup, %s (%s old). %s", name, n.Backup.ID, words.Span(p.In.Now.Sub(n.Backup.TakenAt)), why),
 					Remedy: fmt.Sprintf("Keep it from being pruned: requeen backup pin %s. To use it after this plan: requeen apply -restore=%[1]s -only=%s", n.Backup.ID, selection.ApplicationPrefix+name)})
@@ -86,7 +93,8 @@ func (p *Planner) chooseNewer(base *lineage.Candidate, services []state.Applicat
 	}
 }
 
-// ownersOf returns the applications of a backup that use one of its sources. A manifest names only those of a found source.
+// ownersOf returns the applications in a backup that use one of its sources. A manifest names the users only of an
+// automatically found source, so the users of other sources are looked up in services.
 func (p *common) ownersOf(b *state.Backup, held state.BackupData, services []state.Application) []string {
 	names := append([]string{held.Application}, held.OtherApplications...)
 	place, _ := p.Cluster.Locator.PlaceOf(b, held)
@@ -98,7 +106,8 @@ func (p *common) ownersOf(b *state.Backup, held state.BackupData, services []sta
 	return lists.Filter(names, func(name string) bool { return name != "" && state.Includes(b.Only, name) })
 }
 
-// applicationsIn returns the applications of which a backup lists a wanted source or container, sorted.
+// applicationsIn returns the sorted names of the applications for which a backup lists a selected source or container.
+// For a quick backup, that includes the applications without data.
 func (p *Planner) applicationsIn(b *state.Backup, services []state.Application) (names []string) {
 	for _, held := range b.Data {
 		if p.WantsPart(held.ID()) {
@@ -110,7 +119,7 @@ func (p *Planner) applicationsIn(b *state.Backup, services []state.Application) 
 			names = append(names, c.Application)
 		}
 	}
-	for _, a := range services { // after a rollback, only a quick backup has the specs of an application without data
+	for _, a := range services { // After a rollback, only a quick backup has the specs of an application without data.
 		name := cmp.Or(a.Stack, a.Name)
 		if b.Kind == state.KindQuick && state.Includes(b.Only, name) && len(p.In.Only)+len(p.In.Exclude) == 0 {
 			names = append(names, name)
@@ -119,7 +128,7 @@ func (p *Planner) applicationsIn(b *state.Backup, services []state.Application) 
 	return lists.Set(names)
 }
 
-// flawOf says why b is a worse backup of an application than base, or returns "".
+// flawOf returns a sentence on why b is a worse backup of the named application than base, or "" if b is not worse.
 func (p *Planner) flawOf(name string, b, base *state.Backup, services []state.Application) string {
 	if fault := lineage.Fault(b, p.In.Now); fault != "" {
 		return "That backup is passed over: " + words.Sentence(fault)
@@ -129,12 +138,17 @@ func (p *Planner) flawOf(name string, b, base *state.Backup, services []state.Ap
 	}
 	for _, d := range b.Data {
 		old := base.CopyOf(d)
-		if isWorse := old != nil && (d.Missing || !p.finder.Serves(b, d) && p.finder.Serves(base, *old)); isWorse && isOwn(b, d) {
+		if old == nil {
+			continue
+		}
+		isWorse := d.Missing || !p.finder.Serves(b, d) && p.finder.Serves(base, *old)
+		if isWorse && isOwn(b, d) {
 			return "That backup has no good copy of " + d.ID() + "."
 		}
 	}
-	for _, d := range base.Data { // an older dump would be fed over the newer files
-		if isOlderDump := d.Dump != nil && !d.Missing && !b.Holds(d.ID()); isOlderDump && isOwn(base, d) && !p.places.IsRedundant(b, d, p.WantsPart) {
+	for _, d := range base.Data { // An older dump would be loaded over the newer files.
+		isOlderDump := d.Dump != nil && !d.Missing && !b.Holds(d.ID())
+		if isOlderDump && isOwn(base, d) && !p.places.IsRedundant(b, d, p.WantsPart) {
 			return "That backup lacks " + d.ID() + "."
 		}
 	}
@@ -146,8 +160,9 @@ func (p *Planner) flawOf(name string, b, base *state.Backup, services []state.Ap
 	return ""
 }
 
-// composed returns base with the parts of newer backups, which are listed newest first. A source that several
-// applications share comes from the newest of their backups. One that only base holds stays.
+// composed returns a copy of base into which the sources and containers of the newer backups in list are merged. list
+// must be sorted newest first. A source that several applications share comes from the newest of their backups, and a
+// source that only base has is kept.
 func (p *Planner) composed(base *lineage.Candidate, list []newer, services []state.Application) *lineage.Candidate {
 	b := *base.Backup
 	for _, n := range slices.Backward(list) {
@@ -160,7 +175,7 @@ func (p *Planner) composed(base *lineage.Candidate, list []newer, services []sta
 		for _, d := range taken.Data {
 			b.Data = append(b.Data, latest.Borrow(&b, n.Backup, d))
 		}
-		for _, d := range n.Backup.Data { // a new source that could not be read is reported as lacking
+		for _, d := range n.Backup.Data { // A new source that could not be read is added so that it is reported as missing.
 			if isUnlisted := b.Source(d.ID()) == nil && b.CopyOf(d) == nil; d.Missing && isUnlisted && isTaken(d.Application) {
 				b.Data = append(b.Data, latest.Borrow(&b, n.Backup, d))
 			}
@@ -173,7 +188,8 @@ func (p *Planner) composed(base *lineage.Candidate, list []newer, services []sta
 			return !isTaken(c.Application) || !p.Data.Containers.CoversContainer(n.Backup, c)
 		})
 		for _, c := range n.Backup.Containers {
-			if c.Earlier = n.Backup.ID; isTaken(c.Application) {
+			c.Earlier = n.Backup.ID
+			if isTaken(c.Application) {
 				b.Containers = append(b.Containers, c)
 			}
 		}
@@ -181,7 +197,8 @@ func (p *Planner) composed(base *lineage.Candidate, list []newer, services []sta
 	return &lineage.Candidate{Backup: &b, Repository: base.Repository}
 }
 
-// withRecordedNewer returns the backup of an interrupted recovery with the newer parts that its record names, or why it can't.
+// withRecordedNewer returns base merged with the parts from other backups that the record of an interrupted restore
+// names, and resets p.newer to match the record. It returns nil and a reason if one of those backups is unavailable.
 func (p *Planner) withRecordedNewer(base *lineage.Candidate, r *cluster.PendingRestore) (*lineage.Candidate, string) {
 	p.newer = nil
 	for _, names := range words.Alike(slices.Sorted(maps.Keys(r.Newer)), func(name string) string { return r.Newer[name] }) {
@@ -199,7 +216,7 @@ func (p *Planner) withRecordedNewer(base *lineage.Candidate, r *cluster.PendingR
 	return c, why
 }
 
-// noteNewer says in the plan and in the swarm's record which application comes from which backup.
+// noteNewer records in r, and reports in the plan's warnings, which applications are restored from which newer backup.
 func (p *Planner) noteNewer(r *data.Restore) {
 	var sentences, older []string
 	for _, n := range p.newer {
@@ -235,16 +252,17 @@ func (p *Planner) noteNewer(r *data.Restore) {
 	}
 }
 
-// wasRolledBack reports whether a rollback of an application began after a backup. No repository records the
-// rollback's target, which may be that very backup.
+// wasRolledBack reports whether a rollback of an application began after the backup since was made. No repository
+// records which backup the rollback restored, so it may have been that same backup.
 func (p *Planner) wasRolledBack(name string, since *state.Backup) bool {
 	return slices.ContainsFunc(p.Cluster.History.Manifests(), func(b state.Backup) bool {
 		return b.IsUndo() && b.TakenAt.After(since.TakenAt) && state.NamedBy(b.Only, selection.ApplicationPrefix+name)
 	})
 }
 
-// newerSpecs compares the specs of applications in their newer backup with those of the recovered swarm. It returns
-// the objects that differ, or why those can't come back. all is the composed backup.
+// newerSpecs compares the specs of the applications in a newer backup with those of the recovered swarm. It returns the
+// objects that differ, or nil and the reason why they can't be restored. all is the merged backup of the whole
+// recovery.
 func (p *Planner) newerSpecs(n newer, all *lineage.Candidate) (*objectsBack, string) {
 	b, why := p.specsFrom(n.Candidate, lists.Map(n.applications, func(name string) string { return selection.ApplicationPrefix + name }))
 	if b == nil {
@@ -261,33 +279,36 @@ func (p *Planner) newerSpecs(n newer, all *lineage.Candidate) (*objectsBack, str
 	return b, ""
 }
 
-// specsFrom compares parts of another backup with the recovered swarm. It returns the objects that differ, or why those
-// can't come back.
+// specsFrom compares the parts that only names in another backup with the recovered swarm. It returns the objects that
+// differ, or nil and the reason why they can't be restored.
 func (p *Planner) specsFrom(c *lineage.Candidate, only []string) (*objectsBack, string) {
-	apart := p.withScratchPlan() // the refusals of this comparison must not stop the recovery
+	apart := p.withScratchPlan() // Refusals in this comparison must not stop the recovery.
 	parts, u := apart.search.Opened(cluster.Goal{}, c)
 	if u != nil {
-		if p.Plan.Opens = cmp.Or(p.Plan.Opens, apart.Plan.Opens); parts != nil {
+		p.Plan.Opens = cmp.Or(p.Plan.Opens, apart.Plan.Opens)
+		if parts != nil {
 			return nil, "That backup can't be opened: " + words.Sentence(parts.Problem.Text)
 		}
 		return nil, "That backup was not opened."
 	}
 	apart.In.Only = only
-	apart.In.Exclude = []string{state.DataVolume + ".*"} // the recovery judges the volumes
+	apart.In.Exclude = []string{state.DataVolume + ".*"} // The recovery checks the volumes itself.
 	for _, s := range parts.Held {
-		if s.Finished || applicationOf(s).IsJob() { // it would run again
+		if s.Finished || applicationOf(s).IsJob() { // Restoring the service would run it again.
 			apart.In.Exclude = append(apart.In.Exclude, s.Part())
 		}
 	}
 	b := &objectsBack{common: apart, parts: parts, from: c, to: &data.Target{}, withData: true}
-	if b.choice().choose(); b.refused {
+	b.choice().choose()
+	if b.refused {
 		return nil, apart.Plan.Unmet[0].Reason
 	}
 	return b, ""
 }
 
-// defineNewer adds the specs of the newer backups to a recovery or its continuation, or says why it can't. Services
-// are updated before any source is restored, while they are withheld. New ones are made once the data are back.
+// defineNewer adds the steps that apply the specs from the newer backups to a recovery or its continuation. It returns
+// the reason if that is impossible, and "" otherwise. Existing services are updated before any source is restored,
+// while they are kept stopped. New services are created after the data is restored.
 func (p *Planner) defineNewer(r *data.Restore) string {
 	hasBegun := slices.ContainsFunc(r.From.Backup.Data, func(d state.BackupData) bool { return p.places.IsBack(r.ID, d.ID()) })
 	for _, n := range p.newer {
@@ -295,11 +316,13 @@ func (p *Planner) defineNewer(r *data.Restore) string {
 		if b == nil {
 			return why
 		}
-		b.through, r.Objects = r.Through, cmp.Or(r.Objects, &data.Objects{})
+		b.through = r.Through
+		r.Objects = cmp.Or(r.Objects, &data.Objects{})
 		removed := b.removedServices(r.To)
-		if hasBegun { // a service that runs again was updated, and has been adapted since
+		if hasBegun { // A service that runs again has already been updated, and adapted since.
 			b.updated = lists.Filter(b.updated, func(o objectMade) bool { return slices.Contains(r.Withheld, o.Name) })
-			removed = lists.Filter(removed, func(name string) bool { return slices.Contains(r.Withheld, name) }) // others may be new
+			// Others may be new.
+			removed = lists.Filter(removed, func(name string) bool { return slices.Contains(r.Withheld, name) })
 		}
 		b.describeIn(r.To, removed)
 		b.withhold(r)
@@ -313,7 +336,8 @@ func (p *Planner) defineNewer(r *data.Restore) string {
 				list = &r.Objects.Servers
 			}
 			o.home = recoveredHome(p.Cluster.Observed, *r, applicationOf(o.Spec))
-			list.Steps, list.Adapted = append(list.Steps, b.writer().create(o.Kind, []objectMade{o})), append(list.Adapted, o.Name)
+			list.Steps = append(list.Steps, b.writer().create(o.Kind, []objectMade{o}))
+			list.Adapted = append(list.Adapted, o.Name)
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, b.Plan.Hazards...)
 	}
@@ -322,23 +346,27 @@ func (p *Planner) defineNewer(r *data.Restore) string {
 
 func isNewService(o objectMade) bool { return selection.IsService(o.Spec) && o.now.Name == "" }
 
-// defineFirst adds the steps that update withheld services, and make what those need. which names the spec.
+// defineFirst adds the steps that run before the data is restored: they update the stopped services, and create the
+// objects that those services need. which describes the new spec in each step's reason.
 func (b *objectsBack) defineFirst(r *data.Restore, which string) {
 	for _, d := range b.writer().objectSteps(func(o objectMade) bool { return !isNewService(o) }) {
 		if o := &d.Step.Objects.Objects[0]; d.Step.Kind == document.UpdateService {
-			o.Version, o.Replaces, d.Step.Risk, d.Changes = 0, state.AnySpec, document.Safe, ""
+			o.Version, o.Replaces = 0, state.AnySpec
+			d.Step.Risk = document.Safe
+			d.Changes = ""
 			d.Step.Reason = "Gives " + o.Name + " " + which + "."
 		}
 		r.Objects.First.Steps = append(r.Objects.First.Steps, d)
 	}
 }
 
-// originOf returns the backup whose spec a recovery gives a service.
+// originOf returns the backup from which a recovery takes a service's spec.
 func (p *Planner) originOf(r data.Restore, a state.Application) *lineage.Candidate {
 	return cmp.Or(p.serverOrigins[a.Name], lists.Find(p.newer, func(n newer) bool { return n.has(a) }).Candidate, r.From)
 }
 
-// chooseRecoveredImages decides how some services, and the new ones, get the images that they ran in their own backups.
+// chooseRecoveredImages decides how the named services and the newly created ones get the images that they ran in the
+// backups that their specs come from.
 func (p *Planner) chooseRecoveredImages(r data.Restore, names []string) {
 	objects := cmp.Or(r.Objects, &data.Objects{})
 	names = slices.Concat(names, objects.Servers.Adapted, objects.Rest.Adapted)
@@ -346,7 +374,7 @@ func (p *Planner) chooseRecoveredImages(r data.Restore, names []string) {
 	for _, group := range words.Alike(services, func(a state.Application) string { return p.originOf(r, a).Backup.ID }) {
 		origin := p.originOf(r, group[0])
 		own := *origin.Backup
-		own.Data, own.Stored = r.From.Backup.Data, r.From.Backup.Stored // another backup may hold the image
+		own.Data, own.Stored = r.From.Backup.Data, r.From.Backup.Stored // Another backup may hold the image.
 		p.images.ChooseImages(&lineage.Candidate{Backup: &own, Repository: origin.Repository}, r.To, lists.Map(group, func(a state.Application) string { return a.Name }), nil)
 	}
 	for _, d := range slices.Concat(objects.Servers.Steps, objects.Rest.Steps) {
@@ -355,7 +383,8 @@ func (p *Planner) chooseRecoveredImages(r data.Restore, names []string) {
 	}
 }
 
-// removedServices returns the applications' services that the newer backup lacks.
+// removedServices returns the names of the selected applications' services that the target has and the newer backup
+// does not. Jobs are ignored.
 func (b *objectsBack) removedServices(to *data.Target) (names []string) {
 	for _, a := range to.Services {
 		if b.WantsApplication(cmp.Or(a.Stack, a.Name)) && !a.IsJob() && selection.Find(b.parts.Held, "service."+a.Name) == nil {
@@ -365,7 +394,8 @@ func (b *objectsBack) removedServices(to *data.Target) (names []string) {
 	return names
 }
 
-// describeIn makes a target list the services as they are after the steps.
+// describeIn updates the target's list of services to what it will be after the steps: the created and updated services
+// are added or replaced, and those in removed are dropped.
 func (b *objectsBack) describeIn(to *data.Target, removed []string) {
 	defined := b.services()
 	to.Services = lists.Filter(to.Services, func(a state.Application) bool {
@@ -378,7 +408,8 @@ func (b *objectsBack) describeIn(to *data.Target, removed []string) {
 	slices.SortFunc(to.Services, func(x, y state.Application) int { return strings.Compare(x.Name, y.Name) })
 }
 
-// withhold makes the updated services wait for their applications' data. Their former specs may mount none.
+// withhold keeps the updated services stopped until their applications' data is restored. This has to be explicit,
+// because their former specs may not mount that data.
 func (b *objectsBack) withhold(r *data.Restore) {
 	for i, d := range r.List {
 		for _, o := range b.updated {
@@ -389,8 +420,8 @@ func (b *objectsBack) withhold(r *data.Restore) {
 	}
 }
 
-// recoveredHome returns the node with the data of a new service, "" where the swarm may choose. The node
-// may get a new ID.
+// recoveredHome returns a reference to the node on which a newly created service must start because its data is there,
+// or "" if the swarm may choose. It prefers a hostname or a block's name to an ID, because the node may get a new ID.
 func recoveredHome(st *state.State, r data.Restore, a *state.Application) string {
 	if a.Mode != state.ModeReplicated || len(a.Tasks) != 1 || len(r.To.Takers(a)) < 2 {
 		return ""
@@ -404,7 +435,7 @@ func recoveredHome(st *state.State, r data.Restore, a *state.Application) string
 			return string(state.HomeNamed(n.Hostname))
 		case n.Declared != nil:
 			return string(state.HomeOfBlock(n.Declared.Declared.Name))
-		default: // no step makes it join again
+		default: // No step makes this node rejoin, so its ID stays valid.
 			return n.ID
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// applicationOf returns a service of a backup with what it needs to run.
+// applicationOf converts a service's spec to a state.Application with its image, constraints, mounts and tasks.
 func applicationOf(s state.Spec) *state.Application {
 	a := &state.Application{Name: s.Name, Stack: s.Stack(), Mode: s.Fields["mode"].Value, Image: s.Fields["image"].Value, Constraints: s.Constraints,
 		Mounts: slices.Clone(s.Binds), Tasks: s.Tasks}
@@ -27,7 +27,7 @@ func applicationOf(s state.Spec) *state.Application {
 	return a
 }
 
-// services returns those that the plan creates or updates.
+// services returns the services that the plan creates or updates.
 func (b *objectsBack) services() (list []*state.Application) {
 	for _, o := range slices.Concat(b.made, b.updated) {
 		if o.Kind == "service" {
@@ -37,7 +37,8 @@ func (b *objectsBack) services() (list []*state.Application) {
 	return list
 }
 
-// needs reports whether a service mounts a source. Of copies from several nodes it needs those that it worked with.
+// needs reports whether a service mounts a backed-up source. If the backup has copies from several nodes, the service
+// needs only the copies that its tasks used.
 func (b *objectsBack) needs(a *state.Application, held state.BackupData) bool {
 	d, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
 	if held.Dump != nil || b.Cluster.Homes.IsOldCopy(b.from.Backup, held) {
@@ -49,8 +50,8 @@ func (b *objectsBack) needs(a *state.Application, held state.BackupData) bool {
 	return data.Uses(a, d)
 }
 
-// holdersFor returns the nodes that have a source. Another node than its own counts only if it is the home
-// now, or the service may start there.
+// holdersFor returns the nodes on which a source currently exists for a service. A node other than the source's own
+// counts only if the data has moved there, the source is shared, or the service may start there.
 func (b *objectsBack) holdersFor(a *state.Application, held state.BackupData) []*cluster.Node {
 	if homes := laterHomes(b.Cluster, b.from.Backup, held); len(homes) > 0 {
 		return homes
@@ -61,15 +62,17 @@ func (b *objectsBack) holdersFor(a *state.Application, held state.BackupData) []
 	})
 }
 
+// mayStartOn reports whether the swarm may schedule a task of a service on a node.
 func (b *objectsBack) mayStartOn(a *state.Application, n *cluster.Node) bool {
 	return slices.ContainsFunc(b.to.Takers(a), func(o data.TargetNode) bool { return o.Declared == n })
 }
 
-// fillsFor reports whether a source is restored for a service that comes back. A path that its host was not
-// asked for is, since nothing that is there is replaced.
+// fillsFor reports whether a source has to be restored because a restored service needs it and no node has it. A path
+// that was not inspected on its host is restored too, since such a restore replaces no existing files.
 func (b objectData) fillsFor(a *state.Application, held state.BackupData) bool {
 	if v, isOfService := held.ServiceVolume(); isOfService {
-		now := b.Cluster.Workloads.Application(a.Name) // the spec of the backup lacks the volume that an earlier restore has given it
+		// The spec in the backup lacks the volume that an earlier restore has given the service.
+		now := b.Cluster.Workloads.Application(a.Name)
 		return b.mayFill(held) && v.Service == a.Name && (now == nil || now.MountsVolume(v.Named()))
 	}
 	if !b.mayFill(held) || !b.needs(a, held) || len(b.holdersFor(a, held)) > 0 {
@@ -80,11 +83,14 @@ func (b objectData) fillsFor(a *state.Application, held state.BackupData) bool {
 	return n == nil || n.Has(d, held) == state.Absent || n.Host.Storage != nil
 }
 
+// mayFill reports whether a source may be restored without being named: it is not an image, the backup has its data,
+// and -exclude does not name it.
 func (b objectData) mayFill(held state.BackupData) bool {
 	return held.Kind != state.DataImage && !held.Missing && !state.NamedBy(b.In.Exclude, held.ID())
 }
 
-// gone returns the IDs of the volumes and directories that come back because they are missing.
+// gone returns the IDs of the volumes, directories and dumps that are restored because they are missing, although -only
+// does not name them. It warns about the sources and containers that could not be checked.
 func (b objectData) gone() (ids []string) {
 	var unchecked []string
 	services := b.services()
@@ -117,7 +123,7 @@ func (b objectData) gone() (ids []string) {
 	return ids
 }
 
-// uncheckedContainers returns the IDs of the containers of which -only=missing can't know whether they are gone.
+// uncheckedContainers returns the IDs of the containers for which -only=missing can't tell whether they still exist.
 func (b objectData) uncheckedContainers() (ids []string) {
 	for _, held := range b.from.Backup.Containers {
 		isOpen := slices.Contains(b.In.Only, selection.PartMissing) && !b.WantsPart(held.ID()) && !state.NamedBy(b.In.Exclude, held.ID())
@@ -128,7 +134,8 @@ func (b objectData) uncheckedContainers() (ids []string) {
 	return ids
 }
 
-// chooseData returns the restore of the data that are named or missing, and of the images that nodes lack.
+// chooseData returns the restore of the data and containers that are named or missing, and of the images that nodes
+// lack. u is set if the restore is impossible.
 func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 	r = data.Restore{ID: b.Data.NewRestoreID(b.from), From: b.from, To: b.to, Replace: true, Through: b.through, Why: "You asked for a data restore"}
 	if !b.withData {
@@ -144,7 +151,8 @@ func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 	for i := range r.List {
 		r.List[i].Fills = slices.Contains(gone, r.List[i].Held.ID())
 	}
-	// The swarm records of the last source whether the restore replaces what is there.
+	// The swarm's record takes from the last source whether the restore replaces existing data, so those sources go
+	// last.
 	slices.SortStableFunc(r.List, func(x, y data.Restored) int { return fillRank(y) - fillRank(x) })
 	if u = b.places.Former(b.goal, &r); u != nil {
 		return r, u
@@ -170,6 +178,7 @@ func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 	return r, u
 }
 
+// fillRank returns a sort key: 1 for a source that only fills an empty location, and 0 for one that replaces data.
 func fillRank(d data.Restored) int {
 	if d.Fills {
 		return 1
@@ -177,28 +186,31 @@ func fillRank(d data.Restored) int {
 	return 0
 }
 
-// missingImages returns the images without which a service that is asked for can't start.
+// missingImages returns the loads of the images that -only does not name, but that a restored service needs or that
+// -only=missing finds missing.
 func (b objectData) missingImages() (list []data.ImageLoad) {
 	unnamed := func(id string) bool { return !b.WantsPart(id) && !state.NamedBy(b.In.Exclude, id) }
 	services := b.services()
 	for _, load := range b.images.ImageLoads(b.from.Backup, b.to, unnamed, false) {
 		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool { return a.Image == load.Held.Image.Reference })
 		isGone := len(load.Waiting) > 0 || b.Cluster.Locator.Presence(b.from.Backup, load.Held) == state.Absent && !b.isOfExcluded(load.Held.Image)
-		if load.Fills = true; isNeeded || isGone && slices.Contains(b.In.Only, selection.PartMissing) {
+		load.Fills = true
+		if isNeeded || isGone && slices.Contains(b.In.Only, selection.PartMissing) {
 			list = append(list, load)
 		}
 	}
 	return list
 }
 
-// isOfExcluded reports whether all services of the backup that have an image are left out.
+// isOfExcluded reports whether -exclude names every service in the backup that uses an image.
 func (b objectData) isOfExcluded(image *state.BackupImage) bool {
 	return !slices.ContainsFunc(b.parts.Held, func(s state.Spec) bool {
 		return s.Fields["image"].Value == image.Reference && !selection.Excluded(b.In.Exclude, s)
 	})
 }
 
-// isAdaptation reports whether a field of a living service differs from the backup only as a restore has changed it.
+// isAdaptation reports whether a field of a live service differs from the backup only because an earlier restore has
+// adapted it, to a local image tag or to a replacement node.
 func (b *objectsBack) isAdaptation(path string, now, held state.Spec) bool {
 	if image := held.Fields["image"].Value; path == "image" {
 		return state.IsPinned(image) && now.Fields["image"].Value == state.LocalTag(image)
@@ -207,8 +219,9 @@ func (b *objectsBack) isAdaptation(path string, now, held state.Spec) bool {
 	return path == "constraints" && len(b.to.Successions) > 0 && sorted(now.Constraints) == sorted(placement.WithSuccessors(held.Constraints, b.to.Successions))
 }
 
-// lacksDump reports whether a dump's service is made by the plan, and would start without its data. It refuses
-// the service where that is not known.
+// lacksDump reports whether a dump has to be restored, because the plan creates its database service and that service
+// would otherwise start without data. If it is not known whether the service would find its data, lacksDump refuses the
+// service.
 func (b objectData) lacksDump(held state.BackupData, isBrought func(id string) bool) bool {
 	isService := func(s state.Spec) bool { return s.Kind == "service" && s.Name == held.Dump.Service }
 	at := slices.IndexFunc(b.made, func(o objectMade) bool { return isService(o.Spec) })
@@ -227,7 +240,8 @@ func (b objectData) lacksDump(held state.BackupData, isBrought func(id string) b
 	return false
 }
 
-// chooseImages decides on the images of the services that get new tasks, and puts their pins into the updates.
+// chooseImages decides which images the restored services run, and adds pinned images to their updates. It returns an
+// unmet goal if a required image is no longer available.
 func (b objectData) chooseImages() *cluster.Unmet {
 	specs := lists.Map(slices.Concat(b.made, b.updated), func(o objectMade) state.Spec { return o.Spec })
 	specs = append(specs, lists.Filter(b.asked, func(s state.Spec) bool { return b.WantsApplication(selection.OwnerOf(s)) })...)
@@ -250,11 +264,13 @@ func (b objectData) chooseImages() *cluster.Unmet {
 	return b.images.GoneImages(b.goal)
 }
 
-// updateImage has the update of a living service lead to a pin, which the service may have already.
+// updateImage makes the update of a live service set the image pin. It records no change if the service already has
+// that image.
 func (b objectData) updateImage(held, now state.Spec, pin string) {
 	at := slices.IndexFunc(b.updated, func(o objectMade) bool { return o.Part() == held.Part() })
 	if at < 0 {
-		at, b.updated = len(b.updated), append(b.updated, objectMade{Spec: held, now: now})
+		at = len(b.updated)
+		b.updated = append(b.updated, objectMade{Spec: held, now: now})
 	}
 	o := &b.updated[at]
 	o.changes = lists.Filter(o.changes, func(f specdiff.Field) bool { return f.Path != "image" })

@@ -17,27 +17,33 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// This file keeps a service with its data when it gets its definition from a backup.
+// This file keeps a service on the node with its data when the service's definition is restored from a backup.
 
-// dataNodes returns the nodes whose own disks have the data of a service after the plan. It returns none for a
-// service that runs away from its data and gets none: a person has to choose between the copies.
+// dataNodes returns the nodes whose local disks will hold a service's non-disposable data after the plan. It returns
+// none for a service that runs on another node than its data and gets no data restored, because a person has to choose
+// between the copies.
 func (b *objectsBack) dataNodes(o objectMade, restored []data.Restored) []*cluster.Node {
 	return b.sourceNodes(o, restored, func(held state.BackupData) bool { return !b.Cluster.Durability.IsDisposableCopy(held) })
 }
 
-// sourceNodes is dataNodes for those sources of the backup that count.
+// sourceNodes returns the nodes whose local disks will hold a service's data after the plan, considering only the
+// backed-up sources that satisfy counts. If those give no node, it uses the service's recorded data homes.
 func (b *objectsBack) sourceNodes(o objectMade, restored []data.Restored, counts func(state.BackupData) bool) (nodes []*cluster.Node) {
 	if o.Kind != "service" {
 		return nil
 	}
 	a, exists := applicationOf(o.Spec), o.now.ID != ""
 	for _, held := range b.from.Backup.Data {
-		if !exists && held.Dump != nil && held.Dump.Service == o.Name && b.Cluster.Locator.DumpedFilesPresence(held) == state.Present {
+		isOwnDump := held.Dump != nil && held.Dump.Service == o.Name
+		if !exists && isOwnDump && b.Cluster.Locator.DumpedFilesPresence(held) == state.Present {
 			nodes = lists.AppendNew(nodes, b.Cluster.Membership.Successor(held.Node, held.NodeID))
 		}
 		d, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
 		isShared := held.Shared || slices.Contains(o.Shared, d.Volume)
-		if isShared || !b.needs(a, held) || !data.UsesAsData(a, d) || !counts(held) {
+		if isShared || !b.needs(a, held) {
+			continue
+		}
+		if !data.UsesAsData(a, d) || !counts(held) {
 			continue
 		}
 		if at := slices.IndexFunc(restored, func(d data.Restored) bool { return d.Held.ID() == held.ID() }); at >= 0 {
@@ -62,7 +68,8 @@ func (b *objectsBack) sourceNodes(o objectMade, restored []data.Restored, counts
 	return nodes
 }
 
-// lastNodesAway returns the nodes on which a service that is on no node has last run in place of its home.
+// lastNodesAway returns the nodes on which a service last ran, if it has no task now and those nodes are not the ones
+// that hold its current data.
 func (b *objectsBack) lastNodesAway(service string) (nodes []*cluster.Node) {
 	for _, h := range b.Cluster.Homes.All().OfService(service) {
 		if h.StartsAway && len(h.Away) == 0 {
@@ -72,14 +79,16 @@ func (b *objectsBack) lastNodesAway(service string) (nodes []*cluster.Node) {
 	return nodes
 }
 
-// isGivenUp reports whether -exclude names a source whose nodes can't start the service.
+// isGivenUp reports whether the user has abandoned a source: -exclude names it, and the service can't start on any node
+// that has it.
 func (b *objectsBack) isGivenUp(a *state.Application, held state.BackupData) bool {
 	mayStart := func(n *cluster.Node) bool { return b.mayStartOn(a, n) }
 	return state.NamedBy(b.In.Exclude, held.ID()) && !slices.ContainsFunc(b.holdersFor(a, held), mayStart)
 }
 
-// homeOf returns the ID of the node to which a service is tied until it runs: the only one that has its data, or gets
-// them. It is "" where the swarm may choose. A service that is not expected to run is not tied, since it would stay so.
+// homeOf returns the ID of the node to which a restored service is temporarily constrained until it runs: the only node
+// that has or gets the service's data. It returns "" if the swarm may choose. A service that is not expected to run
+// gets no constraint, because the constraint would never be removed.
 func (b *objectsBack) homeOf(o objectMade, restored []data.Restored) string {
 	a := applicationOf(o.Spec)
 	live := b.Cluster.Workloads.Application(o.Name)
@@ -94,7 +103,7 @@ func (b *objectsBack) homeOf(o objectMade, restored []data.Restored) string {
 	if len(homes) == 0 {
 		homes = b.lastNodesAway(o.Name)
 	}
-	if len(homes) == 0 { // disposable data are worth a tie, but no wait
+	if len(homes) == 0 { // Disposable data justifies a constraint, but not waiting for its node.
 		homes = lists.Filter(b.sourceNodes(o, restored, b.Cluster.Durability.IsDisposableCopy), func(n *cluster.Node) bool { return b.mayStartOn(a, n) })
 	}
 	if len(homes) != 1 || !isMember(homes[0]) {
@@ -107,20 +116,22 @@ func (b *objectsBack) homeOf(o objectMade, restored []data.Restored) string {
 	return homes[0].Entry.ID
 }
 
-// isAwaited reports whether the plan waits for a service of the backup. A tie has to last until its service runs.
+// isAwaited reports whether the plan waits for a service of the backup to run. It waits for each service that ran in
+// the backup, and for each service with a temporary constraint, which has to stay until the service runs.
 func (b objectWriter) isAwaited(s state.Spec) bool {
 	isTied := func(o objectMade) bool { return o.Part() == s.Part() && o.home != "" }
 	return applicationOf(s).Ran() || slices.ContainsFunc(b.made, isTied) || slices.ContainsFunc(b.updated, isTied)
 }
 
+// isMember reports whether a node has an entry in the swarm. n may be nil.
 func isMember(n *cluster.Node) bool { return n != nil && n.Entry != nil }
 
-// taskNodeCount returns on how many nodes a service had tasks.
+// taskNodeCount returns the number of nodes on which a service had tasks.
 func taskNodeCount(s state.Spec) int {
 	return len(lists.Set(lists.Map(s.Tasks, func(t state.PlannedTask) string { return t.NodeID })))
 }
 
-// constrainToData replaces those constraints of the backup that would separate services from their data.
+// constrainToData replaces the backed-up placement constraints that would keep services away from their data.
 func (b objectData) constrainToData(restored []data.Restored) {
 	for _, list := range [][]objectMade{b.made, b.updated} {
 		for i, o := range list {
@@ -138,8 +149,9 @@ func (b objectData) constrainToData(restored []data.Restored) {
 	}
 }
 
-// tiedCacheNodes returns the node that gets the disposable data of a service, if the service is tied to that node now.
-// Such data are worth keeping a constraint for, but no new one.
+// tiedCacheNodes returns the node to which a service's disposable data is restored, if the service's current
+// constraints allow only that node. It returns nil otherwise. Disposable data justifies keeping a constraint, but not
+// adding one.
 func (b objectData) tiedCacheNodes(o objectMade, restored []data.Restored) []*cluster.Node {
 	isRestored := func(held state.BackupData) bool {
 		return slices.ContainsFunc(restored, func(d data.Restored) bool { return d.Held.ID() == held.ID() })
@@ -154,7 +166,8 @@ func (b objectData) tiedCacheNodes(o objectMade, restored []data.Restored) []*cl
 	return nodes
 }
 
-// constraintsFor returns the constraints that a service needs to stay on some nodes, or nil if the backup's will do.
+// constraintsFor returns the constraints that keep a service on the nodes with its data, or nil if the constraints in
+// the backup are to be used.
 func (b objectData) constraintsFor(o objectMade, homes []*cluster.Node) []string {
 	ids := lists.Set(lists.Map(homes, func(n *cluster.Node) string { return n.Entry.ID }))
 	held := b.constraints(o.Spec)
@@ -175,7 +188,8 @@ func (b objectData) constraintsFor(o objectMade, homes []*cluster.Node) []string
 	return nil
 }
 
-// nodesFulfilling returns the sorted IDs of the nodes that fulfil constraints, without the old entries of hosts.
+// nodesFulfilling returns the sorted IDs of the nodes that satisfy constraints. It ignores entries that are down and
+// belong to no declared node.
 func (b objectData) nodesFulfilling(constraints []string) (ids []string) {
 	for _, n := range b.Cluster.Observed.Swarm.Nodes {
 		isCurrent := !n.Down() || slices.ContainsFunc(b.Cluster.Membership.Nodes, func(o *cluster.Node) bool { return isMember(o) && o.Entry.ID == n.ID })
@@ -186,6 +200,8 @@ func (b objectData) nodesFulfilling(constraints []string) (ids []string) {
 	return lists.Set(ids)
 }
 
+// replaceConstraints gives a restored service other constraints than the backup has, and adds a warning about that.
+// homes are the nodes with the service's data.
 func (b objectData) replaceConstraints(o *objectMade, constraints []string, homes []*cluster.Node) {
 	o.Constraints, o.newConstraints = constraints, constraints
 	o.changes = lists.Filter(o.changes, func(f specdiff.Field) bool { return f.Path != "constraints" })
@@ -199,8 +215,8 @@ func (b objectData) replaceConstraints(o *objectMade, constraints []string, home
 			words.Plural(len(constraints), "the constraint", "the constraints"), words.List(constraints), cluster.Names(homes))})
 }
 
-// warnOfLeftWrites names the copies that a service has written away from its home, if the restore takes the service
-// from there.
+// warnOfLeftWrites warns about the data that a service has written on another node than its data home (the node with
+// its current data), if the restore moves the service away from that node.
 func (b objectData) warnOfLeftWrites(restored []data.Restored) {
 	for _, o := range slices.Concat(b.made, b.updated) {
 		if o.Kind != "service" {
@@ -210,7 +226,7 @@ func (b objectData) warnOfLeftWrites(restored []data.Restored) {
 			if slices.ContainsFunc(restored, func(d data.Restored) bool { return d.Held.ID() == h.ID }) {
 				continue
 			}
-			if isRemoved := o.now.ID == ""; isRemoved { // it starts at its home
+			if isRemoved := o.now.ID == ""; isRemoved { // The service will start on its data home.
 				b.warnOfOpenChoice(h)
 			}
 			for _, host := range h.StartOn {
@@ -224,7 +240,8 @@ func (b objectData) warnOfLeftWrites(restored []data.Restored) {
 	}
 }
 
-// warnOfOpenChoice says where the newer writes of a removed service are, for which nobody has chosen a copy.
+// warnOfOpenChoice warns that a removed service has left newer writes on other nodes, and that nobody has chosen
+// between the copies yet.
 func (b objectData) warnOfOpenChoice(h cluster.Home) {
 	for _, host := range h.LeftHosts() {
 		n, id := b.Cluster.Membership.NodeOfHost(host), h.ID+"@"+host.Name
@@ -239,14 +256,15 @@ func (b objectData) warnOfOpenChoice(h cluster.Home) {
 	}
 }
 
+// warnOfLeftCopy warns that a service's newer writes stay behind on a host.
 func (b objectData) warnOfLeftCopy(h cluster.Home, host state.HomeHost, remedy string) {
 	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Node: host.Name, Remedy: remedy,
 		Text: fmt.Sprintf("%s leaves its newer writes to %s on %s.", h.Service, h.ID, host.Name)})
 }
 
-// refuseInactiveHomes refuses each service whose new task would have to wait for the node with its data.
+// refuseInactiveHomes refuses each service that needs a new task while the node with its data accepts no tasks.
 func (b objectData) refuseInactiveHomes(r data.Restore) {
-	mayRestart := len(r.List)+len(r.Images) > 0 // a loaded image may get another reference
+	mayRestart := len(r.List)+len(r.Images) > 0 // A loaded image may get another reference.
 	for _, o := range slices.Concat(b.made, b.updated) {
 		home := b.Cluster.Membership.EntryByID(b.homeOf(o, r.List))
 		if home == nil || home.TakesTasks() || b.refused {
@@ -260,21 +278,27 @@ func (b objectData) refuseInactiveHomes(r data.Restore) {
 	}
 }
 
-// refuseLostHomes refuses to start a service that has no replicas now, if its data were on a lost host and are not restored.
+// refuseLostHomes refuses to start a service that currently has no replicas, if its data was on a lost host and is not
+// restored.
 func (b objectData) refuseLostHomes(r data.Restore) {
 	isLost := func(host state.HomeHost) bool {
 		return b.Cluster.Membership.NodeOfHost(host) == nil && b.Cluster.Membership.EntryByID(host.NodeID) == nil
 	}
 	for _, o := range b.updated {
 		live := b.Cluster.Workloads.Application(o.Name)
-		if o.Kind != "service" || live == nil || live.Mode != state.ModeReplicated || live.Replicas > 0 || tasksOf(o.Spec, 1) == 0 {
+		if o.Kind != "service" || live == nil {
+			continue
+		}
+		isScaledToZero := live.Mode == state.ModeReplicated && live.Replicas == 0
+		if !isScaledToZero || tasksOf(o.Spec, 1) == 0 {
 			continue
 		}
 		for _, h := range b.Cluster.Homes.All().OfService(o.Name) {
 			place := cluster.PlaceNamed(h.ID)
 			isRestored := slices.ContainsFunc(r.List, func(d data.Restored) bool {
-				return place.Volume != "" && d.Place.Volume == place.Volume ||
-					place.Path != "" && d.Place.Path != "" && state.Within(place.Path, d.Place.Path) || d.IsDump()
+				isSameVolume := place.Volume != "" && d.Place.Volume == place.Volume
+				coversPath := place.Path != "" && d.Place.Path != "" && state.Within(place.Path, d.Place.Path)
+				return isSameVolume || coversPath || d.IsDump()
 			})
 			isNeeded := data.Uses(applicationOf(o.Spec), place) && !h.IsShare() && !state.NamedBy(b.In.Exclude, h.ID)
 			hasOnlyLostHosts := len(h.Hosts) > 0 && lists.Count(h.Hosts, isLost) == len(h.Hosts) && len(h.Others) == 0
@@ -288,20 +312,20 @@ func (b objectData) refuseLostHomes(r data.Restore) {
 	}
 }
 
-// keepsTasks reports whether a service runs, and its update leaves its tasks alone.
+// keepsTasks reports whether a service is running, and its update does not replace its tasks.
 func (b objectData) keepsTasks(o objectMade) bool {
 	affectsTasks := func(f specdiff.Field) bool {
 		section, _, _ := strings.Cut(f.Path, ".")
 		return !slices.Contains([]string{"labels", "update-config", "rollback-config"}, section)
 	}
-	hasOtherImage := o.now.Fields["image"] != o.Fields["image"] // o.changes omits a local tag
+	hasOtherImage := o.now.Fields["image"] != o.Fields["image"] // o.changes omits a local tag.
 	isReplaced := slices.ContainsFunc(o.changes, affectsTasks) || hasOtherImage
 	isStopped := b.WantsApplication(selection.OwnerOf(o.Spec))
 	live := b.Cluster.Workloads.Application(o.Name)
 	return live != nil && live.Ran() && !isReplaced && !isStopped
 }
 
-// laterHomes returns the nodes to which a source has moved since a backup, and which may still have it.
+// laterHomes returns the nodes to which a source has moved since backup b was made, and that may still have it.
 func laterHomes(c *cluster.Cluster, b *state.Backup, held state.BackupData) []*cluster.Node {
 	place, _ := c.Locator.PlaceOf(b, held)
 	if !place.Found || held.Shared || b.HoldsPerNode(held) {

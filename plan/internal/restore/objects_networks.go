@@ -18,10 +18,10 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// chooseNetworks adds the swarm's networks that restored containers need, and finds who has left the networks of the
-// restored applications.
+// chooseNetworks adds the missing swarm networks that restored services and containers need. It also records in
+// b.connections the services and containers that have to be reconnected to the restored applications' networks.
 func (b objectChoice) chooseNetworks(r data.Restore) {
-	isDefined := func(a state.Attachment) bool { // with its networks, by another step
+	isDefined := func(a state.Attachment) bool { // Another step restores it with its networks.
 		return slices.ContainsFunc(slices.Concat(b.made, b.updated), func(o objectMade) bool { return o.Part() == a.Part() }) ||
 			slices.ContainsFunc(r.Containers, func(c data.Container) bool { return c.Held.ID() == a.Part() && !c.IsThere() })
 	}
@@ -39,13 +39,17 @@ func (b objectChoice) chooseNetworks(r data.Restore) {
 		for _, held := range members {
 			now, exists := b.liveCounterpart(held)
 			isPlanned := slices.ContainsFunc(b.connections, func(c document.Connection) bool { return isSameAttachment(c.Attachment, now) })
-			if exists && !isDefined(held) && !b.isExcluded(held) && !b.isAttached(now) && !isPlanned {
+			if !exists || isDefined(held) || b.isExcluded(held) {
+				continue
+			}
+			if !b.isAttached(now) && !isPlanned {
 				b.connections = append(b.connections, document.Connection{For: own.Application, Attachment: now})
 			}
 		}
 	}
 }
 
+// isExcluded reports whether -exclude names an attachment's service or container, its application or its network.
 func (b objectChoice) isExcluded(a state.Attachment) bool {
 	return slices.ContainsFunc(selection.AttachmentParts(a), func(part string) bool { return state.NamedBy(b.In.Exclude, part) })
 }
@@ -54,19 +58,21 @@ func isSameAttachment(a, b state.Attachment) bool {
 	return a.Part() == b.Part() && a.Network == b.Network
 }
 
+// isAttached reports whether an attachment to a network currently exists.
 func (b objectChoice) isAttached(a state.Attachment) bool {
 	return slices.ContainsFunc(b.parts.LiveAttachments, func(o state.Attachment) bool { return isSameAttachment(a, o) })
 }
 
-// ownsNetwork reports whether others were on a network for the sake of one application. Whoever has left a common
-// network, such as a panel's, stays away.
+// ownsNetwork reports whether a network belongs to the application of the attachment own, so that its other members
+// were attached for that application's sake. Members that have left a common network, such as a deployment panel's, are
+// not reconnected.
 func (b objectChoice) ownsNetwork(own state.Attachment, members []state.Attachment) bool {
 	names := lists.Set(lists.Map(members, func(a state.Attachment) string { return a.Application }))
 	isAbandoned := !slices.ContainsFunc(members, func(held state.Attachment) bool {
 		now, _ := b.liveCounterpart(held)
 		return b.isAttached(now)
 	})
-	for _, name := range slices.Backward(names) { // shop_eu before shop
+	for _, name := range slices.Backward(names) { // This tries shop_eu before shop.
 		if strings.HasPrefix(own.Network+"_", name+"_") {
 			return name == own.Application
 		}
@@ -74,11 +80,13 @@ func (b objectChoice) ownsNetwork(own state.Attachment, members []state.Attachme
 	return len(names) <= 2 || isAbandoned
 }
 
-// liveCounterpart returns an attachment of the backup on today's node, and whether its service or container exists.
+// liveCounterpart returns a backed-up attachment with its node replaced by that node's current successor. exists
+// reports whether the attachment's service or container exists and can be reconnected.
 func (b objectChoice) liveCounterpart(a state.Attachment) (_ state.Attachment, exists bool) {
 	if a.Node == "" {
 		service := b.Cluster.Workloads.Application(a.Name)
-		return a, service != nil && !service.IsJob() && !service.HasEnded() // an update would run those again
+		// An update would run a job or an ended service again.
+		return a, service != nil && !service.IsJob() && !service.HasEnded()
 	}
 	n := b.Cluster.Membership.Successor(a.Node, lists.Find(b.from.Backup.Containers, func(c state.BackupContainer) bool { return c.Node == a.Node }).NodeID)
 	if n == nil {
@@ -88,17 +96,21 @@ func (b objectChoice) liveCounterpart(a state.Attachment) (_ state.Attachment, e
 	return a, n.Host.Storage.Container(a.Name) != nil
 }
 
-// connect adds the step for the connections to a restore, and the wait for the services that they restart.
+// connect adds the step that reconnects services and containers to their networks to r, and makes r wait for the
+// services that this step restarts.
 func (b objectWriter) connect(r *data.Restore) {
 	if len(b.connections) == 0 {
 		return
 	}
 	var notices []string
-	risk, pairs, note := document.Safe, []string{}, ""
+	var pairs []string
+	risk, note := document.Safe, ""
 	for _, c := range b.connections {
 		a := c.Attachment
-		if pairs = append(pairs, a.Name+" to the network "+a.Network); a.Node == "" && b.Cluster.Workloads.Application(a.Name).Ran() {
-			risk, note, r.Wait.Services = document.Interrupts, " A service gets new tasks for that.", lists.AppendNew(r.Wait.Services, a.Name)
+		pairs = append(pairs, a.Name+" to the network "+a.Network)
+		if a.Node == "" && b.Cluster.Workloads.Application(a.Name).Ran() {
+			risk, note = document.Interrupts, " A service gets new tasks for that."
+			r.Wait.Services = lists.AppendNew(r.Wait.Services, a.Name)
 			notices = lists.AppendNew(notices, b.StopFirstNotice(a.Name, b.StartsFirst(a.Name)))
 		}
 	}
@@ -108,15 +120,22 @@ func (b objectWriter) connect(r *data.Restore) {
 		Reason: "Connects " + words.List(pairs) + ", as in the backup." + note + strings.Join(notices, "")}})
 }
 
-// otherSubnets is what differs where a living network has other subnets than in the backup.
+// otherSubnets returns the difference between the subnets of a live network and those in the backup. It returns nil if
+// they are equal or unknown, and for the ingress network.
 func otherSubnets(now, held state.Spec) []specdiff.Field {
-	if held.Fields["ingress"].Value != "" || len(now.Subnets) == 0 || len(held.Subnets) == 0 || state.SameSubnets(now.Subnets, held.Subnets) { // each node may choose them
+	if held.Fields["ingress"].Value != "" {
+		return nil
+	}
+	if len(now.Subnets) == 0 || len(held.Subnets) == 0 { // Each node may choose the subnets itself.
+		return nil
+	}
+	if state.SameSubnets(now.Subnets, held.Subnets) {
 		return nil
 	}
 	return []specdiff.Field{{Path: "subnet", Was: strings.Join(now.Subnets, ", "), Is: strings.Join(held.Subnets, ", ")}}
 }
 
-// inNetwork names what differs of a network that stays.
+// inNetwork describes the fields in which a live network differs from the backup.
 func inNetwork(changes []specdiff.Field) string {
 	var list []string
 	for _, c := range changes {
@@ -129,7 +148,8 @@ func inNetwork(changes []specdiff.Field) string {
 	return strings.Join(list, "; ")
 }
 
-// keepNetwork tells once of a network that stays, though it differs, and whom that touches.
+// keepNetwork warns, once per network, that a live network is kept although it differs from the backup, and names the
+// services that use it.
 func (b objectChoice) keepNetwork(there state.Spec, changes []specdiff.Field) {
 	if slices.Contains(b.stay, there.Part()) {
 		return
@@ -142,17 +162,21 @@ func (b objectChoice) keepNetwork(there state.Spec, changes []specdiff.Field) {
 		}
 	}
 	text := fmt.Sprintf("The current network %s stays, though it differs from the one in the backup (%s)%s.", there.Name, inNetwork(changes), inUse(users))
-	if held := selection.Find(b.parts.Held, there.Part()); held == nil || selection.Excluded(b.In.Exclude, *held) || len(differences(there, *held)) == 0 { // another subnet is an adaptation
+	held := selection.Find(b.parts.Held, there.Part())
+	// A different subnet alone is an adaptation, and needs no follow-up task.
+	if held == nil || selection.Excluded(b.In.Exclude, *held) || len(differences(there, *held)) == 0 {
 		b.Hazard(diag.NotAsItWas, 0, "", "%s", text)
 		return
 	}
 	b.reportMissing(text, "Unless you want it that way (-exclude="+there.Part()+"), remove the network and its services, and repeat the restore.")
 }
 
-// networkFits refuses a network that no manager would make, or that gets no addresses.
+// networkFits reports whether a network can be created, and assigns other subnets to it if necessary. It refuses the
+// network if a node has a local network of that name, a node lacks its driver or config-only network, or no subnet is
+// free.
 func (b objectChoice) networkFits(o *objectMade) bool {
 	for _, n := range b.parts.Live {
-		if n.Kind != "node" || len(n.Networks) == 0 { // whose engine was not asked
+		if n.Kind != "node" || len(n.Networks) == 0 { // This node's engine was not queried.
 			continue
 		}
 		if slices.Contains(n.Networks, o.Name) {
@@ -174,22 +198,25 @@ func (b objectChoice) networkFits(o *objectMade) bool {
 	return b.addresses(o)
 }
 
-// addresses gives a network that is made other subnets in the place of those that are taken by now. A swarm that
-// chooses gives one IPv4 subnet and nothing else, so that it is let choose only where there was no more.
+// addresses replaces the subnets of a restored network that other networks now use, and reports whether that succeeded.
+// If not, it refuses the network. Swarm allocates only a single IPv4 subnet by itself, so the choice is left to Swarm
+// only for a network that had nothing more.
 func (b objectChoice) addresses(o *objectMade) bool {
 	taken := slices.DeleteFunc(slices.Clone(o.Subnets), func(subnet string) bool { return b.subnetTaken(subnet) == "" })
 	if len(taken) == 0 {
 		return true
 	}
 	other := b.subnetTaken(taken[0])
-	if o.otherSubnet = len(o.Subnets) == 1 && isIPv4(taken[0]); o.otherSubnet {
+	o.otherSubnet = len(o.Subnets) == 1 && isIPv4(taken[0])
+	if o.otherSubnet {
 		b.Hazard(diag.NotAsItWas, 0, "", "Network %s gets another subnet, because network %s now uses its old one, %s", o.Name, other, taken[0])
 		return true
 	}
 	for _, subnet := range o.Subnets {
 		was := subnet
 		if slices.Contains(taken, was) {
-			if subnet = ""; isIPv4(was) {
+			subnet = ""
+			if isIPv4(was) {
 				subnet = b.freeSubnet(o.subnets)
 			}
 		}
@@ -209,7 +236,7 @@ func isIPv4(subnet string) bool {
 	return err == nil && prefix.Addr().Is4()
 }
 
-// subnetTaken names a living network that has addresses of a subnet.
+// subnetTaken returns the name of a live network that overlaps a subnet, or "" if there is none.
 func (b objectChoice) subnetTaken(subnet string) string {
 	for _, o := range b.parts.Live {
 		if o.Kind == "network" && state.Overlapping([]string{subnet}, o.Subnets) != "" {
@@ -219,8 +246,8 @@ func (b objectChoice) subnetTaken(subnet string) string {
 	return ""
 }
 
-// freeSubnet is the first of the swarm's own address pool that no network has, also none of the backup's, which may
-// come back later; "" where there is none.
+// freeSubnet returns the first subnet in the swarm's address pool that overlaps no live or planned network and none of
+// the given subnets, or "" if there is none. It also avoids the backup's networks, which may be restored later.
 func (b objectChoice) freeSubnet(but []string) string {
 	used := slices.Clone(but)
 	for _, o := range slices.Concat(b.parts.Live, b.parts.Held) {
@@ -247,7 +274,8 @@ func (b objectChoice) freeSubnet(but []string) string {
 	return ""
 }
 
-// after is the first address behind an IPv4 subnet, the zero value behind the last.
+// after returns the first address after the IPv4 subnet with the given base address and prefix length. It returns the
+// zero value at the end of the address space.
 func after(at netip.Addr, bits int) netip.Addr {
 	a := at.As4()
 	next := uint64(a[0])<<24 | uint64(a[1])<<16 | uint64(a[2])<<8 | uint64(a[3]) + 1<<(32-bits)

@@ -16,14 +16,17 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// volumesOf returns the volumes of a service that blocks declare or the backup lists. Those that several nodes
-// have a copy of are left out.
+// volumesOf returns the volumes that a service mounts and that the configuration declares or the backup lists. It omits
+// found volumes that are shared, or of which several nodes have a copy.
 func (b *objectsBack) volumesOf(s state.Spec) (list []*cluster.Source) {
 	list = lists.Filter(b.Cluster.Sources.All, func(d *cluster.Source) bool { return !d.Found })
 	a := applicationOf(s)
 	for _, held := range b.from.Backup.Data {
 		d, placed := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
-		if !placed || !d.Found || held.Shared || held.IsLeftBehind || b.from.Backup.HoldsPerNode(held) {
+		if !placed || !d.Found {
+			continue
+		}
+		if held.Shared || held.IsLeftBehind || b.from.Backup.HoldsPerNode(held) {
 			continue
 		}
 		if holders := b.holdersFor(a, held); len(holders) > 0 {
@@ -34,8 +37,8 @@ func (b *objectsBack) volumesOf(s state.Spec) (list []*cluster.Source) {
 	return slices.DeleteFunc(list, func(d *cluster.Source) bool { return d.Kind != schema.DataVolume || !a.MountsVolume(d.Volume) })
 }
 
-// refuseEmptyStart refuses a service for each of its volumes that is out of its reach, or is gone and only in
-// another backup: it would begin on an empty one, and nothing would restore the data then.
+// refuseEmptyStart refuses a service if one of its volumes is on an unavailable node, or is missing and only in another
+// backup. The service would start with an empty volume, and nothing would restore the data afterwards.
 func (b objectChoice) refuseEmptyStart(s state.Spec) {
 	for _, d := range b.volumesOf(s) {
 		other := b.finder.NewestUsable(func(o *state.Backup) bool { return o.HoldsAny(d.ID()) })
@@ -53,9 +56,10 @@ func (b objectChoice) refuseEmptyStart(s state.Spec) {
 	}
 }
 
-// volumeOutOfReach says why a service can't run on the node that has its volume, and what helps, while a backup has
-// its data and its constraints let another node start it on an empty one; "" where that is not so. Only where the
-// node is lost is a backup the way: what is on one that stands is newer.
+// volumeOutOfReach returns a clause on why a service can't run on the node with its volume, and the remedy. It returns
+// two empty strings if the node is available, or if the service's constraints keep it from starting with an empty
+// volume on another node. The remedy leads to a backup only if the node is lost, because the data on an existing node
+// is newer.
 func (b objectChoice) volumeOutOfReach(s state.Spec, d *cluster.Source) (why, remedy string) {
 	n := b.Cluster.Membership.Node(d.Node)
 	switch {
@@ -75,33 +79,37 @@ func (b objectChoice) volumeOutOfReach(s state.Spec, d *cluster.Source) (why, re
 	return "", ""
 }
 
-// startsElsewhere tells whether a service may run on another node than the one that has its volume, and would find
-// an empty one there.
+// startsElsewhere reports whether a service's constraints allow another node than the one with its volume d, where the
+// service would find an empty volume.
 func (b *objectsBack) startsElsewhere(s state.Spec, d *cluster.Source) bool {
 	n := b.Cluster.Membership.Node(d.Node)
-	return n != nil && !state.AnySourceMatches(s.Shared, d.Volume) && s.Fields["mode"].Value != state.ModeGlobal && slices.ContainsFunc(b.parts.Live, func(o state.Spec) bool {
-		return o.Kind == "node" && b.Cluster.Membership.NodeByEntryID(o.ID) != n && len(placement.Unfulfilled(b.nodeOf(o), b.constraints(s))) == 0
+	if n == nil || state.AnySourceMatches(s.Shared, d.Volume) || s.Fields["mode"].Value == state.ModeGlobal {
+		return false
+	}
+	return slices.ContainsFunc(b.parts.Live, func(o state.Spec) bool {
+		isOtherNode := o.Kind == "node" && b.Cluster.Membership.NodeByEntryID(o.ID) != n
+		return isOtherNode && len(placement.Unfulfilled(b.nodeOf(o), b.constraints(s))) == 0
 	})
 }
 
-// letGo tells whether a service may leave the node that has its volume once it is what it was, and could not
-// before.
+// letGo reports whether restoring the spec was would allow a service to leave the node with its volume, which the
+// current spec now prevents.
 func (b objectChoice) letGo(now, was state.Spec) bool {
 	return slices.ContainsFunc(b.volumesOf(was), func(d *cluster.Source) bool { return b.startsElsewhere(was, d) && !b.startsElsewhere(now, d) })
 }
 
-// untied tells of a service that comes back and that nothing ties to the node which has its volume, or that
-// is tied to another one.
+// untied warns if the constraints of a restored service either do not keep it on the node with its volume, or exclude
+// that node.
 func (b objectWriter) untied(o objectMade) {
 	s := o.Spec
 	volumes := b.volumesOf(s)
 	for _, d := range volumes {
 		n := b.Cluster.Membership.Node(d.Node)
-		if o.home != "" || n == nil || n.Entry == nil || state.AnySourceMatches(s.Shared, d.Volume) {
+		if o.home != "" || !isMember(n) || state.AnySourceMatches(s.Shared, d.Volume) {
 			continue
 		}
 		if away := placement.Unfulfilled(n.Entry, b.constraints(s)); len(away) > 0 {
-			isItsVolume := d.Found || slices.Contains(d.Quiesce, s.Name) // else it may have one of its own
+			isItsVolume := d.Found || slices.Contains(d.Quiesce, s.Name) // Otherwise it may have its own volume.
 			if s.Fields["mode"].Value != state.ModeGlobal && isItsVolume {
 				b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Node,
 					Text:   fmt.Sprintf("Service %s can't start on %s, which is to have its volume %s: %s %s it away.", s.Name, d.Node, d.Volume, words.List(away), words.Plural(len(away), "keeps", "keep")),
@@ -121,12 +129,12 @@ func (b objectWriter) untied(o objectMade) {
 	}
 }
 
-// constraints returns the placement constraints of a service as they are once it is adapted.
+// constraints returns a service's placement constraints, with references to replaced nodes changed to their successors.
 func (b *objectsBack) constraints(s state.Spec) []string {
 	return placement.WithSuccessors(s.Constraints, b.to.Successions)
 }
 
-// takers are the nodes that take tasks of a service.
+// takers returns the IDs of the live nodes that accept tasks and satisfy a service's constraints.
 func (b *objectsBack) takers(s state.Spec) (ids []string) {
 	for _, n := range b.parts.Live {
 		if n.Kind != "node" {
@@ -139,14 +147,15 @@ func (b *objectsBack) takers(s state.Spec) (ids []string) {
 	return ids
 }
 
-// placed says where no node is left on which services may run.
+// placed warns about the restored services whose constraints no node satisfies.
 func (b objectChoice) placed() {
 	meets := func(constraint string) bool {
 		return slices.ContainsFunc(b.parts.Live, func(n state.Spec) bool {
 			return n.Kind == "node" && len(placement.Unfulfilled(b.nodeOf(n), []string{constraint})) == 0
 		})
 	}
-	// The services that one constraint keeps from every node, and those that all of theirs do.
+	// one groups services by a single constraint that no node satisfies. together groups those for which only the
+	// combination of their constraints fails.
 	var one, together alike
 each:
 	for _, s := range slices.Concat(b.made, b.updated) {
@@ -173,7 +182,8 @@ each:
 	}
 }
 
-// meansAnotherID tells of a constraint on the ID of a node that has joined again under another one since the backup.
+// meansAnotherID reports whether a constraint names the ID of a node that has rejoined with a new ID since the backup.
+// If so, it adds a warning.
 func (b objectChoice) meansAnotherID(s state.Spec, constraint string) bool {
 	c := placement.Parse(constraint)
 	id := c.Value
@@ -181,7 +191,7 @@ func (b objectChoice) meansAnotherID(s state.Spec, constraint string) bool {
 	if c.Key != "node.id" || at < 0 {
 		return false
 	}
-	var now []state.Spec // the nodes that have its name and work
+	var now []state.Spec // now holds the nodes that have that ID or hostname, and are not down.
 	for _, n := range b.parts.Live {
 		if n.Kind == "node" && (n.ID == id || n.Name == b.parts.Held[at].Name) && !b.nodeOf(n).Down() {
 			now = append(now, n)
@@ -199,7 +209,7 @@ func (b objectChoice) meansAnotherID(s state.Spec, constraint string) bool {
 	return true
 }
 
-// nodeOf is a node of the living swarm by its own spec.
+// nodeOf converts the spec of a live node to a state.SwarmNode, against which constraints can be evaluated.
 func (b *objectsBack) nodeOf(s state.Spec) *state.SwarmNode {
 	n := state.SwarmNode{ID: s.ID, Hostname: s.Name, Role: s.Fields["role"].Value, Availability: s.Fields["availability"].Value, Labels: map[string]string{}}
 	entry := b.Cluster.Membership.EntryByID(s.ID)
@@ -209,7 +219,7 @@ func (b *objectsBack) nodeOf(s state.Spec) *state.SwarmNode {
 			continue
 		}
 		n.Labels[label] = f.Value
-		if f.SHA256 != "" && entry != nil { // hidden, and a constraint may name it all the same
+		if f.SHA256 != "" && entry != nil { // The value is redacted, but a constraint may still refer to it.
 			n.Labels[label] = entry.Labels[label]
 		}
 	}
@@ -219,11 +229,12 @@ func (b *objectsBack) nodeOf(s state.Spec) *state.SwarmNode {
 	return &n
 }
 
-// everywhere are the ports that a service takes on every node.
+// everywhere returns the ports that a service publishes on every node through the routing mesh, including those that
+// the swarm has assigned.
 func everywhere(s state.Spec) []string { return slices.Concat(s.Ports, s.ChosenPorts) }
 
-// contested are the ports that no engine gives to both services. now tells that the second is there, with the ports
-// that the swarm has chosen for it.
+// contested returns the published ports of service s that conflict with those of service o. now means that o is a live
+// service, whose automatically assigned ports count too.
 func contested(s, o state.Spec, now bool) (ports []string) {
 	theirs := o.Ports
 	if now {
@@ -237,13 +248,13 @@ func contested(s, o state.Spec, now bool) (ports []string) {
 	return ports
 }
 
-// inPorts are ports in a sentence.
+// inPorts formats ports for a sentence, as "port 80/tcp" or "ports 80/tcp and 443/tcp".
 func inPorts(ports []string) string {
 	return words.Plural(len(ports), "port ", "ports ") + words.List(ports)
 }
 
-// freeing is the command by which a living service gives ports up. Docker wants to know those of its containers, and of
-// the ones on its own nodes how they are published.
+// freeing returns the docker command that stops a live service from publishing some ports. Docker identifies them by
+// their target ports, and needs the publishing mode for a host-mode port.
 func freeing(o state.Spec, ports []string) string {
 	var remove []string
 	for _, port := range ports {
@@ -267,13 +278,14 @@ func freeing(o state.Spec, ports []string) string {
 	return strings.Join(slices.Concat([]string{"docker service update"}, remove, []string{o.Name}), " ")
 }
 
-// portsFit says which ports services can't have, or not as they had them. Services are updated before others are made.
+// portsFit refuses the restored services whose published ports conflict with those of other services, and warns about
+// ports that will differ from the backup. It takes into account that services are updated before others are created.
 func (b objectChoice) portsFit() {
 	planned := lists.Filter(slices.Concat(b.updated, b.made), func(o objectMade) bool { return o.Kind == "service" })
 	stay := slices.DeleteFunc(slices.Clone(b.parts.Live), func(o state.Spec) bool {
 		return o.Kind != "service" || slices.ContainsFunc(planned, func(s objectMade) bool { return s.Name == o.Name })
 	})
-	for _, o := range b.updated { // it keeps what the swarm has chosen for it
+	for _, o := range b.updated { // An updated service keeps the ports that the swarm has assigned to it.
 		if len(o.ChosenPorts) > 0 {
 			stay = append(stay, state.Spec{Kind: o.Kind, Name: o.Name, ChosenPorts: o.now.ChosenPorts, Fields: o.now.Fields})
 		}
@@ -300,7 +312,8 @@ func (b objectChoice) portsFit() {
 	b.portsOfNodes(planned, stay)
 }
 
-// chosenPorts tells of ports that the swarm chooses anew for a service that is made.
+// chosenPorts warns that the swarm may assign other published ports to a recreated service than it had in the backup.
+// stay lists the live services that keep their ports.
 func (b objectChoice) chosenPorts(s state.Spec, stay []state.Spec) {
 	if len(s.ChosenPorts) == 0 {
 		return
@@ -316,7 +329,7 @@ func (b objectChoice) chosenPorts(s state.Spec, stay []state.Spec) {
 		Remedy: "Point its clients to the new one"}.AsTask(document.TaskRequired, "docker service ls --filter name="+s.Name))
 }
 
-// portsOfNodes says where fewer nodes are left than there are tasks that each take the same port of their node.
+// portsOfNodes warns if more tasks publish the same host-mode port than there are nodes to run them.
 func (b objectChoice) portsOfNodes(planned []objectMade, stay []state.Spec) {
 	services := slices.Clone(stay)
 	var ports []string
@@ -337,20 +350,20 @@ func (b objectChoice) portsOfNodes(planned []objectMade, stay []state.Spec) {
 				nodes[id] = true
 			}
 		}
-		if len(nodes) > 0 && tasks > len(nodes) { // where there is none, placed says so
+		if len(nodes) > 0 && tasks > len(nodes) { // placed warns if no node can run them.
 			b.Hazard(diag.NotAsItWas, 0, "", "Not all tasks of %s will start: each needs port %s of its node, and %s can run them",
 				words.List(names), port, words.Count(len(nodes), "node", "nodes"))
 		}
 	}
 }
 
-// tasksOf is how many tasks a service has that so many nodes can take.
+// tasksOf returns how many tasks a service runs at once, given the number of nodes that can run them.
 func tasksOf(s state.Spec, nodes int) int {
 	if strings.HasPrefix(s.Fields["mode"].Value, state.ModeGlobal) {
 		return nodes
 	}
 	n, err := strconv.Atoi(s.Fields["replicas"].Value)
-	if err != nil || s.Fields["mode"].Value != state.ModeReplicated { // not all tasks of a job run at once
+	if err != nil || s.Fields["mode"].Value != state.ModeReplicated { // Not all tasks of a job run at once.
 		return 1
 	}
 	return n

@@ -20,11 +20,14 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// noteDependencies records which restored applications depend on the restored data of others, in the backup or now.
+// noteDependencies records in the plan which restored applications depend on the restored data of other applications,
+// either in the backup or now. held maps each application to those that it uses in the backup.
 func (b objectWriter) noteDependencies(r data.Restore, held map[string][]string, restored []string) {
 	var owners []string
-	for _, d := range lists.Filter(r.List, func(d data.Restored) bool { return !d.Fills }) { // an empty place has no state to protect
-		if owners = slices.Concat(owners, d.Place.Applications, []string{d.Held.Application}); d.IsDump() {
+	// A source that only fills an empty location has no state to protect.
+	for _, d := range lists.Filter(r.List, func(d data.Restored) bool { return !d.Fills }) {
+		owners = slices.Concat(owners, d.Place.Applications, []string{d.Held.Application})
+		if d.IsDump() {
 			owners = append(owners, b.Cluster.Workloads.ApplicationOf(d.Place.Dump.Service))
 		}
 	}
@@ -32,19 +35,20 @@ func (b objectWriter) noteDependencies(r data.Restore, held map[string][]string,
 	for _, name := range lists.AppendNew(slices.Clone(restored), owners...) {
 		used := lists.Set(slices.Concat(applications.Required(held, name), applications.Required(b.parts.LiveUses, name)))
 		if used = lists.Filter(used, func(other string) bool { return slices.Contains(owners, other) }); len(used) > 0 {
-			dependencies[name], b.Plan.Dependencies = used, dependencies
+			dependencies[name] = used
+			b.Plan.Dependencies = dependencies
 		}
 	}
 }
 
-// warnOfDependencies names the applications that the restored releases use and that are gone, or whose data a
-// rollback leaves as they are.
+// warnOfDependencies warns about each application that a restored application uses, if that dependency no longer exists
+// or its data is not rolled back.
 func (b objectWriter) warnOfDependencies(r data.Restore) {
 	live := b.liveWorkloads()
 	restored := lists.Set(lists.Map(b.restoredWorkloads(r), func(w panels.Workload) string { return w.Application }))
 	uses := map[string][]string{}
 	maps.Copy(uses, b.parts.HeldUses)
-	for name, used := range b.parts.LiveUses { // a partial backup lacks the containers of other applications
+	for name, used := range b.parts.LiveUses { // A partial backup lacks the containers of other applications.
 		if len(b.from.Backup.Only) > 0 {
 			uses[name] = slices.Concat(uses[name], used)
 		}
@@ -90,6 +94,7 @@ func serviceWorkload(s state.Spec) panels.Workload {
 	return panels.Workload{Name: s.Name, Application: selection.OwnerOf(s), Image: s.Fields["image"].Value, Needs: s.Needs}
 }
 
+// liveWorkloads returns the services and standalone containers that currently exist.
 func (b objectWriter) liveWorkloads() []panels.Workload {
 	list := lists.Map(lists.Filter(b.parts.Live, selection.IsService), serviceWorkload)
 	for _, c := range selection.LiveContainers(b.Cluster.Membership) {
@@ -98,15 +103,16 @@ func (b objectWriter) liveWorkloads() []panels.Workload {
 	return list
 }
 
-// restoredWorkloads returns the services and containers that are made, updated or rolled back. A rollback counts
-// unchanged ones too: a tag may have moved, or an interrupted run may have restored the spec.
+// restoredWorkloads returns the services and containers that the plan creates, updates or rolls back. A rollback
+// includes unchanged ones too, because a tag may have moved, or an interrupted run may already have restored the spec.
 func (b objectWriter) restoredWorkloads(r data.Restore) (list []panels.Workload) {
 	changed, live := slices.Concat(b.made, b.updated), b.liveWorkloads()
 	for _, s := range lists.Filter(b.asked, selection.IsService) {
 		w, o := serviceWorkload(s), lists.Find(changed, func(o objectMade) bool { return o.Part() == s.Part() })
 		for _, f := range o.changes {
 			isOwnMount := f.Path == "mounts" && !slices.Contains(specdiff.Unrestored(s, o.now), f.Path)
-			if !isOwnMount && !strings.HasSuffix(f.Path, "image") && !strings.Contains(f.Path, "labels.") { // deployments write labels of their own
+			isLabel := strings.Contains(f.Path, "labels.") // Deployments write labels of their own.
+			if !isOwnMount && !strings.HasSuffix(f.Path, "image") && !isLabel {
 				w.Changes = append(w.Changes, f.Path)
 			}
 		}
@@ -135,7 +141,8 @@ func hasApplication(list []panels.Workload, name string) bool {
 	return slices.ContainsFunc(list, func(w panels.Workload) bool { return w.Application == name })
 }
 
-// warnOfPanels says what is left to do in each panel that the swarm runs.
+// warnOfPanels adds the follow-up tasks for each deployment panel, such as Dokploy or Portainer, that runs in the
+// swarm. A panel keeps its own record of the applications, which may no longer match after the restore.
 func (b objectWriter) warnOfPanels(r data.Restore) {
 	live, restored := b.liveWorkloads(), b.restoredWorkloads(r)
 	for _, panel := range panels.Table {
@@ -172,7 +179,8 @@ func (b objectWriter) warnOfPanels(r data.Restore) {
 	}
 }
 
-// warnOfPanelAddress adds a task for each panel that a recovery brings to another host.
+// warnOfPanelAddress adds a follow-up task for each deployment panel that a recovery moves to another host, if the
+// panel stores its host's address.
 func (p *Planner) warnOfPanelAddress(r data.Restore) {
 	hasMoved := slices.ContainsFunc(r.List, func(d data.Restored) bool {
 		return d.Node == r.Through && d.Held.Machine != state.MachineMark(d.Node.Host.MachineID)
@@ -185,22 +193,28 @@ func (p *Planner) warnOfPanelAddress(r data.Restore) {
 	}
 }
 
+// panelTask adds a required follow-up task that concerns a deployment panel.
 func (p *common) panelTask(cause, instruction string, commands ...string) {
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: cause, Remedy: instruction}.AsTask(document.TaskRequired, commands...))
 }
 
+// ownRecord returns a sentence, with a trailing space, that says that a panel's own record of some workloads is not
+// restored.
 func ownRecord(panel panels.Panel, list []panels.Workload) string {
 	verb := "keeps"
-	if slices.ContainsFunc(list, panels.Workload.IsGrouped) { // a stack does not show who deployed it
+	if slices.ContainsFunc(list, panels.Workload.IsGrouped) { // A stack does not show who deployed it.
 		verb = "may keep"
 	}
 	return fmt.Sprintf("%s %s its own record of %s, which is not restored. ", panel.Name, verb, words.Some(lists.Set(lists.Map(list, panel.ApplicationName))))
 }
 
+// recordCost returns a sentence on the side effects of restoring a panel's record of its applications.
 func recordCost(panel panels.Panel) string {
 	return "Restoring the record takes the settings of all applications in " + panel.Name + " back, and the panel forgets those created since this backup."
 }
 
+// recordRemedy returns the instruction and the commands for restoring a panel's record of its applications. owner is
+// the application that stores the record.
 func (b objectWriter) recordRemedy(panel panels.Panel, owner string) (instruction string, commands []string) {
 	commands = b.fileCommands(panel.RecordFile)
 	if panel.RecordFile == "" && slices.Contains(latest.HeldApplications(b.parts, b.from.Backup), owner) {
@@ -217,11 +231,13 @@ func (b objectWriter) recordRemedy(panel panels.Panel, owner string) (instructio
 	return cost + " If the application was deployed there and is missing, run this" + panel.Reload, commands
 }
 
+// holdsFile reports whether a source is a directory that was backed up, and file is a path inside that directory.
 func holdsFile(d state.BackupData, file string) bool {
 	return d.Kind == state.DataDirectory && !d.Missing && strings.HasPrefix(file, d.Subject()+"/")
 }
 
-// fileCommands returns the command that puts a file of the host back, or none if the backup lacks its directory.
+// fileCommands returns the command that restores a single file of a host, or nil if the backup lacks the file's
+// directory.
 func (b objectWriter) fileCommands(file string) []string {
 	d := lists.Pointer(b.from.Backup.Data, func(d *state.BackupData) bool { return holdsFile(*d, file) })
 	if d == nil {

@@ -17,15 +17,17 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// A database keeps its accounts in its own files, so a restore undoes a rotation of its passwords. The definitions in
-// the backup are compared with the live ones in memory. Only the names of secrets and variables reach the plan.
+// A database keeps its accounts in its own files, so a restore undoes any rotation of its passwords. To detect that,
+// this file compares the definitions in the backup with the live ones in memory. Only the names of secrets and
+// variables appear in the plan.
 
 var (
 	passwordVariable  = regexp.MustCompile(`(?i)^env\.(.*PASS(?:WORD|WD).*|(?:.*_)?(?:PASS|PW)(?:_.*)?|.*_(?:PWD|AUTH)(?:_FILE)?)$`)
 	certificateSecret = regexp.MustCompile(`(?i)[._-](tls|ssl|cert|crt|pem)($|[^a-z])`)
 )
 
-// warnOfPasswords adds a task for each database that the steps restore, and whose passwords may have changed since.
+// warnOfPasswords adds a follow-up task for each database that the steps restore and whose passwords may have changed
+// since the backup.
 func (p *Planner) warnOfPasswords(steps []document.Step) {
 	var seen []string
 	for _, s := range lists.Filter(steps, func(s document.Step) bool { return s.Kind == document.RestoreVolume }) {
@@ -46,7 +48,8 @@ func (p *Planner) warnOfPasswords(steps []document.Step) {
 	}
 }
 
-// serversWithAccounts returns the services and containers whose accounts a source may hold. held may be nil.
+// serversWithAccounts returns the names of the database services and containers whose user accounts may be stored in a
+// source. held may be nil.
 func serversWithAccounts(held *state.BackupData) (names []string) {
 	if held == nil {
 		return nil
@@ -55,14 +58,14 @@ func serversWithAccounts(held *state.BackupData) (names []string) {
 		return []string{held.Dump.Service}
 	}
 	for _, db := range held.Servers() {
-		if !database.Named(db.Kind).IsInMemory() { // such a server reads its password at each start
+		if !database.Named(db.Kind).IsInMemory() { // An in-memory server reads its password at each start.
 			names = append(names, db.Name)
 		}
 	}
 	return names
 }
 
-// restoresDefinition reports whether a service or a container will have its definition from the backup, too.
+// restoresDefinition reports whether the plan also restores the definition of a service or a container from the backup.
 func (p *Planner) restoresDefinition(service, container string) bool {
 	isContainer := func(c document.ComparedContainer) bool { return c.Source == container }
 	return slices.ContainsFunc(p.Plan.Comparisons, func(c document.Comparison) bool {
@@ -70,7 +73,9 @@ func (p *Planner) restoresDefinition(service, container string) bool {
 	})
 }
 
-// comparePasswords asks for the backup to be opened, and compares one server. A restore does not depend on the result.
+// comparePasswords adds a follow-up task if the credentials of a database server differ from those in a backup, or if
+// the comparison failed. If the backup has not been decrypted yet, it requests that instead. The restore does not
+// depend on the result.
 func (p *Planner) comparePasswords(from document.BackupAt, name, container string) {
 	parts := p.Cluster.Observed.PartsOf(from.Repository, from.ID)
 	if parts == nil {
@@ -89,7 +94,8 @@ func (p *Planner) comparePasswords(from document.BackupAt, name, container strin
 	}
 }
 
-// changedCredentials names the secrets and password variables in which a service or container differs from the backup.
+// changedCredentials returns descriptions of the secrets and password variables in which a service or container differs
+// from the backup.
 func changedCredentials(parts *state.Parts, service, container string) (names []string) {
 	paths := parts.ContainerChanges[container]
 	was, is := selection.Find(parts.Held, "service."+service), selection.Find(parts.Live, "service."+service)
@@ -98,7 +104,10 @@ func changedCredentials(parts *state.Parts, service, container string) (names []
 		for _, part := range lists.Set(slices.Concat(was.Needs, is.Needs)) {
 			name, isSecret := strings.CutPrefix(part, "secret.")
 			isKept := slices.Contains(was.Needs, part) && slices.Contains(is.Needs, part)
-			if isSecret && !certificateSecret.MatchString(part) && (!isKept || hasOtherValue(parts, part)) {
+			if !isSecret || certificateSecret.MatchString(part) {
+				continue
+			}
+			if !isKept || hasOtherValue(parts, part) {
 				names = append(names, "secret "+name)
 			}
 		}
@@ -111,7 +120,7 @@ func changedCredentials(parts *state.Parts, service, container string) (names []
 	return names
 }
 
-// hasOtherValue reports whether a secret was created again under its name, with another value.
+// hasOtherValue reports whether a secret has been recreated since the backup, with the same name and another value.
 func hasOtherValue(parts *state.Parts, secret string) bool {
 	was, is := selection.Find(parts.Held, secret), selection.Find(parts.Live, secret)
 	return was != nil && is != nil && was.Fields["data"] != is.Fields["data"]

@@ -20,18 +20,20 @@ type Planner struct {
 	Refill *Refill
 }
 
-// The parts of the room that several kinds of restores use.
+// These types group the methods that several kinds of restores use.
 type (
-	// InnerSources divides directories that applications share, and gives sources other names.
+	// InnerSources derives additional sources from those in a backup: the paths that an application owns inside a
+	// shared directory, and the sources that are restored under a new name.
 	InnerSources struct{ *common }
-	// comparer compares what is restored with what runs.
+	// comparer plans the checks with which apply compares the restored services and containers with the backup.
 	comparer struct{ *common }
 )
 
-// common is what the types of this room share.
+// common holds the state and the helpers that all planners in this package share.
 type common struct {
 	*draft.Draft
-	// AllThere says that the swarm has what was asked for, "" where it lacks any of it.
+	// AllThere is the summary for a restore that needs no steps, because the swarm already has everything that was
+	// requested. It is "" otherwise.
 	AllThere string
 	Data     *data.Planner
 	Inner    *InnerSources
@@ -42,8 +44,8 @@ type common struct {
 	places   *data.Places
 	images   *data.Images
 	comparer *comparer
-	newer    []newer // of the recovery, newest first
-	// serverOrigins are the older backups from which a recovery takes database services, by their names.
+	newer    []newer // newer lists the newer partial backups that the recovery uses, newest first.
+	// serverOrigins maps the name of a database service to the older backup from which a recovery takes its spec.
 	serverOrigins map[string]*lineage.Candidate
 }
 
@@ -52,11 +54,14 @@ func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks) *Pl
 	steps := data.NewPlanner(d, finder)
 	c := &common{Draft: d, Data: steps, finder: finder, search: latest.NewSearch(finder), hosts: checks, places: steps.Places, images: steps.Images}
 	p := &Planner{common: c}
-	c.Inner, c.comparer, p.Refill = &InnerSources{c}, &comparer{c}, &Refill{common: c, planner: p}
+	c.Inner = &InnerSources{c}
+	c.comparer = &comparer{c}
+	p.Refill = &Refill{common: c, planner: p}
 	return p
 }
 
-// withScratchPlan returns a copy for choosing objects. It has its own input, and its findings go to an empty plan.
+// withScratchPlan returns a copy of the shared state for choosing objects on trial. The copy has its own input, and its
+// warnings and unmet goals go to an empty plan.
 func (p *Planner) withScratchPlan() *common {
 	c, d, finder := *p.common, *p.Draft, *p.finder
 	d.Plan, finder.Draft = &document.Plan{}, &d
@@ -64,8 +69,8 @@ func (p *Planner) withScratchPlan() *common {
 	return &c
 }
 
-// PlanParts plans a restore into a living swarm, unless it stops a service whose database is in an
-// anonymous volume that it does not restore.
+// PlanParts plans the restore of the parts that -only selects into a running swarm. It refuses the restore if that
+// would stop a service whose database is in an anonymous volume that is not restored.
 func (p *Planner) PlanParts() {
 	before := len(p.Plan.Steps)
 	p.restorePartsAsked()
@@ -86,7 +91,7 @@ func (p *Planner) PlanParts() {
 	p.warnOfPasswords(p.Plan.Steps[before:])
 }
 
-// PlanFiles plans the step that puts single files back.
+// PlanFiles plans the step that restores the single files that -files names.
 func (p *Planner) PlanFiles() {
 	goal := cluster.Goal{Value: "put files back from backup " + p.In.Restore}
 	if p.IsBusy() || p.In.Restore == "latest" && p.finder.RefusesClock(goal) {
@@ -111,7 +116,8 @@ func (p *Planner) PlanFiles() {
 	}
 }
 
-// ContinueRestores plans what is left of restores of data that were cut.
+// ContinueRestores plans the remaining steps of interrupted data restores. If nodes have to be recovered or refilled
+// first, it records those restores as unmet goals instead.
 func (p *Planner) ContinueRestores() {
 	if !p.Cluster.Quorum.IsSwarmUsable() || p.IsBusy() {
 		return
@@ -135,31 +141,35 @@ func (p *Planner) ContinueRestores() {
 	}
 }
 
-// postponeApplicationBackups lets the due backups of applications follow the steps. Before the data are back, they
-// would not find what they are to hold.
+// postponeApplicationBackups moves the due backups of applications to after the plan's steps. Before the data is
+// restored, they would not find the data that they should hold.
 func (p *Planner) postponeApplicationBackups() {
 	for _, n := range p.Wanted() {
 		if isOpen := n.Due && !n.Met && !n.Unmet; isOpen && n.Block.Applications != nil {
-			n.Due, p.Plan.FirstBackups = false, append(p.Plan.FirstBackups, n.Block.Name)
+			n.Due = false
+			p.Plan.FirstBackups = append(p.Plan.FirstBackups, n.Block.Name)
 		}
 	}
 }
 
-// FinishRecovery plans the end of an interrupted recovery, once its nodes are back: services name the
-// successors of lost nodes, and the run waits for them.
+// FinishRecovery plans the last steps of an interrupted recovery whose nodes are back. The steps point the services'
+// constraints to the successors of lost nodes, and wait for the services.
 func (p *Planner) FinishRecovery() {
 	from, through := p.UnfinishedFrom(), p.Cluster.Quorum.PreferredManager()
-	if from == nil || through == nil || p.Plan.Recovery != nil || p.IsBusy() {
+	if from == nil || through == nil {
+		return
+	}
+	if p.Plan.Recovery != nil || p.IsBusy() {
 		return
 	}
 	if p.Refill.Refills() && len(p.hosts.EmptyHosts()) > 0 || p.Refill.ComesFirst() {
-		return // their refill waits for the services
+		return // The refill waits for the services.
 	}
 	swarm := p.Cluster.Observed.Swarm
 	r := data.Restore{ID: swarm.Epoch, From: from, Through: through, To: p.places.LiveTarget(from.Backup)}
 	continues := slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData)
 	if !continues && len(cluster.PendingRestores(p.Cluster.Observed)) > 0 {
-		return // an unmet goal says why it can't continue
+		return // An unmet goal explains why the restore can't continue.
 	}
 	if !slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Adapt }) {
 		p.Data.AdaptStep(r, nil)
@@ -169,7 +179,7 @@ func (p *Planner) FinishRecovery() {
 	if !slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData) && !lacksTasks {
 		return
 	}
-	if last := len(p.Plan.Steps) - 1; continues && p.Plan.Steps[last].Await != nil { // one wait serves both
+	if last := len(p.Plan.Steps) - 1; continues && p.Plan.Steps[last].Await != nil { // One wait step serves both.
 		r.Wait, p.Plan.Steps = *p.Plan.Steps[last].Await, p.Plan.Steps[:last]
 	}
 	r.Wait.All, r.Wait.Services, r.Wait.Volumes = true, nil, p.workingVolumes(r)

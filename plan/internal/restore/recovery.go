@@ -18,20 +18,21 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// AfterRestore ends the restore of a swarm with its applications: images, data, and the
-// wait for the services.
+// AfterRestore adds the steps that follow the restore of a swarm from a backup: they load the images, restore the
+// applications' data, and wait for the services.
 func (p *Planner) AfterRestore(c *lineage.Candidate, target *cluster.Node, to *data.Target) {
-	list, _ := p.places.WithSwarm(c) // restorable has refused the plan otherwise
+	list, _ := p.places.WithSwarm(c) // If this could fail, the plan would already have been refused.
 	for i := range list {
-		list[i].Fills = p.Plan.Move != nil && list[i].Held.Shared // the old side may need its share again
+		list[i].Fills = p.Plan.Move != nil && list[i].Held.Shared // The source cluster of a move may need its share again.
 	}
 	p.applicationSteps(data.Restore{From: c, List: list, Replace: p.In.Restore != "", Through: target, To: to}, nil)
 }
 
-// AfterForce brings the applications back after a new cluster was made of a survivor, where a block
-// protects them. Hosts that are new or were wiped get their data from the newest backup.
+// AfterForce adds the steps that recover the backed-up applications after a new cluster has been forced on a surviving
+// manager. Hosts that are new or were wiped get their data from the newest backup. Data that can't be restored is
+// reported as a fault, and does not block the swarm's recovery.
 func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *data.Target) {
-	p.chooseNewer(c, to.Services, func(newer) string { return "" }) // the survivor has the current specs
+	p.chooseNewer(c, to.Services, func(newer) string { return "" }) // The survivor has the current specs.
 	c = p.composed(c, p.newer, to.Services)
 	var lost []string
 	var lacks []state.Fault
@@ -43,7 +44,9 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 		case held.Dump != nil:
 			lost = append(lost, held.ID())
 		case n != nil && n.Host.Looked == state.Present:
-			if u := p.places.UnmountedShares(c.Backup, func(id string) bool { return id == held.ID() }, p.Cluster.Membership.Nodes); u != nil { // the other data do not wait for that
+			// An unmounted share does not block the restore of the other data.
+			isThisSource := func(id string) bool { return id == held.ID() }
+			if u := p.places.UnmountedShares(c.Backup, isThisSource, p.Cluster.Membership.Nodes); u != nil {
 				leaveOut(fmt.Sprintf("%s Mount the share there, then start its services again. If its data are lost, restore them then: requeen plan -restore=%s -only=%s",
 					u.Reason, cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
 			} else if n.Fresh() || !held.Shared && held.Machine != state.MachineMark(n.Host.MachineID) {
@@ -52,17 +55,17 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 				leaveOut(text)
 			}
 		case p.Cluster.Durability.IsDisposableCopy(held):
-		case !held.Shared && (n == nil || n.IsManager()) && !to.Known: // else the forecast names its service
+		case !held.Shared && (n == nil || n.IsManager()) && !to.Known: // Otherwise the forecast names its service.
 			leaveOut(fmt.Sprintf("%s was on %s, which is lost, so its service may start without it. To restore it on another node, remove the block of %[2]s, "+
 				"write replaces = [%[2]q] into that node's, and plan again. Afterwards it is: requeen plan -restore=%s -only=%s", held.ID(), held.Node, cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
 		}
 	}
-	for _, u := range p.places.CompareSuccessors(c.Backup, to.Services, p.Cluster.Membership.Nodes) { // the swarm does not wait for that
+	for _, u := range p.places.CompareSuccessors(c.Backup, to.Services, p.Cluster.Membership.Nodes) {
 		lacks = append(lacks, state.NotRestored(u.Reason+" "+u.Remedy))
 	}
 	r := data.Restore{From: c, Through: survivor, To: to}
 	list, u := p.places.Recoverable(c, func(id string) bool { return slices.Contains(lost, id) })
-	if why := p.finder.Unreadable(c); why != "" || u != nil { // the swarm does not wait for that
+	if why := p.finder.Unreadable(c); why != "" || u != nil {
 		r.WithoutImages = true
 		if u != nil {
 			why = u.Reason
@@ -77,7 +80,8 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 	p.applicationSteps(r, lacks)
 }
 
-// faultsOfLost returns a fault for each lost source, except for a dump whose database comes back with its files.
+// faultsOfLost returns a fault with the given text for each source in lost. It skips a dump whose database is also
+// covered by files in lost.
 func (p *Planner) faultsOfLost(b *state.Backup, lost []string, text string) (faults []state.Fault) {
 	isLost := func(id string) bool { return slices.Contains(lost, id) }
 	for _, held := range b.Data {
@@ -88,21 +92,23 @@ func (p *Planner) faultsOfLost(b *state.Backup, lost []string, text string) (fau
 	return faults
 }
 
-// AwaitUnprotected waits for the services of a swarm whose applications no backup holds: it has no backup block, as
-// init declares a broken one, or none has been made. No service is adapted to the nodes.
+// AwaitUnprotected adds the step that waits for the services of a recovered swarm whose applications are in no backup.
+// Either the configuration has no backup block, as when init declares a broken swarm, or no backup has been made yet.
+// No service is adapted to replacement nodes.
 func (p *Planner) AwaitUnprotected(survivor *cluster.Node, to *data.Target) {
 	to.Successions = nil
 	p.Data.Await(data.Restore{Purpose: data.Recovery, Through: survivor, To: to, AwaitsNone: p.takesSwarmAlone()})
 }
 
-// takesSwarmAlone reports whether the configuration has backups, and none of them answers for the applications.
+// takesSwarmAlone reports whether the configuration has backup blocks, but none of them backs up applications.
 func (p *Planner) takesSwarmAlone() bool {
 	blocks := p.Cluster.Declared.Backups
 	return len(blocks) > 0 && !slices.ContainsFunc(blocks, func(b schema.Backup) bool { return b.Applications != nil })
 }
 
-// AfterStart waits for the services of a swarm whose managers are started or unlocked. store is nil where no log was read.
-// The log's tasks do not count: where a node has stopped before the managers, they are pending or have left their data.
+// AfterStart adds the step that waits for the services after a swarm's managers have been started or unlocked. store is
+// the content of the Raft log, or nil if no log was read. The tasks in the log are ignored: if a node stopped before
+// the managers, its tasks are pending there or have moved away from their data.
 func (p *Planner) AfterStart(through *cluster.Node, store *state.Store) {
 	if p.takesSwarmAlone() || store != nil && len(store.Applications) == 0 {
 		return
@@ -110,13 +116,13 @@ func (p *Planner) AfterStart(through *cluster.Node, store *state.Store) {
 	p.Data.Await(data.Restore{Purpose: data.Recovery, Through: through, Wait: document.ServiceWait{All: true}})
 }
 
-// applicationSteps are the steps after the new cluster is made. lacks say which data
-// are known not to come back.
+// applicationSteps adds the steps and warnings that recover the applications once the new cluster exists. lacks lists
+// the data that is already known not to be restored.
 func (p *Planner) applicationSteps(r data.Restore, lacks []state.Fault) {
 	b := r.From.Backup
 	r.ID, r.Purpose = p.Plan.Recovery.ID, data.Recovery
 	if p.Plan.Recovery.Rung == document.RungRestore {
-		if why := p.defineNewer(&r); why != "" { // each application was checked alone
+		if why := p.defineNewer(&r); why != "" { // Each application was only checked on its own.
 			lacks = append(lacks, state.NotRestored("Not all services get their newer specs. "+why))
 		}
 		p.defineServers(&r)
@@ -130,7 +136,11 @@ func (p *Planner) applicationSteps(r data.Restore, lacks []state.Fault) {
 		r.Images = p.images.ImageLoads(b, r.To, p.WantsPart, r.Replace)
 	}
 	lost, _ := p.Data.Containers.ChooseContainers(&r, func(c data.Container) bool { return p.WantsPart(c.Held.ID()) && (r.Replace || c.IsLost()) })
-	r.Wait = document.ServiceWait{All: !r.To.Known, Volumes: append(p.workingVolumes(r), p.Data.DumpedVolumes(r)...), Faults: slices.Concat(lacks, lost, p.lackingFound(r), p.Data.LackingDumps(r))}
+	r.Wait = document.ServiceWait{
+		All:     !r.To.Known,
+		Volumes: append(p.workingVolumes(r), p.Data.DumpedVolumes(r)...),
+		Faults:  slices.Concat(lacks, lost, p.lackingFound(r), p.Data.LackingDumps(r)),
+	}
 	p.Data.RestoreSteps(r)
 	p.compareRecovered(r)
 	p.warnOfPanelAddress(r)
@@ -143,7 +153,8 @@ func (p *Planner) applicationSteps(r data.Restore, lacks []state.Fault) {
 	}
 }
 
-// warnOfOneShots names the containers that stay stopped, and may have filled a volume that comes back empty.
+// warnOfOneShots warns about restored containers that stay stopped, and that may have initialized a volume that is not
+// in the backup and that a running container needs.
 func (p *Planner) warnOfOneShots(r data.Restore) {
 	for _, c := range r.Containers {
 		for _, m := range c.Held.Mounts {
@@ -151,7 +162,8 @@ func (p *Planner) warnOfOneShots(r data.Restore) {
 			isHeld := slices.ContainsFunc(r.From.Backup.Data, func(d state.BackupData) bool {
 				return d.Subject() == m.Source || p.placeOf(r.From.Backup, d).Volume == m.Source
 			})
-			mayFill := !c.Held.Running && m.Type == state.MountVolume && !m.ReadOnly && !isHeld && c.Node.Content(place) != cluster.ContentData
+			isWritableVolume := m.Type == state.MountVolume && !m.ReadOnly
+			mayFill := !c.Held.Running && isWritableVolume && !isHeld && c.Node.Content(place) != cluster.ContentData
 			user := lists.Find(r.Containers, func(o data.Container) bool {
 				return o.Held.Running && o.Node == c.Node && data.Uses(&state.Application{Mounts: o.Held.Mounts}, place)
 			})
@@ -164,10 +176,12 @@ func (p *Planner) warnOfOneShots(r data.Restore) {
 	}
 }
 
-// lackingFound says which found data the backup was made without, and that no surviving host has.
+// lackingFound returns a fault for each automatically found source that the backup could not read, and that no
+// surviving host has.
 func (p *Planner) lackingFound(r data.Restore) (faults []state.Fault) {
 	for _, held := range r.From.Backup.Data {
-		if !held.Found || !held.Missing || held.Kind == state.DataImage || !p.WantsPart(held.ID()) || p.Cluster.Durability.IsDisposableCopy(held) {
+		isUnreadData := held.Found && held.Missing && held.Kind != state.DataImage
+		if !isUnreadData || !p.WantsPart(held.ID()) || p.Cluster.Durability.IsDisposableCopy(held) {
 			continue
 		}
 		if n := p.Cluster.Membership.Successor(held.Node, held.NodeID); n != nil && n.NodeID() != "" && !n.Fresh() {
@@ -185,24 +199,30 @@ func (p *Planner) lackingFound(r data.Restore) (faults []state.Fault) {
 	return faults
 }
 
-// workingVolumes returns the volumes on the nodes' own disks that tasks worked with, with their homes.
+// workingVolumes returns the node-local volumes that tasks used when the backup was made, each with the node that holds
+// its current data.
 func (p *Planner) workingVolumes(r data.Restore) (list []document.VolumeAt) {
 	b := r.From.Backup
 	for _, held := range b.Data {
 		d, placed := p.Cluster.Locator.PlaceOf(b, held)
-		if held.Kind != state.DataVolume || held.Shared || held.Missing || !placed || !p.WantsPart(held.ID()) || p.Cluster.Durability.IsDisposableCopy(held) {
+		isLocalVolume := held.Kind == state.DataVolume && !held.Shared
+		if !isLocalVolume || held.Missing || !placed {
+			continue
+		}
+		if !p.WantsPart(held.ID()) || p.Cluster.Durability.IsDisposableCopy(held) {
 			continue
 		}
 		isRestored := p.Data.Restores(r, held)
-		if slices.ContainsFunc(r.To.Services, func(a state.Application) bool { return data.WorkedWith(&a, d, held) }) && (d.Replaces == nil || isRestored) {
+		wasUsed := slices.ContainsFunc(r.To.Services, func(a state.Application) bool { return data.WorkedWith(&a, d, held) })
+		if wasUsed && (d.Replaces == nil || isRestored) {
 			list = lists.AppendNew(list, p.Data.HomeVolumes(r, held, d)...)
 		}
 	}
 	return list
 }
 
-// UnfinishedFrom returns the backup with the applications of a recovery that is not known to have ended, nil
-// where there is none. A recovery ends with the first backup of its cluster, and not before its data are back.
+// UnfinishedFrom returns the backup with the applications of a recovery that is not known to have finished, or nil if
+// there is no such recovery. A recovery is finished once its data is restored and the new cluster has its first backup.
 func (p *Planner) UnfinishedFrom() *lineage.Candidate {
 	if !p.Cluster.Quorum.IsSwarmUsable() || p.Cluster.Observed.Swarm.Epoch == "" {
 		return nil
@@ -218,7 +238,8 @@ func (p *Planner) UnfinishedFrom() *lineage.Candidate {
 	return nil
 }
 
-// recoveryRestore returns the restore of data that the swarm's recovery has not ended, nil where there is none.
+// recoveryRestore returns the unfinished data restore that belongs to the swarm's last recovery, or nil if there is
+// none.
 func (p *Planner) recoveryRestore() *cluster.PendingRestore {
 	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
 		if r.ID == p.Cluster.Observed.Swarm.Epoch {
@@ -228,7 +249,8 @@ func (p *Planner) recoveryRestore() *cluster.PendingRestore {
 	return nil
 }
 
-// delayedByRecovery returns the services that have waited out a long restart delay since the swarm's recovery.
+// delayedByRecovery returns the names of the services with a task that has been waiting for a long restart delay since
+// the swarm's recovery.
 func delayedByRecovery(swarm *state.Swarm) (names []string) {
 	isDelayed := func(t state.PlannedTask) bool { return t.IsDelayedSince(lineage.BegunAt(swarm.Epoch)) }
 	for _, a := range swarm.Applications {
@@ -239,7 +261,7 @@ func delayedByRecovery(swarm *state.Swarm) (names []string) {
 	return names
 }
 
-// lacksTask reports whether a service is to have a task, and none runs on a node that is ready.
+// lacksTask reports whether a service should have a task, but none is running on a ready node.
 func (p *Planner) lacksTask(a state.Application) bool {
 	f := health.Service(p.Cluster.Observed, a.Name)
 	return f.Wanted > 0 && f.Running == 0

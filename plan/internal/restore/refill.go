@@ -18,27 +18,29 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Refill plans the refill of empty hosts. The room shape puts its steps around their joins.
+// Refill plans a refill: the restore of lost nodes' data to the empty hosts that replace them in a running swarm.
+// Package shape places its steps before and after the steps that join those hosts.
 type Refill struct {
 	*common
 	planner *Planner
 	refill  refill
 }
 
-// refill brings back what was lost with the nodes whose places empty hosts take in a swarm that lives.
+// refill holds what a Refill has chosen to restore to the replacement hosts.
 type refill struct {
-	// before has the files and images, which the hosts get before they join. No task can start without them then.
+	// before restores the files and images before the hosts join, so that no task can start without them.
 	before data.Restore
-	// after has the dumps and containers, which need the swarm. The hosts are not empty by then, so the swarm records this
-	// restore before they join, and a new plan continues it like any other.
+	// after restores the dumps and containers, which need the swarm. The hosts are no longer empty by then, so this
+	// restore is recorded in the swarm before they join, and a new plan continues it like any other interrupted
+	// restore.
 	after data.Restore
-	// awaited are the IDs of the data that go to successors which are in the swarm already.
+	// awaited lists the IDs of the sources that are restored to replacement nodes that have already joined the swarm.
 	awaited []string
-	unmet   *cluster.Unmet // why the data can't come
+	unmet   *cluster.Unmet // unmet is set if the data can't be restored.
 }
 
-// PlanRefill finds out what the empty hosts get. Each source comes from its own newest backup,
-// because backups go on while a node is lost. A backup that is due waits until the data are back.
+// PlanRefill chooses the data to restore to the replacement hosts, without adding steps. Each source comes from its own
+// newest backup, because backups continue while a node is lost. Due backups are postponed until the data is restored.
 func (p *Refill) PlanRefill() {
 	hosts := p.refillHosts()
 	mayJoin := p.Cluster.Quorum.IsSwarmUsable() && p.Cluster.Quorum.PreferredManager() != nil
@@ -47,7 +49,8 @@ func (p *Refill) PlanRefill() {
 	}
 	if len(cluster.PendingRestores(p.Cluster.Observed)) == 0 || p.ComesFirst() {
 		heirs, awaited := p.heirs()
-		hosts, p.refill.awaited = append(hosts, heirs...), awaited
+		hosts = append(hosts, heirs...)
+		p.refill.awaited = awaited
 	}
 	f, newest := &p.refill, p.finder.NewestUsable(p.finder.ProtectsApplications)
 	if newest == nil {
@@ -58,29 +61,34 @@ func (p *Refill) PlanRefill() {
 	if len(hosts) == 0 && !p.namesLostNode(to) {
 		return
 	}
-	if f.unmet = p.chooseRefill(p.withBestCopies(newest), to); f.unmet != nil || !f.before.Brings() && !f.after.Brings() {
+	f.unmet = p.chooseRefill(p.withBestCopies(newest), to)
+	if f.unmet != nil {
 		return
 	}
-	p.planner.postponeApplicationBackups()
+	if f.before.Brings() || f.after.Brings() {
+		p.planner.postponeApplicationBackups()
+	}
 }
 
-// refillHosts returns the empty hosts that can join.
+// refillHosts returns the declared nodes whose hosts are empty and able to join the swarm.
 func (p *Refill) refillHosts() []*cluster.Node {
 	return slices.DeleteFunc(p.hosts.EmptyHosts(), func(n *cluster.Node) bool { return !p.hosts.CanJoin(n) })
 }
 
-// Refills reports whether empty hosts are filled before they join. They are not if an interrupted recovery is
-// still to restore all their data.
+// Refills reports whether data is restored to empty hosts before they join. It returns false if an interrupted recovery
+// is going to restore all their data anyway.
 func (p *Refill) Refills() bool {
 	return p.isEnabled() && (p.planner.recoveryRestore() == nil || p.ComesFirst())
 }
 
+// isEnabled reports whether a refill is possible at all: the swarm is usable, and some block backs up applications.
 func (p *Refill) isEnabled() bool {
 	hasApplications := slices.ContainsFunc(p.Cluster.Declared.Backups, func(b schema.Backup) bool { return b.Applications != nil })
 	return hasApplications && p.Cluster.Quorum.IsSwarmUsable()
 }
 
-// unreadRepository says that the applications' backups can't be seen, nil where they can.
+// unreadRepository returns an unmet goal if a repository with the applications' backups can't be read. It returns nil
+// otherwise, or if -exclude is given.
 func (p *Refill) unreadRepository() *cluster.Unmet {
 	at := slices.IndexFunc(p.Needs, func(n *cluster.Need) bool { return n.Block.Applications != nil && n.Repo == nil })
 	if at < 0 || len(p.In.Exclude) > 0 {
@@ -90,10 +98,11 @@ func (p *Refill) unreadRepository() *cluster.Unmet {
 		Remedy: "Make the repository reachable, then plan again. " + withoutRefill}
 }
 
+// withoutRefill is the remedy that lets a host join without its data.
 const withoutRefill = "To join without the data: -exclude='volume.*,directory.*'"
 
-// namesLostNode reports whether a service has no task because a constraint names a node that has been replaced,
-// as after an interrupted refill, and no step changes that yet.
+// namesLostNode reports whether a service has no task because its constraint names a node that has been replaced, and
+// no step adapts that constraint yet. This can happen after an interrupted refill.
 func (p *Refill) namesLostNode(to *data.Target) bool {
 	isAdapted := slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Adapt })
 	return !isAdapted && !p.Partial() && slices.ContainsFunc(to.Services, func(a state.Application) bool {
@@ -101,12 +110,13 @@ func (p *Refill) namesLostNode(to *data.Target) bool {
 	})
 }
 
-// wasRestored reports whether a host remembers a finished restore of the data.
+// wasRestored reports whether the destination host has a record of a finished restore of the source.
 func wasRestored(d data.Restored) bool {
 	return slices.ContainsFunc(d.Node.RestoresOf(d.Held.ID()), func(r state.HostRestore) bool { return r.Phase == state.RestoreDone })
 }
 
-// RefillRefusal says why a host does not join, nil where it does.
+// RefillRefusal returns the unmet goal for a host that must not join because its data can't be restored, or nil if the
+// host may join.
 func (p *Refill) RefillRefusal(n *cluster.Node) *cluster.Unmet {
 	if p.refill.unmet == nil {
 		return nil
@@ -117,8 +127,9 @@ func (p *Refill) RefillRefusal(n *cluster.Node) *cluster.Unmet {
 	return &u
 }
 
-// bestCopy returns the newest backup with a copy of a source that can start, else the newest with any, else nil. An
-// empty or suspect copy from another machine does not count: the service has run there without its data.
+// bestCopy returns the newest backup with a copy of a source that its application can start on, or else the newest
+// backup with any copy, or else nil. If a trusted copy exists, an empty or suspect copy from another machine is
+// skipped, because the service has run there without its data.
 func (p *Refill) bestCopy(listed state.BackupData) *lineage.Candidate {
 	trusted := p.finder.NewestWithSources(func(b *state.Backup) bool { return b.CopyOf(listed) != nil && b.HoldsWhole(b.CopyOf(listed).ID()) })
 	canStart := func(b *state.Backup) bool {
@@ -131,7 +142,7 @@ func (p *Refill) bestCopy(listed state.BackupData) *lineage.Candidate {
 	return p.finder.NewestWithSources(func(b *state.Backup) bool { return b.CopyOf(listed) != nil })
 }
 
-// targetWith returns the swarm that answers, once the hosts have joined it.
+// targetWith returns the running swarm as a restore target, as it will be after the hosts have joined.
 func (p *Refill) targetWith(b *state.Backup, hosts []*cluster.Node) *data.Target {
 	d := p.places.LiveTarget(b)
 	d.Arriving = hosts
@@ -140,15 +151,18 @@ func (p *Refill) targetWith(b *state.Backup, hosts []*cluster.Node) *data.Target
 		d.Nodes = append(d.Nodes, data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: n.Declared.Labels != nil})
 	}
 	for _, f := range p.Cluster.Membership.FormerNodes(b, nil) {
-		if old := p.Cluster.Membership.EntryByID(f.NodeID); slices.Contains(hosts, f.Successor) && f.Successor.Fresh() && (old == nil || old.Lost()) {
+		old := p.Cluster.Membership.EntryByID(f.NodeID)
+		isEmptyHost := slices.Contains(hosts, f.Successor) && f.Successor.Fresh()
+		if isEmptyHost && (old == nil || old.Lost()) {
 			d.AddSuccessor(p.Cluster.Observed, f, data.NewID(f.Successor), f.Successor.Host.Hostname)
 		}
 	}
 	return d
 }
 
-// withBestCopies returns a backup with the best copy of each source, also of those that only newer partial backups have.
-// The copies of an interrupted recovery replace all others from before it, since it may have undone those on request.
+// withBestCopies returns a merged backup with the best copy of each source, including the sources that only newer
+// partial backups have. The copies that an interrupted recovery restores take precedence over all others from before
+// that recovery, because the user may have asked to discard those.
 func (p *Refill) withBestCopies(newest *lineage.Candidate) *lineage.Candidate {
 	recovered := p.recoveredBackup()
 	isSuperseded := func(c *lineage.Candidate) bool {
@@ -172,7 +186,8 @@ func (p *Refill) withBestCopies(newest *lineage.Candidate) *lineage.Candidate {
 	return &lineage.Candidate{Backup: &b, Repository: newest.Repository}
 }
 
-// chooseRefill chooses the parts of a backup that the arriving hosts lack.
+// chooseRefill chooses the parts of a backup that the joining hosts lack, and stores them in p.refill. It returns an
+// unmet goal if they can't be restored.
 func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Unmet {
 	b, f := c.Backup, &p.refill
 	list, u := p.places.Restorable(c, func(id string) bool { return p.WantsPart(id) && p.wasLostWith(to.Arriving, b, *b.Source(id)) })
@@ -184,9 +199,10 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 	}
 	unreadable := func(held state.BackupData) string { return p.finder.Unreadable(p.places.Holder(c, held.Earlier)) }
 	before := data.Restore{ID: p.Data.NewRestoreID(c), From: c, To: to, Through: p.Cluster.Quorum.PreferredManager(), WithoutImages: p.finder.Unreadable(c) != ""}
-	// No step of the recovery's restore may run while one of its services is scaled up again.
+	// No step of the recovery's restore may run while one of its services is scaled up again, so its ID is reused only
+	// if none is.
 	if r := p.planner.recoveryRestore(); r != nil && len(r.Again) == 0 {
-		before.ID = r.ID // so that its continuation finds these files done
+		before.ID = r.ID // The recovery's continuation then finds these files already restored.
 	}
 	after := before
 	after.ID, after.Why = p.Data.ContainersRestoreID(c), "More comes back after the join"
@@ -214,9 +230,9 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 	lost, _ := p.Data.Containers.ChooseContainers(&after, func(c data.Container) bool {
 		return slices.Contains(to.Arriving, c.Node) && p.isLost(c.Held.NodeID) && c.IsLost() && p.wantsAfterJoin(c.Held.ID())
 	})
-	after.List = p.lostDumps(to.Arriving, c, before.List) // the containers' files come before the join
+	after.List = p.lostDumps(to.Arriving, c, before.List) // The containers' files are restored before the join.
 	after.Wait.Faults = append(f.after.Wait.Faults, lost...)
-	for _, d := range after.List { // so that a continuation finds the dump
+	for _, d := range after.List { // A continuation needs this record to find the dump.
 		if d.Held.Earlier != "" {
 			after.NoteNewer(p.Cluster.Workloads.ApplicationOf(d.Held.Dump.Service), d.Held.Earlier)
 		}
@@ -228,10 +244,11 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 	return nil
 }
 
-// needsImage reports whether one of the hosts had an image, or a service can't run without it there. On
-// any other node the image would let a service start without its data.
+// needsImage reports whether n is a joining host that needs an image: either its predecessor had the image, or a
+// service that uses the image has to run on n. On any other node, the image would let a service start without its data.
 func (p *Refill) needsImage(to *data.Target, n *cluster.Node, b *state.Backup, held state.BackupData) bool {
-	waitsThere := func(t state.PlannedTask) bool { // no other node gets the task, and its image, before the delay is over
+	// No other node gets such a task, or its image, before the restart delay is over.
+	waitsThere := func(t state.PlannedTask) bool {
 		former := lists.Find(b.Nodes, func(o state.BackupNode) bool { return o.NodeID == t.NodeID })
 		return t.IsBetweenRuns && p.Cluster.Membership.Successor(former.Name, t.NodeID) == n
 	}
@@ -246,8 +263,9 @@ func (p *Refill) needsImage(to *data.Target, n *cluster.Node, b *state.Backup, h
 	return slices.Contains(to.Arriving, n) && (hadIt || slices.ContainsFunc(data.UsersOfImage(to, held.Image.Reference), isBound))
 }
 
-// wasLostWith reports whether a volume or directory belongs on one of the hosts. It warns of one that was there,
-// and whose service has started elsewhere since.
+// wasLostWith reports whether a volume or directory was on a lost node, and now belongs on one of the hosts. If it was
+// on a host's predecessor but its service has since started on another node, wasLostWith adds a warning and a fault
+// instead.
 func (p *Refill) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state.BackupData) bool {
 	if held.Dump != nil || !p.isLost(held.NodeID) {
 		return false
@@ -258,7 +276,7 @@ func (p *Refill) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state.
 	}
 	n := p.Cluster.Membership.Node(d.Node)
 	belongs := slices.Contains(hosts, n)
-	if isHeir := belongs && !n.Fresh(); isHeir { // it has data of its own, and services that may use that place
+	if isHeir := belongs && !n.Fresh(); isHeir { // The node has its own data, and services that may use that location.
 		return slices.Contains(p.refill.awaited, held.ID()) && n.Content(d).IsVacant()
 	}
 	if !belongs && !p.Cluster.Durability.IsDisposableCopy(held) && slices.Contains(hosts, p.Cluster.Membership.Successor(held.Node, held.NodeID)) {
@@ -271,31 +289,39 @@ func (p *Refill) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state.
 	return belongs
 }
 
-// isLost reports whether the node of an ID is down, or out of the swarm.
+// isLost reports whether the node with an ID is down, or no longer in the swarm.
 func (p *Refill) isLost(nodeID string) bool {
 	entry := p.Cluster.Membership.EntryByID(nodeID)
 	return entry == nil || entry.Down()
 }
 
-// heirs returns the nodes of the swarm that take the place of lost ones, and lack data for which a service is down.
-// awaited are the IDs of those data.
+// heirs returns the swarm members that replace lost nodes and lack the data of a service that is down. awaited lists
+// the IDs of the missing sources.
 func (p *Refill) heirs() (nodes []*cluster.Node, awaited []string) {
 	if p.Partial() || !slices.ContainsFunc(p.Cluster.Observed.Swarm.Applications, p.planner.lacksTask) {
 		return nil, nil
 	}
 	world := forecast.Observed(p.Cluster)
 	for _, r := range world.Results() {
-		if len(r.After) > 0 || r.Backup == "" || r.Keeper != nil && !r.Keeper.Down() {
+		if len(r.After) > 0 || r.Backup == "" {
 			continue
 		}
-		if n := world.Successor(r.Homes[0]); r.Homes[0].IsLost() && n != nil && n.Entry != nil && n.Entry.Ready() && n.Doubt == nil {
-			nodes, awaited = lists.AppendNew(nodes, n), append(awaited, r.Copies...)
+		if r.Keeper != nil && !r.Keeper.Down() {
+			continue
+		}
+		n := world.Successor(r.Homes[0])
+		if !r.Homes[0].IsLost() || !isMember(n) {
+			continue
+		}
+		if n.Entry.Ready() && n.Doubt == nil {
+			nodes = lists.AppendNew(nodes, n)
+			awaited = append(awaited, r.Copies...)
 		}
 	}
 	return nodes, awaited
 }
 
-// FillSteps are the steps before the hosts join.
+// FillSteps adds the steps that restore files and images to the replacement hosts before those hosts join.
 func (p *Refill) FillSteps() {
 	if f := p.refill; f.before.From != nil && len(f.before.To.Arriving) > 0 {
 		p.Data.Swap(f.before)
@@ -305,7 +331,8 @@ func (p *Refill) FillSteps() {
 	}
 }
 
-// StartSteps are the steps after the hosts have joined: services that have no task get theirs.
+// StartSteps adds the steps that follow the joins: they adapt the services to the new nodes, restore dumps and
+// containers, and wait for the services that were down.
 func (p *Refill) StartSteps() {
 	before, after, to := p.refill.before, p.refill.after, p.refill.before.To
 	if before.From == nil {
@@ -332,8 +359,8 @@ func (p *Refill) StartSteps() {
 	p.Data.Await(after)
 }
 
-// needsAdaptation reports whether the refill may change a service. Another image would restart the tasks that have
-// their nodes, perhaps away from their data.
+// needsAdaptation reports whether the refill may update a service. A service whose tasks all have nodes is left alone
+// unless it names a replaced node, because a changed image would restart those tasks, possibly away from their data.
 func (p *Refill) needsAdaptation(a state.Application) bool {
 	hasLostTask := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
 		return !t.Running && !t.IsBetweenRuns || p.isLost(t.NodeID)
@@ -343,22 +370,24 @@ func (p *Refill) needsAdaptation(a state.Application) bool {
 	return namesLostNode || !hasAllTasks && !p.crashesOnLivingNode(&a)
 }
 
-// crashesOnLivingNode reports whether a service is down for its own program, which no further host changes.
+// crashesOnLivingNode reports whether a service is down because its own program crashes on a working node, which an
+// additional host can't fix.
 func (p *Refill) crashesOnLivingNode(a *state.Application) bool {
 	hasNode := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return !p.isLost(t.NodeID) })
 	getsData := slices.ContainsFunc(p.refill.before.List, func(d data.Restored) bool { return data.Uses(a, &d.Place) })
 	return hasNode && !getsData && !a.CrashedAt.IsZero() && !a.IsRefused()
 }
 
-// serves reports whether a restore brings something that a service needs.
+// serves reports whether a restore provides something that a service needs: data, an image or an adapted constraint.
 func serves(r data.Restore, a *state.Application) bool {
 	return slices.ContainsFunc(r.List, func(d data.Restored) bool { return data.Uses(a, &d.Place) }) ||
 		slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool { return slices.Contains(l.Waiting, a.Name) }) ||
 		data.Adaptation(a, r.To, nil) != ""
 }
 
-// lostDumps returns the dumps of which the hosts had the only files. It notes those that are not fed, because their
-// servers may have other data by now, or get newer files.
+// lostDumps returns the dumps to load for the databases whose only files were on the nodes that the hosts replace. It
+// adds a warning and a fault for each dump that is not loaded, because its server may have other data by now or gets
+// newer files.
 func (p *Refill) lostDumps(hosts []*cluster.Node, c *lineage.Candidate, files []data.Restored) (list []data.Restored) {
 	for _, held := range c.Backup.Data {
 		wasThere := held.Dump != nil && p.isLost(held.NodeID) && slices.Contains(hosts, p.Cluster.Membership.Successor(held.Node, held.NodeID))
@@ -366,9 +395,9 @@ func (p *Refill) lostDumps(hosts []*cluster.Node, c *lineage.Candidate, files []
 			continue
 		}
 		from, server := p.places.Holder(c, held.Earlier), p.Cluster.Workloads.Application(held.Dump.Service)
-		isEmpty := server != nil && p.planner.lacksTask(*server) && (p.Cluster.Locator.DumpedFilesPresence(held) == state.Absent || cluster.IsRestorePending(p.Cluster.Observed, held.ID()))
-		isEmpty = isEmpty && !slices.ContainsFunc(files, func(d data.Restored) bool { return data.Uses(server, &d.Place) && data.IsNewer(c.Backup, d.Held, held) })
-		if own, u := p.places.Restorable(c, func(id string) bool { return id == held.ID() }); isEmpty && u == nil && p.finder.Unreadable(from) == "" {
+		isEmpty := server != nil && p.startsEmpty(server, c.Backup, held, files)
+		own, u := p.places.Restorable(c, func(id string) bool { return id == held.ID() })
+		if isEmpty && u == nil && p.finder.Unreadable(from) == "" {
 			list = append(list, own...)
 			continue
 		}
@@ -380,20 +409,40 @@ func (p *Refill) lostDumps(hosts []*cluster.Node, c *lineage.Candidate, files []
 	return list
 }
 
-// awaitsRefill reports whether an interrupted restore brings only containers and lost dumps, and the host of one has
-// still to join. The refill of that host takes the restore's place.
+// startsEmpty reports whether a database server is down and would start without data unless its dump is loaded: its
+// files are missing or the dump's restore is pending, and files contains no newer copy of the server's data.
+func (p *Refill) startsEmpty(server *state.Application, b *state.Backup, dump state.BackupData, files []data.Restored) bool {
+	if !p.planner.lacksTask(*server) {
+		return false
+	}
+	areFilesMissing := p.Cluster.Locator.DumpedFilesPresence(dump) == state.Absent
+	if !areFilesMissing && !cluster.IsRestorePending(p.Cluster.Observed, dump.ID()) {
+		return false
+	}
+	return !slices.ContainsFunc(files, func(d data.Restored) bool {
+		return data.Uses(server, &d.Place) && data.IsNewer(b, d.Held, dump)
+	})
+}
+
+// awaitsRefill reports whether an interrupted restore consists only of containers and the dumps of lost nodes, and at
+// least one of them belongs on a host that has not joined yet. The refill of that host then replaces the interrupted
+// restore.
 func (p *Refill) awaitsRefill(r *cluster.PendingRestore) bool {
 	c, _ := p.finder.BackupByID(r.Backup)
 	if c != nil {
 		c, _ = p.planner.withRecordedNewer(c, r)
 	}
-	if c == nil || !p.isEnabled() || p.planner.recoveryRestore() != nil || len(r.Stopped) > 0 {
+	if c == nil || !p.isEnabled() {
+		return false
+	}
+	if p.planner.recoveryRestore() != nil || len(r.Stopped) > 0 {
 		return false
 	}
 	hosts, awaits := p.refillHosts(), false
 	for _, id := range r.Sources {
 		held, d := c.Backup.Container(id), c.Backup.Source(id)
-		isLostDump := d != nil && d.Dump != nil && !r.Replace && slices.Contains(hosts, p.Cluster.Membership.Successor(d.Node, d.NodeID))
+		isDump := d != nil && d.Dump != nil
+		isLostDump := isDump && !r.Replace && slices.Contains(hosts, p.Cluster.Membership.Successor(d.Node, d.NodeID))
 		if held == nil && !isLostDump {
 			return false
 		}

@@ -10,8 +10,9 @@ import (
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
-// ComesFirst reports whether interrupted restores and recoveries wait for a refill. They would join a host, or point
-// constraints to it, while it lacks data that they do not restore, as when a node was lost after it got its data.
+// ComesFirst reports whether the refill of a replacement host has to precede the continuation of interrupted restores
+// and recoveries. Those would join the host, or point constraints to it, while it lacks data that they do not restore.
+// This happens if a node was lost after its data had been restored.
 func (p *Refill) ComesFirst() bool {
 	if !p.isEnabled() {
 		return false
@@ -31,7 +32,10 @@ func (p *Refill) ComesFirst() bool {
 	return slices.ContainsFunc(b.Data, func(held state.BackupData) bool {
 		n := p.Cluster.Membership.Successor(held.Node, held.NodeID)
 		isLocalData := held.Kind != state.DataImage && !held.Shared && !held.Missing
-		if !isLocalData || !p.isLost(held.NodeID) || !slices.Contains(hosts, n) || p.isWithheldFor(held.ID()) {
+		if !isLocalData || !p.isLost(held.NodeID) {
+			return false
+		}
+		if !slices.Contains(hosts, n) || p.isWithheldFor(held.ID()) {
 			return false
 		}
 		isLacking := n.Fresh() || slices.Contains(awaited, held.ID()) && n.Content(p.placeOf(b, held)).IsVacant()
@@ -40,7 +44,8 @@ func (p *Refill) ComesFirst() bool {
 	})
 }
 
-// isContinued reports whether the plan already brings some data to their host, by continuing an interrupted restore.
+// isContinued reports whether the plan already restores a source to its host, as the continuation of an interrupted
+// restore.
 func (p *Refill) isContinued(d data.Restored) bool {
 	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
 		isOfSource := s.Kind == document.RestoreVolume && s.DataRestore.Kind == d.Held.Kind && s.DataRestore.Name == d.Held.Name
@@ -48,20 +53,22 @@ func (p *Refill) isContinued(d data.Restored) bool {
 	})
 }
 
-// isWithheldFor reports whether an interrupted restore keeps its services stopped until a source is back.
-// Its continuation also stops those that were scaled up meanwhile, which a refill does not.
+// isWithheldFor reports whether an interrupted restore keeps its services stopped until a source is restored. Unlike a
+// refill, the continuation of that restore also stops the services that have been scaled up in the meantime.
 func (p *Refill) isWithheldFor(id string) bool {
 	return slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(r *cluster.PendingRestore) bool {
 		return slices.Contains(r.Sources, id) && !r.Ending
 	})
 }
 
-// wantsAfterJoin reports whether a refill may restore a dump or a container. An interrupted recovery restores its own.
+// wantsAfterJoin reports whether a refill may restore a dump or a container: the part is selected, and no interrupted
+// recovery is going to restore it.
 func (p *Refill) wantsAfterJoin(id string) bool {
 	return p.WantsPart(id) && (p.planner.recoveryRestore() == nil || !cluster.IsRestorePending(p.Cluster.Observed, id))
 }
 
-// recoveredBackup returns the backup that the interrupted recovery restores, or nil.
+// recoveredBackup returns the backup that an interrupted recovery restores, or nil if there is no such recovery or its
+// backup is unavailable.
 func (p *Refill) recoveredBackup() *lineage.Candidate {
 	r := p.planner.recoveryRestore()
 	if r == nil {

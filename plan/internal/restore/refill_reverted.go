@@ -12,11 +12,11 @@ import (
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
-// This file keeps a refill from undoing a restore that no backup has followed.
+// This file keeps the refill of a replacement host from undoing an earlier restore after which no backup was made.
 
-// restoreAfter returns the recorded restore of a source that is later than a backup, or nil.
+// restoreAfter returns the swarm's record of a restore of the source id that happened after backup b was made, or nil.
 func (p *Refill) restoreAfter(b *state.Backup, id string) *state.RevertedPart {
-	if p.planner.recoveryRestore() != nil { // it is later than any of them
+	if p.planner.recoveryRestore() != nil { // An unfinished recovery is later than any recorded restore.
 		return nil
 	}
 	return lists.Pointer(cmp.Or(p.Cluster.Observed.Swarm.Owed, &state.Owed{}).Reverted, func(part *state.RevertedPart) bool {
@@ -24,7 +24,9 @@ func (p *Refill) restoreAfter(b *state.Backup, id string) *state.RevertedPart {
 	})
 }
 
-// lastState returns the copy that a restore has put in place of a source's newest one, or else the newest one.
+// lastState returns the backup and the copy that represent a source's last known state. If the source was completely
+// restored from another backup after its newest copy was made, that is the restored copy, provided it is still usable.
+// Otherwise it is holder and newest.
 func (p *Refill) lastState(holder *state.Backup, newest state.BackupData) (*state.Backup, state.BackupData) {
 	part := p.restoreAfter(holder, newest.ID())
 	if part == nil || !part.IsComplete {
@@ -36,11 +38,12 @@ func (p *Refill) lastState(holder *state.Backup, newest state.BackupData) (*stat
 	}
 	restored := *c.Backup.Source(part.ID)
 	restored.TakePlaceOf(newest)
-	restored.PassedOver = "" // nothing is wrong with the newest copy
+	restored.PassedOver = "" // Nothing is wrong with the newest copy.
 	return c.Backup, restored
 }
 
-// revertedHazards names the restores that the refill repeats, and requires an approval for those that it undoes.
+// revertedHazards warns about the earlier restores that the refill repeats, and requires an approval for those that it
+// undoes.
 func (p *Refill) revertedHazards() {
 	from := p.refill.before.From.Backup
 	for _, d := range slices.Concat(p.refill.before.List, p.refill.after.List) {
@@ -62,7 +65,8 @@ func (p *Refill) revertedHazards() {
 	}
 }
 
-// dumpsIn returns the IDs of a backup's dumps whose servers use some restored files.
+// dumpsIn returns the IDs of the dumps in a backup whose database servers use the restored files. It omits the dumps
+// that the refill loads.
 func (p *Refill) dumpsIn(b *state.Backup, files data.Restored) (ids []string) {
 	for _, held := range b.Data {
 		isFed := func(d data.Restored) bool { return d.Held.ID() == held.ID() }

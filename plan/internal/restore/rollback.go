@@ -19,20 +19,23 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// rollback takes applications back to a backup. All their services and containers are stopped from before the first
-// image or source is replaced until the specs are back, so that no release runs on the data of another.
+// rollback plans the return of whole applications to a backup. All their services and containers stay stopped from
+// before the first image or source is replaced until their specs are restored, so that no release runs on the data of
+// another release.
 type rollback struct {
 	*objectsBack
-	only, exclude []string // as they were typed
-	names         []string // of the applications
-	added         []string // the services that they have got since
-	divided       []string // the IDs of the directories of which only their own paths go back
-	renewed       []string // the IDs of the files that stay, because their links have moved
-	// continued is the interrupted rollback whose place this one takes, nil for none.
+	only, exclude []string // only and exclude are the selectors before applications are expanded to their parts.
+	names         []string // names lists the applications that are rolled back.
+	added         []string // added lists the services that were added to the applications after the backup.
+	// divided lists the IDs of shared directories in which only the applications' own paths are restored.
+	divided []string
+	renewed []string // renewed lists the IDs of the files that are kept because their symbolic links have changed.
+	// continued is the interrupted rollback that this one replaces, or nil.
 	continued *state.RollbackRecord
 }
 
-// rollBack plans -only=application.NAME.
+// rollBack plans the rollback of the applications that -only names as application.NAME. through is the manager that
+// changes the swarm's objects.
 func (p *Planner) rollBack(goal cluster.Goal, through *cluster.Node) {
 	parts, u := p.search.PartsToUse(goal)
 	if u != nil {
@@ -70,7 +73,9 @@ func (p *Planner) rollBack(goal cluster.Goal, through *cluster.Node) {
 		return
 	}
 	b.comparer.compareAsked(r, b.asked)
-	if len(b.made)+len(b.updated)+len(b.added)+len(b.addedContainers())+len(b.connections)+len(r.InPlaceOf) == 0 && !r.Brings() {
+	objectChanges := len(b.made) + len(b.updated) + len(b.connections)
+	additions := len(b.added) + len(b.addedContainers())
+	if objectChanges+additions+len(r.InPlaceOf) == 0 && !r.Brings() {
 		b.changeNothing(r)
 		return
 	}
@@ -81,7 +86,8 @@ func (p *Planner) rollBack(goal cluster.Goal, through *cluster.Node) {
 	b.planSteps(r)
 }
 
-// reloadImages adds the images whose tags are right already, while tasks still run others.
+// reloadImages adds loads to r for the images whose tags already point to the backed-up image, while running tasks
+// still use another image.
 func (b *rollback) reloadImages(r *data.Restore) {
 	for _, held := range b.from.Backup.Data {
 		if held.Image == nil || !b.WantsPart(held.ID()) {
@@ -95,7 +101,8 @@ func (b *rollback) reloadImages(r *data.Restore) {
 	}
 }
 
-// takeOver ends an interrupted rollback of the applications with this one. Any other restore of them has to end first.
+// takeOver makes this rollback replace an interrupted rollback of the same applications. It refuses the rollback if any
+// other interrupted restore involves those applications, because that restore has to finish first.
 func (b *rollback) takeOver(r *data.Restore) {
 	isOwn := func(user string) bool { return b.WantsApplication(b.Cluster.Workloads.ApplicationOf(user)) }
 	for _, pending := range cluster.PendingRestores(b.Cluster.Observed) {
@@ -104,23 +111,28 @@ func (b *rollback) takeOver(r *data.Restore) {
 			name, _ := state.SplitContainerID(id)
 			users = append(users, name)
 		}
-		isTaken, hasOwn := slices.Contains(r.InPlaceOf, pending.ID) || r.TakesOver[pending.ID] != nil, slices.ContainsFunc(users, isOwn)
+		isTaken := slices.Contains(r.InPlaceOf, pending.ID) || r.TakesOver[pending.ID] != nil
+		hasOwn := slices.ContainsFunc(users, isOwn)
 		switch isOnlyOwn := lists.Count(users, isOwn) == len(users); {
 		case !isTaken && !hasOwn:
 		case pending.Rollback != nil && (isOnlyOwn || slices.Equal(pending.Rollback.Parts, selection.PartFlags(b.only, b.exclude))):
-			r.InPlaceOf, r.Withheld, b.continued = lists.AppendNew(r.InPlaceOf, pending.ID), lists.AppendNew(r.Withheld, pending.Waiting...), pending.Rollback
+			r.InPlaceOf = lists.AppendNew(r.InPlaceOf, pending.ID)
+			r.Withheld = lists.AppendNew(r.Withheld, pending.Waiting...)
+			b.continued = pending.Rollback
 		case pending.Rollback != nil || !isTaken:
 			b.refuseRollback(diag.RollbackUnfinished, "Finish that first: requeen apply", "An interrupted restore from backup %s keeps %s stopped", pending.Backup, words.Some(users))
 		}
 	}
 }
 
+// refuseRollback marks the rollback as refused, and records its goal as unmet.
 func (b *rollback) refuseRollback(code, remedy, format string, args ...any) {
 	b.refused = true
 	b.Unmet(cluster.Unmet{Code: code, About: b.goal, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy})
 }
 
-// describe says in the plan what is rolled back, and which backup is made first.
+// describe sets Plan.Rollback, which records the applications that are rolled back and the backup that is made first so
+// that the rollback can be undone. It warns if no such backup is made.
 func (b *rollback) describe(r data.Restore) {
 	d := &document.Rollback{ID: r.ID, Backup: b.parts.Backup, Applications: b.names, Parts: selection.PartFlags(b.only, b.exclude)}
 	b.Plan.Rollback = d
@@ -141,7 +153,7 @@ func (b *rollback) describe(r data.Restore) {
 	block := cmp.Or(b.Cluster.Declared.Backup(b.from.Backup.Backup), lists.Pointer(b.Cluster.Declared.Backups, func(o *schema.Backup) bool { return o.Applications != nil }))
 	why := ""
 	switch {
-	case b.continued != nil: // its backup was made before anything was replaced
+	case b.continued != nil: // The interrupted rollback made its backup before it replaced anything.
 		d.ID = b.continued.ID
 	case b.In.SkipBackup:
 		why = "you gave -skip-backup"
@@ -155,7 +167,8 @@ func (b *rollback) describe(r data.Restore) {
 			d.BackupOnly = undone
 		}
 	}
-	if replacesData := slices.ContainsFunc(r.List, func(d data.Restored) bool { return !d.Fills }); replacesData && d.BackupBlock != "" {
+	replacesData := slices.ContainsFunc(r.List, func(d data.Restored) bool { return !d.Fills })
+	if replacesData && d.BackupBlock != "" {
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
 			Text:   "A backup for the undo comes first. Later writes are only in the data that are moved aside.",
 			Remedy: "To avoid them, keep the clients away."})
@@ -166,23 +179,27 @@ func (b *rollback) describe(r data.Restore) {
 	}
 }
 
-// mayBeOutside reports whether a quick backup of some applications may lack a part of -only.
+// mayBeOutside reports whether a part of -only may be missing from a quick backup that covers only the given
+// applications.
 func (b *rollback) mayBeOutside(part string, applications []string) bool {
 	held := b.from.Backup.Source(part)
 	isOwnCopy := held != nil && held.IsLeftBehind && state.Includes(applications, held.Application)
 	return !selection.IsApplication(part) && !isOwnCopy
 }
 
-// planSteps completes the request, and plans it.
+// planSteps adds the services and containers to stop and to wait for to r, and then adds the rollback's steps to the
+// plan.
 func (b *rollback) planSteps(r data.Restore) {
 	if r.Brings() || len(r.InPlaceOf) > 0 {
 		r.Withheld, r.Stopped = append(r.Withheld, b.runningServices()...), b.runningContainers()
 	}
-	// Else a task of the current release could pass for the old one, or the swarm could return to it.
+	// Updated services are always stopped first. Otherwise a task of the current release could be mistaken for the
+	// restored one, or the swarm could roll back to the current release.
 	updated := lists.Filter(b.runningServices(), func(name string) bool {
 		return slices.ContainsFunc(b.updated, func(o objectMade) bool { return o.Name == name })
 	})
-	r.Withheld, r.Purpose = append(r.Withheld, updated...), data.Rollback
+	r.Withheld = append(r.Withheld, updated...)
+	r.Purpose = data.Rollback
 	r.Objects = b.writer().definitions(r, b.heldServices(func(state.Spec) bool { return true }))
 	r.Objects.Rest.Steps = append(b.stopAdded(r), r.Objects.Rest.Steps...)
 	r.Objects.StayStopped = lists.Map(b.addedContainers(), selection.LiveContainer.Id)
@@ -192,7 +209,7 @@ func (b *rollback) planSteps(r data.Restore) {
 	b.writer().warnOfObjects()
 }
 
-// heldServices returns the names of the backup's services that are asked for, and of which something is true.
+// heldServices returns the names of the requested services in the backup that satisfy a predicate.
 func (b *rollback) heldServices(is func(state.Spec) bool) (names []string) {
 	for _, s := range b.asked {
 		if selection.IsService(s) && is(s) {
@@ -202,8 +219,9 @@ func (b *rollback) heldServices(is func(state.Spec) bool) (names []string) {
 	return names
 }
 
-// runningServices returns the services that wait while images and data are replaced. One that had finished in the
-// backup too would run again for it.
+// runningServices returns the names of the services that are kept stopped while images and data are replaced. It omits
+// jobs, and services that have ended and were not running in the backup either, because restarting them would run them
+// again.
 func (b *rollback) runningServices() (names []string) {
 	for _, a := range b.Cluster.Observed.Swarm.Applications {
 		held := selection.Find(b.asked, "service."+a.Name)
@@ -216,12 +234,14 @@ func (b *rollback) runningServices() (names []string) {
 	return names
 }
 
-// isUp reports whether a container runs, or an interrupted restore is to start it again.
+// isUp reports whether a container is running or restarting, or an interrupted restore has stopped it and is going to
+// start it again.
 func (b *rollback) isUp(c selection.LiveContainer) bool {
 	return c.Running || c.Restarting || slices.ContainsFunc(cluster.PendingRestores(b.Cluster.Observed), func(r *cluster.PendingRestore) bool { return slices.Contains(r.Stopped, c.Id()) })
 }
 
-// runningContainers returns the IDs of the applications' containers that are up.
+// runningContainers returns the IDs of the rolled-back applications' containers that are running, or that an
+// interrupted restore has stopped.
 func (b *rollback) runningContainers() (ids []string) {
 	for _, c := range selection.LiveContainers(b.Cluster.Membership) {
 		if b.WantsApplication(c.Application()) && b.isUp(c) {
@@ -231,7 +251,8 @@ func (b *rollback) runningContainers() (ids []string) {
 	return ids
 }
 
-// addedContainers returns the applications' containers that are up, and did not run when the backup was made.
+// addedContainers returns the rolled-back applications' containers that are running now, but were not running when the
+// backup was made. It omits excluded containers.
 func (b *rollback) addedContainers() []selection.LiveContainer {
 	return lists.Filter(selection.LiveContainers(b.Cluster.Membership), func(c selection.LiveContainer) bool {
 		ran := slices.ContainsFunc(b.from.Backup.Containers, func(held state.BackupContainer) bool {
@@ -242,7 +263,8 @@ func (b *rollback) addedContainers() []selection.LiveContainer {
 	})
 }
 
-// takesContainer reports whether the backup would hold a container, had that been there.
+// takesContainer reports whether the backup's block would have included a container if the container had existed at the
+// time.
 func (b *rollback) takesContainer(c selection.LiveContainer) bool {
 	block := b.Cluster.Declared.Backup(b.from.Backup.Backup)
 	if isStoppedByRestore := !c.Running && !c.Restarting; block == nil || isStoppedByRestore {
@@ -251,16 +273,20 @@ func (b *rollback) takesContainer(c selection.LiveContainer) bool {
 	return slices.ContainsFunc(b.Cluster.Sources.StandaloneContainersOf(*block), func(o state.BackupContainer) bool { return o.ID() == c.Id() })
 }
 
-// stopAdded returns the steps that keep added services and containers stopped. Until then a rollback that is given up
-// starts them again.
+// stopAdded returns the steps that permanently stop the services and containers that were added after the backup. If
+// the rollback is abandoned before these steps, they are started again.
 func (b *rollback) stopAdded(r data.Restore) (steps []data.Definition) {
 	for _, list := range words.Alike(b.addedContainers(), func(c selection.LiveContainer) string { return c.Node.Declared.Name }) {
 		names := lists.Map(list, func(c selection.LiveContainer) string { return c.Name })
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "A reboot starts " + words.List(names) + " again if the restart policy is always.",
 			Remedy: "To prevent that, on " + list[0].Node.Declared.Name}.AsTask(document.TaskOptional, "docker update --restart=unless-stopped "+strings.Join(names, " ")))
-		steps = append(steps, data.Definition{Node: list[0].Node, Step: document.Step{Kind: document.StopContainers, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(createTimeout),
-			DataRestore: &document.DataRestore{ID: r.ID, Backup: b.parts.Backup}, Containers: lists.Map(names, func(name string) document.ContainerWork { return document.ContainerWork{Name: name} }),
-			Reason: "Leaves " + words.List(names) + " stopped, which did not run when the backup was made. Nothing is removed."}})
+		work := lists.Map(names, func(name string) document.ContainerWork { return document.ContainerWork{Name: name} })
+		steps = append(steps, data.Definition{Node: list[0].Node, Step: document.Step{
+			Kind: document.StopContainers, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(createTimeout),
+			DataRestore: &document.DataRestore{ID: r.ID, Backup: b.parts.Backup},
+			Containers:  work,
+			Reason:      "Leaves " + words.List(names) + " stopped, which did not run when the backup was made. Nothing is removed.",
+		}})
 	}
 	if len(b.added) > 0 {
 		steps = append(steps, stopServices(r, b.added, words.Plural(len(b.added), "was", "were")+" added since the backup"))
@@ -268,14 +294,15 @@ func (b *rollback) stopAdded(r data.Restore) (steps []data.Definition) {
 	return steps
 }
 
-// stopServices returns the step after which services have no tasks for good. why follows "which".
+// stopServices returns the step that permanently stops services without removing them. why is the clause that follows
+// "which" in the step's reason.
 func stopServices(r data.Restore, names []string, why string) data.Definition {
 	return data.Definition{Node: r.Through, Step: document.Step{Kind: document.Adapt, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(data.ReleaseTimeout),
 		DataRestore: &document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: names}, Adapt: &document.Adaptation{Stopped: names},
 		Reason: "Stops " + words.List(names) + ", which " + why + ". Nothing is removed."}}
 }
 
-// RollbackSummary names the applications that are rolled back.
+// RollbackSummary returns the plan's one-line summary of a rollback. The plan must have one.
 func (p *Planner) RollbackSummary() string {
 	r := p.Plan.Rollback
 	if r.BackupBlock == "" {
@@ -284,7 +311,8 @@ func (p *Planner) RollbackSummary() string {
 	return fmt.Sprintf("back up %s, then roll %s back to backup %s", words.Some(r.Applications), words.Plural(len(r.Applications), "it", "them"), r.Backup)
 }
 
-// limitToHeld keeps a pattern from the applications that the backup does not hold, and returns those that it names.
+// limitToHeld returns the applications in the backup that -only selects. It adds the other applications that a pattern
+// in -only matches to -exclude.
 func (b *objectsBack) limitToHeld() []string {
 	held := latest.HeldApplications(b.parts, b.from.Backup)
 	for _, name := range slices.Concat(b.Cluster.Sources.ApplicationNames(), lists.Map(b.parts.Held, selection.OwnerOf)) {
@@ -295,7 +323,8 @@ func (b *objectsBack) limitToHeld() []string {
 	return lists.Filter(held, b.WantsApplication)
 }
 
-// heldUsers returns the services and containers of the backup that are rolled back. A container has its image and mounts.
+// heldUsers returns the services and containers in the backup that are rolled back. A container is represented as a
+// service with its image and mounts.
 func (b *objectsBack) heldUsers() (users []*state.Application) {
 	for _, s := range b.parts.Held {
 		if selection.IsService(s) && b.WantsApplication(selection.OwnerOf(s)) && !selection.Excluded(b.In.Exclude, s) {
@@ -310,8 +339,8 @@ func (b *objectsBack) heldUsers() (users []*state.Application) {
 	return users
 }
 
-// isOfApplications reports whether a source of the backup belongs to the applications that are rolled back. A manifest
-// says that only of a found source.
+// isOfApplications reports whether a source in the backup belongs to the applications that are rolled back. A manifest
+// names the applications only of an automatically found source, so other sources are matched against users.
 func (b *objectsBack) isOfApplications(held state.BackupData, users []*state.Application) bool {
 	if held.Found && held.Image == nil {
 		return b.WantsApplication(held.Application) || slices.ContainsFunc(held.OtherApplications, b.WantsApplication)
@@ -320,7 +349,8 @@ func (b *objectsBack) isOfApplications(held state.BackupData, users []*state.App
 	return slices.ContainsFunc(users, func(a *state.Application) bool { return usesSource(a, held, place) })
 }
 
-// usesSource reports whether a service runs an image, serves a dump, or mounts a place.
+// usesSource reports whether a service uses a backed-up source: it runs the image, is the dump's database server, or
+// mounts place as data.
 func usesSource(a *state.Application, held state.BackupData, place *cluster.Source) bool {
 	switch {
 	case held.Image != nil:
@@ -331,7 +361,8 @@ func usesSource(a *state.Application, held state.BackupData, place *cluster.Sour
 	return place.Kind != "" && data.UsesAsData(a, place)
 }
 
-// expandApplications adds the applications' sources and containers to -only. Their objects are named already.
+// expandApplications adds the sources and containers of the rolled-back applications to -only. The application.NAME
+// parts already select their swarm objects.
 func (b *rollback) expandApplications() {
 	backup, users := b.from.Backup, b.heldUsers()
 	var own, ids []string
@@ -347,7 +378,8 @@ func (b *rollback) expandApplications() {
 		}
 	}
 	exclude := slices.Clone(b.In.Exclude)
-	for _, held := range backup.Data { // a name without a node also names another application's copy on another node
+	// A name without a node would also match another application's copy on another node.
+	for _, held := range backup.Data {
 		if state.NamedBy(ids, held.ID()) && !isOwn(held.ID()) && !b.WantsPart(held.ID()) {
 			exclude = append(exclude, held.ID())
 		}
@@ -360,10 +392,14 @@ func (b *rollback) expandApplications() {
 	b.In.Only, b.In.Exclude = slices.Concat(b.In.Only, ids), exclude
 }
 
-// addedServices returns the services of some applications that the backup lacks, and that are meant to have tasks.
+// addedServices returns the names of the live services that are not in the backup, should have running tasks, and
+// belong to an application that satisfies the predicate.
 func (b *objectsBack) addedServices(isOf func(application string) bool) (names []string) {
 	for _, s := range b.parts.Live {
-		if !selection.IsService(s) || !isOf(selection.OwnerOf(s)) || selection.Find(b.parts.Held, s.Part()) != nil || selection.Excluded(b.In.Exclude, s) {
+		if !selection.IsService(s) || !isOf(selection.OwnerOf(s)) {
+			continue
+		}
+		if selection.Find(b.parts.Held, s.Part()) != nil || selection.Excluded(b.In.Exclude, s) {
 			continue
 		}
 		a := b.Cluster.Workloads.Application(s.Name)
@@ -375,13 +411,14 @@ func (b *objectsBack) addedServices(isOf func(application string) bool) (names [
 	return names
 }
 
-// nodesOnOtherImage returns the nodes on which a service of some applications has the tag of a backup's image, and runs
-// another image.
+// nodesOnOtherImage returns the nodes on which a task has the image tag reference, but runs an image that is not in the
+// backup. Only the services of applications that satisfy the predicate count.
 func (b *objectsBack) nodesOnOtherImage(reference string, isOf func(application string) bool) []*cluster.Node {
 	runsOther := func(c state.LocalContainer) bool {
 		a := b.Cluster.Workloads.Application(c.Service)
 		isHeld := slices.ContainsFunc(b.from.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.ID == c.ImageID })
-		return a != nil && a.Image == reference && c.Running && !isHeld && isOf(cmp.Or(a.Stack, a.Name))
+		hasTag := a != nil && a.Image == reference
+		return hasTag && c.Running && !isHeld && isOf(cmp.Or(a.Stack, a.Name))
 	}
 	return lists.Filter(b.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
 		return !state.IsPinned(reference) && n.Host.Storage != nil && slices.ContainsFunc(n.Host.Storage.Containers, runsOther)

@@ -17,9 +17,11 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// This file says what a rollback must not touch, and what it or the restore of a stack leaves as it is.
+// This file refuses rollbacks that would affect other applications or be incomplete, and warns about what a rollback or
+// the restore of a stack leaves unchanged.
 
-// refuseShared refuses to replace data or to move a tag that other applications use, unless -only names that part.
+// refuseShared refuses a rollback that would replace data or move an image tag that other applications use, unless
+// -only names that part explicitly.
 func (b *rollback) refuseShared(r data.Restore) {
 	refuse := func(id string, users []string) {
 		others := lists.Set(slices.DeleteFunc(users, b.WantsApplication))
@@ -40,7 +42,8 @@ func (b *rollback) refuseShared(r data.Restore) {
 	}
 }
 
-// usersOfSource returns the applications that use the place of a source now, and those with files in a directory that are down.
+// usersOfSource returns the applications that currently use the location to which a source is restored. It includes
+// applications that no longer run, but had files in the directory.
 func (b *rollback) usersOfSource(d data.Restored) (names []string) {
 	if d.Held.Inside != nil {
 		names = append([]string{d.Held.Application}, d.Held.OtherApplications...)
@@ -65,7 +68,8 @@ func (b *rollback) usersOfSource(d data.Restored) (names []string) {
 	return names
 }
 
-// usersOfTag returns the applications whose next task or container would get the image that is loaded.
+// usersOfTag returns the applications whose next task or container would run the loaded image, because they use its
+// tag.
 func (b *rollback) usersOfTag(load data.ImageLoad) (names []string) {
 	tag := state.LocalTag(load.Held.Image.Reference)
 	for _, a := range b.Cluster.Observed.Swarm.Applications {
@@ -81,7 +85,8 @@ func (b *rollback) usersOfTag(load data.ImageLoad) (names []string) {
 	return names
 }
 
-// refuseLacking refuses a backup with which an application would be only half of what it was.
+// refuseLacking refuses a rollback that would restore an application only in part, because a container can't be
+// restored or the backup lacks data that the application mounts.
 func (b *rollback) refuseLacking() {
 	if len(b.lacks) > 0 {
 		b.refuseRollback(diag.DataUnfit, "Fix that, or leave the container out: -exclude=container.NAME", "%s", strings.Join(state.FaultTexts(b.lacks), " "))
@@ -106,8 +111,9 @@ func (b *rollback) refuseLacking() {
 	}
 }
 
-// keptData returns the IDs of the volumes and directories of some applications that a restore does not bring.
-// Further copies of restored data do not count, because the applications do not use them afterwards.
+// keptData returns the IDs of the volumes and directories that a restore leaves unchanged, for the applications that
+// satisfy the predicate. Copies of restored data on other nodes are omitted, because the applications do not use them
+// afterwards.
 func (b *objectsBack) keptData(r data.Restore, isOf func(application string) bool) (ids []string) {
 	for _, s := range b.Cluster.Sources.Inventory().Sources {
 		isBrought := slices.ContainsFunc(r.List, func(d data.Restored) bool {
@@ -117,15 +123,19 @@ func (b *objectsBack) keptData(r data.Restore, isOf func(application string) boo
 			return isWhereUsed && (isInside || isDivided || d.Held.ID() == s.ID() || slices.Contains([]string{d.Place.Volume, d.Place.Path}, s.Subject))
 		})
 		held := b.from.Backup.Source(s.ID())
-		startsEmpty := held != nil && b.places.IsNeedless(*held) && r.Brings() && !b.In.SkipBackup // else no backup gets its later files
-		if s.Kind != state.DataImage && !isBrought && !startsEmpty && slices.ContainsFunc(b.Cluster.Workloads.ApplicationsOf(s), isOf) {
+		// Without a restore step, or with -skip-backup, no backup saves the files that were written there since.
+		startsEmpty := held != nil && b.places.IsNeedless(*held) && r.Brings() && !b.In.SkipBackup
+		if s.Kind == state.DataImage || isBrought || startsEmpty {
+			continue
+		}
+		if slices.ContainsFunc(b.Cluster.Workloads.ApplicationsOf(s), isOf) {
 			ids = append(ids, s.ID())
 		}
 	}
 	return ids
 }
 
-// warnOfKept names the data and images that do not go back with the applications.
+// warnOfKept warns about the applications' data and images that are not rolled back.
 func (b *rollback) warnOfKept(r data.Restore) {
 	kept := slices.DeleteFunc(b.keptData(r, b.WantsApplication), func(id string) bool { return slices.Contains(b.renewed, id) })
 	excluded, unknown := b.keptImages()
@@ -142,6 +152,7 @@ func (b *rollback) warnOfKept(r data.Restore) {
 	}
 }
 
+// oldImageRemedy returns the remedy for an image that the backup can't restore.
 func (b *rollback) oldImageRemedy() string {
 	const deploy = "Deploy the old image by its digest or by a tag of its own"
 	block := b.Cluster.Declared.Backup(b.from.Backup.Backup)
@@ -151,12 +162,14 @@ func (b *rollback) oldImageRemedy() string {
 	return deploy + `. For later backups to hold such images: applications { images = "all" }`
 }
 
+// unknownImagesWords returns a sentence that says that the backup does not record which images some tags referred to.
 func (b *rollback) unknownImagesWords(images []string) string {
 	return fmt.Sprintf("Backup %s does not say which image was behind %s.", b.parts.Backup, words.Few(images, 8))
 }
 
-// keptImages returns the tags whose images do not go back: those that -exclude names, and those that the backup does
-// not record. A container gets the image that it ran, or is not made.
+// keptImages returns the services' image tags that are not rolled back: those that -exclude names, and those for which
+// the backup records no image. Containers are not considered, because a container either gets the image that it ran or
+// is not created.
 func (b *rollback) keptImages() (excluded, unknown []string) {
 	open := lists.Filter(b.asked, func(s state.Spec) bool { return selection.IsService(s) && len(b.Plan.ImageOf(s.Name).IDs) == 0 })
 	images := lists.Map(open, func(s state.Spec) string { return s.Fields["image"].Value })
@@ -173,7 +186,8 @@ func (b *rollback) keptImages() (excluded, unknown []string) {
 	return excluded, unknown
 }
 
-// changeNothing ends a rollback that has no step. That is no success while an image may be another one.
+// changeNothing finishes the plan of a rollback that needs no steps. It refuses the rollback if a tag may refer to
+// another image than at the time of the backup, because success can't be claimed then.
 func (b *rollback) changeNothing(r data.Restore) {
 	if _, unknown := b.keptImages(); len(unknown) > 0 {
 		b.refuseRollback(diag.DataUnfit, b.oldImageRemedy()+". To keep the current image, add"+selection.Flags("exclude", lists.Map(unknown, data.ImagePart)),
@@ -185,7 +199,8 @@ func (b *rollback) changeNothing(r data.Restore) {
 	b.AllThere = "all that you ask for is as in backup " + b.parts.Backup
 }
 
-// warnOfStacks says what -only=stack.NAME leaves as it is.
+// warnOfStacks warns about the images, data and added services that -only=stack.NAME leaves unchanged, unlike a
+// rollback.
 func (b objectWriter) warnOfStacks(r data.Restore) {
 	for _, name := range latest.HeldApplications(b.parts, b.from.Backup) {
 		isStack := slices.ContainsFunc(b.asked, func(s state.Spec) bool { return s.Stack() == name })

@@ -11,8 +11,9 @@ import (
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
-// keepRenewedFiles leaves those files out of a rollback that the applications only read, and whose links now lead to
-// other files. Something else maintains them, as certbot does its certificates. A file that -only names is restored.
+// keepRenewedFiles excludes a file from a rollback if the applications only read it, and its symbolic link now points
+// to another file. Some other program maintains such a file, as certbot does with certificates. A file that -only names
+// is still restored.
 func (b *rollback) keepRenewedFiles() {
 	backup, users := b.from.Backup, b.heldUsers()
 	for _, held := range backup.Data {
@@ -37,7 +38,7 @@ func (b *rollback) keepRenewedFiles() {
 	}
 }
 
-// onlyRead reports whether the applications mount a path, and none of them can write to it.
+// onlyRead reports whether at least one of users mounts a path, and all such mounts are read-only.
 func onlyRead(users []*state.Application, path string) bool {
 	isMounted := false
 	for _, a := range users {

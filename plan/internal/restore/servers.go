@@ -15,17 +15,17 @@ import (
 	"github.com/requeen/requeen/plan/internal/latest"
 )
 
-// A recovery may take a database's files from an older backup than the swarm. Only the release that wrote them is known
-// to start on them, so the server's image and definition come from that backup too.
+// A recovery may take a database's files from an older backup than the swarm state. Only the release that wrote those
+// files is known to start on them, so the server's image and definition come from the older backup too.
 
-// olderServer is a database server whose files come from an older backup.
+// olderServer is a database server whose files a recovery takes from an older backup than the swarm state.
 type olderServer struct {
 	state.Database
 	source string
 	from   *lineage.Candidate
 }
 
-// olderServers returns the servers of the wanted sources that a backup has borrowed from earlier ones.
+// olderServers returns the database servers whose selected sources c has taken from earlier backups.
 func (p *Planner) olderServers(c *lineage.Candidate) (list []olderServer) {
 	for _, d := range p.Selectable(c.Backup).Data {
 		if d.Earlier == "" || !p.WantsPart(d.ID()) {
@@ -38,7 +38,8 @@ func (p *Planner) olderServers(c *lineage.Candidate) (list []olderServer) {
 	return list
 }
 
-// withServers returns a backup with the images and the containers of its older servers.
+// withServers returns c with the images and container definitions of database servers replaced by those from the older
+// backups that the servers' files come from.
 func (p *Planner) withServers(c *lineage.Candidate) *lineage.Candidate {
 	servers := p.olderServers(c)
 	if len(servers) == 0 {
@@ -63,7 +64,8 @@ func (p *Planner) withServers(c *lineage.Candidate) *lineage.Candidate {
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}
 }
 
-// borrowImage adds an image of an older backup to b. It replaces another image of its name, unless a database needs that.
+// borrowImage adds the image d from an older backup to b. It replaces a different image of the same name, unless
+// another database in b needs that image.
 func borrowImage(b, older *state.Backup, d state.BackupData) {
 	there := b.Source(d.ID())
 	if there == nil {
@@ -71,15 +73,18 @@ func borrowImage(b, older *state.Backup, d state.BackupData) {
 		b.Data = append(b.Data, borrowed)
 		return
 	}
-	isKept := !there.Missing && there.Image != nil && (*there.Image == *d.Image || slices.ContainsFunc(b.Data, func(o state.BackupData) bool {
+	isNeededByDatabase := func(o state.BackupData) bool {
 		return slices.ContainsFunc(o.Servers(), func(db state.Database) bool { return db.Image == there.Image.ID && db.Image != d.Image.ID })
-	}))
+	}
+	hasImage := !there.Missing && there.Image != nil
+	isKept := hasImage && (*there.Image == *d.Image || slices.ContainsFunc(b.Data, isNeededByDatabase))
 	if !isKept {
 		*there = latest.Borrow(b, older, d)
 	}
 }
 
-// defineServers gives the services among the older servers the specs of their backups, while they are withheld.
+// defineServers adds the steps that give each database service the spec from the older backup that its files come from.
+// The steps run while the services are kept stopped. It adds a warning if a spec can't be restored.
 func (p *Planner) defineServers(r *data.Restore) {
 	p.serverOrigins = map[string]*lineage.Candidate{}
 	for _, s := range p.olderServers(r.From) {
@@ -90,7 +95,7 @@ func (p *Planner) defineServers(r *data.Restore) {
 		id := s.from.Backup.ID
 		b, why := p.specsFrom(s.from, []string{"service." + s.Name})
 		if b != nil && b.changesField(func(path string) bool { return path == "constraints" }) {
-			b, why = nil, "Its placement has changed since." // the files go to the node that it has now
+			b, why = nil, "Its placement has changed since." // The files are restored to the service's current node.
 		}
 		if b == nil {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ServiceWontRun,
@@ -98,7 +103,8 @@ func (p *Planner) defineServers(r *data.Restore) {
 				Remedy: fmt.Sprintf("If it does not start: requeen apply -restore=%s -only=service.%s,%s", id, s.Name, s.source)})
 			continue
 		}
-		if p.serverOrigins[s.Name] = s.from; !b.changesField(func(path string) bool { return path != "replicas" }) {
+		p.serverOrigins[s.Name] = s.from
+		if !b.changesField(func(path string) bool { return path != "replicas" }) {
 			continue
 		}
 		b.through, r.Objects = r.Through, cmp.Or(r.Objects, &data.Objects{})
@@ -110,7 +116,7 @@ func (p *Planner) defineServers(r *data.Restore) {
 	}
 }
 
-// changesField reports whether an updated service differs in a field of some kind.
+// changesField reports whether the update of any service changes a field whose path satisfies the predicate.
 func (b *objectsBack) changesField(is func(path string) bool) bool {
 	return slices.ContainsFunc(b.updated, func(o objectMade) bool {
 		return slices.ContainsFunc(o.changes, func(f specdiff.Field) bool { return is(f.Path) })

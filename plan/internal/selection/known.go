@@ -10,15 +10,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Known are the parts that -exclude may name: what any backup holds, and what the applications use. So a name stays
-// valid after the run that has left it out, and with another backup.
+// Known is the set of part names that -exclude accepts: everything that any backup holds, and everything that the
+// applications use. A name therefore stays valid after the run that excluded it, and with another backup.
 type Known struct {
 	parts map[string]bool
-	// unlisted are patterns of the parts that may exist though nothing lists them, such as the paths in a directory.
+	// unlisted holds patterns for parts that may exist although nothing lists them, such as the paths in a directory.
 	unlisted map[string]bool
 }
 
-// KnownIn collects the parts in an observation.
+// KnownIn collects the part names in a cluster's backups, interrupted restores and live workloads.
 func KnownIn(c *cluster.Cluster) Known {
 	k := Known{parts: map[string]bool{PartSwarm: true}, unlisted: map[string]bool{}}
 	for _, r := range c.Observed.Repositories {
@@ -39,16 +39,17 @@ func KnownIn(c *cluster.Cluster) Known {
 	return k
 }
 
-// Parts returns the names, sorted.
+// Parts returns the sorted names of all listed parts.
 func (k Known) Parts() []string { return slices.Sorted(maps.Keys(k.parts)) }
 
-// Has reports whether a pattern names a part. One for a whole kind, such as image.*, can't be mistyped and always does.
+// Has reports whether a pattern matches a listed part. A pattern for a whole kind, such as image.*, always matches,
+// because it can't contain a mistyped name.
 func (k Known) Has(pattern string) bool {
 	_, name, _ := strings.Cut(pattern, ".")
 	return name == "*" || slices.ContainsFunc(k.Parts(), func(part string) bool { return state.NamedBy([]string{StoredName(pattern)}, StoredName(part)) })
 }
 
-// MayHave reports whether a pattern may name a part that nothing lists.
+// MayHave reports whether a pattern may name a part that exists without being listed, such as a path in a directory.
 func (k Known) MayHave(pattern string) bool {
 	return state.NamedBy(slices.Collect(maps.Keys(k.unlisted)), StoredName(pattern))
 }
@@ -89,7 +90,7 @@ func (k Known) addBackup(b *state.Backup) {
 	}
 }
 
-// addPaths adds the applications' paths in a directory, with the folders above them.
+// addPaths adds the paths that applications own in the directory outer, and their parent folders.
 func (k Known) addPaths(outer state.BackupData, owned []state.OwnedPath) {
 	k.addDirectory(outer.Path)
 	for _, o := range owned {
@@ -99,6 +100,7 @@ func (k Known) addPaths(outer state.BackupData, owned []state.OwnedPath) {
 	}
 }
 
+// addDirectory records that any path below dir may be a part.
 func (k Known) addDirectory(dir string) {
 	if dir != "" {
 		k.unlisted[state.DataDirectory+"."+state.SourceName(dir, "")+"/*"] = true
@@ -169,7 +171,7 @@ func (k Known) addServices(list []state.Application) {
 	}
 }
 
-// addUser adds the image and the mounts of a service or a container.
+// addUser adds the image and the mounted sources of a service or a container.
 func (k Known) addUser(image string, mounts []state.DataMount) {
 	if tag, _, _ := strings.Cut(image, "@"); tag != "" {
 		k.add(state.DataImage+"."+state.SourceName(image, ""), state.DataImage+"."+state.SourceName(tag, ""))
@@ -183,7 +185,8 @@ func (k Known) addUser(image string, mounts []state.DataMount) {
 	}
 }
 
-// addMount adds the source of a mount. Any node may have a copy of it, and a template stands for many names.
+// addMount adds the volume or directory that a mount refers to. Any node may have a copy of that source, and a name
+// with a template matches many names.
 func (k Known) addMount(kind, source string) {
 	fixed, _, isTemplate := strings.Cut(source, "{{")
 	if id := kind + "." + state.SourceName(fixed, ""); isTemplate {
@@ -193,7 +196,8 @@ func (k Known) addMount(kind, source string) {
 	}
 }
 
-// ObjectParts returns the parts that stand for an object: itself, its stack and its application.
+// ObjectParts returns the part names that select a swarm object: its own name, and the names of its stack and its
+// application.
 func ObjectParts(s state.Spec) []string {
 	parts := []string{s.Part()}
 	if s.Stack() != "" {
@@ -205,13 +209,13 @@ func ObjectParts(s state.Spec) []string {
 	return parts
 }
 
-// AttachmentParts returns the parts that stand for an attachment to a network.
+// AttachmentParts returns the part names that select the attachment of a service or container to a network.
 func AttachmentParts(a state.Attachment) []string {
 	return []string{a.Part(), ApplicationPrefix + a.Application, "stack." + a.Application, "network." + a.Network}
 }
 
-// ExcludesFor returns the values of -exclude for a command that restores other objects. It leaves out those that name
-// none of them, which that command would refuse.
+// ExcludesFor returns the values of -exclude to use in a suggested command that restores the given objects. It omits
+// the object patterns that match none of those objects, because that command would reject them.
 func ExcludesFor(exclude []string, objects []state.Spec, attachments []state.Attachment) []string {
 	k := Known{parts: map[string]bool{}, unlisted: map[string]bool{}}
 	k.addObjects(state.Parts{Held: objects, HeldAttachments: attachments})

@@ -1,4 +1,4 @@
-// Package selection reads and writes the names by which -only and -exclude select the parts of a backup.
+// Package selection parses and formats the names with which -only and -exclude select the parts of a backup.
 package selection
 
 import (
@@ -12,22 +12,26 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// PathsInside returns the paths below a directory of a node that parts name.
+// PathsInside returns the paths that parts name below the directory dir on a node.
 func PathsInside(parts []string, dir, node string) (paths []string) {
 	for _, part := range parts {
 		name, isPath := strings.CutPrefix(part, state.DataDirectory+".")
 		_, on, _ := strings.Cut(name, "@")
-		if name = state.SourceSubject(name); isPath && dir != "" && cmp.Or(on, node) == node && strings.HasPrefix(name, dir+"/") {
+		name = state.SourceSubject(name)
+		if !isPath || dir == "" {
+			continue
+		}
+		if cmp.Or(on, node) == node && strings.HasPrefix(name, dir+"/") {
 			paths = append(paths, name)
 		}
 	}
 	return paths
 }
 
-// MostParts is how many parts of a backup a message lists.
+// MostParts is the maximum number of a backup's parts that a message lists.
 const MostParts = 20
 
-// PartsOf are the parts of a backup, as -only names them.
+// PartsOf returns the names that -only accepts for the swarm, sources, databases and containers in a backup's manifest.
 func PartsOf(b *state.Backup) []string {
 	parts := []string{PartSwarm}
 	for _, d := range b.Data {
@@ -42,7 +46,7 @@ func PartsOf(b *state.Backup) []string {
 	return parts
 }
 
-// Holds reports whether a backup lists a wanted source or container.
+// Holds reports whether a backup lists a source or container whose ID satisfies wanted.
 func Holds(b *state.Backup, wanted func(id string) bool) bool {
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return wanted(d.ID()) }) ||
 		slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool { return wanted(c.ID()) })
@@ -51,14 +55,16 @@ func Holds(b *state.Backup, wanted func(id string) bool) bool {
 // PartSwarm names the swarm itself among the parts of a backup.
 const PartSwarm = "swarm"
 
-// Flags repeats a flag for each of its values.
+// Flags formats a command-line flag with its values separated by commas, and with a leading space.
 func Flags(name string, values []string) string {
 	return " -" + name + "=" + strings.Join(values, ",")
 }
 
+// IsStack reports whether a part has the form stack.NAME.
 func IsStack(part string) bool { return strings.HasPrefix(part, "stack.") }
 
-// HasPanelPath reports whether a part is a panel's folder or route file for one of a backup's services. No manifest lists those.
+// HasPanelPath reports whether a part names the folder or route file that a deployment panel, such as Dokploy, keeps
+// for one of a backup's services. Manifests do not list these paths.
 func HasPanelPath(b *state.Backup, part string) bool {
 	return slices.ContainsFunc(b.TaskImages, func(i state.TaskImage) bool {
 		stack, _, _ := strings.Cut(i.Service, "_")
@@ -66,42 +72,45 @@ func HasPanelPath(b *state.Backup, part string) bool {
 	})
 }
 
-// MostNamed is how many applications or sources of a newer backup a plan names.
+// MostNamed is the maximum number of applications or sources that a warning lists by name.
 const MostNamed = 8
 
-// PartMissing names, among the parts of a backup, every object, volume, directory and image that the living
+// PartMissing is the value of -only that selects every object, volume, directory and image of a backup that the running
 // swarm lacks.
 const PartMissing = "missing"
 
-// ObjectKinds are the kinds of objects that come back by themselves, in the order of their
-// needs.
+// ObjectKinds lists the kinds of swarm objects that can be restored individually, in dependency order.
 var ObjectKinds = []string{"network", "config", "secret", "service"}
 
-// IsObject tells whether a part is about single objects of the swarm: secret.NAME, stack.NAME,
-// application.NAME or missing.
+// IsObject reports whether a part selects individual objects of the swarm, as secret.NAME, stack.NAME, application.NAME
+// and "missing" do.
 func IsObject(part string) bool {
-	kind, _, named := strings.Cut(part, ".")
-	return part == PartMissing || named && (kind == "stack" || IsApplication(part) || slices.Contains(ObjectKinds, kind))
+	if part == PartMissing {
+		return true
+	}
+	kind, _, hasName := strings.Cut(part, ".")
+	return hasName && (kind == "stack" || IsApplication(part) || slices.Contains(ObjectKinds, kind))
 }
 
-// Renamed takes a part apart that gives an object another name: secret.old=new.
+// Renamed splits a part such as secret.old=new into the pattern and the new name. The new name is "" if the part has
+// none.
 func Renamed(part string) (pattern, as string) {
 	pattern, as, _ = strings.Cut(part, "=")
 	return pattern, as
 }
 
-// Names tells whether a pattern names an object, by itself, its stack or its application.
+// Names reports whether a pattern matches an object by the object's own name, its stack or its application.
 func Names(pattern string, s state.Spec) bool {
 	return slices.ContainsFunc(ObjectParts(s), func(part string) bool { return state.NamedBy([]string{pattern}, part) })
 }
 
-// Excluded tells whether somebody wants an object to stay away.
+// Excluded reports whether any pattern in exclude matches an object.
 func Excluded(exclude []string, s state.Spec) bool {
 	return slices.ContainsFunc(exclude, func(pattern string) bool { return Names(pattern, s) })
 }
 
-// SecretsToCompare are the secrets of a backup that are asked for, or that a service refers to which
-// is, each with the name of the living one whose value decides what becomes of it.
+// SecretsToCompare returns the secrets of a backup that are requested, or that a requested service refers to. It maps
+// the name of each to the name of the live secret whose value it must be compared with.
 func SecretsToCompare(only, exclude []string, parts *state.Parts) map[string]string {
 	names := map[string]string{}
 	asked, _ := AskedObjects(only, exclude, parts)
@@ -121,7 +130,7 @@ func SecretsToCompare(only, exclude []string, parts *state.Parts) map[string]str
 	return names
 }
 
-// NewName is the name that an object is to get, "" for its own.
+// NewName returns the name that an OLD=NEW part in only gives to an object, or "" if the object keeps its name.
 func NewName(only []string, s state.Spec) string {
 	for _, part := range only {
 		if pattern, as := Renamed(part); as != "" && Names(pattern, s) {
@@ -131,13 +140,19 @@ func NewName(only []string, s state.Spec) string {
 	return ""
 }
 
-// AskedObjects are the objects that are asked for by name, and the patterns that name none.
+// AskedObjects returns the objects of a backup that only selects and exclude does not, and the parts in only that match
+// no object.
 func AskedObjects(only, exclude []string, parts *state.Parts) (list []state.Spec, nothing []string) {
 	for _, part := range only {
 		pattern, _ := Renamed(part)
-		found := !IsObject(part) || pattern == PartMissing || IsApplication(part) // which may have only containers
+		// An application may consist of containers only, and have no objects.
+		found := !IsObject(part) || pattern == PartMissing || IsApplication(part)
 		for _, s := range parts.Held {
-			if !slices.Contains(ObjectKinds, s.Kind) || (!Names(pattern, s) && (pattern != PartMissing || Counterpart(parts.Live, s, s.Name) != nil)) {
+			if !slices.Contains(ObjectKinds, s.Kind) {
+				continue
+			}
+			isSelected := Names(pattern, s) || pattern == PartMissing && Counterpart(parts.Live, s, s.Name) == nil
+			if !isSelected {
 				continue
 			}
 			found = true
@@ -152,6 +167,7 @@ func AskedObjects(only, exclude []string, parts *state.Parts) (list []state.Spec
 	return list, nothing
 }
 
+// Find returns the object in list that has a part name such as service.web, or nil.
 func Find(list []state.Spec, part string) *state.Spec {
 	for i := range list {
 		if list[i].Part() == part {
@@ -161,8 +177,8 @@ func Find(list []state.Spec, part string) *state.Spec {
 	return nil
 }
 
-// Counterpart is what a living swarm has in the place of an object that is to have a name. It has one ingress network,
-// whatever that is called.
+// Counterpart returns the live object that s would collide with if it were restored under name, or nil. A swarm has
+// only one ingress network, so an ingress network matches the live one regardless of its name.
 func Counterpart(live []state.Spec, s state.Spec, name string) *state.Spec {
 	at := slices.IndexFunc(live, func(o state.Spec) bool { return o.Kind == s.Kind && o.Fields["ingress"].Value != "" })
 	if s.Fields["ingress"].Value != "" && at >= 0 {
@@ -171,22 +187,25 @@ func Counterpart(live []state.Spec, s state.Spec, name string) *state.Spec {
 	return Find(live, s.Kind+"."+name)
 }
 
+// StoredName returns the name that a part has in a backup, which is the part without any =NEW suffix.
 func StoredName(part string) string {
 	old, _ := Renamed(part)
 	return old
 }
 
-// PartFlags returns the flags that name parts of a backup.
+// PartFlags returns one -only or -exclude argument for each value.
 func PartFlags(only, exclude []string) []string {
 	return slices.Concat(lists.Map(only, func(part string) string { return "-only=" + part }), lists.Map(exclude, func(part string) string { return "-exclude=" + part }))
 }
 
-// ApplicationPrefix begins the name of a stack, a Compose project, or a service or container on its own.
+// ApplicationPrefix starts the part name of an application: a stack, a Compose project, or a service or container that
+// belongs to neither.
 const ApplicationPrefix = "application."
 
+// IsApplication reports whether a part has the form application.NAME.
 func IsApplication(part string) bool { return strings.HasPrefix(part, ApplicationPrefix) }
 
-// OwnerOf returns the application of an object, "" for none.
+// OwnerOf returns the name of the application that an object belongs to, or "" if it belongs to none.
 func OwnerOf(s state.Spec) string {
 	if s.Kind == "service" {
 		return cmp.Or(s.Stack(), s.Name)
@@ -194,20 +213,23 @@ func OwnerOf(s state.Spec) string {
 	return s.Stack()
 }
 
+// IsService reports whether an object is a service.
 func IsService(s state.Spec) bool { return s.Kind == "service" }
 
-// MostApplications is how many names of applications a message lists.
+// MostApplications is the maximum number of application names that a message lists.
 const MostApplications = 50
 
-// LiveContainer is a container outside the swarm with its node.
+// LiveContainer is an existing standalone container, which is not a swarm task, together with its node.
 type LiveContainer struct {
 	*state.LocalContainer
 	Node *cluster.Node
 }
 
+// Id returns the container's part name, which consists of its name and its node's name. It is not Docker's container
+// ID.
 func (c LiveContainer) Id() string { return state.ContainerID(c.Name, c.Node.Declared.Name) }
 
-// LiveContainers returns the containers outside the swarm, of the nodes that were observed.
+// LiveContainers returns the standalone containers of all nodes whose storage was observed.
 func LiveContainers(membership *cluster.Membership) (list []LiveContainer) {
 	for _, n := range membership.Nodes {
 		if n.Host.Storage == nil {
