@@ -15,18 +15,18 @@ import (
 // home) is restored only if the user has typed its full name, either for this plan or for the interrupted restore that
 // the plan continues. Such a copy replaces the data home's copy in the plan if both would be restored to the same
 // place.
-func (p *Draft) IsSelectable(b *state.Backup, held state.BackupData) bool {
-	if p.Cluster.Homes.IsOldCopy(b, held) || p.yieldsToNamedCopy(b, held) {
-		isFullName := func(part string) bool { return part == held.ID() || selection.StoredName(part) == held.ID() }
-		return slices.ContainsFunc(p.typedOnly, isFullName) || cluster.IsRestorePending(p.Cluster.Observed, held.ID())
+func (p *Draft) IsSelectable(b *state.Backup, source state.BackupData) bool {
+	if p.Cluster.Homes.IsOldCopy(b, source) || p.isReplacedByNamedCopy(b, source) {
+		isFullName := func(part string) bool { return part == source.ID() || selection.StoredName(part) == source.ID() }
+		return slices.ContainsFunc(p.unexpandedOnly, isFullName) || cluster.IsRestorePending(p.Cluster.Observed, source.ID())
 	}
 	return true
 }
 
-// yieldsToNamedCopy reports whether -only names another node's copy of a source, and that copy would be restored to the
+// isReplacedByNamedCopy reports whether -only names another node's copy of a source, and that copy would be restored to the
 // same node and volume or path.
-func (p *Draft) yieldsToNamedCopy(b *state.Backup, home state.BackupData) bool {
-	return slices.ContainsFunc(p.typedOnly, func(part string) bool {
+func (p *Draft) isReplacedByNamedCopy(b *state.Backup, home state.BackupData) bool {
+	return slices.ContainsFunc(p.unexpandedOnly, func(part string) bool {
 		if !strings.HasPrefix(part, home.ID()+"@") {
 			return false
 		}

@@ -34,13 +34,13 @@ type Draft struct {
 	// World is the forecast of the swarm after the steps. It is nil unless the plan has a forecast.
 	World *forecast.World
 
-	findings  []health.Finding // findings caches the result of Findings.
-	typedOnly []string         // typedOnly is In.Only as the user typed it, before its selectors were expanded to sources.
+	findings       []health.Finding // findings caches the result of Findings.
+	unexpandedOnly []string         // unexpandedOnly is In.Only as the user typed it, before its selectors were expanded to sources.
 }
 
 // New joins the configuration with the observation, and returns a plan without steps.
 func New(in Input) *Draft {
-	p := &Draft{In: in, typedOnly: slices.Clone(in.Only)}
+	p := &Draft{In: in, unexpandedOnly: slices.Clone(in.Only)}
 	id := cluster.Identify(in.Config, in.State)
 	if in.Restore != "" && p.WantsPart(selection.PartSwarm) {
 		p.Cluster = cluster.JoinAs(in.Config, in.State, id.ReplaceBegun())

@@ -90,7 +90,7 @@ func (p *Checks) NoKey(goal cluster.Goal, n *cluster.Node) *cluster.Unmet {
 	return &cluster.Unmet{Code: diag.NoUnlockKey, About: goal, Node: n.Declared.Name,
 		Reason: fmt.Sprintf("The swarm is auto-locked, and its unlock key is not known: no running manager gives it, and cluster.unlock_key is %s. Without the key, %s can't come back after its engine has stopped.",
 			KeyWord(p.Cluster.Declared.Cluster.UnlockKey), n.Declared.Name),
-		Remedy: diag.Remedy(diag.NoUnlockKey) + p.keyBeside()}
+		Remedy: diag.Remedy(diag.NoUnlockKey) + p.escrowedKeyAdvice()}
 }
 
 // KeyWord describes why an unlock key is unavailable, in words that follow "cluster.unlock_key is".
@@ -225,7 +225,7 @@ func KeyGoes(to *document.KeyTo) string {
 // KeyTo returns the destination of a rotated unlock key, or nil and the reason why there is none. The key is never
 // written in plain text, so a file needs a repository with recipients to encrypt it for. The recovery's repository is
 // preferred.
-func (p *Checks) KeyTo() (to *document.KeyTo, lacking string) {
+func (p *Checks) KeyTo() (to *document.KeyTo, reason string) {
 	declared := cluster.RecoveryRules(p.Cluster.Declared).UnlockKeyTo
 	switch {
 	case declared.Command != "":
@@ -242,15 +242,15 @@ func (p *Checks) KeyTo() (to *document.KeyTo, lacking string) {
 	}
 	for _, name := range names {
 		if r := p.Cluster.Declared.Repository(name); r != nil && !r.Plaintext && len(r.Recipients) > 0 {
-			return &document.KeyTo{File: within(p.Cluster.Declared.Dir, declared.File), Repository: name}, ""
+			return &document.KeyTo{File: relativePathIfInside(p.Cluster.Declared.Dir, declared.File), Repository: name}, ""
 		}
 	}
 	return nil, "no repository has recipients for whom the key's file could be encrypted"
 }
 
-// within returns path relative to dir if path is inside dir, and unchanged otherwise. This keeps a plan identical in
+// relativePathIfInside returns path relative to dir if path is inside dir, and unchanged otherwise. This keeps a plan identical in
 // another checkout.
-func within(dir, path string) string {
+func relativePathIfInside(dir, path string) string {
 	rel, err := filepath.Rel(dir, path)
 	if dir == "" || err != nil || rel == ".." || strings.HasPrefix(rel, "../") {
 		return path
@@ -258,10 +258,10 @@ func within(dir, path string) string {
 	return rel
 }
 
-// keyBeside returns sentences that explain how to get the unlock key that is stored with the newest backup that has
+// escrowedKeyAdvice returns sentences that explain how to get the unlock key that is stored with the newest backup that has
 // one, or "" if no backup does. The managers may still be locked with that key, and using it avoids a restore that
 // would go back to the backup's time.
-func (p *Checks) keyBeside() string {
+func (p *Checks) escrowedKeyAdvice() string {
 	c := p.finder.NewestUsable((*state.Backup).KeyEscrowed)
 	if c == nil {
 		return ""

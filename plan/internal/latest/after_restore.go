@@ -9,10 +9,10 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// partsAskedOf returns the parts that -only names, spelled as they are in b. In the backup that follows a rollback,
+// requestedPartNamesIn returns the parts that -only names, spelled as they are in b. In the backup that follows a rollback,
 // stack.NAME is stored as application.NAME.
-func (p *Finder) partsAskedOf(b *state.Backup) []string {
-	return lists.Map(p.storedParts(), func(part string) string {
+func (p *Finder) requestedPartNamesIn(b *state.Backup) []string {
+	return lists.Map(p.requestedStoredNames(), func(part string) string {
 		if name, isStack := strings.CutPrefix(part, "stack."); isStack && followsRollbackOf(b, name) {
 			return selection.ApplicationPrefix + name
 		}
@@ -25,21 +25,21 @@ func followsRollbackOf(b *state.Backup, application string) bool {
 	return b.AfterRestore != nil && slices.Contains(b.AfterRestore.Parts, selection.ApplicationPrefix+application)
 }
 
-// asksOnlyForRestored reports whether the request selects only parts of b that were restored just before b was made.
+// requestsOnlyRestoredParts reports whether the request selects only parts of b that were restored just before b was made.
 // Only then may "latest" resolve to b. The data that was not restored may still have been damaged at that time, so it
 // has to come from the backup that was the latest one before.
-func (p *Finder) asksOnlyForRestored(b *state.Backup) bool {
-	asked := lists.Filter(p.storedParts(), func(part string) bool { return !slices.Contains(b.AfterRestore.Parts, part) })
-	asked = lists.Map(asked, p.storedID)
+func (p *Finder) requestsOnlyRestoredParts(b *state.Backup) bool {
+	asked := lists.Filter(p.requestedStoredNames(), func(part string) bool { return !slices.Contains(b.AfterRestore.Parts, part) })
+	asked = lists.Map(asked, p.containingSourceID)
 	isWanted := func(id string) bool {
 		return (len(p.In.Only) == 0 || state.NamedBy(asked, id)) && !state.NamedBy(p.In.Exclude, id)
 	}
-	return !slices.ContainsFunc(asked, selection.IsApplication) && !selection.Holds(withoutRestored(b), isWanted)
+	return !slices.ContainsFunc(asked, selection.IsApplication) && !selection.Holds(withoutRestoredParts(b), isWanted)
 }
 
-// withoutRestored returns a copy of b without the sources and containers that were restored just before b was made, and
+// withoutRestoredParts returns a copy of b without the sources and containers that were restored just before b was made, and
 // without copies that were left behind on other nodes.
-func withoutRestored(b *state.Backup) *state.Backup {
+func withoutRestoredParts(b *state.Backup) *state.Backup {
 	rest := *b
 	rest.Data = lists.Filter(b.Data, func(d state.BackupData) bool {
 		isRolledBack := len(d.OtherApplications) == 0 && followsRollbackOf(b, d.Application)

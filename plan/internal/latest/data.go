@@ -15,9 +15,9 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// GradeIn returns the best grade that any repository gives to a source of b. The source may have been taken from
+// BestGradeInRepositories returns the best grade that any repository gives to a source of b. The source may have been taken from
 // another backup. The best grade counts because a run reads a damaged part from another repository.
-func GradeIn(st *state.State, b *state.Backup, held state.BackupData) state.Grade {
+func BestGradeInRepositories(st *state.State, b *state.Backup, held state.BackupData) state.Grade {
 	var grades []state.Grade
 	for _, r := range st.Repositories {
 		o := lists.Pointer(r.Backups, func(o *state.Backup) bool { return o.ID == cmp.Or(held.Earlier, b.ID) })
@@ -31,33 +31,33 @@ func GradeIn(st *state.State, b *state.Backup, held state.BackupData) state.Grad
 	return slices.Max(grades)
 }
 
-// Serves reports whether a copy of a source is good enough for requeen to choose it automatically. A recovery only
+// IsCopyAcceptable reports whether a copy of a source is good enough for requeen to choose it automatically. A recovery only
 // needs a copy that the application can start on, because a loss of data may have been intended. A user who restores
 // parts into a working swarm wants the trusted copy from before the loss.
-func (p *Finder) Serves(b *state.Backup, d state.BackupData) bool {
-	grade := GradeIn(p.Cluster.Observed, b, d)
+func (p *Finder) IsCopyAcceptable(b *state.Backup, d state.BackupData) bool {
+	grade := BestGradeInRepositories(p.Cluster.Observed, b, d)
 	if p.WantsPart(selection.PartSwarm) {
 		// One inconsistent database must not send all the users of a shared directory back to an older backup.
 		isShared := d.Kind == state.DataDirectory && len(d.OtherApplications) > 0
 		return grade.CanStart() || isShared && grade == state.GradeTorn
 	}
-	return grade.IsTrusted() || p.holdsGood(b, d.ID())
+	return grade.IsTrusted() || p.hasGoodCopy(b, d.ID())
 }
 
-// Completed returns c with its gaps filled from other backups. A container or automatically found source that c could
+// FillGapsFromOtherBackups returns c with its gaps filled from other backups. A container or automatically found source that c could
 // not read, for example because a node was down, comes from the newest earlier backup on the same branch and in the
 // same repository. If isChosen is set, requeen has chosen c itself, and sources whose copies are not good enough are
 // replaced as well: by a good copy from a later backup with a suspect swarm state, or else from an earlier backup.
-func (p *Finder) Completed(c *lineage.Candidate, isChosen bool) *lineage.Candidate {
-	if isChosen {
-		c = p.withLaterCopies(c)
+func (p *Finder) FillGapsFromOtherBackups(c *lineage.Candidate, isAutomatic bool) *lineage.Candidate {
+	if isAutomatic {
+		c = p.withCopiesFromLaterSuspectBackups(c)
 	}
 	repository := p.Cluster.Observed.Repository(c.Repository)
 	isLacking := func(d state.BackupData) bool {
 		if d.Missing {
 			return d.Found
 		}
-		return isChosen && d.Image == nil && !p.Serves(c.Backup, d)
+		return isAutomatic && d.Image == nil && !p.IsCopyAcceptable(c.Backup, d)
 	}
 	lacksContainer := slices.ContainsFunc(c.Backup.Containers, func(o state.BackupContainer) bool { return o.Missing })
 	if repository == nil || !lacksContainer && !slices.ContainsFunc(c.Backup.Data, isLacking) {
@@ -69,7 +69,7 @@ func (p *Finder) Completed(c *lineage.Candidate, isChosen bool) *lineage.Candida
 		if !held.Missing {
 			continue
 		}
-		earlier := p.newestBefore(&b, func(o *state.Backup) bool {
+		earlier := p.newestBackupBefore(&b, func(o *state.Backup) bool {
 			return holdsContainer(o, held.ID()) && p.CopyIn(repository, o) != nil
 		})
 		if earlier != nil {
@@ -82,7 +82,7 @@ func (p *Finder) Completed(c *lineage.Candidate, isChosen bool) *lineage.Candida
 			continue
 		}
 		holds := func(o *state.Backup) bool { return o.Holds(d.ID()) && p.CopyIn(repository, o) != nil }
-		earlier := p.newestBefore(&b, func(o *state.Backup) bool {
+		earlier := p.newestBackupBefore(&b, func(o *state.Backup) bool {
 			hasLossBegun := !p.WantsPart(selection.PartSwarm) && d.HasLostRows() && o.ID > d.LostSince
 			if !holds(o) || hasLossBegun {
 				return false
@@ -90,10 +90,10 @@ func (p *Finder) Completed(c *lineage.Candidate, isChosen bool) *lineage.Candida
 			if !d.Missing && !o.HoldsAny(d.ID()) {
 				return false
 			}
-			return !isChosen || p.Serves(o, *o.Source(d.ID()))
+			return !isAutomatic || p.IsCopyAcceptable(o, *o.Source(d.ID()))
 		})
 		if earlier == nil && d.Missing {
-			earlier = p.newestBefore(&b, holds)
+			earlier = p.newestBackupBefore(&b, holds)
 		}
 		if earlier == nil {
 			continue
@@ -110,7 +110,7 @@ func (p *Finder) Completed(c *lineage.Candidate, isChosen bool) *lineage.Candida
 // replaceCopy replaces d, a source of b, with the copy of the same source in the backup other.
 func replaceCopy(b *state.Backup, d *state.BackupData, other *state.Backup) {
 	listed := *d
-	*d = Borrow(b, other, *other.Source(d.ID()))
+	*d = BorrowSource(b, other, *other.Source(d.ID()))
 	if listed.Missing {
 		return
 	}
@@ -129,7 +129,7 @@ func (p *Finder) WithRecordedCopies(c *lineage.Candidate, r *cluster.PendingRest
 	for _, source := range r.Sources {
 		id, _ := state.SplitRenamed(source)
 		if b.Source(id) == nil {
-			id = p.storedID(id)
+			id = p.containingSourceID(id)
 		}
 		d, backup := b.Source(id), r.Borrowed[source]
 		if d == nil || backup == "" || backup == d.Earlier {
@@ -144,9 +144,9 @@ func (p *Finder) WithRecordedCopies(c *lineage.Candidate, r *cluster.PendingRest
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}, ""
 }
 
-// Borrow returns d, a source of the backup other, in the form that it needs as a source of b. It adds the source's
+// BorrowSource returns d, a source of the backup other, in the form that it needs as a source of b. It adds the source's
 // stored object to b.
-func Borrow(b, other *state.Backup, d state.BackupData) state.BackupData {
+func BorrowSource(b, other *state.Backup, d state.BackupData) state.BackupData {
 	if other.ID == b.ID {
 		return d
 	}
@@ -163,10 +163,10 @@ func holdsContainer(b *state.Backup, id string) bool {
 	return b.Container(id) != nil && !b.Container(id).Missing
 }
 
-// newestBefore returns the newest regular backup that satisfies has, among those made before b in the same block and on
+// newestBackupBefore returns the newest regular backup that satisfies has, among those made before b in the same block and on
 // the same branch of history. It returns nil if there is none. A backup that followed a restore counts too, because
 // older backups hold the state that the restore has undone.
-func (p *Finder) newestBefore(b *state.Backup, has lineage.Want) *lineage.Candidate {
+func (p *Finder) newestBackupBefore(b *state.Backup, has lineage.Want) *lineage.Candidate {
 	return p.selector.In(b.Epoch, b.ParentEpoch).WithPartial().Likeliest(func(o *state.Backup) bool {
 		// An undeclared name may be the block's former name.
 		isOfBlock := o.Backup == b.Backup || p.In.Config.Backup(o.Backup) == nil
@@ -176,10 +176,10 @@ func (p *Finder) newestBefore(b *state.Backup, has lineage.Want) *lineage.Candid
 	})
 }
 
-// latestData returns the sources that -only names without a wildcard, if the request is for "latest" and does not
+// sourcesRequestedFromLatest returns the sources that -only names without a wildcard, if the request is for "latest" and does not
 // include the swarm. "latest" then means the newest backup that has these sources. The swarm itself is never restored
 // from an older backup for the sake of its data.
-func (p *Finder) latestData() []string {
+func (p *Finder) sourcesRequestedFromLatest() []string {
 	if p.In.Restore != "latest" || p.WantsPart(selection.PartSwarm) {
 		return nil
 	}
@@ -192,49 +192,51 @@ func (p *Finder) latestData() []string {
 	}), selection.StoredName)
 }
 
-// latestHolding returns the newest usable backup that has all the sources, each at the best grade that any backup has
+// latestWithSources returns the newest usable backup that has all the sources, each at the best grade that any backup has
 // for that source. If there is none, it returns nil, with a reason if the choice is ambiguous or the sources are spread
 // over several backups.
-func (p *Finder) latestHolding(sources []string) (*lineage.Candidate, string) {
+func (p *Finder) latestWithSources(sources []string) (*lineage.Candidate, string) {
 	// The required grade is found for each source separately, so that a source that was always empty does not lower the
 	// requirement for the others.
-	bars := slices.Clone(lineage.Grades)
+	gradeChecks := slices.Clone(lineage.Grades)
 	const whole, some = 0, 1
-	bars[whole] = p.holdsGood
-	bar := map[string]int{}
+	gradeChecks[whole] = p.hasGoodCopy
+	requiredGrade := map[string]int{}
 	for _, id := range sources {
-		bar[id] = slices.IndexFunc(bars, func(holds func(*state.Backup, string) bool) bool {
+		requiredGrade[id] = slices.IndexFunc(gradeChecks, func(holds func(*state.Backup, string) bool) bool {
 			return p.NewestUsable(func(b *state.Backup) bool { return holds(b, id) }) != nil
 		})
-		if bar[id] < 0 {
-			bar[id] = len(bars) - 1 // Another branch may have the source.
+		if requiredGrade[id] < 0 {
+			requiredGrade[id] = len(gradeChecks) - 1 // Another branch may have the source.
 		}
 	}
-	isHeldTogether := p.NewestUsable(p.hasNamedData) != nil // This includes the named containers.
+	isHeldTogether := p.NewestUsable(p.hasAllRequestedData) != nil // This includes the named containers.
 	all := func(lowest int) func(*state.Backup) bool {
 		return func(b *state.Backup) bool {
-			if isHeldTogether && !p.hasNamedData(b) {
+			if isHeldTogether && !p.hasAllRequestedData(b) {
 				return false
 			}
-			return !slices.ContainsFunc(sources, func(id string) bool { return !bars[max(bar[id], lowest)](b, id) })
+			return !slices.ContainsFunc(sources, func(id string) bool { return !gradeChecks[max(requiredGrade[id], lowest)](b, id) })
 		}
 	}
 	// The second choice accepts any copy that is not empty.
-	best, why := p.latest(p.selector, all(whole), all(some))
+	best, why := p.selectLatest(p.selector, all(whole), all(some))
 	if best == nil && why == "" && len(sources) == len(p.In.Only) {
 		// The sources may be newer than the last backup with a trusted swarm state.
-		best, why = p.latest(p.sources, func(b *state.Backup) bool { return p.Admits(b) && p.isSuspect(b.ID) && all(whole)(b) })
+		best, why = p.selectLatest(p.sourceSelector, func(b *state.Backup) bool {
+			return p.IsBeforeTimeLimit(b) && p.isSuspectInAllRepositories(b.ID) && all(whole)(b)
+		})
 	}
 	if best == nil {
-		return nil, cmp.Or(why, p.heldApart(sources))
+		return nil, cmp.Or(why, p.describeScatteredSources(sources))
 	}
 	newest := p.NewestUsable(func(b *state.Backup) bool { return b.Backup == best.Backup.Backup && b.Kind == state.KindRegular })
 	newest = cmp.Or(newest, best)
-	lacks := slices.DeleteFunc(slices.Clone(sources), func(id string) bool { return bars[max(bar[id], some)](newest.Backup, id) })
+	lacks := slices.DeleteFunc(slices.Clone(sources), func(id string) bool { return gradeChecks[max(requiredGrade[id], some)](newest.Backup, id) })
 	switch {
 	case !newest.Backup.TakenAt.After(best.Backup.TakenAt):
-	case len(lacks) == 0 && !p.hasNamedData(newest.Backup):
-		p.noteLastHolder(best.Backup)
+	case len(lacks) == 0 && !p.hasAllRequestedData(newest.Backup):
+		p.warnOfOlderBackupUsed(best.Backup)
 	case len(lacks) > 0:
 		p.Hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s. The newest of all, %s, holds nothing of %s",
 			best.Backup.ID, words.Span(p.In.Now.Sub(best.Backup.TakenAt)), words.List(sources), newest.Backup.ID, words.List(lacks))
@@ -242,18 +244,18 @@ func (p *Finder) latestHolding(sources []string) (*lineage.Candidate, string) {
 	return p.FirstCopy(best), ""
 }
 
-// holdsGood reports whether a backup has a good copy of a source. If -only names databases in that source, only those
+// hasGoodCopy reports whether a backup has a good copy of a source. If -only names databases in that source, only those
 // databases have to be good.
-func (p *Finder) holdsGood(b *state.Backup, id string) bool {
-	if len(p.askedDatabases[id]) == 0 {
-		return b.HoldsWhole(id) || p.sparesNamedPaths(b, id)
+func (p *Finder) hasGoodCopy(b *state.Backup, id string) bool {
+	if len(p.requestedDatabases[id]) == 0 {
+		return b.HoldsWhole(id) || p.isSuspectOnlyForOtherPaths(b, id)
 	}
-	return !slices.ContainsFunc(p.askedDatabases[id], func(service string) bool { return !b.HoldsGoodDatabase(id, service) })
+	return !slices.ContainsFunc(p.requestedDatabases[id], func(service string) bool { return !b.HoldsGoodDatabase(id, service) })
 }
 
-// heldApart returns a message that names a backup for each source, for sources that no single backup holds together. It
+// describeScatteredSources returns a message that names a backup for each source, for sources that no single backup holds together. It
 // returns "" if one of the sources is in no backup.
-func (p *Finder) heldApart(sources []string) string {
+func (p *Finder) describeScatteredSources(sources []string) string {
 	var parts []string
 	for _, id := range sources {
 		c := p.NewestUsable(func(b *state.Backup) bool { return b.HoldsAny(id) })
@@ -270,7 +272,7 @@ func (p *Finder) heldApart(sources []string) string {
 // of the other applications, but not their data.
 func (p *Finder) RefusesPartial(goal cluster.Goal, b *state.Backup, asked []state.Spec) bool {
 	isOfAnother := func(s state.Spec) bool {
-		return selection.IsService(s) && !state.Includes(b.Only, selection.OwnerOf(s))
+		return selection.IsService(s) && !state.Includes(b.Only, selection.ApplicationNameOf(s))
 	}
 	asksForMore := p.WantsPart(selection.PartSwarm) || slices.Contains(p.In.Only, selection.PartMissing) || slices.ContainsFunc(asked, isOfAnother)
 	if !b.IsPartial() || !asksForMore {
@@ -288,8 +290,8 @@ func (p *Finder) WithNewerSources(whole *state.Backup) *state.Backup {
 	all := *whole
 	isNew := func(d state.BackupData) bool { return all.Source(d.ID()) == nil && all.CopyOf(d) == nil }
 	for {
-		c := p.NewestWithSources(func(b *state.Backup) bool {
-			return b.TakenAt.After(whole.TakenAt) && (b.IsPartial() || p.isSuspect(b.ID)) && slices.ContainsFunc(b.Data, isNew)
+		c := p.NewestUsableForSources(func(b *state.Backup) bool {
+			return b.TakenAt.After(whole.TakenAt) && (b.IsPartial() || p.isSuspectInAllRepositories(b.ID)) && slices.ContainsFunc(b.Data, isNew)
 		})
 		if c == nil {
 			return &all

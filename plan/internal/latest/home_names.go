@@ -8,10 +8,10 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// resolveHomeNames replaces NAME@NODE in -only with NAME if the backup stores that node's copy under the plain name. It
-// records the node in askedNodes.
-func (p *Finder) resolveHomeNames() {
-	p.In.Only, p.askedNodes = slices.Clone(p.In.Only), map[string]string{}
+// dropRedundantNodeSuffixes replaces NAME@NODE in -only with NAME if the backup stores that node's copy under the plain name. It
+// records the node in requestedNodes.
+func (p *Finder) dropRedundantNodeSuffixes() {
+	p.In.Only, p.requestedNodes = slices.Clone(p.In.Only), map[string]string{}
 	for i, part := range p.In.Only {
 		fullName := selection.StoredName(part)
 		id, node, hasNode := strings.Cut(fullName, "@")
@@ -33,14 +33,14 @@ func (p *Finder) resolveHomeNames() {
 			continue // The plain name would select other data.
 		}
 		p.In.Only[i] = id + strings.TrimPrefix(part, fullName)
-		p.askedNodes[id] = node
+		p.requestedNodes[id] = node
 	}
 }
 
-// isFromAskedNodes reports whether each source that -only names as NAME@NODE was read on that node, if b lists the
+// wasReadOnRequestedNodes reports whether each source that -only names as NAME@NODE was read on that node, if b lists the
 // source.
-func (p *Finder) isFromAskedNodes(b *state.Backup) bool {
-	for id, node := range p.askedNodes {
+func (p *Finder) wasReadOnRequestedNodes(b *state.Backup) bool {
+	for id, node := range p.requestedNodes {
 		if held := b.Source(id); held != nil && held.Node != node {
 			return false
 		}

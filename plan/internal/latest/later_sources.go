@@ -17,26 +17,26 @@ import (
 // This file warns about what the steps of a plan can't show: the swarm states and sources in newer backups that the
 // plan skips.
 
-// chosenBase returns the backup that requeen has chosen for a recovery or for -only=missing. It returns nil for other
+// automaticallyChosenBackup returns the backup that requeen has chosen for a recovery or for -only=missing. It returns nil for other
 // plans, and if the user has named the backup by its ID.
-func (p *Finder) chosenBase() *state.Backup {
+func (p *Finder) automaticallyChosenBackup() *state.Backup {
 	switch r := p.Plan.Recovery; {
-	case !p.MeansLatest():
+	case !p.ChoosesBackupAutomatically():
 		return nil
 	case r != nil && r.Backup != "":
 		if c, _ := p.BackupNamed(r.Backup); c != nil {
 			return c.Backup
 		}
-	case slices.Contains(p.In.Only, selection.PartMissing) && p.choice.Latest != nil:
-		return p.choice.Latest.Backup
+	case slices.Contains(p.In.Only, selection.PartMissing) && p.lastChoice.Latest != nil:
+		return p.lastChoice.Latest.Backup
 	}
 	return nil
 }
 
-// reportLaterBackups warns about the swarm state and the sources that are not restored because they are only in newer
+// warnOfSkippedLaterBackups warns about the swarm state and the sources that are not restored because they are only in newer
 // backups that can't be trusted.
-func (p *Finder) reportLaterBackups() {
-	base := p.chosenBase()
+func (p *Finder) warnOfSkippedLaterBackups() {
+	base := p.automaticallyChosenBackup()
 	if base == nil {
 		return
 	}
@@ -52,18 +52,18 @@ func (p *Finder) reportLaterBackups() {
 	named := &state.Backup{}
 	for _, b := range later {
 		lost := lists.Filter(b.Data, func(d state.BackupData) bool {
-			return base.CopyOf(d) == nil && named.CopyOf(d) == nil && p.staysLost(b, d)
+			return base.CopyOf(d) == nil && named.CopyOf(d) == nil && p.isMissingAfterPlan(b, d)
 		})
 		if len(lost) > 0 {
 			named.Data = append(named.Data, lost...)
-			p.Plan.Hazards = append(p.Plan.Hazards, p.laterSourcesHazard(base, b, lost))
+			p.Plan.Hazards = append(p.Plan.Hazards, p.skippedSourcesHazard(base, b, lost))
 		}
 	}
 }
 
-// staysLost reports whether a source has requested, non-disposable data that will be missing after the plan, because no
+// isMissingAfterPlan reports whether a source has requested, non-disposable data that will be missing after the plan, because no
 // host has the data and no step restores it.
-func (p *Finder) staysLost(b *state.Backup, d state.BackupData) bool {
+func (p *Finder) isMissingAfterPlan(b *state.Backup, d state.BackupData) bool {
 	if d.Kind == state.DataImage || d.IsLeftBehind {
 		return false
 	}
@@ -84,14 +84,14 @@ func (p *Finder) staysLost(b *state.Backup, d state.BackupData) bool {
 	return p.WantsPart(d.ID()) && p.Cluster.Locator.Presence(b, d) != state.Present
 }
 
-// laterSourcesHazard returns the warning that the sources in lost are not restored from base and are only in the
+// skippedSourcesHazard returns the warning that the sources in lost are not restored from base and are only in the
 // skipped backup later, with the command that restores them.
-func (p *Finder) laterSourcesHazard(base, later *state.Backup, lost []state.BackupData) document.Hazard {
+func (p *Finder) skippedSourcesHazard(base, later *state.Backup, lost []state.BackupData) document.Hazard {
 	ids := lists.Set(lists.Map(lost, func(d state.BackupData) string { return d.ID() }))
 	them := words.Plural(len(ids), "it", "them")
 	h := document.Hazard{Code: diag.OlderCopyUsed,
 		Text: fmt.Sprintf("%s %s not restored, because backup %s (%s) does not hold %s. The newer backup %s (%s) does, and is passed over: %s",
-			words.Few(ids, selection.MostNamed), words.Plural(len(ids), "is", "are"), base.ID, words.Time(base.TakenAt), them,
+			words.Few(ids, selection.MaxListedNames), words.Plural(len(ids), "is", "are"), base.ID, words.Time(base.TakenAt), them,
 			later.ID, words.Time(later.TakenAt), words.Sentence(lineage.Fault(later, p.In.Now))),
 		Remedy: "To keep " + them + ", pin that backup now (requeen backup pin " + later.ID + "), and run after this plan"}
 	if len(p.Plan.Steps) == 0 { // There is nothing to approve.

@@ -24,43 +24,43 @@ import (
 // Finder chooses the backup to restore, using only the backups' manifests.
 type Finder struct {
 	*draft.Draft
-	selector lineage.Selector
-	sources  lineage.Selector // sources selects backups for single sources, regardless of -only.
-	choice   lineage.Choice   // choice is the result of the most recent search for "latest".
-	timed    timed
-	// askedDatabases maps a source's ID to the services in that source whose databases -only names.
-	askedDatabases map[string][]string
-	// askedNodes maps a source's plain ID to the node that -only named with it as NAME@NODE.
-	askedNodes map[string]string
+	selector       lineage.Selector
+	sourceSelector lineage.Selector // sources selects backups for single sources, regardless of -only.
+	lastChoice     lineage.Choice   // choice is the result of the most recent search for "latest".
+	timeRequest    timeRequest
+	// requestedDatabases maps a source's ID to the services in that source whose databases -only names.
+	requestedDatabases map[string][]string
+	// requestedNodes maps a source's plain ID to the node that -only named with it as NAME@NODE.
+	requestedNodes map[string]string
 }
 
 // NewFinder returns the Finder of a draft. It rewrites the draft's input: a time in Restore becomes a backup's ID, and
 // the databases in Only and Exclude become the sources that hold them.
 func NewFinder(d *draft.Draft) *Finder {
 	p := &Finder{Draft: d, selector: d.Cluster.History.Selector(d.Cluster.History.ObservedRepositories(), d.In.Now)}
-	p.sources = p.selector.ForSources()
-	p.limitToTime()
-	p.resolveHomeNames()
+	p.sourceSelector = p.selector.ForSources()
+	p.limitSearchToRequestedTime()
+	p.dropRedundantNodeSuffixes()
 	only, exclude := p.In.Only, p.In.Exclude
-	p.In.Only, p.askedDatabases = p.withDatabaseSources(p.In.Only)
+	p.In.Only, p.requestedDatabases = p.withDatabaseSources(p.In.Only)
 	p.In.Exclude, _ = p.withDatabaseSources(p.In.Exclude)
-	p.selector.Partial = func(b *state.Backup) bool { return b.HoldsParts(p.partsAskedOf(b)) }
+	p.selector.Partial = func(b *state.Backup) bool { return b.HoldsParts(p.requestedPartNamesIn(b)) }
 	if p.In.Restore == "latest" && !p.WantsPart(selection.PartSwarm) {
-		p.selector.AfterRestore = p.asksOnlyForRestored
+		p.selector.AfterRestore = p.requestsOnlyRestoredParts
 	}
-	p.resolveTime()
+	p.resolveTimeToBackupID()
 	p.selectNestedSources(only, exclude)
 	return p
 }
 
-// latest returns the backup that s selects, and records the search in p.choice. It returns nil and a reason if the
+// selectLatest returns the backup that s selects, and records the search in p.choice. It returns nil and a reason if the
 // choice is ambiguous or a newer backup is unreadable, and nil and "" if no backup matches.
-func (p *Finder) latest(s lineage.Selector, wants ...lineage.Want) (c *lineage.Candidate, why string) {
-	p.choice = s.Select(wants...)
-	c, unread := p.choice.Latest, p.choice.Unread
+func (p *Finder) selectLatest(s lineage.Selector, wants ...lineage.Want) (c *lineage.Candidate, why string) {
+	p.lastChoice = s.Select(wants...)
+	c, unread := p.lastChoice.Latest, p.lastChoice.Unread
 	switch {
-	case p.choice.IsAmbiguous():
-		return nil, p.choice.Ambiguity()
+	case p.lastChoice.IsAmbiguous():
+		return nil, p.lastChoice.Ambiguity()
 	case c != nil && unread != nil:
 		return nil, fmt.Sprintf("the newest backup, %s in repository %q, can't be read now: %s. To restore the older %s anyway: %s",
 			unread.Backup.ID, unread.Repository, words.Clause(unread.Backup.Problem.Text), c.Backup.ID, p.Command(c.Backup.ID, p.In.Onto))
@@ -77,10 +77,10 @@ func (p *Finder) NewestBackup(withSafety bool) (*lineage.Candidate, string) {
 	s := p.selector
 	s.WithSafety = withSafety
 	opens := func(b *state.Backup) bool { return !isDamaged(b) }
-	best, refusal := p.latest(s, opens)
+	best, refusal := p.selectLatest(s, opens)
 	if best == nil && refusal == "" {
 		s.WithDamaged = true
-		best, refusal = p.latest(s, opens)
+		best, refusal = p.selectLatest(s, opens)
 	}
 	why := "no repository that could be read has a backup of it"
 	for _, r := range p.Cluster.History.ObservedRepositories() {
@@ -93,11 +93,11 @@ func (p *Finder) NewestBackup(withSafety bool) (*lineage.Candidate, string) {
 			}
 		}
 	}
-	if len(p.choice.Newer) > 0 {
-		b := p.choice.Newer[0].Backup
+	if len(p.lastChoice.Newer) > 0 {
+		b := p.lastChoice.Newer[0].Backup
 		why = "backup " + b.ID + " can't be used: " + cmp.Or(lineage.Fault(b, p.In.Now), "it is from another branch of the swarm")
 		if isDamaged(b) {
-			why = fmt.Sprintf("backup %s in repository %q can't be restored: %s", b.ID, p.choice.Newer[0].Repository, words.Clause(b.Opening.Problem.Text))
+			why = fmt.Sprintf("backup %s in repository %q can't be restored: %s", b.ID, p.lastChoice.Newer[0].Repository, words.Clause(b.Opening.Problem.Text))
 		}
 	}
 	return p.FirstCopy(best), cmp.Or(refusal, why)
@@ -106,15 +106,15 @@ func (p *Finder) NewestBackup(withSafety bool) (*lineage.Candidate, string) {
 // NewestUsable returns the newest usable regular or quick backup on the swarm's branch of history that satisfies has,
 // or nil. The backup may be partial.
 func (p *Finder) NewestUsable(has lineage.Want) *lineage.Candidate {
-	return p.selector.WithPartial().Likeliest(func(b *state.Backup) bool { return isOfBlock(b) && has(b) })
+	return p.selector.WithPartial().Likeliest(func(b *state.Backup) bool { return isRegularOrQuick(b) && has(b) })
 }
 
 // NoBackup returns the unmet goal for a restore whose backup was not found, or for which "latest" is ambiguous.
 func (p *Finder) NoBackup(goal cluster.Goal, why string) cluster.Unmet {
 	remedy := "To see the existing backups: requeen backup list"
-	if p.choice.IsAmbiguous() {
+	if p.lastChoice.IsAmbiguous() {
 		var commands []string
-		for _, o := range p.choice.Others {
+		for _, o := range p.lastChoice.Others {
 			commands = append(commands, p.Command(o.Backup.ID, p.In.Onto))
 		}
 		remedy = "Name the backup of the real swarm: " + strings.Join(commands, ", or ")
@@ -125,10 +125,10 @@ func (p *Finder) NoBackup(goal cluster.Goal, why string) cluster.Unmet {
 // OtherBranch returns text, to be appended to a sentence, about a backup from another branch of the swarm's history
 // that "latest" has skipped. It returns "" if there is no such backup.
 func (p *Finder) OtherBranch() string {
-	if p.choice.Latest == nil || len(p.choice.Others) == 0 {
+	if p.lastChoice.Latest == nil || len(p.lastChoice.Others) == 0 {
 		return ""
 	}
-	other := p.choice.Others[0].Backup
+	other := p.lastChoice.Others[0].Backup
 	return fmt.Sprintf(". Backup %s (%s old) is from another branch of the swarm, as after a trial on other machines. To restore that instead: %s",
 		other.ID, words.Span(p.In.Now.Sub(other.TakenAt)), p.Command(other.ID, p.In.Onto))
 }
@@ -147,47 +147,47 @@ func (p *Finder) UsesOneBranch(b *state.Backup, other string) {
 // AskedBackup returns the backup that -restore and -only refer to, or nil and the reason why there is none.
 func (p *Finder) AskedBackup() (*lineage.Candidate, string) {
 	if p.In.Restore == "latest" && slices.ContainsFunc(p.In.Only, selection.IsApplication) {
-		return p.latestOfApplications()
+		return p.latestForRollback()
 	}
-	if sources := p.latestData(); len(sources) > 0 {
-		if c, why := p.latestHolding(lists.Map(sources, p.storedID)); c != nil || why != "" {
+	if sources := p.sourcesRequestedFromLatest(); len(sources) > 0 {
+		if c, why := p.latestWithSources(lists.Map(sources, p.containingSourceID)); c != nil || why != "" {
 			return c, why
 		}
 	}
 	if p.In.Restore == "latest" {
-		return p.latestWithNamedData()
+		return p.latestWithRequestedData()
 	}
 	return p.BackupByID(p.In.Restore)
 }
 
-// wholeID expands an abbreviated backup ID, which may be the start or the end of the full ID. It returns typed
+// expandBackupID expands an abbreviated backup ID, which may be the start or the end of the full ID. It returns typed
 // unchanged if no backup matches, and "" with a reason if several do.
-func (p *Finder) wholeID(typed string) (id, why string) {
-	var fit []string
+func (p *Finder) expandBackupID(typed string) (id, why string) {
+	var matches []string
 	for _, r := range p.Cluster.History.ObservedRepositories() {
 		for _, b := range r.Backups {
 			if b.ID == typed {
 				return typed, ""
 			}
-			if state.NamesBackup(typed, b.ID) && !slices.Contains(fit, b.ID) {
-				fit = append(fit, b.ID)
+			if state.NamesBackup(typed, b.ID) && !slices.Contains(matches, b.ID) {
+				matches = append(matches, b.ID)
 			}
 		}
 	}
-	switch len(fit) {
+	switch len(matches) {
 	case 0:
 		return typed, ""
 	case 1:
-		return fit[0], ""
+		return matches[0], ""
 	}
-	slices.Sort(fit)
-	return "", fmt.Sprintf("%q fits %d backups: %s. Type more of the ID", typed, len(fit), words.Some(fit))
+	slices.Sort(matches)
+	return "", fmt.Sprintf("%q fits %d backups: %s. Type more of the ID", typed, len(matches), words.Some(matches))
 }
 
 // BackupByID returns the readable backup of this cluster that has a full or abbreviated ID, from any epoch. Otherwise
 // it returns nil and the reason.
 func (p *Finder) BackupByID(typed string) (*lineage.Candidate, string) {
-	id, why := p.wholeID(typed)
+	id, why := p.expandBackupID(typed)
 	if why != "" {
 		return nil, why
 	}
@@ -208,7 +208,7 @@ func (p *Finder) BackupNamed(id string) (*lineage.Candidate, string) {
 			case p.isOfOtherCluster(b):
 				return nil, "backup " + id + " belongs to another cluster"
 			default:
-				return p.Completed(p.UsableCopy(&lineage.Candidate{Backup: b, Repository: r.Name}), p.timed.typed != ""), ""
+				return p.FillGapsFromOtherBackups(p.UsableCopy(&lineage.Candidate{Backup: b, Repository: r.Name}), p.timeRequest.argument != ""), ""
 			}
 		}
 	}
@@ -230,7 +230,7 @@ func (p *Finder) FirstCopy(c *lineage.Candidate) *lineage.Candidate {
 	if c == nil {
 		return nil
 	}
-	return p.Completed(p.UsableCopy(c), p.MeansLatest())
+	return p.FillGapsFromOtherBackups(p.UsableCopy(c), p.ChoosesBackupAutomatically())
 }
 
 // UsableCopy returns the backup c from the first repository, in the order of copies, that it can be restored from. It
@@ -246,12 +246,12 @@ func (p *Finder) UsableCopy(c *lineage.Candidate) *lineage.Candidate {
 
 // CopyIn returns the manifest that repository r has of a backup, or nil if r does not have the backup or could not be
 // read.
-func (p *Finder) CopyIn(r *state.Repository, of *state.Backup) *state.Backup {
+func (p *Finder) CopyIn(r *state.Repository, backup *state.Backup) *state.Backup {
 	if r.Looked != state.Present {
 		return nil
 	}
 	for i := range r.Backups {
-		if b := &r.Backups[i]; b.ID == of.ID && (b.SwarmID == of.SwarmID || b.SwarmID == "") {
+		if b := &r.Backups[i]; b.ID == backup.ID && (b.SwarmID == backup.SwarmID || b.SwarmID == "") {
 			return b
 		}
 	}
@@ -370,65 +370,65 @@ func (p *Finder) Command(backup, onto string) string {
 func NeverOpened(r *schema.Repository) bool { return r.Identity == "" && !r.Plaintext }
 
 // IsAmbiguous reports whether the last search for the latest backup found several branches to choose from.
-func (p *Finder) IsAmbiguous() bool { return p.choice.IsAmbiguous() }
+func (p *Finder) IsAmbiguous() bool { return p.lastChoice.IsAmbiguous() }
 
-// timed describes a restore whose backup is chosen by a time instead of an ID.
-type timed struct {
-	typed   string         // typed is the value of -restore, or "" if that value is not a time.
-	before  time.Time      // before is the time before which the backup must have been made. Zero means no limit.
-	meaning string         // meaning names the resolved backup, for the end of the plan's summary.
-	refusal *cluster.Unmet // refusal is set if no backup matches the time.
+// timeRequest describes a restore whose backup is chosen by a time instead of an ID.
+type timeRequest struct {
+	argument      string         // typed is the value of -restore, or "" if that value is not a time.
+	before        time.Time      // before is the time before which the backup must have been made. Zero means no limit.
+	summarySuffix string         // meaning names the resolved backup, for the end of the plan's summary.
+	refusal       *cluster.Unmet // refusal is set if no backup matches the time.
 }
 
-// Admits reports whether a backup was made before the restore's time limit, or there is no limit. The limit is the time
+// IsBeforeTimeLimit reports whether a backup was made before the restore's time limit, or there is no limit. The limit is the time
 // in -restore, or the time at which the requested parts were deleted.
-func (p *Finder) Admits(b *state.Backup) bool {
-	return p.timed.before.IsZero() || b.Taken().Before(p.timed.before)
+func (p *Finder) IsBeforeTimeLimit(b *state.Backup) bool {
+	return p.timeRequest.before.IsZero() || b.Taken().Before(p.timeRequest.before)
 }
 
 // All returns all backups, including partial and unusable ones.
 func (p *Finder) All() []lineage.Candidate { return p.selector.WithPartial().Select().Newer }
 
-// MeansLatest reports whether requeen chooses the backup itself, because the user has not named one by its ID.
-func (p *Finder) MeansLatest() bool {
-	return p.In.Restore == "" || p.In.Restore == "latest" || p.timed.typed != ""
+// ChoosesBackupAutomatically reports whether requeen chooses the backup itself, because the user has not named one by its ID.
+func (p *Finder) ChoosesBackupAutomatically() bool {
+	return p.In.Restore == "" || p.In.Restore == "latest" || p.timeRequest.argument != ""
 }
 
-// limitToTime replaces a time in Restore with "latest", and limits the search to the backups before that time.
-func (p *Finder) limitToTime() {
+// limitSearchToRequestedTime replaces a time in Restore with "latest", and limits the search to the backups before that time.
+func (p *Finder) limitSearchToRequestedTime() {
 	if before, isTime := state.TimeNamed(p.In.Restore, p.In.Now.In(cmp.Or(p.In.Zone, time.UTC))); isTime {
-		p.timed = timed{typed: p.In.Restore, before: before}
+		p.timeRequest = timeRequest{argument: p.In.Restore, before: before}
 		p.In.Restore, p.selector.Before = "latest", before
 	}
 }
 
-// resolveTime finds the backup for a time in -restore and stores its ID in Restore, so that the rest of the planner
+// resolveTimeToBackupID finds the backup for a time in -restore and stores its ID in Restore, so that the rest of the planner
 // need not search by time. If no backup matches, it records a refusal instead.
-func (p *Finder) resolveTime() {
-	if p.timed.typed == "" {
+func (p *Finder) resolveTimeToBackupID() {
+	if p.timeRequest.argument == "" {
 		return
 	}
-	before := p.timed.before
+	before := p.timeRequest.before
 	c, why := p.AskedBackup()
 	p.selector.Before = time.Time{}
 	if c != nil {
 		p.In.Restore = c.Backup.ID
-		p.timed.meaning = fmt.Sprintf("; %s means backup %s of %s", words.Argument(p.timed.typed), c.Backup.ID, words.LocalTime(c.Backup.TakenAt.In(before.Location())))
+		p.timeRequest.summarySuffix = fmt.Sprintf("; %s means backup %s of %s", words.Argument(p.timeRequest.argument), c.Backup.ID, words.LocalTime(c.Backup.TakenAt.In(before.Location())))
 		return
 	}
-	if len(p.choice.Newer) == 0 && !p.choice.IsAmbiguous() {
+	if len(p.lastChoice.Newer) == 0 && !p.lastChoice.IsAmbiguous() {
 		why = "no repository that could be read has a good backup from before " + words.LocalTime(before)
 	}
-	p.timed.refusal = new(p.NoBackup(cluster.RestoreGoal(p.timed.typed), why))
+	p.timeRequest.refusal = new(p.NoBackup(cluster.RestoreGoal(p.timeRequest.argument), why))
 }
 
 // TimeMeaning returns the text for the end of the plan's summary that names the backup that a time in -restore resolved
 // to, or "" if there is none.
-func (p *Finder) TimeMeaning() string { return p.timed.meaning }
+func (p *Finder) TimeMeaning() string { return p.timeRequest.summarySuffix }
 
 // TimeRefusal returns the unmet goal if no backup matches the time in -restore. It returns nil if a backup matches, or
 // if -restore is not a time.
-func (p *Finder) TimeRefusal() *cluster.Unmet { return p.timed.refusal }
+func (p *Finder) TimeRefusal() *cluster.Unmet { return p.timeRequest.refusal }
 
 // ProtectsApplications reports whether b is a complete backup from a block that backs up applications.
 func (p *Finder) ProtectsApplications(b *state.Backup) bool {

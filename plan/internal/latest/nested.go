@@ -15,21 +15,21 @@ func (p *Finder) selectNestedSources(only, exclude []string) {
 	if len(p.In.Files) > 0 {
 		return
 	}
-	for _, id := range p.nestedIn(exclude) {
+	for _, id := range p.nestedSourceIDs(exclude) {
 		if !slices.Contains(p.In.Only, id) {
 			p.In.Exclude = append(slices.Clip(p.In.Exclude), id)
 		}
 	}
-	for _, id := range p.nestedIn(only) {
+	for _, id := range p.nestedSourceIDs(only) {
 		if !state.NamedBy(p.In.Exclude, id) {
 			p.In.Only = append(slices.Clip(p.In.Only), id)
 		}
 	}
 }
 
-// nestedIn returns the IDs of the other sources that are nested in the shared directories that parts name. It looks
+// nestedSourceIDs returns the IDs of the other sources that are nested in the shared directories that parts name. It looks
 // them up in the requested backup. For "latest", that is the newest complete backup with such a directory.
-func (p *Finder) nestedIn(parts []string) (ids []string) {
+func (p *Finder) nestedSourceIDs(parts []string) (ids []string) {
 	if !slices.ContainsFunc(parts, func(part string) bool { return strings.HasPrefix(part, state.DataDirectory+".") }) {
 		return nil
 	}

@@ -23,12 +23,12 @@ import (
 type restoredCopy struct {
 	step   document.Step
 	part   string // part is the source's name in -only.
-	held   state.BackupData
-	holder *state.Backup
+	source state.BackupData
+	backup *state.Backup
 }
 
-// passedOver pairs a restored copy with a backup that has a newer copy of the same source.
-type passedOver struct {
+// skippedNewerCopy pairs a restored copy with a backup that has a newer copy of the same source.
+type skippedNewerCopy struct {
 	restoredCopy
 	newer *state.Backup
 	code  string
@@ -42,33 +42,35 @@ func (p *Finder) ReportChosenCopies() {
 		return
 	}
 	copies := p.restoredCopies()
-	var passed []passedOver
+	var passed []skippedNewerCopy
 	later := map[*state.Backup][]*state.Backup{} // later caches the backups that were made after each restored backup.
 	for _, c := range copies {
-		if _, isKnown := later[c.holder]; !isKnown {
-			later[c.holder] = p.laterBackups(c.holder)
+		if _, isKnown := later[c.backup]; !isKnown {
+			later[c.backup] = p.laterBackups(c.backup)
 		}
 		// The two groups are searched separately, so that a copy from after the time in -restore does not hide one from
 		// before that time.
 		for _, isAfterTime := range []bool{false, true} {
-			among := lists.Filter(later[c.holder], func(b *state.Backup) bool {
-				return p.isAfterNamedTime(b) == isAfterTime && !p.wasUndone(c, b)
+			among := lists.Filter(later[c.backup], func(b *state.Backup) bool {
+				return p.isAfterNamedTime(b) == isAfterTime && !p.wasDiscardedByEarlierRestore(c, b)
 			})
-			for _, newer := range p.newerBackups(c, among) {
-				passed = append(passed, passedOver{c, newer, p.codeFor(c, newer), p.causeFor(c, newer)})
+			for _, newer := range p.newerBackupsToReport(c, among) {
+				passed = append(passed, skippedNewerCopy{c, newer, p.skippedCopyCode(c, newer), p.skippedCopyCause(c, newer)})
 			}
 		}
 	}
-	for _, group := range words.Alike(passed, passedOver.key) {
-		p.Plan.Hazards = append(p.Plan.Hazards, p.passedOverHazard(group))
+	for _, group := range words.Alike(passed, skippedNewerCopy.groupKey) {
+		p.Plan.Hazards = append(p.Plan.Hazards, p.skippedCopiesHazard(group))
 	}
-	p.reportLaterBackups()
-	fromSuspect := lists.Filter(copies, func(c restoredCopy) bool { return p.MeansLatest() && p.isSuspect(c.holder.ID) })
-	for _, group := range words.Alike(fromSuspect, func(c restoredCopy) string { return c.holder.ID }) {
+	p.warnOfSkippedLaterBackups()
+	fromSuspect := lists.Filter(copies, func(c restoredCopy) bool {
+		return p.ChoosesBackupAutomatically() && p.isSuspectInAllRepositories(c.backup.ID)
+	})
+	for _, group := range words.Alike(fromSuspect, func(c restoredCopy) string { return c.backup.ID }) {
 		parts := lists.Set(lists.Map(group, func(c restoredCopy) string { return c.part }))
 		p.Hazard(diag.NewerBackupUsed, 0, "", "%s %s from backup %s (%s), whose swarm state is suspect. Its %s good",
-			words.Few(parts, selection.MostNamed), words.Plural(len(parts), "comes", "come"), group[0].holder.ID,
-			words.Time(group[0].holder.TakenAt), words.Plural(len(parts), "copy is", "copies are"))
+			words.Few(parts, selection.MaxListedNames), words.Plural(len(parts), "comes", "come"), group[0].backup.ID,
+			words.Time(group[0].backup.TakenAt), words.Plural(len(parts), "copy is", "copies are"))
 	}
 }
 
@@ -88,16 +90,16 @@ func (p *Finder) restoredCopies() (copies []restoredCopy) {
 		if work.Inside != nil {
 			id = work.Inside.OuterID()
 		}
-		if holder := p.holderOf(work.Backup, id); holder != nil && !isContinued {
+		if holder := p.manifestWithSource(work.Backup, id); holder != nil && !isContinued {
 			copies = append(copies, restoredCopy{s, part, *holder.Source(id), holder})
 		}
 	}
 	return copies
 }
 
-// holderOf returns the manifest of the backup with the given ID from the first repository in which it has the source,
+// manifestWithSource returns the manifest of the backup with the given ID from the first repository in which it has the source,
 // or nil.
-func (p *Finder) holderOf(backup, source string) *state.Backup {
+func (p *Finder) manifestWithSource(backup, source string) *state.Backup {
 	for _, r := range p.Cluster.Observed.Repositories {
 		if b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == backup && b.Holds(source) }); b != nil {
 			return b
@@ -121,41 +123,43 @@ func (p *Finder) laterBackups(than *state.Backup) (later []*state.Backup) {
 }
 
 // isAfterNamedTime reports whether -restore is a time, and b was made at or after that time.
-func (p *Finder) isAfterNamedTime(b *state.Backup) bool { return p.timed.typed != "" && !p.Admits(b) }
+func (p *Finder) isAfterNamedTime(b *state.Backup) bool {
+	return p.timeRequest.argument != "" && !p.IsBeforeTimeLimit(b)
+}
 
-// newerBackups returns the backups to mention for a restored copy: the result of newerBackup, and also the newest
+// newerBackupsToReport returns the backups to mention for a restored copy: the result of backupWithNewerCopy, and also the newest
 // backup with a trusted copy, which a newer flawed copy would otherwise hide.
-func (p *Finder) newerBackups(c restoredCopy, later []*state.Backup) []*state.Backup {
-	isTrusted := func(b *state.Backup) bool { return c.hasFilesIn(b) && b.Grade(c.idIn(b)).IsTrusted() }
-	found := lists.AppendNew(nil, p.newerBackup(c, later), lists.Find(later, isTrusted))
+func (p *Finder) newerBackupsToReport(c restoredCopy, later []*state.Backup) []*state.Backup {
+	isTrusted := func(b *state.Backup) bool { return c.hasFilesIn(b) && b.Grade(c.sourceIDIn(b)).IsTrusted() }
+	found := lists.AppendNew(nil, p.backupWithNewerCopy(c, later), lists.Find(later, isTrusted))
 	return lists.Filter(found, func(b *state.Backup) bool { return b != nil })
 }
 
-// newerBackup returns the newest backup in later that has files of the restored source. Failing that, it returns the
+// backupWithNewerCopy returns the newest backup in later that has files of the restored source. Failing that, it returns the
 // newest one that could not read the source (in a recovery), and then the newest one in which the source has become
 // empty. It returns nil if there is none.
-func (p *Finder) newerBackup(c restoredCopy, later []*state.Backup) *state.Backup {
+func (p *Finder) backupWithNewerCopy(c restoredCopy, later []*state.Backup) *state.Backup {
 	return cmp.Or(
 		lists.Find(later, c.hasFilesIn),
-		lists.Find(later, func(b *state.Backup) bool { return p.Plan.Recovery != nil && c.hasFailedIn(b) }),
-		lists.Find(later, func(b *state.Backup) bool { return b.CopyOf(c.held) != nil && !c.held.Empty() }))
+		lists.Find(later, func(b *state.Backup) bool { return p.Plan.Recovery != nil && c.failedToReadIn(b) }),
+		lists.Find(later, func(b *state.Backup) bool { return b.CopyOf(c.source) != nil && !c.source.Empty() }))
 }
 
 // hasFilesIn reports whether b has a non-empty copy of the same source.
 func (c restoredCopy) hasFilesIn(b *state.Backup) bool {
-	other := b.CopyOf(c.held)
+	other := b.CopyOf(c.source)
 	return other != nil && !other.Empty()
 }
 
-// hasFailedIn reports whether b tried to read the same source, and failed.
-func (c restoredCopy) hasFailedIn(b *state.Backup) bool {
-	other := b.Source(c.held.ID())
+// failedToReadIn reports whether b tried to read the same source, and failed.
+func (c restoredCopy) failedToReadIn(b *state.Backup) bool {
+	other := b.Source(c.source.ID())
 	return other != nil && other.Missing && !other.Skipped
 }
 
-// wasUndone reports whether an earlier restore has deliberately discarded the copy in b, and the step only repeats that
+// wasDiscardedByEarlierRestore reports whether an earlier restore has deliberately discarded the copy in b, and the step only repeats that
 // restore.
-func (p *Finder) wasUndone(c restoredCopy, b *state.Backup) bool {
+func (p *Finder) wasDiscardedByEarlierRestore(c restoredCopy, b *state.Backup) bool {
 	swarm := p.Cluster.Observed.Swarm
 	if swarm == nil || p.In.Restore != "" {
 		return false
@@ -165,22 +169,22 @@ func (p *Finder) wasUndone(c restoredCopy, b *state.Backup) bool {
 		return b.Epoch != swarm.Epoch
 	}
 	return slices.ContainsFunc(cmp.Or(swarm.Owed, &state.Owed{}).Reverted, func(part state.RevertedPart) bool {
-		return part.ID == c.held.ID() && part.From == c.holder.ID && !b.TakenAt.After(part.OutdatedAt)
+		return part.ID == c.source.ID() && part.From == c.backup.ID && !b.TakenAt.After(part.OutdatedAt)
 	})
 }
 
-// codeFor returns the RQ code of the warning about a skipped newer copy. Only OlderCopyUsed requires an additional
+// skippedCopyCode returns the RQ code of the warning about a skipped newer copy. Only OlderCopyUsed requires an additional
 // approval.
-func (p *Finder) codeFor(c restoredCopy, newer *state.Backup) string {
-	hasLaterWork := (c.hasFilesIn(newer) || c.hasFailedIn(newer)) && !p.Cluster.Durability.IsDisposableCopy(c.held)
+func (p *Finder) skippedCopyCode(c restoredCopy, newer *state.Backup) string {
+	hasLaterWork := (c.hasFilesIn(newer) || c.failedToReadIn(newer)) && !p.Cluster.Durability.IsDisposableCopy(c.source)
 	restoresWhatIsLost := p.WantsPart(selection.PartSwarm) || slices.Contains(p.In.Only, selection.PartMissing)
 	isDoubtedAsBackup := lineage.Fault(newer, p.In.Now) != "" || newer.IsSuspectOnlyForSources()
 	switch {
-	case !p.MeansLatest() || p.isAfterNamedTime(newer) || !hasLaterWork:
+	case !p.ChoosesBackupAutomatically() || p.isAfterNamedTime(newer) || !hasLaterWork:
 		return diag.OlderHoldsData
 	case restoresWhatIsLost:
 		return diag.OlderCopyUsed
-	case newer.Grade(c.idIn(newer)).IsTrusted() || isDoubtedAsBackup || !p.Admits(newer):
+	case newer.Grade(c.sourceIDIn(newer)).IsTrusted() || isDoubtedAsBackup || !p.IsBeforeTimeLimit(newer):
 		return diag.OlderHoldsData
 	case c.step.Risk == document.Destructive:
 		return diag.DataReplaced
@@ -188,12 +192,14 @@ func (p *Finder) codeFor(c restoredCopy, newer *state.Backup) string {
 	return diag.OlderCopyUsed
 }
 
-// idIn returns the ID that the restored source has in b, or its own ID if b has no copy of it.
-func (c restoredCopy) idIn(b *state.Backup) string { return cmp.Or(b.CopyOf(c.held), &c.held).ID() }
+// sourceIDIn returns the ID that the restored source has in b, or its own ID if b has no copy of it.
+func (c restoredCopy) sourceIDIn(b *state.Backup) string {
+	return cmp.Or(b.CopyOf(c.source), &c.source).ID()
+}
 
-// causeFor returns a clause on why the copy in the backup newer is not used, or "" if nothing is wrong with that copy.
-func (p *Finder) causeFor(c restoredCopy, newer *state.Backup) string {
-	switch id, fault := c.idIn(newer), lineage.Fault(newer, p.In.Now); {
+// skippedCopyCause returns a clause on why the copy in the backup newer is not used, or "" if nothing is wrong with that copy.
+func (p *Finder) skippedCopyCause(c restoredCopy, newer *state.Backup) string {
+	switch id, fault := c.sourceIDIn(newer), lineage.Fault(newer, p.In.Now); {
 	case !newer.Grade(id).IsTrusted():
 		return "In that backup " + newer.Doubt(id)
 	case !c.hasFilesIn(newer):
@@ -204,54 +210,54 @@ func (p *Finder) causeFor(c restoredCopy, newer *state.Backup) string {
 	return ""
 }
 
-// key returns a string that is equal for all skipped copies that one warning can describe together.
-func (o passedOver) key() string {
+// groupKey returns a string that is equal for all skipped copies that one warning can describe together.
+func (o skippedNewerCopy) groupKey() string {
 	step := 0
 	if o.code == diag.DataReplaced {
 		step = o.step.ID
 	}
-	return fmt.Sprintln(o.code, step, o.holder.ID, o.newer.ID, o.cause)
+	return fmt.Sprintln(o.code, step, o.backup.ID, o.newer.ID, o.cause)
 }
 
-// passedOverHazard returns the warning for a group of skipped newer copies that have the same key.
-func (p *Finder) passedOverHazard(group []passedOver) document.Hazard {
+// skippedCopiesHazard returns the warning for a group of skipped newer copies that have the same key.
+func (p *Finder) skippedCopiesHazard(group []skippedNewerCopy) document.Hazard {
 	o := group[0]
-	parts := lists.Set(lists.Map(group, func(o passedOver) string { return o.part }))
+	parts := lists.Set(lists.Map(group, func(o skippedNewerCopy) string { return o.part }))
 	h := document.Hazard{Code: o.code, Text: fmt.Sprintf("%s %s from the older backup %s (%s), and %s %s of later work up to backup %s (%s).",
-		words.Few(parts, selection.MostNamed), words.Plural(len(parts), "comes", "come"), o.holder.ID, words.Time(o.holder.TakenAt),
-		words.Plural(len(parts), "lacks", "lack"), words.Span(o.newer.TakenAt.Sub(o.holder.TakenAt)), o.newer.ID, words.Time(o.newer.TakenAt))}
+		words.Few(parts, selection.MaxListedNames), words.Plural(len(parts), "comes", "come"), o.backup.ID, words.Time(o.backup.TakenAt),
+		words.Plural(len(parts), "lacks", "lack"), words.Span(o.newer.TakenAt.Sub(o.backup.TakenAt)), o.newer.ID, words.Time(o.newer.TakenAt))}
 	if o.cause != "" {
 		h.Text += " " + words.Sentence(o.cause)
 	}
 	if o.code == diag.DataReplaced {
 		h.Step = o.step.ID
 	}
-	if o.newer.CopyOf(o.held) == nil || o.newer.Problem != nil { // The planner would refuse that backup.
+	if o.newer.CopyOf(o.source) == nil || o.newer.Problem != nil { // The planner would refuse that backup.
 		h.Remedy = "To go on without these data, leave them out with -exclude."
 		return h
 	}
 	if o.code != diag.OlderCopyUsed {
-		h.Remedy = "To restore the newer copy: " + p.newerCommand(group)
+		h.Remedy = "To restore the newer copy: " + p.restoreNewerCopiesCommand(group)
 		return h
 	}
 	h.Remedy = "To try the newer copy, pin its backup now (requeen backup pin " + o.newer.ID + "), and run after this plan"
-	if o.newer.IsDamaged(o.idIn(o.newer)) {
+	if o.newer.IsDamaged(o.sourceIDIn(o.newer)) {
 		h.Remedy = "If another repository has the newer backup, add it to the configuration. Then"
 	}
-	return h.AsTask(document.TaskOptional, p.newerCommand(group))
+	return h.AsTask(document.TaskOptional, p.restoreNewerCopiesCommand(group))
 }
 
-// newerCommand returns the command that restores the skipped newer copies. If the plan also restores services and the
+// restoreNewerCopiesCommand returns the command that restores the skipped newer copies. If the plan also restores services and the
 // newer backup is partial, the command names whole applications, because their data may need a newer release.
-func (p *Finder) newerCommand(group []passedOver) string {
+func (p *Finder) restoreNewerCopiesCommand(group []skippedNewerCopy) string {
 	newer := group[0].newer
 	restoresServices := slices.ContainsFunc(p.Plan.Steps, document.Step.BringsObjects)
 	var parts []string
 	for _, o := range group {
-		switch other := newer.CopyOf(o.held); {
+		switch other := newer.CopyOf(o.source); {
 		case restoresServices && newer.IsPartial() && other.Application != "" && state.Includes(newer.Only, other.Application):
 			parts = lists.AppendNew(parts, selection.ApplicationPrefix+other.Application)
-		case o.part == o.held.ID():
+		case o.part == o.source.ID():
 			parts = lists.AppendNew(parts, other.ID())
 		default: // The part is a folder in the source, or gives the source a new name.
 			parts = lists.AppendNew(parts, o.part)

@@ -23,7 +23,7 @@ func (p *Finder) withDatabaseSources(parts []string) (list []string, services ma
 	for _, part := range parts {
 		var held []state.BackupData
 		if strings.HasPrefix(part, state.DatabasePart+".") {
-			held = p.heldDatabases(part)
+			held = p.requestedDatabaseSources(part)
 		}
 		if len(held) == 0 {
 			list = append(list, part)
@@ -40,11 +40,11 @@ func (p *Finder) withDatabaseSources(parts []string) (list []string, services ma
 	return list, services
 }
 
-// heldDatabases returns the sources that a database.NAME part selects in the requested backup, or nil if there is no
+// requestedDatabaseSources returns the sources that a database.NAME part selects in the requested backup, or nil if there is no
 // such backup.
-func (p *Finder) heldDatabases(part string) []state.BackupData {
+func (p *Finder) requestedDatabaseSources(part string) []state.BackupData {
 	c := p.NewestUsable(func(b *state.Backup) bool {
-		held := p.databasesNamed(b, part)
+		held := p.databaseSourcesIn(b, part)
 		hasOtherSource := slices.ContainsFunc(held, func(d state.BackupData) bool { return d.Replaces != "" && d.Replaces != d.ID() })
 		mayLackOthers := b.IsPartial() && strings.ContainsAny(part, "*?[")
 		return len(held) > 0 && !hasOtherSource && !mayLackOthers
@@ -55,13 +55,13 @@ func (p *Finder) heldDatabases(part string) []state.BackupData {
 	if c == nil {
 		return nil
 	}
-	return p.databasesNamed(c.Backup, part)
+	return p.databaseSourcesIn(c.Backup, part)
 }
 
-// databasesNamed returns the sources of a backup that a database.NAME part selects. In order of preference, these are
+// databaseSourcesIn returns the sources of a backup that a database.NAME part selects. In order of preference, these are
 // the dump with that label, the sources with the files of that service's database, or that service's dumps. A pattern
 // also selects the dumps of the other services that it matches.
-func (p *Finder) databasesNamed(b *state.Backup, part string) []state.BackupData {
+func (p *Finder) databaseSourcesIn(b *state.Backup, part string) []state.BackupData {
 	isNamed := func(name string) bool { return state.NamedBy([]string{part}, state.DatabasePart+"."+name) }
 	if d := b.Source(part); d != nil {
 		return []state.BackupData{*d}
@@ -79,7 +79,7 @@ func (p *Finder) databasesNamed(b *state.Backup, part string) []state.BackupData
 	}
 	list := lists.Filter(p.Selectable(b).Data, func(d state.BackupData) bool {
 		return slices.ContainsFunc(served, func(o state.BackupData) bool {
-			return o.ID() == d.ID() || !p.IsSelectable(b, o) && isHomeCopy(d, o)
+			return o.ID() == d.ID() || !p.IsSelectable(b, o) && isDataHomeCopyOf(d, o)
 		})
 	})
 	for _, d := range b.Data {
@@ -90,10 +90,10 @@ func (p *Finder) databasesNamed(b *state.Backup, part string) []state.BackupData
 	return list
 }
 
-// isHomeCopy reports whether held is the copy from the data home (the node with the current data) of a database whose
+// isDataHomeCopyOf reports whether held is the copy from the data home (the node with the current data) of a database whose
 // server was running on the copy other. A backup recognises a database only where its server runs, so the data home's
 // copy does not list that database.
-func isHomeCopy(held, other state.BackupData) bool {
+func isDataHomeCopyOf(held, other state.BackupData) bool {
 	isOnlyHome := !strings.Contains(held.Name, "@")
 	isIdleHome := held.Application == other.Application && len(held.Databases) == 0
 	return held.Kind == other.Kind && held.Subject() == other.Subject() && (isOnlyHome || isIdleHome)
@@ -118,49 +118,49 @@ func hasPart(b *state.Backup, part string) bool {
 	})
 }
 
-// holderRemedy returns a remedy with the command that restores the requested parts from b, which has them.
-func (p *Finder) holderRemedy(b *state.Backup) string {
+// restoreFromOtherBackupRemedy returns a remedy with the command that restores the requested parts from b, which has them.
+func (p *Finder) restoreFromOtherBackupRemedy(b *state.Backup) string {
 	return fmt.Sprintf("Backup %s (%s old) has it: %s", b.ID, words.Span(p.In.Now.Sub(b.TakenAt)), p.Command(b.ID, ""))
 }
 
-// noteLastHolder warns that the plan uses the older backup b, because no newer backup has the requested parts.
-func (p *Finder) noteLastHolder(b *state.Backup) {
-	p.Hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s", b.ID, words.Span(p.In.Now.Sub(b.TakenAt)), words.List(p.storedParts()))
+// warnOfOlderBackupUsed warns that the plan uses the older backup b, because no newer backup has the requested parts.
+func (p *Finder) warnOfOlderBackupUsed(b *state.Backup) {
+	p.Hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s", b.ID, words.Span(p.In.Now.Sub(b.TakenAt)), words.List(p.requestedStoredNames()))
 }
 
-// hasNamedData reports whether a manifest has all the containers and sources that -only names.
-func (p *Finder) hasNamedData(b *state.Backup) bool {
+// hasAllRequestedData reports whether a manifest has all the containers and sources that -only names.
+func (p *Finder) hasAllRequestedData(b *state.Backup) bool {
 	b = p.Selectable(b)
-	return p.isFromAskedNodes(b) && !slices.ContainsFunc(p.storedParts(), func(part string) bool { return !selection.IsObject(part) && !hasPart(b, part) })
+	return p.wasReadOnRequestedNodes(b) && !slices.ContainsFunc(p.requestedStoredNames(), func(part string) bool { return !selection.IsObject(part) && !hasPart(b, part) })
 }
 
-// latestWithNamedData returns the latest backup. If that backup lacks containers or sources that -only names, it
+// latestWithRequestedData returns the latest backup. If that backup lacks containers or sources that -only names, it
 // returns the newest backup that has them instead, and adds a warning.
-func (p *Finder) latestWithNamedData() (*lineage.Candidate, string) {
+func (p *Finder) latestWithRequestedData() (*lineage.Candidate, string) {
 	c, why := p.NewestBackup(false)
-	if c == nil || p.WantsPart(selection.PartSwarm) || p.hasNamedData(c.Backup) {
+	if c == nil || p.WantsPart(selection.PartSwarm) || p.hasAllRequestedData(c.Backup) {
 		return c, why
 	}
-	last, _ := p.latest(p.selector, p.hasNamedData)
+	last, _ := p.selectLatest(p.selector, p.hasAllRequestedData)
 	if last == nil {
 		return c, why
 	}
-	p.noteLastHolder(last.Backup)
+	p.warnOfOlderBackupUsed(last.Backup)
 	return p.FirstCopy(last), ""
 }
 
-// WithHolder returns u, the refusal to restore from b. If b lacks containers or sources that -only names and another
+// WithAlternativeBackupRemedy returns u, the refusal to restore from b. If b lacks containers or sources that -only names and another
 // backup has them, the remedy is replaced by one that names the other backup.
-func (p *Finder) WithHolder(u cluster.Unmet, b *state.Backup) cluster.Unmet {
-	if c := p.NewestUsable(p.hasNamedData); c != nil && !p.hasNamedData(b) {
-		u.Remedy = p.holderRemedy(c.Backup)
+func (p *Finder) WithAlternativeBackupRemedy(u cluster.Unmet, b *state.Backup) cluster.Unmet {
+	if c := p.NewestUsable(p.hasAllRequestedData); c != nil && !p.hasAllRequestedData(b) {
+		u.Remedy = p.restoreFromOtherBackupRemedy(c.Backup)
 	}
 	return u
 }
 
-// storedID returns the ID of the source that stores a path: the automatically found directory that contains the path.
+// containingSourceID returns the ID of the source that stores a path: the automatically found directory that contains the path.
 // It returns id unchanged if some backup has a source with exactly that ID, or if no directory contains the path.
-func (p *Finder) storedID(id string) string {
+func (p *Finder) containingSourceID(id string) string {
 	stored := id
 	for _, b := range p.Cluster.History.Manifests() {
 		if b.Holds(id) {
@@ -175,9 +175,9 @@ func (p *Finder) storedID(id string) string {
 	return stored
 }
 
-// sparesNamedPaths reports whether a directory is suspect only because of paths that -only does not name. It requires
+// isSuspectOnlyForOtherPaths reports whether a directory is suspect only because of paths that -only does not name. It requires
 // that -only names nothing but paths inside that directory.
-func (p *Finder) sparesNamedPaths(b *state.Backup, id string) bool {
+func (p *Finder) isSuspectOnlyForOtherPaths(b *state.Backup, id string) bool {
 	if b.Grade(id) != state.GradeSuspect || p.WantsPart(id) {
 		return false
 	}
@@ -192,15 +192,15 @@ func (p *Finder) sparesNamedPaths(b *state.Backup, id string) bool {
 	})
 }
 
-// storedParts returns the parts that -only names, by the names that they have in a backup: volume.OLD=NEW becomes
+// requestedStoredNames returns the parts that -only names, by the names that they have in a backup: volume.OLD=NEW becomes
 // volume.OLD. The restore planner later adds a source named volume.OLD=NEW to the backup, which has the data of OLD and
 // the location of NEW, and is restored like any other source.
-func (p *Finder) storedParts() []string { return lists.Map(p.In.Only, selection.StoredName) }
+func (p *Finder) requestedStoredNames() []string { return lists.Map(p.In.Only, selection.StoredName) }
 
-// latestOfApplications returns the backup for a rollback to "latest": the newest one in which all data of the named
+// latestForRollback returns the backup for a rollback to "latest": the newest one in which all data of the named
 // applications is trusted, or else the newest one. It prefers blocks that back up applications to blocks that only
 // declare data. An old backup is never preferred merely because it holds more.
-func (p *Finder) latestOfApplications() (*lineage.Candidate, string) {
+func (p *Finder) latestForRollback() (*lineage.Candidate, string) {
 	takesApplications := func(b *state.Backup) bool {
 		block := p.Cluster.Declared.Backup(b.Backup)
 		return block != nil && block.Applications != nil || slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Found })
@@ -210,17 +210,17 @@ func (p *Finder) latestOfApplications() (*lineage.Candidate, string) {
 		return block != nil && len(block.Data) > 0
 	}
 	good := func(takes lineage.Want) lineage.Want {
-		return func(b *state.Backup) bool { return takes(b) && len(p.flawedCopies(b)) == 0 }
+		return func(b *state.Backup) bool { return takes(b) && len(p.untrustedSourceIDs(b)) == 0 }
 	}
-	c, why := p.latest(p.selector, good(takesApplications), takesApplications, good(takesData), takesData)
+	c, why := p.selectLatest(p.selector, good(takesApplications), takesApplications, good(takesData), takesData)
 	if c == nil && why == "" {
 		return p.NewestBackup(false)
 	}
 	return p.FirstCopy(c), why
 }
 
-// flawedCopies returns the IDs of the named applications' sources that are missing or not trusted in a backup.
-func (p *Finder) flawedCopies(b *state.Backup) (ids []string) {
+// untrustedSourceIDs returns the IDs of the named applications' sources that are missing or not trusted in a backup.
+func (p *Finder) untrustedSourceIDs(b *state.Backup) (ids []string) {
 	for _, held := range p.Selectable(b).Data {
 		isOthersLoss := b.Grade(held.ID()) == state.GradeSuspect && held.For(p.WantsApplication).Grade().IsTrusted()
 		if b.Grade(held.ID()).IsTrusted() || isOthersLoss || state.NamedBy(p.In.Exclude, held.ID()) {

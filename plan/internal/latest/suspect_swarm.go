@@ -11,17 +11,19 @@ import (
 
 // This file takes good copies of sources from backups whose swarm state is suspect (safety rule 16).
 
-// NewestWithSources returns the newest regular or quick backup that satisfies has, or nil. Unlike NewestUsable, it
+// NewestUsableForSources returns the newest regular or quick backup that satisfies has, or nil. Unlike NewestUsable, it
 // accepts a backup whose swarm state is suspect, because the copies of single sources in such a backup may be good.
-func (p *Finder) NewestWithSources(has lineage.Want) *lineage.Candidate {
-	return p.sources.Likeliest(func(b *state.Backup) bool { return isOfBlock(b) && has(b) })
+func (p *Finder) NewestUsableForSources(has lineage.Want) *lineage.Candidate {
+	return p.sourceSelector.Likeliest(func(b *state.Backup) bool { return isRegularOrQuick(b) && has(b) })
 }
 
-// isOfBlock reports whether b is a regular or quick backup, as opposed to a safety copy or another special kind.
-func isOfBlock(b *state.Backup) bool { return b.Kind == state.KindRegular || b.Kind == state.KindQuick }
+// isRegularOrQuick reports whether b is a regular or quick backup, as opposed to a safety copy or another special kind.
+func isRegularOrQuick(b *state.Backup) bool {
+	return b.Kind == state.KindRegular || b.Kind == state.KindQuick
+}
 
-// isSuspect reports whether a backup is suspect in every repository that has it.
-func (p *Finder) isSuspect(id string) bool {
+// isSuspectInAllRepositories reports whether a backup is suspect in every repository that has it.
+func (p *Finder) isSuspectInAllRepositories(id string) bool {
 	isListed := false
 	for _, r := range p.Cluster.Observed.Repositories {
 		for i := range r.Backups {
@@ -35,9 +37,9 @@ func (p *Finder) isSuspect(id string) bool {
 	return isListed
 }
 
-// withLaterCopies returns c with its sources replaced by good copies from newer backups that were skipped because their
+// withCopiesFromLaterSuspectBackups returns c with its sources replaced by good copies from newer backups that were skipped because their
 // swarm state is suspect. A rollback gets no such copies, because it returns an application to a single point in time.
-func (p *Finder) withLaterCopies(c *lineage.Candidate) *lineage.Candidate {
+func (p *Finder) withCopiesFromLaterSuspectBackups(c *lineage.Candidate) *lineage.Candidate {
 	isSuspect := func(o lineage.Candidate) bool { return len(o.Backup.Suspect) > 0 }
 	if p.RollsBack() || !slices.ContainsFunc(p.selector.Later(c.Backup), isSuspect) {
 		return c
@@ -46,15 +48,15 @@ func (p *Finder) withLaterCopies(c *lineage.Candidate) *lineage.Candidate {
 	b.Data = slices.Clone(b.Data)
 	restoresServices := p.WantsPart(selection.PartSwarm) || slices.ContainsFunc(p.In.Only, selection.IsObject)
 	for i, d := range b.Data {
-		later := p.sources.Likeliest(func(o *state.Backup) bool {
-			if !isOfBlock(o) || !o.Holds(d.ID()) {
+		later := p.sourceSelector.Likeliest(func(o *state.Backup) bool {
+			if !isRegularOrQuick(o) || !o.Holds(d.ID()) {
 				return false
 			}
 			isLater := o.Epoch == b.Epoch && o.TakenAt.After(b.TakenAt)
-			if !isLater || !p.Admits(o) {
+			if !isLater || !p.IsBeforeTimeLimit(o) {
 				return false
 			}
-			return p.isSuspect(o.ID) && (!restoresServices || ranSameImages(c.Backup, o, d))
+			return p.isSuspectInAllRepositories(o.ID) && (!restoresServices || ranSameImages(c.Backup, o, d))
 		})
 		if later != nil && p.Unreadable(later) == "" {
 			replaceCopy(&b, &b.Data[i], later.Backup)

@@ -15,26 +15,26 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// defaultBridge is the address of docker0 if daemon.json does not set one.
-const defaultBridge = "172.17.0.1/16"
+// defaultBridgeAddress is the address of docker0 if daemon.json does not set one.
+const defaultBridgeAddress = "172.17.0.1/16"
 
-// sharedRange is the address range of carrier-grade NAT, which mesh VPNs use too.
-var sharedRange = netip.MustParsePrefix("100.64.0.0/10")
+// carrierGradeNATRange is the address range of carrier-grade NAT, which mesh VPNs use too.
+var carrierGradeNATRange = netip.MustParsePrefix("100.64.0.0/10")
 
 func isPublic(address string) bool {
 	ip, err := netip.ParseAddr(address)
-	return err == nil && ip.IsGlobalUnicast() && !ip.IsPrivate() && !sharedRange.Contains(ip)
+	return err == nil && ip.IsGlobalUnicast() && !ip.IsPrivate() && !carrierGradeNATRange.Contains(ip)
 }
 
-// isSpecific reports whether a setting names a particular address or interface, as opposed to being empty or a wildcard
+// isSpecificAddress reports whether a setting names a particular address or interface, as opposed to being empty or a wildcard
 // such as 0.0.0.0.
-func isSpecific(setting string) bool {
+func isSpecificAddress(setting string) bool {
 	return setting != "" && !net.ParseIP(state.HostOf(setting)).IsUnspecified()
 }
 
-// outwardAddresses returns the addresses of a host that other hosts may be able to reach, which excludes loopback and
+// externalAddresses returns the addresses of a host that other hosts may be able to reach, which excludes loopback and
 // Docker's bridges.
-func outwardAddresses(h *state.Host) []state.InterfaceAddress {
+func externalAddresses(h *state.Host) []state.InterfaceAddress {
 	return lists.Filter(h.Addresses, func(a state.InterfaceAddress) bool {
 		return a.Interface != "lo" && !strings.HasPrefix(a.Interface, "docker") && !strings.HasPrefix(a.Interface, "br-")
 	})
@@ -43,18 +43,18 @@ func outwardAddresses(h *state.Host) []state.InterfaceAddress {
 // describeAddresses returns a sentence, with a leading space, that lists a host's external addresses, or "" if none is
 // known.
 func describeAddresses(h *state.Host) string {
-	list := lists.Map(outwardAddresses(h), func(a state.InterfaceAddress) string { return a.Address() + " on " + a.Interface })
+	list := lists.Map(externalAddresses(h), func(a state.InterfaceAddress) string { return a.Address() + " on " + a.Interface })
 	if len(list) == 0 {
 		return ""
 	}
 	return fmt.Sprintf(" %s has %s.", h.Name, words.Few(list, 6))
 }
 
-// clusterLine returns a line for the cluster block that sets the attribute name to an interface of the host, keeping
+// suggestInterfaceSetting returns a line for the cluster block that sets the attribute name to an interface of the host, keeping
 // the port of the former value. It prefers the interface with the host's declared address. If isSeparate is set, the
 // setting is for a separate network, and another private interface is preferred.
-func clusterLine(h *state.Host, name, former string, isSeparate bool) string {
-	outward := outwardAddresses(h)
+func suggestInterfaceSetting(h *state.Host, attribute, former string, isSeparate bool) string {
+	outward := externalAddresses(h)
 	declared := lists.Find(outward, func(a state.InterfaceAddress) bool { return a.Address() == h.Address }).Interface
 	value := cmp.Or(declared, lists.Find(outward, func(state.InterfaceAddress) bool { return true }).Interface, "eth0")
 	if isSeparate {
@@ -63,7 +63,7 @@ func clusterLine(h *state.Host, name, former string, isSeparate bool) string {
 	if _, port, err := net.SplitHostPort(former); err == nil {
 		value = net.JoinHostPort(value, port)
 	}
-	return fmt.Sprintf("%s = %q", name, value)
+	return fmt.Sprintf("%s = %q", attribute, value)
 }
 
 // LackedAddress returns a Difference if the cluster block's listen_addr or data_path_addr names an address or interface
@@ -73,17 +73,17 @@ func LackedAddress(c schema.Cluster, h *state.Host) *Difference {
 		name, wanted := setting[0], state.HostOf(setting[1])
 		mayBeForwarded := name == "data_path_addr" && wanted == h.Address
 		hasIt := slices.ContainsFunc(h.Addresses, func(a state.InterfaceAddress) bool { return a.Interface == wanted || a.Address() == wanted })
-		canCheck := isSpecific(wanted) && len(h.Addresses) > 0 && !h.IsSandbox
+		canCheck := isSpecificAddress(wanted) && len(h.Addresses) > 0 && !h.IsSandbox
 		if canCheck && !hasIt && !mayBeForwarded {
 			return &Difference{Reason: fmt.Sprintf("cluster.%s names %s, which %s does not have.%s", name, wanted, h.Name, describeAddresses(h)),
-				Remedy: "Remove that line from the cluster block, or name an interface that all nodes have: " + clusterLine(h, name, setting[1], name == "data_path_addr")}
+				Remedy: "Remove that line from the cluster block, or name an interface that all nodes have: " + suggestInterfaceSetting(h, name, setting[1], name == "data_path_addr")}
 		}
 	}
 	return nil
 }
 
-// networkCard matches the names that Linux gives to network cards. Docker ignores tunnels, bridges and VLANs.
-var networkCard = regexp.MustCompile(`^(eth|en|wl)\w+$`)
+// networkCardNamePattern matches the names that Linux gives to network cards. Docker ignores tunnels, bridges and VLANs.
+var networkCardNamePattern = regexp.MustCompile(`^(eth|en|wl)\w+$`)
 
 // AmbiguousAddress returns a Difference if Docker can't choose an address to initialize a swarm on a host, and nil
 // otherwise. If the host does not have the address that it advertises, as behind a NAT, Docker needs either a listen
@@ -94,11 +94,11 @@ func AmbiguousAddress(c schema.Cluster, h *state.Host) *Difference {
 	if declared == nil || isOwn {
 		return nil
 	}
-	if h.IsSandbox || isSpecific(cmp.Or(c.ListenAddr, h.SwarmDir.ListenAddr)) {
+	if h.IsSandbox || isSpecificAddress(cmp.Or(c.ListenAddr, h.SwarmDir.ListenAddr)) {
 		return nil
 	}
 	candidates := lists.Filter(h.Addresses, func(a state.InterfaceAddress) bool {
-		return networkCard.MatchString(a.Interface) && net.ParseIP(a.Address()).IsGlobalUnicast()
+		return networkCardNamePattern.MatchString(a.Interface) && net.ParseIP(a.Address()).IsGlobalUnicast()
 	})
 	isDualStack := len(candidates) == 2 && candidates[0].Interface == candidates[1].Interface &&
 		strings.Contains(candidates[0].Prefix, ":") != strings.Contains(candidates[1].Prefix, ":")
@@ -106,62 +106,62 @@ func AmbiguousAddress(c schema.Cluster, h *state.Host) *Difference {
 		return nil
 	}
 	return &Difference{Reason: fmt.Sprintf("%s does not have its address %s, and Docker can't choose among its own.%s", h.Name, h.Address, describeAddresses(h)),
-		Remedy: "Correct the address. If a NAT forwards it, write the interface that it leads to into the cluster block: " + clusterLine(h, "listen_addr", c.ListenAddr, false)}
+		Remedy: "Correct the address. If a NAT forwards it, write the interface that it leads to into the cluster block: " + suggestInterfaceSetting(h, "listen_addr", c.ListenAddr, false)}
 }
 
-// publicAddress returns a Difference if the old node had a private address and the new host has a public one, and nil
+// checkPublicAddress returns a Difference if the old node had a private address and the new host has a public one, and nil
 // otherwise.
-func (s Succession) publicAddress() *Difference {
+func (s Succession) checkPublicAddress() *Difference {
 	h, was := s.Host, s.Old.Setup.Address
 	if net.ParseIP(was) == nil || isPublic(was) || !isPublic(h.Address) {
 		return nil
 	}
 	remedy := "Let only the nodes reach the ports 2377, 7946 and 4789, and approve this code."
-	if private := lists.Find(outwardAddresses(h), func(a state.InterfaceAddress) bool { return !isPublic(a.Address()) }); private.Prefix != "" {
+	if private := lists.Find(externalAddresses(h), func(a state.InterfaceAddress) bool { return !isPublic(a.Address()) }); private.Prefix != "" {
 		remedy += fmt.Sprintf(" Or keep the connection of %s, and write into its block: address = %q", h.Name, private.Address())
 	}
 	return &Difference{MayBeWanted: true, Remedy: remedy, Reason: fmt.Sprintf("The swarm had the private address %s, and gets the public one %s on %s. Overlay networks are not encrypted by default.%s",
 		was, h.Address, h.Name, describeAddresses(h))}
 }
 
-// orApprove starts the remedy for a difference that the user can either approve, or remove with a line in the cluster
+// approveOrConfigurePrefix starts the remedy for a difference that the user can either approve, or remove with a line in the cluster
 // block.
-const orApprove = "If you want that, approve this code. Otherwise write into the cluster block: "
+const approveOrConfigurePrefix = "If you want that, approve this code. Otherwise write into the cluster block: "
 
-// listenAddress returns a Difference if the old manager listened on one address and the new host would listen on all,
+// checkListenAddress returns a Difference if the old manager listened on one address and the new host would listen on all,
 // and nil otherwise.
-func (s Succession) listenAddress() *Difference {
+func (s Succession) checkListenAddress() *Difference {
 	was := s.Old.Setup.ListenAddr
-	if s.Cluster.ListenAddr != "" || !isSpecific(was) {
+	if s.Cluster.ListenAddr != "" || !isSpecificAddress(was) {
 		return nil
 	}
-	return &Difference{MayBeWanted: true, Remedy: orApprove + clusterLine(s.Host, "listen_addr", was, false),
+	return &Difference{MayBeWanted: true, Remedy: approveOrConfigurePrefix + suggestInterfaceSetting(s.Host, "listen_addr", was, false),
 		Reason: fmt.Sprintf("The old manager listened only on %s. %s would listen on all its addresses.%s", was, s.Host.Name, describeAddresses(s.Host))}
 }
 
-// dataPath returns a Difference if the old node had a separate address for overlay traffic and the cluster block
+// checkDataPathAddress returns a Difference if the old node had a separate address for overlay traffic and the cluster block
 // declares none, and nil otherwise.
-func (s Succession) dataPath() *Difference {
+func (s Succession) checkDataPathAddress() *Difference {
 	was := s.Old.Setup.DataPathAddr
 	if s.Cluster.DataPathAddr != "" || was == "" || was == s.Old.Setup.Address {
 		return nil
 	}
-	return &Difference{MayBeWanted: true, Remedy: orApprove + clusterLine(s.Host, "data_path_addr", was, true),
+	return &Difference{MayBeWanted: true, Remedy: approveOrConfigurePrefix + suggestInterfaceSetting(s.Host, "data_path_addr", was, true),
 		Reason: fmt.Sprintf("Overlay traffic had a network of its own, at %s. On %s it would use %s.%s", was, s.Host.Name, s.Host.Address, describeAddresses(s.Host))}
 }
 
-// containerAddresses returns a Difference if the new host lacks the old engine's default-address-pools or bip setting,
+// checkBridgeAddressSettings returns a Difference if the new host lacks the old engine's default-address-pools or bip setting,
 // and nil otherwise. These settings keep Docker's bridges from overlapping other networks.
-func (s Succession) containerAddresses() *Difference {
+func (s Succession) checkBridgeAddressSettings() *Difference {
 	was, now, line := s.Old.Setup, s.Host.Setup(), ""
 	switch {
 	case was.AddressPools != "" && was.AddressPools != now.AddressPools:
 		line = `"default-address-pools": [` + was.AddressPools + "]"
-	case was.Bridge != "" && now.Bridge != "" && was.Bridge != defaultBridge && was.Bridge != now.Bridge:
+	case was.Bridge != "" && now.Bridge != "" && was.Bridge != defaultBridgeAddress && was.Bridge != now.Bridge:
 		line = fmt.Sprintf(`"bip": %q`, was.Bridge)
 	default:
 		return nil
 	}
-	return &Difference{MayBeWanted: true, Remedy: "If you want that, approve this code. " + edit(s.Host, "you can instead write "+line+" into"),
+	return &Difference{MayBeWanted: true, Remedy: "If you want that, approve this code. " + daemonJSONInstructions(s.Host, "you can instead write "+line+" into"),
 		Reason: fmt.Sprintf("Docker on %s gives containers other addresses than the old host did. They may hide a network that the applications need.", s.Host.Name)}
 }

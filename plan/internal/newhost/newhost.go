@@ -37,12 +37,12 @@ func (s Succession) Differences() (list []Difference) {
 	if s.Host.IsSandbox {
 		return nil
 	}
-	found := []*Difference{s.dataRoot(), s.takenPorts()}
+	found := []*Difference{s.checkDataRootMounts(), s.checkPortConflicts()}
 	if s.HasData {
 		found = append(found, OtherOwners(s.Old, s.Host))
 	}
 	if s.Host.Fresh() { // A member of the swarm keeps its addresses.
-		found = append(found, LackedAddress(s.Cluster, s.Host), s.publicAddress(), s.listenAddress(), s.dataPath(), s.containerAddresses())
+		found = append(found, LackedAddress(s.Cluster, s.Host), s.checkPublicAddress(), s.checkListenAddress(), s.checkDataPathAddress(), s.checkBridgeAddressSettings())
 	}
 	for _, d := range found {
 		if d != nil {
@@ -68,7 +68,7 @@ func OtherOwners(old state.BackupNode, h *state.Host) *Difference {
 	const outcome = "Containers could not use their files."
 	if user == "" {
 		return &Difference{Reason: fmt.Sprintf("Docker has userns-remap on %s, and had none where the data were written. %s", h.Name, outcome),
-			Remedy: edit(h, `remove "userns-remap" from`)}
+			Remedy: daemonJSONInstructions(h, `remove "userns-remap" from`)}
 	}
 	commands := []string{"sed -i /^dockremap:/d /etc/subuid /etc/subgid"}
 	for _, file := range [][2]string{{"/etc/subuid", cmp.Or(was.IDRanges.UserIDs, user+":65536")}, {"/etc/subgid", cmp.Or(was.IDRanges.GroupIDs, group+":65536")}} {
@@ -81,13 +81,13 @@ func OtherOwners(old state.BackupNode, h *state.Host) *Difference {
 		has = "other IDs"
 	}
 	return &Difference{Reason: fmt.Sprintf("The data were written with userns-remap, and Docker on %s has %s. %s", h.Name, has, outcome),
-		Remedy: edit(h, `write "userns-remap": "default" into`, commands...)}
+		Remedy: daemonJSONInstructions(h, `write "userns-remap": "default" into`, commands...)}
 }
 
-// edit returns instructions to change a host's daemon.json, run commands and restart Docker. change is the phrase
+// daemonJSONInstructions returns instructions to change a host's daemon.json, run commands and restart Docker. change is the phrase
 // before the file's name. The changes move the data root, so for a swarm member the text warns that Docker will start
 // empty.
-func edit(h *state.Host, change string, commands ...string) string {
+func daemonJSONInstructions(h *state.Host, change string, commands ...string) string {
 	text := fmt.Sprintf("On %s, %s /etc/docker/daemon.json. Then type there, as root: %s", h.Name, change, strings.Join(append(commands, "systemctl restart "+h.Service.Typed()), "; "))
 	if !h.Fresh() {
 		return "Docker starts without its swarm and its volumes after this change, so prefer another host. " + text
@@ -95,19 +95,19 @@ func edit(h *state.Host, change string, commands ...string) string {
 	return text
 }
 
-// ranThere reports whether a service had a task on the old node.
-func (s Succession) ranThere(a state.Application) bool {
+// ranOnOldNode reports whether a service had a task on the old node.
+func (s Succession) ranOnOldNode(a state.Application) bool {
 	return slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.LastNodeID() == s.Old.NodeID })
 }
 
-// containers returns the restored containers that were on the old node.
-func (s Succession) containers() []state.BackupContainer {
+// containersOfOldNode returns the restored containers that were on the old node.
+func (s Succession) containersOfOldNode() []state.BackupContainer {
 	return lists.Filter(s.Containers, func(c state.BackupContainer) bool { return c.Node == s.Old.Name })
 }
 
-// dataRoot returns a Difference if the host has another Docker data root than the old node, and services or containers
+// checkDataRootMounts returns a Difference if the host has another Docker data root than the old node, and services or containers
 // mount paths in the old one. It returns nil otherwise.
-func (s Succession) dataRoot() *Difference {
+func (s Succession) checkDataRootMounts() *Difference {
 	was, _, _ := state.SplitDataRoot(s.Old.Setup.DataRoot)
 	now, _, _ := state.SplitDataRoot(s.Host.Engine.DataRoot)
 	if was == "" || now == "" || was == now {
@@ -121,11 +121,11 @@ func (s Succession) dataRoot() *Difference {
 		return isIn
 	}
 	for _, a := range s.Services {
-		if s.ranThere(a) && lists.Count(a.Mounts, isInRoot) > 0 {
+		if s.ranOnOldNode(a) && lists.Count(a.Mounts, isInRoot) > 0 {
 			users = append(users, a.Name)
 		}
 	}
-	for _, c := range s.containers() {
+	for _, c := range s.containersOfOldNode() {
 		if lists.Count(c.Mounts, isInRoot) > 0 {
 			users = append(users, c.Name)
 		}
@@ -134,12 +134,12 @@ func (s Succession) dataRoot() *Difference {
 		return nil
 	}
 	return &Difference{Reason: fmt.Sprintf("%s %s a path in %s, where Docker had its data. On %s it has them in %s.", words.Some(users), words.Plural(len(users), "mounts", "mount"), was, s.Host.Name, now),
-		Remedy: "If Docker has a disk of its own, mount it at " + was + ". " + edit(s.Host, fmt.Sprintf(`write "data-root": %q into`, was)), MayBeWanted: isOnlyRead}
+		Remedy: "If Docker has a disk of its own, mount it at " + was + ". " + daemonJSONInstructions(s.Host, fmt.Sprintf(`write "data-root": %q into`, was)), MayBeWanted: isOnlyRead}
 }
 
-// takenPorts returns a Difference if another process on the host listens on a port that the applications publish, and
+// checkPortConflicts returns a Difference if another process on the host listens on a port that the applications publish, and
 // nil otherwise. It skips the check if the host is the old machine, where the listener may be the application itself.
-func (s Succession) takenPorts() *Difference {
+func (s Succession) checkPortConflicts() *Difference {
 	h := s.Host
 	if s.Old.Setup.Machine != "" && s.Old.Setup.Machine == state.MachineMark(h.MachineID) {
 		return nil
@@ -163,11 +163,11 @@ func (s Succession) takenPorts() *Difference {
 		if h.Fresh() { // The swarm routes an ingress port past a listener on loopback.
 			check(a.Name, a.Ports, outward)
 		}
-		if runsHere := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return h.IsNode(t.NodeID) }); s.ranThere(a) && !runsHere {
+		if runsHere := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return h.IsNode(t.NodeID) }); s.ranOnOldNode(a) && !runsHere {
 			check(a.Name, a.HostPorts, h.TakenPorts)
 		}
 	}
-	for _, c := range s.containers() {
+	for _, c := range s.containersOfOldNode() {
 		if namesake := h.Storage.Container(c.Name); namesake == nil || !namesake.Running {
 			check(c.Name, c.Ports, h.TakenPorts)
 		}

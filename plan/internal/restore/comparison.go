@@ -14,9 +14,9 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// comparisonWith returns the plan's comparison with a backup, which it adds if the plan has none yet. A comparison
+// findOrAddComparison returns the plan's comparison with a backup, which it adds if the plan has none yet. A comparison
 // lists what apply checks against the backup after the restore.
-func (p *comparer) comparisonWith(c *lineage.Candidate) *document.Comparison {
+func (p *comparisonPlanner) findOrAddComparison(c *lineage.Candidate) *document.Comparison {
 	if found := lists.Pointer(p.Plan.Comparisons, func(o *document.Comparison) bool { return o.Backup == c.Backup.ID }); found != nil {
 		return found
 	}
@@ -24,44 +24,44 @@ func (p *comparer) comparisonWith(c *lineage.Candidate) *document.Comparison {
 	return &p.Plan.Comparisons[len(p.Plan.Comparisons)-1]
 }
 
-// compareServices adds services to those that apply compares with a backup after the restore.
-func (p *comparer) compareServices(from *lineage.Candidate, names ...string) {
+// addServicesToComparison adds services to those that apply compares with a backup after the restore.
+func (p *comparisonPlanner) addServicesToComparison(from *lineage.Candidate, names ...string) {
 	if len(names) > 0 {
-		c := p.comparisonWith(from)
+		c := p.findOrAddComparison(from)
 		c.Services = append(c.Services, names...)
 	}
 }
 
-// compareContainers adds containers to those that apply compares with their backups after the restore. It skips
+// addContainersToComparison adds containers to those that apply compares with their backups after the restore. It skips
 // containers that were not running when they were backed up.
-func (p *comparer) compareContainers(from *lineage.Candidate, list ...data.Container) {
+func (p *comparisonPlanner) addContainersToComparison(from *lineage.Candidate, list ...data.Container) {
 	for _, one := range list {
 		if one.Held.Running && !one.Held.Restarting && !one.Held.Missing {
-			c := p.comparisonWith(p.places.Holder(from, one.Held.Earlier))
+			c := p.findOrAddComparison(p.places.Holder(from, one.Held.Earlier))
 			c.Containers = append(c.Containers, document.ComparedContainer{Source: one.Held.ID(), Node: one.Node.Declared.Name})
 		}
 	}
 }
 
-// compareRecovered plans the comparison of the containers and services with their backups after a recovery. Services
+// planComparisonAfterRecovery plans the comparison of the containers and services with their backups after a recovery. Services
 // are compared only if the swarm was restored from a backup, because those of a surviving manager are newer than any
 // backup.
-func (p *Planner) compareRecovered(r data.Restore) {
-	p.comparer.compareContainers(r.From, r.Containers...)
+func (p *Planner) planComparisonAfterRecovery(r data.Restore) {
+	p.comparisons.addContainersToComparison(r.From, r.Containers...)
 	// A continued run may have only the new unlock key, which does not open the backup.
 	if p.Plan.Recovery.Rung != document.RungRestore || r.From.Backup.Autolocked {
 		return
 	}
 	for _, a := range lists.Filter(r.To.Services, func(a state.Application) bool { return a.Ran() }) {
-		p.comparer.compareServices(p.originOf(r, a), a.Name)
+		p.comparisons.addServicesToComparison(p.specBackupOf(r, a), a.Name)
 	}
 }
 
-// compareAsked plans the comparison of the requested services and containers with the backup, whether or not a step
+// planComparisonOfRequested plans the comparison of the requested services and containers with the backup, whether or not a step
 // changes them. It includes their mounts whose data is not restored, and warns about databases that the backup lacks.
-func (p *comparer) compareAsked(r data.Restore, objects []state.Spec) {
-	services := lists.Map(lists.Filter(objects, selection.IsService), applicationOf)
-	p.compareServices(r.From, lists.Map(services, func(a *state.Application) string { return a.Name })...)
+func (p *comparisonPlanner) planComparisonOfRequested(r data.Restore, objects []state.Spec) {
+	services := lists.Map(lists.Filter(objects, selection.IsService), serviceFromSpec)
+	p.addServicesToComparison(r.From, lists.Map(services, func(a *state.Application) string { return a.Name })...)
 	containers := slices.Clone(r.Containers)
 	for _, held := range r.From.Backup.Containers {
 		isListed := slices.ContainsFunc(containers, func(c data.Container) bool { return c.Held.ID() == held.ID() })
@@ -69,7 +69,7 @@ func (p *comparer) compareAsked(r data.Restore, objects []state.Spec) {
 			containers = append(containers, data.Container{Held: held, Node: n})
 		}
 	}
-	p.compareContainers(r.From, containers...)
+	p.addContainersToComparison(r.From, containers...)
 	p.Data.LostDatabasesHazard(r.From.Backup, func(name string) bool {
 		isMade := selection.Find(objects, "service."+name) != nil && p.Cluster.Workloads.Application(name) == nil ||
 			slices.ContainsFunc(r.Containers, func(c data.Container) bool { return c.Held.Name == name && !c.IsThere() })
@@ -77,7 +77,7 @@ func (p *comparer) compareAsked(r data.Restore, objects []state.Spec) {
 	})
 	for _, held := range r.From.Backup.Data {
 		place, _ := p.Cluster.Locator.PlaceOf(r.From.Backup, held)
-		if homes := laterHomes(p.Cluster, r.From.Backup, held); len(homes) == 1 {
+		if homes := nodesSourceMovedTo(p.Cluster, r.From.Backup, held); len(homes) == 1 {
 			place.Node = homes[0].Declared.Name
 		}
 		var mounts []state.DataMount
@@ -87,16 +87,16 @@ func (p *comparer) compareAsked(r data.Restore, objects []state.Spec) {
 		for _, c := range lists.Filter(containers, func(c data.Container) bool { return c.Node.Declared.Name == place.Node }) {
 			mounts = append(mounts, c.Held.Mounts...)
 		}
-		for _, m := range p.keptMounts(r, held, place, mounts) {
-			c := p.comparisonWith(p.places.Holder(r.From, held.Earlier))
+		for _, m := range p.unrestoredMounts(r, held, place, mounts) {
+			c := p.findOrAddComparison(p.places.Holder(r.From, held.Earlier))
 			c.Mounts = lists.AppendNew(c.Mounts, m)
 		}
 	}
 }
 
-// keptMounts returns the mounts of a backed-up source that the restore leaves unchanged, so that apply can check that
+// unrestoredMounts returns the mounts of a backed-up source that the restore leaves unchanged, so that apply can check that
 // they still have files.
-func (p *comparer) keptMounts(r data.Restore, held state.BackupData, place *cluster.Source, mounts []state.DataMount) (kept []document.KeptMount) {
+func (p *comparisonPlanner) unrestoredMounts(r data.Restore, held state.BackupData, place *cluster.Source, mounts []state.DataMount) (kept []document.KeptMount) {
 	n := p.Cluster.Membership.Node(place.Node)
 	mayHaveFiles := !held.Empty() && (held.Lasting == nil || held.Lasting.Files > 0)
 	hasData := !held.Missing && mayHaveFiles && !held.MayShrink
@@ -143,7 +143,7 @@ func isPlainLocalVolume(v *state.LocalVolume) bool {
 }
 
 // excludesPath reports whether -exclude names a path on a node, or one of the path's parent directories.
-func (p *comparer) excludesPath(name, node string) bool {
+func (p *comparisonPlanner) excludesPath(name, node string) bool {
 	if name == path.Dir(name) {
 		return false
 	}

@@ -15,7 +15,7 @@ func (p *Planner) DefinitionIn(backup, name string) *state.Application {
 	if spec == nil {
 		return nil
 	}
-	a := applicationOf(*spec)
+	a := serviceFromSpec(*spec)
 	a.Replicas = uint64(len(a.Tasks))
 	if replicas, err := strconv.ParseUint(spec.Fields["replicas"].Value, 10, 64); err == nil {
 		a.Replicas = replicas

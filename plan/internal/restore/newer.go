@@ -22,14 +22,14 @@ import (
 // A recovery restores the swarm from a backup of all applications. If a newer partial backup holds an application, that
 // application's sources, images, containers and specs come from the newer backup instead.
 
-// newer is a partial backup that is newer than the recovery's backup, with the applications that are restored from it.
-type newer struct {
+// newerPartialBackup is a partial backup that is newer than the recovery's backup, with the applications that are restored from it.
+type newerPartialBackup struct {
 	*lineage.Candidate
 	applications []string
 }
 
-// has reports whether a service belongs to one of the applications that are restored from this backup.
-func (n newer) has(a state.Application) bool {
+// includesService reports whether a service belongs to one of the applications that are restored from this backup.
+func (n newerPartialBackup) includesService(a state.Application) bool {
 	return slices.Contains(n.applications, cmp.Or(a.Stack, a.Name))
 }
 
@@ -37,43 +37,43 @@ func (n newer) has(a state.Application) bool {
 // partial backup. No newer backup is used if the user has named base by its ID.
 func (p *Planner) WithNewer(base *lineage.Candidate) *lineage.Candidate {
 	services := cmp.Or(base.Backup.Opening.Content(), &state.Store{}).Applications
-	p.chooseNewer(base, services, func(n newer) string {
-		c := p.composed(base, []newer{n}, services)
+	p.chooseNewerPartialBackups(base, services, func(n newerPartialBackup) string {
+		c := p.mergeNewerBackups(base, []newerPartialBackup{n}, services)
 		isFromNewer := func(id string) bool {
 			return c.Backup.Source(id).Earlier == n.Backup.ID && p.places.ComesAlong(c)(id)
 		}
 		if _, u := p.places.Recoverable(c, isFromNewer); u != nil {
 			return u.Reason
 		}
-		_, why := p.newerSpecs(n, c)
+		_, why := p.diffNewerSpecs(n, c)
 		return why
 	})
-	return p.withServers(p.composed(base, p.newer, services))
+	return p.withOlderDatabaseImages(p.mergeNewerBackups(base, p.newerBackups, services))
 }
 
-// chooseNewer finds the newest good partial backup of each application, and stores the result in p.newer. obstacle
+// chooseNewerPartialBackups finds the newest good partial backup of each application, and stores the result in p.newer. obstacle
 // returns the reason why an application can't be restored from a backup, or "" if it can.
-func (p *Planner) chooseNewer(base *lineage.Candidate, services []state.Application, obstacle func(newer) string) {
-	if !p.finder.MeansLatest() {
+func (p *Planner) chooseNewerPartialBackups(base *lineage.Candidate, services []state.Application, obstacle func(newerPartialBackup) string) {
+	if !p.finder.ChoosesBackupAutomatically() {
 		return
 	}
 	var searched, chosen []string
 	failures := map[string]int{}
 	for _, c := range p.finder.All() {
 		b := c.Backup
-		isNewer := b.Epoch == base.Backup.Epoch && b.TakenAt.After(base.Backup.TakenAt) && p.finder.Admits(b)
+		isNewer := b.Epoch == base.Backup.Epoch && b.TakenAt.After(base.Backup.TakenAt) && p.finder.IsBeforeTimeLimit(b)
 		if !b.IsPartial() || !isNewer || slices.Contains(searched, b.ID) {
 			continue
 		}
 		searched = append(searched, b.ID)
-		n := newer{Candidate: p.finder.UsableCopy(&c)}
-		for _, name := range p.applicationsIn(n.Backup, services) {
+		n := newerPartialBackup{Candidate: p.finder.UsableCopy(&c)}
+		for _, name := range p.selectedApplicationsIn(n.Backup, services) {
 			if slices.Contains(chosen, name) {
 				continue
 			}
-			why := cmp.Or(p.finder.Unreadable(n.Candidate), p.flawOf(name, n.Backup, base.Backup, services))
+			why := cmp.Or(p.finder.Unreadable(n.Candidate), p.whyWorseThanBase(name, n.Backup, base.Backup, services))
 			if why == "" {
-				why = obstacle(newer{n.Candidate, []string{name}})
+				why = obstacle(newerPartialBackup{n.Candidate, []string{name}})
 			}
 			if why == "" {
 				n.applications = append(n.applications, name)
@@ -88,14 +88,14 @@ func (p *Planner) chooseNewer(base *lineage.Candidate, services []state.Applicat
 			}
 		}
 		if len(n.applications) > 0 {
-			p.newer = append(p.newer, n)
+			p.newerBackups = append(p.newerBackups, n)
 		}
 	}
 }
 
-// ownersOf returns the applications in a backup that use one of its sources. A manifest names the users only of an
+// applicationsUsingSource returns the applications in a backup that use one of its sources. A manifest names the users only of an
 // automatically found source, so the users of other sources are looked up in services.
-func (p *common) ownersOf(b *state.Backup, held state.BackupData, services []state.Application) []string {
+func (p *common) applicationsUsingSource(b *state.Backup, held state.BackupData, services []state.Application) []string {
 	names := append([]string{held.Application}, held.OtherApplications...)
 	place, _ := p.Cluster.Locator.PlaceOf(b, held)
 	for i := range services {
@@ -106,12 +106,12 @@ func (p *common) ownersOf(b *state.Backup, held state.BackupData, services []sta
 	return lists.Filter(names, func(name string) bool { return name != "" && state.Includes(b.Only, name) })
 }
 
-// applicationsIn returns the sorted names of the applications for which a backup lists a selected source or container.
+// selectedApplicationsIn returns the sorted names of the applications for which a backup lists a selected source or container.
 // For a quick backup, that includes the applications without data.
-func (p *Planner) applicationsIn(b *state.Backup, services []state.Application) (names []string) {
+func (p *Planner) selectedApplicationsIn(b *state.Backup, services []state.Application) (names []string) {
 	for _, held := range b.Data {
 		if p.WantsPart(held.ID()) {
-			names = append(names, p.ownersOf(b, held, services)...)
+			names = append(names, p.applicationsUsingSource(b, held, services)...)
 		}
 	}
 	for _, c := range b.Containers {
@@ -128,20 +128,20 @@ func (p *Planner) applicationsIn(b *state.Backup, services []state.Application) 
 	return lists.Set(names)
 }
 
-// flawOf returns a sentence on why b is a worse backup of the named application than base, or "" if b is not worse.
-func (p *Planner) flawOf(name string, b, base *state.Backup, services []state.Application) string {
+// whyWorseThanBase returns a sentence on why b is a worse backup of the named application than base, or "" if b is not worse.
+func (p *Planner) whyWorseThanBase(name string, b, base *state.Backup, services []state.Application) string {
 	if fault := lineage.Fault(b, p.In.Now); fault != "" {
 		return "That backup is passed over: " + words.Sentence(fault)
 	}
 	isOwn := func(in *state.Backup, d state.BackupData) bool {
-		return p.WantsPart(d.ID()) && slices.Contains(p.ownersOf(in, d, services), name)
+		return p.WantsPart(d.ID()) && slices.Contains(p.applicationsUsingSource(in, d, services), name)
 	}
 	for _, d := range b.Data {
 		old := base.CopyOf(d)
 		if old == nil {
 			continue
 		}
-		isWorse := d.Missing || !p.finder.Serves(b, d) && p.finder.Serves(base, *old)
+		isWorse := d.Missing || !p.finder.IsCopyAcceptable(b, d) && p.finder.IsCopyAcceptable(base, *old)
 		if isWorse && isOwn(b, d) {
 			return "That backup has no good copy of " + d.ID() + "."
 		}
@@ -160,24 +160,24 @@ func (p *Planner) flawOf(name string, b, base *state.Backup, services []state.Ap
 	return ""
 }
 
-// composed returns a copy of base into which the sources and containers of the newer backups in list are merged. list
+// mergeNewerBackups returns a copy of base into which the sources and containers of the newer backups in list are merged. list
 // must be sorted newest first. A source that several applications share comes from the newest of their backups, and a
 // source that only base has is kept.
-func (p *Planner) composed(base *lineage.Candidate, list []newer, services []state.Application) *lineage.Candidate {
+func (p *Planner) mergeNewerBackups(base *lineage.Candidate, list []newerPartialBackup, services []state.Application) *lineage.Candidate {
 	b := *base.Backup
 	for _, n := range slices.Backward(list) {
 		isTaken := func(name string) bool { return slices.Contains(n.applications, name) }
 		taken := state.Backup{Data: lists.Filter(n.Backup.Data, func(d state.BackupData) bool {
-			owners := p.ownersOf(n.Backup, d, services)
-			return !d.Missing && (len(owners) == 0 && p.finder.Serves(n.Backup, d) || slices.ContainsFunc(owners, isTaken))
+			owners := p.applicationsUsingSource(n.Backup, d, services)
+			return !d.Missing && (len(owners) == 0 && p.finder.IsCopyAcceptable(n.Backup, d) || slices.ContainsFunc(owners, isTaken))
 		})}
 		b.Data = lists.Filter(b.Data, func(old state.BackupData) bool { return taken.CopyOf(old) == nil })
 		for _, d := range taken.Data {
-			b.Data = append(b.Data, latest.Borrow(&b, n.Backup, d))
+			b.Data = append(b.Data, latest.BorrowSource(&b, n.Backup, d))
 		}
 		for _, d := range n.Backup.Data { // A new source that could not be read is added so that it is reported as missing.
 			if isUnlisted := b.Source(d.ID()) == nil && b.CopyOf(d) == nil; d.Missing && isUnlisted && isTaken(d.Application) {
-				b.Data = append(b.Data, latest.Borrow(&b, n.Backup, d))
+				b.Data = append(b.Data, latest.BorrowSource(&b, n.Backup, d))
 			}
 		}
 		b.Excluded = slices.Concat(b.Excluded, lists.Filter(n.Backup.Excluded, func(e state.ExcludedPath) bool {
@@ -197,44 +197,44 @@ func (p *Planner) composed(base *lineage.Candidate, list []newer, services []sta
 	return &lineage.Candidate{Backup: &b, Repository: base.Repository}
 }
 
-// withRecordedNewer returns base merged with the parts from other backups that the record of an interrupted restore
+// withRecordedNewerBackups returns base merged with the parts from other backups that the record of an interrupted restore
 // names, and resets p.newer to match the record. It returns nil and a reason if one of those backups is unavailable.
-func (p *Planner) withRecordedNewer(base *lineage.Candidate, r *cluster.PendingRestore) (*lineage.Candidate, string) {
-	p.newer = nil
+func (p *Planner) withRecordedNewerBackups(base *lineage.Candidate, r *cluster.PendingRestore) (*lineage.Candidate, string) {
+	p.newerBackups = nil
 	for _, names := range words.Alike(slices.Sorted(maps.Keys(r.Newer)), func(name string) string { return r.Newer[name] }) {
 		c, why := p.finder.BackupNamed(r.Newer[names[0]])
 		if c == nil {
 			return nil, why
 		}
-		p.newer = append(p.newer, newer{p.finder.UsableCopy(c), names})
+		p.newerBackups = append(p.newerBackups, newerPartialBackup{p.finder.UsableCopy(c), names})
 	}
-	slices.SortStableFunc(p.newer, func(a, b newer) int { return b.Backup.TakenAt.Compare(a.Backup.TakenAt) })
-	c, why := p.finder.WithRecordedCopies(p.composed(base, p.newer, p.Cluster.Observed.Swarm.Applications), r)
+	slices.SortStableFunc(p.newerBackups, func(a, b newerPartialBackup) int { return b.Backup.TakenAt.Compare(a.Backup.TakenAt) })
+	c, why := p.finder.WithRecordedCopies(p.mergeNewerBackups(base, p.newerBackups, p.Cluster.Observed.Swarm.Applications), r)
 	if c != nil && r.ID == p.Cluster.Observed.Swarm.Epoch {
-		c = p.withServers(c)
+		c = p.withOlderDatabaseImages(c)
 	}
 	return c, why
 }
 
-// noteNewer records in r, and reports in the plan's warnings, which applications are restored from which newer backup.
-func (p *Planner) noteNewer(r *data.Restore) {
+// recordNewerBackupsUsed records in r, and reports in the plan's warnings, which applications are restored from which newer backup.
+func (p *Planner) recordNewerBackupsUsed(r *data.Restore) {
 	var sentences, older []string
-	for _, n := range p.newer {
+	for _, n := range p.newerBackups {
 		for _, name := range n.applications {
 			r.NoteNewer(name, n.Backup.ID)
-			if p.wasRolledBack(name, n.Backup) {
+			if p.wasRolledBackSince(name, n.Backup) {
 				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
 					Text:   fmt.Sprintf("A rollback of %s began after backup %s was made. That backup may hold the release that was rolled back.", name, n.Backup.ID),
 					Remedy: "If so, roll it back again after this plan: requeen apply -restore=ID -only=" + selection.ApplicationPrefix + name})
 			}
 		}
 		if r.Objects != nil || slices.ContainsFunc(r.List, func(d data.Restored) bool { return d.Held.Earlier == n.Backup.ID }) {
-			sentences = append(sentences, fmt.Sprintf("%s %s from backup %s (%s old).", words.Few(n.applications, selection.MostNamed), words.Plural(len(n.applications), "comes", "come"),
+			sentences = append(sentences, fmt.Sprintf("%s %s from backup %s (%s old).", words.Few(n.applications, selection.MaxListedNames), words.Plural(len(n.applications), "comes", "come"),
 				n.Backup.ID, words.Span(p.In.Now.Sub(n.Backup.TakenAt))))
 		}
 	}
 	for _, d := range r.List {
-		isOfNewer := slices.ContainsFunc(p.ownersOf(r.From.Backup, d.Held, r.To.Services), func(name string) bool { return r.Newer[name] != "" })
+		isOfNewer := slices.ContainsFunc(p.applicationsUsingSource(r.From.Backup, d.Held, r.To.Services), func(name string) bool { return r.Newer[name] != "" })
 		if isOfNewer && (d.Held.Earlier == "" || r.IsOlder(d.Held)) {
 			older = append(older, d.Held.ID())
 		}
@@ -245,45 +245,45 @@ func (p *Planner) noteNewer(r *data.Restore) {
 		}
 	}
 	if len(older) > 0 {
-		p.Hazard(diag.OlderHoldsData, 0, "", "Only an older backup has %s. The rest of the application comes from a newer one", words.Few(older, selection.MostNamed))
+		p.Hazard(diag.OlderHoldsData, 0, "", "Only an older backup has %s. The rest of the application comes from a newer one", words.Few(older, selection.MaxListedNames))
 	}
 	if len(sentences) > 0 {
 		p.Hazard(diag.NewerBackupUsed, 0, "", "%s", strings.Join(sentences, " "))
 	}
 }
 
-// wasRolledBack reports whether a rollback of an application began after the backup since was made. No repository
+// wasRolledBackSince reports whether a rollback of an application began after the backup since was made. No repository
 // records which backup the rollback restored, so it may have been that same backup.
-func (p *Planner) wasRolledBack(name string, since *state.Backup) bool {
+func (p *Planner) wasRolledBackSince(name string, since *state.Backup) bool {
 	return slices.ContainsFunc(p.Cluster.History.Manifests(), func(b state.Backup) bool {
 		return b.IsUndo() && b.TakenAt.After(since.TakenAt) && state.NamedBy(b.Only, selection.ApplicationPrefix+name)
 	})
 }
 
-// newerSpecs compares the specs of the applications in a newer backup with those of the recovered swarm. It returns the
+// diffNewerSpecs compares the specs of the applications in a newer backup with those of the recovered swarm. It returns the
 // objects that differ, or nil and the reason why they can't be restored. all is the merged backup of the whole
 // recovery.
-func (p *Planner) newerSpecs(n newer, all *lineage.Candidate) (*objectsBack, string) {
-	b, why := p.specsFrom(n.Candidate, lists.Map(n.applications, func(name string) string { return selection.ApplicationPrefix + name }))
+func (p *Planner) diffNewerSpecs(n newerPartialBackup, all *lineage.Candidate) (*objectsBack, string) {
+	b, why := p.diffSpecsFromBackup(n.Candidate, lists.Map(n.applications, func(name string) string { return selection.ApplicationPrefix + name }))
 	if b == nil {
 		return nil, why
 	}
 	isStored := func(s state.Spec) bool {
-		return slices.ContainsFunc(all.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.Reference == applicationOf(s).Image })
+		return slices.ContainsFunc(all.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.Reference == serviceFromSpec(s).Image })
 	}
 	for _, o := range b.updated {
-		if isStored(o.now) && !isStored(o.Spec) && !state.IsPinned(applicationOf(o.Spec).Image) {
+		if isStored(o.now) && !isStored(o.Spec) && !state.IsPinned(serviceFromSpec(o.Spec).Image) {
 			return nil, "That backup lacks the new image of " + o.Name + "."
 		}
 	}
 	return b, ""
 }
 
-// specsFrom compares the parts that only names in another backup with the recovered swarm. It returns the objects that
+// diffSpecsFromBackup compares the parts that only names in another backup with the recovered swarm. It returns the objects that
 // differ, or nil and the reason why they can't be restored.
-func (p *Planner) specsFrom(c *lineage.Candidate, only []string) (*objectsBack, string) {
+func (p *Planner) diffSpecsFromBackup(c *lineage.Candidate, only []string) (*objectsBack, string) {
 	apart := p.withScratchPlan() // Refusals in this comparison must not stop the recovery.
-	parts, u := apart.search.Opened(cluster.Goal{}, c)
+	parts, u := apart.search.OpenBackup(cluster.Goal{}, c)
 	if u != nil {
 		p.Plan.Opens = cmp.Or(p.Plan.Opens, apart.Plan.Opens)
 		if parts != nil {
@@ -294,7 +294,7 @@ func (p *Planner) specsFrom(c *lineage.Candidate, only []string) (*objectsBack, 
 	apart.In.Only = only
 	apart.In.Exclude = []string{state.DataVolume + ".*"} // The recovery checks the volumes itself.
 	for _, s := range parts.Held {
-		if s.Finished || applicationOf(s).IsJob() { // Restoring the service would run it again.
+		if s.Finished || serviceFromSpec(s).IsJob() { // Restoring the service would run it again.
 			apart.In.Exclude = append(apart.In.Exclude, s.Part())
 		}
 	}
@@ -306,13 +306,13 @@ func (p *Planner) specsFrom(c *lineage.Candidate, only []string) (*objectsBack, 
 	return b, ""
 }
 
-// defineNewer adds the steps that apply the specs from the newer backups to a recovery or its continuation. It returns
+// addNewerSpecSteps adds the steps that apply the specs from the newer backups to a recovery or its continuation. It returns
 // the reason if that is impossible, and "" otherwise. Existing services are updated before any source is restored,
 // while they are kept stopped. New services are created after the data is restored.
-func (p *Planner) defineNewer(r *data.Restore) string {
+func (p *Planner) addNewerSpecSteps(r *data.Restore) string {
 	hasBegun := slices.ContainsFunc(r.From.Backup.Data, func(d state.BackupData) bool { return p.places.IsBack(r.ID, d.ID()) })
-	for _, n := range p.newer {
-		b, why := p.newerSpecs(n, r.From)
+	for _, n := range p.newerBackups {
+		b, why := p.diffNewerSpecs(n, r.From)
 		if b == nil {
 			return why
 		}
@@ -324,18 +324,18 @@ func (p *Planner) defineNewer(r *data.Restore) string {
 			// Others may be new.
 			removed = lists.Filter(removed, func(name string) bool { return slices.Contains(r.Withheld, name) })
 		}
-		b.describeIn(r.To, removed)
-		b.withhold(r)
+		b.updateTargetServices(r.To, removed)
+		b.keepUpdatedServicesStopped(r)
 		if len(removed) > 0 {
-			r.Objects.First.Steps = append(r.Objects.First.Steps, stopServices(*r, removed, "backup "+n.Backup.ID+" does not have any more"))
+			r.Objects.First.Steps = append(r.Objects.First.Steps, stopServicesStep(*r, removed, "backup "+n.Backup.ID+" does not have any more"))
 		}
-		b.defineFirst(r, "its newer spec")
+		b.addSpecStepsBeforeData(r, "its newer spec")
 		for _, o := range lists.Filter(b.made, isNewService) {
 			list := &r.Objects.Rest
 			if slices.ContainsFunc(r.List, func(d data.Restored) bool { return d.IsDump() && d.Place.Dump.Service == o.Name }) {
 				list = &r.Objects.Servers
 			}
-			o.home = recoveredHome(p.Cluster.Observed, *r, applicationOf(o.Spec))
+			o.home = startNodeForNewService(p.Cluster.Observed, *r, serviceFromSpec(o.Spec))
 			list.Steps = append(list.Steps, b.writer().create(o.Kind, []objectMade{o}))
 			list.Adapted = append(list.Adapted, o.Name)
 		}
@@ -346,23 +346,23 @@ func (p *Planner) defineNewer(r *data.Restore) string {
 
 func isNewService(o objectMade) bool { return selection.IsService(o.Spec) && o.now.Name == "" }
 
-// defineFirst adds the steps that run before the data is restored: they update the stopped services, and create the
+// addSpecStepsBeforeData adds the steps that run before the data is restored: they update the stopped services, and create the
 // objects that those services need. which describes the new spec in each step's reason.
-func (b *objectsBack) defineFirst(r *data.Restore, which string) {
+func (b *objectsBack) addSpecStepsBeforeData(r *data.Restore, specDescription string) {
 	for _, d := range b.writer().objectSteps(func(o objectMade) bool { return !isNewService(o) }) {
 		if o := &d.Step.Objects.Objects[0]; d.Step.Kind == document.UpdateService {
 			o.Version, o.Replaces = 0, state.AnySpec
 			d.Step.Risk = document.Safe
 			d.Changes = ""
-			d.Step.Reason = "Gives " + o.Name + " " + which + "."
+			d.Step.Reason = "Gives " + o.Name + " " + specDescription + "."
 		}
 		r.Objects.First.Steps = append(r.Objects.First.Steps, d)
 	}
 }
 
-// originOf returns the backup from which a recovery takes a service's spec.
-func (p *Planner) originOf(r data.Restore, a state.Application) *lineage.Candidate {
-	return cmp.Or(p.serverOrigins[a.Name], lists.Find(p.newer, func(n newer) bool { return n.has(a) }).Candidate, r.From)
+// specBackupOf returns the backup from which a recovery takes a service's spec.
+func (p *Planner) specBackupOf(r data.Restore, a state.Application) *lineage.Candidate {
+	return cmp.Or(p.databaseSpecBackups[a.Name], lists.Find(p.newerBackups, func(n newerPartialBackup) bool { return n.includesService(a) }).Candidate, r.From)
 }
 
 // chooseRecoveredImages decides how the named services and the newly created ones get the images that they ran in the
@@ -371,8 +371,8 @@ func (p *Planner) chooseRecoveredImages(r data.Restore, names []string) {
 	objects := cmp.Or(r.Objects, &data.Objects{})
 	names = slices.Concat(names, objects.Servers.Adapted, objects.Rest.Adapted)
 	services := lists.Filter(r.To.Services, func(a state.Application) bool { return slices.Contains(names, a.Name) })
-	for _, group := range words.Alike(services, func(a state.Application) string { return p.originOf(r, a).Backup.ID }) {
-		origin := p.originOf(r, group[0])
+	for _, group := range words.Alike(services, func(a state.Application) string { return p.specBackupOf(r, a).Backup.ID }) {
+		origin := p.specBackupOf(r, group[0])
 		own := *origin.Backup
 		own.Data, own.Stored = r.From.Backup.Data, r.From.Backup.Stored // Another backup may hold the image.
 		p.images.ChooseImages(&lineage.Candidate{Backup: &own, Repository: origin.Repository}, r.To, lists.Map(group, func(a state.Application) string { return a.Name }), nil)
@@ -394,10 +394,10 @@ func (b *objectsBack) removedServices(to *data.Target) (names []string) {
 	return names
 }
 
-// describeIn updates the target's list of services to what it will be after the steps: the created and updated services
+// updateTargetServices updates the target's list of services to what it will be after the steps: the created and updated services
 // are added or replaced, and those in removed are dropped.
-func (b *objectsBack) describeIn(to *data.Target, removed []string) {
-	defined := b.services()
+func (b *objectsBack) updateTargetServices(to *data.Target, removed []string) {
+	defined := b.plannedServices()
 	to.Services = lists.Filter(to.Services, func(a state.Application) bool {
 		return !slices.Contains(removed, a.Name) && !slices.ContainsFunc(defined, func(o *state.Application) bool { return o.Name == a.Name })
 	})
@@ -408,21 +408,21 @@ func (b *objectsBack) describeIn(to *data.Target, removed []string) {
 	slices.SortFunc(to.Services, func(x, y state.Application) int { return strings.Compare(x.Name, y.Name) })
 }
 
-// withhold keeps the updated services stopped until their applications' data is restored. This has to be explicit,
+// keepUpdatedServicesStopped keeps the updated services stopped until their applications' data is restored. This has to be explicit,
 // because their former specs may not mount that data.
-func (b *objectsBack) withhold(r *data.Restore) {
+func (b *objectsBack) keepUpdatedServicesStopped(r *data.Restore) {
 	for i, d := range r.List {
 		for _, o := range b.updated {
-			if slices.Contains(b.ownersOf(r.From.Backup, d.Held, r.To.Services), selection.OwnerOf(o.Spec)) {
+			if slices.Contains(b.applicationsUsingSource(r.From.Backup, d.Held, r.To.Services), selection.ApplicationNameOf(o.Spec)) {
 				r.List[i].Place.Quiesce = lists.AppendNew(r.List[i].Place.Quiesce, o.Name)
 			}
 		}
 	}
 }
 
-// recoveredHome returns a reference to the node on which a newly created service must start because its data is there,
+// startNodeForNewService returns a reference to the node on which a newly created service must start because its data is there,
 // or "" if the swarm may choose. It prefers a hostname or a block's name to an ID, because the node may get a new ID.
-func recoveredHome(st *state.State, r data.Restore, a *state.Application) string {
+func startNodeForNewService(st *state.State, r data.Restore, a *state.Application) string {
 	if a.Mode != state.ModeReplicated || len(a.Tasks) != 1 || len(r.To.Takers(a)) < 2 {
 		return ""
 	}

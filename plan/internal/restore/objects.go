@@ -64,7 +64,7 @@ type objectMade struct {
 
 // choose decides what becomes of each object that is asked for.
 func (b objectChoice) choose() {
-	b.asked, _ = selection.AskedObjects(b.In.Only, b.In.Exclude, b.parts)
+	b.asked, _ = selection.RequestedObjects(b.In.Only, b.In.Exclude, b.parts)
 	if b.finder.RefusesPartial(b.goal, b.from.Backup, b.asked) {
 		b.refused = true
 		return
@@ -72,7 +72,7 @@ func (b objectChoice) choose() {
 	for _, s := range b.asked {
 		b.take(s, selection.NewName(b.In.Only, s), "")
 	}
-	b.portsFit()
+	b.checkPortConflicts()
 	b.reportOtherValues()
 }
 
@@ -104,7 +104,7 @@ func (b objectChoice) take(s state.Spec, as, by string) {
 	if as != "" {
 		name = as
 	}
-	there := selection.Counterpart(b.parts.Live, s, name)
+	there := selection.LiveCounterpart(b.parts.Live, s, name)
 	if why := s.Fields["unreadable"].Value; why != "" {
 		b.refuse(s, "Leave it out: -exclude="+s.Part()+".", "The backup's entry for the service can't be read: %s", words.Clause(why))
 		return
@@ -118,31 +118,31 @@ func (b objectChoice) take(s state.Spec, as, by string) {
 			b.refuse(s, "Remove that one, or leave this one out: -exclude="+s.Part()+".", "The swarm has a %s %s, and can't have %s beside it: names must differ in more than upper and lower case", s.Kind, b.parts.Live[i].Name, name)
 			return
 		}
-		b.refuseEmptyStart(s)
+		b.refuseStartWithEmptyVolume(s)
 		made := objectMade{Spec: s, as: as, by: by}
-		if s.Kind == "network" && !b.networkFits(&made) {
+		if s.Kind == "network" && !b.checkNetworkCanBeCreated(&made) {
 			return
 		}
 		b.made = append(b.made, made)
 		b.bringAlong(s)
 		return
 	}
-	changes := slices.DeleteFunc(differences(*there, s), func(f specdiff.Field) bool { return b.isAdaptation(f.Path, *there, s) })
-	subnets := otherSubnets(*there, s)
+	changes := slices.DeleteFunc(differences(*there, s), func(f specdiff.Field) bool { return b.wasAdaptedByRestore(f.Path, *there, s) })
+	subnets := diffSubnets(*there, s)
 	switch {
 	case s.Kind == "network" && len(changes)+len(subnets) > 0 && (by != "" || len(changes) == 0 || !b.named(s)): // it got others where its own were taken
-		b.keepNetwork(*there, slices.Concat(changes, subnets))
+		b.warnOfDifferingNetwork(*there, slices.Concat(changes, subnets))
 	case s.Kind == "network" && len(changes) > 0:
 		b.stay = append(b.stay, there.Part())
 		b.refuse(s, fmt.Sprintf("Leave it as it is (-exclude=%s). Or remove it once nothing uses it (docker network rm %s), then plan again.", s.Part(), s.Name),
-			"Network %s already exists and differs from the one in the backup (%s). An existing network can't be changed%s", s.Name, inNetwork(slices.Concat(changes, subnets)), inUse(b.users(there.Part())))
+			"Network %s already exists and differs from the one in the backup (%s). An existing network can't be changed%s", s.Name, describeNetworkDifferences(slices.Concat(changes, subnets)), inUse(b.users(there.Part())))
 	case len(changes) == 0:
 	case s.Kind == "service" && there.Fields["mode"] != s.Fields["mode"]:
 		b.refuse(s, "Remove it (docker service rm "+name+") and plan again, or leave it out: -exclude="+s.Part()+".",
 			"Service %s is %s now and was %s in the backup, and the mode of a service can't be changed", name, there.Fields["mode"].Value, s.Fields["mode"].Value)
 	case s.Kind == "service":
-		if there.Fields["replicas"].Value == "0" || b.letGo(*there, s) {
-			b.refuseEmptyStart(s)
+		if there.Fields["replicas"].Value == "0" || b.restoreUnpinsFromVolumeNode(*there, s) {
+			b.refuseStartWithEmptyVolume(s)
 		}
 		b.updated = append(b.updated, objectMade{Spec: s, changes: changes, now: *there})
 		b.bringAlong(s)
@@ -184,7 +184,7 @@ func (b objectChoice) bringAlong(s state.Spec) {
 	for _, need := range s.Needs {
 		held, there := selection.Find(b.parts.Held, need), selection.Find(b.parts.Live, need)
 		switch {
-		case held != nil && selection.Excluded(b.In.Exclude, *held) && selection.Counterpart(b.parts.Live, *held, held.Name) == nil:
+		case held != nil && selection.IsObjectExcluded(b.In.Exclude, *held) && selection.LiveCounterpart(b.parts.Live, *held, held.Name) == nil:
 			b.refuse(s, "Create another one of that name first, or leave the service out, too: -exclude="+s.Part(), "Service %s needs %s, which -exclude leaves out and the swarm lacks", s.Name, need)
 		case held != nil:
 			b.take(*held, "", s.Name)

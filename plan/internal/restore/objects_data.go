@@ -17,8 +17,8 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// applicationOf converts a service's spec to a state.Application with its image, constraints, mounts and tasks.
-func applicationOf(s state.Spec) *state.Application {
+// serviceFromSpec converts a service's spec to a state.Application with its image, constraints, mounts and tasks.
+func serviceFromSpec(s state.Spec) *state.Application {
 	a := &state.Application{Name: s.Name, Stack: s.Stack(), Mode: s.Fields["mode"].Value, Image: s.Fields["image"].Value, Constraints: s.Constraints,
 		Mounts: slices.Clone(s.Binds), Tasks: s.Tasks}
 	for _, name := range s.Volumes {
@@ -27,19 +27,19 @@ func applicationOf(s state.Spec) *state.Application {
 	return a
 }
 
-// services returns the services that the plan creates or updates.
-func (b *objectsBack) services() (list []*state.Application) {
+// plannedServices returns the services that the plan creates or updates.
+func (b *objectsBack) plannedServices() (list []*state.Application) {
 	for _, o := range slices.Concat(b.made, b.updated) {
 		if o.Kind == "service" {
-			list = append(list, applicationOf(o.Spec))
+			list = append(list, serviceFromSpec(o.Spec))
 		}
 	}
 	return list
 }
 
-// needs reports whether a service mounts a backed-up source. If the backup has copies from several nodes, the service
+// serviceNeedsSource reports whether a service mounts a backed-up source. If the backup has copies from several nodes, the service
 // needs only the copies that its tasks used.
-func (b *objectsBack) needs(a *state.Application, held state.BackupData) bool {
+func (b *objectsBack) serviceNeedsSource(a *state.Application, held state.BackupData) bool {
 	d, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
 	if held.Dump != nil || b.Cluster.Homes.IsOldCopy(b.from.Backup, held) {
 		return false
@@ -50,10 +50,10 @@ func (b *objectsBack) needs(a *state.Application, held state.BackupData) bool {
 	return data.Uses(a, d)
 }
 
-// holdersFor returns the nodes on which a source currently exists for a service. A node other than the source's own
+// nodesWithSource returns the nodes on which a source currently exists for a service. A node other than the source's own
 // counts only if the data has moved there, the source is shared, or the service may start there.
-func (b *objectsBack) holdersFor(a *state.Application, held state.BackupData) []*cluster.Node {
-	if homes := laterHomes(b.Cluster, b.from.Backup, held); len(homes) > 0 {
+func (b *objectsBack) nodesWithSource(a *state.Application, held state.BackupData) []*cluster.Node {
+	if homes := nodesSourceMovedTo(b.Cluster, b.from.Backup, held); len(homes) > 0 {
 		return homes
 	}
 	d, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
@@ -67,15 +67,15 @@ func (b *objectsBack) mayStartOn(a *state.Application, n *cluster.Node) bool {
 	return slices.ContainsFunc(b.to.Takers(a), func(o data.TargetNode) bool { return o.Declared == n })
 }
 
-// fillsFor reports whether a source has to be restored because a restored service needs it and no node has it. A path
+// mustRestoreForService reports whether a source has to be restored because a restored service needs it and no node has it. A path
 // that was not inspected on its host is restored too, since such a restore replaces no existing files.
-func (b objectData) fillsFor(a *state.Application, held state.BackupData) bool {
+func (b objectData) mustRestoreForService(a *state.Application, held state.BackupData) bool {
 	if v, isOfService := held.ServiceVolume(); isOfService {
 		// The spec in the backup lacks the volume that an earlier restore has given the service.
 		now := b.Cluster.Workloads.Application(a.Name)
-		return b.mayFill(held) && v.Service == a.Name && (now == nil || now.MountsVolume(v.Named()))
+		return b.mayRestoreImplicitly(held) && v.Service == a.Name && (now == nil || now.MountsVolume(v.Named()))
 	}
-	if !b.mayFill(held) || !b.needs(a, held) || len(b.holdersFor(a, held)) > 0 {
+	if !b.mayRestoreImplicitly(held) || !b.serviceNeedsSource(a, held) || len(b.nodesWithSource(a, held)) > 0 {
 		return false
 	}
 	d, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
@@ -83,21 +83,21 @@ func (b objectData) fillsFor(a *state.Application, held state.BackupData) bool {
 	return n == nil || n.Has(d, held) == state.Absent || n.Host.Storage != nil
 }
 
-// mayFill reports whether a source may be restored without being named: it is not an image, the backup has its data,
+// mayRestoreImplicitly reports whether a source may be restored without being named: it is not an image, the backup has its data,
 // and -exclude does not name it.
-func (b objectData) mayFill(held state.BackupData) bool {
+func (b objectData) mayRestoreImplicitly(held state.BackupData) bool {
 	return held.Kind != state.DataImage && !held.Missing && !state.NamedBy(b.In.Exclude, held.ID())
 }
 
-// gone returns the IDs of the volumes, directories and dumps that are restored because they are missing, although -only
+// missingSourcesToRestore returns the IDs of the volumes, directories and dumps that are restored because they are missing, although -only
 // does not name them. It warns about the sources and containers that could not be checked.
-func (b objectData) gone() (ids []string) {
+func (b objectData) missingSourcesToRestore() (ids []string) {
 	var unchecked []string
-	services := b.services()
+	services := b.plannedServices()
 	for _, held := range b.Selectable(b.from.Backup).Data {
-		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool { return b.fillsFor(a, held) })
+		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool { return b.mustRestoreForService(a, held) })
 		switch {
-		case b.WantsPart(held.ID()) || !b.mayFill(held) || held.Dump != nil:
+		case b.WantsPart(held.ID()) || !b.mayRestoreImplicitly(held) || held.Dump != nil:
 		case isNeeded || held.Inside != nil:
 			ids = append(ids, held.ID())
 		case !slices.Contains(b.In.Only, selection.PartMissing):
@@ -110,7 +110,7 @@ func (b objectData) gone() (ids []string) {
 	isBrought := func(id string) bool { return b.WantsPart(id) || slices.Contains(ids, id) }
 	for _, held := range b.from.Backup.Data {
 		isOpen := held.Dump != nil && !b.WantsPart(held.ID()) && !state.NamedBy(b.In.Exclude, held.ID())
-		if isOpen && b.lacksDump(held, isBrought) {
+		if isOpen && b.mustLoadDump(held, isBrought) {
 			ids = append(ids, held.ID())
 		}
 	}
@@ -141,9 +141,9 @@ func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 	if !b.withData {
 		r.Why = "Data that services use are missing"
 	}
-	gone := b.gone()
-	if b.finder.MeansLatest() && slices.Contains(b.In.Only, selection.PartMissing) {
-		b.search.DeletedEarlier(b.from.Backup)
+	gone := b.missingSourcesToRestore()
+	if b.finder.ChoosesBackupAutomatically() && slices.Contains(b.In.Only, selection.PartMissing) {
+		b.search.WarnOfEarlierDeletions(b.from.Backup)
 	}
 	if r.List, u = b.places.Restorable(b.from, func(id string) bool { return b.WantsPart(id) || slices.Contains(gone, id) }); u != nil {
 		return r, u
@@ -153,14 +153,14 @@ func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 	}
 	// The swarm's record takes from the last source whether the restore replaces existing data, so those sources go
 	// last.
-	slices.SortStableFunc(r.List, func(x, y data.Restored) int { return fillRank(y) - fillRank(x) })
+	slices.SortStableFunc(r.List, func(x, y data.Restored) int { return fillsEmptyLocationRank(y) - fillsEmptyLocationRank(x) })
 	if u = b.places.Former(b.goal, &r); u != nil {
 		return r, u
 	}
-	b.constrainToData(r.List)
-	b.warnOfLeftWrites(r.List)
-	b.choice().placed()
-	for _, a := range b.services() {
+	b.constrainServicesToDataNodes(r.List)
+	b.warnOfWritesLeftBehind(r.List)
+	b.choice().warnOfUnschedulableServices()
+	for _, a := range b.plannedServices() {
 		a.Tasks = nil
 		b.to.Services = append(slices.DeleteFunc(slices.Clone(b.to.Services), func(o state.Application) bool { return o.Name == a.Name }), *a)
 	}
@@ -168,18 +168,18 @@ func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 		return r, u
 	}
 	r.Images = append(b.images.ImageLoads(b.from.Backup, b.to, b.WantsPart, true), b.missingImages()...)
-	b.refuseInactiveHomes(r)
-	b.refuseLostHomes(r)
+	b.refuseIfDataNodeInactive(r)
+	b.refuseIfDataNodeLost(r)
 	b.lacks, u = b.Data.Containers.ChooseContainers(&r, func(c data.Container) bool {
 		isMissing := slices.Contains(b.In.Only, selection.PartMissing) && b.Cluster.Locator.ContainerPresence(c.Held) == state.Absent
 		return isMissing || b.WantsPart(c.Held.ID())
 	})
-	b.choice().chooseNetworks(r)
+	b.choice().chooseNetworksAndConnections(r)
 	return r, u
 }
 
-// fillRank returns a sort key: 1 for a source that only fills an empty location, and 0 for one that replaces data.
-func fillRank(d data.Restored) int {
+// fillsEmptyLocationRank returns a sort key: 1 for a source that only fills an empty location, and 0 for one that replaces data.
+func fillsEmptyLocationRank(d data.Restored) int {
 	if d.Fills {
 		return 1
 	}
@@ -190,10 +190,10 @@ func fillRank(d data.Restored) int {
 // -only=missing finds missing.
 func (b objectData) missingImages() (list []data.ImageLoad) {
 	unnamed := func(id string) bool { return !b.WantsPart(id) && !state.NamedBy(b.In.Exclude, id) }
-	services := b.services()
+	services := b.plannedServices()
 	for _, load := range b.images.ImageLoads(b.from.Backup, b.to, unnamed, false) {
 		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool { return a.Image == load.Held.Image.Reference })
-		isGone := len(load.Waiting) > 0 || b.Cluster.Locator.Presence(b.from.Backup, load.Held) == state.Absent && !b.isOfExcluded(load.Held.Image)
+		isGone := len(load.Waiting) > 0 || b.Cluster.Locator.Presence(b.from.Backup, load.Held) == state.Absent && !b.isUsedOnlyByExcludedServices(load.Held.Image)
 		load.Fills = true
 		if isNeeded || isGone && slices.Contains(b.In.Only, selection.PartMissing) {
 			list = append(list, load)
@@ -202,16 +202,16 @@ func (b objectData) missingImages() (list []data.ImageLoad) {
 	return list
 }
 
-// isOfExcluded reports whether -exclude names every service in the backup that uses an image.
-func (b objectData) isOfExcluded(image *state.BackupImage) bool {
+// isUsedOnlyByExcludedServices reports whether -exclude names every service in the backup that uses an image.
+func (b objectData) isUsedOnlyByExcludedServices(image *state.BackupImage) bool {
 	return !slices.ContainsFunc(b.parts.Held, func(s state.Spec) bool {
-		return s.Fields["image"].Value == image.Reference && !selection.Excluded(b.In.Exclude, s)
+		return s.Fields["image"].Value == image.Reference && !selection.IsObjectExcluded(b.In.Exclude, s)
 	})
 }
 
-// isAdaptation reports whether a field of a live service differs from the backup only because an earlier restore has
+// wasAdaptedByRestore reports whether a field of a live service differs from the backup only because an earlier restore has
 // adapted it, to a local image tag or to a replacement node.
-func (b *objectsBack) isAdaptation(path string, now, held state.Spec) bool {
+func (b *objectsBack) wasAdaptedByRestore(path string, now, held state.Spec) bool {
 	if image := held.Fields["image"].Value; path == "image" {
 		return state.IsPinned(image) && now.Fields["image"].Value == state.LocalTag(image)
 	}
@@ -219,17 +219,17 @@ func (b *objectsBack) isAdaptation(path string, now, held state.Spec) bool {
 	return path == "constraints" && len(b.to.Successions) > 0 && sorted(now.Constraints) == sorted(placement.WithSuccessors(held.Constraints, b.to.Successions))
 }
 
-// lacksDump reports whether a dump has to be restored, because the plan creates its database service and that service
-// would otherwise start without data. If it is not known whether the service would find its data, lacksDump refuses the
+// mustLoadDump reports whether a dump has to be restored, because the plan creates its database service and that service
+// would otherwise start without data. If it is not known whether the service would find its data, mustLoadDump refuses the
 // service.
-func (b objectData) lacksDump(held state.BackupData, isBrought func(id string) bool) bool {
+func (b objectData) mustLoadDump(held state.BackupData, isRestored func(id string) bool) bool {
 	isService := func(s state.Spec) bool { return s.Kind == "service" && s.Name == held.Dump.Service }
 	at := slices.IndexFunc(b.made, func(o objectMade) bool { return isService(o.Spec) })
 	switch files := b.Cluster.Locator.DumpedFilesPresence(held); {
 	case cluster.IsRestorePending(b.Cluster.Observed, held.ID()):
 		return slices.ContainsFunc(b.asked, isService) || slices.Contains(b.In.Only, selection.PartMissing)
-	case at < 0 || b.places.IsRedundant(b.from.Backup, held, isBrought):
-	case files == state.Present && b.mayStartOn(applicationOf(b.made[at].Spec), b.Cluster.Membership.Successor(held.Node, held.NodeID)):
+	case at < 0 || b.places.IsRedundant(b.from.Backup, held, isRestored):
+	case files == state.Present && b.mayStartOn(serviceFromSpec(b.made[at].Spec), b.Cluster.Membership.Successor(held.Node, held.NodeID)):
 		b.Data.KeptDumpHazard(b.from.Backup, held)
 	case files != state.Absent:
 		b.refuse(b.made[at].Spec, fmt.Sprintf("To feed it with the dump, add %s to -only. To start it on what is there: -exclude=%[1]s", held.ID()),
@@ -244,29 +244,29 @@ func (b objectData) lacksDump(held state.BackupData, isBrought func(id string) b
 // unmet goal if a required image is no longer available.
 func (b objectData) chooseImages() *cluster.Unmet {
 	specs := lists.Map(slices.Concat(b.made, b.updated), func(o objectMade) state.Spec { return o.Spec })
-	specs = append(specs, lists.Filter(b.asked, func(s state.Spec) bool { return b.WantsApplication(selection.OwnerOf(s)) })...)
+	specs = append(specs, lists.Filter(b.asked, func(s state.Spec) bool { return b.WantsApplication(selection.ApplicationNameOf(s)) })...)
 	specs = lists.Filter(specs, selection.IsService)
 	var names, required []string
 	for _, s := range specs {
 		names = append(names, s.Name)
-		stopsOthers := b.WantsApplication(selection.OwnerOf(s)) && slices.Contains(b.Cluster.Sources.ApplicationNames(), selection.OwnerOf(s))
-		if applicationOf(s).Ran() && (stopsOthers || selection.Find(b.parts.Live, s.Part()) != nil) {
+		stopsOthers := b.WantsApplication(selection.ApplicationNameOf(s)) && slices.Contains(b.Cluster.Sources.ApplicationNames(), selection.ApplicationNameOf(s))
+		if serviceFromSpec(s).Ran() && (stopsOthers || selection.Find(b.parts.Live, s.Part()) != nil) {
 			required = append(required, s.Name)
 		}
 	}
 	b.images.ChooseImages(b.from, b.to, names, required)
 	for _, s := range specs {
 		if pin, now := b.Plan.ImageOf(s.Name).Pin, selection.Find(b.parts.Live, s.Part()); pin != "" && now != nil {
-			b.updateImage(s, *now, pin)
+			b.pinImageInUpdate(s, *now, pin)
 		}
 	}
 	b.updated = lists.Filter(b.updated, func(o objectMade) bool { return len(o.changes) > 0 })
 	return b.images.GoneImages(b.goal)
 }
 
-// updateImage makes the update of a live service set the image pin. It records no change if the service already has
+// pinImageInUpdate makes the update of a live service set the image pin. It records no change if the service already has
 // that image.
-func (b objectData) updateImage(held, now state.Spec, pin string) {
+func (b objectData) pinImageInUpdate(held, now state.Spec, pin string) {
 	at := slices.IndexFunc(b.updated, func(o objectMade) bool { return o.Part() == held.Part() })
 	if at < 0 {
 		at = len(b.updated)

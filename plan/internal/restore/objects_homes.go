@@ -19,20 +19,20 @@ import (
 
 // This file keeps a service on the node with its data when the service's definition is restored from a backup.
 
-// dataNodes returns the nodes whose local disks will hold a service's non-disposable data after the plan. It returns
+// nodesWithServiceData returns the nodes whose local disks will hold a service's non-disposable data after the plan. It returns
 // none for a service that runs on another node than its data and gets no data restored, because a person has to choose
 // between the copies.
-func (b *objectsBack) dataNodes(o objectMade, restored []data.Restored) []*cluster.Node {
-	return b.sourceNodes(o, restored, func(held state.BackupData) bool { return !b.Cluster.Durability.IsDisposableCopy(held) })
+func (b *objectsBack) nodesWithServiceData(o objectMade, restored []data.Restored) []*cluster.Node {
+	return b.nodesWithMatchingData(o, restored, func(held state.BackupData) bool { return !b.Cluster.Durability.IsDisposableCopy(held) })
 }
 
-// sourceNodes returns the nodes whose local disks will hold a service's data after the plan, considering only the
+// nodesWithMatchingData returns the nodes whose local disks will hold a service's data after the plan, considering only the
 // backed-up sources that satisfy counts. If those give no node, it uses the service's recorded data homes.
-func (b *objectsBack) sourceNodes(o objectMade, restored []data.Restored, counts func(state.BackupData) bool) (nodes []*cluster.Node) {
+func (b *objectsBack) nodesWithMatchingData(o objectMade, restored []data.Restored, counts func(state.BackupData) bool) (nodes []*cluster.Node) {
 	if o.Kind != "service" {
 		return nil
 	}
-	a, exists := applicationOf(o.Spec), o.now.ID != ""
+	a, exists := serviceFromSpec(o.Spec), o.now.ID != ""
 	for _, held := range b.from.Backup.Data {
 		isOwnDump := held.Dump != nil && held.Dump.Service == o.Name
 		if !exists && isOwnDump && b.Cluster.Locator.DumpedFilesPresence(held) == state.Present {
@@ -40,7 +40,7 @@ func (b *objectsBack) sourceNodes(o objectMade, restored []data.Restored, counts
 		}
 		d, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
 		isShared := held.Shared || slices.Contains(o.Shared, d.Volume)
-		if isShared || !b.needs(a, held) {
+		if isShared || !b.serviceNeedsSource(a, held) {
 			continue
 		}
 		if !data.UsesAsData(a, d) || !counts(held) {
@@ -48,8 +48,8 @@ func (b *objectsBack) sourceNodes(o objectMade, restored []data.Restored, counts
 		}
 		if at := slices.IndexFunc(restored, func(d data.Restored) bool { return d.Held.ID() == held.ID() }); at >= 0 {
 			nodes = lists.AppendNew(nodes, restored[at].Node)
-		} else if !exists && !b.isGivenUp(a, held) {
-			nodes = lists.AppendNew(nodes, b.holdersFor(a, held)...)
+		} else if !exists && !b.isSourceAbandoned(a, held) {
+			nodes = lists.AppendNew(nodes, b.nodesWithSource(a, held)...)
 		}
 	}
 	if len(nodes) > 0 {
@@ -68,9 +68,9 @@ func (b *objectsBack) sourceNodes(o objectMade, restored []data.Restored, counts
 	return nodes
 }
 
-// lastNodesAway returns the nodes on which a service last ran, if it has no task now and those nodes are not the ones
+// lastNodesOutsideDataHome returns the nodes on which a service last ran, if it has no task now and those nodes are not the ones
 // that hold its current data.
-func (b *objectsBack) lastNodesAway(service string) (nodes []*cluster.Node) {
+func (b *objectsBack) lastNodesOutsideDataHome(service string) (nodes []*cluster.Node) {
 	for _, h := range b.Cluster.Homes.All().OfService(service) {
 		if h.StartsAway && len(h.Away) == 0 {
 			nodes = lists.AppendNew(nodes, lists.Map(h.StartOn, b.Cluster.Membership.NodeOfHost)...)
@@ -79,38 +79,38 @@ func (b *objectsBack) lastNodesAway(service string) (nodes []*cluster.Node) {
 	return nodes
 }
 
-// isGivenUp reports whether the user has abandoned a source: -exclude names it, and the service can't start on any node
+// isSourceAbandoned reports whether the user has abandoned a source: -exclude names it, and the service can't start on any node
 // that has it.
-func (b *objectsBack) isGivenUp(a *state.Application, held state.BackupData) bool {
+func (b *objectsBack) isSourceAbandoned(a *state.Application, held state.BackupData) bool {
 	mayStart := func(n *cluster.Node) bool { return b.mayStartOn(a, n) }
-	return state.NamedBy(b.In.Exclude, held.ID()) && !slices.ContainsFunc(b.holdersFor(a, held), mayStart)
+	return state.NamedBy(b.In.Exclude, held.ID()) && !slices.ContainsFunc(b.nodesWithSource(a, held), mayStart)
 }
 
-// homeOf returns the ID of the node to which a restored service is temporarily constrained until it runs: the only node
+// startNodeID returns the ID of the node to which a restored service is temporarily constrained until it runs: the only node
 // that has or gets the service's data. It returns "" if the swarm may choose. A service that is not expected to run
 // gets no constraint, because the constraint would never be removed.
-func (b *objectsBack) homeOf(o objectMade, restored []data.Restored) string {
-	a := applicationOf(o.Spec)
+func (b *objectsBack) startNodeID(o objectMade, restored []data.Restored) string {
+	a := serviceFromSpec(o.Spec)
 	live := b.Cluster.Workloads.Application(o.Name)
 	runsNow := live != nil && live.Ran()
 	waitedForNode := taskNodeCount(o.Spec) == 1 && o.Tasks[0].NodeID == ""
-	wantsTasks := !o.Finished && tasksOf(o.Spec, 1) > 0
+	wantsTasks := !o.Finished && concurrentTaskCount(o.Spec, 1) > 0
 	isExpectedToRun := a.Ran() || wantsTasks && (runsNow || waitedForNode)
 	if a.Mode != state.ModeReplicated || taskNodeCount(o.Spec) > 1 || !isExpectedToRun {
 		return ""
 	}
-	homes := b.dataNodes(o, restored)
+	homes := b.nodesWithServiceData(o, restored)
 	if len(homes) == 0 {
-		homes = b.lastNodesAway(o.Name)
+		homes = b.lastNodesOutsideDataHome(o.Name)
 	}
 	if len(homes) == 0 { // Disposable data justifies a constraint, but not waiting for its node.
-		homes = lists.Filter(b.sourceNodes(o, restored, b.Cluster.Durability.IsDisposableCopy), func(n *cluster.Node) bool { return b.mayStartOn(a, n) })
+		homes = lists.Filter(b.nodesWithMatchingData(o, restored, b.Cluster.Durability.IsDisposableCopy), func(n *cluster.Node) bool { return b.mayStartOn(a, n) })
 	}
-	if len(homes) != 1 || !isMember(homes[0]) {
+	if len(homes) != 1 || !isSwarmMember(homes[0]) {
 		return ""
 	}
 	isOther := func(n data.TargetNode) bool { return n.Declared != homes[0] }
-	if len(placement.Unfulfilled(homes[0].Entry, b.constraints(o.Spec))) > 0 || !slices.ContainsFunc(b.to.Takers(a), isOther) {
+	if len(placement.Unfulfilled(homes[0].Entry, b.adaptedConstraints(o.Spec))) > 0 || !slices.ContainsFunc(b.to.Takers(a), isOther) {
 		return ""
 	}
 	return homes[0].Entry.ID
@@ -120,67 +120,67 @@ func (b *objectsBack) homeOf(o objectMade, restored []data.Restored) string {
 // the backup, and for each service with a temporary constraint, which has to stay until the service runs.
 func (b objectWriter) isAwaited(s state.Spec) bool {
 	isTied := func(o objectMade) bool { return o.Part() == s.Part() && o.home != "" }
-	return applicationOf(s).Ran() || slices.ContainsFunc(b.made, isTied) || slices.ContainsFunc(b.updated, isTied)
+	return serviceFromSpec(s).Ran() || slices.ContainsFunc(b.made, isTied) || slices.ContainsFunc(b.updated, isTied)
 }
 
-// isMember reports whether a node has an entry in the swarm. n may be nil.
-func isMember(n *cluster.Node) bool { return n != nil && n.Entry != nil }
+// isSwarmMember reports whether a node has an entry in the swarm. n may be nil.
+func isSwarmMember(n *cluster.Node) bool { return n != nil && n.Entry != nil }
 
 // taskNodeCount returns the number of nodes on which a service had tasks.
 func taskNodeCount(s state.Spec) int {
 	return len(lists.Set(lists.Map(s.Tasks, func(t state.PlannedTask) string { return t.NodeID })))
 }
 
-// constrainToData replaces the backed-up placement constraints that would keep services away from their data.
-func (b objectData) constrainToData(restored []data.Restored) {
+// constrainServicesToDataNodes replaces the backed-up placement constraints that would keep services away from their data.
+func (b objectData) constrainServicesToDataNodes(restored []data.Restored) {
 	for _, list := range [][]objectMade{b.made, b.updated} {
 		for i, o := range list {
-			homes := b.dataNodes(o, restored)
+			homes := b.nodesWithServiceData(o, restored)
 			if len(homes) == 0 {
-				homes = b.tiedCacheNodes(o, restored)
+				homes = b.constrainedDisposableDataNodes(o, restored)
 			}
-			if len(homes) == 0 || lists.Count(homes, isMember) < len(homes) || taskNodeCount(o.Spec) > len(homes) {
+			if len(homes) == 0 || lists.Count(homes, isSwarmMember) < len(homes) || taskNodeCount(o.Spec) > len(homes) {
 				continue
 			}
-			if constraints := b.constraintsFor(o, homes); len(constraints) > 0 {
+			if constraints := b.constraintsToStayOnNodes(o, homes); len(constraints) > 0 {
 				b.replaceConstraints(&list[i], constraints, homes)
 			}
 		}
 	}
 }
 
-// tiedCacheNodes returns the node to which a service's disposable data is restored, if the service's current
+// constrainedDisposableDataNodes returns the node to which a service's disposable data is restored, if the service's current
 // constraints allow only that node. It returns nil otherwise. Disposable data justifies keeping a constraint, but not
 // adding one.
-func (b objectData) tiedCacheNodes(o objectMade, restored []data.Restored) []*cluster.Node {
+func (b objectData) constrainedDisposableDataNodes(o objectMade, restored []data.Restored) []*cluster.Node {
 	isRestored := func(held state.BackupData) bool {
 		return slices.ContainsFunc(restored, func(d data.Restored) bool { return d.Held.ID() == held.ID() })
 	}
 	if len(o.now.Constraints) == 0 || len(b.Cluster.Homes.All().OfService(o.Name)) > 0 {
 		return nil
 	}
-	nodes := b.sourceNodes(o, restored, isRestored)
-	if len(nodes) != 1 || !isMember(nodes[0]) || !slices.Equal(b.nodesFulfilling(o.now.Constraints), []string{nodes[0].Entry.ID}) {
+	nodes := b.nodesWithMatchingData(o, restored, isRestored)
+	if len(nodes) != 1 || !isSwarmMember(nodes[0]) || !slices.Equal(b.nodeIDsSatisfying(o.now.Constraints), []string{nodes[0].Entry.ID}) {
 		return nil
 	}
 	return nodes
 }
 
-// constraintsFor returns the constraints that keep a service on the nodes with its data, or nil if the constraints in
+// constraintsToStayOnNodes returns the constraints that keep a service on the nodes with its data, or nil if the constraints in
 // the backup are to be used.
-func (b objectData) constraintsFor(o objectMade, homes []*cluster.Node) []string {
+func (b objectData) constraintsToStayOnNodes(o objectMade, homes []*cluster.Node) []string {
 	ids := lists.Set(lists.Map(homes, func(n *cluster.Node) string { return n.Entry.ID }))
-	held := b.constraints(o.Spec)
-	allowed := b.nodesFulfilling(held)
+	held := b.adaptedConstraints(o.Spec)
+	allowed := b.nodeIDsSatisfying(held)
 	allowedHomes := lists.Count(allowed, func(id string) bool { return slices.Contains(ids, id) })
 	isReplicated := o.Fields["mode"].Value == state.ModeReplicated
 	mayLeave := allowedHomes == 0 || isReplicated && len(allowed) > allowedHomes
-	isTiedNow := len(o.now.Constraints) > 0 && slices.Equal(b.nodesFulfilling(o.now.Constraints), ids)
+	isTiedNow := len(o.now.Constraints) > 0 && slices.Equal(b.nodeIDsSatisfying(o.now.Constraints), ids)
 	mustLeave := allowedHomes == 0 && len(allowed) > 0
 	switch {
 	case mayLeave && isTiedNow:
 		return o.now.Constraints
-	case mustLeave && len(homes) == 1 && (o.now.ID != "" || applicationOf(o.Spec).Ran()):
+	case mustLeave && len(homes) == 1 && (o.now.ID != "" || serviceFromSpec(o.Spec).Ran()):
 		away := placement.Unfulfilled(homes[0].Entry, held)
 		kept := lists.Filter(held, func(c string) bool { return !slices.Contains(away, c) })
 		return append(kept, b.Cluster.Observed.Tie(homes[0].Entry))
@@ -188,11 +188,11 @@ func (b objectData) constraintsFor(o objectMade, homes []*cluster.Node) []string
 	return nil
 }
 
-// nodesFulfilling returns the sorted IDs of the nodes that satisfy constraints. It ignores entries that are down and
+// nodeIDsSatisfying returns the sorted IDs of the nodes that satisfy constraints. It ignores entries that are down and
 // belong to no declared node.
-func (b objectData) nodesFulfilling(constraints []string) (ids []string) {
+func (b objectData) nodeIDsSatisfying(constraints []string) (ids []string) {
 	for _, n := range b.Cluster.Observed.Swarm.Nodes {
-		isCurrent := !n.Down() || slices.ContainsFunc(b.Cluster.Membership.Nodes, func(o *cluster.Node) bool { return isMember(o) && o.Entry.ID == n.ID })
+		isCurrent := !n.Down() || slices.ContainsFunc(b.Cluster.Membership.Nodes, func(o *cluster.Node) bool { return isSwarmMember(o) && o.Entry.ID == n.ID })
 		if isCurrent && len(placement.Unfulfilled(&n, constraints)) == 0 {
 			ids = append(ids, n.ID)
 		}
@@ -215,9 +215,9 @@ func (b objectData) replaceConstraints(o *objectMade, constraints []string, home
 			words.Plural(len(constraints), "the constraint", "the constraints"), words.List(constraints), cluster.Names(homes))})
 }
 
-// warnOfLeftWrites warns about the data that a service has written on another node than its data home (the node with
+// warnOfWritesLeftBehind warns about the data that a service has written on another node than its data home (the node with
 // its current data), if the restore moves the service away from that node.
-func (b objectData) warnOfLeftWrites(restored []data.Restored) {
+func (b objectData) warnOfWritesLeftBehind(restored []data.Restored) {
 	for _, o := range slices.Concat(b.made, b.updated) {
 		if o.Kind != "service" {
 			continue
@@ -227,12 +227,12 @@ func (b objectData) warnOfLeftWrites(restored []data.Restored) {
 				continue
 			}
 			if isRemoved := o.now.ID == ""; isRemoved { // The service will start on its data home.
-				b.warnOfOpenChoice(h)
+				b.warnOfUnresolvedCopies(h)
 			}
 			for _, host := range h.StartOn {
 				entry := b.Cluster.Membership.EntryByID(host.NodeID)
 				if h.StartsAway && entry != nil && len(placement.Unfulfilled(entry, o.Constraints)) > 0 {
-					b.warnOfLeftCopy(h, host,
+					b.warnOfCopyLeftBehind(h, host,
 						"That copy is not deleted. If the service needs those writes, see the choices first: requeen status")
 				}
 			}
@@ -240,37 +240,37 @@ func (b objectData) warnOfLeftWrites(restored []data.Restored) {
 	}
 }
 
-// warnOfOpenChoice warns that a removed service has left newer writes on other nodes, and that nobody has chosen
+// warnOfUnresolvedCopies warns that a removed service has left newer writes on other nodes, and that nobody has chosen
 // between the copies yet.
-func (b objectData) warnOfOpenChoice(h cluster.Home) {
+func (b objectData) warnOfUnresolvedCopies(h cluster.Home) {
 	for _, host := range h.LeftHosts() {
 		n, id := b.Cluster.Membership.NodeOfHost(host), h.ID+"@"+host.Name
 		holder := b.Cluster.History.NewestBackup(func(backup *state.Backup) bool { return backup.Holds(id) })
 		if n != nil && !n.HasNoCopy(h.ID) {
-			b.warnOfLeftCopy(h, host, "That copy is not deleted. apply starts the service, and then exits 1 ("+
+			b.warnOfCopyLeftBehind(h, host, "That copy is not deleted. apply starts the service, and then exits 1 ("+
 				diag.DataLeftBehind+") until you choose a copy.")
 		} else if holder != nil {
-			b.warnOfLeftCopy(h, host, "That copy is gone. To restore it from its last backup: "+
+			b.warnOfCopyLeftBehind(h, host, "That copy is gone. To restore it from its last backup: "+
 				"requeen plan -restore="+holder.ID+" -only="+words.Argument(id))
 		}
 	}
 }
 
-// warnOfLeftCopy warns that a service's newer writes stay behind on a host.
-func (b objectData) warnOfLeftCopy(h cluster.Home, host state.HomeHost, remedy string) {
+// warnOfCopyLeftBehind warns that a service's newer writes stay behind on a host.
+func (b objectData) warnOfCopyLeftBehind(h cluster.Home, host state.HomeHost, remedy string) {
 	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Node: host.Name, Remedy: remedy,
 		Text: fmt.Sprintf("%s leaves its newer writes to %s on %s.", h.Service, h.ID, host.Name)})
 }
 
-// refuseInactiveHomes refuses each service that needs a new task while the node with its data accepts no tasks.
-func (b objectData) refuseInactiveHomes(r data.Restore) {
+// refuseIfDataNodeInactive refuses each service that needs a new task while the node with its data accepts no tasks.
+func (b objectData) refuseIfDataNodeInactive(r data.Restore) {
 	mayRestart := len(r.List)+len(r.Images) > 0 // A loaded image may get another reference.
 	for _, o := range slices.Concat(b.made, b.updated) {
-		home := b.Cluster.Membership.EntryByID(b.homeOf(o, r.List))
+		home := b.Cluster.Membership.EntryByID(b.startNodeID(o, r.List))
 		if home == nil || home.TakesTasks() || b.refused {
 			continue
 		}
-		if needsNewTask := home.Down() || mayRestart || !b.keepsTasks(o); needsNewTask {
+		if needsNewTask := home.Down() || mayRestart || !b.updateKeepsRunningTasks(o); needsNewTask {
 			b.refuse(o.Spec, "Make that node ready and active first, or replace it if it is lost. "+
 				"To bring back the rest: -exclude="+o.Part(),
 				"The data of service %s are on %s, which takes no tasks now", o.Name, home.Hostname)
@@ -278,9 +278,9 @@ func (b objectData) refuseInactiveHomes(r data.Restore) {
 	}
 }
 
-// refuseLostHomes refuses to start a service that currently has no replicas, if its data was on a lost host and is not
+// refuseIfDataNodeLost refuses to start a service that currently has no replicas, if its data was on a lost host and is not
 // restored.
-func (b objectData) refuseLostHomes(r data.Restore) {
+func (b objectData) refuseIfDataNodeLost(r data.Restore) {
 	isLost := func(host state.HomeHost) bool {
 		return b.Cluster.Membership.NodeOfHost(host) == nil && b.Cluster.Membership.EntryByID(host.NodeID) == nil
 	}
@@ -290,7 +290,7 @@ func (b objectData) refuseLostHomes(r data.Restore) {
 			continue
 		}
 		isScaledToZero := live.Mode == state.ModeReplicated && live.Replicas == 0
-		if !isScaledToZero || tasksOf(o.Spec, 1) == 0 {
+		if !isScaledToZero || concurrentTaskCount(o.Spec, 1) == 0 {
 			continue
 		}
 		for _, h := range b.Cluster.Homes.All().OfService(o.Name) {
@@ -300,7 +300,7 @@ func (b objectData) refuseLostHomes(r data.Restore) {
 				coversPath := place.Path != "" && d.Place.Path != "" && state.Within(place.Path, d.Place.Path)
 				return isSameVolume || coversPath || d.IsDump()
 			})
-			isNeeded := data.Uses(applicationOf(o.Spec), place) && !h.IsShare() && !state.NamedBy(b.In.Exclude, h.ID)
+			isNeeded := data.Uses(serviceFromSpec(o.Spec), place) && !h.IsShare() && !state.NamedBy(b.In.Exclude, h.ID)
 			hasOnlyLostHosts := len(h.Hosts) > 0 && lists.Count(h.Hosts, isLost) == len(h.Hosts) && len(h.Others) == 0
 			if isNeeded && hasOnlyLostHosts && !isRestored && !b.refused {
 				b.refuse(o.Spec, "Restore those data from another backup first. To give them up, and start it empty: "+
@@ -312,21 +312,21 @@ func (b objectData) refuseLostHomes(r data.Restore) {
 	}
 }
 
-// keepsTasks reports whether a service is running, and its update does not replace its tasks.
-func (b objectData) keepsTasks(o objectMade) bool {
+// updateKeepsRunningTasks reports whether a service is running, and its update does not replace its tasks.
+func (b objectData) updateKeepsRunningTasks(o objectMade) bool {
 	affectsTasks := func(f specdiff.Field) bool {
 		section, _, _ := strings.Cut(f.Path, ".")
 		return !slices.Contains([]string{"labels", "update-config", "rollback-config"}, section)
 	}
 	hasOtherImage := o.now.Fields["image"] != o.Fields["image"] // o.changes omits a local tag.
 	isReplaced := slices.ContainsFunc(o.changes, affectsTasks) || hasOtherImage
-	isStopped := b.WantsApplication(selection.OwnerOf(o.Spec))
+	isStopped := b.WantsApplication(selection.ApplicationNameOf(o.Spec))
 	live := b.Cluster.Workloads.Application(o.Name)
 	return live != nil && live.Ran() && !isReplaced && !isStopped
 }
 
-// laterHomes returns the nodes to which a source has moved since backup b was made, and that may still have it.
-func laterHomes(c *cluster.Cluster, b *state.Backup, held state.BackupData) []*cluster.Node {
+// nodesSourceMovedTo returns the nodes to which a source has moved since backup b was made, and that may still have it.
+func nodesSourceMovedTo(c *cluster.Cluster, b *state.Backup, held state.BackupData) []*cluster.Node {
 	place, _ := c.Locator.PlaceOf(b, held)
 	if !place.Found || held.Shared || b.HoldsPerNode(held) {
 		return nil

@@ -18,9 +18,9 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// chooseNetworks adds the missing swarm networks that restored services and containers need. It also records in
+// chooseNetworksAndConnections adds the missing swarm networks that restored services and containers need. It also records in
 // b.connections the services and containers that have to be reconnected to the restored applications' networks.
-func (b objectChoice) chooseNetworks(r data.Restore) {
+func (b objectChoice) chooseNetworksAndConnections(r data.Restore) {
 	isDefined := func(a state.Attachment) bool { // Another step restores it with its networks.
 		return slices.ContainsFunc(slices.Concat(b.made, b.updated), func(o objectMade) bool { return o.Part() == a.Part() }) ||
 			slices.ContainsFunc(r.Containers, func(c data.Container) bool { return c.Held.ID() == a.Part() && !c.IsThere() })
@@ -33,7 +33,7 @@ func (b objectChoice) chooseNetworks(r data.Restore) {
 			b.take(*n, "", "")
 		}
 		members := lists.Filter(b.parts.HeldAttachments, own.SharesNetwork)
-		if !b.ownsNetwork(own, members) {
+		if !b.applicationOwnsNetwork(own, members) {
 			members = []state.Attachment{own}
 		}
 		for _, held := range members {
@@ -63,10 +63,10 @@ func (b objectChoice) isAttached(a state.Attachment) bool {
 	return slices.ContainsFunc(b.parts.LiveAttachments, func(o state.Attachment) bool { return isSameAttachment(a, o) })
 }
 
-// ownsNetwork reports whether a network belongs to the application of the attachment own, so that its other members
+// applicationOwnsNetwork reports whether a network belongs to the application of the attachment own, so that its other members
 // were attached for that application's sake. Members that have left a common network, such as a deployment panel's, are
 // not reconnected.
-func (b objectChoice) ownsNetwork(own state.Attachment, members []state.Attachment) bool {
+func (b objectChoice) applicationOwnsNetwork(own state.Attachment, members []state.Attachment) bool {
 	names := lists.Set(lists.Map(members, func(a state.Attachment) string { return a.Application }))
 	isAbandoned := !slices.ContainsFunc(members, func(held state.Attachment) bool {
 		now, _ := b.liveCounterpart(held)
@@ -96,9 +96,9 @@ func (b objectChoice) liveCounterpart(a state.Attachment) (_ state.Attachment, e
 	return a, n.Host.Storage.Container(a.Name) != nil
 }
 
-// connect adds the step that reconnects services and containers to their networks to r, and makes r wait for the
+// addNetworkConnectionStep adds the step that reconnects services and containers to their networks to r, and makes r wait for the
 // services that this step restarts.
-func (b objectWriter) connect(r *data.Restore) {
+func (b objectWriter) addNetworkConnectionStep(r *data.Restore) {
 	if len(b.connections) == 0 {
 		return
 	}
@@ -120,9 +120,9 @@ func (b objectWriter) connect(r *data.Restore) {
 		Reason: "Connects " + words.List(pairs) + ", as in the backup." + note + strings.Join(notices, "")}})
 }
 
-// otherSubnets returns the difference between the subnets of a live network and those in the backup. It returns nil if
+// diffSubnets returns the difference between the subnets of a live network and those in the backup. It returns nil if
 // they are equal or unknown, and for the ingress network.
-func otherSubnets(now, held state.Spec) []specdiff.Field {
+func diffSubnets(now, held state.Spec) []specdiff.Field {
 	if held.Fields["ingress"].Value != "" {
 		return nil
 	}
@@ -135,8 +135,8 @@ func otherSubnets(now, held state.Spec) []specdiff.Field {
 	return []specdiff.Field{{Path: "subnet", Was: strings.Join(now.Subnets, ", "), Is: strings.Join(held.Subnets, ", ")}}
 }
 
-// inNetwork describes the fields in which a live network differs from the backup.
-func inNetwork(changes []specdiff.Field) string {
+// describeNetworkDifferences describes the fields in which a live network differs from the backup.
+func describeNetworkDifferences(changes []specdiff.Field) string {
 	var list []string
 	for _, c := range changes {
 		if c.Hidden {
@@ -148,33 +148,33 @@ func inNetwork(changes []specdiff.Field) string {
 	return strings.Join(list, "; ")
 }
 
-// keepNetwork warns, once per network, that a live network is kept although it differs from the backup, and names the
+// warnOfDifferingNetwork warns, once per network, that a live network is kept although it differs from the backup, and names the
 // services that use it.
-func (b objectChoice) keepNetwork(there state.Spec, changes []specdiff.Field) {
-	if slices.Contains(b.stay, there.Part()) {
+func (b objectChoice) warnOfDifferingNetwork(live state.Spec, changes []specdiff.Field) {
+	if slices.Contains(b.stay, live.Part()) {
 		return
 	}
-	b.stay = append(b.stay, there.Part())
-	users := b.users(there.Part())
+	b.stay = append(b.stay, live.Part())
+	users := b.users(live.Part())
 	for _, s := range b.parts.Held {
-		if slices.Contains(s.Needs, there.Part()) && !slices.Contains(users, s.Name) && selection.Find(b.asked, s.Part()) != nil {
+		if slices.Contains(s.Needs, live.Part()) && !slices.Contains(users, s.Name) && selection.Find(b.asked, s.Part()) != nil {
 			users = append(users, s.Name)
 		}
 	}
-	text := fmt.Sprintf("The current network %s stays, though it differs from the one in the backup (%s)%s.", there.Name, inNetwork(changes), inUse(users))
-	held := selection.Find(b.parts.Held, there.Part())
+	text := fmt.Sprintf("The current network %s stays, though it differs from the one in the backup (%s)%s.", live.Name, describeNetworkDifferences(changes), inUse(users))
+	held := selection.Find(b.parts.Held, live.Part())
 	// A different subnet alone is an adaptation, and needs no follow-up task.
-	if held == nil || selection.Excluded(b.In.Exclude, *held) || len(differences(there, *held)) == 0 {
+	if held == nil || selection.IsObjectExcluded(b.In.Exclude, *held) || len(differences(live, *held)) == 0 {
 		b.Hazard(diag.NotAsItWas, 0, "", "%s", text)
 		return
 	}
-	b.reportMissing(text, "Unless you want it that way (-exclude="+there.Part()+"), remove the network and its services, and repeat the restore.")
+	b.reportMissing(text, "Unless you want it that way (-exclude="+live.Part()+"), remove the network and its services, and repeat the restore.")
 }
 
-// networkFits reports whether a network can be created, and assigns other subnets to it if necessary. It refuses the
+// checkNetworkCanBeCreated reports whether a network can be created, and assigns other subnets to it if necessary. It refuses the
 // network if a node has a local network of that name, a node lacks its driver or config-only network, or no subnet is
 // free.
-func (b objectChoice) networkFits(o *objectMade) bool {
+func (b objectChoice) checkNetworkCanBeCreated(o *objectMade) bool {
 	for _, n := range b.parts.Live {
 		if n.Kind != "node" || len(n.Networks) == 0 { // This node's engine was not queried.
 			continue
@@ -195,18 +195,18 @@ func (b objectChoice) networkFits(o *objectMade) bool {
 			return false
 		}
 	}
-	return b.addresses(o)
+	return b.assignFreeSubnets(o)
 }
 
-// addresses replaces the subnets of a restored network that other networks now use, and reports whether that succeeded.
+// assignFreeSubnets replaces the subnets of a restored network that other networks now use, and reports whether that succeeded.
 // If not, it refuses the network. Swarm allocates only a single IPv4 subnet by itself, so the choice is left to Swarm
 // only for a network that had nothing more.
-func (b objectChoice) addresses(o *objectMade) bool {
-	taken := slices.DeleteFunc(slices.Clone(o.Subnets), func(subnet string) bool { return b.subnetTaken(subnet) == "" })
+func (b objectChoice) assignFreeSubnets(o *objectMade) bool {
+	taken := slices.DeleteFunc(slices.Clone(o.Subnets), func(subnet string) bool { return b.networkUsingSubnet(subnet) == "" })
 	if len(taken) == 0 {
 		return true
 	}
-	other := b.subnetTaken(taken[0])
+	other := b.networkUsingSubnet(taken[0])
 	o.otherSubnet = len(o.Subnets) == 1 && isIPv4(taken[0])
 	if o.otherSubnet {
 		b.Hazard(diag.NotAsItWas, 0, "", "Network %s gets another subnet, because network %s now uses its old one, %s", o.Name, other, taken[0])
@@ -217,12 +217,12 @@ func (b objectChoice) addresses(o *objectMade) bool {
 		if slices.Contains(taken, was) {
 			subnet = ""
 			if isIPv4(was) {
-				subnet = b.freeSubnet(o.subnets)
+				subnet = b.firstFreeSubnet(o.subnets)
 			}
 		}
 		if subnet == "" {
-			b.refuse(o.Spec, fmt.Sprintf("Create the network yourself with a free one (docker network create --subnet), or remove network %s. Then plan again.", b.subnetTaken(was)),
-				"Network %s had the subnet %s, which network %s uses now, and the swarm chooses no other for it", o.Name, was, b.subnetTaken(was))
+			b.refuse(o.Spec, fmt.Sprintf("Create the network yourself with a free one (docker network create --subnet), or remove network %s. Then plan again.", b.networkUsingSubnet(was)),
+				"Network %s had the subnet %s, which network %s uses now, and the swarm chooses no other for it", o.Name, was, b.networkUsingSubnet(was))
 			return false
 		}
 		o.subnets = append(o.subnets, subnet)
@@ -236,8 +236,8 @@ func isIPv4(subnet string) bool {
 	return err == nil && prefix.Addr().Is4()
 }
 
-// subnetTaken returns the name of a live network that overlaps a subnet, or "" if there is none.
-func (b objectChoice) subnetTaken(subnet string) string {
+// networkUsingSubnet returns the name of a live network that overlaps a subnet, or "" if there is none.
+func (b objectChoice) networkUsingSubnet(subnet string) string {
 	for _, o := range b.parts.Live {
 		if o.Kind == "network" && state.Overlapping([]string{subnet}, o.Subnets) != "" {
 			return o.Name
@@ -246,10 +246,10 @@ func (b objectChoice) subnetTaken(subnet string) string {
 	return ""
 }
 
-// freeSubnet returns the first subnet in the swarm's address pool that overlaps no live or planned network and none of
+// firstFreeSubnet returns the first subnet in the swarm's address pool that overlaps no live or planned network and none of
 // the given subnets, or "" if there is none. It also avoids the backup's networks, which may be restored later.
-func (b objectChoice) freeSubnet(but []string) string {
-	used := slices.Clone(but)
+func (b objectChoice) firstFreeSubnet(reserved []string) string {
+	used := slices.Clone(reserved)
 	for _, o := range slices.Concat(b.parts.Live, b.parts.Held) {
 		used = append(used, o.Subnets...)
 	}
@@ -265,7 +265,7 @@ func (b objectChoice) freeSubnet(but []string) string {
 		if err != nil || !pool.Addr().Is4() || bits < pool.Bits() || bits > 30 {
 			continue
 		}
-		for at := pool.Masked().Addr(); at.IsValid() && pool.Contains(at); at = after(at, bits) {
+		for at := pool.Masked().Addr(); at.IsValid() && pool.Contains(at); at = addressAfterSubnet(at, bits) {
 			if subnet := netip.PrefixFrom(at, bits).String(); state.Overlapping([]string{subnet}, used) == "" {
 				return subnet
 			}
@@ -274,9 +274,9 @@ func (b objectChoice) freeSubnet(but []string) string {
 	return ""
 }
 
-// after returns the first address after the IPv4 subnet with the given base address and prefix length. It returns the
+// addressAfterSubnet returns the first address after the IPv4 subnet with the given base address and prefix length. It returns the
 // zero value at the end of the address space.
-func after(at netip.Addr, bits int) netip.Addr {
+func addressAfterSubnet(at netip.Addr, bits int) netip.Addr {
 	a := at.As4()
 	next := uint64(a[0])<<24 | uint64(a[1])<<16 | uint64(a[2])<<8 | uint64(a[3]) + 1<<(32-bits)
 	if next > 1<<32-1 {

@@ -64,7 +64,7 @@ func differences(now, held state.Spec) []specdiff.Field {
 
 // steps bring all of it back: data, images and what services refer to come before them.
 func (b objectWriter) steps(r data.Restore) {
-	adapted := lists.Map(b.services(), func(a *state.Application) string { return a.Name })
+	adapted := lists.Map(b.plannedServices(), func(a *state.Application) string { return a.Name })
 	for _, load := range r.Images {
 		adapted = append(adapted, load.Waiting...)
 	}
@@ -74,7 +74,7 @@ func (b objectWriter) steps(r data.Restore) {
 			r.Wait.Services, r.Objects.Services = append(r.Wait.Services, o.Name), append(r.Objects.Services, document.ObjectBack{Name: o.Name, ID: o.ID})
 		}
 	}
-	b.connect(&r)
+	b.addNetworkConnectionStep(&r)
 	b.Data.RestoreSteps(r)
 	b.warnOfObjects()
 }
@@ -82,10 +82,10 @@ func (b objectWriter) steps(r data.Restore) {
 // definitions returns the steps of the objects. The servers of a restore's dumps are made and fed before their clients.
 func (b objectWriter) definitions(r data.Restore, adapted []string) *data.Objects {
 	for i, o := range b.made {
-		b.made[i].home = b.homeOf(o, r.List)
+		b.made[i].home = b.startNodeID(o, r.List)
 	}
 	for i, o := range b.updated {
-		b.updated[i].home = b.homeOf(o, r.List)
+		b.updated[i].home = b.startNodeID(o, r.List)
 	}
 	all := &data.Objects{}
 	servers := lists.Map(lists.Filter(r.List, data.Restored.IsDump), func(d data.Restored) string { return d.Place.Dump.Service })
@@ -120,7 +120,7 @@ func (b objectWriter) objectSteps(isDue func(objectMade) bool) (steps []data.Def
 // warnOfObjects says what of the objects can't be as it was.
 func (b objectWriter) warnOfObjects() {
 	for _, o := range slices.Concat(b.made, b.updated) {
-		b.untied(o)
+		b.warnIfNotConstrainedToVolume(o)
 	}
 	b.drivers()
 	b.clusterVolumes()
@@ -182,7 +182,7 @@ func (b objectWriter) create(kind string, list []objectMade) data.Definition {
 		objects = append(objects, object)
 	}
 	reason := fmt.Sprintf("Creates %s from backup %s: %s", words.Plural(len(list), "the missing "+kind, "the missing "+kind+"s"), b.parts.Backup, words.Few(named, 12))
-	if len(along) > 0 && len(b.newer) == 0 { // nobody names objects in a recovery
+	if len(along) > 0 && len(b.newerBackups) == 0 { // nobody names objects in a recovery
 		reason += ". You did not name these, but services need them: " + words.Few(along, 8)
 	}
 	reason += map[string]string{
@@ -333,7 +333,7 @@ func (b objectWriter) warnOfDangling() {
 	for _, s := range b.parts.Live {
 		staysDangling := len(s.Dangling) > 0 && !slices.ContainsFunc(b.updated, func(o objectMade) bool { return o.Part() == s.Part() })
 		for _, part := range s.Dangling {
-			if !staysDangling || !isAsked(s.Part()) && !isAsked(part) || selection.Excluded(b.In.Exclude, s) {
+			if !staysDangling || !isAsked(s.Part()) && !isAsked(part) || selection.IsObjectExcluded(b.In.Exclude, s) {
 				continue
 			}
 			_, name, _ := strings.Cut(part, ".")
@@ -352,7 +352,7 @@ func (b objectChoice) reportOtherValues() {
 		part := held.Part()
 		users := lists.Filter(b.asked, func(s state.Spec) bool { return slices.Contains(s.Needs, part) })
 		isWanted := len(users) > 0 || selection.Find(b.asked, part) != nil && !b.named(held)
-		if !isWanted || b.refused || selection.Excluded(b.In.Exclude, held) {
+		if !isWanted || b.refused || selection.IsObjectExcluded(b.In.Exclude, held) {
 			continue
 		}
 		if now := selection.Find(b.parts.Live, part); now == nil || len(differences(*now, held)) == 0 {
@@ -391,7 +391,7 @@ func repointCommand(service state.Spec, part, source string) string {
 // refuseDangling refuses a rollback that could not stop a service: Swarm accepts no update that keeps a reference
 // to a deleted secret or config.
 func (b *rollback) refuseDangling() {
-	for _, name := range b.runningServices() {
+	for _, name := range b.servicesToStop() {
 		s := selection.Find(b.parts.Live, "service."+name)
 		if s == nil || len(s.Dangling) == 0 {
 			continue

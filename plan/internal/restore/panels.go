@@ -20,9 +20,9 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// noteDependencies records in the plan which restored applications depend on the restored data of other applications,
+// recordDataDependencies records in the plan which restored applications depend on the restored data of other applications,
 // either in the backup or now. held maps each application to those that it uses in the backup.
-func (b objectWriter) noteDependencies(r data.Restore, held map[string][]string, restored []string) {
+func (b objectWriter) recordDataDependencies(r data.Restore, held map[string][]string, restored []string) {
 	var owners []string
 	// A source that only fills an empty location has no state to protect.
 	for _, d := range lists.Filter(r.List, func(d data.Restored) bool { return !d.Fills }) {
@@ -53,11 +53,11 @@ func (b objectWriter) warnOfDependencies(r data.Restore) {
 			uses[name] = slices.Concat(uses[name], used)
 		}
 	}
-	b.noteDependencies(r, uses, restored)
+	b.recordDataDependencies(r, uses, restored)
 	for _, name := range applications.Required(uses, restored...) {
 		users := lists.Filter(restored, func(user string) bool { return slices.Contains(applications.Required(uses, user), name) })
 		text := fmt.Sprintf("%s %s %s, ", words.Some(users), words.Plural(len(users), "uses", "use"), name)
-		kept := b.keptData(r, func(application string) bool { return application == name })
+		kept := b.unrestoredDataIDs(r, func(application string) bool { return application == name })
 		kind, isGone := document.TaskOptional, !hasApplication(live, name)
 		switch {
 		case isGone:
@@ -91,7 +91,7 @@ func (b objectWriter) warnOfDependencies(r data.Restore) {
 }
 
 func serviceWorkload(s state.Spec) panels.Workload {
-	return panels.Workload{Name: s.Name, Application: selection.OwnerOf(s), Image: s.Fields["image"].Value, Needs: s.Needs}
+	return panels.Workload{Name: s.Name, Application: selection.ApplicationNameOf(s), Image: s.Fields["image"].Value, Needs: s.Needs}
 }
 
 // liveWorkloads returns the services and standalone containers that currently exist.
@@ -141,15 +141,15 @@ func hasApplication(list []panels.Workload, name string) bool {
 	return slices.ContainsFunc(list, func(w panels.Workload) bool { return w.Application == name })
 }
 
-// warnOfPanels adds the follow-up tasks for each deployment panel, such as Dokploy or Portainer, that runs in the
+// addPanelTasks adds the follow-up tasks for each deployment panel, such as Dokploy or Portainer, that runs in the
 // swarm. A panel keeps its own record of the applications, which may no longer match after the restore.
-func (b objectWriter) warnOfPanels(r data.Restore) {
+func (b objectWriter) addPanelTasks(r data.Restore) {
 	live, restored := b.liveWorkloads(), b.restoredWorkloads(r)
 	for _, panel := range panels.Table {
 		own := lists.Find(live, panel.Is).Application
 		recordOwner := cmp.Or(panel.RecordService, own)
 		restoresRecord := slices.ContainsFunc(r.List, func(d data.Restored) bool {
-			return holdsFile(d.Held, panel.RecordFile) || panel.RecordFile == "" && d.Held.Application == recordOwner
+			return directoryContainsFile(d.Held, panel.RecordFile) || panel.RecordFile == "" && d.Held.Application == recordOwner
 		})
 		if own == "" {
 			continue
@@ -159,7 +159,7 @@ func (b objectWriter) warnOfPanels(r data.Restore) {
 		kept := lists.Filter(managed, exists)
 		deleted := slices.DeleteFunc(managed, exists)
 		if restoresRecord {
-			b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: recordCost(panel), Remedy: "Those keep running. Note their settings first."})
+			b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: panelRecordSideEffectsMessage(panel), Remedy: "Those keep running. Note their settings first."})
 		}
 		if len(kept) > 0 && !restoresRecord && b.from.Backup.IsUndo() {
 			b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: panel.Name + "'s record stays as it is.",
@@ -170,11 +170,11 @@ func (b objectWriter) warnOfPanels(r data.Restore) {
 			if releases = lists.Filter(releases, func(text string) bool { return text != "" }); len(releases) > 0 {
 				instruction += ": " + strings.Join(releases, "; ")
 			}
-			b.panelTask(ownRecord(panel, kept)+panel.Redeploy+" undoes the rollback.", instruction+".")
+			b.addRequiredPanelTask(panelRecordNotRestoredMessage(panel, kept)+panel.Redeploy+" undoes the rollback.", instruction+".")
 		}
 		if len(deleted) > 0 && !restoresRecord {
-			instruction, commands := b.recordRemedy(panel, recordOwner)
-			b.panelTask(ownRecord(panel, deleted)+panel.Deleted, instruction, commands...)
+			instruction, commands := b.panelRecordRemedy(panel, recordOwner)
+			b.addRequiredPanelTask(panelRecordNotRestoredMessage(panel, deleted)+panel.Deleted, instruction, commands...)
 		}
 	}
 }
@@ -188,19 +188,19 @@ func (p *Planner) warnOfPanelAddress(r data.Restore) {
 	for _, panel := range panels.Table {
 		runs := slices.ContainsFunc(r.To.Services, func(a state.Application) bool { return panel.Is(panels.Workload{Name: a.Name, Image: a.Image}) })
 		if hasMoved && runs && panel.NewAddress != "" {
-			p.panelTask(panel.Name+" remembers its old host.", panel.NewAddress)
+			p.addRequiredPanelTask(panel.Name+" remembers its old host.", panel.NewAddress)
 		}
 	}
 }
 
-// panelTask adds a required follow-up task that concerns a deployment panel.
-func (p *common) panelTask(cause, instruction string, commands ...string) {
+// addRequiredPanelTask adds a required follow-up task that concerns a deployment panel.
+func (p *common) addRequiredPanelTask(cause, instruction string, commands ...string) {
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: cause, Remedy: instruction}.AsTask(document.TaskRequired, commands...))
 }
 
-// ownRecord returns a sentence, with a trailing space, that says that a panel's own record of some workloads is not
+// panelRecordNotRestoredMessage returns a sentence, with a trailing space, that says that a panel's own record of some workloads is not
 // restored.
-func ownRecord(panel panels.Panel, list []panels.Workload) string {
+func panelRecordNotRestoredMessage(panel panels.Panel, list []panels.Workload) string {
 	verb := "keeps"
 	if slices.ContainsFunc(list, panels.Workload.IsGrouped) { // A stack does not show who deployed it.
 		verb = "may keep"
@@ -208,22 +208,22 @@ func ownRecord(panel panels.Panel, list []panels.Workload) string {
 	return fmt.Sprintf("%s %s its own record of %s, which is not restored. ", panel.Name, verb, words.Some(lists.Set(lists.Map(list, panel.ApplicationName))))
 }
 
-// recordCost returns a sentence on the side effects of restoring a panel's record of its applications.
-func recordCost(panel panels.Panel) string {
+// panelRecordSideEffectsMessage returns a sentence on the side effects of restoring a panel's record of its applications.
+func panelRecordSideEffectsMessage(panel panels.Panel) string {
 	return "Restoring the record takes the settings of all applications in " + panel.Name + " back, and the panel forgets those created since this backup."
 }
 
-// recordRemedy returns the instruction and the commands for restoring a panel's record of its applications. owner is
+// panelRecordRemedy returns the instruction and the commands for restoring a panel's record of its applications. owner is
 // the application that stores the record.
-func (b objectWriter) recordRemedy(panel panels.Panel, owner string) (instruction string, commands []string) {
-	commands = b.fileCommands(panel.RecordFile)
-	if panel.RecordFile == "" && slices.Contains(latest.HeldApplications(b.parts, b.from.Backup), owner) {
+func (b objectWriter) panelRecordRemedy(panel panels.Panel, owner string) (instruction string, commands []string) {
+	commands = b.restoreFileCommands(panel.RecordFile)
+	if panel.RecordFile == "" && slices.Contains(latest.ApplicationsInBackup(b.parts, b.from.Backup), owner) {
 		commands = []string{"requeen apply -restore=" + b.parts.Backup + " -only=" + selection.ApplicationPrefix + owner}
 	}
 	if len(commands) == 0 {
 		return "This backup lacks the record, " + cmp.Or(panel.RecordFile, selection.ApplicationPrefix+owner) + ". Restore that from another one", []string{"requeen backup list"}
 	}
-	cost := recordCost(panel)
+	cost := panelRecordSideEffectsMessage(panel)
 	others := lists.Filter(b.liveWorkloads(), func(w panels.Workload) bool { return w.Application == owner && w.IsGrouped() && !panel.Is(w) })
 	if len(others) > 0 && panel.RecordFile == "" {
 		cost += " It also rolls back " + words.Some(lists.Map(others, func(w panels.Workload) string { return w.Name })) + ", data included."
@@ -231,15 +231,15 @@ func (b objectWriter) recordRemedy(panel panels.Panel, owner string) (instructio
 	return cost + " If the application was deployed there and is missing, run this" + panel.Reload, commands
 }
 
-// holdsFile reports whether a source is a directory that was backed up, and file is a path inside that directory.
-func holdsFile(d state.BackupData, file string) bool {
+// directoryContainsFile reports whether a source is a directory that was backed up, and file is a path inside that directory.
+func directoryContainsFile(d state.BackupData, file string) bool {
 	return d.Kind == state.DataDirectory && !d.Missing && strings.HasPrefix(file, d.Subject()+"/")
 }
 
-// fileCommands returns the command that restores a single file of a host, or nil if the backup lacks the file's
+// restoreFileCommands returns the command that restores a single file of a host, or nil if the backup lacks the file's
 // directory.
-func (b objectWriter) fileCommands(file string) []string {
-	d := lists.Pointer(b.from.Backup.Data, func(d *state.BackupData) bool { return holdsFile(*d, file) })
+func (b objectWriter) restoreFileCommands(file string) []string {
+	d := lists.Pointer(b.from.Backup.Data, func(d *state.BackupData) bool { return directoryContainsFile(*d, file) })
 	if d == nil {
 		return nil
 	}

@@ -22,13 +22,13 @@ import (
 // variables appear in the plan.
 
 var (
-	passwordVariable  = regexp.MustCompile(`(?i)^env\.(.*PASS(?:WORD|WD).*|(?:.*_)?(?:PASS|PW)(?:_.*)?|.*_(?:PWD|AUTH)(?:_FILE)?)$`)
-	certificateSecret = regexp.MustCompile(`(?i)[._-](tls|ssl|cert|crt|pem)($|[^a-z])`)
+	passwordVariablePattern  = regexp.MustCompile(`(?i)^env\.(.*PASS(?:WORD|WD).*|(?:.*_)?(?:PASS|PW)(?:_.*)?|.*_(?:PWD|AUTH)(?:_FILE)?)$`)
+	certificateSecretPattern = regexp.MustCompile(`(?i)[._-](tls|ssl|cert|crt|pem)($|[^a-z])`)
 )
 
-// warnOfPasswords adds a follow-up task for each database that the steps restore and whose passwords may have changed
+// warnOfChangedPasswords adds a follow-up task for each database that the steps restore and whose passwords may have changed
 // since the backup.
-func (p *Planner) warnOfPasswords(steps []document.Step) {
+func (p *Planner) warnOfChangedPasswords(steps []document.Step) {
 	var seen []string
 	for _, s := range lists.Filter(steps, func(s document.Step) bool { return s.Kind == document.RestoreVolume }) {
 		r := s.DataRestore
@@ -104,24 +104,24 @@ func changedCredentials(parts *state.Parts, service, container string) (names []
 		for _, part := range lists.Set(slices.Concat(was.Needs, is.Needs)) {
 			name, isSecret := strings.CutPrefix(part, "secret.")
 			isKept := slices.Contains(was.Needs, part) && slices.Contains(is.Needs, part)
-			if !isSecret || certificateSecret.MatchString(part) {
+			if !isSecret || certificateSecretPattern.MatchString(part) {
 				continue
 			}
-			if !isKept || hasOtherValue(parts, part) {
+			if !isKept || hasSecretValueChanged(parts, part) {
 				names = append(names, "secret "+name)
 			}
 		}
 	}
 	for _, path := range paths {
-		if match := passwordVariable.FindStringSubmatch(path); match != nil {
+		if match := passwordVariablePattern.FindStringSubmatch(path); match != nil {
 			names = append(names, "variable "+match[1])
 		}
 	}
 	return names
 }
 
-// hasOtherValue reports whether a secret has been recreated since the backup, with the same name and another value.
-func hasOtherValue(parts *state.Parts, secret string) bool {
+// hasSecretValueChanged reports whether a secret has been recreated since the backup, with the same name and another value.
+func hasSecretValueChanged(parts *state.Parts, secret string) bool {
 	was, is := selection.Find(parts.Held, secret), selection.Find(parts.Live, secret)
 	return was != nil && is != nil && was.Fields["data"] != is.Fields["data"]
 }

@@ -68,17 +68,17 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	}
 	c, why := p.finder.BackupByID(r.Backup)
 	if c != nil {
-		c, why = p.withRecordedNewer(c, r)
+		c, why = p.withRecordedNewerBackups(c, r)
 	}
 	without := " To start them with the current data instead: " + KeepPlaces(wanted)
 	if c == nil {
 		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and can't continue: "+why, "Fix that, then plan again."+without)
 		return
 	}
-	if p.Refill.awaitsRefill(r) {
+	if p.Refill.supersedesPendingRestore(r) {
 		return
 	}
-	c, unfit := p.Inner.withRenamed(c, wanted)
+	c, unfit := p.Inner.withRenamedSources(c, wanted)
 	c, unread := p.Inner.WithInner(c, wanted)
 	choose, possible := p.places.Restorable, p.restorableAlone(c, r, wanted)
 	if len(r.Again) == 0 && len(possible) > 0 {
@@ -95,16 +95,16 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	next := data.Restore{ID: r.ID, From: c, List: list, Replace: r.Replace, Through: through, Withheld: r.Waiting, Why: "Continues data restore " + r.ID + ", which was interrupted", Purpose: data.Continuation}
 	next.To = p.places.LiveTarget(c.Backup)
 	if r.NewerSpecs && len(r.Again) == 0 { // else somebody has deployed since
-		if why := p.defineNewer(&next); why != "" {
+		if why := p.addNewerSpecSteps(&next); why != "" {
 			stuck(diag.LeftoverStuck, "A recovery was interrupted, and can't take specs from a newer backup. "+why, "Fix that, then plan again."+without)
 			return
 		}
-		p.defineServers(&next)
+		p.addOlderDatabaseSpecSteps(&next)
 	}
 	if r.ID == p.Cluster.Observed.Swarm.Epoch { // of a recovery
 		p.chooseRecoveredImages(next, r.Waiting)
 	}
-	p.noteNewer(&next)
+	p.recordNewerBackupsUsed(&next)
 	p.Data.DropUnfulfilledConstraints(next)
 	next.Images = p.images.ImageLoads(c.Backup, next.To, func(id string) bool { return slices.Contains(wanted, id) }, false)
 	next.Wait.Faults, u = p.Data.Containers.ChooseContainers(&next, func(c data.Container) bool { return slices.Contains(wanted, c.Held.ID()) })
@@ -113,7 +113,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		return
 	}
 	if r.ID == p.Cluster.Observed.Swarm.Epoch {
-		next.Wait.Faults = append(next.Wait.Faults, p.heldElsewhere(next)...)
+		next.Wait.Faults = append(next.Wait.Faults, p.faultsForDataInOtherBackups(next)...)
 	}
 	holdsUpNothing := len(r.Waiting)+len(r.Again)+len(r.Stopped)+len(next.List)+len(next.Containers) == 0
 	if away := p.Data.Containers.AwayNodes(c.Backup, wanted); len(away) > 0 && holdsUpNothing {
@@ -123,7 +123,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	}
 	if len(r.Again) == 0 {
 		p.Data.RestoreSteps(next)
-		p.comparer.compareContainers(c, next.Containers...)
+		p.comparisons.addContainersToComparison(c, next.Containers...)
 		return
 	}
 	p.restoreOvertaken(r, next, wanted)

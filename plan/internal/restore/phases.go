@@ -25,8 +25,8 @@ type (
 	// InnerSources derives additional sources from those in a backup: the paths that an application owns inside a
 	// shared directory, and the sources that are restored under a new name.
 	InnerSources struct{ *common }
-	// comparer plans the checks with which apply compares the restored services and containers with the backup.
-	comparer struct{ *common }
+	// comparisonPlanner plans the checks with which apply compares the restored services and containers with the backup.
+	comparisonPlanner struct{ *common }
 )
 
 // common holds the state and the helpers that all planners in this package share.
@@ -38,15 +38,15 @@ type common struct {
 	Data     *data.Planner
 	Inner    *InnerSources
 
-	finder   *latest.Finder
-	search   *latest.Search
-	hosts    *hosts.Checks
-	places   *data.Places
-	images   *data.Images
-	comparer *comparer
-	newer    []newer // newer lists the newer partial backups that the recovery uses, newest first.
-	// serverOrigins maps the name of a database service to the older backup from which a recovery takes its spec.
-	serverOrigins map[string]*lineage.Candidate
+	finder       *latest.Finder
+	search       *latest.Search
+	hosts        *hosts.Checks
+	places       *data.Places
+	images       *data.Images
+	comparisons  *comparisonPlanner
+	newerBackups []newerPartialBackup // newer lists the newer partial backups that the recovery uses, newest first.
+	// databaseSpecBackups maps the name of a database service to the older backup from which a recovery takes its spec.
+	databaseSpecBackups map[string]*lineage.Candidate
 }
 
 // NewPlanner returns the Planner of a draft.
@@ -55,7 +55,7 @@ func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks) *Pl
 	c := &common{Draft: d, Data: steps, finder: finder, search: latest.NewSearch(finder), hosts: checks, places: steps.Places, images: steps.Images}
 	p := &Planner{common: c}
 	c.Inner = &InnerSources{c}
-	c.comparer = &comparer{c}
+	c.comparisons = &comparisonPlanner{c}
 	p.Refill = &Refill{common: c, planner: p}
 	return p
 }
@@ -73,7 +73,7 @@ func (p *Planner) withScratchPlan() *common {
 // would stop a service whose database is in an anonymous volume that is not restored.
 func (p *Planner) PlanParts() {
 	before := len(p.Plan.Steps)
-	p.restorePartsAsked()
+	p.planRequestedParts()
 	var stopped []string
 	for _, s := range p.Plan.Steps[before:] {
 		if s.Kind == document.Quiesce && s.DataRestore != nil {
@@ -82,13 +82,13 @@ func (p *Planner) PlanParts() {
 	}
 	slices.Sort(stopped)
 	for _, service := range slices.Compact(stopped) {
-		if db := p.Cluster.Workloads.DatabaseLostByStop(service); db != nil && !p.restoresAnonymous(db) {
+		if db := p.Cluster.Workloads.DatabaseLostByStop(service); db != nil && !p.restoresAnonymousVolume(db) {
 			p.Plan.Steps, p.Plan.Rollback, p.Plan.Comparisons = p.Plan.Steps[:before], nil, nil
 			p.Unmet(cluster.Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore data of backup " + p.In.Restore},
 				Reason: "The service " + db.Reason() + ".", Remedy: db.Remedy() + "."})
 		}
 	}
-	p.warnOfPasswords(p.Plan.Steps[before:])
+	p.warnOfChangedPasswords(p.Plan.Steps[before:])
 }
 
 // PlanFiles plans the step that restores the single files that -files names.
@@ -174,15 +174,15 @@ func (p *Planner) FinishRecovery() {
 	if !slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Adapt }) {
 		p.Data.AdaptStep(r, nil)
 	}
-	delayed := delayedByRecovery(swarm)
-	lacksTasks := len(delayed) > 0 || slices.ContainsFunc(swarm.Applications, p.lacksTask)
+	delayed := servicesInRestartDelay(swarm)
+	lacksTasks := len(delayed) > 0 || slices.ContainsFunc(swarm.Applications, p.hasNoRunningTask)
 	if !slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData) && !lacksTasks {
 		return
 	}
 	if last := len(p.Plan.Steps) - 1; continues && p.Plan.Steps[last].Await != nil { // One wait step serves both.
 		r.Wait, p.Plan.Steps = *p.Plan.Steps[last].Await, p.Plan.Steps[:last]
 	}
-	r.Wait.All, r.Wait.Services, r.Wait.Volumes = true, nil, p.workingVolumes(r)
+	r.Wait.All, r.Wait.Services, r.Wait.Volumes = true, nil, p.volumesUsedByTasks(r)
 	r.Wait.SlowToRestart = delayed
 	p.Data.Await(r)
 	s := &p.Plan.Steps[len(p.Plan.Steps)-1]

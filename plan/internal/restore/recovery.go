@@ -25,15 +25,15 @@ func (p *Planner) AfterRestore(c *lineage.Candidate, target *cluster.Node, to *d
 	for i := range list {
 		list[i].Fills = p.Plan.Move != nil && list[i].Held.Shared // The source cluster of a move may need its share again.
 	}
-	p.applicationSteps(data.Restore{From: c, List: list, Replace: p.In.Restore != "", Through: target, To: to}, nil)
+	p.addApplicationRecoverySteps(data.Restore{From: c, List: list, Replace: p.In.Restore != "", Through: target, To: to}, nil)
 }
 
 // AfterForce adds the steps that recover the backed-up applications after a new cluster has been forced on a surviving
 // manager. Hosts that are new or were wiped get their data from the newest backup. Data that can't be restored is
 // reported as a fault, and does not block the swarm's recovery.
 func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *data.Target) {
-	p.chooseNewer(c, to.Services, func(newer) string { return "" }) // The survivor has the current specs.
-	c = p.composed(c, p.newer, to.Services)
+	p.chooseNewerPartialBackups(c, to.Services, func(newerPartialBackup) string { return "" }) // The survivor has the current specs.
+	c = p.mergeNewerBackups(c, p.newerBackups, to.Services)
 	var lost []string
 	var lacks []state.Fault
 	for _, held := range c.Backup.Data {
@@ -72,17 +72,17 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 		}
 		if len(lost) > 0 {
 			text := fmt.Sprintf("%s %s not restored. %s Once that is fixed: requeen plan -restore=%s%s", words.Few(lost, 8), words.Plural(len(lost), "is", "are"), why, c.Backup.ID, selection.Flags("only", lost))
-			lacks = append(lacks, p.faultsOfLost(c.Backup, lost, text)...)
+			lacks = append(lacks, p.faultsForLostSources(c.Backup, lost, text)...)
 		}
 	} else {
 		r.List = list
 	}
-	p.applicationSteps(r, lacks)
+	p.addApplicationRecoverySteps(r, lacks)
 }
 
-// faultsOfLost returns a fault with the given text for each source in lost. It skips a dump whose database is also
+// faultsForLostSources returns a fault with the given text for each source in lost. It skips a dump whose database is also
 // covered by files in lost.
-func (p *Planner) faultsOfLost(b *state.Backup, lost []string, text string) (faults []state.Fault) {
+func (p *Planner) faultsForLostSources(b *state.Backup, lost []string, text string) (faults []state.Fault) {
 	isLost := func(id string) bool { return slices.Contains(lost, id) }
 	for _, held := range b.Data {
 		if isLost(held.ID()) && (held.Dump == nil || !p.places.IsRedundant(b, held, isLost)) {
@@ -97,11 +97,11 @@ func (p *Planner) faultsOfLost(b *state.Backup, lost []string, text string) (fau
 // No service is adapted to replacement nodes.
 func (p *Planner) AwaitUnprotected(survivor *cluster.Node, to *data.Target) {
 	to.Successions = nil
-	p.Data.Await(data.Restore{Purpose: data.Recovery, Through: survivor, To: to, AwaitsNone: p.takesSwarmAlone()})
+	p.Data.Await(data.Restore{Purpose: data.Recovery, Through: survivor, To: to, AwaitsNone: p.backsUpNoApplications()})
 }
 
-// takesSwarmAlone reports whether the configuration has backup blocks, but none of them backs up applications.
-func (p *Planner) takesSwarmAlone() bool {
+// backsUpNoApplications reports whether the configuration has backup blocks, but none of them backs up applications.
+func (p *Planner) backsUpNoApplications() bool {
 	blocks := p.Cluster.Declared.Backups
 	return len(blocks) > 0 && !slices.ContainsFunc(blocks, func(b schema.Backup) bool { return b.Applications != nil })
 }
@@ -110,27 +110,27 @@ func (p *Planner) takesSwarmAlone() bool {
 // the content of the Raft log, or nil if no log was read. The tasks in the log are ignored: if a node stopped before
 // the managers, its tasks are pending there or have moved away from their data.
 func (p *Planner) AfterStart(through *cluster.Node, store *state.Store) {
-	if p.takesSwarmAlone() || store != nil && len(store.Applications) == 0 {
+	if p.backsUpNoApplications() || store != nil && len(store.Applications) == 0 {
 		return
 	}
 	p.Data.Await(data.Restore{Purpose: data.Recovery, Through: through, Wait: document.ServiceWait{All: true}})
 }
 
-// applicationSteps adds the steps and warnings that recover the applications once the new cluster exists. lacks lists
+// addApplicationRecoverySteps adds the steps and warnings that recover the applications once the new cluster exists. lacks lists
 // the data that is already known not to be restored.
-func (p *Planner) applicationSteps(r data.Restore, lacks []state.Fault) {
+func (p *Planner) addApplicationRecoverySteps(r data.Restore, faults []state.Fault) {
 	b := r.From.Backup
 	r.ID, r.Purpose = p.Plan.Recovery.ID, data.Recovery
 	if p.Plan.Recovery.Rung == document.RungRestore {
-		if why := p.defineNewer(&r); why != "" { // Each application was only checked on its own.
-			lacks = append(lacks, state.NotRestored("Not all services get their newer specs. "+why))
+		if why := p.addNewerSpecSteps(&r); why != "" { // Each application was only checked on its own.
+			faults = append(faults, state.NotRestored("Not all services get their newer specs. "+why))
 		}
-		p.defineServers(&r)
+		p.addOlderDatabaseSpecSteps(&r)
 		ran := lists.Filter(r.To.Services, func(a state.Application) bool { return a.IsToRun() })
 		p.chooseRecoveredImages(r, lists.Map(ran, func(a state.Application) string { return a.Name }))
 	}
-	lacks = append(lacks, p.heldElsewhere(r)...)
-	p.noteNewer(&r)
+	faults = append(faults, p.faultsForDataInOtherBackups(r)...)
+	p.recordNewerBackupsUsed(&r)
 	p.Data.DropUnfulfilledConstraints(r)
 	if !r.WithoutImages {
 		r.Images = p.images.ImageLoads(b, r.To, p.WantsPart, r.Replace)
@@ -138,14 +138,14 @@ func (p *Planner) applicationSteps(r data.Restore, lacks []state.Fault) {
 	lost, _ := p.Data.Containers.ChooseContainers(&r, func(c data.Container) bool { return p.WantsPart(c.Held.ID()) && (r.Replace || c.IsLost()) })
 	r.Wait = document.ServiceWait{
 		All:     !r.To.Known,
-		Volumes: append(p.workingVolumes(r), p.Data.DumpedVolumes(r)...),
-		Faults:  slices.Concat(lacks, lost, p.lackingFound(r), p.Data.LackingDumps(r)),
+		Volumes: append(p.volumesUsedByTasks(r), p.Data.DumpedVolumes(r)...),
+		Faults:  slices.Concat(faults, lost, p.faultsForUnreadSources(r), p.Data.LackingDumps(r)),
 	}
 	p.Data.RestoreSteps(r)
-	p.compareRecovered(r)
+	p.planComparisonAfterRecovery(r)
 	p.warnOfPanelAddress(r)
 	p.Data.ContainersHazard(r)
-	p.warnOfOneShots(r)
+	p.warnOfStoppedInitContainers(r)
 	p.Data.WarnOfSkipped(r, p.Data.HasLostHost)
 	p.Data.LostDatabasesHazard(b, func(string) bool { return true })
 	for _, text := range state.FaultTexts(r.Wait.Faults) {
@@ -153,14 +153,14 @@ func (p *Planner) applicationSteps(r data.Restore, lacks []state.Fault) {
 	}
 }
 
-// warnOfOneShots warns about restored containers that stay stopped, and that may have initialized a volume that is not
+// warnOfStoppedInitContainers warns about restored containers that stay stopped, and that may have initialized a volume that is not
 // in the backup and that a running container needs.
-func (p *Planner) warnOfOneShots(r data.Restore) {
+func (p *Planner) warnOfStoppedInitContainers(r data.Restore) {
 	for _, c := range r.Containers {
 		for _, m := range c.Held.Mounts {
 			place := &cluster.Source{Kind: state.DataVolume, Volume: m.Source}
 			isHeld := slices.ContainsFunc(r.From.Backup.Data, func(d state.BackupData) bool {
-				return d.Subject() == m.Source || p.placeOf(r.From.Backup, d).Volume == m.Source
+				return d.Subject() == m.Source || p.restoreLocationOf(r.From.Backup, d).Volume == m.Source
 			})
 			isWritableVolume := m.Type == state.MountVolume && !m.ReadOnly
 			mayFill := !c.Held.Running && isWritableVolume && !isHeld && c.Node.Content(place) != cluster.ContentData
@@ -176,9 +176,9 @@ func (p *Planner) warnOfOneShots(r data.Restore) {
 	}
 }
 
-// lackingFound returns a fault for each automatically found source that the backup could not read, and that no
+// faultsForUnreadSources returns a fault for each automatically found source that the backup could not read, and that no
 // surviving host has.
-func (p *Planner) lackingFound(r data.Restore) (faults []state.Fault) {
+func (p *Planner) faultsForUnreadSources(r data.Restore) (faults []state.Fault) {
 	for _, held := range r.From.Backup.Data {
 		isUnreadData := held.Found && held.Missing && held.Kind != state.DataImage
 		if !isUnreadData || !p.WantsPart(held.ID()) || p.Cluster.Durability.IsDisposableCopy(held) {
@@ -199,9 +199,9 @@ func (p *Planner) lackingFound(r data.Restore) (faults []state.Fault) {
 	return faults
 }
 
-// workingVolumes returns the node-local volumes that tasks used when the backup was made, each with the node that holds
+// volumesUsedByTasks returns the node-local volumes that tasks used when the backup was made, each with the node that holds
 // its current data.
-func (p *Planner) workingVolumes(r data.Restore) (list []document.VolumeAt) {
+func (p *Planner) volumesUsedByTasks(r data.Restore) (list []document.VolumeAt) {
 	b := r.From.Backup
 	for _, held := range b.Data {
 		d, placed := p.Cluster.Locator.PlaceOf(b, held)
@@ -227,7 +227,7 @@ func (p *Planner) UnfinishedFrom() *lineage.Candidate {
 	if !p.Cluster.Quorum.IsSwarmUsable() || p.Cluster.Observed.Swarm.Epoch == "" {
 		return nil
 	}
-	if r := p.recoveryRestore(); r != nil {
+	if r := p.pendingRecoveryRestore(); r != nil {
 		if c, _ := p.finder.BackupByID(r.Backup); c != nil && p.finder.ProtectsApplications(c.Backup) {
 			return c
 		}
@@ -238,9 +238,9 @@ func (p *Planner) UnfinishedFrom() *lineage.Candidate {
 	return nil
 }
 
-// recoveryRestore returns the unfinished data restore that belongs to the swarm's last recovery, or nil if there is
+// pendingRecoveryRestore returns the unfinished data restore that belongs to the swarm's last recovery, or nil if there is
 // none.
-func (p *Planner) recoveryRestore() *cluster.PendingRestore {
+func (p *Planner) pendingRecoveryRestore() *cluster.PendingRestore {
 	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
 		if r.ID == p.Cluster.Observed.Swarm.Epoch {
 			return r
@@ -249,9 +249,9 @@ func (p *Planner) recoveryRestore() *cluster.PendingRestore {
 	return nil
 }
 
-// delayedByRecovery returns the names of the services with a task that has been waiting for a long restart delay since
+// servicesInRestartDelay returns the names of the services with a task that has been waiting for a long restart delay since
 // the swarm's recovery.
-func delayedByRecovery(swarm *state.Swarm) (names []string) {
+func servicesInRestartDelay(swarm *state.Swarm) (names []string) {
 	isDelayed := func(t state.PlannedTask) bool { return t.IsDelayedSince(lineage.BegunAt(swarm.Epoch)) }
 	for _, a := range swarm.Applications {
 		if slices.ContainsFunc(a.Tasks, isDelayed) {
@@ -261,8 +261,8 @@ func delayedByRecovery(swarm *state.Swarm) (names []string) {
 	return names
 }
 
-// lacksTask reports whether a service should have a task, but none is running on a ready node.
-func (p *Planner) lacksTask(a state.Application) bool {
+// hasNoRunningTask reports whether a service should have a task, but none is running on a ready node.
+func (p *Planner) hasNoRunningTask(a state.Application) bool {
 	f := health.Service(p.Cluster.Observed, a.Name)
 	return f.Wanted > 0 && f.Running == 0
 }

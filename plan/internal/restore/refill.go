@@ -23,62 +23,62 @@ import (
 type Refill struct {
 	*common
 	planner *Planner
-	refill  refill
+	choice  refillChoice
 }
 
-// refill holds what a Refill has chosen to restore to the replacement hosts.
-type refill struct {
-	// before restores the files and images before the hosts join, so that no task can start without them.
-	before data.Restore
-	// after restores the dumps and containers, which need the swarm. The hosts are no longer empty by then, so this
+// refillChoice holds what a Refill has chosen to restore to the replacement hosts.
+type refillChoice struct {
+	// beforeJoin restores the files and images before the hosts join, so that no task can start without them.
+	beforeJoin data.Restore
+	// afterJoin restores the dumps and containers, which need the swarm. The hosts are no longer empty by then, so this
 	// restore is recorded in the swarm before they join, and a new plan continues it like any other interrupted
 	// restore.
-	after data.Restore
-	// awaited lists the IDs of the sources that are restored to replacement nodes that have already joined the swarm.
-	awaited []string
-	unmet   *cluster.Unmet // unmet is set if the data can't be restored.
+	afterJoin data.Restore
+	// sourcesForJoinedNodes lists the IDs of the sources that are restored to replacement nodes that have already joined the swarm.
+	sourcesForJoinedNodes []string
+	unmet                 *cluster.Unmet // unmet is set if the data can't be restored.
 }
 
 // PlanRefill chooses the data to restore to the replacement hosts, without adding steps. Each source comes from its own
 // newest backup, because backups continue while a node is lost. Due backups are postponed until the data is restored.
 func (p *Refill) PlanRefill() {
-	hosts := p.refillHosts()
+	hosts := p.joinableEmptyHosts()
 	mayJoin := p.Cluster.Quorum.IsSwarmUsable() && p.Cluster.Quorum.PreferredManager() != nil
 	if !mayJoin || !p.Refills() {
 		return
 	}
 	if len(cluster.PendingRestores(p.Cluster.Observed)) == 0 || p.ComesFirst() {
-		heirs, awaited := p.heirs()
+		heirs, awaited := p.joinedReplacementsLackingData()
 		hosts = append(hosts, heirs...)
-		p.refill.awaited = awaited
+		p.choice.sourcesForJoinedNodes = awaited
 	}
-	f, newest := &p.refill, p.finder.NewestUsable(p.finder.ProtectsApplications)
+	f, newest := &p.choice, p.finder.NewestUsable(p.finder.ProtectsApplications)
 	if newest == nil {
-		f.unmet = p.unreadRepository()
+		f.unmet = p.checkRepositoriesReadable()
 		return
 	}
-	to := p.targetWith(newest.Backup, hosts)
-	if len(hosts) == 0 && !p.namesLostNode(to) {
+	to := p.targetAfterJoin(newest.Backup, hosts)
+	if len(hosts) == 0 && !p.hasServiceConstrainedToLostNode(to) {
 		return
 	}
 	f.unmet = p.chooseRefill(p.withBestCopies(newest), to)
 	if f.unmet != nil {
 		return
 	}
-	if f.before.Brings() || f.after.Brings() {
+	if f.beforeJoin.Brings() || f.afterJoin.Brings() {
 		p.planner.postponeApplicationBackups()
 	}
 }
 
-// refillHosts returns the declared nodes whose hosts are empty and able to join the swarm.
-func (p *Refill) refillHosts() []*cluster.Node {
+// joinableEmptyHosts returns the declared nodes whose hosts are empty and able to join the swarm.
+func (p *Refill) joinableEmptyHosts() []*cluster.Node {
 	return slices.DeleteFunc(p.hosts.EmptyHosts(), func(n *cluster.Node) bool { return !p.hosts.CanJoin(n) })
 }
 
 // Refills reports whether data is restored to empty hosts before they join. It returns false if an interrupted recovery
 // is going to restore all their data anyway.
 func (p *Refill) Refills() bool {
-	return p.isEnabled() && (p.planner.recoveryRestore() == nil || p.ComesFirst())
+	return p.isEnabled() && (p.planner.pendingRecoveryRestore() == nil || p.ComesFirst())
 }
 
 // isEnabled reports whether a refill is possible at all: the swarm is usable, and some block backs up applications.
@@ -87,26 +87,26 @@ func (p *Refill) isEnabled() bool {
 	return hasApplications && p.Cluster.Quorum.IsSwarmUsable()
 }
 
-// unreadRepository returns an unmet goal if a repository with the applications' backups can't be read. It returns nil
+// checkRepositoriesReadable returns an unmet goal if a repository with the applications' backups can't be read. It returns nil
 // otherwise, or if -exclude is given.
-func (p *Refill) unreadRepository() *cluster.Unmet {
+func (p *Refill) checkRepositoriesReadable() *cluster.Unmet {
 	at := slices.IndexFunc(p.Needs, func(n *cluster.Need) bool { return n.Block.Applications != nil && n.Repo == nil })
 	if at < 0 || len(p.In.Exclude) > 0 {
 		return nil
 	}
 	return &cluster.Unmet{Code: diag.BackupUnfit, Reason: fmt.Sprintf("Repository %q can't be read, and may hold data for it.", p.Needs[at].Block.Repository),
-		Remedy: "Make the repository reachable, then plan again. " + withoutRefill}
+		Remedy: "Make the repository reachable, then plan again. " + joinWithoutDataRemedy}
 }
 
-// withoutRefill is the remedy that lets a host join without its data.
-const withoutRefill = "To join without the data: -exclude='volume.*,directory.*'"
+// joinWithoutDataRemedy is the remedy that lets a host join without its data.
+const joinWithoutDataRemedy = "To join without the data: -exclude='volume.*,directory.*'"
 
-// namesLostNode reports whether a service has no task because its constraint names a node that has been replaced, and
+// hasServiceConstrainedToLostNode reports whether a service has no task because its constraint names a node that has been replaced, and
 // no step adapts that constraint yet. This can happen after an interrupted refill.
-func (p *Refill) namesLostNode(to *data.Target) bool {
+func (p *Refill) hasServiceConstrainedToLostNode(to *data.Target) bool {
 	isAdapted := slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Adapt })
 	return !isAdapted && !p.Partial() && slices.ContainsFunc(to.Services, func(a state.Application) bool {
-		return p.planner.lacksTask(a) && data.Adaptation(&a, to, nil) != ""
+		return p.planner.hasNoRunningTask(a) && data.Adaptation(&a, to, nil) != ""
 	})
 }
 
@@ -118,32 +118,32 @@ func wasRestored(d data.Restored) bool {
 // RefillRefusal returns the unmet goal for a host that must not join because its data can't be restored, or nil if the
 // host may join.
 func (p *Refill) RefillRefusal(n *cluster.Node) *cluster.Unmet {
-	if p.refill.unmet == nil {
+	if p.choice.unmet == nil {
 		return nil
 	}
-	u := *p.refill.unmet
+	u := *p.choice.unmet
 	u.Fails = true
 	u.Reason = n.Declared.Name + " does not join yet, so that no service starts without its data. " + u.Reason
 	return &u
 }
 
-// bestCopy returns the newest backup with a copy of a source that its application can start on, or else the newest
+// backupWithBestCopy returns the newest backup with a copy of a source that its application can start on, or else the newest
 // backup with any copy, or else nil. If a trusted copy exists, an empty or suspect copy from another machine is
 // skipped, because the service has run there without its data.
-func (p *Refill) bestCopy(listed state.BackupData) *lineage.Candidate {
-	trusted := p.finder.NewestWithSources(func(b *state.Backup) bool { return b.CopyOf(listed) != nil && b.HoldsWhole(b.CopyOf(listed).ID()) })
+func (p *Refill) backupWithBestCopy(listed state.BackupData) *lineage.Candidate {
+	trusted := p.finder.NewestUsableForSources(func(b *state.Backup) bool { return b.CopyOf(listed) != nil && b.HoldsWhole(b.CopyOf(listed).ID()) })
 	canStart := func(b *state.Backup) bool {
 		d := b.CopyOf(listed)
-		return d != nil && p.finder.Serves(b, *d) && (trusted == nil || d.SamePlace(trusted.Backup.CopyOf(listed)))
+		return d != nil && p.finder.IsCopyAcceptable(b, *d) && (trusted == nil || d.SamePlace(trusted.Backup.CopyOf(listed)))
 	}
-	if c := p.finder.NewestWithSources(canStart); c != nil {
+	if c := p.finder.NewestUsableForSources(canStart); c != nil {
 		return c
 	}
-	return p.finder.NewestWithSources(func(b *state.Backup) bool { return b.CopyOf(listed) != nil })
+	return p.finder.NewestUsableForSources(func(b *state.Backup) bool { return b.CopyOf(listed) != nil })
 }
 
-// targetWith returns the running swarm as a restore target, as it will be after the hosts have joined.
-func (p *Refill) targetWith(b *state.Backup, hosts []*cluster.Node) *data.Target {
+// targetAfterJoin returns the running swarm as a restore target, as it will be after the hosts have joined.
+func (p *Refill) targetAfterJoin(b *state.Backup, hosts []*cluster.Node) *data.Target {
 	d := p.places.LiveTarget(b)
 	d.Arriving = hosts
 	for _, n := range lists.Filter(hosts, (*cluster.Node).Fresh) {
@@ -164,23 +164,23 @@ func (p *Refill) targetWith(b *state.Backup, hosts []*cluster.Node) *data.Target
 // partial backups have. The copies that an interrupted recovery restores take precedence over all others from before
 // that recovery, because the user may have asked to discard those.
 func (p *Refill) withBestCopies(newest *lineage.Candidate) *lineage.Candidate {
-	recovered := p.recoveredBackup()
+	recovered := p.pendingRecoveryBackup()
 	isSuperseded := func(c *lineage.Candidate) bool {
 		return recovered != nil && c != nil && c.Backup.Epoch != p.Cluster.Observed.Swarm.Epoch
 	}
 	if isSuperseded(newest) {
 		newest = recovered
 	}
-	b := *p.finder.Completed(newest, false).Backup
+	b := *p.finder.FillGapsFromOtherBackups(newest, false).Backup
 	b.Data = nil
 	for _, listed := range p.finder.WithNewerSources(newest.Backup).Data {
-		c := p.bestCopy(listed)
+		c := p.backupWithBestCopy(listed)
 		if isSuperseded(c) && recovered.Backup.CopyOf(listed) != nil {
 			c = p.places.Holder(recovered, recovered.Backup.CopyOf(listed).Earlier)
 		}
 		if c != nil && c.Backup.CopyOf(listed) != nil && b.Source(c.Backup.CopyOf(listed).ID()) == nil {
-			holder, held := p.lastState(c.Backup, *c.Backup.CopyOf(listed))
-			b.Data = append(b.Data, latest.Borrow(&b, holder, held))
+			holder, held := p.lastKnownCopy(c.Backup, *c.Backup.CopyOf(listed))
+			b.Data = append(b.Data, latest.BorrowSource(&b, holder, held))
 		}
 	}
 	return &lineage.Candidate{Backup: &b, Repository: newest.Repository}
@@ -189,8 +189,10 @@ func (p *Refill) withBestCopies(newest *lineage.Candidate) *lineage.Candidate {
 // chooseRefill chooses the parts of a backup that the joining hosts lack, and stores them in p.refill. It returns an
 // unmet goal if they can't be restored.
 func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Unmet {
-	b, f := c.Backup, &p.refill
-	list, u := p.places.Restorable(c, func(id string) bool { return p.WantsPart(id) && p.wasLostWith(to.Arriving, b, *b.Source(id)) })
+	b, f := c.Backup, &p.choice
+	list, u := p.places.Restorable(c, func(id string) bool {
+		return p.WantsPart(id) && p.belongsOnReplacementHosts(to.Arriving, b, *b.Source(id))
+	})
 	if u = cmp.Or(p.places.UnmountedShares(b, p.WantsPart, to.Arriving), u); u != nil {
 		return u
 	}
@@ -201,16 +203,16 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 	before := data.Restore{ID: p.Data.NewRestoreID(c), From: c, To: to, Through: p.Cluster.Quorum.PreferredManager(), WithoutImages: p.finder.Unreadable(c) != ""}
 	// No step of the recovery's restore may run while one of its services is scaled up again, so its ID is reused only
 	// if none is.
-	if r := p.planner.recoveryRestore(); r != nil && len(r.Again) == 0 {
+	if r := p.planner.pendingRecoveryRestore(); r != nil && len(r.Again) == 0 {
 		before.ID = r.ID // The recovery's continuation then finds these files already restored.
 	}
 	after := before
 	after.ID, after.Why = p.Data.ContainersRestoreID(c), "More comes back after the join"
 	for _, d := range list {
 		switch isItsOwn := d.Held.Machine == state.MachineMark(d.Node.Host.MachineID) || wasRestored(d); {
-		case isItsOwn && !d.IsGone(), p.isContinued(d):
+		case isItsOwn && !d.IsGone(), p.isRestoredByContinuation(d):
 		case unreadable(d.Held) != "":
-			return &cluster.Unmet{Code: diag.BackupUnfit, Reason: unreadable(d.Held), Remedy: "Plan where the identity is. " + withoutRefill}
+			return &cluster.Unmet{Code: diag.BackupUnfit, Reason: unreadable(d.Held), Remedy: "Plan where the identity is. " + joinWithoutDataRemedy}
 		default:
 			before.List = append(before.List, d)
 		}
@@ -224,14 +226,14 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 			before.Images = append(before.Images, load)
 		}
 	}
-	for _, r := range lists.Filter(cluster.PendingRestores(p.Cluster.Observed), p.awaitsRefill) {
+	for _, r := range lists.Filter(cluster.PendingRestores(p.Cluster.Observed), p.supersedesPendingRestore) {
 		after.InPlaceOf, after.Withheld = append(after.InPlaceOf, r.ID), append(after.Withheld, r.Waiting...)
 	}
 	lost, _ := p.Data.Containers.ChooseContainers(&after, func(c data.Container) bool {
-		return slices.Contains(to.Arriving, c.Node) && p.isLost(c.Held.NodeID) && c.IsLost() && p.wantsAfterJoin(c.Held.ID())
+		return slices.Contains(to.Arriving, c.Node) && p.isNodeLost(c.Held.NodeID) && c.IsLost() && p.mayRestoreAfterJoin(c.Held.ID())
 	})
-	after.List = p.lostDumps(to.Arriving, c, before.List) // The containers' files are restored before the join.
-	after.Wait.Faults = append(f.after.Wait.Faults, lost...)
+	after.List = p.chooseDumpsToLoad(to.Arriving, c, before.List) // The containers' files are restored before the join.
+	after.Wait.Faults = append(f.afterJoin.Wait.Faults, lost...)
 	for _, d := range after.List { // A continuation needs this record to find the dump.
 		if d.Held.Earlier != "" {
 			after.NoteNewer(p.Cluster.Workloads.ApplicationOf(d.Held.Dump.Service), d.Held.Earlier)
@@ -240,7 +242,7 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 	p.Data.WarnOfSkipped(before, func(held state.BackupData) bool {
 		return p.Data.HasLostHost(held) && slices.Contains(to.Arriving, p.Cluster.Membership.Successor(held.Node, held.NodeID))
 	})
-	f.before, f.after = before, after
+	f.beforeJoin, f.afterJoin = before, after
 	return nil
 }
 
@@ -263,11 +265,11 @@ func (p *Refill) needsImage(to *data.Target, n *cluster.Node, b *state.Backup, h
 	return slices.Contains(to.Arriving, n) && (hadIt || slices.ContainsFunc(data.UsersOfImage(to, held.Image.Reference), isBound))
 }
 
-// wasLostWith reports whether a volume or directory was on a lost node, and now belongs on one of the hosts. If it was
-// on a host's predecessor but its service has since started on another node, wasLostWith adds a warning and a fault
+// belongsOnReplacementHosts reports whether a volume or directory was on a lost node, and now belongs on one of the hosts. If it was
+// on a host's predecessor but its service has since started on another node, belongsOnReplacementHosts adds a warning and a fault
 // instead.
-func (p *Refill) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state.BackupData) bool {
-	if held.Dump != nil || !p.isLost(held.NodeID) {
+func (p *Refill) belongsOnReplacementHosts(hosts []*cluster.Node, b *state.Backup, held state.BackupData) bool {
+	if held.Dump != nil || !p.isNodeLost(held.NodeID) {
 		return false
 	}
 	d, placed := p.Cluster.Locator.PlaceOf(b, held)
@@ -277,28 +279,28 @@ func (p *Refill) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state.
 	n := p.Cluster.Membership.Node(d.Node)
 	belongs := slices.Contains(hosts, n)
 	if isHeir := belongs && !n.Fresh(); isHeir { // The node has its own data, and services that may use that location.
-		return slices.Contains(p.refill.awaited, held.ID()) && n.Content(d).IsVacant()
+		return slices.Contains(p.choice.sourcesForJoinedNodes, held.ID()) && n.Content(d).IsVacant()
 	}
 	if !belongs && !p.Cluster.Durability.IsDisposableCopy(held) && slices.Contains(hosts, p.Cluster.Membership.Successor(held.Node, held.NodeID)) {
 		h := document.Hazard{Code: diag.DataLeftBehind, Node: d.Node,
 			Text:   fmt.Sprintf("%s was on %s, whose host is lost. Its service works on %s now, without these data.", held.ID(), held.Node, d.Node),
 			Remedy: fmt.Sprintf("To restore them there: requeen plan -restore=%s -only=%s", cmp.Or(held.Earlier, b.ID), words.Argument(held.ID()))}
 		p.Plan.Hazards = append(p.Plan.Hazards, h)
-		p.refill.after.Wait.Faults = append(p.refill.after.Wait.Faults, state.NotRestored(h.Text+" "+h.Remedy, held.ID()))
+		p.choice.afterJoin.Wait.Faults = append(p.choice.afterJoin.Wait.Faults, state.NotRestored(h.Text+" "+h.Remedy, held.ID()))
 	}
 	return belongs
 }
 
-// isLost reports whether the node with an ID is down, or no longer in the swarm.
-func (p *Refill) isLost(nodeID string) bool {
+// isNodeLost reports whether the node with an ID is down, or no longer in the swarm.
+func (p *Refill) isNodeLost(nodeID string) bool {
 	entry := p.Cluster.Membership.EntryByID(nodeID)
 	return entry == nil || entry.Down()
 }
 
-// heirs returns the swarm members that replace lost nodes and lack the data of a service that is down. awaited lists
+// joinedReplacementsLackingData returns the swarm members that replace lost nodes and lack the data of a service that is down. awaited lists
 // the IDs of the missing sources.
-func (p *Refill) heirs() (nodes []*cluster.Node, awaited []string) {
-	if p.Partial() || !slices.ContainsFunc(p.Cluster.Observed.Swarm.Applications, p.planner.lacksTask) {
+func (p *Refill) joinedReplacementsLackingData() (nodes []*cluster.Node, awaited []string) {
+	if p.Partial() || !slices.ContainsFunc(p.Cluster.Observed.Swarm.Applications, p.planner.hasNoRunningTask) {
 		return nil, nil
 	}
 	world := forecast.Observed(p.Cluster)
@@ -310,7 +312,7 @@ func (p *Refill) heirs() (nodes []*cluster.Node, awaited []string) {
 			continue
 		}
 		n := world.Successor(r.Homes[0])
-		if !r.Homes[0].IsLost() || !isMember(n) {
+		if !r.Homes[0].IsLost() || !isSwarmMember(n) {
 			continue
 		}
 		if n.Entry.Ready() && n.Doubt == nil {
@@ -323,27 +325,27 @@ func (p *Refill) heirs() (nodes []*cluster.Node, awaited []string) {
 
 // FillSteps adds the steps that restore files and images to the replacement hosts before those hosts join.
 func (p *Refill) FillSteps() {
-	if f := p.refill; f.before.From != nil && len(f.before.To.Arriving) > 0 {
-		p.Data.Swap(f.before)
-		p.Data.ContainersHazard(f.before)
-		p.revertedHazards()
-		p.Data.Stop(f.after)
+	if f := p.choice; f.beforeJoin.From != nil && len(f.beforeJoin.To.Arriving) > 0 {
+		p.Data.Swap(f.beforeJoin)
+		p.Data.ContainersHazard(f.beforeJoin)
+		p.warnOfRepeatedOrUndoneRestores()
+		p.Data.Stop(f.afterJoin)
 	}
 }
 
 // StartSteps adds the steps that follow the joins: they adapt the services to the new nodes, restore dumps and
 // containers, and wait for the services that were down.
 func (p *Refill) StartSteps() {
-	before, after, to := p.refill.before, p.refill.after, p.refill.before.To
+	before, after, to := p.choice.beforeJoin, p.choice.afterJoin, p.choice.beforeJoin.To
 	if before.From == nil {
 		return
 	}
 	for i := range to.Services {
 		a := &to.Services[i]
-		isDown := a.Replicas > 0 && !a.HasEnded() && p.places.IsAdrift(a) && !p.crashesOnLivingNode(a)
+		isDown := a.Replicas > 0 && !a.HasEnded() && p.places.IsAdrift(a) && !p.crashesOnWorkingNode(a)
 		isTaken := isDown && slices.ContainsFunc(to.Takers(a), func(n data.TargetNode) bool { return slices.Contains(to.Arriving, n.Declared) })
 		getsNode := isTaken || len(to.Arriving) == 0 || data.Adaptation(a, to, nil) != ""
-		if !getsNode || !isDown || !serves(before, a) {
+		if !getsNode || !isDown || !restoreProvidesForService(before, a) {
 			continue
 		}
 		after.Wait.Services = append(after.Wait.Services, a.Name)
@@ -353,49 +355,49 @@ func (p *Refill) StartSteps() {
 			}
 		}
 	}
-	p.Data.AdaptOnly(before, p.needsAdaptation)
+	p.Data.AdaptOnly(before, p.mayUpdateService)
 	p.Data.Define(after)
 	p.Data.Start(after)
 	p.Data.Await(after)
 }
 
-// needsAdaptation reports whether the refill may update a service. A service whose tasks all have nodes is left alone
+// mayUpdateService reports whether the refill may update a service. A service whose tasks all have nodes is left alone
 // unless it names a replaced node, because a changed image would restart those tasks, possibly away from their data.
-func (p *Refill) needsAdaptation(a state.Application) bool {
+func (p *Refill) mayUpdateService(a state.Application) bool {
 	hasLostTask := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
-		return !t.Running && !t.IsBetweenRuns || p.isLost(t.NodeID)
+		return !t.Running && !t.IsBetweenRuns || p.isNodeLost(t.NodeID)
 	})
 	hasAllTasks := a.Mode == state.ModeReplicated && a.Replicas > 0 && uint64(len(a.Tasks)) >= a.Replicas && !hasLostTask
-	namesLostNode := data.Adaptation(&a, p.refill.before.To, nil) != ""
-	return namesLostNode || !hasAllTasks && !p.crashesOnLivingNode(&a)
+	namesLostNode := data.Adaptation(&a, p.choice.beforeJoin.To, nil) != ""
+	return namesLostNode || !hasAllTasks && !p.crashesOnWorkingNode(&a)
 }
 
-// crashesOnLivingNode reports whether a service is down because its own program crashes on a working node, which an
+// crashesOnWorkingNode reports whether a service is down because its own program crashes on a working node, which an
 // additional host can't fix.
-func (p *Refill) crashesOnLivingNode(a *state.Application) bool {
-	hasNode := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return !p.isLost(t.NodeID) })
-	getsData := slices.ContainsFunc(p.refill.before.List, func(d data.Restored) bool { return data.Uses(a, &d.Place) })
+func (p *Refill) crashesOnWorkingNode(a *state.Application) bool {
+	hasNode := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return !p.isNodeLost(t.NodeID) })
+	getsData := slices.ContainsFunc(p.choice.beforeJoin.List, func(d data.Restored) bool { return data.Uses(a, &d.Place) })
 	return hasNode && !getsData && !a.CrashedAt.IsZero() && !a.IsRefused()
 }
 
-// serves reports whether a restore provides something that a service needs: data, an image or an adapted constraint.
-func serves(r data.Restore, a *state.Application) bool {
+// restoreProvidesForService reports whether a restore provides something that a service needs: data, an image or an adapted constraint.
+func restoreProvidesForService(r data.Restore, a *state.Application) bool {
 	return slices.ContainsFunc(r.List, func(d data.Restored) bool { return data.Uses(a, &d.Place) }) ||
 		slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool { return slices.Contains(l.Waiting, a.Name) }) ||
 		data.Adaptation(a, r.To, nil) != ""
 }
 
-// lostDumps returns the dumps to load for the databases whose only files were on the nodes that the hosts replace. It
+// chooseDumpsToLoad returns the dumps to load for the databases whose only files were on the nodes that the hosts replace. It
 // adds a warning and a fault for each dump that is not loaded, because its server may have other data by now or gets
 // newer files.
-func (p *Refill) lostDumps(hosts []*cluster.Node, c *lineage.Candidate, files []data.Restored) (list []data.Restored) {
+func (p *Refill) chooseDumpsToLoad(hosts []*cluster.Node, c *lineage.Candidate, files []data.Restored) (list []data.Restored) {
 	for _, held := range c.Backup.Data {
-		wasThere := held.Dump != nil && p.isLost(held.NodeID) && slices.Contains(hosts, p.Cluster.Membership.Successor(held.Node, held.NodeID))
-		if !wasThere || !p.wantsAfterJoin(held.ID()) || p.places.IsRedundant(c.Backup, held, p.WantsPart) {
+		wasThere := held.Dump != nil && p.isNodeLost(held.NodeID) && slices.Contains(hosts, p.Cluster.Membership.Successor(held.Node, held.NodeID))
+		if !wasThere || !p.mayRestoreAfterJoin(held.ID()) || p.places.IsRedundant(c.Backup, held, p.WantsPart) {
 			continue
 		}
 		from, server := p.places.Holder(c, held.Earlier), p.Cluster.Workloads.Application(held.Dump.Service)
-		isEmpty := server != nil && p.startsEmpty(server, c.Backup, held, files)
+		isEmpty := server != nil && p.wouldStartWithoutData(server, c.Backup, held, files)
 		own, u := p.places.Restorable(c, func(id string) bool { return id == held.ID() })
 		if isEmpty && u == nil && p.finder.Unreadable(from) == "" {
 			list = append(list, own...)
@@ -404,15 +406,15 @@ func (p *Refill) lostDumps(hosts []*cluster.Node, c *lineage.Candidate, files []
 		h := document.Hazard{Code: diag.DataLeftBehind, Text: fmt.Sprintf("%s ran on %s, whose host is lost. Its dump is not restored by this plan.", held.Dump.Service, held.Node),
 			Remedy: fmt.Sprintf("Once the service runs: requeen plan -restore=%s -only=%s", from.Backup.ID, held.ID())}
 		p.Plan.Hazards = append(p.Plan.Hazards, h)
-		p.refill.after.Wait.Faults = append(p.refill.after.Wait.Faults, state.NotRestored(h.Text+" "+h.Remedy, held.ID()))
+		p.choice.afterJoin.Wait.Faults = append(p.choice.afterJoin.Wait.Faults, state.NotRestored(h.Text+" "+h.Remedy, held.ID()))
 	}
 	return list
 }
 
-// startsEmpty reports whether a database server is down and would start without data unless its dump is loaded: its
+// wouldStartWithoutData reports whether a database server is down and would start without data unless its dump is loaded: its
 // files are missing or the dump's restore is pending, and files contains no newer copy of the server's data.
-func (p *Refill) startsEmpty(server *state.Application, b *state.Backup, dump state.BackupData, files []data.Restored) bool {
-	if !p.planner.lacksTask(*server) {
+func (p *Refill) wouldStartWithoutData(server *state.Application, b *state.Backup, dump state.BackupData, files []data.Restored) bool {
+	if !p.planner.hasNoRunningTask(*server) {
 		return false
 	}
 	areFilesMissing := p.Cluster.Locator.DumpedFilesPresence(dump) == state.Absent
@@ -424,21 +426,21 @@ func (p *Refill) startsEmpty(server *state.Application, b *state.Backup, dump st
 	})
 }
 
-// awaitsRefill reports whether an interrupted restore consists only of containers and the dumps of lost nodes, and at
+// supersedesPendingRestore reports whether an interrupted restore consists only of containers and the dumps of lost nodes, and at
 // least one of them belongs on a host that has not joined yet. The refill of that host then replaces the interrupted
 // restore.
-func (p *Refill) awaitsRefill(r *cluster.PendingRestore) bool {
+func (p *Refill) supersedesPendingRestore(r *cluster.PendingRestore) bool {
 	c, _ := p.finder.BackupByID(r.Backup)
 	if c != nil {
-		c, _ = p.planner.withRecordedNewer(c, r)
+		c, _ = p.planner.withRecordedNewerBackups(c, r)
 	}
 	if c == nil || !p.isEnabled() {
 		return false
 	}
-	if p.planner.recoveryRestore() != nil || len(r.Stopped) > 0 {
+	if p.planner.pendingRecoveryRestore() != nil || len(r.Stopped) > 0 {
 		return false
 	}
-	hosts, awaits := p.refillHosts(), false
+	hosts, awaits := p.joinableEmptyHosts(), false
 	for _, id := range r.Sources {
 		held, d := c.Backup.Container(id), c.Backup.Source(id)
 		isDump := d != nil && d.Dump != nil

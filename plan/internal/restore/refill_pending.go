@@ -17,9 +17,9 @@ func (p *Refill) ComesFirst() bool {
 	if !p.isEnabled() {
 		return false
 	}
-	hosts, awaited := p.heirs()
-	if p.planner.recoveryRestore() != nil {
-		hosts = append(hosts, p.refillHosts()...)
+	hosts, awaited := p.joinedReplacementsLackingData()
+	if p.planner.pendingRecoveryRestore() != nil {
+		hosts = append(hosts, p.joinableEmptyHosts()...)
 	}
 	if len(hosts) == 0 {
 		return false
@@ -32,51 +32,51 @@ func (p *Refill) ComesFirst() bool {
 	return slices.ContainsFunc(b.Data, func(held state.BackupData) bool {
 		n := p.Cluster.Membership.Successor(held.Node, held.NodeID)
 		isLocalData := held.Kind != state.DataImage && !held.Shared && !held.Missing
-		if !isLocalData || !p.isLost(held.NodeID) {
+		if !isLocalData || !p.isNodeLost(held.NodeID) {
 			return false
 		}
-		if !slices.Contains(hosts, n) || p.isWithheldFor(held.ID()) {
+		if !slices.Contains(hosts, n) || p.isAwaitedByPendingRestore(held.ID()) {
 			return false
 		}
-		isLacking := n.Fresh() || slices.Contains(awaited, held.ID()) && n.Content(p.placeOf(b, held)).IsVacant()
+		isLacking := n.Fresh() || slices.Contains(awaited, held.ID()) && n.Content(p.restoreLocationOf(b, held)).IsVacant()
 		isNeeded := !p.places.IsNeedless(held) && !p.places.IsRedundant(b, held, p.WantsPart)
 		return isLacking && isNeeded && p.WantsPart(held.ID())
 	})
 }
 
-// isContinued reports whether the plan already restores a source to its host, as the continuation of an interrupted
+// isRestoredByContinuation reports whether the plan already restores a source to its host, as the continuation of an interrupted
 // restore.
-func (p *Refill) isContinued(d data.Restored) bool {
+func (p *Refill) isRestoredByContinuation(d data.Restored) bool {
 	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
 		isOfSource := s.Kind == document.RestoreVolume && s.DataRestore.Kind == d.Held.Kind && s.DataRestore.Name == d.Held.Name
 		return isOfSource && s.Node == d.Node.Declared.Name
 	})
 }
 
-// isWithheldFor reports whether an interrupted restore keeps its services stopped until a source is restored. Unlike a
+// isAwaitedByPendingRestore reports whether an interrupted restore keeps its services stopped until a source is restored. Unlike a
 // refill, the continuation of that restore also stops the services that have been scaled up in the meantime.
-func (p *Refill) isWithheldFor(id string) bool {
+func (p *Refill) isAwaitedByPendingRestore(id string) bool {
 	return slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(r *cluster.PendingRestore) bool {
 		return slices.Contains(r.Sources, id) && !r.Ending
 	})
 }
 
-// wantsAfterJoin reports whether a refill may restore a dump or a container: the part is selected, and no interrupted
+// mayRestoreAfterJoin reports whether a refill may restore a dump or a container: the part is selected, and no interrupted
 // recovery is going to restore it.
-func (p *Refill) wantsAfterJoin(id string) bool {
-	return p.WantsPart(id) && (p.planner.recoveryRestore() == nil || !cluster.IsRestorePending(p.Cluster.Observed, id))
+func (p *Refill) mayRestoreAfterJoin(id string) bool {
+	return p.WantsPart(id) && (p.planner.pendingRecoveryRestore() == nil || !cluster.IsRestorePending(p.Cluster.Observed, id))
 }
 
-// recoveredBackup returns the backup that an interrupted recovery restores, or nil if there is no such recovery or its
+// pendingRecoveryBackup returns the backup that an interrupted recovery restores, or nil if there is no such recovery or its
 // backup is unavailable.
-func (p *Refill) recoveredBackup() *lineage.Candidate {
-	r := p.planner.recoveryRestore()
+func (p *Refill) pendingRecoveryBackup() *lineage.Candidate {
+	r := p.planner.pendingRecoveryRestore()
 	if r == nil {
 		return nil
 	}
 	c, _ := p.finder.BackupByID(r.Backup)
 	if c != nil {
-		c, _ = p.planner.withRecordedNewer(c, r)
+		c, _ = p.planner.withRecordedNewerBackups(c, r)
 	}
 	return c
 }

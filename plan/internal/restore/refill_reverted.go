@@ -14,9 +14,9 @@ import (
 
 // This file keeps the refill of a replacement host from undoing an earlier restore after which no backup was made.
 
-// restoreAfter returns the swarm's record of a restore of the source id that happened after backup b was made, or nil.
-func (p *Refill) restoreAfter(b *state.Backup, id string) *state.RevertedPart {
-	if p.planner.recoveryRestore() != nil { // An unfinished recovery is later than any recorded restore.
+// restoreSinceBackup returns the swarm's record of a restore of the source id that happened after backup b was made, or nil.
+func (p *Refill) restoreSinceBackup(b *state.Backup, id string) *state.RevertedPart {
+	if p.planner.pendingRecoveryRestore() != nil { // An unfinished recovery is later than any recorded restore.
 		return nil
 	}
 	return lists.Pointer(cmp.Or(p.Cluster.Observed.Swarm.Owed, &state.Owed{}).Reverted, func(part *state.RevertedPart) bool {
@@ -24,11 +24,11 @@ func (p *Refill) restoreAfter(b *state.Backup, id string) *state.RevertedPart {
 	})
 }
 
-// lastState returns the backup and the copy that represent a source's last known state. If the source was completely
+// lastKnownCopy returns the backup and the copy that represent a source's last known state. If the source was completely
 // restored from another backup after its newest copy was made, that is the restored copy, provided it is still usable.
 // Otherwise it is holder and newest.
-func (p *Refill) lastState(holder *state.Backup, newest state.BackupData) (*state.Backup, state.BackupData) {
-	part := p.restoreAfter(holder, newest.ID())
+func (p *Refill) lastKnownCopy(holder *state.Backup, newest state.BackupData) (*state.Backup, state.BackupData) {
+	part := p.restoreSinceBackup(holder, newest.ID())
 	if part == nil || !part.IsComplete {
 		return holder, newest
 	}
@@ -42,14 +42,14 @@ func (p *Refill) lastState(holder *state.Backup, newest state.BackupData) (*stat
 	return c.Backup, restored
 }
 
-// revertedHazards warns about the earlier restores that the refill repeats, and requires an approval for those that it
+// warnOfRepeatedOrUndoneRestores warns about the earlier restores that the refill repeats, and requires an approval for those that it
 // undoes.
-func (p *Refill) revertedHazards() {
-	from := p.refill.before.From.Backup
-	for _, d := range slices.Concat(p.refill.before.List, p.refill.after.List) {
-		holder := p.places.Holder(p.refill.before.From, d.Held.Earlier).Backup
-		for _, id := range append(p.dumpsIn(from, d), d.Held.ID()) {
-			switch part := p.restoreAfter(holder, id); {
+func (p *Refill) warnOfRepeatedOrUndoneRestores() {
+	from := p.choice.beforeJoin.From.Backup
+	for _, d := range slices.Concat(p.choice.beforeJoin.List, p.choice.afterJoin.List) {
+		holder := p.places.Holder(p.choice.beforeJoin.From, d.Held.Earlier).Backup
+		for _, id := range append(p.unloadedDumpIDsFor(from, d), d.Held.ID()) {
+			switch part := p.restoreSinceBackup(holder, id); {
 			case part == nil:
 			case part.From == holder.ID:
 				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
@@ -65,12 +65,12 @@ func (p *Refill) revertedHazards() {
 	}
 }
 
-// dumpsIn returns the IDs of the dumps in a backup whose database servers use the restored files. It omits the dumps
+// unloadedDumpIDsFor returns the IDs of the dumps in a backup whose database servers use the restored files. It omits the dumps
 // that the refill loads.
-func (p *Refill) dumpsIn(b *state.Backup, files data.Restored) (ids []string) {
+func (p *Refill) unloadedDumpIDsFor(b *state.Backup, files data.Restored) (ids []string) {
 	for _, held := range b.Data {
 		isFed := func(d data.Restored) bool { return d.Held.ID() == held.ID() }
-		if held.Dump == nil || slices.ContainsFunc(p.refill.after.List, isFed) {
+		if held.Dump == nil || slices.ContainsFunc(p.choice.afterJoin.List, isFed) {
 			continue
 		}
 		if server := p.Cluster.Workloads.Application(held.Dump.Service); server != nil && data.Uses(server, &files.Place) {

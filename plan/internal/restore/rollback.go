@@ -24,20 +24,20 @@ import (
 // another release.
 type rollback struct {
 	*objectsBack
-	only, exclude []string // only and exclude are the selectors before applications are expanded to their parts.
-	names         []string // names lists the applications that are rolled back.
-	added         []string // added lists the services that were added to the applications after the backup.
-	// divided lists the IDs of shared directories in which only the applications' own paths are restored.
-	divided []string
-	renewed []string // renewed lists the IDs of the files that are kept because their symbolic links have changed.
-	// continued is the interrupted rollback that this one replaces, or nil.
-	continued *state.RollbackRecord
+	only, exclude            []string // only and exclude are the selectors before applications are expanded to their parts.
+	applications             []string // names lists the applications that are rolled back.
+	servicesAddedSinceBackup []string // added lists the services that were added to the applications after the backup.
+	// splitDirectoryIDs lists the IDs of shared directories in which only the applications' own paths are restored.
+	splitDirectoryIDs []string
+	relinkedFileIDs   []string // renewed lists the IDs of the files that are kept because their symbolic links have changed.
+	// interruptedRollback is the interrupted rollback that this one replaces, or nil.
+	interruptedRollback *state.RollbackRecord
 }
 
-// rollBack plans the rollback of the applications that -only names as application.NAME. through is the manager that
+// planRollback plans the rollback of the applications that -only names as application.NAME. through is the manager that
 // changes the swarm's objects.
-func (p *Planner) rollBack(goal cluster.Goal, through *cluster.Node) {
-	parts, u := p.search.PartsToUse(goal)
+func (p *Planner) planRollback(goal cluster.Goal, through *cluster.Node) {
+	parts, u := p.search.OpenRequestedBackup(goal)
 	if u != nil {
 		p.Unmet(*u)
 		return
@@ -45,44 +45,44 @@ func (p *Planner) rollBack(goal cluster.Goal, through *cluster.Node) {
 	from := p.search.CandidateOf(parts)
 	b := &rollback{only: p.In.Only, exclude: p.In.Exclude,
 		objectsBack: &objectsBack{common: p.common, parts: parts, from: from, to: p.places.LiveTarget(from.Backup), goal: goal, through: through, withData: true}}
-	if u := p.search.UnknownApplications(goal, parts, from.Backup); u != nil {
+	if u := p.search.CheckApplicationsInBackup(goal, parts, from.Backup); u != nil {
 		p.Unmet(*u)
 		return
 	}
-	b.names = b.limitToHeld()
-	b.added = b.addedServices(p.WantsApplication)
-	if u := b.divideDirectories(); u != nil {
+	b.applications = b.limitToApplicationsInBackup()
+	b.servicesAddedSinceBackup = b.liveServicesNotInBackup(p.WantsApplication)
+	if u := b.splitSharedDirectories(); u != nil {
 		p.Unmet(*u)
 		return
 	}
-	b.keepRenewedFiles()
-	b.expandApplications()
+	b.excludeRelinkedFiles()
+	b.expandApplicationsToParts()
 	b.choice().choose()
 	r, u := b.dataChoice().chooseData()
 	if u != nil {
 		p.Unmet(*u)
 		return
 	}
-	r.Why = "Rolls " + words.Some(b.names) + " back"
+	r.Why = "Rolls " + words.Some(b.applications) + " back"
 	b.reloadImages(&r)
-	b.takeOver(&r)
-	b.refuseShared(r)
-	b.refuseLacking()
+	b.takeOverInterruptedRollback(&r)
+	b.refuseChangesToSharedParts(r)
+	b.refuseIncompleteRollback()
 	b.refuseDangling()
 	if b.refused {
 		return
 	}
-	b.comparer.compareAsked(r, b.asked)
+	b.comparisons.planComparisonOfRequested(r, b.asked)
 	objectChanges := len(b.made) + len(b.updated) + len(b.connections)
-	additions := len(b.added) + len(b.addedContainers())
+	additions := len(b.servicesAddedSinceBackup) + len(b.containersAddedSinceBackup())
 	if objectChanges+additions+len(r.InPlaceOf) == 0 && !r.Brings() {
-		b.changeNothing(r)
+		b.finishWithoutSteps(r)
 		return
 	}
-	b.warnOfKept(r)
+	b.warnOfPartsNotRolledBack(r)
 	b.writer().warnOfDependencies(r)
-	b.writer().warnOfPanels(r)
-	b.describe(r)
+	b.writer().addPanelTasks(r)
+	b.recordRollbackInPlan(r)
 	b.planSteps(r)
 }
 
@@ -95,15 +95,15 @@ func (b *rollback) reloadImages(r *data.Restore) {
 		}
 		isLoaded := slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool { return l.Held.Image.Reference == held.Image.Reference })
 		isPinned := slices.ContainsFunc(b.Plan.Images, func(o document.ServiceImage) bool { return o.Reference == held.Image.Reference && o.Pin != "" })
-		if nodes := b.nodesOnOtherImage(held.Image.Reference, b.WantsApplication); len(nodes) > 0 && !isLoaded && !isPinned {
+		if nodes := b.nodesRunningOtherImage(held.Image.Reference, b.WantsApplication); len(nodes) > 0 && !isLoaded && !isPinned {
 			r.Images = append(r.Images, data.ImageLoad{Held: held, Nodes: nodes})
 		}
 	}
 }
 
-// takeOver makes this rollback replace an interrupted rollback of the same applications. It refuses the rollback if any
+// takeOverInterruptedRollback makes this rollback replace an interrupted rollback of the same applications. It refuses the rollback if any
 // other interrupted restore involves those applications, because that restore has to finish first.
-func (b *rollback) takeOver(r *data.Restore) {
+func (b *rollback) takeOverInterruptedRollback(r *data.Restore) {
 	isOwn := func(user string) bool { return b.WantsApplication(b.Cluster.Workloads.ApplicationOf(user)) }
 	for _, pending := range cluster.PendingRestores(b.Cluster.Observed) {
 		users := slices.Concat(pending.Waiting, pending.Again)
@@ -118,7 +118,7 @@ func (b *rollback) takeOver(r *data.Restore) {
 		case pending.Rollback != nil && (isOnlyOwn || slices.Equal(pending.Rollback.Parts, selection.PartFlags(b.only, b.exclude))):
 			r.InPlaceOf = lists.AppendNew(r.InPlaceOf, pending.ID)
 			r.Withheld = lists.AppendNew(r.Withheld, pending.Waiting...)
-			b.continued = pending.Rollback
+			b.interruptedRollback = pending.Rollback
 		case pending.Rollback != nil || !isTaken:
 			b.refuseRollback(diag.RollbackUnfinished, "Finish that first: requeen apply", "An interrupted restore from backup %s keeps %s stopped", pending.Backup, words.Some(users))
 		}
@@ -131,39 +131,39 @@ func (b *rollback) refuseRollback(code, remedy, format string, args ...any) {
 	b.Unmet(cluster.Unmet{Code: code, About: b.goal, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy})
 }
 
-// describe sets Plan.Rollback, which records the applications that are rolled back and the backup that is made first so
+// recordRollbackInPlan sets Plan.Rollback, which records the applications that are rolled back and the backup that is made first so
 // that the rollback can be undone. It warns if no such backup is made.
-func (b *rollback) describe(r data.Restore) {
-	d := &document.Rollback{ID: r.ID, Backup: b.parts.Backup, Applications: b.names, Parts: selection.PartFlags(b.only, b.exclude)}
+func (b *rollback) recordRollbackInPlan(r data.Restore) {
+	d := &document.Rollback{ID: r.ID, Backup: b.parts.Backup, Applications: b.applications, Parts: selection.PartFlags(b.only, b.exclude)}
 	b.Plan.Rollback = d
-	live := lists.Map(lists.Filter(b.parts.Live, selection.IsService), selection.OwnerOf)
+	live := lists.Map(lists.Filter(b.parts.Live, selection.IsService), selection.ApplicationNameOf)
 	for _, c := range selection.LiveContainers(b.Cluster.Membership) {
 		live = append(live, c.Application())
 	}
 	var undone []string
-	for _, name := range b.names {
+	for _, name := range b.applications {
 		if slices.Contains(live, name) {
 			undone = append(undone, selection.ApplicationPrefix+name)
 		}
 	}
 	if len(undone) > 0 {
 		d.UndoParts = selection.PartFlags(slices.Concat(undone, slices.DeleteFunc(slices.Clone(b.only), selection.IsApplication)),
-			selection.ExcludesFor(b.exclude, b.parts.Live, b.parts.LiveAttachments))
+			selection.ApplicableExcludes(b.exclude, b.parts.Live, b.parts.LiveAttachments))
 	}
 	block := cmp.Or(b.Cluster.Declared.Backup(b.from.Backup.Backup), lists.Pointer(b.Cluster.Declared.Backups, func(o *schema.Backup) bool { return o.Applications != nil }))
 	why := ""
 	switch {
-	case b.continued != nil: // The interrupted rollback made its backup before it replaced anything.
-		d.ID = b.continued.ID
+	case b.interruptedRollback != nil: // The interrupted rollback made its backup before it replaced anything.
+		d.ID = b.interruptedRollback.ID
 	case b.In.SkipBackup:
 		why = "you gave -skip-backup"
 	case len(undone) == 0:
-		why = "no service or container of " + words.Some(b.names) + " is left"
+		why = "no service or container of " + words.Some(b.applications) + " is left"
 	case block == nil:
 		why = "no backup block takes the applications"
 	default:
 		d.BackupBlock = block.Name
-		if block.Applications != nil && !slices.ContainsFunc(b.only, func(part string) bool { return b.mayBeOutside(part, undone) }) {
+		if block.Applications != nil && !slices.ContainsFunc(b.only, func(part string) bool { return b.quickBackupMayLack(part, undone) }) {
 			d.BackupOnly = undone
 		}
 	}
@@ -179,9 +179,9 @@ func (b *rollback) describe(r data.Restore) {
 	}
 }
 
-// mayBeOutside reports whether a part of -only may be missing from a quick backup that covers only the given
+// quickBackupMayLack reports whether a part of -only may be missing from a quick backup that covers only the given
 // applications.
-func (b *rollback) mayBeOutside(part string, applications []string) bool {
+func (b *rollback) quickBackupMayLack(part string, applications []string) bool {
 	held := b.from.Backup.Source(part)
 	isOwnCopy := held != nil && held.IsLeftBehind && state.Includes(applications, held.Application)
 	return !selection.IsApplication(part) && !isOwnCopy
@@ -191,42 +191,42 @@ func (b *rollback) mayBeOutside(part string, applications []string) bool {
 // plan.
 func (b *rollback) planSteps(r data.Restore) {
 	if r.Brings() || len(r.InPlaceOf) > 0 {
-		r.Withheld, r.Stopped = append(r.Withheld, b.runningServices()...), b.runningContainers()
+		r.Withheld, r.Stopped = append(r.Withheld, b.servicesToStop()...), b.runningContainers()
 	}
 	// Updated services are always stopped first. Otherwise a task of the current release could be mistaken for the
 	// restored one, or the swarm could roll back to the current release.
-	updated := lists.Filter(b.runningServices(), func(name string) bool {
+	updated := lists.Filter(b.servicesToStop(), func(name string) bool {
 		return slices.ContainsFunc(b.updated, func(o objectMade) bool { return o.Name == name })
 	})
 	r.Withheld = append(r.Withheld, updated...)
 	r.Purpose = data.Rollback
-	r.Objects = b.writer().definitions(r, b.heldServices(func(state.Spec) bool { return true }))
-	r.Objects.Rest.Steps = append(b.stopAdded(r), r.Objects.Rest.Steps...)
-	r.Objects.StayStopped = lists.Map(b.addedContainers(), selection.LiveContainer.Id)
-	r.Wait.Services = b.heldServices(b.writer().isAwaited)
-	b.writer().connect(&r)
+	r.Objects = b.writer().definitions(r, b.requestedServiceNames(func(state.Spec) bool { return true }))
+	r.Objects.Rest.Steps = append(b.stepsToStopAddedWorkloads(r), r.Objects.Rest.Steps...)
+	r.Objects.StayStopped = lists.Map(b.containersAddedSinceBackup(), selection.LiveContainer.PartName)
+	r.Wait.Services = b.requestedServiceNames(b.writer().isAwaited)
+	b.writer().addNetworkConnectionStep(&r)
 	b.Data.RestoreSteps(r)
 	b.writer().warnOfObjects()
 }
 
-// heldServices returns the names of the requested services in the backup that satisfy a predicate.
-func (b *rollback) heldServices(is func(state.Spec) bool) (names []string) {
+// requestedServiceNames returns the names of the requested services in the backup that satisfy a predicate.
+func (b *rollback) requestedServiceNames(matches func(state.Spec) bool) (names []string) {
 	for _, s := range b.asked {
-		if selection.IsService(s) && is(s) {
+		if selection.IsService(s) && matches(s) {
 			names = append(names, s.Name)
 		}
 	}
 	return names
 }
 
-// runningServices returns the names of the services that are kept stopped while images and data are replaced. It omits
+// servicesToStop returns the names of the services that are kept stopped while images and data are replaced. It omits
 // jobs, and services that have ended and were not running in the backup either, because restarting them would run them
 // again.
-func (b *rollback) runningServices() (names []string) {
+func (b *rollback) servicesToStop() (names []string) {
 	for _, a := range b.Cluster.Observed.Swarm.Applications {
 		held := selection.Find(b.asked, "service."+a.Name)
 		isOwn := held != nil || b.WantsApplication(cmp.Or(a.Stack, a.Name))
-		staysFinished := a.HasEnded() && (held == nil || !applicationOf(*held).Ran())
+		staysFinished := a.HasEnded() && (held == nil || !serviceFromSpec(*held).Ran())
 		if isOwn && !a.IsJob() && !staysFinished {
 			names = append(names, a.Name)
 		}
@@ -234,49 +234,49 @@ func (b *rollback) runningServices() (names []string) {
 	return names
 }
 
-// isUp reports whether a container is running or restarting, or an interrupted restore has stopped it and is going to
+// isRunningOrToBeRestarted reports whether a container is running or restarting, or an interrupted restore has stopped it and is going to
 // start it again.
-func (b *rollback) isUp(c selection.LiveContainer) bool {
-	return c.Running || c.Restarting || slices.ContainsFunc(cluster.PendingRestores(b.Cluster.Observed), func(r *cluster.PendingRestore) bool { return slices.Contains(r.Stopped, c.Id()) })
+func (b *rollback) isRunningOrToBeRestarted(c selection.LiveContainer) bool {
+	return c.Running || c.Restarting || slices.ContainsFunc(cluster.PendingRestores(b.Cluster.Observed), func(r *cluster.PendingRestore) bool { return slices.Contains(r.Stopped, c.PartName()) })
 }
 
 // runningContainers returns the IDs of the rolled-back applications' containers that are running, or that an
 // interrupted restore has stopped.
 func (b *rollback) runningContainers() (ids []string) {
 	for _, c := range selection.LiveContainers(b.Cluster.Membership) {
-		if b.WantsApplication(c.Application()) && b.isUp(c) {
-			ids = append(ids, c.Id())
+		if b.WantsApplication(c.Application()) && b.isRunningOrToBeRestarted(c) {
+			ids = append(ids, c.PartName())
 		}
 	}
 	return ids
 }
 
-// addedContainers returns the rolled-back applications' containers that are running now, but were not running when the
+// containersAddedSinceBackup returns the rolled-back applications' containers that are running now, but were not running when the
 // backup was made. It omits excluded containers.
-func (b *rollback) addedContainers() []selection.LiveContainer {
+func (b *rollback) containersAddedSinceBackup() []selection.LiveContainer {
 	return lists.Filter(selection.LiveContainers(b.Cluster.Membership), func(c selection.LiveContainer) bool {
 		ran := slices.ContainsFunc(b.from.Backup.Containers, func(held state.BackupContainer) bool {
 			return held.Running && held.Name == c.Name && b.Cluster.Membership.Successor(held.Node, held.NodeID) == c.Node
 		})
-		isKept := c.Excluded || state.NamedBy(b.In.Exclude, c.Id()) || !b.takesContainer(c)
-		return b.WantsApplication(c.Application()) && b.isUp(c) && !ran && !isKept
+		isKept := c.Excluded || state.NamedBy(b.In.Exclude, c.PartName()) || !b.wouldBackUpContainer(c)
+		return b.WantsApplication(c.Application()) && b.isRunningOrToBeRestarted(c) && !ran && !isKept
 	})
 }
 
-// takesContainer reports whether the backup's block would have included a container if the container had existed at the
+// wouldBackUpContainer reports whether the backup's block would have included a container if the container had existed at the
 // time.
-func (b *rollback) takesContainer(c selection.LiveContainer) bool {
+func (b *rollback) wouldBackUpContainer(c selection.LiveContainer) bool {
 	block := b.Cluster.Declared.Backup(b.from.Backup.Backup)
 	if isStoppedByRestore := !c.Running && !c.Restarting; block == nil || isStoppedByRestore {
 		return true
 	}
-	return slices.ContainsFunc(b.Cluster.Sources.StandaloneContainersOf(*block), func(o state.BackupContainer) bool { return o.ID() == c.Id() })
+	return slices.ContainsFunc(b.Cluster.Sources.StandaloneContainersOf(*block), func(o state.BackupContainer) bool { return o.ID() == c.PartName() })
 }
 
-// stopAdded returns the steps that permanently stop the services and containers that were added after the backup. If
+// stepsToStopAddedWorkloads returns the steps that permanently stop the services and containers that were added after the backup. If
 // the rollback is abandoned before these steps, they are started again.
-func (b *rollback) stopAdded(r data.Restore) (steps []data.Definition) {
-	for _, list := range words.Alike(b.addedContainers(), func(c selection.LiveContainer) string { return c.Node.Declared.Name }) {
+func (b *rollback) stepsToStopAddedWorkloads(r data.Restore) (steps []data.Definition) {
+	for _, list := range words.Alike(b.containersAddedSinceBackup(), func(c selection.LiveContainer) string { return c.Node.Declared.Name }) {
 		names := lists.Map(list, func(c selection.LiveContainer) string { return c.Name })
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "A reboot starts " + words.List(names) + " again if the restart policy is always.",
 			Remedy: "To prevent that, on " + list[0].Node.Declared.Name}.AsTask(document.TaskOptional, "docker update --restart=unless-stopped "+strings.Join(names, " ")))
@@ -288,15 +288,15 @@ func (b *rollback) stopAdded(r data.Restore) (steps []data.Definition) {
 			Reason:      "Leaves " + words.List(names) + " stopped, which did not run when the backup was made. Nothing is removed.",
 		}})
 	}
-	if len(b.added) > 0 {
-		steps = append(steps, stopServices(r, b.added, words.Plural(len(b.added), "was", "were")+" added since the backup"))
+	if len(b.servicesAddedSinceBackup) > 0 {
+		steps = append(steps, stopServicesStep(r, b.servicesAddedSinceBackup, words.Plural(len(b.servicesAddedSinceBackup), "was", "were")+" added since the backup"))
 	}
 	return steps
 }
 
-// stopServices returns the step that permanently stops services without removing them. why is the clause that follows
+// stopServicesStep returns the step that permanently stops services without removing them. why is the clause that follows
 // "which" in the step's reason.
-func stopServices(r data.Restore, names []string, why string) data.Definition {
+func stopServicesStep(r data.Restore, names []string, why string) data.Definition {
 	return data.Definition{Node: r.Through, Step: document.Step{Kind: document.Adapt, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(data.ReleaseTimeout),
 		DataRestore: &document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: names}, Adapt: &document.Adaptation{Stopped: names},
 		Reason: "Stops " + words.List(names) + ", which " + why + ". Nothing is removed."}}
@@ -311,11 +311,11 @@ func (p *Planner) RollbackSummary() string {
 	return fmt.Sprintf("back up %s, then roll %s back to backup %s", words.Some(r.Applications), words.Plural(len(r.Applications), "it", "them"), r.Backup)
 }
 
-// limitToHeld returns the applications in the backup that -only selects. It adds the other applications that a pattern
+// limitToApplicationsInBackup returns the applications in the backup that -only selects. It adds the other applications that a pattern
 // in -only matches to -exclude.
-func (b *objectsBack) limitToHeld() []string {
-	held := latest.HeldApplications(b.parts, b.from.Backup)
-	for _, name := range slices.Concat(b.Cluster.Sources.ApplicationNames(), lists.Map(b.parts.Held, selection.OwnerOf)) {
+func (b *objectsBack) limitToApplicationsInBackup() []string {
+	held := latest.ApplicationsInBackup(b.parts, b.from.Backup)
+	for _, name := range slices.Concat(b.Cluster.Sources.ApplicationNames(), lists.Map(b.parts.Held, selection.ApplicationNameOf)) {
 		if b.WantsApplication(name) && !slices.Contains(held, name) {
 			b.In.Exclude = append(slices.Clone(b.In.Exclude), selection.ApplicationPrefix+name)
 		}
@@ -323,12 +323,12 @@ func (b *objectsBack) limitToHeld() []string {
 	return lists.Filter(held, b.WantsApplication)
 }
 
-// heldUsers returns the services and containers in the backup that are rolled back. A container is represented as a
+// workloadsToRollBack returns the services and containers in the backup that are rolled back. A container is represented as a
 // service with its image and mounts.
-func (b *objectsBack) heldUsers() (users []*state.Application) {
+func (b *objectsBack) workloadsToRollBack() (users []*state.Application) {
 	for _, s := range b.parts.Held {
-		if selection.IsService(s) && b.WantsApplication(selection.OwnerOf(s)) && !selection.Excluded(b.In.Exclude, s) {
-			users = append(users, applicationOf(s))
+		if selection.IsService(s) && b.WantsApplication(selection.ApplicationNameOf(s)) && !selection.IsObjectExcluded(b.In.Exclude, s) {
+			users = append(users, serviceFromSpec(s))
 		}
 	}
 	for _, c := range b.from.Backup.Containers {
@@ -339,9 +339,9 @@ func (b *objectsBack) heldUsers() (users []*state.Application) {
 	return users
 }
 
-// isOfApplications reports whether a source in the backup belongs to the applications that are rolled back. A manifest
+// belongsToRolledBackApplications reports whether a source in the backup belongs to the applications that are rolled back. A manifest
 // names the applications only of an automatically found source, so other sources are matched against users.
-func (b *objectsBack) isOfApplications(held state.BackupData, users []*state.Application) bool {
+func (b *objectsBack) belongsToRolledBackApplications(held state.BackupData, users []*state.Application) bool {
 	if held.Found && held.Image == nil {
 		return b.WantsApplication(held.Application) || slices.ContainsFunc(held.OtherApplications, b.WantsApplication)
 	}
@@ -361,13 +361,13 @@ func usesSource(a *state.Application, held state.BackupData, place *cluster.Sour
 	return place.Kind != "" && data.UsesAsData(a, place)
 }
 
-// expandApplications adds the sources and containers of the rolled-back applications to -only. The application.NAME
+// expandApplicationsToParts adds the sources and containers of the rolled-back applications to -only. The application.NAME
 // parts already select their swarm objects.
-func (b *rollback) expandApplications() {
-	backup, users := b.from.Backup, b.heldUsers()
+func (b *rollback) expandApplicationsToParts() {
+	backup, users := b.from.Backup, b.workloadsToRollBack()
 	var own, ids []string
 	for _, held := range backup.Data {
-		if b.isOfApplications(held, users) && !state.NamedBy(b.In.Exclude, held.ID()) && !slices.Contains(b.divided, held.ID()) {
+		if b.belongsToRolledBackApplications(held, users) && !state.NamedBy(b.In.Exclude, held.ID()) && !slices.Contains(b.splitDirectoryIDs, held.ID()) {
 			own = append(own, held.ID())
 		}
 	}
@@ -392,14 +392,14 @@ func (b *rollback) expandApplications() {
 	b.In.Only, b.In.Exclude = slices.Concat(b.In.Only, ids), exclude
 }
 
-// addedServices returns the names of the live services that are not in the backup, should have running tasks, and
+// liveServicesNotInBackup returns the names of the live services that are not in the backup, should have running tasks, and
 // belong to an application that satisfies the predicate.
-func (b *objectsBack) addedServices(isOf func(application string) bool) (names []string) {
+func (b *objectsBack) liveServicesNotInBackup(isSelected func(application string) bool) (names []string) {
 	for _, s := range b.parts.Live {
-		if !selection.IsService(s) || !isOf(selection.OwnerOf(s)) {
+		if !selection.IsService(s) || !isSelected(selection.ApplicationNameOf(s)) {
 			continue
 		}
-		if selection.Find(b.parts.Held, s.Part()) != nil || selection.Excluded(b.In.Exclude, s) {
+		if selection.Find(b.parts.Held, s.Part()) != nil || selection.IsObjectExcluded(b.In.Exclude, s) {
 			continue
 		}
 		a := b.Cluster.Workloads.Application(s.Name)
@@ -411,14 +411,14 @@ func (b *objectsBack) addedServices(isOf func(application string) bool) (names [
 	return names
 }
 
-// nodesOnOtherImage returns the nodes on which a task has the image tag reference, but runs an image that is not in the
+// nodesRunningOtherImage returns the nodes on which a task has the image tag reference, but runs an image that is not in the
 // backup. Only the services of applications that satisfy the predicate count.
-func (b *objectsBack) nodesOnOtherImage(reference string, isOf func(application string) bool) []*cluster.Node {
+func (b *objectsBack) nodesRunningOtherImage(reference string, isSelected func(application string) bool) []*cluster.Node {
 	runsOther := func(c state.LocalContainer) bool {
 		a := b.Cluster.Workloads.Application(c.Service)
 		isHeld := slices.ContainsFunc(b.from.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.ID == c.ImageID })
 		hasTag := a != nil && a.Image == reference
-		return hasTag && c.Running && !isHeld && isOf(cmp.Or(a.Stack, a.Name))
+		return hasTag && c.Running && !isHeld && isSelected(cmp.Or(a.Stack, a.Name))
 	}
 	return lists.Filter(b.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
 		return !state.IsPinned(reference) && n.Host.Storage != nil && slices.ContainsFunc(n.Host.Storage.Containers, runsOther)

@@ -20,9 +20,9 @@ import (
 // This file refuses rollbacks that would affect other applications or be incomplete, and warns about what a rollback or
 // the restore of a stack leaves unchanged.
 
-// refuseShared refuses a rollback that would replace data or move an image tag that other applications use, unless
+// refuseChangesToSharedParts refuses a rollback that would replace data or move an image tag that other applications use, unless
 // -only names that part explicitly.
-func (b *rollback) refuseShared(r data.Restore) {
+func (b *rollback) refuseChangesToSharedParts(r data.Restore) {
 	refuse := func(id string, users []string) {
 		others := lists.Set(slices.DeleteFunc(users, b.WantsApplication))
 		if len(others) > 0 && !state.NamedBy(b.only, id) {
@@ -32,19 +32,19 @@ func (b *rollback) refuseShared(r data.Restore) {
 	}
 	for _, d := range r.List {
 		if !d.Fills {
-			refuse(d.Held.ID(), b.usersOfSource(d))
+			refuse(d.Held.ID(), b.applicationsUsingDestination(d))
 		}
 	}
 	for _, load := range r.Images {
 		if load.MovesTag() {
-			refuse(load.Held.ID(), b.usersOfTag(load))
+			refuse(load.Held.ID(), b.applicationsUsingTag(load))
 		}
 	}
 }
 
-// usersOfSource returns the applications that currently use the location to which a source is restored. It includes
+// applicationsUsingDestination returns the applications that currently use the location to which a source is restored. It includes
 // applications that no longer run, but had files in the directory.
-func (b *rollback) usersOfSource(d data.Restored) (names []string) {
+func (b *rollback) applicationsUsingDestination(d data.Restored) (names []string) {
 	if d.Held.Inside != nil {
 		names = append([]string{d.Held.Application}, d.Held.OtherApplications...)
 	} else if d.Held.Kind == state.DataDirectory {
@@ -68,9 +68,9 @@ func (b *rollback) usersOfSource(d data.Restored) (names []string) {
 	return names
 }
 
-// usersOfTag returns the applications whose next task or container would run the loaded image, because they use its
+// applicationsUsingTag returns the applications whose next task or container would run the loaded image, because they use its
 // tag.
-func (b *rollback) usersOfTag(load data.ImageLoad) (names []string) {
+func (b *rollback) applicationsUsingTag(load data.ImageLoad) (names []string) {
 	tag := state.LocalTag(load.Held.Image.Reference)
 	for _, a := range b.Cluster.Observed.Swarm.Applications {
 		if state.LocalTag(a.Image) == tag {
@@ -85,14 +85,14 @@ func (b *rollback) usersOfTag(load data.ImageLoad) (names []string) {
 	return names
 }
 
-// refuseLacking refuses a rollback that would restore an application only in part, because a container can't be
+// refuseIncompleteRollback refuses a rollback that would restore an application only in part, because a container can't be
 // restored or the backup lacks data that the application mounts.
-func (b *rollback) refuseLacking() {
+func (b *rollback) refuseIncompleteRollback() {
 	if len(b.lacks) > 0 {
 		b.refuseRollback(diag.DataUnfit, "Fix that, or leave the container out: -exclude=container.NAME", "%s", strings.Join(state.FaultTexts(b.lacks), " "))
 	}
 	var ids []string
-	users := b.heldUsers()
+	users := b.workloadsToRollBack()
 	for _, d := range b.Cluster.Sources.All {
 		isMounted := slices.ContainsFunc(d.Applications, b.WantsApplication) && slices.ContainsFunc(users, func(a *state.Application) bool { return data.UsesAsData(a, d) })
 		isListed := slices.ContainsFunc(b.from.Backup.Data, func(held state.BackupData) bool {
@@ -111,10 +111,10 @@ func (b *rollback) refuseLacking() {
 	}
 }
 
-// keptData returns the IDs of the volumes and directories that a restore leaves unchanged, for the applications that
+// unrestoredDataIDs returns the IDs of the volumes and directories that a restore leaves unchanged, for the applications that
 // satisfy the predicate. Copies of restored data on other nodes are omitted, because the applications do not use them
 // afterwards.
-func (b *objectsBack) keptData(r data.Restore, isOf func(application string) bool) (ids []string) {
+func (b *objectsBack) unrestoredDataIDs(r data.Restore, isSelected func(application string) bool) (ids []string) {
 	for _, s := range b.Cluster.Sources.Inventory().Sources {
 		isBrought := slices.ContainsFunc(r.List, func(d data.Restored) bool {
 			isInside := d.Place.Path != "" && state.Within(s.Subject, d.Place.Path) && b.from.Backup.Source(s.ID()) == nil
@@ -128,17 +128,17 @@ func (b *objectsBack) keptData(r data.Restore, isOf func(application string) boo
 		if s.Kind == state.DataImage || isBrought || startsEmpty {
 			continue
 		}
-		if slices.ContainsFunc(b.Cluster.Workloads.ApplicationsOf(s), isOf) {
+		if slices.ContainsFunc(b.Cluster.Workloads.ApplicationsOf(s), isSelected) {
 			ids = append(ids, s.ID())
 		}
 	}
 	return ids
 }
 
-// warnOfKept warns about the applications' data and images that are not rolled back.
-func (b *rollback) warnOfKept(r data.Restore) {
-	kept := slices.DeleteFunc(b.keptData(r, b.WantsApplication), func(id string) bool { return slices.Contains(b.renewed, id) })
-	excluded, unknown := b.keptImages()
+// warnOfPartsNotRolledBack warns about the applications' data and images that are not rolled back.
+func (b *rollback) warnOfPartsNotRolledBack(r data.Restore) {
+	kept := slices.DeleteFunc(b.unrestoredDataIDs(r, b.WantsApplication), func(id string) bool { return slices.Contains(b.relinkedFileIDs, id) })
+	excluded, unknown := b.imagesNotRolledBack()
 	for _, image := range excluded {
 		kept = append(kept, "the image "+image)
 	}
@@ -148,7 +148,7 @@ func (b *rollback) warnOfKept(r data.Restore) {
 	}
 	if len(unknown) > 0 {
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Remedy: b.oldImageRemedy(),
-			Text: b.unknownImagesWords(unknown) + " The application gets what such a tag means now. If the bad release came under the same tag, it runs again, also on restored data."}.AsTask(document.TaskRequired))
+			Text: b.unknownImagesMessage(unknown) + " The application gets what such a tag means now. If the bad release came under the same tag, it runs again, also on restored data."}.AsTask(document.TaskRequired))
 	}
 }
 
@@ -162,15 +162,15 @@ func (b *rollback) oldImageRemedy() string {
 	return deploy + `. For later backups to hold such images: applications { images = "all" }`
 }
 
-// unknownImagesWords returns a sentence that says that the backup does not record which images some tags referred to.
-func (b *rollback) unknownImagesWords(images []string) string {
+// unknownImagesMessage returns a sentence that says that the backup does not record which images some tags referred to.
+func (b *rollback) unknownImagesMessage(images []string) string {
 	return fmt.Sprintf("Backup %s does not say which image was behind %s.", b.parts.Backup, words.Few(images, 8))
 }
 
-// keptImages returns the services' image tags that are not rolled back: those that -exclude names, and those for which
+// imagesNotRolledBack returns the services' image tags that are not rolled back: those that -exclude names, and those for which
 // the backup records no image. Containers are not considered, because a container either gets the image that it ran or
 // is not created.
-func (b *rollback) keptImages() (excluded, unknown []string) {
+func (b *rollback) imagesNotRolledBack() (excluded, unknown []string) {
 	open := lists.Filter(b.asked, func(s state.Spec) bool { return selection.IsService(s) && len(b.Plan.ImageOf(s.Name).IDs) == 0 })
 	images := lists.Map(open, func(s state.Spec) string { return s.Fields["image"].Value })
 	for _, image := range slices.DeleteFunc(lists.Set(images), state.IsPinned) {
@@ -186,23 +186,23 @@ func (b *rollback) keptImages() (excluded, unknown []string) {
 	return excluded, unknown
 }
 
-// changeNothing finishes the plan of a rollback that needs no steps. It refuses the rollback if a tag may refer to
+// finishWithoutSteps finishes the plan of a rollback that needs no steps. It refuses the rollback if a tag may refer to
 // another image than at the time of the backup, because success can't be claimed then.
-func (b *rollback) changeNothing(r data.Restore) {
-	if _, unknown := b.keptImages(); len(unknown) > 0 {
+func (b *rollback) finishWithoutSteps(r data.Restore) {
+	if _, unknown := b.imagesNotRolledBack(); len(unknown) > 0 {
 		b.refuseRollback(diag.DataUnfit, b.oldImageRemedy()+". To keep the current image, add"+selection.Flags("exclude", lists.Map(unknown, data.ImagePart)),
-			"%s Nothing else is to be changed", b.unknownImagesWords(unknown))
+			"%s Nothing else is to be changed", b.unknownImagesMessage(unknown))
 		return
 	}
-	b.warnOfKept(r)
+	b.warnOfPartsNotRolledBack(r)
 	b.writer().warnOfDependencies(r)
 	b.AllThere = "all that you ask for is as in backup " + b.parts.Backup
 }
 
-// warnOfStacks warns about the images, data and added services that -only=stack.NAME leaves unchanged, unlike a
+// warnOfUnrestoredStackParts warns about the images, data and added services that -only=stack.NAME leaves unchanged, unlike a
 // rollback.
-func (b objectWriter) warnOfStacks(r data.Restore) {
-	for _, name := range latest.HeldApplications(b.parts, b.from.Backup) {
+func (b objectWriter) warnOfUnrestoredStackParts(r data.Restore) {
+	for _, name := range latest.ApplicationsInBackup(b.parts, b.from.Backup) {
 		isStack := slices.ContainsFunc(b.asked, func(s state.Spec) bool { return s.Stack() == name })
 		if !isStack || !state.NamedBy(b.In.Only, "stack."+name) {
 			continue
@@ -210,14 +210,14 @@ func (b objectWriter) warnOfStacks(r data.Restore) {
 		isOf := func(application string) bool { return application == name }
 		var kept []string
 		for _, held := range b.from.Backup.Data {
-			if held.Image != nil && len(b.nodesOnOtherImage(held.Image.Reference, isOf)) > 0 {
+			if held.Image != nil && len(b.nodesRunningOtherImage(held.Image.Reference, isOf)) > 0 {
 				kept = lists.AppendNew(kept, "the image "+held.Image.Reference+", which is not the one in the backup")
 			}
 		}
-		if ids := b.keptData(r, isOf); len(ids) > 0 {
+		if ids := b.unrestoredDataIDs(r, isOf); len(ids) > 0 {
 			kept = append(kept, "the data in "+words.Some(ids))
 		}
-		if added := b.addedServices(isOf); len(added) > 0 {
+		if added := b.liveServicesNotInBackup(isOf); len(added) > 0 {
 			kept = append(kept, words.Some(added)+", added since the backup")
 		}
 		if len(kept) > 0 {

@@ -11,19 +11,19 @@ import (
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
-// keepRenewedFiles excludes a file from a rollback if the applications only read it, and its symbolic link now points
+// excludeRelinkedFiles excludes a file from a rollback if the applications only read it, and its symbolic link now points
 // to another file. Some other program maintains such a file, as certbot does with certificates. A file that -only names
 // is still restored.
-func (b *rollback) keepRenewedFiles() {
-	backup, users := b.from.Backup, b.heldUsers()
+func (b *rollback) excludeRelinkedFiles() {
+	backup, users := b.from.Backup, b.workloadsToRollBack()
 	for _, held := range backup.Data {
 		isUnnamed := !b.WantsPart(held.ID()) && !state.NamedBy(b.In.Exclude, held.ID())
-		if !held.File || !isUnnamed || !b.isOfApplications(held, users) {
+		if !held.File || !isUnnamed || !b.belongsToRolledBackApplications(held, users) {
 			continue
 		}
 		place, isPlaced := b.Cluster.Locator.PlaceOf(backup, held)
 		n := b.Cluster.Membership.Node(place.Node)
-		if !isPlaced || n == nil || !onlyRead(users, place.Path) {
+		if !isPlaced || n == nil || !isMountedOnlyReadOnly(users, place.Path) {
 			continue
 		}
 		moved := data.MovedLinksOf(backup, held, place, n, true)
@@ -31,15 +31,15 @@ func (b *rollback) keepRenewedFiles() {
 			continue
 		}
 		b.In.Exclude = append(slices.Clone(b.In.Exclude), held.ID())
-		b.renewed = append(b.renewed, held.ID())
+		b.relinkedFileIDs = append(b.relinkedFileIDs, held.ID())
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Node: place.Node,
 			Text:   fmt.Sprintf("%s is not rolled back. %s", place.Path, moved.Changes(held)),
 			Remedy: "To overwrite the current file too, add: " + words.Argument("-only="+held.ID())})
 	}
 }
 
-// onlyRead reports whether at least one of users mounts a path, and all such mounts are read-only.
-func onlyRead(users []*state.Application, path string) bool {
+// isMountedOnlyReadOnly reports whether at least one of users mounts a path, and all such mounts are read-only.
+func isMountedOnlyReadOnly(users []*state.Application, path string) bool {
 	isMounted := false
 	for _, a := range users {
 		for _, m := range a.Mounts {

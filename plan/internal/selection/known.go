@@ -14,13 +14,13 @@ import (
 // applications use. A name therefore stays valid after the run that excluded it, and with another backup.
 type Known struct {
 	parts map[string]bool
-	// unlisted holds patterns for parts that may exist although nothing lists them, such as the paths in a directory.
-	unlisted map[string]bool
+	// unlistedPatterns holds patterns for parts that may exist although nothing lists them, such as the paths in a directory.
+	unlistedPatterns map[string]bool
 }
 
 // KnownIn collects the part names in a cluster's backups, interrupted restores and live workloads.
 func KnownIn(c *cluster.Cluster) Known {
-	k := Known{parts: map[string]bool{PartSwarm: true}, unlisted: map[string]bool{}}
+	k := Known{parts: map[string]bool{PartSwarm: true}, unlistedPatterns: map[string]bool{}}
 	for _, r := range c.Observed.Repositories {
 		for i := range r.Backups {
 			k.addBackup(&r.Backups[i])
@@ -30,12 +30,12 @@ func KnownIn(c *cluster.Cluster) Known {
 		k.addObjects(opened)
 	}
 	for _, answer := range c.Observed.Owned {
-		k.addPaths(answer.Outer, answer.Paths)
+		k.addOwnedPaths(answer.Outer, answer.Paths)
 	}
 	for _, r := range cluster.PendingRestores(c.Observed) {
 		k.add(r.Sources...)
 	}
-	k.addLive(c)
+	k.addLiveParts(c)
 	return k
 }
 
@@ -51,7 +51,7 @@ func (k Known) Has(pattern string) bool {
 
 // MayHave reports whether a pattern may name a part that exists without being listed, such as a path in a directory.
 func (k Known) MayHave(pattern string) bool {
-	return state.NamedBy(slices.Collect(maps.Keys(k.unlisted)), StoredName(pattern))
+	return state.NamedBy(slices.Collect(maps.Keys(k.unlistedPatterns)), StoredName(pattern))
 }
 
 func (k Known) add(parts ...string) {
@@ -68,18 +68,18 @@ func (k Known) addBackup(b *state.Backup) {
 		}
 		if d.Kind == state.DataDirectory && d.Found {
 			d.Path = d.Subject()
-			k.addPaths(d, d.Owned)
+			k.addOwnedPaths(d, d.Owned)
 		}
 	}
 	for _, e := range b.Excluded {
 		k.add(state.DataDirectory + "." + state.SourceName(e.Path, e.Node))
 	}
 	for _, c := range b.Containers {
-		k.addUser(c.Image, c.Mounts)
+		k.addImageAndMounts(c.Image, c.Mounts)
 	}
 	for _, i := range b.TaskImages {
 		k.add("service." + i.Service)
-		k.addUser(i.Reference, nil)
+		k.addImageAndMounts(i.Reference, nil)
 	}
 	for name := range b.Applications {
 		k.add(ApplicationPrefix + name)
@@ -90,8 +90,8 @@ func (k Known) addBackup(b *state.Backup) {
 	}
 }
 
-// addPaths adds the paths that applications own in the directory outer, and their parent folders.
-func (k Known) addPaths(outer state.BackupData, owned []state.OwnedPath) {
+// addOwnedPaths adds the paths that applications own in the directory outer, and their parent folders.
+func (k Known) addOwnedPaths(outer state.BackupData, owned []state.OwnedPath) {
 	k.addDirectory(outer.Path)
 	for _, o := range owned {
 		for dir := o.Path; dir != path.Dir(dir); dir = path.Dir(dir) {
@@ -103,7 +103,7 @@ func (k Known) addPaths(outer state.BackupData, owned []state.OwnedPath) {
 // addDirectory records that any path below dir may be a part.
 func (k Known) addDirectory(dir string) {
 	if dir != "" {
-		k.unlisted[state.DataDirectory+"."+state.SourceName(dir, "")+"/*"] = true
+		k.unlistedPatterns[state.DataDirectory+"."+state.SourceName(dir, "")+"/*"] = true
 	}
 }
 
@@ -111,7 +111,7 @@ func (k Known) addObjects(opened state.Parts) {
 	for _, s := range slices.Concat(opened.Held, opened.Live) {
 		k.add(ObjectParts(s)...)
 		k.add(slices.Concat(s.Needs, s.Dangling)...)
-		k.addUser(s.Fields["image"].Value, s.Binds)
+		k.addImageAndMounts(s.Fields["image"].Value, s.Binds)
 		for _, name := range s.Volumes {
 			k.addMount(state.DataVolume, name)
 		}
@@ -127,7 +127,7 @@ func (k Known) addObjects(opened state.Parts) {
 	}
 }
 
-func (k Known) addLive(c *cluster.Cluster) {
+func (k Known) addLiveParts(c *cluster.Cluster) {
 	for _, s := range c.Sources.All {
 		k.add(s.ID())
 		k.addDirectory(s.Path)
@@ -140,8 +140,8 @@ func (k Known) addLive(c *cluster.Cluster) {
 		k.add(ApplicationPrefix + name)
 	}
 	for _, o := range LiveContainers(c.Membership) {
-		k.add(o.Id())
-		k.addUser(o.Image, o.Mounts)
+		k.add(o.PartName())
+		k.addImageAndMounts(o.Image, o.Mounts)
 	}
 	if c.Observed.Swarm != nil {
 		k.addServices(c.Observed.Swarm.Applications)
@@ -166,13 +166,13 @@ func (k Known) addDatabases(list []state.Database) {
 
 func (k Known) addServices(list []state.Application) {
 	for _, a := range list {
-		k.addUser(a.Image, a.Mounts)
-		k.unlisted[state.DataVolume+"."+state.SourceName(state.ServiceVolume{Service: a.Name}.String(), "")+"*"] = true
+		k.addImageAndMounts(a.Image, a.Mounts)
+		k.unlistedPatterns[state.DataVolume+"."+state.SourceName(state.ServiceVolume{Service: a.Name}.String(), "")+"*"] = true
 	}
 }
 
-// addUser adds the image and the mounted sources of a service or a container.
-func (k Known) addUser(image string, mounts []state.DataMount) {
+// addImageAndMounts adds the image and the mounted sources of a service or a container.
+func (k Known) addImageAndMounts(image string, mounts []state.DataMount) {
 	if tag, _, _ := strings.Cut(image, "@"); tag != "" {
 		k.add(state.DataImage+"."+state.SourceName(image, ""), state.DataImage+"."+state.SourceName(tag, ""))
 	}
@@ -190,9 +190,9 @@ func (k Known) addUser(image string, mounts []state.DataMount) {
 func (k Known) addMount(kind, source string) {
 	fixed, _, isTemplate := strings.Cut(source, "{{")
 	if id := kind + "." + state.SourceName(fixed, ""); isTemplate {
-		k.unlisted[id+"*"] = true
+		k.unlistedPatterns[id+"*"] = true
 	} else {
-		k.parts[id], k.unlisted[id+"@*"] = true, true
+		k.parts[id], k.unlistedPatterns[id+"@*"] = true, true
 	}
 }
 
@@ -203,8 +203,8 @@ func ObjectParts(s state.Spec) []string {
 	if s.Stack() != "" {
 		parts = append(parts, "stack."+s.Stack())
 	}
-	if OwnerOf(s) != "" {
-		parts = append(parts, ApplicationPrefix+OwnerOf(s))
+	if ApplicationNameOf(s) != "" {
+		parts = append(parts, ApplicationPrefix+ApplicationNameOf(s))
 	}
 	return parts
 }
@@ -214,10 +214,10 @@ func AttachmentParts(a state.Attachment) []string {
 	return []string{a.Part(), ApplicationPrefix + a.Application, "stack." + a.Application, "network." + a.Network}
 }
 
-// ExcludesFor returns the values of -exclude to use in a suggested command that restores the given objects. It omits
+// ApplicableExcludes returns the values of -exclude to use in a suggested command that restores the given objects. It omits
 // the object patterns that match none of those objects, because that command would reject them.
-func ExcludesFor(exclude []string, objects []state.Spec, attachments []state.Attachment) []string {
-	k := Known{parts: map[string]bool{}, unlisted: map[string]bool{}}
+func ApplicableExcludes(exclude []string, objects []state.Spec, attachments []state.Attachment) []string {
+	k := Known{parts: map[string]bool{}, unlistedPatterns: map[string]bool{}}
 	k.addObjects(state.Parts{Held: objects, HeldAttachments: attachments})
 	return slices.DeleteFunc(slices.Clone(exclude), func(pattern string) bool { return IsObject(pattern) && !IsApplication(pattern) && !k.Has(pattern) })
 }

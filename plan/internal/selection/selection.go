@@ -72,8 +72,8 @@ func HasPanelPath(b *state.Backup, part string) bool {
 	})
 }
 
-// MostNamed is the maximum number of applications or sources that a warning lists by name.
-const MostNamed = 8
+// MaxListedNames is the maximum number of applications or sources that a warning lists by name.
+const MaxListedNames = 8
 
 // PartMissing is the value of -only that selects every object, volume, directory and image of a backup that the running
 // swarm lacks.
@@ -99,21 +99,21 @@ func Renamed(part string) (pattern, as string) {
 	return pattern, as
 }
 
-// Names reports whether a pattern matches an object by the object's own name, its stack or its application.
-func Names(pattern string, s state.Spec) bool {
+// MatchesObject reports whether a pattern matches an object by the object's own name, its stack or its application.
+func MatchesObject(pattern string, s state.Spec) bool {
 	return slices.ContainsFunc(ObjectParts(s), func(part string) bool { return state.NamedBy([]string{pattern}, part) })
 }
 
-// Excluded reports whether any pattern in exclude matches an object.
-func Excluded(exclude []string, s state.Spec) bool {
-	return slices.ContainsFunc(exclude, func(pattern string) bool { return Names(pattern, s) })
+// IsObjectExcluded reports whether any pattern in exclude matches an object.
+func IsObjectExcluded(exclude []string, s state.Spec) bool {
+	return slices.ContainsFunc(exclude, func(pattern string) bool { return MatchesObject(pattern, s) })
 }
 
 // SecretsToCompare returns the secrets of a backup that are requested, or that a requested service refers to. It maps
 // the name of each to the name of the live secret whose value it must be compared with.
 func SecretsToCompare(only, exclude []string, parts *state.Parts) map[string]string {
 	names := map[string]string{}
-	asked, _ := AskedObjects(only, exclude, parts)
+	asked, _ := RequestedObjects(only, exclude, parts)
 	for _, s := range asked {
 		if s.Kind == "secret" {
 			names[s.Name] = s.Name
@@ -133,16 +133,16 @@ func SecretsToCompare(only, exclude []string, parts *state.Parts) map[string]str
 // NewName returns the name that an OLD=NEW part in only gives to an object, or "" if the object keeps its name.
 func NewName(only []string, s state.Spec) string {
 	for _, part := range only {
-		if pattern, as := Renamed(part); as != "" && Names(pattern, s) {
+		if pattern, as := Renamed(part); as != "" && MatchesObject(pattern, s) {
 			return as
 		}
 	}
 	return ""
 }
 
-// AskedObjects returns the objects of a backup that only selects and exclude does not, and the parts in only that match
+// RequestedObjects returns the objects of a backup that only selects and exclude does not, and the parts in only that match
 // no object.
-func AskedObjects(only, exclude []string, parts *state.Parts) (list []state.Spec, nothing []string) {
+func RequestedObjects(only, exclude []string, parts *state.Parts) (list []state.Spec, unmatched []string) {
 	for _, part := range only {
 		pattern, _ := Renamed(part)
 		// An application may consist of containers only, and have no objects.
@@ -151,20 +151,20 @@ func AskedObjects(only, exclude []string, parts *state.Parts) (list []state.Spec
 			if !slices.Contains(ObjectKinds, s.Kind) {
 				continue
 			}
-			isSelected := Names(pattern, s) || pattern == PartMissing && Counterpart(parts.Live, s, s.Name) == nil
+			isSelected := MatchesObject(pattern, s) || pattern == PartMissing && LiveCounterpart(parts.Live, s, s.Name) == nil
 			if !isSelected {
 				continue
 			}
 			found = true
-			if !Excluded(exclude, s) && Find(list, s.Part()) == nil {
+			if !IsObjectExcluded(exclude, s) && Find(list, s.Part()) == nil {
 				list = append(list, s)
 			}
 		}
 		if !found {
-			nothing = append(nothing, part)
+			unmatched = append(unmatched, part)
 		}
 	}
-	return list, nothing
+	return list, unmatched
 }
 
 // Find returns the object in list that has a part name such as service.web, or nil.
@@ -177,9 +177,9 @@ func Find(list []state.Spec, part string) *state.Spec {
 	return nil
 }
 
-// Counterpart returns the live object that s would collide with if it were restored under name, or nil. A swarm has
+// LiveCounterpart returns the live object that s would collide with if it were restored under name, or nil. A swarm has
 // only one ingress network, so an ingress network matches the live one regardless of its name.
-func Counterpart(live []state.Spec, s state.Spec, name string) *state.Spec {
+func LiveCounterpart(live []state.Spec, s state.Spec, name string) *state.Spec {
 	at := slices.IndexFunc(live, func(o state.Spec) bool { return o.Kind == s.Kind && o.Fields["ingress"].Value != "" })
 	if s.Fields["ingress"].Value != "" && at >= 0 {
 		return &live[at]
@@ -205,8 +205,8 @@ const ApplicationPrefix = "application."
 // IsApplication reports whether a part has the form application.NAME.
 func IsApplication(part string) bool { return strings.HasPrefix(part, ApplicationPrefix) }
 
-// OwnerOf returns the name of the application that an object belongs to, or "" if it belongs to none.
-func OwnerOf(s state.Spec) string {
+// ApplicationNameOf returns the name of the application that an object belongs to, or "" if it belongs to none.
+func ApplicationNameOf(s state.Spec) string {
 	if s.Kind == "service" {
 		return cmp.Or(s.Stack(), s.Name)
 	}
@@ -225,9 +225,9 @@ type LiveContainer struct {
 	Node *cluster.Node
 }
 
-// Id returns the container's part name, which consists of its name and its node's name. It is not Docker's container
+// PartName returns the container's part name, which consists of its name and its node's name. It is not Docker's container
 // ID.
-func (c LiveContainer) Id() string { return state.ContainerID(c.Name, c.Node.Declared.Name) }
+func (c LiveContainer) PartName() string { return state.ContainerID(c.Name, c.Node.Declared.Name) }
 
 // LiveContainers returns the standalone containers of all nodes whose storage was observed.
 func LiveContainers(membership *cluster.Membership) (list []LiveContainer) {

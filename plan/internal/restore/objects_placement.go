@@ -20,7 +20,7 @@ import (
 // found volumes that are shared, or of which several nodes have a copy.
 func (b *objectsBack) volumesOf(s state.Spec) (list []*cluster.Source) {
 	list = lists.Filter(b.Cluster.Sources.All, func(d *cluster.Source) bool { return !d.Found })
-	a := applicationOf(s)
+	a := serviceFromSpec(s)
 	for _, held := range b.from.Backup.Data {
 		d, placed := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
 		if !placed || !d.Found {
@@ -29,7 +29,7 @@ func (b *objectsBack) volumesOf(s state.Spec) (list []*cluster.Source) {
 		if held.Shared || held.IsLeftBehind || b.from.Backup.HoldsPerNode(held) {
 			continue
 		}
-		if holders := b.holdersFor(a, held); len(holders) > 0 {
+		if holders := b.nodesWithSource(a, held); len(holders) > 0 {
 			d.Node = holders[0].Declared.Name
 		}
 		list = append(list, d)
@@ -37,16 +37,16 @@ func (b *objectsBack) volumesOf(s state.Spec) (list []*cluster.Source) {
 	return slices.DeleteFunc(list, func(d *cluster.Source) bool { return d.Kind != schema.DataVolume || !a.MountsVolume(d.Volume) })
 }
 
-// refuseEmptyStart refuses a service if one of its volumes is on an unavailable node, or is missing and only in another
+// refuseStartWithEmptyVolume refuses a service if one of its volumes is on an unavailable node, or is missing and only in another
 // backup. The service would start with an empty volume, and nothing would restore the data afterwards.
-func (b objectChoice) refuseEmptyStart(s state.Spec) {
+func (b objectChoice) refuseStartWithEmptyVolume(s state.Spec) {
 	for _, d := range b.volumesOf(s) {
 		other := b.finder.NewestUsable(func(o *state.Backup) bool { return o.HoldsAny(d.ID()) })
 		if other == nil || state.NamedBy(b.In.Exclude, d.ID()) {
 			continue
 		}
 		n := b.Cluster.Membership.Node(d.Node)
-		if why, remedy := b.volumeOutOfReach(s, d); why != "" {
+		if why, remedy := b.whyVolumeNodeIsUnavailable(s, d); why != "" {
 			b.refuse(s, remedy+". To bring back the rest: -exclude="+s.Part(),
 				"Service %s could start with an empty volume on another node: %s is on %s, which %s, and a backup has its data", s.Name, d.Volume, d.Node, why)
 		} else if n != nil && n.Has(d, state.BackupData{}) == state.Absent && !b.from.Backup.HoldsAny(d.ID()) {
@@ -56,14 +56,14 @@ func (b objectChoice) refuseEmptyStart(s state.Spec) {
 	}
 }
 
-// volumeOutOfReach returns a clause on why a service can't run on the node with its volume, and the remedy. It returns
+// whyVolumeNodeIsUnavailable returns a clause on why a service can't run on the node with its volume, and the remedy. It returns
 // two empty strings if the node is available, or if the service's constraints keep it from starting with an empty
 // volume on another node. The remedy leads to a backup only if the node is lost, because the data on an existing node
 // is newer.
-func (b objectChoice) volumeOutOfReach(s state.Spec, d *cluster.Source) (why, remedy string) {
+func (b objectChoice) whyVolumeNodeIsUnavailable(s state.Spec, d *cluster.Source) (why, remedy string) {
 	n := b.Cluster.Membership.Node(d.Node)
 	switch {
-	case !b.startsElsewhere(s, d):
+	case !b.mayStartAwayFromVolume(s, d):
 		return "", ""
 	case n.Host.Looked != state.Present && d.Found:
 		return "can't be reached", fmt.Sprintf("Bring %[1]s back first. If it is lost, remove its block, and write replaces = [%[1]q] into another node", d.Node)
@@ -79,36 +79,38 @@ func (b objectChoice) volumeOutOfReach(s state.Spec, d *cluster.Source) (why, re
 	return "", ""
 }
 
-// startsElsewhere reports whether a service's constraints allow another node than the one with its volume d, where the
+// mayStartAwayFromVolume reports whether a service's constraints allow another node than the one with its volume d, where the
 // service would find an empty volume.
-func (b *objectsBack) startsElsewhere(s state.Spec, d *cluster.Source) bool {
+func (b *objectsBack) mayStartAwayFromVolume(s state.Spec, d *cluster.Source) bool {
 	n := b.Cluster.Membership.Node(d.Node)
 	if n == nil || state.AnySourceMatches(s.Shared, d.Volume) || s.Fields["mode"].Value == state.ModeGlobal {
 		return false
 	}
 	return slices.ContainsFunc(b.parts.Live, func(o state.Spec) bool {
 		isOtherNode := o.Kind == "node" && b.Cluster.Membership.NodeByEntryID(o.ID) != n
-		return isOtherNode && len(placement.Unfulfilled(b.nodeOf(o), b.constraints(s))) == 0
+		return isOtherNode && len(placement.Unfulfilled(b.swarmNodeFromSpec(o), b.adaptedConstraints(s))) == 0
 	})
 }
 
-// letGo reports whether restoring the spec was would allow a service to leave the node with its volume, which the
+// restoreUnpinsFromVolumeNode reports whether restoring the spec was would allow a service to leave the node with its volume, which the
 // current spec now prevents.
-func (b objectChoice) letGo(now, was state.Spec) bool {
-	return slices.ContainsFunc(b.volumesOf(was), func(d *cluster.Source) bool { return b.startsElsewhere(was, d) && !b.startsElsewhere(now, d) })
+func (b objectChoice) restoreUnpinsFromVolumeNode(now, was state.Spec) bool {
+	return slices.ContainsFunc(b.volumesOf(was), func(d *cluster.Source) bool {
+		return b.mayStartAwayFromVolume(was, d) && !b.mayStartAwayFromVolume(now, d)
+	})
 }
 
-// untied warns if the constraints of a restored service either do not keep it on the node with its volume, or exclude
+// warnIfNotConstrainedToVolume warns if the constraints of a restored service either do not keep it on the node with its volume, or exclude
 // that node.
-func (b objectWriter) untied(o objectMade) {
+func (b objectWriter) warnIfNotConstrainedToVolume(o objectMade) {
 	s := o.Spec
 	volumes := b.volumesOf(s)
 	for _, d := range volumes {
 		n := b.Cluster.Membership.Node(d.Node)
-		if o.home != "" || !isMember(n) || state.AnySourceMatches(s.Shared, d.Volume) {
+		if o.home != "" || !isSwarmMember(n) || state.AnySourceMatches(s.Shared, d.Volume) {
 			continue
 		}
-		if away := placement.Unfulfilled(n.Entry, b.constraints(s)); len(away) > 0 {
+		if away := placement.Unfulfilled(n.Entry, b.adaptedConstraints(s)); len(away) > 0 {
 			isItsVolume := d.Found || slices.Contains(d.Quiesce, s.Name) // Otherwise it may have its own volume.
 			if s.Fields["mode"].Value != state.ModeGlobal && isItsVolume {
 				b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Node,
@@ -117,7 +119,7 @@ func (b objectWriter) untied(o objectMade) {
 			}
 			continue
 		}
-		if b.startsElsewhere(s, d) {
+		if b.mayStartAwayFromVolume(s, d) {
 			remedy := fmt.Sprintf("If it does, tie it: docker service update --constraint-add %s %s", b.Cluster.Observed.Tie(n.Entry), s.Name)
 			if slices.ContainsFunc(volumes, func(o *cluster.Source) bool { return o.Node != d.Node }) {
 				remedy = "Don't tie it to one node: its volumes are on several. To see where its tasks run: docker service ps " + s.Name
@@ -129,29 +131,29 @@ func (b objectWriter) untied(o objectMade) {
 	}
 }
 
-// constraints returns a service's placement constraints, with references to replaced nodes changed to their successors.
-func (b *objectsBack) constraints(s state.Spec) []string {
+// adaptedConstraints returns a service's placement constraints, with references to replaced nodes changed to their successors.
+func (b *objectsBack) adaptedConstraints(s state.Spec) []string {
 	return placement.WithSuccessors(s.Constraints, b.to.Successions)
 }
 
-// takers returns the IDs of the live nodes that accept tasks and satisfy a service's constraints.
-func (b *objectsBack) takers(s state.Spec) (ids []string) {
+// eligibleNodeIDs returns the IDs of the live nodes that accept tasks and satisfy a service's constraints.
+func (b *objectsBack) eligibleNodeIDs(s state.Spec) (ids []string) {
 	for _, n := range b.parts.Live {
 		if n.Kind != "node" {
 			continue
 		}
-		if node := b.nodeOf(n); node.TakesTasks() && len(placement.Unfulfilled(node, b.constraints(s))) == 0 {
+		if node := b.swarmNodeFromSpec(n); node.TakesTasks() && len(placement.Unfulfilled(node, b.adaptedConstraints(s))) == 0 {
 			ids = append(ids, n.ID)
 		}
 	}
 	return ids
 }
 
-// placed warns about the restored services whose constraints no node satisfies.
-func (b objectChoice) placed() {
+// warnOfUnschedulableServices warns about the restored services whose constraints no node satisfies.
+func (b objectChoice) warnOfUnschedulableServices() {
 	meets := func(constraint string) bool {
 		return slices.ContainsFunc(b.parts.Live, func(n state.Spec) bool {
-			return n.Kind == "node" && len(placement.Unfulfilled(b.nodeOf(n), []string{constraint})) == 0
+			return n.Kind == "node" && len(placement.Unfulfilled(b.swarmNodeFromSpec(n), []string{constraint})) == 0
 		})
 	}
 	// one groups services by a single constraint that no node satisfies. together groups those for which only the
@@ -159,8 +161,8 @@ func (b objectChoice) placed() {
 	var one, together alike
 each:
 	for _, s := range slices.Concat(b.made, b.updated) {
-		for _, c := range b.constraints(s.Spec) {
-			if b.meansAnotherID(s.Spec, c) {
+		for _, c := range b.adaptedConstraints(s.Spec) {
+			if b.warnIfConstraintHasStaleNodeID(s.Spec, c) {
 				continue each
 			}
 			if !meets(c) {
@@ -168,7 +170,7 @@ each:
 				continue each
 			}
 		}
-		if len(s.Constraints) > 0 && len(b.takers(s.Spec)) == 0 {
+		if len(s.Constraints) > 0 && len(b.eligibleNodeIDs(s.Spec)) == 0 {
 			together.add(words.List(s.Constraints), s.Name)
 		}
 	}
@@ -182,9 +184,9 @@ each:
 	}
 }
 
-// meansAnotherID reports whether a constraint names the ID of a node that has rejoined with a new ID since the backup.
+// warnIfConstraintHasStaleNodeID reports whether a constraint names the ID of a node that has rejoined with a new ID since the backup.
 // If so, it adds a warning.
-func (b objectChoice) meansAnotherID(s state.Spec, constraint string) bool {
+func (b objectChoice) warnIfConstraintHasStaleNodeID(s state.Spec, constraint string) bool {
 	c := placement.Parse(constraint)
 	id := c.Value
 	at := slices.IndexFunc(b.parts.Held, func(n state.Spec) bool { return n.Kind == "node" && n.ID == id })
@@ -193,7 +195,7 @@ func (b objectChoice) meansAnotherID(s state.Spec, constraint string) bool {
 	}
 	var now []state.Spec // now holds the nodes that have that ID or hostname, and are not down.
 	for _, n := range b.parts.Live {
-		if n.Kind == "node" && (n.ID == id || n.Name == b.parts.Held[at].Name) && !b.nodeOf(n).Down() {
+		if n.Kind == "node" && (n.ID == id || n.Name == b.parts.Held[at].Name) && !b.swarmNodeFromSpec(n).Down() {
 			now = append(now, n)
 		}
 	}
@@ -209,8 +211,8 @@ func (b objectChoice) meansAnotherID(s state.Spec, constraint string) bool {
 	return true
 }
 
-// nodeOf converts the spec of a live node to a state.SwarmNode, against which constraints can be evaluated.
-func (b *objectsBack) nodeOf(s state.Spec) *state.SwarmNode {
+// swarmNodeFromSpec converts the spec of a live node to a state.SwarmNode, against which constraints can be evaluated.
+func (b *objectsBack) swarmNodeFromSpec(s state.Spec) *state.SwarmNode {
 	n := state.SwarmNode{ID: s.ID, Hostname: s.Name, Role: s.Fields["role"].Value, Availability: s.Fields["availability"].Value, Labels: map[string]string{}}
 	entry := b.Cluster.Membership.EntryByID(s.ID)
 	for key, f := range s.Fields {
@@ -229,16 +231,16 @@ func (b *objectsBack) nodeOf(s state.Spec) *state.SwarmNode {
 	return &n
 }
 
-// everywhere returns the ports that a service publishes on every node through the routing mesh, including those that
+// ingressPorts returns the ports that a service publishes on every node through the routing mesh, including those that
 // the swarm has assigned.
-func everywhere(s state.Spec) []string { return slices.Concat(s.Ports, s.ChosenPorts) }
+func ingressPorts(s state.Spec) []string { return slices.Concat(s.Ports, s.ChosenPorts) }
 
-// contested returns the published ports of service s that conflict with those of service o. now means that o is a live
+// conflictingPorts returns the published ports of service s that conflict with those of service o. now means that o is a live
 // service, whose automatically assigned ports count too.
-func contested(s, o state.Spec, now bool) (ports []string) {
+func conflictingPorts(s, o state.Spec, isLive bool) (ports []string) {
 	theirs := o.Ports
-	if now {
-		theirs = everywhere(o)
+	if isLive {
+		theirs = ingressPorts(o)
 	}
 	for _, port := range slices.Concat(s.Ports, s.HostPorts) {
 		if slices.Contains(theirs, port) || slices.Contains(o.HostPorts, port) && slices.Contains(s.Ports, port) {
@@ -248,14 +250,14 @@ func contested(s, o state.Spec, now bool) (ports []string) {
 	return ports
 }
 
-// inPorts formats ports for a sentence, as "port 80/tcp" or "ports 80/tcp and 443/tcp".
-func inPorts(ports []string) string {
+// describePorts formats ports for a sentence, as "port 80/tcp" or "ports 80/tcp and 443/tcp".
+func describePorts(ports []string) string {
 	return words.Plural(len(ports), "port ", "ports ") + words.List(ports)
 }
 
-// freeing returns the docker command that stops a live service from publishing some ports. Docker identifies them by
+// unpublishPortsCommand returns the docker command that stops a live service from publishing some ports. Docker identifies them by
 // their target ports, and needs the publishing mode for a host-mode port.
-func freeing(o state.Spec, ports []string) string {
+func unpublishPortsCommand(o state.Spec, ports []string) string {
 	var remove []string
 	for _, port := range ports {
 		published, protocol, _ := strings.Cut(port, "/")
@@ -278,9 +280,9 @@ func freeing(o state.Spec, ports []string) string {
 	return strings.Join(slices.Concat([]string{"docker service update"}, remove, []string{o.Name}), " ")
 }
 
-// portsFit refuses the restored services whose published ports conflict with those of other services, and warns about
+// checkPortConflicts refuses the restored services whose published ports conflict with those of other services, and warns about
 // ports that will differ from the backup. It takes into account that services are updated before others are created.
-func (b objectChoice) portsFit() {
+func (b objectChoice) checkPortConflicts() {
 	planned := lists.Filter(slices.Concat(b.updated, b.made), func(o objectMade) bool { return o.Kind == "service" })
 	stay := slices.DeleteFunc(slices.Clone(b.parts.Live), func(o state.Spec) bool {
 		return o.Kind != "service" || slices.ContainsFunc(planned, func(s objectMade) bool { return s.Name == o.Name })
@@ -292,35 +294,35 @@ func (b objectChoice) portsFit() {
 	}
 	for i, s := range planned {
 		for _, o := range stay {
-			if ports := contested(s.Spec, o, true); len(ports) > 0 && o.Name != s.Name {
-				b.refuse(s.Spec, fmt.Sprintf("Leave this service out (-exclude=%s), or take %s from %s: %s", s.Part(), words.Plural(len(ports), "the port", "the ports"), o.Name, freeing(o, ports)),
-					"Service %s publishes %s, which %s uses now", s.Name, inPorts(ports), o.Name)
+			if ports := conflictingPorts(s.Spec, o, true); len(ports) > 0 && o.Name != s.Name {
+				b.refuse(s.Spec, fmt.Sprintf("Leave this service out (-exclude=%s), or take %s from %s: %s", s.Part(), words.Plural(len(ports), "the port", "the ports"), o.Name, unpublishPortsCommand(o, ports)),
+					"Service %s publishes %s, which %s uses now", s.Name, describePorts(ports), o.Name)
 			}
 		}
 		for _, o := range planned[i+1:] {
-			if ports := contested(s.Spec, o.Spec, false); len(ports) > 0 {
-				b.refuse(s.Spec, fmt.Sprintf("Leave one of them out: -exclude=%s, or -exclude=%s", s.Part(), o.Part()), "Services %s and %s both publish %s in the backup", s.Name, o.Name, inPorts(ports))
-			} else if ports := contested(s.Spec, o.now, true); len(ports) > 0 {
-				b.refuse(s.Spec, fmt.Sprintf("Take %s from %s first: %s", words.Plural(len(ports), "the port", "the ports"), o.Name, freeing(o.now, ports)),
-					"Service %s publishes %s, which %s uses until it is changed back, too", s.Name, inPorts(ports), o.Name)
+			if ports := conflictingPorts(s.Spec, o.Spec, false); len(ports) > 0 {
+				b.refuse(s.Spec, fmt.Sprintf("Leave one of them out: -exclude=%s, or -exclude=%s", s.Part(), o.Part()), "Services %s and %s both publish %s in the backup", s.Name, o.Name, describePorts(ports))
+			} else if ports := conflictingPorts(s.Spec, o.now, true); len(ports) > 0 {
+				b.refuse(s.Spec, fmt.Sprintf("Take %s from %s first: %s", words.Plural(len(ports), "the port", "the ports"), o.Name, unpublishPortsCommand(o.now, ports)),
+					"Service %s publishes %s, which %s uses until it is changed back, too", s.Name, describePorts(ports), o.Name)
 			}
 		}
 		if s.now.ID == "" {
-			b.chosenPorts(s.Spec, stay)
+			b.warnOfReassignedPorts(s.Spec, stay)
 		}
 	}
-	b.portsOfNodes(planned, stay)
+	b.warnOfHostPortShortage(planned, stay)
 }
 
-// chosenPorts warns that the swarm may assign other published ports to a recreated service than it had in the backup.
+// warnOfReassignedPorts warns that the swarm may assign other published ports to a recreated service than it had in the backup.
 // stay lists the live services that keep their ports.
-func (b objectChoice) chosenPorts(s state.Spec, stay []state.Spec) {
+func (b objectChoice) warnOfReassignedPorts(s state.Spec, stay []state.Spec) {
 	if len(s.ChosenPorts) == 0 {
 		return
 	}
 	gets, why := "may get", ""
 	for _, o := range stay {
-		if i := slices.IndexFunc(s.ChosenPorts, func(port string) bool { return slices.Contains(slices.Concat(everywhere(o), o.HostPorts), port) }); i >= 0 {
+		if i := slices.IndexFunc(s.ChosenPorts, func(port string) bool { return slices.Contains(slices.Concat(ingressPorts(o), o.HostPorts), port) }); i >= 0 {
 			gets, why = "gets", fmt.Sprintf(": %s uses %s now", o.Name, s.ChosenPorts[i])
 		}
 	}
@@ -329,8 +331,8 @@ func (b objectChoice) chosenPorts(s state.Spec, stay []state.Spec) {
 		Remedy: "Point its clients to the new one"}.AsTask(document.TaskRequired, "docker service ls --filter name="+s.Name))
 }
 
-// portsOfNodes warns if more tasks publish the same host-mode port than there are nodes to run them.
-func (b objectChoice) portsOfNodes(planned []objectMade, stay []state.Spec) {
+// warnOfHostPortShortage warns if more tasks publish the same host-mode port than there are nodes to run them.
+func (b objectChoice) warnOfHostPortShortage(planned []objectMade, stay []state.Spec) {
 	services := slices.Clone(stay)
 	var ports []string
 	for _, s := range planned {
@@ -343,8 +345,8 @@ func (b objectChoice) portsOfNodes(planned []objectMade, stay []state.Spec) {
 			if !slices.Contains(s.HostPorts, port) {
 				continue
 			}
-			fit := b.takers(s)
-			tasks += tasksOf(s, len(fit))
+			fit := b.eligibleNodeIDs(s)
+			tasks += concurrentTaskCount(s, len(fit))
 			names = append(names, s.Name)
 			for _, id := range fit {
 				nodes[id] = true
@@ -357,8 +359,8 @@ func (b objectChoice) portsOfNodes(planned []objectMade, stay []state.Spec) {
 	}
 }
 
-// tasksOf returns how many tasks a service runs at once, given the number of nodes that can run them.
-func tasksOf(s state.Spec, nodes int) int {
+// concurrentTaskCount returns how many tasks a service runs at once, given the number of nodes that can run them.
+func concurrentTaskCount(s state.Spec, nodes int) int {
 	if strings.HasPrefix(s.Fields["mode"].Value, state.ModeGlobal) {
 		return nodes
 	}

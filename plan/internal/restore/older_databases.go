@@ -18,30 +18,30 @@ import (
 // A recovery may take a database's files from an older backup than the swarm state. Only the release that wrote those
 // files is known to start on them, so the server's image and definition come from the older backup too.
 
-// olderServer is a database server whose files a recovery takes from an older backup than the swarm state.
-type olderServer struct {
+// databaseFromOlderBackup is a database server whose files a recovery takes from an older backup than the swarm state.
+type databaseFromOlderBackup struct {
 	state.Database
 	source string
 	from   *lineage.Candidate
 }
 
-// olderServers returns the database servers whose selected sources c has taken from earlier backups.
-func (p *Planner) olderServers(c *lineage.Candidate) (list []olderServer) {
+// databasesFromOlderBackups returns the database servers whose selected sources c has taken from earlier backups.
+func (p *Planner) databasesFromOlderBackups(c *lineage.Candidate) (list []databaseFromOlderBackup) {
 	for _, d := range p.Selectable(c.Backup).Data {
 		if d.Earlier == "" || !p.WantsPart(d.ID()) {
 			continue
 		}
 		if from := p.places.Holder(c, d.Earlier); from.Backup.TakenAt.Before(c.Backup.TakenAt) {
-			list = append(list, lists.Map(d.Servers(), func(db state.Database) olderServer { return olderServer{db, d.ID(), from} })...)
+			list = append(list, lists.Map(d.Servers(), func(db state.Database) databaseFromOlderBackup { return databaseFromOlderBackup{db, d.ID(), from} })...)
 		}
 	}
 	return list
 }
 
-// withServers returns c with the images and container definitions of database servers replaced by those from the older
+// withOlderDatabaseImages returns c with the images and container definitions of database servers replaced by those from the older
 // backups that the servers' files come from.
-func (p *Planner) withServers(c *lineage.Candidate) *lineage.Candidate {
-	servers := p.olderServers(c)
+func (p *Planner) withOlderDatabaseImages(c *lineage.Candidate) *lineage.Candidate {
+	servers := p.databasesFromOlderBackups(c)
 	if len(servers) == 0 {
 		return c
 	}
@@ -69,7 +69,7 @@ func (p *Planner) withServers(c *lineage.Candidate) *lineage.Candidate {
 func borrowImage(b, older *state.Backup, d state.BackupData) {
 	there := b.Source(d.ID())
 	if there == nil {
-		borrowed := latest.Borrow(b, older, d)
+		borrowed := latest.BorrowSource(b, older, d)
 		b.Data = append(b.Data, borrowed)
 		return
 	}
@@ -79,22 +79,22 @@ func borrowImage(b, older *state.Backup, d state.BackupData) {
 	hasImage := !there.Missing && there.Image != nil
 	isKept := hasImage && (*there.Image == *d.Image || slices.ContainsFunc(b.Data, isNeededByDatabase))
 	if !isKept {
-		*there = latest.Borrow(b, older, d)
+		*there = latest.BorrowSource(b, older, d)
 	}
 }
 
-// defineServers adds the steps that give each database service the spec from the older backup that its files come from.
+// addOlderDatabaseSpecSteps adds the steps that give each database service the spec from the older backup that its files come from.
 // The steps run while the services are kept stopped. It adds a warning if a spec can't be restored.
-func (p *Planner) defineServers(r *data.Restore) {
-	p.serverOrigins = map[string]*lineage.Candidate{}
-	for _, s := range p.olderServers(r.From) {
+func (p *Planner) addOlderDatabaseSpecSteps(r *data.Restore) {
+	p.databaseSpecBackups = map[string]*lineage.Candidate{}
+	for _, s := range p.databasesFromOlderBackups(r.From) {
 		isWithheld := r.Purpose == data.Recovery || slices.Contains(r.Withheld, s.Name)
-		if a := state.FindApplication(r.To.Services, s.Name); a == nil || !isWithheld || p.originOf(*r, *a) != r.From {
+		if a := state.FindApplication(r.To.Services, s.Name); a == nil || !isWithheld || p.specBackupOf(*r, *a) != r.From {
 			continue
 		}
 		id := s.from.Backup.ID
-		b, why := p.specsFrom(s.from, []string{"service." + s.Name})
-		if b != nil && b.changesField(func(path string) bool { return path == "constraints" }) {
+		b, why := p.diffSpecsFromBackup(s.from, []string{"service." + s.Name})
+		if b != nil && b.anyUpdateChangesField(func(path string) bool { return path == "constraints" }) {
 			b, why = nil, "Its placement has changed since." // The files are restored to the service's current node.
 		}
 		if b == nil {
@@ -103,22 +103,22 @@ func (p *Planner) defineServers(r *data.Restore) {
 				Remedy: fmt.Sprintf("If it does not start: requeen apply -restore=%s -only=service.%s,%s", id, s.Name, s.source)})
 			continue
 		}
-		p.serverOrigins[s.Name] = s.from
-		if !b.changesField(func(path string) bool { return path != "replicas" }) {
+		p.databaseSpecBackups[s.Name] = s.from
+		if !b.anyUpdateChangesField(func(path string) bool { return path != "replicas" }) {
 			continue
 		}
 		b.through, r.Objects = r.Through, cmp.Or(r.Objects, &data.Objects{})
-		b.describeIn(r.To, nil)
-		b.defineFirst(r, "the spec that ran on its files")
+		b.updateTargetServices(r.To, nil)
+		b.addSpecStepsBeforeData(r, "the spec that ran on its files")
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ServiceAdapted,
 			Text:   fmt.Sprintf("Service %s gets its definition and its image (%s) from backup %s, like its files.", s.Name, state.FindApplication(r.To.Services, s.Name).Image, id),
 			Remedy: "The next deployment gives it the newer ones again. Make sure that those start on these files."})
 	}
 }
 
-// changesField reports whether the update of any service changes a field whose path satisfies the predicate.
-func (b *objectsBack) changesField(is func(path string) bool) bool {
+// anyUpdateChangesField reports whether the update of any service changes a field whose path satisfies the predicate.
+func (b *objectsBack) anyUpdateChangesField(matches func(path string) bool) bool {
 	return slices.ContainsFunc(b.updated, func(o objectMade) bool {
-		return slices.ContainsFunc(o.changes, func(f specdiff.Field) bool { return is(f.Path) })
+		return slices.ContainsFunc(o.changes, func(f specdiff.Field) bool { return matches(f.Path) })
 	})
 }

@@ -21,59 +21,59 @@ import (
 // adds the paths that each application owns in such a directory to a backup as "inner sources", which are then restored
 // like any other directory or file. The same applies to the subpaths of one volume that several applications mount.
 
-// innerChoice selects the paths inside shared directories that are restored as sources of their own.
-type innerChoice struct {
-	named    []string // named lists paths by their names in -only.
-	replaced []string // replaced lists the applications of which all paths are restored.
-	filled   []string // filled lists the applications of which only the missing paths are restored.
-	// isWhole reports whether a directory is restored as a whole. It may be nil.
-	isWhole func(outer state.BackupData) bool
+// subpathSelection selects the paths inside shared directories that are restored as sources of their own.
+type subpathSelection struct {
+	namedPaths             []string // named lists paths by their names in -only.
+	rolledBackApplications []string // replaced lists the applications of which all paths are restored.
+	applicationsToFillIn   []string // filled lists the applications of which only the missing paths are restored.
+	// isRestoredWhole reports whether a directory is restored as a whole. It may be nil.
+	isRestoredWhole func(outer state.BackupData) bool
 }
 
 // WithInner returns c with an additional source for each of the IDs that names a path inside a shared directory. It
 // returns an unmet goal if such a directory can't be read.
 func (p *InnerSources) WithInner(c *lineage.Candidate, ids []string) (*lineage.Candidate, *cluster.Unmet) {
-	c, _, u := p.withInner(c, innerChoice{named: ids})
+	c, _, u := p.withSubpathSources(c, subpathSelection{namedPaths: ids})
 	return c, u
 }
 
-// withInner returns c with an additional source for each chosen path inside a shared directory. divided lists the IDs
+// withSubpathSources returns c with an additional source for each chosen path inside a shared directory. divided lists the IDs
 // of the directories that those sources replace. u is set if a directory can't be read.
-func (p *InnerSources) withInner(c *lineage.Candidate, choice innerChoice) (_ *lineage.Candidate, divided []string, u *cluster.Unmet) {
+func (p *InnerSources) withSubpathSources(c *lineage.Candidate, choice subpathSelection) (_ *lineage.Candidate, divided []string, u *cluster.Unmet) {
 	b := *c.Backup
 	for _, outer := range c.Backup.Data {
-		outer = p.copyFor(c, outer, choice)
+		outer = p.chooseDirectoryCopy(c, outer, choice)
 		place, isPlaced := p.Cluster.Locator.PlaceOf(c.Backup, outer)
-		outer.Path = cmp.Or(place.Path, p.sharedVolumeDirectory(outer, place))
+		outer.Path = cmp.Or(place.Path, p.sharedVolumeMountpoint(outer, place))
 		isVolume := outer.Kind == state.DataVolume && outer.Path != ""
-		isDecided := state.NamedBy(choice.named, outer.ID()) || state.NamedBy(p.In.Exclude, outer.ID())
+		isDecided := state.NamedBy(choice.namedPaths, outer.ID()) || state.NamedBy(p.In.Exclude, outer.ID())
 		if !isPlaced || isDecided {
 			continue
 		}
 		if !applications.MayBeDivided(outer) && !isVolume {
 			continue
 		}
-		if choice.isWhole != nil && choice.isWhole(outer) {
+		if choice.isRestoredWhole != nil && choice.isRestoredWhole(outer) {
 			continue
 		}
-		named := lists.Filter(choice.named, func(id string) bool {
+		named := lists.Filter(choice.namedPaths, func(id string) bool {
 			return c.Backup.Source(id) == nil && strings.HasPrefix(id, state.DataDirectory+"."+state.SourceName(outer.Path, "")+"/")
 		})
-		if isVolume && len(named)+len(choice.replaced) == 0 {
+		if isVolume && len(named)+len(choice.rolledBackApplications) == 0 {
 			continue
 		}
-		if len(named) == 0 && !applications.MayOwnIn(outer, slices.Concat(choice.replaced, choice.filled)) {
+		if len(named) == 0 && !applications.MayOwnIn(outer, slices.Concat(choice.rolledBackApplications, choice.applicationsToFillIn)) {
 			continue
 		}
-		parts := slices.Concat(named, lists.Map(choice.replaced, func(name string) string { return selection.ApplicationPrefix + name }))
-		answer := p.ownedPaths(state.OwnedQuery{Repository: c.Repository, Backup: b.ID, Outer: outer, Node: place.Node, Parts: parts})
+		parts := slices.Concat(named, lists.Map(choice.rolledBackApplications, func(name string) string { return selection.ApplicationPrefix + name }))
+		answer := p.lookUpOrRequestOwnedPaths(state.OwnedQuery{Repository: c.Repository, Backup: b.ID, Outer: outer, Node: place.Node, Parts: parts})
 		switch {
 		case answer == nil && len(named) == 0: // A rollback then refuses to replace the shared directory.
 			continue
 		case answer == nil:
-			return c, nil, unreadDirectory(&b, outer, "it was not opened")
+			return c, nil, unreadableDirectoryGoal(&b, outer, "it was not opened")
 		case answer.Problem != nil:
-			return c, nil, unreadDirectory(&b, outer, answer.Problem.Text)
+			return c, nil, unreadableDirectoryGoal(&b, outer, answer.Problem.Text)
 		}
 		if (!outer.Found || isVolume) && outer.Node != place.Node { // The source is on another node now.
 			outer.Node, outer.NodeID = place.Node, ""
@@ -82,7 +82,7 @@ func (p *InnerSources) withInner(c *lineage.Candidate, choice innerChoice) (_ *l
 		mountsWhole := func(name string) bool {
 			return isVolume && isUsedBy(&outer, name) && !slices.ContainsFunc(answer.Paths, func(o state.OwnedPath) bool { return slices.Contains(o.Applications, name) })
 		}
-		if lists.Count(chosen, outer.IsSeparable) == len(chosen) && !slices.ContainsFunc(choice.replaced, mountsWhole) {
+		if lists.Count(chosen, outer.IsSeparable) == len(chosen) && !slices.ContainsFunc(choice.rolledBackApplications, mountsWhole) {
 			b.Data = slices.Concat(b.Data, lists.Map(chosen, outer.Inner))
 			divided = append(divided, outer.ID())
 		}
@@ -90,9 +90,9 @@ func (p *InnerSources) withInner(c *lineage.Candidate, choice innerChoice) (_ *l
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}, divided, nil
 }
 
-// sharedVolumeDirectory returns the mountpoint of a plain local volume that several applications use. It returns "" for
+// sharedVolumeMountpoint returns the mountpoint of a plain local volume that several applications use. It returns "" for
 // any other source.
-func (p *InnerSources) sharedVolumeDirectory(held state.BackupData, place *cluster.Source) string {
+func (p *InnerSources) sharedVolumeMountpoint(held state.BackupData, place *cluster.Source) string {
 	n := p.Cluster.Membership.Node(place.Node)
 	if n == nil || n.Host.Storage == nil {
 		return ""
@@ -106,16 +106,16 @@ func (p *InnerSources) sharedVolumeDirectory(held state.BackupData, place *clust
 	return ""
 }
 
-// copyFor returns the copy of a shared directory to take the chosen applications' paths from. That is normally outer,
+// chooseDirectoryCopy returns the copy of a shared directory to take the chosen applications' paths from. That is normally outer,
 // which may come from an earlier backup. It is the backup's own copy if that copy was rejected only because other
 // applications lost data, or if one of the chosen applications did not exist yet in the earlier copy.
-func (p *InnerSources) copyFor(c *lineage.Candidate, outer state.BackupData, choice innerChoice) state.BackupData {
-	names := slices.Concat(choice.replaced, choice.filled)
+func (p *InnerSources) chooseDirectoryCopy(c *lineage.Candidate, outer state.BackupData, choice subpathSelection) state.BackupData {
+	names := slices.Concat(choice.rolledBackApplications, choice.applicationsToFillIn)
 	if outer.PassedOver == "" || len(names) == 0 {
 		return outer
 	}
 	stored := p.finder.CopyIn(p.Cluster.Observed.Repository(c.Repository), c.Backup)
-	gone := lists.Filter(choice.filled, func(name string) bool { return !slices.Contains(p.Cluster.Sources.ApplicationNames(), name) })
+	gone := lists.Filter(choice.applicationsToFillIn, func(name string) bool { return !slices.Contains(p.Cluster.Sources.ApplicationNames(), name) })
 	if len(gone) > 0 { // -only=missing chooses all applications
 		names = gone
 	}
@@ -134,9 +134,9 @@ func isUsedBy(d *state.BackupData, application string) bool {
 	return d != nil && (d.Application == application || slices.Contains(d.OtherApplications, application))
 }
 
-// ownedPaths returns the observed answer to a query for the applications' paths in a backed-up directory. If the
-// observation has no answer yet, ownedPaths adds the query to the plan and returns nil.
-func (p *InnerSources) ownedPaths(q state.OwnedQuery) *state.OwnedAnswer {
+// lookUpOrRequestOwnedPaths returns the observed answer to a query for the applications' paths in a backed-up directory. If the
+// observation has no answer yet, lookUpOrRequestOwnedPaths adds the query to the plan and returns nil.
+func (p *InnerSources) lookUpOrRequestOwnedPaths(q state.OwnedQuery) *state.OwnedAnswer {
 	answer := lists.Pointer(p.Cluster.Observed.Owned, func(a *state.OwnedAnswer) bool {
 		return a.Backup == q.Backup && a.Outer.Name == q.Outer.Name && slices.Equal(a.Parts, q.Parts)
 	})
@@ -146,8 +146,8 @@ func (p *InnerSources) ownedPaths(q state.OwnedQuery) *state.OwnedAnswer {
 	return answer
 }
 
-// unreadDirectory returns the unmet goal for a shared directory whose contents can't be read from a backup.
-func unreadDirectory(b *state.Backup, outer state.BackupData, why string) *cluster.Unmet {
+// unreadableDirectoryGoal returns the unmet goal for a shared directory whose contents can't be read from a backup.
+func unreadableDirectoryGoal(b *state.Backup, outer state.BackupData, why string) *cluster.Unmet {
 	return &cluster.Unmet{Code: diag.BackupUnfit, About: cluster.Goal{Value: "restore the applications' files in " + outer.Path},
 		Reason: words.Sentence(fmt.Sprintf("%s of backup %s can't be read: %s", outer.ID(), b.ID, why)),
 		Remedy: "Fix that, or name another backup. To keep the current files, add -exclude=" + words.Argument(outer.ID())}
@@ -156,8 +156,8 @@ func unreadDirectory(b *state.Backup, outer state.BackupData, why string) *clust
 // chosenPaths returns the outermost of the backed-up paths that choice selects. A project's folder is replaced by the
 // paths inside it if one of those paths is excluded, or if another application has started to use the folder since the
 // backup.
-func (p *InnerSources) chosenPaths(b *state.Backup, outer state.BackupData, live, held []state.OwnedPath, choice innerChoice) []state.OwnedPath {
-	excluded := lists.Filter(held, func(o state.OwnedPath) bool { return p.comparer.excludesPath(outer.Inner(o).Path, outer.Node) })
+func (p *InnerSources) chosenPaths(b *state.Backup, outer state.BackupData, live, held []state.OwnedPath, choice subpathSelection) []state.OwnedPath {
+	excluded := lists.Filter(held, func(o state.OwnedPath) bool { return p.comparisons.excludesPath(outer.Inner(o).Path, outer.Node) })
 	return state.Outermost(lists.Filter(held, func(o state.OwnedPath) bool {
 		isOwner := func(name string) bool { return slices.Contains(o.Applications, name) }
 		overlaps := func(e state.OwnedPath) bool {
@@ -169,20 +169,20 @@ func (p *InnerSources) chosenPaths(b *state.Backup, outer state.BackupData, live
 		switch {
 		case slices.ContainsFunc(excluded, overlaps), o.IsFolder && len(selection.PathsInside(p.In.Exclude, outer.Inner(o).Path, outer.Node)) > 0:
 			return false
-		case state.NamedBy(choice.named, outer.InnerID(o.Path)):
+		case state.NamedBy(choice.namedPaths, outer.InnerID(o.Path)):
 			return true
-		case slices.ContainsFunc(choice.replaced, isOwner):
+		case slices.ContainsFunc(choice.rolledBackApplications, isOwner):
 			return !o.IsFolder || !slices.ContainsFunc(live, isForeign)
 		}
-		return slices.ContainsFunc(choice.filled, isOwner) && outer.IsSeparable(o) && p.Cluster.Locator.Presence(b, outer.Inner(o)) == state.Absent
+		return slices.ContainsFunc(choice.applicationsToFillIn, isOwner) && outer.IsSeparable(o) && p.Cluster.Locator.Presence(b, outer.Inner(o)) == state.Absent
 	}))
 }
 
-// withGoneInner returns c with additional sources for paths inside shared directories: the paths that -only names, and
+// withMissingSubpaths returns c with additional sources for paths inside shared directories: the paths that -only names, and
 // the missing paths of the applications whose services or containers are requested. A directory that is missing
 // entirely is restored as a whole.
-func (p *InnerSources) withGoneInner(c *lineage.Candidate, objects []state.Spec) (*lineage.Candidate, *cluster.Unmet) {
-	filled := lists.Map(lists.Filter(objects, func(s state.Spec) bool { return selection.IsService(s) && !selection.Excluded(p.In.Exclude, s) }), selection.OwnerOf)
+func (p *InnerSources) withMissingSubpaths(c *lineage.Candidate, objects []state.Spec) (*lineage.Candidate, *cluster.Unmet) {
+	filled := lists.Map(lists.Filter(objects, func(s state.Spec) bool { return selection.IsService(s) && !selection.IsObjectExcluded(p.In.Exclude, s) }), selection.ApplicationNameOf)
 	for _, held := range c.Backup.Containers {
 		isAskedFor := slices.Contains(p.In.Only, selection.PartMissing) || state.NamedBy(p.In.Only, held.ID())
 		if isAskedFor && !state.NamedBy(p.In.Exclude, held.ID()) && !state.NamedBy(p.In.Exclude, selection.ApplicationPrefix+held.Application) {
@@ -190,30 +190,30 @@ func (p *InnerSources) withGoneInner(c *lineage.Candidate, objects []state.Spec)
 		}
 	}
 	isGone := func(outer state.BackupData) bool { return p.Cluster.Locator.Presence(c.Backup, outer) == state.Absent }
-	with, _, u := p.withInner(c, innerChoice{named: p.In.Only, filled: filled, isWhole: isGone})
+	with, _, u := p.withSubpathSources(c, subpathSelection{namedPaths: p.In.Only, applicationsToFillIn: filled, isRestoredWhole: isGone})
 	return with, u
 }
 
-// isInner reports whether id names a source of b that is a path inside another source.
-func isInner(b *state.Backup, id string) bool {
+// isSubpathSource reports whether id names a source of b that is a path inside another source.
+func isSubpathSource(b *state.Backup, id string) bool {
 	return b.Source(id) != nil && b.Source(id).Inside != nil
 }
 
-// addGoneInner adds the named and the missing paths inside shared directories to the backup from which objects are
+// addMissingSubpaths adds the named and the missing paths inside shared directories to the backup from which objects are
 // restored. It returns an unmet goal if such a directory can't be read.
-func (b objectData) addGoneInner() (u *cluster.Unmet) {
-	objects, _ := selection.AskedObjects(b.In.Only, b.In.Exclude, b.parts)
+func (b objectData) addMissingSubpaths() (u *cluster.Unmet) {
+	objects, _ := selection.RequestedObjects(b.In.Only, b.In.Exclude, b.parts)
 	if slices.Contains(b.In.Only, selection.PartMissing) {
 		objects = b.parts.Held
 	}
-	b.from, u = b.Inner.withGoneInner(b.from, objects)
+	b.from, u = b.Inner.withMissingSubpaths(b.from, objects)
 	return u
 }
 
-// divideDirectories makes the rollback restore only the applications' own paths in the directories that they share with
+// splitSharedDirectories makes the rollback restore only the applications' own paths in the directories that they share with
 // other applications. It returns an unmet goal if such a directory can't be read.
-func (b *rollback) divideDirectories() (u *cluster.Unmet) {
-	users := b.heldUsers()
+func (b *rollback) splitSharedDirectories() (u *cluster.Unmet) {
+	users := b.workloadsToRollBack()
 	isWhole := func(outer state.BackupData) bool {
 		if outer.Kind == state.DataVolume {
 			return b.WantsApplication(outer.Application) && lists.Count(outer.OtherApplications, b.WantsApplication) == len(outer.OtherApplications)
@@ -221,7 +221,7 @@ func (b *rollback) divideDirectories() (u *cluster.Unmet) {
 		isMounted := slices.ContainsFunc(users, func(a *state.Application) bool { return applications.MountsWhole(a.Mounts, outer.Path) })
 		return isMounted || !outer.Found && !b.hasOtherUsers(outer)
 	}
-	b.from, b.divided, u = b.Inner.withInner(b.from, innerChoice{named: b.only, replaced: b.names, isWhole: isWhole})
+	b.from, b.splitDirectoryIDs, u = b.Inner.withSubpathSources(b.from, subpathSelection{namedPaths: b.only, rolledBackApplications: b.applications, isRestoredWhole: isWhole})
 	return u
 }
 
@@ -234,9 +234,9 @@ func (b *rollback) hasOtherUsers(outer state.BackupData) bool {
 	})
 }
 
-// withRenamed returns c with an additional source for each OLD=NEW in parts. That source has the data of OLD and the
-// location of NEW. withRenamed returns an unmet goal if OLD is missing, or NEW is not a valid destination.
-func (p *InnerSources) withRenamed(c *lineage.Candidate, parts []string) (*lineage.Candidate, *cluster.Unmet) {
+// withRenamedSources returns c with an additional source for each OLD=NEW in parts. That source has the data of OLD and the
+// location of NEW. withRenamedSources returns an unmet goal if OLD is missing, or NEW is not a valid destination.
+func (p *InnerSources) withRenamedSources(c *lineage.Candidate, parts []string) (*lineage.Candidate, *cluster.Unmet) {
 	b := *c.Backup
 	for _, part := range lists.Set(parts) {
 		old, into := selection.Renamed(part)
@@ -262,7 +262,7 @@ func (p *InnerSources) withRenamed(c *lineage.Candidate, parts []string) (*linea
 		d.Found = true
 		d.Node, d.NodeID = cmp.Or(from.Node, held.Node), ""
 		to, _ := p.Cluster.Locator.PlaceOf(&b, d)
-		if reason, remedy := p.unfitPlace(d, from, to); reason != "" {
+		if reason, remedy := p.invalidDestinationReason(d, from, to); reason != "" {
 			return c, refuse(reason, remedy)
 		}
 		d.Shared = to.Shared
@@ -271,9 +271,9 @@ func (p *InnerSources) withRenamed(c *lineage.Candidate, parts []string) (*linea
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}, nil
 }
 
-// unfitPlace returns the reason and the remedy if a source that was backed up at from can't be restored to the location
+// invalidDestinationReason returns the reason and the remedy if a source that was backed up at from can't be restored to the location
 // to. It returns two empty strings if the destination is valid.
-func (p *InnerSources) unfitPlace(held state.BackupData, from, to *cluster.Source) (reason, remedy string) {
+func (p *InnerSources) invalidDestinationReason(held state.BackupData, from, to *cluster.Source) (reason, remedy string) {
 	const another = "Name another place after the equals sign."
 	n, old, into := p.Cluster.Membership.Node(to.Node), cmp.Or(from.Volume, from.Path), cmp.Or(to.Volume, to.Path)
 	if n == nil {

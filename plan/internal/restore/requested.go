@@ -15,16 +15,16 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// restoresAnonymous reports whether a step restores the anonymous volume that holds a database.
-func (p *Planner) restoresAnonymous(db *cluster.AnonymousDatabase) bool {
+// restoresAnonymousVolume reports whether a step restores the anonymous volume that holds a database.
+func (p *Planner) restoresAnonymousVolume(db *cluster.AnonymousDatabase) bool {
 	return slices.ContainsFunc(p.Cluster.Sources.All, func(s *cluster.Source) bool {
 		return s.Volume == db.Volume && s.IsAnonymous && p.Data.Restores(data.Restore{}, state.BackupData{Kind: s.Kind, Name: s.Name})
 	})
 }
 
-// restoreDataAsked plans a requested restore of data, images and containers into a running swarm. It changes none of
+// planRequestedDataRestore plans a requested restore of data, images and containers into a running swarm. It changes none of
 // the swarm's objects.
-func (p *Planner) restoreDataAsked() {
+func (p *Planner) planRequestedDataRestore() {
 	if p.IsBusy() {
 		return
 	}
@@ -32,7 +32,7 @@ func (p *Planner) restoreDataAsked() {
 	if p.In.Restore == "latest" && p.finder.RefusesClock(goal) {
 		return
 	}
-	if p.refusesTwoVersions(goal) {
+	if p.refuseIfForkedOrSplit(goal) {
 		return
 	}
 	c, why := p.finder.AskedBackup()
@@ -53,21 +53,21 @@ func (p *Planner) restoreDataAsked() {
 			Remedy: "Bring the swarm back first: requeen plan. Or restore the swarm together with its data: requeen plan -restore=" + c.Backup.ID})
 		return
 	}
-	c, u := p.Inner.withRenamed(c, p.In.Only)
+	c, u := p.Inner.withRenamedSources(c, p.In.Only)
 	if u != nil {
-		p.Unmet(p.finder.WithHolder(*u, c.Backup))
+		p.Unmet(p.finder.WithAlternativeBackupRemedy(*u, c.Backup))
 		return
 	}
-	c, unread := p.Inner.withGoneInner(c, nil)
-	list, u := p.places.Restorable(c, func(id string) bool { return p.WantsPart(id) || isInner(c.Backup, id) })
+	c, unread := p.Inner.withMissingSubpaths(c, nil)
+	list, u := p.places.Restorable(c, func(id string) bool { return p.WantsPart(id) || isSubpathSource(c.Backup, id) })
 	if u = cmp.Or(unread, u); u != nil {
-		p.Unmet(p.finder.WithHolder(*u, c.Backup))
+		p.Unmet(p.finder.WithAlternativeBackupRemedy(*u, c.Backup))
 		return
 	}
 	for i, d := range list {
 		list[i].Fills = d.Held.Inside != nil && !p.WantsPart(d.Held.ID())
 	}
-	slices.SortStableFunc(list, func(x, y data.Restored) int { return fillRank(y) - fillRank(x) })
+	slices.SortStableFunc(list, func(x, y data.Restored) int { return fillsEmptyLocationRank(y) - fillsEmptyLocationRank(x) })
 	if !selection.Holds(p.Selectable(c.Backup), p.WantsPart) {
 		p.Unmet(cluster.Unmet{Code: diag.DataUnfit, About: goal, Reason: fmt.Sprintf("Backup %s holds none of the data that you asked for. It holds %s.", c.Backup.ID, words.Few(selection.PartsOf(c.Backup), selection.MostParts)),
 			Remedy: "Name something that it holds with -only, or leave out -exclude."})
@@ -80,7 +80,7 @@ func (p *Planner) restoreDataAsked() {
 		lacks, u = p.Data.Containers.ChooseContainers(&r, func(c data.Container) bool { return p.NamesPart(c.Held.ID()) })
 	}
 	if u == nil && len(lacks) == 0 {
-		p.comparer.compareAsked(r, nil)
+		p.comparisons.planComparisonOfRequested(r, nil)
 	}
 	switch {
 	case u != nil:
@@ -139,9 +139,9 @@ func (p *Planner) DataSummary() string {
 	return "data from backup " + backup + ": " + strings.Join(parts, ", ")
 }
 
-// refusesTwoVersions reports whether the swarm is forked or split. If so, it records goal as unmet, because nothing is
+// refuseIfForkedOrSplit reports whether the swarm is forked or split. If so, it records goal as unmet, because nothing is
 // restored into such a swarm.
-func (p *Planner) refusesTwoVersions(goal cluster.Goal) bool {
+func (p *Planner) refuseIfForkedOrSplit(goal cluster.Goal) bool {
 	is := p.Cluster.Quorum.Condition
 	if is.Name != cluster.Forked && is.Name != cluster.Split {
 		return false
@@ -150,11 +150,11 @@ func (p *Planner) refusesTwoVersions(goal cluster.Goal) bool {
 	return true
 }
 
-// restorePartsAsked plans a requested restore of parts into a running swarm. The applications' data is restored first,
+// planRequestedParts plans a requested restore of parts into a running swarm. The applications' data is restored first,
 // so that no service starts without its data, and the swarm's objects follow.
-func (p *Planner) restorePartsAsked() {
+func (p *Planner) planRequestedParts() {
 	if !slices.ContainsFunc(p.In.Only, selection.IsObject) {
-		p.restoreDataAsked()
+		p.planRequestedDataRestore()
 		return
 	}
 	if p.IsBusy() {
@@ -163,7 +163,7 @@ func (p *Planner) restorePartsAsked() {
 	goal := cluster.Goal{Value: "bring back " + words.Some(p.In.Only) + " from backup " + p.In.Restore}
 	through := p.Cluster.Quorum.PreferredManager()
 	switch {
-	case p.In.Restore == "latest" && p.finder.RefusesClock(goal), p.refusesTwoVersions(goal):
+	case p.In.Restore == "latest" && p.finder.RefusesClock(goal), p.refuseIfForkedOrSplit(goal):
 		return
 	case !p.Cluster.Quorum.IsSwarmUsable() || through == nil:
 		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm, so nothing can be restored into it.",
@@ -173,27 +173,27 @@ func (p *Planner) restorePartsAsked() {
 		p.Unmet(cluster.Unmet{Code: diag.LockNeeded, About: goal, Reason: "Changing objects of the swarm needs the cluster's lock, which -lock=false does not take.", Remedy: diag.Remedy(diag.LockNeeded)})
 		return
 	case slices.ContainsFunc(p.In.Only, selection.IsApplication):
-		p.rollBack(goal, through)
+		p.planRollback(goal, through)
 		return
 	}
 	withData := slices.ContainsFunc(p.In.Only, func(part string) bool { return part != selection.PartSwarm && !selection.IsObject(part) })
-	parts, u := p.search.PartsToUse(goal)
+	parts, u := p.search.OpenRequestedBackup(goal)
 	if u == nil && p.In.Restore == "latest" && slices.Contains(p.In.Only, selection.PartMissing) {
-		parts, u = p.search.PartsWithMissing(goal, parts)
+		parts, u = p.search.OpenBackupWithMissingParts(goal, parts)
 	}
 	if u != nil {
 		p.Unmet(*u)
 		return
 	}
 	from := p.search.CandidateOf(parts)
-	if p.finder.MeansLatest() {
-		from = p.finder.Completed(from, true)
+	if p.finder.ChoosesBackupAutomatically() {
+		from = p.finder.FillGapsFromOtherBackups(from, true)
 	}
 	if !withData && p.In.Restore == "latest" {
 		p.finder.UsesOneBranch(from.Backup, p.finder.OtherBranch())
 	}
 	b := &objectsBack{common: p.common, parts: parts, from: from, to: p.places.LiveTarget(from.Backup), goal: goal, through: through, withData: withData}
-	if u := b.dataChoice().addGoneInner(); u != nil {
+	if u := b.dataChoice().addMissingSubpaths(); u != nil {
 		p.Unmet(*u)
 		return
 	}
@@ -201,7 +201,7 @@ func (p *Planner) restorePartsAsked() {
 	r, u := b.dataChoice().chooseData()
 	for _, o := range b.updated {
 		if withData { // The data would be restored before the release that it belongs to.
-			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data. Or roll its application back: -only="+selection.ApplicationPrefix+selection.OwnerOf(o.Spec), "Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
+			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data. Or roll its application back: -only="+selection.ApplicationPrefix+selection.ApplicationNameOf(o.Spec), "Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
 		}
 	}
 	hasNoWork := len(b.made)+len(b.updated)+len(r.List)+len(r.Images)+len(r.Containers)+len(b.lacks) == 0
@@ -209,29 +209,29 @@ func (p *Planner) restorePartsAsked() {
 	// A later backup may hide the loss of some of the stack's services.
 	mayHaveLostServices := hasNoWork && asksForStack
 	if u == nil && !b.refused && mayHaveLostServices {
-		_, u = p.search.PartsWithMissing(goal, parts)
+		_, u = p.search.OpenBackupWithMissingParts(goal, parts)
 	}
 	if u == nil && !b.refused {
-		b.writer().warnOfStacks(r)
+		b.writer().warnOfUnrestoredStackParts(r)
 		b.writer().warnOfDangling()
-		b.comparer.compareAsked(r, b.asked)
+		b.comparisons.planComparisonOfRequested(r, b.asked)
 	}
 	switch {
 	case u != nil:
 		p.Unmet(*u)
 	case b.refused:
 	case hasNoWork:
-		for _, h := range p.search.EarlierLosses {
+		for _, h := range p.search.EarlierDeletionTasks {
 			p.Unmet(cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: h.Text, Remedy: h.Remedy})
 		}
-		if len(p.search.EarlierLosses) == 0 {
+		if len(p.search.EarlierDeletionTasks) == 0 {
 			b.nothingToDo()
 		}
 	default:
 		b.writer().steps(r)
-		p.Plan.Hazards = append(p.Plan.Hazards, p.search.EarlierLosses...)
+		p.Plan.Hazards = append(p.Plan.Hazards, p.search.EarlierDeletionTasks...)
 		b.writer().warnOfDependencies(r)
-		b.writer().warnOfPanels(r)
+		b.writer().addPanelTasks(r)
 	}
 }
 

@@ -24,8 +24,8 @@ import (
 type Search struct {
 	*draft.Draft
 	finder *Finder
-	// EarlierLosses holds follow-up tasks for deleted parts that only older backups than the chosen one have.
-	EarlierLosses []document.Hazard
+	// EarlierDeletionTasks holds follow-up tasks for deleted parts that only older backups than the chosen one have.
+	EarlierDeletionTasks []document.Hazard
 }
 
 // NewSearch returns a Search that shares its draft and its choices with finder.
@@ -36,10 +36,10 @@ func NewSearch(finder *Finder) *Search { return &Search{Draft: finder.Draft, fin
 
 // A manifest does not name the swarm's objects, so a search has to decrypt backups. These constants limit how many.
 const (
-	// alwaysSearched is the number of newest backups that are searched even if their manifests show no change.
-	alwaysSearched = 10
-	// mostSearched is the maximum number of backups that are searched because the next manifest shows a change.
-	mostSearched = 30
+	// newestBackupsAlwaysSearched is the number of newest backups that are searched even if their manifests show no change.
+	newestBackupsAlwaysSearched = 10
+	// maxChangedBackupsSearched is the maximum number of backups that are searched because the next manifest shows a change.
+	maxChangedBackupsSearched = 30
 )
 
 // pastBackup is a backup that "latest" may resolve to when deleted parts are searched for.
@@ -52,12 +52,12 @@ type pastBackup struct {
 // precedesChange reports whether a backup is the newest of its block, or the manifest of the next backup lists
 // different objects, containers or sources.
 func (b *pastBackup) precedesChange() bool {
-	return b.next == nil || !slices.Equal(outlineOf(b.Backup), outlineOf(b.next.Backup))
+	return b.next == nil || !slices.Equal(manifestContentSummary(b.Backup), manifestContentSummary(b.next.Backup))
 }
 
-// outlineOf returns a sorted summary of the objects, containers and sources that a manifest lists, for comparison with
+// manifestContentSummary returns a sorted summary of the objects, containers and sources that a manifest lists, for comparison with
 // another manifest.
-func outlineOf(b *state.Backup) []string {
+func manifestContentSummary(b *state.Backup) []string {
 	read := lists.Filter(b.Data, func(d state.BackupData) bool { return !d.Missing })
 	return lists.Set(slices.Concat([]string{b.Raft.Objects.All()}, slices.Collect(maps.Keys(b.Listening)), lists.Map(b.Containers, state.BackupContainer.ID),
 		lists.Map(b.TaskImages, func(i state.TaskImage) string { return i.Service }),
@@ -85,14 +85,14 @@ func (p *Search) pastBackups() (list []*pastBackup, advice string) {
 	}
 }
 
-// lackedParts returns the parts that -only names and a decrypted backup does not have. If needsServices is set, a stack
+// requestedPartsMissingFrom returns the parts that -only names and a decrypted backup does not have. If needsServices is set, a stack
 // counts as present only if the backup has one of its services, and not just the networks and secrets that a removed
 // stack leaves behind.
-func (p *Search) lackedParts(parts *state.Parts, needsServices bool) []string {
+func (p *Search) requestedPartsMissingFrom(parts *state.Parts, needsServices bool) []string {
 	b := p.CandidateOf(parts).Backup
-	_, unknown := selection.AskedObjects(p.In.Only, nil, parts)
+	_, unknown := selection.RequestedObjects(p.In.Only, nil, parts)
 	return lists.Filter(p.In.Only, func(part string) bool {
-		hasService := slices.ContainsFunc(parts.Held, func(s state.Spec) bool { return selection.IsService(s) && selection.Names(part, s) })
+		hasService := slices.ContainsFunc(parts.Held, func(s state.Spec) bool { return selection.IsService(s) && selection.MatchesObject(part, s) })
 		switch {
 		case selection.IsApplication(part):
 			return !hasService && !slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool { return state.Includes([]string{part}, c.Application) })
@@ -105,26 +105,26 @@ func (p *Search) lackedParts(parts *state.Parts, needsServices bool) []string {
 	})
 }
 
-// lastHolder returns the newest backup that has all the parts that -only names. If there is none, advice may suggest
+// newestBackupWithRequestedParts returns the newest backup that has all the parts that -only names. If there is none, advice may suggest
 // where else to search. u is set if a backup that had to be searched could not be opened.
-func (p *Search) lastHolder(goal cluster.Goal, needsServices bool) (last *pastBackup, advice string, u *cluster.Unmet) {
+func (p *Search) newestBackupWithRequestedParts(goal cluster.Goal, needsServices bool) (last *pastBackup, advice string, u *cluster.Unmet) {
 	holds := func(b *pastBackup) bool {
 		if u != nil {
 			return false
 		}
-		parts, unread := p.Opened(goal, b.Candidate)
+		parts, unread := p.OpenBackup(goal, b.Candidate)
 		if unread != nil && parts != nil && parts.Damaged {
 			p.Plan.Hazards = lists.AppendNew(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData, Text: unread.Reason,
 				Remedy: "An older backup is searched instead. To check this one: requeen backup verify " + b.Backup.ID})
 			return false
 		}
 		u = unread
-		return u == nil && len(p.lackedParts(parts, needsServices)) == 0
+		return u == nil && len(p.requestedPartsMissingFrom(parts, needsServices)) == 0
 	}
 	all, advice := p.pastBackups()
 	changed := lists.Filter(all, (*pastBackup).precedesChange)
-	last = lists.Find(slices.Concat(changed[:min(len(changed), mostSearched)], all[:min(len(all), alwaysSearched)]), holds)
-	if last == nil && len(all) > alwaysSearched {
+	last = lists.Find(slices.Concat(changed[:min(len(changed), maxChangedBackupsSearched)], all[:min(len(all), newestBackupsAlwaysSearched)]), holds)
+	if last == nil && len(all) > newestBackupsAlwaysSearched {
 		advice += "If it was lost earlier, name an older backup (requeen backup list): -restore=ID. "
 	}
 	// A newer backup may have the parts too: manifests show no change if one object was added while another was
@@ -135,54 +135,54 @@ func (p *Search) lastHolder(goal cluster.Goal, needsServices bool) (last *pastBa
 	return last, advice, u
 }
 
-// PartsToUse returns the decrypted content of the requested backup, or an unmet goal if the backup can't be opened or
+// OpenRequestedBackup returns the decrypted content of the requested backup, or an unmet goal if the backup can't be opened or
 // lacks a part that -only names. For "latest", it uses the newest backup that has all those parts.
-func (p *Search) PartsToUse(goal cluster.Goal) (*state.Parts, *cluster.Unmet) {
+func (p *Search) OpenRequestedBackup(goal cluster.Goal) (*state.Parts, *cluster.Unmet) {
 	hazards := len(p.Plan.Hazards)
 	c, why := p.finder.AskedBackup()
 	if c == nil {
 		return nil, new(p.finder.NoBackup(goal, why))
 	}
 	isLatest := p.In.Restore == "latest"
-	parts, damaged := p.Opened(goal, c)
+	parts, damaged := p.OpenBackup(goal, c)
 	canSearchOlder := isLatest && parts != nil && parts.Damaged
 	if damaged != nil && !canSearchOlder {
 		return nil, damaged
 	}
-	if damaged == nil && len(p.lackedParts(parts, isLatest)) == 0 {
+	if damaged == nil && len(p.requestedPartsMissingFrom(parts, isLatest)) == 0 {
 		return parts, nil
 	}
 	p.Plan.Hazards = p.Plan.Hazards[:hazards]
-	lacked := p.lackedParts(parts, false)
-	last, advice, u := p.lastHolder(goal, true)
+	lacked := p.requestedPartsMissingFrom(parts, false)
+	last, advice, u := p.newestBackupWithRequestedParts(goal, true)
 	if last == nil && u == nil {
-		last, advice, u = p.lastHolder(goal, false)
+		last, advice, u = p.newestBackupWithRequestedParts(goal, false)
 	}
 	switch {
 	case isLatest && u != nil:
 		return nil, u
 	case isLatest && last != nil:
-		return p.partsBeforeLoss(goal, last)
+		return p.openBackupBeforeDeletion(goal, last)
 	case damaged != nil:
 		return nil, damaged
 	}
-	u = p.holdsNot(goal, parts, lacked)
+	u = p.unknownPartsGoal(goal, parts, lacked)
 	if u == nil {
 		return parts, nil
 	}
-	u = cmp.Or(p.UnknownApplications(goal, parts, c.Backup), u)
-	u.Remedy = advice + p.separateHolders(lacked) + u.Remedy
+	u = cmp.Or(p.CheckApplicationsInBackup(goal, parts, c.Backup), u)
+	u.Remedy = advice + p.describeBackupPerPart(lacked) + u.Remedy
 	if last != nil {
-		u.Remedy = p.finder.holderRemedy(last.Backup)
+		u.Remedy = p.finder.restoreFromOtherBackupRemedy(last.Backup)
 	}
 	return nil, u
 }
 
-// openedHolder returns the newest of the decrypted backups that has the given part of -only, or nil.
-func (p *Search) openedHolder(part string) (newest *state.Backup) {
+// newestOpenedBackupWith returns the newest of the decrypted backups that has the given part of -only, or nil.
+func (p *Search) newestOpenedBackupWith(part string) (newest *state.Backup) {
 	for i := range p.Cluster.Observed.Parts {
 		parts := &p.Cluster.Observed.Parts[i]
-		if parts.Problem != nil || slices.Contains(p.lackedParts(parts, true), part) {
+		if parts.Problem != nil || slices.Contains(p.requestedPartsMissingFrom(parts, true), part) {
 			continue
 		}
 		if newest == nil || parts.Backup > newest.ID {
@@ -192,40 +192,40 @@ func (p *Search) openedHolder(part string) (newest *state.Backup) {
 	return newest
 }
 
-// separateHolders returns one sentence for each part that names a backup with that part. It is used when no single
+// describeBackupPerPart returns one sentence for each part that names a backup with that part. It is used when no single
 // backup has all the parts.
-func (p *Search) separateHolders(parts []string) (text string) {
+func (p *Search) describeBackupPerPart(parts []string) (text string) {
 	for _, part := range parts {
-		if b := p.openedHolder(part); b != nil {
+		if b := p.newestOpenedBackupWith(part); b != nil {
 			text += "Backup " + b.ID + " has " + part + ". "
 		}
 	}
 	return text
 }
 
-// partsBeforeLoss returns the decrypted content of the backup that "latest" resolved to at the time when last, the last
+// openBackupBeforeDeletion returns the decrypted content of the backup that "latest" resolved to at the time when last, the last
 // backup with the requested parts, was the newest. That may be an older backup, because the data in last may be
 // suspect.
-func (p *Search) partsBeforeLoss(goal cluster.Goal, last *pastBackup) (*state.Parts, *cluster.Unmet) {
+func (p *Search) openBackupBeforeDeletion(goal cluster.Goal, last *pastBackup) (*state.Parts, *cluster.Unmet) {
 	hazards := len(p.Plan.Hazards)
-	p.finder.timed.before = last.Backup.Taken().Add(time.Nanosecond)
-	p.finder.selector.Before = p.finder.timed.before
+	p.finder.timeRequest.before = last.Backup.Taken().Add(time.Nanosecond)
+	p.finder.selector.Before = p.finder.timeRequest.before
 	c, _ := p.finder.AskedBackup()
 	p.finder.selector.Before = time.Time{}
-	parts, u := p.Opened(goal, cmp.Or(c, last.Candidate))
+	parts, u := p.OpenBackup(goal, cmp.Or(c, last.Candidate))
 	if parts == nil {
 		return nil, u
 	}
-	if u != nil || len(p.lackedParts(parts, true)) > 0 {
-		p.Plan.Hazards, p.finder.choice = p.Plan.Hazards[:hazards], last.choice
-		parts, _ = p.Opened(goal, last.Candidate)
+	if u != nil || len(p.requestedPartsMissingFrom(parts, true)) > 0 {
+		p.Plan.Hazards, p.finder.lastChoice = p.Plan.Hazards[:hazards], last.choice
+		parts, _ = p.OpenBackup(goal, last.Candidate)
 	}
 	if parts.Backup == last.Backup.ID {
-		p.finder.noteLastHolder(last.Backup)
+		p.finder.warnOfOlderBackupUsed(last.Backup)
 	}
 	for _, part := range p.In.Only {
 		mayHaveData := state.NamedBy([]string{"application.*", "stack.*", "service.*", "container.*"}, part)
-		if newer := p.openedHolder(part); mayHaveData && newer != nil && newer.TakenAt.After(last.Backup.TakenAt) {
+		if newer := p.newestOpenedBackupWith(part); mayHaveData && newer != nil && newer.TakenAt.After(last.Backup.TakenAt) {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderCopyUsed, Remedy: "Approve this, or restore each part by a command of its own.",
 				Text: fmt.Sprintf("%s comes from backup %s with the other parts, and lacks %s of later work that backup %s has.",
 					part, parts.Backup, words.Span(newer.TakenAt.Sub(p.CandidateOf(parts).Backup.TakenAt)), newer.ID)})
@@ -234,22 +234,22 @@ func (p *Search) partsBeforeLoss(goal cluster.Goal, last *pastBackup) (*state.Pa
 	return parts, nil
 }
 
-// recentLoss is how far back -only=missing searches for a deleted part. A part that nobody has missed for longer was
+// deletionSearchWindow is how far back -only=missing searches for a deleted part. A part that nobody has missed for longer was
 // probably deleted on purpose.
-const recentLoss = 7 * 24 * time.Hour
+const deletionSearchWindow = 7 * 24 * time.Hour
 
-// PartsWithMissing returns the decrypted content of the last backup before the most recent deletion. A plan restores
-// from a single backup, so each earlier deletion is added to EarlierLosses as a follow-up task. Without -only=missing,
+// OpenBackupWithMissingParts returns the decrypted content of the last backup before the most recent deletion. A plan restores
+// from a single backup, so each earlier deletion is added to EarlierDeletionTasks as a follow-up task. Without -only=missing,
 // only deleted services of the named stacks count.
-func (p *Search) PartsWithMissing(goal cluster.Goal, newest *state.Parts) (*state.Parts, *cluster.Unmet) {
-	used, known := newest, p.goneParts(newest, true)
+func (p *Search) OpenBackupWithMissingParts(goal cluster.Goal, newest *state.Parts) (*state.Parts, *cluster.Unmet) {
+	used, known := newest, p.deletedParts(newest, true)
 	isChosen := len(known) > 0 || !slices.Equal(p.In.Only, []string{selection.PartMissing}) || len(cluster.PendingRestores(p.Cluster.Observed)) > 0
 	all, _ := p.pastBackups()
 	recent := lists.Filter(all, func(b *pastBackup) bool {
-		return b.Backup.ID < newest.Backup && b.precedesChange() && p.In.Now.Sub(cmp.Or(b.next, b).Backup.TakenAt) <= recentLoss
+		return b.Backup.ID < newest.Backup && b.precedesChange() && p.In.Now.Sub(cmp.Or(b.next, b).Backup.TakenAt) <= deletionSearchWindow
 	})
-	for _, b := range recent[:min(len(recent), mostSearched)] {
-		parts, u := p.Opened(goal, b.Candidate)
+	for _, b := range recent[:min(len(recent), maxChangedBackupsSearched)] {
+		parts, u := p.OpenBackup(goal, b.Candidate)
 		if parts == nil {
 			return nil, u
 		}
@@ -257,32 +257,32 @@ func (p *Search) PartsWithMissing(goal cluster.Goal, newest *state.Parts) (*stat
 			p.Hazard(diag.OlderHoldsData, 0, "", "%s", u.Reason)
 			continue
 		}
-		gone := lists.Filter(p.goneParts(parts, false), func(part string) bool { return !slices.Contains(known, part) && p.isSearchedFor(parts, part) })
+		gone := lists.Filter(p.deletedParts(parts, false), func(part string) bool { return !slices.Contains(known, part) && p.wantsDeletedPart(parts, part) })
 		known = append(known, gone...)
 		switch age := words.Span(p.In.Now.Sub(b.Backup.TakenAt)); {
 		case len(gone) == 0:
 		case !isChosen:
 			used, isChosen = parts, true
-			p.finder.choice = b.choice
-			p.finder.timed.before = b.Backup.Taken().Add(time.Nanosecond)
+			p.finder.lastChoice = b.choice
+			p.finder.timeRequest.before = b.Backup.Taken().Add(time.Nanosecond)
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderCopyUsed, Remedy: "Approve this, or leave out with -exclude what you deleted on purpose.",
-				Text: fmt.Sprintf("Uses the older backup %s (%s old), the last one with %s.", parts.Backup, age, words.Few(gone, selection.MostNamed))})
+				Text: fmt.Sprintf("Uses the older backup %s (%s old), the last one with %s.", parts.Backup, age, words.Few(gone, selection.MaxListedNames))})
 		default:
 			h := document.Hazard{Code: diag.OlderHoldsData, Remedy: "Unless that was on purpose, restore from that backup too",
-				Text: fmt.Sprintf("Deleted earlier, after backup %s (%s old), and not restored: %s.", parts.Backup, age, words.Few(gone, selection.MostNamed))}
+				Text: fmt.Sprintf("Deleted earlier, after backup %s (%s old), and not restored: %s.", parts.Backup, age, words.Few(gone, selection.MaxListedNames))}
 			flags := selection.PartFlags([]string{strings.Join(gone, ",")}, nil)
-			if (len(gone) > selection.MostNamed || len(p.In.Exclude) > 0) && slices.Contains(p.In.Only, selection.PartMissing) {
-				flags = selection.PartFlags([]string{selection.PartMissing}, selection.ExcludesFor(p.In.Exclude, parts.Held, parts.HeldAttachments))
+			if (len(gone) > selection.MaxListedNames || len(p.In.Exclude) > 0) && slices.Contains(p.In.Only, selection.PartMissing) {
+				flags = selection.PartFlags([]string{selection.PartMissing}, selection.ApplicableExcludes(p.In.Exclude, parts.Held, parts.HeldAttachments))
 			}
-			p.EarlierLosses = append(p.EarlierLosses, h.AsTask(document.TaskOptional, "requeen apply -restore="+parts.Backup+" "+strings.Join(lists.Map(flags, words.Argument), " ")))
+			p.EarlierDeletionTasks = append(p.EarlierDeletionTasks, h.AsTask(document.TaskOptional, "requeen apply -restore="+parts.Backup+" "+strings.Join(lists.Map(flags, words.Argument), " ")))
 		}
 	}
 	return used, nil
 }
 
-// isSearchedFor reports whether -only requests a deleted part of an older backup, either as "missing" or as a service
+// wantsDeletedPart reports whether -only requests a deleted part of an older backup, either as "missing" or as a service
 // of a named stack.
-func (p *Search) isSearchedFor(parts *state.Parts, part string) bool {
+func (p *Search) wantsDeletedPart(parts *state.Parts, part string) bool {
 	s := selection.Find(parts.Held, part)
 	if slices.Contains(p.In.Only, selection.PartMissing) {
 		return true
@@ -290,11 +290,11 @@ func (p *Search) isSearchedFor(parts *state.Parts, part string) bool {
 	return s != nil && selection.IsService(*s) && state.NamedBy(p.In.Only, "stack."+s.Stack())
 }
 
-// goneParts returns the parts of a decrypted backup that no longer exist in the swarm or on its hosts. Every deployment
+// deletedParts returns the parts of a decrypted backup that no longer exist in the swarm or on its hosts. Every deployment
 // drops an image, and some drop a container's name, so images and replaced containers count only if isNewest is set.
-func (p *Search) goneParts(parts *state.Parts, isNewest bool) []string {
+func (p *Search) deletedParts(parts *state.Parts, isNewest bool) []string {
 	b := p.CandidateOf(parts).Backup
-	objects, _ := selection.AskedObjects([]string{selection.PartMissing}, p.In.Exclude, parts)
+	objects, _ := selection.RequestedObjects([]string{selection.PartMissing}, p.In.Exclude, parts)
 	ids := lists.Map(objects, state.Spec.Part)
 	add := func(id, application string) {
 		if !state.NamedBy(p.In.Exclude, id) && !state.NamedBy(p.In.Exclude, selection.ApplicationPrefix+application) {
@@ -303,7 +303,7 @@ func (p *Search) goneParts(parts *state.Parts, isNewest bool) []string {
 	}
 	for _, held := range b.Containers {
 		isReplaced := slices.ContainsFunc(selection.LiveContainers(p.Cluster.Membership), func(c selection.LiveContainer) bool {
-			return c.Application() == held.Application && b.Container(c.Id()) == nil
+			return c.Application() == held.Application && b.Container(c.PartName()) == nil
 		})
 		hasNode := p.Cluster.Membership.Successor(held.Node, held.NodeID) != nil
 		if !hasNode || held.Missing {
@@ -326,9 +326,9 @@ func (p *Search) goneParts(parts *state.Parts, isNewest bool) []string {
 	return ids
 }
 
-// DeletedEarlier warns about data that is not restored because it was deleted before b was made, and that an older
+// WarnOfEarlierDeletions warns about data that is not restored because it was deleted before b was made, and that an older
 // backup still has.
-func (p *Search) DeletedEarlier(b *state.Backup) {
+func (p *Search) WarnOfEarlierDeletions(b *state.Backup) {
 	var ids []string
 	isListed := func(d state.BackupData) bool {
 		return slices.ContainsFunc(b.Data, func(o state.BackupData) bool { return state.SourceSubject(o.Name) == state.SourceSubject(d.Name) })
@@ -342,8 +342,8 @@ func (p *Search) DeletedEarlier(b *state.Backup) {
 			return p.Cluster.Durability.IsDisposableCopy(d) || p.Cluster.Locator.Presence(o, d) != state.Absent
 		})
 	}
-	older := p.finder.newestBefore(b, func(o *state.Backup) bool { return len(deleted(o)) > 0 })
-	if older == nil || len(p.EarlierLosses) > 0 {
+	older := p.finder.newestBackupBefore(b, func(o *state.Backup) bool { return len(deleted(o)) > 0 })
+	if older == nil || len(p.EarlierDeletionTasks) > 0 {
 		return
 	}
 	for _, d := range deleted(older.Backup) {
@@ -361,10 +361,10 @@ func (p *Search) CandidateOf(parts *state.Parts) *lineage.Candidate {
 	return &lineage.Candidate{Backup: &backups[at], Repository: parts.Repository}
 }
 
-// Opened returns the decrypted content of a backup. If the backup has not been decrypted yet, Opened requests that in
+// OpenBackup returns the decrypted content of a backup. If the backup has not been decrypted yet, Opened requests that in
 // Plan.Opens, and returns nil and an unmet goal. If decrypting or comparing it failed, Opened returns both the content,
 // which describes the problem, and an unmet goal.
-func (p *Search) Opened(goal cluster.Goal, c *lineage.Candidate) (*state.Parts, *cluster.Unmet) {
+func (p *Search) OpenBackup(goal cluster.Goal, c *lineage.Candidate) (*state.Parts, *cluster.Unmet) {
 	parts := p.Cluster.Observed.PartsOf(c.Repository, c.Backup.ID)
 	switch {
 	case parts == nil:
@@ -378,10 +378,10 @@ func (p *Search) Opened(goal cluster.Goal, c *lineage.Candidate) (*state.Parts, 
 	return parts, nil
 }
 
-// holdsNot returns the unmet goal for names in -only that match nothing in a backup, and suggests the most similar
+// unknownPartsGoal returns the unmet goal for names in -only that match nothing in a backup, and suggests the most similar
 // name. It returns nil if there are no such names.
-func (p *Search) holdsNot(goal cluster.Goal, parts *state.Parts, nothing []string) *cluster.Unmet {
-	if len(nothing) == 0 {
+func (p *Search) unknownPartsGoal(goal cluster.Goal, parts *state.Parts, unknown []string) *cluster.Unmet {
+	if len(unknown) == 0 {
 		return nil
 	}
 	held := selection.PartsOf(p.CandidateOf(parts).Backup)
@@ -390,24 +390,24 @@ func (p *Search) holdsNot(goal cluster.Goal, parts *state.Parts, nothing []strin
 			held = append(held, selection.ObjectParts(s)...)
 		}
 	}
-	remedy := words.DidYouMean(selection.StoredName(nothing[0]), lists.Set(held), "To see what a backup holds: requeen backup show")
-	return &cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: fmt.Sprintf("Backup %s does not hold %s. Nothing is changed.", parts.Backup, words.List(nothing)), Remedy: remedy}
+	remedy := words.DidYouMean(selection.StoredName(unknown[0]), lists.Set(held), "To see what a backup holds: requeen backup show")
+	return &cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: fmt.Sprintf("Backup %s does not hold %s. Nothing is changed.", parts.Backup, words.List(unknown)), Remedy: remedy}
 }
 
-// HeldApplications returns the sorted names of the applications that a backup covers. A partial backup also contains
+// ApplicationsInBackup returns the sorted names of the applications that a backup covers. A partial backup also contains
 // the specs of other applications, which are not returned.
-func HeldApplications(parts *state.Parts, b *state.Backup) []string {
-	names := lists.Map(lists.Filter(parts.Held, selection.IsService), selection.OwnerOf)
+func ApplicationsInBackup(parts *state.Parts, b *state.Backup) []string {
+	names := lists.Map(lists.Filter(parts.Held, selection.IsService), selection.ApplicationNameOf)
 	for _, c := range b.Containers {
 		names = append(names, c.Application)
 	}
 	return lists.Filter(lists.Set(names), func(name string) bool { return state.Includes(b.Only, name) })
 }
 
-// UnknownApplications returns an unmet goal if an application.NAME pattern in -only matches no application of the
+// CheckApplicationsInBackup returns an unmet goal if an application.NAME pattern in -only matches no application of the
 // backup, and nil otherwise.
-func (p *Search) UnknownApplications(goal cluster.Goal, parts *state.Parts, b *state.Backup) *cluster.Unmet {
-	held := HeldApplications(parts, b)
+func (p *Search) CheckApplicationsInBackup(goal cluster.Goal, parts *state.Parts, b *state.Backup) *cluster.Unmet {
+	held := ApplicationsInBackup(parts, b)
 	unknown := lists.Filter(p.In.Only, func(part string) bool {
 		return selection.IsApplication(part) && !slices.ContainsFunc(held, func(name string) bool { return state.NamedBy([]string{part}, selection.ApplicationPrefix+name) })
 	})
