@@ -18,13 +18,14 @@ import (
 func (p *Draft) IsSelectable(b *state.Backup, source state.BackupData) bool {
 	if p.Cluster.Homes.IsOldCopy(b, source) || p.isReplacedByNamedCopy(b, source) {
 		isFullName := func(part string) bool { return part == source.ID() || selection.StoredName(part) == source.ID() }
-		return slices.ContainsFunc(p.unexpandedOnly, isFullName) || cluster.IsRestorePending(p.Cluster.Observed, source.ID())
+		return slices.ContainsFunc(p.unexpandedOnly, isFullName) ||
+			cluster.IsRestorePending(p.Cluster.Observed, source.ID())
 	}
 	return true
 }
 
-// isReplacedByNamedCopy reports whether -only names another node's copy of a source, and that copy would be restored to the
-// same node and volume or path.
+// isReplacedByNamedCopy reports whether -only names another node's copy of a source, and that copy would be restored to
+// the same node and volume or path.
 func (p *Draft) isReplacedByNamedCopy(b *state.Backup, home state.BackupData) bool {
 	return slices.ContainsFunc(p.unexpandedOnly, func(part string) bool {
 		if !strings.HasPrefix(part, home.ID()+"@") {

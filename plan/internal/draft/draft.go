@@ -28,14 +28,16 @@ type Draft struct {
 	Plan    *document.Plan
 	Sim     *simulation.Simulation // Sim simulates the cluster's membership after the steps that have been added so far.
 	Was     document.Margin        // Was is the quorum margin before the first step.
-	Needs   []*cluster.Need        // Needs holds the status of each backup block. It is nil if the plan does not consider backups.
-	Busy    []string               // Busy lists the nodes on which another requeen run is active.
-	Err     error                  // Err is the first invariant violation that the simulation found in a step.
+	// Needs holds the status of each backup block. It is nil if the plan does not consider backups.
+	Needs []*cluster.Need
+	Busy  []string // Busy lists the nodes on which another requeen run is active.
+	Err   error    // Err is the first invariant violation that the simulation found in a step.
 	// World is the forecast of the swarm after the steps. It is nil unless the plan has a forecast.
 	World *forecast.World
 
-	findings       []health.Finding // findings caches the result of Findings.
-	unexpandedOnly []string         // unexpandedOnly is In.Only as the user typed it, before its selectors were expanded to sources.
+	findings []health.Finding // findings caches the result of Findings.
+	// unexpandedOnly is In.Only as the user typed it, before its selectors were expanded to sources.
+	unexpandedOnly []string
 }
 
 // New joins the configuration with the observation, and returns a plan without steps.
@@ -118,9 +120,13 @@ func (p *Draft) UpToRun(goal cluster.Goal) bool {
 	if l == nil {
 		return false
 	}
-	p.Unmet(cluster.Unmet{Code: diag.RunInProgress, About: goal,
-		Reason: fmt.Sprintf("%s has been at work on the cluster since %s and may be about to do this. The next plan does what is left.", l.Owner, words.Time(l.CreatedAt)),
-		Remedy: "Wait for that run to end, then plan again."})
+	p.Unmet(cluster.Unmet{
+		Code:  diag.RunInProgress,
+		About: goal,
+		Reason: fmt.Sprintf("%s has been at work on the cluster since %s and may be about to do this. "+
+			"The next plan does what is left.", l.Owner, words.Time(l.CreatedAt)),
+		Remedy: "Wait for that run to end, then plan again.",
+	})
 	return true
 }
 

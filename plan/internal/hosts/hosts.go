@@ -58,7 +58,8 @@ func (p *Checks) UnlockReason(name string) string {
 	if p.Cluster.Observed.Swarm != nil && p.Cluster.Observed.Swarm.UnlockKeyKnown {
 		from = "a running manager"
 	}
-	return fmt.Sprintf("The swarm is auto-locked. Unlocks %s with the key from %s, so that it takes part again", name, from)
+	return fmt.Sprintf("The swarm is auto-locked. Unlocks %s with the key from %s, so that it takes part again",
+		name, from)
 }
 
 // NoRoom returns an obstacle if a manager's host has too little free disk space, and the zero value otherwise.
@@ -69,9 +70,15 @@ func NoClock(v *cluster.Voter) cluster.Obstacle {
 	skew := v.Node.Host.ClockSkew
 	switch {
 	case skew > cluster.MaxSkew:
-		return cluster.Obstacle{Code: diag.ClockSkew, Text: "has a clock that is " + words.Span(skew) + " ahead of this machine's"}
+		return cluster.Obstacle{
+			Code: diag.ClockSkew,
+			Text: "has a clock that is " + words.Span(skew) + " ahead of this machine's",
+		}
 	case skew < -cluster.MaxSkew:
-		return cluster.Obstacle{Code: diag.ClockSkew, Text: "has a clock that is " + words.Span(skew) + " behind this machine's"}
+		return cluster.Obstacle{
+			Code: diag.ClockSkew,
+			Text: "has a clock that is " + words.Span(skew) + " behind this machine's",
+		}
 	}
 	return cluster.Obstacle{}
 }
@@ -80,17 +87,25 @@ func NoClock(v *cluster.Voter) cluster.Obstacle {
 // mode. It returns the zero value otherwise.
 func NoSwarmMode(v *cluster.Voter) cluster.Obstacle {
 	if v.Node.Host.HasLiveRestore() {
-		return cluster.Obstacle{Code: diag.LiveRestore, Text: "has live-restore turned on, and then an engine does not start in swarm mode"}
+		return cluster.Obstacle{
+			Code: diag.LiveRestore,
+			Text: "has live-restore turned on, and then an engine does not start in swarm mode",
+		}
 	}
 	return cluster.Obstacle{}
 }
 
 // NoKey returns the unmet goal for a manager that could not be unlocked, because the swarm's unlock key is not known.
 func (p *Checks) NoKey(goal cluster.Goal, n *cluster.Node) *cluster.Unmet {
-	return &cluster.Unmet{Code: diag.NoUnlockKey, About: goal, Node: n.Declared.Name,
-		Reason: fmt.Sprintf("The swarm is auto-locked, and its unlock key is not known: no running manager gives it, and cluster.unlock_key is %s. Without the key, %s can't come back after its engine has stopped.",
+	return &cluster.Unmet{
+		Code:  diag.NoUnlockKey,
+		About: goal,
+		Node:  n.Declared.Name,
+		Reason: fmt.Sprintf("The swarm is auto-locked, and its unlock key is not known: no running manager gives it, "+
+			"and cluster.unlock_key is %s. Without the key, %s can't come back after its engine has stopped.",
 			KeyWord(p.Cluster.Declared.Cluster.UnlockKey), n.Declared.Name),
-		Remedy: diag.Remedy(diag.NoUnlockKey) + p.escrowedKeyAdvice()}
+		Remedy: diag.Remedy(diag.NoUnlockKey) + p.escrowedKeyAdvice(),
+	}
 }
 
 // KeyWord describes why an unlock key is unavailable, in words that follow "cluster.unlock_key is".
@@ -106,14 +121,21 @@ func KeyWord(s schema.Secret) string {
 func (p *Checks) OutsidersEnd(step int, n *cluster.Node, tasks int) {
 	others := n.Host.Engine.Containers - tasks
 	if others > 0 && n.Host.Service.NoClient {
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.TasksOnManager, Step: step, Node: n.Declared.Name,
-			Text: fmt.Sprintf("%s on %s when its engine stops. Those without a restart policy stay down, because the host has no docker program to start them again.",
-				words.Count(others, "container outside the swarm ends", "containers outside the swarm end"), n.Declared.Name),
-			Remedy: "Install docker-ce-cli there, or give those containers the restart policy unless-stopped."})
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+			Code: diag.TasksOnManager,
+			Step: step,
+			Node: n.Declared.Name,
+			Text: fmt.Sprintf("%s on %s when its engine stops. "+
+				"Those without a restart policy stay down, because the host has no docker program to start them again.",
+				words.Count(others, "container outside the swarm ends", "containers outside the swarm end"),
+				n.Declared.Name),
+			Remedy: "Install docker-ce-cli there, or give those containers the restart policy unless-stopped.",
+		})
 		return
 	}
 	if others > 0 {
-		p.Hazard(diag.TasksOnManager, step, n.Declared.Name, "%s on %s when its engine stops. Those that were run with --rm are lost. The others are started again with the engine",
+		p.Hazard(diag.TasksOnManager, step, n.Declared.Name, "%s on %s when its engine stops. "+
+			"Those that were run with --rm are lost. The others are started again with the engine",
 			words.Count(others, "container outside the swarm ends", "containers outside the swarm end"), n.Declared.Name)
 	}
 }
@@ -137,7 +159,8 @@ func (p *Checks) HelperNeed(n *cluster.Node) string {
 	if why == "" {
 		why = fmt.Sprintf("only that for %s is available", cmp.Or(words.List(p.In.HelperSystems), "nothing"))
 	}
-	return fmt.Sprintf("needs the requeen program for %s, and %s", cmp.Or(n.Host.System, "its system, which is not known"), why)
+	return fmt.Sprintf("needs the requeen program for %s, and %s",
+		cmp.Or(n.Host.System, "its system, which is not known"), why)
 }
 
 // HelperRemedy returns the instructions for providing the requeen binary that a node needs.
@@ -176,7 +199,9 @@ func (p *Checks) OthersEnd(step int, n *cluster.Node) {
 
 // Joins reports whether the plan has a step that joins the named node to the swarm.
 func (p *Checks) Joins(name string) bool {
-	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Join && s.Node == name })
+	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.Join && s.Node == name
+	})
 }
 
 // EmptyHosts returns the declared nodes whose hosts are in no swarm and that the plan covers, managers first.
@@ -195,8 +220,12 @@ func (p *Checks) EmptyHosts() (hosts []*cluster.Node) {
 func Unjoinable(membership *cluster.Membership, n *cluster.Node) *cluster.Unmet {
 	name := n.Declared.Name
 	if skew := n.Host.ClockSkew.Abs(); skew > cluster.MaxSkew {
-		return &cluster.Unmet{Code: diag.ClockSkew, Remedy: diag.Remedy(diag.ClockSkew),
-			Reason: fmt.Sprintf("The clock of %s is %s off, so the swarm's certificates may not be valid there.", name, words.Span(skew))}
+		return &cluster.Unmet{
+			Code:   diag.ClockSkew,
+			Remedy: diag.Remedy(diag.ClockSkew),
+			Reason: fmt.Sprintf("The clock of %s is %s off, so the swarm's certificates may not be valid there.",
+				name, words.Span(skew)),
+		}
 	}
 	if n.Host.HasLiveRestore() {
 		return &cluster.Unmet{Code: diag.LiveRestore, Remedy: diag.Remedy(diag.LiveRestore),
@@ -207,8 +236,13 @@ func Unjoinable(membership *cluster.Membership, n *cluster.Node) *cluster.Unmet 
 	}
 	for _, m := range membership.UnmatchedEntriesAt(n.Declared.Address) {
 		if !m.Lost() {
-			return &cluster.Unmet{Code: diag.NodeDiffers, Remedy: "Correct the wrong address. If the node left a moment ago, wait until docker node ls shows it as down, then plan again.",
-				Reason: fmt.Sprintf("%s's engine is in no swarm, but the swarm sees another node, %s (%s), at its address %s.", name, cmp.Or(m.Hostname, "?"), m.ID, n.Declared.Address)}
+			return &cluster.Unmet{
+				Code: diag.NodeDiffers,
+				Remedy: "Correct the wrong address. " +
+					"If the node left a moment ago, wait until docker node ls shows it as down, then plan again.",
+				Reason: fmt.Sprintf("%s's engine is in no swarm, but the swarm sees another node, %s (%s), "+
+					"at its address %s.", name, cmp.Or(m.Hostname, "?"), m.ID, n.Declared.Address),
+			}
 		}
 	}
 	return nil
@@ -242,14 +276,17 @@ func (p *Checks) KeyTo() (to *document.KeyTo, reason string) {
 	}
 	for _, name := range names {
 		if r := p.Cluster.Declared.Repository(name); r != nil && !r.Plaintext && len(r.Recipients) > 0 {
-			return &document.KeyTo{File: relativePathIfInside(p.Cluster.Declared.Dir, declared.File), Repository: name}, ""
+			return &document.KeyTo{
+				File:       relativePathIfInside(p.Cluster.Declared.Dir, declared.File),
+				Repository: name,
+			}, ""
 		}
 	}
 	return nil, "no repository has recipients for whom the key's file could be encrypted"
 }
 
-// relativePathIfInside returns path relative to dir if path is inside dir, and unchanged otherwise. This keeps a plan identical in
-// another checkout.
+// relativePathIfInside returns path relative to dir if path is inside dir, and unchanged otherwise. This keeps a plan
+// identical in another checkout.
 func relativePathIfInside(dir, path string) string {
 	rel, err := filepath.Rel(dir, path)
 	if dir == "" || err != nil || rel == ".." || strings.HasPrefix(rel, "../") {
@@ -258,8 +295,8 @@ func relativePathIfInside(dir, path string) string {
 	return rel
 }
 
-// escrowedKeyAdvice returns sentences that explain how to get the unlock key that is stored with the newest backup that has
-// one, or "" if no backup does. The managers may still be locked with that key, and using it avoids a restore that
+// escrowedKeyAdvice returns sentences that explain how to get the unlock key that is stored with the newest backup that
+// has one, or "" if no backup does. The managers may still be locked with that key, and using it avoids a restore that
 // would go back to the backup's time.
 func (p *Checks) escrowedKeyAdvice() string {
 	c := p.finder.NewestUsable((*state.Backup).KeyEscrowed)
@@ -267,7 +304,10 @@ func (p *Checks) escrowedKeyAdvice() string {
 		return ""
 	}
 	b := c.Backup
-	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return strings.HasPrefix(o.Name, state.EscrowObject) })
-	return fmt.Sprintf(" The key of %s is stored with backup %s, in %s/%s of repository %q. To print it: age -d -i IDENTITY %s | zstd -d | tar -xO",
+	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool {
+		return strings.HasPrefix(o.Name, state.EscrowObject)
+	})
+	return fmt.Sprintf(" The key of %s is stored with backup %s, in %s/%s of repository %q. "+
+		"To print it: age -d -i IDENTITY %s | zstd -d | tar -xO",
 		words.Time(b.TakenAt), b.ID, b.Cluster, b.ID, c.Repository, b.Stored[at].Name)
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// BestGradeInRepositories returns the best grade that any repository gives to a source of b. The source may have been taken from
-// another backup. The best grade counts because a run reads a damaged part from another repository.
+// BestGradeInRepositories returns the best grade that any repository gives to a source of b. The source may have been
+// taken from another backup. The best grade counts because a run reads a damaged part from another repository.
 func BestGradeInRepositories(st *state.State, b *state.Backup, held state.BackupData) state.Grade {
 	var grades []state.Grade
 	for _, r := range st.Repositories {
@@ -31,9 +31,9 @@ func BestGradeInRepositories(st *state.State, b *state.Backup, held state.Backup
 	return slices.Max(grades)
 }
 
-// IsCopyAcceptable reports whether a copy of a source is good enough for requeen to choose it automatically. A recovery only
-// needs a copy that the application can start on, because a loss of data may have been intended. A user who restores
-// parts into a working swarm wants the trusted copy from before the loss.
+// IsCopyAcceptable reports whether a copy of a source is good enough for requeen to choose it automatically. A recovery
+// only needs a copy that the application can start on, because a loss of data may have been intended. A user who
+// restores parts into a working swarm wants the trusted copy from before the loss.
 func (p *Finder) IsCopyAcceptable(b *state.Backup, d state.BackupData) bool {
 	grade := BestGradeInRepositories(p.Cluster.Observed, b, d)
 	if p.WantsPart(selection.PartSwarm) {
@@ -44,10 +44,11 @@ func (p *Finder) IsCopyAcceptable(b *state.Backup, d state.BackupData) bool {
 	return grade.IsTrusted() || p.hasGoodCopy(b, d.ID())
 }
 
-// FillGapsFromOtherBackups returns c with its gaps filled from other backups. A container or automatically found source that c could
-// not read, for example because a node was down, comes from the newest earlier backup on the same branch and in the
-// same repository. If isChosen is set, requeen has chosen c itself, and sources whose copies are not good enough are
-// replaced as well: by a good copy from a later backup with a suspect swarm state, or else from an earlier backup.
+// FillGapsFromOtherBackups returns c with its gaps filled from other backups. A container or automatically found source
+// that c could not read, for example because a node was down, comes from the newest earlier backup on the same branch
+// and in the same repository. If isAutomatic is set, requeen has chosen c itself, and sources whose copies are not good
+// enough are replaced as well: by a good copy from a later backup with a suspect swarm state, or else from an earlier
+// backup.
 func (p *Finder) FillGapsFromOtherBackups(c *lineage.Candidate, isAutomatic bool) *lineage.Candidate {
 	if isAutomatic {
 		c = p.withCopiesFromLaterSuspectBackups(c)
@@ -151,7 +152,8 @@ func BorrowSource(b, other *state.Backup, d state.BackupData) state.BackupData {
 		return d
 	}
 	d.Earlier, d.TakenAt = other.ID, other.TakenAt
-	if object := lists.Find(other.Stored, func(o state.StoredObject) bool { return o.Name == d.Object }); object.Name != "" {
+	if object := lists.Find(other.Stored,
+		func(o state.StoredObject) bool { return o.Name == d.Object }); object.Name != "" {
 		object.Name = other.ID + "/" + object.Name // b may have another object of that name.
 		b.Stored, d.Object = append(slices.Clip(b.Stored), object), object.Name
 	}
@@ -163,9 +165,9 @@ func holdsContainer(b *state.Backup, id string) bool {
 	return b.Container(id) != nil && !b.Container(id).Missing
 }
 
-// newestBackupBefore returns the newest regular backup that satisfies has, among those made before b in the same block and on
-// the same branch of history. It returns nil if there is none. A backup that followed a restore counts too, because
-// older backups hold the state that the restore has undone.
+// newestBackupBefore returns the newest regular backup that satisfies has, among those made before b in the same block
+// and on the same branch of history. It returns nil if there is none. A backup that followed a restore counts too,
+// because older backups hold the state that the restore has undone.
 func (p *Finder) newestBackupBefore(b *state.Backup, has lineage.Want) *lineage.Candidate {
 	return p.selector.In(b.Epoch, b.ParentEpoch).WithPartial().Likeliest(func(o *state.Backup) bool {
 		// An undeclared name may be the block's former name.
@@ -176,9 +178,9 @@ func (p *Finder) newestBackupBefore(b *state.Backup, has lineage.Want) *lineage.
 	})
 }
 
-// sourcesRequestedFromLatest returns the sources that -only names without a wildcard, if the request is for "latest" and does not
-// include the swarm. "latest" then means the newest backup that has these sources. The swarm itself is never restored
-// from an older backup for the sake of its data.
+// sourcesRequestedFromLatest returns the sources that -only names without a wildcard, if the request is for "latest"
+// and does not include the swarm. "latest" then means the newest backup that has these sources. The swarm itself is
+// never restored from an older backup for the sake of its data.
 func (p *Finder) sourcesRequestedFromLatest() []string {
 	if p.In.Restore != "latest" || p.WantsPart(selection.PartSwarm) {
 		return nil
@@ -192,9 +194,9 @@ func (p *Finder) sourcesRequestedFromLatest() []string {
 	}), selection.StoredName)
 }
 
-// latestWithSources returns the newest usable backup that has all the sources, each at the best grade that any backup has
-// for that source. If there is none, it returns nil, with a reason if the choice is ambiguous or the sources are spread
-// over several backups.
+// latestWithSources returns the newest usable backup that has all the sources, each at the best grade that any backup
+// has for that source. If there is none, it returns nil, with a reason if the choice is ambiguous or the sources are
+// spread over several backups.
 func (p *Finder) latestWithSources(sources []string) (*lineage.Candidate, string) {
 	// The required grade is found for each source separately, so that a source that was always empty does not lower the
 	// requirement for the others.
@@ -216,7 +218,9 @@ func (p *Finder) latestWithSources(sources []string) (*lineage.Candidate, string
 			if isHeldTogether && !p.hasAllRequestedData(b) {
 				return false
 			}
-			return !slices.ContainsFunc(sources, func(id string) bool { return !gradeChecks[max(requiredGrade[id], lowest)](b, id) })
+			return !slices.ContainsFunc(sources, func(id string) bool {
+				return !gradeChecks[max(requiredGrade[id], lowest)](b, id)
+			})
 		}
 	}
 	// The second choice accepts any copy that is not empty.
@@ -230,16 +234,22 @@ func (p *Finder) latestWithSources(sources []string) (*lineage.Candidate, string
 	if best == nil {
 		return nil, cmp.Or(why, p.describeScatteredSources(sources))
 	}
-	newest := p.NewestUsable(func(b *state.Backup) bool { return b.Backup == best.Backup.Backup && b.Kind == state.KindRegular })
+	newest := p.NewestUsable(func(b *state.Backup) bool {
+		return b.Backup == best.Backup.Backup && b.Kind == state.KindRegular
+	})
 	newest = cmp.Or(newest, best)
-	lacks := slices.DeleteFunc(slices.Clone(sources), func(id string) bool { return gradeChecks[max(requiredGrade[id], some)](newest.Backup, id) })
+	lacks := slices.DeleteFunc(slices.Clone(sources), func(id string) bool {
+		return gradeChecks[max(requiredGrade[id], some)](newest.Backup, id)
+	})
 	switch {
 	case !newest.Backup.TakenAt.After(best.Backup.TakenAt):
 	case len(lacks) == 0 && !p.hasAllRequestedData(newest.Backup):
 		p.warnOfOlderBackupUsed(best.Backup)
 	case len(lacks) > 0:
-		p.Hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s. The newest of all, %s, holds nothing of %s",
-			best.Backup.ID, words.Span(p.In.Now.Sub(best.Backup.TakenAt)), words.List(sources), newest.Backup.ID, words.List(lacks))
+		p.Hazard(diag.OlderHoldsData, 0, "",
+			"Uses backup %s (%s old), the newest one that holds %s. The newest of all, %s, holds nothing of %s",
+			best.Backup.ID, words.Span(p.In.Now.Sub(best.Backup.TakenAt)), words.List(sources),
+			newest.Backup.ID, words.List(lacks))
 	}
 	return p.FirstCopy(best), ""
 }
@@ -250,11 +260,13 @@ func (p *Finder) hasGoodCopy(b *state.Backup, id string) bool {
 	if len(p.requestedDatabases[id]) == 0 {
 		return b.HoldsWhole(id) || p.isSuspectOnlyForOtherPaths(b, id)
 	}
-	return !slices.ContainsFunc(p.requestedDatabases[id], func(service string) bool { return !b.HoldsGoodDatabase(id, service) })
+	return !slices.ContainsFunc(p.requestedDatabases[id], func(service string) bool {
+		return !b.HoldsGoodDatabase(id, service)
+	})
 }
 
-// describeScatteredSources returns a message that names a backup for each source, for sources that no single backup holds together. It
-// returns "" if one of the sources is in no backup.
+// describeScatteredSources returns a message that names a backup for each source, for sources that no single backup
+// holds together. It returns "" if one of the sources is in no backup.
 func (p *Finder) describeScatteredSources(sources []string) string {
 	var parts []string
 	for _, id := range sources {
@@ -274,13 +286,19 @@ func (p *Finder) RefusesPartial(goal cluster.Goal, b *state.Backup, asked []stat
 	isOfAnother := func(s state.Spec) bool {
 		return selection.IsService(s) && !state.Includes(b.Only, selection.ApplicationNameOf(s))
 	}
-	asksForMore := p.WantsPart(selection.PartSwarm) || slices.Contains(p.In.Only, selection.PartMissing) || slices.ContainsFunc(asked, isOfAnother)
+	asksForMore := p.WantsPart(selection.PartSwarm) || slices.Contains(p.In.Only, selection.PartMissing) ||
+		slices.ContainsFunc(asked, isOfAnother)
 	if !b.IsPartial() || !asksForMore {
 		return false
 	}
-	p.Unmet(cluster.Unmet{Code: diag.BackupPartial, About: goal,
-		Reason: fmt.Sprintf("Backup %s holds the data of %s only. Other applications would come back without theirs.", b.ID, words.List(b.Only)),
-		Remedy: "Name a backup of all applications, such as -restore=latest. Or restore what this one holds: requeen plan -restore=" + b.ID + selection.Flags("only", b.Only)})
+	p.Unmet(cluster.Unmet{
+		Code:  diag.BackupPartial,
+		About: goal,
+		Reason: fmt.Sprintf("Backup %s holds the data of %s only. Other applications would come back without theirs.",
+			b.ID, words.List(b.Only)),
+		Remedy: "Name a backup of all applications, such as -restore=latest. Or restore what this one holds: " +
+			"requeen plan -restore=" + b.ID + selection.Flags("only", b.Only),
+	})
 	return true
 }
 
@@ -291,7 +309,8 @@ func (p *Finder) WithNewerSources(whole *state.Backup) *state.Backup {
 	isNew := func(d state.BackupData) bool { return all.Source(d.ID()) == nil && all.CopyOf(d) == nil }
 	for {
 		c := p.NewestUsableForSources(func(b *state.Backup) bool {
-			return b.TakenAt.After(whole.TakenAt) && (b.IsPartial() || p.isSuspectInAllRepositories(b.ID)) && slices.ContainsFunc(b.Data, isNew)
+			return b.TakenAt.After(whole.TakenAt) && (b.IsPartial() || p.isSuspectInAllRepositories(b.ID)) &&
+				slices.ContainsFunc(b.Data, isNew)
 		})
 		if c == nil {
 			return &all

@@ -36,9 +36,11 @@ func NewSearch(finder *Finder) *Search { return &Search{Draft: finder.Draft, fin
 
 // A manifest does not name the swarm's objects, so a search has to decrypt backups. These constants limit how many.
 const (
-	// newestBackupsAlwaysSearched is the number of newest backups that are searched even if their manifests show no change.
+	// newestBackupsAlwaysSearched is the number of newest backups that are searched even if their manifests show no
+	// change.
 	newestBackupsAlwaysSearched = 10
-	// maxChangedBackupsSearched is the maximum number of backups that are searched because the next manifest shows a change.
+	// maxChangedBackupsSearched is the maximum number of backups that are searched because the next manifest shows a
+	// change.
 	maxChangedBackupsSearched = 30
 )
 
@@ -55,11 +57,12 @@ func (b *pastBackup) precedesChange() bool {
 	return b.next == nil || !slices.Equal(manifestContentSummary(b.Backup), manifestContentSummary(b.next.Backup))
 }
 
-// manifestContentSummary returns a sorted summary of the objects, containers and sources that a manifest lists, for comparison with
-// another manifest.
+// manifestContentSummary returns a sorted summary of the objects, containers and sources that a manifest lists, for
+// comparison with another manifest.
 func manifestContentSummary(b *state.Backup) []string {
 	read := lists.Filter(b.Data, func(d state.BackupData) bool { return !d.Missing })
-	return lists.Set(slices.Concat([]string{b.Raft.Objects.All()}, slices.Collect(maps.Keys(b.Listening)), lists.Map(b.Containers, state.BackupContainer.ID),
+	return lists.Set(slices.Concat([]string{b.Raft.Objects.All()}, slices.Collect(maps.Keys(b.Listening)),
+		lists.Map(b.Containers, state.BackupContainer.ID),
 		lists.Map(b.TaskImages, func(i state.TaskImage) string { return i.Service }),
 		lists.Map(read, func(d state.BackupData) string { return d.ID() + " " + d.Application })))
 }
@@ -72,7 +75,8 @@ func (p *Search) pastBackups() (list []*pastBackup, advice string) {
 		choice := p.finder.selector.Select(func(b *state.Backup) bool { return !isListed[b.ID] })
 		switch {
 		case choice.IsAmbiguous():
-			return list, "A backup of another branch of the swarm may hold it: -restore=" + choice.Others[0].Backup.ID + ". "
+			return list,
+				"A backup of another branch of the swarm may hold it: -restore=" + choice.Others[0].Backup.ID + ". "
 		case choice.Unread != nil:
 			return list, "Backup " + choice.Unread.Backup.ID + " can't be read now, so older ones were not searched. "
 		case choice.Latest == nil:
@@ -85,17 +89,21 @@ func (p *Search) pastBackups() (list []*pastBackup, advice string) {
 	}
 }
 
-// requestedPartsMissingFrom returns the parts that -only names and a decrypted backup does not have. If needsServices is set, a stack
-// counts as present only if the backup has one of its services, and not just the networks and secrets that a removed
-// stack leaves behind.
+// requestedPartsMissingFrom returns the parts that -only names and a decrypted backup does not have. If needsServices
+// is set, a stack counts as present only if the backup has one of its services, and not just the networks and secrets
+// that a removed stack leaves behind.
 func (p *Search) requestedPartsMissingFrom(parts *state.Parts, needsServices bool) []string {
 	b := p.CandidateOf(parts).Backup
 	_, unknown := selection.RequestedObjects(p.In.Only, nil, parts)
 	return lists.Filter(p.In.Only, func(part string) bool {
-		hasService := slices.ContainsFunc(parts.Held, func(s state.Spec) bool { return selection.IsService(s) && selection.MatchesObject(part, s) })
+		hasService := slices.ContainsFunc(parts.Held, func(s state.Spec) bool {
+			return selection.IsService(s) && selection.MatchesObject(part, s)
+		})
 		switch {
 		case selection.IsApplication(part):
-			return !hasService && !slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool { return state.Includes([]string{part}, c.Application) })
+			return !hasService && !slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool {
+				return state.Includes([]string{part}, c.Application)
+			})
 		case strings.HasPrefix(part, "stack.") && needsServices:
 			return !hasService
 		case strings.HasPrefix(part, state.ContainerPart+"."):
@@ -105,17 +113,22 @@ func (p *Search) requestedPartsMissingFrom(parts *state.Parts, needsServices boo
 	})
 }
 
-// newestBackupWithRequestedParts returns the newest backup that has all the parts that -only names. If there is none, advice may suggest
-// where else to search. u is set if a backup that had to be searched could not be opened.
-func (p *Search) newestBackupWithRequestedParts(goal cluster.Goal, needsServices bool) (last *pastBackup, advice string, u *cluster.Unmet) {
+// newestBackupWithRequestedParts returns the newest backup that has all the parts that -only names. If there is none,
+// advice may suggest where else to search. u is set if a backup that had to be searched could not be opened.
+func (p *Search) newestBackupWithRequestedParts(
+	goal cluster.Goal, needsServices bool,
+) (last *pastBackup, advice string, u *cluster.Unmet) {
 	holds := func(b *pastBackup) bool {
 		if u != nil {
 			return false
 		}
 		parts, unread := p.OpenBackup(goal, b.Candidate)
 		if unread != nil && parts != nil && parts.Damaged {
-			p.Plan.Hazards = lists.AppendNew(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData, Text: unread.Reason,
-				Remedy: "An older backup is searched instead. To check this one: requeen backup verify " + b.Backup.ID})
+			p.Plan.Hazards = lists.AppendNew(p.Plan.Hazards, document.Hazard{
+				Code:   diag.OlderHoldsData,
+				Text:   unread.Reason,
+				Remedy: "An older backup is searched instead. To check this one: requeen backup verify " + b.Backup.ID,
+			})
 			return false
 		}
 		u = unread
@@ -123,7 +136,8 @@ func (p *Search) newestBackupWithRequestedParts(goal cluster.Goal, needsServices
 	}
 	all, advice := p.pastBackups()
 	changed := lists.Filter(all, (*pastBackup).precedesChange)
-	last = lists.Find(slices.Concat(changed[:min(len(changed), maxChangedBackupsSearched)], all[:min(len(all), newestBackupsAlwaysSearched)]), holds)
+	last = lists.Find(slices.Concat(changed[:min(len(changed), maxChangedBackupsSearched)],
+		all[:min(len(all), newestBackupsAlwaysSearched)]), holds)
 	if last == nil && len(all) > newestBackupsAlwaysSearched {
 		advice += "If it was lost earlier, name an older backup (requeen backup list): -restore=ID. "
 	}
@@ -135,8 +149,8 @@ func (p *Search) newestBackupWithRequestedParts(goal cluster.Goal, needsServices
 	return last, advice, u
 }
 
-// OpenRequestedBackup returns the decrypted content of the requested backup, or an unmet goal if the backup can't be opened or
-// lacks a part that -only names. For "latest", it uses the newest backup that has all those parts.
+// OpenRequestedBackup returns the decrypted content of the requested backup, or an unmet goal if the backup can't be
+// opened or lacks a part that -only names. For "latest", it uses the newest backup that has all those parts.
 func (p *Search) OpenRequestedBackup(goal cluster.Goal) (*state.Parts, *cluster.Unmet) {
 	hazards := len(p.Plan.Hazards)
 	c, why := p.finder.AskedBackup()
@@ -203,9 +217,9 @@ func (p *Search) describeBackupPerPart(parts []string) (text string) {
 	return text
 }
 
-// openBackupBeforeDeletion returns the decrypted content of the backup that "latest" resolved to at the time when last, the last
-// backup with the requested parts, was the newest. That may be an older backup, because the data in last may be
-// suspect.
+// openBackupBeforeDeletion returns the decrypted content of the backup that "latest" resolved to at the time when last,
+// the last backup with the requested parts, was the newest. That may be an older backup, because the data in last may
+// be suspect.
 func (p *Search) openBackupBeforeDeletion(goal cluster.Goal, last *pastBackup) (*state.Parts, *cluster.Unmet) {
 	hazards := len(p.Plan.Hazards)
 	p.finder.timeRequest.before = last.Backup.Taken().Add(time.Nanosecond)
@@ -225,28 +239,35 @@ func (p *Search) openBackupBeforeDeletion(goal cluster.Goal, last *pastBackup) (
 	}
 	for _, part := range p.In.Only {
 		mayHaveData := state.NamedBy([]string{"application.*", "stack.*", "service.*", "container.*"}, part)
-		if newer := p.newestOpenedBackupWith(part); mayHaveData && newer != nil && newer.TakenAt.After(last.Backup.TakenAt) {
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderCopyUsed, Remedy: "Approve this, or restore each part by a command of its own.",
-				Text: fmt.Sprintf("%s comes from backup %s with the other parts, and lacks %s of later work that backup %s has.",
-					part, parts.Backup, words.Span(newer.TakenAt.Sub(p.CandidateOf(parts).Backup.TakenAt)), newer.ID)})
+		newer := p.newestOpenedBackupWith(part)
+		if mayHaveData && newer != nil && newer.TakenAt.After(last.Backup.TakenAt) {
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+				Code:   diag.OlderCopyUsed,
+				Remedy: "Approve this, or restore each part by a command of its own.",
+				Text: fmt.Sprintf("%s comes from backup %s with the other parts, "+
+					"and lacks %s of later work that backup %s has.",
+					part, parts.Backup, words.Span(newer.TakenAt.Sub(p.CandidateOf(parts).Backup.TakenAt)), newer.ID),
+			})
 		}
 	}
 	return parts, nil
 }
 
-// deletionSearchWindow is how far back -only=missing searches for a deleted part. A part that nobody has missed for longer was
-// probably deleted on purpose.
+// deletionSearchWindow is how far back -only=missing searches for a deleted part. A part that nobody has missed for
+// longer was probably deleted on purpose.
 const deletionSearchWindow = 7 * 24 * time.Hour
 
-// OpenBackupWithMissingParts returns the decrypted content of the last backup before the most recent deletion. A plan restores
-// from a single backup, so each earlier deletion is added to EarlierDeletionTasks as a follow-up task. Without -only=missing,
-// only deleted services of the named stacks count.
+// OpenBackupWithMissingParts returns the decrypted content of the last backup before the most recent deletion. A plan
+// restores from a single backup, so each earlier deletion is added to EarlierDeletionTasks as a follow-up task. Without
+// -only=missing, only deleted services of the named stacks count.
 func (p *Search) OpenBackupWithMissingParts(goal cluster.Goal, newest *state.Parts) (*state.Parts, *cluster.Unmet) {
 	used, known := newest, p.deletedParts(newest, true)
-	isChosen := len(known) > 0 || !slices.Equal(p.In.Only, []string{selection.PartMissing}) || len(cluster.PendingRestores(p.Cluster.Observed)) > 0
+	isChosen := len(known) > 0 || !slices.Equal(p.In.Only, []string{selection.PartMissing}) ||
+		len(cluster.PendingRestores(p.Cluster.Observed)) > 0
 	all, _ := p.pastBackups()
 	recent := lists.Filter(all, func(b *pastBackup) bool {
-		return b.Backup.ID < newest.Backup && b.precedesChange() && p.In.Now.Sub(cmp.Or(b.next, b).Backup.TakenAt) <= deletionSearchWindow
+		return b.Backup.ID < newest.Backup && b.precedesChange() &&
+			p.In.Now.Sub(cmp.Or(b.next, b).Backup.TakenAt) <= deletionSearchWindow
 	})
 	for _, b := range recent[:min(len(recent), maxChangedBackupsSearched)] {
 		parts, u := p.OpenBackup(goal, b.Candidate)
@@ -257,7 +278,9 @@ func (p *Search) OpenBackupWithMissingParts(goal cluster.Goal, newest *state.Par
 			p.Hazard(diag.OlderHoldsData, 0, "", "%s", u.Reason)
 			continue
 		}
-		gone := lists.Filter(p.deletedParts(parts, false), func(part string) bool { return !slices.Contains(known, part) && p.wantsDeletedPart(parts, part) })
+		gone := lists.Filter(p.deletedParts(parts, false), func(part string) bool {
+			return !slices.Contains(known, part) && p.wantsDeletedPart(parts, part)
+		})
 		known = append(known, gone...)
 		switch age := words.Span(p.In.Now.Sub(b.Backup.TakenAt)); {
 		case len(gone) == 0:
@@ -265,16 +288,27 @@ func (p *Search) OpenBackupWithMissingParts(goal cluster.Goal, newest *state.Par
 			used, isChosen = parts, true
 			p.finder.lastChoice = b.choice
 			p.finder.timeRequest.before = b.Backup.Taken().Add(time.Nanosecond)
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderCopyUsed, Remedy: "Approve this, or leave out with -exclude what you deleted on purpose.",
-				Text: fmt.Sprintf("Uses the older backup %s (%s old), the last one with %s.", parts.Backup, age, words.Few(gone, selection.MaxListedNames))})
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+				Code:   diag.OlderCopyUsed,
+				Remedy: "Approve this, or leave out with -exclude what you deleted on purpose.",
+				Text: fmt.Sprintf("Uses the older backup %s (%s old), the last one with %s.",
+					parts.Backup, age, words.Few(gone, selection.MaxListedNames)),
+			})
 		default:
-			h := document.Hazard{Code: diag.OlderHoldsData, Remedy: "Unless that was on purpose, restore from that backup too",
-				Text: fmt.Sprintf("Deleted earlier, after backup %s (%s old), and not restored: %s.", parts.Backup, age, words.Few(gone, selection.MaxListedNames))}
-			flags := selection.PartFlags([]string{strings.Join(gone, ",")}, nil)
-			if (len(gone) > selection.MaxListedNames || len(p.In.Exclude) > 0) && slices.Contains(p.In.Only, selection.PartMissing) {
-				flags = selection.PartFlags([]string{selection.PartMissing}, selection.ApplicableExcludes(p.In.Exclude, parts.Held, parts.HeldAttachments))
+			h := document.Hazard{
+				Code:   diag.OlderHoldsData,
+				Remedy: "Unless that was on purpose, restore from that backup too",
+				Text: fmt.Sprintf("Deleted earlier, after backup %s (%s old), and not restored: %s.",
+					parts.Backup, age, words.Few(gone, selection.MaxListedNames)),
 			}
-			p.EarlierDeletionTasks = append(p.EarlierDeletionTasks, h.AsTask(document.TaskOptional, "requeen apply -restore="+parts.Backup+" "+strings.Join(lists.Map(flags, words.Argument), " ")))
+			flags := selection.PartFlags([]string{strings.Join(gone, ",")}, nil)
+			if (len(gone) > selection.MaxListedNames || len(p.In.Exclude) > 0) &&
+				slices.Contains(p.In.Only, selection.PartMissing) {
+				flags = selection.PartFlags([]string{selection.PartMissing},
+					selection.ApplicableExcludes(p.In.Exclude, parts.Held, parts.HeldAttachments))
+			}
+			p.EarlierDeletionTasks = append(p.EarlierDeletionTasks, h.AsTask(document.TaskOptional,
+				"requeen apply -restore="+parts.Backup+" "+strings.Join(lists.Map(flags, words.Argument), " ")))
 		}
 	}
 	return used, nil
@@ -290,8 +324,9 @@ func (p *Search) wantsDeletedPart(parts *state.Parts, part string) bool {
 	return s != nil && selection.IsService(*s) && state.NamedBy(p.In.Only, "stack."+s.Stack())
 }
 
-// deletedParts returns the parts of a decrypted backup that no longer exist in the swarm or on its hosts. Every deployment
-// drops an image, and some drop a container's name, so images and replaced containers count only if isNewest is set.
+// deletedParts returns the parts of a decrypted backup that no longer exist in the swarm or on its hosts. Every
+// deployment drops an image, and some drop a container's name, so images and replaced containers count only if isNewest
+// is set.
 func (p *Search) deletedParts(parts *state.Parts, isNewest bool) []string {
 	b := p.CandidateOf(parts).Backup
 	objects, _ := selection.RequestedObjects([]string{selection.PartMissing}, p.In.Exclude, parts)
@@ -302,9 +337,10 @@ func (p *Search) deletedParts(parts *state.Parts, isNewest bool) []string {
 		}
 	}
 	for _, held := range b.Containers {
-		isReplaced := slices.ContainsFunc(selection.LiveContainers(p.Cluster.Membership), func(c selection.LiveContainer) bool {
-			return c.Application() == held.Application && b.Container(c.PartName()) == nil
-		})
+		isReplaced := slices.ContainsFunc(selection.LiveContainers(p.Cluster.Membership),
+			func(c selection.LiveContainer) bool {
+				return c.Application() == held.Application && b.Container(c.PartName()) == nil
+			})
 		hasNode := p.Cluster.Membership.Successor(held.Node, held.NodeID) != nil
 		if !hasNode || held.Missing {
 			continue
@@ -326,12 +362,14 @@ func (p *Search) deletedParts(parts *state.Parts, isNewest bool) []string {
 	return ids
 }
 
-// WarnOfEarlierDeletions warns about data that is not restored because it was deleted before b was made, and that an older
-// backup still has.
+// WarnOfEarlierDeletions warns about data that is not restored because it was deleted before b was made, and that an
+// older backup still has.
 func (p *Search) WarnOfEarlierDeletions(b *state.Backup) {
 	var ids []string
 	isListed := func(d state.BackupData) bool {
-		return slices.ContainsFunc(b.Data, func(o state.BackupData) bool { return state.SourceSubject(o.Name) == state.SourceSubject(d.Name) })
+		return slices.ContainsFunc(b.Data, func(o state.BackupData) bool {
+			return state.SourceSubject(o.Name) == state.SourceSubject(d.Name)
+		})
 	}
 	deleted := func(o *state.Backup) []state.BackupData {
 		return slices.DeleteFunc(slices.Clone(o.Data), func(d state.BackupData) bool {
@@ -349,9 +387,12 @@ func (p *Search) WarnOfEarlierDeletions(b *state.Backup) {
 	for _, d := range deleted(older.Backup) {
 		ids = append(ids, d.ID())
 	}
-	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
-		Text:   fmt.Sprintf("%s %s gone before backup %s was made, and %s not restored.", words.Few(ids, 8), words.Plural(len(ids), "was", "were"), b.ID, words.Plural(len(ids), "is", "are")),
-		Remedy: "If that is what you miss: requeen plan -restore=" + older.Backup.ID + " -only=missing"})
+	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+		Code: diag.OlderHoldsData,
+		Text: fmt.Sprintf("%s %s gone before backup %s was made, and %s not restored.", words.Few(ids, 8),
+			words.Plural(len(ids), "was", "were"), b.ID, words.Plural(len(ids), "is", "are")),
+		Remedy: "If that is what you miss: requeen plan -restore=" + older.Backup.ID + " -only=missing",
+	})
 }
 
 // CandidateOf returns the manifest and the repository of the backup that parts was decrypted from.
@@ -361,25 +402,34 @@ func (p *Search) CandidateOf(parts *state.Parts) *lineage.Candidate {
 	return &lineage.Candidate{Backup: &backups[at], Repository: parts.Repository}
 }
 
-// OpenBackup returns the decrypted content of a backup. If the backup has not been decrypted yet, Opened requests that in
-// Plan.Opens, and returns nil and an unmet goal. If decrypting or comparing it failed, Opened returns both the content,
-// which describes the problem, and an unmet goal.
+// OpenBackup returns the decrypted content of a backup. If the backup has not been decrypted yet, Opened requests that
+// in Plan.Opens, and returns nil and an unmet goal. If decrypting or comparing it failed, Opened returns both the
+// content, which describes the problem, and an unmet goal.
 func (p *Search) OpenBackup(goal cluster.Goal, c *lineage.Candidate) (*state.Parts, *cluster.Unmet) {
 	parts := p.Cluster.Observed.PartsOf(c.Repository, c.Backup.ID)
 	switch {
 	case parts == nil:
 		p.Plan.Opens = &document.BackupAt{Repository: c.Repository, ID: c.Backup.ID}
-		return nil, &cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: "Backup " + c.Backup.ID + " was not opened, so its content can't be compared with the running swarm.",
-			Remedy: "Plan without -state, on a machine that can reach the hosts."}
+		return nil, &cluster.Unmet{
+			Code:   diag.PartUnfit,
+			About:  goal,
+			Reason: "Backup " + c.Backup.ID + " was not opened, so its content can't be compared with the running swarm.",
+			Remedy: "Plan without -state, on a machine that can reach the hosts.",
+		}
 	case parts.Problem != nil:
-		return parts, &cluster.Unmet{Code: diag.BackupUnfit, About: goal, Reason: words.Sentence(fmt.Sprintf("Backup %s could not be compared with the running swarm: %s", c.Backup.ID, parts.Problem.Text)),
-			Remedy: words.Sentence(cmp.Or(parts.Problem.Remedy, diag.Remedy(diag.BackupUnfit)))}
+		return parts, &cluster.Unmet{
+			Code:  diag.BackupUnfit,
+			About: goal,
+			Reason: words.Sentence(fmt.Sprintf("Backup %s could not be compared with the running swarm: %s",
+				c.Backup.ID, parts.Problem.Text)),
+			Remedy: words.Sentence(cmp.Or(parts.Problem.Remedy, diag.Remedy(diag.BackupUnfit))),
+		}
 	}
 	return parts, nil
 }
 
-// unknownPartsGoal returns the unmet goal for names in -only that match nothing in a backup, and suggests the most similar
-// name. It returns nil if there are no such names.
+// unknownPartsGoal returns the unmet goal for names in -only that match nothing in a backup, and suggests the most
+// similar name. It returns nil if there are no such names.
 func (p *Search) unknownPartsGoal(goal cluster.Goal, parts *state.Parts, unknown []string) *cluster.Unmet {
 	if len(unknown) == 0 {
 		return nil
@@ -390,8 +440,14 @@ func (p *Search) unknownPartsGoal(goal cluster.Goal, parts *state.Parts, unknown
 			held = append(held, selection.ObjectParts(s)...)
 		}
 	}
-	remedy := words.DidYouMean(selection.StoredName(unknown[0]), lists.Set(held), "To see what a backup holds: requeen backup show")
-	return &cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: fmt.Sprintf("Backup %s does not hold %s. Nothing is changed.", parts.Backup, words.List(unknown)), Remedy: remedy}
+	remedy := words.DidYouMean(selection.StoredName(unknown[0]), lists.Set(held),
+		"To see what a backup holds: requeen backup show")
+	return &cluster.Unmet{
+		Code:   diag.PartUnfit,
+		About:  goal,
+		Reason: fmt.Sprintf("Backup %s does not hold %s. Nothing is changed.", parts.Backup, words.List(unknown)),
+		Remedy: remedy,
+	}
 }
 
 // ApplicationsInBackup returns the sorted names of the applications that a backup covers. A partial backup also contains
@@ -409,7 +465,9 @@ func ApplicationsInBackup(parts *state.Parts, b *state.Backup) []string {
 func (p *Search) CheckApplicationsInBackup(goal cluster.Goal, parts *state.Parts, b *state.Backup) *cluster.Unmet {
 	held := ApplicationsInBackup(parts, b)
 	unknown := lists.Filter(p.In.Only, func(part string) bool {
-		return selection.IsApplication(part) && !slices.ContainsFunc(held, func(name string) bool { return state.NamedBy([]string{part}, selection.ApplicationPrefix+name) })
+		return selection.IsApplication(part) && !slices.ContainsFunc(held, func(name string) bool {
+			return state.NamedBy([]string{part}, selection.ApplicationPrefix+name)
+		})
 	})
 	if len(unknown) == 0 {
 		return nil
@@ -418,6 +476,12 @@ func (p *Search) CheckApplicationsInBackup(goal cluster.Goal, parts *state.Parts
 	if len(held) > 0 {
 		has = "It has " + words.Few(held, selection.MostApplications) + "."
 	}
-	remedy := words.DidYouMean(unknown[0], state.ApplicationParts(held), "Name one of those, or another backup: requeen backup list")
-	return &cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: fmt.Sprintf("Backup %s does not hold %s. %s", parts.Backup, words.List(unknown), has), Remedy: remedy}
+	remedy := words.DidYouMean(unknown[0], state.ApplicationParts(held),
+		"Name one of those, or another backup: requeen backup list")
+	return &cluster.Unmet{
+		Code:   diag.PartUnfit,
+		About:  goal,
+		Reason: fmt.Sprintf("Backup %s does not hold %s. %s", parts.Backup, words.List(unknown), has),
+		Remedy: remedy,
+	}
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// dropRedundantNodeSuffixes replaces NAME@NODE in -only with NAME if the backup stores that node's copy under the plain name. It
-// records the node in requestedNodes.
+// dropRedundantNodeSuffixes replaces NAME@NODE in -only with NAME if the backup stores that node's copy under the plain
+// name. It records the node in requestedNodes.
 func (p *Finder) dropRedundantNodeSuffixes() {
 	p.In.Only, p.requestedNodes = slices.Clone(p.In.Only), map[string]string{}
 	for i, part := range p.In.Only {
@@ -37,8 +37,8 @@ func (p *Finder) dropRedundantNodeSuffixes() {
 	}
 }
 
-// wasReadOnRequestedNodes reports whether each source that -only names as NAME@NODE was read on that node, if b lists the
-// source.
+// wasReadOnRequestedNodes reports whether each source that -only names as NAME@NODE was read on that node, if b lists
+// the source.
 func (p *Finder) wasReadOnRequestedNodes(b *state.Backup) bool {
 	for id, node := range p.requestedNodes {
 		if held := b.Source(id); held != nil && held.Node != node {

@@ -17,8 +17,8 @@ import (
 // This file warns about what the steps of a plan can't show: the swarm states and sources in newer backups that the
 // plan skips.
 
-// automaticallyChosenBackup returns the backup that requeen has chosen for a recovery or for -only=missing. It returns nil for other
-// plans, and if the user has named the backup by its ID.
+// automaticallyChosenBackup returns the backup that requeen has chosen for a recovery or for -only=missing. It returns
+// nil for other plans, and if the user has named the backup by its ID.
 func (p *Finder) automaticallyChosenBackup() *state.Backup {
 	switch r := p.Plan.Recovery; {
 	case !p.ChoosesBackupAutomatically():
@@ -33,8 +33,8 @@ func (p *Finder) automaticallyChosenBackup() *state.Backup {
 	return nil
 }
 
-// warnOfSkippedLaterBackups warns about the swarm state and the sources that are not restored because they are only in newer
-// backups that can't be trusted.
+// warnOfSkippedLaterBackups warns about the swarm state and the sources that are not restored because they are only in
+// newer backups that can't be trusted.
 func (p *Finder) warnOfSkippedLaterBackups() {
 	base := p.automaticallyChosenBackup()
 	if base == nil {
@@ -43,11 +43,16 @@ func (p *Finder) warnOfSkippedLaterBackups() {
 	later := lists.Filter(p.laterBackups(base), func(b *state.Backup) bool {
 		return b.Problem == nil && lineage.Fault(b, p.In.Now) != "" && !p.isAfterNamedTime(b)
 	})
-	if whole := lists.Find(later, func(b *state.Backup) bool { return !b.IsPartial() }); whole != nil && p.Plan.Recovery != nil {
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
-			Text: fmt.Sprintf("The swarm state comes from backup %s (%s). The newer backup %s (%s) is passed over: %s", base.ID,
-				words.Time(base.TakenAt), whole.ID, words.Time(whole.TakenAt), words.Sentence(lineage.Fault(whole, p.In.Now))),
-			Remedy: "To restore the newer swarm state instead: " + p.Command(whole.ID, p.In.Onto)})
+	whole := lists.Find(later, func(b *state.Backup) bool { return !b.IsPartial() })
+	if whole != nil && p.Plan.Recovery != nil {
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+			Code: diag.OlderHoldsData,
+			Text: fmt.Sprintf("The swarm state comes from backup %s (%s). The newer backup %s (%s) is passed over: %s",
+				base.ID,
+				words.Time(base.TakenAt), whole.ID, words.Time(whole.TakenAt),
+				words.Sentence(lineage.Fault(whole, p.In.Now))),
+			Remedy: "To restore the newer swarm state instead: " + p.Command(whole.ID, p.In.Onto),
+		})
 	}
 	named := &state.Backup{}
 	for _, b := range later {
@@ -61,8 +66,8 @@ func (p *Finder) warnOfSkippedLaterBackups() {
 	}
 }
 
-// isMissingAfterPlan reports whether a source has requested, non-disposable data that will be missing after the plan, because no
-// host has the data and no step restores it.
+// isMissingAfterPlan reports whether a source has requested, non-disposable data that will be missing after the plan,
+// because no host has the data and no step restores it.
 func (p *Finder) isMissingAfterPlan(b *state.Backup, d state.BackupData) bool {
 	if d.Kind == state.DataImage || d.IsLeftBehind {
 		return false
@@ -89,11 +94,16 @@ func (p *Finder) isMissingAfterPlan(b *state.Backup, d state.BackupData) bool {
 func (p *Finder) skippedSourcesHazard(base, later *state.Backup, lost []state.BackupData) document.Hazard {
 	ids := lists.Set(lists.Map(lost, func(d state.BackupData) string { return d.ID() }))
 	them := words.Plural(len(ids), "it", "them")
-	h := document.Hazard{Code: diag.OlderCopyUsed,
-		Text: fmt.Sprintf("%s %s not restored, because backup %s (%s) does not hold %s. The newer backup %s (%s) does, and is passed over: %s",
-			words.Few(ids, selection.MaxListedNames), words.Plural(len(ids), "is", "are"), base.ID, words.Time(base.TakenAt), them,
+	h := document.Hazard{
+		Code: diag.OlderCopyUsed,
+		Text: fmt.Sprintf("%s %s not restored, because backup %s (%s) does not hold %s. "+
+			"The newer backup %s (%s) does, and is passed over: %s",
+			words.Few(ids, selection.MaxListedNames), words.Plural(len(ids), "is", "are"),
+			base.ID, words.Time(base.TakenAt), them,
 			later.ID, words.Time(later.TakenAt), words.Sentence(lineage.Fault(later, p.In.Now))),
-		Remedy: "To keep " + them + ", pin that backup now (requeen backup pin " + later.ID + "), and run after this plan"}
+		Remedy: "To keep " + them + ", pin that backup now (requeen backup pin " +
+			later.ID + "), and run after this plan",
+	}
 	if len(p.Plan.Steps) == 0 { // There is nothing to approve.
 		h.Code = diag.OlderHoldsData
 	}

@@ -25,8 +25,8 @@ import (
 type Finder struct {
 	*draft.Draft
 	selector       lineage.Selector
-	sourceSelector lineage.Selector // sources selects backups for single sources, regardless of -only.
-	lastChoice     lineage.Choice   // choice is the result of the most recent search for "latest".
+	sourceSelector lineage.Selector // sourceSelector selects backups for single sources, regardless of -only.
+	lastChoice     lineage.Choice   // lastChoice is the result of the most recent search for "latest".
 	timeRequest    timeRequest
 	// requestedDatabases maps a source's ID to the services in that source whose databases -only names.
 	requestedDatabases map[string][]string
@@ -53,7 +53,7 @@ func NewFinder(d *draft.Draft) *Finder {
 	return p
 }
 
-// selectLatest returns the backup that s selects, and records the search in p.choice. It returns nil and a reason if the
+// selectLatest returns the backup that s selects, and records the search in p.lastChoice. It returns nil and a reason if the
 // choice is ambiguous or a newer backup is unreadable, and nil and "" if no backup matches.
 func (p *Finder) selectLatest(s lineage.Selector, wants ...lineage.Want) (c *lineage.Candidate, why string) {
 	p.lastChoice = s.Select(wants...)
@@ -62,8 +62,10 @@ func (p *Finder) selectLatest(s lineage.Selector, wants ...lineage.Want) (c *lin
 	case p.lastChoice.IsAmbiguous():
 		return nil, p.lastChoice.Ambiguity()
 	case c != nil && unread != nil:
-		return nil, fmt.Sprintf("the newest backup, %s in repository %q, can't be read now: %s. To restore the older %s anyway: %s",
-			unread.Backup.ID, unread.Repository, words.Clause(unread.Backup.Problem.Text), c.Backup.ID, p.Command(c.Backup.ID, p.In.Onto))
+		return nil, fmt.Sprintf("the newest backup, %s in repository %q, can't be read now: "+
+			"%s. To restore the older %s anyway: %s",
+			unread.Backup.ID, unread.Repository, words.Clause(unread.Backup.Problem.Text),
+			c.Backup.ID, p.Command(c.Backup.ID, p.In.Onto))
 	}
 	return c, ""
 }
@@ -89,15 +91,18 @@ func (p *Finder) NewestBackup(withSafety bool) (*lineage.Candidate, string) {
 		}
 		for i := range r.Backups {
 			if b := &r.Backups[i]; isDamaged(b) {
-				p.Hazard(diag.BackupDamaged, 0, "", "Backup %s in repository %q is damaged and can't be restored: %s", b.ID, r.Name, words.Clause(b.Opening.Problem.Text))
+				p.Hazard(diag.BackupDamaged, 0, "", "Backup %s in repository %q is damaged and can't be restored: %s",
+					b.ID, r.Name, words.Clause(b.Opening.Problem.Text))
 			}
 		}
 	}
 	if len(p.lastChoice.Newer) > 0 {
 		b := p.lastChoice.Newer[0].Backup
-		why = "backup " + b.ID + " can't be used: " + cmp.Or(lineage.Fault(b, p.In.Now), "it is from another branch of the swarm")
+		why = "backup " + b.ID + " can't be used: " + cmp.Or(lineage.Fault(b, p.In.Now),
+			"it is from another branch of the swarm")
 		if isDamaged(b) {
-			why = fmt.Sprintf("backup %s in repository %q can't be restored: %s", b.ID, p.lastChoice.Newer[0].Repository, words.Clause(b.Opening.Problem.Text))
+			why = fmt.Sprintf("backup %s in repository %q can't be restored: %s", b.ID,
+				p.lastChoice.Newer[0].Repository, words.Clause(b.Opening.Problem.Text))
 		}
 	}
 	return p.FirstCopy(best), cmp.Or(refusal, why)
@@ -129,7 +134,8 @@ func (p *Finder) OtherBranch() string {
 		return ""
 	}
 	other := p.lastChoice.Others[0].Backup
-	return fmt.Sprintf(". Backup %s (%s old) is from another branch of the swarm, as after a trial on other machines. To restore that instead: %s",
+	return fmt.Sprintf(". Backup %s (%s old) is from another branch of the swarm, "+
+		"as after a trial on other machines. To restore that instead: %s",
 		other.ID, words.Span(p.In.Now.Sub(other.TakenAt)), p.Command(other.ID, p.In.Onto))
 }
 
@@ -139,9 +145,13 @@ func (p *Finder) UsesOneBranch(b *state.Backup, other string) {
 	if other == "" {
 		return
 	}
-	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
-		Text:   words.Sentence(fmt.Sprintf("Uses backup %s (%s old)%s", b.ID, words.Span(p.In.Now.Sub(b.TakenAt)), other)),
-		Remedy: "Check that this backup is of the real swarm before you apply the plan: requeen backup show -verbose " + b.ID})
+	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+		Code: diag.OlderHoldsData,
+		Text: words.Sentence(fmt.Sprintf("Uses backup %s (%s old)%s", b.ID,
+			words.Span(p.In.Now.Sub(b.TakenAt)), other)),
+		Remedy: "Check that this backup is of the real swarm before you apply the plan: requeen backup show -verbose " +
+			b.ID,
+	})
 }
 
 // AskedBackup returns the backup that -restore and -only refer to, or nil and the reason why there is none.
@@ -208,7 +218,8 @@ func (p *Finder) BackupNamed(id string) (*lineage.Candidate, string) {
 			case p.isOfOtherCluster(b):
 				return nil, "backup " + id + " belongs to another cluster"
 			default:
-				return p.FillGapsFromOtherBackups(p.UsableCopy(&lineage.Candidate{Backup: b, Repository: r.Name}), p.timeRequest.argument != ""), ""
+				return p.FillGapsFromOtherBackups(p.UsableCopy(&lineage.Candidate{Backup: b, Repository: r.Name}),
+					p.timeRequest.argument != ""), ""
 			}
 		}
 	}
@@ -277,7 +288,8 @@ func (p *Finder) CopyFault(r *state.Repository, b *state.Backup) string {
 // therefore appear to be from the future. If so, it records goal as unmet, because "latest" would resolve to an older
 // backup.
 func (p *Finder) RefusesClock(goal cluster.Goal) bool {
-	if !slices.ContainsFunc(p.Cluster.History.Manifests(), func(b state.Backup) bool { return b.TakenAt.After(p.In.Now.Add(cluster.MaxSkew)) }) {
+	if !slices.ContainsFunc(p.Cluster.History.Manifests(),
+		func(b state.Backup) bool { return b.TakenAt.After(p.In.Now.Add(cluster.MaxSkew)) }) {
 		return false
 	}
 	var least time.Duration
@@ -294,9 +306,13 @@ func (p *Finder) RefusesClock(goal cluster.Goal) bool {
 	if least == 0 {
 		return false
 	}
-	p.Unmet(cluster.Unmet{Code: diag.ClockSkew, About: goal,
-		Reason: fmt.Sprintf("This machine's clock is %s behind those of the hosts. The newest backups seem to be from the future, so they can't be used.", words.Span(least)),
-		Remedy: "Set this machine's clock (NTP), then plan again."})
+	p.Unmet(cluster.Unmet{
+		Code:  diag.ClockSkew,
+		About: goal,
+		Reason: fmt.Sprintf("This machine's clock is %s behind those of the hosts. "+
+			"The newest backups seem to be from the future, so they can't be used.", words.Span(least)),
+		Remedy: "Set this machine's clock (NTP), then plan again.",
+	})
 	return true
 }
 
@@ -374,14 +390,14 @@ func (p *Finder) IsAmbiguous() bool { return p.lastChoice.IsAmbiguous() }
 
 // timeRequest describes a restore whose backup is chosen by a time instead of an ID.
 type timeRequest struct {
-	argument      string         // typed is the value of -restore, or "" if that value is not a time.
+	argument      string         // argument is the value of -restore, or "" if that value is not a time.
 	before        time.Time      // before is the time before which the backup must have been made. Zero means no limit.
-	summarySuffix string         // meaning names the resolved backup, for the end of the plan's summary.
+	summarySuffix string         // summarySuffix names the resolved backup, for the end of the plan's summary.
 	refusal       *cluster.Unmet // refusal is set if no backup matches the time.
 }
 
-// IsBeforeTimeLimit reports whether a backup was made before the restore's time limit, or there is no limit. The limit is the time
-// in -restore, or the time at which the requested parts were deleted.
+// IsBeforeTimeLimit reports whether a backup was made before the restore's time limit, or there is no limit. The limit
+// is the time in -restore, or the time at which the requested parts were deleted.
 func (p *Finder) IsBeforeTimeLimit(b *state.Backup) bool {
 	return p.timeRequest.before.IsZero() || b.Taken().Before(p.timeRequest.before)
 }
@@ -389,12 +405,14 @@ func (p *Finder) IsBeforeTimeLimit(b *state.Backup) bool {
 // All returns all backups, including partial and unusable ones.
 func (p *Finder) All() []lineage.Candidate { return p.selector.WithPartial().Select().Newer }
 
-// ChoosesBackupAutomatically reports whether requeen chooses the backup itself, because the user has not named one by its ID.
+// ChoosesBackupAutomatically reports whether requeen chooses the backup itself, because the user has not named one by
+// its ID.
 func (p *Finder) ChoosesBackupAutomatically() bool {
 	return p.In.Restore == "" || p.In.Restore == "latest" || p.timeRequest.argument != ""
 }
 
-// limitSearchToRequestedTime replaces a time in Restore with "latest", and limits the search to the backups before that time.
+// limitSearchToRequestedTime replaces a time in Restore with "latest", and limits the search to the backups before that
+// time.
 func (p *Finder) limitSearchToRequestedTime() {
 	if before, isTime := state.TimeNamed(p.In.Restore, p.In.Now.In(cmp.Or(p.In.Zone, time.UTC))); isTime {
 		p.timeRequest = timeRequest{argument: p.In.Restore, before: before}
@@ -402,8 +420,8 @@ func (p *Finder) limitSearchToRequestedTime() {
 	}
 }
 
-// resolveTimeToBackupID finds the backup for a time in -restore and stores its ID in Restore, so that the rest of the planner
-// need not search by time. If no backup matches, it records a refusal instead.
+// resolveTimeToBackupID finds the backup for a time in -restore and stores its ID in Restore, so that the rest of the
+// planner need not search by time. If no backup matches, it records a refusal instead.
 func (p *Finder) resolveTimeToBackupID() {
 	if p.timeRequest.argument == "" {
 		return
@@ -413,7 +431,8 @@ func (p *Finder) resolveTimeToBackupID() {
 	p.selector.Before = time.Time{}
 	if c != nil {
 		p.In.Restore = c.Backup.ID
-		p.timeRequest.summarySuffix = fmt.Sprintf("; %s means backup %s of %s", words.Argument(p.timeRequest.argument), c.Backup.ID, words.LocalTime(c.Backup.TakenAt.In(before.Location())))
+		p.timeRequest.summarySuffix = fmt.Sprintf("; %s means backup %s of %s", words.Argument(p.timeRequest.argument),
+			c.Backup.ID, words.LocalTime(c.Backup.TakenAt.In(before.Location())))
 		return
 	}
 	if len(p.lastChoice.Newer) == 0 && !p.lastChoice.IsAmbiguous() {

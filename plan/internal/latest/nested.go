@@ -27,8 +27,8 @@ func (p *Finder) selectNestedSources(only, exclude []string) {
 	}
 }
 
-// nestedSourceIDs returns the IDs of the other sources that are nested in the shared directories that parts name. It looks
-// them up in the requested backup. For "latest", that is the newest complete backup with such a directory.
+// nestedSourceIDs returns the IDs of the other sources that are nested in the shared directories that parts name. It
+// looks them up in the requested backup. For "latest", that is the newest complete backup with such a directory.
 func (p *Finder) nestedSourceIDs(parts []string) (ids []string) {
 	if !slices.ContainsFunc(parts, func(part string) bool { return strings.HasPrefix(part, state.DataDirectory+".") }) {
 		return nil

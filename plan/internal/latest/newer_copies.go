@@ -55,7 +55,8 @@ func (p *Finder) ReportChosenCopies() {
 				return p.isAfterNamedTime(b) == isAfterTime && !p.wasDiscardedByEarlierRestore(c, b)
 			})
 			for _, newer := range p.newerBackupsToReport(c, among) {
-				passed = append(passed, skippedNewerCopy{c, newer, p.skippedCopyCode(c, newer), p.skippedCopyCause(c, newer)})
+				passed = append(passed,
+					skippedNewerCopy{c, newer, p.skippedCopyCode(c, newer), p.skippedCopyCause(c, newer)})
 			}
 		}
 	}
@@ -78,14 +79,16 @@ func (p *Finder) ReportChosenCopies() {
 // keeps the choice that was already approved.
 func (p *Finder) restoredCopies() (copies []restoredCopy) {
 	for _, s := range p.Plan.Steps {
-		if isAskedFiles := s.Kind == document.RestoreFiles && len(p.In.Files) > 0; s.Kind != document.RestoreVolume && !isAskedFiles {
+		isAskedFiles := s.Kind == document.RestoreFiles && len(p.In.Files) > 0
+		if s.Kind != document.RestoreVolume && !isAskedFiles {
 			continue
 		}
 		work := s.DataRestore
 		part := work.Kind + "." + work.Name
-		isContinued := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(r *cluster.PendingRestore) bool {
-			return r.ID == work.ID && slices.Contains(r.Sources, part)
-		})
+		isContinued := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed),
+			func(r *cluster.PendingRestore) bool {
+				return r.ID == work.ID && slices.Contains(r.Sources, part)
+			})
 		id, _ := state.SplitRenamed(part)
 		if work.Inside != nil {
 			id = work.Inside.OuterID()
@@ -97,11 +100,12 @@ func (p *Finder) restoredCopies() (copies []restoredCopy) {
 	return copies
 }
 
-// manifestWithSource returns the manifest of the backup with the given ID from the first repository in which it has the source,
-// or nil.
+// manifestWithSource returns the manifest of the backup with the given ID from the first repository in which it has the
+// source, or nil.
 func (p *Finder) manifestWithSource(backup, source string) *state.Backup {
 	for _, r := range p.Cluster.Observed.Repositories {
-		if b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == backup && b.Holds(source) }); b != nil {
+		b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == backup && b.Holds(source) })
+		if b != nil {
 			return b
 		}
 	}
@@ -127,17 +131,17 @@ func (p *Finder) isAfterNamedTime(b *state.Backup) bool {
 	return p.timeRequest.argument != "" && !p.IsBeforeTimeLimit(b)
 }
 
-// newerBackupsToReport returns the backups to mention for a restored copy: the result of backupWithNewerCopy, and also the newest
-// backup with a trusted copy, which a newer flawed copy would otherwise hide.
+// newerBackupsToReport returns the backups to mention for a restored copy: the result of backupWithNewerCopy, and also
+// the newest backup with a trusted copy, which a newer flawed copy would otherwise hide.
 func (p *Finder) newerBackupsToReport(c restoredCopy, later []*state.Backup) []*state.Backup {
 	isTrusted := func(b *state.Backup) bool { return c.hasFilesIn(b) && b.Grade(c.sourceIDIn(b)).IsTrusted() }
 	found := lists.AppendNew(nil, p.backupWithNewerCopy(c, later), lists.Find(later, isTrusted))
 	return lists.Filter(found, func(b *state.Backup) bool { return b != nil })
 }
 
-// backupWithNewerCopy returns the newest backup in later that has files of the restored source. Failing that, it returns the
-// newest one that could not read the source (in a recovery), and then the newest one in which the source has become
-// empty. It returns nil if there is none.
+// backupWithNewerCopy returns the newest backup in later that has files of the restored source. Failing that, it
+// returns the newest one that could not read the source (in a recovery), and then the newest one in which the source
+// has become empty. It returns nil if there is none.
 func (p *Finder) backupWithNewerCopy(c restoredCopy, later []*state.Backup) *state.Backup {
 	return cmp.Or(
 		lists.Find(later, c.hasFilesIn),
@@ -157,14 +161,15 @@ func (c restoredCopy) failedToReadIn(b *state.Backup) bool {
 	return other != nil && other.Missing && !other.Skipped
 }
 
-// wasDiscardedByEarlierRestore reports whether an earlier restore has deliberately discarded the copy in b, and the step only repeats that
-// restore.
+// wasDiscardedByEarlierRestore reports whether an earlier restore has deliberately discarded the copy in b, and the
+// step only repeats that restore.
 func (p *Finder) wasDiscardedByEarlierRestore(c restoredCopy, b *state.Backup) bool {
 	swarm := p.Cluster.Observed.Swarm
 	if swarm == nil || p.In.Restore != "" {
 		return false
 	}
-	isRecovering := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(r *cluster.PendingRestore) bool { return r.ID == swarm.Epoch })
+	isRecovering := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed),
+		func(r *cluster.PendingRestore) bool { return r.ID == swarm.Epoch })
 	if isRecovering {
 		return b.Epoch != swarm.Epoch
 	}
@@ -173,8 +178,8 @@ func (p *Finder) wasDiscardedByEarlierRestore(c restoredCopy, b *state.Backup) b
 	})
 }
 
-// skippedCopyCode returns the RQ code of the warning about a skipped newer copy. Only OlderCopyUsed requires an additional
-// approval.
+// skippedCopyCode returns the RQ code of the warning about a skipped newer copy. Only OlderCopyUsed requires an
+// additional approval.
 func (p *Finder) skippedCopyCode(c restoredCopy, newer *state.Backup) string {
 	hasLaterWork := (c.hasFilesIn(newer) || c.failedToReadIn(newer)) && !p.Cluster.Durability.IsDisposableCopy(c.source)
 	restoresWhatIsLost := p.WantsPart(selection.PartSwarm) || slices.Contains(p.In.Only, selection.PartMissing)
@@ -197,7 +202,8 @@ func (c restoredCopy) sourceIDIn(b *state.Backup) string {
 	return cmp.Or(b.CopyOf(c.source), &c.source).ID()
 }
 
-// skippedCopyCause returns a clause on why the copy in the backup newer is not used, or "" if nothing is wrong with that copy.
+// skippedCopyCause returns a clause on why the copy in the backup newer is not used, or "" if nothing is wrong with
+// that copy.
 func (p *Finder) skippedCopyCause(c restoredCopy, newer *state.Backup) string {
 	switch id, fault := c.sourceIDIn(newer), lineage.Fault(newer, p.In.Now); {
 	case !newer.Grade(id).IsTrusted():
@@ -223,9 +229,14 @@ func (o skippedNewerCopy) groupKey() string {
 func (p *Finder) skippedCopiesHazard(group []skippedNewerCopy) document.Hazard {
 	o := group[0]
 	parts := lists.Set(lists.Map(group, func(o skippedNewerCopy) string { return o.part }))
-	h := document.Hazard{Code: o.code, Text: fmt.Sprintf("%s %s from the older backup %s (%s), and %s %s of later work up to backup %s (%s).",
-		words.Few(parts, selection.MaxListedNames), words.Plural(len(parts), "comes", "come"), o.backup.ID, words.Time(o.backup.TakenAt),
-		words.Plural(len(parts), "lacks", "lack"), words.Span(o.newer.TakenAt.Sub(o.backup.TakenAt)), o.newer.ID, words.Time(o.newer.TakenAt))}
+	h := document.Hazard{
+		Code: o.code,
+		Text: fmt.Sprintf("%s %s from the older backup %s (%s), and %s %s of later work up to backup %s (%s).",
+			words.Few(parts, selection.MaxListedNames), words.Plural(len(parts), "comes", "come"),
+			o.backup.ID, words.Time(o.backup.TakenAt),
+			words.Plural(len(parts), "lacks", "lack"), words.Span(o.newer.TakenAt.Sub(o.backup.TakenAt)),
+			o.newer.ID, words.Time(o.newer.TakenAt)),
+	}
 	if o.cause != "" {
 		h.Text += " " + words.Sentence(o.cause)
 	}
@@ -240,22 +251,25 @@ func (p *Finder) skippedCopiesHazard(group []skippedNewerCopy) document.Hazard {
 		h.Remedy = "To restore the newer copy: " + p.restoreNewerCopiesCommand(group)
 		return h
 	}
-	h.Remedy = "To try the newer copy, pin its backup now (requeen backup pin " + o.newer.ID + "), and run after this plan"
+	h.Remedy = "To try the newer copy, pin its backup now (requeen backup pin " +
+		o.newer.ID + "), and run after this plan"
 	if o.newer.IsDamaged(o.sourceIDIn(o.newer)) {
 		h.Remedy = "If another repository has the newer backup, add it to the configuration. Then"
 	}
 	return h.AsTask(document.TaskOptional, p.restoreNewerCopiesCommand(group))
 }
 
-// restoreNewerCopiesCommand returns the command that restores the skipped newer copies. If the plan also restores services and the
-// newer backup is partial, the command names whole applications, because their data may need a newer release.
+// restoreNewerCopiesCommand returns the command that restores the skipped newer copies. If the plan also restores
+// services and the newer backup is partial, the command names whole applications, because their data may need a newer
+// release.
 func (p *Finder) restoreNewerCopiesCommand(group []skippedNewerCopy) string {
 	newer := group[0].newer
 	restoresServices := slices.ContainsFunc(p.Plan.Steps, document.Step.BringsObjects)
 	var parts []string
 	for _, o := range group {
 		switch other := newer.CopyOf(o.source); {
-		case restoresServices && newer.IsPartial() && other.Application != "" && state.Includes(newer.Only, other.Application):
+		case restoresServices && newer.IsPartial() && other.Application != "" &&
+			state.Includes(newer.Only, other.Application):
 			parts = lists.AppendNew(parts, selection.ApplicationPrefix+other.Application)
 		case o.part == o.source.ID():
 			parts = lists.AppendNew(parts, other.ID())

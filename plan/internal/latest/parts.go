@@ -40,12 +40,14 @@ func (p *Finder) withDatabaseSources(parts []string) (list []string, services ma
 	return list, services
 }
 
-// requestedDatabaseSources returns the sources that a database.NAME part selects in the requested backup, or nil if there is no
-// such backup.
+// requestedDatabaseSources returns the sources that a database.NAME part selects in the requested backup, or nil if
+// there is no such backup.
 func (p *Finder) requestedDatabaseSources(part string) []state.BackupData {
 	c := p.NewestUsable(func(b *state.Backup) bool {
 		held := p.databaseSourcesIn(b, part)
-		hasOtherSource := slices.ContainsFunc(held, func(d state.BackupData) bool { return d.Replaces != "" && d.Replaces != d.ID() })
+		hasOtherSource := slices.ContainsFunc(held, func(d state.BackupData) bool {
+			return d.Replaces != "" && d.Replaces != d.ID()
+		})
 		mayLackOthers := b.IsPartial() && strings.ContainsAny(part, "*?[")
 		return len(held) > 0 && !hasOtherSource && !mayLackOthers
 	})
@@ -90,9 +92,9 @@ func (p *Finder) databaseSourcesIn(b *state.Backup, part string) []state.BackupD
 	return list
 }
 
-// isDataHomeCopyOf reports whether held is the copy from the data home (the node with the current data) of a database whose
-// server was running on the copy other. A backup recognises a database only where its server runs, so the data home's
-// copy does not list that database.
+// isDataHomeCopyOf reports whether held is the copy from the data home (the node with the current data) of a database
+// whose server was running on the copy other. A backup recognises a database only where its server runs, so the data
+// home's copy does not list that database.
 func isDataHomeCopyOf(held, other state.BackupData) bool {
 	isOnlyHome := !strings.Contains(held.Name, "@")
 	isIdleHome := held.Application == other.Application && len(held.Databases) == 0
@@ -118,20 +120,24 @@ func hasPart(b *state.Backup, part string) bool {
 	})
 }
 
-// restoreFromOtherBackupRemedy returns a remedy with the command that restores the requested parts from b, which has them.
+// restoreFromOtherBackupRemedy returns a remedy with the command that restores the requested parts from b, which has
+// them.
 func (p *Finder) restoreFromOtherBackupRemedy(b *state.Backup) string {
 	return fmt.Sprintf("Backup %s (%s old) has it: %s", b.ID, words.Span(p.In.Now.Sub(b.TakenAt)), p.Command(b.ID, ""))
 }
 
 // warnOfOlderBackupUsed warns that the plan uses the older backup b, because no newer backup has the requested parts.
 func (p *Finder) warnOfOlderBackupUsed(b *state.Backup) {
-	p.Hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s", b.ID, words.Span(p.In.Now.Sub(b.TakenAt)), words.List(p.requestedStoredNames()))
+	p.Hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s", b.ID,
+		words.Span(p.In.Now.Sub(b.TakenAt)), words.List(p.requestedStoredNames()))
 }
 
 // hasAllRequestedData reports whether a manifest has all the containers and sources that -only names.
 func (p *Finder) hasAllRequestedData(b *state.Backup) bool {
 	b = p.Selectable(b)
-	return p.wasReadOnRequestedNodes(b) && !slices.ContainsFunc(p.requestedStoredNames(), func(part string) bool { return !selection.IsObject(part) && !hasPart(b, part) })
+	return p.wasReadOnRequestedNodes(b) && !slices.ContainsFunc(p.requestedStoredNames(), func(part string) bool {
+		return !selection.IsObject(part) && !hasPart(b, part)
+	})
 }
 
 // latestWithRequestedData returns the latest backup. If that backup lacks containers or sources that -only names, it
@@ -149,8 +155,8 @@ func (p *Finder) latestWithRequestedData() (*lineage.Candidate, string) {
 	return p.FirstCopy(last), ""
 }
 
-// WithAlternativeBackupRemedy returns u, the refusal to restore from b. If b lacks containers or sources that -only names and another
-// backup has them, the remedy is replaced by one that names the other backup.
+// WithAlternativeBackupRemedy returns u, the refusal to restore from b. If b lacks containers or sources that -only
+// names and another backup has them, the remedy is replaced by one that names the other backup.
 func (p *Finder) WithAlternativeBackupRemedy(u cluster.Unmet, b *state.Backup) cluster.Unmet {
 	if c := p.NewestUsable(p.hasAllRequestedData); c != nil && !p.hasAllRequestedData(b) {
 		u.Remedy = p.restoreFromOtherBackupRemedy(c.Backup)
@@ -158,8 +164,9 @@ func (p *Finder) WithAlternativeBackupRemedy(u cluster.Unmet, b *state.Backup) c
 	return u
 }
 
-// containingSourceID returns the ID of the source that stores a path: the automatically found directory that contains the path.
-// It returns id unchanged if some backup has a source with exactly that ID, or if no directory contains the path.
+// containingSourceID returns the ID of the source that stores a path: the automatically found directory that contains
+// the path. It returns id unchanged if some backup has a source with exactly that ID, or if no directory contains the
+// path.
 func (p *Finder) containingSourceID(id string) string {
 	stored := id
 	for _, b := range p.Cluster.History.Manifests() {
@@ -175,8 +182,8 @@ func (p *Finder) containingSourceID(id string) string {
 	return stored
 }
 
-// isSuspectOnlyForOtherPaths reports whether a directory is suspect only because of paths that -only does not name. It requires
-// that -only names nothing but paths inside that directory.
+// isSuspectOnlyForOtherPaths reports whether a directory is suspect only because of paths that -only does not name. It
+// requires that -only names nothing but paths inside that directory.
 func (p *Finder) isSuspectOnlyForOtherPaths(b *state.Backup, id string) bool {
 	if b.Grade(id) != state.GradeSuspect || p.WantsPart(id) {
 		return false
@@ -188,13 +195,15 @@ func (p *Finder) isSuspectOnlyForOtherPaths(b *state.Backup, id string) bool {
 	}
 	return !slices.ContainsFunc(shrunk, func(o state.OwnedPath) bool {
 		lost := d.Subject() + "/" + o.Path
-		return slices.ContainsFunc(named, func(name string) bool { return state.Within(name, lost) || state.Within(lost, name) })
+		return slices.ContainsFunc(named, func(name string) bool {
+			return state.Within(name, lost) || state.Within(lost, name)
+		})
 	})
 }
 
-// requestedStoredNames returns the parts that -only names, by the names that they have in a backup: volume.OLD=NEW becomes
-// volume.OLD. The restore planner later adds a source named volume.OLD=NEW to the backup, which has the data of OLD and
-// the location of NEW, and is restored like any other source.
+// requestedStoredNames returns the parts that -only names, by the names that they have in a backup: volume.OLD=NEW
+// becomes volume.OLD. The restore planner later adds a source named volume.OLD=NEW to the backup, which has the data of
+// OLD and the location of NEW, and is restored like any other source.
 func (p *Finder) requestedStoredNames() []string { return lists.Map(p.In.Only, selection.StoredName) }
 
 // latestForRollback returns the backup for a rollback to "latest": the newest one in which all data of the named
@@ -203,7 +212,9 @@ func (p *Finder) requestedStoredNames() []string { return lists.Map(p.In.Only, s
 func (p *Finder) latestForRollback() (*lineage.Candidate, string) {
 	takesApplications := func(b *state.Backup) bool {
 		block := p.Cluster.Declared.Backup(b.Backup)
-		return block != nil && block.Applications != nil || slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Found })
+		return block != nil && block.Applications != nil || slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
+			return d.Found
+		})
 	}
 	takesData := func(b *state.Backup) bool {
 		block := p.Cluster.Declared.Backup(b.Backup)
@@ -227,7 +238,8 @@ func (p *Finder) untrustedSourceIDs(b *state.Backup) (ids []string) {
 			continue
 		}
 		place, _ := p.Cluster.Locator.PlaceOf(b, held) // A manifest does not name the applications of a declared source.
-		if slices.ContainsFunc(slices.Concat([]string{held.Application}, held.OtherApplications, place.Applications), p.WantsApplication) {
+		if slices.ContainsFunc(slices.Concat([]string{held.Application}, held.OtherApplications, place.Applications),
+			p.WantsApplication) {
 			ids = append(ids, held.ID())
 		}
 	}

@@ -37,8 +37,9 @@ func (p *Finder) isSuspectInAllRepositories(id string) bool {
 	return isListed
 }
 
-// withCopiesFromLaterSuspectBackups returns c with its sources replaced by good copies from newer backups that were skipped because their
-// swarm state is suspect. A rollback gets no such copies, because it returns an application to a single point in time.
+// withCopiesFromLaterSuspectBackups returns c with its sources replaced by good copies from newer backups that were
+// skipped because their swarm state is suspect. A rollback gets no such copies, because it returns an application to a
+// single point in time.
 func (p *Finder) withCopiesFromLaterSuspectBackups(c *lineage.Candidate) *lineage.Candidate {
 	isSuspect := func(o lineage.Candidate) bool { return len(o.Backup.Suspect) > 0 }
 	if p.RollsBack() || !slices.ContainsFunc(p.selector.Later(c.Backup), isSuspect) {
@@ -87,9 +88,11 @@ func ranSameImages(older, newer *state.Backup, d state.BackupData) bool {
 // services no longer existed when the later copy was read.
 func inheritUsers(later *state.BackupData, earlier state.BackupData) {
 	if later.Application == "" || later.Unused {
-		later.Application, later.OtherApplications, later.Unused = earlier.Application, earlier.OtherApplications, earlier.Unused
+		later.Application, later.OtherApplications, later.Unused = earlier.Application,
+			earlier.OtherApplications, earlier.Unused
 	}
-	if len(later.Databases) == 0 && earlier.Grade().IsGood() { // Otherwise an older dump would be loaded over these files.
+	// Otherwise an older dump would be loaded over these files.
+	if len(later.Databases) == 0 && earlier.Grade().IsGood() {
 		later.Databases = earlier.Databases
 	}
 }

@@ -26,8 +26,8 @@ func isPublic(address string) bool {
 	return err == nil && ip.IsGlobalUnicast() && !ip.IsPrivate() && !carrierGradeNATRange.Contains(ip)
 }
 
-// isSpecificAddress reports whether a setting names a particular address or interface, as opposed to being empty or a wildcard
-// such as 0.0.0.0.
+// isSpecificAddress reports whether a setting names a particular address or interface, as opposed to being empty or a
+// wildcard such as 0.0.0.0.
 func isSpecificAddress(setting string) bool {
 	return setting != "" && !net.ParseIP(state.HostOf(setting)).IsUnspecified()
 }
@@ -43,22 +43,26 @@ func externalAddresses(h *state.Host) []state.InterfaceAddress {
 // describeAddresses returns a sentence, with a leading space, that lists a host's external addresses, or "" if none is
 // known.
 func describeAddresses(h *state.Host) string {
-	list := lists.Map(externalAddresses(h), func(a state.InterfaceAddress) string { return a.Address() + " on " + a.Interface })
+	list := lists.Map(externalAddresses(h), func(a state.InterfaceAddress) string {
+		return a.Address() + " on " + a.Interface
+	})
 	if len(list) == 0 {
 		return ""
 	}
 	return fmt.Sprintf(" %s has %s.", h.Name, words.Few(list, 6))
 }
 
-// suggestInterfaceSetting returns a line for the cluster block that sets the attribute name to an interface of the host, keeping
-// the port of the former value. It prefers the interface with the host's declared address. If isSeparate is set, the
-// setting is for a separate network, and another private interface is preferred.
+// suggestInterfaceSetting returns a line for the cluster block that sets the named attribute to an interface of the
+// host, keeping the port of the former value. It prefers the interface with the host's declared address. If isSeparate
+// is set, the setting is for a separate network, and another private interface is preferred.
 func suggestInterfaceSetting(h *state.Host, attribute, former string, isSeparate bool) string {
 	outward := externalAddresses(h)
 	declared := lists.Find(outward, func(a state.InterfaceAddress) bool { return a.Address() == h.Address }).Interface
 	value := cmp.Or(declared, lists.Find(outward, func(state.InterfaceAddress) bool { return true }).Interface, "eth0")
 	if isSeparate {
-		value = cmp.Or(lists.Find(outward, func(a state.InterfaceAddress) bool { return a.Interface != value && !isPublic(a.Address()) }).Interface, value)
+		value = cmp.Or(lists.Find(outward,
+			func(a state.InterfaceAddress) bool { return a.Interface != value && !isPublic(a.Address()) }).Interface,
+			value)
 	}
 	if _, port, err := net.SplitHostPort(former); err == nil {
 		value = net.JoinHostPort(value, port)
@@ -72,11 +76,17 @@ func LackedAddress(c schema.Cluster, h *state.Host) *Difference {
 	for _, setting := range [][2]string{{"listen_addr", c.ListenAddr}, {"data_path_addr", c.DataPathAddr}} {
 		name, wanted := setting[0], state.HostOf(setting[1])
 		mayBeForwarded := name == "data_path_addr" && wanted == h.Address
-		hasIt := slices.ContainsFunc(h.Addresses, func(a state.InterfaceAddress) bool { return a.Interface == wanted || a.Address() == wanted })
+		hasIt := slices.ContainsFunc(h.Addresses, func(a state.InterfaceAddress) bool {
+			return a.Interface == wanted || a.Address() == wanted
+		})
 		canCheck := isSpecificAddress(wanted) && len(h.Addresses) > 0 && !h.IsSandbox
 		if canCheck && !hasIt && !mayBeForwarded {
-			return &Difference{Reason: fmt.Sprintf("cluster.%s names %s, which %s does not have.%s", name, wanted, h.Name, describeAddresses(h)),
-				Remedy: "Remove that line from the cluster block, or name an interface that all nodes have: " + suggestInterfaceSetting(h, name, setting[1], name == "data_path_addr")}
+			return &Difference{
+				Reason: fmt.Sprintf("cluster.%s names %s, which %s does not have.%s", name,
+					wanted, h.Name, describeAddresses(h)),
+				Remedy: "Remove that line from the cluster block, or name an interface that all nodes have: " +
+					suggestInterfaceSetting(h, name, setting[1], name == "data_path_addr"),
+			}
 		}
 	}
 	return nil
@@ -90,7 +100,9 @@ var networkCardNamePattern = regexp.MustCompile(`^(eth|en|wl)\w+$`)
 // address or exactly one address on the network cards.
 func AmbiguousAddress(c schema.Cluster, h *state.Host) *Difference {
 	declared := net.ParseIP(h.Address)
-	isOwn := slices.ContainsFunc(h.Addresses, func(a state.InterfaceAddress) bool { return declared.Equal(net.ParseIP(a.Address())) })
+	isOwn := slices.ContainsFunc(h.Addresses, func(a state.InterfaceAddress) bool {
+		return declared.Equal(net.ParseIP(a.Address()))
+	})
 	if declared == nil || isOwn {
 		return nil
 	}
@@ -105,53 +117,72 @@ func AmbiguousAddress(c schema.Cluster, h *state.Host) *Difference {
 	if len(candidates) < 2 || isDualStack {
 		return nil
 	}
-	return &Difference{Reason: fmt.Sprintf("%s does not have its address %s, and Docker can't choose among its own.%s", h.Name, h.Address, describeAddresses(h)),
-		Remedy: "Correct the address. If a NAT forwards it, write the interface that it leads to into the cluster block: " + suggestInterfaceSetting(h, "listen_addr", c.ListenAddr, false)}
+	return &Difference{
+		Reason: fmt.Sprintf("%s does not have its address %s, and Docker can't choose among its own.%s",
+			h.Name, h.Address, describeAddresses(h)),
+		Remedy: "Correct the address. If a NAT forwards it, write the interface that it leads to into the " +
+			"cluster block: " + suggestInterfaceSetting(h, "listen_addr", c.ListenAddr, false),
+	}
 }
 
-// checkPublicAddress returns a Difference if the old node had a private address and the new host has a public one, and nil
-// otherwise.
+// checkPublicAddress returns a Difference if the old node had a private address and the new host has a public one, and
+// nil otherwise.
 func (s Succession) checkPublicAddress() *Difference {
 	h, was := s.Host, s.Old.Setup.Address
 	if net.ParseIP(was) == nil || isPublic(was) || !isPublic(h.Address) {
 		return nil
 	}
 	remedy := "Let only the nodes reach the ports 2377, 7946 and 4789, and approve this code."
-	if private := lists.Find(externalAddresses(h), func(a state.InterfaceAddress) bool { return !isPublic(a.Address()) }); private.Prefix != "" {
-		remedy += fmt.Sprintf(" Or keep the connection of %s, and write into its block: address = %q", h.Name, private.Address())
+	if private := lists.Find(externalAddresses(h),
+		func(a state.InterfaceAddress) bool { return !isPublic(a.Address()) }); private.Prefix != "" {
+		remedy += fmt.Sprintf(" Or keep the connection of %s, and write into its block: address = %q",
+			h.Name, private.Address())
 	}
-	return &Difference{MayBeWanted: true, Remedy: remedy, Reason: fmt.Sprintf("The swarm had the private address %s, and gets the public one %s on %s. Overlay networks are not encrypted by default.%s",
-		was, h.Address, h.Name, describeAddresses(h))}
+	return &Difference{
+		MayBeWanted: true,
+		Remedy:      remedy,
+		Reason: fmt.Sprintf("The swarm had the private address %s, and gets the public one %s on %s. "+
+			"Overlay networks are not encrypted by default.%s",
+			was, h.Address, h.Name, describeAddresses(h)),
+	}
 }
 
-// approveOrConfigurePrefix starts the remedy for a difference that the user can either approve, or remove with a line in the cluster
-// block.
+// approveOrConfigurePrefix starts the remedy for a difference that the user can either approve, or remove with a line
+// in the cluster block.
 const approveOrConfigurePrefix = "If you want that, approve this code. Otherwise write into the cluster block: "
 
-// checkListenAddress returns a Difference if the old manager listened on one address and the new host would listen on all,
-// and nil otherwise.
+// checkListenAddress returns a Difference if the old manager listened on one address and the new host would listen on
+// all, and nil otherwise.
 func (s Succession) checkListenAddress() *Difference {
 	was := s.Old.Setup.ListenAddr
 	if s.Cluster.ListenAddr != "" || !isSpecificAddress(was) {
 		return nil
 	}
-	return &Difference{MayBeWanted: true, Remedy: approveOrConfigurePrefix + suggestInterfaceSetting(s.Host, "listen_addr", was, false),
-		Reason: fmt.Sprintf("The old manager listened only on %s. %s would listen on all its addresses.%s", was, s.Host.Name, describeAddresses(s.Host))}
+	return &Difference{
+		MayBeWanted: true,
+		Remedy:      approveOrConfigurePrefix + suggestInterfaceSetting(s.Host, "listen_addr", was, false),
+		Reason: fmt.Sprintf("The old manager listened only on %s. %s would listen on all its addresses.%s",
+			was, s.Host.Name, describeAddresses(s.Host)),
+	}
 }
 
-// checkDataPathAddress returns a Difference if the old node had a separate address for overlay traffic and the cluster block
-// declares none, and nil otherwise.
+// checkDataPathAddress returns a Difference if the old node had a separate address for overlay traffic and the cluster
+// block declares none, and nil otherwise.
 func (s Succession) checkDataPathAddress() *Difference {
 	was := s.Old.Setup.DataPathAddr
 	if s.Cluster.DataPathAddr != "" || was == "" || was == s.Old.Setup.Address {
 		return nil
 	}
-	return &Difference{MayBeWanted: true, Remedy: approveOrConfigurePrefix + suggestInterfaceSetting(s.Host, "data_path_addr", was, true),
-		Reason: fmt.Sprintf("Overlay traffic had a network of its own, at %s. On %s it would use %s.%s", was, s.Host.Name, s.Host.Address, describeAddresses(s.Host))}
+	return &Difference{
+		MayBeWanted: true,
+		Remedy:      approveOrConfigurePrefix + suggestInterfaceSetting(s.Host, "data_path_addr", was, true),
+		Reason: fmt.Sprintf("Overlay traffic had a network of its own, at %s. On %s it would use %s.%s",
+			was, s.Host.Name, s.Host.Address, describeAddresses(s.Host)),
+	}
 }
 
-// checkBridgeAddressSettings returns a Difference if the new host lacks the old engine's default-address-pools or bip setting,
-// and nil otherwise. These settings keep Docker's bridges from overlapping other networks.
+// checkBridgeAddressSettings returns a Difference if the new host lacks the old engine's default-address-pools or bip
+// setting, and nil otherwise. These settings keep Docker's bridges from overlapping other networks.
 func (s Succession) checkBridgeAddressSettings() *Difference {
 	was, now, line := s.Old.Setup, s.Host.Setup(), ""
 	switch {
@@ -162,6 +193,11 @@ func (s Succession) checkBridgeAddressSettings() *Difference {
 	default:
 		return nil
 	}
-	return &Difference{MayBeWanted: true, Remedy: "If you want that, approve this code. " + daemonJSONInstructions(s.Host, "you can instead write "+line+" into"),
-		Reason: fmt.Sprintf("Docker on %s gives containers other addresses than the old host did. They may hide a network that the applications need.", s.Host.Name)}
+	return &Difference{
+		MayBeWanted: true,
+		Remedy: "If you want that, approve this code. " + daemonJSONInstructions(s.Host,
+			"you can instead write "+line+" into"),
+		Reason: fmt.Sprintf("Docker on %s gives containers other addresses than the old host did. "+
+			"They may hide a network that the applications need.", s.Host.Name),
+	}
 }

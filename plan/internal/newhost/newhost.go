@@ -42,7 +42,8 @@ func (s Succession) Differences() (list []Difference) {
 		found = append(found, OtherOwners(s.Old, s.Host))
 	}
 	if s.Host.Fresh() { // A member of the swarm keeps its addresses.
-		found = append(found, LackedAddress(s.Cluster, s.Host), s.checkPublicAddress(), s.checkListenAddress(), s.checkDataPathAddress(), s.checkBridgeAddressSettings())
+		found = append(found, LackedAddress(s.Cluster, s.Host), s.checkPublicAddress(), s.checkListenAddress(),
+			s.checkDataPathAddress(), s.checkBridgeAddressSettings())
 	}
 	for _, d := range found {
 		if d != nil {
@@ -67,11 +68,15 @@ func OtherOwners(old state.BackupNode, h *state.Host) *Difference {
 	}
 	const outcome = "Containers could not use their files."
 	if user == "" {
-		return &Difference{Reason: fmt.Sprintf("Docker has userns-remap on %s, and had none where the data were written. %s", h.Name, outcome),
-			Remedy: daemonJSONInstructions(h, `remove "userns-remap" from`)}
+		return &Difference{
+			Reason: fmt.Sprintf("Docker has userns-remap on %s, and had none where the data were written. %s",
+				h.Name, outcome),
+			Remedy: daemonJSONInstructions(h, `remove "userns-remap" from`),
+		}
 	}
 	commands := []string{"sed -i /^dockremap:/d /etc/subuid /etc/subgid"}
-	for _, file := range [][2]string{{"/etc/subuid", cmp.Or(was.IDRanges.UserIDs, user+":65536")}, {"/etc/subgid", cmp.Or(was.IDRanges.GroupIDs, group+":65536")}} {
+	for _, file := range [][2]string{{"/etc/subuid", cmp.Or(was.IDRanges.UserIDs, user+":65536")},
+		{"/etc/subgid", cmp.Or(was.IDRanges.GroupIDs, group+":65536")}} {
 		for ids := range strings.FieldsSeq(file[1]) {
 			commands = append(commands, "echo "+words.Argument("dockremap:"+ids)+" >>"+file[0])
 		}
@@ -80,15 +85,18 @@ func OtherOwners(old state.BackupNode, h *state.Host) *Difference {
 	if userNow != "" {
 		has = "other IDs"
 	}
-	return &Difference{Reason: fmt.Sprintf("The data were written with userns-remap, and Docker on %s has %s. %s", h.Name, has, outcome),
-		Remedy: daemonJSONInstructions(h, `write "userns-remap": "default" into`, commands...)}
+	return &Difference{
+		Reason: fmt.Sprintf("The data were written with userns-remap, and Docker on %s has %s. %s", h.Name, has, outcome),
+		Remedy: daemonJSONInstructions(h, `write "userns-remap": "default" into`, commands...),
+	}
 }
 
-// daemonJSONInstructions returns instructions to change a host's daemon.json, run commands and restart Docker. change is the phrase
-// before the file's name. The changes move the data root, so for a swarm member the text warns that Docker will start
-// empty.
+// daemonJSONInstructions returns instructions to change a host's daemon.json, run commands and restart Docker. change
+// is the phrase before the file's name. The changes move the data root, so for a swarm member the text warns that
+// Docker will start empty.
 func daemonJSONInstructions(h *state.Host, change string, commands ...string) string {
-	text := fmt.Sprintf("On %s, %s /etc/docker/daemon.json. Then type there, as root: %s", h.Name, change, strings.Join(append(commands, "systemctl restart "+h.Service.Typed()), "; "))
+	text := fmt.Sprintf("On %s, %s /etc/docker/daemon.json. Then type there, as root: %s", h.Name, change,
+		strings.Join(append(commands, "systemctl restart "+h.Service.Typed()), "; "))
 	if !h.Fresh() {
 		return "Docker starts without its swarm and its volumes after this change, so prefer another host. " + text
 	}
@@ -105,8 +113,8 @@ func (s Succession) containersOfOldNode() []state.BackupContainer {
 	return lists.Filter(s.Containers, func(c state.BackupContainer) bool { return c.Node == s.Old.Name })
 }
 
-// checkDataRootMounts returns a Difference if the host has another Docker data root than the old node, and services or containers
-// mount paths in the old one. It returns nil otherwise.
+// checkDataRootMounts returns a Difference if the host has another Docker data root than the old node, and services or
+// containers mount paths in the old one. It returns nil otherwise.
 func (s Succession) checkDataRootMounts() *Difference {
 	was, _, _ := state.SplitDataRoot(s.Old.Setup.DataRoot)
 	now, _, _ := state.SplitDataRoot(s.Host.Engine.DataRoot)
@@ -133,12 +141,18 @@ func (s Succession) checkDataRootMounts() *Difference {
 	if len(users) == 0 {
 		return nil
 	}
-	return &Difference{Reason: fmt.Sprintf("%s %s a path in %s, where Docker had its data. On %s it has them in %s.", words.Some(users), words.Plural(len(users), "mounts", "mount"), was, s.Host.Name, now),
-		Remedy: "If Docker has a disk of its own, mount it at " + was + ". " + daemonJSONInstructions(s.Host, fmt.Sprintf(`write "data-root": %q into`, was)), MayBeWanted: isOnlyRead}
+	return &Difference{
+		Reason: fmt.Sprintf("%s %s a path in %s, where Docker had its data. On %s it has them in %s.",
+			words.Some(users), words.Plural(len(users), "mounts", "mount"), was, s.Host.Name, now),
+		Remedy: "If Docker has a disk of its own, mount it at " + was + ". " + daemonJSONInstructions(s.Host,
+			fmt.Sprintf(`write "data-root": %q into`, was)),
+		MayBeWanted: isOnlyRead,
+	}
 }
 
-// checkPortConflicts returns a Difference if another process on the host listens on a port that the applications publish, and
-// nil otherwise. It skips the check if the host is the old machine, where the listener may be the application itself.
+// checkPortConflicts returns a Difference if another process on the host listens on a port that the applications
+// publish, and nil otherwise. It skips the check if the host is the old machine, where the listener may be the
+// application itself.
 func (s Succession) checkPortConflicts() *Difference {
 	h := s.Host
 	if s.Old.Setup.Machine != "" && s.Old.Setup.Machine == state.MachineMark(h.MachineID) {
@@ -153,17 +167,21 @@ func (s Succession) checkPortConflicts() *Difference {
 				return port == otherPort && (address == otherAddress || address == "" || otherAddress == "")
 			}) {
 				number, _, _ := strings.Cut(port, "/")
-				reasons = lists.AppendNew(reasons, fmt.Sprintf("%s publishes port %s, which is taken on %s.", user, port, h.Name))
+				reasons = lists.AppendNew(reasons,
+					fmt.Sprintf("%s publishes port %s, which is taken on %s.", user, port, h.Name))
 				filters = lists.AppendNew(filters, "sport = :"+number)
 			}
 		}
 	}
-	outward := lists.Filter(h.TakenPorts, func(port string) bool { return !strings.HasPrefix(port, "127.") && !strings.HasPrefix(port, "[::1]") })
+	outward := lists.Filter(h.TakenPorts, func(port string) bool {
+		return !strings.HasPrefix(port, "127.") && !strings.HasPrefix(port, "[::1]")
+	})
 	for _, a := range s.Services {
 		if h.Fresh() { // The swarm routes an ingress port past a listener on loopback.
 			check(a.Name, a.Ports, outward)
 		}
-		if runsHere := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return h.IsNode(t.NodeID) }); s.ranOnOldNode(a) && !runsHere {
+		runsHere := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return h.IsNode(t.NodeID) })
+		if s.ranOnOldNode(a) && !runsHere {
 			check(a.Name, a.HostPorts, h.TakenPorts)
 		}
 	}
@@ -175,6 +193,9 @@ func (s Succession) checkPortConflicts() *Difference {
 	if len(reasons) == 0 {
 		return nil
 	}
-	return &Difference{Reason: strings.Join(reasons, " "),
-		Remedy: fmt.Sprintf("Stop what listens there, or give it another port. To see what that is, type on %s, as root: docker ps; ss -lntup '%s'", h.Name, strings.Join(filters, " or "))}
+	return &Difference{
+		Reason: strings.Join(reasons, " "),
+		Remedy: fmt.Sprintf("Stop what listens there, or give it another port. To see what that is, "+
+			"type on %s, as root: docker ps; ss -lntup '%s'", h.Name, strings.Join(filters, " or ")),
+	}
 }

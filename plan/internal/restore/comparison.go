@@ -17,10 +17,12 @@ import (
 // findOrAddComparison returns the plan's comparison with a backup, which it adds if the plan has none yet. A comparison
 // lists what apply checks against the backup after the restore.
 func (p *comparisonPlanner) findOrAddComparison(c *lineage.Candidate) *document.Comparison {
-	if found := lists.Pointer(p.Plan.Comparisons, func(o *document.Comparison) bool { return o.Backup == c.Backup.ID }); found != nil {
+	found := lists.Pointer(p.Plan.Comparisons, func(o *document.Comparison) bool { return o.Backup == c.Backup.ID })
+	if found != nil {
 		return found
 	}
-	p.Plan.Comparisons = append(p.Plan.Comparisons, document.Comparison{Repository: c.Repository, Backup: c.Backup.ID, Excluded: p.In.Exclude})
+	p.Plan.Comparisons = append(p.Plan.Comparisons,
+		document.Comparison{Repository: c.Repository, Backup: c.Backup.ID, Excluded: p.In.Exclude})
 	return &p.Plan.Comparisons[len(p.Plan.Comparisons)-1]
 }
 
@@ -38,14 +40,15 @@ func (p *comparisonPlanner) addContainersToComparison(from *lineage.Candidate, l
 	for _, one := range list {
 		if one.Held.Running && !one.Held.Restarting && !one.Held.Missing {
 			c := p.findOrAddComparison(p.places.Holder(from, one.Held.Earlier))
-			c.Containers = append(c.Containers, document.ComparedContainer{Source: one.Held.ID(), Node: one.Node.Declared.Name})
+			c.Containers = append(c.Containers,
+				document.ComparedContainer{Source: one.Held.ID(), Node: one.Node.Declared.Name})
 		}
 	}
 }
 
-// planComparisonAfterRecovery plans the comparison of the containers and services with their backups after a recovery. Services
-// are compared only if the swarm was restored from a backup, because those of a surviving manager are newer than any
-// backup.
+// planComparisonAfterRecovery plans the comparison of the containers and services with their backups after a recovery.
+// Services are compared only if the swarm was restored from a backup, because those of a surviving manager are newer
+// than any backup.
 func (p *Planner) planComparisonAfterRecovery(r data.Restore) {
 	p.comparisons.addContainersToComparison(r.From, r.Containers...)
 	// A continued run may have only the new unlock key, which does not open the backup.
@@ -57,8 +60,9 @@ func (p *Planner) planComparisonAfterRecovery(r data.Restore) {
 	}
 }
 
-// planComparisonOfRequested plans the comparison of the requested services and containers with the backup, whether or not a step
-// changes them. It includes their mounts whose data is not restored, and warns about databases that the backup lacks.
+// planComparisonOfRequested plans the comparison of the requested services and containers with the backup, whether or
+// not a step changes them. It includes their mounts whose data is not restored, and warns about databases that the
+// backup lacks.
 func (p *comparisonPlanner) planComparisonOfRequested(r data.Restore, objects []state.Spec) {
 	services := lists.Map(lists.Filter(objects, selection.IsService), serviceFromSpec)
 	p.addServicesToComparison(r.From, lists.Map(services, func(a *state.Application) string { return a.Name })...)
@@ -81,10 +85,12 @@ func (p *comparisonPlanner) planComparisonOfRequested(r data.Restore, objects []
 			place.Node = homes[0].Declared.Name
 		}
 		var mounts []state.DataMount
-		for _, a := range lists.Filter(services, func(a *state.Application) bool { return data.WorkedWith(a, place, held) }) {
+		for _, a := range lists.Filter(services,
+			func(a *state.Application) bool { return data.WorkedWith(a, place, held) }) {
 			mounts = append(mounts, a.Mounts...)
 		}
-		for _, c := range lists.Filter(containers, func(c data.Container) bool { return c.Node.Declared.Name == place.Node }) {
+		for _, c := range lists.Filter(containers,
+			func(c data.Container) bool { return c.Node.Declared.Name == place.Node }) {
 			mounts = append(mounts, c.Held.Mounts...)
 		}
 		for _, m := range p.unrestoredMounts(r, held, place, mounts) {
@@ -94,9 +100,11 @@ func (p *comparisonPlanner) planComparisonOfRequested(r data.Restore, objects []
 	}
 }
 
-// unrestoredMounts returns the mounts of a backed-up source that the restore leaves unchanged, so that apply can check that
-// they still have files.
-func (p *comparisonPlanner) unrestoredMounts(r data.Restore, held state.BackupData, place *cluster.Source, mounts []state.DataMount) (kept []document.KeptMount) {
+// unrestoredMounts returns the mounts of a backed-up source that the restore leaves unchanged, so that apply can check
+// that they still have files.
+func (p *comparisonPlanner) unrestoredMounts(
+	r data.Restore, held state.BackupData, place *cluster.Source, mounts []state.DataMount,
+) (kept []document.KeptMount) {
 	n := p.Cluster.Membership.Node(place.Node)
 	mayHaveFiles := !held.Empty() && (held.Lasting == nil || held.Lasting.Files > 0)
 	hasData := !held.Missing && mayHaveFiles && !held.MayShrink
@@ -116,7 +124,9 @@ func (p *comparisonPlanner) unrestoredMounts(r data.Restore, held state.BackupDa
 		m := document.KeptMount{Source: held.ID(), Node: place.Node, Path: v.Mountpoint, Optional: !isMounted}
 		isSameHost := held.Machine == state.MachineMark(n.Host.MachineID)
 		knowsCreation := state.NewerEngine(n.Host.Engine.Version, "23.0") // Older engines report the last change instead.
-		wasRestoredSince := slices.ContainsFunc(n.RestoresOf(held.ID()), func(o state.HostRestore) bool { return o.ID >= held.TakenAt.Format(state.IDTime) })
+		wasRestoredSince := slices.ContainsFunc(n.RestoresOf(held.ID()), func(o state.HostRestore) bool {
+			return o.ID >= held.TakenAt.Format(state.IDTime)
+		})
 		if isSameHost && knowsCreation && !held.TakenAt.IsZero() && !wasRestoredSince {
 			m.Volume, m.ReadAt = v.Name, held.TakenAt
 		}
@@ -131,7 +141,8 @@ func (p *comparisonPlanner) unrestoredMounts(r data.Restore, held state.BackupDa
 			continue
 		}
 		if !isCovered && !p.excludesPath(m.Directory(), held.Node) {
-			kept = append(kept, document.KeptMount{Source: held.ID(), Node: place.Node, Path: m.Directory(), Inner: inner})
+			kept = append(kept,
+				document.KeptMount{Source: held.ID(), Node: place.Node, Path: m.Directory(), Inner: inner})
 		}
 	}
 	return kept

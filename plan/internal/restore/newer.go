@@ -22,7 +22,8 @@ import (
 // A recovery restores the swarm from a backup of all applications. If a newer partial backup holds an application, that
 // application's sources, images, containers and specs come from the newer backup instead.
 
-// newerPartialBackup is a partial backup that is newer than the recovery's backup, with the applications that are restored from it.
+// newerPartialBackup is a partial backup that is newer than the recovery's backup, with the applications that are
+// restored from it.
 type newerPartialBackup struct {
 	*lineage.Candidate
 	applications []string
@@ -51,9 +52,11 @@ func (p *Planner) WithNewer(base *lineage.Candidate) *lineage.Candidate {
 	return p.withOlderDatabaseImages(p.mergeNewerBackups(base, p.newerBackups, services))
 }
 
-// chooseNewerPartialBackups finds the newest good partial backup of each application, and stores the result in p.newer. obstacle
-// returns the reason why an application can't be restored from a backup, or "" if it can.
-func (p *Planner) chooseNewerPartialBackups(base *lineage.Candidate, services []state.Application, obstacle func(newerPartialBackup) string) {
+// chooseNewerPartialBackups finds the newest good partial backup of each application, and stores the result in p.newer.
+// obstacle returns the reason why an application can't be restored from a backup, or "" if it can.
+func (p *Planner) chooseNewerPartialBackups(
+	base *lineage.Candidate, services []state.Application, obstacle func(newerPartialBackup) string,
+) {
 	if !p.finder.ChoosesBackupAutomatically() {
 		return
 	}
@@ -82,9 +85,13 @@ func (p *Planner) chooseNewerPartialBackups(base *lineage.Candidate, services []
 			}
 			failures[name]++
 			if failures[name] == 1 {
-				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
-					Text:   fmt.Sprintf("%s does not come from its newest backup, %s (%s old). %s", name, n.Backup.ID, words.Span(p.In.Now.Sub(n.Backup.TakenAt)), why),
-					Remedy: fmt.Sprintf("Keep it from being pruned: requeen backup pin %s. To use it after this plan: requeen apply -restore=%[1]s -only=%s", n.Backup.ID, selection.ApplicationPrefix+name)})
+				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+					Code: diag.OlderHoldsData,
+					Text: fmt.Sprintf("%s does not come from its newest backup, %s (%s old). %s", name,
+						n.Backup.ID, words.Span(p.In.Now.Sub(n.Backup.TakenAt)), why),
+					Remedy: fmt.Sprintf("Keep it from being pruned: requeen backup pin %s. To use it after this "+
+						"plan: requeen apply -restore=%[1]s -only=%s", n.Backup.ID, selection.ApplicationPrefix+name),
+				})
 			}
 		}
 		if len(n.applications) > 0 {
@@ -93,8 +100,8 @@ func (p *Planner) chooseNewerPartialBackups(base *lineage.Candidate, services []
 	}
 }
 
-// applicationsUsingSource returns the applications in a backup that use one of its sources. A manifest names the users only of an
-// automatically found source, so the users of other sources are looked up in services.
+// applicationsUsingSource returns the applications in a backup that use one of its sources. A manifest names the users
+// only of an automatically found source, so the users of other sources are looked up in services.
 func (p *common) applicationsUsingSource(b *state.Backup, held state.BackupData, services []state.Application) []string {
 	names := append([]string{held.Application}, held.OtherApplications...)
 	place, _ := p.Cluster.Locator.PlaceOf(b, held)
@@ -106,8 +113,8 @@ func (p *common) applicationsUsingSource(b *state.Backup, held state.BackupData,
 	return lists.Filter(names, func(name string) bool { return name != "" && state.Includes(b.Only, name) })
 }
 
-// selectedApplicationsIn returns the sorted names of the applications for which a backup lists a selected source or container.
-// For a quick backup, that includes the applications without data.
+// selectedApplicationsIn returns the sorted names of the applications for which a backup lists a selected source or
+// container. For a quick backup, that includes the applications without data.
 func (p *Planner) selectedApplicationsIn(b *state.Backup, services []state.Application) (names []string) {
 	for _, held := range b.Data {
 		if p.WantsPart(held.ID()) {
@@ -128,7 +135,8 @@ func (p *Planner) selectedApplicationsIn(b *state.Backup, services []state.Appli
 	return lists.Set(names)
 }
 
-// whyWorseThanBase returns a sentence on why b is a worse backup of the named application than base, or "" if b is not worse.
+// whyWorseThanBase returns a sentence on why b is a worse backup of the named application than base, or "" if b is not
+// worse.
 func (p *Planner) whyWorseThanBase(name string, b, base *state.Backup, services []state.Application) string {
 	if fault := lineage.Fault(b, p.In.Now); fault != "" {
 		return "That backup is passed over: " + words.Sentence(fault)
@@ -160,29 +168,38 @@ func (p *Planner) whyWorseThanBase(name string, b, base *state.Backup, services 
 	return ""
 }
 
-// mergeNewerBackups returns a copy of base into which the sources and containers of the newer backups in list are merged. list
-// must be sorted newest first. A source that several applications share comes from the newest of their backups, and a
-// source that only base has is kept.
-func (p *Planner) mergeNewerBackups(base *lineage.Candidate, list []newerPartialBackup, services []state.Application) *lineage.Candidate {
+// mergeNewerBackups returns a copy of base into which the sources and containers of the newer backups in list are
+// merged. list must be sorted newest first. A source that several applications share comes from the newest of their
+// backups, and a source that only base has is kept.
+func (p *Planner) mergeNewerBackups(
+	base *lineage.Candidate, list []newerPartialBackup, services []state.Application,
+) *lineage.Candidate {
 	b := *base.Backup
 	for _, n := range slices.Backward(list) {
 		isTaken := func(name string) bool { return slices.Contains(n.applications, name) }
 		taken := state.Backup{Data: lists.Filter(n.Backup.Data, func(d state.BackupData) bool {
 			owners := p.applicationsUsingSource(n.Backup, d, services)
-			return !d.Missing && (len(owners) == 0 && p.finder.IsCopyAcceptable(n.Backup, d) || slices.ContainsFunc(owners, isTaken))
+			return !d.Missing &&
+				(len(owners) == 0 && p.finder.IsCopyAcceptable(n.Backup, d) || slices.ContainsFunc(owners, isTaken))
 		})}
 		b.Data = lists.Filter(b.Data, func(old state.BackupData) bool { return taken.CopyOf(old) == nil })
 		for _, d := range taken.Data {
 			b.Data = append(b.Data, latest.BorrowSource(&b, n.Backup, d))
 		}
-		for _, d := range n.Backup.Data { // A new source that could not be read is added so that it is reported as missing.
-			if isUnlisted := b.Source(d.ID()) == nil && b.CopyOf(d) == nil; d.Missing && isUnlisted && isTaken(d.Application) {
+		// A new source that could not be read is added so that it is reported as missing.
+		for _, d := range n.Backup.Data {
+			isUnlisted := b.Source(d.ID()) == nil && b.CopyOf(d) == nil
+			if d.Missing && isUnlisted && isTaken(d.Application) {
 				b.Data = append(b.Data, latest.BorrowSource(&b, n.Backup, d))
 			}
 		}
 		b.Excluded = slices.Concat(b.Excluded, lists.Filter(n.Backup.Excluded, func(e state.ExcludedPath) bool {
-			isListed := slices.ContainsFunc(b.Excluded, func(o state.ExcludedPath) bool { return o.Path == e.Path && o.Node == e.Node })
-			return !isListed && !slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.RealPath() != "" && state.Within(e.RealPath(), d.RealPath()) })
+			isListed := slices.ContainsFunc(b.Excluded, func(o state.ExcludedPath) bool {
+				return o.Path == e.Path && o.Node == e.Node
+			})
+			return !isListed && !slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
+				return d.RealPath() != "" && state.Within(e.RealPath(), d.RealPath())
+			})
 		}))
 		b.Containers = lists.Filter(b.Containers, func(c state.BackupContainer) bool {
 			return !isTaken(c.Application) || !p.Data.Containers.CoversContainer(n.Backup, c)
@@ -197,44 +214,59 @@ func (p *Planner) mergeNewerBackups(base *lineage.Candidate, list []newerPartial
 	return &lineage.Candidate{Backup: &b, Repository: base.Repository}
 }
 
-// withRecordedNewerBackups returns base merged with the parts from other backups that the record of an interrupted restore
-// names, and resets p.newer to match the record. It returns nil and a reason if one of those backups is unavailable.
-func (p *Planner) withRecordedNewerBackups(base *lineage.Candidate, r *cluster.PendingRestore) (*lineage.Candidate, string) {
+// withRecordedNewerBackups returns base merged with the parts from other backups that the record of an interrupted
+// restore names, and resets p.newerBackups to match the record. It returns nil and a reason if one of those backups is
+// unavailable.
+func (p *Planner) withRecordedNewerBackups(
+	base *lineage.Candidate, r *cluster.PendingRestore,
+) (*lineage.Candidate, string) {
 	p.newerBackups = nil
-	for _, names := range words.Alike(slices.Sorted(maps.Keys(r.Newer)), func(name string) string { return r.Newer[name] }) {
+	for _, names := range words.Alike(slices.Sorted(maps.Keys(r.Newer)),
+		func(name string) string { return r.Newer[name] }) {
 		c, why := p.finder.BackupNamed(r.Newer[names[0]])
 		if c == nil {
 			return nil, why
 		}
 		p.newerBackups = append(p.newerBackups, newerPartialBackup{p.finder.UsableCopy(c), names})
 	}
-	slices.SortStableFunc(p.newerBackups, func(a, b newerPartialBackup) int { return b.Backup.TakenAt.Compare(a.Backup.TakenAt) })
-	c, why := p.finder.WithRecordedCopies(p.mergeNewerBackups(base, p.newerBackups, p.Cluster.Observed.Swarm.Applications), r)
+	slices.SortStableFunc(p.newerBackups, func(a, b newerPartialBackup) int {
+		return b.Backup.TakenAt.Compare(a.Backup.TakenAt)
+	})
+	c, why := p.finder.WithRecordedCopies(p.mergeNewerBackups(base, p.newerBackups,
+		p.Cluster.Observed.Swarm.Applications), r)
 	if c != nil && r.ID == p.Cluster.Observed.Swarm.Epoch {
 		c = p.withOlderDatabaseImages(c)
 	}
 	return c, why
 }
 
-// recordNewerBackupsUsed records in r, and reports in the plan's warnings, which applications are restored from which newer backup.
+// recordNewerBackupsUsed records in r, and reports in the plan's warnings, which applications are restored from which
+// newer backup.
 func (p *Planner) recordNewerBackupsUsed(r *data.Restore) {
 	var sentences, older []string
 	for _, n := range p.newerBackups {
 		for _, name := range n.applications {
 			r.NoteNewer(name, n.Backup.ID)
 			if p.wasRolledBackSince(name, n.Backup) {
-				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
-					Text:   fmt.Sprintf("A rollback of %s began after backup %s was made. That backup may hold the release that was rolled back.", name, n.Backup.ID),
-					Remedy: "If so, roll it back again after this plan: requeen apply -restore=ID -only=" + selection.ApplicationPrefix + name})
+				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+					Code: diag.OlderHoldsData,
+					Text: fmt.Sprintf("A rollback of %s began after backup %s was made. "+
+						"That backup may hold the release that was rolled back.", name, n.Backup.ID),
+					Remedy: "If so, roll it back again after this plan: requeen apply -restore=ID -only=" +
+						selection.ApplicationPrefix + name,
+				})
 			}
 		}
-		if r.Objects != nil || slices.ContainsFunc(r.List, func(d data.Restored) bool { return d.Held.Earlier == n.Backup.ID }) {
-			sentences = append(sentences, fmt.Sprintf("%s %s from backup %s (%s old).", words.Few(n.applications, selection.MaxListedNames), words.Plural(len(n.applications), "comes", "come"),
+		if r.Objects != nil ||
+			slices.ContainsFunc(r.List, func(d data.Restored) bool { return d.Held.Earlier == n.Backup.ID }) {
+			sentences = append(sentences, fmt.Sprintf("%s %s from backup %s (%s old).",
+				words.Few(n.applications, selection.MaxListedNames), words.Plural(len(n.applications), "comes", "come"),
 				n.Backup.ID, words.Span(p.In.Now.Sub(n.Backup.TakenAt))))
 		}
 	}
 	for _, d := range r.List {
-		isOfNewer := slices.ContainsFunc(p.applicationsUsingSource(r.From.Backup, d.Held, r.To.Services), func(name string) bool { return r.Newer[name] != "" })
+		isOfNewer := slices.ContainsFunc(p.applicationsUsingSource(r.From.Backup, d.Held, r.To.Services),
+			func(name string) bool { return r.Newer[name] != "" })
 		if isOfNewer && (d.Held.Earlier == "" || r.IsOlder(d.Held)) {
 			older = append(older, d.Held.ID())
 		}
@@ -245,7 +277,8 @@ func (p *Planner) recordNewerBackupsUsed(r *data.Restore) {
 		}
 	}
 	if len(older) > 0 {
-		p.Hazard(diag.OlderHoldsData, 0, "", "Only an older backup has %s. The rest of the application comes from a newer one", words.Few(older, selection.MaxListedNames))
+		p.Hazard(diag.OlderHoldsData, 0, "", "Only an older backup has %s. "+
+			"The rest of the application comes from a newer one", words.Few(older, selection.MaxListedNames))
 	}
 	if len(sentences) > 0 {
 		p.Hazard(diag.NewerBackupUsed, 0, "", "%s", strings.Join(sentences, " "))
@@ -260,16 +293,20 @@ func (p *Planner) wasRolledBackSince(name string, since *state.Backup) bool {
 	})
 }
 
-// diffNewerSpecs compares the specs of the applications in a newer backup with those of the recovered swarm. It returns the
-// objects that differ, or nil and the reason why they can't be restored. all is the merged backup of the whole
+// diffNewerSpecs compares the specs of the applications in a newer backup with those of the recovered swarm. It returns
+// the objects that differ, or nil and the reason why they can't be restored. all is the merged backup of the whole
 // recovery.
 func (p *Planner) diffNewerSpecs(n newerPartialBackup, all *lineage.Candidate) (*objectsBack, string) {
-	b, why := p.diffSpecsFromBackup(n.Candidate, lists.Map(n.applications, func(name string) string { return selection.ApplicationPrefix + name }))
+	b, why := p.diffSpecsFromBackup(n.Candidate, lists.Map(n.applications, func(name string) string {
+		return selection.ApplicationPrefix + name
+	}))
 	if b == nil {
 		return nil, why
 	}
 	isStored := func(s state.Spec) bool {
-		return slices.ContainsFunc(all.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.Reference == serviceFromSpec(s).Image })
+		return slices.ContainsFunc(all.Backup.Data, func(d state.BackupData) bool {
+			return d.Image != nil && d.Image.Reference == serviceFromSpec(s).Image
+		})
 	}
 	for _, o := range b.updated {
 		if isStored(o.now) && !isStored(o.Spec) && !state.IsPinned(serviceFromSpec(o.Spec).Image) {
@@ -279,8 +316,8 @@ func (p *Planner) diffNewerSpecs(n newerPartialBackup, all *lineage.Candidate) (
 	return b, ""
 }
 
-// diffSpecsFromBackup compares the parts that only names in another backup with the recovered swarm. It returns the objects that
-// differ, or nil and the reason why they can't be restored.
+// diffSpecsFromBackup compares the parts that only names in another backup with the recovered swarm. It returns the
+// objects that differ, or nil and the reason why they can't be restored.
 func (p *Planner) diffSpecsFromBackup(c *lineage.Candidate, only []string) (*objectsBack, string) {
 	apart := p.withScratchPlan() // Refusals in this comparison must not stop the recovery.
 	parts, u := apart.search.OpenBackup(cluster.Goal{}, c)
@@ -306,11 +343,13 @@ func (p *Planner) diffSpecsFromBackup(c *lineage.Candidate, only []string) (*obj
 	return b, ""
 }
 
-// addNewerSpecSteps adds the steps that apply the specs from the newer backups to a recovery or its continuation. It returns
-// the reason if that is impossible, and "" otherwise. Existing services are updated before any source is restored,
-// while they are kept stopped. New services are created after the data is restored.
+// addNewerSpecSteps adds the steps that apply the specs from the newer backups to a recovery or its continuation. It
+// returns the reason if that is impossible, and "" otherwise. Existing services are updated before any source is
+// restored, while they are kept stopped. New services are created after the data is restored.
 func (p *Planner) addNewerSpecSteps(r *data.Restore) string {
-	hasBegun := slices.ContainsFunc(r.From.Backup.Data, func(d state.BackupData) bool { return p.places.IsBack(r.ID, d.ID()) })
+	hasBegun := slices.ContainsFunc(r.From.Backup.Data, func(d state.BackupData) bool {
+		return p.places.IsBack(r.ID, d.ID())
+	})
 	for _, n := range p.newerBackups {
 		b, why := p.diffNewerSpecs(n, r.From)
 		if b == nil {
@@ -327,12 +366,14 @@ func (p *Planner) addNewerSpecSteps(r *data.Restore) string {
 		b.updateTargetServices(r.To, removed)
 		b.keepUpdatedServicesStopped(r)
 		if len(removed) > 0 {
-			r.Objects.First.Steps = append(r.Objects.First.Steps, stopServicesStep(*r, removed, "backup "+n.Backup.ID+" does not have any more"))
+			r.Objects.First.Steps = append(r.Objects.First.Steps,
+				stopServicesStep(*r, removed, "backup "+n.Backup.ID+" does not have any more"))
 		}
 		b.addSpecStepsBeforeData(r, "its newer spec")
 		for _, o := range lists.Filter(b.made, isNewService) {
 			list := &r.Objects.Rest
-			if slices.ContainsFunc(r.List, func(d data.Restored) bool { return d.IsDump() && d.Place.Dump.Service == o.Name }) {
+			if slices.ContainsFunc(r.List,
+				func(d data.Restored) bool { return d.IsDump() && d.Place.Dump.Service == o.Name }) {
 				list = &r.Objects.Servers
 			}
 			o.home = startNodeForNewService(p.Cluster.Observed, *r, serviceFromSpec(o.Spec))
@@ -346,8 +387,8 @@ func (p *Planner) addNewerSpecSteps(r *data.Restore) string {
 
 func isNewService(o objectMade) bool { return selection.IsService(o.Spec) && o.now.Name == "" }
 
-// addSpecStepsBeforeData adds the steps that run before the data is restored: they update the stopped services, and create the
-// objects that those services need. which describes the new spec in each step's reason.
+// addSpecStepsBeforeData adds the steps that run before the data is restored: they update the stopped services, and
+// create the objects that those services need. specDescription describes the new spec in each step's reason.
 func (b *objectsBack) addSpecStepsBeforeData(r *data.Restore, specDescription string) {
 	for _, d := range b.writer().objectSteps(func(o objectMade) bool { return !isNewService(o) }) {
 		if o := &d.Step.Objects.Objects[0]; d.Step.Kind == document.UpdateService {
@@ -362,7 +403,8 @@ func (b *objectsBack) addSpecStepsBeforeData(r *data.Restore, specDescription st
 
 // specBackupOf returns the backup from which a recovery takes a service's spec.
 func (p *Planner) specBackupOf(r data.Restore, a state.Application) *lineage.Candidate {
-	return cmp.Or(p.databaseSpecBackups[a.Name], lists.Find(p.newerBackups, func(n newerPartialBackup) bool { return n.includesService(a) }).Candidate, r.From)
+	return cmp.Or(p.databaseSpecBackups[a.Name],
+		lists.Find(p.newerBackups, func(n newerPartialBackup) bool { return n.includesService(a) }).Candidate, r.From)
 }
 
 // chooseRecoveredImages decides how the named services and the newly created ones get the images that they ran in the
@@ -371,11 +413,13 @@ func (p *Planner) chooseRecoveredImages(r data.Restore, names []string) {
 	objects := cmp.Or(r.Objects, &data.Objects{})
 	names = slices.Concat(names, objects.Servers.Adapted, objects.Rest.Adapted)
 	services := lists.Filter(r.To.Services, func(a state.Application) bool { return slices.Contains(names, a.Name) })
-	for _, group := range words.Alike(services, func(a state.Application) string { return p.specBackupOf(r, a).Backup.ID }) {
+	for _, group := range words.Alike(services,
+		func(a state.Application) string { return p.specBackupOf(r, a).Backup.ID }) {
 		origin := p.specBackupOf(r, group[0])
 		own := *origin.Backup
 		own.Data, own.Stored = r.From.Backup.Data, r.From.Backup.Stored // Another backup may hold the image.
-		p.images.ChooseImages(&lineage.Candidate{Backup: &own, Repository: origin.Repository}, r.To, lists.Map(group, func(a state.Application) string { return a.Name }), nil)
+		p.images.ChooseImages(&lineage.Candidate{Backup: &own, Repository: origin.Repository}, r.To,
+			lists.Map(group, func(a state.Application) string { return a.Name }), nil)
 	}
 	for _, d := range slices.Concat(objects.Servers.Steps, objects.Rest.Steps) {
 		o := &d.Step.Objects.Objects[0]
@@ -387,19 +431,22 @@ func (p *Planner) chooseRecoveredImages(r data.Restore, names []string) {
 // does not. Jobs are ignored.
 func (b *objectsBack) removedServices(to *data.Target) (names []string) {
 	for _, a := range to.Services {
-		if b.WantsApplication(cmp.Or(a.Stack, a.Name)) && !a.IsJob() && selection.Find(b.parts.Held, "service."+a.Name) == nil {
+		if b.WantsApplication(cmp.Or(a.Stack, a.Name)) && !a.IsJob() &&
+			selection.Find(b.parts.Held, "service."+a.Name) == nil {
 			names = append(names, a.Name)
 		}
 	}
 	return names
 }
 
-// updateTargetServices updates the target's list of services to what it will be after the steps: the created and updated services
-// are added or replaced, and those in removed are dropped.
+// updateTargetServices updates the target's list of services to what it will be after the steps: the created and
+// updated services are added or replaced, and those in removed are dropped.
 func (b *objectsBack) updateTargetServices(to *data.Target, removed []string) {
 	defined := b.plannedServices()
 	to.Services = lists.Filter(to.Services, func(a state.Application) bool {
-		return !slices.Contains(removed, a.Name) && !slices.ContainsFunc(defined, func(o *state.Application) bool { return o.Name == a.Name })
+		return !slices.Contains(removed, a.Name) && !slices.ContainsFunc(defined, func(o *state.Application) bool {
+			return o.Name == a.Name
+		})
 	})
 	for _, a := range defined {
 		a.Replicas = uint64(len(a.Tasks))
@@ -408,20 +455,22 @@ func (b *objectsBack) updateTargetServices(to *data.Target, removed []string) {
 	slices.SortFunc(to.Services, func(x, y state.Application) int { return strings.Compare(x.Name, y.Name) })
 }
 
-// keepUpdatedServicesStopped keeps the updated services stopped until their applications' data is restored. This has to be explicit,
-// because their former specs may not mount that data.
+// keepUpdatedServicesStopped keeps the updated services stopped until their applications' data is restored. This has to
+// be explicit, because their former specs may not mount that data.
 func (b *objectsBack) keepUpdatedServicesStopped(r *data.Restore) {
 	for i, d := range r.List {
 		for _, o := range b.updated {
-			if slices.Contains(b.applicationsUsingSource(r.From.Backup, d.Held, r.To.Services), selection.ApplicationNameOf(o.Spec)) {
+			if slices.Contains(b.applicationsUsingSource(r.From.Backup, d.Held, r.To.Services),
+				selection.ApplicationNameOf(o.Spec)) {
 				r.List[i].Place.Quiesce = lists.AppendNew(r.List[i].Place.Quiesce, o.Name)
 			}
 		}
 	}
 }
 
-// startNodeForNewService returns a reference to the node on which a newly created service must start because its data is there,
-// or "" if the swarm may choose. It prefers a hostname or a block's name to an ID, because the node may get a new ID.
+// startNodeForNewService returns a reference to the node on which a newly created service must start because its data
+// is there, or "" if the swarm may choose. It prefers a hostname or a block's name to an ID, because the node may get a
+// new ID.
 func startNodeForNewService(st *state.State, r data.Restore, a *state.Application) string {
 	if a.Mode != state.ModeReplicated || len(a.Tasks) != 1 || len(r.To.Takers(a)) < 2 {
 		return ""

@@ -19,10 +19,18 @@ import (
 
 // serviceFromSpec converts a service's spec to a state.Application with its image, constraints, mounts and tasks.
 func serviceFromSpec(s state.Spec) *state.Application {
-	a := &state.Application{Name: s.Name, Stack: s.Stack(), Mode: s.Fields["mode"].Value, Image: s.Fields["image"].Value, Constraints: s.Constraints,
-		Mounts: slices.Clone(s.Binds), Tasks: s.Tasks}
+	a := &state.Application{
+		Name:        s.Name,
+		Stack:       s.Stack(),
+		Mode:        s.Fields["mode"].Value,
+		Image:       s.Fields["image"].Value,
+		Constraints: s.Constraints,
+		Mounts:      slices.Clone(s.Binds),
+		Tasks:       s.Tasks,
+	}
 	for _, name := range s.Volumes {
-		a.Mounts = append(a.Mounts, state.DataMount{Type: state.MountVolume, Source: name, Shared: slices.Contains(s.Shared, name)})
+		a.Mounts = append(a.Mounts,
+			state.DataMount{Type: state.MountVolume, Source: name, Shared: slices.Contains(s.Shared, name)})
 	}
 	return a
 }
@@ -37,8 +45,8 @@ func (b *objectsBack) plannedServices() (list []*state.Application) {
 	return list
 }
 
-// serviceNeedsSource reports whether a service mounts a backed-up source. If the backup has copies from several nodes, the service
-// needs only the copies that its tasks used.
+// serviceNeedsSource reports whether a service mounts a backed-up source. If the backup has copies from several nodes,
+// the service needs only the copies that its tasks used.
 func (b *objectsBack) serviceNeedsSource(a *state.Application, held state.BackupData) bool {
 	d, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
 	if held.Dump != nil || b.Cluster.Homes.IsOldCopy(b.from.Backup, held) {
@@ -67,8 +75,8 @@ func (b *objectsBack) mayStartOn(a *state.Application, n *cluster.Node) bool {
 	return slices.ContainsFunc(b.to.Takers(a), func(o data.TargetNode) bool { return o.Declared == n })
 }
 
-// mustRestoreForService reports whether a source has to be restored because a restored service needs it and no node has it. A path
-// that was not inspected on its host is restored too, since such a restore replaces no existing files.
+// mustRestoreForService reports whether a source has to be restored because a restored service needs it and no node has
+// it. A path that was not inspected on its host is restored too, since such a restore replaces no existing files.
 func (b objectData) mustRestoreForService(a *state.Application, held state.BackupData) bool {
 	if v, isOfService := held.ServiceVolume(); isOfService {
 		// The spec in the backup lacks the volume that an earlier restore has given the service.
@@ -83,19 +91,21 @@ func (b objectData) mustRestoreForService(a *state.Application, held state.Backu
 	return n == nil || n.Has(d, held) == state.Absent || n.Host.Storage != nil
 }
 
-// mayRestoreImplicitly reports whether a source may be restored without being named: it is not an image, the backup has its data,
-// and -exclude does not name it.
+// mayRestoreImplicitly reports whether a source may be restored without being named: it is not an image, the backup has
+// its data, and -exclude does not name it.
 func (b objectData) mayRestoreImplicitly(held state.BackupData) bool {
 	return held.Kind != state.DataImage && !held.Missing && !state.NamedBy(b.In.Exclude, held.ID())
 }
 
-// missingSourcesToRestore returns the IDs of the volumes, directories and dumps that are restored because they are missing, although -only
-// does not name them. It warns about the sources and containers that could not be checked.
+// missingSourcesToRestore returns the IDs of the volumes, directories and dumps that are restored because they are
+// missing, although -only does not name them. It warns about the sources and containers that could not be checked.
 func (b objectData) missingSourcesToRestore() (ids []string) {
 	var unchecked []string
 	services := b.plannedServices()
 	for _, held := range b.Selectable(b.from.Backup).Data {
-		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool { return b.mustRestoreForService(a, held) })
+		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool {
+			return b.mustRestoreForService(a, held)
+		})
 		switch {
 		case b.WantsPart(held.ID()) || !b.mayRestoreImplicitly(held) || held.Dump != nil:
 		case isNeeded || held.Inside != nil:
@@ -116,9 +126,12 @@ func (b objectData) missingSourcesToRestore() (ids []string) {
 	}
 	unchecked = append(unchecked, b.uncheckedContainers()...)
 	if len(unchecked) > 0 {
-		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.NodeNotChecked,
-			Text:   fmt.Sprintf("%s %s not checked, and %[2]s not restored.", words.Few(unchecked, 8), words.Plural(len(unchecked), "is", "are")),
-			Remedy: "To restore one that is gone, name it: -only=" + unchecked[0]})
+		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
+			Code: diag.NodeNotChecked,
+			Text: fmt.Sprintf("%s %s not checked, and %[2]s not restored.", words.Few(unchecked, 8),
+				words.Plural(len(unchecked), "is", "are")),
+			Remedy: "To restore one that is gone, name it: -only=" + unchecked[0],
+		})
 	}
 	return ids
 }
@@ -126,7 +139,8 @@ func (b objectData) missingSourcesToRestore() (ids []string) {
 // uncheckedContainers returns the IDs of the containers for which -only=missing can't tell whether they still exist.
 func (b objectData) uncheckedContainers() (ids []string) {
 	for _, held := range b.from.Backup.Containers {
-		isOpen := slices.Contains(b.In.Only, selection.PartMissing) && !b.WantsPart(held.ID()) && !state.NamedBy(b.In.Exclude, held.ID())
+		isOpen := slices.Contains(b.In.Only, selection.PartMissing) && !b.WantsPart(held.ID()) &&
+			!state.NamedBy(b.In.Exclude, held.ID())
 		if isOpen && b.Cluster.Locator.ContainerPresence(held) == state.Unknown {
 			ids = append(ids, held.ID())
 		}
@@ -137,7 +151,14 @@ func (b objectData) uncheckedContainers() (ids []string) {
 // chooseData returns the restore of the data and containers that are named or missing, and of the images that nodes
 // lack. u is set if the restore is impossible.
 func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
-	r = data.Restore{ID: b.Data.NewRestoreID(b.from), From: b.from, To: b.to, Replace: true, Through: b.through, Why: "You asked for a data restore"}
+	r = data.Restore{
+		ID:      b.Data.NewRestoreID(b.from),
+		From:    b.from,
+		To:      b.to,
+		Replace: true,
+		Through: b.through,
+		Why:     "You asked for a data restore",
+	}
 	if !b.withData {
 		r.Why = "Data that services use are missing"
 	}
@@ -145,7 +166,8 @@ func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 	if b.finder.ChoosesBackupAutomatically() && slices.Contains(b.In.Only, selection.PartMissing) {
 		b.search.WarnOfEarlierDeletions(b.from.Backup)
 	}
-	if r.List, u = b.places.Restorable(b.from, func(id string) bool { return b.WantsPart(id) || slices.Contains(gone, id) }); u != nil {
+	if r.List, u = b.places.Restorable(b.from,
+		func(id string) bool { return b.WantsPart(id) || slices.Contains(gone, id) }); u != nil {
 		return r, u
 	}
 	for i := range r.List {
@@ -153,7 +175,9 @@ func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 	}
 	// The swarm's record takes from the last source whether the restore replaces existing data, so those sources go
 	// last.
-	slices.SortStableFunc(r.List, func(x, y data.Restored) int { return fillsEmptyLocationRank(y) - fillsEmptyLocationRank(x) })
+	slices.SortStableFunc(r.List, func(x, y data.Restored) int {
+		return fillsEmptyLocationRank(y) - fillsEmptyLocationRank(x)
+	})
 	if u = b.places.Former(b.goal, &r); u != nil {
 		return r, u
 	}
@@ -162,7 +186,8 @@ func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 	b.choice().warnOfUnschedulableServices()
 	for _, a := range b.plannedServices() {
 		a.Tasks = nil
-		b.to.Services = append(slices.DeleteFunc(slices.Clone(b.to.Services), func(o state.Application) bool { return o.Name == a.Name }), *a)
+		b.to.Services = append(slices.DeleteFunc(slices.Clone(b.to.Services),
+			func(o state.Application) bool { return o.Name == a.Name }), *a)
 	}
 	if u = b.chooseImages(); u != nil {
 		return r, u
@@ -171,14 +196,16 @@ func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 	b.refuseIfDataNodeInactive(r)
 	b.refuseIfDataNodeLost(r)
 	b.lacks, u = b.Data.Containers.ChooseContainers(&r, func(c data.Container) bool {
-		isMissing := slices.Contains(b.In.Only, selection.PartMissing) && b.Cluster.Locator.ContainerPresence(c.Held) == state.Absent
+		isMissing := slices.Contains(b.In.Only, selection.PartMissing) &&
+			b.Cluster.Locator.ContainerPresence(c.Held) == state.Absent
 		return isMissing || b.WantsPart(c.Held.ID())
 	})
 	b.choice().chooseNetworksAndConnections(r)
 	return r, u
 }
 
-// fillsEmptyLocationRank returns a sort key: 1 for a source that only fills an empty location, and 0 for one that replaces data.
+// fillsEmptyLocationRank returns a sort key: 1 for a source that only fills an empty location, and 0 for one that
+// replaces data.
 func fillsEmptyLocationRank(d data.Restored) int {
 	if d.Fills {
 		return 1
@@ -192,8 +219,11 @@ func (b objectData) missingImages() (list []data.ImageLoad) {
 	unnamed := func(id string) bool { return !b.WantsPart(id) && !state.NamedBy(b.In.Exclude, id) }
 	services := b.plannedServices()
 	for _, load := range b.images.ImageLoads(b.from.Backup, b.to, unnamed, false) {
-		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool { return a.Image == load.Held.Image.Reference })
-		isGone := len(load.Waiting) > 0 || b.Cluster.Locator.Presence(b.from.Backup, load.Held) == state.Absent && !b.isUsedOnlyByExcludedServices(load.Held.Image)
+		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool {
+			return a.Image == load.Held.Image.Reference
+		})
+		isGone := len(load.Waiting) > 0 || b.Cluster.Locator.Presence(b.from.Backup, load.Held) == state.Absent &&
+			!b.isUsedOnlyByExcludedServices(load.Held.Image)
 		load.Fills = true
 		if isNeeded || isGone && slices.Contains(b.In.Only, selection.PartMissing) {
 			list = append(list, load)
@@ -209,19 +239,20 @@ func (b objectData) isUsedOnlyByExcludedServices(image *state.BackupImage) bool 
 	})
 }
 
-// wasAdaptedByRestore reports whether a field of a live service differs from the backup only because an earlier restore has
-// adapted it, to a local image tag or to a replacement node.
+// wasAdaptedByRestore reports whether a field of a live service differs from the backup only because an earlier restore
+// has adapted it, to a local image tag or to a replacement node.
 func (b *objectsBack) wasAdaptedByRestore(path string, now, held state.Spec) bool {
 	if image := held.Fields["image"].Value; path == "image" {
 		return state.IsPinned(image) && now.Fields["image"].Value == state.LocalTag(image)
 	}
 	sorted := func(list []string) string { return strings.Join(slices.Sorted(slices.Values(list)), ",") }
-	return path == "constraints" && len(b.to.Successions) > 0 && sorted(now.Constraints) == sorted(placement.WithSuccessors(held.Constraints, b.to.Successions))
+	return path == "constraints" && len(b.to.Successions) > 0 &&
+		sorted(now.Constraints) == sorted(placement.WithSuccessors(held.Constraints, b.to.Successions))
 }
 
-// mustLoadDump reports whether a dump has to be restored, because the plan creates its database service and that service
-// would otherwise start without data. If it is not known whether the service would find its data, mustLoadDump refuses the
-// service.
+// mustLoadDump reports whether a dump has to be restored, because the plan creates its database service and that
+// service would otherwise start without data. If it is not known whether the service would find its data, mustLoadDump
+// refuses the service.
 func (b objectData) mustLoadDump(held state.BackupData, isRestored func(id string) bool) bool {
 	isService := func(s state.Spec) bool { return s.Kind == "service" && s.Name == held.Dump.Service }
 	at := slices.IndexFunc(b.made, func(o objectMade) bool { return isService(o.Spec) })
@@ -229,10 +260,12 @@ func (b objectData) mustLoadDump(held state.BackupData, isRestored func(id strin
 	case cluster.IsRestorePending(b.Cluster.Observed, held.ID()):
 		return slices.ContainsFunc(b.asked, isService) || slices.Contains(b.In.Only, selection.PartMissing)
 	case at < 0 || b.places.IsRedundant(b.from.Backup, held, isRestored):
-	case files == state.Present && b.mayStartOn(serviceFromSpec(b.made[at].Spec), b.Cluster.Membership.Successor(held.Node, held.NodeID)):
+	case files == state.Present &&
+		b.mayStartOn(serviceFromSpec(b.made[at].Spec), b.Cluster.Membership.Successor(held.Node, held.NodeID)):
 		b.Data.KeptDumpHazard(b.from.Backup, held)
 	case files != state.Absent:
-		b.refuse(b.made[at].Spec, fmt.Sprintf("To feed it with the dump, add %s to -only. To start it on what is there: -exclude=%[1]s", held.ID()),
+		b.refuse(b.made[at].Spec, fmt.Sprintf("To feed it with the dump, add %s to -only. "+
+			"To start it on what is there: -exclude=%[1]s", held.ID()),
 			"It is not known whether %s finds its data where it starts", held.Dump.Service)
 	default:
 		return true
@@ -244,12 +277,14 @@ func (b objectData) mustLoadDump(held state.BackupData, isRestored func(id strin
 // unmet goal if a required image is no longer available.
 func (b objectData) chooseImages() *cluster.Unmet {
 	specs := lists.Map(slices.Concat(b.made, b.updated), func(o objectMade) state.Spec { return o.Spec })
-	specs = append(specs, lists.Filter(b.asked, func(s state.Spec) bool { return b.WantsApplication(selection.ApplicationNameOf(s)) })...)
+	specs = append(specs,
+		lists.Filter(b.asked, func(s state.Spec) bool { return b.WantsApplication(selection.ApplicationNameOf(s)) })...)
 	specs = lists.Filter(specs, selection.IsService)
 	var names, required []string
 	for _, s := range specs {
 		names = append(names, s.Name)
-		stopsOthers := b.WantsApplication(selection.ApplicationNameOf(s)) && slices.Contains(b.Cluster.Sources.ApplicationNames(), selection.ApplicationNameOf(s))
+		stopsOthers := b.WantsApplication(selection.ApplicationNameOf(s)) &&
+			slices.Contains(b.Cluster.Sources.ApplicationNames(), selection.ApplicationNameOf(s))
 		if serviceFromSpec(s).Ran() && (stopsOthers || selection.Find(b.parts.Live, s.Part()) != nil) {
 			required = append(required, s.Name)
 		}

@@ -19,16 +19,20 @@ import (
 
 // This file keeps a service on the node with its data when the service's definition is restored from a backup.
 
-// nodesWithServiceData returns the nodes whose local disks will hold a service's non-disposable data after the plan. It returns
-// none for a service that runs on another node than its data and gets no data restored, because a person has to choose
-// between the copies.
+// nodesWithServiceData returns the nodes whose local disks will hold a service's non-disposable data after the plan. It
+// returns none for a service that runs on another node than its data and gets no data restored, because a person has to
+// choose between the copies.
 func (b *objectsBack) nodesWithServiceData(o objectMade, restored []data.Restored) []*cluster.Node {
-	return b.nodesWithMatchingData(o, restored, func(held state.BackupData) bool { return !b.Cluster.Durability.IsDisposableCopy(held) })
+	return b.nodesWithMatchingData(o, restored, func(held state.BackupData) bool {
+		return !b.Cluster.Durability.IsDisposableCopy(held)
+	})
 }
 
-// nodesWithMatchingData returns the nodes whose local disks will hold a service's data after the plan, considering only the
-// backed-up sources that satisfy counts. If those give no node, it uses the service's recorded data homes.
-func (b *objectsBack) nodesWithMatchingData(o objectMade, restored []data.Restored, counts func(state.BackupData) bool) (nodes []*cluster.Node) {
+// nodesWithMatchingData returns the nodes whose local disks will hold a service's data after the plan, considering only
+// the backed-up sources that satisfy counts. If those give no node, it uses the service's recorded data homes.
+func (b *objectsBack) nodesWithMatchingData(
+	o objectMade, restored []data.Restored, counts func(state.BackupData) bool,
+) (nodes []*cluster.Node) {
 	if o.Kind != "service" {
 		return nil
 	}
@@ -68,8 +72,8 @@ func (b *objectsBack) nodesWithMatchingData(o objectMade, restored []data.Restor
 	return nodes
 }
 
-// lastNodesOutsideDataHome returns the nodes on which a service last ran, if it has no task now and those nodes are not the ones
-// that hold its current data.
+// lastNodesOutsideDataHome returns the nodes on which a service last ran, if it has no task now and those nodes are not
+// the ones that hold its current data.
 func (b *objectsBack) lastNodesOutsideDataHome(service string) (nodes []*cluster.Node) {
 	for _, h := range b.Cluster.Homes.All().OfService(service) {
 		if h.StartsAway && len(h.Away) == 0 {
@@ -79,16 +83,16 @@ func (b *objectsBack) lastNodesOutsideDataHome(service string) (nodes []*cluster
 	return nodes
 }
 
-// isSourceAbandoned reports whether the user has abandoned a source: -exclude names it, and the service can't start on any node
-// that has it.
+// isSourceAbandoned reports whether the user has abandoned a source: -exclude names it, and the service can't start on
+// any node that has it.
 func (b *objectsBack) isSourceAbandoned(a *state.Application, held state.BackupData) bool {
 	mayStart := func(n *cluster.Node) bool { return b.mayStartOn(a, n) }
 	return state.NamedBy(b.In.Exclude, held.ID()) && !slices.ContainsFunc(b.nodesWithSource(a, held), mayStart)
 }
 
-// startNodeID returns the ID of the node to which a restored service is temporarily constrained until it runs: the only node
-// that has or gets the service's data. It returns "" if the swarm may choose. A service that is not expected to run
-// gets no constraint, because the constraint would never be removed.
+// startNodeID returns the ID of the node to which a restored service is temporarily constrained until it runs: the only
+// node that has or gets the service's data. It returns "" if the swarm may choose. A service that is not expected to
+// run gets no constraint, because the constraint would never be removed.
 func (b *objectsBack) startNodeID(o objectMade, restored []data.Restored) string {
 	a := serviceFromSpec(o.Spec)
 	live := b.Cluster.Workloads.Application(o.Name)
@@ -104,13 +108,15 @@ func (b *objectsBack) startNodeID(o objectMade, restored []data.Restored) string
 		homes = b.lastNodesOutsideDataHome(o.Name)
 	}
 	if len(homes) == 0 { // Disposable data justifies a constraint, but not waiting for its node.
-		homes = lists.Filter(b.nodesWithMatchingData(o, restored, b.Cluster.Durability.IsDisposableCopy), func(n *cluster.Node) bool { return b.mayStartOn(a, n) })
+		homes = lists.Filter(b.nodesWithMatchingData(o, restored, b.Cluster.Durability.IsDisposableCopy),
+			func(n *cluster.Node) bool { return b.mayStartOn(a, n) })
 	}
 	if len(homes) != 1 || !isSwarmMember(homes[0]) {
 		return ""
 	}
 	isOther := func(n data.TargetNode) bool { return n.Declared != homes[0] }
-	if len(placement.Unfulfilled(homes[0].Entry, b.adaptedConstraints(o.Spec))) > 0 || !slices.ContainsFunc(b.to.Takers(a), isOther) {
+	if len(placement.Unfulfilled(homes[0].Entry, b.adaptedConstraints(o.Spec))) > 0 ||
+		!slices.ContainsFunc(b.to.Takers(a), isOther) {
 		return ""
 	}
 	return homes[0].Entry.ID
@@ -131,7 +137,8 @@ func taskNodeCount(s state.Spec) int {
 	return len(lists.Set(lists.Map(s.Tasks, func(t state.PlannedTask) string { return t.NodeID })))
 }
 
-// constrainServicesToDataNodes replaces the backed-up placement constraints that would keep services away from their data.
+// constrainServicesToDataNodes replaces the backed-up placement constraints that would keep services away from their
+// data.
 func (b objectData) constrainServicesToDataNodes(restored []data.Restored) {
 	for _, list := range [][]objectMade{b.made, b.updated} {
 		for i, o := range list {
@@ -149,9 +156,9 @@ func (b objectData) constrainServicesToDataNodes(restored []data.Restored) {
 	}
 }
 
-// constrainedDisposableDataNodes returns the node to which a service's disposable data is restored, if the service's current
-// constraints allow only that node. It returns nil otherwise. Disposable data justifies keeping a constraint, but not
-// adding one.
+// constrainedDisposableDataNodes returns the node to which a service's disposable data is restored, if the service's
+// current constraints allow only that node. It returns nil otherwise. Disposable data justifies keeping a constraint,
+// but not adding one.
 func (b objectData) constrainedDisposableDataNodes(o objectMade, restored []data.Restored) []*cluster.Node {
 	isRestored := func(held state.BackupData) bool {
 		return slices.ContainsFunc(restored, func(d data.Restored) bool { return d.Held.ID() == held.ID() })
@@ -160,14 +167,15 @@ func (b objectData) constrainedDisposableDataNodes(o objectMade, restored []data
 		return nil
 	}
 	nodes := b.nodesWithMatchingData(o, restored, isRestored)
-	if len(nodes) != 1 || !isSwarmMember(nodes[0]) || !slices.Equal(b.nodeIDsSatisfying(o.now.Constraints), []string{nodes[0].Entry.ID}) {
+	if len(nodes) != 1 || !isSwarmMember(nodes[0]) ||
+		!slices.Equal(b.nodeIDsSatisfying(o.now.Constraints), []string{nodes[0].Entry.ID}) {
 		return nil
 	}
 	return nodes
 }
 
-// constraintsToStayOnNodes returns the constraints that keep a service on the nodes with its data, or nil if the constraints in
-// the backup are to be used.
+// constraintsToStayOnNodes returns the constraints that keep a service on the nodes with its data, or nil if the
+// constraints in the backup are to be used.
 func (b objectData) constraintsToStayOnNodes(o objectMade, homes []*cluster.Node) []string {
 	ids := lists.Set(lists.Map(homes, func(n *cluster.Node) string { return n.Entry.ID }))
 	held := b.adaptedConstraints(o.Spec)
@@ -192,7 +200,9 @@ func (b objectData) constraintsToStayOnNodes(o objectMade, homes []*cluster.Node
 // belong to no declared node.
 func (b objectData) nodeIDsSatisfying(constraints []string) (ids []string) {
 	for _, n := range b.Cluster.Observed.Swarm.Nodes {
-		isCurrent := !n.Down() || slices.ContainsFunc(b.Cluster.Membership.Nodes, func(o *cluster.Node) bool { return isSwarmMember(o) && o.Entry.ID == n.ID })
+		isCurrent := !n.Down() || slices.ContainsFunc(b.Cluster.Membership.Nodes, func(o *cluster.Node) bool {
+			return isSwarmMember(o) && o.Entry.ID == n.ID
+		})
 		if isCurrent && len(placement.Unfulfilled(&n, constraints)) == 0 {
 			ids = append(ids, n.ID)
 		}
@@ -208,15 +218,23 @@ func (b objectData) replaceConstraints(o *objectMade, constraints []string, home
 	verb := "keeps"
 	if !slices.Equal(constraints, o.now.Constraints) {
 		verb = "gets"
-		o.changes = append(o.changes, specdiff.Field{Path: "constraints", Was: o.now.Fields["constraints"].Value, Is: strings.Join(constraints, ", ")})
+		o.changes = append(o.changes, specdiff.Field{
+			Path: "constraints",
+			Was:  o.now.Fields["constraints"].Value,
+			Is:   strings.Join(constraints, ", "),
+		})
 	}
-	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.ServiceAdapted, Remedy: diag.Remedy(diag.ServiceAdapted),
+	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
+		Code:   diag.ServiceAdapted,
+		Remedy: diag.Remedy(diag.ServiceAdapted),
 		Text: fmt.Sprintf("Service %s %s %s %s, unlike in the backup, because its data are on %s.", o.Name, verb,
-			words.Plural(len(constraints), "the constraint", "the constraints"), words.List(constraints), cluster.Names(homes))})
+			words.Plural(len(constraints), "the constraint", "the constraints"),
+			words.List(constraints), cluster.Names(homes)),
+	})
 }
 
-// warnOfWritesLeftBehind warns about the data that a service has written on another node than its data home (the node with
-// its current data), if the restore moves the service away from that node.
+// warnOfWritesLeftBehind warns about the data that a service has written on another node than its data home (the node
+// with its current data), if the restore moves the service away from that node.
 func (b objectData) warnOfWritesLeftBehind(restored []data.Restored) {
 	for _, o := range slices.Concat(b.made, b.updated) {
 		if o.Kind != "service" {
@@ -233,7 +251,8 @@ func (b objectData) warnOfWritesLeftBehind(restored []data.Restored) {
 				entry := b.Cluster.Membership.EntryByID(host.NodeID)
 				if h.StartsAway && entry != nil && len(placement.Unfulfilled(entry, o.Constraints)) > 0 {
 					b.warnOfCopyLeftBehind(h, host,
-						"That copy is not deleted. If the service needs those writes, see the choices first: requeen status")
+						"That copy is not deleted. If the service needs those writes, see the choices first: "+
+							"requeen status")
 				}
 			}
 		}
@@ -278,8 +297,8 @@ func (b objectData) refuseIfDataNodeInactive(r data.Restore) {
 	}
 }
 
-// refuseIfDataNodeLost refuses to start a service that currently has no replicas, if its data was on a lost host and is not
-// restored.
+// refuseIfDataNodeLost refuses to start a service that currently has no replicas, if its data was on a lost host and is
+// not restored.
 func (b objectData) refuseIfDataNodeLost(r data.Restore) {
 	isLost := func(host state.HomeHost) bool {
 		return b.Cluster.Membership.NodeOfHost(host) == nil && b.Cluster.Membership.EntryByID(host.NodeID) == nil

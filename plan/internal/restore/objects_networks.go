@@ -18,18 +18,23 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// chooseNetworksAndConnections adds the missing swarm networks that restored services and containers need. It also records in
-// b.connections the services and containers that have to be reconnected to the restored applications' networks.
+// chooseNetworksAndConnections adds the missing swarm networks that restored services and containers need. It also
+// records in b.connections the services and containers that have to be reconnected to the restored applications'
+// networks.
 func (b objectChoice) chooseNetworksAndConnections(r data.Restore) {
 	isDefined := func(a state.Attachment) bool { // Another step restores it with its networks.
-		return slices.ContainsFunc(slices.Concat(b.made, b.updated), func(o objectMade) bool { return o.Part() == a.Part() }) ||
-			slices.ContainsFunc(r.Containers, func(c data.Container) bool { return c.Held.ID() == a.Part() && !c.IsThere() })
+		return slices.ContainsFunc(slices.Concat(b.made, b.updated),
+			func(o objectMade) bool { return o.Part() == a.Part() }) ||
+			slices.ContainsFunc(r.Containers, func(c data.Container) bool {
+				return c.Held.ID() == a.Part() && !c.IsThere()
+			})
 	}
 	for _, own := range b.parts.HeldAttachments {
 		if isRestored := isDefined(own) || b.WantsApplication(own.Application); !isRestored || b.isExcluded(own) {
 			continue
 		}
-		if n := selection.Find(b.parts.Held, "network."+own.Network); n != nil && !own.Local && selection.Find(b.parts.Live, n.Part()) == nil {
+		n := selection.Find(b.parts.Held, "network."+own.Network)
+		if n != nil && !own.Local && selection.Find(b.parts.Live, n.Part()) == nil {
 			b.take(*n, "", "")
 		}
 		members := lists.Filter(b.parts.HeldAttachments, own.SharesNetwork)
@@ -38,7 +43,9 @@ func (b objectChoice) chooseNetworksAndConnections(r data.Restore) {
 		}
 		for _, held := range members {
 			now, exists := b.liveCounterpart(held)
-			isPlanned := slices.ContainsFunc(b.connections, func(c document.Connection) bool { return isSameAttachment(c.Attachment, now) })
+			isPlanned := slices.ContainsFunc(b.connections, func(c document.Connection) bool {
+				return isSameAttachment(c.Attachment, now)
+			})
 			if !exists || isDefined(held) || b.isExcluded(held) {
 				continue
 			}
@@ -51,7 +58,9 @@ func (b objectChoice) chooseNetworksAndConnections(r data.Restore) {
 
 // isExcluded reports whether -exclude names an attachment's service or container, its application or its network.
 func (b objectChoice) isExcluded(a state.Attachment) bool {
-	return slices.ContainsFunc(selection.AttachmentParts(a), func(part string) bool { return state.NamedBy(b.In.Exclude, part) })
+	return slices.ContainsFunc(selection.AttachmentParts(a), func(part string) bool {
+		return state.NamedBy(b.In.Exclude, part)
+	})
 }
 
 func isSameAttachment(a, b state.Attachment) bool {
@@ -63,9 +72,9 @@ func (b objectChoice) isAttached(a state.Attachment) bool {
 	return slices.ContainsFunc(b.parts.LiveAttachments, func(o state.Attachment) bool { return isSameAttachment(a, o) })
 }
 
-// applicationOwnsNetwork reports whether a network belongs to the application of the attachment own, so that its other members
-// were attached for that application's sake. Members that have left a common network, such as a deployment panel's, are
-// not reconnected.
+// applicationOwnsNetwork reports whether a network belongs to the application of the attachment own, so that its other
+// members were attached for that application's sake. Members that have left a common network, such as a deployment
+// panel's, are not reconnected.
 func (b objectChoice) applicationOwnsNetwork(own state.Attachment, members []state.Attachment) bool {
 	names := lists.Set(lists.Map(members, func(a state.Attachment) string { return a.Application }))
 	isAbandoned := !slices.ContainsFunc(members, func(held state.Attachment) bool {
@@ -88,7 +97,8 @@ func (b objectChoice) liveCounterpart(a state.Attachment) (_ state.Attachment, e
 		// An update would run a job or an ended service again.
 		return a, service != nil && !service.IsJob() && !service.HasEnded()
 	}
-	n := b.Cluster.Membership.Successor(a.Node, lists.Find(b.from.Backup.Containers, func(c state.BackupContainer) bool { return c.Node == a.Node }).NodeID)
+	n := b.Cluster.Membership.Successor(a.Node,
+		lists.Find(b.from.Backup.Containers, func(c state.BackupContainer) bool { return c.Node == a.Node }).NodeID)
 	if n == nil {
 		return a, false
 	}
@@ -96,8 +106,8 @@ func (b objectChoice) liveCounterpart(a state.Attachment) (_ state.Attachment, e
 	return a, n.Host.Storage.Container(a.Name) != nil
 }
 
-// addNetworkConnectionStep adds the step that reconnects services and containers to their networks to r, and makes r wait for the
-// services that this step restarts.
+// addNetworkConnectionStep adds the step that reconnects services and containers to their networks to r, and makes r
+// wait for the services that this step restarts.
 func (b objectWriter) addNetworkConnectionStep(r *data.Restore) {
 	if len(b.connections) == 0 {
 		return
@@ -114,10 +124,18 @@ func (b objectWriter) addNetworkConnectionStep(r *data.Restore) {
 			notices = lists.AppendNew(notices, b.StopFirstNotice(a.Name, b.StartsFirst(a.Name)))
 		}
 	}
-	r.Objects.Rest.Steps = append(r.Objects.Rest.Steps, data.Definition{Node: b.through, Step: document.Step{Kind: document.Adapt, Risk: risk, TimeoutSeconds: draft.Seconds(createTimeout),
-		DataRestore: &document.DataRestore{ID: r.ID, Backup: b.parts.Backup}, Adapt: &document.Adaptation{Connections: b.connections},
-		Notice: strings.TrimSpace(note + strings.Join(notices, "")),
-		Reason: "Connects " + words.List(pairs) + ", as in the backup." + note + strings.Join(notices, "")}})
+	r.Objects.Rest.Steps = append(r.Objects.Rest.Steps, data.Definition{
+		Node: b.through,
+		Step: document.Step{
+			Kind:           document.Adapt,
+			Risk:           risk,
+			TimeoutSeconds: draft.Seconds(createTimeout),
+			DataRestore:    &document.DataRestore{ID: r.ID, Backup: b.parts.Backup},
+			Adapt:          &document.Adaptation{Connections: b.connections},
+			Notice:         strings.TrimSpace(note + strings.Join(notices, "")),
+			Reason:         "Connects " + words.List(pairs) + ", as in the backup." + note + strings.Join(notices, ""),
+		},
+	})
 }
 
 // diffSubnets returns the difference between the subnets of a live network and those in the backup. It returns nil if
@@ -143,13 +161,14 @@ func describeNetworkDifferences(changes []specdiff.Field) string {
 			list = append(list, c.Path+": another value")
 			continue
 		}
-		list = append(list, fmt.Sprintf("%s: %s now, %s in the backup", c.Path, cmp.Or(c.Was, "none"), cmp.Or(c.Is, "none")))
+		list = append(list,
+			fmt.Sprintf("%s: %s now, %s in the backup", c.Path, cmp.Or(c.Was, "none"), cmp.Or(c.Is, "none")))
 	}
 	return strings.Join(list, "; ")
 }
 
-// warnOfDifferingNetwork warns, once per network, that a live network is kept although it differs from the backup, and names the
-// services that use it.
+// warnOfDifferingNetwork warns, once per network, that a live network is kept although it differs from the backup, and
+// names the services that use it.
 func (b objectChoice) warnOfDifferingNetwork(live state.Spec, changes []specdiff.Field) {
 	if slices.Contains(b.stay, live.Part()) {
 		return
@@ -157,59 +176,71 @@ func (b objectChoice) warnOfDifferingNetwork(live state.Spec, changes []specdiff
 	b.stay = append(b.stay, live.Part())
 	users := b.users(live.Part())
 	for _, s := range b.parts.Held {
-		if slices.Contains(s.Needs, live.Part()) && !slices.Contains(users, s.Name) && selection.Find(b.asked, s.Part()) != nil {
+		if slices.Contains(s.Needs, live.Part()) && !slices.Contains(users, s.Name) &&
+			selection.Find(b.asked, s.Part()) != nil {
 			users = append(users, s.Name)
 		}
 	}
-	text := fmt.Sprintf("The current network %s stays, though it differs from the one in the backup (%s)%s.", live.Name, describeNetworkDifferences(changes), inUse(users))
+	text := fmt.Sprintf("The current network %s stays, though it differs from the one in the backup (%s)%s.",
+		live.Name, describeNetworkDifferences(changes), inUse(users))
 	held := selection.Find(b.parts.Held, live.Part())
 	// A different subnet alone is an adaptation, and needs no follow-up task.
 	if held == nil || selection.IsObjectExcluded(b.In.Exclude, *held) || len(differences(live, *held)) == 0 {
 		b.Hazard(diag.NotAsItWas, 0, "", "%s", text)
 		return
 	}
-	b.reportMissing(text, "Unless you want it that way (-exclude="+live.Part()+"), remove the network and its services, and repeat the restore.")
+	b.reportMissing(text, "Unless you want it that way (-exclude="+live.Part()+
+		"), remove the network and its services, and repeat the restore.")
 }
 
-// checkNetworkCanBeCreated reports whether a network can be created, and assigns other subnets to it if necessary. It refuses the
-// network if a node has a local network of that name, a node lacks its driver or config-only network, or no subnet is
-// free.
+// checkNetworkCanBeCreated reports whether a network can be created, and assigns other subnets to it if necessary. It
+// refuses the network if a node has a local network of that name, a node lacks its driver or config-only network, or no
+// subnet is free.
 func (b objectChoice) checkNetworkCanBeCreated(o *objectMade) bool {
 	for _, n := range b.parts.Live {
 		if n.Kind != "node" || len(n.Networks) == 0 { // This node's engine was not queried.
 			continue
 		}
 		if slices.Contains(n.Networks, o.Name) {
-			b.refuse(o.Spec, fmt.Sprintf("Remove that one on %s (docker network rm %s), then plan again.", n.Name, o.Name),
+			b.refuse(o.Spec,
+				fmt.Sprintf("Remove that one on %s (docker network rm %s), then plan again.", n.Name, o.Name),
 				"%s has a network of its own named %s, so the swarm can't have one of that name", n.Name, o.Name)
 			return false
 		}
-		if driver := o.Fields["driver"].Value; len(n.Drivers) > 0 && !slices.ContainsFunc(o.Drivers, func(d string) bool { return slices.Contains(n.Drivers, d) }) {
-			b.refuse(o.Spec, "Install it on every node first (docker plugin install), or leave the network out: -exclude="+o.Part(),
+		driver := o.Fields["driver"].Value
+		if len(n.Drivers) > 0 &&
+			!slices.ContainsFunc(o.Drivers, func(d string) bool { return slices.Contains(n.Drivers, d) }) {
+			b.refuse(o.Spec,
+				"Install it on every node first (docker plugin install), or leave the network out: -exclude="+o.Part(),
 				"Network %s needs the network driver %s, which %s does not have", o.Name, driver, n.Name)
 			return false
 		}
 		if from := o.Fields["config-from"].Value; from != "" && !slices.Contains(n.Networks, from) {
-			b.refuse(o.Spec, fmt.Sprintf("Create it on every node first: docker network create --config-only … %s. Or leave the network out: -exclude=%s", from, o.Part()),
-				"Network %s takes its settings from the config-only network %s, which %s does not have", o.Name, from, n.Name)
+			b.refuse(o.Spec, fmt.Sprintf("Create it on every node first: docker network create --config-only … %s. "+
+				"Or leave the network out: -exclude=%s", from, o.Part()),
+				"Network %s takes its settings from the config-only network %s, which %s does not have",
+				o.Name, from, n.Name)
 			return false
 		}
 	}
 	return b.assignFreeSubnets(o)
 }
 
-// assignFreeSubnets replaces the subnets of a restored network that other networks now use, and reports whether that succeeded.
-// If not, it refuses the network. Swarm allocates only a single IPv4 subnet by itself, so the choice is left to Swarm
-// only for a network that had nothing more.
+// assignFreeSubnets replaces the subnets of a restored network that other networks now use, and reports whether that
+// succeeded. If not, it refuses the network. Swarm allocates only a single IPv4 subnet by itself, so the choice is left
+// to Swarm only for a network that had nothing more.
 func (b objectChoice) assignFreeSubnets(o *objectMade) bool {
-	taken := slices.DeleteFunc(slices.Clone(o.Subnets), func(subnet string) bool { return b.networkUsingSubnet(subnet) == "" })
+	taken := slices.DeleteFunc(slices.Clone(o.Subnets), func(subnet string) bool {
+		return b.networkUsingSubnet(subnet) == ""
+	})
 	if len(taken) == 0 {
 		return true
 	}
 	other := b.networkUsingSubnet(taken[0])
 	o.otherSubnet = len(o.Subnets) == 1 && isIPv4(taken[0])
 	if o.otherSubnet {
-		b.Hazard(diag.NotAsItWas, 0, "", "Network %s gets another subnet, because network %s now uses its old one, %s", o.Name, other, taken[0])
+		b.Hazard(diag.NotAsItWas, 0, "",
+			"Network %s gets another subnet, because network %s now uses its old one, %s", o.Name, other, taken[0])
 		return true
 	}
 	for _, subnet := range o.Subnets {
@@ -221,13 +252,16 @@ func (b objectChoice) assignFreeSubnets(o *objectMade) bool {
 			}
 		}
 		if subnet == "" {
-			b.refuse(o.Spec, fmt.Sprintf("Create the network yourself with a free one (docker network create --subnet), or remove network %s. Then plan again.", b.networkUsingSubnet(was)),
-				"Network %s had the subnet %s, which network %s uses now, and the swarm chooses no other for it", o.Name, was, b.networkUsingSubnet(was))
+			b.refuse(o.Spec, fmt.Sprintf("Create the network yourself with a free one "+
+				"(docker network create --subnet), or remove network %s. Then plan again.", b.networkUsingSubnet(was)),
+				"Network %s had the subnet %s, which network %s uses now, and the swarm chooses no other for it",
+				o.Name, was, b.networkUsingSubnet(was))
 			return false
 		}
 		o.subnets = append(o.subnets, subnet)
 	}
-	b.Hazard(diag.NotAsItWas, 0, "", "Network %s gets the subnets %s, because network %s now uses %s", o.Name, words.List(o.subnets), other, words.List(taken))
+	b.Hazard(diag.NotAsItWas, 0, "", "Network %s gets the subnets %s, because network %s now uses %s",
+		o.Name, words.List(o.subnets), other, words.List(taken))
 	return true
 }
 
@@ -246,8 +280,8 @@ func (b objectChoice) networkUsingSubnet(subnet string) string {
 	return ""
 }
 
-// firstFreeSubnet returns the first subnet in the swarm's address pool that overlaps no live or planned network and none of
-// the given subnets, or "" if there is none. It also avoids the backup's networks, which may be restored later.
+// firstFreeSubnet returns the first subnet in the swarm's address pool that overlaps no live or planned network and
+// none of the given subnets, or "" if there is none. It also avoids the backup's networks, which may be restored later.
 func (b objectChoice) firstFreeSubnet(reserved []string) string {
 	used := slices.Clone(reserved)
 	for _, o := range slices.Concat(b.parts.Live, b.parts.Held) {
@@ -274,8 +308,8 @@ func (b objectChoice) firstFreeSubnet(reserved []string) string {
 	return ""
 }
 
-// addressAfterSubnet returns the first address after the IPv4 subnet with the given base address and prefix length. It returns the
-// zero value at the end of the address space.
+// addressAfterSubnet returns the first address after the IPv4 subnet with the given base address and prefix length. It
+// returns the zero value at the end of the address space.
 func addressAfterSubnet(at netip.Addr, bits int) netip.Addr {
 	a := at.As4()
 	next := uint64(a[0])<<24 | uint64(a[1])<<16 | uint64(a[2])<<8 | uint64(a[3]) + 1<<(32-bits)

@@ -34,11 +34,13 @@ func (b *objectsBack) volumesOf(s state.Spec) (list []*cluster.Source) {
 		}
 		list = append(list, d)
 	}
-	return slices.DeleteFunc(list, func(d *cluster.Source) bool { return d.Kind != schema.DataVolume || !a.MountsVolume(d.Volume) })
+	return slices.DeleteFunc(list, func(d *cluster.Source) bool {
+		return d.Kind != schema.DataVolume || !a.MountsVolume(d.Volume)
+	})
 }
 
-// refuseStartWithEmptyVolume refuses a service if one of its volumes is on an unavailable node, or is missing and only in another
-// backup. The service would start with an empty volume, and nothing would restore the data afterwards.
+// refuseStartWithEmptyVolume refuses a service if one of its volumes is on an unavailable node, or is missing and only
+// in another backup. The service would start with an empty volume, and nothing would restore the data afterwards.
 func (b objectChoice) refuseStartWithEmptyVolume(s state.Spec) {
 	for _, d := range b.volumesOf(s) {
 		other := b.finder.NewestUsable(func(o *state.Backup) bool { return o.HoldsAny(d.ID()) })
@@ -48,39 +50,45 @@ func (b objectChoice) refuseStartWithEmptyVolume(s state.Spec) {
 		n := b.Cluster.Membership.Node(d.Node)
 		if why, remedy := b.whyVolumeNodeIsUnavailable(s, d); why != "" {
 			b.refuse(s, remedy+". To bring back the rest: -exclude="+s.Part(),
-				"Service %s could start with an empty volume on another node: %s is on %s, which %s, and a backup has its data", s.Name, d.Volume, d.Node, why)
+				"Service %s could start with an empty volume on another node: "+
+					"%s is on %s, which %s, and a backup has its data", s.Name, d.Volume, d.Node, why)
 		} else if n != nil && n.Has(d, state.BackupData{}) == state.Absent && !b.from.Backup.HoldsAny(d.ID()) {
-			b.refuse(s, fmt.Sprintf("To start it with an empty volume: -exclude=%s. Or restore its data first: requeen plan -restore=%s -only=%[1]s", d.ID(), other.Backup.ID),
-				"Service %s would start with an empty volume: %s is gone from %s, and backup %s does not have its data", s.Name, d.Volume, d.Node, b.parts.Backup)
+			b.refuse(s, fmt.Sprintf("To start it with an empty volume: -exclude=%s. Or restore its data first: "+
+				"requeen plan -restore=%s -only=%[1]s", d.ID(), other.Backup.ID),
+				"Service %s would start with an empty volume: %s is gone from %s, and backup %s does not have its data",
+				s.Name, d.Volume, d.Node, b.parts.Backup)
 		}
 	}
 }
 
-// whyVolumeNodeIsUnavailable returns a clause on why a service can't run on the node with its volume, and the remedy. It returns
-// two empty strings if the node is available, or if the service's constraints keep it from starting with an empty
-// volume on another node. The remedy leads to a backup only if the node is lost, because the data on an existing node
-// is newer.
+// whyVolumeNodeIsUnavailable returns a clause on why a service can't run on the node with its volume, and the remedy.
+// It returns two empty strings if the node is available, or if the service's constraints keep it from starting with an
+// empty volume on another node. The remedy leads to a backup only if the node is lost, because the data on an existing
+// node is newer.
 func (b objectChoice) whyVolumeNodeIsUnavailable(s state.Spec, d *cluster.Source) (why, remedy string) {
 	n := b.Cluster.Membership.Node(d.Node)
 	switch {
 	case !b.mayStartAwayFromVolume(s, d):
 		return "", ""
 	case n.Host.Looked != state.Present && d.Found:
-		return "can't be reached", fmt.Sprintf("Bring %[1]s back first. If it is lost, remove its block, and write replaces = [%[1]q] into another node", d.Node)
+		return "can't be reached", fmt.Sprintf("Bring %[1]s back first. "+
+			"If it is lost, remove its block, and write replaces = [%[1]q] into another node", d.Node)
 	case n.Host.Looked != state.Present:
-		return "can't be reached", fmt.Sprintf("Bring %s back first. If it is lost, declare %s on another node (node = NAME)", d.Node, d.ID())
+		return "can't be reached", fmt.Sprintf("Bring %s back first. "+
+			"If it is lost, declare %s on another node (node = NAME)", d.Node, d.ID())
 	case n.Entry == nil:
 		return "is not in the swarm", "Let " + d.Node + " join the swarm first"
 	case n.Entry.Down():
 		return "is down", "Start Docker on " + d.Node + " first"
 	case !n.Entry.TakesTasks():
-		return "takes no tasks now", "Let it take tasks first: docker node update --availability active " + b.Cluster.Membership.NodeArgument(n.Entry)
+		return "takes no tasks now", "Let it take tasks first: docker node update --availability active " +
+			b.Cluster.Membership.NodeArgument(n.Entry)
 	}
 	return "", ""
 }
 
-// mayStartAwayFromVolume reports whether a service's constraints allow another node than the one with its volume d, where the
-// service would find an empty volume.
+// mayStartAwayFromVolume reports whether a service's constraints allow another node than the one with its volume d,
+// where the service would find an empty volume.
 func (b *objectsBack) mayStartAwayFromVolume(s state.Spec, d *cluster.Source) bool {
 	n := b.Cluster.Membership.Node(d.Node)
 	if n == nil || state.AnySourceMatches(s.Shared, d.Volume) || s.Fields["mode"].Value == state.ModeGlobal {
@@ -92,16 +100,16 @@ func (b *objectsBack) mayStartAwayFromVolume(s state.Spec, d *cluster.Source) bo
 	})
 }
 
-// restoreUnpinsFromVolumeNode reports whether restoring the spec was would allow a service to leave the node with its volume, which the
-// current spec now prevents.
+// restoreUnpinsFromVolumeNode reports whether restoring the spec was would allow a service to leave the node with its
+// volume, which the current spec now prevents.
 func (b objectChoice) restoreUnpinsFromVolumeNode(now, was state.Spec) bool {
 	return slices.ContainsFunc(b.volumesOf(was), func(d *cluster.Source) bool {
 		return b.mayStartAwayFromVolume(was, d) && !b.mayStartAwayFromVolume(now, d)
 	})
 }
 
-// warnIfNotConstrainedToVolume warns if the constraints of a restored service either do not keep it on the node with its volume, or exclude
-// that node.
+// warnIfNotConstrainedToVolume warns if the constraints of a restored service either do not keep it on the node with
+// its volume, or exclude that node.
 func (b objectWriter) warnIfNotConstrainedToVolume(o objectMade) {
 	s := o.Spec
 	volumes := b.volumesOf(s)
@@ -113,25 +121,36 @@ func (b objectWriter) warnIfNotConstrainedToVolume(o objectMade) {
 		if away := placement.Unfulfilled(n.Entry, b.adaptedConstraints(s)); len(away) > 0 {
 			isItsVolume := d.Found || slices.Contains(d.Quiesce, s.Name) // Otherwise it may have its own volume.
 			if s.Fields["mode"].Value != state.ModeGlobal && isItsVolume {
-				b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Node,
-					Text:   fmt.Sprintf("Service %s can't start on %s, which is to have its volume %s: %s %s it away.", s.Name, d.Node, d.Volume, words.List(away), words.Plural(len(away), "keeps", "keep")),
-					Remedy: b.Data.LetStart(n, away, s.Name, false)})
+				b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
+					Code: diag.NotAsItWas,
+					Node: d.Node,
+					Text: fmt.Sprintf("Service %s can't start on %s, which is to have its volume %s: %s %s it away.",
+						s.Name, d.Node, d.Volume, words.List(away), words.Plural(len(away), "keeps", "keep")),
+					Remedy: b.Data.LetStart(n, away, s.Name, false),
+				})
 			}
 			continue
 		}
 		if b.mayStartAwayFromVolume(s, d) {
-			remedy := fmt.Sprintf("If it does, tie it: docker service update --constraint-add %s %s", b.Cluster.Observed.Tie(n.Entry), s.Name)
+			remedy := fmt.Sprintf("If it does, tie it: docker service update --constraint-add %s %s",
+				b.Cluster.Observed.Tie(n.Entry), s.Name)
 			if slices.ContainsFunc(volumes, func(o *cluster.Source) bool { return o.Node != d.Node }) {
-				remedy = "Don't tie it to one node: its volumes are on several. To see where its tasks run: docker service ps " + s.Name
+				remedy = "Don't tie it to one node: its volumes are on several. " +
+					"To see where its tasks run: docker service ps " + s.Name
 			}
-			b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Node,
-				Text:   fmt.Sprintf("Service %s may start on another node than %s, with an empty volume: only %s has its volume %s, and nothing ties the service to it.", s.Name, d.Node, d.Node, d.Volume),
-				Remedy: remedy})
+			b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
+				Code: diag.NotAsItWas,
+				Node: d.Node,
+				Text: fmt.Sprintf("Service %s may start on another node than %s, with an empty volume: "+
+					"only %s has its volume %s, and nothing ties the service to it.", s.Name, d.Node, d.Node, d.Volume),
+				Remedy: remedy,
+			})
 		}
 	}
 }
 
-// adaptedConstraints returns a service's placement constraints, with references to replaced nodes changed to their successors.
+// adaptedConstraints returns a service's placement constraints, with references to replaced nodes changed to their
+// successors.
 func (b *objectsBack) adaptedConstraints(s state.Spec) []string {
 	return placement.WithSuccessors(s.Constraints, b.to.Successions)
 }
@@ -142,7 +161,8 @@ func (b *objectsBack) eligibleNodeIDs(s state.Spec) (ids []string) {
 		if n.Kind != "node" {
 			continue
 		}
-		if node := b.swarmNodeFromSpec(n); node.TakesTasks() && len(placement.Unfulfilled(node, b.adaptedConstraints(s))) == 0 {
+		if node := b.swarmNodeFromSpec(n); node.TakesTasks() &&
+			len(placement.Unfulfilled(node, b.adaptedConstraints(s))) == 0 {
 			ids = append(ids, n.ID)
 		}
 	}
@@ -176,16 +196,18 @@ each:
 	}
 	for _, constraint := range one.what {
 		who := one.names[constraint]
-		b.Hazard(diag.NotAsItWas, 0, "", "%s will not start: no node meets %s constraint %s any more", Services(who), words.Plural(len(who), "its", "their"), constraint)
+		b.Hazard(diag.NotAsItWas, 0, "", "%s will not start: no node meets %s constraint %s any more",
+			Services(who), words.Plural(len(who), "its", "their"), constraint)
 	}
 	for _, constraints := range together.what {
 		who := together.names[constraints]
-		b.Hazard(diag.NotAsItWas, 0, "", "%s will not start: no active node meets all of %s constraints (%s)", Services(who), words.Plural(len(who), "its", "their"), constraints)
+		b.Hazard(diag.NotAsItWas, 0, "", "%s will not start: no active node meets all of %s constraints (%s)",
+			Services(who), words.Plural(len(who), "its", "their"), constraints)
 	}
 }
 
-// warnIfConstraintHasStaleNodeID reports whether a constraint names the ID of a node that has rejoined with a new ID since the backup.
-// If so, it adds a warning.
+// warnIfConstraintHasStaleNodeID reports whether a constraint names the ID of a node that has rejoined with a new ID
+// since the backup. If so, it adds a warning.
 func (b objectChoice) warnIfConstraintHasStaleNodeID(s state.Spec, constraint string) bool {
 	c := placement.Parse(constraint)
 	id := c.Value
@@ -206,14 +228,26 @@ func (b objectChoice) warnIfConstraintHasStaleNodeID(s state.Spec, constraint st
 	if c.IsEqual {
 		text = "will not start"
 	}
-	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Text: fmt.Sprintf("Service %s %s: its constraint %s means %s, which has another ID since it joined again.", s.Name, text, constraint, now[0].Name),
-		Remedy: fmt.Sprintf("Once the service is there: docker service update --constraint-rm '%s' --constraint-add 'node.id%s%s' %s", constraint, c.Operator(), now[0].ID, s.Name)})
+	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
+		Code: diag.NotAsItWas,
+		Text: fmt.Sprintf("Service %s %s: its constraint %s means %s, which has another ID since it joined again.",
+			s.Name, text, constraint, now[0].Name),
+		Remedy: fmt.Sprintf("Once the service is there: "+
+			"docker service update --constraint-rm '%s' --constraint-add 'node.id%s%s' %s",
+			constraint, c.Operator(), now[0].ID, s.Name),
+	})
 	return true
 }
 
 // swarmNodeFromSpec converts the spec of a live node to a state.SwarmNode, against which constraints can be evaluated.
 func (b *objectsBack) swarmNodeFromSpec(s state.Spec) *state.SwarmNode {
-	n := state.SwarmNode{ID: s.ID, Hostname: s.Name, Role: s.Fields["role"].Value, Availability: s.Fields["availability"].Value, Labels: map[string]string{}}
+	n := state.SwarmNode{
+		ID:           s.ID,
+		Hostname:     s.Name,
+		Role:         s.Fields["role"].Value,
+		Availability: s.Fields["availability"].Value,
+		Labels:       map[string]string{},
+	}
 	entry := b.Cluster.Membership.EntryByID(s.ID)
 	for key, f := range s.Fields {
 		label, ok := strings.CutPrefix(key, "labels.")
@@ -235,8 +269,8 @@ func (b *objectsBack) swarmNodeFromSpec(s state.Spec) *state.SwarmNode {
 // the swarm has assigned.
 func ingressPorts(s state.Spec) []string { return slices.Concat(s.Ports, s.ChosenPorts) }
 
-// conflictingPorts returns the published ports of service s that conflict with those of service o. now means that o is a live
-// service, whose automatically assigned ports count too.
+// conflictingPorts returns the published ports of service s that conflict with those of service o. isLive means that o is
+// a live service, whose automatically assigned ports count too.
 func conflictingPorts(s, o state.Spec, isLive bool) (ports []string) {
 	theirs := o.Ports
 	if isLive {
@@ -255,8 +289,8 @@ func describePorts(ports []string) string {
 	return words.Plural(len(ports), "port ", "ports ") + words.List(ports)
 }
 
-// unpublishPortsCommand returns the docker command that stops a live service from publishing some ports. Docker identifies them by
-// their target ports, and needs the publishing mode for a host-mode port.
+// unpublishPortsCommand returns the docker command that stops a live service from publishing some ports. Docker
+// identifies them by their target ports, and needs the publishing mode for a host-mode port.
 func unpublishPortsCommand(o state.Spec, ports []string) string {
 	var remove []string
 	for _, port := range ports {
@@ -280,8 +314,9 @@ func unpublishPortsCommand(o state.Spec, ports []string) string {
 	return strings.Join(slices.Concat([]string{"docker service update"}, remove, []string{o.Name}), " ")
 }
 
-// checkPortConflicts refuses the restored services whose published ports conflict with those of other services, and warns about
-// ports that will differ from the backup. It takes into account that services are updated before others are created.
+// checkPortConflicts refuses the restored services whose published ports conflict with those of other services, and
+// warns about ports that will differ from the backup. It takes into account that services are updated before others are
+// created.
 func (b objectChoice) checkPortConflicts() {
 	planned := lists.Filter(slices.Concat(b.updated, b.made), func(o objectMade) bool { return o.Kind == "service" })
 	stay := slices.DeleteFunc(slices.Clone(b.parts.Live), func(o state.Spec) bool {
@@ -289,22 +324,27 @@ func (b objectChoice) checkPortConflicts() {
 	})
 	for _, o := range b.updated { // An updated service keeps the ports that the swarm has assigned to it.
 		if len(o.ChosenPorts) > 0 {
-			stay = append(stay, state.Spec{Kind: o.Kind, Name: o.Name, ChosenPorts: o.now.ChosenPorts, Fields: o.now.Fields})
+			stay = append(stay,
+				state.Spec{Kind: o.Kind, Name: o.Name, ChosenPorts: o.now.ChosenPorts, Fields: o.now.Fields})
 		}
 	}
 	for i, s := range planned {
 		for _, o := range stay {
 			if ports := conflictingPorts(s.Spec, o, true); len(ports) > 0 && o.Name != s.Name {
-				b.refuse(s.Spec, fmt.Sprintf("Leave this service out (-exclude=%s), or take %s from %s: %s", s.Part(), words.Plural(len(ports), "the port", "the ports"), o.Name, unpublishPortsCommand(o, ports)),
+				b.refuse(s.Spec, fmt.Sprintf("Leave this service out (-exclude=%s), or take %s from %s: %s", s.Part(),
+					words.Plural(len(ports), "the port", "the ports"), o.Name, unpublishPortsCommand(o, ports)),
 					"Service %s publishes %s, which %s uses now", s.Name, describePorts(ports), o.Name)
 			}
 		}
 		for _, o := range planned[i+1:] {
 			if ports := conflictingPorts(s.Spec, o.Spec, false); len(ports) > 0 {
-				b.refuse(s.Spec, fmt.Sprintf("Leave one of them out: -exclude=%s, or -exclude=%s", s.Part(), o.Part()), "Services %s and %s both publish %s in the backup", s.Name, o.Name, describePorts(ports))
+				b.refuse(s.Spec, fmt.Sprintf("Leave one of them out: -exclude=%s, or -exclude=%s", s.Part(), o.Part()),
+					"Services %s and %s both publish %s in the backup", s.Name, o.Name, describePorts(ports))
 			} else if ports := conflictingPorts(s.Spec, o.now, true); len(ports) > 0 {
-				b.refuse(s.Spec, fmt.Sprintf("Take %s from %s first: %s", words.Plural(len(ports), "the port", "the ports"), o.Name, unpublishPortsCommand(o.now, ports)),
-					"Service %s publishes %s, which %s uses until it is changed back, too", s.Name, describePorts(ports), o.Name)
+				b.refuse(s.Spec, fmt.Sprintf("Take %s from %s first: %s",
+					words.Plural(len(ports), "the port", "the ports"), o.Name, unpublishPortsCommand(o.now, ports)),
+					"Service %s publishes %s, which %s uses until it is changed back, too",
+					s.Name, describePorts(ports), o.Name)
 			}
 		}
 		if s.now.ID == "" {
@@ -314,21 +354,27 @@ func (b objectChoice) checkPortConflicts() {
 	b.warnOfHostPortShortage(planned, stay)
 }
 
-// warnOfReassignedPorts warns that the swarm may assign other published ports to a recreated service than it had in the backup.
-// stay lists the live services that keep their ports.
+// warnOfReassignedPorts warns that the swarm may assign other published ports to a recreated service than it had in the
+// backup. stay lists the live services that keep their ports.
 func (b objectChoice) warnOfReassignedPorts(s state.Spec, stay []state.Spec) {
 	if len(s.ChosenPorts) == 0 {
 		return
 	}
 	gets, why := "may get", ""
 	for _, o := range stay {
-		if i := slices.IndexFunc(s.ChosenPorts, func(port string) bool { return slices.Contains(slices.Concat(ingressPorts(o), o.HostPorts), port) }); i >= 0 {
+		i := slices.IndexFunc(s.ChosenPorts, func(port string) bool {
+			return slices.Contains(slices.Concat(ingressPorts(o), o.HostPorts), port)
+		})
+		if i >= 0 {
 			gets, why = "gets", fmt.Sprintf(": %s uses %s now", o.Name, s.ChosenPorts[i])
 		}
 	}
-	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas,
-		Text:   fmt.Sprintf("Service %s %s another port than %s, which the swarm had chosen for it%s.", s.Name, gets, words.List(s.ChosenPorts), why),
-		Remedy: "Point its clients to the new one"}.AsTask(document.TaskRequired, "docker service ls --filter name="+s.Name))
+	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
+		Code: diag.NotAsItWas,
+		Text: fmt.Sprintf("Service %s %s another port than %s, which the swarm had chosen for it%s.",
+			s.Name, gets, words.List(s.ChosenPorts), why),
+		Remedy: "Point its clients to the new one",
+	}.AsTask(document.TaskRequired, "docker service ls --filter name="+s.Name))
 }
 
 // warnOfHostPortShortage warns if more tasks publish the same host-mode port than there are nodes to run them.
@@ -352,8 +398,9 @@ func (b objectChoice) warnOfHostPortShortage(planned []objectMade, stay []state.
 				nodes[id] = true
 			}
 		}
-		if len(nodes) > 0 && tasks > len(nodes) { // placed warns if no node can run them.
-			b.Hazard(diag.NotAsItWas, 0, "", "Not all tasks of %s will start: each needs port %s of its node, and %s can run them",
+		if len(nodes) > 0 && tasks > len(nodes) { // A service with no node at all has its own warning.
+			b.Hazard(diag.NotAsItWas, 0, "",
+				"Not all tasks of %s will start: each needs port %s of its node, and %s can run them",
 				words.List(names), port, words.Count(len(nodes), "node", "nodes"))
 		}
 	}

@@ -32,14 +32,16 @@ func (p *Planner) databasesFromOlderBackups(c *lineage.Candidate) (list []databa
 			continue
 		}
 		if from := p.places.Holder(c, d.Earlier); from.Backup.TakenAt.Before(c.Backup.TakenAt) {
-			list = append(list, lists.Map(d.Servers(), func(db state.Database) databaseFromOlderBackup { return databaseFromOlderBackup{db, d.ID(), from} })...)
+			list = append(list, lists.Map(d.Servers(), func(db state.Database) databaseFromOlderBackup {
+				return databaseFromOlderBackup{db, d.ID(), from}
+			})...)
 		}
 	}
 	return list
 }
 
-// withOlderDatabaseImages returns c with the images and container definitions of database servers replaced by those from the older
-// backups that the servers' files come from.
+// withOlderDatabaseImages returns c with the images and container definitions of database servers replaced by those
+// from the older backups that the servers' files come from.
 func (p *Planner) withOlderDatabaseImages(c *lineage.Candidate) *lineage.Candidate {
 	servers := p.databasesFromOlderBackups(c)
 	if len(servers) == 0 {
@@ -74,7 +76,9 @@ func borrowImage(b, older *state.Backup, d state.BackupData) {
 		return
 	}
 	isNeededByDatabase := func(o state.BackupData) bool {
-		return slices.ContainsFunc(o.Servers(), func(db state.Database) bool { return db.Image == there.Image.ID && db.Image != d.Image.ID })
+		return slices.ContainsFunc(o.Servers(), func(db state.Database) bool {
+			return db.Image == there.Image.ID && db.Image != d.Image.ID
+		})
 	}
 	hasImage := !there.Missing && there.Image != nil
 	isKept := hasImage && (*there.Image == *d.Image || slices.ContainsFunc(b.Data, isNeededByDatabase))
@@ -83,13 +87,14 @@ func borrowImage(b, older *state.Backup, d state.BackupData) {
 	}
 }
 
-// addOlderDatabaseSpecSteps adds the steps that give each database service the spec from the older backup that its files come from.
-// The steps run while the services are kept stopped. It adds a warning if a spec can't be restored.
+// addOlderDatabaseSpecSteps adds the steps that give each database service the spec from the older backup that its
+// files come from. The steps run while the services are kept stopped. It adds a warning if a spec can't be restored.
 func (p *Planner) addOlderDatabaseSpecSteps(r *data.Restore) {
 	p.databaseSpecBackups = map[string]*lineage.Candidate{}
 	for _, s := range p.databasesFromOlderBackups(r.From) {
 		isWithheld := r.Purpose == data.Recovery || slices.Contains(r.Withheld, s.Name)
-		if a := state.FindApplication(r.To.Services, s.Name); a == nil || !isWithheld || p.specBackupOf(*r, *a) != r.From {
+		a := state.FindApplication(r.To.Services, s.Name)
+		if a == nil || !isWithheld || p.specBackupOf(*r, *a) != r.From {
 			continue
 		}
 		id := s.from.Backup.ID
@@ -98,9 +103,13 @@ func (p *Planner) addOlderDatabaseSpecSteps(r *data.Restore) {
 			b, why = nil, "Its placement has changed since." // The files are restored to the service's current node.
 		}
 		if b == nil {
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ServiceWontRun,
-				Text:   fmt.Sprintf("%s gets the files of backup %s, but keeps its newer definition. %s", s.Words(), id, why),
-				Remedy: fmt.Sprintf("If it does not start: requeen apply -restore=%s -only=service.%s,%s", id, s.Name, s.source)})
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+				Code: diag.ServiceWontRun,
+				Text: fmt.Sprintf("%s gets the files of backup %s, but keeps its newer definition. %s",
+					s.Words(), id, why),
+				Remedy: fmt.Sprintf("If it does not start: requeen apply -restore=%s -only=service.%s,%s",
+					id, s.Name, s.source),
+			})
 			continue
 		}
 		p.databaseSpecBackups[s.Name] = s.from
@@ -110,9 +119,12 @@ func (p *Planner) addOlderDatabaseSpecSteps(r *data.Restore) {
 		b.through, r.Objects = r.Through, cmp.Or(r.Objects, &data.Objects{})
 		b.updateTargetServices(r.To, nil)
 		b.addSpecStepsBeforeData(r, "the spec that ran on its files")
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ServiceAdapted,
-			Text:   fmt.Sprintf("Service %s gets its definition and its image (%s) from backup %s, like its files.", s.Name, state.FindApplication(r.To.Services, s.Name).Image, id),
-			Remedy: "The next deployment gives it the newer ones again. Make sure that those start on these files."})
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+			Code: diag.ServiceAdapted,
+			Text: fmt.Sprintf("Service %s gets its definition and its image (%s) from backup %s, like its files.",
+				s.Name, state.FindApplication(r.To.Services, s.Name).Image, id),
+			Remedy: "The next deployment gives it the newer ones again. Make sure that those start on these files.",
+		})
 	}
 }
 

@@ -18,8 +18,8 @@ import (
 // This file makes a recovery fail if a service or container would start without data that any backup of the cluster
 // holds.
 
-// faultsForDataInOtherBackups returns a fault for each source that a recovered service or container needs, that the recovery's backup
-// lacks, and that another backup has. Each fault names the newest backup with the source.
+// faultsForDataInOtherBackups returns a fault for each source that a recovered service or container needs, that the
+// recovery's backup lacks, and that another backup has. Each fault names the newest backup with the source.
 func (p *Planner) faultsForDataInOtherBackups(r data.Restore) (faults []state.Fault) {
 	if p.Plan.Move != nil {
 		return nil
@@ -36,7 +36,8 @@ func (p *Planner) faultsForDataInOtherBackups(r data.Restore) (faults []state.Fa
 		key := [4]string{b.Backup, held.ID(), held.Node, held.Machine} // Most backups list the same sources.
 		if _, isKnown := lacks[key]; !isKnown {
 			s := sourceInOtherBackup{common: p.common, recoveryBackup: own, sourceBackup: b, source: held}
-			lacks[key] = s.isWanted() && !p.Cluster.Durability.IsDisposableCopy(held) && slices.ContainsFunc(users, s.isMissingFor)
+			lacks[key] = s.isWanted() && !p.Cluster.Durability.IsDisposableCopy(held) &&
+				slices.ContainsFunc(users, s.isMissingFor)
 		}
 		return lacks[key]
 	}
@@ -44,7 +45,8 @@ func (p *Planner) faultsForDataInOtherBackups(r data.Restore) (faults []state.Fa
 		return slices.ContainsFunc(b.Data, func(held state.BackupData) bool { return isLacking(b, held) })
 	}
 	heldThen := func(b *state.Backup) bool {
-		return (p.finder.ChoosesBackupAutomatically() && p.finder.IsBeforeTimeLimit(b) || !b.TakenAt.After(own.TakenAt)) && holds(b)
+		return (p.finder.ChoosesBackupAutomatically() && p.finder.IsBeforeTimeLimit(b) ||
+			!b.TakenAt.After(own.TakenAt)) && holds(b)
 	}
 	for {
 		c := cmp.Or(p.finder.NewestUsable(heldThen), p.finder.NewestUsable(holds))
@@ -58,20 +60,26 @@ func (p *Planner) faultsForDataInOtherBackups(r data.Restore) (faults []state.Fa
 			if held.Shared {
 				share = ", and its share may not have the data any more"
 			}
-			text := fmt.Sprintf("%s is not restored: backup %s is made without it%s. Backup %s of %q (%s old) has it: requeen apply -restore=%[4]s -only=%[7]s",
+			text := fmt.Sprintf("%s is not restored: backup %s is made without it%s. "+
+				"Backup %s of %q (%s old) has it: requeen apply -restore=%[4]s -only=%[7]s",
 				held.ID(), own.ID, share, b.ID, b.Backup, words.Span(p.In.Now.Sub(b.TakenAt)), words.Argument(held.ID()))
 			faults = append(faults, state.NotRestored(text, held.ID()))
 		}
 	}
 }
 
-// recoveredServicesAndContainers returns the services and containers that a recovery restores. Each container is represented as a
-// service with one task.
+// recoveredServicesAndContainers returns the services and containers that a recovery restores. Each container is
+// represented as a service with one task.
 func (p *Planner) recoveredServicesAndContainers(r data.Restore) []state.Application {
 	users := slices.Clone(r.To.Services)
 	for _, c := range r.From.Backup.Containers {
 		if p.WantsPart(c.ID()) {
-			users = append(users, state.Application{Name: c.Name, Stack: c.Application, Mounts: c.Mounts, Tasks: []state.PlannedTask{{NodeID: c.NodeID}}})
+			users = append(users, state.Application{
+				Name:   c.Name,
+				Stack:  c.Application,
+				Mounts: c.Mounts,
+				Tasks:  []state.PlannedTask{{NodeID: c.NodeID}},
+			})
 		}
 	}
 	return users
@@ -80,9 +88,9 @@ func (p *Planner) recoveredServicesAndContainers(r data.Restore) []state.Applica
 // sourceInOtherBackup is a source in any of the cluster's backups, which a recovery may be missing.
 type sourceInOtherBackup struct {
 	*common
-	recoveryBackup *state.Backup    // own is the backup that the recovery restores.
-	sourceBackup   *state.Backup    // holder is the backup that has the source.
-	source         state.BackupData // held is the source's entry in holder.
+	recoveryBackup *state.Backup    // recoveryBackup is the backup that the recovery restores.
+	sourceBackup   *state.Backup    // sourceBackup is the backup that has the source.
+	source         state.BackupData // source is the source's entry in sourceBackup.
 }
 
 // isWanted reports whether the recovery should have the source: it is selected, the configuration neither excludes nor
@@ -93,11 +101,12 @@ func (s sourceInOtherBackup) isWanted() bool {
 		isExcluded := s.source.Found && b.Applications != nil && state.NamedBy(b.Applications.Exclude, id)
 		return b.Name == s.sourceBackup.Backup && (isExcluded || b.Keep != nil && state.NamedBy(b.Keep.Forget, id))
 	})
-	return s.WantsPart(id) && !isForgotten && !s.places.IsNeedless(s.source) && !s.places.IsRedundant(s.recoveryBackup, s.source, s.WantsPart)
+	return s.WantsPart(id) && !isForgotten && !s.places.IsNeedless(s.source) &&
+		!s.places.IsRedundant(s.recoveryBackup, s.source, s.WantsPart)
 }
 
-// restoreLocationOf returns the location to which a backed-up source would be restored. Unlike Locator.PlaceOf, it also works for
-// a source whose block has been removed from the configuration.
+// restoreLocationOf returns the location to which a backed-up source would be restored. Unlike Locator.PlaceOf, it also
+// works for a source whose block has been removed from the configuration.
 func (p *common) restoreLocationOf(b *state.Backup, held state.BackupData) *cluster.Source {
 	place, _ := p.Cluster.Locator.PlaceOf(b, held)
 	if place.Kind == "" {
@@ -119,21 +128,24 @@ func (s sourceInOtherBackup) isMissingFor(a state.Application) bool {
 	isThere := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID == s.source.NodeID })
 	isMissed := func(mounts ...state.DataMount) bool {
 		user := &state.Application{Name: a.Name, Mounts: mounts}
-		return usesSource(user, s.source, place) && !slices.ContainsFunc(s.recoveryBackup.Data, func(d state.BackupData) bool {
-			isPerNode := !d.Shared && !s.source.Shared && d.Dump == nil && s.source.Dump == nil
-			isOfOtherNode := isThere && isPerNode && d.NodeID != s.source.NodeID && d.Node != s.source.Node
-			isAccounted := d.Found || !d.Missing // faultsForUnreadSources reports a found source that is missing.
-			hasMoved := d.ID() == s.source.ID() && d.Earlier > s.sourceBackup.ID && !s.recoveryBackup.HoldsPerNode(d)
-			return isAccounted && (!isOfOtherNode || hasMoved) && s.isSubstitutedBy(d, user, place)
-		})
+		return usesSource(user, s.source, place) &&
+			!slices.ContainsFunc(s.recoveryBackup.Data, func(d state.BackupData) bool {
+				isPerNode := !d.Shared && !s.source.Shared && d.Dump == nil && s.source.Dump == nil
+				isOfOtherNode := isThere && isPerNode && d.NodeID != s.source.NodeID && d.Node != s.source.Node
+				isAccounted := d.Found || !d.Missing // faultsForUnreadSources reports a found source that is missing.
+				hasMoved := d.ID() == s.source.ID() && d.Earlier > s.sourceBackup.ID && !s.recoveryBackup.HoldsPerNode(d)
+				return isAccounted && (!isOfOtherNode || hasMoved) && s.isSubstitutedBy(d, user, place)
+			})
 	}
 	switch {
 	case s.source.Dump != nil:
-		return isMissed() && s.Cluster.Locator.DumpedFilesPresence(s.source) != state.Present && !s.stillExistsOnHost(a, place)
+		return isMissed() && s.Cluster.Locator.DumpedFilesPresence(s.source) != state.Present &&
+			!s.stillExistsOnHost(a, place)
 	case place.Replaces != nil && !a.MountsVolume(place.Volume):
 		return s.mayStillBeAnonymous(&a) && isMissed() && !s.stillExistsOnHost(a, place)
 	}
-	return slices.ContainsFunc(s.expandedMountsOf(a), func(m state.DataMount) bool { return isMissed(m) }) && !s.stillExistsOnHost(a, place)
+	return slices.ContainsFunc(s.expandedMountsOf(a), func(m state.DataMount) bool { return isMissed(m) }) &&
+		!s.stillExistsOnHost(a, place)
 }
 
 // expandedMountsOf returns the mounts of a service, with the templates in their sources expanded for each of its tasks.
@@ -142,7 +154,8 @@ func (s sourceInOtherBackup) expandedMountsOf(a state.Application) (mounts []sta
 		return a.Mounts
 	}
 	for _, t := range a.Tasks {
-		hostname := lists.Find(s.recoveryBackup.Nodes, func(n state.BackupNode) bool { return n.NodeID == t.NodeID }).Hostname
+		hostname := lists.Find(s.recoveryBackup.Nodes,
+			func(n state.BackupNode) bool { return n.NodeID == t.NodeID }).Hostname
 		for _, m := range a.Mounts {
 			m.Source = state.FillTask(m.Source, t, hostname)
 			mounts = lists.AppendNew(mounts, m)
@@ -155,13 +168,15 @@ func (s sourceInOtherBackup) expandedMountsOf(a state.Application) (mounts []sta
 // not show. That is ruled out if the source's own backup block no longer finds the volume, or if the service has been
 // given another mount since.
 func (s sourceInOtherBackup) mayStillBeAnonymous(a *state.Application) bool {
-	return s.sourceBackup.Backup != s.recoveryBackup.Backup && !slices.ContainsFunc(s.recoveryBackup.Data, func(d state.BackupData) bool {
-		return d.Image == nil && s.sourceBackup.CopyOf(d) == nil && usesSource(a, d, s.restoreLocationOf(s.recoveryBackup, d))
-	})
+	return s.sourceBackup.Backup != s.recoveryBackup.Backup &&
+		!slices.ContainsFunc(s.recoveryBackup.Data, func(d state.BackupData) bool {
+			return d.Image == nil && s.sourceBackup.CopyOf(d) == nil &&
+				usesSource(a, d, s.restoreLocationOf(s.recoveryBackup, d))
+		})
 }
 
-// isSubstitutedBy reports whether d, a source of the recovery's backup, provides the data that user expects at place. user
-// must have at most one mount.
+// isSubstitutedBy reports whether d, a source of the recovery's backup, provides the data that user expects at place.
+// user must have at most one mount.
 func (s sourceInOtherBackup) isSubstitutedBy(d state.BackupData, user *state.Application, place *cluster.Source) bool {
 	at, dir := s.restoreLocationOf(s.recoveryBackup, d), place.Path
 	if len(user.Mounts) > 0 && (dir == "" || state.Within(user.Mounts[0].Directory(), dir)) {
@@ -171,12 +186,16 @@ func (s sourceInOtherBackup) isSubstitutedBy(d state.BackupData, user *state.App
 	case d.ID() == s.source.ID(), d.Replaces == s.source.ID():
 		return true
 	case d.Dump != nil:
-		isItsDatabase := slices.ContainsFunc(s.source.Databases, func(db state.Database) bool { return db.Name == d.Dump.Service })
+		isItsDatabase := slices.ContainsFunc(s.source.Databases, func(db state.Database) bool {
+			return db.Name == d.Dump.Service
+		})
 		return isItsDatabase || s.source.Dump != nil && s.source.Dump.Service == d.Dump.Service
 	case at.Volume != "":
 		return at.Volume == place.Volume || user.MountsVolume(at.Volume)
 	}
-	isExcluded := slices.ContainsFunc(s.recoveryBackup.Excluded, func(e state.ExcludedPath) bool { return e.Node == d.Node && state.Within(dir, e.Path) })
+	isExcluded := slices.ContainsFunc(s.recoveryBackup.Excluded, func(e state.ExcludedPath) bool {
+		return e.Node == d.Node && state.Within(dir, e.Path)
+	})
 	return at.Path != "" && dir != "" && state.Within(dir, at.Path) && !isExcluded
 }
 
@@ -184,7 +203,9 @@ func (s sourceInOtherBackup) isSubstitutedBy(d state.BackupData, user *state.App
 func (s sourceInOtherBackup) stillExistsOnHost(a state.Application, place *cluster.Source) bool {
 	former := state.BackupNode{Name: s.source.Node, NodeID: s.source.NodeID}
 	ranOn := func(n state.BackupNode) bool {
-		return n.NodeID != "" && slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID == n.NodeID })
+		return n.NodeID != "" && slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
+			return t.NodeID == n.NodeID
+		})
 	}
 	if !ranOn(former) {
 		former = cmp.Or(lists.Find(s.recoveryBackup.Nodes, ranOn), former)
@@ -200,7 +221,9 @@ func (s sourceInOtherBackup) stillExistsOnHost(a state.Application, place *clust
 		return false
 	}
 	machine := state.MachineMark(n.Host.MachineID)
-	isSameMachine := s.source.Machine == machine || slices.ContainsFunc(s.recoveryBackup.Data, func(d state.BackupData) bool { return d.Machine == machine })
+	isSameMachine := s.source.Machine == machine ||
+		slices.ContainsFunc(s.recoveryBackup.Data, func(d state.BackupData) bool { return d.Machine == machine })
 	isOnShare := s.source.Shared && place.Path != "" && n.Content(place) == cluster.ContentData
-	return isSameMachine || isOnShare || slices.ContainsFunc(n.RestoresOf(s.source.ID()), func(r state.HostRestore) bool { return r.Phase == state.RestoreDone })
+	return isSameMachine || isOnShare || slices.ContainsFunc(n.RestoresOf(s.source.ID()),
+		func(r state.HostRestore) bool { return r.Phase == state.RestoreDone })
 }

@@ -20,8 +20,8 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// recordDataDependencies records in the plan which restored applications depend on the restored data of other applications,
-// either in the backup or now. held maps each application to those that it uses in the backup.
+// recordDataDependencies records in the plan which restored applications depend on the restored data of other
+// applications, either in the backup or now. held maps each application to those that it uses in the backup.
 func (b objectWriter) recordDataDependencies(r data.Restore, held map[string][]string, restored []string) {
 	var owners []string
 	// A source that only fills an empty location has no state to protect.
@@ -55,14 +55,18 @@ func (b objectWriter) warnOfDependencies(r data.Restore) {
 	}
 	b.recordDataDependencies(r, uses, restored)
 	for _, name := range applications.Required(uses, restored...) {
-		users := lists.Filter(restored, func(user string) bool { return slices.Contains(applications.Required(uses, user), name) })
+		users := lists.Filter(restored, func(user string) bool {
+			return slices.Contains(applications.Required(uses, user), name)
+		})
 		text := fmt.Sprintf("%s %s %s, ", words.Some(users), words.Plural(len(users), "uses", "use"), name)
 		kept := b.unrestoredDataIDs(r, func(application string) bool { return application == name })
 		kind, isGone := document.TaskOptional, !hasApplication(live, name)
 		switch {
 		case isGone:
 			text += "which is gone and does not come back."
-			isUsedDirectly := slices.ContainsFunc(users, func(user string) bool { return slices.Contains(uses[user], name) })
+			isUsedDirectly := slices.ContainsFunc(users, func(user string) bool {
+				return slices.Contains(uses[user], name)
+			})
 			if isUsedDirectly && !state.NamedBy(b.In.Exclude, selection.ApplicationPrefix+name) {
 				kind = document.TaskMissing
 			}
@@ -91,14 +95,24 @@ func (b objectWriter) warnOfDependencies(r data.Restore) {
 }
 
 func serviceWorkload(s state.Spec) panels.Workload {
-	return panels.Workload{Name: s.Name, Application: selection.ApplicationNameOf(s), Image: s.Fields["image"].Value, Needs: s.Needs}
+	return panels.Workload{
+		Name:        s.Name,
+		Application: selection.ApplicationNameOf(s),
+		Image:       s.Fields["image"].Value,
+		Needs:       s.Needs,
+	}
 }
 
 // liveWorkloads returns the services and standalone containers that currently exist.
 func (b objectWriter) liveWorkloads() []panels.Workload {
 	list := lists.Map(lists.Filter(b.parts.Live, selection.IsService), serviceWorkload)
 	for _, c := range selection.LiveContainers(b.Cluster.Membership) {
-		list = append(list, panels.Workload{Name: c.Name, Application: c.Application(), Image: c.Image, ProjectDirectory: c.ProjectDirectory})
+		list = append(list, panels.Workload{
+			Name:             c.Name,
+			Application:      c.Application(),
+			Image:            c.Image,
+			ProjectDirectory: c.ProjectDirectory,
+		})
 	}
 	return list
 }
@@ -117,22 +131,33 @@ func (b objectWriter) restoredWorkloads(r data.Restore) (list []panels.Workload)
 			}
 		}
 		w.ChangesImage = o.Name != "" && o.now.Fields["image"] != s.Fields["image"] || b.Plan.ImageOf(s.Name).Pin != "" ||
-			slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool { return l.Held.Image.Reference == w.Image && !l.Fills })
+			slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool {
+				return l.Held.Image.Reference == w.Image && !l.Fills
+			})
 		if o.Name != "" || b.WantsApplication(w.Application) {
 			list = append(list, w)
 		}
 	}
 	for _, c := range b.from.Backup.Containers {
-		if b.WantsApplication(c.Application) || slices.ContainsFunc(r.Containers, func(o data.Container) bool { return o.Held.ID() == c.ID() }) {
+		if b.WantsApplication(c.Application) ||
+			slices.ContainsFunc(r.Containers, func(o data.Container) bool { return o.Held.ID() == c.ID() }) {
 			now := lists.Find(live, func(w panels.Workload) bool { return w.Application == c.Application })
 			changes := b.parts.ContainerChanges[c.ID()]
-			list = append(list, panels.Workload{Name: c.Name, Application: c.Application, Image: c.Image, ProjectDirectory: now.ProjectDirectory,
-				ChangesImage: slices.Contains(changes, "image"), Changes: lists.Filter(changes, func(path string) bool { return path != "image" })})
+			list = append(list, panels.Workload{
+				Name:             c.Name,
+				Application:      c.Application,
+				Image:            c.Image,
+				ProjectDirectory: now.ProjectDirectory,
+				ChangesImage:     slices.Contains(changes, "image"),
+				Changes:          lists.Filter(changes, func(path string) bool { return path != "image" }),
+			})
 		}
 	}
 	tag := func(w panels.Workload) string { name, _, _ := strings.Cut(w.Image, "@"); return name }
 	for i, w := range list {
-		list[i].KeepsTag = slices.ContainsFunc(live, func(now panels.Workload) bool { return now.Name == w.Name && tag(now) == tag(w) })
+		list[i].KeepsTag = slices.ContainsFunc(live, func(now panels.Workload) bool {
+			return now.Name == w.Name && tag(now) == tag(w)
+		})
 	}
 	return list
 }
@@ -149,28 +174,39 @@ func (b objectWriter) addPanelTasks(r data.Restore) {
 		own := lists.Find(live, panel.Is).Application
 		recordOwner := cmp.Or(panel.RecordService, own)
 		restoresRecord := slices.ContainsFunc(r.List, func(d data.Restored) bool {
-			return directoryContainsFile(d.Held, panel.RecordFile) || panel.RecordFile == "" && d.Held.Application == recordOwner
+			return directoryContainsFile(d.Held, panel.RecordFile) ||
+				panel.RecordFile == "" && d.Held.Application == recordOwner
 		})
 		if own == "" {
 			continue
 		}
-		managed := lists.Filter(restored, func(w panels.Workload) bool { return w.Application != own && panel.MayManage(w) })
+		managed := lists.Filter(restored, func(w panels.Workload) bool {
+			return w.Application != own && panel.MayManage(w)
+		})
 		exists := func(w panels.Workload) bool { return hasApplication(live, w.Application) }
 		kept := lists.Filter(managed, exists)
 		deleted := slices.DeleteFunc(managed, exists)
 		if restoresRecord {
-			b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: panelRecordSideEffectsMessage(panel), Remedy: "Those keep running. Note their settings first."})
+			b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
+				Code:   diag.PanelDiffers,
+				Text:   panelRecordSideEffectsMessage(panel),
+				Remedy: "Those keep running. Note their settings first.",
+			})
 		}
 		if len(kept) > 0 && !restoresRecord && b.from.Backup.IsUndo() {
-			b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: panel.Name + "'s record stays as it is.",
-				Remedy: "If you changed it for the rollback, change it back."}.AsTask(document.TaskOptional))
+			b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
+				Code:   diag.PanelDiffers,
+				Text:   panel.Name + "'s record stays as it is.",
+				Remedy: "If you changed it for the rollback, change it back.",
+			}.AsTask(document.TaskOptional))
 		} else if len(kept) > 0 && !restoresRecord {
 			instruction := panel.Revert
 			releases := lists.Map(kept, func(w panels.Workload) string { return panel.Release(w, b.from.Backup.TakenAt) })
 			if releases = lists.Filter(releases, func(text string) bool { return text != "" }); len(releases) > 0 {
 				instruction += ": " + strings.Join(releases, "; ")
 			}
-			b.addRequiredPanelTask(panelRecordNotRestoredMessage(panel, kept)+panel.Redeploy+" undoes the rollback.", instruction+".")
+			b.addRequiredPanelTask(panelRecordNotRestoredMessage(panel, kept)+panel.Redeploy+" undoes the rollback.",
+				instruction+".")
 		}
 		if len(deleted) > 0 && !restoresRecord {
 			instruction, commands := b.panelRecordRemedy(panel, recordOwner)
@@ -186,7 +222,9 @@ func (p *Planner) warnOfPanelAddress(r data.Restore) {
 		return d.Node == r.Through && d.Held.Machine != state.MachineMark(d.Node.Host.MachineID)
 	})
 	for _, panel := range panels.Table {
-		runs := slices.ContainsFunc(r.To.Services, func(a state.Application) bool { return panel.Is(panels.Workload{Name: a.Name, Image: a.Image}) })
+		runs := slices.ContainsFunc(r.To.Services, func(a state.Application) bool {
+			return panel.Is(panels.Workload{Name: a.Name, Image: a.Image})
+		})
 		if hasMoved && runs && panel.NewAddress != "" {
 			p.addRequiredPanelTask(panel.Name+" remembers its old host.", panel.NewAddress)
 		}
@@ -195,43 +233,52 @@ func (p *Planner) warnOfPanelAddress(r data.Restore) {
 
 // addRequiredPanelTask adds a required follow-up task that concerns a deployment panel.
 func (p *common) addRequiredPanelTask(cause, instruction string, commands ...string) {
-	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: cause, Remedy: instruction}.AsTask(document.TaskRequired, commands...))
+	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: cause,
+		Remedy: instruction}.AsTask(document.TaskRequired, commands...))
 }
 
-// panelRecordNotRestoredMessage returns a sentence, with a trailing space, that says that a panel's own record of some workloads is not
-// restored.
+// panelRecordNotRestoredMessage returns a sentence, with a trailing space, that says that a panel's own record of some
+// workloads is not restored.
 func panelRecordNotRestoredMessage(panel panels.Panel, list []panels.Workload) string {
 	verb := "keeps"
 	if slices.ContainsFunc(list, panels.Workload.IsGrouped) { // A stack does not show who deployed it.
 		verb = "may keep"
 	}
-	return fmt.Sprintf("%s %s its own record of %s, which is not restored. ", panel.Name, verb, words.Some(lists.Set(lists.Map(list, panel.ApplicationName))))
+	return fmt.Sprintf("%s %s its own record of %s, which is not restored. ", panel.Name, verb,
+		words.Some(lists.Set(lists.Map(list, panel.ApplicationName))))
 }
 
-// panelRecordSideEffectsMessage returns a sentence on the side effects of restoring a panel's record of its applications.
+// panelRecordSideEffectsMessage returns a sentence on the side effects of restoring a panel's record of its
+// applications.
 func panelRecordSideEffectsMessage(panel panels.Panel) string {
-	return "Restoring the record takes the settings of all applications in " + panel.Name + " back, and the panel forgets those created since this backup."
+	return "Restoring the record takes the settings of all applications in " + panel.Name +
+		" back, and the panel forgets those created since this backup."
 }
 
-// panelRecordRemedy returns the instruction and the commands for restoring a panel's record of its applications. owner is
-// the application that stores the record.
+// panelRecordRemedy returns the instruction and the commands for restoring a panel's record of its applications. owner
+// is the application that stores the record.
 func (b objectWriter) panelRecordRemedy(panel panels.Panel, owner string) (instruction string, commands []string) {
 	commands = b.restoreFileCommands(panel.RecordFile)
 	if panel.RecordFile == "" && slices.Contains(latest.ApplicationsInBackup(b.parts, b.from.Backup), owner) {
 		commands = []string{"requeen apply -restore=" + b.parts.Backup + " -only=" + selection.ApplicationPrefix + owner}
 	}
 	if len(commands) == 0 {
-		return "This backup lacks the record, " + cmp.Or(panel.RecordFile, selection.ApplicationPrefix+owner) + ". Restore that from another one", []string{"requeen backup list"}
+		return "This backup lacks the record, " + cmp.Or(panel.RecordFile,
+			selection.ApplicationPrefix+owner) + ". Restore that from another one", []string{"requeen backup list"}
 	}
 	cost := panelRecordSideEffectsMessage(panel)
-	others := lists.Filter(b.liveWorkloads(), func(w panels.Workload) bool { return w.Application == owner && w.IsGrouped() && !panel.Is(w) })
+	others := lists.Filter(b.liveWorkloads(), func(w panels.Workload) bool {
+		return w.Application == owner && w.IsGrouped() && !panel.Is(w)
+	})
 	if len(others) > 0 && panel.RecordFile == "" {
-		cost += " It also rolls back " + words.Some(lists.Map(others, func(w panels.Workload) string { return w.Name })) + ", data included."
+		cost += " It also rolls back " +
+			words.Some(lists.Map(others, func(w panels.Workload) string { return w.Name })) + ", data included."
 	}
 	return cost + " If the application was deployed there and is missing, run this" + panel.Reload, commands
 }
 
-// directoryContainsFile reports whether a source is a directory that was backed up, and file is a path inside that directory.
+// directoryContainsFile reports whether a source is a directory that was backed up, and file is a path inside that
+// directory.
 func directoryContainsFile(d state.BackupData, file string) bool {
 	return d.Kind == state.DataDirectory && !d.Missing && strings.HasPrefix(file, d.Subject()+"/")
 }
@@ -243,5 +290,6 @@ func (b objectWriter) restoreFileCommands(file string) []string {
 	if d == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("requeen apply -restore=%s -only=%s -files=%s", b.parts.Backup, words.Argument(d.ID()), strings.TrimPrefix(file, d.Subject()+"/"))}
+	return []string{fmt.Sprintf("requeen apply -restore=%s -only=%s -files=%s", b.parts.Backup,
+		words.Argument(d.ID()), strings.TrimPrefix(file, d.Subject()+"/"))}
 }

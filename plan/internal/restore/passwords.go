@@ -26,8 +26,8 @@ var (
 	certificateSecretPattern = regexp.MustCompile(`(?i)[._-](tls|ssl|cert|crt|pem)($|[^a-z])`)
 )
 
-// warnOfChangedPasswords adds a follow-up task for each database that the steps restore and whose passwords may have changed
-// since the backup.
+// warnOfChangedPasswords adds a follow-up task for each database that the steps restore and whose passwords may have
+// changed since the backup.
 func (p *Planner) warnOfChangedPasswords(steps []document.Step) {
 	var seen []string
 	for _, s := range lists.Filter(steps, func(s document.Step) bool { return s.Kind == document.RestoreVolume }) {
@@ -86,7 +86,8 @@ func (p *Planner) comparePasswords(from document.BackupAt, name, container strin
 		Text:   fmt.Sprintf("Any restored accounts of %s have the passwords of backup %s. ", name, from.ID),
 		Remedy: "If a password has changed, log in to the database with the old one, and set the current one again."}
 	if parts.Problem != nil {
-		h.Text += "It is not known whether its secrets or password variables have changed since: " + words.Sentence(parts.Problem.Text)
+		h.Text += "It is not known whether its secrets or password variables have changed since: " +
+			words.Sentence(parts.Problem.Text)
 		p.Plan.Hazards = append(p.Plan.Hazards, h.AsTask(document.TaskOptional))
 	} else if changed := changedCredentials(parts, name, container); len(changed) > 0 {
 		h.Text += "Changed since then: " + words.List(changed) + ". Clients with a newer password may fail to log in."
@@ -120,7 +121,8 @@ func changedCredentials(parts *state.Parts, service, container string) (names []
 	return names
 }
 
-// hasSecretValueChanged reports whether a secret has been recreated since the backup, with the same name and another value.
+// hasSecretValueChanged reports whether a secret has been recreated since the backup, with the same name and another
+// value.
 func hasSecretValueChanged(parts *state.Parts, secret string) bool {
 	was, is := selection.Find(parts.Held, secret), selection.Find(parts.Live, secret)
 	return was != nil && is != nil && was.Fields["data"] != is.Fields["data"]

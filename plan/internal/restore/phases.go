@@ -44,7 +44,7 @@ type common struct {
 	places       *data.Places
 	images       *data.Images
 	comparisons  *comparisonPlanner
-	newerBackups []newerPartialBackup // newer lists the newer partial backups that the recovery uses, newest first.
+	newerBackups []newerPartialBackup // newerBackups lists the newer partial backups that the recovery uses, newest first.
 	// databaseSpecBackups maps the name of a database service to the older backup from which a recovery takes its spec.
 	databaseSpecBackups map[string]*lineage.Candidate
 }
@@ -52,7 +52,15 @@ type common struct {
 // NewPlanner returns the Planner of a draft.
 func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks) *Planner {
 	steps := data.NewPlanner(d, finder)
-	c := &common{Draft: d, Data: steps, finder: finder, search: latest.NewSearch(finder), hosts: checks, places: steps.Places, images: steps.Images}
+	c := &common{
+		Draft:  d,
+		Data:   steps,
+		finder: finder,
+		search: latest.NewSearch(finder),
+		hosts:  checks,
+		places: steps.Places,
+		images: steps.Images,
+	}
 	p := &Planner{common: c}
 	c.Inner = &InnerSources{c}
 	c.comparisons = &comparisonPlanner{c}
@@ -84,8 +92,12 @@ func (p *Planner) PlanParts() {
 	for _, service := range slices.Compact(stopped) {
 		if db := p.Cluster.Workloads.DatabaseLostByStop(service); db != nil && !p.restoresAnonymousVolume(db) {
 			p.Plan.Steps, p.Plan.Rollback, p.Plan.Comparisons = p.Plan.Steps[:before], nil, nil
-			p.Unmet(cluster.Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore data of backup " + p.In.Restore},
-				Reason: "The service " + db.Reason() + ".", Remedy: db.Remedy() + "."})
+			p.Unmet(cluster.Unmet{
+				Code:   diag.DataUnfit,
+				About:  cluster.Goal{Value: "restore data of backup " + p.In.Restore},
+				Reason: "The service " + db.Reason() + ".",
+				Remedy: db.Remedy() + ".",
+			})
 		}
 	}
 	p.warnOfChangedPasswords(p.Plan.Steps[before:])
@@ -102,7 +114,12 @@ func (p *Planner) PlanFiles() {
 	case c == nil:
 		p.Unmet(p.finder.NoBackup(goal, why))
 	case p.finder.Unreadable(c) != "":
-		p.Unmet(cluster.Unmet{Code: diag.BackupUnfit, About: goal, Reason: p.finder.Unreadable(c), Remedy: diag.Remedy(diag.BackupUnfit)})
+		p.Unmet(cluster.Unmet{
+			Code:   diag.BackupUnfit,
+			About:  goal,
+			Reason: p.finder.Unreadable(c),
+			Remedy: diag.Remedy(diag.BackupUnfit),
+		})
 	case !p.Cluster.Quorum.IsSwarmUsable():
 		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm.",
 			Remedy: "Bring the swarm back first: requeen plan. Or get the files onto this machine: requeen backup files"})
@@ -129,9 +146,11 @@ func (p *Planner) ContinueRestores() {
 		}
 		remedy := "Run requeen apply to bring the nodes back, then plan again."
 		if slices.ContainsFunc(r.Sources, func(source string) bool { return !p.WantsPart(source) }) {
-			remedy = "This plan brings the nodes back first. After that, leave the data out again, or they are restored: requeen apply" + selection.Flags("exclude", p.In.Exclude)
+			remedy = "This plan brings the nodes back first. After that, leave the data out again, " +
+				"or they are restored: requeen apply" + selection.Flags("exclude", p.In.Exclude)
 		} else if r.Backup != "" && len(r.Sources) > 0 && len(r.Newer) == 0 {
-			remedy += " To restore the data now, without waiting for them: requeen plan -restore=" + r.Backup + selection.Flags("only", r.Sources)
+			remedy += " To restore the data now, without waiting for them: requeen plan -restore=" +
+				r.Backup + selection.Flags("only", r.Sources)
 		}
 		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal(r), Remedy: remedy,
 			Reason: "A restore of their data was interrupted. It continues once the nodes are back."})

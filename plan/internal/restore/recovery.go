@@ -23,16 +23,19 @@ import (
 func (p *Planner) AfterRestore(c *lineage.Candidate, target *cluster.Node, to *data.Target) {
 	list, _ := p.places.WithSwarm(c) // If this could fail, the plan would already have been refused.
 	for i := range list {
-		list[i].Fills = p.Plan.Move != nil && list[i].Held.Shared // The source cluster of a move may need its share again.
+		// The source cluster of a move may need its share again.
+		list[i].Fills = p.Plan.Move != nil && list[i].Held.Shared
 	}
-	p.addApplicationRecoverySteps(data.Restore{From: c, List: list, Replace: p.In.Restore != "", Through: target, To: to}, nil)
+	p.addApplicationRecoverySteps(data.Restore{From: c, List: list, Replace: p.In.Restore != "",
+		Through: target, To: to}, nil)
 }
 
 // AfterForce adds the steps that recover the backed-up applications after a new cluster has been forced on a surviving
 // manager. Hosts that are new or were wiped get their data from the newest backup. Data that can't be restored is
 // reported as a fault, and does not block the swarm's recovery.
 func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *data.Target) {
-	p.chooseNewerPartialBackups(c, to.Services, func(newerPartialBackup) string { return "" }) // The survivor has the current specs.
+	// The survivor has the current specs.
+	p.chooseNewerPartialBackups(c, to.Services, func(newerPartialBackup) string { return "" })
 	c = p.mergeNewerBackups(c, p.newerBackups, to.Services)
 	var lost []string
 	var lacks []state.Fault
@@ -47,7 +50,8 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 			// An unmounted share does not block the restore of the other data.
 			isThisSource := func(id string) bool { return id == held.ID() }
 			if u := p.places.UnmountedShares(c.Backup, isThisSource, p.Cluster.Membership.Nodes); u != nil {
-				leaveOut(fmt.Sprintf("%s Mount the share there, then start its services again. If its data are lost, restore them then: requeen plan -restore=%s -only=%s",
+				leaveOut(fmt.Sprintf("%s Mount the share there, then start its services again. "+
+					"If its data are lost, restore them then: requeen plan -restore=%s -only=%s",
 					u.Reason, cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
 			} else if n.Fresh() || !held.Shared && held.Machine != state.MachineMark(n.Host.MachineID) {
 				lost = append(lost, held.ID())
@@ -56,8 +60,11 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 			}
 		case p.Cluster.Durability.IsDisposableCopy(held):
 		case !held.Shared && (n == nil || n.IsManager()) && !to.Known: // Otherwise the forecast names its service.
-			leaveOut(fmt.Sprintf("%s was on %s, which is lost, so its service may start without it. To restore it on another node, remove the block of %[2]s, "+
-				"write replaces = [%[2]q] into that node's, and plan again. Afterwards it is: requeen plan -restore=%s -only=%s", held.ID(), held.Node, cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
+			leaveOut(fmt.Sprintf("%s was on %s, which is lost, so its service may start without it. "+
+				"To restore it on another node, remove the block of %[2]s, "+
+				"write replaces = [%[2]q] into that node's, and plan again. "+
+				"Afterwards it is: requeen plan -restore=%s -only=%s", held.ID(), held.Node,
+				cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
 		}
 	}
 	for _, u := range p.places.CompareSuccessors(c.Backup, to.Services, p.Cluster.Membership.Nodes) {
@@ -71,7 +78,8 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 			why = u.Reason
 		}
 		if len(lost) > 0 {
-			text := fmt.Sprintf("%s %s not restored. %s Once that is fixed: requeen plan -restore=%s%s", words.Few(lost, 8), words.Plural(len(lost), "is", "are"), why, c.Backup.ID, selection.Flags("only", lost))
+			text := fmt.Sprintf("%s %s not restored. %s Once that is fixed: requeen plan -restore=%s%s", words.Few(lost,
+				8), words.Plural(len(lost), "is", "are"), why, c.Backup.ID, selection.Flags("only", lost))
 			lacks = append(lacks, p.faultsForLostSources(c.Backup, lost, text)...)
 		}
 	} else {
@@ -80,8 +88,8 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 	p.addApplicationRecoverySteps(r, lacks)
 }
 
-// faultsForLostSources returns a fault with the given text for each source in lost. It skips a dump whose database is also
-// covered by files in lost.
+// faultsForLostSources returns a fault with the given text for each source in lost. It skips a dump whose database is
+// also covered by files in lost.
 func (p *Planner) faultsForLostSources(b *state.Backup, lost []string, text string) (faults []state.Fault) {
 	isLost := func(id string) bool { return slices.Contains(lost, id) }
 	for _, held := range b.Data {
@@ -116,8 +124,8 @@ func (p *Planner) AfterStart(through *cluster.Node, store *state.Store) {
 	p.Data.Await(data.Restore{Purpose: data.Recovery, Through: through, Wait: document.ServiceWait{All: true}})
 }
 
-// addApplicationRecoverySteps adds the steps and warnings that recover the applications once the new cluster exists. lacks lists
-// the data that is already known not to be restored.
+// addApplicationRecoverySteps adds the steps and warnings that recover the applications once the new cluster exists.
+// lacks lists the data that is already known not to be restored.
 func (p *Planner) addApplicationRecoverySteps(r data.Restore, faults []state.Fault) {
 	b := r.From.Backup
 	r.ID, r.Purpose = p.Plan.Recovery.ID, data.Recovery
@@ -135,7 +143,9 @@ func (p *Planner) addApplicationRecoverySteps(r data.Restore, faults []state.Fau
 	if !r.WithoutImages {
 		r.Images = p.images.ImageLoads(b, r.To, p.WantsPart, r.Replace)
 	}
-	lost, _ := p.Data.Containers.ChooseContainers(&r, func(c data.Container) bool { return p.WantsPart(c.Held.ID()) && (r.Replace || c.IsLost()) })
+	lost, _ := p.Data.Containers.ChooseContainers(&r, func(c data.Container) bool {
+		return p.WantsPart(c.Held.ID()) && (r.Replace || c.IsLost())
+	})
 	r.Wait = document.ServiceWait{
 		All:     !r.To.Known,
 		Volumes: append(p.volumesUsedByTasks(r), p.Data.DumpedVolumes(r)...),
@@ -149,12 +159,16 @@ func (p *Planner) addApplicationRecoverySteps(r data.Restore, faults []state.Fau
 	p.Data.WarnOfSkipped(r, p.Data.HasLostHost)
 	p.Data.LostDatabasesHazard(b, func(string) bool { return true })
 	for _, text := range state.FaultTexts(r.Wait.Faults) {
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataNotHeld, Text: text, Remedy: "Services that use these data start without them, and the run ends as a failure."})
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+			Code:   diag.DataNotHeld,
+			Text:   text,
+			Remedy: "Services that use these data start without them, and the run ends as a failure.",
+		})
 	}
 }
 
-// warnOfStoppedInitContainers warns about restored containers that stay stopped, and that may have initialized a volume that is not
-// in the backup and that a running container needs.
+// warnOfStoppedInitContainers warns about restored containers that stay stopped, and that may have initialized a volume
+// that is not in the backup and that a running container needs.
 func (p *Planner) warnOfStoppedInitContainers(r data.Restore) {
 	for _, c := range r.Containers {
 		for _, m := range c.Held.Mounts {
@@ -168,9 +182,13 @@ func (p *Planner) warnOfStoppedInitContainers(r data.Restore) {
 				return o.Held.Running && o.Node == c.Node && data.Uses(&state.Application{Mounts: o.Held.Mounts}, place)
 			})
 			if mayFill && user.Node != nil {
-				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Node: c.Node.Declared.Name,
-					Text:   fmt.Sprintf("%s starts with an empty volume %s, which the backup excludes. %s also mounts that, and stays stopped.", user.Held.Name, m.Source, c.Held.Name),
-					Remedy: fmt.Sprintf("If %s fills the volume, run it on %s", c.Held.Name, c.Node.Declared.Name)}.AsTask(document.TaskOptional, "docker start -a "+c.Held.Name, "docker restart "+user.Held.Name))
+				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+					Code: diag.LeftAsItIs,
+					Node: c.Node.Declared.Name,
+					Text: fmt.Sprintf("%s starts with an empty volume %s, which the backup excludes. "+
+						"%s also mounts that, and stays stopped.", user.Held.Name, m.Source, c.Held.Name),
+					Remedy: fmt.Sprintf("If %s fills the volume, run it on %s", c.Held.Name, c.Node.Declared.Name),
+				}.AsTask(document.TaskOptional, "docker start -a "+c.Held.Name, "docker restart "+user.Held.Name))
 			}
 		}
 	}
@@ -191,7 +209,8 @@ func (p *Planner) faultsForUnreadSources(r data.Restore) (faults []state.Fault) 
 		text := fmt.Sprintf("%s is not restored: it could not be read when backup %s was made.", held.ID(), b.ID)
 		sources := []string{held.ID()}
 		if other := p.places.Holding(held.ID(), b, b.Backup); other != nil {
-			text += fmt.Sprintf(" Backup %s (%s old) has it: requeen plan -restore=%[1]s -only=%[3]s", other.ID, words.Span(p.In.Now.Sub(other.TakenAt)), other.CopyOf(held).ID())
+			text += fmt.Sprintf(" Backup %s (%s old) has it: requeen plan -restore=%[1]s -only=%[3]s",
+				other.ID, words.Span(p.In.Now.Sub(other.TakenAt)), other.CopyOf(held).ID())
 			sources = lists.AppendNew(sources, other.CopyOf(held).ID())
 		}
 		faults = append(faults, state.NotRestored(text, sources...))
@@ -199,8 +218,8 @@ func (p *Planner) faultsForUnreadSources(r data.Restore) (faults []state.Fault) 
 	return faults
 }
 
-// volumesUsedByTasks returns the node-local volumes that tasks used when the backup was made, each with the node that holds
-// its current data.
+// volumesUsedByTasks returns the node-local volumes that tasks used when the backup was made, each with the node that
+// holds its current data.
 func (p *Planner) volumesUsedByTasks(r data.Restore) (list []document.VolumeAt) {
 	b := r.From.Backup
 	for _, held := range b.Data {
@@ -213,7 +232,9 @@ func (p *Planner) volumesUsedByTasks(r data.Restore) (list []document.VolumeAt) 
 			continue
 		}
 		isRestored := p.Data.Restores(r, held)
-		wasUsed := slices.ContainsFunc(r.To.Services, func(a state.Application) bool { return data.WorkedWith(&a, d, held) })
+		wasUsed := slices.ContainsFunc(r.To.Services, func(a state.Application) bool {
+			return data.WorkedWith(&a, d, held)
+		})
 		if wasUsed && (d.Replaces == nil || isRestored) {
 			list = lists.AppendNew(list, p.Data.HomeVolumes(r, held, d)...)
 		}
@@ -232,14 +253,15 @@ func (p *Planner) UnfinishedFrom() *lineage.Candidate {
 			return c
 		}
 	}
-	if c := p.finder.NewestUsable(p.finder.ProtectsApplications); c != nil && c.Backup.Epoch != p.Cluster.Observed.Swarm.Epoch {
+	if c := p.finder.NewestUsable(p.finder.ProtectsApplications); c != nil &&
+		c.Backup.Epoch != p.Cluster.Observed.Swarm.Epoch {
 		return c
 	}
 	return nil
 }
 
-// pendingRecoveryRestore returns the unfinished data restore that belongs to the swarm's last recovery, or nil if there is
-// none.
+// pendingRecoveryRestore returns the unfinished data restore that belongs to the swarm's last recovery, or nil if there
+// is none.
 func (p *Planner) pendingRecoveryRestore() *cluster.PendingRestore {
 	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
 		if r.ID == p.Cluster.Observed.Swarm.Epoch {
@@ -249,8 +271,8 @@ func (p *Planner) pendingRecoveryRestore() *cluster.PendingRestore {
 	return nil
 }
 
-// servicesInRestartDelay returns the names of the services with a task that has been waiting for a long restart delay since
-// the swarm's recovery.
+// servicesInRestartDelay returns the names of the services with a task that has been waiting for a long restart delay
+// since the swarm's recovery.
 func servicesInRestartDelay(swarm *state.Swarm) (names []string) {
 	isDelayed := func(t state.PlannedTask) bool { return t.IsDelayedSince(lineage.BegunAt(swarm.Epoch)) }
 	for _, a := range swarm.Applications {

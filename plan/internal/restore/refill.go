@@ -34,7 +34,8 @@ type refillChoice struct {
 	// restore is recorded in the swarm before they join, and a new plan continues it like any other interrupted
 	// restore.
 	afterJoin data.Restore
-	// sourcesForJoinedNodes lists the IDs of the sources that are restored to replacement nodes that have already joined the swarm.
+	// sourcesForJoinedNodes lists the IDs of the sources that are restored to replacement nodes that have already
+	// joined the swarm.
 	sourcesForJoinedNodes []string
 	unmet                 *cluster.Unmet // unmet is set if the data can't be restored.
 }
@@ -83,26 +84,31 @@ func (p *Refill) Refills() bool {
 
 // isEnabled reports whether a refill is possible at all: the swarm is usable, and some block backs up applications.
 func (p *Refill) isEnabled() bool {
-	hasApplications := slices.ContainsFunc(p.Cluster.Declared.Backups, func(b schema.Backup) bool { return b.Applications != nil })
+	hasApplications := slices.ContainsFunc(p.Cluster.Declared.Backups, func(b schema.Backup) bool {
+		return b.Applications != nil
+	})
 	return hasApplications && p.Cluster.Quorum.IsSwarmUsable()
 }
 
-// checkRepositoriesReadable returns an unmet goal if a repository with the applications' backups can't be read. It returns nil
-// otherwise, or if -exclude is given.
+// checkRepositoriesReadable returns an unmet goal if a repository with the applications' backups can't be read. It
+// returns nil otherwise, or if -exclude is given.
 func (p *Refill) checkRepositoriesReadable() *cluster.Unmet {
 	at := slices.IndexFunc(p.Needs, func(n *cluster.Need) bool { return n.Block.Applications != nil && n.Repo == nil })
 	if at < 0 || len(p.In.Exclude) > 0 {
 		return nil
 	}
-	return &cluster.Unmet{Code: diag.BackupUnfit, Reason: fmt.Sprintf("Repository %q can't be read, and may hold data for it.", p.Needs[at].Block.Repository),
-		Remedy: "Make the repository reachable, then plan again. " + joinWithoutDataRemedy}
+	return &cluster.Unmet{
+		Code:   diag.BackupUnfit,
+		Reason: fmt.Sprintf("Repository %q can't be read, and may hold data for it.", p.Needs[at].Block.Repository),
+		Remedy: "Make the repository reachable, then plan again. " + joinWithoutDataRemedy,
+	}
 }
 
 // joinWithoutDataRemedy is the remedy that lets a host join without its data.
 const joinWithoutDataRemedy = "To join without the data: -exclude='volume.*,directory.*'"
 
-// hasServiceConstrainedToLostNode reports whether a service has no task because its constraint names a node that has been replaced, and
-// no step adapts that constraint yet. This can happen after an interrupted refill.
+// hasServiceConstrainedToLostNode reports whether a service has no task because its constraint names a node that has
+// been replaced, and no step adapts that constraint yet. This can happen after an interrupted refill.
 func (p *Refill) hasServiceConstrainedToLostNode(to *data.Target) bool {
 	isAdapted := slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Adapt })
 	return !isAdapted && !p.Partial() && slices.ContainsFunc(to.Services, func(a state.Application) bool {
@@ -112,7 +118,9 @@ func (p *Refill) hasServiceConstrainedToLostNode(to *data.Target) bool {
 
 // wasRestored reports whether the destination host has a record of a finished restore of the source.
 func wasRestored(d data.Restored) bool {
-	return slices.ContainsFunc(d.Node.RestoresOf(d.Held.ID()), func(r state.HostRestore) bool { return r.Phase == state.RestoreDone })
+	return slices.ContainsFunc(d.Node.RestoresOf(d.Held.ID()), func(r state.HostRestore) bool {
+		return r.Phase == state.RestoreDone
+	})
 }
 
 // RefillRefusal returns the unmet goal for a host that must not join because its data can't be restored, or nil if the
@@ -127,14 +135,17 @@ func (p *Refill) RefillRefusal(n *cluster.Node) *cluster.Unmet {
 	return &u
 }
 
-// backupWithBestCopy returns the newest backup with a copy of a source that its application can start on, or else the newest
-// backup with any copy, or else nil. If a trusted copy exists, an empty or suspect copy from another machine is
+// backupWithBestCopy returns the newest backup with a copy of a source that its application can start on, or else the
+// newest backup with any copy, or else nil. If a trusted copy exists, an empty or suspect copy from another machine is
 // skipped, because the service has run there without its data.
 func (p *Refill) backupWithBestCopy(listed state.BackupData) *lineage.Candidate {
-	trusted := p.finder.NewestUsableForSources(func(b *state.Backup) bool { return b.CopyOf(listed) != nil && b.HoldsWhole(b.CopyOf(listed).ID()) })
+	trusted := p.finder.NewestUsableForSources(func(b *state.Backup) bool {
+		return b.CopyOf(listed) != nil && b.HoldsWhole(b.CopyOf(listed).ID())
+	})
 	canStart := func(b *state.Backup) bool {
 		d := b.CopyOf(listed)
-		return d != nil && p.finder.IsCopyAcceptable(b, *d) && (trusted == nil || d.SamePlace(trusted.Backup.CopyOf(listed)))
+		return d != nil && p.finder.IsCopyAcceptable(b, *d) &&
+			(trusted == nil || d.SamePlace(trusted.Backup.CopyOf(listed)))
 	}
 	if c := p.finder.NewestUsableForSources(canStart); c != nil {
 		return c
@@ -147,7 +158,12 @@ func (p *Refill) targetAfterJoin(b *state.Backup, hosts []*cluster.Node) *data.T
 	d := p.places.LiveTarget(b)
 	d.Arriving = hosts
 	for _, n := range lists.Filter(hosts, (*cluster.Node).Fresh) {
-		entry := state.SwarmNode{ID: data.NewID(n), Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: p.Cluster.Drift.WantedLabels(n)}
+		entry := state.SwarmNode{
+			ID:       data.NewID(n),
+			Hostname: n.Host.Hostname,
+			Role:     n.Declared.Role,
+			Labels:   p.Cluster.Drift.WantedLabels(n),
+		}
 		d.Nodes = append(d.Nodes, data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: n.Declared.Labels != nil})
 	}
 	for _, f := range p.Cluster.Membership.FormerNodes(b, nil) {
@@ -186,7 +202,7 @@ func (p *Refill) withBestCopies(newest *lineage.Candidate) *lineage.Candidate {
 	return &lineage.Candidate{Backup: &b, Repository: newest.Repository}
 }
 
-// chooseRefill chooses the parts of a backup that the joining hosts lack, and stores them in p.refill. It returns an
+// chooseRefill chooses the parts of a backup that the joining hosts lack, and stores them in p.choice. It returns an
 // unmet goal if they can't be restored.
 func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Unmet {
 	b, f := c.Backup, &p.choice
@@ -200,7 +216,13 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 		return &unfit[0]
 	}
 	unreadable := func(held state.BackupData) string { return p.finder.Unreadable(p.places.Holder(c, held.Earlier)) }
-	before := data.Restore{ID: p.Data.NewRestoreID(c), From: c, To: to, Through: p.Cluster.Quorum.PreferredManager(), WithoutImages: p.finder.Unreadable(c) != ""}
+	before := data.Restore{
+		ID:            p.Data.NewRestoreID(c),
+		From:          c,
+		To:            to,
+		Through:       p.Cluster.Quorum.PreferredManager(),
+		WithoutImages: p.finder.Unreadable(c) != "",
+	}
 	// No step of the recovery's restore may run while one of its services is scaled up again, so its ID is reused only
 	// if none is.
 	if r := p.planner.pendingRecoveryRestore(); r != nil && len(r.Again) == 0 {
@@ -212,7 +234,11 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 		switch isItsOwn := d.Held.Machine == state.MachineMark(d.Node.Host.MachineID) || wasRestored(d); {
 		case isItsOwn && !d.IsGone(), p.isRestoredByContinuation(d):
 		case unreadable(d.Held) != "":
-			return &cluster.Unmet{Code: diag.BackupUnfit, Reason: unreadable(d.Held), Remedy: "Plan where the identity is. " + joinWithoutDataRemedy}
+			return &cluster.Unmet{
+				Code:   diag.BackupUnfit,
+				Reason: unreadable(d.Held),
+				Remedy: "Plan where the identity is. " + joinWithoutDataRemedy,
+			}
 		default:
 			before.List = append(before.List, d)
 		}
@@ -230,7 +256,8 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 		after.InPlaceOf, after.Withheld = append(after.InPlaceOf, r.ID), append(after.Withheld, r.Waiting...)
 	}
 	lost, _ := p.Data.Containers.ChooseContainers(&after, func(c data.Container) bool {
-		return slices.Contains(to.Arriving, c.Node) && p.isNodeLost(c.Held.NodeID) && c.IsLost() && p.mayRestoreAfterJoin(c.Held.ID())
+		return slices.Contains(to.Arriving, c.Node) && p.isNodeLost(c.Held.NodeID) &&
+			c.IsLost() && p.mayRestoreAfterJoin(c.Held.ID())
 	})
 	after.List = p.chooseDumpsToLoad(to.Arriving, c, before.List) // The containers' files are restored before the join.
 	after.Wait.Faults = append(f.afterJoin.Wait.Faults, lost...)
@@ -240,7 +267,8 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 		}
 	}
 	p.Data.WarnOfSkipped(before, func(held state.BackupData) bool {
-		return p.Data.HasLostHost(held) && slices.Contains(to.Arriving, p.Cluster.Membership.Successor(held.Node, held.NodeID))
+		return p.Data.HasLostHost(held) &&
+			slices.Contains(to.Arriving, p.Cluster.Membership.Successor(held.Node, held.NodeID))
 	})
 	f.beforeJoin, f.afterJoin = before, after
 	return nil
@@ -256,18 +284,22 @@ func (p *Refill) needsImage(to *data.Target, n *cluster.Node, b *state.Backup, h
 	}
 	isBound := func(a *state.Application) bool {
 		takers := to.Takers(a)
-		hasOther := slices.ContainsFunc(takers, func(o data.TargetNode) bool { return !slices.Contains(to.Arriving, o.Declared) })
+		hasOther := slices.ContainsFunc(takers, func(o data.TargetNode) bool {
+			return !slices.Contains(to.Arriving, o.Declared)
+		})
 		return a.Mode == state.ModeGlobal || !hasOther || slices.ContainsFunc(a.Tasks, waitsThere)
 	}
-	hadIt := p.Cluster.Membership.Successor(held.Node, held.NodeID) == n || slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool {
-		return c.Image == held.Image.Reference && p.Cluster.Membership.Successor(c.Node, c.NodeID) == n
-	})
-	return slices.Contains(to.Arriving, n) && (hadIt || slices.ContainsFunc(data.UsersOfImage(to, held.Image.Reference), isBound))
+	hadIt := p.Cluster.Membership.Successor(held.Node, held.NodeID) == n ||
+		slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool {
+			return c.Image == held.Image.Reference && p.Cluster.Membership.Successor(c.Node, c.NodeID) == n
+		})
+	return slices.Contains(to.Arriving, n) &&
+		(hadIt || slices.ContainsFunc(data.UsersOfImage(to, held.Image.Reference), isBound))
 }
 
-// belongsOnReplacementHosts reports whether a volume or directory was on a lost node, and now belongs on one of the hosts. If it was
-// on a host's predecessor but its service has since started on another node, belongsOnReplacementHosts adds a warning and a fault
-// instead.
+// belongsOnReplacementHosts reports whether a volume or directory was on a lost node, and now belongs on one of the
+// hosts. If it was on a host's predecessor but its service has since started on another node, belongsOnReplacementHosts
+// adds a warning and a fault instead.
 func (p *Refill) belongsOnReplacementHosts(hosts []*cluster.Node, b *state.Backup, held state.BackupData) bool {
 	if held.Dump != nil || !p.isNodeLost(held.NodeID) {
 		return false
@@ -281,12 +313,19 @@ func (p *Refill) belongsOnReplacementHosts(hosts []*cluster.Node, b *state.Backu
 	if isHeir := belongs && !n.Fresh(); isHeir { // The node has its own data, and services that may use that location.
 		return slices.Contains(p.choice.sourcesForJoinedNodes, held.ID()) && n.Content(d).IsVacant()
 	}
-	if !belongs && !p.Cluster.Durability.IsDisposableCopy(held) && slices.Contains(hosts, p.Cluster.Membership.Successor(held.Node, held.NodeID)) {
-		h := document.Hazard{Code: diag.DataLeftBehind, Node: d.Node,
-			Text:   fmt.Sprintf("%s was on %s, whose host is lost. Its service works on %s now, without these data.", held.ID(), held.Node, d.Node),
-			Remedy: fmt.Sprintf("To restore them there: requeen plan -restore=%s -only=%s", cmp.Or(held.Earlier, b.ID), words.Argument(held.ID()))}
+	if !belongs && !p.Cluster.Durability.IsDisposableCopy(held) &&
+		slices.Contains(hosts, p.Cluster.Membership.Successor(held.Node, held.NodeID)) {
+		h := document.Hazard{
+			Code: diag.DataLeftBehind,
+			Node: d.Node,
+			Text: fmt.Sprintf("%s was on %s, whose host is lost. Its service works on %s now, without these data.",
+				held.ID(), held.Node, d.Node),
+			Remedy: fmt.Sprintf("To restore them there: requeen plan -restore=%s -only=%s",
+				cmp.Or(held.Earlier, b.ID), words.Argument(held.ID())),
+		}
 		p.Plan.Hazards = append(p.Plan.Hazards, h)
-		p.choice.afterJoin.Wait.Faults = append(p.choice.afterJoin.Wait.Faults, state.NotRestored(h.Text+" "+h.Remedy, held.ID()))
+		p.choice.afterJoin.Wait.Faults = append(p.choice.afterJoin.Wait.Faults,
+			state.NotRestored(h.Text+" "+h.Remedy, held.ID()))
 	}
 	return belongs
 }
@@ -297,8 +336,8 @@ func (p *Refill) isNodeLost(nodeID string) bool {
 	return entry == nil || entry.Down()
 }
 
-// joinedReplacementsLackingData returns the swarm members that replace lost nodes and lack the data of a service that is down. awaited lists
-// the IDs of the missing sources.
+// joinedReplacementsLackingData returns the swarm members that replace lost nodes and lack the data of a service that
+// is down. awaited lists the IDs of the missing sources.
 func (p *Refill) joinedReplacementsLackingData() (nodes []*cluster.Node, awaited []string) {
 	if p.Partial() || !slices.ContainsFunc(p.Cluster.Observed.Swarm.Applications, p.planner.hasNoRunningTask) {
 		return nil, nil
@@ -343,7 +382,9 @@ func (p *Refill) StartSteps() {
 	for i := range to.Services {
 		a := &to.Services[i]
 		isDown := a.Replicas > 0 && !a.HasEnded() && p.places.IsAdrift(a) && !p.crashesOnWorkingNode(a)
-		isTaken := isDown && slices.ContainsFunc(to.Takers(a), func(n data.TargetNode) bool { return slices.Contains(to.Arriving, n.Declared) })
+		isTaken := isDown && slices.ContainsFunc(to.Takers(a), func(n data.TargetNode) bool {
+			return slices.Contains(to.Arriving, n.Declared)
+		})
 		getsNode := isTaken || len(to.Arriving) == 0 || data.Adaptation(a, to, nil) != ""
 		if !getsNode || !isDown || !restoreProvidesForService(before, a) {
 			continue
@@ -351,7 +392,8 @@ func (p *Refill) StartSteps() {
 		after.Wait.Services = append(after.Wait.Services, a.Name)
 		for _, d := range before.List {
 			if d.Place.Volume != "" && data.Uses(a, &d.Place) {
-				after.Wait.Volumes = append(after.Wait.Volumes, document.VolumeAt{Volume: d.Place.Volume, Node: d.Place.Node})
+				after.Wait.Volumes = append(after.Wait.Volumes,
+					document.VolumeAt{Volume: d.Place.Volume, Node: d.Place.Node})
 			}
 		}
 	}
@@ -376,23 +418,29 @@ func (p *Refill) mayUpdateService(a state.Application) bool {
 // additional host can't fix.
 func (p *Refill) crashesOnWorkingNode(a *state.Application) bool {
 	hasNode := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return !p.isNodeLost(t.NodeID) })
-	getsData := slices.ContainsFunc(p.choice.beforeJoin.List, func(d data.Restored) bool { return data.Uses(a, &d.Place) })
+	getsData := slices.ContainsFunc(p.choice.beforeJoin.List, func(d data.Restored) bool {
+		return data.Uses(a, &d.Place)
+	})
 	return hasNode && !getsData && !a.CrashedAt.IsZero() && !a.IsRefused()
 }
 
-// restoreProvidesForService reports whether a restore provides something that a service needs: data, an image or an adapted constraint.
+// restoreProvidesForService reports whether a restore provides something that a service needs: data, an image or an
+// adapted constraint.
 func restoreProvidesForService(r data.Restore, a *state.Application) bool {
 	return slices.ContainsFunc(r.List, func(d data.Restored) bool { return data.Uses(a, &d.Place) }) ||
 		slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool { return slices.Contains(l.Waiting, a.Name) }) ||
 		data.Adaptation(a, r.To, nil) != ""
 }
 
-// chooseDumpsToLoad returns the dumps to load for the databases whose only files were on the nodes that the hosts replace. It
-// adds a warning and a fault for each dump that is not loaded, because its server may have other data by now or gets
-// newer files.
-func (p *Refill) chooseDumpsToLoad(hosts []*cluster.Node, c *lineage.Candidate, files []data.Restored) (list []data.Restored) {
+// chooseDumpsToLoad returns the dumps to load for the databases whose only files were on the nodes that the hosts
+// replace. It adds a warning and a fault for each dump that is not loaded, because its server may have other data by
+// now or gets newer files.
+func (p *Refill) chooseDumpsToLoad(
+	hosts []*cluster.Node, c *lineage.Candidate, files []data.Restored,
+) (list []data.Restored) {
 	for _, held := range c.Backup.Data {
-		wasThere := held.Dump != nil && p.isNodeLost(held.NodeID) && slices.Contains(hosts, p.Cluster.Membership.Successor(held.Node, held.NodeID))
+		wasThere := held.Dump != nil && p.isNodeLost(held.NodeID) &&
+			slices.Contains(hosts, p.Cluster.Membership.Successor(held.Node, held.NodeID))
 		if !wasThere || !p.mayRestoreAfterJoin(held.ID()) || p.places.IsRedundant(c.Backup, held, p.WantsPart) {
 			continue
 		}
@@ -403,17 +451,25 @@ func (p *Refill) chooseDumpsToLoad(hosts []*cluster.Node, c *lineage.Candidate, 
 			list = append(list, own...)
 			continue
 		}
-		h := document.Hazard{Code: diag.DataLeftBehind, Text: fmt.Sprintf("%s ran on %s, whose host is lost. Its dump is not restored by this plan.", held.Dump.Service, held.Node),
-			Remedy: fmt.Sprintf("Once the service runs: requeen plan -restore=%s -only=%s", from.Backup.ID, held.ID())}
+		h := document.Hazard{
+			Code: diag.DataLeftBehind,
+			Text: fmt.Sprintf("%s ran on %s, whose host is lost. Its dump is not restored by this plan.",
+				held.Dump.Service, held.Node),
+			Remedy: fmt.Sprintf("Once the service runs: requeen plan -restore=%s -only=%s", from.Backup.ID, held.ID()),
+		}
 		p.Plan.Hazards = append(p.Plan.Hazards, h)
-		p.choice.afterJoin.Wait.Faults = append(p.choice.afterJoin.Wait.Faults, state.NotRestored(h.Text+" "+h.Remedy, held.ID()))
+		p.choice.afterJoin.Wait.Faults = append(p.choice.afterJoin.Wait.Faults,
+			state.NotRestored(h.Text+" "+h.Remedy, held.ID()))
 	}
 	return list
 }
 
-// wouldStartWithoutData reports whether a database server is down and would start without data unless its dump is loaded: its
-// files are missing or the dump's restore is pending, and files contains no newer copy of the server's data.
-func (p *Refill) wouldStartWithoutData(server *state.Application, b *state.Backup, dump state.BackupData, files []data.Restored) bool {
+// wouldStartWithoutData reports whether a database server is down and would start without data unless its dump is
+// loaded: its files are missing or the dump's restore is pending, and files contains no newer copy of the server's
+// data.
+func (p *Refill) wouldStartWithoutData(
+	server *state.Application, b *state.Backup, dump state.BackupData, files []data.Restored,
+) bool {
 	if !p.planner.hasNoRunningTask(*server) {
 		return false
 	}
@@ -426,9 +482,9 @@ func (p *Refill) wouldStartWithoutData(server *state.Application, b *state.Backu
 	})
 }
 
-// supersedesPendingRestore reports whether an interrupted restore consists only of containers and the dumps of lost nodes, and at
-// least one of them belongs on a host that has not joined yet. The refill of that host then replaces the interrupted
-// restore.
+// supersedesPendingRestore reports whether an interrupted restore consists only of containers and the dumps of lost
+// nodes, and at least one of them belongs on a host that has not joined yet. The refill of that host then replaces the
+// interrupted restore.
 func (p *Refill) supersedesPendingRestore(r *cluster.PendingRestore) bool {
 	c, _ := p.finder.BackupByID(r.Backup)
 	if c != nil {

@@ -38,37 +38,41 @@ func (p *Refill) ComesFirst() bool {
 		if !slices.Contains(hosts, n) || p.isAwaitedByPendingRestore(held.ID()) {
 			return false
 		}
-		isLacking := n.Fresh() || slices.Contains(awaited, held.ID()) && n.Content(p.restoreLocationOf(b, held)).IsVacant()
+		isLacking := n.Fresh() ||
+			slices.Contains(awaited, held.ID()) && n.Content(p.restoreLocationOf(b, held)).IsVacant()
 		isNeeded := !p.places.IsNeedless(held) && !p.places.IsRedundant(b, held, p.WantsPart)
 		return isLacking && isNeeded && p.WantsPart(held.ID())
 	})
 }
 
-// isRestoredByContinuation reports whether the plan already restores a source to its host, as the continuation of an interrupted
-// restore.
+// isRestoredByContinuation reports whether the plan already restores a source to its host, as the continuation of an
+// interrupted restore.
 func (p *Refill) isRestoredByContinuation(d data.Restored) bool {
 	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
-		isOfSource := s.Kind == document.RestoreVolume && s.DataRestore.Kind == d.Held.Kind && s.DataRestore.Name == d.Held.Name
+		isOfSource := s.Kind == document.RestoreVolume && s.DataRestore.Kind == d.Held.Kind &&
+			s.DataRestore.Name == d.Held.Name
 		return isOfSource && s.Node == d.Node.Declared.Name
 	})
 }
 
-// isAwaitedByPendingRestore reports whether an interrupted restore keeps its services stopped until a source is restored. Unlike a
-// refill, the continuation of that restore also stops the services that have been scaled up in the meantime.
+// isAwaitedByPendingRestore reports whether an interrupted restore keeps its services stopped until a source is
+// restored. Unlike a refill, the continuation of that restore also stops the services that have been scaled up in the
+// meantime.
 func (p *Refill) isAwaitedByPendingRestore(id string) bool {
 	return slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(r *cluster.PendingRestore) bool {
 		return slices.Contains(r.Sources, id) && !r.Ending
 	})
 }
 
-// mayRestoreAfterJoin reports whether a refill may restore a dump or a container: the part is selected, and no interrupted
-// recovery is going to restore it.
+// mayRestoreAfterJoin reports whether a refill may restore a dump or a container: the part is selected, and no
+// interrupted recovery is going to restore it.
 func (p *Refill) mayRestoreAfterJoin(id string) bool {
-	return p.WantsPart(id) && (p.planner.pendingRecoveryRestore() == nil || !cluster.IsRestorePending(p.Cluster.Observed, id))
+	return p.WantsPart(id) &&
+		(p.planner.pendingRecoveryRestore() == nil || !cluster.IsRestorePending(p.Cluster.Observed, id))
 }
 
-// pendingRecoveryBackup returns the backup that an interrupted recovery restores, or nil if there is no such recovery or its
-// backup is unavailable.
+// pendingRecoveryBackup returns the backup that an interrupted recovery restores, or nil if there is no such recovery
+// or its backup is unavailable.
 func (p *Refill) pendingRecoveryBackup() *lineage.Candidate {
 	r := p.planner.pendingRecoveryRestore()
 	if r == nil {

@@ -14,14 +14,16 @@ import (
 
 // This file keeps the refill of a replacement host from undoing an earlier restore after which no backup was made.
 
-// restoreSinceBackup returns the swarm's record of a restore of the source id that happened after backup b was made, or nil.
+// restoreSinceBackup returns the swarm's record of a restore of the source id that happened after backup b was made, or
+// nil.
 func (p *Refill) restoreSinceBackup(b *state.Backup, id string) *state.RevertedPart {
 	if p.planner.pendingRecoveryRestore() != nil { // An unfinished recovery is later than any recorded restore.
 		return nil
 	}
-	return lists.Pointer(cmp.Or(p.Cluster.Observed.Swarm.Owed, &state.Owed{}).Reverted, func(part *state.RevertedPart) bool {
-		return part.ID == id && !b.TakenAt.After(part.OutdatedAt)
-	})
+	return lists.Pointer(cmp.Or(p.Cluster.Observed.Swarm.Owed, &state.Owed{}).Reverted,
+		func(part *state.RevertedPart) bool {
+			return part.ID == id && !b.TakenAt.After(part.OutdatedAt)
+		})
 }
 
 // lastKnownCopy returns the backup and the copy that represent a source's last known state. If the source was completely
@@ -42,8 +44,8 @@ func (p *Refill) lastKnownCopy(holder *state.Backup, newest state.BackupData) (*
 	return c.Backup, restored
 }
 
-// warnOfRepeatedOrUndoneRestores warns about the earlier restores that the refill repeats, and requires an approval for those that it
-// undoes.
+// warnOfRepeatedOrUndoneRestores warns about the earlier restores that the refill repeats, and requires an approval for
+// those that it undoes.
 func (p *Refill) warnOfRepeatedOrUndoneRestores() {
 	from := p.choice.beforeJoin.From.Backup
 	for _, d := range slices.Concat(p.choice.beforeJoin.List, p.choice.afterJoin.List) {
@@ -52,9 +54,12 @@ func (p *Refill) warnOfRepeatedOrUndoneRestores() {
 			switch part := p.restoreSinceBackup(holder, id); {
 			case part == nil:
 			case part.From == holder.ID:
-				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
-					Text:   fmt.Sprintf("%s comes from backup %s, to which it was restored after its newest backup.", id, holder.ID),
-					Remedy: "To use another backup, restore it after this plan."})
+				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+					Code: diag.OlderHoldsData,
+					Text: fmt.Sprintf("%s comes from backup %s, to which it was restored after its newest backup.",
+						id, holder.ID),
+					Remedy: "To use another backup, restore it after this plan.",
+				})
 			default:
 				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderCopyUsed,
 					Text: fmt.Sprintf("No backup has followed the last restore of %s. Backup %s undoes that restore.",
@@ -65,15 +70,16 @@ func (p *Refill) warnOfRepeatedOrUndoneRestores() {
 	}
 }
 
-// unloadedDumpIDsFor returns the IDs of the dumps in a backup whose database servers use the restored files. It omits the dumps
-// that the refill loads.
+// unloadedDumpIDsFor returns the IDs of the dumps in a backup whose database servers use the restored files. It omits
+// the dumps that the refill loads.
 func (p *Refill) unloadedDumpIDsFor(b *state.Backup, files data.Restored) (ids []string) {
 	for _, held := range b.Data {
 		isFed := func(d data.Restored) bool { return d.Held.ID() == held.ID() }
 		if held.Dump == nil || slices.ContainsFunc(p.choice.afterJoin.List, isFed) {
 			continue
 		}
-		if server := p.Cluster.Workloads.Application(held.Dump.Service); server != nil && data.Uses(server, &files.Place) {
+		server := p.Cluster.Workloads.Application(held.Dump.Service)
+		if server != nil && data.Uses(server, &files.Place) {
 			ids = append(ids, held.ID())
 		}
 	}

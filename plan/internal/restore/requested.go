@@ -18,12 +18,13 @@ import (
 // restoresAnonymousVolume reports whether a step restores the anonymous volume that holds a database.
 func (p *Planner) restoresAnonymousVolume(db *cluster.AnonymousDatabase) bool {
 	return slices.ContainsFunc(p.Cluster.Sources.All, func(s *cluster.Source) bool {
-		return s.Volume == db.Volume && s.IsAnonymous && p.Data.Restores(data.Restore{}, state.BackupData{Kind: s.Kind, Name: s.Name})
+		return s.Volume == db.Volume && s.IsAnonymous &&
+			p.Data.Restores(data.Restore{}, state.BackupData{Kind: s.Kind, Name: s.Name})
 	})
 }
 
-// planRequestedDataRestore plans a requested restore of data, images and containers into a running swarm. It changes none of
-// the swarm's objects.
+// planRequestedDataRestore plans a requested restore of data, images and containers into a running swarm. It changes
+// none of the swarm's objects.
 func (p *Planner) planRequestedDataRestore() {
 	if p.IsBusy() {
 		return
@@ -49,8 +50,13 @@ func (p *Planner) planRequestedDataRestore() {
 		if u := p.places.Undeclared(c.Backup); u != nil {
 			p.Unmet(*u)
 		}
-		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm, so the services that use the data can't be stopped.",
-			Remedy: "Bring the swarm back first: requeen plan. Or restore the swarm together with its data: requeen plan -restore=" + c.Backup.ID})
+		p.Unmet(cluster.Unmet{
+			Code:   diag.NotHealthy,
+			About:  goal,
+			Reason: "No manager answers for the swarm, so the services that use the data can't be stopped.",
+			Remedy: "Bring the swarm back first: requeen plan. Or restore the swarm together with its data: " +
+				"requeen plan -restore=" + c.Backup.ID,
+		})
 		return
 	}
 	c, u := p.Inner.withRenamedSources(c, p.In.Only)
@@ -67,13 +73,28 @@ func (p *Planner) planRequestedDataRestore() {
 	for i, d := range list {
 		list[i].Fills = d.Held.Inside != nil && !p.WantsPart(d.Held.ID())
 	}
-	slices.SortStableFunc(list, func(x, y data.Restored) int { return fillsEmptyLocationRank(y) - fillsEmptyLocationRank(x) })
+	slices.SortStableFunc(list, func(x, y data.Restored) int {
+		return fillsEmptyLocationRank(y) - fillsEmptyLocationRank(x)
+	})
 	if !selection.Holds(p.Selectable(c.Backup), p.WantsPart) {
-		p.Unmet(cluster.Unmet{Code: diag.DataUnfit, About: goal, Reason: fmt.Sprintf("Backup %s holds none of the data that you asked for. It holds %s.", c.Backup.ID, words.Few(selection.PartsOf(c.Backup), selection.MostParts)),
-			Remedy: "Name something that it holds with -only, or leave out -exclude."})
+		p.Unmet(cluster.Unmet{
+			Code:  diag.DataUnfit,
+			About: goal,
+			Reason: fmt.Sprintf("Backup %s holds none of the data that you asked for. It holds %s.",
+				c.Backup.ID, words.Few(selection.PartsOf(c.Backup), selection.MostParts)),
+			Remedy: "Name something that it holds with -only, or leave out -exclude.",
+		})
 		return
 	}
-	r := data.Restore{ID: p.Data.NewRestoreID(c), From: c, List: list, To: p.places.LiveTarget(c.Backup), Replace: true, Through: through, Why: "You asked for a data restore"}
+	r := data.Restore{
+		ID:      p.Data.NewRestoreID(c),
+		From:    c,
+		List:    list,
+		To:      p.places.LiveTarget(c.Backup),
+		Replace: true,
+		Through: through,
+		Why:     "You asked for a data restore",
+	}
 	r.Images = p.images.ImageLoads(c.Backup, r.To, p.WantsPart, true)
 	var lacks []state.Fault
 	if u = p.places.Former(goal, &r); u == nil {
@@ -86,7 +107,12 @@ func (p *Planner) planRequestedDataRestore() {
 	case u != nil:
 		p.Unmet(*u)
 	case len(lacks) > 0:
-		p.Unmet(cluster.Unmet{Code: diag.DataUnfit, About: goal, Reason: strings.Join(state.FaultTexts(lacks), " "), Remedy: "Fix that, or leave the container out: -exclude=container.NAME"})
+		p.Unmet(cluster.Unmet{
+			Code:   diag.DataUnfit,
+			About:  goal,
+			Reason: strings.Join(state.FaultTexts(lacks), " "),
+			Remedy: "Fix that, or leave the container out: -exclude=container.NAME",
+		})
 	case len(r.List)+len(r.Images)+len(r.Containers) > 0:
 		p.Data.RestoreSteps(r)
 	case slices.ContainsFunc(c.Backup.Containers, func(c state.BackupContainer) bool { return p.NamesPart(c.ID()) }):
@@ -121,7 +147,8 @@ func (p *Planner) DataSummary() string {
 		case document.MakeMounts, document.StopContainers, document.RestoreContainers:
 			parts = append(parts, s.Kind.Word()+" "+s.Node)
 		case document.RestoreFiles:
-			parts = append(parts, "put "+words.Count(len(r.Paths), "path", "paths")+" back into "+r.Kind+"."+r.Name+" on "+s.Node)
+			parts = append(parts,
+				"put "+words.Count(len(r.Paths), "path", "paths")+" back into "+r.Kind+"."+r.Name+" on "+s.Node)
 		case document.AwaitServices:
 		case document.Adapt:
 			parts = append(parts, "adapt services")
@@ -139,14 +166,19 @@ func (p *Planner) DataSummary() string {
 	return "data from backup " + backup + ": " + strings.Join(parts, ", ")
 }
 
-// refuseIfForkedOrSplit reports whether the swarm is forked or split. If so, it records goal as unmet, because nothing is
-// restored into such a swarm.
+// refuseIfForkedOrSplit reports whether the swarm is forked or split. If so, it records goal as unmet, because nothing
+// is restored into such a swarm.
 func (p *Planner) refuseIfForkedOrSplit(goal cluster.Goal) bool {
 	is := p.Cluster.Quorum.Condition
 	if is.Name != cluster.Forked && is.Name != cluster.Split {
 		return false
 	}
-	p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: words.Sentence(is.Reason), Remedy: p.Cluster.Quorum.ManualRemedy()})
+	p.Unmet(cluster.Unmet{
+		Code:   diag.NotHealthy,
+		About:  goal,
+		Reason: words.Sentence(is.Reason),
+		Remedy: p.Cluster.Quorum.ManualRemedy(),
+	})
 	return true
 }
 
@@ -166,17 +198,28 @@ func (p *Planner) planRequestedParts() {
 	case p.In.Restore == "latest" && p.finder.RefusesClock(goal), p.refuseIfForkedOrSplit(goal):
 		return
 	case !p.Cluster.Quorum.IsSwarmUsable() || through == nil:
-		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm, so nothing can be restored into it.",
-			Remedy: "Bring the swarm back first: requeen plan"})
+		p.Unmet(cluster.Unmet{
+			Code:   diag.NotHealthy,
+			About:  goal,
+			Reason: "No manager answers for the swarm, so nothing can be restored into it.",
+			Remedy: "Bring the swarm back first: requeen plan",
+		})
 		return
 	case p.In.NoLock:
-		p.Unmet(cluster.Unmet{Code: diag.LockNeeded, About: goal, Reason: "Changing objects of the swarm needs the cluster's lock, which -lock=false does not take.", Remedy: diag.Remedy(diag.LockNeeded)})
+		p.Unmet(cluster.Unmet{
+			Code:   diag.LockNeeded,
+			About:  goal,
+			Reason: "Changing objects of the swarm needs the cluster's lock, which -lock=false does not take.",
+			Remedy: diag.Remedy(diag.LockNeeded),
+		})
 		return
 	case slices.ContainsFunc(p.In.Only, selection.IsApplication):
 		p.planRollback(goal, through)
 		return
 	}
-	withData := slices.ContainsFunc(p.In.Only, func(part string) bool { return part != selection.PartSwarm && !selection.IsObject(part) })
+	withData := slices.ContainsFunc(p.In.Only, func(part string) bool {
+		return part != selection.PartSwarm && !selection.IsObject(part)
+	})
 	parts, u := p.search.OpenRequestedBackup(goal)
 	if u == nil && p.In.Restore == "latest" && slices.Contains(p.In.Only, selection.PartMissing) {
 		parts, u = p.search.OpenBackupWithMissingParts(goal, parts)
@@ -192,7 +235,8 @@ func (p *Planner) planRequestedParts() {
 	if !withData && p.In.Restore == "latest" {
 		p.finder.UsesOneBranch(from.Backup, p.finder.OtherBranch())
 	}
-	b := &objectsBack{common: p.common, parts: parts, from: from, to: p.places.LiveTarget(from.Backup), goal: goal, through: through, withData: withData}
+	b := &objectsBack{common: p.common, parts: parts, from: from, to: p.places.LiveTarget(from.Backup),
+		goal: goal, through: through, withData: withData}
 	if u := b.dataChoice().addMissingSubpaths(); u != nil {
 		p.Unmet(*u)
 		return
@@ -201,11 +245,14 @@ func (p *Planner) planRequestedParts() {
 	r, u := b.dataChoice().chooseData()
 	for _, o := range b.updated {
 		if withData { // The data would be restored before the release that it belongs to.
-			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data. Or roll its application back: -only="+selection.ApplicationPrefix+selection.ApplicationNameOf(o.Spec), "Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
+			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data. "+
+				"Or roll its application back: -only="+selection.ApplicationPrefix+selection.ApplicationNameOf(o.Spec),
+				"Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
 		}
 	}
 	hasNoWork := len(b.made)+len(b.updated)+len(r.List)+len(r.Images)+len(r.Containers)+len(b.lacks) == 0
-	asksForStack := p.In.Restore == "latest" && slices.ContainsFunc(p.In.Only, selection.IsStack) && !slices.Contains(p.In.Only, selection.PartMissing)
+	asksForStack := p.In.Restore == "latest" && slices.ContainsFunc(p.In.Only, selection.IsStack) &&
+		!slices.Contains(p.In.Only, selection.PartMissing)
 	// A later backup may hide the loss of some of the stack's services.
 	mayHaveLostServices := hasNoWork && asksForStack
 	if u == nil && !b.refused && mayHaveLostServices {

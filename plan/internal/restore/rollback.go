@@ -24,12 +24,15 @@ import (
 // another release.
 type rollback struct {
 	*objectsBack
-	only, exclude            []string // only and exclude are the selectors before applications are expanded to their parts.
-	applications             []string // names lists the applications that are rolled back.
-	servicesAddedSinceBackup []string // added lists the services that were added to the applications after the backup.
+	// only and exclude are the selectors before applications are expanded to their parts.
+	only, exclude []string
+	applications  []string // applications lists the applications that are rolled back.
+	// servicesAddedSinceBackup lists the services that were added to the applications after the backup.
+	servicesAddedSinceBackup []string
 	// splitDirectoryIDs lists the IDs of shared directories in which only the applications' own paths are restored.
 	splitDirectoryIDs []string
-	relinkedFileIDs   []string // renewed lists the IDs of the files that are kept because their symbolic links have changed.
+	// relinkedFileIDs lists the IDs of the files that are kept because their symbolic links have changed.
+	relinkedFileIDs []string
 	// interruptedRollback is the interrupted rollback that this one replaces, or nil.
 	interruptedRollback *state.RollbackRecord
 }
@@ -44,7 +47,8 @@ func (p *Planner) planRollback(goal cluster.Goal, through *cluster.Node) {
 	}
 	from := p.search.CandidateOf(parts)
 	b := &rollback{only: p.In.Only, exclude: p.In.Exclude,
-		objectsBack: &objectsBack{common: p.common, parts: parts, from: from, to: p.places.LiveTarget(from.Backup), goal: goal, through: through, withData: true}}
+		objectsBack: &objectsBack{common: p.common, parts: parts, from: from, to: p.places.LiveTarget(from.Backup),
+			goal: goal, through: through, withData: true}}
 	if u := p.search.CheckApplicationsInBackup(goal, parts, from.Backup); u != nil {
 		p.Unmet(*u)
 		return
@@ -93,16 +97,21 @@ func (b *rollback) reloadImages(r *data.Restore) {
 		if held.Image == nil || !b.WantsPart(held.ID()) {
 			continue
 		}
-		isLoaded := slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool { return l.Held.Image.Reference == held.Image.Reference })
-		isPinned := slices.ContainsFunc(b.Plan.Images, func(o document.ServiceImage) bool { return o.Reference == held.Image.Reference && o.Pin != "" })
-		if nodes := b.nodesRunningOtherImage(held.Image.Reference, b.WantsApplication); len(nodes) > 0 && !isLoaded && !isPinned {
+		isLoaded := slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool {
+			return l.Held.Image.Reference == held.Image.Reference
+		})
+		isPinned := slices.ContainsFunc(b.Plan.Images, func(o document.ServiceImage) bool {
+			return o.Reference == held.Image.Reference && o.Pin != ""
+		})
+		nodes := b.nodesRunningOtherImage(held.Image.Reference, b.WantsApplication)
+		if len(nodes) > 0 && !isLoaded && !isPinned {
 			r.Images = append(r.Images, data.ImageLoad{Held: held, Nodes: nodes})
 		}
 	}
 }
 
-// takeOverInterruptedRollback makes this rollback replace an interrupted rollback of the same applications. It refuses the rollback if any
-// other interrupted restore involves those applications, because that restore has to finish first.
+// takeOverInterruptedRollback makes this rollback replace an interrupted rollback of the same applications. It refuses
+// the rollback if any other interrupted restore involves those applications, because that restore has to finish first.
 func (b *rollback) takeOverInterruptedRollback(r *data.Restore) {
 	isOwn := func(user string) bool { return b.WantsApplication(b.Cluster.Workloads.ApplicationOf(user)) }
 	for _, pending := range cluster.PendingRestores(b.Cluster.Observed) {
@@ -115,12 +124,14 @@ func (b *rollback) takeOverInterruptedRollback(r *data.Restore) {
 		hasOwn := slices.ContainsFunc(users, isOwn)
 		switch isOnlyOwn := lists.Count(users, isOwn) == len(users); {
 		case !isTaken && !hasOwn:
-		case pending.Rollback != nil && (isOnlyOwn || slices.Equal(pending.Rollback.Parts, selection.PartFlags(b.only, b.exclude))):
+		case pending.Rollback != nil &&
+			(isOnlyOwn || slices.Equal(pending.Rollback.Parts, selection.PartFlags(b.only, b.exclude))):
 			r.InPlaceOf = lists.AppendNew(r.InPlaceOf, pending.ID)
 			r.Withheld = lists.AppendNew(r.Withheld, pending.Waiting...)
 			b.interruptedRollback = pending.Rollback
 		case pending.Rollback != nil || !isTaken:
-			b.refuseRollback(diag.RollbackUnfinished, "Finish that first: requeen apply", "An interrupted restore from backup %s keeps %s stopped", pending.Backup, words.Some(users))
+			b.refuseRollback(diag.RollbackUnfinished, "Finish that first: requeen apply",
+				"An interrupted restore from backup %s keeps %s stopped", pending.Backup, words.Some(users))
 		}
 	}
 }
@@ -128,13 +139,23 @@ func (b *rollback) takeOverInterruptedRollback(r *data.Restore) {
 // refuseRollback marks the rollback as refused, and records its goal as unmet.
 func (b *rollback) refuseRollback(code, remedy, format string, args ...any) {
 	b.refused = true
-	b.Unmet(cluster.Unmet{Code: code, About: b.goal, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy})
+	b.Unmet(cluster.Unmet{
+		Code:   code,
+		About:  b.goal,
+		Reason: words.Sentence(fmt.Sprintf(format, args...)),
+		Remedy: remedy,
+	})
 }
 
-// recordRollbackInPlan sets Plan.Rollback, which records the applications that are rolled back and the backup that is made first so
-// that the rollback can be undone. It warns if no such backup is made.
+// recordRollbackInPlan sets Plan.Rollback, which records the applications that are rolled back and the backup that is
+// made first so that the rollback can be undone. It warns if no such backup is made.
 func (b *rollback) recordRollbackInPlan(r data.Restore) {
-	d := &document.Rollback{ID: r.ID, Backup: b.parts.Backup, Applications: b.applications, Parts: selection.PartFlags(b.only, b.exclude)}
+	d := &document.Rollback{
+		ID:           r.ID,
+		Backup:       b.parts.Backup,
+		Applications: b.applications,
+		Parts:        selection.PartFlags(b.only, b.exclude),
+	}
 	b.Plan.Rollback = d
 	live := lists.Map(lists.Filter(b.parts.Live, selection.IsService), selection.ApplicationNameOf)
 	for _, c := range selection.LiveContainers(b.Cluster.Membership) {
@@ -147,10 +168,12 @@ func (b *rollback) recordRollbackInPlan(r data.Restore) {
 		}
 	}
 	if len(undone) > 0 {
-		d.UndoParts = selection.PartFlags(slices.Concat(undone, slices.DeleteFunc(slices.Clone(b.only), selection.IsApplication)),
+		d.UndoParts = selection.PartFlags(slices.Concat(undone,
+			slices.DeleteFunc(slices.Clone(b.only), selection.IsApplication)),
 			selection.ApplicableExcludes(b.exclude, b.parts.Live, b.parts.LiveAttachments))
 	}
-	block := cmp.Or(b.Cluster.Declared.Backup(b.from.Backup.Backup), lists.Pointer(b.Cluster.Declared.Backups, func(o *schema.Backup) bool { return o.Applications != nil }))
+	block := cmp.Or(b.Cluster.Declared.Backup(b.from.Backup.Backup),
+		lists.Pointer(b.Cluster.Declared.Backups, func(o *schema.Backup) bool { return o.Applications != nil }))
 	why := ""
 	switch {
 	case b.interruptedRollback != nil: // The interrupted rollback made its backup before it replaced anything.
@@ -163,7 +186,8 @@ func (b *rollback) recordRollbackInPlan(r data.Restore) {
 		why = "no backup block takes the applications"
 	default:
 		d.BackupBlock = block.Name
-		if block.Applications != nil && !slices.ContainsFunc(b.only, func(part string) bool { return b.quickBackupMayLack(part, undone) }) {
+		if block.Applications != nil &&
+			!slices.ContainsFunc(b.only, func(part string) bool { return b.quickBackupMayLack(part, undone) }) {
 			d.BackupOnly = undone
 		}
 	}
@@ -174,8 +198,11 @@ func (b *rollback) recordRollbackInPlan(r data.Restore) {
 			Remedy: "To avoid them, keep the clients away."})
 	}
 	if why != "" {
-		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "No backup is made first, so no command undoes this rollback: " + why + ".",
-			Remedy: "Data that are replaced are still moved aside. To list them afterwards: requeen status -all"})
+		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
+			Code:   diag.LeftAsItIs,
+			Text:   "No backup is made first, so no command undoes this rollback: " + why + ".",
+			Remedy: "Data that are replaced are still moved aside. To list them afterwards: requeen status -all",
+		})
 	}
 }
 
@@ -234,10 +261,11 @@ func (b *rollback) servicesToStop() (names []string) {
 	return names
 }
 
-// isRunningOrToBeRestarted reports whether a container is running or restarting, or an interrupted restore has stopped it and is going to
-// start it again.
+// isRunningOrToBeRestarted reports whether a container is running or restarting, or an interrupted restore has stopped
+// it and is going to start it again.
 func (b *rollback) isRunningOrToBeRestarted(c selection.LiveContainer) bool {
-	return c.Running || c.Restarting || slices.ContainsFunc(cluster.PendingRestores(b.Cluster.Observed), func(r *cluster.PendingRestore) bool { return slices.Contains(r.Stopped, c.PartName()) })
+	return c.Running || c.Restarting || slices.ContainsFunc(cluster.PendingRestores(b.Cluster.Observed),
+		func(r *cluster.PendingRestore) bool { return slices.Contains(r.Stopped, c.PartName()) })
 }
 
 // runningContainers returns the IDs of the rolled-back applications' containers that are running, or that an
@@ -251,8 +279,8 @@ func (b *rollback) runningContainers() (ids []string) {
 	return ids
 }
 
-// containersAddedSinceBackup returns the rolled-back applications' containers that are running now, but were not running when the
-// backup was made. It omits excluded containers.
+// containersAddedSinceBackup returns the rolled-back applications' containers that are running now, but were not
+// running when the backup was made. It omits excluded containers.
 func (b *rollback) containersAddedSinceBackup() []selection.LiveContainer {
 	return lists.Filter(selection.LiveContainers(b.Cluster.Membership), func(c selection.LiveContainer) bool {
 		ran := slices.ContainsFunc(b.from.Backup.Containers, func(held state.BackupContainer) bool {
@@ -263,43 +291,62 @@ func (b *rollback) containersAddedSinceBackup() []selection.LiveContainer {
 	})
 }
 
-// wouldBackUpContainer reports whether the backup's block would have included a container if the container had existed at the
-// time.
+// wouldBackUpContainer reports whether the backup's block would have included a container if the container had existed
+// at the time.
 func (b *rollback) wouldBackUpContainer(c selection.LiveContainer) bool {
 	block := b.Cluster.Declared.Backup(b.from.Backup.Backup)
 	if isStoppedByRestore := !c.Running && !c.Restarting; block == nil || isStoppedByRestore {
 		return true
 	}
-	return slices.ContainsFunc(b.Cluster.Sources.StandaloneContainersOf(*block), func(o state.BackupContainer) bool { return o.ID() == c.PartName() })
+	return slices.ContainsFunc(b.Cluster.Sources.StandaloneContainersOf(*block), func(o state.BackupContainer) bool {
+		return o.ID() == c.PartName()
+	})
 }
 
-// stepsToStopAddedWorkloads returns the steps that permanently stop the services and containers that were added after the backup. If
-// the rollback is abandoned before these steps, they are started again.
+// stepsToStopAddedWorkloads returns the steps that permanently stop the services and containers that were added after
+// the backup. If the rollback is abandoned before these steps, they are started again.
 func (b *rollback) stepsToStopAddedWorkloads(r data.Restore) (steps []data.Definition) {
-	for _, list := range words.Alike(b.containersAddedSinceBackup(), func(c selection.LiveContainer) string { return c.Node.Declared.Name }) {
+	for _, list := range words.Alike(b.containersAddedSinceBackup(),
+		func(c selection.LiveContainer) string { return c.Node.Declared.Name }) {
 		names := lists.Map(list, func(c selection.LiveContainer) string { return c.Name })
-		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "A reboot starts " + words.List(names) + " again if the restart policy is always.",
-			Remedy: "To prevent that, on " + list[0].Node.Declared.Name}.AsTask(document.TaskOptional, "docker update --restart=unless-stopped "+strings.Join(names, " ")))
+		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
+			Code:   diag.LeftAsItIs,
+			Text:   "A reboot starts " + words.List(names) + " again if the restart policy is always.",
+			Remedy: "To prevent that, on " + list[0].Node.Declared.Name,
+		}.AsTask(document.TaskOptional, "docker update --restart=unless-stopped "+strings.Join(names, " ")))
 		work := lists.Map(names, func(name string) document.ContainerWork { return document.ContainerWork{Name: name} })
-		steps = append(steps, data.Definition{Node: list[0].Node, Step: document.Step{
-			Kind: document.StopContainers, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(createTimeout),
-			DataRestore: &document.DataRestore{ID: r.ID, Backup: b.parts.Backup},
-			Containers:  work,
-			Reason:      "Leaves " + words.List(names) + " stopped, which did not run when the backup was made. Nothing is removed.",
-		}})
+		steps = append(steps, data.Definition{
+			Node: list[0].Node,
+			Step: document.Step{
+				Kind: document.StopContainers, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(createTimeout),
+				DataRestore: &document.DataRestore{ID: r.ID, Backup: b.parts.Backup},
+				Containers:  work,
+				Reason: "Leaves " + words.List(names) +
+					" stopped, which did not run when the backup was made. Nothing is removed.",
+			},
+		})
 	}
 	if len(b.servicesAddedSinceBackup) > 0 {
-		steps = append(steps, stopServicesStep(r, b.servicesAddedSinceBackup, words.Plural(len(b.servicesAddedSinceBackup), "was", "were")+" added since the backup"))
+		steps = append(steps, stopServicesStep(r, b.servicesAddedSinceBackup,
+			words.Plural(len(b.servicesAddedSinceBackup), "was", "were")+" added since the backup"))
 	}
 	return steps
 }
 
-// stopServicesStep returns the step that permanently stops services without removing them. why is the clause that follows
-// "which" in the step's reason.
+// stopServicesStep returns the step that permanently stops services without removing them. why is the clause that
+// follows "which" in the step's reason.
 func stopServicesStep(r data.Restore, names []string, why string) data.Definition {
-	return data.Definition{Node: r.Through, Step: document.Step{Kind: document.Adapt, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(data.ReleaseTimeout),
-		DataRestore: &document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: names}, Adapt: &document.Adaptation{Stopped: names},
-		Reason: "Stops " + words.List(names) + ", which " + why + ". Nothing is removed."}}
+	return data.Definition{
+		Node: r.Through,
+		Step: document.Step{
+			Kind:           document.Adapt,
+			Risk:           document.Interrupts,
+			TimeoutSeconds: draft.Seconds(data.ReleaseTimeout),
+			DataRestore:    &document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: names},
+			Adapt:          &document.Adaptation{Stopped: names},
+			Reason:         "Stops " + words.List(names) + ", which " + why + ". Nothing is removed.",
+		},
+	}
 }
 
 // RollbackSummary returns the plan's one-line summary of a rollback. The plan must have one.
@@ -308,14 +355,16 @@ func (p *Planner) RollbackSummary() string {
 	if r.BackupBlock == "" {
 		return fmt.Sprintf("roll %s back to backup %s", words.Some(r.Applications), r.Backup)
 	}
-	return fmt.Sprintf("back up %s, then roll %s back to backup %s", words.Some(r.Applications), words.Plural(len(r.Applications), "it", "them"), r.Backup)
+	return fmt.Sprintf("back up %s, then roll %s back to backup %s", words.Some(r.Applications),
+		words.Plural(len(r.Applications), "it", "them"), r.Backup)
 }
 
-// limitToApplicationsInBackup returns the applications in the backup that -only selects. It adds the other applications that a pattern
-// in -only matches to -exclude.
+// limitToApplicationsInBackup returns the applications in the backup that -only selects. It adds the other applications
+// that a pattern in -only matches to -exclude.
 func (b *objectsBack) limitToApplicationsInBackup() []string {
 	held := latest.ApplicationsInBackup(b.parts, b.from.Backup)
-	for _, name := range slices.Concat(b.Cluster.Sources.ApplicationNames(), lists.Map(b.parts.Held, selection.ApplicationNameOf)) {
+	for _, name := range slices.Concat(b.Cluster.Sources.ApplicationNames(),
+		lists.Map(b.parts.Held, selection.ApplicationNameOf)) {
 		if b.WantsApplication(name) && !slices.Contains(held, name) {
 			b.In.Exclude = append(slices.Clone(b.In.Exclude), selection.ApplicationPrefix+name)
 		}
@@ -323,11 +372,12 @@ func (b *objectsBack) limitToApplicationsInBackup() []string {
 	return lists.Filter(held, b.WantsApplication)
 }
 
-// workloadsToRollBack returns the services and containers in the backup that are rolled back. A container is represented as a
-// service with its image and mounts.
+// workloadsToRollBack returns the services and containers in the backup that are rolled back. A container is
+// represented as a service with its image and mounts.
 func (b *objectsBack) workloadsToRollBack() (users []*state.Application) {
 	for _, s := range b.parts.Held {
-		if selection.IsService(s) && b.WantsApplication(selection.ApplicationNameOf(s)) && !selection.IsObjectExcluded(b.In.Exclude, s) {
+		if selection.IsService(s) && b.WantsApplication(selection.ApplicationNameOf(s)) &&
+			!selection.IsObjectExcluded(b.In.Exclude, s) {
 			users = append(users, serviceFromSpec(s))
 		}
 	}
@@ -339,8 +389,9 @@ func (b *objectsBack) workloadsToRollBack() (users []*state.Application) {
 	return users
 }
 
-// belongsToRolledBackApplications reports whether a source in the backup belongs to the applications that are rolled back. A manifest
-// names the applications only of an automatically found source, so other sources are matched against users.
+// belongsToRolledBackApplications reports whether a source in the backup belongs to the applications that are rolled
+// back. A manifest names the applications only of an automatically found source, so other sources are matched against
+// users.
 func (b *objectsBack) belongsToRolledBackApplications(held state.BackupData, users []*state.Application) bool {
 	if held.Found && held.Image == nil {
 		return b.WantsApplication(held.Application) || slices.ContainsFunc(held.OtherApplications, b.WantsApplication)
@@ -361,13 +412,14 @@ func usesSource(a *state.Application, held state.BackupData, place *cluster.Sour
 	return place.Kind != "" && data.UsesAsData(a, place)
 }
 
-// expandApplicationsToParts adds the sources and containers of the rolled-back applications to -only. The application.NAME
-// parts already select their swarm objects.
+// expandApplicationsToParts adds the sources and containers of the rolled-back applications to -only. The
+// application.NAME parts already select their swarm objects.
 func (b *rollback) expandApplicationsToParts() {
 	backup, users := b.from.Backup, b.workloadsToRollBack()
 	var own, ids []string
 	for _, held := range backup.Data {
-		if b.belongsToRolledBackApplications(held, users) && !state.NamedBy(b.In.Exclude, held.ID()) && !slices.Contains(b.splitDirectoryIDs, held.ID()) {
+		if b.belongsToRolledBackApplications(held, users) && !state.NamedBy(b.In.Exclude, held.ID()) &&
+			!slices.Contains(b.splitDirectoryIDs, held.ID()) {
 			own = append(own, held.ID())
 		}
 	}
@@ -392,8 +444,8 @@ func (b *rollback) expandApplicationsToParts() {
 	b.In.Only, b.In.Exclude = slices.Concat(b.In.Only, ids), exclude
 }
 
-// liveServicesNotInBackup returns the names of the live services that are not in the backup, should have running tasks, and
-// belong to an application that satisfies the predicate.
+// liveServicesNotInBackup returns the names of the live services that are not in the backup, should have running tasks,
+// and belong to an application that satisfies the predicate.
 func (b *objectsBack) liveServicesNotInBackup(isSelected func(application string) bool) (names []string) {
 	for _, s := range b.parts.Live {
 		if !selection.IsService(s) || !isSelected(selection.ApplicationNameOf(s)) {
@@ -411,16 +463,19 @@ func (b *objectsBack) liveServicesNotInBackup(isSelected func(application string
 	return names
 }
 
-// nodesRunningOtherImage returns the nodes on which a task has the image tag reference, but runs an image that is not in the
-// backup. Only the services of applications that satisfy the predicate count.
+// nodesRunningOtherImage returns the nodes on which a task has the image tag reference, but runs an image that is not
+// in the backup. Only the services of applications that satisfy the predicate count.
 func (b *objectsBack) nodesRunningOtherImage(reference string, isSelected func(application string) bool) []*cluster.Node {
 	runsOther := func(c state.LocalContainer) bool {
 		a := b.Cluster.Workloads.Application(c.Service)
-		isHeld := slices.ContainsFunc(b.from.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.ID == c.ImageID })
+		isHeld := slices.ContainsFunc(b.from.Backup.Data, func(d state.BackupData) bool {
+			return d.Image != nil && d.Image.ID == c.ImageID
+		})
 		hasTag := a != nil && a.Image == reference
 		return hasTag && c.Running && !isHeld && isSelected(cmp.Or(a.Stack, a.Name))
 	}
 	return lists.Filter(b.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
-		return !state.IsPinned(reference) && n.Host.Storage != nil && slices.ContainsFunc(n.Host.Storage.Containers, runsOther)
+		return !state.IsPinned(reference) && n.Host.Storage != nil &&
+			slices.ContainsFunc(n.Host.Storage.Containers, runsOther)
 	})
 }

@@ -20,14 +20,16 @@ import (
 // This file refuses rollbacks that would affect other applications or be incomplete, and warns about what a rollback or
 // the restore of a stack leaves unchanged.
 
-// refuseChangesToSharedParts refuses a rollback that would replace data or move an image tag that other applications use, unless
-// -only names that part explicitly.
+// refuseChangesToSharedParts refuses a rollback that would replace data or move an image tag that other applications
+// use, unless -only names that part explicitly.
 func (b *rollback) refuseChangesToSharedParts(r data.Restore) {
 	refuse := func(id string, users []string) {
 		others := lists.Set(slices.DeleteFunc(users, b.WantsApplication))
 		if len(others) > 0 && !state.NamedBy(b.only, id) {
-			b.refuseRollback(diag.SharedPart, fmt.Sprintf("To leave it as it is, add -exclude=%[1]s. To take it back for all who use it, add -only=%[1]s", words.Argument(id)),
-				"%s also %s %s, and would be changed by the rollback", words.Some(others), words.Plural(len(others), "uses", "use"), id)
+			b.refuseRollback(diag.SharedPart, fmt.Sprintf("To leave it as it is, add -exclude=%[1]s. "+
+				"To take it back for all who use it, add -only=%[1]s", words.Argument(id)),
+				"%s also %s %s, and would be changed by the rollback", words.Some(others),
+				words.Plural(len(others), "uses", "use"), id)
 		}
 	}
 	for _, d := range r.List {
@@ -42,14 +44,15 @@ func (b *rollback) refuseChangesToSharedParts(r data.Restore) {
 	}
 }
 
-// applicationsUsingDestination returns the applications that currently use the location to which a source is restored. It includes
-// applications that no longer run, but had files in the directory.
+// applicationsUsingDestination returns the applications that currently use the location to which a source is restored.
+// It includes applications that no longer run, but had files in the directory.
 func (b *rollback) applicationsUsingDestination(d data.Restored) (names []string) {
 	if d.Held.Inside != nil {
 		names = append([]string{d.Held.Application}, d.Held.OtherApplications...)
 	} else if d.Held.Kind == state.DataDirectory {
 		live := b.Cluster.Sources.ApplicationNames()
-		names = slices.DeleteFunc(append([]string{d.Held.Application}, d.Held.OtherApplications...), func(name string) bool { return name == "" || slices.Contains(live, name) })
+		names = slices.DeleteFunc(append([]string{d.Held.Application}, d.Held.OtherApplications...),
+			func(name string) bool { return name == "" || slices.Contains(live, name) })
 	}
 	services := d.Place.Quiesce
 	if d.IsDump() {
@@ -68,8 +71,8 @@ func (b *rollback) applicationsUsingDestination(d data.Restored) (names []string
 	return names
 }
 
-// applicationsUsingTag returns the applications whose next task or container would run the loaded image, because they use its
-// tag.
+// applicationsUsingTag returns the applications whose next task or container would run the loaded image, because they
+// use its tag.
 func (b *rollback) applicationsUsingTag(load data.ImageLoad) (names []string) {
 	tag := state.LocalTag(load.Held.Image.Reference)
 	for _, a := range b.Cluster.Observed.Swarm.Applications {
@@ -85,42 +88,50 @@ func (b *rollback) applicationsUsingTag(load data.ImageLoad) (names []string) {
 	return names
 }
 
-// refuseIncompleteRollback refuses a rollback that would restore an application only in part, because a container can't be
-// restored or the backup lacks data that the application mounts.
+// refuseIncompleteRollback refuses a rollback that would restore an application only in part, because a container can't
+// be restored or the backup lacks data that the application mounts.
 func (b *rollback) refuseIncompleteRollback() {
 	if len(b.lacks) > 0 {
-		b.refuseRollback(diag.DataUnfit, "Fix that, or leave the container out: -exclude=container.NAME", "%s", strings.Join(state.FaultTexts(b.lacks), " "))
+		b.refuseRollback(diag.DataUnfit, "Fix that, or leave the container out: -exclude=container.NAME",
+			"%s", strings.Join(state.FaultTexts(b.lacks), " "))
 	}
 	var ids []string
 	users := b.workloadsToRollBack()
 	for _, d := range b.Cluster.Sources.All {
-		isMounted := slices.ContainsFunc(d.Applications, b.WantsApplication) && slices.ContainsFunc(users, func(a *state.Application) bool { return data.UsesAsData(a, d) })
+		isMounted := slices.ContainsFunc(d.Applications, b.WantsApplication) &&
+			slices.ContainsFunc(users, func(a *state.Application) bool { return data.UsesAsData(a, d) })
 		isListed := slices.ContainsFunc(b.from.Backup.Data, func(held state.BackupData) bool {
-			if now := (state.BackupData{Name: d.Name, Layout: d.Layout}); now.IsNestedIn(held) && !held.Omits(now) && b.WantsPart(held.ID()) {
+			now := state.BackupData{Name: d.Name, Layout: d.Layout}
+			if now.IsNestedIn(held) && !held.Omits(now) && b.WantsPart(held.ID()) {
 				return true
 			}
-			return held.Kind == d.Kind && slices.Contains([]string{state.SourceSubject(d.Name), d.Volume, d.Path}, state.SourceSubject(held.Name))
+			return held.Kind == d.Kind &&
+				slices.Contains([]string{state.SourceSubject(d.Name), d.Volume, d.Path}, state.SourceSubject(held.Name))
 		})
 		if isMounted && !isListed && !d.Durability.IsDisposable() && !state.NamedBy(b.In.Exclude, d.ID()) {
 			ids = lists.AppendNew(ids, d.ID())
 		}
 	}
 	if len(ids) > 0 {
-		b.refuseRollback(diag.DataUnfit, "Name another backup (requeen backup list). Or keep the current data: add"+selection.Flags("exclude", ids),
-			"Backup %s does not hold %s, so the old release would run on the current data", b.parts.Backup, words.Few(ids, 8))
+		b.refuseRollback(diag.DataUnfit,
+			"Name another backup (requeen backup list). Or keep the current data: add"+selection.Flags("exclude", ids),
+			"Backup %s does not hold %s, so the old release would run on the current data",
+			b.parts.Backup, words.Few(ids, 8))
 	}
 }
 
-// unrestoredDataIDs returns the IDs of the volumes and directories that a restore leaves unchanged, for the applications that
-// satisfy the predicate. Copies of restored data on other nodes are omitted, because the applications do not use them
-// afterwards.
+// unrestoredDataIDs returns the IDs of the volumes and directories that a restore leaves unchanged, for the
+// applications that satisfy the predicate. Copies of restored data on other nodes are omitted, because the applications
+// do not use them afterwards.
 func (b *objectsBack) unrestoredDataIDs(r data.Restore, isSelected func(application string) bool) (ids []string) {
 	for _, s := range b.Cluster.Sources.Inventory().Sources {
 		isBrought := slices.ContainsFunc(r.List, func(d data.Restored) bool {
 			isInside := d.Place.Path != "" && state.Within(s.Subject, d.Place.Path) && b.from.Backup.Source(s.ID()) == nil
 			isDivided := d.Held.Inside != nil && s.Kind == state.DataVolume && d.Held.Inside.OuterID() == s.ID()
-			isWhereUsed := d.Place.Node == s.Node || s.Shared && d.Held.Shared || s.IsLeftBehind || d.Node == b.Cluster.Homes.MisplacedOn(s.ID())
-			return isWhereUsed && (isInside || isDivided || d.Held.ID() == s.ID() || slices.Contains([]string{d.Place.Volume, d.Place.Path}, s.Subject))
+			isWhereUsed := d.Place.Node == s.Node || s.Shared && d.Held.Shared || s.IsLeftBehind ||
+				d.Node == b.Cluster.Homes.MisplacedOn(s.ID())
+			return isWhereUsed && (isInside || isDivided || d.Held.ID() == s.ID() ||
+				slices.Contains([]string{d.Place.Volume, d.Place.Path}, s.Subject))
 		})
 		held := b.from.Backup.Source(s.ID())
 		// Without a restore step, or with -skip-backup, no backup saves the files that were written there since.
@@ -137,18 +148,27 @@ func (b *objectsBack) unrestoredDataIDs(r data.Restore, isSelected func(applicat
 
 // warnOfPartsNotRolledBack warns about the applications' data and images that are not rolled back.
 func (b *rollback) warnOfPartsNotRolledBack(r data.Restore) {
-	kept := slices.DeleteFunc(b.unrestoredDataIDs(r, b.WantsApplication), func(id string) bool { return slices.Contains(b.relinkedFileIDs, id) })
+	kept := slices.DeleteFunc(b.unrestoredDataIDs(r, b.WantsApplication), func(id string) bool {
+		return slices.Contains(b.relinkedFileIDs, id)
+	})
 	excluded, unknown := b.imagesNotRolledBack()
 	for _, image := range excluded {
 		kept = append(kept, "the image "+image)
 	}
 	if len(kept) > 0 {
-		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "Not rolled back, since it is excluded or not in the backup: " + words.Few(kept, 8) + ".",
-			Remedy: "Check that the rest of the application can work with that."})
+		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
+			Code:   diag.LeftAsItIs,
+			Text:   "Not rolled back, since it is excluded or not in the backup: " + words.Few(kept, 8) + ".",
+			Remedy: "Check that the rest of the application can work with that.",
+		})
 	}
 	if len(unknown) > 0 {
-		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Remedy: b.oldImageRemedy(),
-			Text: b.unknownImagesMessage(unknown) + " The application gets what such a tag means now. If the bad release came under the same tag, it runs again, also on restored data."}.AsTask(document.TaskRequired))
+		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
+			Code:   diag.LeftAsItIs,
+			Remedy: b.oldImageRemedy(),
+			Text: b.unknownImagesMessage(unknown) + " The application gets what such a tag means now. " +
+				"If the bad release came under the same tag, it runs again, also on restored data.",
+		}.AsTask(document.TaskRequired))
 	}
 }
 
@@ -167,14 +187,18 @@ func (b *rollback) unknownImagesMessage(images []string) string {
 	return fmt.Sprintf("Backup %s does not say which image was behind %s.", b.parts.Backup, words.Few(images, 8))
 }
 
-// imagesNotRolledBack returns the services' image tags that are not rolled back: those that -exclude names, and those for which
-// the backup records no image. Containers are not considered, because a container either gets the image that it ran or
-// is not created.
+// imagesNotRolledBack returns the services' image tags that are not rolled back: those that -exclude names, and those
+// for which the backup records no image. Containers are not considered, because a container either gets the image that
+// it ran or is not created.
 func (b *rollback) imagesNotRolledBack() (excluded, unknown []string) {
-	open := lists.Filter(b.asked, func(s state.Spec) bool { return selection.IsService(s) && len(b.Plan.ImageOf(s.Name).IDs) == 0 })
+	open := lists.Filter(b.asked, func(s state.Spec) bool {
+		return selection.IsService(s) && len(b.Plan.ImageOf(s.Name).IDs) == 0
+	})
 	images := lists.Map(open, func(s state.Spec) string { return s.Fields["image"].Value })
 	for _, image := range slices.DeleteFunc(lists.Set(images), state.IsPinned) {
-		held := lists.Filter(b.from.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.Reference == image })
+		held := lists.Filter(b.from.Backup.Data, func(d state.BackupData) bool {
+			return d.Image != nil && d.Image.Reference == image
+		})
 		switch {
 		case slices.ContainsFunc(held, func(d state.BackupData) bool { return b.WantsPart(d.ID()) }):
 		case len(held) > 0 || state.NamedBy(b.exclude, data.ImagePart(image)):
@@ -190,7 +214,8 @@ func (b *rollback) imagesNotRolledBack() (excluded, unknown []string) {
 // another image than at the time of the backup, because success can't be claimed then.
 func (b *rollback) finishWithoutSteps(r data.Restore) {
 	if _, unknown := b.imagesNotRolledBack(); len(unknown) > 0 {
-		b.refuseRollback(diag.DataUnfit, b.oldImageRemedy()+". To keep the current image, add"+selection.Flags("exclude", lists.Map(unknown, data.ImagePart)),
+		b.refuseRollback(diag.DataUnfit, b.oldImageRemedy()+". To keep the current image, add"+
+			selection.Flags("exclude", lists.Map(unknown, data.ImagePart)),
 			"%s Nothing else is to be changed", b.unknownImagesMessage(unknown))
 		return
 	}
@@ -199,8 +224,8 @@ func (b *rollback) finishWithoutSteps(r data.Restore) {
 	b.AllThere = "all that you ask for is as in backup " + b.parts.Backup
 }
 
-// warnOfUnrestoredStackParts warns about the images, data and added services that -only=stack.NAME leaves unchanged, unlike a
-// rollback.
+// warnOfUnrestoredStackParts warns about the images, data and added services that -only=stack.NAME leaves unchanged,
+// unlike a rollback.
 func (b objectWriter) warnOfUnrestoredStackParts(r data.Restore) {
 	for _, name := range latest.ApplicationsInBackup(b.parts, b.from.Backup) {
 		isStack := slices.ContainsFunc(b.asked, func(s state.Spec) bool { return s.Stack() == name })
@@ -221,8 +246,13 @@ func (b objectWriter) warnOfUnrestoredStackParts(r data.Restore) {
 			kept = append(kept, words.Some(added)+", added since the backup")
 		}
 		if len(kept) > 0 {
-			b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: fmt.Sprintf("stack.%s restores specs and what is missing. It leaves as they are: %s.", name, strings.Join(kept, "; ")),
-				Remedy: fmt.Sprintf("To take all of it back: requeen apply -restore=%s -only=%s%s", b.parts.Backup, selection.ApplicationPrefix, name)})
+			b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
+				Code: diag.LeftAsItIs,
+				Text: fmt.Sprintf("stack.%s restores specs and what is missing. It leaves as they are: %s.",
+					name, strings.Join(kept, "; ")),
+				Remedy: fmt.Sprintf("To take all of it back: requeen apply -restore=%s -only=%s%s",
+					b.parts.Backup, selection.ApplicationPrefix, name),
+			})
 		}
 	}
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
-// excludeRelinkedFiles excludes a file from a rollback if the applications only read it, and its symbolic link now points
-// to another file. Some other program maintains such a file, as certbot does with certificates. A file that -only names
-// is still restored.
+// excludeRelinkedFiles excludes a file from a rollback if the applications only read it, and its symbolic link now
+// points to another file. Some other program maintains such a file, as certbot does with certificates. A file that
+// -only names is still restored.
 func (b *rollback) excludeRelinkedFiles() {
 	backup, users := b.from.Backup, b.workloadsToRollBack()
 	for _, held := range backup.Data {

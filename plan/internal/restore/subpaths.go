@@ -23,9 +23,9 @@ import (
 
 // subpathSelection selects the paths inside shared directories that are restored as sources of their own.
 type subpathSelection struct {
-	namedPaths             []string // named lists paths by their names in -only.
-	rolledBackApplications []string // replaced lists the applications of which all paths are restored.
-	applicationsToFillIn   []string // filled lists the applications of which only the missing paths are restored.
+	namedPaths             []string // namedPaths lists paths by their names in -only.
+	rolledBackApplications []string // rolledBackApplications lists the applications of which all paths are restored.
+	applicationsToFillIn   []string // applicationsToFillIn lists the applications of which only the missing paths are restored.
 	// isRestoredWhole reports whether a directory is restored as a whole. It may be nil.
 	isRestoredWhole func(outer state.BackupData) bool
 }
@@ -37,9 +37,11 @@ func (p *InnerSources) WithInner(c *lineage.Candidate, ids []string) (*lineage.C
 	return c, u
 }
 
-// withSubpathSources returns c with an additional source for each chosen path inside a shared directory. divided lists the IDs
-// of the directories that those sources replace. u is set if a directory can't be read.
-func (p *InnerSources) withSubpathSources(c *lineage.Candidate, choice subpathSelection) (_ *lineage.Candidate, divided []string, u *cluster.Unmet) {
+// withSubpathSources returns c with an additional source for each chosen path inside a shared directory. divided lists
+// the IDs of the directories that those sources replace. u is set if a directory can't be read.
+func (p *InnerSources) withSubpathSources(
+	c *lineage.Candidate, choice subpathSelection,
+) (_ *lineage.Candidate, divided []string, u *cluster.Unmet) {
 	b := *c.Backup
 	for _, outer := range c.Backup.Data {
 		outer = p.chooseDirectoryCopy(c, outer, choice)
@@ -57,16 +59,26 @@ func (p *InnerSources) withSubpathSources(c *lineage.Candidate, choice subpathSe
 			continue
 		}
 		named := lists.Filter(choice.namedPaths, func(id string) bool {
-			return c.Backup.Source(id) == nil && strings.HasPrefix(id, state.DataDirectory+"."+state.SourceName(outer.Path, "")+"/")
+			return c.Backup.Source(id) == nil &&
+				strings.HasPrefix(id, state.DataDirectory+"."+state.SourceName(outer.Path, "")+"/")
 		})
 		if isVolume && len(named)+len(choice.rolledBackApplications) == 0 {
 			continue
 		}
-		if len(named) == 0 && !applications.MayOwnIn(outer, slices.Concat(choice.rolledBackApplications, choice.applicationsToFillIn)) {
+		if len(named) == 0 &&
+			!applications.MayOwnIn(outer, slices.Concat(choice.rolledBackApplications, choice.applicationsToFillIn)) {
 			continue
 		}
-		parts := slices.Concat(named, lists.Map(choice.rolledBackApplications, func(name string) string { return selection.ApplicationPrefix + name }))
-		answer := p.lookUpOrRequestOwnedPaths(state.OwnedQuery{Repository: c.Repository, Backup: b.ID, Outer: outer, Node: place.Node, Parts: parts})
+		parts := slices.Concat(named, lists.Map(choice.rolledBackApplications, func(name string) string {
+			return selection.ApplicationPrefix + name
+		}))
+		answer := p.lookUpOrRequestOwnedPaths(state.OwnedQuery{
+			Repository: c.Repository,
+			Backup:     b.ID,
+			Outer:      outer,
+			Node:       place.Node,
+			Parts:      parts,
+		})
 		switch {
 		case answer == nil && len(named) == 0: // A rollback then refuses to replace the shared directory.
 			continue
@@ -80,9 +92,11 @@ func (p *InnerSources) withSubpathSources(c *lineage.Candidate, choice subpathSe
 		}
 		chosen := p.chosenPaths(&b, outer, p.Cluster.Workloads.OwnedPathsIn(place), answer.Paths, choice)
 		mountsWhole := func(name string) bool {
-			return isVolume && isUsedBy(&outer, name) && !slices.ContainsFunc(answer.Paths, func(o state.OwnedPath) bool { return slices.Contains(o.Applications, name) })
+			return isVolume && isUsedBy(&outer, name) && !slices.ContainsFunc(answer.Paths,
+				func(o state.OwnedPath) bool { return slices.Contains(o.Applications, name) })
 		}
-		if lists.Count(chosen, outer.IsSeparable) == len(chosen) && !slices.ContainsFunc(choice.rolledBackApplications, mountsWhole) {
+		if lists.Count(chosen, outer.IsSeparable) == len(chosen) &&
+			!slices.ContainsFunc(choice.rolledBackApplications, mountsWhole) {
 			b.Data = slices.Concat(b.Data, lists.Map(chosen, outer.Inner))
 			divided = append(divided, outer.ID())
 		}
@@ -106,16 +120,20 @@ func (p *InnerSources) sharedVolumeMountpoint(held state.BackupData, place *clus
 	return ""
 }
 
-// chooseDirectoryCopy returns the copy of a shared directory to take the chosen applications' paths from. That is normally outer,
-// which may come from an earlier backup. It is the backup's own copy if that copy was rejected only because other
-// applications lost data, or if one of the chosen applications did not exist yet in the earlier copy.
-func (p *InnerSources) chooseDirectoryCopy(c *lineage.Candidate, outer state.BackupData, choice subpathSelection) state.BackupData {
+// chooseDirectoryCopy returns the copy of a shared directory to take the chosen applications' paths from. That is
+// normally outer, which may come from an earlier backup. It is the backup's own copy if that copy was rejected only
+// because other applications lost data, or if one of the chosen applications did not exist yet in the earlier copy.
+func (p *InnerSources) chooseDirectoryCopy(
+	c *lineage.Candidate, outer state.BackupData, choice subpathSelection,
+) state.BackupData {
 	names := slices.Concat(choice.rolledBackApplications, choice.applicationsToFillIn)
 	if outer.PassedOver == "" || len(names) == 0 {
 		return outer
 	}
 	stored := p.finder.CopyIn(p.Cluster.Observed.Repository(c.Repository), c.Backup)
-	gone := lists.Filter(choice.applicationsToFillIn, func(name string) bool { return !slices.Contains(p.Cluster.Sources.ApplicationNames(), name) })
+	gone := lists.Filter(choice.applicationsToFillIn, func(name string) bool {
+		return !slices.Contains(p.Cluster.Sources.ApplicationNames(), name)
+	})
 	if len(gone) > 0 { // -only=missing chooses all applications
 		names = gone
 	}
@@ -134,8 +152,9 @@ func isUsedBy(d *state.BackupData, application string) bool {
 	return d != nil && (d.Application == application || slices.Contains(d.OtherApplications, application))
 }
 
-// lookUpOrRequestOwnedPaths returns the observed answer to a query for the applications' paths in a backed-up directory. If the
-// observation has no answer yet, lookUpOrRequestOwnedPaths adds the query to the plan and returns nil.
+// lookUpOrRequestOwnedPaths returns the observed answer to a query for the applications' paths in a backed-up
+// directory. If the observation has no answer yet, lookUpOrRequestOwnedPaths adds the query to the plan and returns
+// nil.
 func (p *InnerSources) lookUpOrRequestOwnedPaths(q state.OwnedQuery) *state.OwnedAnswer {
 	answer := lists.Pointer(p.Cluster.Observed.Owned, func(a *state.OwnedAnswer) bool {
 		return a.Backup == q.Backup && a.Outer.Name == q.Outer.Name && slices.Equal(a.Parts, q.Parts)
@@ -148,16 +167,23 @@ func (p *InnerSources) lookUpOrRequestOwnedPaths(q state.OwnedQuery) *state.Owne
 
 // unreadableDirectoryGoal returns the unmet goal for a shared directory whose contents can't be read from a backup.
 func unreadableDirectoryGoal(b *state.Backup, outer state.BackupData, why string) *cluster.Unmet {
-	return &cluster.Unmet{Code: diag.BackupUnfit, About: cluster.Goal{Value: "restore the applications' files in " + outer.Path},
+	return &cluster.Unmet{
+		Code:   diag.BackupUnfit,
+		About:  cluster.Goal{Value: "restore the applications' files in " + outer.Path},
 		Reason: words.Sentence(fmt.Sprintf("%s of backup %s can't be read: %s", outer.ID(), b.ID, why)),
-		Remedy: "Fix that, or name another backup. To keep the current files, add -exclude=" + words.Argument(outer.ID())}
+		Remedy: "Fix that, or name another backup. To keep the current files, add -exclude=" + words.Argument(outer.ID()),
+	}
 }
 
 // chosenPaths returns the outermost of the backed-up paths that choice selects. A project's folder is replaced by the
 // paths inside it if one of those paths is excluded, or if another application has started to use the folder since the
 // backup.
-func (p *InnerSources) chosenPaths(b *state.Backup, outer state.BackupData, live, held []state.OwnedPath, choice subpathSelection) []state.OwnedPath {
-	excluded := lists.Filter(held, func(o state.OwnedPath) bool { return p.comparisons.excludesPath(outer.Inner(o).Path, outer.Node) })
+func (p *InnerSources) chosenPaths(
+	b *state.Backup, outer state.BackupData, live, held []state.OwnedPath, choice subpathSelection,
+) []state.OwnedPath {
+	excluded := lists.Filter(held, func(o state.OwnedPath) bool {
+		return p.comparisons.excludesPath(outer.Inner(o).Path, outer.Node)
+	})
 	return state.Outermost(lists.Filter(held, func(o state.OwnedPath) bool {
 		isOwner := func(name string) bool { return slices.Contains(o.Applications, name) }
 		overlaps := func(e state.OwnedPath) bool {
@@ -167,30 +193,38 @@ func (p *InnerSources) chosenPaths(b *state.Backup, outer state.BackupData, live
 			return state.Within(l.Path, o.Path) && !slices.Equal(l.Applications, o.Applications)
 		}
 		switch {
-		case slices.ContainsFunc(excluded, overlaps), o.IsFolder && len(selection.PathsInside(p.In.Exclude, outer.Inner(o).Path, outer.Node)) > 0:
+		case slices.ContainsFunc(excluded, overlaps),
+			o.IsFolder && len(selection.PathsInside(p.In.Exclude, outer.Inner(o).Path, outer.Node)) > 0:
 			return false
 		case state.NamedBy(choice.namedPaths, outer.InnerID(o.Path)):
 			return true
 		case slices.ContainsFunc(choice.rolledBackApplications, isOwner):
 			return !o.IsFolder || !slices.ContainsFunc(live, isForeign)
 		}
-		return slices.ContainsFunc(choice.applicationsToFillIn, isOwner) && outer.IsSeparable(o) && p.Cluster.Locator.Presence(b, outer.Inner(o)) == state.Absent
+		return slices.ContainsFunc(choice.applicationsToFillIn, isOwner) && outer.IsSeparable(o) &&
+			p.Cluster.Locator.Presence(b, outer.Inner(o)) == state.Absent
 	}))
 }
 
-// withMissingSubpaths returns c with additional sources for paths inside shared directories: the paths that -only names, and
-// the missing paths of the applications whose services or containers are requested. A directory that is missing
-// entirely is restored as a whole.
-func (p *InnerSources) withMissingSubpaths(c *lineage.Candidate, objects []state.Spec) (*lineage.Candidate, *cluster.Unmet) {
-	filled := lists.Map(lists.Filter(objects, func(s state.Spec) bool { return selection.IsService(s) && !selection.IsObjectExcluded(p.In.Exclude, s) }), selection.ApplicationNameOf)
+// withMissingSubpaths returns c with additional sources for paths inside shared directories: the paths that -only
+// names, and the missing paths of the applications whose services or containers are requested. A directory that is
+// missing entirely is restored as a whole.
+func (p *InnerSources) withMissingSubpaths(
+	c *lineage.Candidate, objects []state.Spec,
+) (*lineage.Candidate, *cluster.Unmet) {
+	filled := lists.Map(lists.Filter(objects,
+		func(s state.Spec) bool { return selection.IsService(s) && !selection.IsObjectExcluded(p.In.Exclude, s) }),
+		selection.ApplicationNameOf)
 	for _, held := range c.Backup.Containers {
 		isAskedFor := slices.Contains(p.In.Only, selection.PartMissing) || state.NamedBy(p.In.Only, held.ID())
-		if isAskedFor && !state.NamedBy(p.In.Exclude, held.ID()) && !state.NamedBy(p.In.Exclude, selection.ApplicationPrefix+held.Application) {
+		if isAskedFor && !state.NamedBy(p.In.Exclude, held.ID()) &&
+			!state.NamedBy(p.In.Exclude, selection.ApplicationPrefix+held.Application) {
 			filled = append(filled, held.Application)
 		}
 	}
 	isGone := func(outer state.BackupData) bool { return p.Cluster.Locator.Presence(c.Backup, outer) == state.Absent }
-	with, _, u := p.withSubpathSources(c, subpathSelection{namedPaths: p.In.Only, applicationsToFillIn: filled, isRestoredWhole: isGone})
+	with, _, u := p.withSubpathSources(c,
+		subpathSelection{namedPaths: p.In.Only, applicationsToFillIn: filled, isRestoredWhole: isGone})
 	return with, u
 }
 
@@ -210,18 +244,22 @@ func (b objectData) addMissingSubpaths() (u *cluster.Unmet) {
 	return u
 }
 
-// splitSharedDirectories makes the rollback restore only the applications' own paths in the directories that they share with
-// other applications. It returns an unmet goal if such a directory can't be read.
+// splitSharedDirectories makes the rollback restore only the applications' own paths in the directories that they share
+// with other applications. It returns an unmet goal if such a directory can't be read.
 func (b *rollback) splitSharedDirectories() (u *cluster.Unmet) {
 	users := b.workloadsToRollBack()
 	isWhole := func(outer state.BackupData) bool {
 		if outer.Kind == state.DataVolume {
-			return b.WantsApplication(outer.Application) && lists.Count(outer.OtherApplications, b.WantsApplication) == len(outer.OtherApplications)
+			return b.WantsApplication(outer.Application) &&
+				lists.Count(outer.OtherApplications, b.WantsApplication) == len(outer.OtherApplications)
 		}
-		isMounted := slices.ContainsFunc(users, func(a *state.Application) bool { return applications.MountsWhole(a.Mounts, outer.Path) })
+		isMounted := slices.ContainsFunc(users, func(a *state.Application) bool {
+			return applications.MountsWhole(a.Mounts, outer.Path)
+		})
 		return isMounted || !outer.Found && !b.hasOtherUsers(outer)
 	}
-	b.from, b.splitDirectoryIDs, u = b.Inner.withSubpathSources(b.from, subpathSelection{namedPaths: b.only, rolledBackApplications: b.applications, isRestoredWhole: isWhole})
+	b.from, b.splitDirectoryIDs, u = b.Inner.withSubpathSources(b.from,
+		subpathSelection{namedPaths: b.only, rolledBackApplications: b.applications, isRestoredWhole: isWhole})
 	return u
 }
 
@@ -229,13 +267,14 @@ func (b *rollback) splitSharedDirectories() (u *cluster.Unmet) {
 func (b *rollback) hasOtherUsers(outer state.BackupData) bool {
 	place, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, outer)
 	isOther := func(name string) bool { return !b.WantsApplication(name) }
-	return slices.ContainsFunc(place.Applications, isOther) || slices.ContainsFunc(b.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
-		return usesSource(&a, outer, place) && isOther(b.Cluster.Workloads.ApplicationOf(a.Name))
-	})
+	return slices.ContainsFunc(place.Applications, isOther) ||
+		slices.ContainsFunc(b.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
+			return usesSource(&a, outer, place) && isOther(b.Cluster.Workloads.ApplicationOf(a.Name))
+		})
 }
 
-// withRenamedSources returns c with an additional source for each OLD=NEW in parts. That source has the data of OLD and the
-// location of NEW. withRenamedSources returns an unmet goal if OLD is missing, or NEW is not a valid destination.
+// withRenamedSources returns c with an additional source for each OLD=NEW in parts. That source has the data of OLD and
+// the location of NEW. withRenamedSources returns an unmet goal if OLD is missing, or NEW is not a valid destination.
 func (p *InnerSources) withRenamedSources(c *lineage.Candidate, parts []string) (*lineage.Candidate, *cluster.Unmet) {
 	b := *c.Backup
 	for _, part := range lists.Set(parts) {
@@ -244,7 +283,12 @@ func (p *InnerSources) withRenamedSources(c *lineage.Candidate, parts []string) 
 			continue
 		}
 		refuse := func(reason, remedy string) *cluster.Unmet {
-			return &cluster.Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore " + old + " into " + into}, Reason: words.Sentence(reason), Remedy: remedy}
+			return &cluster.Unmet{
+				Code:   diag.DataUnfit,
+				About:  cluster.Goal{Value: "restore " + old + " into " + into},
+				Reason: words.Sentence(reason),
+				Remedy: remedy,
+			}
 		}
 		whole, u := p.WithInner(c, []string{old})
 		if u != nil {
@@ -253,8 +297,10 @@ func (p *InnerSources) withRenamedSources(c *lineage.Candidate, parts []string) 
 		held := whole.Backup.Source(old)
 		if held == nil || held.Missing {
 			others := lists.Filter(selection.PartsOf(c.Backup), c.Backup.Holds)
-			return c, refuse(fmt.Sprintf("Backup %s does not hold %s; it holds %s", b.ID, old, cmp.Or(words.Few(others, selection.MostParts), "no data")),
-				words.DidYouMean(old, slices.DeleteFunc(others, func(id string) bool { return id == old }), "Name one of those, or another backup. To see what a backup holds: requeen backup show"))
+			return c, refuse(fmt.Sprintf("Backup %s does not hold %s; it holds %s", b.ID, old,
+				cmp.Or(words.Few(others, selection.MostParts), "no data")),
+				words.DidYouMean(old, slices.DeleteFunc(others, func(id string) bool { return id == old }),
+					"Name one of those, or another backup. To see what a backup holds: requeen backup show"))
 		}
 		from, _ := p.Cluster.Locator.PlaceOf(&b, *held)
 		d := held.WithoutPlace()
@@ -271,8 +317,8 @@ func (p *InnerSources) withRenamedSources(c *lineage.Candidate, parts []string) 
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}, nil
 }
 
-// invalidDestinationReason returns the reason and the remedy if a source that was backed up at from can't be restored to the location
-// to. It returns two empty strings if the destination is valid.
+// invalidDestinationReason returns the reason and the remedy if a source that was backed up at from can't be restored
+// to the location to. It returns two empty strings if the destination is valid.
 func (p *InnerSources) invalidDestinationReason(held state.BackupData, from, to *cluster.Source) (reason, remedy string) {
 	const another = "Name another place after the equals sign."
 	n, old, into := p.Cluster.Membership.Node(to.Node), cmp.Or(from.Volume, from.Path), cmp.Or(to.Volume, to.Path)
@@ -285,19 +331,26 @@ func (p *InnerSources) invalidDestinationReason(held state.BackupData, from, to 
 	switch kind := cmp.Or(storage.Path(to.Path), &state.LocalPath{}).Kind; {
 	case (from.Node == to.Node || to.Shared) && (old == into || isNested):
 		return into + " and " + old + " are the same place, or one lies in the other", another
-	case to.Path != "" && (!applications.IsData(newPath, n.Host.Engine.DataRoot) || state.Within(n.Host.Engine.DataRoot, newPath) || kind == state.PathSpecial):
+	case to.Path != "" && (!applications.IsData(newPath, n.Host.Engine.DataRoot) ||
+		state.Within(n.Host.Engine.DataRoot, newPath) || kind == state.PathSpecial):
 		return into + " belongs to the host or to Docker", another
 	case held.File && kind == state.PathDirectory, !held.File && kind == state.PathFile:
 		return "One of " + old + " and " + into + " is a file, and the other a directory", another
 	}
-	users := lists.Filter(p.Cluster.Observed.Swarm.Applications, func(a state.Application) bool { return !a.IsJob() && !a.Finished && len(a.Tasks) > 0 })
+	users := lists.Filter(p.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
+		return !a.IsJob() && !a.Finished && len(a.Tasks) > 0
+	})
 	for _, c := range storage.Containers {
 		if c.IsStandalone() && (c.Running || c.Restarting) {
 			users = append(users, state.Application{Name: c.Name, Mounts: c.Mounts})
 		}
 	}
-	if both := lists.Pointer(users, func(a *state.Application) bool { return old != "" && data.Uses(a, from) && data.Uses(a, to) }); both != nil {
-		return fmt.Sprintf("%s uses both %s and %s, and this restore stops no user of %[2]s", both.Name, old, into), "Stop it yourself, then type the command again."
+	both := lists.Pointer(users, func(a *state.Application) bool {
+		return old != "" && data.Uses(a, from) && data.Uses(a, to)
+	})
+	if both != nil {
+		return fmt.Sprintf("%s uses both %s and %s, and this restore stops no user of %[2]s", both.Name, old, into),
+			"Stop it yourself, then type the command again."
 	}
 	return "", ""
 }

@@ -14,7 +14,8 @@ import (
 // applications use. A name therefore stays valid after the run that excluded it, and with another backup.
 type Known struct {
 	parts map[string]bool
-	// unlistedPatterns holds patterns for parts that may exist although nothing lists them, such as the paths in a directory.
+	// unlistedPatterns holds patterns for parts that may exist although nothing lists them, such as the paths in a
+	// directory.
 	unlistedPatterns map[string]bool
 }
 
@@ -46,7 +47,9 @@ func (k Known) Parts() []string { return slices.Sorted(maps.Keys(k.parts)) }
 // because it can't contain a mistyped name.
 func (k Known) Has(pattern string) bool {
 	_, name, _ := strings.Cut(pattern, ".")
-	return name == "*" || slices.ContainsFunc(k.Parts(), func(part string) bool { return state.NamedBy([]string{StoredName(pattern)}, StoredName(part)) })
+	return name == "*" || slices.ContainsFunc(k.Parts(), func(part string) bool {
+		return state.NamedBy([]string{StoredName(pattern)}, StoredName(part))
+	})
 }
 
 // MayHave reports whether a pattern may name a part that exists without being listed, such as a path in a directory.
@@ -167,7 +170,8 @@ func (k Known) addDatabases(list []state.Database) {
 func (k Known) addServices(list []state.Application) {
 	for _, a := range list {
 		k.addImageAndMounts(a.Image, a.Mounts)
-		k.unlistedPatterns[state.DataVolume+"."+state.SourceName(state.ServiceVolume{Service: a.Name}.String(), "")+"*"] = true
+		k.unlistedPatterns[state.DataVolume+"."+state.SourceName(state.ServiceVolume{Service: a.Name}.String(),
+			"")+"*"] = true
 	}
 }
 
@@ -214,10 +218,12 @@ func AttachmentParts(a state.Attachment) []string {
 	return []string{a.Part(), ApplicationPrefix + a.Application, "stack." + a.Application, "network." + a.Network}
 }
 
-// ApplicableExcludes returns the values of -exclude to use in a suggested command that restores the given objects. It omits
-// the object patterns that match none of those objects, because that command would reject them.
+// ApplicableExcludes returns the values of -exclude to use in a suggested command that restores the given objects. It
+// omits the object patterns that match none of those objects, because that command would reject them.
 func ApplicableExcludes(exclude []string, objects []state.Spec, attachments []state.Attachment) []string {
 	k := Known{parts: map[string]bool{}, unlistedPatterns: map[string]bool{}}
 	k.addObjects(state.Parts{Held: objects, HeldAttachments: attachments})
-	return slices.DeleteFunc(slices.Clone(exclude), func(pattern string) bool { return IsObject(pattern) && !IsApplication(pattern) && !k.Has(pattern) })
+	return slices.DeleteFunc(slices.Clone(exclude), func(pattern string) bool {
+		return IsObject(pattern) && !IsApplication(pattern) && !k.Has(pattern)
+	})
 }

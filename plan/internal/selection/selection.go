@@ -68,7 +68,8 @@ func IsStack(part string) bool { return strings.HasPrefix(part, "stack.") }
 func HasPanelPath(b *state.Backup, part string) bool {
 	return slices.ContainsFunc(b.TaskImages, func(i state.TaskImage) bool {
 		stack, _, _ := strings.Cut(i.Service, "_")
-		return slices.Contains(slices.Concat(panels.PathsOf(i.Service), panels.PathsOf(stack)), strings.TrimPrefix(part, state.DataDirectory+"."))
+		return slices.Contains(slices.Concat(panels.PathsOf(i.Service), panels.PathsOf(stack)),
+			strings.TrimPrefix(part, state.DataDirectory+"."))
 	})
 }
 
@@ -140,8 +141,8 @@ func NewName(only []string, s state.Spec) string {
 	return ""
 }
 
-// RequestedObjects returns the objects of a backup that only selects and exclude does not, and the parts in only that match
-// no object.
+// RequestedObjects returns the objects of a backup that only selects and exclude does not, and the parts in only that
+// match no object.
 func RequestedObjects(only, exclude []string, parts *state.Parts) (list []state.Spec, unmatched []string) {
 	for _, part := range only {
 		pattern, _ := Renamed(part)
@@ -151,7 +152,8 @@ func RequestedObjects(only, exclude []string, parts *state.Parts) (list []state.
 			if !slices.Contains(ObjectKinds, s.Kind) {
 				continue
 			}
-			isSelected := MatchesObject(pattern, s) || pattern == PartMissing && LiveCounterpart(parts.Live, s, s.Name) == nil
+			isSelected := MatchesObject(pattern, s) ||
+				pattern == PartMissing && LiveCounterpart(parts.Live, s, s.Name) == nil
 			if !isSelected {
 				continue
 			}
@@ -195,7 +197,8 @@ func StoredName(part string) string {
 
 // PartFlags returns one -only or -exclude argument for each value.
 func PartFlags(only, exclude []string) []string {
-	return slices.Concat(lists.Map(only, func(part string) string { return "-only=" + part }), lists.Map(exclude, func(part string) string { return "-exclude=" + part }))
+	return slices.Concat(lists.Map(only, func(part string) string { return "-only=" + part }),
+		lists.Map(exclude, func(part string) string { return "-exclude=" + part }))
 }
 
 // ApplicationPrefix starts the part name of an application: a stack, a Compose project, or a service or container that
@@ -225,8 +228,8 @@ type LiveContainer struct {
 	Node *cluster.Node
 }
 
-// PartName returns the container's part name, which consists of its name and its node's name. It is not Docker's container
-// ID.
+// PartName returns the container's part name, which consists of its name and its node's name. It is not Docker's
+// container ID.
 func (c LiveContainer) PartName() string { return state.ContainerID(c.Name, c.Node.Declared.Name) }
 
 // LiveContainers returns the standalone containers of all nodes whose storage was observed.
