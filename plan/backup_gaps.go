@@ -7,13 +7,14 @@ import (
 	"github.com/requeen/requeen/internal/rules/verdict"
 )
 
-// findBackupGaps lists the data that the plan's backups should hold, and that no step can read.
+// findBackupGaps sets Plan.BackupGaps to the sources that the plan's backups should hold, but that no step can read.
 func (p *planner) findBackupGaps() {
 	stores := lists.Filter(p.Plan.Steps, func(s Step) bool { return s.Kind == Verify })
 	if len(stores) == 0 || p.Plan.Recovery != nil || !p.Cluster.Quorum.IsSwarmUsable() {
 		return
 	}
-	if len(p.Cluster.Sources.UnprotectedDatabases())+len(p.Cluster.Sources.Inventory().Unchecked) == 0 { // spares most plans the verdict
+	// This shortcut saves most plans the cost of the full verdict.
+	if len(p.Cluster.Sources.UnprotectedDatabases())+len(p.Cluster.Sources.Inventory().Unchecked) == 0 {
 		return
 	}
 	report := verdict.Judge(verdict.Input{Cluster: p.Cluster, Needs: p.Needs, Now: p.In.Now})

@@ -13,13 +13,15 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// unmatchedExclusions refuses the values of -exclude that name nothing, once the plan is made. A part that could not
-// have been observed gets the benefit of the doubt, unless the plan restores one of almost that name.
+// unmatchedExclusions returns a refusal for each value of -exclude that matches nothing. It is called on the finished
+// plan. A value is accepted if it may match a part that could not be observed, unless the plan restores a part with
+// almost the same name.
 func (p *planner) unmatchedExclusions(exclude []string) (list []Unmet) {
 	if len(exclude) == 0 {
 		return nil
 	}
-	known, restored := selection.KnownIn(p.Cluster), p.restoredParts()
+	known := selection.KnownIn(p.Cluster)
+	restored := p.restoredParts()
 	for _, pattern := range lists.Set(exclude) {
 		mayExist := known.MayHave(pattern) || !p.isObserved(pattern)
 		candidates := lists.Filter(restored, func(part string) bool { return isAlmost(pattern, part) })
@@ -36,7 +38,8 @@ func (p *planner) unmatchedExclusions(exclude []string) (list []Unmet) {
 	return list
 }
 
-// isAlmost reports whether a pattern was very probably meant for a part. Short names such as db1 and db2 are alike by chance.
+// isAlmost reports whether pattern is very probably a misspelling of part. Short names such as db1 and db2 are similar
+// by chance, so for them a small edit distance is not enough.
 func isAlmost(pattern, part string) bool {
 	const longestShort = 5
 	_, name, _ := strings.Cut(pattern, ".")
@@ -44,7 +47,7 @@ func isAlmost(pattern, part string) bool {
 	return words.Nearest(pattern, []string{part}) != "" && (len(name) > longestShort || strings.Contains(part, name))
 }
 
-// isObserved reports whether all places were read that may have the parts of a pattern's kind.
+// isObserved reports whether every host and backup was read that could have a part of the kind that pattern names.
 func (p *planner) isObserved(pattern string) bool {
 	seen := p.Cluster.Observed
 	if selection.IsObject(pattern) {
@@ -57,17 +60,22 @@ func (p *planner) isObserved(pattern string) bool {
 	hasUnreadHosts := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
 		return !n.Declared.Connection.None && n.Host.Engine.Answered != state.Present
 	})
-	return !hasUnreadBackups && !hasUnreadHosts && p.Plan.Opens == nil && (p.Cluster.Quorum.IsSwarmUsable() || p.hasOpenedRecovery())
+	if hasUnreadBackups || hasUnreadHosts || p.Plan.Opens != nil {
+		return false
+	}
+	return p.Cluster.Quorum.IsSwarmUsable() || p.hasOpenedRecovery()
 }
 
-// hasOpenedRecovery reports whether the services of the backup that a recovery restores were read.
+// hasOpenedRecovery reports whether the plan has a recovery whose backup was opened, so that the backup's services are
+// known.
 func (p *planner) hasOpenedRecovery() bool {
 	return p.Plan.Recovery != nil && slices.ContainsFunc(p.Cluster.History.Manifests(), func(b state.Backup) bool {
 		return b.ID == p.Plan.Recovery.Backup && b.Opening != nil && b.Opening.Store != nil
 	})
 }
 
-// restoredParts returns the sources and containers that the steps or an interrupted restore bring back.
+// restoredParts returns the IDs of the sources and containers that the plan's steps or an interrupted restore will
+// restore, without those that -exclude names.
 func (p *planner) restoredParts() (parts []string) {
 	for _, s := range p.Plan.Steps {
 		if s.RestoresSource() {

@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 )
 
-// markFollowUps marks the unmet goals that do not fail a recovery or a restore. Such a run is judged by the quorum and
-// the applications. Backups, nodes and settings are left to status and the next apply.
+// markFollowUps sets IsFollowUp on the unmet goals that do not fail a recovery or a restore. Such a run is judged only
+// by the quorum and the applications. Backups, nodes and settings are left to status and the next apply.
 func (p *planner) markFollowUps() {
 	staysWithoutLeader := slices.ContainsFunc(p.Plan.Unmet, func(u Unmet) bool { return u.About == p.GoalLeader() })
 	if staysWithoutLeader || !p.recoversOrRestores() {
@@ -29,7 +29,8 @@ func (p *planner) recoversOrRestores() bool {
 	return p.recovery.BringsLeader() || p.In.Restore != "" || finishesRecovery
 }
 
-// isUpkeep reports whether a goal is about a backup, a node or the swarm's settings.
+// isUpkeep reports whether the unmet goal u concerns a backup, a node or the swarm's settings, and not the recovery
+// itself.
 func isUpkeep(u Unmet) bool {
 	switch u.About.Aspect {
 	case cluster.KnownSwarm, cluster.Led, cluster.Restored:

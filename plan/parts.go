@@ -12,20 +12,21 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Declined tells whether somebody has let the services of a restore of data run on what is there,
-// by taking ScaleWaitsLabel off all of them.
+// Declined reports whether the operator has given up the interrupted data restore with the given ID, by removing
+// ScaleWaitsLabel from all its services. They then run with the existing data.
 func Declined(st *state.State, restore string) bool {
 	return slices.ContainsFunc(cluster.PendingRestores(st), func(r *cluster.PendingRestore) bool { return r.ID == restore && r.Declined })
 }
 
-// PartSwarm names the swarm itself among the parts of a backup; its data are named as
-// their blocks are: volume.pgdata, directory.traefik.
+// PartSwarm is the name by which -only and -exclude select the swarm's own state in a backup. Data is named like its
+// block: volume.pgdata, directory.traefik.
 const PartSwarm = selection.PartSwarm
 
-// DataNodesAtOnce is the least number of nodes whose data are read side by side. Free memory allows more.
+// DataNodesAtOnce is the minimum number of nodes whose data a backup reads in parallel. It reads more if there is
+// enough free memory.
 const DataNodesAtOnce = backup.NodesAtOnce
 
-// DeclaresDump reports whether a configuration has a database block from which a step's dump is made.
+// DeclaresDump reports whether cfg has a database block with the given name whose settings equal dump.
 func DeclaresDump(cfg *schema.Config, name string, dump *state.Dump) bool {
 	return slices.ContainsFunc(cfg.Backups, func(b schema.Backup) bool {
 		return slices.ContainsFunc(b.Data, func(d schema.Data) bool {
@@ -34,7 +35,7 @@ func DeclaresDump(cfg *schema.Config, name string, dump *state.Dump) bool {
 	})
 }
 
-// AskedBy are the flags that ask for parts of a backup, in one order.
+// AskedBy returns the -restore, -only and -exclude flags of a restore request, sorted and without duplicates.
 func AskedBy(restore string, only, exclude []string) []string {
 	list := []string{"-restore=" + restore}
 	for _, part := range only {
@@ -47,7 +48,8 @@ func AskedBy(restore string, only, exclude []string) []string {
 	return slices.Compact(list)
 }
 
-// AskedFiles are the flags that ask for single files, in one order. They follow those of AskedBy.
+// AskedFiles returns a -files flag for each path, sorted and without duplicates. In a plan they follow the flags from
+// AskedBy.
 func AskedFiles(paths []string) (flags []string) {
 	for _, p := range slices.Compact(slices.Sorted(slices.Values(paths))) {
 		flags = append(flags, "-files="+p)
@@ -55,26 +57,26 @@ func AskedFiles(paths []string) (flags []string) {
 	return flags
 }
 
-// PartMissing names, among the parts of a backup, every object, volume, directory and image that the living
+// PartMissing is the value of -only that selects every object, volume, directory and image of a backup that the running
 // swarm lacks.
 const PartMissing = selection.PartMissing
 
-// ObjectKinds are the kinds of objects that come back by themselves, in the order of their
-// needs.
+// ObjectKinds lists the kinds of swarm objects that can be restored individually, in dependency order.
 var ObjectKinds = selection.ObjectKinds
 
-// IsObject tells whether a part is about single objects of the swarm: secret.NAME, stack.NAME,
-// application.NAME or missing.
+// IsObject reports whether a value of -only or -exclude selects individual swarm objects, such as secret.NAME,
+// stack.NAME, application.NAME or missing.
 func IsObject(part string) bool { return selection.IsObject(part) }
 
-// Renamed takes a part apart that gives an object another name: secret.old=new.
+// Renamed splits a value of -only that restores an object under another name, such as secret.old=new, into the pattern
+// and the new name.
 func Renamed(part string) (pattern, as string) { return selection.Renamed(part) }
 
-// SecretsToCompare are the secrets of a backup that are asked for, or that a service refers to which
-// is, each with the name of the living one whose value decides what becomes of it.
+// SecretsToCompare returns the secrets of a backup that are requested, directly or through a requested service. It maps
+// each to the name of the existing secret whose value must be compared with it to decide how it is restored.
 func SecretsToCompare(only, exclude []string, parts *state.Parts) map[string]string {
 	return selection.SecretsToCompare(only, exclude, parts)
 }
 
-// NamedBy tells whether one of the patterns names a part; * stands for anything.
+// NamedBy reports whether any of the patterns matches the name of a backup's part. In a pattern, * matches any text.
 func NamedBy(patterns []string, part string) bool { return state.NamedBy(patterns, part) }

@@ -12,7 +12,7 @@ import (
 	"github.com/requeen/requeen/plan/simulation"
 )
 
-// refuse ends the plan with an unmet goal, unless that is nil.
+// refuse adds the unmet goal u and skips the remaining planning phases. It does nothing if u is nil.
 func (p *planner) refuse(u *Unmet) {
 	if u != nil {
 		p.Unmet(*u)
@@ -20,7 +20,8 @@ func (p *planner) refuse(u *Unmet) {
 	}
 }
 
-// refuseUnfitInput ends a plan for another cluster or swarm than the observed one, or for a time without a backup.
+// refuseUnfitInput refuses the plan if the observed cluster or swarm is not the configured one, or if no backup exists
+// for the requested time.
 func (p *planner) refuseUnfitInput() {
 	var otherCluster *Unmet
 	if observed, declared := p.In.State.Cluster, p.In.Config.Cluster.Name; observed != "" && observed != declared {
@@ -56,7 +57,8 @@ func (p *planner) restoreFiles() { p.orNothing(p.restores.PlanFiles) }
 
 func (p *planner) restoreParts() { p.orNothing(p.restores.PlanParts) }
 
-// restoreSwarm plans the restore that was asked for. If it can't, it ends the plan with what else is lacking.
+// restoreSwarm plans the requested restore of the whole swarm. If that is impossible, it reports the other unmet goals
+// and skips the remaining phases.
 func (p *planner) restoreSwarm() {
 	if !p.orNothing(p.recovery.RestoreAsked) {
 		p.recovery.ReportNoLeader()
@@ -66,22 +68,26 @@ func (p *planner) restoreSwarm() {
 	}
 }
 
-// orNothing plans a restore that was asked for, and no step at all where it can't be planned: a
-// backup of the state that somebody wants to leave would be the newest one afterwards.
+// orNothing runs the phase of a requested restore, and reports whether it added steps. If it added none, all earlier
+// steps are discarded too. Otherwise a backup of the state that the operator wants to undo would become the newest
+// backup.
 func (p *planner) orNothing(restore phase) bool {
 	before := len(p.Plan.Steps)
-	if restore(); len(p.Plan.Steps) > before {
+	restore()
+	if len(p.Plan.Steps) > before {
 		return true
 	}
-	p.Plan.Steps, p.Sim = p.Plan.Steps[:0], simulation.Begin(p.Cluster)
+	p.Plan.Steps = p.Plan.Steps[:0]
+	p.Sim = simulation.Begin(p.Cluster)
 	for _, n := range p.Needs {
-		n.Met = false // by what a cut run had left
+		n.Met = false // It may have been met by the copy that an interrupted run left.
 	}
 	p.Plan.Hazards = slices.DeleteFunc(p.Plan.Hazards, func(h Hazard) bool { return h.Step > 0 })
 	return false
 }
 
-// endIfRecoveryRefused adds no further step, which would make the plan look like one that recovers.
+// endIfRecoveryRefused skips the remaining phases if the recovery was refused, because further steps would make the
+// plan look like a recovery.
 func (p *planner) endIfRecoveryRefused() {
 	if p.recovery.IsRefused() {
 		p.schedules.ReportLacks()
@@ -89,29 +95,30 @@ func (p *planner) endIfRecoveryRefused() {
 	}
 }
 
-// planSchedules leaves the schedules alone while the shape is refused: their runs would not back up a node that has lost its block.
+// planSchedules plans the schedules, unless the changes to the nodes were refused. An updated schedule would then stop
+// backing up a node whose block was removed.
 func (p *planner) planSchedules() {
 	if !p.shape.IsRefused() {
 		p.schedules.PlanSchedules()
 	}
 }
 
-// targeted gives the input with its targets in their one form. What is not
-// declared can't be one: a plan of nothing would look like one that is done.
+// targeted returns in with its targets sorted and without duplicates. It returns an error for a target that is not
+// declared, because the resulting empty plan would look as if there were nothing to do.
 func targeted(in Input) (Input, error) {
 	in.Targets = slices.Compact(slices.Sorted(slices.Values(in.Targets)))
 	for _, t := range in.Targets {
 		name, backup := strings.CutPrefix(t, TargetBackup)
-		if backup && in.Config.Backup(name) == nil || !backup && in.Config.Node(name) == nil {
+		isUndeclared := backup && in.Config.Backup(name) == nil || !backup && in.Config.Node(name) == nil
+		if isUndeclared {
 			return in, fmt.Errorf("plan: the target %q is neither a declared node nor a declared backup", t)
 		}
 	}
 	return in, nil
 }
 
-// recoveryTargeted tells whether the targets would take a part out of a recovery,
-// and says why that is not done. A swarm that answers can be planned for while
-// other managers are still to come back into it.
+// recoveryTargeted reports whether -target would run only a part of a recovery, and adds the refusal if so. If the
+// swarm is running and other managers have yet to rejoin, only targets that name one of those nodes are refused.
 func (p *planner) recoveryTargeted() bool {
 	if !p.Partial() {
 		return false
@@ -120,7 +127,7 @@ func (p *planner) recoveryTargeted() bool {
 	whole.Targets = nil
 	all, err := Build(whole)
 	if err != nil || all.Recovery == nil {
-		return false // the partial plan is held to the invariants by itself
+		return false // The partial plan is checked against the invariants separately.
 	}
 	back := words.List(p.In.Targets)
 	if all.Recovery.Rung == RungGrow {
@@ -137,7 +144,7 @@ func (p *planner) recoveryTargeted() bool {
 	return true
 }
 
-// partly says in front of a summary that it is not of the whole.
+// partly returns summary with a prefix that names the targets if the plan is partial, and otherwise unchanged.
 func (p *planner) partly(summary string) string {
 	if !p.Partial() {
 		return summary

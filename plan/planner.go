@@ -17,7 +17,7 @@ import (
 	"github.com/requeen/requeen/plan/simulation"
 )
 
-// planner has the rooms that work on one draft.
+// planner combines the specialised planners that add to one draft plan.
 type planner struct {
 	*draft.Draft
 	finder    *latest.Finder
@@ -30,13 +30,14 @@ type planner struct {
 	schedules *schedule.Planner
 
 	restraints shape.Restraints
-	asked      []string // the flags of a restore, as they were typed
-	// checked and drawn are the cluster before the first step, for the check and for the picture.
+	asked      []string // asked holds the flags of the requested restore, before their values are expanded.
+	// checked and drawn are two simulations of the cluster before the first step. One checks the plan's invariants, and
+	// the other draws Plan.Picture.
 	checked, drawn *simulation.Simulation
-	hasEnded       bool // no further phase runs
+	hasEnded       bool // hasEnded is set to skip the remaining phases.
 }
 
-// join joins the configuration with the observation, and returns a planner with an empty draft.
+// join returns a planner with an empty draft for the configuration and observation in in.
 func join(in Input, restraints shape.Restraints) *planner {
 	in.Config = restraints.WithPostponed(in.Config, in.State)
 	p := &planner{Draft: draft.New(in), restraints: restraints, asked: append(AskedBy(in.Restore, in.Only, in.Exclude), AskedFiles(in.Files)...)}
@@ -48,7 +49,7 @@ func join(in Input, restraints shape.Restraints) *planner {
 	return p
 }
 
-// resetRooms makes the rooms that remember steps of the swarm.
+// resetRooms recreates the specialised planners that keep state about the steps which they have added.
 func (p *planner) resetRooms() {
 	p.recovery = recovery.NewPlanner(p.Draft, p.finder, p.hosts, p.restores)
 	p.backups = backup.NewPlanner(p.Draft, p.finder, p.hosts, p.recovery)
@@ -57,12 +58,14 @@ func (p *planner) resetRooms() {
 	p.schedules = schedule.NewPlanner(p.Draft, p.finder, p.hosts, p.restores, p.recovery)
 }
 
-// addSteps runs the phases. It plans nothing if a step would fail for want of requeen's program: an engine that is
-// stopped now is not asked when it is observed, so a recovery would find that out halfway.
+// addSteps runs the planning phases in order. If a step needs requeen's helper program on a node for which none is
+// available, it discards all steps and reports those nodes instead. A stopped Docker daemon is not contacted during
+// observation, so a recovery would otherwise fail halfway.
 func (p *planner) addSteps(phases []phase) error {
 	empty := *p.Plan
 	for _, run := range phases {
-		if run(); p.hasEnded {
+		run()
+		if p.hasEnded {
 			break
 		}
 	}
@@ -70,7 +73,9 @@ func (p *planner) addSteps(phases []phase) error {
 	if len(lacking) == 0 || p.Err != nil {
 		return p.Err
 	}
-	*p.Plan, p.Sim, p.Needs, p.Busy = empty, simulation.Begin(p.Cluster), nil, nil
+	*p.Plan = empty
+	p.Sim = simulation.Begin(p.Cluster)
+	p.Needs, p.Busy = nil, nil
 	p.resetRooms()
 	for _, n := range lacking {
 		p.Unmet(p.hosts.HelperUnmet(cluster.Goal{Value: "reach the engine of " + n.Declared.Name}, n))
@@ -78,10 +83,10 @@ func (p *planner) addSteps(phases []phase) error {
 	return nil
 }
 
-// engineKinds are the steps that can't be done without the engine of their own nodes.
+// engineKinds lists the kinds of steps that need the Docker API of their own nodes.
 var engineKinds = []Kind{Retain, Init, Join, Leave, Unlock, RestoreVolume, LoadImage, MakeMounts, StopContainers, RestoreContainers}
 
-// unrelayedNodes returns the nodes whose engines a step needs and can't reach.
+// unrelayedNodes returns the nodes whose Docker API a step needs, but can't reach without requeen's helper program.
 func (p *planner) unrelayedNodes() (nodes []*cluster.Node) {
 	for _, s := range p.Plan.Steps {
 		if !slices.Contains(engineKinds, s.Kind) {
@@ -96,7 +101,7 @@ func (p *planner) unrelayedNodes() (nodes []*cluster.Node) {
 	return nodes
 }
 
-// describe adds what a reader and a later apply have to know of the steps.
+// describe completes the plan after its steps are added, with the expiry, fingerprint, hazards, problems and summary.
 func (p *planner) describe() {
 	if p.In.Restore != "" {
 		p.Plan.Asked = p.asked
@@ -115,7 +120,8 @@ func (p *planner) describe() {
 	p.Plan.Summary = p.partly(p.summary(p.Wanted())) + p.finder.TimeMeaning() + p.backups.Protection.ProtectionSummary()
 }
 
-// check plays the steps through, and draws the cluster after each.
+// check simulates the steps, and returns an error if one breaks an invariant. Otherwise it sets Plan.Picture, which
+// shows the cluster after each step.
 func (p *planner) check() error {
 	if err := simulation.Check(p.checked, p.Plan, p.Cluster); err != nil {
 		return err
@@ -128,10 +134,12 @@ func (p *planner) planCutOver() {
 	p.moves.CutOver()
 	p.findTroubles()
 	p.backups.Protection.ProtectionChanges()
-	p.Plan.Fingerprint, p.Plan.Summary = fingerprint(p.Cluster, &Plan{}, nil), p.moves.CutOverSummary()+p.backups.Protection.ProtectionSummary()
+	p.Plan.Fingerprint = fingerprint(p.Cluster, &Plan{}, nil)
+	p.Plan.Summary = p.moves.CutOverSummary() + p.backups.Protection.ProtectionSummary()
 }
 
-// causeFirst puts a swarm without a leader above backups, which wait for one.
+// causeFirst moves the unmet goal of a swarm without a leader to the front, if only backups precede it. Those backups
+// are waiting for the leader.
 func (p *planner) causeFirst() {
 	list := p.Plan.Unmet
 	lost := slices.IndexFunc(list, func(u Unmet) bool { return u.About == p.GoalLeader() })
@@ -140,8 +148,8 @@ func (p *planner) causeFirst() {
 	}
 }
 
-// expires bounds a plan that destroys and is no recovery's, and one that brings back what there was:
-// weeks later a service or a job of those days is to start for nobody.
+// expires sets Plan.Expires if the plan has a destructive step or restores swarm objects, unless the plan already has a
+// deadline, as a recovery does. A service or job from the time of the plan must not start unexpectedly weeks later.
 func (p *planner) expires() {
 	bounded := func(s Step) bool { return s.Destroys() || s.BringsObjects() }
 	if slices.ContainsFunc(p.Plan.Steps, bounded) && p.Plan.BegunUntil().IsZero() {

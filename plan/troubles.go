@@ -10,7 +10,8 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// findTroubles lists what is wrong with the applications now, and for which of that the apply will fail.
+// findTroubles sets Plan.Troubles to the current problems of services and containers, and marks those that will fail
+// the apply. It also completes Plan.GivenUp.
 func (p *planner) findTroubles() {
 	p.findGivenUp()
 	isOwnCommand := !p.In.Prune && len(p.In.Schedules) == 0 && p.In.Move.Stage == ""
@@ -30,7 +31,7 @@ func (p *planner) findTroubles() {
 	}
 }
 
-// forecastFinalCheck adds the problems that the check after the steps will find.
+// forecastFinalCheck adds to the plan the problems that the check after the last step is expected to find.
 func (p *planner) forecastFinalCheck() {
 	p.Plan.Applications = p.World.WithMissingShares(p.Plan.Applications)
 	if p.Plan.Recovery != nil || slices.ContainsFunc(p.Plan.Steps, Step.BringsObjects) {
@@ -41,13 +42,18 @@ func (p *planner) forecastFinalCheck() {
 	}
 }
 
+// hasBrokenRelease reports whether the service of f has crashed recently, or has an update that has not completed.
 func (p *planner) hasBrokenRelease(f health.Finding) bool {
 	a := p.Cluster.Workloads.Application(f.Name)
 	followsCrash := func(t state.PlannedTask) bool { return t.Crashes > 0 }
-	return a != nil && (f.HasCrashed || a.Update != "" || slices.ContainsFunc(a.Tasks, followsCrash))
+	if a == nil {
+		return false
+	}
+	return f.HasCrashed || a.Update != "" || slices.ContainsFunc(a.Tasks, followsCrash)
 }
 
-// mayEnd reports whether the plan is to end a trouble: it starts the service or container anew, or gives its data up.
+// mayEnd reports whether the plan may resolve the problem f, because it restores or restarts the service or container,
+// or gives up its data.
 func (p *planner) mayEnd(f health.Finding) bool {
 	if f.State == health.Differs && f.Debt != nil && p.restoresAllOf(f.Debt.AllFaults()) {
 		return true
@@ -67,19 +73,30 @@ func (p *planner) mayEnd(f health.Finding) bool {
 		if f.DirectoryFault != "" && slices.ContainsFunc(p.Plan.Steps, restoresDirectory) {
 			return true
 		}
-		movesHome := len(p.In.Files) == 0 // single files do not
+		movesHome := len(p.In.Files) == 0 // A restore of individual files does not change where the current data is.
 		isRestored := func(o Forecast) bool { return movesHome && o.Name == f.Name && o.Outcome == document.Restored }
-		return slices.ContainsFunc(p.Plan.Applications, isRestored) || !slices.ContainsFunc(f.Data, func(id string) bool { return !state.NamedBy(p.Plan.GivenUp, id) })
+		if slices.ContainsFunc(p.Plan.Applications, isRestored) {
+			return true
+		}
+		return !slices.ContainsFunc(f.Data, func(id string) bool { return !state.NamedBy(p.Plan.GivenUp, id) })
 	}
 	isStarted := func(s Step) bool {
-		return s.GivesScaleBack() && slices.Contains(s.Data.Services, f.Name) || s.RestoresData() && slices.Contains(s.DataRestore.Services, f.Name) ||
-			s.Await != nil && (s.Await.All || slices.Contains(s.Await.Services, f.Name))
+		if s.GivesScaleBack() && slices.Contains(s.Data.Services, f.Name) {
+			return true
+		}
+		if s.RestoresData() && slices.Contains(s.DataRestore.Services, f.Name) {
+			return true
+		}
+		return s.Await != nil && (s.Await.All || slices.Contains(s.Await.Services, f.Name))
 	}
 	isChanged := func(o Forecast) bool { return o.Name == f.Name && !o.Outcome.IsTrouble() }
-	return p.Plan.Move.IsCutOver() && f.State == health.Stopped || slices.ContainsFunc(p.Plan.Steps, isStarted) || slices.ContainsFunc(p.Plan.Applications, isChanged)
+	if p.Plan.Move.IsCutOver() && f.State == health.Stopped {
+		return true
+	}
+	return slices.ContainsFunc(p.Plan.Steps, isStarted) || slices.ContainsFunc(p.Plan.Applications, isChanged)
 }
 
-// restoresAllOf reports whether the plan restores a source of each fault, which ends that fault.
+// restoresAllOf reports whether the plan restores at least one source of each fault, which resolves that fault.
 func (p *planner) restoresAllOf(faults []state.Fault) bool {
 	restoresSource := func(fault state.Fault) bool {
 		return slices.ContainsFunc(p.Plan.Steps, func(s Step) bool {
@@ -90,12 +107,13 @@ func (p *planner) restoresAllOf(faults []state.Fault) bool {
 	return lists.Count(faults, restoresSource) == len(faults)
 }
 
-// findGivenUp adds the lost data that -exclude names in a recovery to those without which services are to run. Any
-// other flag, and any flag for data that a home still has, leaves the data as they are.
+// findGivenUp adds to Plan.GivenUp the lost data that -exclude names in a recovery, so that its services may run
+// without it. -exclude gives up nothing outside a recovery, nor data that still exists on the node where it belongs.
 func (p *planner) findGivenUp() {
 	given := p.Plan.GivenUp
 	if p.Plan.Recovery != nil {
-		excluded, atHome := slices.Clone(p.In.Exclude), p.World.DataAtHome(p.Plan)
+		excluded := slices.Clone(p.In.Exclude)
+		atHome := p.World.DataAtHome(p.Plan)
 		for _, f := range p.Plan.Applications {
 			isExcluded := state.NamedBy(p.In.Exclude, selection.ApplicationPrefix+f.Application) || state.NamedBy(p.In.Exclude, "service."+f.Name)
 			if f.Outcome == document.WithoutData {

@@ -1,11 +1,13 @@
 package document
 
-// Access is the ssh login that an authorize step gives to a schedule, or a revoke step takes from it.
-// If On is the step's own node, the step makes or removes the key itself.
+// Access is the SSH login that an authorize step grants to a schedule, or that a revoke step removes. If On is the
+// step's own node, the step creates or removes the schedule's key instead.
 type Access struct {
-	On      string `json:"on,omitempty"`      // the node with the schedule's key; empty if a revoke step leaves that host alone
-	From    string `json:"from,omitempty"`    // the address of that node, from which alone the key is accepted
-	Address string `json:"address,omitempty"` // at which the runs reach the step's node
-	Port    int    `json:"port,omitempty"`    // of its sshd
-	User    string `json:"user,omitempty"`    // whose authorized_keys has the line
+	// On is the node that holds the schedule's key. It is empty if a revoke step does not change that node.
+	On string `json:"on,omitempty"`
+	// From is the address of the schedule's node. The key is accepted only from this address.
+	From    string `json:"from,omitempty"`
+	Address string `json:"address,omitempty"` // Address is the address at which scheduled runs reach the step's node.
+	Port    int    `json:"port,omitempty"`    // Port is the SSH port of the step's node.
+	User    string `json:"user,omitempty"`    // User is the account whose authorized_keys file lists the key.
 }

@@ -1,25 +1,28 @@
 package document
 
-// ContainerWork is what a step does with a container outside the swarm.
+// ContainerWork describes what a step does with a standalone container.
 type ContainerWork struct {
-	Name string `json:"name"` // for the engine
-	// Start reports that it runs afterwards. One that a step stops is started by the resume step of its restore.
+	Name string `json:"name"` // Name is the container's name in Docker.
+	// Start reports that the container runs afterwards. If the step stops the container, the resume step of the same
+	// restore starts it again.
 	Start bool `json:"start,omitempty"`
 
-	// Of a restore-containers step.
+	// Only a restore-containers step sets the following fields.
 
-	Source string `json:"source,omitempty"` // its name in the backup, such as container.traefik@m1
-	Backup string `json:"backup,omitempty"` // the ID of the backup that has its definition
-	// Volumes has the names of the volumes that stand for its anonymous ones now, where they differ.
+	Source string `json:"source,omitempty"` // Source is the container's name in the backup, such as container.traefik@m1.
+	Backup string `json:"backup,omitempty"` // Backup is the ID of the backup that holds the container's definition.
+	// Volumes maps the names of the container's anonymous volumes to the volumes that hold their data now, where the
+	// names differ.
 	Volumes map[string]string `json:"volumes,omitempty"`
-	// LoadsImage reports that an earlier step loads its image from the backup.
+	// LoadsImage reports that an earlier step loads the container's image from the backup.
 	LoadsImage bool `json:"loads_image,omitempty"`
 }
 
-// ContainerAt is a container outside the swarm that a step waits for.
+// ContainerAt is a standalone container that a step waits for.
 type ContainerAt struct {
-	Name string `json:"name"` // for the engine
-	Node string `json:"node"` // the node's name in the configuration
-	// Unhealthy reports that its health check did not pass before either.
+	Name string `json:"name"` // Name is the container's name in Docker.
+	Node string `json:"node"` // Node is the name of the container's node in the configuration.
+	// Unhealthy reports that the container was not known to be healthy before the run, so its health check need not
+	// pass.
 	Unhealthy bool `json:"unhealthy,omitempty"`
 }

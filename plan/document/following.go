@@ -11,21 +11,23 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// FollowingBackup is a backup that the same apply plans and makes after the steps. It stops no manager, and deletes
-// no other backup.
+// FollowingBackup is a backup that the same apply plans and makes after the plan's steps. It stops no manager, and
+// deletes no other backup.
 type FollowingBackup struct {
-	Block string `json:"block"` // the backup block's label
-	// Only are the applications of a quick backup, as application.shop. It is absent for a backup of the whole block.
+	Block string `json:"block"` // Block is the label of the backup block.
+	// Only lists the applications of a quick backup, in the form application.shop. It is absent for a backup of the
+	// whole block.
 	Only []string `json:"only,omitempty"`
 }
 
-// FollowingBackups returns all backups that follow the steps.
+// FollowingBackups returns all backups that the same apply makes after the plan's steps.
 func (p *Plan) FollowingBackups() []FollowingBackup {
 	first := lists.Map(p.FirstBackups, func(block string) FollowingBackup { return FollowingBackup{Block: block} })
 	return append(first, p.RestoreBackups...)
 }
 
-// RevertedBy returns the parts that a plan restores, and that a later recovery would take from another backup.
+// RevertedBy returns the parts that plan p restores, and that a later recovery would take from a different backup.
+// Until these parts are backed up again, such a recovery would undo the restore.
 func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.RevertedPart) {
 	if p.Move != nil {
 		return nil
@@ -50,7 +52,7 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 		if mayKeepData := p.Recovery != nil && !d.Replace && !d.Gone; mayKeepData {
 			continue
 		}
-		if _, into := state.SplitRenamed(d.Name); into != "" { // no backup has these data in their new place
+		if _, into := state.SplitRenamed(d.Name); into != "" { // No backup has this data under its new name.
 			for _, target := range lists.Filter(c.Sources.All, s.restoresInto) {
 				add(state.RevertedPart{ID: target.ID()}, "")
 			}
@@ -67,16 +69,17 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 			part.From = d.Backup
 		}
 		if id, node, hasNode := strings.Cut(part.ID, "@"); hasNode && s.fillsHome(c, id) {
-			if part.ID = id; part.From != "" {
+			part.ID = id
+			if part.From != "" {
 				part.From += "@" + node
 			}
-			add(part, "") // even the restored backup has other data under the home's name
+			add(part, "") // Even the restored backup has other data under the name without a node.
 			continue
 		}
 		isSamePart := func(earlier state.RevertedPart) bool { return earlier.ID == part.ID }
 		mixesRestores := s.Kind == RestoreFiles && slices.ContainsFunc(c.Sources.RevertedParts(now), isSamePart)
 		if mixesRestores || s.changesNode(c.Membership, c.History.RecoveryBackupOf(part.ID, now), part.ID) {
-			add(part, "") // not even the restored backup has this state
+			add(part, "") // Not even the restored backup has this state.
 			continue
 		}
 		add(part, d.Backup)
@@ -84,27 +87,36 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 	return parts
 }
 
-// changesNode reports whether a step restores a source on another node than a recovery from a backup would. b may be nil.
+// changesNode reports whether the step restores the source id to a different node than a recovery from backup b would.
+// b may be nil.
 func (s Step) changesNode(membership *cluster.Membership, b *state.Backup, id string) bool {
 	if b == nil || s.Kind != RestoreVolume {
 		return false
 	}
 	held := b.Source(id)
-	return held.Found && !held.Shared && held.Dump == nil && membership.Successor(held.Node, held.NodeID) != membership.Node(s.Node)
+	if !held.Found || held.Shared || held.Dump != nil {
+		return false
+	}
+	return membership.Successor(held.Node, held.NodeID) != membership.Node(s.Node)
 }
 
-// replacesNested reports whether a step restores a nested source from a backup that has it inside another source.
+// replacesNested reports whether the step overwrites the nested source as a part of an enclosing directory, because the
+// restored backup stores it inside that directory.
 func (s Step) replacesNested(source *cluster.Source) bool {
 	d := s.DataRestore
-	if s.Kind != RestoreVolume || d.Path == "" || source.Layout == nil || source.Layout.Outer == "" {
+	if s.Kind != RestoreVolume || d.Path == "" {
+		return false
+	}
+	if source.Layout == nil || source.Layout.Outer == "" {
 		return false
 	}
 	isOwnCopy := d.Inside == nil && d.Path == source.Path
 	return !isOwnCopy && state.Within(source.Path, d.Path) && !state.WithinAny(source.Path, d.Nested)
 }
 
-// fillsHome reports whether a step restores into the copy that has a plain name afterwards. A complete restore makes
-// the node of a service that is away the home of its data.
+// fillsHome reports whether the step restores into the copy that holds the current data of the source id afterwards,
+// and so is named without a node. If a service runs on another node than its data, a complete restore to that node
+// makes it the new home of the data.
 func (s Step) fillsHome(c *cluster.Cluster, id string) bool {
 	away := c.Homes.MisplacedOn(id)
 	movesHome := s.Kind == RestoreVolume && away != nil && away.Declared.Name == s.Node
@@ -112,14 +124,14 @@ func (s Step) fillsHome(c *cluster.Cluster, id string) bool {
 	return movesHome || slices.ContainsFunc(c.Sources.All, isHome)
 }
 
-// restoresInto reports whether a step puts data into a source's volume or directory.
+// restoresInto reports whether the step writes data into the volume or directory of source.
 func (s Step) restoresInto(source *cluster.Source) bool {
 	isVolume := source.Volume != "" && source.Volume == s.DataRestore.Volume
 	isDirectory := source.Path != "" && s.DataRestore.Path != "" && state.Within(s.DataRestore.Path, source.Path)
 	return source.Node == s.Node && (isVolume || isDirectory)
 }
 
-// CompletelyRestored returns the applications and sources that a plan restores as a whole, as -only names them.
+// CompletelyRestored returns the applications and sources that the plan restores in full, in the notation of -only.
 func (p *Plan) CompletelyRestored() (parts []string) {
 	isExclusion := func(flag string) bool { return strings.HasPrefix(flag, "-exclude") }
 	if r := p.Rollback; r != nil && !slices.ContainsFunc(r.Parts, isExclusion) {

@@ -8,41 +8,45 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// StoreReturn says that members of a store on several nodes start with the data of a backup, or empty.
+// StoreReturn describes a replicated database of which some members start with the data of a backup, or empty.
 type StoreReturn struct {
-	Store       string `json:"store"`                 // in words, such as Redis of shop
-	Kind        string `json:"kind,omitempty"`        // such as redis; absent for a store that only its label names
-	Application string `json:"application,omitempty"` // of the first member that returns
-	Backup      string `json:"backup"`                // the ID of the backup that shows its members
-	// Returning are the members that get older data, or none.
+	Store string `json:"store"` // Store describes the replicated database for people, such as "Redis of shop".
+	// Kind is the kind of database, such as redis. It is absent if only a label identifies the database.
+	Kind        string `json:"kind,omitempty"`
+	Application string `json:"application,omitempty"` // Application is the application of the first member in Returning.
+	Backup      string `json:"backup"`                // Backup is the ID of the backup that lists the members.
+	// Returning are the members that start with older data, or with none.
 	Returning []StoreMember `json:"returning"`
-	// Living are the members that run on with their own data.
+	// Living are the members that keep running with their current data, and that the returning members may affect.
 	Living []StoreMember `json:"living,omitempty"`
-	// Unaffected are the living members that the returning ones can't change. The run only asks them.
+	// Unaffected are the running members that the returning members can't change. The run only queries their state.
 	Unaffected []StoreMember `json:"unaffected,omitempty"`
-	// BackupBlock is the block by which the living members are backed up before the first step. It is absent where they are not.
+	// BackupBlock is the backup block with which the running members are backed up before the first step. It is absent
+	// if they are not backed up.
 	BackupBlock string `json:"backup_block,omitempty"`
 }
 
-// Members returns all members that the run asks.
+// Members returns the returning, living and unaffected members. The run queries the state of all of them.
 func (s StoreReturn) Members() []StoreMember {
 	return slices.Concat(s.Returning, s.Living, s.Unaffected)
 }
 
-// StoreMember is a member as its backup describes it, with its data.
+// StoreMember is one member of a replicated database, together with its data.
 type StoreMember struct {
-	Member      state.Membership `json:"member"`                // at the time of the backup
-	Source      string           `json:"source"`                // the ID of its data
-	Node        string           `json:"node"`                  // that has them, or gets them
-	Application string           `json:"application,omitempty"` // of its service
+	Member state.Membership `json:"member"` // Member is the member's service and role at the time of the backup.
+	Source string           `json:"source"` // Source is the ID of the member's volume or directory.
+	Node   string           `json:"node"`   // Node is the node that has or gets the member's data.
+	// Application is the application to which the member's service belongs.
+	Application string `json:"application,omitempty"`
 }
 
-// MemberServices returns the names of the services of some members, sorted.
+// MemberServices returns the sorted names of the members' services, without duplicates.
 func MemberServices(members []StoreMember) []string {
 	return lists.Set(lists.Map(members, func(m StoreMember) string { return m.Member.Service }))
 }
 
-// CopyIn returns the member's data in a later backup, nil for none. Their ID may name another node by then.
+// CopyIn returns the member's data in the later backup b, or nil if b does not hold it. The source's ID may name a
+// different node in b.
 func (m StoreMember) CopyIn(b *state.Backup) *state.BackupData {
 	name, _, _ := strings.Cut(m.Source, "@")
 	return lists.Pointer(b.Data, func(d *state.BackupData) bool {

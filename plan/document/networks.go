@@ -8,13 +8,14 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Connection is a service or a container that returns to the network of a restored application.
+// Connection is a service or container that is reconnected to a network of a restored application.
 type Connection struct {
-	For        string           `json:"for"`        // the restored application
-	Attachment state.Attachment `json:"attachment"` // as in the backup, on the node that has the container now
+	For string `json:"for"` // For is the name of the restored application.
+	// Attachment is the network attachment from the backup, with the node that has the container now.
+	Attachment state.Attachment `json:"attachment"`
 }
 
-// Command returns the docker command that makes the connection.
+// Command returns the docker command that connects the service or container to the network.
 func (c Connection) Command() string {
 	a := c.Attachment
 	if a.Node == "" {

@@ -11,7 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// ExpectedResult returns how an apply of the plan ends if all its steps succeed.
+// ExpectedResult returns the result that applying the plan has if all its steps succeed.
 func (p *Plan) ExpectedResult() outcome.Result {
 	lacksRecord := func(u cluster.Unmet) bool { return u.Code == diag.RecordUnusable && !u.IsFollowUp }
 	return outcome.Decide(outcome.Facts{
@@ -23,7 +23,7 @@ func (p *Plan) ExpectedResult() outcome.Result {
 	})
 }
 
-// omittedSources returns the sources that the plan's backups will lack.
+// omittedSources returns the sources that will be missing from the backups that the plan makes.
 func (p *Plan) omittedSources() (omitted []outcome.Source) {
 	for _, step := range p.Steps {
 		if step.Kind != ArchiveData || step.Data == nil {
@@ -49,7 +49,8 @@ func (p *Plan) unrestoredParts() []string {
 	return parts
 }
 
-// expectedWorkloads returns the current problems that no step ends, and those that the steps lead to.
+// expectedWorkloads returns the expected state after the plan of each service and container that has a problem now, is
+// affected by the steps, or restarts slowly.
 func (p *Plan) expectedWorkloads() (workloads []outcome.Workload) {
 	for _, t := range p.Troubles {
 		workloads = append(workloads, p.afterTrouble(t))
@@ -59,7 +60,7 @@ func (p *Plan) expectedWorkloads() (workloads []outcome.Workload) {
 	}
 	for _, step := range lists.Filter(p.Steps, func(s Step) bool { return s.Await != nil }) {
 		likelihood := outcome.Possible
-		if step.Await.All { // the delay has begun
+		if step.Await.All { // The restart delay has already begun.
 			likelihood = outcome.Likely
 		}
 		for _, name := range lists.Filter(step.Await.SlowToRestart, func(name string) bool { return !p.MayForce(name) }) {
@@ -69,6 +70,7 @@ func (p *Plan) expectedWorkloads() (workloads []outcome.Workload) {
 	return workloads
 }
 
+// afterTrouble returns the expected state after the plan of a workload that has the problem t now.
 func (p *Plan) afterTrouble(t Trouble) outcome.Workload {
 	w := outcome.Workload{Name: t.Name, Blame: health.Itself}
 	mayComeUp := t.State == string(health.Starting) || t.State == string(health.Crashes)
@@ -77,24 +79,28 @@ func (p *Plan) afterTrouble(t Trouble) outcome.Workload {
 		w.Blame, w.Likelihood = health.Requeen, outcome.Likely
 	case t.Fails:
 		w.Blame = health.Requeen
-	case (mayComeUp || t.HasCrashed) && (t.Code == diag.ServicesDown || p.waitFor(t.Name) != nil): // nobody knows whether the steps end the cause
+	case (mayComeUp || t.HasCrashed) && (t.Code == diag.ServicesDown || p.waitFor(t.Name) != nil):
+		// It is unknown whether the steps remove the cause.
 		w.Blame, w.Likelihood = health.Requeen, outcome.Possible
 	}
 	return w
 }
 
+// afterForecast returns the expected state after the plan of the workload with the forecast f.
 func (p *Plan) afterForecast(f Forecast) outcome.Workload {
-	w, wait := outcome.Workload{Name: f.Name, Blame: health.Itself}, p.waitFor(f.Name)
+	w := outcome.Workload{Name: f.Name, Blame: health.Itself}
+	wait := p.waitFor(f.Name)
 	isDown := (f.Outcome == Waits || f.Outcome == NoNode) && len(f.After) == 0
 	switch {
 	case f.Outcome == WithoutData && !p.givesUp(f.Data):
-		if w.Blame = health.Data; f.MayKeepData {
+		w.Blame = health.Data
+		if f.MayKeepData {
 			w.Likelihood = outcome.Possible
 		}
 	case isDown && f.Outcome == NoNode && !p.givesUp(f.Data) && p.recovers(f.Name):
 		w.Blame = health.Requeen
 	case wait == nil, wait.All && f.Outcome == Waits:
-	case isDown && !wait.All: // that wait accepts a service whose node is declared as drained
+	case isDown && !wait.All: // A wait for all services accepts one whose node is declared as drained.
 		w.Blame = health.Requeen
 	case isDown, f.Outcome == MayNotRun:
 		w.Blame, w.Likelihood = health.Requeen, outcome.Possible
@@ -102,20 +108,24 @@ func (p *Plan) afterForecast(f Forecast) outcome.Workload {
 	return w
 }
 
-// waitFor returns the wait of a step for a service or container, or nil.
+// waitFor returns the ServiceWait of the first step that waits for the named service or container, or nil if no step
+// does.
 func (p *Plan) waitFor(name string) *ServiceWait {
 	isContainer := func(c ContainerAt) bool { return c.Name == name }
 	return lists.Find(p.Steps, func(s Step) bool {
-		return s.Await != nil &&
-			(s.Await.All || slices.Contains(s.Await.Services, name) || slices.ContainsFunc(s.Await.Containers, isContainer))
+		if s.Await == nil {
+			return false
+		}
+		return s.Await.All || slices.Contains(s.Await.Services, name) || slices.ContainsFunc(s.Await.Containers, isContainer)
 	}).Await
 }
 
-// recovers reports whether the plan's recovery is to start a service again.
+// recovers reports whether the plan's recovery is expected to start the service again, because it was running before.
 func (p *Plan) recovers(service string) bool {
 	return slices.ContainsFunc(p.Services, func(s ServiceForecast) bool { return s.Name == service && s.Ran })
 }
 
+// givesUp reports whether the plan accepts the loss of every source in data.
 func (p *Plan) givesUp(data []string) bool {
 	return !slices.ContainsFunc(data, func(id string) bool { return !state.NamedBy(p.GivenUp, id) })
 }

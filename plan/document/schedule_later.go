@@ -1,11 +1,12 @@
 package document
 
-// LaterSchedule is a schedule that follows a recovery or the replacement of a host. requeen apply plans it
-// once the swarm is back, and leaves it alone if it is in place.
+// LaterSchedule is a backup schedule that is installed after a recovery or the replacement of a host. requeen apply
+// plans it once the swarm is running again, and changes nothing if it is already installed.
 type LaterSchedule struct {
-	Backup string `json:"backup"` // the backup block's label
-	Node   string `json:"node"`   // whose host gets the timer
-	// LacksData reports that not all data of the block come back. The schedule then waits for a backup of the data.
+	Backup string `json:"backup"` // Backup is the label of the backup block.
+	Node   string `json:"node"`   // Node is the node on whose host the timer is installed.
+	// LacksData reports that the plan does not restore all data of the block. The schedule is then not installed until
+	// that data has been backed up.
 	LacksData bool   `json:"lacks_data,omitempty"`
-	Text      string `json:"text"` // what is installed, for people
+	Text      string `json:"text"` // Text describes for people what is installed.
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Purpose returns what the step is for. The plan file does not say it: it follows from the
-// kind, and from what the step belongs to.
+// Purpose returns what the step is for. The plan file does not store the purpose: it is derived from the step's kind,
+// and from the backup, recovery or restore to which the step belongs.
 func (s Step) Purpose() Purpose {
 	possible := kinds[s.Kind].purposes
 	switch {
@@ -28,96 +28,109 @@ func (s Step) Purpose() Purpose {
 	return ForBackup
 }
 
-// OfRecovery reports whether the step belongs to the plan's recovery, whatever it is for: one that makes
-// a backup at its end does.
+// OfRecovery reports whether the step belongs to the plan's recovery, whatever its purpose. That includes the steps of
+// a backup at the end of the recovery.
 func (s Step) OfRecovery() bool { return s.Recovery != "" }
 
-// RestoresData reports whether the step is a part of putting applications' data back.
+// RestoresData reports whether the step belongs to a restore of application data.
 func (s Step) RestoresData() bool { return s.DataRestore != nil }
 
-// RestoresSource reports whether the step brings a volume, a directory or an image back.
+// RestoresSource reports whether the step restores a volume, directory, dump or image.
 func (s Step) RestoresSource() bool { return s.Kind == RestoreVolume || s.Kind == LoadImage }
 
-// Shapes reports whether the step is for the cluster's shape: it changes it, or has what
-// is declared up again.
+// Shapes reports whether the step changes the cluster's nodes or settings to match the configuration, or brings a
+// declared node back up.
 func (s Step) Shapes() bool { return s.Purpose() == ForShape }
 
-// ChangesPlacement reports whether the step changes on which nodes services may run.
+// ChangesPlacement reports whether the step changes the nodes on which services may run.
 func (s Step) ChangesPlacement() bool {
-	return s.Shapes() && !s.BringsBack() && s.Kind != UpdateSwarm && !s.Kind.Judges()
+	if !s.Shapes() || s.BringsBack() {
+		return false
+	}
+	return s.Kind != UpdateSwarm && !s.Kind.Judges()
 }
 
-// Schedules reports whether the step is for a schedule on a host. It changes nothing of
-// the swarm.
+// Schedules reports whether the step manages a backup schedule on a host. Such a step does not change the swarm.
 func (s Step) Schedules() bool { return s.Purpose() == ForSchedule }
 
-// BringsObjects reports whether the step brings single objects of a backup back.
+// BringsObjects reports whether the step restores individual swarm objects, such as services or secrets, from a backup.
 func (s Step) BringsObjects() bool { return s.Purpose() == ForObjects }
 
-// OnRepository reports whether the step is on a repository, and on no node.
+// OnRepository reports whether the step acts only on a repository, and not on a node.
 func (s Step) OnRepository() bool { return s.Purpose() == ForKeeping }
 
-// GivesScaleBack reports whether the step gives services the scale that an interrupted run has taken.
+// GivesScaleBack reports whether the step restores the replica counts of services that an interrupted run scaled to 0.
 func (s Step) GivesScaleBack() bool { return s.Kind == Resume && s.Data != nil && s.Backup == "" }
 
-// BeginsBackup reports whether a new backup of the swarm begins on a host with the step.
+// BeginsBackup reports whether the step is the first one of a new backup of the swarm's state on a manager.
 func (s Step) BeginsBackup() bool {
-	return s.Run == "" && (s.Kind == Stop || s.Kind == Archive && s.Live)
+	if s.Run != "" {
+		return false
+	}
+	return s.Kind == Stop || s.Kind == Archive && s.Live
 }
 
-// Writes reports whether the step needs the lock of its repository: it stores or removes
-// there, leads to that, or removes from a host what another run may be storing. What only
-// reads a backup, or brings an engine back, does not.
+// Writes reports whether the step needs the lock of its repository. That is so if it stores or deletes there, prepares
+// for that, or removes from a host what another run may be storing. Steps that only read a backup or restart Docker
+// need no lock.
 func (s Step) Writes() bool { return s.Repository != "" && kinds[s.Kind].writes }
 
-// MayRunUnreviewed reports whether a schedule may run the step, though nobody has read
-// the plan: a declared backup needs it, of the swarm or of its applications' data.
+// MayRunUnreviewed reports whether a scheduled run may execute the step although nobody has reviewed the plan. That
+// applies to non-destructive steps that a declared backup of the swarm or of application data needs.
 func (s Step) MayRunUnreviewed() bool {
-	return (s.Purpose() == ForBackup || s.Purpose() == ForKeeping) && s.Risk != Destructive && kinds[s.Kind].unreviewed
+	isForBackups := s.Purpose() == ForBackup || s.Purpose() == ForKeeping
+	return isForBackups && s.Risk != Destructive && kinds[s.Kind].unreviewed
 }
 
-// touchesQuorum reports whether the step runs in turn with all others that touch the
-// quorum. A worker that joins is no part of it.
+// touchesQuorum reports whether the step affects the managers' quorum. Such steps run one at a time. The join of a
+// worker does not affect the quorum.
 func (s Step) touchesQuorum() bool {
 	return kinds[s.Kind].quorum && (s.Kind.Effect() != NodeJoins || s.Role() != state.RoleWorker)
 }
 
-// Destroys tells whether a step needs more than that nobody minds it: what it replaces
-// or removes can be missed. Data that are put into a place count also where nothing is
-// there now: something may be when the step runs.
+// Destroys reports whether the step replaces or removes something that could be missed, and so needs an explicit
+// approval. A restore that may replace data counts even if its destination is empty now, because it may have data when
+// the step runs.
 func (s Step) Destroys() bool {
-	return s.Risk == Destructive || s.Kind == RestoreVolume && s.DataRestore != nil && s.DataRestore.Replace
+	if s.Risk == Destructive {
+		return true
+	}
+	return s.Kind == RestoreVolume && s.DataRestore != nil && s.DataRestore.Replace
 }
 
-// Replaces tells whether something is another one once the step has begun, so that the
-// only way is on: a recovery sets state aside, swaps a directory, makes the new cluster
-// or lets a host join. What a recovery prepares, holds and saves before can be undone.
+// Replaces reports whether the step is a point of no return, after whose start the run can only be continued. That
+// applies to destructive steps, and to recovery steps that set state aside, swap a directory, create the new cluster or
+// join a host. The preparations of a recovery before those steps can be undone.
 func (s Step) Replaces() bool {
 	return s.Destroys() || s.OfRecovery() && kinds[s.Kind].replaces
 }
 
-// Replaced tells whether a run of the plan has begun to replace or destroy anything,
-// going by the steps that its journal says were intended. Until then an approval, the
-// plan's age and what has changed since count as for a plan of which nothing ran.
+// Replaced reports whether a run of the plan has begun to replace or destroy anything. intended lists the IDs of the
+// steps that the run's journal records as begun. Until then, the approval, the plan's age and changes to the cluster
+// are judged as if no step had run.
 func (p *Plan) Replaced(intended []int) bool {
 	return slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Replaces() && slices.Contains(intended, s.ID) })
 }
 
-// KeepsSwarm tells whether a run has begun to replace a swarm by a restore that was asked for, and has
-// stopped managers at most: while the others are a quorum that swarm can be kept.
+// KeepsSwarm reports whether a run has begun a requested restore of the swarm, but has at most stopped managers so far.
+// The existing swarm can still be kept while its other managers form a quorum. intended lists the IDs of the begun
+// steps.
 func (p *Plan) KeepsSwarm(intended []int) bool {
-	return p.Recovery != nil && p.Recovery.Asked && p.Replaced(intended) && !slices.ContainsFunc(p.Steps, func(s Step) bool {
+	if p.Recovery == nil || !p.Recovery.Asked || !p.Replaced(intended) {
+		return false
+	}
+	return !slices.ContainsFunc(p.Steps, func(s Step) bool {
 		return s.OfRecovery() && (s.Kind == Restore || s.Kind == Init) && slices.Contains(intended, s.ID)
 	})
 }
 
-// Creates reports whether the plan makes a new swarm of empty hosts. It has no SwarmID then.
+// Creates reports whether the plan creates a new swarm from empty hosts. Such a plan has no SwarmID.
 func (p *Plan) Creates() bool {
 	return len(p.Steps) > 0 && p.Steps[0].Kind == Init && !p.Steps[0].OfRecovery()
 }
 
-// Opened tells whether a recovery or restore of data is the plan's own, and not one that
-// was cut before and that the plan goes on with: its ID begins with when it was planned.
+// Opened reports whether the recovery or data restore with the given ID was started by this plan, as opposed to an
+// interrupted one that the plan continues. The ID begins with the time of the plan that started it.
 func (p *Plan) Opened(id string) bool {
 	return strings.HasPrefix(id, p.PlannedAt.UTC().Format(state.IDTime))
 }

@@ -2,24 +2,26 @@ package document
 
 import "strings"
 
-// TaskKind says how much a task matters.
+// TaskKind is the importance of a Task that a run leaves to the user.
 type TaskKind string
 
-// The kinds of tasks.
+// These are the kinds of tasks.
 const (
-	TaskMissing  TaskKind = "missing"  // a part is not back, so the run fails
-	TaskRequired TaskKind = "required" // the run succeeds, but its result is incomplete or does not last without the task
+	TaskMissing  TaskKind = "missing"  // Something was not restored, so the run fails.
+	TaskRequired TaskKind = "required" // The run succeeds, but its result is incomplete or does not last without the task.
 	TaskOptional TaskKind = "optional"
 )
 
-// Task is work that a run leaves to the user. The run's last lines list it.
+// Task is work that a run leaves to the user. The run lists its tasks at the end of its output.
 type Task struct {
-	Kind        TaskKind `json:"kind"`               // missing, required or optional
-	Instruction string   `json:"instruction"`        // the remedy without its commands
-	Commands    string   `json:"commands,omitempty"` // one on each line, without placeholders
+	Kind        TaskKind `json:"kind"`        // Kind is missing, required or optional.
+	Instruction string   `json:"instruction"` // Instruction is the remedy without its commands.
+	// Commands holds the commands to run, one per line and without placeholders.
+	Commands string `json:"commands,omitempty"`
 }
 
-// AsTask returns the hazard with its remedy as the instruction of a task. The remedy then ends with the commands.
+// AsTask returns a copy of the hazard with a Task of the given kind, whose instruction is the hazard's remedy. The
+// commands are stored in the task, and appended to the remedy.
 func (h Hazard) AsTask(kind TaskKind, commands ...string) Hazard {
 	h.Task = Task{Kind: kind, Instruction: h.Remedy, Commands: strings.Join(commands, "\n")}
 	if len(commands) > 0 {
@@ -29,7 +31,7 @@ func (h Hazard) AsTask(kind TaskKind, commands ...string) Hazard {
 	return h
 }
 
-// Tasks returns the hazards that are tasks of the given kinds, in the order of those kinds.
+// Tasks returns the hazards that have a task of one of the given kinds, in the order of those kinds.
 func Tasks(hazards []Hazard, kinds ...TaskKind) (tasks []Hazard) {
 	for _, kind := range kinds {
 		for _, h := range hazards {

@@ -12,38 +12,44 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Trouble is a service, or a container outside the swarm, that is not as it should be.
+// Trouble is a current problem of a service or a standalone container.
 type Trouble struct {
-	Name string `json:"name"`           // of the service or container
-	Node string `json:"node,omitempty"` // of a container
+	Name string `json:"name"`           // Name is the name of the service or container.
+	Node string `json:"node,omitempty"` // Node is the node of a standalone container. It is absent for a service.
 	// State is waits, update_stuck, short, crashes, given_up, stopped, starting, differs or without_data.
-	State  string `json:"state"`
-	Code   string `json:"code"`             // an RQ code
-	Text   string `json:"text"`             // in sentences, the first without its subject
-	Remedy string `json:"remedy,omitempty"` // ends with the thing to type
-	// IfDisposable says how to mark the data that a service runs without as disposable.
+	State string `json:"state"`
+	Code  string `json:"code"` // Code is the problem's RQ code.
+	// Text describes the problem in sentences. The first sentence omits its subject, which is Name.
+	Text   string `json:"text"`
+	Remedy string `json:"remedy,omitempty"` // Remedy explains how to fix the problem, and ends with the command to run.
+	// IfDisposable explains how to mark the service's missing data as disposable.
 	IfDisposable string `json:"if_disposable,omitempty"`
-	// GiveUp is the command that gives it up on purpose, where it fails an apply.
+	// GiveUp is the command that deliberately accepts the problem. It is set only if the problem fails an apply.
 	GiveUp string `json:"give_up,omitempty"`
 	// HasCrashed reports that recent tasks have failed, or that an update has not completed.
 	HasCrashed bool `json:"has_crashed,omitempty"`
-	// Fails reports that an apply ends with status 1 for it. In a plan, it is absent if a step is to end the trouble.
+	// Fails reports that an apply exits with status 1 because of the problem. In a plan, it is absent if a step is
+	// expected to fix the problem.
 	Fails bool `json:"fails,omitempty"`
 }
 
-// IsTrouble reports whether a finding is worth a line. A task that is starting is so only if it is owed, or takes long.
+// IsTrouble reports whether a health finding should be shown as a problem. A task that is starting counts only if an
+// earlier run left a pending check for it, or if it takes long.
 func IsTrouble(f health.Finding) bool {
 	isPassing := f.State == health.Starting && !f.IsLasting || f.IsInOtherHands
-	return f.Fails() || f.Blame() != health.Nobody && f.State != health.Idle && !isPassing
+	if f.Fails() {
+		return true
+	}
+	return f.Blame() != health.Nobody && f.State != health.Idle && !isPassing
 }
 
-// TroubleOf returns a finding as plans and the end of a run show it.
+// TroubleOf converts a health finding to the Trouble that plans and the end of a run show.
 func TroubleOf(f health.Finding) Trouble {
 	t := Trouble{Name: health.Finding{Name: f.Name}.Subject(), Node: f.Node, State: string(f.State), Code: diag.ServiceWontRun, Text: f.Text(), Remedy: f.Remedy, Fails: f.Fails()}
 	switch {
 	case f.State == health.WithoutData:
 		t.Code, t.IfDisposable = diag.DataLeftBehind, state.DisposableAdvice(f.Data...)
-	case f.State == health.Waits || f.Fails() && f.Debt.MayWait && f.Unplaced > 0:
+	case f.State == health.Waits, f.Fails() && f.Debt.MayWait && f.Unplaced > 0:
 		t.Code = diag.ServiceWaits
 	case f.Fails():
 		t.Code = diag.ServicesDown
@@ -54,19 +60,19 @@ func TroubleOf(f health.Finding) Trouble {
 	return t
 }
 
-// OpenGoals returns the unmet goals for which an apply fails whatever the applications do. Whether a service has its
-// data, and whether the state record is usable, is judged after the steps.
+// OpenGoals returns the unmet goals that fail an apply regardless of the applications' state. Goals about a service's
+// data and about the state record are left out, because they are judged after the steps.
 func (p *Plan) OpenGoals() []cluster.Unmet { return outcome.OpenGoals(p.Unmet) }
 
-// WillFail reports whether an apply of the plan ends with status 1, even if all its steps succeed.
+// WillFail reports whether applying the plan exits with status 1 even if all its steps succeed.
 func (p *Plan) WillFail() bool { return p.ExpectedResult().Fails() }
 
-// AnyFails reports whether an apply fails for one of some troubles.
+// AnyFails reports whether any problem in list fails an apply.
 func AnyFails(list []Trouble) bool {
 	return slices.ContainsFunc(list, func(t Trouble) bool { return t.Fails })
 }
 
-// TroubleWords names some troubles in a clause.
+// TroubleWords returns a clause that names the services and containers in list, and summarises what is wrong with them.
 func TroubleWords(list []Trouble) string {
 	names := words.Few(lists.Map(list, func(t Trouble) string { return t.Name }), 4)
 	if !slices.ContainsFunc(list, func(t Trouble) bool { return t.State != string(health.Waits) || t.Fails }) {

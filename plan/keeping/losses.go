@@ -9,19 +9,23 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// retainBeforeLosses marks the backups from before a recent change of data, and from before a loss whose alarm lasts.
+// retainBeforeLosses sets InUse on the items that retention must keep: the last backup before a recent change of data,
+// and the last backup before a data loss that is still unresolved. It ignores losses of the sources in forget. A backup
+// in misdated does not count as a newer copy.
 func retainBeforeLosses(items []retention.Item, backups []*state.Backup, forget, misdated []string, now time.Time) {
 	reasons, hasNewer, lostSince := map[string]string{}, map[string]bool{}, map[string]string{}
-	for _, b := range slices.SortedFunc(slices.Values(backups), func(a, b *state.Backup) int { return b.TakenAt.Compare(a.TakenAt) }) {
+	newestFirst := func(a, b *state.Backup) int { return b.TakenAt.Compare(a.TakenAt) }
+	for _, b := range slices.SortedFunc(slices.Values(backups), newestFirst) {
 		for _, c := range b.Changes {
 			if now.Before(c.RetainedUntil()) {
 				reasons[c.Before] = "the last before " + c.Source + " was " + c.Kind + ", until " + c.RetainedUntil().Format(time.DateOnly)
 			}
 		}
 		for _, d := range b.Data {
-			isOpen := !hasNewer[d.ID()] || lostSince[d.ID()] == b.ID // the copy before one loss may have another
+			isOpen := !hasNewer[d.ID()] || lostSince[d.ID()] == b.ID // The copy before one loss may record an earlier loss.
 			if d.LostSince != "" && isOpen && !slices.Contains(forget, d.ID()) {
-				reasons[d.LostSince], lostSince[d.ID()] = "the last before "+d.ID()+" lost data", d.LostSince
+				reasons[d.LostSince] = "the last before " + d.ID() + " lost data"
+				lostSince[d.ID()] = d.LostSince
 			}
 			hasNewer[d.ID()] = hasNewer[d.ID()] || !d.Missing && !slices.Contains(misdated, b.ID)
 		}

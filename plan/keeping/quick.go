@@ -10,10 +10,14 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// judgeQuick judges a block's quick backups. The keep rules do not see them, so they push no other backup out.
+// judgeQuick decides for each of a block's quick backups whether it is kept. The keep rules ignore quick backups, so
+// that they never displace a regular backup.
 func judgeQuick(m cluster.Measure, l lineage.Lineage, list []state.Backup, forget []string) (verdicts []retention.Verdict) {
 	for _, b := range list {
-		if b.Kind != state.KindQuick || b.Backup != m.Block || b.Cluster != m.Cluster || b.SwarmID != m.SwarmID {
+		if b.Kind != state.KindQuick || b.Backup != m.Block {
+			continue
+		}
+		if b.Cluster != m.Cluster || b.SwarmID != m.SwarmID {
 			continue
 		}
 		v := retention.Verdict{ID: b.ID, At: b.TakenAt, Keep: true}
@@ -37,7 +41,8 @@ func judgeQuick(m cluster.Measure, l lineage.Lineage, list []state.Backup, forge
 	return verdicts
 }
 
-// lastCopies returns the sources of a quick backup of which no newer regular one has as good a copy.
+// lastCopies returns the IDs of the sources in the backup quick for which no newer regular backup has an equally good
+// copy.
 func lastCopies(m cluster.Measure, l lineage.Lineage, list []state.Backup, quick *state.Backup, forget []string) []string {
 	return slices.DeleteFunc(cluster.HeldBy(quick, forget), func(id string) bool {
 		return slices.ContainsFunc(list, func(o state.Backup) bool {

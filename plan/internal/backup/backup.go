@@ -18,8 +18,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// How long steps may take, their waits included. The copy's is the node's
-// down_max: then its host starts the engine by itself.
+// These timeouts limit the steps of a backup, including their waits. Copying a stopped manager's state is limited by
+// the node's down_max instead, after which the host starts Docker by itself.
 const (
 	stopTimeout    = 60 * time.Second
 	verifyTimeout  = 3600 * time.Second
@@ -28,6 +28,7 @@ const (
 	copyLiveTimeout = 300 * time.Second
 )
 
+// downMax returns for how long Docker may stay stopped on node n during a backup.
 func downMax(n *cluster.Node) time.Duration {
 	if n.Declared.Engine.DownMax > 0 {
 		return n.Declared.Engine.DownMax
@@ -35,26 +36,31 @@ func downMax(n *cluster.Node) time.Duration {
 	return schema.DefaultDownMax
 }
 
-// isLive reports whether the engine runs on while its state is copied.
+// isLive reports whether the backup copies the swarm's state while Docker keeps running.
 func isLive(n *cluster.Need) bool { return n.Block.Consistency == schema.ConsistencyLive }
 
-// backupSteps are a new backup's steps on the chosen manager.
+// backupSteps adds the steps that copy, verify and store the swarm's state on the chosen manager.
 func (p *Planner) backupSteps(n *cluster.Need, c choice) {
 	node, name := c.voter.Node, c.voter.Node.Declared.Name
 	live := isLive(n)
 	step := func(kind document.Kind, risk document.Risk, timeout time.Duration, reason string) {
 		s := document.Step{Kind: kind, Backup: n.Block.Name, Repository: n.Block.Repository, Risk: risk, TimeoutSeconds: draft.Seconds(timeout), Live: live}
 		if kind == document.Verify {
-			s.Only, s.Quick, s.AfterRestore = n.Only(), len(n.Quick) > 0, p.In.AfterRestore
-			if s.StoredContainers = includedContainers(p.Cluster.Sources.StandaloneContainersOf(n.Block), n.Quick); len(s.StoredContainers) > 0 {
+			s.Only = n.Only()
+			s.Quick = len(n.Quick) > 0
+			s.AfterRestore = p.In.AfterRestore
+			s.StoredContainers = includedContainers(p.Cluster.Sources.StandaloneContainersOf(n.Block), n.Quick)
+			if len(s.StoredContainers) > 0 {
 				reason += ". Adds " + words.Count(len(s.StoredContainers), "container", "containers") + " outside the swarm"
 			}
-			s.Excluded, s.TaskImages = p.Cluster.Sources.ExcludedPathsOf(n.Block), p.Cluster.Workloads.TaskImages()
+			s.Excluded = p.Cluster.Sources.ExcludedPathsOf(n.Block)
+			s.TaskImages = p.Cluster.Workloads.TaskImages()
 			if n.Block.Applications != nil {
 				s.Homeless = p.includedHomeless(s.Only)
 			}
 			var why string
-			if s.Drill, why = p.drillsOn(n); s.Drill != "" {
+			s.Drill, why = p.drillsOn(n)
+			if s.Drill != "" {
 				s.DrillCommands = drillCommands(n.Block, s.Drill)
 				reason += fmt.Sprintf(". Before storing it, test-boots it on %s, isolated from the live swarm: %s%s", s.Drill, why, judgedWords(n, s.DrillCommands))
 			}
@@ -81,11 +87,11 @@ func (p *Planner) backupSteps(n *cluster.Need, c choice) {
 	step(document.Verify, document.Safe, verifyTimeout, p.verifyReason(n))
 }
 
-// dueWords say that a backup is due and why, as a sentence without its full stop.
+// dueWords returns a sentence, without its full stop, that states why the backup is due.
 func (p *Planner) dueWords(n *cluster.Need) string {
 	due := "due"
 	if n.Newest != nil && !n.Asked && !n.Lacks && p.Plan.Recovery == nil {
-		due = "overdue" // by its age alone
+		due = "overdue" // It is due only because of its age.
 	}
 	return fmt.Sprintf("Backup %q is %s: %s", n.Block.Name, due, n.Reason)
 }
@@ -94,7 +100,7 @@ func (p *Planner) verifyReason(n *cluster.Need) string {
 	return "Checks that the copy can be restored, then " + storageWords(p.Cluster.Declared, n.Block.Repository)
 }
 
-// storageWords says how a repository gets what is stored in it.
+// storageWords returns a clause that states whether a backup is stored in the repository encrypted or unencrypted.
 func storageWords(cfg *schema.Config, repository string) string {
 	if r := cfg.Repository(repository); r != nil && !r.Plaintext {
 		return fmt.Sprintf("encrypts it and stores it in %q", repository)
@@ -102,8 +108,8 @@ func storageWords(cfg *schema.Config, repository string) string {
 	return fmt.Sprintf("stores it unencrypted in %q", repository)
 }
 
-// signNeeded is the unmet goal of a backup that is due and could not be signed, nil
-// where it can be: it is told before anything is stopped.
+// signNeeded returns an unmet goal if the due backup can't be signed, and otherwise nil. The check lets the plan refuse
+// before anything is stopped.
 func (p *Planner) signNeeded(n *cluster.Need) *cluster.Unmet {
 	why := p.CannotSign(n.Block.Repository)
 	if why == "" {
@@ -114,7 +120,8 @@ func (p *Planner) signNeeded(n *cluster.Need) *cluster.Unmet {
 		Remedy: diag.Remedy(diag.NoSignKey)}
 }
 
-// MayStore says of a backup that is due where nothing can be stored for it.
+// MayStore adds an unmet goal if the due backup can't be stored, because locking is disabled or the backup can't be
+// signed.
 func (p *Planner) MayStore(n *cluster.Need) {
 	if p.In.NoLock {
 		p.UnmetNeed(n, lockNeeded(n))
@@ -123,8 +130,8 @@ func (p *Planner) MayStore(n *cluster.Need) {
 	}
 }
 
-// Backup plans one new backup: a manager is stopped, copied and brought back,
-// and the copy verified.
+// Backup adds the steps of one new backup: they read the application data, copy a manager's state, stopping the manager
+// if necessary, and verify the copy. If the backup is impossible, it adds an unmet goal instead.
 func (p *Planner) Backup(n *cluster.Need) {
 	if p.IsBusy() {
 		p.UnmetNeed(n, cluster.Unmet{Code: diag.RunInProgress, About: n.Goal(),
@@ -155,7 +162,7 @@ func (p *Planner) Backup(n *cluster.Need) {
 	p.backupSteps(n, c)
 }
 
-// intoWords are the repositories that a plan stores a new backup in.
+// intoWords returns the list of repositories in which the plan stores the new backup, for the summary.
 func (p *Planner) intoWords(n *cluster.Need) string {
 	list := []string{n.Block.Repository}
 	for _, s := range p.Plan.Steps {
@@ -166,16 +173,20 @@ func (p *Planner) intoWords(n *cluster.Need) string {
 	return words.List(list)
 }
 
-// NewestDrill is the last drill of a block's backups, with the backup's ID; nil where there was none. With
-// whole it is the last in which one came back whole. A drill in the future was dated by a wrong clock, and
-// counts for nothing.
+// NewestDrill returns the most recent drill (test restore) of a block's backups and the ID of the tested backup, or nil
+// if there was none. If whole is set, only drills that restored everything count. A drill with a date in the future is
+// ignored, because it comes from a wrong clock.
 func NewestDrill(st *state.State, block string, now time.Time, whole bool) (newest *state.Drill, id string) {
 	for _, r := range st.Repositories {
 		for _, b := range r.Backups {
 			if b.Backup != block || b.Checked == nil || b.Checked.Drill == nil {
 				continue
 			}
-			if d := b.Checked.Drill; (d.Whole() || !whole) && !d.At.After(now) && (newest == nil || d.At.After(newest.At)) {
+			d := b.Checked.Drill
+			if !d.Whole() && whole || d.At.After(now) {
+				continue
+			}
+			if newest == nil || d.At.After(newest.At) {
 				newest, id = d, b.ID
 			}
 		}
@@ -183,7 +194,8 @@ func NewestDrill(st *state.State, block string, now time.Time, whole bool) (newe
 	return newest, id
 }
 
-// drillsOn is the node that boots the backup which is made now, "" where no drill is due; why is a clause.
+// drillsOn returns the node that test-restores the new backup, and a clause that states why a drill is due. Both are ""
+// if no drill is due.
 func (p *Planner) drillsOn(n *cluster.Need) (node, why string) {
 	d := n.Block.Drill
 	if d == nil {
@@ -199,7 +211,7 @@ func (p *Planner) drillsOn(n *cluster.Need) (node, why string) {
 	return "", ""
 }
 
-// drillCommands are the commands that judge a block's data in a drill on a node.
+// drillCommands returns the commands that check the data of block b during a drill on the given node.
 func drillCommands(b schema.Backup, node string) (list []document.DataCommand) {
 	for _, d := range b.Data {
 		if len(d.Drill) > 0 {
@@ -209,7 +221,8 @@ func drillCommands(b schema.Backup, node string) (list []document.DataCommand) {
 	return list
 }
 
-// judgedWords say what a drill does with a block's data, as a further sentence; "" where it has none.
+// judgedWords returns the sentence that a step's description adds about how a drill checks the block's data, or "" if
+// the block has no data.
 func judgedWords(n *cluster.Need, commands []document.DataCommand) string {
 	if len(n.Sources) == 0 {
 		return ""
@@ -221,8 +234,7 @@ func judgedWords(n *cluster.Need, commands []document.DataCommand) string {
 	return text
 }
 
-// Summarize says what is done for one backup: "stop m2, copy, start, verify
-// into local".
+// Summarize returns a summary of the steps of one backup, such as "stop m2, copy, start, verify into local".
 func (p *Planner) Summarize(n *cluster.Need) string {
 	var words []string
 	node := ""
@@ -244,12 +256,16 @@ func (p *Planner) Summarize(n *cluster.Need) string {
 	return strings.Join(words, ", ") + " into " + p.intoWords(n)
 }
 
-// partOf tells whether a step leads to a backup.
+// partOf reports whether step s is one of the steps that produce the backup n.
 func partOf(s document.Step, n *cluster.Need) bool {
-	return n.Met && s.Backup == n.Block.Name && s.Run == n.Adopted && s.Kind != document.CleanUp && !s.OnRepository()
+	if !n.Met || s.Backup != n.Block.Name || s.Run != n.Adopted {
+		return false
+	}
+	return s.Kind != document.CleanUp && !s.OnRepository()
 }
 
-// LeftSteps names what is done about interrupted runs beside a backup, and about the traces of finished ones.
+// LeftSteps returns a summary of the steps that clean up after interrupted or finished runs and belong to none of the
+// backups in needs. It returns "" if there are none.
 func (p *Planner) LeftSteps(needs []*cluster.Need) string {
 	var left, parts []string
 	for _, s := range p.Plan.Steps {
@@ -273,11 +289,14 @@ func (p *Planner) LeftSteps(needs []*cluster.Need) string {
 	return strings.Join(parts, "; ")
 }
 
+// SourceGoal returns the goal that backup n has a copy of the source s which is younger than max_age.
 func SourceGoal(n *cluster.Need, s cluster.Coverage) cluster.Goal {
 	return cluster.Goal{Aspect: cluster.Read, Subject: s.ID(),
 		Value: fmt.Sprintf("backup %q: a copy younger than %s in %s", n.Block.Name, words.Span(n.Block.MaxAge), n.Where())}
 }
 
+// lateSource returns the unmet goal for a source that has no recent backup, or whose service runs on another node than
+// the declared one.
 func (p *Planner) lateSource(n *cluster.Need, s cluster.Coverage) cluster.Unmet {
 	u := cluster.Unmet{Code: diag.DataNotFresh, About: SourceGoal(n, s), Node: s.Node, Reason: words.Capital(s.Copied(p.In.Now)) + "."}
 	if s.Elsewhere != "" {
@@ -302,7 +321,7 @@ func (p *Planner) lateSource(n *cluster.Need, s cluster.Coverage) cluster.Unmet 
 	return u
 }
 
-// suspectNeed is the unmet goal of a block whose newest backup waits for somebody's word.
+// suspectNeed returns the unmet goal for a block whose newest backup is suspect and waits for the operator's decision.
 func suspectNeed(n *cluster.Need) cluster.Unmet {
 	fix := diag.Remedy(diag.SuspectWaits)
 	if n.Newest != nil {
@@ -312,32 +331,33 @@ func suspectNeed(n *cluster.Need) cluster.Unmet {
 		Reason: words.Capital(n.Reason) + fmt.Sprintf(". No new one is made until that backup is %s old, or services are added or removed.", words.Span(n.Block.MaxAge))}
 }
 
-// mayLack tells whether the copy of a cut run may still be needed, since the storage did not
-// give the manifest by which that is known.
+// mayLack reports whether the copy that an interrupted run left on its host may still be needed, because the storage
+// did not return the manifest that would show whether it was stored.
 func mayLack(n *cluster.Need, run string) bool {
 	return n.Unsure != nil || slices.ContainsFunc(n.Places, func(r *state.Repository) bool {
 		return slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.ID == run && cluster.Unread(&b) })
 	})
 }
 
-// UnsureNeed is the unmet goal of a block whose newest backup can't be read now.
+// UnsureNeed returns the unmet goal for a block whose newest backup can't be read now.
 func UnsureNeed(n *cluster.Need) cluster.Unmet {
 	return cluster.Unmet{Code: diag.FreshnessUnknown, About: n.Goal(), Reason: words.Sentence(words.Capital(n.Reason) + ". No new backup is made until that is known"),
 		Remedy: cmp.Or(n.Unsure.Problem.Remedy, diag.Remedy(diag.FreshnessUnknown))}
 }
 
-// afterRecovery says which backups wait for nodes that come back into a swarm that
-// answers.
+// afterRecovery adds an unmet goal for each due backup that is postponed because the plan rejoins nodes to the running
+// swarm.
 func (p *Planner) afterRecovery(needs []*cluster.Need) {
 	for _, n := range needs {
-		if p.Plan.Recovery != nil && n.Due && !n.Met && !n.Unmet {
+		isWaiting := n.Due && !n.Met && !n.Unmet
+		if p.Plan.Recovery != nil && isWaiting {
 			p.UnmetNeed(n, cluster.Unmet{Code: diag.NotHealthy, About: n.Goal(), Remedy: "Run requeen apply to bring the nodes back, then plan again. To make the backup now, without waiting for them: requeen backup run " + n.Block.Name,
 				Reason: words.Capital(n.Reason) + ". This plan brings nodes back, and stops no manager at the same time."})
 		}
 	}
 }
 
-// lateFoundRemedy says what to do about a found source that can't be read.
+// lateFoundRemedy returns the remedy for an automatically discovered source that can't be read.
 func lateFoundRemedy(s cluster.Coverage) string {
 	id := words.Argument(s.ID())
 	remedy := fmt.Sprintf("Fix that, and the next plan backs it up. To do without it, add %q to exclude in the applications block.", s.ID())
@@ -347,10 +367,13 @@ func lateFoundRemedy(s cluster.Coverage) string {
 	return remedy
 }
 
-// lateForRestic adds one unmet goal for each machine whose lack of restic keeps sources from being backed up.
+// lateForRestic adds one unmet goal for each machine on which a missing restic keeps sources in late from being backed
+// up.
 func (p *Planner) lateForRestic(n *cluster.Need, late []cluster.Coverage) {
-	for _, group := range words.Alike(late, func(s cluster.Coverage) string { return p.Cluster.Sources.ResticLack(s.Source).Node }) {
-		lack, ids := p.Cluster.Sources.ResticLack(group[0].Source), lists.Map(group, func(s cluster.Coverage) string { return s.ID() })
+	nodeWithoutRestic := func(s cluster.Coverage) string { return p.Cluster.Sources.ResticLack(s.Source).Node }
+	for _, group := range words.Alike(late, nodeWithoutRestic) {
+		lack := p.Cluster.Sources.ResticLack(group[0].Source)
+		ids := lists.Map(group, func(s cluster.Coverage) string { return s.ID() })
 		goal := SourceGoal(n, group[0])
 		if len(group) > 1 {
 			goal.Subject = words.Count(len(group), "source", "sources")
@@ -360,7 +383,8 @@ func (p *Planner) lateForRestic(n *cluster.Need, late []cluster.Coverage) {
 	}
 }
 
-// BlockView returns a backup block with all its sources as Data, also the found ones.
+// BlockView returns a copy of block b whose Data lists all its sources with their current nodes, including the
+// automatically discovered ones.
 func BlockView(sources *cluster.Sources, b schema.Backup) schema.Backup {
 	b.Data = slices.DeleteFunc(slices.Clone(b.Data), func(d schema.Data) bool { return d.Found })
 	for i, s := range sources.OfBlock(b.Name) {
@@ -373,13 +397,15 @@ func BlockView(sources *cluster.Sources, b schema.Backup) schema.Backup {
 	return b
 }
 
-// lockNeeded is the unmet goal of a backup that is due while no lock may be taken.
+// lockNeeded returns the unmet goal for a backup that is due while -lock=false is set.
 func lockNeeded(n *cluster.Need) cluster.Unmet {
 	return cluster.Unmet{Code: diag.LockNeeded, About: n.Goal(),
 		Reason: fmt.Sprintf("%s. A new one needs the lock of repository %q, which -lock=false does not take: without it, two runs could stop two managers.", words.Capital(n.Reason), n.Block.Repository),
 		Remedy: diag.Remedy(diag.LockNeeded)}
 }
 
+// makeQuick limits backup n to the requested applications. It adds an unmet goal if a pattern matches none of the
+// block's applications.
 func (p *Planner) makeQuick(n *cluster.Need) {
 	n.MakeQuick(p.In.Quick)
 	if unmatched := p.Cluster.Sources.UnmatchedPatterns(n.Quick, n.Block.Included()); len(unmatched) > 0 {

@@ -1,3 +1,4 @@
-// Package backup plans new backups of the swarm and of its data, finishes interrupted ones, and plans their copies
-// and their pruning. It also finds how a configuration changes the protection. phases.go is its entry.
+// Package backup plans new backups of the swarm and its data, the completion of interrupted backups, copies between
+// repositories, and pruning. It also determines how a configuration changes the protection that backups provide. Its
+// entry points are in phases.go.
 package backup

@@ -14,7 +14,8 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// FollowRecovery lets the backups that only wait for a recovery follow it in the same run, if they interrupt nothing.
+// FollowRecovery adds to Plan.FirstBackups the due backups that only wait for the plan's recovery, so that the same
+// apply makes them afterwards. It skips backups that would interrupt a service or could miss data.
 func (p *Planner) FollowRecovery() {
 	staysWithoutLeader := slices.ContainsFunc(p.Plan.Unmet, func(u cluster.Unmet) bool { return u.About == p.GoalLeader() })
 	if p.Plan.Recovery == nil || p.In.NoLock || staysWithoutLeader {
@@ -29,24 +30,25 @@ func (p *Planner) FollowRecovery() {
 	}
 }
 
-// mayLackData reports whether some data of a block may still have to be restored after the recovery. A backup would
-// make their empty volumes the latest copies.
+// mayLackData reports whether some data of the block may still have to be restored after the recovery. A backup would
+// then make the empty volumes the latest copies.
 func (p *Planner) mayLackData(n *cluster.Need) bool {
 	if n.Block.Applications == nil && len(n.Sources) == 0 {
 		return false
 	}
-	if p.Plan.Recovery.MakesCluster() { // PlanAfterRecovery has taken the blocks whose applications come back
+	// PlanAfterRecovery has already handled the blocks whose applications are restored.
+	if p.Plan.Recovery.MakesCluster() {
 		return n.Block.Applications != nil || slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool { return !p.WantsPart(s.ID()) })
 	}
 	hasOnlyEarlierEpochs := n.Newest == nil && len(n.Repo.Backups) > 0
 	return hasOnlyEarlierEpochs || len(cluster.PendingRestores(p.Cluster.Observed)) > 0
 }
 
-// AnnounceFollowing adds the backups that keep a recovery from undoing the plan's restores, and names the services that
-// the backups after the steps stop.
+// AnnounceFollowing adds to the plan the backups that follow its restores, so that a later recovery does not undo them.
+// It also lists in Plan.BackupStops the services that any backup after the steps will stop.
 func (p *Planner) AnnounceFollowing() {
 	var reverted []state.RevertedPart
-	if p.Plan.Recovery == nil { // FollowRecovery has chosen the backups
+	if p.Plan.Recovery == nil { // In a recovery, FollowRecovery has already chosen the backups.
 		reverted = document.RevertedBy(p.Plan, p.Cluster, p.In.Now)
 	}
 	for _, n := range p.Needs {
@@ -63,13 +65,15 @@ func (p *Planner) AnnounceFollowing() {
 	p.Plan.BackupRequested = p.In.Backup && len(p.Plan.FollowingBackups()) > 0
 }
 
-// existsAfterSteps reports whether a backup can find a restored part. It does not find data that no application uses.
+// existsAfterSteps reports whether a backup after the plan's steps will discover the restored part. A backup does not
+// discover data that no application uses.
 func (p *Planner) existsAfterSteps(part string) bool {
 	createsUsers := func(s document.Step) bool { return s.BringsObjects() || s.Kind == document.RestoreContainers }
 	return p.Cluster.Sources.HasPart(part) || slices.ContainsFunc(p.Plan.Steps, createsUsers)
 }
 
-// followRestore announces the backup of some restored parts, or says why it is left to the operator.
+// followRestore adds a backup of the restored parts to Plan.RestoreBackups. If that backup can't run automatically, it
+// adds a hazard that asks the operator to make it.
 func (p *Planner) followRestore(n *cluster.Need, parts []state.RevertedPart) {
 	only := p.applicationsOf(n, parts)
 	stops := quiescedBy(*n, only)
@@ -102,8 +106,9 @@ func (p *Planner) stopsForRestore(service string) bool {
 	})
 }
 
-// applicationsOf returns the applications of a quick backup that holds some parts, or nil if only the whole block does.
-// Other applications are left out, because their latest backup may be the next one to be restored.
+// applicationsOf returns the applications that a quick backup must include to hold all parts, or nil if the whole block
+// must be backed up. Other applications are left out, because their latest backup may be the next one that the operator
+// restores.
 func (p *Planner) applicationsOf(n *cluster.Need, parts []state.RevertedPart) (only []string) {
 	if n.Block.Applications == nil {
 		return nil
@@ -120,7 +125,7 @@ func (p *Planner) applicationsOf(n *cluster.Need, parts []state.RevertedPart) (o
 	return lists.Set(only)
 }
 
-// ownersOf returns the applications of a block whose quick backups hold a part.
+// ownersOf returns the applications of block n whose quick backups include the given part.
 func (p *Planner) ownersOf(n *cluster.Need, part string) []string {
 	if name, isApplication := strings.CutPrefix(part, selection.ApplicationPrefix); isApplication {
 		return []string{name}
@@ -128,7 +133,7 @@ func (p *Planner) ownersOf(n *cluster.Need, part string) []string {
 	held := p.Cluster.History.RecoveryBackupOf(part, p.In.Now).Source(part)
 	live := lists.Find(n.Sources, func(s *cluster.Source) bool { return s.ID() == part })
 	if live != nil && live.Layout != nil && held != nil && !slices.Equal(live.Layout.Nested, held.NestedPaths()) {
-		return nil // a recovery can't combine copies that divide the directory differently
+		return nil // A recovery can't combine copies that divide the directory differently.
 	}
 	source := cmp.Or(live, &cluster.Source{Users: cluster.Users{Applications: []string{held.Application}}})
 	owners := slices.Clone(source.Applications)
@@ -138,7 +143,8 @@ func (p *Planner) ownersOf(n *cluster.Need, part string) []string {
 	return lists.Filter(owners, func(name string) bool { return name != "" && state.Includes(n.Block.Included(), name) })
 }
 
-// quiescedBy returns the services that a backup of some applications, or of the whole block, scales to 0.
+// quiescedBy returns the services that backup n scales to 0 if it is limited to the applications in only. If only is
+// nil, the whole block counts.
 func quiescedBy(n cluster.Need, only []string) (services []string) {
 	for _, s := range sourcesOf(n, only) {
 		services = lists.AppendNew(services, s.Quiesce...)

@@ -19,7 +19,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// RunHazards tells what earlier runs left.
+// RunHazards adds a hazard for each interrupted backup run that left state on a host.
 func (p *Planner) RunHazards() {
 	for _, n := range p.Cluster.Membership.Nodes {
 		for _, r := range cluster.InterruptedRuns(p.Cluster.Declared, p.Cluster.Observed, n) {
@@ -28,17 +28,18 @@ func (p *Planner) RunHazards() {
 	}
 }
 
-// stopHazard tells of what a stop for a backup costs. A running manager can be copied as well.
+// stopHazard adds a hazard about stopping a manager in step s. Its remedy is to copy the manager while it runs.
 func (p *Planner) stopHazard(code string, s document.Step, format string, args ...any) {
 	p.Hazard(code, s.ID, s.Node, format, args...)
 	p.Plan.Hazards[len(p.Plan.Hazards)-1].Remedy = `To back up without stopping a manager, write in the backup's swarm block: consistency = "live"`
 }
 
+// StopHazards adds the hazards of step s, which stops Docker on a manager for a backup.
 func (p *Planner) StopHazards(s document.Step) {
 	n := p.Cluster.Membership.Node(s.Node)
 	v := p.Cluster.Quorum.VoterOf(n)
 	if v == nil || v.Entry == nil {
-		v = &cluster.Voter{Node: n, Entry: &state.SwarmNode{}} // it joins before it is stopped
+		v = &cluster.Voter{Node: n, Entry: &state.SwarmNode{}} // The node joins earlier in the plan.
 	}
 	switch {
 	case s.Margin.Managers == 1:
@@ -50,7 +51,7 @@ func (p *Planner) StopHazards(s document.Step) {
 	if count := v.Entry.RunningTasks; count > 0 {
 		p.stopHazard(diag.TasksOnManager, s, "%s on %s and %s when its engine stops", words.Capital(words.Count(count, "task runs", "tasks run")), s.Node, words.Plural(count, "ends", "end"))
 	}
-	if p.Cluster.Observed.Swarm == nil { // which would tell the tasks
+	if p.Cluster.Observed.Swarm == nil { // The manager's tasks are unknown without a running swarm.
 		p.hosts.OthersEnd(s.ID, n)
 	} else {
 		p.hosts.OutsidersEnd(s.ID, n, v.Entry.RunningTasks)
@@ -60,7 +61,8 @@ func (p *Planner) StopHazards(s document.Step) {
 	}
 }
 
-// StoreHazards tells what is to be known of a backup once it is stored.
+// StoreHazards adds the hazards of step s, which stores a backup: that the backup needs an unlock key which it does not
+// contain, or is unencrypted.
 func (p *Planner) StoreHazards(s document.Step) {
 	if cluster.NeedsUnlockKey(p.Cluster.Observed, p.Cluster.Membership.Node(s.Node)) && !p.escrows(s) {
 		p.Hazard(diag.UnlockKeyElsewhere, s.ID, s.Node, "The swarm is auto-locked. Backup %q can be restored only with %s, which is not in the backup", s.Backup, p.keyWhen())
@@ -68,8 +70,8 @@ func (p *Planner) StoreHazards(s document.Step) {
 	p.Repositories.PlaintextHazard(s)
 }
 
-// BackupHazards tells which of a block's backups that are newer than the one
-// that counts are suspect or dated in the future.
+// BackupHazards adds a hazard for each of the block's backups that is suspect or dated in the future, and is newer than
+// the newest usable backup.
 func (p *Planner) BackupHazards(n *cluster.Need) {
 	if n.Repo == nil {
 		return
@@ -83,7 +85,10 @@ func (p *Planner) doubtedIn(n *cluster.Need, r *state.Repository) {
 	m := p.Cluster.DueBackups.MeasureFor(n.Block.Name, p.In.Now)
 	for i := range r.Backups {
 		b := &r.Backups[i]
-		if _, concerns := m.Fault(b); !concerns || b.Problem != nil || n.Newest != nil && !b.TakenAt.After(n.Newest.TakenAt) {
+		if _, concerns := m.Fault(b); !concerns || b.Problem != nil {
+			continue
+		}
+		if n.Newest != nil && !b.TakenAt.After(n.Newest.TakenAt) {
 			continue
 		}
 		if len(b.Suspect) > 0 {
@@ -95,7 +100,8 @@ func (p *Planner) doubtedIn(n *cluster.Need, r *state.Repository) {
 	}
 }
 
-// keyWhen names the key that seals a backup of this plan.
+// keyWhen returns a phrase for the unlock key that the plan's backups need: the current key, or the new one if the plan
+// rotates it.
 func (p *Planner) keyWhen() string {
 	for _, s := range p.Plan.Steps {
 		if s.Kind == document.RotateUnlockKey {
@@ -105,19 +111,21 @@ func (p *Planner) keyWhen() string {
 	return "the current unlock key"
 }
 
-// escrows tells whether the backup that a step makes holds the unlock key of its
-// time, too.
+// escrows reports whether the backup that step s stores also contains the swarm's unlock key.
 func (p *Planner) escrows(s document.Step) bool {
 	b, r := p.Cluster.Declared.Backup(s.Backup), p.Cluster.Declared.Repository(s.Repository)
 	return b != nil && b.KeyEscrow && r != nil && !r.Plaintext
 }
 
-// protectionHazards name what the applications use and no block takes, and the nodes of which that
-// is not known.
+// ProtectionHazards adds hazards for the application data that no backup block covers, and for the nodes whose data
+// could not be checked. It also lists both in the plan.
 func (p *Data) ProtectionHazards() {
 	wasAsked := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.Host.Storage != nil })
-	hasEndedEarly := len(p.Needs) < len(p.Cluster.Declared.Backups) // so it is not known what the blocks take
-	if !wasAsked || hasEndedEarly || p.In.Restore != "" || p.In.Prune {
+	hasEndedEarly := len(p.Needs) < len(p.Cluster.Declared.Backups) // It is then unknown what the blocks cover.
+	if !wasAsked || hasEndedEarly {
+		return
+	}
+	if p.In.Restore != "" || p.In.Prune {
 		return
 	}
 	var names []string
@@ -136,7 +144,8 @@ func (p *Data) ProtectionHazards() {
 	}
 	p.homelessHazard()
 	p.projectHazards()
-	if isFirst := len(applications.NewestBackups(p.Cluster.Declared.Cluster.Name, p.Cluster.Observed.Repositories)) == 0; isFirst {
+	isFirst := len(applications.NewestBackups(p.Cluster.Declared.Cluster.Name, p.Cluster.Observed.Repositories)) == 0
+	if isFirst {
 		for _, w := range p.Cluster.Sources.StartFirstWarnings() {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: w.Code, Text: w.Text, Remedy: w.Remedy})
 		}
@@ -147,7 +156,7 @@ func (p *Data) ProtectionHazards() {
 	}
 }
 
-// foundWords counts found sources by their kinds.
+// foundWords returns a phrase that counts the sources by kind, such as "2 volumes and 1 image".
 func foundWords(list []document.DataSource) string {
 	counts := map[string]int{}
 	for _, s := range list {
@@ -175,7 +184,7 @@ func databasesOf(sources []document.DataSource) (list []state.Database) {
 	return list
 }
 
-// databaseWords returns a sentence for each method by which the databases of sources are copied.
+// databaseWords returns one sentence for each method by which the databases in sources are copied.
 func databaseWords(sources []document.DataSource) (text string) {
 	for _, group := range words.Alike(databasesOf(sources), func(db state.Database) string { return db.Method }) {
 		text += ". Copies " + data.DatabaseNames(group) + " " + group[0].MethodWords()
@@ -183,10 +192,10 @@ func databaseWords(sources []document.DataSource) (text string) {
 	return text
 }
 
-// copyPause is for how long a database is paused at most where its source has no limit of its own.
+// copyPause is the longest time for which a database is paused if its source sets no pause_max.
 const copyPause = 30 * time.Second
 
-// pauseHazard names the database servers whose clients have to wait.
+// pauseHazard adds a hazard for the database servers that step s pauses while it copies their files.
 func (p *Data) pauseHazard(s document.Step) {
 	paused := slices.DeleteFunc(databasesOf(s.Data.Sources), func(db state.Database) bool { return db.Method != state.ByPause || db.Kind == state.SQLite })
 	if len(paused) == 0 {
@@ -194,14 +203,15 @@ func (p *Data) pauseHazard(s document.Step) {
 	}
 	limit := copyPause
 	for _, d := range s.Data.Sources {
-		if d.PauseSeconds > 0 { // one pause_max holds for all sources of a step
+		if d.PauseSeconds > 0 { // One pause_max applies to all sources of a step.
 			limit = time.Duration(d.PauseSeconds) * time.Second
 		}
 	}
 	p.Hazard(diag.DatabasePaused, s.ID, "", "Clients of %s wait for up to %s, while the files are copied on the host", data.DatabaseNames(paused), words.Span(limit))
 }
 
-// unsupportedHazards names the stores whose files are read while they run, though their manuals forbid that.
+// unsupportedHazards adds a hazard for each data store whose files step s reads while the store is running, although
+// the store's manual forbids that.
 func (p *Data) unsupportedHazards(s document.Step) {
 	for _, d := range s.Data.Sources {
 		isKeptAtRest := slices.ContainsFunc(p.Cluster.Sources.All, func(o *cluster.Source) bool {
@@ -221,14 +231,15 @@ func (p *Data) unsupportedHazards(s document.Step) {
 	}
 }
 
-// homelessHazard names the databases that no backup can take.
+// homelessHazard adds a hazard for the databases that can't be backed up because their files are in no named volume or
+// bind mount.
 func (p *Data) homelessHazard() {
 	if list := p.Cluster.Sources.UnprotectedDatabases(); len(list) > 0 {
 		p.Hazard(diag.DatabaseHomeless, 0, "", "The files of %s are in no named volume and no bind mount", data.DatabaseNames(list))
 	}
 }
 
-// dumpWords returns a sentence for each dump among sources.
+// dumpWords returns one sentence for each dump in sources, which states how the dump is made.
 func dumpWords(sources []document.DataSource) (text string) {
 	for _, s := range sources {
 		switch {
@@ -242,7 +253,7 @@ func dumpWords(sources []document.DataSource) (text string) {
 	return text
 }
 
-// incrementalWords says how restic stores the sources of a step.
+// incrementalWords returns the description of a step that stores sources incrementally with restic.
 func (p *Data) incrementalWords(n *cluster.Need, sources []document.DataSource) string {
 	text := fmt.Sprintf("Reads %s, and stores what has changed since the last backup in %q, with restic", sourceNames(sources), n.Block.Repository)
 	if n.Block.Direct {
@@ -254,7 +265,8 @@ func (p *Data) incrementalWords(n *cluster.Need, sources []document.DataSource) 
 	return text
 }
 
-// bytesOfFormat3 returns the size of the sources that the block's newest backup has in restic repositories of their own.
+// bytesOfFormat3 returns the total size of those of sources that the block's newest backup stores in format 3, with one
+// restic repository per source. The next backup uploads that data again.
 func (p *Data) bytesOfFormat3(n *cluster.Need, sources []document.DataSource) (bytes int64) {
 	r := p.Cluster.Observed.Repository(n.Block.Repository)
 	if r == nil {
@@ -272,7 +284,7 @@ func (p *Data) bytesOfFormat3(n *cluster.Need, sources []document.DataSource) (b
 	return bytes
 }
 
-// hasHealthCheck reports whether a container outside the swarm has a health check.
+// hasHealthCheck reports whether the named standalone container on the given node has a health check.
 func (p *Data) hasHealthCheck(node, name string) bool {
 	n := p.Cluster.Membership.Node(node)
 	if n == nil || n.Host.Storage == nil {
@@ -281,7 +293,8 @@ func (p *Data) hasHealthCheck(node, name string) bool {
 	return slices.ContainsFunc(n.Host.Storage.Containers, func(c state.LocalContainer) bool { return c.Name == name && c.HealthCheck })
 }
 
-// filesPauseHazard names what may be paused so that its files are of one moment.
+// filesPauseHazard adds hazards for the services and containers that step s may pause to get a consistent copy of their
+// files.
 func (p *Data) filesPauseHazard(s document.Step) {
 	var users, routed []string
 	limit := 0
@@ -295,7 +308,8 @@ func (p *Data) filesPauseHazard(s document.Step) {
 		}
 		if d.PauseSeconds > 0 {
 			others := lists.Filter(d.Containers, func(name string) bool { return !slices.Contains(checked, name) })
-			users, limit = slices.Concat(users, d.Services, others), d.PauseSeconds
+			users = slices.Concat(users, d.Services, others)
+			limit = d.PauseSeconds
 		}
 	}
 	if len(routed) > 0 {
@@ -308,8 +322,8 @@ func (p *Data) filesPauseHazard(s document.Step) {
 	}
 }
 
-// leftOutHazards names the incremental sources that a step leaves out, once for each cause: a missing restic is
-// that of many.
+// leftOutHazards adds hazards for the incremental sources that step s leaves out. It adds one per cause, because a
+// missing restic affects many sources.
 func (p *Data) leftOutHazards(s document.Step) {
 	left := lists.Filter(s.Data.Sources, func(d document.DataSource) bool { return d.Incremental && d.LeftOut != "" })
 	for _, group := range words.Alike(left, func(d document.DataSource) string { return d.LeftOut }) {
@@ -322,7 +336,8 @@ func (p *Data) leftOutHazards(s document.Step) {
 	}
 }
 
-// projectHazards name the files of Compose projects whose paths are not known, unless a backup has the project's directory.
+// projectHazards adds a hazard for each node with Compose projects that refer to files whose paths can't be determined.
+// Projects whose directory is backed up are skipped.
 func (p *Data) projectHazards() {
 	for _, n := range p.Cluster.Membership.Nodes {
 		if n.Host.Storage == nil {
@@ -343,7 +358,10 @@ func (p *Data) projectHazards() {
 }
 
 func (p *Data) isStored(n *cluster.Node, c state.LocalContainer) bool {
-	return c.IsStandalone() && !c.Excluded && slices.ContainsFunc(p.Cluster.Declared.Backups, func(b schema.Backup) bool {
+	if !c.IsStandalone() || c.Excluded {
+		return false
+	}
+	return slices.ContainsFunc(p.Cluster.Declared.Backups, func(b schema.Backup) bool {
 		return b.Applications != nil && state.Includes(b.Included(), c.Application()) && applications.TakesContainer(b.Applications, c.Name, n.Declared.Name)
 	})
 }

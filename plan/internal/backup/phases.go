@@ -17,7 +17,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Planner adds backups to a plan.
+// Planner adds the steps and hazards of backups to a draft plan.
 type Planner struct {
 	*draft.Draft
 	Data         *Data
@@ -29,35 +29,36 @@ type Planner struct {
 	recovery *recovery.Planner
 }
 
-// Data plans how the applications' data are read.
+// Data plans the steps that back up application data.
 type Data struct {
 	*draft.Draft
 	finder *latest.Finder
 }
 
-// Repositories plans which backups are copied, and which are deleted.
+// Repositories plans which backups are copied between repositories, and which are deleted.
 type Repositories struct {
 	*draft.Draft
 	data *Data
 }
 
-// Protection compares the backup blocks with those in force.
+// Protection compares the configured backup blocks with the settings that are currently applied.
 type Protection struct {
 	*draft.Draft
 	repositories *Repositories
 }
 
-// NewPlanner returns the Planner of a draft.
+// NewPlanner returns a Planner that adds to the draft d.
 func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks, r *recovery.Planner) *Planner {
 	sources := &Data{d, finder}
 	repositories := &Repositories{d, sources}
 	return &Planner{d, sources, repositories, &Protection{d, repositories}, finder, checks, r}
 }
 
-// NeededByMove is the reason of a backup that a move asks for.
+// NeededByMove is the reason that a plan gives for a backup which a move to new hosts requires.
 const NeededByMove = "the move needs it"
 
-// FindNeeds finds out which backups are due or asked for. move is the one whose backup is copied ahead, or nil.
+// FindNeeds sets p.Needs to the state of each backup block, including whether a backup is due or requested. move is the
+// move whose data is copied ahead from a new backup, or nil.
 func (p *Planner) FindNeeds(move *cluster.Move) {
 	isForMove := func(block string) bool { return move != nil && move.Block == block }
 	p.Needs = p.Cluster.DueBackups.Needs(p.In.Now, func(block string) bool {
@@ -74,7 +75,8 @@ func (p *Planner) FindNeeds(move *cluster.Move) {
 	p.limitToApplications()
 }
 
-// JudgeNeeds reports the backups that can't be judged, or can't be stored.
+// JudgeNeeds adds an unmet goal for each backup block whose state can't be determined, whose newest backup is suspect,
+// or whose due backup can't be stored.
 func (p *Planner) JudgeNeeds() {
 	for _, n := range p.Wanted() {
 		if n.Repo == nil {
@@ -84,7 +86,7 @@ func (p *Planner) JudgeNeeds() {
 		p.Repositories.unlookedCopies(n)
 		switch {
 		case p.In.AsOf != "":
-			n.Due = false // only the present shows whether it is
+			n.Due = false // A past view of the repository can't show whether a backup is due now.
 		case n.Unsure != nil:
 			p.UnmetNeed(n, UnsureNeed(n))
 		case n.Suspect != nil:
@@ -95,22 +97,24 @@ func (p *Planner) JudgeNeeds() {
 	}
 }
 
-// PlanDue plans the backups that are due, unless the plan has a recovery.
+// PlanDue adds the steps of the backups that are due, unless the plan has a recovery.
 func (p *Planner) PlanDue() {
 	for _, n := range p.Wanted() {
-		if n.Due && !n.Met && !n.Unmet && p.Plan.Recovery == nil {
+		isWaiting := n.Due && !n.Met && !n.Unmet
+		if isWaiting && p.Plan.Recovery == nil {
 			p.Backup(n)
 		}
 	}
 }
 
-// PruneOnly plans that backups are deleted, in a plan that does nothing else.
+// PruneOnly adds the steps that delete old backups, for a plan that does nothing else.
 func (p *Planner) PruneOnly() {
 	p.Needs = p.Cluster.DueBackups.Needs(p.In.Now, nil)
 	p.Repositories.pruneAlone()
 }
 
-// ReportWaiting reports the backups that wait for a leader, or for nodes that come back.
+// ReportWaiting adds an unmet goal for each due backup that must wait until the swarm has a leader, or until nodes have
+// rejoined.
 func (p *Planner) ReportWaiting() {
 	if p.Cluster.Quorum.IsSwarmUsable() {
 		p.afterRecovery(p.Wanted())
@@ -132,13 +136,13 @@ func (p *Planner) ReportWaiting() {
 	}
 }
 
-// PlanAfterRecovery ends a recovery with a backup of the new cluster: none of the old
-// epoch counts for it. It is of the last manager that came back with its own node
-// ID, which follows; where there is none, FollowRecovery plans it.
+// PlanAfterRecovery ends a recovery with a backup of the new cluster, because no backup from before the recovery counts
+// for that cluster. It copies the last manager that rejoined with its own node ID, which is a follower. If there is no
+// such manager, FollowRecovery plans the backup.
 func (p *Planner) PlanAfterRecovery() {
 	r := p.Plan.Recovery
 	if !r.MakesCluster() || p.In.NoLock {
-		return // without the lock the next plan that takes it makes the backup
+		return // Without the lock, the backup is left to the next plan that takes the lock.
 	}
 	var from *cluster.Node
 	for _, s := range p.Plan.Steps {
@@ -146,12 +150,12 @@ func (p *Planner) PlanAfterRecovery() {
 			from = p.Cluster.Membership.Node(s.Node)
 		}
 	}
-	spare := p.Sim.Margin().Spare > 0 // with none to spare nobody is stopped
+	spare := p.Sim.Margin().Spare > 0 // No manager is stopped unless the quorum has one to spare.
 	if from != nil && p.Sim.NeedsKey(cmp.Or(from.NodeID(), from.State.NodeID)) && !cluster.NeedsUnlockKey(p.Cluster.Observed, from) {
-		from = nil // some managers were sealed and some not: whether it needs the key is seen once it is back
+		from = nil // Only some managers were locked. Whether this one needs the unlock key is known once it has rejoined.
 	}
 	for _, n := range p.Needs {
-		if n.Adopted != "" { // that copy is of the cluster that was
+		if n.Adopted != "" { // The interrupted run's copy is of the cluster before the recovery.
 			n.Met, n.Adopted, n.AdoptedAt = false, "", time.Time{}
 		}
 		if n.Unmet || n.Met || n.Repo == nil {
@@ -163,13 +167,18 @@ func (p *Planner) PlanAfterRecovery() {
 			continue
 		}
 		if n.Block.Applications != nil && !p.recovery.BringsApplications && p.finder.NewestUsable(p.finder.ProtectsApplications) != nil {
-			continue // the next plan brings them back, and ReportWaiting says to make it
+			continue // The next plan restores the applications, and ReportWaiting tells the operator to run it.
 		}
 		if n.Block.Applications != nil {
-			n.Due, p.Plan.FirstBackups = false, append(p.Plan.FirstBackups, n.Block.Name)
+			n.Due = false
+			p.Plan.FirstBackups = append(p.Plan.FirstBackups, n.Block.Name)
 			continue
 		}
-		if from == nil || !spare || n.Block.From != "" && n.Block.From != schema.FromFollower && n.Block.From != from.Declared.Name {
+		if from == nil || !spare {
+			continue
+		}
+		namesManager := n.Block.From != "" && n.Block.From != schema.FromFollower
+		if namesManager && n.Block.From != from.Declared.Name {
 			continue
 		}
 		n.Met = true
@@ -178,31 +187,31 @@ func (p *Planner) PlanAfterRecovery() {
 	}
 }
 
-// RecheckData looks again at the data that could not be read, once the plan has brought nodes
+// RecheckData marks a backup as due if data that could not be read earlier is readable after the plan has brought nodes
 // back.
 func (p *Planner) RecheckData() {
 	if p.Plan.Recovery != nil {
-		return // no manager is stopped beside that
+		return // No manager is stopped during a recovery.
 	}
 	for _, n := range p.Wanted() {
 		if n.Newest == nil || n.Due || n.Unmet {
 			continue
 		}
-		if p.Cluster.DueBackups.MarkDueForData(n, p.In.Now); n.Due {
+		p.Cluster.DueBackups.MarkDueForData(n, p.In.Now)
+		if n.Due {
 			p.MayStore(n)
 		}
 	}
 }
 
-// ReportLateData are the unmet goals of data of which no young backup is there, and which this
-// plan does not read.
+// ReportLateData adds an unmet goal for each source that has no recent backup and that this plan does not back up.
 func (p *Planner) ReportLateData() {
 	if !p.Cluster.Quorum.IsSwarmUsable() || p.Plan.Recovery != nil || p.IsBusy() {
 		return
 	}
 	for _, n := range p.Wanted() {
 		if slices.Contains(p.Plan.FirstBackups, n.Block.Name) {
-			continue // that backup is planned once the services run
+			continue // That backup is planned once the services run.
 		}
 		if n.Repo == nil || n.Unmet {
 			continue
@@ -221,7 +230,8 @@ func (p *Planner) ReportLateData() {
 	}
 }
 
-// limitToApplications turns the backups that are asked for into quick ones, and reports patterns that match no application.
+// limitToApplications turns the requested backups into quick backups if applications are selected. For the other
+// backups, it adds a hazard if an include pattern matches no application.
 func (p *Planner) limitToApplications() {
 	for _, n := range p.Wanted() {
 		if n.Asked && len(p.In.Quick) > 0 {

@@ -19,10 +19,11 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// recentBackup is the age up to which a backup alone shows that its block was in use.
+// recentBackup is the maximum age at which a backup proves, without any other record, that its block was in use.
 const recentBackup = 48 * time.Hour
 
-// ProtectionChanges lists how the configuration changes the protection, in a plan that applies all of it. Less comes first.
+// ProtectionChanges sets Plan.Protection to the changes that the configuration makes to the backup settings, with those
+// that reduce protection first. It does nothing for a plan that applies only a part of the configuration.
 func (p *Protection) ProtectionChanges() {
 	in := p.In
 	isLimited := p.Partial() || in.Prune || in.Restore != "" || in.Move.Stage != "" || len(in.Schedules)+len(in.Quick) > 0
@@ -38,10 +39,13 @@ func (p *Protection) ProtectionChanges() {
 		b := &in.Config.Backups[i]
 		changes = append(changes, p.blockChanges(b, lists.Find(p.Needs, func(n *cluster.Need) bool { return n.Block.Name == b.Name }))...)
 	}
-	p.Plan.Protection = slices.Concat(lists.Filter(changes, func(c document.ProtectionChange) bool { return c.Less }), lists.Filter(changes, func(c document.ProtectionChange) bool { return !c.Less }))
+	weaker := lists.Filter(changes, func(c document.ProtectionChange) bool { return c.Less })
+	others := lists.Filter(changes, func(c document.ProtectionChange) bool { return !c.Less })
+	p.Plan.Protection = slices.Concat(weaker, others)
 }
 
-// installedSchedules returns the cluster's schedules by block, with their nodes. Of several, the declared one wins.
+// installedSchedules returns the cluster's installed schedules and the names of their nodes, both by backup block. If a
+// block has schedules on several nodes, it prefers the declared node.
 func (p *Protection) installedSchedules() (schedules map[string]state.HostSchedule, nodes map[string]string) {
 	schedules, nodes = map[string]state.HostSchedule{}, map[string]string{}
 	for _, n := range p.Cluster.Membership.Nodes {
@@ -56,7 +60,7 @@ func (p *Protection) installedSchedules() (schedules map[string]state.HostSchedu
 	return schedules, nodes
 }
 
-// removedBlocks returns the backup blocks that are in force and not in the configuration.
+// removedBlocks returns the names of the backup blocks that are currently applied, but no longer in the configuration.
 func (p *Protection) removedBlocks() []string {
 	schedules, _ := p.installedSchedules()
 	names := slices.Collect(maps.Keys(schedules))
@@ -72,19 +76,22 @@ func (p *Protection) removedBlocks() []string {
 	return lists.Filter(lists.Set(names), func(name string) bool { return p.In.Config.Backup(name) == nil })
 }
 
-// comparesManifests reports whether backups may stand in for a record. A recovery's configuration is often a makeshift.
+// comparesManifests reports whether the applied settings may be inferred from backup manifests if no apply has recorded
+// them. It is false in a recovery, whose configuration is often improvised.
 func (p *Protection) comparesManifests() bool {
 	return p.Plan.Recovery == nil && p.Cluster.Quorum.IsSwarmUsable()
 }
 
-// newestBackups returns the newest backup of each block in a repository, or in all of them for "".
+// newestBackups returns the newest backup of each block in the named repository, or in all repositories if the name is
+// "".
 func (p *Protection) newestBackups(repository string) map[string]*state.Backup {
 	isSearched := func(r state.Repository) bool { return repository == "" || r.Name == repository }
 	return applications.NewestBackups(p.Plan.Cluster, lists.Filter(p.In.State.OwnRepositories(), isSearched))
 }
 
-// protectionInForce returns a block's protection by its installed schedule, else by the last apply, else by its
-// manifests. For a new block it returns who can read the other blocks' backups.
+// protectionInForce returns the currently applied settings of block b. It takes them from the installed schedule, else
+// from the last apply, else from the manifests, in which case isOfManifests is set. For a new block, it returns only
+// who can read the other blocks' backups.
 func (p *Protection) protectionInForce(b *schema.Backup) (old state.Protection, isOfManifests bool) {
 	schedules, nodes := p.installedSchedules()
 	var recorded []state.Protection
@@ -106,7 +113,7 @@ func (p *Protection) protectionInForce(b *schema.Backup) (old state.Protection, 
 	if schedules[b.Name].Protection != nil {
 		return old, false
 	}
-	// Of a schedule whose configuration can't be read, only the host is known.
+	// If a schedule's configuration can't be read, only its host is known.
 	if node := nodes[b.Name]; node != "" && b.Schedule == nil {
 		old.Settings = append([]state.ProtectionSetting{{Name: protection.Schedule, Values: []string{"installed on " + node}}}, old.Settings...)
 	} else if node != "" {
@@ -115,7 +122,7 @@ func (p *Protection) protectionInForce(b *schema.Backup) (old state.Protection, 
 	return old, isOfManifests
 }
 
-// blockChanges returns the changes of a declared block. n may be nil.
+// blockChanges returns how the settings of the declared block b differ from the applied ones. n may be nil.
 func (p *Protection) blockChanges(b *schema.Backup, n *cluster.Need) []document.ProtectionChange {
 	old, isOfManifests := p.protectionInForce(b)
 	changes := protection.Compare(&old, p.In.Config, b)
@@ -126,7 +133,8 @@ func (p *Protection) blockChanges(b *schema.Backup, n *cluster.Need) []document.
 		changes = append(p.leavingSources(b, isOfManifests), changes...)
 	}
 	changes = append(p.sourcesOfUndeclared(b), changes...)
-	if c := lists.Pointer(changes, func(c *document.ProtectionChange) bool { return c.Setting == protection.Keep }); c != nil {
+	isKeep := func(c *document.ProtectionChange) bool { return c.Setting == protection.Keep }
+	if c := lists.Pointer(changes, isKeep); c != nil {
 		p.countDeletions(c, n)
 	}
 	if !isOfManifests {
@@ -138,11 +146,13 @@ func (p *Protection) blockChanges(b *schema.Backup, n *cluster.Need) []document.
 		Effect: "No apply has recorded them yet, and a backup shows only its sources and recipients."})
 }
 
-// usualDeletions is how many backups unchanged rules leave to be deleted: one was still in use at the last deletion.
+// usualDeletions is the number of backups that may be due for deletion although the keep rules are unchanged, because
+// one was still in use at the last pruning.
 const usualDeletions = 1
 
-// countDeletions adds to a change of keep how many backups go, once no saved plan holds one back. It returns the
-// most that one repository loses beyond those that the plan adds.
+// countDeletions records in c, a change of the keep rules, how many backups will be deleted once no saved plan refers
+// to them. It returns the largest net loss in one repository, after subtracting the backups that the plan adds. n may
+// be nil.
 func (p *Protection) countDeletions(c *document.ProtectionChange, n *cluster.Need) (most int) {
 	if n == nil || n.Block.Keep == nil {
 		return 0
@@ -153,10 +163,11 @@ func (p *Protection) countDeletions(c *document.ProtectionChange, n *cluster.Nee
 		made := p.repositories.added(n, r)
 		verdicts, err := keeping.Judge(p.Cluster.DueBackups.MeasureFor(n.Block.Name, later), keepRules(n, r.Backups, later), r.Backups, made...)
 		if err != nil {
-			return 0 // the loader refuses such rules
+			return 0 // Loading the configuration already rejects such rules.
 		}
 		deleted := lists.Count(verdicts, func(v retention.Verdict) bool { return !v.Keep })
-		c.Deletes, most = c.Deletes+deleted, max(most, deleted-len(made))
+		c.Deletes += deleted
+		most = max(most, deleted-len(made))
 		counts = append(counts, fmt.Sprintf("%d of %s in %q", deleted, words.Count(len(verdicts)-len(made), "backup", "backups"), r.Name))
 	}
 	c.Effect = "It is not known how many backups will be deleted."
@@ -166,7 +177,8 @@ func (p *Protection) countDeletions(c *document.ProtectionChange, n *cluster.Nee
 	return most
 }
 
-// leavingSources returns the change that names what a block's newest backup holds and the block no longer takes, if any.
+// leavingSources returns one change that lists the sources and containers which are in the newest backup of block b,
+// but which b no longer covers. It returns nil if there are none.
 func (p *Protection) leavingSources(b *schema.Backup, isOfManifests bool) []document.ProtectionChange {
 	newest := p.newestBackups("")[b.Name]
 	if newest == nil {
@@ -181,12 +193,16 @@ func (p *Protection) leavingSources(b *schema.Backup, isOfManifests bool) []docu
 	for _, d := range newest.Data {
 		isDeclared := slices.ContainsFunc(b.Data, func(o schema.Data) bool { return o.ID() == d.ID() })
 		isTaken := slices.ContainsFunc(p.Cluster.Sources.OfBlock(b.Name), func(s *cluster.Source) bool { return s.ID() == d.ID() })
-		if !isDeclared && !isTaken && (!d.Found || b.Applications == nil || isDropped[d.ID()]) {
+		if isDeclared || isTaken {
+			continue
+		}
+		if !d.Found || b.Applications == nil || isDropped[d.ID()] {
 			ids = append(ids, d.ID())
 		}
 	}
 	for _, o := range newest.Containers {
-		if b.Applications == nil || !applications.TakesContainer(b.Applications, o.Name, o.Node) || !state.Includes(b.Included(), o.Application) {
+		isCovered := b.Applications != nil && applications.TakesContainer(b.Applications, o.Name, o.Node) && state.Includes(b.Included(), o.Application)
+		if !isCovered {
 			ids = append(ids, o.ID())
 		}
 	}
@@ -196,17 +212,23 @@ func (p *Protection) leavingSources(b *schema.Backup, isOfManifests bool) []docu
 	return []document.ProtectionChange{{Backup: b.Name, Setting: "sources", Old: lists.Set(ids), New: []string{"left out"}, Less: true}}
 }
 
-// sourcesOfUndeclared returns the change that names what a block's newest backup holds of living nodes without a node block.
+// sourcesOfUndeclared returns one change that lists the sources in the newest backup of block b whose nodes are still
+// up, but no longer have a node block. It returns nil if there are none.
 func (p *Protection) sourcesOfUndeclared(b *schema.Backup) []document.ProtectionChange {
 	var ids, nodes []string
 	isUndeclared := func(nodeID string) bool {
 		entry := p.Cluster.Membership.EntryByID(nodeID)
-		return entry != nil && !entry.Down() && p.Cluster.Membership.NodeByEntryID(nodeID) == nil && len(p.Cluster.Membership.UnmatchedNodes()) == 0
+		if entry == nil || entry.Down() {
+			return false
+		}
+		return p.Cluster.Membership.NodeByEntryID(nodeID) == nil && len(p.Cluster.Membership.UnmatchedNodes()) == 0
 	}
 	if newest := p.newestBackups("")[b.Name]; newest != nil {
 		for _, d := range newest.Data {
-			if d.Image == nil && !d.Shared && !d.Missing && isUndeclared(d.NodeID) {
-				ids, nodes = append(ids, d.ID()), lists.AppendNew(nodes, d.Node)
+			isLocalData := d.Image == nil && !d.Shared && !d.Missing
+			if isLocalData && isUndeclared(d.NodeID) {
+				ids = append(ids, d.ID())
+				nodes = lists.AppendNew(nodes, d.Node)
 			}
 		}
 	}
@@ -217,7 +239,8 @@ func (p *Protection) sourcesOfUndeclared(b *schema.Backup) []document.Protection
 		Effect: "No node block declares " + words.List(nodes) + " any more."}}
 }
 
-// ProtectionSummary returns the clause on less protection that ends the summary, or "".
+// ProtectionSummary returns the end of the plan's summary, which names the settings that reduce protection. It returns
+// "" if there are none.
 func (p *Protection) ProtectionSummary() string {
 	if !p.Plan.LessensProtection() {
 		return ""
@@ -225,6 +248,7 @@ func (p *Protection) ProtectionSummary() string {
 	return "; less protection: " + words.List(SettingNames(lists.Filter(p.Plan.Protection, func(c document.ProtectionChange) bool { return c.Less })))
 }
 
+// SettingNames returns the names of the changed settings, without duplicates.
 func SettingNames(changes []document.ProtectionChange) []string {
 	return lists.AppendNew(nil, lists.Map(changes, func(c document.ProtectionChange) string { return c.Setting })...)
 }

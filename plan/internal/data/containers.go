@@ -17,45 +17,54 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// containersTimeout is how long the containers of a node may take, with the pulls of their images.
+// containersTimeout limits the step that restores one node's containers, including the pulls of their images.
 const containersTimeout = 2 * time.Hour
 
-// Container is a container outside the swarm that comes back from a backup, with its node now.
+// Container is a standalone container that is restored from a backup.
 type Container struct {
-	Held state.BackupContainer
-	Node *cluster.Node
+	Held state.BackupContainer // Held is the backup's record of the container.
+	Node *cluster.Node         // Node is the node on which the container belongs now.
 }
 
-// namesake returns the node's container of that name, nil where it has none or was not asked.
+// namesake returns the container of the same name that exists on the node now. It returns nil if there is none, or if
+// the node's containers were not observed.
 func (c Container) namesake() *state.LocalContainer {
 	return c.Node.Host.Storage.Container(c.Held.Name)
 }
 
-// IsThere reports whether the node has this very container.
+// IsThere reports whether the node still has the container that was backed up, and not merely one of the same name.
 func (c Container) IsThere() bool { return c.namesake() != nil && c.namesake().Origin == c.Held.Origin }
 
 func (c Container) isOnNewMachine() bool {
 	return c.Held.Machine != state.MachineMark(c.Node.Host.MachineID)
 }
 
-// IsLost reports whether the container was lost with its host or its swarm. A machine that has a newer one has
-// its data too.
+// IsLost reports whether the container was lost together with its host or its swarm. It is false if the same machine
+// has a newer container of that name, because that machine still has the data too.
 func (c Container) IsLost() bool {
-	return c.isOnNewMachine() || c.Node.Fresh() && (c.namesake() == nil || c.IsThere())
+	if c.isOnNewMachine() {
+		return true
+	}
+	return c.Node.Fresh() && (c.namesake() == nil || c.IsThere())
 }
 
-// uses reports whether the container needs a source of the same backup.
+// uses reports whether the container needs held, a source of the same backup that is restored to place.
 func (c Container) uses(held state.BackupData, place *cluster.Source) bool {
 	isHere := held.Shared || place.Node == c.Node.Declared.Name
-	return isHere && held.Image == nil && (slices.Contains(held.Containers, c.Held.Name) || mounts(c.Held.Mounts, place))
+	if !isHere || held.Image != nil {
+		return false
+	}
+	return slices.Contains(held.Containers, c.Held.Name) || mounts(c.Held.Mounts, place)
 }
 
+// mounts reports whether any of the mounts refers to the volume or directory place.
 func mounts(list []state.DataMount, place *cluster.Source) bool {
 	return Uses(&state.Application{Mounts: list}, place)
 }
 
-// ChooseContainers adds the wanted containers to a restore, those of the restores that it ends, and the data and images
-// that they lack. It returns the faults of those that can't come back.
+// ChooseContainers adds to r the wanted containers, the containers of the interrupted restores that r takes over, and
+// the missing data and images that all these containers need. It returns a fault for each container that can't be
+// restored, and an unmet goal if the whole restore must be refused.
 func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (lacks []state.Fault, u *cluster.Unmet) {
 	b := r.From.Backup
 	for _, held := range b.Containers {
@@ -90,19 +99,21 @@ func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (
 			r.Containers = append(r.Containers, c)
 		}
 	}
-	if r.Purpose == Recovery || len(r.Containers) == 0 { // a recovery brings all that is gone
+	if r.Purpose == Recovery || len(r.Containers) == 0 { // A recovery already restores all missing data and images.
 		return lacks, nil
 	}
 	return lacks, cmp.Or(p.addNeeds(r), p.strandedGuest(r))
 }
 
-// strandedGuest refuses to replace a container in whose network another one runs that is not made again.
+// strandedGuest returns a refusal if r replaces a container whose network namespace is used by another running
+// container, unless r recreates that other container too. Otherwise it returns nil.
 func (p *Containers) strandedGuest(r *Restore) *cluster.Unmet {
 	for _, c := range lists.Filter(r.Containers, func(c Container) bool { return c.namesake() != nil && !c.IsThere() }) {
 		for _, o := range c.Node.Host.Storage.Containers {
 			isMadeAgain := slices.ContainsFunc(r.Containers, func(g Container) bool { return g.Node == c.Node && g.Held.Name == o.Name && !g.IsThere() })
 			isGuest := o.GuestOf != "" && (o.GuestOf == c.namesake().ID || o.GuestOf == c.Held.Name)
-			if isUp := o.Running || o.Restarting; isGuest && isUp && !isMadeAgain {
+			isUp := o.Running || o.Restarting
+			if isGuest && isUp && !isMadeAgain {
 				return &cluster.Unmet{Code: diag.SharedPart, About: cluster.Goal{Value: "bring container " + c.Held.Name + " back"},
 					Reason: fmt.Sprintf("Container %s runs in the network of %s. It could not start once %[2]s is replaced.", o.Name, c.Held.Name),
 					Remedy: fmt.Sprintf("Stop it, and make it again afterwards. Or, if it was made anew with %s, add: -only=application.%s", c.Held.Name, o.Application())}
@@ -112,7 +123,7 @@ func (p *Containers) strandedGuest(r *Restore) *cluster.Unmet {
 	return nil
 }
 
-// CoversContainer reports whether a backup lists a container, or would if the container had still existed.
+// CoversContainer reports whether backup b lists container c, or would have listed c if it had existed at the time.
 func (p *Containers) CoversContainer(b *state.Backup, c state.BackupContainer) bool {
 	for _, block := range p.Cluster.Declared.Backups {
 		if block.Name == b.Backup && block.Applications != nil && applications.TakesContainer(block.Applications, c.Name, c.Node) {
@@ -122,20 +133,25 @@ func (p *Containers) CoversContainer(b *state.Backup, c state.BackupContainer) b
 	return b.Container(c.ID()) != nil
 }
 
-// AwayNodes returns the names of the declared nodes that can't be reached, of those on which some containers of a backup belong.
+// AwayNodes returns the names of the unreachable declared nodes on which the containers of b with the given IDs belong.
 func (p *Containers) AwayNodes(b *state.Backup, ids []string) (names []string) {
 	for _, held := range b.Containers {
-		if n := p.Cluster.Membership.Successor(held.Node, held.NodeID); n != nil && !isInReach(n) && slices.Contains(ids, held.ID()) {
+		n := p.Cluster.Membership.Successor(held.Node, held.NodeID)
+		if n != nil && !isInReach(n) && slices.Contains(ids, held.ID()) {
 			names = lists.AppendNew(names, n.Declared.Name)
 		}
 	}
 	return names
 }
 
-// awaitsData reports whether a container uses data that an interrupted restore has to bring, and this one does not.
+// awaitsData reports whether container c uses data that an interrupted restore has yet to restore, and that r does not
+// include.
 func (p *Containers) awaitsData(r *Restore, c Container) bool {
 	return slices.ContainsFunc(r.From.Backup.Data, func(held state.BackupData) bool {
-		if !cluster.IsRestorePending(p.Cluster.Observed, held.ID()) || brings(r.List, held.ID()) || state.NamedBy(p.In.Exclude, held.ID()) {
+		if !cluster.IsRestorePending(p.Cluster.Observed, held.ID()) {
+			return false
+		}
+		if brings(r.List, held.ID()) || state.NamedBy(p.In.Exclude, held.ID()) {
 			return false
 		}
 		place, _ := p.Cluster.Locator.PlaceOf(r.From.Backup, held)
@@ -144,37 +160,45 @@ func (p *Containers) awaitsData(r *Restore, c Container) bool {
 	})
 }
 
-// IsBack reports whether a restore has put a source in its place.
+// IsBack reports whether a host has recorded that the restore with the given ID has finished restoring the source.
 func (p *Places) IsBack(restore, source string) bool {
 	was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, restore, source)
 	return was != nil && was.Phase == state.RestoreDone
 }
 
-// addNeeds adds the data and images that are gone, and without which the restore's containers would start.
+// addNeeds adds to r the missing data and images that its containers use, so that they do not start without them. It
+// returns a refusal if that data can't be restored.
 func (p *Containers) addNeeds(r *Restore) *cluster.Unmet {
 	b := r.From.Backup
 	gone, u := p.places.Restorable(r.From, func(id string) bool {
 		held := *b.Source(id)
 		place, _ := p.Cluster.Locator.PlaceOf(b, held)
-		// A path that its host was not asked for counts, since nothing that is there is replaced.
+		// A path that was not observed on its host counts as missing. That is safe, because existing data is not
+		// replaced.
 		isNeeded := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.uses(held, place) && c.Node.Has(place, held) != state.Present })
 		isOnOtherNodes := held.Shared && p.Cluster.Locator.Presence(b, held) == state.Present
-		return isNeeded && !isOnOtherNodes && !brings(r.List, id) && !state.NamedBy(p.In.Exclude, id)
+		if !isNeeded || isOnOtherNodes {
+			return false
+		}
+		return !brings(r.List, id) && !state.NamedBy(p.In.Exclude, id)
 	})
 	for i := range gone {
 		gone[i].Fills = true
 	}
 	r.List = append(gone, r.List...)
-	for _, load := range p.images.ImageLoads(b, r.To, func(id string) bool { return !state.NamedBy(p.In.Exclude, id) }, false) {
+	isIncluded := func(id string) bool { return !state.NamedBy(p.In.Exclude, id) }
+	for _, load := range p.images.ImageLoads(b, r.To, isIncluded, false) {
 		isLoaded := slices.ContainsFunc(r.Images, func(o ImageLoad) bool { return o.Held.ID() == load.Held.ID() && o.Tag == load.Tag })
-		if load.Fills = true; !isLoaded && slices.ContainsFunc(r.Containers, func(c Container) bool { return c.Held.Image == load.Held.Image.Reference }) {
+		load.Fills = true
+		usesImage := func(c Container) bool { return c.Held.Image == load.Held.Image.Reference }
+		if !isLoaded && slices.ContainsFunc(r.Containers, usesImage) {
 			r.Images = append(r.Images, load)
 		}
 	}
 	return u
 }
 
-// containerNodes returns the nodes in reach on which a backup's containers with an image belong.
+// containerNodes returns the reachable nodes that get a container of backup b which uses the image reference.
 func (p *Images) containerNodes(b *state.Backup, reference string) (list []*cluster.Node) {
 	for _, held := range b.Containers {
 		if n := p.Cluster.Membership.Successor(held.Node, held.NodeID); held.Image == reference && isInReach(n) {
@@ -184,16 +208,20 @@ func (p *Images) containerNodes(b *state.Backup, reference string) (list []*clus
 	return list
 }
 
-// containersInTheWay returns the running containers outside the swarm that use a place of the restore, by node.
+// containersInTheWay returns, by node, the standalone containers that must be stopped during r and started afterwards,
+// mainly because they mount data that r restores.
 func (p *Planner) containersInTheWay(r Restore) map[*cluster.Node][]document.ContainerWork {
 	byNode := map[*cluster.Node][]document.ContainerWork{}
 	for _, n := range p.Cluster.Membership.Nodes {
 		isInTheWay := func(list []state.DataMount) bool {
 			return slices.ContainsFunc(r.List, func(d Restored) bool {
-				return !p.Places.IsBack(r.ID, d.Held.ID()) && !d.IsDump() && (d.Node == n || d.Held.Shared) && mounts(list, &d.Place)
+				if p.Places.IsBack(r.ID, d.Held.ID()) || d.IsDump() {
+					return false
+				}
+				return (d.Node == n || d.Held.Shared) && mounts(list, &d.Place)
 			})
 		}
-		if n.Host.Storage == nil { // its engine does not answer before the swarm is back
+		if n.Host.Storage == nil { // The node's Docker daemon does not answer until the swarm is recovered.
 			for _, c := range r.Containers {
 				if c.Node == n && !c.isOnNewMachine() && isInTheWay(c.Held.Mounts) {
 					byNode[n] = append(byNode[n], document.ContainerWork{Name: c.Held.Name})
@@ -233,7 +261,8 @@ func namesOf(list []document.ContainerWork) []string {
 	return lists.Map(list, func(c document.ContainerWork) string { return c.Name })
 }
 
-// containerSteps plan those of the containers whose applications need none of the pending data, and return the others.
+// containerSteps plans the restore of the containers whose applications need none of the pending data. It returns the
+// other containers, which the caller must plan later.
 func (p *Planner) containerSteps(r Restore, containers []Container, pending []Restored) (later []Container) {
 	waits := func(c Container) bool {
 		return slices.ContainsFunc(pending, func(d Restored) bool { return c.Held.Guest || d.IsDump() || c.uses(d.Held, &d.Place) })
@@ -254,6 +283,7 @@ func (p *Planner) containerSteps(r Restore, containers []Container, pending []Re
 	return later
 }
 
+// containerStep adds one step that recreates or starts the containers in list. They must share a node and a repository.
 func (p *Planner) containerStep(r Restore, list []Container) {
 	var (
 		work                    []document.ContainerWork
@@ -298,8 +328,9 @@ func (r Restore) loadsImageOf(c Container) bool {
 	})
 }
 
-// renamedVolumes returns the volumes that hold the data of a container's anonymous ones now, where they differ. A
-// definition may come from another backup than the data, and have other names at the same paths.
+// renamedVolumes maps the former names of the anonymous volumes of c to the volumes that hold their data now. It
+// returns nil if no name differs. The container's definition may come from another backup than its data, and then has
+// other volume names at the same paths.
 func (p *Planner) renamedVolumes(r Restore, c Container) map[string]string {
 	b, storage, names := r.From.Backup, c.Node.Host.Storage, map[string]string{}
 	for _, held := range lists.Filter(b.Data, func(d state.BackupData) bool { return d.Anonymous != "" }) {
@@ -321,7 +352,8 @@ func (p *Planner) renamedVolumes(r Restore, c Container) map[string]string {
 	return names
 }
 
-// awaitedContainers returns the containers that a restore starts, without those that ended again and again before.
+// awaitedContainers returns the containers that r starts and then waits for. Containers that were in a restart loop at
+// the time of the backup are left out.
 func (p *Planner) awaitedContainers(r Restore) (list []document.ContainerAt) {
 	for _, c := range r.Containers {
 		if c.Held.Running && !c.Held.Restarting {
@@ -330,7 +362,7 @@ func (p *Planner) awaitedContainers(r Restore) (list []document.ContainerAt) {
 	}
 	stopped := p.containersInTheWay(r)
 	for _, n := range p.Cluster.Membership.Nodes {
-		var earlier []string // their health before the stop is not known
+		var earlier []string // These were stopped by an interrupted run, so their earlier health is unknown.
 		for _, id := range p.stoppedBefore(r) {
 			if name, node := state.SplitContainerID(id); node == n.Declared.Name {
 				earlier = append(earlier, name)
@@ -348,7 +380,8 @@ func (p *Planner) awaitedContainers(r Restore) (list []document.ContainerAt) {
 	})
 }
 
-// ContainersHazard names the containers outside the swarm whose data come back, and which the backup does not hold.
+// ContainersHazard adds a hazard for the standalone containers whose data is restored, but whose definitions are not in
+// the backup.
 func (p *Planner) ContainersHazard(r Restore) {
 	var names []string
 	for _, d := range r.List {

@@ -1,4 +1,7 @@
-// Package data writes the steps and hazards that bring the applications' data back: volumes, directories, images, dumps
-// and containers. The rooms restore, recovery and shape make a Restore (request.go) to a Target, and RestoreSteps plans
-// it in fixed phases (phases.go). It does not choose the backup, and does not decide whether the swarm is recovered.
+// Package data plans the steps and hazards that restore application data: volumes, directories, images, database dumps
+// and standalone containers.
+//
+// The packages restore, recovery and shape build a Restore (request.go) for a Target, and RestoreSteps plans it in
+// fixed phases (phases.go). This package does not choose the backup, and does not decide whether the swarm is
+// recovered.
 package data

@@ -17,20 +17,25 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// A dump is fed to a server that runs. So it is restored after the volumes of that server, and while its clients still wait.
+// A dump is loaded into a running server. So it is restored after that server's volumes, and while the server's
+// clients are still stopped.
 
+// DumpOf converts the dump settings of a database block to the form in which steps and manifests store them.
 func DumpOf(d *schema.Dump) *state.Dump {
 	return &state.Dump{Service: d.Service, Kind: d.Kind, Command: slices.Clone(d.Command), Restore: slices.Clone(d.Restore), SkipsAside: !d.SetAside}
 }
 
+// IsDump reports whether the source is a database dump, and not a volume or directory.
 func (d Restored) IsDump() bool { return d.Place.Dump != nil }
 
-// dumpNode returns the node that keeps the record of a dump's restore, and what that sets aside: the one that
-// has begun with it, else that of its service, else any that can be reached.
+// dumpNode returns the name of the node that stores the record of a dump's restore, and the safety dump of the replaced
+// data. It prefers the node on which an interrupted restore began, then the node of the database service, then any
+// reachable manager.
 func (p *Places) dumpNode(held state.BackupData, cfg *cluster.Source) string {
 	candidates := slices.Concat([]*cluster.Node{p.Cluster.Membership.Node(cfg.Node), p.Cluster.Membership.Successor(held.Node, held.NodeID)}, p.Cluster.Membership.Managers())
 	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
-		if at := slices.IndexFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.Host.Restore(r.ID, held.ID()) != nil }); at >= 0 {
+		hasBegun := func(n *cluster.Node) bool { return n.Host.Restore(r.ID, held.ID()) != nil }
+		if at := slices.IndexFunc(p.Cluster.Membership.Nodes, hasBegun); at >= 0 {
 			return p.Cluster.Membership.Nodes[at].Declared.Name
 		}
 	}
@@ -42,41 +47,47 @@ func (p *Places) dumpNode(held state.BackupData, cfg *cluster.Source) string {
 	return held.Node
 }
 
-// IsRedundant reports whether a source is the dump of a server whose own files come back too, the host's own
-// directory, an old copy or one whose place a share has taken, and is not named.
+// IsRedundant reports whether a restore skips the source held although it is wanted. That applies to a dump whose
+// server's files are restored too, a system directory of the host, an outdated copy, and a local copy whose path is now
+// on a network share. Naming the source in -only generally overrides this.
 func (p *Places) IsRedundant(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
 	if held.Dump == nil || slices.Contains(p.In.Only, held.ID()) || cluster.IsRestorePending(p.Cluster.Observed, held.ID()) {
 		isUnwanted := isOnlyTheHosts(b, held) || p.wouldReplaceShare(b, held)
 		return !p.IsSelectable(b, held) || isUnwanted && !slices.Contains(p.In.Only, held.ID())
 	}
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
-		served := cmp.Or(b.Source(d.ID()+"@"+d.AwayOn), &d) // only the copy on which a server ran lists its database
+		served := cmp.Or(b.Source(d.ID()+"@"+d.AwayOn), &d) // Only the copy on which a server ran lists its database.
 		hasDatabase := !d.Missing && isCopied(held.Dump, served.Databases)
 		return hasDatabase && wanted(d.ID()) && !p.supersedes(b, held, d)
 	})
 }
 
-// supersedes reports whether b has a good dump from a newer backup that has no whole copy of the server's files.
+// supersedes reports whether dump is a good dump from a newer backup than the server's files, and that newer backup has
+// no intact copy of the files.
 func (p *Places) supersedes(b *state.Backup, dump, files state.BackupData) bool {
-	return IsNewer(b, dump, files) && !dump.IsDoubtful() && slices.ContainsFunc(p.Cluster.History.Manifests(), func(o state.Backup) bool {
+	if !IsNewer(b, dump, files) || dump.IsDoubtful() {
+		return false
+	}
+	return slices.ContainsFunc(p.Cluster.History.Manifests(), func(o state.Backup) bool {
 		isBroken := o.Grade(files.ID()) == state.GradeTorn || o.Grade(files.ID()) == state.GradeDamaged
 		return o.ID == dump.Earlier && o.CopyOf(files) == nil || o.ID == holderOf(b, dump).ID && isBroken
 	})
 }
 
-// IsNewer reports whether one source of b comes from a newer backup than another.
+// IsNewer reports whether the source held comes from a newer backup than the source other. Both are listed in b, which
+// may borrow sources from other backups.
 func IsNewer(b *state.Backup, held, other state.BackupData) bool {
 	return holderOf(b, held).TakenAt.After(holderOf(b, other).TakenAt)
 }
 
-// isCopied reports whether one of the consistent copies holds all that a dump does.
+// isCopied reports whether copies includes a consistent file copy of the database server that the dump was taken from.
 func isCopied(dump *state.Dump, copies []state.Database) bool {
 	return slices.ContainsFunc(copies, func(db state.Database) bool {
 		return database.Named(db.Kind).IsDumpedAs(dump.Kind) && db.Name == dump.Service && !db.IsFlawed()
 	})
 }
 
-// clientsOf returns the services that wait for a dump.
+// clientsOf returns the names of the services that stay stopped while the dump d is loaded.
 func clientsOf(d *schema.Dump, services []state.Application) (names []string) {
 	at := slices.IndexFunc(services, func(a state.Application) bool { return a.Name == d.Service })
 	for _, a := range services {
@@ -89,7 +100,7 @@ func clientsOf(d *schema.Dump, services []state.Application) (names []string) {
 	return names
 }
 
-// dumpRefusal says why the service of a dump can't be fed, "" where it can.
+// dumpRefusal returns why the dump d can't be loaded into its database service, and the remedy. Both are "" if it can.
 func (p *Places) dumpRefusal(b *state.Backup, d *schema.Dump) (reason, remedy string) {
 	a := p.Cluster.Workloads.Application(d.Service)
 	comesBack := p.In.Restore != "" && p.WantsPart(selection.PartSwarm) || slices.ContainsFunc(p.In.Only, selection.IsObject)
@@ -107,7 +118,8 @@ func (p *Places) dumpRefusal(b *state.Backup, d *schema.Dump) (reason, remedy st
 }
 
 func (p *Planner) restoreDumpStep(r Restore, d Restored) {
-	b, dump := holderOf(r.From.Backup, d.Held), DumpOf(d.Place.Dump)
+	b := holderOf(r.From.Backup, d.Held)
+	dump := DumpOf(d.Place.Dump)
 	isLost := r.Purpose == Recovery && p.Cluster.Locator.DumpedFilesPresence(d.Held) == state.Absent
 	isNew := !r.Replace || d.Fills || isLost
 	risk, current := document.Destructive, "The current data are dumped to a file on "+d.Place.Node+" first"
@@ -138,15 +150,17 @@ func (p *Planner) restoreDumpStep(r Restore, d Restored) {
 	}
 }
 
-// KeptDumpHazard names a dump that stays in the backup while its service comes back.
+// KeptDumpHazard adds a hazard for a dump that is not restored because its database service still has its files.
 func (p *Planner) KeptDumpHazard(b *state.Backup, held state.BackupData) {
 	p.Hazard(diag.DataKept, 0, "", "%s is not restored, since %s still has the files of %s. To restore it afterwards: requeen plan -restore=%s -only=%[1]s",
 		held.ID(), held.Node, held.Dump.Service, b.ID)
 }
 
-// LackingDumps says which dumps a recovery does not feed although their servers may start without data.
+// LackingDumps returns a fault for each dump that a recovery does not load although its server may start without data.
+// For a skipped dump whose server still has its files, it adds a hazard instead.
 func (p *Planner) LackingDumps(r Restore) (faults []state.Fault) {
-	b, isBrought := r.From.Backup, func(id string) bool { return brings(r.List, id) }
+	b := r.From.Backup
+	isBrought := func(id string) bool { return brings(r.List, id) }
 	for _, held := range b.Data {
 		switch isUnfed := held.Dump != nil && !isBrought(held.ID()); {
 		case !isUnfed || !p.WantsPart(held.ID()) || p.Places.IsRedundant(b, held, isBrought):
@@ -160,7 +174,8 @@ func (p *Planner) LackingDumps(r Restore) (faults []state.Fault) {
 	return faults
 }
 
-// DumpedVolumes returns the volumes on which the service of a dump that is not fed has to run again.
+// DumpedVolumes returns the existing volumes of the database services whose dumps r does not load. Each service must
+// run on these volumes again.
 func (p *Planner) DumpedVolumes(r Restore) (list []document.VolumeAt) {
 	for _, held := range r.From.Backup.Data {
 		if held.Dump == nil || brings(r.List, held.ID()) || p.Cluster.Locator.DumpedFilesPresence(held) != state.Present {
@@ -175,15 +190,18 @@ func (p *Planner) DumpedVolumes(r Restore) (list []document.VolumeAt) {
 	return list
 }
 
-// isOnlyTheHosts reports whether a source is a directory of the host itself, and is not known to hold a
-// service's data. Such a source took along what was mounted from below it.
+// isOnlyTheHosts reports whether a source is a system directory of the host that is not known to hold a service's data.
+// Such a source includes the directories that services mounted from below it, unless the backup has those separately.
 func isOnlyTheHosts(b *state.Backup, held state.BackupData) bool {
 	if !applications.IsHostsOwn(held) {
 		return false
 	}
 	isHeldData := func(m state.DataMount) bool {
 		dir := m.Directory()
-		return dir != "" && state.Within(dir, state.SourceSubject(held.Name)) && applications.IsData(dir, "") && !b.Holds(state.DataDirectory+"."+dir)
+		if dir == "" || !state.Within(dir, state.SourceSubject(held.Name)) {
+			return false
+		}
+		return applications.IsData(dir, "") && !b.Holds(state.DataDirectory+"."+dir)
 	}
 	store := b.Opening.Content()
 	return store == nil || !slices.ContainsFunc(store.Applications, func(a state.Application) bool { return slices.ContainsFunc(a.Mounts, isHeldData) })

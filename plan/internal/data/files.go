@@ -22,16 +22,17 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// filesBack is a restore of single files that is being planned.
+// filesBack holds the state for planning a restore of individual files (-files).
 type filesBack struct {
 	*draft.Draft
 	goal   cluster.Goal
-	backup *state.Backup // that holds the source
-	held   state.BackupData
-	paths  []string
+	backup *state.Backup    // backup is the backup that stores the source.
+	held   state.BackupData // held is the volume or directory that contains the files.
+	paths  []string         // paths are the requested paths, relative to the source.
 }
 
-// FilesStep plans the step that puts paths of the one wanted source back, or returns why it can't.
+// FilesStep adds the step that restores the given paths of the one source that -only selects. It returns a refusal if
+// the step can't be planned, and otherwise nil.
 func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []string) *cluster.Unmet {
 	f := filesBack{Draft: p.Draft, goal: goal, backup: c.Backup, paths: paths}
 	wanted := lists.Filter(p.Selectable(c.Backup).Data, func(d state.BackupData) bool {
@@ -42,7 +43,7 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 			"Backup %s does not hold %s. It holds %s", c.Backup.ID, words.List(p.In.Only), words.Few(selection.PartsOf(c.Backup), selection.MostParts))
 	}
 	if exact := lists.Filter(wanted, func(d state.BackupData) bool { return slices.Contains(p.In.Only, d.ID()) }); len(exact) > 0 {
-		wanted = exact // a plain name also matches the copies on other nodes
+		wanted = exact // A name without a node also matches the copies on other nodes.
 	}
 	if len(wanted) > 1 {
 		return f.refuse(diag.FilesUnfit, "Name one of them in -only.", "-files needs one volume or directory, and -only means %s", words.Few(lists.Map(wanted, state.BackupData.ID), selection.MostParts))
@@ -56,8 +57,9 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 	if u := cmp.Or(f.sourceRefusal(), f.placeRefusal(place, placed)); u != nil {
 		return u
 	}
-	chosen, size := lists.Pointer(p.Cluster.Observed.Chosen, func(o *state.ChosenFiles) bool { return o.Backup == f.backup.ID }), ""
-	if chosen == nil { // the step finds out what the backup lacks, before it changes anything
+	chosen := lists.Pointer(p.Cluster.Observed.Chosen, func(o *state.ChosenFiles) bool { return o.Backup == f.backup.ID })
+	size := ""
+	if chosen == nil { // The step checks that the backup has the files before it changes anything.
 		chosen = &state.ChosenFiles{}
 	} else {
 		size = fmt.Sprintf(", %s in %s", words.DecimalSize(chosen.Bytes), words.Count(int(chosen.Files), "file", "files"))
@@ -65,7 +67,8 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 	if u := f.chosenRefusal(chosen); u != nil {
 		return u
 	}
-	n, age := p.Cluster.Membership.Node(place.Node), words.Span(p.In.Now.Sub(f.backup.TakenAt))
+	n := p.Cluster.Membership.Node(place.Node)
+	age := words.Span(p.In.Now.Sub(f.backup.TakenAt))
 	id := p.Step(n, document.RestoreFiles, document.Destructive, restoreDataTimeout, document.DataRestore{ID: p.restoreID(c, "files"), Backup: f.backup.ID,
 		Kind: place.Kind, Name: place.Name, Volume: place.Volume, Path: place.Path, ObjectSHA256: object.SHA256, Paths: paths, Files: chosen.Files, Bytes: chosen.Bytes},
 		"Puts %s back into %s on %s, from backup %s (%s old%s). Nothing is stopped, and files that the backup lacks stay", quoted(paths), f.held.ID(), place.Node, f.backup.ID, age, size)
@@ -110,8 +113,8 @@ func (f filesBack) sourceRefusal() *cluster.Unmet {
 	return nil
 }
 
-// DatabaseAt names the database that has files at a path or below it, "" for none. A manifest does not say which
-// files are SQLite's: here their names count, and on the host their content.
+// DatabaseAt returns a description of the database in held whose files overlap the path name, or "" if there is none. A
+// manifest does not list SQLite's files, so they are recognised by name here, and by content on the host.
 func DatabaseAt(held state.BackupData, name string) string {
 	overlaps := func(dir string) bool {
 		a, b := path.Join("/", name), path.Join("/", dir)
@@ -119,7 +122,8 @@ func DatabaseAt(held state.BackupData, name string) string {
 	}
 	_, mayBeSQLite := database.MayBeSQLite(name)
 	for _, db := range held.Databases {
-		if db.Kind == state.SQLite && (mayBeSQLite || strings.HasSuffix(name, "-shm")) || db.Kind != state.SQLite && overlaps(db.Directory) {
+		isSQLiteFile := db.Kind == state.SQLite && (mayBeSQLite || strings.HasSuffix(name, "-shm"))
+		if isSQLiteFile || db.Kind != state.SQLite && overlaps(db.Directory) {
 			return db.Words()
 		}
 	}
@@ -161,7 +165,8 @@ func (f filesBack) chosenRefusal(c *state.ChosenFiles) *cluster.Unmet {
 	return nil
 }
 
-// mountHazards names the containers that mount one of the files alone. Such a mount stays with the inode.
+// mountHazards adds a hazard for each running container that bind-mounts one of the restored files directly. Such a
+// mount keeps the old inode until the container restarts.
 func (f filesBack) mountHazards(n *cluster.Node, place *cluster.Source) {
 	storage, top := n.Host.Storage, place.Path
 	if storage == nil {
@@ -189,7 +194,8 @@ func (f filesBack) mountHazards(n *cluster.Node, place *cluster.Source) {
 	}
 }
 
-// middlewareSteps plan that restored route files get the entries back that they name in the file of all applications.
+// middlewareSteps adds steps that restore the proxy middlewares to which restored route files refer. A panel keeps the
+// middlewares of all applications in one shared file.
 func (p *Planner) middlewareSteps(r Restore) {
 	dir, name := path.Split(panels.MiddlewaresFile)
 	routes := lists.Filter(r.List, func(d Restored) bool { return d.Held.Inside != nil && d.Held.File && path.Dir(d.Place.Path)+"/" == dir })

@@ -18,8 +18,8 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// Forecast writes into the plan what a recovery does to each service and container. It returns the services to wait
-// for, and the faults of those that stay down or lack data because a manager is lost. r.From may be nil.
+// Forecast records in the plan what a recovery does to each service and container. It returns the services to wait for,
+// and a fault for each service that stays down or lacks data because a manager is lost. r.From may be nil.
 func (p *Planner) Forecast(r Restore) (awaited []string, lacks []state.Fault) {
 	world := p.recovered(r)
 	if p.Plan.Recovery.Rung == document.RungForce {
@@ -31,7 +31,8 @@ func (p *Planner) Forecast(r Restore) (awaited []string, lacks []state.Fault) {
 		world = p.recovered(r)
 	}
 	p.World = world
-	results, list := world.Results(), world.Containers()
+	results := world.Results()
+	list := world.Containers()
 	problems := map[string][]string{}
 	for i := range r.To.Services {
 		a := &r.To.Services[i]
@@ -41,7 +42,8 @@ func (p *Planner) Forecast(r Restore) (awaited []string, lacks []state.Fault) {
 		if p.Cluster.Durability.HasOnlyDisposableVolumes(a) {
 			p.Plan.Recovery.Untied = lists.AppendNew(p.Plan.Recovery.Untied, a.Name)
 		}
-		if result.Outcome == document.WithoutData && result.IsGivenUp() && f.Ran { // a crashing task may have been anywhere
+		// A service that was crashing may have run on any node, so only services that ran give up data.
+		if result.Outcome == document.WithoutData && result.IsGivenUp() && f.Ran {
 			isHeld := func(d *state.BackupData) bool { return !d.IsLeftBehind }
 			p.Plan.GivenUp = append(p.Plan.GivenUp, lists.Filter(result.Data, func(id string) bool { return p.Cluster.History.NewestCopy(id, isHeld) == nil })...)
 		}
@@ -76,7 +78,8 @@ func (p *Planner) Forecast(r Restore) (awaited []string, lacks []state.Fault) {
 	return awaited, lacks
 }
 
-// slowToRestart returns document.ServiceWait.SlowToRestart, once the plan has its forecast.
+// slowToRestart returns the services whose running task is replaced only after a long restart delay, for
+// document.ServiceWait.SlowToRestart. The plan must already have its forecast.
 func (p *Planner) slowToRestart(r Restore) (names []string) {
 	for _, f := range p.Plan.Applications {
 		a := state.FindApplication(r.To.Services, f.Name)
@@ -87,7 +90,8 @@ func (p *Planner) slowToRestart(r Restore) (names []string) {
 	return names
 }
 
-// waitsForActivation reports whether a service can only run on nodes that are declared as drained or paused.
+// waitsForActivation reports whether service a can't start until a drained or paused node becomes active, because that
+// node has its data or no active node fits its constraints.
 func (r Restore) waitsForActivation(a *state.Application, result forecast.Result) bool {
 	return slices.ContainsFunc(r.To.inactiveTakers(a), func(n TargetNode) bool {
 		hasData := result.Outcome == document.Waits && result.Keeper != nil && result.Keeper.Declared == n.Declared
@@ -95,7 +99,7 @@ func (r Restore) waitsForActivation(a *state.Application, result forecast.Result
 	})
 }
 
-// recovered returns the swarm at the end of the recovery.
+// recovered returns a model of the swarm as it will be at the end of the recovery.
 func (p *Planner) recovered(r Restore) *forecast.World {
 	swarm := forecast.Recovery{Services: r.To.Services, Constraints: r.To.constraints, Steps: p.Plan.Steps, Ties: p.Plan.Recovery.Ties,
 		Formers:  lists.Map(r.To.Formers, func(f cluster.Former) state.BackupNode { return f.BackupNode }),
@@ -110,7 +114,7 @@ func (p *Planner) recovered(r Restore) *forecast.World {
 	return forecast.Recovered(p.Cluster, swarm)
 }
 
-// wasManager reports whether the log of the manager that makes the new cluster lists a node as a manager.
+// wasManager reports whether the Raft log of the manager that creates the new cluster lists the node as a manager.
 func (r Restore) wasManager(nodeID string) bool {
 	log := r.Through.Host.SwarmDir.Raft
 	return log != nil && slices.Contains(log.ManagerNodes, nodeID)
@@ -118,8 +122,9 @@ func (r Restore) wasManager(nodeID string) bool {
 
 func (r Restore) isLostManager(n *forecast.Node) bool { return n.IsLost() && r.wasManager(n.ID) }
 
-// ties returns the services that a new cluster of a survivor could start away from their data, each with the node
-// that has them. A restore ties its own services.
+// ties returns placement constraints for the services that could start without their data once a surviving manager
+// forces a new cluster. Each constraint names the node with the data. Restored services are left out, because the
+// restore constrains them itself.
 func ties(r Restore, results []forecast.Result) (list []document.Tie) {
 	for _, o := range results {
 		isParted := o.Outcome == document.WithoutData && o.Service.Mode == state.ModeReplicated && !o.Service.NoPlacement
@@ -134,7 +139,7 @@ func ties(r Restore, results []forecast.Result) (list []document.Tie) {
 	return list
 }
 
-// successorWords says how a service gets the data of a lost manager.
+// successorWords returns the remedy that gives a service the data of a lost manager back, or "" if there is none.
 func successorWords(world *forecast.World, r forecast.Result) string {
 	switch home := r.Homes[0]; {
 	case world.Successor(home) == nil:
@@ -145,7 +150,8 @@ func successorWords(world *forecast.World, r forecast.Result) string {
 	return ""
 }
 
-// serviceForecast returns a result in the form that plans of recoveries have always had, with the service's image.
+// serviceForecast converts result to the document.ServiceForecast that recovery plans contain, and adds where the
+// service's image comes from.
 func (p *Planner) serviceForecast(r Restore, a *state.Application, result forecast.Result) document.ServiceForecast {
 	f := document.ServiceForecast{Name: a.Name, Ran: r.ran(a), Finished: a.StaysFinished()}
 	takers := lists.Filter(r.To.Takers(a), func(n TargetNode) bool {
@@ -158,7 +164,9 @@ func (p *Planner) serviceForecast(r Restore, a *state.Application, result foreca
 	}
 	for _, d := range r.List {
 		isFed := d.IsDump() && d.Place.Dump.Service == a.Name
-		if isFed || WorkedWith(a, &d.Place, d.Held) || Uses(a, &d.Place) && (len(a.Tasks) == 0 || d.Held.NodeID == "") {
+		if isFed || WorkedWith(a, &d.Place, d.Held) {
+			f.Data = append(f.Data, d.Held.ID())
+		} else if Uses(a, &d.Place) && (len(a.Tasks) == 0 || d.Held.NodeID == "") {
 			f.Data = append(f.Data, d.Held.ID())
 		}
 	}
@@ -181,7 +189,8 @@ func (p *Planner) serviceForecast(r Restore, a *state.Application, result foreca
 	return f
 }
 
-// isSpared reports whether a mount needs no restore: a new host has it, it is made empty, or the backup has left it out.
+// isSpared reports whether mount m needs no restore: a new host already has its source, the recovery recreates it
+// empty, or it was deliberately left out of the backup.
 func (p *Planner) isSpared(r Restore, m state.DataMount) bool {
 	isRestored := slices.ContainsFunc(r.List, func(d Restored) bool { return Uses(&state.Application{Mounts: []state.DataMount{m}}, &d.Place) })
 	if r.From == nil || isRestored {
@@ -189,32 +198,40 @@ func (p *Planner) isSpared(r Restore, m state.DataMount) bool {
 	}
 	isThere := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.Fresh() && hasSource(n.Host.Storage, m) })
 	isDismissed := m.Directory() == "" && p.isDismissed(r.From.Backup, m.Source)
-	return p.isMadeEmpty(r, m.Directory()) || p.Plan.Recovery.Rung == document.RungRestore && (isThere || isDismissed)
+	if p.isMadeEmpty(r, m.Directory()) {
+		return true
+	}
+	return p.Plan.Recovery.Rung == document.RungRestore && (isThere || isDismissed)
 }
 
-// ran reports whether a service worked at the backup's time, or only waited for something that the restore brings.
+// ran reports whether service a was running at the time of the backup, or was only waiting for something that the
+// restore provides.
 func (r Restore) ran(a *state.Application) bool {
-	return !a.Finished && (a.Ran() || a.StoppedServer || isWithheld(a) || r.waitedForNode(a))
+	if a.Finished {
+		return false
+	}
+	return a.Ran() || a.StoppedServer || isWithheld(a) || r.waitedForNode(a)
 }
 
-// isWithheld reports whether a service is to have tasks, and the backup shows it between two of them or before
-// its first: as it is right after a quiesce.
+// isWithheld reports whether service a carries requeen's temporary constraint to the node with its data. Such a service
+// is meant to run, even if the backup caught it without a task, as happens right after a quiesce.
 func isWithheld(a *state.Application) bool {
 	return !a.IsJob() && state.HomeIn(a.Constraints) != ""
 }
 
-// areAllNew reports whether there are nodes, and all are hosts that have nothing of a swarm.
+// areAllNew reports whether nodes is not empty, and all its nodes are declared hosts without any swarm state.
 func areAllNew(nodes []TargetNode) bool {
 	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n TargetNode) bool { return n.Declared == nil || !n.Declared.Fresh() })
 }
 
-// isDismissed reports whether a backup of all applications does not list a volume: somebody has left it out.
+// isDismissed reports whether backup b covers all applications but does not list the volume, which means that somebody
+// excluded it.
 func (p *Planner) isDismissed(b *state.Backup, volume string) bool {
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Found }) &&
 		!slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return state.SourceMatches(volume, state.SourceSubject(d.Name)) })
 }
 
-// hasSource reports whether a host is seen to have what a mount names.
+// hasSource reports whether a host was observed to have the volume or path that mount m refers to. storage may be nil.
 func hasSource(storage *state.Storage, m state.DataMount) bool {
 	if storage == nil {
 		return false
@@ -226,7 +243,8 @@ func hasSource(storage *state.Storage, m state.DataMount) bool {
 	return at != nil && at.Kind != state.PathMissing
 }
 
-// forecastImage notes where the image of a service comes from.
+// forecastImage sets f.Image to where the image of service a comes from, and adds a problem to f if the image may be
+// unavailable.
 func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Application, r Restore, takers []TargetNode) {
 	isItsImage := func(d state.BackupData) bool { return d.Image != nil && d.Image.Reference == a.Image }
 	if at := slices.IndexFunc(r.Images, func(l ImageLoad) bool { return isItsImage(l.Held) }); at >= 0 {
@@ -240,9 +258,10 @@ func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Applicatio
 		return
 	}
 	image := p.Plan.ImageOf(a.Name)
-	if slices.ContainsFunc(takers, func(n TargetNode) bool {
+	hasServiceImage := func(n TargetNode) bool {
 		return n.Declared != nil && hasImage(n.Declared, &state.BackupImage{Reference: cmp.Or(image.Pin, a.Image)}, nil, false)
-	}) {
+	}
+	if slices.ContainsFunc(takers, hasServiceImage) {
 		f.Image = document.ImageOnNodes
 		return
 	}

@@ -13,7 +13,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// holderOf returns the backup that holds a source of a completed one: its ID and its time.
+// holderOf returns the backup that actually stores the source held. That is b, unless b has borrowed the source from
+// another backup, of which only the ID and the time are set in the result.
 func holderOf(b *state.Backup, held state.BackupData) *state.Backup {
 	if held.Earlier == "" {
 		return b
@@ -21,13 +22,15 @@ func holderOf(b *state.Backup, held state.BackupData) *state.Backup {
 	return &state.Backup{ID: held.Earlier, TakenAt: held.TakenAt}
 }
 
-// Holder returns the backup from which c has borrowed a part, or c for the ID "". It prefers the repository of c.
+// Holder returns the backup with the given ID, from which c has borrowed a part. It prefers a usable copy, and the
+// repository of c. It returns c if id is "" or is not found.
 func (p *Places) Holder(c *lineage.Candidate, id string) *lineage.Candidate {
 	if id == "" {
 		return c
 	}
 	var suspect *lineage.Candidate
-	for _, r := range append([]*state.Repository{p.Cluster.Observed.Repository(c.Repository)}, p.Cluster.History.ObservedRepositories()...) {
+	own := p.Cluster.Observed.Repository(c.Repository)
+	for _, r := range append([]*state.Repository{own}, p.Cluster.History.ObservedRepositories()...) {
 		switch b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == id && b.Problem == nil }); {
 		case b == nil:
 		case lineage.Fault(b, p.In.Now) == "":
@@ -39,12 +42,12 @@ func (p *Places) Holder(c *lineage.Candidate, id string) *lineage.Candidate {
 	return cmp.Or(suspect, c)
 }
 
-// IsOlder reports whether a source comes from an older backup than the restore's own.
+// IsOlder reports whether the source held is borrowed from an older backup than r.From.
 func (r Restore) IsOlder(held state.BackupData) bool {
 	return held.Earlier != "" && held.TakenAt.Before(r.From.Backup.TakenAt)
 }
 
-// earlierHazard names the data of a restore that its backup was made without.
+// earlierHazard adds hazards for the sources that r takes from an older backup because its own backup lacks them.
 func (p *Planner) earlierHazard(r Restore) {
 	earlier := slices.DeleteFunc(slices.Clone(r.List), func(d Restored) bool { return !r.IsOlder(d.Held) || d.Held.PassedOver != "" })
 	for _, group := range words.Alike(earlier, func(d Restored) string { return d.Held.Earlier }) {
@@ -58,16 +61,17 @@ func (p *Planner) earlierHazard(r Restore) {
 	}
 }
 
-// waitedForNode reports whether a service had no task at the backup's time because its data or image were away.
+// waitedForNode reports whether the replicated service a uses data or an image that r takes from an older backup. The
+// service then had no task at the time of the backup only because the node with that data or image was unavailable.
 func (r Restore) waitedForNode(a *state.Application) bool {
 	usesEarlier := slices.ContainsFunc(r.List, func(d Restored) bool { return r.IsOlder(d.Held) && Uses(a, &d.Place) }) ||
 		slices.ContainsFunc(r.Images, func(l ImageLoad) bool { return r.IsOlder(l.Held) && l.Held.Image.Reference == a.Image })
 	return usesEarlier && a.Mode == state.ModeReplicated && a.Replicas > 0
 }
 
-// ComesAlong tells what of a backup's data is restored with the swarm. What could not be
-// read when it was made is in no hand's power now: it keeps no swarm down, unless it is
-// asked for by name.
+// ComesAlong returns a predicate that reports whether a source of backup c is restored together with the swarm. A
+// source that could not be read during the backup is left out unless -only names it, because nobody can supply it now
+// and it must not block the recovery.
 func (p *Places) ComesAlong(c *lineage.Candidate) func(id string) bool {
 	return func(id string) bool {
 		staysAsItIs := p.In.Restore == "" && p.isInPlace(c.Backup, *c.Backup.Source(id))
@@ -75,15 +79,15 @@ func (p *Places) ComesAlong(c *lineage.Candidate) func(id string) bool {
 	}
 }
 
-// madeWithout tells of data that a backup was made without.
+// madeWithout reports whether backup b lists the source id as one that could not be read.
 func madeWithout(b *state.Backup, id string) bool {
 	d := b.Source(id)
 	return d != nil && d.Missing
 }
 
-// LackingData tells which declared data a backup that is restored does not hold, as the
-// first one after a recovery does not, and one of another block: services must not start
-// without their data in silence. An older backup that holds it is named.
+// LackingData adds a hazard for each declared source that the restored backup c does not hold, because services must
+// not silently start without their data. That happens with the first backup after a recovery, and with a backup of
+// another block. The hazard names another backup that holds the source, if there is one.
 func (p *Places) LackingData(c *lineage.Candidate, target *cluster.Node) {
 	var list []string
 	for _, d := range p.Cluster.Sources.All {
@@ -100,8 +104,8 @@ func (p *Places) LackingData(c *lineage.Candidate, target *cluster.Node) {
 	}
 }
 
-// Holding is the newest other backup of a block that holds a source, nil where there is none.
-// Where the first one is a safety copy, which is of no block, it may be of any.
+// Holding returns the newest usable backup of the given block, other than than, that holds the source id, or nil. If
+// than is a safety copy, which belongs to no block, backups of any block qualify.
 func (p *Places) Holding(id string, than *state.Backup, block string) *state.Backup {
 	c := p.finder.NewestUsable(func(b *state.Backup) bool {
 		id := id
@@ -116,7 +120,8 @@ func (p *Places) Holding(id string, than *state.Backup, block string) *state.Bac
 	return c.Backup
 }
 
-// useAnother says which backup to take for data that one was made without.
+// useAnother returns the remedy for a source that is missing from the backup than. It names another backup that holds
+// the source, if there is one.
 func (p *Places) useAnother(id string, than *state.Backup) string {
 	if other := p.Holding(id, than, than.Backup); other != nil {
 		if listed := than.Source(id); listed != nil {
@@ -127,9 +132,10 @@ func (p *Places) useAnother(id string, than *state.Backup) string {
 	return "Use another backup."
 }
 
-// Former relates a restore to the unfinished ones that have its sources or services. Such a restore ends with this
-// one if nothing is left of it, and otherwise keeps its other applications stopped. Former refuses to start an
-// application without data that it waits for, unless those are excluded by name.
+// Former reconciles r with the interrupted restores that share its sources or services. An interrupted restore ends
+// together with r if r covers all that is left of it. Otherwise r takes over the parts of its own applications, and the
+// other applications stay stopped. Former returns a refusal if r would start an application without data that the
+// application is waiting for, unless -exclude names that data.
 func (p *Places) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
 	isBrought := func(source string) bool { return brings(r.List, source) }
 	isStopped := func(service string) bool {
@@ -141,7 +147,8 @@ func (p *Places) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
 		own = append(own, lists.Map(d.Place.Quiesce, p.Cluster.Workloads.ApplicationOf)...)
 	}
 	for _, former := range cluster.PendingRestores(p.Cluster.Observed) {
-		if !slices.ContainsFunc(slices.Concat(former.Waiting, former.Again), isStopped) && !slices.ContainsFunc(former.Sources, isBrought) {
+		overlaps := slices.ContainsFunc(slices.Concat(former.Waiting, former.Again), isStopped) || slices.ContainsFunc(former.Sources, isBrought)
+		if !overlaps {
 			continue
 		}
 		if former.Rollback != nil && !former.Ending && !p.RollsBack() {
@@ -153,7 +160,8 @@ func (p *Places) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
 			return isData(source) && !isBrought(source) && !state.NamedBy(p.In.Exclude, source) && !isUnderShare
 		})
 		if former.Ending || len(left) == 0 {
-			r.InPlaceOf, r.Withheld = append(r.InPlaceOf, former.ID), append(r.Withheld, former.Waiting...)
+			r.InPlaceOf = append(r.InPlaceOf, former.ID)
+			r.Withheld = append(r.Withheld, former.Waiting...)
 			continue
 		}
 		parts := p.partsOfApplications(former, own)
@@ -171,12 +179,14 @@ func (p *Places) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
 	return nil
 }
 
+// isData reports whether the ID of a backup's part names a volume, directory or dump, and not an image, container or
+// service.
 func isData(source string) bool {
 	return !state.NamedBy([]string{state.DataImage + ".*", state.ContainerPart + ".*", "service.*"}, source)
 }
 
-// partsOfApplications returns the data and containers of an unfinished restore that belong to some applications.
-// It returns all sources of a restore that can't be divided.
+// partsOfApplications returns the IDs of the sources and containers of an interrupted restore that belong to the given
+// applications. If the restore can't be divided, it returns all its sources.
 func (p *Places) partsOfApplications(former *cluster.PendingRestore, applications []string) []string {
 	hasRecord := slices.ContainsFunc(p.Cluster.Observed.Swarm.Restores, func(o state.RestoreRecord) bool { return o.ID == former.ID })
 	if !hasRecord || former.Rollback != nil {
@@ -185,7 +195,7 @@ func (p *Places) partsOfApplications(former *cluster.PendingRestore, application
 	isOwn := func(application string) bool { return slices.Contains(applications, application) }
 	parts := lists.Filter(former.Sources, func(source string) bool {
 		switch b := p.backupListing(source, former.Backup); {
-		case b == nil: // any application may need unknown data
+		case b == nil: // Any application may need data that no backup lists.
 			return isData(source)
 		case b.Container(source) != nil:
 			return isOwn(b.Container(source).Application)
@@ -199,7 +209,8 @@ func (p *Places) partsOfApplications(former *cluster.PendingRestore, application
 	})...)
 }
 
-// backupListing returns a backup that lists a source or container, the preferred one if that does, or nil.
+// backupListing returns a backup that lists the source or container part, or nil if none does. It chooses the backup
+// with the ID preferred if that qualifies.
 func (p *Places) backupListing(part, preferred string) (found *state.Backup) {
 	for _, repository := range p.Cluster.Observed.Repositories {
 		for i := range repository.Backups {
@@ -213,7 +224,8 @@ func (p *Places) backupListing(part, preferred string) (found *state.Backup) {
 	return found
 }
 
-// applicationsNeeding returns the applications that use a source now, or did when the backup was made.
+// applicationsNeeding returns the names of the applications that use the source held now, or used it when backup b was
+// made.
 func (p *Places) applicationsNeeding(b *state.Backup, held state.BackupData) []string {
 	place, _ := p.Cluster.Locator.PlaceOf(b, held)
 	services := p.Cluster.Observed.Swarm.Applications
@@ -235,7 +247,8 @@ func (p *Places) applicationsNeeding(b *state.Backup, held state.BackupData) []s
 	return lists.Filter(names, func(name string) bool { return name != "" })
 }
 
-// takesOverStopped reports whether a restore has to start a container that a former one has stopped.
+// takesOverStopped reports whether r has to start the container with the given ID, because r takes it over from an
+// interrupted restore that stopped it.
 func (p *Places) takesOverStopped(r Restore, container string) bool {
 	return len(r.TakesOver) > 0 && slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(former *cluster.PendingRestore) bool {
 		return slices.Contains(r.TakesOver[former.ID], container) && slices.Contains(former.Stopped, container)

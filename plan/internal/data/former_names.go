@@ -9,8 +9,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// formerNodes returns the nodes of a backup's time, and the earlier IDs and hostnames of hosts that a service still names.
-// A hostname that two hosts have had is left out.
+// formerNodes returns the nodes that existed at the time of backup b, and the earlier node IDs and hostnames that a
+// placement constraint still uses. A hostname that two hosts have had is cleared in the result.
 func (p *Places) formerNodes(b *state.Backup) []cluster.Former {
 	list, earlier := p.Cluster.Membership.FormerNodes(b, b.Opening.Content()), p.Cluster.Membership.FormerNames()
 	all := slices.Concat(list, earlier)
@@ -28,7 +28,7 @@ func (p *Places) formerNodes(b *state.Backup) []cluster.Former {
 	})
 }
 
-// isStillNamed reports whether a placement constraint has a former ID or hostname.
+// isStillNamed reports whether any service's placement constraints refer to the former node ID or hostname f.
 func (p *Places) isStillNamed(f cluster.Former) bool {
 	renamed := []state.Succession{{FormerID: f.NodeID, ID: NewID(f.Successor), FormerHostname: f.Hostname, Hostname: f.Successor.Host.Hostname}}
 	return slices.ContainsFunc(p.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {

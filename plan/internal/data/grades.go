@@ -16,6 +16,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
+// DatabaseNames returns a short list of the databases for use in a message, without duplicates.
 func DatabaseNames(list []state.Database) string {
 	var names []string
 	for _, db := range list {
@@ -24,8 +25,8 @@ func DatabaseNames(list []state.Database) string {
 	return words.Few(names, 8)
 }
 
-// lackHazards names what the databases of a restored source come back without. On a destructive step the hazard
-// would need an approval of its own, so it is of no step.
+// lackHazards adds a hazard for each database in held whose copy omits something, such as replication slots. The
+// hazards belong to no step, because on a destructive step each would need a separate approval.
 func (p *Planner) lackHazards(r Restore, held state.BackupData) {
 	store := p.refilledStore(r, held)
 	fillsStandbys := len(store) > 0 && !slices.ContainsFunc(store, func(member *state.BackupData) bool {
@@ -42,7 +43,7 @@ func (p *Planner) lackHazards(r Restore, held state.BackupData) {
 	}
 }
 
-// omissionRemedies has the advice for each database.Omission, by its Word.
+// omissionRemedies maps the Word of each database.Omission to the advice for it.
 var omissionRemedies = map[string]string{
 	"unlogged": "Fill those tables again. To keep such rows in future backups, use ALTER TABLE … SET LOGGED, " +
 		"or add a database block.",
@@ -50,7 +51,8 @@ var omissionRemedies = map[string]string{
 	"wal":  "The WAL is restored into the data directory. To move it, stop the server and recreate the link.",
 }
 
-// lackRemedy returns the advice for what the copy of a database lacks. A manifest stores only the omissions' words.
+// lackRemedy returns the advice for what the copy of database db omits. It matches the omissions by their text, because
+// a manifest stores nothing else about them.
 func lackRemedy(db state.Database) string {
 	var remedies []string
 	for _, o := range database.Named(db.Kind).Omissions {
@@ -61,7 +63,8 @@ func lackRemedy(db state.Database) string {
 	return cmp.Or(strings.Join(remedies, " "), diag.Remedy(diag.DatabaseLacks))
 }
 
-// refilledStore returns the store of a source if a restore fills its secondaries from their primary, and else nil.
+// refilledStore returns the replicated database to which held belongs, if a restore rebuilds that database's standbys
+// from their primary. Otherwise it returns nil.
 func (p *Planner) refilledStore(r Restore, held state.BackupData) state.ReplicatedStore {
 	if !slices.ContainsFunc(held.Databases, func(db state.Database) bool { return database.IsRefilled(db.Kind) }) {
 		return nil
@@ -70,7 +73,8 @@ func (p *Planner) refilledStore(r Restore, held state.BackupData) state.Replicat
 	return lists.Find(stores, func(s state.ReplicatedStore) bool { return database.IsRefilled(s.Kind()) })
 }
 
-// standbyWords returns a sentence on the standbys of a restore, "" where no restored server has a replica.
+// standbyWords returns the sentence that the wait step adds about rebuilding PostgreSQL standbys, or "" if no restored
+// server has a standby.
 func (p *Planner) standbyWords(r Restore) string {
 	if !slices.ContainsFunc(r.List, func(d Restored) bool { return p.refilledStore(r, d.Held) != nil }) {
 		return ""
@@ -78,7 +82,8 @@ func (p *Planner) standbyWords(r Restore) string {
 	return " Then fills each restored PostgreSQL standby from its primary, makes its slot, and checks that all standbys follow."
 }
 
-// otherVersionHazard warns of a database whose files come back without the image that wrote them.
+// otherVersionHazard adds a hazard if the database files in held will run under another image than the one that wrote
+// them.
 func (p *Planner) otherVersionHazard(r Restore, holder *state.Backup, held state.BackupData) {
 	if r.Purpose == Rollback || held.Application == "" {
 		return
@@ -99,14 +104,19 @@ func (p *Planner) otherVersionHazard(r Restore, holder *state.Backup, held state
 	}
 }
 
-// LostDatabasesHazard names the databases that a restore can't bring back, since their files were in no source.
+// LostDatabasesHazard adds a hazard for the databases that backup b can't restore because their files were in no volume
+// or bind mount. isRestored selects the services and containers to consider.
 func (p *Planner) LostDatabasesHazard(b *state.Backup, isRestored func(name string) bool) {
 	lost := slices.DeleteFunc(slices.Clone(b.Homeless), func(db state.Database) bool {
-		return !isRestored(db.Name) || state.NamedBy(p.In.Exclude, "service."+db.Name) || state.NamedBy(p.In.Exclude, state.ContainerPart+"."+db.Name)
+		if !isRestored(db.Name) {
+			return true
+		}
+		return state.NamedBy(p.In.Exclude, "service."+db.Name) || state.NamedBy(p.In.Exclude, state.ContainerPart+"."+db.Name)
 	})
 	if len(lost) > 0 {
 		kind := document.TaskMissing
-		if p.Plan.Recovery != nil && p.Plan.Recovery.Rung != document.RungRestore { // its container may have survived
+		// The database's container may have survived.
+		if p.Plan.Recovery != nil && p.Plan.Recovery.Rung != document.RungRestore {
 			kind = document.TaskRequired
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DatabaseHomeless,
@@ -116,21 +126,30 @@ func (p *Planner) LostDatabasesHazard(b *state.Backup, isRestored func(name stri
 	}
 }
 
-// gradeHazards reports the faults of a restored copy.
+// gradeHazards adds hazards to a step if the restored copy held is damaged, inconsistent or suspect. They name a backup
+// with a better copy, if there is one.
 func (p *Planner) gradeHazards(step int, r Restore, held state.BackupData) {
 	holder := p.Places.Holder(r.From, held.Earlier)
 	p.otherVersionHazard(r, holder.Backup, held)
 	id := storedID(held)
-	grade, isDamaged := held.Grade(), holder.Backup.IsDamaged(id)
+	grade := held.Grade()
+	isDamaged := holder.Backup.IsDamaged(id)
 	if grade == state.GradeGood && !isDamaged {
 		return
 	}
 	better := p.finder.NewestUsable(func(b *state.Backup) bool {
 		isBeforeLoss := held.LostSince == "" || b.ID <= held.LostSince
 		hasOnlyEarlierLoss := b.ID == held.LostSince && b.Grade(id) == state.GradeSuspect
-		return hasOnlyEarlierLoss || b.HoldsAny(id) && b.Grade(id).IsGood() && (isDamaged || b.Grade(id) > grade) && isBeforeLoss
+		if hasOnlyEarlierLoss {
+			return true
+		}
+		if !b.HoldsAny(id) || !b.Grade(id).IsGood() {
+			return false
+		}
+		return (isDamaged || b.Grade(id) > grade) && isBeforeLoss
 	})
-	offer, subject := "", fmt.Sprintf("The copy of %s in backup %s", id, holder.Backup.ID)
+	offer := ""
+	subject := fmt.Sprintf("The copy of %s in backup %s", id, holder.Backup.ID)
 	if better != nil {
 		offer = fmt.Sprintf(". Backup %s (%s old) has a better copy: requeen plan -restore=%[1]s -only=%[3]s", better.Backup.ID, words.Span(p.In.Now.Sub(better.Backup.TakenAt)), held.ID())
 	}
@@ -155,16 +174,19 @@ func (p *Planner) gradeHazards(step int, r Restore, held state.BackupData) {
 		}
 	}
 	kind := document.TaskOptional
-	if isShared := held.Inside == nil && held.Kind == state.DataDirectory && len(held.OtherApplications) > 0; isShared && better != nil {
+	isShared := held.Inside == nil && held.Kind == state.DataDirectory && len(held.OtherApplications) > 0
+	if isShared && better != nil {
 		h.Text += " Several applications share it. To restore the files of one, add its folder to the path in the command."
-		if r.Purpose == Recovery && grade == state.GradeTorn { // it was chosen for the sake of the other applications
+		// The copy was chosen for the sake of the other applications.
+		if r.Purpose == Recovery && grade == state.GradeTorn {
 			kind = document.TaskMissing
 		}
 	}
 	p.Plan.Hazards = append(p.Plan.Hazards, h.AsTask(kind, commands...))
 }
 
-// storedID returns the ID under which manifests list a restored source.
+// storedID returns the ID under which manifests list held. It differs from held.ID() if only a folder of the source is
+// restored, or if the source is restored under another name.
 func storedID(held state.BackupData) string {
 	if held.Inside != nil {
 		return held.Inside.OuterID()
@@ -177,7 +199,8 @@ func restoreCommand(b *state.Backup, source string) string {
 	return "requeen " + strings.Join(lists.Map(b.RestoreArguments(source), words.Argument), " ")
 }
 
-// lostTablesWords returns a sentence on the tables that a copy has lost, or "" if their names were not decrypted.
+// lostTablesWords returns a sentence that names the tables which have lost rows in a copy of source. It returns "" if
+// no rows were lost, or if the tables' names were not decrypted.
 func (p *Planner) lostTablesWords(c *lineage.Candidate, source string) string {
 	held := c.Backup.Source(source)
 	if held == nil || !held.HasLostRows() {

@@ -10,7 +10,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Restores reports whether a restore, or an earlier step of the plan, restores a volume or directory.
+// Restores reports whether the volume or directory held is restored by r, or by a step that the plan already has.
 func (p *Planner) Restores(r Restore, held state.BackupData) bool {
 	isListed := slices.ContainsFunc(r.List, func(o Restored) bool { return o.Held.ID() == held.ID() })
 	return isListed || slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
@@ -18,7 +18,7 @@ func (p *Planner) Restores(r Restore, held state.BackupData) bool {
 	})
 }
 
-// HomeVolumes returns a backup's volume with the nodes that are its home after the plan.
+// HomeVolumes returns the volume held once for each node that holds its current data after the plan has run.
 func (p *Planner) HomeVolumes(r Restore, held state.BackupData, place *cluster.Source) []document.VolumeAt {
 	nodes := []string{place.Node}
 	if !p.Restores(r, held) && p.Plan.Move == nil {
@@ -27,8 +27,9 @@ func (p *Planner) HomeVolumes(r Restore, held state.BackupData, place *cluster.S
 	return lists.Map(nodes, func(node string) document.VolumeAt { return document.VolumeAt{Volume: place.Volume, Node: node} })
 }
 
-// tiesToKeptData returns ties for the services that a restored swarm could start away from data which are still on
-// their host. A service that waits for the restore is tied by the step that starts it.
+// tiesToKeptData returns placement constraints for the services whose data is still on its host, and which the restored
+// swarm could start on another node. Services that wait for the restore are left out, because the step that starts them
+// adds their constraint.
 func (p *Planner) tiesToKeptData(r Restore, results []forecast.Result) (list []document.Tie) {
 	for _, result := range results {
 		a := result.Service
@@ -39,7 +40,8 @@ func (p *Planner) tiesToKeptData(r Restore, results []forecast.Result) (list []d
 			continue
 		}
 		homes := p.homesOfService(r.From.Backup, a)
-		if len(homes) == 0 && result.Keeper != nil && result.Keeper.Declared != nil { // the backup has none of its data
+		// The backup has none of the service's data.
+		if len(homes) == 0 && result.Keeper != nil && result.Keeper.Declared != nil {
 			homes = []string{result.Keeper.Declared.Declared.Name}
 		}
 		if len(homes) != 1 || slices.Equal(result.After, homes) {
@@ -47,7 +49,7 @@ func (p *Planner) tiesToKeptData(r Restore, results []forecast.Result) (list []d
 		}
 		isHome := func(n TargetNode) bool { return n.Declared != nil && n.Declared.Declared.Name == homes[0] }
 		switch n := lists.Find(r.To.Takers(a), isHome); {
-		case n.Declared == nil: // its own constraints keep the service away, which the wait reports
+		case n.Declared == nil: // The service's own constraints exclude the node. The wait step reports that.
 		case n.Declared.Host.IsNode(n.ID):
 			list = append(list, document.Tie{Service: a.Name, Home: state.Home(n.ID)})
 		default:
@@ -57,13 +59,18 @@ func (p *Planner) tiesToKeptData(r Restore, results []forecast.Result) (list []d
 	return list
 }
 
-// homesOfService returns the names of the nodes whose own disks have the data that a service used at a backup.
+// homesOfService returns the names of the nodes whose local disks hold the data that service a used at the time of
+// backup b.
 func (p *Planner) homesOfService(b *state.Backup, a *state.Application) (homes []string) {
 	for _, held := range b.Data {
 		place, isPlaced := p.Cluster.Locator.PlaceOf(b, held)
-		isOnlyCopyOfOtherBackup := held.Earlier != "" && !held.IsLeftBehind && !b.HoldsPerNode(held) // which had other tasks
+		// The tasks that b lists say nothing about a copy that comes from another backup.
+		isOnlyCopyOfOtherBackup := held.Earlier != "" && !held.IsLeftBehind && !b.HoldsPerNode(held)
 		isOwn := WorkedWith(a, place, held) || isOnlyCopyOfOtherBackup && Uses(a, place)
-		if isPlaced && !held.Shared && isOwn && !p.Cluster.Durability.IsDisposableCopy(held) {
+		if !isPlaced || held.Shared {
+			continue
+		}
+		if isOwn && !p.Cluster.Durability.IsDisposableCopy(held) {
 			homes = lists.AppendNew(homes, p.Cluster.Homes.LiveNodeNames(b, held, place)...)
 		}
 	}

@@ -16,36 +16,39 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// loadTimeout is how long nothing of an image may move. An engine unpacks it in silence.
+// loadTimeout is how long loading an image may go without progress. Docker reports nothing while it unpacks an image.
 const loadTimeout = time.Hour
 
-// ImageLoad is an image of a backup with the nodes that get it.
+// ImageLoad is an image from a backup, together with the nodes that load it.
 type ImageLoad struct {
 	Held  state.BackupData
 	Nodes []*cluster.Node
-	// Waiting are the services that can't start before it is there.
+	// Waiting lists the services that can't start until the image is loaded.
 	Waiting []string
-	Fills   bool   // it was not named, and replaces nothing
-	Tag     string // the pin of the waiting services, which it gets in place of its own tag
+	Fills   bool // Fills is set if the image was not requested, and is only loaded where it is missing.
+	// Tag, if set, is the local tag that the image gets instead of its own. The waiting services are pinned to it.
+	Tag string
 }
 
-// ImageLoads returns the wanted images of a backup that nodes lack. replace also counts a node that has
-// another image under the tag.
+// ImageLoads returns the wanted images of backup b that some target nodes lack. If replace is set, a node that has a
+// different image under the same tag also counts as lacking it.
 func (p *Images) ImageLoads(b *state.Backup, to *Target, wanted func(id string) bool, replace bool) (list []ImageLoad) {
 	held := p.storedImages(b, wanted)
 	list = p.pinLoads(to, held)
 	for _, d := range held {
-		load, reference := ImageLoad{Held: d}, d.Image.Reference
+		load := ImageLoad{Held: d}
+		reference := d.Image.Reference
 		all := UsersOfImage(to, reference)
 		users := lists.Filter(all, func(a *state.Application) bool { return p.Plan.ImageOf(a.Name).Pin == "" })
-		if len(users) < len(all) { // the tag does not move for services that are not restored
+		if len(users) < len(all) { // The tag is not moved for services that are not restored.
 			users = lists.Filter(users, func(a *state.Application) bool { return p.Plan.ImageOf(a.Name).Service != "" })
 		}
-		takers, forContainers := imageTakers(to, users), p.containerNodes(b, reference)
-		if len(users) == 0 { // no service will need it on a drained node
+		takers := imageTakers(to, users)
+		forContainers := p.containerNodes(b, reference)
+		if len(users) == 0 { // No service will need the image on a drained node.
 			takers = inReach(to.Nodes)
 		}
-		if len(takers) == 0 { // its services fit no node, but later backups need the image
+		if len(takers) == 0 { // The image's services fit no node, but later backups need the image.
 			takers = lists.Filter(imageTakers(to, nil), func(n *cluster.Node) bool { return n == p.Cluster.Membership.Successor(d.Node, d.NodeID) })
 		}
 		if len(users) == 0 && len(all)+len(forContainers) > 0 {
@@ -63,9 +66,11 @@ func (p *Images) ImageLoads(b *state.Backup, to *Target, wanted func(id string) 
 				load.Waiting = append(load.Waiting, a.Name)
 			}
 		}
-		// A pinned service is changed to a local tag, which every node needs then. One that runs stays as it is.
+		// A service that names its image by digest is switched to a local tag, which every node then needs. A service
+		// that is running is left unchanged.
 		isPinned := state.IsPinned(reference)
-		if isPinned && len(users) > 0 && len(load.Waiting)+len(forContainers) == 0 && !slices.ContainsFunc(users, (*state.Application).IsJob) {
+		nothingWaits := len(users) > 0 && len(load.Waiting)+len(forContainers) == 0
+		if isPinned && nothingWaits && !slices.ContainsFunc(users, (*state.Application).IsJob) {
 			continue
 		}
 		for _, n := range takers {
@@ -80,7 +85,7 @@ func (p *Images) ImageLoads(b *state.Backup, to *Target, wanted func(id string) 
 	return list
 }
 
-// storedImages returns the wanted images that can be read from a backup.
+// storedImages returns the wanted images that backup b stores and that this machine can read.
 func (p *Images) storedImages(b *state.Backup, wanted func(id string) bool) []state.BackupData {
 	return lists.Filter(b.Data, func(d state.BackupData) bool {
 		isStored := d.Image != nil && !d.Missing
@@ -88,7 +93,8 @@ func (p *Images) storedImages(b *state.Backup, wanted func(id string) bool) []st
 	})
 }
 
-// UsersOfImage returns the services that have a reference, or the tag that a restore gave them for it.
+// UsersOfImage returns the target's services that use the image reference, or the local tag that an earlier restore
+// gave them in its place.
 func UsersOfImage(to *Target, reference string) (list []*state.Application) {
 	for i := range to.Services {
 		if a := &to.Services[i]; a.Image == reference || state.IsPinned(reference) && a.Image == state.LocalTag(reference) {
@@ -98,8 +104,8 @@ func UsersOfImage(to *Target, reference string) (list []*state.Application) {
 	return list
 }
 
-// imageTakers returns the nodes in reach on which one of the services may start, now or once the node is active.
-// It returns all where no service is known.
+// imageTakers returns the reachable nodes on which any of users may start, now or once the node is active. If users is
+// empty, it returns all reachable nodes.
 func imageTakers(to *Target, users []*state.Application) []*cluster.Node {
 	return inReach(lists.Filter(slices.Concat(to.Nodes, to.Inactive), func(n TargetNode) bool {
 		return len(users) == 0 || slices.ContainsFunc(users, func(a *state.Application) bool { return len(to.unfulfilled(a, n)) == 0 })
@@ -115,14 +121,18 @@ func inReach(nodes []TargetNode) (list []*cluster.Node) {
 	return list
 }
 
-// hasImage reports whether the services would find an image on a node. exactly asks for that very image.
+// hasImage reports whether node n has an image under the reference that each of users names, or under image.Reference
+// if users is empty. If exactly is set, that image must also have the ID of image.
 func hasImage(n *cluster.Node, image *state.BackupImage, users []*state.Application, exactly bool) bool {
 	finds := func(reference string) bool {
 		if n.Host.Storage == nil {
 			return false
 		}
 		has := n.Host.Storage.Resolve(reference)
-		return has != nil && (!exactly || state.IsPinned(image.Reference) || has.ID == image.ID)
+		if has == nil {
+			return false
+		}
+		return !exactly || state.IsPinned(image.Reference) || has.ID == image.ID
 	}
 	if len(users) == 0 {
 		return finds(image.Reference)
@@ -130,15 +140,16 @@ func hasImage(n *cluster.Node, image *state.BackupImage, users []*state.Applicat
 	return !slices.ContainsFunc(users, func(a *state.Application) bool { return !finds(a.Image) })
 }
 
-// runsOn reports whether a service has tasks, and all of them are on hosts that still have their IDs and are fit.
+// runsOn reports whether service a ran, and each of its tasks is on a host that still has the same node ID and
+// satisfies fit.
 func (p *Images) runsOn(a *state.Application, fit func(*cluster.Node) bool) bool {
 	return a.Ran() && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
 		return !slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.Host.IsNode(t.NodeID) && fit(n) })
 	})
 }
 
-// variantFor returns the image that a node gets of those with one reference: the one that it had, else one of
-// its architecture, else the first.
+// variantFor chooses the image that node n gets among the images in held with the given reference. It prefers the image
+// that the node had, then one for the node's architecture, then the first.
 func (p *Images) variantFor(n *cluster.Node, held []state.BackupData, reference string) state.BackupData {
 	variants := slices.DeleteFunc(slices.Clone(held), func(d state.BackupData) bool { return d.Image.Reference != reference })
 	for _, is := range []func(state.BackupData) bool{
@@ -154,11 +165,13 @@ func (p *Images) variantFor(n *cluster.Node, held []state.BackupData, reference 
 	return variants[0]
 }
 
-// runsThere reports whether an image is for a host's architecture, or either is not known.
+// runsThere reports whether image was built for the platform of node n. It also returns true if either platform is
+// unknown.
 func runsThere(image *state.BackupImage, n *cluster.Node) bool {
 	return image.Platform == "" || n.Host.System == "" || strings.HasPrefix(image.Platform+"/", n.Host.System+"/")
 }
 
+// LoadImageStep adds the step that loads an image from the backup on the nodes of load.
 func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 	b, image := r.From.Backup, load.Held.Image
 	r.Replace = r.Replace && !load.Fills
@@ -199,26 +212,27 @@ func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 	}
 }
 
-// Every new task pulls its tag again, so a registry's tag wins over any image on the node. A service keeps its tag
-// where that still leads to the image that ran, or to no registry. Otherwise the service is pinned.
+// Every new task pulls its tag again, so a registry's tag wins over any image on the node. A service keeps its tag if
+// that tag still refers to the image that ran, or if no registry has it. Otherwise the service is pinned to the image.
 
-// ImagePart returns the name of an image for -only and -exclude.
+// ImagePart returns the name by which -only and -exclude select the image with the given reference.
 func ImagePart(reference string) string {
 	return state.DataImage + "." + state.SourceName(reference, "")
 }
 
-// imageChoice is the decision on the image of one service.
+// imageChoice holds the state for deciding how one restored service gets its image.
 type imageChoice struct {
 	*Images
 	document.ServiceImage
-	nodes     []*cluster.Node
-	ran       []state.TaskImage
-	stored    []state.BackupData // the images that ran, as far as the backup holds them
-	sharesTag bool               // the backup has another image under the tag, which a node would get
+	nodes     []*cluster.Node    // nodes are the nodes on which the service is expected to run.
+	ran       []state.TaskImage  // ran lists the images that the service's tasks ran at the time of the backup.
+	stored    []state.BackupData // stored lists the images in ran that the backup stores.
+	sharesTag bool               // sharesTag is set if a node would get a different image with the same tag from the backup.
 }
 
-// ChooseImages decides how some services get the images that they ran. It comes before ImageLoads and AdaptStep.
-// The services in required work now, and are not to be stopped for an image that can't be had.
+// ChooseImages decides how the named services get the images that they ran, and records that in the plan. It must be
+// called before ImageLoads and AdaptStep. The services in required are working now, and must not be stopped if their
+// image is unavailable.
 func (p *Images) ChooseImages(from *lineage.Candidate, to *Target, services, required []string) {
 	for i := range to.Services {
 		a := &to.Services[i]
@@ -246,7 +260,8 @@ func (p *Images) ChooseImages(from *lineage.Candidate, to *Target, services, req
 	}
 }
 
-// expectedNodes returns the nodes that may run a service, and of those only the ones that do so now, if any does.
+// expectedNodes returns the reachable nodes that may run service a. If the service is running on some of them, it
+// returns only those.
 func (p *Images) expectedNodes(a *state.Application, to *Target) []*cluster.Node {
 	takers := inReach(to.Takers(a))
 	if len(takers) == 0 {
@@ -258,7 +273,7 @@ func (p *Images) expectedNodes(a *state.Application, to *Target) []*cluster.Node
 	return takers
 }
 
-// runningImages returns the IDs of the images that a service's tasks run on a node.
+// runningImages returns the IDs of the images that the service's tasks are running on node n.
 func runningImages(n *cluster.Node, service string) []string {
 	if n.Host.Storage == nil {
 		return nil
@@ -266,7 +281,7 @@ func runningImages(n *cluster.Node, service string) []string {
 	return n.Host.Storage.RunningImages(service)
 }
 
-// read collects what a backup records and holds of the image.
+// read sets the fields of c that come from backup b: which images the service ran, and which of them b stores.
 func (c *imageChoice) read(b *state.Backup) {
 	c.ran = lists.Filter(b.TaskImages, func(t state.TaskImage) bool { return t.Service == c.Service && t.Reference == c.Reference })
 	all := c.storedImages(b, func(id string) bool { return !state.NamedBy(c.In.Exclude, id) })
@@ -282,7 +297,8 @@ func (c *imageChoice) read(b *state.Backup) {
 	c.sharesTag = len(c.stored) > 0 && slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool { return c.isOther(c.variantFor(n, all, c.Reference).Image.ID) })
 }
 
-// ask returns what a registry has answered for a reference, and notes the question for the observer.
+// ask returns the registry's observed answer for an image reference. It also adds the reference to c.Questions, so that
+// the next observation looks it up.
 func (c *imageChoice) ask(reference string) state.RegistryAnswer {
 	if state.IsLocalImage(reference) {
 		return state.RegistryAnswer{Has: state.Absent}
@@ -291,38 +307,47 @@ func (c *imageChoice) ask(reference string) state.RegistryAnswer {
 	return c.Cluster.Observed.Registries[reference]
 }
 
+// isOther reports whether an image ID or digest differs from all that the service ran.
 func (c *imageChoice) isOther(id string) bool { return !slices.Contains(c.IDs, id) }
 
-// fromBackup gives a stored image a tag of its own where the registry's would win.
+// fromBackup handles a service whose image is stored in the backup. It pins the service to a local tag if the original
+// tag could resolve to a different image.
 func (c *imageChoice) fromBackup() {
 	if state.IsPinned(c.Reference) {
 		c.IDs = nil
 		return
 	}
-	image, tag := c.stored[0].Image, c.ask(c.Reference)
+	image := c.stored[0].Image
+	tag := c.ask(c.Reference)
 	c.Store = image.Store
-	// A living service may have a newer login than the backup, and get the answer that the plan did not get.
+	// A running service may have newer registry credentials than the backup, and so resolve a tag that the plan could
+	// not.
 	mayHaveMoved := tag.Has == state.Unknown && c.RollsBack() && len(c.ran) > 0
 	isTagTaken := slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) && !hasImage(n, image, nil, true) })
 	movesTag := c.Plan.Move != nil || c.In.Restore != "" && c.WantsPart(c.stored[0].ID())
 	switch {
-	case tag.Has == state.Present && c.isOther(tag.Digest), tag.Has != state.Present && c.sharesTag, mayHaveMoved && state.NamesRegistry(c.Reference):
+	case tag.Has == state.Present && c.isOther(tag.Digest),
+		tag.Has != state.Present && c.sharesTag,
+		mayHaveMoved && state.NamesRegistry(c.Reference):
 		c.Pin = state.LocalTag(c.Reference + "@" + image.ID)
 	case tag.Has != state.Present && isTagTaken && !movesTag:
 		c.IDs = nil
 	}
 }
 
-// fromRegistry pins an image that the backup does not hold by its digest, and finds out whether anybody has it.
+// fromRegistry handles a service whose image is not stored in the backup. It pins the service to the image's digest if
+// necessary, and records whether the image must be pulled or is available nowhere.
 func (c *imageChoice) fromRegistry() {
 	wanted, isConfirmed := c.Reference, false
 	if len(c.ran) > 0 {
-		ran, tag := c.ran[0], c.ask(c.Reference)
+		ran := c.ran[0]
+		tag := c.ask(c.Reference)
 		isConfirmed = tag.Has == state.Present && !c.isOther(tag.Digest)
 		runsOther := slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool { return slices.ContainsFunc(runningImages(n, c.Service), c.isOther) })
-		mayBeBuilt := ran.Digest == ran.ID // containerd's store has a digest for every image
+		// containerd's image store has a digest for every image, even a locally built one.
+		mayBeBuilt := ran.Digest == ran.ID
 		isOnNodes := c.holders(c.Reference, ran.ID) == len(c.nodes)
-		acceptsTag := isOnNodes || !c.RollsBack() // in a rollback, another image under the tag is the bad release
+		acceptsTag := isOnNodes || !c.RollsBack() // In a rollback, a different image under the tag is the bad release.
 		switch digest := c.Reference + "@" + ran.Digest; {
 		case isConfirmed && !runsOther:
 			wanted = digest
@@ -338,18 +363,20 @@ func (c *imageChoice) fromRegistry() {
 		c.Pull = wanted
 		c.Gone = holders == 0 && !isConfirmed && c.ask(wanted).Has == state.Absent
 	} else if holders == 0 && !isConfirmed && state.IsPinned(wanted) {
-		c.ask(wanted) // for the forecast
+		c.ask(wanted) // The forecast uses the answer.
 	}
 }
 
-// holders counts the nodes on which a reference leads to the image with an ID, or for "" to any image.
+// holders counts the expected nodes on which reference resolves to the image with the given ID, or to any image if id
+// is "".
 func (c *imageChoice) holders(reference, id string) int {
 	return lists.Count(c.nodes, func(n *cluster.Node) bool {
 		return hasImage(n, &state.BackupImage{Reference: reference, ID: id}, nil, id != "")
 	})
 }
 
-// pinLoads returns the loads that give pinned services their local tags. They replace nothing.
+// pinLoads returns the image loads that create the local tags to which services are pinned. They replace no existing
+// image.
 func (p *Images) pinLoads(to *Target, held []state.BackupData) (list []ImageLoad) {
 	pinned := lists.Filter(p.Plan.Images, func(image document.ServiceImage) bool {
 		return state.IsLocalImage(image.Pin) && state.FindApplication(to.Services, image.Service) != nil
@@ -380,7 +407,8 @@ func goneWords(image document.ServiceImage) string {
 	return "its image " + image.Pull + " is not in the backup, on its nodes or in a registry"
 }
 
-// GoneImages refuses to stop a service for an image that nobody has, and warns of the other services without images.
+// GoneImages returns a refusal if the plan would stop a working service whose image is available nowhere, and otherwise
+// nil. For other services without an image, it adds a hazard.
 func (p *Images) GoneImages(goal cluster.Goal) *cluster.Unmet {
 	var reasons, parts []string
 	for _, image := range p.Plan.Images {
@@ -404,7 +432,7 @@ func (p *Images) GoneImages(goal cluster.Goal) *cluster.Unmet {
 	return &cluster.Unmet{Code: diag.ImageGone, About: goal, Reason: strings.Join(reasons, " "), Remedy: remedy}
 }
 
-// goneImageHazard warns of a container whose image nobody has.
+// goneImageHazard adds a hazard if the image of container c is neither in backup b nor in a registry.
 func (p *Images) goneImageHazard(b *state.Backup, c Container, work document.ContainerWork) {
 	isStored := slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
 		return d.Image != nil && !d.Missing && d.Image.Reference == c.Held.Image

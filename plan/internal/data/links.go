@@ -12,15 +12,16 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// MovedLinks are the links on the way to a source's place that lead elsewhere than in its backup.
+// MovedLinks describes the symbolic links in a source's path that point to other targets than when it was backed up.
 type MovedLinks struct {
-	Links []state.Link
-	// Target is a path that they lead to and that the restore may write to only with an approval, or nil.
+	Links []state.Link // Links are the changed symbolic links.
+	// Target is a path to which the links now lead, and which the restore may write to only with an approval. It is nil
+	// if no approval is needed.
 	Target *state.LinkedPath
 }
 
-// MovedLinksOf compares the links of a node with those of a backup's source. replaces is false for a restore that keeps
-// the data which it finds.
+// MovedLinksOf compares the symbolic links on node n with those that backup b recorded for the source held. replaces is
+// false for a restore that keeps any existing data.
 func MovedLinksOf(b *state.Backup, held state.BackupData, place *cluster.Source, n *cluster.Node, replaces bool) (m MovedLinks) {
 	for _, path := range writtenPaths(held, place, n) {
 		now := n.Host.LinkedPath(path)
@@ -39,8 +40,8 @@ func MovedLinksOf(b *state.Backup, held state.BackupData, place *cluster.Source,
 	return m
 }
 
-// writtenPaths returns the paths whose links a restore follows. Where the place is missing, the restore makes the
-// backup's links and volume again, and these lead through the links that the host has.
+// writtenPaths returns the paths whose symbolic links a restore of held would follow. If the destination is missing,
+// the restore recreates the backup's links and volume, whose paths may in turn pass through the host's existing links.
 func writtenPaths(held state.BackupData, place *cluster.Source, n *cluster.Node) []string {
 	path := place.Path
 	if storage := n.Host.Storage; storage != nil && storage.Volume(place.Volume) != nil {
@@ -51,18 +52,19 @@ func writtenPaths(held state.BackupData, place *cluster.Source, n *cluster.Node)
 		return []string{path}
 	}
 	paths := []string{path, held.RealPath()}
-	if path == "" { // only the volume's options name its device
+	if path == "" { // Only the volume's options name its device.
 		paths = append(paths, lists.Map(held.Links(), func(l state.Link) string { return l.Path })...)
 	}
 	return paths
 }
 
-// Changes says how the links differ from the backup's, in a sentence.
+// Changes returns a sentence that describes how the links differ from those in the backup.
 func (m MovedLinks) Changes(held state.BackupData) string {
 	return words.Sentence(words.Capital(strings.Join(lists.Map(m.Links, held.LinkChange), "; ")))
 }
 
-// allowLinks lets a step write through moved links. If they have a Target, that needs an approval of its own.
+// allowLinks lets the step with the given ID write through the changed symbolic links in m. If m has a Target, it also
+// adds a hazard that needs a separate approval, with without as its remedy.
 func (p *Planner) allowLinks(step int, held state.BackupData, m MovedLinks, without string) {
 	s := &p.Plan.Steps[step-1]
 	s.DataRestore.MovedLinks = m.Links
@@ -77,7 +79,8 @@ func (p *Planner) allowLinks(step int, held state.BackupData, m MovedLinks, with
 		Text: fmt.Sprintf("%s So the restore of %s %s.", m.Changes(held), held.ID(), effect)})
 }
 
-// linkWords says where the links on the way to a place lead, "" if there are none. A restore changes no link that exists.
+// linkWords returns a parenthesis that names the target of the symbolic links in the destination's path, or "" if there
+// are none. A restore never changes an existing link.
 func (d Restored) linkWords(m MovedLinks) string {
 	now := d.Node.Host.LinkedPath(d.Place.Path)
 	switch {

@@ -16,16 +16,16 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// returning is a source that the plan restores or gives up, with the backup that has it.
+// returning is a source that goes back in time: the plan restores it from a backup, or leaves it empty.
 type returning struct {
-	backup  *state.Backup
+	backup  *state.Backup // backup is the backup that lists the source.
 	id      string
 	node    string
-	isEmpty bool
+	isEmpty bool // isEmpty is set if the source is given up, so that its service starts without data.
 }
 
-// PlanMembers writes into the plan which members of stores return, and what that means for those that live. A move brings
-// current data, so its members are only judged.
+// PlanMembers records in the plan which members of replicated databases start with older or no data, and adds the
+// hazards for the members that keep running. A move carries current data, so it only gets the checks of replication.
 func (p *Planner) PlanMembers() {
 	if len(p.Plan.Steps) == 0 {
 		return
@@ -43,6 +43,7 @@ func (p *Planner) PlanMembers() {
 	}
 }
 
+// planStore records the members of one replicated database that are in back, and adds their hazards.
 func (p *Planner) planStore(store state.ReplicatedStore, back []returning) {
 	s := p.storeReturn(store, back)
 	p.Plan.Stores = append(p.Plan.Stores, s)
@@ -50,20 +51,23 @@ func (p *Planner) planStore(store state.ReplicatedStore, back []returning) {
 		p.oldMemberHazard(s, back)
 		p.forecastMembers(s, back[0].backup)
 	}
-	if p.replicationHazard(store, back); !p.isMoveStage() {
+	p.replicationHazard(store, back)
+	if !p.isMoveStage() {
 		p.momentHazard(store, back)
 	}
 }
 
 func (p *Planner) isMoveStage() bool { return p.Plan.Move != nil && p.Plan.Move.Stage != "" }
 
-// begunSources returns the sources that an interrupted restore has brought back, and whose services have not started since.
+// begunSources returns the sources that an interrupted restore has already restored, and whose services have not
+// started since. It covers only the restores that the plan continues.
 func (p *Planner) begunSources() (list []returning) {
 	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
 		isContinued := slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.DataRestore != nil && s.DataRestore.ID == r.ID })
 		for _, n := range lists.Filter(p.Cluster.Membership.Nodes, func(*cluster.Node) bool { return isContinued }) {
 			for _, id := range r.Sources {
-				b, h := p.listedBackup(cmp.Or(r.Borrowed[id], r.Backup)), n.Host.Restore(r.ID, id)
+				b := p.listedBackup(cmp.Or(r.Borrowed[id], r.Backup))
+				h := n.Host.Restore(r.ID, id)
 				if b != nil && h != nil && h.Phase == state.RestoreDone {
 					list = append(list, returning{backup: b, id: id, node: n.Declared.Name})
 				}
@@ -73,10 +77,12 @@ func (p *Planner) begunSources() (list []returning) {
 	return list
 }
 
-// returningSources returns the sources whose places get the data of a backup, or stay empty.
+// returningSources returns the sources that will hold a backup's data after the plan, and the members of replicated
+// databases that will be empty.
 func (p *Planner) returningSources() (list []returning) {
 	list = p.begunSources()
-	for _, s := range lists.Filter(p.Plan.Steps, func(s document.Step) bool { return s.Kind == document.RestoreVolume && s.DataRestore.Dump == nil }) {
+	restoresFiles := func(s document.Step) bool { return s.Kind == document.RestoreVolume && s.DataRestore.Dump == nil }
+	for _, s := range lists.Filter(p.Plan.Steps, restoresFiles) {
 		r := s.DataRestore
 		isKept := !r.Replace && !r.Gone && p.Cluster.Membership.Node(s.Node).Content(&cluster.Source{Kind: r.Kind, Volume: r.Volume, Path: r.Path}) == cluster.ContentData
 		isListed := slices.ContainsFunc(list, func(o returning) bool { return o.id == r.Kind+"."+r.Name })
@@ -92,9 +98,13 @@ func (p *Planner) returningSources() (list []returning) {
 		return list
 	}
 	staysEmpty := func(d state.BackupData) bool {
-		return d.AsMember() != nil && !d.Missing && !d.IsLeftBehind && state.NamedBy(given, d.ID()) && !p.keepsData(&d)
+		if d.AsMember() == nil || d.Missing || d.IsLeftBehind {
+			return false
+		}
+		return state.NamedBy(given, d.ID()) && !p.keepsData(&d)
 	}
-	if b := p.Cluster.History.NewestBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, staysEmpty) }); b != nil {
+	hasEmptyMember := func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, staysEmpty) }
+	if b := p.Cluster.History.NewestBackup(hasEmptyMember); b != nil {
 		for _, d := range lists.Filter(b.Data, staysEmpty) {
 			list = append(list, returning{backup: b, id: d.ID(), node: d.Node, isEmpty: true})
 		}
@@ -111,7 +121,8 @@ func (p *Planner) listedBackup(id string) *state.Backup {
 	return nil
 }
 
-// storesOf returns the stores of a source, with the members that only a newer backup shows.
+// storesOf returns the replicated databases to which the source r belongs, including members that only a newer backup
+// lists.
 func (p *Planner) storesOf(r returning) []state.ReplicatedStore {
 	own := r.backup.Source(r.id)
 	if own == nil || own.AsMember() == nil {
@@ -131,7 +142,8 @@ func (p *Planner) storesOf(r returning) []state.ReplicatedStore {
 	return stores
 }
 
-// hasMember reports whether a store has a member of another backup, whose node may have been replaced since.
+// hasMember reports whether store includes the member d. d comes from another backup, and its node may have been
+// replaced since.
 func (p *Planner) hasMember(store state.ReplicatedStore, d *state.BackupData) bool {
 	return slices.ContainsFunc(store, func(o *state.BackupData) bool {
 		isOnSameNode := p.Cluster.Membership.Successor(o.Node, o.NodeID) == p.Cluster.Membership.Successor(d.Node, d.NodeID)
@@ -139,16 +151,22 @@ func (p *Planner) hasMember(store state.ReplicatedStore, d *state.BackupData) bo
 	})
 }
 
-// keepsData reports whether the node of a member still has data of it, whether or not the member runs now.
+// keepsData reports whether the node of the database member d still has that member's data, whether or not the member
+// is running.
 func (p *Planner) keepsData(d *state.BackupData) bool {
 	n := p.Cluster.Membership.Successor(d.Node, d.NodeID)
-	if n == nil || n.Host.Storage == nil {
-		return n != nil && n.Entry != nil && n.Entry.ID == d.NodeID && !n.Entry.Down()
+	if n == nil {
+		return false
+	}
+	if n.Host.Storage == nil {
+		return n.Entry != nil && n.Entry.ID == d.NodeID && !n.Entry.Down()
 	}
 	runs := slices.ContainsFunc(n.Host.Storage.Containers, func(c state.LocalContainer) bool { return c.Running && c.Service == d.AsMember().Service })
 	return runs || n.Content(cluster.PlaceNamed(d.ID())) == cluster.ContentData
 }
 
+// storeReturn sorts the members of store into those that are restored or emptied (back), and those that keep their
+// data.
 func (p *Planner) storeReturn(store state.ReplicatedStore, back []returning) document.StoreReturn {
 	b := back[0].backup
 	s := document.StoreReturn{Store: store.Words(), Kind: store.Kind(), Backup: b.ID}
@@ -156,7 +174,8 @@ func (p *Planner) storeReturn(store state.ReplicatedStore, back []returning) doc
 		return slices.ContainsFunc(back, func(r returning) bool { return r.id == d.ID() })
 	}
 	s.Application = lists.Find(store, isBack).Application
-	mayAffect := func(living *state.BackupData) bool { // without answers, a server of another application is rather a clone
+	// Unless the servers confirmed that they replicate, a server of another application is more likely a clone.
+	mayAffect := func(living *state.BackupData) bool {
 		return slices.ContainsFunc(store, func(d *state.BackupData) bool {
 			return isBack(d) && !d.AsMember().IsRefilled() && (store.IsShown() || d.Application == living.Application)
 		})
@@ -166,21 +185,30 @@ func (p *Planner) storeReturn(store state.ReplicatedStore, back []returning) doc
 		if r := lists.Find(back, func(r returning) bool { return r.id == d.ID() }); r.id != "" {
 			m.Node = r.node
 			s.Returning = append(s.Returning, m)
-		} else if p.isMoveStage() || !p.keepsData(d) {
 			continue
-		} else if m.Node = p.Cluster.Membership.Successor(d.Node, d.NodeID).Declared.Name; mayAffect(d) {
+		}
+		if p.isMoveStage() || !p.keepsData(d) {
+			continue
+		}
+		m.Node = p.Cluster.Membership.Successor(d.Node, d.NodeID).Declared.Name
+		if mayAffect(d) {
 			s.Living = append(s.Living, m)
 		} else {
 			s.Unaffected = append(s.Unaffected, m)
 		}
 	}
-	if block := p.Cluster.Declared.Backup(b.Backup); len(s.Living) > 0 && block != nil && p.Cluster.Quorum.IsSwarmUsable() && !p.In.SkipBackup {
+	block := p.Cluster.Declared.Backup(b.Backup)
+	if len(s.Living) == 0 || block == nil {
+		return s
+	}
+	if p.Cluster.Quorum.IsSwarmUsable() && !p.In.SkipBackup {
 		s.BackupBlock = block.Name
 	}
 	return s
 }
 
-// oldMemberHazard asks for the approval of members that start beside living ones.
+// oldMemberHazard adds the hazard that asks for an approval before database members start with older or no data next to
+// members that kept running.
 func (p *Planner) oldMemberHazard(s document.StoreReturn, back []returning) {
 	who, living := document.MemberServices(s.Returning), document.MemberServices(s.Living)
 	with := "with data of " + words.Time(back[0].backup.FirstRead())
@@ -221,7 +249,8 @@ func (p *Planner) oldMemberHazard(s document.StoreReturn, back []returning) {
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OldMemberReturns, Text: text, Remedy: remedy})
 }
 
-// forecastMembers names the living members as affected. The writes that a returning one lacks are not lost.
+// forecastMembers marks the running members of a replicated database as affected in the plan's forecast. For the
+// restored members, it explains that the writes since the backup are not lost.
 func (p *Planner) forecastMembers(s document.StoreReturn, from *state.Backup) {
 	who := words.List(document.MemberServices(s.Returning))
 	for i, f := range p.Plan.Applications {
@@ -244,7 +273,8 @@ func (p *Planner) forecastMembers(s document.StoreReturn, from *state.Backup) {
 	p.Plan.Applications = forecast.Sorted(p.Plan.Applications)
 }
 
-// momentHazard asks before members return together with copies of different backups, and warns of other moments in one.
+// momentHazard adds hazards if the members of a replicated database are restored to different points in time. Copies
+// from different backups need an approval, and copies from different moments of one backup get a warning.
 func (p *Planner) momentHazard(store state.ReplicatedStore, back []returning) {
 	restored := lists.Filter(back, func(r returning) bool { return !r.isEmpty })
 	if len(restored) == 0 {
@@ -270,7 +300,7 @@ func (p *Planner) momentHazard(store state.ReplicatedStore, back []returning) {
 	}
 }
 
-// replicationHazard warns of the replicas whose copies lack their replication settings.
+// replicationHazard adds a hazard for each restored MariaDB replica whose copy lacks its replication settings.
 func (p *Planner) replicationHazard(store state.ReplicatedStore, back []returning) {
 	for _, d := range store {
 		isRestored := slices.ContainsFunc(back, func(r returning) bool { return r.id == d.ID() && !r.isEmpty })
@@ -282,7 +312,7 @@ func (p *Planner) replicationHazard(store state.ReplicatedStore, back []returnin
 	}
 }
 
-// memberIn returns how a source that returns belongs to its store.
+// memberIn returns the role and service that the source r has in the replicated database store.
 func memberIn(store state.ReplicatedStore, r returning) *state.Membership {
 	return lists.Find(store, func(d *state.BackupData) bool { return d.ID() == r.id }).AsMember()
 }

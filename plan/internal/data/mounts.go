@@ -18,13 +18,14 @@ import (
 
 const makeMountsTimeout = 15 * time.Minute
 
-// excluded is a bind mount that a backup leaves out, with the node that it belongs on now.
+// excluded is a bind mount that was excluded from a backup, with the node on which it belongs now.
 type excluded struct {
 	state.ExcludedPath
 	node *cluster.Node
 }
 
-// excludedOf returns those of a restore's backup whose nodes can be reached.
+// excludedOf returns the bind mounts that were excluded from the backup of r, whose nodes are reachable, and which
+// -exclude does not name.
 func (p *Planner) excludedOf(r Restore) (list []excluded) {
 	for _, e := range r.From.Backup.Excluded {
 		n := p.Cluster.Membership.Successor(e.Node, e.NodeID)
@@ -35,18 +36,19 @@ func (p *Planner) excludedOf(r Restore) (list []excluded) {
 	return list
 }
 
+// isInReach reports whether n is not nil, its host answered, and its identity is not in doubt.
 func isInReach(n *cluster.Node) bool {
 	return n != nil && n.Doubt == nil && n.Host.Looked == state.Present
 }
 
-// mayBeMissing reports whether the node is seen to lack the path, or is a new host of which that is not known.
+// mayBeMissing reports whether the path was observed to be missing, or was not observed and the node is a new machine.
 func (e excluded) mayBeMissing() bool {
 	content := e.node.Content(&cluster.Source{Kind: state.DataDirectory, Path: e.Path})
 	isNewHost := e.Machine != state.MachineMark(e.node.Host.MachineID)
 	return content == cluster.ContentMissing || content == cluster.ContentUnknown && isNewHost
 }
 
-// liesIn reports whether the path, or a link to it, may lie in restored data.
+// liesIn reports whether the excluded path, or the target of its symbolic link, may be inside the restored source d.
 func (e excluded) liesIn(d Restored) bool {
 	holds := func(dir string) bool {
 		return dir != "" && (state.Within(e.Path, dir) || state.Within(e.RealPath(), dir))
@@ -54,8 +56,9 @@ func (e excluded) liesIn(d Restored) bool {
 	return d.Node == e.node && (holds(d.Place.Path) || holds(d.Held.RealPath()))
 }
 
-// mountSteps make what applications mount and no data fill. They come after the restore of one source, or
-// with nil before all. rest are the sources that follow, which a directory made in them would make look filled.
+// mountSteps adds steps that create the directories and volumes which applications mount but no restored data provides.
+// It is called once with a nil after, before any source is restored, and then after each source. rest lists the sources
+// that are restored later. No directory is created inside them yet, because they would then look as if they had data.
 func (p *Planner) mountSteps(r Restore, after *Restored, rest []Restored) {
 	if after == nil {
 		p.sharedVolumeSteps(r)
@@ -72,14 +75,16 @@ func (p *Planner) mountSteps(r Restore, after *Restored, rest []Restored) {
 		isMounted = isMounted || slices.ContainsFunc(r.To.Services, func(a state.Application) bool {
 			return slices.Contains(r.Wait.Services, a.Name) && UsesAsData(&a, place)
 		})
-		return (r.Purpose == Recovery || r.Purpose == Continuation || isMounted) && e.mayBeMissing()
+		isWholeSwarm := r.Purpose == Recovery || r.Purpose == Continuation
+		return (isWholeSwarm || isMounted) && e.mayBeMissing()
 	})
 }
 
-// excludedSteps make the chosen directories, empty. A file is only named: an empty one could start its
-// application with no settings or no passwords.
+// excludedSteps adds steps that recreate the chosen excluded directories, empty. An excluded file only gets a hazard,
+// because an empty file could start its application without settings or passwords.
 func (p *Planner) excludedSteps(r Restore, chosen func(excluded) bool) {
-	for _, group := range words.Alike(lists.Filter(p.excludedOf(r), chosen), func(e excluded) string { return e.node.Declared.Name }) {
+	list := lists.Filter(p.excludedOf(r), chosen)
+	for _, group := range words.Alike(list, func(e excluded) string { return e.node.Declared.Name }) {
 		n := group[0].node
 		var directories []state.ExcludedPath
 		var paths, files []string
@@ -87,7 +92,8 @@ func (p *Planner) excludedSteps(r Restore, chosen func(excluded) bool) {
 			if e.File {
 				files = append(files, e.Path)
 			} else {
-				directories, paths = append(directories, e.ExcludedPath), append(paths, e.Path)
+				directories = append(directories, e.ExcludedPath)
+				paths = append(paths, e.Path)
 			}
 		}
 		if len(files) > 0 {
@@ -103,32 +109,38 @@ func (p *Planner) excludedSteps(r Restore, chosen func(excluded) bool) {
 	}
 }
 
-// isMadeEmpty reports whether a recovery makes a directory again, without its content.
+// isMadeEmpty reports whether dir was excluded from the backup, so that a recovery recreates it empty.
 func (p *Planner) isMadeEmpty(r Restore, dir string) bool {
 	return slices.ContainsFunc(p.excludedOf(r), func(e excluded) bool { return !e.File && state.SourceMatches(dir, e.Path) })
 }
 
-// leavesMounted reports whether another source is a file system below this one, which a restore does not move.
+// leavesMounted reports whether the source inner is on another file system that is mounted below d. A restore of d does
+// not move such a mount.
 func (d Restored) leavesMounted(inner *cluster.Source) bool {
 	storage := d.Node.Host.Storage
 	if storage == nil {
 		return false
 	}
 	outer, below := storage.Path(d.Place.Path), storage.Path(inner.Path)
-	return outer != nil && below != nil && below.Mount != outer.Mount && state.Within(below.Mount, outer.Real)
+	if outer == nil || below == nil {
+		return false
+	}
+	return below.Mount != outer.Mount && state.Within(below.Mount, outer.Real)
 }
 
-// hasDataAtTarget reports whether something lies where a source's links led, which a restore makes again.
+// hasDataAtTarget reports whether there is data at the path to which the source's symbolic links pointed. A restore
+// recreates those links.
 func (d Restored) hasDataAtTarget() bool {
 	return len(d.Held.Links()) > 0 && d.Node.Content(&cluster.Source{Kind: state.DataDirectory, Path: d.Held.RealPath()}) == cluster.ContentData
 }
 
-// sharers returns the node that restores a source on a share, and the new hosts of the other nodes that used it.
+// sharers returns the node that restores d, followed by the new hosts of the other nodes that used d through a network
+// share.
 func (p *Places) sharers(d Restored) []*cluster.Node {
 	return append([]*cluster.Node{d.Node}, slices.DeleteFunc(p.newSharers(d.Held), func(n *cluster.Node) bool { return n == d.Node })...)
 }
 
-// newSharers returns the new hosts of the nodes that used a source on a share.
+// newSharers returns the reachable new hosts that replace the nodes which used held through a network share.
 func (p *Places) newSharers(held state.BackupData) (nodes []*cluster.Node) {
 	if held.Layout == nil {
 		return nil
@@ -141,8 +153,8 @@ func (p *Places) newSharers(held state.BackupData) (nodes []*cluster.Node) {
 	return nodes
 }
 
-// shareRefusals name the shares that hosts have not mounted. Their data would land on a local disk, where the
-// applications would work with an old copy, each node with its own.
+// shareRefusals returns a refusal for each source in list whose network share is not mounted on a host that needs it.
+// The data would land on a local disk, and each node's applications would work with a separate, outdated copy.
 func (p *Places) shareRefusals(list []Restored) (refusals []dataRefusal) {
 	for _, d := range list {
 		refusals = append(refusals, shareRefusal(d.Held, p.sharers(d))...)
@@ -150,7 +162,8 @@ func (p *Places) shareRefusals(list []Restored) (refusals []dataRefusal) {
 	return refusals
 }
 
-// UnmountedShares names the shares of the wanted sources that some of the hosts used and have not mounted, nil for none.
+// UnmountedShares returns a refusal if any of hosts has not mounted the network share of a wanted source that its
+// predecessor used. Otherwise it returns nil.
 func (p *Places) UnmountedShares(b *state.Backup, wanted func(id string) bool, hosts []*cluster.Node) *cluster.Unmet {
 	var refusals []dataRefusal
 	for _, held := range b.Data {
@@ -168,7 +181,8 @@ func (p *Places) sharersAmong(held state.BackupData, hosts []*cluster.Node) []*c
 	return lists.Filter(p.newSharers(held), func(n *cluster.Node) bool { return slices.Contains(hosts, n) })
 }
 
-// shareRefusal returns one refusal if a source lay on a share that some of the nodes have not mounted, else none.
+// shareRefusal returns one refusal if held was on a network share that some of the nodes have not mounted, and
+// otherwise nil.
 func shareRefusal(held state.BackupData, nodes []*cluster.Node) []dataRefusal {
 	dir := held.RealPath()
 	if !held.Shared || dir == "" {
@@ -179,8 +193,9 @@ func shareRefusal(held state.BackupData, nodes []*cluster.Node) []dataRefusal {
 	if len(lacking) == 0 {
 		return nil
 	}
-	names, link, local := cluster.Names(lacking), "", point
-	if !state.Within(dir, point) { // the backup records only root's links
+	names := cluster.Names(lacking)
+	link, local := "", point
+	if !state.Within(dir, point) { // The backup records only symbolic links that root owns.
 		link, local = ", and make the link by which "+dir+" led into it", dir
 	}
 	return []dataRefusal{{id: held.ID(), code: diag.DataUnfit, node: lacking[0].Declared.Name,
@@ -189,7 +204,8 @@ func shareRefusal(held state.BackupData, nodes []*cluster.Node) []dataRefusal {
 			share, point, names, link, words.Argument(local))}}
 }
 
-// shareOf returns the words for a source's share, and its mount point. Older backups record neither.
+// shareOf returns a description of the network share that held was on, and its mount point. Older backups record
+// neither, so it falls back to "a share" and the source's own directory.
 func shareOf(held state.BackupData) (share, point string) {
 	if held.Layout == nil && held.File {
 		return "a share", path.Dir(held.RealPath())
@@ -199,13 +215,15 @@ func shareOf(held state.BackupData) (share, point string) {
 	}
 	kind, rest, _ := strings.Cut(held.Layout.Server, " ")
 	source, directory, _ := strings.Cut(rest, " /")
-	if share = "the " + strings.TrimPrefix(kind, "fuse.") + " share " + source; directory != "" {
+	share = "the " + strings.TrimPrefix(kind, "fuse.") + " share " + source
+	if directory != "" {
 		share += " (its directory /" + directory + ")"
 	}
 	return share, cmp.Or(held.Layout.Mount, held.RealPath())
 }
 
-// sharesAt returns the shares that other nodes had mounted at the path of a copy from a host's own disk.
+// sharesAt returns the sources of b that other nodes had on a network share at the same path as held. It returns nil
+// unless held is a discovered source from a host's local disk.
 func sharesAt(b *state.Backup, held state.BackupData) []state.BackupData {
 	if held.Shared || !held.Found || held.RealPath() == "" {
 		return nil
@@ -215,7 +233,8 @@ func sharesAt(b *state.Backup, held state.BackupData) []state.BackupData {
 	})
 }
 
-// shareUnder returns the share on which a path of a node lies now, "" if none is known.
+// shareUnder returns the server of the network share that holds path on node n now, or "" if none is known. n may be
+// nil.
 func shareUnder(n *cluster.Node, path string) string {
 	if n == nil || n.Host.Storage == nil {
 		return ""
@@ -223,7 +242,8 @@ func shareUnder(n *cluster.Node, path string) string {
 	return cmp.Or(n.Host.Storage.Path(path), &state.LocalPath{}).Server
 }
 
-// wouldReplaceShare reports whether a copy from a host's own disk would land on a share that the backup has a copy of, too.
+// wouldReplaceShare reports whether held, a copy from a host's local disk, would be restored onto a network share of
+// which the backup has a separate copy.
 func (p *Places) wouldReplaceShare(b *state.Backup, held state.BackupData) bool {
 	return slices.ContainsFunc(sharesAt(b, held), func(share state.BackupData) bool {
 		wasNamedAlone := cluster.IsRestorePending(p.Cluster.Observed, held.ID()) && !cluster.IsRestorePending(p.Cluster.Observed, share.ID())
@@ -236,7 +256,8 @@ func (p *Places) wouldReplaceShare(b *state.Backup, held state.BackupData) bool 
 	})
 }
 
-// bareMountPoint returns the path of a copy if that is where other nodes had a share, and its node has none now.
+// bareMountPoint returns the path of d if other nodes had a network share mounted at that path, and the node of d has
+// none there now. Otherwise it returns "".
 func bareMountPoint(b *state.Backup, d Restored) string {
 	if len(sharesAt(b, d.Held)) == 0 || shareUnder(d.Node, d.Held.RealPath()) != "" {
 		return ""
@@ -244,7 +265,8 @@ func bareMountPoint(b *state.Backup, d Restored) string {
 	return d.Held.RealPath()
 }
 
-// lacksShare reports whether a host is seen to have neither a share at a path, nor anything else mounted in its place.
+// lacksShare reports whether node n was observed to have no network share at dir, and no other file system mounted in
+// its place at point.
 func lacksShare(n *cluster.Node, dir, point string) bool {
 	if n.Host.Storage == nil || n.Host.Storage.Path(dir) == nil {
 		return false
@@ -254,8 +276,8 @@ func lacksShare(n *cluster.Node, dir, point string) bool {
 	return at.Server == "" && !isMounted
 }
 
-// sharedVolumeSteps make the volumes that stand for a directory of a share on the other nodes that used them. An
-// engine would make an empty local volume of that name.
+// sharedVolumeSteps adds steps that create the volumes which refer to a network share on the other nodes that used
+// them. Docker would otherwise create an empty local volume of that name.
 func (p *Planner) sharedVolumeSteps(r Restore) {
 	for _, d := range r.List {
 		p.makeSharedVolume(r, d.Held, &d.Place, p.Places.sharers(d)[1:])

@@ -16,7 +16,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Planner writes the steps of restores.
+// Planner adds the steps and hazards of restores to a draft plan.
 type Planner struct {
 	*draft.Draft
 	finder     *latest.Finder
@@ -25,34 +25,34 @@ type Planner struct {
 	Containers *Containers
 }
 
-// Places finds where the sources of a backup go, and whether they can.
+// Places determines where the sources of a backup are restored to, and whether they can be restored.
 type Places struct {
 	*draft.Draft
 	finder *latest.Finder
 }
 
-// Images decides which images the services get, and which nodes load them.
+// Images decides which images the restored services use, and which nodes load them.
 type Images struct {
 	*draft.Draft
 	places *Places
 }
 
-// Containers chooses the containers outside the swarm that come back.
+// Containers chooses the standalone containers to restore.
 type Containers struct {
 	*draft.Draft
 	places *Places
 	images *Images
 }
 
-// NewPlanner returns the Planner of a draft.
+// NewPlanner returns a Planner that adds to the draft d.
 func NewPlanner(d *draft.Draft, finder *latest.Finder) *Planner {
 	places := &Places{d, finder}
 	images := &Images{d, places}
 	return &Planner{d, finder, places, images, &Containers{d, places, images}}
 }
 
-// RestoreSteps plans a restore in its phases. The run stages before the first step. A refill and a move call the
-// phases one by one, because their hosts join in between.
+// RestoreSteps adds all steps of the restore r, phase by phase. The run stages the data before the first step.
+// Replacing a host and moving a swarm call the phases one by one instead, because their hosts join in between.
 func (p *Planner) RestoreSteps(r Restore) {
 	p.Stop(r)
 	p.Define(p.Swap(r))
@@ -61,7 +61,8 @@ func (p *Planner) RestoreSteps(r Restore) {
 	p.middlewareSteps(r)
 }
 
-// isRecorded reports whether the swarm keeps a record of a restore. An interrupted dump is half restored, whoever waits for it.
+// isRecorded reports whether the swarm must keep a record of r, so that an interrupted run can be continued. A dump
+// needs one even if no service is stopped, because an interruption leaves it half loaded.
 func (p *Planner) isRecorded(r Restore) bool {
 	return len(r.stoppedServices())+len(r.dumps())+len(r.Containers)+len(r.TakesOver) > 0 || p.stopsContainers(r)
 }
@@ -70,9 +71,10 @@ func (p *Planner) stopsContainers(r Restore) bool {
 	return len(p.containersInTheWay(r)) > 0 || len(p.stoppedBefore(r)) > 0
 }
 
-// Stop plans the swarm's record of a restore, and the stop of its services and containers.
+// Stop adds the steps that record r in the swarm, and that stop its services and containers.
 func (p *Planner) Stop(r Restore) {
-	changes := r.Brings() || r.Purpose == Rollback && slices.ContainsFunc(r.Objects.Rest.Steps, func(d Definition) bool { return d.Changes != "" })
+	changesService := func(d Definition) bool { return d.Changes != "" }
+	changes := r.Brings() || r.Purpose == Rollback && slices.ContainsFunc(r.Objects.Rest.Steps, changesService)
 	if changes && r.Purpose != Recovery && p.isRecorded(r) {
 		risk, how := document.Interrupts, "Notes the restore in the swarm"
 		if services, which := r.stoppedServices(), "the services that use the data"; len(services) > 0 {
@@ -88,8 +90,9 @@ func (p *Planner) Stop(r Restore) {
 	p.stopContainersSteps(r, p.containersInTheWay(r))
 }
 
-// Swap plans that images and files take their places. It returns the restore with the dumps and containers that are
-// left for Define: a recovery brings those of small applications before large data.
+// Swap adds the steps that load the images and restore the volumes and directories. It returns r with only the dumps
+// and containers that are left for Define, because a recovery restores those of small applications here, before large
+// data.
 func (p *Planner) Swap(r Restore) Restore {
 	objects := cmp.Or(r.Objects, &Objects{})
 	p.define(r, objects.First)
@@ -113,7 +116,8 @@ func (p *Planner) Swap(r Restore) Restore {
 	}
 	p.mountSteps(r, nil, first)
 	for i, d := range first {
-		if r.Purpose == Recovery && d.Held.Bytes >= largeData { // no proxy waits for a media library
+		// A proxy, for example, should not wait for a media library.
+		if r.Purpose == Recovery && d.Held.Bytes >= largeData {
 			containers = p.containerSteps(r, containers, slices.Concat(first[i:], dumps))
 		}
 		if d.IsDump() {
@@ -123,11 +127,13 @@ func (p *Planner) Swap(r Restore) Restore {
 			p.mountSteps(r, &d, first[i+1:])
 		}
 	}
-	r.List, r.Containers = append(r.files(), dumps...), containers
+	r.List = append(r.files(), dumps...)
+	r.Containers = containers
 	return r
 }
 
-// fillArriving restores the files of hosts that take no task yet, and then makes their other mounts.
+// fillArriving adds the steps that restore files onto hosts which accept no tasks yet, and that then create those
+// hosts' other mounts.
 func (p *Planner) fillArriving(r Restore) {
 	for _, d := range r.files() {
 		d.Place.Quiesce = nil
@@ -135,13 +141,15 @@ func (p *Planner) fillArriving(r Restore) {
 	}
 	p.excludedSteps(r, func(e excluded) bool { return slices.Contains(r.To.Arriving, e.node) && e.mayBeMissing() })
 	for _, held := range r.From.Backup.Data {
-		if place, _ := p.Cluster.Locator.PlaceOf(r.From.Backup, held); !r.WithoutImages && !held.Missing && p.WantsPart(held.ID()) {
+		place, _ := p.Cluster.Locator.PlaceOf(r.From.Backup, held)
+		if !r.WithoutImages && !held.Missing && p.WantsPart(held.ID()) {
 			p.makeSharedVolume(r, held, place, p.Places.sharersAmong(held, r.To.Arriving))
 		}
 	}
 }
 
-// Define plans the dumps with their servers, the containers with their networks, and the other specs.
+// Define adds the steps that define database services and load their dumps, that restore networks and standalone
+// containers, and that define the remaining services.
 func (p *Planner) Define(r Restore) {
 	objects := cmp.Or(r.Objects, &Objects{})
 	p.define(r, objects.Servers)
@@ -155,6 +163,7 @@ func (p *Planner) Define(r Restore) {
 	}
 }
 
+// define adds the steps in list to the plan, followed by the step that adapts their services to the target.
 func (p *Planner) define(r Restore, list Definitions) {
 	for _, d := range list.Steps {
 		if id := p.Add(d.Node, d.Step); d.Changes != "" {
@@ -166,7 +175,8 @@ func (p *Planner) define(r Restore, list Definitions) {
 	}
 }
 
-// withServices returns the restore with some services of its target. Constraints that those lose count for the whole target.
+// withServices returns a copy of r whose target has only the services that keep accepts. The copy shares the map of
+// dropped constraints with the original target.
 func (r Restore) withServices(keep func(state.Application) bool) Restore {
 	if r.To.dropped == nil {
 		r.To.dropped = map[string][]string{}
@@ -177,8 +187,8 @@ func (r Restore) withServices(keep func(state.Application) bool) Restore {
 	return r
 }
 
-// Start plans that the stopped services and containers run again. Single objects come back only then, so that a
-// failure of theirs keeps no other service down.
+// Start adds the step that starts the stopped services and containers again. Individually requested swarm objects are
+// restored only after that, so that their failure keeps no other service down.
 func (p *Planner) Start(r Restore) {
 	p.earlierHazard(r)
 	hasRecord := r.Purpose == Recovery && r.Brings() || r.Purpose == Continuation && len(r.List) == 0
@@ -199,14 +209,17 @@ func (p *Planner) Start(r Restore) {
 	}
 }
 
-// Await plans the wait for the services and containers of a restore, where there may be any.
+// Await adds the step that waits for the services and containers of r to run, unless there is nothing to wait for. For
+// a recovery, it also adds the forecast to the plan.
 func (p *Planner) Await(r Restore) {
 	wait := r.Wait
 	wait.Containers = lists.AppendNew(wait.Containers, p.awaitedContainers(r)...)
 	if r.Purpose == Recovery && r.To != nil {
 		awaited, lacks := p.Forecast(r)
-		if wait.Faults = append(wait.Faults, lacks...); !r.AwaitsNone {
-			wait.Services, wait.SlowToRestart = lists.AppendNew(wait.Services, awaited...), p.slowToRestart(r)
+		wait.Faults = append(wait.Faults, lacks...)
+		if !r.AwaitsNone {
+			wait.Services = lists.AppendNew(wait.Services, awaited...)
+			wait.SlowToRestart = p.slowToRestart(r)
 		}
 	} else {
 		wait.Services = lists.AppendNew(wait.Services, p.awaitedServices(r)...)
@@ -239,10 +252,12 @@ func (p *Planner) Await(r Restore) {
 	p.Add(r.Through, s)
 }
 
-// warnOfEarlyRuns names the restarted services whose restart delay serves as a timer.
+// warnOfEarlyRuns adds a hazard for those of services that use their restart delay as a timer, because the restore may
+// run them early.
 func (p *Planner) warnOfEarlyRuns(r Restore, services []string) {
 	periodic := lists.Filter(services, func(name string) bool {
-		live, restored := p.Cluster.Workloads.Application(name), state.FindApplication(cmp.Or(r.To, &Target{}).Services, name)
+		live := p.Cluster.Workloads.Application(name)
+		restored := state.FindApplication(cmp.Or(r.To, &Target{}).Services, name)
 		return live != nil && live.IsBetweenRuns() || restored != nil && restored.IsBetweenRuns()
 	})
 	if len(periodic) > 0 {
@@ -251,8 +266,8 @@ func (p *Planner) warnOfEarlyRuns(r Restore, services []string) {
 	}
 }
 
-// volumesOfReplicas returns the volumes of those services that have one for each task, with their homes. No constraint
-// leads such tasks to their volumes, so the run has to check that.
+// volumesOfReplicas returns the per-task volumes of the named services, each with the node that holds its data. No
+// placement constraint sends such a task to its volume, so the run has to check where it starts.
 func (p *Planner) volumesOfReplicas(r Restore, services []string) (list []document.VolumeAt) {
 	if r.To == nil || r.From == nil {
 		return nil
@@ -270,15 +285,16 @@ func (p *Planner) volumesOfReplicas(r Restore, services []string) (list []docume
 			hasOneEach := isOfSlot && !b.IsLeftOver(held) || !isOfSlot && a.Replicas != 1 && b.HoldsPerNode(held)
 			return a.Mode == state.ModeReplicated && slices.Contains(services, a.Name) && Uses(&a, d) && hasOneEach
 		}
-		if isOnNode := held.Kind == state.DataVolume && !held.Shared && !held.Missing; isOnNode && isPlaced && slices.ContainsFunc(r.To.Services, isOfReplica) {
+		isOnNode := held.Kind == state.DataVolume && !held.Shared && !held.Missing
+		if isOnNode && isPlaced && slices.ContainsFunc(r.To.Services, isOfReplica) {
 			list = lists.AppendNew(list, p.HomeVolumes(r, held, d)...)
 		}
 	}
 	return list
 }
 
-// awaitedServices returns the services that a restore has stopped or fed. A rollback awaits those that
-// ran when the backup was made.
+// awaitedServices returns the services that r stops, loads a dump into, or loads an image for, and that are meant to
+// run afterwards. It returns nil for a rollback, which waits for the services that ran when the backup was made.
 func (p *Planner) awaitedServices(r Restore) (names []string) {
 	if r.Purpose == Rollback || r.To == nil {
 		return nil
@@ -292,7 +308,10 @@ func (p *Planner) awaitedServices(r Restore) (names []string) {
 	}
 	return lists.Filter(names, func(name string) bool {
 		a := p.Cluster.Workloads.Application(name)
-		return a == nil || a.IsToRun() || slices.Contains(r.Withheld, name) && !slices.Contains(a.Constraints, state.StoppedConstraint)
+		if a == nil || a.IsToRun() {
+			return true
+		}
+		return slices.Contains(r.Withheld, name) && !slices.Contains(a.Constraints, state.StoppedConstraint)
 	})
 }
 

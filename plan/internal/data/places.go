@@ -19,8 +19,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// resticLack is why restic can't restore a source on a node. A stream is read by requeen's machine, and n may be
-// nil for one.
+// resticLack returns why restic can't restore the source held on node n, or the zero value if it can or is not needed.
+// A streamed source is read by the machine that runs requeen, and n may be nil for it.
 func (p *Places) resticLack(b *state.Backup, held state.BackupData, n *cluster.Node) state.ResticLack {
 	here := p.Cluster.Observed.Restic
 	switch snapshot := b.SnapshotOf(held); {
@@ -32,42 +32,46 @@ func (p *Places) resticLack(b *state.Backup, held state.BackupData, n *cluster.N
 	return here.LackOn(&n.Host)
 }
 
-// resticRefusal returns a lack as the refusal of a source. Its reason names no source, so that it is said once.
+// resticRefusal returns the refusal of the source id because restic is missing. The reason does not name the source, so
+// that equal reasons are printed only once.
 func resticRefusal(id string, lack state.ResticLack) *dataRefusal {
 	return &dataRefusal{id: id, code: diag.ResticMissing, node: lack.Node, reason: "The backup is incremental, but " + lack.Reason, remedy: words.Sentence(lack.Remedy)}
 }
 
-// Restored is a volume or directory of a backup with the place that the
-// configuration gives it now. Quiesce of its Place has every service that uses the place.
+// Restored is a volume, directory or dump from a backup, together with its destination under the current configuration.
 type Restored struct {
-	Held   state.BackupData
-	Place  cluster.Source
+	Held   state.BackupData // Held is the backup's record of the source.
+	Place  cluster.Source   // Place is the destination. Its Quiesce field lists every service that uses the destination.
 	Node   *cluster.Node
 	object state.StoredObject
-	Fills  bool // it was not named, and replaces nothing
+	Fills  bool // Fills is set if the source was not requested, and is only restored where no data exists.
 }
 
-// dataRefusal is why one volume or directory can't be restored.
+// dataRefusal describes why one source can't be restored.
 type dataRefusal struct{ id, code, node, reason, remedy string }
 
-// Restorable are the volumes and directories of a backup that are wanted, or why some of them can't be
-// restored: then nothing is, since a service must not find half of its data.
+// Restorable returns the wanted sources of backup c with their destinations. If any of them can't be restored, it
+// returns only a refusal, because a service must not find half of its data.
 func (p *Places) Restorable(c *lineage.Candidate, wanted func(id string) bool) ([]Restored, *cluster.Unmet) {
 	return p.restorable(c, wanted, true)
 }
 
-// Recoverable is Restorable for applications that are down already. Lack of room refuses nothing: the host rejects
-// that one source, and the run continues with the other applications.
+// Recoverable is like Restorable, for applications that are already down. A lack of free space is no reason to refuse:
+// the host rejects that one source, and the run continues with the other applications.
 func (p *Places) Recoverable(c *lineage.Candidate, wanted func(id string) bool) ([]Restored, *cluster.Unmet) {
 	return p.restorable(c, wanted, false)
 }
 
-// WithSwarm returns the data that are restored with the swarm. A working swarm is not stopped for data that don't fit.
+// WithSwarm returns the sources of backup c that are restored together with the swarm, or a refusal. A lack of free
+// space is a reason to refuse only for a working swarm or a move, so that nothing is stopped for data that does not
+// fit.
 func (p *Places) WithSwarm(c *lineage.Candidate) ([]Restored, *cluster.Unmet) {
 	isWorking := p.Cluster.Quorum.IsSwarmUsable() && p.Cluster.Membership.Identity.Replaces == ""
 	return p.restorable(c, p.ComesAlong(c), isWorking || p.Plan.Move != nil)
 }
 
+// restorable implements Restorable, Recoverable and WithSwarm. If mustFit is set, it refuses sources for which their
+// node has too little free space.
 func (p *Places) restorable(c *lineage.Candidate, wanted func(id string) bool, mustFit bool) ([]Restored, *cluster.Unmet) {
 	var list []Restored
 	var refusals []dataRefusal
@@ -83,7 +87,7 @@ func (p *Places) restorable(c *lineage.Candidate, wanted func(id string) bool, m
 			continue
 		}
 		if d, refusal := p.restorableData(c.Backup, held, list); refusal != nil {
-			// The engine creates a missing volume, but no missing directory.
+			// Docker creates a missing volume, but not a missing directory.
 			mayStartEmpty := held.Kind == state.DataVolume && !held.Mounted && p.Cluster.Durability.IsDisposableCopy(held)
 			if !mayStartEmpty || state.NamedBy(p.In.Only, held.ID()) {
 				refusals = append(refusals, *refusal)
@@ -96,16 +100,20 @@ func (p *Places) restorable(c *lineage.Candidate, wanted func(id string) bool, m
 			list = append(list, d)
 		}
 	}
-	// A directory comes before what lies in it, which would make it look filled.
+	// A directory comes before the sources inside it. Otherwise it would look as if it already had data.
 	all := slices.Clone(list)
 	slices.SortStableFunc(list, func(a, b Restored) int { return a.depthIn(all) - b.depthIn(all) })
 	refusals = append(refusals, p.walRefusals(c.Backup, list, wanted)...)
-	if refusals = slices.Concat(refusals, p.shareRefusals(list), p.innerRefusals(c.Backup, list), p.exclusionRefusals(c.Backup, list)); len(refusals) > 0 {
+	refusals = slices.Concat(refusals, p.shareRefusals(list), p.innerRefusals(c.Backup, list), p.exclusionRefusals(c.Backup, list))
+	if len(refusals) > 0 {
 		return nil, p.refusedData(c.Backup, refusals)
 	}
 	selectable := p.Selectable(c.Backup)
 	absent := slices.DeleteFunc(slices.Clone(p.In.Only), func(part string) bool {
-		return part == selection.PartSwarm || selection.IsObject(part) || selection.Holds(selectable, func(id string) bool { return state.NamedBy([]string{part}, id) })
+		if part == selection.PartSwarm || selection.IsObject(part) {
+			return true
+		}
+		return selection.Holds(selectable, func(id string) bool { return state.NamedBy([]string{part}, id) })
 	})
 	if len(absent) > 0 {
 		return nil, &cluster.Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore " + words.List(absent) + " from backup " + c.Backup.ID},
@@ -115,7 +123,8 @@ func (p *Places) restorable(c *lineage.Candidate, wanted func(id string) bool, m
 	return list, nil
 }
 
-// depthIn counts the directories of a list that the data lie in. A volume with options may lie in any on its node.
+// depthIn counts the directories in list that may contain d. A volume with driver options may be inside any directory
+// on its node.
 func (d Restored) depthIn(list []Restored) (depth int) {
 	for _, o := range list {
 		if o.mayHold(d) {
@@ -125,17 +134,20 @@ func (d Restored) depthIn(list []Restored) (depth int) {
 	return depth
 }
 
-// mayHold reports whether other data may lie in a directory.
+// mayHold reports whether the source inner may be located inside the directory d.
 func (d Restored) mayHold(inner Restored) bool {
 	if inner.Held.IsNestedIn(d.Held) {
 		return true
 	}
 	liesBelow := inner.Held.LiesIn(d.Held) && inner.Held.RealPath() != d.Held.RealPath()
-	return d.Node == inner.Node && d.Place.Path != "" && (inner.Held.Mounted || liesBelow || d.holds(&inner.Place))
+	if d.Node != inner.Node || d.Place.Path == "" {
+		return false
+	}
+	return inner.Held.Mounted || liesBelow || d.holds(&inner.Place)
 }
 
-// isOverwrittenBy reports whether an earlier step writes other files into a nested source's place. That happens if the
-// directory around it comes from an older backup, which still includes those files.
+// isOverwrittenBy reports whether an earlier step of r writes other files to the destination of the nested source d.
+// That happens if the enclosing directory comes from an older backup, which still includes those files.
 func (d Restored) isOverwrittenBy(r Restore) bool {
 	return slices.ContainsFunc(r.List, func(outer Restored) bool {
 		isWritten := outer.IsGone() || r.Replace && !outer.Fills
@@ -143,12 +155,16 @@ func (d Restored) isOverwrittenBy(r Restore) bool {
 	})
 }
 
-// holds reports whether a directory has another one in it.
+// holds reports whether the directory inner is strictly below the destination of d, on the same node.
 func (d Restored) holds(inner *cluster.Source) bool {
-	return d.Place.Path != "" && inner.Node == d.Place.Node && inner.Path != d.Place.Path && state.Within(inner.Path, d.Place.Path)
+	if d.Place.Path == "" || inner.Node != d.Place.Node {
+		return false
+	}
+	return inner.Path != d.Place.Path && state.Within(inner.Path, d.Place.Path)
 }
 
-// innerRefusals name the directories that would be moved aside with a found one, whose archive lacks them.
+// innerRefusals returns a refusal for each source that is not restored, but would be moved aside with a restored,
+// discovered directory around it. The archive of that directory does not contain the inner source.
 func (p *Places) innerRefusals(b *state.Backup, list []Restored) (refusals []dataRefusal) {
 	for _, outer := range list {
 		if !outer.Held.Found || p.In.Restore == "" || outer.IsGone() {
@@ -167,13 +183,17 @@ func (p *Places) innerRefusals(b *state.Backup, list []Restored) (refusals []dat
 	return refusals
 }
 
-// exclusionRefusals name the paths of -exclude that would be replaced with the directory around them.
+// exclusionRefusals returns a refusal for each path in -exclude that would be replaced together with the directory
+// around it.
 func (p *Places) exclusionRefusals(b *state.Backup, list []Restored) (refusals []dataRefusal) {
 	for _, d := range list {
 		for _, inner := range selection.PathsInside(p.In.Exclude, d.Place.Path, d.Held.Node) {
 			isApart := slices.ContainsFunc(b.Data, func(o state.BackupData) bool { return o.Subject() == inner }) ||
 				slices.ContainsFunc(b.Excluded, func(e state.ExcludedPath) bool { return e.Path == inner })
-			if !isApart && !state.WithinAny(inner, d.Held.NestedPaths()) && !d.IsGone() && !p.WantsPart(selection.PartSwarm) {
+			if isApart || state.WithinAny(inner, d.Held.NestedPaths()) {
+				continue
+			}
+			if !d.IsGone() && !p.WantsPart(selection.PartSwarm) {
 				refusals = append(refusals, dataRefusal{id: d.Held.ID(), code: diag.DataUnfit, node: d.Place.Node,
 					reason: fmt.Sprintf("%s is replaced as a whole, so %s can't be excluded", d.Held.ID(), inner), remedy: "Put single files back with -files."})
 			}
@@ -182,7 +202,8 @@ func (p *Places) exclusionRefusals(b *state.Backup, list []Restored) (refusals [
 	return refusals
 }
 
-// refusedData returns one refusal with all its causes, and one flag that leaves all of them out.
+// refusedData merges the refusals in list, which must not be empty, into one unmet goal. Its remedy ends with an
+// -exclude flag that leaves out all the refused sources.
 func (p *Places) refusedData(b *state.Backup, list []dataRefusal) *cluster.Unmet {
 	var ids, reasons, remedies []string
 	node := list[0].node
@@ -204,7 +225,8 @@ func (p *Places) refusedData(b *state.Backup, list []dataRefusal) *cluster.Unmet
 		Remedy: strings.Join(remedies, " ")}
 }
 
-// restorableData is where one volume or directory goes beside the others, or why it can't.
+// restorableData returns the source held with its destination, or the reason why it can't be restored. others are the
+// sources that have been accepted so far.
 func (p *Places) restorableData(b *state.Backup, held state.BackupData, others []Restored) (Restored, *dataRefusal) {
 	id := held.ID()
 	refuse := func(code, node, remedy, format string, args ...any) (Restored, *dataRefusal) {
@@ -254,14 +276,15 @@ func (p *Places) restorableData(b *state.Backup, held state.BackupData, others [
 	}
 	d.Place.Quiesce = slices.Clone(cfg.Quiesce)
 	for _, name := range p.usersNow(d) {
-		if !p.WantsPart(selection.PartSwarm) || p.In.Restore == "" { // a restored swarm has its own services
+		if !p.WantsPart(selection.PartSwarm) || p.In.Restore == "" { // A restored swarm has its own services.
 			d.Place.Quiesce = lists.AppendNew(d.Place.Quiesce, name)
 		}
 	}
 	if !p.WantsPart(selection.PartSwarm) {
 		d.Place.Quiesce = slices.DeleteFunc(d.Place.Quiesce, p.hasFinished)
 	}
-	if v := cfg.Replaces; v != nil { // its spec does not name the volume yet, and that change starts a task
+	// The service's spec does not name the volume yet, and changing the spec starts a task.
+	if v := cfg.Replaces; v != nil {
 		d.Place.Quiesce = lists.AppendNew(d.Place.Quiesce, v.Service)
 	}
 	return d, nil
@@ -271,8 +294,8 @@ func (d Restored) hasSamePlace(o Restored) bool {
 	return d.Node == o.Node && d.Place.Volume == o.Place.Volume && d.Place.Path == o.Place.Path
 }
 
-// takesRoom reports whether the data go below the engine's data root, and neither an interrupted restore nor a move
-// has unpacked them there.
+// takesRoom reports whether restoring d needs free space for a full copy under Docker's data root. It is false if an
+// interrupted restore or a move has already unpacked the data there, or if only changed files are fetched.
 func (d Restored) takesRoom() bool {
 	isUnpacked := func(r state.HostRestore) bool { return r.Phase != state.RestoreBegun && r.Phase != state.RestoreDone }
 	isCopiedAhead := slices.Contains(d.Node.Host.CopiesAhead, state.CopyKey(state.DataVolume, d.Place.Volume))
@@ -281,16 +304,17 @@ func (d Restored) takesRoom() bool {
 	return isOnDataRoot && !isThere && !d.isCompared()
 }
 
-// isCompared reports whether only the files that differ from those on the host are fetched. The run finds out how
-// much room they need, before it stops anything.
+// isCompared reports whether the restore fetches only the files that differ from those on the host. The run measures
+// how much free space they need before it stops anything.
 func (d Restored) isCompared() bool {
 	isTree := d.object.InRestic() && !d.object.Snapshot.Of(d.Held).Stream && !d.Held.File
 	isBegun := slices.ContainsFunc(d.Node.RestoresOf(d.Held.ID()), func(r state.HostRestore) bool { return r.Phase == state.RestoreBegun })
-	sharesFiles := !d.IsGone() && !slices.ContainsFunc(d.Held.Databases, state.Database.IsByTool) // a server's files are all copied
+	// A copy that a database's own tool made is always fetched in full.
+	sharesFiles := !d.IsGone() && !slices.ContainsFunc(d.Held.Databases, state.Database.IsByTool)
 	return isTree && (sharesFiles || isBegun)
 }
 
-// roomWith returns the bytes that a volume needs on its node, with the others that go there.
+// roomWith returns the free bytes that the node of d needs for d and for those of others that go to the same node.
 func (d Restored) roomWith(others []Restored) int64 {
 	sum := d.Held.SizeOnDisk() + cluster.ExtraRoom
 	for _, o := range others {
@@ -301,7 +325,8 @@ func (d Restored) roomWith(others []Restored) int64 {
 	return sum
 }
 
-// roomLack says why the data don't fit on their node beside the others, or returns "".
+// roomLack returns why d does not fit on its node in addition to others. It returns "" if d fits, or if the free space
+// is unknown.
 func (d Restored) roomLack(others []Restored) string {
 	free, known := d.Node.Host.SwarmDir.RootRoom()
 	if !d.takesRoom() || !known || free >= d.roomWith(others) {
@@ -310,7 +335,8 @@ func (d Restored) roomLack(others []Restored) string {
 	return fmt.Sprintf("%s has %s free, but %s needs %s more than the current data", d.Place.Node, words.DecimalSize(free), d.Held.ID(), words.DecimalSize(d.roomWith(others)))
 }
 
-// roomHazards names the sources that don't fit when they are restored in this order.
+// roomHazards adds a hazard for each source that does not fit on its node when the sources are restored in the given
+// order.
 func (p *Planner) roomHazards(r Restore, ordered []Restored) {
 	var fitting []Restored
 	for _, d := range ordered {
@@ -324,8 +350,8 @@ func (p *Planner) roomHazards(r Restore, ordered []Restored) {
 	}
 }
 
-// repositoryIn returns a repository that lies in a directory which the restore replaces, "" for none.
-// The host finds those of which no URL shows that.
+// repositoryIn returns the path of a backup repository inside the directory that restoring d would replace, or "" if
+// there is none. It finds only repositories whose URL reveals the path. The host checks for others during the run.
 func (p *Places) repositoryIn(d Restored) string {
 	var paths []string
 	if !d.IsGone() {
@@ -349,7 +375,7 @@ func (p *Places) repositoryIn(d Restored) string {
 	return ""
 }
 
-// sftpPaths returns the directories of the sftp:// repositories on a node.
+// sftpPaths returns the directories of the sftp:// repositories that are hosted on node n.
 func sftpPaths(cfg *schema.Config, n *cluster.Node) (paths []string) {
 	names := []string{n.Declared.Address, n.Declared.Connection.SSH.Host}
 	for _, r := range cfg.Repositories {
@@ -360,15 +386,16 @@ func sftpPaths(cfg *schema.Config, n *cluster.Node) (paths []string) {
 	return paths
 }
 
-// IsGone reports whether nothing is in the place of the data. The files of a volume with options may outlast it.
+// IsGone reports whether the destination of d is known to be missing or empty. The files of a volume with driver
+// options may outlast the volume, so their directory must be missing or empty too.
 func (d Restored) IsGone() bool {
 	isDeviceVacant := !d.Held.Shared && d.Node.Content(&cluster.Source{Kind: state.DataDirectory, Path: d.Held.RealPath()}).IsVacant()
 	mayOutlast := d.Place.Kind != schema.DataDirectory && d.Held.Mounted && !isDeviceVacant
 	return d.Node.Content(&d.Place).IsVacant() && !mayOutlast && !d.hasDataAtTarget()
 }
 
-// isInPlace reports whether a found source is still on the machine that it was read on. A recovery that
-// replaces nothing leaves it and its services alone.
+// isInPlace reports whether the data of a discovered source is still on the machine from which it was backed up. A
+// recovery that replaces nothing leaves such a source and its services alone.
 func (p *Places) isInPlace(b *state.Backup, held state.BackupData) bool {
 	if held.Dump != nil {
 		return p.Cluster.Locator.DumpedFilesPresence(held) != state.Absent
@@ -376,8 +403,12 @@ func (p *Places) isInPlace(b *state.Backup, held state.BackupData) bool {
 	d, placed := p.Cluster.Locator.PlaceOf(b, held)
 	n := p.Cluster.Membership.Node(d.Node)
 	isSameMachine := n != nil && held.Machine == state.MachineMark(n.Host.MachineID)
-	if d.Replaces != nil { // the restart of a manager's engine ends the task, and the next one gets an empty volume
+	// Restarting Docker on a manager ends the task, and the next task gets an empty anonymous volume.
+	if d.Replaces != nil {
 		return isSameMachine && !n.IsManager() && n.AnonymousVolume(*d.Replaces) == held.Anonymous
 	}
-	return held.Found && placed && isSameMachine && n.Host.Storage != nil && n.Content(d) == cluster.ContentData
+	if !held.Found || !placed || !isSameMachine {
+		return false
+	}
+	return n.Host.Storage != nil && n.Content(d) == cluster.ContentData
 }

@@ -11,41 +11,46 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// largeData is the size in bytes from which a recovery restores data only after all smaller ones.
+// largeData is the size in bytes from which a source or application counts as large. A recovery restores large ones
+// last.
 const largeData = 256 << 20
 
-// applicationData are the sources of a stack or of a service on its own, or one source that no service uses.
+// applicationData groups the sources of one stack or standalone service. A source that no service uses is a group of
+// its own.
 type applicationData struct {
-	sources []int // indexes into the restore's list
+	sources []int // sources are indexes into the restore's list of sources.
 	bytes   int64
-	rank    int
+	rank    int // rank is rankDatabase or rankFiles, plus rankLarge for a large application.
 }
 
-// The ranks of applications, in the order in which a recovery restores them. rankLarge is added to the others.
+// These ranks order the applications in a recovery, lowest first. rankLarge is added to the rank of a large
+// application.
 const (
 	rankDatabase = iota
 	rankFiles
 	rankLarge
 )
 
-// startOrder returns a recovery's sources in the order that lets applications start soonest: small applications
-// before large ones, and among each those with a database first. A directory still comes before what lies in it.
-// last are the dumps that are fed only after all files.
+// startOrder sorts a recovery's sources so that applications can start as early as possible: small applications before
+// large ones, and within each class those with a database first. A directory still comes before the sources inside it.
+// The dumps that can be loaded only after all files are returned separately, in last.
 func startOrder(list []Restored, services []state.Application) (ordered, last []Restored) {
 	isTaken := make([]bool, len(list))
 	for i, d := range list {
-		if isTaken[i] = d.IsDump() && mayNeedAnyFiles(state.FindApplication(services, d.Place.Dump.Service)); isTaken[i] {
+		isTaken[i] = d.IsDump() && mayNeedAnyFiles(state.FindApplication(services, d.Place.Dump.Service))
+		if isTaken[i] {
 			last = append(last, d)
 		}
 	}
 	take := func(i int) {
 		if !isTaken[i] {
-			isTaken[i], ordered = true, append(ordered, list[i])
+			isTaken[i] = true
+			ordered = append(ordered, list[i])
 		}
 	}
 	for _, app := range dataByApplication(list, services) {
 		for _, i := range app.sources {
-			for outer, o := range list[:i] { // the list has the outermost directories first
+			for outer, o := range list[:i] { // The list has the outermost directories first.
 				if o.mayHold(list[i]) {
 					take(outer)
 				}
@@ -56,12 +61,14 @@ func startOrder(list []Restored, services []state.Application) (ordered, last []
 	return ordered, last
 }
 
-// mayNeedAnyFiles reports whether a server is not known, or mounts a path, which a link may lead to any directory.
+// mayNeedAnyFiles reports whether a database server could depend on any restored directory. That is so if server is nil
+// (unknown), or has a bind mount, which a symbolic link may redirect to any directory.
 func mayNeedAnyFiles(server *state.Application) bool {
 	return server == nil || slices.ContainsFunc(server.Mounts, func(m state.DataMount) bool { return m.Directory() != "" })
 }
 
-// dataByApplication groups the sources, and sorts the groups by rank and size. A source may be in several groups.
+// dataByApplication groups the sources by application, and sorts the groups by rank and size. A source may be in
+// several groups.
 func dataByApplication(list []Restored, services []state.Application) (apps []*applicationData) {
 	byName := map[string]*applicationData{}
 	for i, d := range list {
@@ -75,7 +82,8 @@ func dataByApplication(list []Restored, services []state.Application) (apps []*a
 				apps = append(apps, byName[name])
 			}
 			app := byName[name]
-			app.sources, app.bytes = append(app.sources, i), app.bytes+d.Held.Bytes
+			app.sources = append(app.sources, i)
+			app.bytes += d.Held.Bytes
 			if d.IsDump() || len(d.Held.Databases) > 0 {
 				app.rank = rankDatabase
 			}
@@ -88,7 +96,8 @@ func dataByApplication(list []Restored, services []state.Application) (apps []*a
 	return apps
 }
 
-// sortSources puts an application's small sources before its large ones, and its dumps last. It also completes the rank.
+// sortSources puts the application's small sources before its large ones, and its dumps last. It also adds rankLarge to
+// the rank of a large application.
 func (app *applicationData) sortSources(list []Restored) {
 	if app.bytes >= largeData {
 		app.rank += rankLarge
@@ -105,7 +114,8 @@ func (app *applicationData) sortSources(list []Restored) {
 	slices.SortStableFunc(app.sources, func(a, b int) int { return turn(a) - turn(b) })
 }
 
-// applicationsOf names the applications that use a source. A dump belongs to the application of its server.
+// applicationsOf returns the names of the applications that use the source d. A dump belongs to the application of its
+// database server.
 func applicationsOf(d Restored, services []state.Application) (names []string) {
 	isUser := func(a state.Application) bool {
 		if d.IsDump() {
@@ -121,72 +131,77 @@ func applicationsOf(d Restored, services []state.Application) (names []string) {
 	return names
 }
 
-// Purpose says why applications are restored.
+// Purpose is the kind of operation that a Restore is part of.
 type Purpose int
 
-// The purposes.
+// These are the purposes of a Restore.
 const (
-	Parts        Purpose = iota // parts of a backup come back into a swarm that lives
-	Recovery                    // the swarm is restored first, with its services withheld
-	Continuation                // the swarm has a record of the restore, which ends with it
-	Rollback                    // whole applications stop, and not only the users of the data
+	Parts        Purpose = iota // Parts restores selected parts of a backup into a running swarm.
+	Recovery                    // Recovery restores the swarm first, and keeps its services stopped until their data is restored.
+	Continuation                // Continuation finishes an interrupted restore that the swarm has a record of.
+	Rollback                    // Rollback stops whole applications, and not only the services that use the data.
 )
 
-// Restore is a request to restore applications to a target. RestoreSteps plans it.
+// Restore is a request to restore applications into a target swarm. RestoreSteps plans it.
 type Restore struct {
 	ID      string
 	Purpose Purpose
-	Why     string
-	From    *lineage.Candidate
-	Newer   map[string]string // the backups whose parts From has borrowed, by application
+	Why     string             // Why is the sentence that opens the description of the first step.
+	From    *lineage.Candidate // From is the backup to restore, with its repository.
+	Newer   map[string]string  // Newer maps an application to the ID of the newer backup from which its parts are taken.
 	To      *Target
-	Through *cluster.Node // the manager by which the swarm is changed
+	Through *cluster.Node // Through is the manager that runs the changes to the swarm.
 
-	List          []Restored
-	Images        []ImageLoad
-	Containers    []Container
-	Objects       *Objects // nil where no object of the swarm is asked for
-	Replace       bool     // data that are in the way are moved aside
-	AwaitsNone    bool     // the backups are of the swarm alone, so no service is waited for
-	WithoutImages bool     // the backup can't be read for images and containers
+	List       []Restored // List holds the volumes, directories and dumps to restore.
+	Images     []ImageLoad
+	Containers []Container
+	Objects    *Objects // Objects is nil if no service, secret, config or network is requested.
+	Replace    bool     // Replace is set if existing data is moved aside instead of being kept.
+	// AwaitsNone is set if the backups hold only the swarm's state, so that the run waits for no service.
+	AwaitsNone    bool
+	WithoutImages bool // WithoutImages is set if the backup's images and container definitions can't be read.
 
-	Withheld  []string             // services that wait for the restore, whatever they mount
-	Stopped   []string             // the IDs of containers that are stopped for it, whatever they mount
-	InPlaceOf []string             // the IDs of former restores that end with it
-	TakesOver map[string][]string  // the sources and containers that it takes out of other former restores, by their IDs
-	Wait      document.ServiceWait // awaited besides the services and containers that the restore stops or brings
+	Withheld  []string // Withheld lists services that stay stopped until the restore ends, whatever they mount.
+	Stopped   []string // Stopped lists the IDs of containers that are stopped for the restore, whatever they mount.
+	InPlaceOf []string // InPlaceOf lists the IDs of the interrupted restores that end together with this one.
+	// TakesOver maps the ID of an interrupted restore to the sources and containers that this one takes over from it.
+	TakesOver map[string][]string
+	// Wait is what the run waits for besides the services and containers that the restore stops or creates.
+	Wait document.ServiceWait
 }
 
-// Objects are the steps that define services and the objects that those refer to.
+// Objects holds the steps that restore service specs and the secrets, configs and networks that they refer to, grouped
+// by when they run.
 type Objects struct {
-	First       Definitions // before any source, for services that are withheld
-	Servers     Definitions // needed by the dumps
-	Networks    Definitions // needed by the containers
-	Rest        Definitions
-	Services    []document.ObjectBack // that are defined and awaited
-	StayStopped []string              // the IDs of containers that a rollback does not start again
+	First       Definitions           // First runs before any source is restored, for services that stay stopped until then.
+	Servers     Definitions           // Servers defines the database services into which dumps are loaded.
+	Networks    Definitions           // Networks defines the networks that standalone containers need.
+	Rest        Definitions           // Rest defines all other objects.
+	Services    []document.ObjectBack // Services lists the services that the steps define and the run waits for.
+	StayStopped []string              // StayStopped lists the IDs of the containers that a rollback does not start again.
 }
 
-// Definitions are steps, and the services that are adapted to the target after them.
+// Definitions is a group of steps that create or update swarm objects.
 type Definitions struct {
 	Steps   []Definition
-	Adapted []string
+	Adapted []string // Adapted lists the services whose specs are adapted to the target swarm after these steps.
 }
 
-// Definition is a step that has no place in the plan yet.
+// Definition is a step that creates or updates swarm objects, and that has not been added to the plan yet.
 type Definition struct {
 	Node    *cluster.Node
 	Step    document.Step
-	Changes string // how an existing service changes, if that needs an approval
+	Changes string // Changes describes how an existing service changes. It is set only if that needs an approval.
 }
 
-// Brings reports whether a restore has any data, image or container.
+// Brings reports whether r restores any source, image or container.
 func (r Restore) Brings() bool { return len(r.List)+len(r.Images)+len(r.Containers) > 0 }
 
-// files returns the volumes and directories.
+// files returns the volumes and directories that r restores, without the dumps.
 func (r Restore) files() []Restored { return slices.DeleteFunc(slices.Clone(r.List), Restored.IsDump) }
 
-// dumps returns the dumps, each with the clients that wait for it.
+// dumps returns the dumps that r restores. Place.Quiesce of each lists the clients that stay stopped while it is
+// loaded.
 func (r Restore) dumps() []Restored {
 	return lists.Map(lists.Filter(r.List, Restored.IsDump), func(d Restored) Restored {
 		d.Place.Quiesce = clientsOf(d.Place.Dump, r.To.Services)
@@ -194,7 +209,7 @@ func (r Restore) dumps() []Restored {
 	})
 }
 
-// stoppedServices returns the services that have no tasks meanwhile, sorted.
+// stoppedServices returns the sorted names of the services that are stopped during the restore.
 func (r Restore) stoppedServices() []string {
 	names := slices.Clone(r.Withheld)
 	for _, d := range slices.Concat(r.files(), r.dumps()) {
@@ -203,17 +218,17 @@ func (r Restore) stoppedServices() []string {
 	return lists.Set(names)
 }
 
-// work returns the payload that all steps of a restore share.
+// work returns the step payload with only the IDs of the restore and its backup.
 func (r Restore) work() document.DataRestore {
 	return document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID}
 }
 
-// record returns the payload of the steps that open and close the swarm's record.
+// record returns the payload of the steps that create and remove the swarm's record of the restore.
 func (r Restore) record() document.DataRestore {
 	return document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: r.stoppedServices(), InPlaceOf: r.InPlaceOf, TakesOver: r.TakesOver, Newer: r.Newer}
 }
 
-// NoteNewer records that an application comes from another backup than From.
+// NoteNewer records that an application is restored from the given backup instead of r.From.
 func (r *Restore) NoteNewer(application, backup string) {
 	if r.Newer == nil {
 		r.Newer = map[string]string{}

@@ -22,14 +22,16 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// How long the steps of a restore of data may take.
+// These timeouts limit the steps of a restore: stopping services, restoring one source, and starting or adapting
+// services.
 const (
 	withholdTimeout    = 10 * time.Minute
 	restoreDataTimeout = 12 * time.Hour
 	ReleaseTimeout     = 5 * time.Minute
 )
 
-// stoppedBefore returns the IDs of the containers that an interrupted run has stopped for a restore, or for one that it ends.
+// stoppedBefore returns the IDs of the containers that an interrupted run has stopped, for r itself or for a restore
+// that r supersedes.
 func (p *Planner) stoppedBefore(r Restore) (ids []string) {
 	for _, o := range cluster.PendingRestores(p.Cluster.Observed) {
 		if o.ID == r.ID || slices.Contains(r.InPlaceOf, o.ID) {
@@ -39,8 +41,10 @@ func (p *Planner) stoppedBefore(r Restore) (ids []string) {
 	return ids
 }
 
+// restoreVolumeStep adds the step that restores the volume or directory d, and its hazards.
 func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
-	b, where := holderOf(r.From.Backup, d.Held), fmt.Sprintf("volume %q", d.Place.Volume)
+	b := holderOf(r.From.Backup, d.Held)
+	where := fmt.Sprintf("volume %q", d.Place.Volume)
 	if d.Place.Kind == schema.DataDirectory {
 		where = d.Place.Path
 	} else if d.Held.Anonymous != "" {
@@ -66,13 +70,16 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	}
 	notice := ""
 	if finished := p.finishedWords(d); finished != "" && r.Purpose != Recovery {
-		what, notice = what+". "+finished, words.Sentence(finished)
+		what += ". " + finished
+		notice = words.Sentence(finished)
 	}
 	links := MovedLinksOf(r.From.Backup, d.Held, &d.Place, d.Node, r.Replace)
 	where += d.linkWords(links)
-	moved, origin := "", document.Origin{Application: d.Held.Application, TakenAt: b.FirstRead()}
+	moved := ""
+	origin := document.Origin{Application: d.Held.Application, TakenAt: b.FirstRead()}
 	if d.Held.Node != d.Place.Node {
-		moved, origin.Node = fmt.Sprintf(", from %s", d.Held.Node), d.Held.Node
+		moved = fmt.Sprintf(", from %s", d.Held.Node)
+		origin.Node = d.Held.Node
 	}
 	those := "those of"
 	if old, into := state.SplitRenamed(d.Held.ID()); into != "" {
@@ -85,11 +92,11 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 		where, d.Place.Node, b.ID, words.Span(p.In.Now.Sub(b.FirstRead())), words.DecimalSize(d.Held.Bytes), words.Count(int(d.Held.Files), "file", "files"), moved, what)
 	p.Plan.Steps[id-1].Repository = p.Places.Holder(r.From, d.Held.Earlier).Repository
 	p.Plan.Steps[id-1].Origin, p.Plan.Steps[id-1].Notice = &origin, notice
-	if r.Replace { // otherwise the step keeps the share's files
+	if r.Replace { // Otherwise the step keeps the files of the network share.
 		p.Plan.Steps[id-1].DataRestore.BareMountPoint = bareMountPoint(r.From.Backup, d)
 	}
 	if back {
-		links.Target = nil // nothing is replaced again
+		links.Target = nil // Nothing is replaced a second time.
 	}
 	p.allowLinks(id, d.Held, links, "To leave that as it is, add: "+words.Argument("-exclude="+d.Held.ID()))
 	p.gradeHazards(id, r, d.Held)
@@ -104,7 +111,8 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 		p.placementHazards(id, r, d)
 	}
 	other := ""
-	if p.In.Restore == "latest" && r.Purpose != Recovery { // else the swarm's own restore tells of it
+	// In a recovery, the restore of the swarm reports the other branch.
+	if p.In.Restore == "latest" && r.Purpose != Recovery {
 		other = p.finder.OtherBranch()
 	}
 	switch {
@@ -126,15 +134,17 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	}
 }
 
+// Step adds a restore step on node n with the payload r and a formatted description. It returns the step's ID.
 func (p *Planner) Step(n *cluster.Node, kind document.Kind, risk document.Risk, timeout time.Duration, r document.DataRestore, format string, args ...any) int {
 	return p.Add(n, document.Step{Kind: kind, Risk: risk, TimeoutSeconds: draft.Seconds(timeout), DataRestore: &r, Reason: words.Sentence(fmt.Sprintf(format, args...))})
 }
 
-// NewRestoreID names a restore of data as a recovery is named. Each has a name of its own:
-// a host takes one of the same name for done.
+// NewRestoreID returns a new ID for a data restore from backup c, in the format of a recovery's ID. Each restore needs
+// a unique ID, because a host treats a restore with a known ID as done.
 func (p *Planner) NewRestoreID(c *lineage.Candidate) string { return p.restoreID(c, "data") }
 
-// ContainersRestoreID names a restore of containers alone, beside one of data from the same backup.
+// ContainersRestoreID returns a new ID for a restore of only containers. It differs from the ID that NewRestoreID
+// returns for the same backup.
 func (p *Planner) ContainersRestoreID(c *lineage.Candidate) string {
 	return p.restoreID(c, "containers")
 }
@@ -144,12 +154,12 @@ func (p *Planner) restoreID(c *lineage.Candidate, purpose string) string {
 	return p.Plan.PlannedAt.Format(state.IDTime) + "-" + hex.EncodeToString(sum[:3])
 }
 
-// brings tells whether a restore brings a source.
+// brings reports whether list includes the source with the given ID.
 func brings(list []Restored, source string) bool {
 	return slices.ContainsFunc(list, func(d Restored) bool { return d.Held.ID() == source })
 }
 
-// Who are the services that a restore is about.
+// Who returns the services of an interrupted restore as a sorted list for a message, or "" if it has none.
 func Who(r *cluster.PendingRestore) string {
 	names := slices.Concat(r.Waiting, r.Again)
 	slices.Sort(names)
@@ -158,15 +168,19 @@ func Who(r *cluster.PendingRestore) string {
 
 const inStackToo = "If a stack deploys it, write the constraint into the stack's file too (deploy.placement.constraints), or the next deployment removes it."
 
-// readElsewhere tells where the newest copy is that was read on another machine.
+// readElsewhere adds a hazard if another backup has a good copy of the volume held that was read on a different
+// machine. The hazard names the newest such backup.
 func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) {
 	id, swarm := held.ID(), p.Cluster.Observed.Swarm
 	mayBeOfTrial := swarm != nil && from.Backup.Epoch != swarm.Epoch
 	other := p.finder.NewestUsable(func(b *state.Backup) bool {
 		isBeforeRecovery := !mayBeOfTrial && b.Epoch != from.Backup.Epoch && b.TakenAt.Before(from.Backup.TakenAt)
-		wasRecovered := isBeforeRecovery && !held.IsSuspect() // a volume that the recovery left out has shrunk
+		wasRecovered := isBeforeRecovery && !held.IsSuspect() // A volume that the recovery left out has shrunk.
 		hasGoodCopy := b.HoldsAny(id) && !b.Source(id).IsSuspect()
-		return hasGoodCopy && !wasRecovered && !b.Source(id).SamePlace(&held) && !p.continuesRestore(from.Backup, held, b)
+		if !hasGoodCopy || wasRecovered {
+			return false
+		}
+		return !b.Source(id).SamePlace(&held) && !p.continuesRestore(from.Backup, held, b)
 	})
 	if held.Kind != schema.DataVolume || other == nil {
 		return
@@ -189,8 +203,9 @@ func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) 
 		Remedy: fmt.Sprintf("To restore that one instead: requeen plan -restore=%s -only=%s", other.Backup.ID, id)})
 }
 
-// continuesRestore reports whether a good copy was read on the successor of an earlier backup's host, after that
-// successor had got the data by a restore. If the successor is lost with its record of that restore, the manifests decide.
+// continuesRestore reports whether held is a good copy from the host that replaced the host in the backup earlier, and
+// was read after a restore had moved the data to the new host. If the new host is lost too, and with it the record of
+// that restore, the two manifests are compared instead.
 func (p *Planner) continuesRestore(from *state.Backup, held state.BackupData, earlier *state.Backup) bool {
 	n := p.Cluster.Membership.Successor(held.Node, held.NodeID)
 	if n == nil || held.IsSuspect() {
@@ -199,16 +214,19 @@ func (p *Planner) continuesRestore(from *state.Backup, held state.BackupData, ea
 	former := earlier.Source(held.ID())
 	isSuccessor := p.Cluster.Membership.Successor(former.Node, former.NodeID) == n
 	if held.Machine != state.MachineMark(n.Host.MachineID) {
-		return isSuccessor && earlier.Epoch == from.Epoch && earlier.TakenAt.Before(from.TakenAt) && hasDataOf(&held, former)
+		if !isSuccessor || earlier.Epoch != from.Epoch {
+			return false
+		}
+		return earlier.TakenAt.Before(from.TakenAt) && hasDataOf(&held, former)
 	}
 	return isSuccessor && slices.ContainsFunc(n.RestoresSince(held.ID(), earlier.TakenAt), func(r state.HostRestore) bool {
 		return !r.IsPartial && !r.IsDoneSince(held.TakenAt)
 	})
 }
 
-// placementHazards tells of a service that may not find the data which come back for it. Of what it has written on another
-// node, which stays there, somebody has to approve. A service with several tasks is passed over, and so is a
-// replica: each of them has a volume of its own.
+// placementHazards adds hazards for the services that may not start on the node to which d is restored. If a service
+// has been writing on another node, those writes stay behind, so the step becomes destructive and needs an approval.
+// Nothing is added if a service that uses d has several tasks or replicas, because each of those has its own volume.
 func (p *Planner) placementHazards(step int, r Restore, d Restored) {
 	to := d.Node.Entry
 	if p.Cluster.Observed.Swarm == nil || to == nil {
@@ -219,8 +237,10 @@ func (p *Planner) placementHazards(step int, r Restore, d Restored) {
 		return
 	}
 	for _, s := range users {
-		away, elsewhere := r.excludingConstraints(s, to), len(s.RunsOn) > 0 && !slices.Contains(s.RunsOn, to.ID)
-		start := p.LetStart(d.Node, away, s.Name, len(s.RunsOn) == 0 && s.Replicas == 0 && s.Scale == "")
+		away := r.excludingConstraints(s, to)
+		elsewhere := len(s.RunsOn) > 0 && !slices.Contains(s.RunsOn, to.ID)
+		isScaledToZero := len(s.RunsOn) == 0 && s.Replicas == 0 && s.Scale == ""
+		start := p.LetStart(d.Node, away, s.Name, isScaledToZero)
 		switch {
 		case elsewhere:
 			on := p.Cluster.Membership.DescribeEntries(s.RunsOn)
@@ -238,15 +258,16 @@ func (p *Planner) placementHazards(step int, r Restore, d Restored) {
 		case !to.TakesTasks() && !to.Down():
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Place.Node, Remedy: "After the apply: docker node update --availability active " + p.Cluster.Membership.NodeArgument(to),
 				Text: fmt.Sprintf("%s can't start on %s, which gets its data and takes no tasks now.", s.Name, d.Place.Node)})
-		case r.redefines(s.Name): // it gets the backup's scale
-		case len(s.RunsOn) == 0 && s.Replicas == 0 && s.Scale == "" && placement.FitsElsewhere(p.Cluster.Observed.Swarm.Nodes, s.Constraints, to.ID):
+		case r.redefines(s.Name): // The service gets its replica count from the backup.
+		case isScaledToZero && placement.FitsElsewhere(p.Cluster.Observed.Swarm.Nodes, s.Constraints, to.ID):
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Node: d.Place.Node, Remedy: start,
 				Text: fmt.Sprintf("%s is scaled to 0, and stays so. When you start it, the swarm may choose another node than %s, and it begins there without its data.", s.Name, d.Place.Node)})
 		}
 	}
 }
 
-// excludingConstraints returns the current constraints of a service that still keep it from a node after the restore.
+// excludingConstraints returns the current placement constraints of service s that will still exclude node n after the
+// restore.
 func (r Restore) excludingConstraints(s *state.ServiceScale, n *state.SwarmNode) []string {
 	if r.redefines(s.Name) {
 		return nil
@@ -258,7 +279,7 @@ func (r Restore) excludingConstraints(s *state.ServiceScale, n *state.SwarmNode)
 	return placement.Unfulfilled(n, constraints)
 }
 
-// redefines reports whether an existing service gets its definition from the backup.
+// redefines reports whether r replaces the spec of an existing service with the spec from the backup.
 func (r Restore) redefines(service string) bool {
 	objects := cmp.Or(r.Objects, &Objects{})
 	return slices.ContainsFunc(slices.Concat(objects.First.Steps, objects.Servers.Steps, objects.Rest.Steps), func(d Definition) bool {
@@ -266,10 +287,11 @@ func (r Restore) redefines(service string) bool {
 	})
 }
 
-// LetStart says how a service starts on a node, and on no other, once its data are there; scaled tells that it was
-// scaled to 0 by hand.
+// LetStart returns a remedy with the commands that make a service start on node n, and on no other, after the restore.
+// away lists the constraints that must be removed. scaled is set if somebody scaled the service to 0 by hand.
 func (p *Planner) LetStart(n *cluster.Node, away []string, service string, scaled bool) string {
-	on, text := n.Entry, "After the apply, let it start on "+n.Declared.Name+": "
+	on := n.Entry
+	text := "After the apply, let it start on " + n.Declared.Name + ": "
 	if !on.TakesTasks() && !on.Down() {
 		text += "docker node update --availability active " + p.Cluster.Membership.NodeArgument(on) + ", then "
 	}
@@ -284,12 +306,13 @@ func (p *Planner) LetStart(n *cluster.Node, away []string, service string, scale
 	return text + " " + service + ". " + inStackToo
 }
 
-// IsNeeded reports whether a source comes back with the wanted ones if nobody names it.
+// IsNeeded reports whether the source held is worth restoring along with the wanted sources: it is neither redundant
+// nor an empty anonymous volume.
 func (p *Places) IsNeeded(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
 	return !p.IsRedundant(b, held, wanted) && !p.IsNeedless(held)
 }
 
-// UsesAsData is Uses without the mounts of the host's own directories above a place, such as / for an agent.
+// UsesAsData is like Uses, but ignores mounts of system directories above place, such as / for a monitoring agent.
 func UsesAsData(a *state.Application, place *cluster.Source) bool {
 	own := *a
 	own.Mounts = lists.Filter(a.Mounts, func(m state.DataMount) bool {
@@ -299,7 +322,7 @@ func UsesAsData(a *state.Application, place *cluster.Source) bool {
 	return Uses(&own, place)
 }
 
-// IsOnlySeenBy reports whether a service reaches the data only through a directory of the host's own above them.
+// IsOnlySeenBy reports whether service a can reach d only through a mount of a system directory above it, such as /.
 func (d Restored) IsOnlySeenBy(a *state.Application) bool {
 	place := &d.Place
 	if storage := d.Node.Host.Storage; storage != nil && !Uses(a, place) {
@@ -310,14 +333,14 @@ func (d Restored) IsOnlySeenBy(a *state.Application) bool {
 	return Uses(a, place) && !UsesAsData(a, place)
 }
 
-// MovesTag reports whether a node has another image under the tag, which the load replaces.
+// MovesTag reports whether the load replaces a different image that a node has under the same tag.
 func (l ImageLoad) MovesTag() bool {
 	image := l.Held.Image
 	return !l.Fills && slices.ContainsFunc(l.Nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) && !hasImage(n, image, nil, true) })
 }
 
-// UnfinishedRollback refuses to end a rollback with a restore of data: the services would start with their new specs.
-// flags are added to the command that finishes it.
+// UnfinishedRollback returns the refusal to end the interrupted rollback r with a restore of only data, because the
+// services would start with their newer specs. flags are appended to the command that finishes the rollback.
 func UnfinishedRollback(goal cluster.Goal, r *cluster.PendingRestore, flags ...string) *cluster.Unmet {
 	flags = lists.Map(slices.Concat(r.Rollback.Parts, flags), words.Argument)
 	return &cluster.Unmet{Code: diag.RollbackUnfinished, About: goal, Reason: "A rollback to backup " + r.Backup + " was interrupted, and its applications are stopped.",
@@ -326,15 +349,15 @@ func UnfinishedRollback(goal cluster.Goal, r *cluster.PendingRestore, flags ...s
 
 const keptAnonymous = "The current anonymous volume is kept for at least a week"
 
-// IsNeedless reports whether a service's anonymous volume had no files, and is not asked for by name. The next task
-// gets an empty one without a change of the service.
+// IsNeedless reports whether held is a service's anonymous volume that had no files and is not named in -only. It need
+// not be restored, because the next task gets an empty volume without any change to the service.
 func (p *Places) IsNeedless(held state.BackupData) bool {
 	_, isOfService := held.ServiceVolume()
 	hasOnlyFolders := held.Lasting != nil && held.Lasting.Files == 0 && held.Bytes == held.Files*state.EntryBytes && held.Grade().IsTrusted()
 	return isOfService && (held.Empty() || hasOnlyFolders) && !slices.Contains(p.In.Only, held.ID())
 }
 
-// ReplacedServices returns the services whose anonymous volumes come back with the swarm of a backup.
+// ReplacedServices returns the services whose anonymous volumes are restored together with the swarm from backup c.
 func (p *Places) ReplacedServices(c *lineage.Candidate) (names []string) {
 	for _, held := range c.Backup.Data {
 		if v, isOfService := held.ServiceVolume(); isOfService && p.ComesAlong(c)(held.ID()) && !p.IsNeedless(held) {
@@ -344,8 +367,9 @@ func (p *Places) ReplacedServices(c *lineage.Candidate) (names []string) {
 	return names
 }
 
-// EmptiedWords says that the restart of a surviving manager's engine takes a service's anonymous volume from it.
-// It returns "" for any other source, and for a cache. The volume on the host is newer than any backup.
+// EmptiedWords returns the warning that a service loses its anonymous volume held when Docker restarts on the surviving
+// manager n. The volume that stays on the host is newer than any backup. It returns "" for any other kind of source,
+// and for a cache.
 func (p *Places) EmptiedWords(b *state.Backup, held state.BackupData, n *cluster.Node) string {
 	v, isOfService := held.ServiceVolume()
 	if !isOfService || !n.IsManager() || held.Empty() || p.Cluster.Durability.IsDisposableCopy(held) {
@@ -355,8 +379,8 @@ func (p *Places) EmptiedWords(b *state.Backup, held state.BackupData, n *cluster
 		"Mount that volume, or restore them: requeen plan -restore=%s -only=%s", v.Service, v.Target, n.Declared.Name, cmp.Or(n.AnonymousVolume(v), held.Anonymous), b.ID, words.Argument(held.ID()))
 }
 
-// displacedWords says what becomes of the newer data that a service has at the path of a restored anonymous volume.
-// It returns "" where there can be none.
+// displacedWords returns a sentence on what happens to the newer data that a service has at the mount point of the
+// restored anonymous volume d. It returns "" if there can be no such data.
 func (p *Planner) displacedWords(r Restore, d Restored) string {
 	v := d.Place.Replaces
 	if v == nil {
@@ -367,32 +391,37 @@ func (p *Planner) displacedWords(r Restore, d Restored) string {
 	switch {
 	case r.Purpose != Recovery && p.hasAnonymousNow(d):
 		return keptAnonymous
-	case r.Purpose != Recovery && a != nil && !a.MountsVolume(v.Named()), r.Purpose == Recovery && isOwnHost && d.IsGone():
+	case r.Purpose != Recovery && a != nil && !a.MountsVolume(v.Named()),
+		r.Purpose == Recovery && isOwnHost && d.IsGone():
 		return fmt.Sprintf("The volume or directory that %s has at %s now is not deleted, but the service no longer uses it", v.Service, v.Target)
 	}
 	return ""
 }
 
-// hasAnonymousNow reports whether a task works with the anonymous volume that a restore replaces by a named one.
+// hasAnonymousNow reports whether a task is using the anonymous volume that restoring d replaces with a named volume.
 func (p *Planner) hasAnonymousNow(d Restored) bool {
 	v := d.Place.Replaces
 	return v != nil && slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.AnonymousVolume(*v) != "" })
 }
 
-// hasFinished reports whether a service of the swarm that answers has ended.
+// hasFinished reports whether the running swarm has the named service, and its tasks have completed.
 func (p *Places) hasFinished(service string) bool {
 	a := p.Cluster.Workloads.Application(service)
 	return a != nil && a.HasEnded()
 }
 
-// finishedWords returns a sentence on the finished services that use the data, "" for none.
+// finishedWords returns a sentence that names the completed services which use d and will not run again, or "" if there
+// are none.
 func (p *Planner) finishedWords(d Restored) string {
 	if !p.Cluster.Quorum.IsSwarmUsable() {
 		return ""
 	}
 	var names []string
 	for _, a := range p.Cluster.Observed.Swarm.Applications {
-		if a.HasEnded() && !a.IsJob() && Uses(&a, &d.Place) && d.Place.Replaces == nil {
+		if !a.HasEnded() || a.IsJob() {
+			continue
+		}
+		if Uses(&a, &d.Place) && d.Place.Replaces == nil {
 			names = append(names, a.Name)
 		}
 	}

@@ -10,14 +10,17 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// WarnOfSkipped names the lost sources that a restore leaves out because they look like logs or caches. That guess
-// is wrong for a store that requeen does not know.
+// WarnOfSkipped adds a hazard for each lost source that r leaves out because it looks like a log or a cache. That guess
+// can be wrong for a data store that requeen does not recognise.
 func (p *Planner) WarnOfSkipped(r Restore, isLost func(state.BackupData) bool) {
 	b := r.From.Backup
 	for _, held := range b.Data {
 		isGuessed := p.Cluster.Durability.Of(held.ID()) == state.LogOrCache && p.Cluster.Durability.IsDisposableCopy(held)
 		hasOwnFiles := !held.Missing && !held.Empty() && !held.Shared
-		if !isGuessed || !hasOwnFiles || !p.WantsPart(held.ID()) || p.Restores(r, held) || !isLost(held) {
+		if !isGuessed || !hasOwnFiles {
+			continue
+		}
+		if !p.WantsPart(held.ID()) || p.Restores(r, held) || !isLost(held) {
 			continue
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
@@ -27,7 +30,8 @@ func (p *Planner) WarnOfSkipped(r Restore, isLost func(state.BackupData) bool) {
 	}
 }
 
-// HasLostHost reports whether the host on which a source was read is gone, out of reach, or installed anew.
+// HasLostHost reports whether the host from which a source was backed up is no longer declared, is unreachable, or has
+// been reinstalled.
 func (p *Planner) HasLostHost(held state.BackupData) bool {
 	n := p.Cluster.Membership.Node(held.Node)
 	return n == nil || n.Host.Looked != state.Present || held.Machine != state.MachineMark(n.Host.MachineID)

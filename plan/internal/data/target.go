@@ -19,8 +19,9 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// CompareSuccessors compares the empty ones among some hosts with the nodes of a backup whose places they take.
-// Owners are compared with each source, since it may come from another backup.
+// CompareSuccessors compares each host in hosts that has no swarm state with the node of backup b that it replaces. It
+// returns the differences that refuse the plan, and adds the others as hazards. File ownership is checked separately
+// for each source, because a source may come from another backup.
 func (p *Places) CompareSuccessors(b *state.Backup, services []state.Application, hosts []*cluster.Node) (refusals []cluster.Unmet) {
 	containers := lists.Filter(b.Containers, func(c state.BackupContainer) bool { return p.WantsPart(c.ID()) })
 	for _, f := range p.Cluster.Membership.FormerNodes(b, nil) {
@@ -32,7 +33,8 @@ func (p *Places) CompareSuccessors(b *state.Backup, services []state.Application
 	return refusals
 }
 
-// CompareHost returns the differences of a host that refuse a plan, and adds the others as hazards.
+// CompareHost compares a replacement host with the node that it replaces. It returns the differences that refuse the
+// plan, and adds the others as hazards.
 func (p *Places) CompareHost(s newhost.Succession) (refusals []cluster.Unmet) {
 	for _, d := range s.Differences() {
 		if !d.MayBeWanted {
@@ -44,7 +46,8 @@ func (p *Places) CompareHost(s newhost.Succession) (refusals []cluster.Unmet) {
 	return refusals
 }
 
-// otherOwners returns why restored files would belong to other users, or nil. A dump has no owners.
+// otherOwners returns why the files of d would belong to different users on the destination host, or nil if they would
+// not. A dump has no file owners.
 func (p *Places) otherOwners(c *lineage.Candidate, d Restored) *newhost.Difference {
 	if d.IsDump() {
 		return nil
@@ -52,8 +55,8 @@ func (p *Places) otherOwners(c *lineage.Candidate, d Restored) *newhost.Differen
 	return newhost.OtherOwners(p.recordedNode(p.Holder(c, d.Held.Earlier).Backup, d.Held.Node, d.Held.NodeID), &d.Node.Host)
 }
 
-// recordedNode returns a node with its settings at the time of a backup. If it was down then, an earlier backup has
-// them. Older releases have recorded only the managers' data roots, and one address.
+// recordedNode returns a node with the host settings that it had at the time of backup b. If the node was down then,
+// the settings come from an earlier backup. Older releases recorded only the managers' data roots and one address.
 func (p *Places) recordedNode(b *state.Backup, name, id string) state.BackupNode {
 	setupIn := func(b *state.Backup) state.Setup {
 		return lists.Find(b.Nodes, func(n state.BackupNode) bool { return n.NodeID == id }).Setup
@@ -63,7 +66,8 @@ func (p *Places) recordedNode(b *state.Backup, name, id string) state.BackupNode
 		return old
 	}
 	if b.DataRoots[name] == "" {
-		if c := p.finder.NewestUsable(func(o *state.Backup) bool { return o.TakenAt.Before(b.TakenAt) && setupIn(o).DataRoot != "" }); c != nil {
+		hasEarlierSetup := func(o *state.Backup) bool { return o.TakenAt.Before(b.TakenAt) && setupIn(o).DataRoot != "" }
+		if c := p.finder.NewestUsable(hasEarlierSetup); c != nil {
 			old.Setup = setupIn(c.Backup)
 			return old
 		}
@@ -77,35 +81,36 @@ func (p *Places) recordedNode(b *state.Backup, name, id string) state.BackupNode
 	return old
 }
 
-// Target is the swarm that applications are restored into: the one that answers, or the one that the
-// plan's recovery makes.
+// Target is the swarm into which applications are restored: either the running swarm, or the one that the plan's
+// recovery creates.
 type Target struct {
-	// Services are its services; Known is false where the backup was not opened.
+	// Services are the swarm's services.
 	Services []state.Application
-	Known    bool
-	Nodes    []TargetNode // that take tasks
-	Inactive []TargetNode // that are drained or paused
-	// Arriving are the hosts that get their data before they take tasks, as in a refill or a move.
+	Known    bool         // Known is false if the services are unknown because the backup was not opened.
+	Nodes    []TargetNode // Nodes are the nodes that accept tasks.
+	Inactive []TargetNode // Inactive lists the drained and paused nodes.
+	// Arriving lists the hosts that get their data before they accept tasks, as when a host is replaced or in a move.
 	Arriving []*cluster.Node
-	Formers  []cluster.Former
-	// successors are for the plan, and Successions are the same with the IDs of nodes.
-	successors  []document.Successor
+	Formers  []cluster.Former // Formers are the nodes from the time of the backup, each with the node that replaces it.
+	// successors lists the replaced nodes in the form that the plan stores.
+	successors []document.Successor
+	// Successions lists the same replacements as successors, with the new nodes' IDs and hostnames.
 	Successions []state.Succession
-	// dropped are the placement constraints that services lose, by their names.
+	// dropped maps a service's name to the placement constraints that the restore removes from it.
 	dropped map[string][]string
 }
 
-// TargetNode is a node as placement constraints see it.
+// TargetNode is a node of the target swarm, with the attributes that placement constraints test.
 type TargetNode struct {
 	state.SwarmNode
-	Declared    *cluster.Node // nil where no node block declares it
+	Declared    *cluster.Node // Declared is nil if no node block declares the node.
 	LabelsKnown bool
 }
 
-// NewID stands for the ID of a node that gets one when it joins.
+// NewID returns a placeholder for the ID that node n will get when it joins the swarm.
 func NewID(n *cluster.Node) string { return "(new ID of " + n.Declared.Name + ")" }
 
-// LiveTarget returns the swarm that answers.
+// LiveTarget returns the running swarm as the target for a restore from backup b.
 func (p *Places) LiveTarget(b *state.Backup) *Target {
 	swarm := p.Cluster.Observed.Swarm
 	d := &Target{Services: swarm.Applications, Known: true}
@@ -119,15 +124,16 @@ func (p *Places) LiveTarget(b *state.Backup) *Target {
 	}
 	for _, f := range p.formerNodes(b) {
 		old, now := p.Cluster.Membership.EntryByID(f.NodeID), f.Successor.Entry
-		if isLost := old == nil || old.Lost() || old == now; isLost && now != nil && now.Ready() {
+		isLost := old == nil || old.Lost() || old == now
+		if isLost && now != nil && now.Ready() {
 			d.AddSuccessor(p.Cluster.Observed, f, now.ID, now.Hostname)
 		}
 	}
 	return d
 }
 
-// AddUnseen adds the nodes of a store that no declared node stands for, and the workers whose hosts requeen has
-// no way to. They may come back by themselves.
+// AddUnseen adds the nodes in a backup's Raft store that requeen can't observe: nodes that no declared node replaces,
+// and workers that are declared without a connection. They may rejoin by themselves.
 func (d *Target) AddUnseen(store *state.Store) {
 	for _, id := range slices.Sorted(maps.Keys(store.Nodes)) {
 		isDeclared := slices.ContainsFunc(d.Formers, func(f cluster.Former) bool { return f.NodeID == id && !f.Successor.Declared.Connection.None })
@@ -137,8 +143,8 @@ func (d *Target) AddUnseen(store *state.Store) {
 	}
 }
 
-// AddSuccessor notes what is different of the node that stands for a former one. A hostname that a node
-// has now names that node.
+// AddSuccessor records that the node with the given ID and hostname replaces the former node f, if either differs. The
+// former hostname is not mapped if a declared node has that hostname now.
 func (d *Target) AddSuccessor(st *state.State, f cluster.Former, id, hostname string) {
 	s := state.Succession{FormerID: f.NodeID, ID: id}
 	isInUse := slices.ContainsFunc(d.Nodes, func(n TargetNode) bool { return n.Declared != nil && strings.EqualFold(n.Hostname, f.Hostname) })
@@ -151,7 +157,8 @@ func (d *Target) AddSuccessor(st *state.State, f cluster.Former, id, hostname st
 	}
 }
 
-// constraints returns the placement constraints of a service's owner, as they are once it is adapted.
+// constraints returns the user's own placement constraints of service a as they are after the restore: without the
+// dropped ones, and with replaced nodes mapped to their successors.
 func (d *Target) constraints(a *state.Application) []string {
 	return placement.WithSuccessors(d.keptConstraints(a), d.Successions)
 }
@@ -160,18 +167,19 @@ func (d *Target) keptConstraints(a *state.Application) []string {
 	return slices.DeleteFunc(state.OwnConstraints(a.Constraints), func(c string) bool { return slices.Contains(d.dropped[a.Name], c) })
 }
 
-// Takers returns the nodes that a service may start on. A constraint on labels that are not known keeps it
-// from none.
+// Takers returns the active nodes that satisfy the placement constraints of service a. Label constraints count as
+// satisfied on a node whose labels are unknown.
 func (d *Target) Takers(a *state.Application) (list []TargetNode) {
 	return lists.Filter(d.Nodes, func(n TargetNode) bool { return len(d.unfulfilled(a, n)) == 0 })
 }
 
-// inactiveTakers returns the nodes that a service may start on once they are active.
+// inactiveTakers returns the drained or paused nodes that satisfy the placement constraints of service a.
 func (d *Target) inactiveTakers(a *state.Application) []TargetNode {
 	return lists.Filter(d.Inactive, func(n TargetNode) bool { return len(d.unfulfilled(a, n)) == 0 })
 }
 
-// unfulfilled returns the constraints that keep a service from a node, as its spec has them now.
+// unfulfilled returns the placement constraints of service a that exclude node n, spelled as in the service's current
+// spec.
 func (d *Target) unfulfilled(a *state.Application, n TargetNode) []string {
 	return lists.Filter(d.keptConstraints(a), func(c string) bool {
 		isJudged := n.LabelsKnown || placement.Parse(c).Label() == ""
@@ -179,12 +187,13 @@ func (d *Target) unfulfilled(a *state.Application, n TargetNode) []string {
 	})
 }
 
-// Uses reports whether a service mounts a volume or a directory.
+// Uses reports whether service a mounts the volume or directory d.
 func Uses(a *state.Application, d *cluster.Source) bool {
 	if d.Kind == schema.DataVolume {
 		return a.MountsVolume(d.Volume) || d.Replaces != nil && d.Replaces.Service == a.Name
 	}
-	if d.IsInner { // a panel or a file manager that mounts a directory around it keeps running
+	// A panel or file manager that mounts an enclosing directory does not count, and keeps running.
+	if d.IsInner {
 		return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
 			return state.SourceMatches(m.Directory(), d.Path) || state.Within(m.Directory(), d.Path) || m.HasSubpathIn(d.Path)
 		})
@@ -192,14 +201,15 @@ func Uses(a *state.Application, d *cluster.Source) bool {
 	return d.Dump == nil && d.Kind != state.DataImage && a.UsesPath(d.Path)
 }
 
-// usersNow returns the services of the swarm that answers whose tasks may use a place: those with a task on
-// its node, or with none anywhere. A job, or a service that has ended, would run again if it were
-// stopped and started.
+// usersNow returns the services of the running swarm that may be using the destination of d: those that mount it and
+// have a task on its node, or no task anywhere. Jobs and completed services are left out, because stopping and starting
+// them would run them again.
 func (p *Places) usersNow(d Restored) (names []string) {
 	if !p.Cluster.Quorum.IsSwarmUsable() {
 		return nil
 	}
-	device, storage := "", cmp.Or(d.Node.Host.Storage, &state.Storage{})
+	device := ""
+	storage := cmp.Or(d.Node.Host.Storage, &state.Storage{})
 	if v := storage.Volume(d.Place.Volume); v != nil {
 		device = v.Device
 	}
@@ -208,17 +218,26 @@ func (p *Places) usersNow(d Restored) (names []string) {
 		a := &p.Cluster.Observed.Swarm.Applications[i]
 		isHere := func(t state.PlannedTask) bool { return t.NodeID == "" || d.Node.Host.IsNode(t.NodeID) }
 		mayBeHere := isShared || len(a.Tasks) == 0 || slices.ContainsFunc(a.Tasks, isHere) || p.IsAdrift(a)
-		hasBoundVolume := slices.ContainsFunc(storage.Containers, func(c state.LocalContainer) bool { // which its spec may only name
-			return c.Service == a.Name && c.Running && mounts(lists.Filter(c.Mounts, func(m state.DataMount) bool { return m.Device != "" }), &d.Place)
+		// The spec may only name a volume that binds a directory, so the containers' mounts are checked too.
+		hasBoundVolume := slices.ContainsFunc(storage.Containers, func(c state.LocalContainer) bool {
+			if c.Service != a.Name || !c.Running {
+				return false
+			}
+			return mounts(lists.Filter(c.Mounts, func(m state.DataMount) bool { return m.Device != "" }), &d.Place)
 		})
-		if isUser := Uses(a, &d.Place) || device != "" && a.UsesPath(device) || hasBoundVolume; isUser && mayBeHere && !a.IsJob() && !a.HasEnded() {
+		isUser := Uses(a, &d.Place) || device != "" && a.UsesPath(device) || hasBoundVolume
+		if !isUser || !mayBeHere {
+			continue
+		}
+		if !a.IsJob() && !a.HasEnded() {
 			names = append(names, a.Name)
 		}
 	}
 	return names
 }
 
-// IsAdrift reports whether a replicated service has no task that runs: its next one may start anywhere.
+// IsAdrift reports whether a is a replicated service without a running task on a live node, so that its next task may
+// start on any node.
 func (p *Places) IsAdrift(a *state.Application) bool {
 	return a.Mode == state.ModeReplicated && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
 		n := p.Cluster.Membership.EntryByID(t.NodeID)
@@ -226,14 +245,19 @@ func (p *Places) IsAdrift(a *state.Application) bool {
 	})
 }
 
-// WorkedWith reports whether a service had a task on the node on which its data were read, or was away from there.
+// WorkedWith reports whether service a was using the copy held at the time of the backup. The service must mount d, and
+// have had a task on the copy's node, unless the copy is on a network share or the service was misplaced on another
+// node.
 func WorkedWith(a *state.Application, d *cluster.Source, held state.BackupData) bool {
-	return Uses(a, d) && !held.IsLeftBehind && slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return held.Shared || held.AwayOn != "" || t.NodeID == held.NodeID })
+	if !Uses(a, d) || held.IsLeftBehind {
+		return false
+	}
+	return slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return held.Shared || held.AwayOn != "" || t.NodeID == held.NodeID })
 }
 
-// AdaptStep plans that services name the successors of lost nodes, the images that were loaded and the volumes that
-// hold the data of their anonymous ones, and that they lose the constraints which no node fulfils.
-// only are the services that may be changed, nil for all.
+// AdaptStep adds the step that adapts service specs to the target swarm, if any needs it. The step points constraints
+// to the successors of lost nodes, switches to the loaded images, replaces anonymous volumes with named ones, and
+// removes constraints that no node satisfies. only lists the services that may be changed, or is nil for all.
 func (p *Planner) AdaptStep(r Restore, only []string) {
 	work := document.Adaptation{Successors: r.To.successors}
 	for _, load := range r.Images {
@@ -252,7 +276,8 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 			if d.Held.Lasting != nil && d.Held.Lasting.Files == 0 && len(d.Held.Databases) == 0 {
 				h.Remedy, h.Task = "Nothing: the volume has no files but logs and caches.", document.Task{}
 			}
-			work.Volumes, hazards = append(work.Volumes, *v), append(hazards, h)
+			work.Volumes = append(work.Volumes, *v)
+			hazards = append(hazards, h)
 		}
 	}
 	for i := range r.To.Services {
@@ -294,7 +319,8 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 	}
 }
 
-// AdaptOnly is AdaptStep for some of the target's services, and for those that get a named volume.
+// AdaptOnly is like AdaptStep, but changes only the services that mayChange accepts, and those whose anonymous volume
+// is replaced with a named one.
 func (p *Planner) AdaptOnly(r Restore, mayChange func(state.Application) bool) {
 	images := lists.Map(r.Images, func(load ImageLoad) string { return load.Held.Image.Reference })
 	changes := func(a state.Application) bool {
@@ -307,7 +333,7 @@ func (p *Planner) AdaptOnly(r Restore, mayChange func(state.Application) bool) {
 	}
 }
 
-// VolumeHazard says that a service gets a named volume in place of an anonymous one.
+// VolumeHazard returns the hazard that a service gets a named volume in place of the anonymous volume v.
 func VolumeHazard(v state.ServiceVolume) document.Hazard {
 	return document.Hazard{Code: diag.ServiceAdapted,
 		Text: fmt.Sprintf("Service %s gets the volume %s at %s, because its next task would start with an empty anonymous one.", v.Service, v.Named(), v.Target),
@@ -315,14 +341,14 @@ func VolumeHazard(v state.ServiceVolume) document.Hazard {
 			v.Service, v.Named()+":"+v.Target, v.Named())}.AsTask(document.TaskRequired)
 }
 
-// wouldRunAgain reports whether a change of its spec would repeat the work of a service that has ended.
+// wouldRunAgain reports whether changing the spec of service a would rerun a service whose tasks have completed.
 func (r Restore) wouldRunAgain(a *state.Application) bool {
 	isScaledToZero := r.Purpose == Recovery && !a.IsJob()
 	return a.HasEnded() && !isScaledToZero
 }
 
-// DropUnfulfilledConstraints decides which constraints the services lose. The choice of the nodes that load their
-// images depends on that.
+// DropUnfulfilledConstraints decides which unsatisfiable placement constraints the restore removes, and records them in
+// r.To. It must be called before the nodes that load the services' images are chosen.
 func (p *Planner) DropUnfulfilledConstraints(r Restore) {
 	for i := range r.To.Services {
 		if a := &r.To.Services[i]; !r.wouldRunAgain(a) {
@@ -331,11 +357,21 @@ func (p *Planner) DropUnfulfilledConstraints(r Restore) {
 	}
 }
 
-// dropConstraints takes the constraints from a service that ran, if a recovery leaves no node for it. It drops those
-// that keep the service from the node with its data, or else the fewest. It returns all that the service has lost.
+// dropConstraints records which placement constraints service a loses if it was running and a recovery leaves no node
+// that satisfies them. It drops the constraints that exclude the node with the service's data, or else as few as
+// possible. It returns all constraints that the service loses.
 func (p *Planner) dropConstraints(r Restore, a *state.Application) []string {
-	ran := r.Purpose == Recovery && r.ran(a) || r.Purpose == Continuation && p.Cluster.Observed.Swarm.Epoch == r.ID && (a.IsToRun() || slices.Contains(r.Withheld, a.Name))
-	if !ran || len(r.To.Takers(a))+len(r.To.inactiveTakers(a)) > 0 || slices.ContainsFunc(p.Cluster.Membership.Nodes, r.To.lacks) {
+	ran := false
+	switch r.Purpose {
+	case Recovery:
+		ran = r.ran(a)
+	case Continuation:
+		ran = p.Cluster.Observed.Swarm.Epoch == r.ID && (a.IsToRun() || slices.Contains(r.Withheld, a.Name))
+	}
+	if !ran || len(r.To.Takers(a))+len(r.To.inactiveTakers(a)) > 0 {
+		return r.To.dropped[a.Name]
+	}
+	if slices.ContainsFunc(p.Cluster.Membership.Nodes, r.To.lacks) {
 		return r.To.dropped[a.Name]
 	}
 	nodes := lists.Filter(r.To.Nodes, func(n TargetNode) bool { return n.Declared != nil })
@@ -356,13 +392,15 @@ func (p *Planner) dropConstraints(r Restore, a *state.Application) []string {
 	return r.To.dropped[a.Name]
 }
 
-// lacks reports whether a declared node that is to take tasks is not among the nodes. It may still come.
+// lacks reports whether n is declared to accept tasks, but is not among the target's active nodes. Such a node may
+// still join.
 func (d *Target) lacks(n *cluster.Node) bool {
 	takesTasks := n.Declared.Availability == "" || n.Declared.Availability == schema.AvailabilityActive
 	return takesTasks && !slices.ContainsFunc(d.Nodes, func(o TargetNode) bool { return o.Declared == n })
 }
 
-// Adaptation says what changes of a service, "" where nothing does.
+// Adaptation returns a sentence on how the restore changes the constraints and the image of service a, or "" if it
+// changes neither. images lists the references with a digest that are loaded from the backup.
 func Adaptation(a *state.Application, to *Target, images []string) string {
 	var changes []string
 	own := to.keptConstraints(a)

@@ -5,8 +5,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Undeclared returns the refusal of the wanted sources that a backup lacks or that the configuration gives no place,
-// or nil. It needs no swarm, and no repair of the swarm ends it.
+// Undeclared returns a refusal for the requested sources that are missing from backup b, or for which the configuration
+// declares no location. It returns nil if there are none. The check needs no running swarm, and repairing the swarm
+// does not change its result.
 func (p *Places) Undeclared(b *state.Backup) *cluster.Unmet {
 	var refusals []dataRefusal
 	for _, held := range b.Data {

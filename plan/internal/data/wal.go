@@ -9,8 +9,8 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// walRefusals refuses a request for a PostgreSQL's separate WAL directory without its data directory.
-// The server would keep its current data files, and lose the WAL that they need.
+// walRefusals returns a refusal for each PostgreSQL WAL directory that is requested without its data directory. The
+// server would keep its current data files, and lose the WAL that they need.
 func (p *Places) walRefusals(b *state.Backup, list []Restored, wanted func(id string) bool) (refusals []dataRefusal) {
 	for _, d := range list {
 		id := d.Held.ID()

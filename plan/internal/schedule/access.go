@@ -21,7 +21,8 @@ func isObserved(n *cluster.Node) bool {
 	return n.Doubt == nil && n.Host.Looked == state.Present && n.Host.MachineID != ""
 }
 
-// addAccess adds a step on the logins of a backup's schedule. The backup may be declared no longer.
+// addAccess adds a step on node n that grants or revokes the SSH access of a backup's schedule, unless the schedule
+// must not change now. The backup block may no longer be declared.
 func (p *Planner) addAccess(n *cluster.Node, kind document.Kind, backup string, a document.Access, reason string) {
 	if !p.wantsSchedule(backup) || p.scheduleWaits(accessGoal(kind, backup, n), backup, n) {
 		return
@@ -39,7 +40,8 @@ func accessGoal(kind document.Kind, backup string, n *cluster.Node) cluster.Goal
 	return cluster.Goal{Value: fmt.Sprintf("%s the key of the schedule of backup %q on %s", kind, backup, n.Declared.Name)}
 }
 
-// needsLogin is cluster.NeedsLogin with each dump on the node that runs its service now. b may be nil.
+// needsLogin reports whether scheduled runs of block b need an SSH login on node n. Unlike cluster.NeedsLogin, it
+// assigns each dump to the node that runs its service now. b may be nil.
 func (p *Planner) needsLogin(b *schema.Backup, n *cluster.Node) bool {
 	if b == nil {
 		return false
@@ -48,7 +50,8 @@ func (p *Planner) needsLogin(b *schema.Backup, n *cluster.Node) bool {
 	return cluster.NeedsLogin(&placed, n.Declared)
 }
 
-// authorize gives a schedule its key, and a login on each node that its runs need.
+// authorize adds the steps that create the SSH key of the schedule of b on node on, and authorize that key on each node
+// that scheduled runs need. It does nothing unless the schedule sets authorize.
 func (p *Planner) authorize(b schema.Backup, on *cluster.Node) {
 	if !b.Schedule.Authorize {
 		return
@@ -64,7 +67,8 @@ func (p *Planner) authorize(b schema.Backup, on *cluster.Node) {
 	}
 }
 
-// serverAccess says which SFTP servers the step that installs a schedule changes, "" for none.
+// serverAccess returns a sentence that names the SFTP servers on which installing the schedule of b authorizes its key,
+// or "" if there are none.
 func (p *Planner) serverAccess(b schema.Backup) string {
 	labels := lists.Filter(b.Places(), func(label string) bool {
 		r := p.Cluster.Declared.Repository(label)
@@ -76,6 +80,8 @@ func (p *Planner) serverAccess(b schema.Backup) string {
 	return fmt.Sprintf(" Adds its key to your login's .ssh/authorized_keys on the SFTP server of %s.", words.List(words.Quoted(labels)))
 }
 
+// authorizeOn adds the step that lets the schedule on node on log in to node n, unless that login already works. It
+// adds an unmet goal if the login can't be set up.
 func (p *Planner) authorizeOn(n *cluster.Node, backup string, on *cluster.Node) {
 	name, host, login := n.Declared.Name, on.Declared.Name, n.Host.Access
 	unmet := func(reason, remedy string) {
@@ -98,7 +104,7 @@ func (p *Planner) authorizeOn(n *cluster.Node, backup string, on *cluster.Node) 
 		return
 	}
 	why := cluster.LoginLack(p.Cluster.Declared.Cluster.Name, backup, &on.Host, &n.Host)
-	isUserDeclared := n.Declared.Connection.SSH.User != "" // else each operator may have another one
+	isUserDeclared := n.Declared.Connection.SSH.User != "" // Otherwise each operator may log in as a different user.
 	hasOtherLogin := route != nil && (isUserDeclared && route.User != login.User || route.Port != login.Port)
 	if why == "" && hasOtherLogin {
 		why = "your own login there has another user or port"
@@ -111,8 +117,9 @@ func (p *Planner) authorizeOn(n *cluster.Node, backup string, on *cluster.Node) 
 			host, name, login.User, backup, why, login.User, on.Declared.Address))
 }
 
-// revoke removes from a node the lines of schedules that don't need it, and the key of a schedule
-// that stays there without authorize. A schedule that goes takes its key along.
+// revoke adds the steps that remove from node n the authorized keys of schedules that no longer need it. They also
+// remove the private key of a schedule on n that no longer sets authorize. The key of a removed schedule is deleted
+// with that schedule.
 func (p *Planner) revoke(n *cluster.Node) {
 	cfg, name := p.Cluster.Declared, n.Declared.Name
 	if !isObserved(n) {
@@ -132,13 +139,17 @@ func (p *Planner) revoke(n *cluster.Node) {
 	}
 }
 
-// routedFrom returns the schedule's host if that keeps its key and has a route to the node, else "".
+// routedFrom returns the name of the node that runs the schedule of b, if that schedule keeps its key and has a
+// recorded SSH route to the given node. Otherwise it returns "". b may be nil.
 func (p *Planner) routedFrom(b *schema.Backup, node string) string {
 	if b == nil || b.Schedule == nil || !b.Schedule.Authorize {
 		return ""
 	}
 	on := p.Cluster.Membership.Node(b.Schedule.On)
-	if b.Schedule.On == node || !isObserved(on) || on.Host.Access.Key(p.Cluster.Declared.Cluster.Name, b.Name).Route(node) == nil {
+	if b.Schedule.On == node || !isObserved(on) {
+		return ""
+	}
+	if on.Host.Access.Key(p.Cluster.Declared.Cluster.Name, b.Name).Route(node) == nil {
 		return ""
 	}
 	return b.Schedule.On

@@ -19,7 +19,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Planner adds schedules to a plan.
+// Planner adds the steps that install and remove backup schedules to a draft plan.
 type Planner struct {
 	*draft.Draft
 	finder   *latest.Finder
@@ -28,12 +28,13 @@ type Planner struct {
 	recovery *recovery.Planner
 }
 
-// NewPlanner returns the Planner of a draft.
+// NewPlanner returns a Planner that adds to the draft d.
 func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks, restores *restore.Planner, r *recovery.Planner) *Planner {
 	return &Planner{d, finder, checks, restores, r}
 }
 
-// AnnounceWithFirstBackups lists the backups and schedules that follow a new swarm, or a restore from the repositories' past.
+// AnnounceWithFirstBackups lists in the plan the backups and schedules that follow the creation of a swarm, or a
+// restore from an earlier state of the repositories.
 func (p *Planner) AnnounceWithFirstBackups() {
 	if !p.defersSchedules() {
 		return
@@ -47,7 +48,7 @@ func (p *Planner) AnnounceWithFirstBackups() {
 	p.PlanSchedules()
 }
 
-// occasion is what the first backups and the schedules follow.
+// occasion returns "creation" or "recovery", for messages about what the first backups and the schedules follow.
 func (p *Planner) occasion() string {
 	if p.Plan.Creates() {
 		return "creation"
@@ -55,22 +56,24 @@ func (p *Planner) occasion() string {
 	return "recovery"
 }
 
-// loginLacks names the logins that the backups after a recovery need. The recovery needs none: what a host can't
-// read itself comes through requeen.
+// loginLacks adds an unmet goal for each repository login that a host lacks for backups after a recovery. The recovery
+// itself needs no such login, because requeen relays what a host can't read directly.
 func (p *Planner) loginLacks() {
 	for _, l := range p.In.Here.LoginLacks {
 		u := cluster.Unmet{Code: diag.ScheduleUnplaced, About: cluster.Goal{Value: fmt.Sprintf("schedule backup %q after the %s", l.Backup, p.occasion())}, Node: l.Node, Remedy: l.Remedy}
 		consequence := "its schedule can't store backups"
 		if l.IsDirect {
-			u.Code, u.About.Value, consequence = diag.RepositoryUnusable, fmt.Sprintf("make backup %q after the %s", l.Backup, p.occasion()), "the data of "+l.Node+" can't be backed up"
+			u.Code = diag.RepositoryUnusable
+			u.About.Value = fmt.Sprintf("make backup %q after the %s", l.Backup, p.occasion())
+			consequence = "the data of " + l.Node + " can't be backed up"
 		}
 		u.Reason = fmt.Sprintf("%s has no access to repository %q: %s A %s works all the same, but then %s.", l.Node, l.Repository, words.Sentence(l.Reason), p.occasion(), consequence)
 		p.Unmet(u)
 	}
 }
 
-// ReportLacks names the variables and logins without which a schedule can't be installed after a recovery. They
-// hold no recovery up: the applications matter more.
+// ReportLacks adds unmet goals for the environment variables and logins without which a schedule can't be installed
+// after a recovery. They do not block the recovery, because the applications matter more.
 func (p *Planner) ReportLacks() {
 	p.loginLacks()
 	for _, b := range cluster.SortedBackups(p.Cluster.Declared) {
@@ -79,7 +82,7 @@ func (p *Planner) ReportLacks() {
 		}
 		on := p.Cluster.Membership.Node(b.Schedule.On)
 		if on.Host.Schedule(p.Cluster.Declared.Cluster.Name, b.Name) != nil {
-			continue // it has its values
+			continue // The installed schedule already has the variables' values.
 		}
 		lacksURL := b.Notify != nil && (slices.ContainsFunc(b.Notify.URLs, draft.IsMissing) || draft.IsMissing(b.Notify.Heartbeat))
 		unset := lists.Filter(p.In.Here.Unset, func(name string) bool {
@@ -93,9 +96,9 @@ func (p *Planner) ReportLacks() {
 	}
 }
 
-// PlanSchedules puts the timers where they are declared and takes them away where they are
-// not. A partial plan leaves them as they are: so does the run of a schedule, which
-// would else replace itself. One that brings the swarm or data back only announces them.
+// PlanSchedules adds the steps that install the declared schedules and remove the undeclared ones. A partial plan
+// leaves them unchanged, and so does a scheduled run, which would otherwise replace itself. A plan that restores the
+// swarm or data only announces them.
 func (p *Planner) PlanSchedules() {
 	switch {
 	case p.Partial() || p.In.Prune:
@@ -109,7 +112,7 @@ func (p *Planner) PlanSchedules() {
 	}
 }
 
-// Summary names the hosts whose timers change.
+// Summary returns a summary of the plan's schedule steps with their nodes, or "" if there are none.
 func (p *Planner) Summary() string {
 	var parts []string
 	for _, s := range p.Plan.Steps {
@@ -120,13 +123,18 @@ func (p *Planner) Summary() string {
 	return strings.Join(parts, ", ")
 }
 
-// defersSchedules reports whether the plan brings the swarm or data back. Its schedules follow in a plan of their
-// own: a timer that started earlier would back up what is half restored, or get in the way of the first backup.
+// defersSchedules reports whether the plan creates or recovers the swarm, or restores data, so that its schedules are
+// installed by a later plan. A timer that started earlier would back up half-restored data, or collide with the first
+// backup.
 func (p *Planner) defersSchedules() bool {
-	return p.Plan.Recovery != nil || p.Plan.Creates() || len(p.Plan.FirstBackups) > 0 || slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData)
+	if p.Plan.Recovery != nil || p.Plan.Creates() {
+		return true
+	}
+	return len(p.Plan.FirstBackups) > 0 || slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData)
 }
 
-// announceSchedules lists the schedules that follow the steps, so that they are reviewed with them.
+// announceSchedules lists in Plan.LaterSchedules the schedules that are installed after the steps, so that they are
+// reviewed together with the steps.
 func (p *Planner) announceSchedules() {
 	for _, b := range cluster.SortedBackups(p.Cluster.Declared) {
 		if b.Schedule == nil {
@@ -149,9 +157,10 @@ func (p *Planner) announceSchedules() {
 	}
 }
 
-// leavesDataOut reports whether data of a block are still to come back after the steps.
+// leavesDataOut reports whether some data of block b will still be unrestored after the plan's steps.
 func (p *Planner) leavesDataOut(b schema.Backup) bool {
-	if p.Plan.Recovery.MakesCluster() && slices.ContainsFunc(p.Cluster.Sources.OfBlock(b.Name), func(d *cluster.Source) bool { return !p.WantsPart(d.ID()) }) {
+	isUnwanted := func(d *cluster.Source) bool { return !p.WantsPart(d.ID()) }
+	if p.Plan.Recovery.MakesCluster() && slices.ContainsFunc(p.Cluster.Sources.OfBlock(b.Name), isUnwanted) {
 		return true
 	}
 	if b.Applications == nil {
@@ -165,10 +174,11 @@ func (p *Planner) leavesDataOut(b schema.Backup) bool {
 	return newest != nil && (!p.recovery.BringsApplications || slices.ContainsFunc(newest.Backup.Data, isLeftOut))
 }
 
-// PlanAnnounced plans the schedules that an earlier plan has announced, and nothing else.
+// PlanAnnounced adds the steps for the schedules that an earlier plan has announced, and no others.
 func (p *Planner) PlanAnnounced() {
 	for _, n := range p.Cluster.Membership.Nodes {
-		if n.Doubt != nil && slices.ContainsFunc(p.In.Schedules, func(l document.LaterSchedule) bool { return l.Node == n.Declared.Name }) {
+		isOnNode := func(l document.LaterSchedule) bool { return l.Node == n.Declared.Name }
+		if n.Doubt != nil && slices.ContainsFunc(p.In.Schedules, isOnNode) {
 			p.Unmet(*n.Doubt)
 		}
 	}
