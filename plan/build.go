@@ -16,7 +16,7 @@ func Build(in Input) (*Plan, error) {
 	if in.Config == nil || in.State == nil {
 		return nil, errors.New("plan: a configuration and an observation are needed")
 	}
-	in, err := targeted(in)
+	in, err := normalizeTargets(in)
 	if err != nil {
 		return nil, err
 	}
@@ -35,16 +35,16 @@ func Build(in Input) (*Plan, error) {
 
 // unlessRefused returns the plan, or one without steps if -exclude has a name that matches nothing.
 func unlessRefused(in Input, made *planner) (*Plan, error) {
-	unmatched := made.unmatchedExclusions(in.Exclude)
+	unmatched := made.refusalsForUnmatchedExcludes(in.Exclude)
 	if len(unmatched) == 0 {
 		return made.Plan, nil
 	}
-	p := join(in, shape.Restraints{})
+	p := newPlanner(in, shape.Restraints{})
 	for _, u := range unmatched {
 		p.Unmet(u)
 	}
-	p.describe()
-	if err := p.check(); err != nil {
+	p.addHazardsAndSummary()
+	if err := p.simulateSteps(); err != nil {
 		return nil, fmt.Errorf("plan: %w", err)
 	}
 	return p.Plan, nil
@@ -53,20 +53,20 @@ func unlessRefused(in Input, made *planner) (*Plan, error) {
 // build makes one plan: it joins the configuration with the observation, chooses the kind of plan, adds its steps,
 // forecasts what they do to the applications, and checks them in a simulation.
 func build(in Input, restraints shape.Restraints) (*planner, error) {
-	p := join(in, restraints)
+	p := newPlanner(in, restraints)
 	kind := kindOf(p.Draft)
 	if kind == cutOver { // its steps stand for plans that are simulated when they are made
 		p.planCutOver()
 		return p, nil
 	}
-	if err := p.addSteps(p.phasesOf(kind)); err != nil {
+	if err := p.runPhases(p.phasesOf(kind)); err != nil {
 		return nil, err
 	}
 	p.finder.ReportChosenCopies()
 	p.shape.Forecast()
 	p.restores.Data.PlanMembers()
-	p.describe()
-	return p, p.check()
+	p.addHazardsAndSummary()
+	return p, p.simulateSteps()
 }
 
 // planKind is what a plan is for.
@@ -120,20 +120,20 @@ type phase func()
 func (p *planner) phasesOf(kind planKind) []phase {
 	switch kind {
 	case moveStage:
-		return []phase{p.refuseUnfitInput, p.moves.MoveStage}
+		return []phase{p.refuseWrongClusterOrTime, p.moves.MoveStage}
 	case laterSchedules:
-		return []phase{p.refuseUnfitInput, p.refuseDuringMove, p.schedules.PlanAnnounced}
+		return []phase{p.refuseWrongClusterOrTime, p.refuseDuringMove, p.schedules.PlanAnnouncedSchedules}
 	case pruneOnly:
-		return []phase{p.refuseUnfitInput, p.refuseDuringMove, p.backups.PruneOnly}
+		return []phase{p.refuseWrongClusterOrTime, p.refuseDuringMove, p.backups.PruneOnly}
 	case creation:
-		return []phase{p.refuseUnfitInput, p.reportDoubtfulNodes, p.shape.ReportUnfitForCreation, p.endIfUnmet, p.findNeeds, p.backups.JudgeNeeds, p.endIfUnmet,
+		return []phase{p.refuseWrongClusterOrTime, p.reportUnidentifiedNodes, p.shape.ReportUnfitForCreation, p.stopIfGoalsUnmet, p.findDueBackups, p.backups.ReportBlockedBackups, p.stopIfGoalsUnmet,
 			p.shape.PlanCreation, p.schedules.AnnounceWithFirstBackups}
 	case filesRestore:
-		return append(p.opening(), p.restoreFiles, p.reportRecord)
+		return append(p.opening(), p.planFilesRestore, p.reportStateRecordProblem)
 	case partsRestore:
-		return append(p.opening(), p.restoreParts, p.reportRecord)
+		return append(p.opening(), p.planPartsRestore, p.reportStateRecordProblem)
 	case swarmRestore:
-		return slices.Concat(p.opening(), []phase{p.restoreSwarm}, p.upkeep())
+		return slices.Concat(p.opening(), []phase{p.planSwarmRestore}, p.upkeep())
 	case partial: // recoveries are planned as a whole
 		return slices.Concat(p.opening(), p.upkeep())
 	}
@@ -143,12 +143,12 @@ func (p *planner) phasesOf(kind planKind) []phase {
 // opening finds the backups that are due, and tidies up after interrupted runs.
 func (p *planner) opening() []phase {
 	return []phase{
-		p.refuseUnfitInput,
+		p.refuseWrongClusterOrTime,
 		p.refuseDuringMove,
-		p.reportDoubtfulNodes,
-		p.findNeeds,
-		p.refusePartOfRecovery,
-		p.backups.JudgeNeeds,
+		p.reportUnidentifiedNodes,
+		p.findDueBackups,
+		p.refusePartialRecovery,
+		p.backups.ReportBlockedBackups,
 		p.backups.ResumeServices,
 		p.backups.FinishInterruptedRuns,
 	}
@@ -184,22 +184,22 @@ func (p *planner) upkeep() []phase {
 	}
 	return []phase{
 		p.recovery.StartAwayNodes,
-		p.backups.RecheckData,
+		p.backups.MarkDueIfDataNowReadable,
 		p.recovery.PlanChecks,
 		p.backups.PlanAfterRecovery,
 		p.shape.FindRefill,
 		p.recovery.ReportNoLeader,
-		p.backups.FollowRecovery,
-		p.backups.ReportWaiting,
-		p.backups.PlanDue,
+		p.backups.DeferBackupsUntilAfterRecovery,
+		p.backups.ReportBackupsWaitingForSwarm,
+		p.backups.PlanDueBackups,
 		p.moves.AnnounceMove,
 		p.shape.AnnouncePostponed,
-		p.backups.ReportLateData,
+		p.backups.ReportStaleSources,
 		p.shape.PlanShape,
-		p.endIfRecoveryRefused,
+		p.stopIfRecoveryRefused,
 		p.planSchedules, // before a copy, which can take a day: from then on others may change the cluster
 		p.backups.Repositories.PlanCopies,
 		p.backups.Repositories.PlanPrune,
-		p.reportRecord,
+		p.reportStateRecordProblem,
 	}
 }

@@ -195,16 +195,16 @@ func Freshnesses(cfg *schema.Config, st *state.State, now time.Time) []Freshness
 	c := cluster.Join(cfg, st)
 	var list []Freshness
 	for _, n := range c.DueBackups.Needs(now, nil) {
-		f := Freshness{Block: backup.BlockView(c.Sources, n.Block), Goal: n.Goal().String(), About: n.Goal(), Looked: n.Repo != nil, Newest: n.Newest, Due: n.Due || n.Suspect != nil || len(n.Missing) > 0, Lacks: cluster.PlaceNames(n.Missing), Reason: n.Reason}
+		f := Freshness{Block: backup.BlockWithAllSources(c.Sources, n.Block), Goal: n.Goal().String(), About: n.Goal(), Looked: n.Repo != nil, Newest: n.Newest, Due: n.Due || n.Suspect != nil || len(n.Missing) > 0, Lacks: cluster.PlaceNames(n.Missing), Reason: n.Reason}
 		if n.Repo == nil {
 			u := cluster.UnmetForUnusableRepository(c.Observed, n)
 			f.Reason, f.Remedy = u.Reason, cmp.Or(u.Remedy, diag.Remedy(diag.RepositoryUnusable))
 		}
 		for _, s := range n.Coverage {
-			f.Sources = append(f.Sources, SourceFreshness{ID: s.ID(), Node: s.Node, Goal: backup.SourceGoal(n, s).String(), About: backup.SourceGoal(n, s), Newest: s.Newest, Emptied: s.Emptied, Late: s.Late, Reason: words.Capital(s.Copied(now)) + ".", Elsewhere: s.Elsewhere != ""})
+			f.Sources = append(f.Sources, SourceFreshness{ID: s.ID(), Node: s.Node, Goal: backup.SourceFreshnessGoal(n, s).String(), About: backup.SourceFreshnessGoal(n, s), Newest: s.Newest, Emptied: s.Emptied, Late: s.Late, Reason: words.Capital(s.Copied(now)) + ".", Elsewhere: s.Elsewhere != ""})
 		}
 		if n.Unsure != nil {
-			u := backup.UnsureNeed(n)
+			u := backup.UnmetForUnreadableBackup(n)
 			f.Unsure, f.Reason, f.Remedy = true, u.Reason, u.Remedy
 		}
 		list = append(list, f)

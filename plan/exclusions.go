@@ -13,18 +13,18 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// unmatchedExclusions returns a refusal for each value of -exclude that matches nothing. It is called on the finished
+// refusalsForUnmatchedExcludes returns a refusal for each value of -exclude that matches nothing. It is called on the finished
 // plan. A value is accepted if it may match a part that could not be observed, unless the plan restores a part with
 // almost the same name.
-func (p *planner) unmatchedExclusions(exclude []string) (list []Unmet) {
+func (p *planner) refusalsForUnmatchedExcludes(exclude []string) (list []Unmet) {
 	if len(exclude) == 0 {
 		return nil
 	}
 	known := selection.KnownIn(p.Cluster)
 	restored := p.restoredParts()
 	for _, pattern := range lists.Set(exclude) {
-		mayExist := known.MayHave(pattern) || !p.isObserved(pattern)
-		candidates := lists.Filter(restored, func(part string) bool { return isAlmost(pattern, part) })
+		mayExist := known.MayHave(pattern) || !p.isFullyObservedFor(pattern)
+		candidates := lists.Filter(restored, func(part string) bool { return isLikelyTypoOf(pattern, part) })
 		if known.Has(pattern) || mayExist && len(candidates) == 0 {
 			continue
 		}
@@ -38,17 +38,17 @@ func (p *planner) unmatchedExclusions(exclude []string) (list []Unmet) {
 	return list
 }
 
-// isAlmost reports whether pattern is very probably a misspelling of part. Short names such as db1 and db2 are similar
+// isLikelyTypoOf reports whether pattern is very probably a misspelling of part. Short names such as db1 and db2 are similar
 // by chance, so for them a small edit distance is not enough.
-func isAlmost(pattern, part string) bool {
+func isLikelyTypoOf(pattern, part string) bool {
 	const longestShort = 5
 	_, name, _ := strings.Cut(pattern, ".")
 	name = path.Base(state.SourceSubject(name))
 	return words.Nearest(pattern, []string{part}) != "" && (len(name) > longestShort || strings.Contains(part, name))
 }
 
-// isObserved reports whether every host and backup was read that could have a part of the kind that pattern names.
-func (p *planner) isObserved(pattern string) bool {
+// isFullyObservedFor reports whether every host and backup was read that could have a part of the kind that pattern names.
+func (p *planner) isFullyObservedFor(pattern string) bool {
 	seen := p.Cluster.Observed
 	if selection.IsObject(pattern) {
 		isUnread := func(opened state.Parts) bool { return opened.Problem != nil }
@@ -63,12 +63,12 @@ func (p *planner) isObserved(pattern string) bool {
 	if hasUnreadBackups || hasUnreadHosts || p.Plan.Opens != nil {
 		return false
 	}
-	return p.Cluster.Quorum.IsSwarmUsable() || p.hasOpenedRecovery()
+	return p.Cluster.Quorum.IsSwarmUsable() || p.isRecoveryBackupOpened()
 }
 
-// hasOpenedRecovery reports whether the plan has a recovery whose backup was opened, so that the backup's services are
+// isRecoveryBackupOpened reports whether the plan has a recovery whose backup was opened, so that the backup's services are
 // known.
-func (p *planner) hasOpenedRecovery() bool {
+func (p *planner) isRecoveryBackupOpened() bool {
 	return p.Plan.Recovery != nil && slices.ContainsFunc(p.Cluster.History.Manifests(), func(b state.Backup) bool {
 		return b.ID == p.Plan.Recovery.Backup && b.Opening != nil && b.Opening.Store != nil
 	})

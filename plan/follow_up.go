@@ -16,7 +16,7 @@ func (p *planner) markFollowUps() {
 	}
 	for i, u := range p.Plan.Unmet {
 		isAskedFor := p.In.Backup && (u.About.Aspect == cluster.Stored || u.About.Aspect == cluster.Read)
-		p.Plan.Unmet[i].IsFollowUp = !u.Fails && !isAskedFor && isUpkeep(u)
+		p.Plan.Unmet[i].IsFollowUp = !u.Fails && !isAskedFor && isMaintenanceGoal(u)
 	}
 }
 
@@ -29,9 +29,9 @@ func (p *planner) recoversOrRestores() bool {
 	return p.recovery.BringsLeader() || p.In.Restore != "" || finishesRecovery
 }
 
-// isUpkeep reports whether the unmet goal u concerns a backup, a node or the swarm's settings, and not the recovery
+// isMaintenanceGoal reports whether the unmet goal u concerns a backup, a node or the swarm's settings, and not the recovery
 // itself.
-func isUpkeep(u Unmet) bool {
+func isMaintenanceGoal(u Unmet) bool {
 	switch u.About.Aspect {
 	case cluster.KnownSwarm, cluster.Led, cluster.Restored:
 		return false

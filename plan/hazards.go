@@ -56,7 +56,7 @@ func (p *planner) hazards() {
 	if len(p.Needs) > 0 || p.Shapes() || !p.Cluster.Quorum.IsSwarmUsable() {
 		p.hostHazards(p.Wanted())
 		p.managerHazards()
-		p.backups.RunHazards()
+		p.backups.WarnOfInterruptedRuns()
 	}
 	p.lockHazard()
 	p.recovery.LeftHazards()
@@ -73,9 +73,9 @@ func (p *planner) hazards() {
 		p.repositoryHazards(r)
 	}
 	for _, n := range p.Needs {
-		p.backups.BackupHazards(n)
+		p.backups.WarnOfSuspectBackups(n)
 	}
-	p.backups.Data.ProtectionHazards()
+	p.backups.Data.WarnOfUnprotectedData()
 	p.openableHazards()
 	p.strayScheduleHazards()
 	p.withoutLock()
@@ -88,9 +88,9 @@ func (p *planner) hazards() {
 func (p *planner) stepHazards(s Step) {
 	switch s.Kind {
 	case Stop:
-		p.backups.StopHazards(s)
+		p.backups.AddManagerStopHazards(s)
 	case Verify:
-		p.backups.StoreHazards(s)
+		p.backups.AddStoredBackupHazards(s)
 	case Quiesce:
 		p.backups.Data.QuiesceHazards(s)
 	case ArchiveData:

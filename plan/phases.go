@@ -12,28 +12,30 @@ import (
 	"github.com/requeen/requeen/plan/simulation"
 )
 
-// refuse adds the unmet goal u and skips the remaining planning phases. It does nothing if u is nil.
-func (p *planner) refuse(u *Unmet) {
+// refuseAndStop adds the unmet goal u and skips the remaining planning phases. It does nothing if u is nil.
+func (p *planner) refuseAndStop(u *Unmet) {
 	if u != nil {
 		p.Unmet(*u)
-		p.hasEnded = true
+		p.skipRemainingPhases = true
 	}
 }
 
-// refuseUnfitInput refuses the plan if the observed cluster or swarm is not the configured one, or if no backup exists
+// refuseWrongClusterOrTime refuses the plan if the observed cluster or swarm is not the configured one, or if no backup exists
 // for the requested time.
-func (p *planner) refuseUnfitInput() {
+func (p *planner) refuseWrongClusterOrTime() {
 	var otherCluster *Unmet
 	if observed, declared := p.In.State.Cluster, p.In.Config.Cluster.Name; observed != "" && observed != declared {
 		otherCluster = &Unmet{Code: diag.WrongCluster, About: cluster.GoalCluster(p.In.Config), Remedy: diag.Remedy(diag.WrongCluster),
 			Reason: fmt.Sprintf("The observed cluster is %q, but the configuration is for %q. Nothing is planned.", observed, declared)}
 	}
-	p.refuse(cmp.Or(otherCluster, p.Cluster.Membership.Identity.Problem, p.finder.TimeRefusal()))
+	p.refuseAndStop(cmp.Or(otherCluster, p.Cluster.Membership.Identity.Problem, p.finder.TimeRefusal()))
 }
 
-func (p *planner) refuseDuringMove() { p.refuse(cluster.UnmetForBlockingMove(p.Cluster.Observed)) }
+func (p *planner) refuseDuringMove() {
+	p.refuseAndStop(cluster.UnmetForBlockingMove(p.Cluster.Observed))
+}
 
-func (p *planner) reportDoubtfulNodes() {
+func (p *planner) reportUnidentifiedNodes() {
 	for _, n := range p.Cluster.Membership.Nodes {
 		if n.Doubt != nil {
 			p.Unmet(*n.Doubt)
@@ -41,37 +43,37 @@ func (p *planner) reportDoubtfulNodes() {
 	}
 }
 
-func (p *planner) reportRecord() {
+func (p *planner) reportStateRecordProblem() {
 	if problem := p.Cluster.Homes.RecordProblem(); problem != nil {
 		p.Unmet(*problem)
 	}
 }
 
-func (p *planner) endIfUnmet() { p.hasEnded = len(p.Plan.Unmet) > 0 }
+func (p *planner) stopIfGoalsUnmet() { p.skipRemainingPhases = len(p.Plan.Unmet) > 0 }
 
-func (p *planner) findNeeds() { p.backups.FindNeeds(p.moves.FindAhead()) }
+func (p *planner) findDueBackups() { p.backups.FindDueBackups(p.moves.FindAhead()) }
 
-func (p *planner) refusePartOfRecovery() { p.hasEnded = p.recoveryTargeted() }
+func (p *planner) refusePartialRecovery() { p.skipRemainingPhases = p.refuseIfTargetsSplitRecovery() }
 
-func (p *planner) restoreFiles() { p.orNothing(p.restores.PlanFiles) }
+func (p *planner) planFilesRestore() { p.planRestoreOrDiscardSteps(p.restores.PlanFiles) }
 
-func (p *planner) restoreParts() { p.orNothing(p.restores.PlanParts) }
+func (p *planner) planPartsRestore() { p.planRestoreOrDiscardSteps(p.restores.PlanParts) }
 
-// restoreSwarm plans the requested restore of the whole swarm. If that is impossible, it reports the other unmet goals
+// planSwarmRestore plans the requested restore of the whole swarm. If that is impossible, it reports the other unmet goals
 // and skips the remaining phases.
-func (p *planner) restoreSwarm() {
-	if !p.orNothing(p.recovery.RestoreAsked) {
+func (p *planner) planSwarmRestore() {
+	if !p.planRestoreOrDiscardSteps(p.recovery.RestoreAsked) {
 		p.recovery.ReportNoLeader()
-		p.backups.ReportWaiting()
-		p.schedules.ReportLacks()
-		p.hasEnded = true
+		p.backups.ReportBackupsWaitingForSwarm()
+		p.schedules.ReportMissingPrerequisites()
+		p.skipRemainingPhases = true
 	}
 }
 
-// orNothing runs the phase of a requested restore, and reports whether it added steps. If it added none, all earlier
+// planRestoreOrDiscardSteps runs the phase of a requested restore, and reports whether it added steps. If it added none, all earlier
 // steps are discarded too. Otherwise a backup of the state that the operator wants to undo would become the newest
 // backup.
-func (p *planner) orNothing(restore phase) bool {
+func (p *planner) planRestoreOrDiscardSteps(restore phase) bool {
 	before := len(p.Plan.Steps)
 	restore()
 	if len(p.Plan.Steps) > before {
@@ -86,12 +88,12 @@ func (p *planner) orNothing(restore phase) bool {
 	return false
 }
 
-// endIfRecoveryRefused skips the remaining phases if the recovery was refused, because further steps would make the
+// stopIfRecoveryRefused skips the remaining phases if the recovery was refused, because further steps would make the
 // plan look like a recovery.
-func (p *planner) endIfRecoveryRefused() {
+func (p *planner) stopIfRecoveryRefused() {
 	if p.recovery.IsRefused() {
-		p.schedules.ReportLacks()
-		p.hasEnded = true
+		p.schedules.ReportMissingPrerequisites()
+		p.skipRemainingPhases = true
 	}
 }
 
@@ -103,9 +105,9 @@ func (p *planner) planSchedules() {
 	}
 }
 
-// targeted returns in with its targets sorted and without duplicates. It returns an error for a target that is not
+// normalizeTargets returns in with its targets sorted and without duplicates. It returns an error for a target that is not
 // declared, because the resulting empty plan would look as if there were nothing to do.
-func targeted(in Input) (Input, error) {
+func normalizeTargets(in Input) (Input, error) {
 	in.Targets = slices.Compact(slices.Sorted(slices.Values(in.Targets)))
 	for _, t := range in.Targets {
 		name, backup := strings.CutPrefix(t, TargetBackup)
@@ -117,9 +119,9 @@ func targeted(in Input) (Input, error) {
 	return in, nil
 }
 
-// recoveryTargeted reports whether -target would run only a part of a recovery, and adds the refusal if so. If the
+// refuseIfTargetsSplitRecovery reports whether -target would run only a part of a recovery, and adds the refusal if so. If the
 // swarm is running and other managers have yet to rejoin, only targets that name one of those nodes are refused.
-func (p *planner) recoveryTargeted() bool {
+func (p *planner) refuseIfTargetsSplitRecovery() bool {
 	if !p.Partial() {
 		return false
 	}
@@ -144,8 +146,8 @@ func (p *planner) recoveryTargeted() bool {
 	return true
 }
 
-// partly returns summary with a prefix that names the targets if the plan is partial, and otherwise unchanged.
-func (p *planner) partly(summary string) string {
+// withTargetsPrefix returns summary with a prefix that names the targets if the plan is partial, and otherwise unchanged.
+func (p *planner) withTargetsPrefix(summary string) string {
 	if !p.Partial() {
 		return summary
 	}

@@ -29,28 +29,28 @@ type planner struct {
 	moves     *shape.Mover
 	schedules *schedule.Planner
 
-	restraints shape.Restraints
-	asked      []string // asked holds the flags of the requested restore, before their values are expanded.
-	// checked and drawn are two simulations of the cluster before the first step. One checks the plan's invariants, and
+	restraints   shape.Restraints
+	restoreFlags []string // asked holds the flags of the requested restore, before their values are expanded.
+	// invariantSim and drawn are two simulations of the cluster before the first step. One checks the plan's invariants, and
 	// the other draws Plan.Picture.
-	checked, drawn *simulation.Simulation
-	hasEnded       bool // hasEnded is set to skip the remaining phases.
+	invariantSim, pictureSim *simulation.Simulation
+	skipRemainingPhases      bool // skipRemainingPhases is set to skip the remaining phases.
 }
 
-// join returns a planner with an empty draft for the configuration and observation in in.
-func join(in Input, restraints shape.Restraints) *planner {
+// newPlanner returns a planner with an empty draft for the configuration and observation in in.
+func newPlanner(in Input, restraints shape.Restraints) *planner {
 	in.Config = restraints.WithPostponed(in.Config, in.State)
-	p := &planner{Draft: draft.New(in), restraints: restraints, asked: append(AskedBy(in.Restore, in.Only, in.Exclude), AskedFiles(in.Files)...)}
+	p := &planner{Draft: draft.New(in), restraints: restraints, restoreFlags: append(AskedBy(in.Restore, in.Only, in.Exclude), AskedFiles(in.Files)...)}
 	p.finder = latest.NewFinder(p.Draft)
 	p.hosts = hosts.NewChecks(p.Draft, p.finder)
 	p.restores = restore.NewPlanner(p.Draft, p.finder, p.hosts)
-	p.checked, p.drawn = simulation.Begin(p.Cluster), simulation.Begin(p.Cluster)
-	p.resetRooms()
+	p.invariantSim, p.pictureSim = simulation.Begin(p.Cluster), simulation.Begin(p.Cluster)
+	p.resetSubplanners()
 	return p
 }
 
-// resetRooms recreates the specialised planners that keep state about the steps which they have added.
-func (p *planner) resetRooms() {
+// resetSubplanners recreates the specialised planners that keep state about the steps which they have added.
+func (p *planner) resetSubplanners() {
 	p.recovery = recovery.NewPlanner(p.Draft, p.finder, p.hosts, p.restores)
 	p.backups = backup.NewPlanner(p.Draft, p.finder, p.hosts, p.recovery)
 	p.shape = shape.NewPlanner(p.Draft, p.hosts, p.restores, p.restraints)
@@ -58,38 +58,38 @@ func (p *planner) resetRooms() {
 	p.schedules = schedule.NewPlanner(p.Draft, p.finder, p.hosts, p.restores, p.recovery)
 }
 
-// addSteps runs the planning phases in order. If a step needs requeen's helper program on a node for which none is
+// runPhases runs the planning phases in order. If a step needs requeen's helper program on a node for which none is
 // available, it discards all steps and reports those nodes instead. A stopped Docker daemon is not contacted during
 // observation, so a recovery would otherwise fail halfway.
-func (p *planner) addSteps(phases []phase) error {
+func (p *planner) runPhases(phases []phase) error {
 	empty := *p.Plan
 	for _, run := range phases {
 		run()
-		if p.hasEnded {
+		if p.skipRemainingPhases {
 			break
 		}
 	}
-	lacking := p.unrelayedNodes()
+	lacking := p.nodesMissingHelper()
 	if len(lacking) == 0 || p.Err != nil {
 		return p.Err
 	}
 	*p.Plan = empty
 	p.Sim = simulation.Begin(p.Cluster)
 	p.Needs, p.Busy = nil, nil
-	p.resetRooms()
+	p.resetSubplanners()
 	for _, n := range lacking {
 		p.Unmet(p.hosts.HelperUnmet(cluster.Goal{Value: "reach the engine of " + n.Declared.Name}, n))
 	}
 	return nil
 }
 
-// engineKinds lists the kinds of steps that need the Docker API of their own nodes.
-var engineKinds = []Kind{Retain, Init, Join, Leave, Unlock, RestoreVolume, LoadImage, MakeMounts, StopContainers, RestoreContainers}
+// kindsNeedingDockerAPI lists the kinds of steps that need the Docker API of their own nodes.
+var kindsNeedingDockerAPI = []Kind{Retain, Init, Join, Leave, Unlock, RestoreVolume, LoadImage, MakeMounts, StopContainers, RestoreContainers}
 
-// unrelayedNodes returns the nodes whose Docker API a step needs, but can't reach without requeen's helper program.
-func (p *planner) unrelayedNodes() (nodes []*cluster.Node) {
+// nodesMissingHelper returns the nodes whose Docker API a step needs, but can't reach without requeen's helper program.
+func (p *planner) nodesMissingHelper() (nodes []*cluster.Node) {
 	for _, s := range p.Plan.Steps {
-		if !slices.Contains(engineKinds, s.Kind) {
+		if !slices.Contains(kindsNeedingDockerAPI, s.Kind) {
 			continue
 		}
 		for _, name := range append([]string{s.Node}, s.With...) {
@@ -101,46 +101,46 @@ func (p *planner) unrelayedNodes() (nodes []*cluster.Node) {
 	return nodes
 }
 
-// describe completes the plan after its steps are added, with the expiry, fingerprint, hazards, problems and summary.
-func (p *planner) describe() {
+// addHazardsAndSummary completes the plan after its steps are added, with the expiry, fingerprint, hazards, problems and summary.
+func (p *planner) addHazardsAndSummary() {
 	if p.In.Restore != "" {
-		p.Plan.Asked = p.asked
+		p.Plan.Asked = p.restoreFlags
 	}
-	p.causeFirst()
+	p.moveLeaderGoalFirst()
 	p.markFollowUps()
-	p.backups.AnnounceFollowing()
-	p.expires()
+	p.backups.AnnounceFollowUpBackups()
+	p.setExpiry()
 	p.Plan.Fingerprint = fingerprint(p.Cluster, p.Plan, p.Needs)
 	p.hazards()
 	p.recovery.OtherSwarmHazard()
 	p.findAway()
 	p.findBackupGaps()
-	p.findTroubles()
-	p.backups.Protection.ProtectionChanges()
-	p.Plan.Summary = p.partly(p.summary(p.Wanted())) + p.finder.TimeMeaning() + p.backups.Protection.ProtectionSummary()
+	p.findWorkloadProblems()
+	p.backups.Protection.RecordSettingChanges()
+	p.Plan.Summary = p.withTargetsPrefix(p.summary(p.Wanted())) + p.finder.TimeMeaning() + p.backups.Protection.ReducedProtectionSummary()
 }
 
-// check simulates the steps, and returns an error if one breaks an invariant. Otherwise it sets Plan.Picture, which
+// simulateSteps simulates the steps, and returns an error if one breaks an invariant. Otherwise it sets Plan.Picture, which
 // shows the cluster after each step.
-func (p *planner) check() error {
-	if err := simulation.Check(p.checked, p.Plan, p.Cluster); err != nil {
+func (p *planner) simulateSteps() error {
+	if err := simulation.Check(p.invariantSim, p.Plan, p.Cluster); err != nil {
 		return err
 	}
-	p.Plan.Picture = simulation.Picture(p.Cluster, p.Plan, p.drawn)
+	p.Plan.Picture = simulation.Picture(p.Cluster, p.Plan, p.pictureSim)
 	return nil
 }
 
 func (p *planner) planCutOver() {
 	p.moves.CutOver()
-	p.findTroubles()
-	p.backups.Protection.ProtectionChanges()
+	p.findWorkloadProblems()
+	p.backups.Protection.RecordSettingChanges()
 	p.Plan.Fingerprint = fingerprint(p.Cluster, &Plan{}, nil)
-	p.Plan.Summary = p.moves.CutOverSummary() + p.backups.Protection.ProtectionSummary()
+	p.Plan.Summary = p.moves.CutOverSummary() + p.backups.Protection.ReducedProtectionSummary()
 }
 
-// causeFirst moves the unmet goal of a swarm without a leader to the front, if only backups precede it. Those backups
+// moveLeaderGoalFirst moves the unmet goal of a swarm without a leader to the front, if only backups precede it. Those backups
 // are waiting for the leader.
-func (p *planner) causeFirst() {
+func (p *planner) moveLeaderGoalFirst() {
 	list := p.Plan.Unmet
 	lost := slices.IndexFunc(list, func(u Unmet) bool { return u.About == p.GoalLeader() })
 	if lost > 0 && !slices.ContainsFunc(list[:lost], func(u Unmet) bool { return u.About.Aspect != cluster.Stored }) {
@@ -148,9 +148,9 @@ func (p *planner) causeFirst() {
 	}
 }
 
-// expires sets Plan.Expires if the plan has a destructive step or restores swarm objects, unless the plan already has a
+// setExpiry sets Plan.Expires if the plan has a destructive step or restores swarm objects, unless the plan already has a
 // deadline, as a recovery does. A service or job from the time of the plan must not start unexpectedly weeks later.
-func (p *planner) expires() {
+func (p *planner) setExpiry() {
 	bounded := func(s Step) bool { return s.Destroys() || s.BringsObjects() }
 	if slices.ContainsFunc(p.Plan.Steps, bounded) && p.Plan.BegunUntil().IsZero() {
 		p.Plan.Expires = p.Plan.PlannedAt.Add(document.Expiry)

@@ -48,7 +48,7 @@ func (p *planner) summary(needs []*cluster.Need) string {
 	if text := p.restores.ObjectsSummary(); text != "" && p.Plan.Recovery == nil {
 		parts = append(parts, text)
 	}
-	parts = append(parts, p.backups.LeftSteps(needs), p.shape.Summary(), p.backups.Repositories.CopySummary(needs), p.backups.Repositories.PruneSummary(), p.schedules.Summary())
+	parts = append(parts, p.backups.CleanupSummary(needs), p.shape.Summary(), p.backups.Repositories.CopySummary(needs), p.backups.Repositories.PruneSummary(), p.schedules.Summary())
 	parts = slices.DeleteFunc(parts, func(text string) bool { return text == "" })
 	if len(parts) > 0 && p.Plan.Recovery == nil && !p.Plan.Creates() {
 		parts = append(parts, p.kept())

@@ -10,18 +10,18 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// findTroubles sets Plan.Troubles to the current problems of services and containers, and marks those that will fail
+// findWorkloadProblems sets Plan.Troubles to the current problems of services and containers, and marks those that will fail
 // the apply. It also completes Plan.GivenUp.
-func (p *planner) findTroubles() {
-	p.findGivenUp()
+func (p *planner) findWorkloadProblems() {
+	p.findGivenUpData()
 	isOwnCommand := !p.In.Prune && len(p.In.Schedules) == 0 && p.In.Move.Stage == ""
 	if !isOwnCommand {
 		return
 	}
 	for _, f := range health.Worst(lists.Filter(p.Findings(), document.IsTrouble)) {
 		t := document.TroubleOf(f)
-		t.HasCrashed = f.Node == "" && p.hasBrokenRelease(f)
-		if t.Fails && p.mayEnd(f) {
+		t.HasCrashed = f.Node == "" && p.hasCrashOrUnfinishedUpdate(f)
+		if t.Fails && p.mayResolveProblem(f) {
 			t.Fails, t.Remedy, t.GiveUp, t.IfDisposable = false, "", "", ""
 		}
 		p.Plan.Troubles = append(p.Plan.Troubles, t)
@@ -42,8 +42,8 @@ func (p *planner) forecastFinalCheck() {
 	}
 }
 
-// hasBrokenRelease reports whether the service of f has crashed recently, or has an update that has not completed.
-func (p *planner) hasBrokenRelease(f health.Finding) bool {
+// hasCrashOrUnfinishedUpdate reports whether the service of f has crashed recently, or has an update that has not completed.
+func (p *planner) hasCrashOrUnfinishedUpdate(f health.Finding) bool {
 	a := p.Cluster.Workloads.Application(f.Name)
 	followsCrash := func(t state.PlannedTask) bool { return t.Crashes > 0 }
 	if a == nil {
@@ -52,10 +52,10 @@ func (p *planner) hasBrokenRelease(f health.Finding) bool {
 	return f.HasCrashed || a.Update != "" || slices.ContainsFunc(a.Tasks, followsCrash)
 }
 
-// mayEnd reports whether the plan may resolve the problem f, because it restores or restarts the service or container,
+// mayResolveProblem reports whether the plan may resolve the problem f, because it restores or restarts the service or container,
 // or gives up its data.
-func (p *planner) mayEnd(f health.Finding) bool {
-	if f.State == health.Differs && f.Debt != nil && p.restoresAllOf(f.Debt.AllFaults()) {
+func (p *planner) mayResolveProblem(f health.Finding) bool {
+	if f.State == health.Differs && f.Debt != nil && p.resolvesAllFaults(f.Debt.AllFaults()) {
 		return true
 	}
 	if f.State == health.WithoutData {
@@ -96,8 +96,8 @@ func (p *planner) mayEnd(f health.Finding) bool {
 	return slices.ContainsFunc(p.Plan.Steps, isStarted) || slices.ContainsFunc(p.Plan.Applications, isChanged)
 }
 
-// restoresAllOf reports whether the plan restores at least one source of each fault, which resolves that fault.
-func (p *planner) restoresAllOf(faults []state.Fault) bool {
+// resolvesAllFaults reports whether the plan restores at least one source of each fault, which resolves that fault.
+func (p *planner) resolvesAllFaults(faults []state.Fault) bool {
 	restoresSource := func(fault state.Fault) bool {
 		return slices.ContainsFunc(p.Plan.Steps, func(s Step) bool {
 			isRestore := s.Kind.Effect() == document.DataArrive && s.Kind != document.RestoreFiles
@@ -107,9 +107,9 @@ func (p *planner) restoresAllOf(faults []state.Fault) bool {
 	return lists.Count(faults, restoresSource) == len(faults)
 }
 
-// findGivenUp adds to Plan.GivenUp the lost data that -exclude names in a recovery, so that its services may run
+// findGivenUpData adds to Plan.GivenUp the lost data that -exclude names in a recovery, so that its services may run
 // without it. -exclude gives up nothing outside a recovery, nor data that still exists on the node where it belongs.
-func (p *planner) findGivenUp() {
+func (p *planner) findGivenUpData() {
 	given := p.Plan.GivenUp
 	if p.Plan.Recovery != nil {
 		excluded := slices.Clone(p.In.Exclude)

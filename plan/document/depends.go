@@ -96,7 +96,7 @@ func (d *dependencies) step(i int) {
 		keys = append(keys, "restore "+r.ID)
 	}
 	switch {
-	case s.touchesQuorum() && (!s.BringsBack() || d.voters[s.NodeID]):
+	case s.affectsQuorum() && (!s.BringsBack() || d.voters[s.NodeID]):
 		after("quorum", InTurn)
 		keys = append(keys, "quorum")
 	case kinds[s.Kind].throughSwarm:

@@ -58,7 +58,7 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 			}
 			continue
 		}
-		for _, nested := range lists.Filter(c.Sources.All, s.replacesNested) {
+		for _, nested := range lists.Filter(c.Sources.All, s.overwritesNestedSource) {
 			add(state.RevertedPart{ID: nested.ID(), From: d.Backup}, d.Backup)
 		}
 		part := state.RevertedPart{ID: d.Kind + "." + d.Name}
@@ -68,7 +68,7 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 		if s.Kind == RestoreVolume {
 			part.From = d.Backup
 		}
-		if id, node, hasNode := strings.Cut(part.ID, "@"); hasNode && s.fillsHome(c, id) {
+		if id, node, hasNode := strings.Cut(part.ID, "@"); hasNode && s.restoresIntoDataHome(c, id) {
 			part.ID = id
 			if part.From != "" {
 				part.From += "@" + node
@@ -78,7 +78,7 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 		}
 		isSamePart := func(earlier state.RevertedPart) bool { return earlier.ID == part.ID }
 		mixesRestores := s.Kind == RestoreFiles && slices.ContainsFunc(c.Sources.RevertedParts(now), isSamePart)
-		if mixesRestores || s.changesNode(c.Membership, c.History.RecoveryBackupOf(part.ID, now), part.ID) {
+		if mixesRestores || s.restoresToDifferentNode(c.Membership, c.History.RecoveryBackupOf(part.ID, now), part.ID) {
 			add(part, "") // Not even the restored backup has this state.
 			continue
 		}
@@ -87,9 +87,9 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 	return parts
 }
 
-// changesNode reports whether the step restores the source id to a different node than a recovery from backup b would.
+// restoresToDifferentNode reports whether the step restores the source id to a different node than a recovery from backup b would.
 // b may be nil.
-func (s Step) changesNode(membership *cluster.Membership, b *state.Backup, id string) bool {
+func (s Step) restoresToDifferentNode(membership *cluster.Membership, b *state.Backup, id string) bool {
 	if b == nil || s.Kind != RestoreVolume {
 		return false
 	}
@@ -100,9 +100,9 @@ func (s Step) changesNode(membership *cluster.Membership, b *state.Backup, id st
 	return membership.Successor(held.Node, held.NodeID) != membership.Node(s.Node)
 }
 
-// replacesNested reports whether the step overwrites the nested source as a part of an enclosing directory, because the
+// overwritesNestedSource reports whether the step overwrites the nested source as a part of an enclosing directory, because the
 // restored backup stores it inside that directory.
-func (s Step) replacesNested(source *cluster.Source) bool {
+func (s Step) overwritesNestedSource(source *cluster.Source) bool {
 	d := s.DataRestore
 	if s.Kind != RestoreVolume || d.Path == "" {
 		return false
@@ -114,10 +114,10 @@ func (s Step) replacesNested(source *cluster.Source) bool {
 	return !isOwnCopy && state.Within(source.Path, d.Path) && !state.WithinAny(source.Path, d.Nested)
 }
 
-// fillsHome reports whether the step restores into the copy that holds the current data of the source id afterwards,
+// restoresIntoDataHome reports whether the step restores into the copy that holds the current data of the source id afterwards,
 // and so is named without a node. If a service runs on another node than its data, a complete restore to that node
 // makes it the new home of the data.
-func (s Step) fillsHome(c *cluster.Cluster, id string) bool {
+func (s Step) restoresIntoDataHome(c *cluster.Cluster, id string) bool {
 	away := c.Homes.MisplacedOn(id)
 	movesHome := s.Kind == RestoreVolume && away != nil && away.Declared.Name == s.Node
 	isHome := func(source *cluster.Source) bool { return source.ID() == id && s.restoresInto(source) }

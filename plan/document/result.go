@@ -53,10 +53,10 @@ func (p *Plan) unrestoredParts() []string {
 // affected by the steps, or restarts slowly.
 func (p *Plan) expectedWorkloads() (workloads []outcome.Workload) {
 	for _, t := range p.Troubles {
-		workloads = append(workloads, p.afterTrouble(t))
+		workloads = append(workloads, p.expectedAfterProblem(t))
 	}
 	for _, f := range lists.Filter(p.Applications, func(f Forecast) bool { return !f.Refused }) {
-		workloads = append(workloads, p.afterForecast(f))
+		workloads = append(workloads, p.expectedAfterForecast(f))
 	}
 	for _, step := range lists.Filter(p.Steps, func(s Step) bool { return s.Await != nil }) {
 		likelihood := outcome.Possible
@@ -70,8 +70,8 @@ func (p *Plan) expectedWorkloads() (workloads []outcome.Workload) {
 	return workloads
 }
 
-// afterTrouble returns the expected state after the plan of a workload that has the problem t now.
-func (p *Plan) afterTrouble(t Trouble) outcome.Workload {
+// expectedAfterProblem returns the expected state after the plan of a workload that has the problem t now.
+func (p *Plan) expectedAfterProblem(t Trouble) outcome.Workload {
 	w := outcome.Workload{Name: t.Name, Blame: health.Itself}
 	mayComeUp := t.State == string(health.Starting) || t.State == string(health.Crashes)
 	switch {
@@ -79,25 +79,25 @@ func (p *Plan) afterTrouble(t Trouble) outcome.Workload {
 		w.Blame, w.Likelihood = health.Requeen, outcome.Likely
 	case t.Fails:
 		w.Blame = health.Requeen
-	case (mayComeUp || t.HasCrashed) && (t.Code == diag.ServicesDown || p.waitFor(t.Name) != nil):
+	case (mayComeUp || t.HasCrashed) && (t.Code == diag.ServicesDown || p.findServiceWait(t.Name) != nil):
 		// It is unknown whether the steps remove the cause.
 		w.Blame, w.Likelihood = health.Requeen, outcome.Possible
 	}
 	return w
 }
 
-// afterForecast returns the expected state after the plan of the workload with the forecast f.
-func (p *Plan) afterForecast(f Forecast) outcome.Workload {
+// expectedAfterForecast returns the expected state after the plan of the workload with the forecast f.
+func (p *Plan) expectedAfterForecast(f Forecast) outcome.Workload {
 	w := outcome.Workload{Name: f.Name, Blame: health.Itself}
-	wait := p.waitFor(f.Name)
+	wait := p.findServiceWait(f.Name)
 	isDown := (f.Outcome == Waits || f.Outcome == NoNode) && len(f.After) == 0
 	switch {
-	case f.Outcome == WithoutData && !p.givesUp(f.Data):
+	case f.Outcome == WithoutData && !p.acceptsLossOfAll(f.Data):
 		w.Blame = health.Data
 		if f.MayKeepData {
 			w.Likelihood = outcome.Possible
 		}
-	case isDown && f.Outcome == NoNode && !p.givesUp(f.Data) && p.recovers(f.Name):
+	case isDown && f.Outcome == NoNode && !p.acceptsLossOfAll(f.Data) && p.recoveryRestartsService(f.Name):
 		w.Blame = health.Requeen
 	case wait == nil, wait.All && f.Outcome == Waits:
 	case isDown && !wait.All: // A wait for all services accepts one whose node is declared as drained.
@@ -108,9 +108,9 @@ func (p *Plan) afterForecast(f Forecast) outcome.Workload {
 	return w
 }
 
-// waitFor returns the ServiceWait of the first step that waits for the named service or container, or nil if no step
+// findServiceWait returns the ServiceWait of the first step that waits for the named service or container, or nil if no step
 // does.
-func (p *Plan) waitFor(name string) *ServiceWait {
+func (p *Plan) findServiceWait(name string) *ServiceWait {
 	isContainer := func(c ContainerAt) bool { return c.Name == name }
 	return lists.Find(p.Steps, func(s Step) bool {
 		if s.Await == nil {
@@ -120,12 +120,12 @@ func (p *Plan) waitFor(name string) *ServiceWait {
 	}).Await
 }
 
-// recovers reports whether the plan's recovery is expected to start the service again, because it was running before.
-func (p *Plan) recovers(service string) bool {
+// recoveryRestartsService reports whether the plan's recovery is expected to start the service again, because it was running before.
+func (p *Plan) recoveryRestartsService(service string) bool {
 	return slices.ContainsFunc(p.Services, func(s ServiceForecast) bool { return s.Name == service && s.Ran })
 }
 
-// givesUp reports whether the plan accepts the loss of every source in data.
-func (p *Plan) givesUp(data []string) bool {
+// acceptsLossOfAll reports whether the plan accepts the loss of every source in data.
+func (p *Plan) acceptsLossOfAll(data []string) bool {
 	return !slices.ContainsFunc(data, func(id string) bool { return !state.NamedBy(p.GivenUp, id) })
 }

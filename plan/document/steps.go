@@ -82,9 +82,9 @@ func (s Step) MayRunUnreviewed() bool {
 	return isForBackups && s.Risk != Destructive && kinds[s.Kind].unreviewed
 }
 
-// touchesQuorum reports whether the step affects the managers' quorum. Such steps run one at a time. The join of a
+// affectsQuorum reports whether the step affects the managers' quorum. Such steps run one at a time. The join of a
 // worker does not affect the quorum.
-func (s Step) touchesQuorum() bool {
+func (s Step) affectsQuorum() bool {
 	return kinds[s.Kind].quorum && (s.Kind.Effect() != NodeJoins || s.Role() != state.RoleWorker)
 }
 

@@ -36,11 +36,11 @@ type Trouble struct {
 // IsTrouble reports whether a health finding should be shown as a problem. A task that is starting counts only if an
 // earlier run left a pending check for it, or if it takes long.
 func IsTrouble(f health.Finding) bool {
-	isPassing := f.State == health.Starting && !f.IsLasting || f.IsInOtherHands
+	isTransient := f.State == health.Starting && !f.IsLasting || f.IsInOtherHands
 	if f.Fails() {
 		return true
 	}
-	return f.Blame() != health.Nobody && f.State != health.Idle && !isPassing
+	return f.Blame() != health.Nobody && f.State != health.Idle && !isTransient
 }
 
 // TroubleOf converts a health finding to the Trouble that plans and the end of a run show.

@@ -9,10 +9,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// retainBeforeLosses sets InUse on the items that retention must keep: the last backup before a recent change of data,
+// keepBackupsBeforeDataLoss sets InUse on the items that retention must keep: the last backup before a recent change of data,
 // and the last backup before a data loss that is still unresolved. It ignores losses of the sources in forget. A backup
 // in misdated does not count as a newer copy.
-func retainBeforeLosses(items []retention.Item, backups []*state.Backup, forget, misdated []string, now time.Time) {
+func keepBackupsBeforeDataLoss(items []retention.Item, backups []*state.Backup, forget, misdated []string, now time.Time) {
 	reasons, hasNewer, lostSince := map[string]string{}, map[string]bool{}, map[string]string{}
 	newestFirst := func(a, b *state.Backup) int { return b.TakenAt.Compare(a.TakenAt) }
 	for _, b := range slices.SortedFunc(slices.Values(backups), newestFirst) {

@@ -72,7 +72,7 @@ func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, mad
 	}
 	keepApart(items, backups)
 	inUse(items, stored, m.Now)
-	retainBeforeLosses(items, backups, rules.Forget, misdated, m.Now)
+	keepBackupsBeforeDataLoss(items, backups, rules.Forget, misdated, m.Now)
 	pinned(items, list)
 	lastOfBranch := slices.Collect(maps.Values(kept))
 	for i := range items {
@@ -84,7 +84,7 @@ func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, mad
 		}
 	}
 	verdicts, err := retention.Judge(rules, items)
-	return append(verdicts, judgeQuick(m, l, list, rules.Forget)...), err
+	return append(verdicts, decideQuickBackupRetention(m, l, list, rules.Forget)...), err
 }
 
 // isSuperseded reports whether the copy of a source in another branch's backup is no reason to keep that backup.

@@ -10,9 +10,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// judgeQuick decides for each of a block's quick backups whether it is kept. The keep rules ignore quick backups, so
+// decideQuickBackupRetention decides for each of a block's quick backups whether it is kept. The keep rules ignore quick backups, so
 // that they never displace a regular backup.
-func judgeQuick(m cluster.Measure, l lineage.Lineage, list []state.Backup, forget []string) (verdicts []retention.Verdict) {
+func decideQuickBackupRetention(m cluster.Measure, l lineage.Lineage, list []state.Backup, forget []string) (verdicts []retention.Verdict) {
 	for _, b := range list {
 		if b.Kind != state.KindQuick || b.Backup != m.Block {
 			continue
@@ -21,7 +21,7 @@ func judgeQuick(m cluster.Measure, l lineage.Lineage, list []state.Backup, forge
 			continue
 		}
 		v := retention.Verdict{ID: b.ID, At: b.TakenAt, Keep: true}
-		last := lastCopies(m, l, list, &b, forget)
+		last := sourcesWithoutNewerCopy(m, l, list, &b, forget)
 		switch newest, _, _ := m.Newest(list); {
 		case b.Pinned != nil:
 			v.Reason = retention.Kept + "pinned"
@@ -41,9 +41,9 @@ func judgeQuick(m cluster.Measure, l lineage.Lineage, list []state.Backup, forge
 	return verdicts
 }
 
-// lastCopies returns the IDs of the sources in the backup quick for which no newer regular backup has an equally good
+// sourcesWithoutNewerCopy returns the IDs of the sources in the backup quick for which no newer regular backup has an equally good
 // copy.
-func lastCopies(m cluster.Measure, l lineage.Lineage, list []state.Backup, quick *state.Backup, forget []string) []string {
+func sourcesWithoutNewerCopy(m cluster.Measure, l lineage.Lineage, list []state.Backup, quick *state.Backup, forget []string) []string {
 	return slices.DeleteFunc(cluster.HeldBy(quick, forget), func(id string) bool {
 		return slices.ContainsFunc(list, func(o state.Backup) bool {
 			return o.TakenAt.After(quick.TakenAt) && o.HoldsAsWell(id, quick) && m.Sound(&o) && l.Precedes(&o, m.Epoch)

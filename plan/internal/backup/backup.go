@@ -28,21 +28,23 @@ const (
 	copyLiveTimeout = 300 * time.Second
 )
 
-// downMax returns for how long Docker may stay stopped on node n during a backup.
-func downMax(n *cluster.Node) time.Duration {
+// maxEngineDowntime returns for how long Docker may stay stopped on node n during a backup.
+func maxEngineDowntime(n *cluster.Node) time.Duration {
 	if n.Declared.Engine.DownMax > 0 {
 		return n.Declared.Engine.DownMax
 	}
 	return schema.DefaultDownMax
 }
 
-// isLive reports whether the backup copies the swarm's state while Docker keeps running.
-func isLive(n *cluster.Need) bool { return n.Block.Consistency == schema.ConsistencyLive }
+// copiesWithoutStopping reports whether the backup copies the swarm's state while Docker keeps running.
+func copiesWithoutStopping(n *cluster.Need) bool {
+	return n.Block.Consistency == schema.ConsistencyLive
+}
 
-// backupSteps adds the steps that copy, verify and store the swarm's state on the chosen manager.
-func (p *Planner) backupSteps(n *cluster.Need, c choice) {
+// addSwarmStateSteps adds the steps that copy, verify and store the swarm's state on the chosen manager.
+func (p *Planner) addSwarmStateSteps(n *cluster.Need, c choice) {
 	node, name := c.voter.Node, c.voter.Node.Declared.Name
-	live := isLive(n)
+	live := copiesWithoutStopping(n)
 	step := func(kind document.Kind, risk document.Risk, timeout time.Duration, reason string) {
 		s := document.Step{Kind: kind, Backup: n.Block.Name, Repository: n.Block.Repository, Risk: risk, TimeoutSeconds: draft.Seconds(timeout), Live: live}
 		if kind == document.Verify {
@@ -56,13 +58,13 @@ func (p *Planner) backupSteps(n *cluster.Need, c choice) {
 			s.Excluded = p.Cluster.Sources.ExcludedPathsOf(n.Block)
 			s.TaskImages = p.Cluster.Workloads.TaskImages()
 			if n.Block.Applications != nil {
-				s.Homeless = p.includedHomeless(s.Only)
+				s.Homeless = p.databasesWithoutVolume(s.Only)
 			}
 			var why string
-			s.Drill, why = p.drillsOn(n)
+			s.Drill, why = p.nodeForDueDrill(n)
 			if s.Drill != "" {
 				s.DrillCommands = drillCommands(n.Block, s.Drill)
-				reason += fmt.Sprintf(". Before storing it, test-boots it on %s, isolated from the live swarm: %s%s", s.Drill, why, judgedWords(n, s.DrillCommands))
+				reason += fmt.Sprintf(". Before storing it, test-boots it on %s, isolated from the live swarm: %s%s", s.Drill, why, describeDrillDataChecks(n, s.DrillCommands))
 			}
 		}
 		s.Reason = words.Sentence(reason)
@@ -70,25 +72,25 @@ func (p *Planner) backupSteps(n *cluster.Need, c choice) {
 	}
 	if live {
 		step(document.Archive, document.Safe, copyLiveTimeout, fmt.Sprintf("%s. Copies %s's swarm state (%s) on its own disk while its engine keeps running: containers and services are not affected. %s",
-			p.dueWords(n), name, words.DecimalSize(node.Host.SwarmDir.Bytes), c.reason))
-		step(document.Verify, document.Safe, verifyTimeout, p.verifyReason(n)+". If the copy lacks anything that was written before it began, makes a new one first")
+			p.describeWhyDue(n), name, words.DecimalSize(node.Host.SwarmDir.Bytes), c.reason))
+		step(document.Verify, document.Safe, verifyTimeout, p.describeVerifyStep(n)+". If the copy lacks anything that was written before it began, makes a new one first")
 		return
 	}
-	step(document.Stop, document.Interrupts, stopTimeout, fmt.Sprintf("%s. Stops %s's engine while its state is copied. %s", p.dueWords(n), name, c.reason))
-	step(document.Archive, document.Safe, downMax(node), fmt.Sprintf("Copies the swarm state (%s) on %s's own disk. The upload waits until the engine runs again",
+	step(document.Stop, document.Interrupts, stopTimeout, fmt.Sprintf("%s. Stops %s's engine while its state is copied. %s", p.describeWhyDue(n), name, c.reason))
+	step(document.Archive, document.Safe, maxEngineDowntime(node), fmt.Sprintf("Copies the swarm state (%s) on %s's own disk. The upload waits until the engine runs again",
 		words.DecimalSize(node.Host.SwarmDir.Bytes), name))
-	back := fmt.Sprintf("Starts %s's engine again. If requeen loses the connection, %s starts it by itself after %s", name, name, words.Span(downMax(node)))
+	back := fmt.Sprintf("Starts %s's engine again. If requeen loses the connection, %s starts it by itself after %s", name, name, words.Span(maxEngineDowntime(node)))
 	if cluster.NeedsUnlockKey(p.Cluster.Observed, node) {
 		step(document.Start, document.Safe, hosts.StartTimeout, back+". It then waits for the unlock key")
 		step(document.Unlock, document.Safe, hosts.UnlockTimeout, p.hosts.UnlockReason(name))
 	} else {
 		step(document.Start, document.Safe, hosts.StartTimeout, back)
 	}
-	step(document.Verify, document.Safe, verifyTimeout, p.verifyReason(n))
+	step(document.Verify, document.Safe, verifyTimeout, p.describeVerifyStep(n))
 }
 
-// dueWords returns a sentence, without its full stop, that states why the backup is due.
-func (p *Planner) dueWords(n *cluster.Need) string {
+// describeWhyDue returns a sentence, without its full stop, that states why the backup is due.
+func (p *Planner) describeWhyDue(n *cluster.Need) string {
 	due := "due"
 	if n.Newest != nil && !n.Asked && !n.Lacks && p.Plan.Recovery == nil {
 		due = "overdue" // It is due only because of its age.
@@ -96,21 +98,21 @@ func (p *Planner) dueWords(n *cluster.Need) string {
 	return fmt.Sprintf("Backup %q is %s: %s", n.Block.Name, due, n.Reason)
 }
 
-func (p *Planner) verifyReason(n *cluster.Need) string {
-	return "Checks that the copy can be restored, then " + storageWords(p.Cluster.Declared, n.Block.Repository)
+func (p *Planner) describeVerifyStep(n *cluster.Need) string {
+	return "Checks that the copy can be restored, then " + describeStorage(p.Cluster.Declared, n.Block.Repository)
 }
 
-// storageWords returns a clause that states whether a backup is stored in the repository encrypted or unencrypted.
-func storageWords(cfg *schema.Config, repository string) string {
+// describeStorage returns a clause that states whether a backup is stored in the repository encrypted or unencrypted.
+func describeStorage(cfg *schema.Config, repository string) string {
 	if r := cfg.Repository(repository); r != nil && !r.Plaintext {
 		return fmt.Sprintf("encrypts it and stores it in %q", repository)
 	}
 	return fmt.Sprintf("stores it unencrypted in %q", repository)
 }
 
-// signNeeded returns an unmet goal if the due backup can't be signed, and otherwise nil. The check lets the plan refuse
+// unmetIfCannotSign returns an unmet goal if the due backup can't be signed, and otherwise nil. The check lets the plan refuse
 // before anything is stopped.
-func (p *Planner) signNeeded(n *cluster.Need) *cluster.Unmet {
+func (p *Planner) unmetIfCannotSign(n *cluster.Need) *cluster.Unmet {
 	why := p.CannotSign(n.Block.Repository)
 	if why == "" {
 		return nil
@@ -124,8 +126,8 @@ func (p *Planner) signNeeded(n *cluster.Need) *cluster.Unmet {
 // signed.
 func (p *Planner) MayStore(n *cluster.Need) {
 	if p.In.NoLock {
-		p.UnmetNeed(n, lockNeeded(n))
-	} else if u := p.signNeeded(n); u != nil {
+		p.UnmetNeed(n, unmetForDisabledLock(n))
+	} else if u := p.unmetIfCannotSign(n); u != nil {
 		p.UnmetNeed(n, *u)
 	}
 }
@@ -145,7 +147,7 @@ func (p *Planner) Backup(n *cluster.Need) {
 	}
 	if u == nil && cluster.NeedsUnlockKey(p.Cluster.Observed, c.voter.Node) && !cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed) {
 		u = p.hosts.NoKey(n.Goal(), c.voter.Node)
-		if isLive(n) {
+		if copiesWithoutStopping(n) {
 			u.Reason = fmt.Sprintf("The swarm is auto-locked, and its unlock key is not known: no running manager gives it, and cluster.unlock_key is %s. Without the key, a copy of %s can't be checked.",
 				hosts.KeyWord(p.Cluster.Declared.Cluster.UnlockKey), c.voter.Node.Declared.Name)
 		}
@@ -154,16 +156,16 @@ func (p *Planner) Backup(n *cluster.Need) {
 		p.UnmetNeed(n, *u)
 		return
 	}
-	if !isLive(n) {
+	if !copiesWithoutStopping(n) {
 		p.copyLiveIfNeeded(n, &c)
 	}
 	n.Met = true
 	p.Data.BackupSteps(n, c.voter.Node)
-	p.backupSteps(n, c)
+	p.addSwarmStateSteps(n, c)
 }
 
-// intoWords returns the list of repositories in which the plan stores the new backup, for the summary.
-func (p *Planner) intoWords(n *cluster.Need) string {
+// describeTargetRepositories returns the list of repositories in which the plan stores the new backup, for the summary.
+func (p *Planner) describeTargetRepositories(n *cluster.Need) string {
 	list := []string{n.Block.Repository}
 	for _, s := range p.Plan.Steps {
 		if s.Kind == document.CopyBackup && s.Backup == n.Block.Name && s.Copy.ID == n.Adopted {
@@ -194,9 +196,9 @@ func NewestDrill(st *state.State, block string, now time.Time, whole bool) (newe
 	return newest, id
 }
 
-// drillsOn returns the node that test-restores the new backup, and a clause that states why a drill is due. Both are ""
+// nodeForDueDrill returns the node that test-restores the new backup, and a clause that states why a drill is due. Both are ""
 // if no drill is due.
-func (p *Planner) drillsOn(n *cluster.Need) (node, why string) {
+func (p *Planner) nodeForDueDrill(n *cluster.Need) (node, why string) {
 	d := n.Block.Drill
 	if d == nil {
 		return "", ""
@@ -221,9 +223,9 @@ func drillCommands(b schema.Backup, node string) (list []document.DataCommand) {
 	return list
 }
 
-// judgedWords returns the sentence that a step's description adds about how a drill checks the block's data, or "" if
+// describeDrillDataChecks returns the sentence that a step's description adds about how a drill checks the block's data, or "" if
 // the block has no data.
-func judgedWords(n *cluster.Need, commands []document.DataCommand) string {
+func describeDrillDataChecks(n *cluster.Need, commands []document.DataCommand) string {
 	if len(n.Sources) == 0 {
 		return ""
 	}
@@ -239,7 +241,7 @@ func (p *Planner) Summarize(n *cluster.Need) string {
 	var words []string
 	node := ""
 	for _, s := range p.Plan.Steps {
-		if !partOf(s, n) {
+		if !isStepOfBackup(s, n) {
 			continue
 		}
 		if s.Data != nil {
@@ -253,25 +255,25 @@ func (p *Planner) Summarize(n *cluster.Need) string {
 		}
 		words = append(words, word)
 	}
-	return strings.Join(words, ", ") + " into " + p.intoWords(n)
+	return strings.Join(words, ", ") + " into " + p.describeTargetRepositories(n)
 }
 
-// partOf reports whether step s is one of the steps that produce the backup n.
-func partOf(s document.Step, n *cluster.Need) bool {
+// isStepOfBackup reports whether step s is one of the steps that produce the backup n.
+func isStepOfBackup(s document.Step, n *cluster.Need) bool {
 	if !n.Met || s.Backup != n.Block.Name || s.Run != n.Adopted {
 		return false
 	}
 	return s.Kind != document.CleanUp && !s.OnRepository()
 }
 
-// LeftSteps returns a summary of the steps that clean up after interrupted or finished runs and belong to none of the
+// CleanupSummary returns a summary of the steps that clean up after interrupted or finished runs and belong to none of the
 // backups in needs. It returns "" if there are none.
-func (p *Planner) LeftSteps(needs []*cluster.Need) string {
+func (p *Planner) CleanupSummary(needs []*cluster.Need) string {
 	var left, parts []string
 	for _, s := range p.Plan.Steps {
 		part := s.Purpose() != document.ForBackup
 		for _, n := range needs {
-			part = part || partOf(s, n)
+			part = part || isStepOfBackup(s, n)
 		}
 		switch {
 		case part:
@@ -289,16 +291,16 @@ func (p *Planner) LeftSteps(needs []*cluster.Need) string {
 	return strings.Join(parts, "; ")
 }
 
-// SourceGoal returns the goal that backup n has a copy of the source s which is younger than max_age.
-func SourceGoal(n *cluster.Need, s cluster.Coverage) cluster.Goal {
+// SourceFreshnessGoal returns the goal that backup n has a copy of the source s which is younger than max_age.
+func SourceFreshnessGoal(n *cluster.Need, s cluster.Coverage) cluster.Goal {
 	return cluster.Goal{Aspect: cluster.Read, Subject: s.ID(),
 		Value: fmt.Sprintf("backup %q: a copy younger than %s in %s", n.Block.Name, words.Span(n.Block.MaxAge), n.Where())}
 }
 
-// lateSource returns the unmet goal for a source that has no recent backup, or whose service runs on another node than
+// unmetForStaleSource returns the unmet goal for a source that has no recent backup, or whose service runs on another node than
 // the declared one.
-func (p *Planner) lateSource(n *cluster.Need, s cluster.Coverage) cluster.Unmet {
-	u := cluster.Unmet{Code: diag.DataNotFresh, About: SourceGoal(n, s), Node: s.Node, Reason: words.Capital(s.Copied(p.In.Now)) + "."}
+func (p *Planner) unmetForStaleSource(n *cluster.Need, s cluster.Coverage) cluster.Unmet {
+	u := cluster.Unmet{Code: diag.DataNotFresh, About: SourceFreshnessGoal(n, s), Node: s.Node, Reason: words.Capital(s.Copied(p.In.Now)) + "."}
 	if s.Elsewhere != "" {
 		u.Reason = s.Elsewhere + ". What it writes there is not backed up."
 		u.Remedy = fmt.Sprintf("To back it up, declare %s on the node where the service runs now. To go back to the data on %s, move the service there again and keep it there with a placement constraint.", s.ID(), s.Node)
@@ -307,7 +309,7 @@ func (p *Planner) lateSource(n *cluster.Need, s cluster.Coverage) cluster.Unmet 
 	if o := p.Cluster.Sources.ReadObstacle(s.Source); o.Code != "" {
 		u.Reason, u.Because = u.Reason+" It can't be read now: "+words.Sentence(o.Text), o.Because
 		if s.Found {
-			u.Remedy = lateFoundRemedy(s)
+			u.Remedy = unreadableDiscoveredSourceRemedy(s)
 			return u
 		}
 		u.Remedy = "Fix that. The next plan then backs it up."
@@ -321,8 +323,8 @@ func (p *Planner) lateSource(n *cluster.Need, s cluster.Coverage) cluster.Unmet 
 	return u
 }
 
-// suspectNeed returns the unmet goal for a block whose newest backup is suspect and waits for the operator's decision.
-func suspectNeed(n *cluster.Need) cluster.Unmet {
+// unmetForSuspectBackup returns the unmet goal for a block whose newest backup is suspect and waits for the operator's decision.
+func unmetForSuspectBackup(n *cluster.Need) cluster.Unmet {
 	fix := diag.Remedy(diag.SuspectWaits)
 	if n.Newest != nil {
 		fix = "See what is missing: requeen backup diff " + n.Newest.ID + " live. " + fix
@@ -331,23 +333,23 @@ func suspectNeed(n *cluster.Need) cluster.Unmet {
 		Reason: words.Capital(n.Reason) + fmt.Sprintf(". No new one is made until that backup is %s old, or services are added or removed.", words.Span(n.Block.MaxAge))}
 }
 
-// mayLack reports whether the copy that an interrupted run left on its host may still be needed, because the storage
+// mayStillNeedLocalCopy reports whether the copy that an interrupted run left on its host may still be needed, because the storage
 // did not return the manifest that would show whether it was stored.
-func mayLack(n *cluster.Need, run string) bool {
+func mayStillNeedLocalCopy(n *cluster.Need, run string) bool {
 	return n.Unsure != nil || slices.ContainsFunc(n.Places, func(r *state.Repository) bool {
 		return slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.ID == run && cluster.Unread(&b) })
 	})
 }
 
-// UnsureNeed returns the unmet goal for a block whose newest backup can't be read now.
-func UnsureNeed(n *cluster.Need) cluster.Unmet {
+// UnmetForUnreadableBackup returns the unmet goal for a block whose newest backup can't be read now.
+func UnmetForUnreadableBackup(n *cluster.Need) cluster.Unmet {
 	return cluster.Unmet{Code: diag.FreshnessUnknown, About: n.Goal(), Reason: words.Sentence(words.Capital(n.Reason) + ". No new backup is made until that is known"),
 		Remedy: cmp.Or(n.Unsure.Problem.Remedy, diag.Remedy(diag.FreshnessUnknown))}
 }
 
-// afterRecovery adds an unmet goal for each due backup that is postponed because the plan rejoins nodes to the running
+// reportBackupsWaitingForNodes adds an unmet goal for each due backup that is postponed because the plan rejoins nodes to the running
 // swarm.
-func (p *Planner) afterRecovery(needs []*cluster.Need) {
+func (p *Planner) reportBackupsWaitingForNodes(needs []*cluster.Need) {
 	for _, n := range needs {
 		isWaiting := n.Due && !n.Met && !n.Unmet
 		if p.Plan.Recovery != nil && isWaiting {
@@ -357,8 +359,8 @@ func (p *Planner) afterRecovery(needs []*cluster.Need) {
 	}
 }
 
-// lateFoundRemedy returns the remedy for an automatically discovered source that can't be read.
-func lateFoundRemedy(s cluster.Coverage) string {
+// unreadableDiscoveredSourceRemedy returns the remedy for an automatically discovered source that can't be read.
+func unreadableDiscoveredSourceRemedy(s cluster.Coverage) string {
 	id := words.Argument(s.ID())
 	remedy := fmt.Sprintf("Fix that, and the next plan backs it up. To do without it, add %q to exclude in the applications block.", s.ID())
 	if s.Newest != nil {
@@ -367,14 +369,14 @@ func lateFoundRemedy(s cluster.Coverage) string {
 	return remedy
 }
 
-// lateForRestic adds one unmet goal for each machine on which a missing restic keeps sources in late from being backed
+// reportMissingRestic adds one unmet goal for each machine on which a missing restic keeps sources in late from being backed
 // up.
-func (p *Planner) lateForRestic(n *cluster.Need, late []cluster.Coverage) {
+func (p *Planner) reportMissingRestic(n *cluster.Need, late []cluster.Coverage) {
 	nodeWithoutRestic := func(s cluster.Coverage) string { return p.Cluster.Sources.ResticLack(s.Source).Node }
 	for _, group := range words.Alike(late, nodeWithoutRestic) {
 		lack := p.Cluster.Sources.ResticLack(group[0].Source)
 		ids := lists.Map(group, func(s cluster.Coverage) string { return s.ID() })
-		goal := SourceGoal(n, group[0])
+		goal := SourceFreshnessGoal(n, group[0])
 		if len(group) > 1 {
 			goal.Subject = words.Count(len(group), "source", "sources")
 		}
@@ -383,9 +385,9 @@ func (p *Planner) lateForRestic(n *cluster.Need, late []cluster.Coverage) {
 	}
 }
 
-// BlockView returns a copy of block b whose Data lists all its sources with their current nodes, including the
+// BlockWithAllSources returns a copy of block b whose Data lists all its sources with their current nodes, including the
 // automatically discovered ones.
-func BlockView(sources *cluster.Sources, b schema.Backup) schema.Backup {
+func BlockWithAllSources(sources *cluster.Sources, b schema.Backup) schema.Backup {
 	b.Data = slices.DeleteFunc(slices.Clone(b.Data), func(d schema.Data) bool { return d.Found })
 	for i, s := range sources.OfBlock(b.Name) {
 		if s.Found {
@@ -397,16 +399,16 @@ func BlockView(sources *cluster.Sources, b schema.Backup) schema.Backup {
 	return b
 }
 
-// lockNeeded returns the unmet goal for a backup that is due while -lock=false is set.
-func lockNeeded(n *cluster.Need) cluster.Unmet {
+// unmetForDisabledLock returns the unmet goal for a backup that is due while -lock=false is set.
+func unmetForDisabledLock(n *cluster.Need) cluster.Unmet {
 	return cluster.Unmet{Code: diag.LockNeeded, About: n.Goal(),
 		Reason: fmt.Sprintf("%s. A new one needs the lock of repository %q, which -lock=false does not take: without it, two runs could stop two managers.", words.Capital(n.Reason), n.Block.Repository),
 		Remedy: diag.Remedy(diag.LockNeeded)}
 }
 
-// makeQuick limits backup n to the requested applications. It adds an unmet goal if a pattern matches none of the
+// convertToQuickBackup limits backup n to the requested applications. It adds an unmet goal if a pattern matches none of the
 // block's applications.
-func (p *Planner) makeQuick(n *cluster.Need) {
+func (p *Planner) convertToQuickBackup(n *cluster.Need) {
 	n.MakeQuick(p.In.Quick)
 	if unmatched := p.Cluster.Sources.UnmatchedPatterns(n.Quick, n.Block.Included()); len(unmatched) > 0 {
 		names := lists.Filter(p.Cluster.Sources.ApplicationNames(), func(name string) bool { return state.Includes(n.Block.Included(), name) })
@@ -419,6 +421,6 @@ func includedContainers(list []state.BackupContainer, only []string) []state.Bac
 	return slices.DeleteFunc(list, func(c state.BackupContainer) bool { return !state.Includes(only, c.Application) })
 }
 
-func (p *Planner) includedHomeless(only []string) []state.Database {
+func (p *Planner) databasesWithoutVolume(only []string) []state.Database {
 	return lists.Filter(p.Cluster.Sources.UnprotectedDatabases(), func(db state.Database) bool { return state.Includes(only, p.Cluster.Workloads.ApplicationOf(db.Name)) })
 }

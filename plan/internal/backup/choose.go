@@ -32,7 +32,7 @@ func (p *Planner) choose(n *cluster.Need) (choice, *cluster.Unmet) {
 	if n.Block.From != "" && n.Block.From != schema.FromFollower {
 		return p.named(n)
 	}
-	live := isLive(n)
+	live := copiesWithoutStopping(n)
 	if u := p.quorumLost(n); u != nil && !live {
 		return choice{}, u
 	}
@@ -169,7 +169,7 @@ func (p *Planner) named(n *cluster.Need) (choice, *cluster.Unmet) {
 		return refuse(diag.NoCandidate, fmt.Sprintf("swarm { from } names %s, which is not a manager of the swarm: it is %s (%s)",
 			name, declared.State.State, declared.State.Reason), "", declared.State.Because)
 	}
-	live := isLive(n)
+	live := copiesWithoutStopping(n)
 	if v.Leader && len(p.Cluster.Quorum.Voters) > 1 && !live {
 		return refuse(diag.LeaderNamed, fmt.Sprintf("swarm { from } names %s, which is the leader now. Others can be stopped without an election: %s",
 			name, words.List(cluster.Labels(without(p.Cluster.Quorum.Voters, v)))), "", cluster.Cause{})
@@ -219,7 +219,7 @@ func (p *Planner) nobody(n *cluster.Need, why, codes []string) *cluster.Unmet {
 		}
 	}
 	what := "stopped"
-	if isLive(n) {
+	if copiesWithoutStopping(n) {
 		what = "copied"
 	}
 	return &cluster.Unmet{Code: code, About: n.Goal(),

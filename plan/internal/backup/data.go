@@ -244,7 +244,7 @@ func sourceNames(list []document.DataSource) string {
 		}
 	}
 	if len(found) > 0 {
-		names = append(names, "what the applications use ("+foundWords(found)+")")
+		names = append(names, "what the applications use ("+describeSourceCounts(found)+")")
 	}
 	return words.List(names)
 }
@@ -271,11 +271,11 @@ func (p *Data) archiveReason(n *cluster.Need, g dataGroup) string {
 	if len(g.services) > 0 {
 		down = fmt.Sprintf(". Until that is done, %s %s down", words.List(g.services), words.Plural(len(g.services), "stays", "stay"))
 	}
-	rest := down + databaseWords(g.sources) + dumpWords(g.sources)
+	rest := down + describeDatabaseMethods(g.sources) + describeDumps(g.sources)
 	if n.Block.Incremental {
-		return p.incrementalWords(n, g.sources) + rest
+		return p.describeIncrementalStep(n, g.sources) + rest
 	}
-	return fmt.Sprintf("Reads %s, %s%s", sourceNames(g.sources), storageWords(p.Cluster.Declared, n.Block.Repository), rest)
+	return fmt.Sprintf("Reads %s, %s%s", sourceNames(g.sources), describeStorage(p.Cluster.Declared, n.Block.Repository), rest)
 }
 
 func resumeReason(g dataGroup) string {
@@ -345,13 +345,13 @@ func (p *Data) QuiesceHazards(s document.Step) {
 
 func (p *Data) ArchiveHazards(s document.Step) {
 	var live []string
-	p.pauseHazard(s)
-	p.unsupportedHazards(s)
-	p.filesPauseHazard(s)
-	p.leftOutHazards(s)
+	p.warnOfPausedDatabases(s)
+	p.warnOfUnsupportedStores(s)
+	p.warnOfPausedContainers(s)
+	p.warnOfOmittedSources(s)
 	for _, d := range s.Data.Sources {
 		switch {
-		case d.LeftOut != "" && d.Incremental: // leftOutHazards
+		case d.LeftOut != "" && d.Incremental: // warnOfOmittedSources
 		case d.LeftOut != "":
 			p.Hazard(diag.DataLeftOut, s.ID, d.Node, "%s is not in the backup: %s", d.ID(), words.Clause(d.LeftOut))
 		case d.Kind == state.DataImage, d.Consistency == state.DataPaused, len(d.Databases) > 0:

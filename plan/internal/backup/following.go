@@ -14,9 +14,9 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// FollowRecovery adds to Plan.FirstBackups the due backups that only wait for the plan's recovery, so that the same
+// DeferBackupsUntilAfterRecovery adds to Plan.FirstBackups the due backups that only wait for the plan's recovery, so that the same
 // apply makes them afterwards. It skips backups that would interrupt a service or could miss data.
-func (p *Planner) FollowRecovery() {
+func (p *Planner) DeferBackupsUntilAfterRecovery() {
 	staysWithoutLeader := slices.ContainsFunc(p.Plan.Unmet, func(u cluster.Unmet) bool { return u.About == p.GoalLeader() })
 	if p.Plan.Recovery == nil || p.In.NoLock || staysWithoutLeader {
 		return
@@ -24,15 +24,15 @@ func (p *Planner) FollowRecovery() {
 	for _, n := range p.Wanted() {
 		isWaiting := n.Due && !n.Met && !n.Unmet
 		interrupts := slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool { return len(s.Quiesce) > 0 || s.Before != nil })
-		if isWaiting && !interrupts && !p.mayLackData(n) {
+		if isWaiting && !interrupts && !p.mayHaveUnrestoredData(n) {
 			n.Due, p.Plan.FirstBackups = false, append(p.Plan.FirstBackups, n.Block.Name)
 		}
 	}
 }
 
-// mayLackData reports whether some data of the block may still have to be restored after the recovery. A backup would
+// mayHaveUnrestoredData reports whether some data of the block may still have to be restored after the recovery. A backup would
 // then make the empty volumes the latest copies.
-func (p *Planner) mayLackData(n *cluster.Need) bool {
+func (p *Planner) mayHaveUnrestoredData(n *cluster.Need) bool {
 	if n.Block.Applications == nil && len(n.Sources) == 0 {
 		return false
 	}
@@ -44,11 +44,11 @@ func (p *Planner) mayLackData(n *cluster.Need) bool {
 	return hasOnlyEarlierEpochs || len(cluster.PendingRestores(p.Cluster.Observed)) > 0
 }
 
-// AnnounceFollowing adds to the plan the backups that follow its restores, so that a later recovery does not undo them.
+// AnnounceFollowUpBackups adds to the plan the backups that follow its restores, so that a later recovery does not undo them.
 // It also lists in Plan.BackupStops the services that any backup after the steps will stop.
-func (p *Planner) AnnounceFollowing() {
+func (p *Planner) AnnounceFollowUpBackups() {
 	var reverted []state.RevertedPart
-	if p.Plan.Recovery == nil { // In a recovery, FollowRecovery has already chosen the backups.
+	if p.Plan.Recovery == nil { // In a recovery, DeferBackupsUntilAfterRecovery has already chosen the backups.
 		reverted = document.RevertedBy(p.Plan, p.Cluster, p.In.Now)
 	}
 	for _, n := range p.Needs {
@@ -57,9 +57,9 @@ func (p *Planner) AnnounceFollowing() {
 		})
 		switch isInSteps := n.Met && n.Adopted == ""; {
 		case slices.Contains(p.Plan.FirstBackups, n.Block.Name):
-			p.Plan.BackupStops = lists.AppendNew(p.Plan.BackupStops, quiescedBy(*n, nil)...)
+			p.Plan.BackupStops = lists.AppendNew(p.Plan.BackupStops, servicesStoppedByBackup(*n, nil)...)
 		case len(parts) > 0 && !isInSteps:
-			p.followRestore(n, parts)
+			p.announceBackupAfterRestore(n, parts)
 		}
 	}
 	p.Plan.BackupRequested = p.In.Backup && len(p.Plan.FollowingBackups()) > 0
@@ -72,19 +72,19 @@ func (p *Planner) existsAfterSteps(part string) bool {
 	return p.Cluster.Sources.HasPart(part) || slices.ContainsFunc(p.Plan.Steps, createsUsers)
 }
 
-// followRestore adds a backup of the restored parts to Plan.RestoreBackups. If that backup can't run automatically, it
+// announceBackupAfterRestore adds a backup of the restored parts to Plan.RestoreBackups. If that backup can't run automatically, it
 // adds a hazard that asks the operator to make it.
-func (p *Planner) followRestore(n *cluster.Need, parts []state.RevertedPart) {
-	only := p.applicationsOf(n, parts)
-	stops := quiescedBy(*n, only)
-	runsOtherCommand := slices.ContainsFunc(sourcesOf(*n, only), func(s *cluster.Source) bool {
+func (p *Planner) announceBackupAfterRestore(n *cluster.Need, parts []state.RevertedPart) {
+	only := p.applicationsCoveringParts(n, parts)
+	stops := servicesStoppedByBackup(*n, only)
+	runsOtherCommand := slices.ContainsFunc(sourcesOfApplications(*n, only), func(s *cluster.Source) bool {
 		return s.Before != nil && !slices.ContainsFunc(parts, func(part state.RevertedPart) bool { return part.ID == s.ID() })
 	})
 	var obstacle string
-	switch others := lists.Filter(stops, func(service string) bool { return !p.stopsForRestore(service) }); {
+	switch others := lists.Filter(stops, func(service string) bool { return !p.isStoppedForRestore(service) }); {
 	case p.In.NoLock:
 		obstacle = "-lock=false writes to no repository"
-	case n.Repo == nil || p.signNeeded(n) != nil:
+	case n.Repo == nil || p.unmetIfCannotSign(n) != nil:
 		obstacle = "it can't be stored in repository " + n.Block.Repository
 	case len(others) > 0:
 		obstacle = "it would stop " + words.Some(others)
@@ -100,21 +100,21 @@ func (p *Planner) followRestore(n *cluster.Need, parts []state.RevertedPart) {
 		Remedy: "Back up the restored state"}.AsTask(document.TaskRequired, "requeen backup run "+n.Block.Name))
 }
 
-func (p *Planner) stopsForRestore(service string) bool {
+func (p *Planner) isStoppedForRestore(service string) bool {
 	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
 		return s.Kind == document.Quiesce && s.RestoresData() && slices.Contains(s.DataRestore.Services, service)
 	})
 }
 
-// applicationsOf returns the applications that a quick backup must include to hold all parts, or nil if the whole block
+// applicationsCoveringParts returns the applications that a quick backup must include to hold all parts, or nil if the whole block
 // must be backed up. Other applications are left out, because their latest backup may be the next one that the operator
 // restores.
-func (p *Planner) applicationsOf(n *cluster.Need, parts []state.RevertedPart) (only []string) {
+func (p *Planner) applicationsCoveringParts(n *cluster.Need, parts []state.RevertedPart) (only []string) {
 	if n.Block.Applications == nil {
 		return nil
 	}
 	for _, part := range parts {
-		owners := p.ownersOf(n, part.ID)
+		owners := p.applicationsOwningPart(n, part.ID)
 		if len(owners) == 0 {
 			return nil
 		}
@@ -125,8 +125,8 @@ func (p *Planner) applicationsOf(n *cluster.Need, parts []state.RevertedPart) (o
 	return lists.Set(only)
 }
 
-// ownersOf returns the applications of block n whose quick backups include the given part.
-func (p *Planner) ownersOf(n *cluster.Need, part string) []string {
+// applicationsOwningPart returns the applications of block n whose quick backups include the given part.
+func (p *Planner) applicationsOwningPart(n *cluster.Need, part string) []string {
 	if name, isApplication := strings.CutPrefix(part, selection.ApplicationPrefix); isApplication {
 		return []string{name}
 	}
@@ -143,16 +143,16 @@ func (p *Planner) ownersOf(n *cluster.Need, part string) []string {
 	return lists.Filter(owners, func(name string) bool { return name != "" && state.Includes(n.Block.Included(), name) })
 }
 
-// quiescedBy returns the services that backup n scales to 0 if it is limited to the applications in only. If only is
+// servicesStoppedByBackup returns the services that backup n scales to 0 if it is limited to the applications in only. If only is
 // nil, the whole block counts.
-func quiescedBy(n cluster.Need, only []string) (services []string) {
-	for _, s := range sourcesOf(n, only) {
+func servicesStoppedByBackup(n cluster.Need, only []string) (services []string) {
+	for _, s := range sourcesOfApplications(n, only) {
 		services = lists.AppendNew(services, s.Quiesce...)
 	}
 	return services
 }
 
-func sourcesOf(n cluster.Need, only []string) []*cluster.Source {
+func sourcesOfApplications(n cluster.Need, only []string) []*cluster.Source {
 	n.MakeQuick(only)
 	return n.Sources
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// RunHazards adds a hazard for each interrupted backup run that left state on a host.
-func (p *Planner) RunHazards() {
+// WarnOfInterruptedRuns adds a hazard for each interrupted backup run that left state on a host.
+func (p *Planner) WarnOfInterruptedRuns() {
 	for _, n := range p.Cluster.Membership.Nodes {
 		for _, r := range cluster.InterruptedRuns(p.Cluster.Declared, p.Cluster.Observed, n) {
 			p.Hazard(diag.UnfinishedRun, 0, n.Declared.Name, "Run %s for backup %q was interrupted on %s in phase %s", r.ID, r.Backup, n.Declared.Name, r.Phase)
@@ -28,14 +28,14 @@ func (p *Planner) RunHazards() {
 	}
 }
 
-// stopHazard adds a hazard about stopping a manager in step s. Its remedy is to copy the manager while it runs.
-func (p *Planner) stopHazard(code string, s document.Step, format string, args ...any) {
+// addManagerStopHazard adds a hazard about stopping a manager in step s. Its remedy is to copy the manager while it runs.
+func (p *Planner) addManagerStopHazard(code string, s document.Step, format string, args ...any) {
 	p.Hazard(code, s.ID, s.Node, format, args...)
 	p.Plan.Hazards[len(p.Plan.Hazards)-1].Remedy = `To back up without stopping a manager, write in the backup's swarm block: consistency = "live"`
 }
 
-// StopHazards adds the hazards of step s, which stops Docker on a manager for a backup.
-func (p *Planner) StopHazards(s document.Step) {
+// AddManagerStopHazards adds the hazards of step s, which stops Docker on a manager for a backup.
+func (p *Planner) AddManagerStopHazards(s document.Step) {
 	n := p.Cluster.Membership.Node(s.Node)
 	v := p.Cluster.Quorum.VoterOf(n)
 	if v == nil || v.Entry == nil {
@@ -43,13 +43,13 @@ func (p *Planner) StopHazards(s document.Step) {
 	}
 	switch {
 	case s.Margin.Managers == 1:
-		p.stopHazard(diag.SingleManager, s, "%s is the only manager. While it is down, nothing can be deployed and failed containers are not replaced", s.Node)
+		p.addManagerStopHazard(diag.SingleManager, s, "%s is the only manager. While it is down, nothing can be deployed and failed containers are not replaced", s.Node)
 	case s.Margin.Spare == 0:
-		p.stopHazard(diag.NoSpareManager, s, "While %s is down, %d of %d managers are up, which is just enough. If one more fails, nothing can be deployed until it is back",
+		p.addManagerStopHazard(diag.NoSpareManager, s, "While %s is down, %d of %d managers are up, which is just enough. If one more fails, nothing can be deployed until it is back",
 			s.Node, s.Margin.Up, s.Margin.Managers)
 	}
 	if count := v.Entry.RunningTasks; count > 0 {
-		p.stopHazard(diag.TasksOnManager, s, "%s on %s and %s when its engine stops", words.Capital(words.Count(count, "task runs", "tasks run")), s.Node, words.Plural(count, "ends", "end"))
+		p.addManagerStopHazard(diag.TasksOnManager, s, "%s on %s and %s when its engine stops", words.Capital(words.Count(count, "task runs", "tasks run")), s.Node, words.Plural(count, "ends", "end"))
 	}
 	if p.Cluster.Observed.Swarm == nil { // The manager's tasks are unknown without a running swarm.
 		p.hosts.OthersEnd(s.ID, n)
@@ -61,27 +61,27 @@ func (p *Planner) StopHazards(s document.Step) {
 	}
 }
 
-// StoreHazards adds the hazards of step s, which stores a backup: that the backup needs an unlock key which it does not
+// AddStoredBackupHazards adds the hazards of step s, which stores a backup: that the backup needs an unlock key which it does not
 // contain, or is unencrypted.
-func (p *Planner) StoreHazards(s document.Step) {
-	if cluster.NeedsUnlockKey(p.Cluster.Observed, p.Cluster.Membership.Node(s.Node)) && !p.escrows(s) {
-		p.Hazard(diag.UnlockKeyElsewhere, s.ID, s.Node, "The swarm is auto-locked. Backup %q can be restored only with %s, which is not in the backup", s.Backup, p.keyWhen())
+func (p *Planner) AddStoredBackupHazards(s document.Step) {
+	if cluster.NeedsUnlockKey(p.Cluster.Observed, p.Cluster.Membership.Node(s.Node)) && !p.storesUnlockKey(s) {
+		p.Hazard(diag.UnlockKeyElsewhere, s.ID, s.Node, "The swarm is auto-locked. Backup %q can be restored only with %s, which is not in the backup", s.Backup, p.describeRequiredUnlockKey())
 	}
 	p.Repositories.PlaintextHazard(s)
 }
 
-// BackupHazards adds a hazard for each of the block's backups that is suspect or dated in the future, and is newer than
+// WarnOfSuspectBackups adds a hazard for each of the block's backups that is suspect or dated in the future, and is newer than
 // the newest usable backup.
-func (p *Planner) BackupHazards(n *cluster.Need) {
+func (p *Planner) WarnOfSuspectBackups(n *cluster.Need) {
 	if n.Repo == nil {
 		return
 	}
 	for _, r := range n.Places {
-		p.doubtedIn(n, r)
+		p.warnOfSuspectBackupsIn(n, r)
 	}
 }
 
-func (p *Planner) doubtedIn(n *cluster.Need, r *state.Repository) {
+func (p *Planner) warnOfSuspectBackupsIn(n *cluster.Need, r *state.Repository) {
 	m := p.Cluster.DueBackups.MeasureFor(n.Block.Name, p.In.Now)
 	for i := range r.Backups {
 		b := &r.Backups[i]
@@ -100,9 +100,9 @@ func (p *Planner) doubtedIn(n *cluster.Need, r *state.Repository) {
 	}
 }
 
-// keyWhen returns a phrase for the unlock key that the plan's backups need: the current key, or the new one if the plan
+// describeRequiredUnlockKey returns a phrase for the unlock key that the plan's backups need: the current key, or the new one if the plan
 // rotates it.
-func (p *Planner) keyWhen() string {
+func (p *Planner) describeRequiredUnlockKey() string {
 	for _, s := range p.Plan.Steps {
 		if s.Kind == document.RotateUnlockKey {
 			return "the unlock key that this plan makes"
@@ -111,15 +111,15 @@ func (p *Planner) keyWhen() string {
 	return "the current unlock key"
 }
 
-// escrows reports whether the backup that step s stores also contains the swarm's unlock key.
-func (p *Planner) escrows(s document.Step) bool {
+// storesUnlockKey reports whether the backup that step s stores also contains the swarm's unlock key.
+func (p *Planner) storesUnlockKey(s document.Step) bool {
 	b, r := p.Cluster.Declared.Backup(s.Backup), p.Cluster.Declared.Repository(s.Repository)
 	return b != nil && b.KeyEscrow && r != nil && !r.Plaintext
 }
 
-// ProtectionHazards adds hazards for the application data that no backup block covers, and for the nodes whose data
+// WarnOfUnprotectedData adds hazards for the application data that no backup block covers, and for the nodes whose data
 // could not be checked. It also lists both in the plan.
-func (p *Data) ProtectionHazards() {
+func (p *Data) WarnOfUnprotectedData() {
 	wasAsked := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.Host.Storage != nil })
 	hasEndedEarly := len(p.Needs) < len(p.Cluster.Declared.Backups) // It is then unknown what the blocks cover.
 	if !wasAsked || hasEndedEarly {
@@ -142,8 +142,8 @@ func (p *Data) ProtectionHazards() {
 		text, remedy := applications.UncoveredWords(ids)
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataUnprotected, Text: text, Remedy: remedy})
 	}
-	p.homelessHazard()
-	p.projectHazards()
+	p.warnOfDatabasesWithoutVolume()
+	p.warnOfUnresolvedComposeFiles()
 	isFirst := len(applications.NewestBackups(p.Cluster.Declared.Cluster.Name, p.Cluster.Observed.Repositories)) == 0
 	if isFirst {
 		for _, w := range p.Cluster.Sources.StartFirstWarnings() {
@@ -156,8 +156,8 @@ func (p *Data) ProtectionHazards() {
 	}
 }
 
-// foundWords returns a phrase that counts the sources by kind, such as "2 volumes and 1 image".
-func foundWords(list []document.DataSource) string {
+// describeSourceCounts returns a phrase that counts the sources by kind, such as "2 volumes and 1 image".
+func describeSourceCounts(list []document.DataSource) string {
 	counts := map[string]int{}
 	for _, s := range list {
 		if s.File {
@@ -184,24 +184,24 @@ func databasesOf(sources []document.DataSource) (list []state.Database) {
 	return list
 }
 
-// databaseWords returns one sentence for each method by which the databases in sources are copied.
-func databaseWords(sources []document.DataSource) (text string) {
+// describeDatabaseMethods returns one sentence for each method by which the databases in sources are copied.
+func describeDatabaseMethods(sources []document.DataSource) (text string) {
 	for _, group := range words.Alike(databasesOf(sources), func(db state.Database) string { return db.Method }) {
 		text += ". Copies " + data.DatabaseNames(group) + " " + group[0].MethodWords()
 	}
 	return text
 }
 
-// copyPause is the longest time for which a database is paused if its source sets no pause_max.
-const copyPause = 30 * time.Second
+// defaultDatabasePauseLimit is the longest time for which a database is paused if its source sets no pause_max.
+const defaultDatabasePauseLimit = 30 * time.Second
 
-// pauseHazard adds a hazard for the database servers that step s pauses while it copies their files.
-func (p *Data) pauseHazard(s document.Step) {
+// warnOfPausedDatabases adds a hazard for the database servers that step s pauses while it copies their files.
+func (p *Data) warnOfPausedDatabases(s document.Step) {
 	paused := slices.DeleteFunc(databasesOf(s.Data.Sources), func(db state.Database) bool { return db.Method != state.ByPause || db.Kind == state.SQLite })
 	if len(paused) == 0 {
 		return
 	}
-	limit := copyPause
+	limit := defaultDatabasePauseLimit
 	for _, d := range s.Data.Sources {
 		if d.PauseSeconds > 0 { // One pause_max applies to all sources of a step.
 			limit = time.Duration(d.PauseSeconds) * time.Second
@@ -210,9 +210,9 @@ func (p *Data) pauseHazard(s document.Step) {
 	p.Hazard(diag.DatabasePaused, s.ID, "", "Clients of %s wait for up to %s, while the files are copied on the host", data.DatabaseNames(paused), words.Span(limit))
 }
 
-// unsupportedHazards adds a hazard for each data store whose files step s reads while the store is running, although
+// warnOfUnsupportedStores adds a hazard for each data store whose files step s reads while the store is running, although
 // the store's manual forbids that.
-func (p *Data) unsupportedHazards(s document.Step) {
+func (p *Data) warnOfUnsupportedStores(s document.Step) {
 	for _, d := range s.Data.Sources {
 		isKeptAtRest := slices.ContainsFunc(p.Cluster.Sources.All, func(o *cluster.Source) bool {
 			return o.ID() == d.ID() && (len(o.Quiesce) > 0 || o.Before != nil)
@@ -231,16 +231,16 @@ func (p *Data) unsupportedHazards(s document.Step) {
 	}
 }
 
-// homelessHazard adds a hazard for the databases that can't be backed up because their files are in no named volume or
+// warnOfDatabasesWithoutVolume adds a hazard for the databases that can't be backed up because their files are in no named volume or
 // bind mount.
-func (p *Data) homelessHazard() {
+func (p *Data) warnOfDatabasesWithoutVolume() {
 	if list := p.Cluster.Sources.UnprotectedDatabases(); len(list) > 0 {
 		p.Hazard(diag.DatabaseHomeless, 0, "", "The files of %s are in no named volume and no bind mount", data.DatabaseNames(list))
 	}
 }
 
-// dumpWords returns one sentence for each dump in sources, which states how the dump is made.
-func dumpWords(sources []document.DataSource) (text string) {
+// describeDumps returns one sentence for each dump in sources, which states how the dump is made.
+func describeDumps(sources []document.DataSource) (text string) {
 	for _, s := range sources {
 		switch {
 		case s.Dump == nil || s.LeftOut != "":
@@ -253,21 +253,21 @@ func dumpWords(sources []document.DataSource) (text string) {
 	return text
 }
 
-// incrementalWords returns the description of a step that stores sources incrementally with restic.
-func (p *Data) incrementalWords(n *cluster.Need, sources []document.DataSource) string {
+// describeIncrementalStep returns the description of a step that stores sources incrementally with restic.
+func (p *Data) describeIncrementalStep(n *cluster.Need, sources []document.DataSource) string {
 	text := fmt.Sprintf("Reads %s, and stores what has changed since the last backup in %q, with restic", sourceNames(sources), n.Block.Repository)
 	if n.Block.Direct {
 		text += ". The hosts write to the storage themselves"
 	}
-	if bytes := p.bytesOfFormat3(n, sources); bytes > 0 {
+	if bytes := p.bytesInLegacyResticLayout(n, sources); bytes > 0 {
 		text += fmt.Sprintf(". The last backup has a restic repository for each source, and this one begins one for each node: it uploads all data once more (%s)", words.Size(bytes))
 	}
 	return text
 }
 
-// bytesOfFormat3 returns the total size of those of sources that the block's newest backup stores in format 3, with one
+// bytesInLegacyResticLayout returns the total size of those of sources that the block's newest backup stores in format 3, with one
 // restic repository per source. The next backup uploads that data again.
-func (p *Data) bytesOfFormat3(n *cluster.Need, sources []document.DataSource) (bytes int64) {
+func (p *Data) bytesInLegacyResticLayout(n *cluster.Need, sources []document.DataSource) (bytes int64) {
 	r := p.Cluster.Observed.Repository(n.Block.Repository)
 	if r == nil {
 		return 0
@@ -293,9 +293,9 @@ func (p *Data) hasHealthCheck(node, name string) bool {
 	return slices.ContainsFunc(n.Host.Storage.Containers, func(c state.LocalContainer) bool { return c.Name == name && c.HealthCheck })
 }
 
-// filesPauseHazard adds hazards for the services and containers that step s may pause to get a consistent copy of their
+// warnOfPausedContainers adds hazards for the services and containers that step s may pause to get a consistent copy of their
 // files.
-func (p *Data) filesPauseHazard(s document.Step) {
+func (p *Data) warnOfPausedContainers(s document.Step) {
 	var users, routed []string
 	limit := 0
 	for _, d := range s.Data.Sources {
@@ -322,9 +322,9 @@ func (p *Data) filesPauseHazard(s document.Step) {
 	}
 }
 
-// leftOutHazards adds hazards for the incremental sources that step s leaves out. It adds one per cause, because a
+// warnOfOmittedSources adds hazards for the incremental sources that step s leaves out. It adds one per cause, because a
 // missing restic affects many sources.
-func (p *Data) leftOutHazards(s document.Step) {
+func (p *Data) warnOfOmittedSources(s document.Step) {
 	left := lists.Filter(s.Data.Sources, func(d document.DataSource) bool { return d.Incremental && d.LeftOut != "" })
 	for _, group := range words.Alike(left, func(d document.DataSource) string { return d.LeftOut }) {
 		node := group[0].Node
@@ -336,16 +336,16 @@ func (p *Data) leftOutHazards(s document.Step) {
 	}
 }
 
-// projectHazards adds a hazard for each node with Compose projects that refer to files whose paths can't be determined.
+// warnOfUnresolvedComposeFiles adds a hazard for each node with Compose projects that refer to files whose paths can't be determined.
 // Projects whose directory is backed up are skipped.
-func (p *Data) projectHazards() {
+func (p *Data) warnOfUnresolvedComposeFiles() {
 	for _, n := range p.Cluster.Membership.Nodes {
 		if n.Host.Storage == nil {
 			continue
 		}
 		var gaps []string
 		for _, c := range n.Host.Storage.Containers {
-			if len(c.ProjectGaps) > 0 && p.isStored(n, c) && !p.storesDirectory(n, c.ProjectDirectory) {
+			if len(c.ProjectGaps) > 0 && p.isContainerBackedUp(n, c) && !p.isDirectoryBackedUp(n, c.ProjectDirectory) {
 				gaps = lists.AppendNew(gaps, c.ProjectGaps...)
 			}
 		}
@@ -357,7 +357,7 @@ func (p *Data) projectHazards() {
 	}
 }
 
-func (p *Data) isStored(n *cluster.Node, c state.LocalContainer) bool {
+func (p *Data) isContainerBackedUp(n *cluster.Node, c state.LocalContainer) bool {
 	if !c.IsStandalone() || c.Excluded {
 		return false
 	}
@@ -366,7 +366,7 @@ func (p *Data) isStored(n *cluster.Node, c state.LocalContainer) bool {
 	})
 }
 
-func (p *Data) storesDirectory(n *cluster.Node, dir string) bool {
+func (p *Data) isDirectoryBackedUp(n *cluster.Node, dir string) bool {
 	return slices.ContainsFunc(p.Cluster.Sources.All, func(s *cluster.Source) bool {
 		return s.Kind == state.DataDirectory && s.Node == n.Declared.Name && state.Within(dir, s.Path)
 	})

@@ -217,7 +217,7 @@ func (p *Planner) stuck(n *cluster.Node, r state.HostRun, why string, because cl
 func (p *Planner) verifyLeft(l leftover) {
 	l.need.Met = true
 	s := p.left(document.Verify, l.run, verifyTimeout, fmt.Sprintf("%s. Run %s was interrupted, but its copy on %s (%s) is complete, so no manager is stopped again. %s",
-		p.dueWords(l.need), l.run.ID, l.Declared.Name, words.Time(stoppedAt(l.Node, l.run)), p.verifyReason(l.need)))
+		p.describeWhyDue(l.need), l.run.ID, l.Declared.Name, words.Time(stoppedAt(l.Node, l.run)), p.describeVerifyStep(l.need)))
 	s.Repository = l.need.Block.Repository // the first of copies that can be used
 	p.Add(l.Node, s)
 }
@@ -228,7 +228,7 @@ func (p *Planner) cleanUp(l leftover) {
 	if l.run.CopyIntact && l.need != nil && l.need.Repo == nil {
 		return // the repository can't be looked at: the copy may be all there is
 	}
-	if l.run.CopyIntact && l.need != nil && mayLack(l.need, l.run.ID) {
+	if l.run.CopyIntact && l.need != nil && mayStillNeedLocalCopy(l.need, l.run.ID) {
 		return // it serves where the backup that can't be looked at is none
 	}
 	if l.run.CopyIntact && l.need != nil && l.need.Due && p.CannotSign(l.run.Repository) != "" {

@@ -57,9 +57,9 @@ func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks, r *
 // NeededByMove is the reason that a plan gives for a backup which a move to new hosts requires.
 const NeededByMove = "the move needs it"
 
-// FindNeeds sets p.Needs to the state of each backup block, including whether a backup is due or requested. move is the
+// FindDueBackups sets p.Needs to the state of each backup block, including whether a backup is due or requested. move is the
 // move whose data is copied ahead from a new backup, or nil.
-func (p *Planner) FindNeeds(move *cluster.Move) {
+func (p *Planner) FindDueBackups(move *cluster.Move) {
 	isForMove := func(block string) bool { return move != nil && move.Block == block }
 	p.Needs = p.Cluster.DueBackups.Needs(p.In.Now, func(block string) bool {
 		return p.In.Backup && !slices.Contains(p.In.Made, block) || isForMove(block)
@@ -75,9 +75,9 @@ func (p *Planner) FindNeeds(move *cluster.Move) {
 	p.limitToApplications()
 }
 
-// JudgeNeeds adds an unmet goal for each backup block whose state can't be determined, whose newest backup is suspect,
+// ReportBlockedBackups adds an unmet goal for each backup block whose state can't be determined, whose newest backup is suspect,
 // or whose due backup can't be stored.
-func (p *Planner) JudgeNeeds() {
+func (p *Planner) ReportBlockedBackups() {
 	for _, n := range p.Wanted() {
 		if n.Repo == nil {
 			p.UnmetNeed(n, cluster.UnmetForUnusableRepository(p.Cluster.Observed, n))
@@ -88,17 +88,17 @@ func (p *Planner) JudgeNeeds() {
 		case p.In.AsOf != "":
 			n.Due = false // A past view of the repository can't show whether a backup is due now.
 		case n.Unsure != nil:
-			p.UnmetNeed(n, UnsureNeed(n))
+			p.UnmetNeed(n, UnmetForUnreadableBackup(n))
 		case n.Suspect != nil:
-			p.UnmetNeed(n, suspectNeed(n))
+			p.UnmetNeed(n, unmetForSuspectBackup(n))
 		case n.Due:
 			p.MayStore(n)
 		}
 	}
 }
 
-// PlanDue adds the steps of the backups that are due, unless the plan has a recovery.
-func (p *Planner) PlanDue() {
+// PlanDueBackups adds the steps of the backups that are due, unless the plan has a recovery.
+func (p *Planner) PlanDueBackups() {
 	for _, n := range p.Wanted() {
 		isWaiting := n.Due && !n.Met && !n.Unmet
 		if isWaiting && p.Plan.Recovery == nil {
@@ -113,11 +113,11 @@ func (p *Planner) PruneOnly() {
 	p.Repositories.pruneAlone()
 }
 
-// ReportWaiting adds an unmet goal for each due backup that must wait until the swarm has a leader, or until nodes have
+// ReportBackupsWaitingForSwarm adds an unmet goal for each due backup that must wait until the swarm has a leader, or until nodes have
 // rejoined.
-func (p *Planner) ReportWaiting() {
+func (p *Planner) ReportBackupsWaitingForSwarm() {
 	if p.Cluster.Quorum.IsSwarmUsable() {
-		p.afterRecovery(p.Wanted())
+		p.reportBackupsWaitingForNodes(p.Wanted())
 		return
 	}
 	for _, n := range p.Wanted() {
@@ -138,7 +138,7 @@ func (p *Planner) ReportWaiting() {
 
 // PlanAfterRecovery ends a recovery with a backup of the new cluster, because no backup from before the recovery counts
 // for that cluster. It copies the last manager that rejoined with its own node ID, which is a follower. If there is no
-// such manager, FollowRecovery plans the backup.
+// such manager, DeferBackupsUntilAfterRecovery plans the backup.
 func (p *Planner) PlanAfterRecovery() {
 	r := p.Plan.Recovery
 	if !r.MakesCluster() || p.In.NoLock {
@@ -162,12 +162,12 @@ func (p *Planner) PlanAfterRecovery() {
 			continue
 		}
 		n.Due, n.Reason = true, "the new cluster has no backup yet"
-		if u := p.signNeeded(n); u != nil {
+		if u := p.unmetIfCannotSign(n); u != nil {
 			p.UnmetNeed(n, *u)
 			continue
 		}
 		if n.Block.Applications != nil && !p.recovery.BringsApplications && p.finder.NewestUsable(p.finder.ProtectsApplications) != nil {
-			continue // The next plan restores the applications, and ReportWaiting tells the operator to run it.
+			continue // The next plan restores the applications, and ReportBackupsWaitingForSwarm tells the operator to run it.
 		}
 		if n.Block.Applications != nil {
 			n.Due = false
@@ -182,14 +182,14 @@ func (p *Planner) PlanAfterRecovery() {
 			continue
 		}
 		n.Met = true
-		p.backupSteps(n, choice{&cluster.Voter{ID: from.Host.SwarmDir.NodeID, Node: from},
+		p.addSwarmStateSteps(n, choice{&cluster.Voter{ID: from.Host.SwarmDir.NodeID, Node: from},
 			fmt.Sprintf("%s was picked: a follower that is back", from.Declared.Name)})
 	}
 }
 
-// RecheckData marks a backup as due if data that could not be read earlier is readable after the plan has brought nodes
+// MarkDueIfDataNowReadable marks a backup as due if data that could not be read earlier is readable after the plan has brought nodes
 // back.
-func (p *Planner) RecheckData() {
+func (p *Planner) MarkDueIfDataNowReadable() {
 	if p.Plan.Recovery != nil {
 		return // No manager is stopped during a recovery.
 	}
@@ -204,8 +204,8 @@ func (p *Planner) RecheckData() {
 	}
 }
 
-// ReportLateData adds an unmet goal for each source that has no recent backup and that this plan does not back up.
-func (p *Planner) ReportLateData() {
+// ReportStaleSources adds an unmet goal for each source that has no recent backup and that this plan does not back up.
+func (p *Planner) ReportStaleSources() {
 	if !p.Cluster.Quorum.IsSwarmUsable() || p.Plan.Recovery != nil || p.IsBusy() {
 		return
 	}
@@ -223,10 +223,10 @@ func (p *Planner) ReportLateData() {
 			case isUnread && p.Cluster.Sources.ResticLack(s.Source).Exists():
 				withoutRestic = append(withoutRestic, s)
 			case isUnread || s.Elsewhere != "":
-				p.Unmet(p.lateSource(n, s))
+				p.Unmet(p.unmetForStaleSource(n, s))
 			}
 		}
-		p.lateForRestic(n, withoutRestic)
+		p.reportMissingRestic(n, withoutRestic)
 	}
 }
 
@@ -235,7 +235,7 @@ func (p *Planner) ReportLateData() {
 func (p *Planner) limitToApplications() {
 	for _, n := range p.Wanted() {
 		if n.Asked && len(p.In.Quick) > 0 {
-			p.makeQuick(n)
+			p.convertToQuickBackup(n)
 		} else if unmatched := p.Cluster.Sources.UnmatchedPatterns(n.Block.Included(), nil); len(unmatched) > 0 {
 			p.Hazard(diag.IncludeUnmatched, 0, "", "Backup %q includes %s, but there is no such application", n.Block.Name, words.List(unmatched))
 		}

@@ -19,12 +19,12 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// recentBackup is the maximum age at which a backup proves, without any other record, that its block was in use.
-const recentBackup = 48 * time.Hour
+// recentBackupMaxAge is the maximum age at which a backup proves, without any other record, that its block was in use.
+const recentBackupMaxAge = 48 * time.Hour
 
-// ProtectionChanges sets Plan.Protection to the changes that the configuration makes to the backup settings, with those
+// RecordSettingChanges sets Plan.Protection to the changes that the configuration makes to the backup settings, with those
 // that reduce protection first. It does nothing for a plan that applies only a part of the configuration.
-func (p *Protection) ProtectionChanges() {
+func (p *Protection) RecordSettingChanges() {
 	in := p.In
 	isLimited := p.Partial() || in.Prune || in.Restore != "" || in.Move.Stage != "" || len(in.Schedules)+len(in.Quick) > 0
 	if isLimited || p.Cluster.Membership.Identity.Problem != nil {
@@ -33,7 +33,7 @@ func (p *Protection) ProtectionChanges() {
 	var changes []document.ProtectionChange
 	for _, name := range p.removedBlocks() {
 		changes = append(changes, document.ProtectionChange{Backup: name, Setting: "backup block", Old: []string{"declared"}, Less: true, Effect: "Its backups end."})
-		changes = append(changes, p.leavingSources(&schema.Backup{Name: name}, false)...)
+		changes = append(changes, p.changeForDroppedSources(&schema.Backup{Name: name}, false)...)
 	}
 	for i := range in.Config.Backups {
 		b := &in.Config.Backups[i]
@@ -66,9 +66,9 @@ func (p *Protection) removedBlocks() []string {
 	names := slices.Collect(maps.Keys(schedules))
 	if applied := p.In.State.AppliedProtection(); applied != nil {
 		names = append(names, lists.Map(applied.Blocks, func(b state.Protection) string { return b.Backup })...)
-	} else if p.comparesManifests() {
+	} else if p.mayInferSettingsFromManifests() {
 		for name, b := range p.newestBackups("") {
-			if b.SwarmID == p.Plan.SwarmID && p.In.Now.Sub(b.TakenAt) < recentBackup {
+			if b.SwarmID == p.Plan.SwarmID && p.In.Now.Sub(b.TakenAt) < recentBackupMaxAge {
 				names = append(names, name)
 			}
 		}
@@ -76,9 +76,9 @@ func (p *Protection) removedBlocks() []string {
 	return lists.Filter(lists.Set(names), func(name string) bool { return p.In.Config.Backup(name) == nil })
 }
 
-// comparesManifests reports whether the applied settings may be inferred from backup manifests if no apply has recorded
+// mayInferSettingsFromManifests reports whether the applied settings may be inferred from backup manifests if no apply has recorded
 // them. It is false in a recovery, whose configuration is often improvised.
-func (p *Protection) comparesManifests() bool {
+func (p *Protection) mayInferSettingsFromManifests() bool {
 	return p.Plan.Recovery == nil && p.Cluster.Quorum.IsSwarmUsable()
 }
 
@@ -89,10 +89,10 @@ func (p *Protection) newestBackups(repository string) map[string]*state.Backup {
 	return applications.NewestBackups(p.Plan.Cluster, lists.Filter(p.In.State.OwnRepositories(), isSearched))
 }
 
-// protectionInForce returns the currently applied settings of block b. It takes them from the installed schedule, else
+// appliedSettings returns the currently applied settings of block b. It takes them from the installed schedule, else
 // from the last apply, else from the manifests, in which case isOfManifests is set. For a new block, it returns only
 // who can read the other blocks' backups.
-func (p *Protection) protectionInForce(b *schema.Backup) (old state.Protection, isOfManifests bool) {
+func (p *Protection) appliedSettings(b *schema.Backup) (old state.Protection, isOfManifests bool) {
 	schedules, nodes := p.installedSchedules()
 	var recorded []state.Protection
 	for _, s := range schedules {
@@ -105,7 +105,7 @@ func (p *Protection) protectionInForce(b *schema.Backup) (old state.Protection, 
 		recorded = append(recorded, applied.Blocks...)
 	}
 	known := lists.Pointer(recorded, func(o *state.Protection) bool { return o.Backup == b.Name })
-	if known == nil && applied == nil && p.comparesManifests() {
+	if known == nil && applied == nil && p.mayInferSettingsFromManifests() {
 		known = protection.OfManifests(p.In.Config, b, func(repository string) *state.Backup { return p.newestBackups(repository)[b.Name] })
 		isOfManifests = known != nil
 	}
@@ -124,15 +124,15 @@ func (p *Protection) protectionInForce(b *schema.Backup) (old state.Protection, 
 
 // blockChanges returns how the settings of the declared block b differ from the applied ones. n may be nil.
 func (p *Protection) blockChanges(b *schema.Backup, n *cluster.Need) []document.ProtectionChange {
-	old, isOfManifests := p.protectionInForce(b)
+	old, isOfManifests := p.appliedSettings(b)
 	changes := protection.Compare(&old, p.In.Config, b)
 	findsLess := func(c document.ProtectionChange) bool {
 		return c.Less && slices.Contains([]string{protection.Applications, protection.Exclude, protection.Images, protection.Containers}, c.Setting)
 	}
 	if isOfManifests || slices.ContainsFunc(changes, findsLess) {
-		changes = append(p.leavingSources(b, isOfManifests), changes...)
+		changes = append(p.changeForDroppedSources(b, isOfManifests), changes...)
 	}
-	changes = append(p.sourcesOfUndeclared(b), changes...)
+	changes = append(p.changeForUndeclaredNodes(b), changes...)
 	isKeep := func(c *document.ProtectionChange) bool { return c.Setting == protection.Keep }
 	if c := lists.Pointer(changes, isKeep); c != nil {
 		p.countDeletions(c, n)
@@ -141,14 +141,14 @@ func (p *Protection) blockChanges(b *schema.Backup, n *cluster.Need) []document.
 		return changes
 	}
 	keep := document.ProtectionChange{Backup: b.Name, Setting: protection.Keep, OldUnknown: true, New: protection.Of(p.In.Config, b).Setting(protection.Keep).Values}
-	keep.Less = p.countDeletions(&keep, n) > usualDeletions
+	keep.Less = p.countDeletions(&keep, n) > deletionsUnderUnchangedRules
 	return append(changes, keep, document.ProtectionChange{Backup: b.Name, Setting: "other settings", OldUnknown: true, New: []string{"as configured"},
 		Effect: "No apply has recorded them yet, and a backup shows only its sources and recipients."})
 }
 
-// usualDeletions is the number of backups that may be due for deletion although the keep rules are unchanged, because
+// deletionsUnderUnchangedRules is the number of backups that may be due for deletion although the keep rules are unchanged, because
 // one was still in use at the last pruning.
-const usualDeletions = 1
+const deletionsUnderUnchangedRules = 1
 
 // countDeletions records in c, a change of the keep rules, how many backups will be deleted once no saved plan refers
 // to them. It returns the largest net loss in one repository, after subtracting the backups that the plan adds. n may
@@ -177,9 +177,9 @@ func (p *Protection) countDeletions(c *document.ProtectionChange, n *cluster.Nee
 	return most
 }
 
-// leavingSources returns one change that lists the sources and containers which are in the newest backup of block b,
+// changeForDroppedSources returns one change that lists the sources and containers which are in the newest backup of block b,
 // but which b no longer covers. It returns nil if there are none.
-func (p *Protection) leavingSources(b *schema.Backup, isOfManifests bool) []document.ProtectionChange {
+func (p *Protection) changeForDroppedSources(b *schema.Backup, isOfManifests bool) []document.ProtectionChange {
 	newest := p.newestBackups("")[b.Name]
 	if newest == nil {
 		return nil
@@ -212,9 +212,9 @@ func (p *Protection) leavingSources(b *schema.Backup, isOfManifests bool) []docu
 	return []document.ProtectionChange{{Backup: b.Name, Setting: "sources", Old: lists.Set(ids), New: []string{"left out"}, Less: true}}
 }
 
-// sourcesOfUndeclared returns one change that lists the sources in the newest backup of block b whose nodes are still
+// changeForUndeclaredNodes returns one change that lists the sources in the newest backup of block b whose nodes are still
 // up, but no longer have a node block. It returns nil if there are none.
-func (p *Protection) sourcesOfUndeclared(b *schema.Backup) []document.ProtectionChange {
+func (p *Protection) changeForUndeclaredNodes(b *schema.Backup) []document.ProtectionChange {
 	var ids, nodes []string
 	isUndeclared := func(nodeID string) bool {
 		entry := p.Cluster.Membership.EntryByID(nodeID)
@@ -239,9 +239,9 @@ func (p *Protection) sourcesOfUndeclared(b *schema.Backup) []document.Protection
 		Effect: "No node block declares " + words.List(nodes) + " any more."}}
 }
 
-// ProtectionSummary returns the end of the plan's summary, which names the settings that reduce protection. It returns
+// ReducedProtectionSummary returns the end of the plan's summary, which names the settings that reduce protection. It returns
 // "" if there are none.
-func (p *Protection) ProtectionSummary() string {
+func (p *Protection) ReducedProtectionSummary() string {
 	if !p.Plan.LessensProtection() {
 		return ""
 	}

@@ -26,14 +26,16 @@ type Container struct {
 	Node *cluster.Node         // Node is the node on which the container belongs now.
 }
 
-// namesake returns the container of the same name that exists on the node now. It returns nil if there is none, or if
+// existingContainer returns the container of the same name that exists on the node now. It returns nil if there is none, or if
 // the node's containers were not observed.
-func (c Container) namesake() *state.LocalContainer {
+func (c Container) existingContainer() *state.LocalContainer {
 	return c.Node.Host.Storage.Container(c.Held.Name)
 }
 
 // IsThere reports whether the node still has the container that was backed up, and not merely one of the same name.
-func (c Container) IsThere() bool { return c.namesake() != nil && c.namesake().Origin == c.Held.Origin }
+func (c Container) IsThere() bool {
+	return c.existingContainer() != nil && c.existingContainer().Origin == c.Held.Origin
+}
 
 func (c Container) isOnNewMachine() bool {
 	return c.Held.Machine != state.MachineMark(c.Node.Host.MachineID)
@@ -45,47 +47,49 @@ func (c Container) IsLost() bool {
 	if c.isOnNewMachine() {
 		return true
 	}
-	return c.Node.Fresh() && (c.namesake() == nil || c.IsThere())
+	return c.Node.Fresh() && (c.existingContainer() == nil || c.IsThere())
 }
 
-// uses reports whether the container needs held, a source of the same backup that is restored to place.
-func (c Container) uses(held state.BackupData, place *cluster.Source) bool {
+// usesSource reports whether the container needs held, a source of the same backup that is restored to place.
+func (c Container) usesSource(held state.BackupData, place *cluster.Source) bool {
 	isHere := held.Shared || place.Node == c.Node.Declared.Name
 	if !isHere || held.Image != nil {
 		return false
 	}
-	return slices.Contains(held.Containers, c.Held.Name) || mounts(c.Held.Mounts, place)
+	return slices.Contains(held.Containers, c.Held.Name) || anyMountUses(c.Held.Mounts, place)
 }
 
-// mounts reports whether any of the mounts refers to the volume or directory place.
-func mounts(list []state.DataMount, place *cluster.Source) bool {
+// anyMountUses reports whether any of the mounts refers to the volume or directory place.
+func anyMountUses(list []state.DataMount, place *cluster.Source) bool {
 	return Uses(&state.Application{Mounts: list}, place)
 }
 
 // ChooseContainers adds to r the wanted containers, the containers of the interrupted restores that r takes over, and
 // the missing data and images that all these containers need. It returns a fault for each container that can't be
 // restored, and an unmet goal if the whole restore must be refused.
-func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (lacks []state.Fault, u *cluster.Unmet) {
+func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (faults []state.Fault, u *cluster.Unmet) {
 	b := r.From.Backup
 	for _, held := range b.Containers {
 		c := Container{Held: held, Node: p.Cluster.Membership.Successor(held.Node, held.NodeID)}
-		isSettled := func() bool { return r.Purpose != Recovery && c.IsThere() && (c.namesake().Running || !held.Running) }
-		isOwed := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(o *cluster.PendingRestore) bool {
+		isSettled := func() bool {
+			return r.Purpose != Recovery && c.IsThere() && (c.existingContainer().Running || !held.Running)
+		}
+		isTakenOver := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(o *cluster.PendingRestore) bool {
 			isTaken := slices.Contains(r.InPlaceOf, o.ID) || slices.Contains(r.TakesOver[o.ID], held.ID())
 			return isTaken && slices.Contains(o.Sources, held.ID())
 		})
-		leaveOut := func(text string) { lacks = append(lacks, state.NotRestored(text, held.ID())) }
+		leaveOut := func(text string) { faults = append(faults, state.NotRestored(text, held.ID())) }
 		isContinued := r.Purpose == Continuation && cluster.IsRestorePending(p.Cluster.Observed, held.ID())
 		isAskedFor := p.NamesPart(held.ID()) || r.Purpose == Recovery && p.WantsPart(held.ID())
 		switch {
 		case state.NamedBy(p.In.Exclude, held.ID()):
-		case !isInReach(c.Node):
-			if isAskedFor || isOwed || isContinued {
+		case !isReachable(c.Node):
+			if isAskedFor || isTakenOver || isContinued {
 				leaveOut(fmt.Sprintf("Container %s is not restored: %s can't be reached, or no node replaces it. Once that is fixed: requeen apply -restore=%s -only=%s.",
 					held.Name, held.Node, b.ID, held.ID()))
 			}
-		case !wanted(c) && !isOwed || isSettled():
-		case r.Purpose != Recovery && p.awaitsData(r, c):
+		case !wanted(c) && !isTakenOver || isSettled():
+		case r.Purpose != Recovery && p.waitsForInterruptedRestore(r, c):
 			if wanted(c) {
 				leaveOut(fmt.Sprintf("Container %s is not restored: an interrupted restore has still to bring its data. To finish that: requeen apply.", held.Name))
 			}
@@ -100,18 +104,18 @@ func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (
 		}
 	}
 	if r.Purpose == Recovery || len(r.Containers) == 0 { // A recovery already restores all missing data and images.
-		return lacks, nil
+		return faults, nil
 	}
-	return lacks, cmp.Or(p.addNeeds(r), p.strandedGuest(r))
+	return faults, cmp.Or(p.addMissingDataAndImages(r), p.sharedNetworkRefusal(r))
 }
 
-// strandedGuest returns a refusal if r replaces a container whose network namespace is used by another running
+// sharedNetworkRefusal returns a refusal if r replaces a container whose network namespace is used by another running
 // container, unless r recreates that other container too. Otherwise it returns nil.
-func (p *Containers) strandedGuest(r *Restore) *cluster.Unmet {
-	for _, c := range lists.Filter(r.Containers, func(c Container) bool { return c.namesake() != nil && !c.IsThere() }) {
+func (p *Containers) sharedNetworkRefusal(r *Restore) *cluster.Unmet {
+	for _, c := range lists.Filter(r.Containers, func(c Container) bool { return c.existingContainer() != nil && !c.IsThere() }) {
 		for _, o := range c.Node.Host.Storage.Containers {
 			isMadeAgain := slices.ContainsFunc(r.Containers, func(g Container) bool { return g.Node == c.Node && g.Held.Name == o.Name && !g.IsThere() })
-			isGuest := o.GuestOf != "" && (o.GuestOf == c.namesake().ID || o.GuestOf == c.Held.Name)
+			isGuest := o.GuestOf != "" && (o.GuestOf == c.existingContainer().ID || o.GuestOf == c.Held.Name)
 			isUp := o.Running || o.Restarting
 			if isGuest && isUp && !isMadeAgain {
 				return &cluster.Unmet{Code: diag.SharedPart, About: cluster.Goal{Value: "bring container " + c.Held.Name + " back"},
@@ -137,26 +141,26 @@ func (p *Containers) CoversContainer(b *state.Backup, c state.BackupContainer) b
 func (p *Containers) AwayNodes(b *state.Backup, ids []string) (names []string) {
 	for _, held := range b.Containers {
 		n := p.Cluster.Membership.Successor(held.Node, held.NodeID)
-		if n != nil && !isInReach(n) && slices.Contains(ids, held.ID()) {
+		if n != nil && !isReachable(n) && slices.Contains(ids, held.ID()) {
 			names = lists.AppendNew(names, n.Declared.Name)
 		}
 	}
 	return names
 }
 
-// awaitsData reports whether container c uses data that an interrupted restore has yet to restore, and that r does not
+// waitsForInterruptedRestore reports whether container c uses data that an interrupted restore has yet to restore, and that r does not
 // include.
-func (p *Containers) awaitsData(r *Restore, c Container) bool {
+func (p *Containers) waitsForInterruptedRestore(r *Restore, c Container) bool {
 	return slices.ContainsFunc(r.From.Backup.Data, func(held state.BackupData) bool {
 		if !cluster.IsRestorePending(p.Cluster.Observed, held.ID()) {
 			return false
 		}
-		if brings(r.List, held.ID()) || state.NamedBy(p.In.Exclude, held.ID()) {
+		if includesSource(r.List, held.ID()) || state.NamedBy(p.In.Exclude, held.ID()) {
 			return false
 		}
 		place, _ := p.Cluster.Locator.PlaceOf(r.From.Backup, held)
 		isBack := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(o *cluster.PendingRestore) bool { return p.places.IsBack(o.ID, held.ID()) })
-		return !isBack && c.uses(held, place)
+		return !isBack && c.usesSource(held, place)
 	})
 }
 
@@ -166,21 +170,21 @@ func (p *Places) IsBack(restore, source string) bool {
 	return was != nil && was.Phase == state.RestoreDone
 }
 
-// addNeeds adds to r the missing data and images that its containers use, so that they do not start without them. It
+// addMissingDataAndImages adds to r the missing data and images that its containers use, so that they do not start without them. It
 // returns a refusal if that data can't be restored.
-func (p *Containers) addNeeds(r *Restore) *cluster.Unmet {
+func (p *Containers) addMissingDataAndImages(r *Restore) *cluster.Unmet {
 	b := r.From.Backup
 	gone, u := p.places.Restorable(r.From, func(id string) bool {
 		held := *b.Source(id)
 		place, _ := p.Cluster.Locator.PlaceOf(b, held)
 		// A path that was not observed on its host counts as missing. That is safe, because existing data is not
 		// replaced.
-		isNeeded := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.uses(held, place) && c.Node.Has(place, held) != state.Present })
+		isNeeded := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.usesSource(held, place) && c.Node.Has(place, held) != state.Present })
 		isOnOtherNodes := held.Shared && p.Cluster.Locator.Presence(b, held) == state.Present
 		if !isNeeded || isOnOtherNodes {
 			return false
 		}
-		return !brings(r.List, id) && !state.NamedBy(p.In.Exclude, id)
+		return !includesSource(r.List, id) && !state.NamedBy(p.In.Exclude, id)
 	})
 	for i := range gone {
 		gone[i].Fills = true
@@ -198,32 +202,32 @@ func (p *Containers) addNeeds(r *Restore) *cluster.Unmet {
 	return u
 }
 
-// containerNodes returns the reachable nodes that get a container of backup b which uses the image reference.
-func (p *Images) containerNodes(b *state.Backup, reference string) (list []*cluster.Node) {
+// nodesOfContainersUsing returns the reachable nodes that get a container of backup b which uses the image reference.
+func (p *Images) nodesOfContainersUsing(b *state.Backup, reference string) (list []*cluster.Node) {
 	for _, held := range b.Containers {
-		if n := p.Cluster.Membership.Successor(held.Node, held.NodeID); held.Image == reference && isInReach(n) {
+		if n := p.Cluster.Membership.Successor(held.Node, held.NodeID); held.Image == reference && isReachable(n) {
 			list = lists.AppendNew(list, n)
 		}
 	}
 	return list
 }
 
-// containersInTheWay returns, by node, the standalone containers that must be stopped during r and started afterwards,
+// containersToStop returns, by node, the standalone containers that must be stopped during r and started afterwards,
 // mainly because they mount data that r restores.
-func (p *Planner) containersInTheWay(r Restore) map[*cluster.Node][]document.ContainerWork {
+func (p *Planner) containersToStop(r Restore) map[*cluster.Node][]document.ContainerWork {
 	byNode := map[*cluster.Node][]document.ContainerWork{}
 	for _, n := range p.Cluster.Membership.Nodes {
-		isInTheWay := func(list []state.DataMount) bool {
+		usesRestoredData := func(list []state.DataMount) bool {
 			return slices.ContainsFunc(r.List, func(d Restored) bool {
 				if p.Places.IsBack(r.ID, d.Held.ID()) || d.IsDump() {
 					return false
 				}
-				return (d.Node == n || d.Held.Shared) && mounts(list, &d.Place)
+				return (d.Node == n || d.Held.Shared) && anyMountUses(list, &d.Place)
 			})
 		}
 		if n.Host.Storage == nil { // The node's Docker daemon does not answer until the swarm is recovered.
 			for _, c := range r.Containers {
-				if c.Node == n && !c.isOnNewMachine() && isInTheWay(c.Held.Mounts) {
+				if c.Node == n && !c.isOnNewMachine() && usesRestoredData(c.Held.Mounts) {
 					byNode[n] = append(byNode[n], document.ContainerWork{Name: c.Held.Name})
 				}
 			}
@@ -231,11 +235,11 @@ func (p *Planner) containersInTheWay(r Restore) map[*cluster.Node][]document.Con
 		}
 		for _, o := range n.Host.Storage.Containers {
 			losesNetwork := slices.ContainsFunc(n.Host.Storage.Containers, func(owner state.LocalContainer) bool {
-				return o.GuestOf != "" && (o.GuestOf == owner.ID || o.GuestOf == owner.Name) && isInTheWay(owner.Mounts)
+				return o.GuestOf != "" && (o.GuestOf == owner.ID || o.GuestOf == owner.Name) && usesRestoredData(owner.Mounts)
 			})
-			mustStop := isInTheWay(o.Mounts) || losesNetwork || slices.Contains(r.Stopped, state.ContainerID(o.Name, n.Declared.Name))
+			mustStop := usesRestoredData(o.Mounts) || losesNetwork || slices.Contains(r.Stopped, state.ContainerID(o.Name, n.Declared.Name))
 			isUp := o.IsStandalone() && (o.Running || o.Restarting)
-			if isUp && mustStop || p.Places.takesOverStopped(r, state.ContainerID(o.Name, n.Declared.Name)) {
+			if isUp && mustStop || p.Places.takesOverStoppedContainer(r, state.ContainerID(o.Name, n.Declared.Name)) {
 				byNode[n] = append(byNode[n], document.ContainerWork{Name: o.Name, Start: true})
 			}
 		}
@@ -243,29 +247,29 @@ func (p *Planner) containersInTheWay(r Restore) map[*cluster.Node][]document.Con
 	return byNode
 }
 
-func (p *Planner) stopContainersSteps(r Restore, byNode map[*cluster.Node][]document.ContainerWork) {
+func (p *Planner) addStopContainersSteps(r Restore, byNode map[*cluster.Node][]document.ContainerWork) {
 	which := "the containers outside the swarm that use the data"
 	if r.Purpose == Rollback {
 		which = "the applications' containers outside the swarm"
 	}
 	for _, n := range p.Cluster.Membership.Nodes {
 		if list := byNode[n]; len(list) > 0 {
-			id := p.Step(n, document.StopContainers, document.Interrupts, withholdTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
-				"Stops %s (%s). They start again once the data are back", which, words.List(namesOf(list)))
+			id := p.Step(n, document.StopContainers, document.Interrupts, stopWorkloadsTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
+				"Stops %s (%s). They start again once the data are back", which, words.List(containerNames(list)))
 			p.Plan.Steps[id-1].Containers = list
 		}
 	}
 }
 
-func namesOf(list []document.ContainerWork) []string {
+func containerNames(list []document.ContainerWork) []string {
 	return lists.Map(list, func(c document.ContainerWork) string { return c.Name })
 }
 
-// containerSteps plans the restore of the containers whose applications need none of the pending data. It returns the
+// addReadyContainerSteps plans the restore of the containers whose applications need none of the pending data. It returns the
 // other containers, which the caller must plan later.
-func (p *Planner) containerSteps(r Restore, containers []Container, pending []Restored) (later []Container) {
+func (p *Planner) addReadyContainerSteps(r Restore, containers []Container, pending []Restored) (later []Container) {
 	waits := func(c Container) bool {
-		return slices.ContainsFunc(pending, func(d Restored) bool { return c.Held.Guest || d.IsDump() || c.uses(d.Held, &d.Place) })
+		return slices.ContainsFunc(pending, func(d Restored) bool { return c.Held.Guest || d.IsDump() || c.usesSource(d.Held, &d.Place) })
 	}
 	var now []Container
 	for _, application := range words.Alike(containers, func(c Container) string { return c.Held.Application }) {
@@ -278,13 +282,13 @@ func (p *Planner) containerSteps(r Restore, containers []Container, pending []Re
 	for _, list := range words.Alike(now, func(c Container) string {
 		return c.Node.Declared.Name + " " + p.Places.Holder(r.From, c.Held.Earlier).Repository
 	}) {
-		p.containerStep(r, list)
+		p.addRestoreContainersStep(r, list)
 	}
 	return later
 }
 
-// containerStep adds one step that recreates or starts the containers in list. They must share a node and a repository.
-func (p *Planner) containerStep(r Restore, list []Container) {
+// addRestoreContainersStep adds one step that recreates or starts the containers in list. They must share a node and a repository.
+func (p *Planner) addRestoreContainersStep(r Restore, list []Container) {
 	var (
 		work                    []document.ContainerWork
 		made, replaced, stopped []string
@@ -294,9 +298,9 @@ func (p *Planner) containerStep(r Restore, list []Container) {
 			Backup: cmp.Or(c.Held.Earlier, r.From.Backup.ID), Volumes: p.renamedVolumes(r, c), LoadsImage: r.loadsImageOf(c)})
 		if !c.IsThere() {
 			made = append(made, c.Held.Name)
-			p.Images.goneImageHazard(r.From.Backup, c, work[len(work)-1])
+			p.Images.warnOfUnavailableContainerImage(r.From.Backup, c, work[len(work)-1])
 		}
-		if !c.IsThere() && c.namesake() != nil {
+		if !c.IsThere() && c.existingContainer() != nil {
 			replaced = append(replaced, c.Held.Name)
 		}
 		if !c.IsThere() && !c.Held.Running {
@@ -334,13 +338,13 @@ func (r Restore) loadsImageOf(c Container) bool {
 func (p *Planner) renamedVolumes(r Restore, c Container) map[string]string {
 	b, storage, names := r.From.Backup, c.Node.Host.Storage, map[string]string{}
 	for _, held := range lists.Filter(b.Data, func(d state.BackupData) bool { return d.Anonymous != "" }) {
-		if place, _ := p.Cluster.Locator.PlaceOf(b, held); c.uses(held, place) {
+		if place, _ := p.Cluster.Locator.PlaceOf(b, held); c.usesSource(held, place) {
 			names[held.Anonymous] = place.Volume
 			owner, target, _ := strings.Cut(state.SourceSubject(held.Name), ":")
 			mounts := lists.Find(b.Containers, func(o state.BackupContainer) bool { return o.Name == owner && o.Node == c.Held.Node }).Mounts
 			former := lists.Find(mounts, func(m state.DataMount) bool { return m.AnonymousAt == target }).Source
 			isSuperseded := storage != nil && storage.Volume(former) == nil && c.Node.Has(place, held) == state.Present
-			if brings(r.List, held.ID()) || isSuperseded {
+			if includesSource(r.List, held.ID()) || isSuperseded {
 				names[former] = place.Volume
 			}
 		}
@@ -360,15 +364,15 @@ func (p *Planner) awaitedContainers(r Restore) (list []document.ContainerAt) {
 			list = append(list, document.ContainerAt{Name: c.Held.Name, Node: c.Node.Declared.Name, Unhealthy: c.Held.Unhealthy})
 		}
 	}
-	stopped := p.containersInTheWay(r)
+	stopped := p.containersToStop(r)
 	for _, n := range p.Cluster.Membership.Nodes {
 		var earlier []string // These were stopped by an interrupted run, so their earlier health is unknown.
-		for _, id := range p.stoppedBefore(r) {
+		for _, id := range p.containersStoppedByInterruptedRun(r) {
 			if name, node := state.SplitContainerID(id); node == n.Declared.Name {
 				earlier = append(earlier, name)
 			}
 		}
-		for _, name := range lists.AppendNew(namesOf(stopped[n]), earlier...) {
+		for _, name := range lists.AppendNew(containerNames(stopped[n]), earlier...) {
 			isRestored := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.Node == n && c.Held.Name == name })
 			if o := n.Host.Storage.Container(name); !isRestored && o != nil {
 				list = append(list, document.ContainerAt{Name: name, Node: n.Declared.Name, Unhealthy: o.Unhealthy || slices.Contains(earlier, name)})

@@ -6,10 +6,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// hasDataOf reports whether the manifests show that the later copy of a source descends from the earlier copy. The
+// descendsFromCopy reports whether the manifests show that the later copy of a source descends from the earlier copy. The
 // later copy must have all database instances of the earlier one or, if there are none, four fifths of its sampled
 // files.
-func hasDataOf(later, earlier *state.BackupData) bool {
+func descendsFromCopy(later, earlier *state.BackupData) bool {
 	if len(earlier.Instances) > 0 {
 		isGone := func(i state.Instance) bool { return !slices.Contains(later.Instances, i) }
 		return !slices.ContainsFunc(earlier.Instances, isGone)

@@ -28,10 +28,10 @@ func DumpOf(d *schema.Dump) *state.Dump {
 // IsDump reports whether the source is a database dump, and not a volume or directory.
 func (d Restored) IsDump() bool { return d.Place.Dump != nil }
 
-// dumpNode returns the name of the node that stores the record of a dump's restore, and the safety dump of the replaced
+// nodeForDumpRestore returns the name of the node that stores the record of a dump's restore, and the safety dump of the replaced
 // data. It prefers the node on which an interrupted restore began, then the node of the database service, then any
 // reachable manager.
-func (p *Places) dumpNode(held state.BackupData, cfg *cluster.Source) string {
+func (p *Places) nodeForDumpRestore(held state.BackupData, cfg *cluster.Source) string {
 	candidates := slices.Concat([]*cluster.Node{p.Cluster.Membership.Node(cfg.Node), p.Cluster.Membership.Successor(held.Node, held.NodeID)}, p.Cluster.Membership.Managers())
 	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
 		hasBegun := func(n *cluster.Node) bool { return n.Host.Restore(r.ID, held.ID()) != nil }
@@ -52,43 +52,43 @@ func (p *Places) dumpNode(held state.BackupData, cfg *cluster.Source) string {
 // on a network share. Naming the source in -only generally overrides this.
 func (p *Places) IsRedundant(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
 	if held.Dump == nil || slices.Contains(p.In.Only, held.ID()) || cluster.IsRestorePending(p.Cluster.Observed, held.ID()) {
-		isUnwanted := isOnlyTheHosts(b, held) || p.wouldReplaceShare(b, held)
+		isUnwanted := isSystemDirWithoutAppData(b, held) || p.wouldReplaceShare(b, held)
 		return !p.IsSelectable(b, held) || isUnwanted && !slices.Contains(p.In.Only, held.ID())
 	}
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
 		served := cmp.Or(b.Source(d.ID()+"@"+d.AwayOn), &d) // Only the copy on which a server ran lists its database.
-		hasDatabase := !d.Missing && isCopied(held.Dump, served.Databases)
-		return hasDatabase && wanted(d.ID()) && !p.supersedes(b, held, d)
+		hasDatabase := !d.Missing && hasConsistentCopyOfServer(held.Dump, served.Databases)
+		return hasDatabase && wanted(d.ID()) && !p.dumpSupersedesFiles(b, held, d)
 	})
 }
 
-// supersedes reports whether dump is a good dump from a newer backup than the server's files, and that newer backup has
+// dumpSupersedesFiles reports whether dump is a good dump from a newer backup than the server's files, and that newer backup has
 // no intact copy of the files.
-func (p *Places) supersedes(b *state.Backup, dump, files state.BackupData) bool {
+func (p *Places) dumpSupersedesFiles(b *state.Backup, dump, files state.BackupData) bool {
 	if !IsNewer(b, dump, files) || dump.IsDoubtful() {
 		return false
 	}
 	return slices.ContainsFunc(p.Cluster.History.Manifests(), func(o state.Backup) bool {
 		isBroken := o.Grade(files.ID()) == state.GradeTorn || o.Grade(files.ID()) == state.GradeDamaged
-		return o.ID == dump.Earlier && o.CopyOf(files) == nil || o.ID == holderOf(b, dump).ID && isBroken
+		return o.ID == dump.Earlier && o.CopyOf(files) == nil || o.ID == backupStoring(b, dump).ID && isBroken
 	})
 }
 
 // IsNewer reports whether the source held comes from a newer backup than the source other. Both are listed in b, which
 // may borrow sources from other backups.
 func IsNewer(b *state.Backup, held, other state.BackupData) bool {
-	return holderOf(b, held).TakenAt.After(holderOf(b, other).TakenAt)
+	return backupStoring(b, held).TakenAt.After(backupStoring(b, other).TakenAt)
 }
 
-// isCopied reports whether copies includes a consistent file copy of the database server that the dump was taken from.
-func isCopied(dump *state.Dump, copies []state.Database) bool {
+// hasConsistentCopyOfServer reports whether copies includes a consistent file copy of the database server that the dump was taken from.
+func hasConsistentCopyOfServer(dump *state.Dump, copies []state.Database) bool {
 	return slices.ContainsFunc(copies, func(db state.Database) bool {
 		return database.Named(db.Kind).IsDumpedAs(dump.Kind) && db.Name == dump.Service && !db.IsFlawed()
 	})
 }
 
-// clientsOf returns the names of the services that stay stopped while the dump d is loaded.
-func clientsOf(d *schema.Dump, services []state.Application) (names []string) {
+// dumpClientServices returns the names of the services that stay stopped while the dump d is loaded.
+func dumpClientServices(d *schema.Dump, services []state.Application) (names []string) {
 	at := slices.IndexFunc(services, func(a state.Application) bool { return a.Name == d.Service })
 	for _, a := range services {
 		isOfStack := at >= 0 && a.Stack != "" && a.Stack == services[at].Stack
@@ -117,8 +117,8 @@ func (p *Places) dumpRefusal(b *state.Backup, d *schema.Dump) (reason, remedy st
 	return "", ""
 }
 
-func (p *Planner) restoreDumpStep(r Restore, d Restored) {
-	b := holderOf(r.From.Backup, d.Held)
+func (p *Planner) addRestoreDumpStep(r Restore, d Restored) {
+	b := backupStoring(r.From.Backup, d.Held)
 	dump := DumpOf(d.Place.Dump)
 	isLost := r.Purpose == Recovery && p.Cluster.Locator.DumpedFilesPresence(d.Held) == state.Absent
 	isNew := !r.Replace || d.Fills || isLost
@@ -140,10 +140,10 @@ func (p *Planner) restoreDumpStep(r Restore, d Restored) {
 	}
 	age := words.Span(p.In.Now.Sub(b.TakenAt))
 	id := p.Step(d.Node, document.RestoreVolume, risk, restoreDataTimeout, document.DataRestore{ID: r.ID, Backup: b.ID, Services: d.Place.Quiesce, Kind: d.Place.Kind, Name: d.Place.Name,
-		Dump: dump, ObjectSHA256: d.object.SHA256, Bytes: d.Held.Bytes, Files: d.Held.Files, Replace: r.Replace && !d.Fills, Gone: isNew},
+		Dump: dump, ObjectSHA256: d.archive.SHA256, Bytes: d.Held.Bytes, Files: d.Held.Files, Replace: r.Replace && !d.Fills, Gone: isNew},
 		"Feeds %s from backup %s (%s old, %s) to %s. %s", d.Held.ID(), b.ID, age, words.DecimalSize(d.Held.Bytes), how, current)
 	p.Plan.Steps[id-1].Repository = p.Places.Holder(r.From, d.Held.Earlier).Repository
-	p.gradeHazards(id, r, d.Held)
+	p.warnOfFlawedCopy(id, r, d.Held)
 	if !isNew {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataReplaced, Step: id, Node: d.Place.Node, Remedy: remedy,
 			Text: fmt.Sprintf("The current data of %s are replaced by the dump of %s ago (%s). %s.", dump.Service, age, words.Time(b.TakenAt), current)})
@@ -160,7 +160,7 @@ func (p *Planner) KeptDumpHazard(b *state.Backup, held state.BackupData) {
 // For a skipped dump whose server still has its files, it adds a hazard instead.
 func (p *Planner) LackingDumps(r Restore) (faults []state.Fault) {
 	b := r.From.Backup
-	isBrought := func(id string) bool { return brings(r.List, id) }
+	isBrought := func(id string) bool { return includesSource(r.List, id) }
 	for _, held := range b.Data {
 		switch isUnfed := held.Dump != nil && !isBrought(held.ID()); {
 		case !isUnfed || !p.WantsPart(held.ID()) || p.Places.IsRedundant(b, held, isBrought):
@@ -178,7 +178,7 @@ func (p *Planner) LackingDumps(r Restore) (faults []state.Fault) {
 // run on these volumes again.
 func (p *Planner) DumpedVolumes(r Restore) (list []document.VolumeAt) {
 	for _, held := range r.From.Backup.Data {
-		if held.Dump == nil || brings(r.List, held.ID()) || p.Cluster.Locator.DumpedFilesPresence(held) != state.Present {
+		if held.Dump == nil || includesSource(r.List, held.ID()) || p.Cluster.Locator.DumpedFilesPresence(held) != state.Present {
 			continue
 		}
 		for _, m := range held.Dump.Mounts {
@@ -190,9 +190,9 @@ func (p *Planner) DumpedVolumes(r Restore) (list []document.VolumeAt) {
 	return list
 }
 
-// isOnlyTheHosts reports whether a source is a system directory of the host that is not known to hold a service's data.
+// isSystemDirWithoutAppData reports whether a source is a system directory of the host that is not known to hold a service's data.
 // Such a source includes the directories that services mounted from below it, unless the backup has those separately.
-func isOnlyTheHosts(b *state.Backup, held state.BackupData) bool {
+func isSystemDirWithoutAppData(b *state.Backup, held state.BackupData) bool {
 	if !applications.IsHostsOwn(held) {
 		return false
 	}

@@ -22,24 +22,24 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// filesBack holds the state for planning a restore of individual files (-files).
-type filesBack struct {
+// filesRestore holds the state for planning a restore of individual files (-files).
+type filesRestore struct {
 	*draft.Draft
 	goal   cluster.Goal
 	backup *state.Backup    // backup is the backup that stores the source.
-	held   state.BackupData // held is the volume or directory that contains the files.
+	source state.BackupData // held is the volume or directory that contains the files.
 	paths  []string         // paths are the requested paths, relative to the source.
 }
 
 // FilesStep adds the step that restores the given paths of the one source that -only selects. It returns a refusal if
 // the step can't be planned, and otherwise nil.
 func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []string) *cluster.Unmet {
-	f := filesBack{Draft: p.Draft, goal: goal, backup: c.Backup, paths: paths}
+	f := filesRestore{Draft: p.Draft, goal: goal, backup: c.Backup, paths: paths}
 	wanted := lists.Filter(p.Selectable(c.Backup).Data, func(d state.BackupData) bool {
 		return p.WantsPart(d.ID()) && (d.Kind == state.DataVolume || d.Kind == state.DataDirectory)
 	})
 	if len(wanted) == 0 {
-		return f.refuse(diag.DataUnfit, words.DidYouMean(p.In.Only[0], selection.PartsOf(c.Backup), f.findCommand(paths[0])),
+		return f.refuse(diag.DataUnfit, words.DidYouMean(p.In.Only[0], selection.PartsOf(c.Backup), f.findFileRemedy(paths[0])),
 			"Backup %s does not hold %s. It holds %s", c.Backup.ID, words.List(p.In.Only), words.Few(selection.PartsOf(c.Backup), selection.MostParts))
 	}
 	if exact := lists.Filter(wanted, func(d state.BackupData) bool { return slices.Contains(p.In.Only, d.ID()) }); len(exact) > 0 {
@@ -48,13 +48,13 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 	if len(wanted) > 1 {
 		return f.refuse(diag.FilesUnfit, "Name one of them in -only.", "-files needs one volume or directory, and -only means %s", words.Few(lists.Map(wanted, state.BackupData.ID), selection.MostParts))
 	}
-	f.held, f.backup = wanted[0], holderOf(c.Backup, wanted[0])
-	place, placed := p.Cluster.Locator.PlaceOf(c.Backup, f.held)
-	object := lists.Pointer(c.Backup.Stored, func(o *state.StoredObject) bool { return o.Name == f.held.Object })
-	if f.held.Missing || object == nil {
-		return f.refuse(diag.DataUnfit, f.findCommand(paths[0]), "Backup %s was made without %s", c.Backup.ID, f.held.ID())
+	f.source, f.backup = wanted[0], backupStoring(c.Backup, wanted[0])
+	place, placed := p.Cluster.Locator.PlaceOf(c.Backup, f.source)
+	object := lists.Pointer(c.Backup.Stored, func(o *state.StoredObject) bool { return o.Name == f.source.Object })
+	if f.source.Missing || object == nil {
+		return f.refuse(diag.DataUnfit, f.findFileRemedy(paths[0]), "Backup %s was made without %s", c.Backup.ID, f.source.ID())
 	}
-	if u := cmp.Or(f.sourceRefusal(), f.placeRefusal(place, placed)); u != nil {
+	if u := cmp.Or(f.sourceRefusal(), f.destinationRefusal(place, placed)); u != nil {
 		return u
 	}
 	chosen := lists.Pointer(p.Cluster.Observed.Chosen, func(o *state.ChosenFiles) bool { return o.Backup == f.backup.ID })
@@ -64,58 +64,58 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 	} else {
 		size = fmt.Sprintf(", %s in %s", words.DecimalSize(chosen.Bytes), words.Count(int(chosen.Files), "file", "files"))
 	}
-	if u := f.chosenRefusal(chosen); u != nil {
+	if u := f.requestedFilesRefusal(chosen); u != nil {
 		return u
 	}
 	n := p.Cluster.Membership.Node(place.Node)
 	age := words.Span(p.In.Now.Sub(f.backup.TakenAt))
 	id := p.Step(n, document.RestoreFiles, document.Destructive, restoreDataTimeout, document.DataRestore{ID: p.restoreID(c, "files"), Backup: f.backup.ID,
 		Kind: place.Kind, Name: place.Name, Volume: place.Volume, Path: place.Path, ObjectSHA256: object.SHA256, Paths: paths, Files: chosen.Files, Bytes: chosen.Bytes},
-		"Puts %s back into %s on %s, from backup %s (%s old%s). Nothing is stopped, and files that the backup lacks stay", quoted(paths), f.held.ID(), place.Node, f.backup.ID, age, size)
+		"Puts %s back into %s on %s, from backup %s (%s old%s). Nothing is stopped, and files that the backup lacks stay", quotedPathList(paths), f.source.ID(), place.Node, f.backup.ID, age, size)
 	p.Plan.Steps[id-1].Repository = c.Repository
 	p.Hazard(diag.FilesReplaced, id, place.Node, "These files of %s go back to what they were %s ago (%s). Current ones that differ are moved aside, not deleted",
-		f.held.ID(), age, words.Time(f.backup.TakenAt))
-	p.allowLinks(id, f.held, MovedLinksOf(c.Backup, f.held, place, n, true), "To get the files onto this machine instead: "+f.exportCommand())
-	f.mountHazards(n, place)
+		f.source.ID(), age, words.Time(f.backup.TakenAt))
+	p.allowChangedSymlinks(id, f.source, MovedLinksOf(c.Backup, f.source, place, n, true), "To get the files onto this machine instead: "+f.extractFilesCommand())
+	f.warnOfFileBindMounts(n, place)
 	return nil
 }
 
-func quoted(paths []string) string {
+func quotedPathList(paths []string) string {
 	return words.Few(lists.Map(paths, strconv.Quote), selection.MostParts)
 }
 
-func (f filesBack) refuse(code, remedy, format string, args ...any) *cluster.Unmet {
+func (f filesRestore) refuse(code, remedy, format string, args ...any) *cluster.Unmet {
 	return &cluster.Unmet{Code: code, About: f.goal, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy}
 }
 
-func (f filesBack) findCommand(name string) string {
+func (f filesRestore) findFileRemedy(name string) string {
 	return "To see which backups hold it, and under which path: requeen backup find -- " + words.Argument(path.Base(name))
 }
 
-func (f filesBack) wholeCommand() string {
-	return "requeen apply -restore=" + f.backup.ID + " -only=" + f.held.ID()
+func (f filesRestore) fullRestoreCommand() string {
+	return "requeen apply -restore=" + f.backup.ID + " -only=" + f.source.ID()
 }
 
-func (f filesBack) exportCommand() string {
-	return "requeen backup files -out found -- " + f.backup.ID + " " + f.held.ID() + " " + strings.Join(lists.Map(f.paths, words.Argument), " ")
+func (f filesRestore) extractFilesCommand() string {
+	return "requeen backup files -out found -- " + f.backup.ID + " " + f.source.ID() + " " + strings.Join(lists.Map(f.paths, words.Argument), " ")
 }
 
-func (f filesBack) sourceRefusal() *cluster.Unmet {
-	if f.held.File {
-		return f.refuse(diag.FilesUnfit, "Leave out -files: "+f.wholeCommand(), "%s is a single file. Its containers see another one only when they start again", f.held.ID())
+func (f filesRestore) sourceRefusal() *cluster.Unmet {
+	if f.source.File {
+		return f.refuse(diag.FilesUnfit, "Leave out -files: "+f.fullRestoreCommand(), "%s is a single file. Its containers see another one only when they start again", f.source.ID())
 	}
 	for _, p := range f.paths {
-		if db := DatabaseAt(f.held, p); db != "" {
-			return f.refuse(diag.DatabaseFiles, "Restore the whole database: "+f.wholeCommand(),
+		if db := DescribeDatabaseAt(f.source, p); db != "" {
+			return f.refuse(diag.DatabaseFiles, "Restore the whole database: "+f.fullRestoreCommand(),
 				"%q belongs to %s, or holds it. A database's files can only be restored together, while it is stopped", p, db)
 		}
 	}
 	return nil
 }
 
-// DatabaseAt returns a description of the database in held whose files overlap the path name, or "" if there is none. A
+// DescribeDatabaseAt returns a description of the database in held whose files overlap the path name, or "" if there is none. A
 // manifest does not list SQLite's files, so they are recognised by name here, and by content on the host.
-func DatabaseAt(held state.BackupData, name string) string {
+func DescribeDatabaseAt(held state.BackupData, name string) string {
 	overlaps := func(dir string) bool {
 		a, b := path.Join("/", name), path.Join("/", dir)
 		return state.Within(a, b) || state.Within(b, a)
@@ -135,39 +135,39 @@ func DatabaseAt(held state.BackupData, name string) string {
 	return ""
 }
 
-func (f filesBack) placeRefusal(place *cluster.Source, placed bool) *cluster.Unmet {
-	id, n := f.held.ID(), f.Cluster.Membership.Node(place.Node)
-	export := f.exportCommand()
+func (f filesRestore) destinationRefusal(place *cluster.Source, placed bool) *cluster.Unmet {
+	id, n := f.source.ID(), f.Cluster.Membership.Node(place.Node)
+	export := f.extractFilesCommand()
 	isPending := func(r *cluster.PendingRestore) bool { return slices.Contains(r.Sources, id) }
 	switch {
 	case !placed:
-		return f.refuse(diag.FilesUnfit, "Get the files onto this machine: "+export, "The configuration has no place for %s of %s", id, f.held.Node)
-	case !isInReach(n):
+		return f.refuse(diag.FilesUnfit, "Get the files onto this machine: "+export, "The configuration has no place for %s of %s", id, f.source.Node)
+	case !isReachable(n):
 		return f.refuse(diag.FilesUnfit, "Bring "+place.Node+" back. Or get the files onto this machine: "+export, "%s is on %s, which can't be reached", id, place.Node)
 	case slices.ContainsFunc(cluster.PendingRestores(f.Cluster.Observed), isPending):
 		return f.refuse(diag.FilesUnfit, "Finish that first: requeen apply", "A restore of all of %s was interrupted", id)
 	case n.Content(place) == cluster.ContentMissing:
-		return f.refuse(diag.FilesUnfit, "Restore all of it: "+f.wholeCommand(), "%s is gone from %s", id, place.Node)
+		return f.refuse(diag.FilesUnfit, "Restore all of it: "+f.fullRestoreCommand(), "%s is gone from %s", id, place.Node)
 	}
 	return nil
 }
 
-func (f filesBack) chosenRefusal(c *state.ChosenFiles) *cluster.Unmet {
+func (f filesRestore) requestedFilesRefusal(c *state.ChosenFiles) *cluster.Unmet {
 	switch {
 	case c.Problem != nil:
 		return f.refuse(cmp.Or(c.Problem.Code, diag.BackupUnfit), cmp.Or(c.Problem.Remedy, diag.Remedy(diag.BackupUnfit)), "Backup %s can't be read: %s", f.backup.ID, c.Problem.Text)
 	case len(c.Missing) > 0:
-		return f.refuse(diag.FilesUnfit, f.findCommand(c.Missing[0]), "Backup %s has no %s in %s. -files takes whole paths from the top of that, without wildcards",
-			f.backup.ID, quoted(c.Missing), f.held.ID())
+		return f.refuse(diag.FilesUnfit, f.findFileRemedy(c.Missing[0]), "Backup %s has no %s in %s. -files takes whole paths from the top of that, without wildcards",
+			f.backup.ID, quotedPathList(c.Missing), f.source.ID())
 	case c.Link != "":
 		return f.refuse(diag.FilesUnfit, "Add: "+words.Argument("-files="+c.LinkTarget), "%q is a hard link. The archive has its content only as %q", c.Link, c.LinkTarget)
 	}
 	return nil
 }
 
-// mountHazards adds a hazard for each running container that bind-mounts one of the restored files directly. Such a
+// warnOfFileBindMounts adds a hazard for each running container that bind-mounts one of the restored files directly. Such a
 // mount keeps the old inode until the container restarts.
-func (f filesBack) mountHazards(n *cluster.Node, place *cluster.Source) {
+func (f filesRestore) warnOfFileBindMounts(n *cluster.Node, place *cluster.Source) {
 	storage, top := n.Host.Storage, place.Path
 	if storage == nil {
 		return
@@ -194,9 +194,9 @@ func (f filesBack) mountHazards(n *cluster.Node, place *cluster.Source) {
 	}
 }
 
-// middlewareSteps adds steps that restore the proxy middlewares to which restored route files refer. A panel keeps the
+// addProxyMiddlewareSteps adds steps that restore the proxy middlewares to which restored route files refer. A panel keeps the
 // middlewares of all applications in one shared file.
-func (p *Planner) middlewareSteps(r Restore) {
+func (p *Planner) addProxyMiddlewareSteps(r Restore) {
 	dir, name := path.Split(panels.MiddlewaresFile)
 	routes := lists.Filter(r.List, func(d Restored) bool { return d.Held.Inside != nil && d.Held.File && path.Dir(d.Place.Path)+"/" == dir })
 	for _, list := range words.Alike(routes, func(d Restored) string { return d.Held.Inside.Source + " " + d.Held.Earlier }) {
@@ -204,7 +204,7 @@ func (p *Planner) middlewareSteps(r Restore) {
 		from := p.Places.Holder(r.From, d.Held.Earlier)
 		top := strings.TrimSuffix(d.Place.Path, "/"+d.Held.Inside.Path)
 		id := p.Step(d.Node, document.RestoreFiles, document.Safe, restoreDataTimeout, document.DataRestore{ID: p.restoreID(from, "middlewares"), Backup: from.Backup.ID,
-			Kind: d.Held.Kind, Name: d.Held.Inside.Source, Path: top, ObjectSHA256: d.object.SHA256,
+			Kind: d.Held.Kind, Name: d.Held.Inside.Source, Path: top, ObjectSHA256: d.archive.SHA256,
 			Paths: []string{strings.TrimPrefix(panels.MiddlewaresFile, top+"/")}, Routes: lists.Map(list, func(d Restored) string { return d.Place.Path })},
 			"Adds the redirects and logins to %s that the restored routes need, if they are gone. Its other entries stay", name)
 		p.Plan.Steps[id-1].Repository = from.Repository

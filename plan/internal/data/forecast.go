@@ -20,15 +20,15 @@ import (
 
 // Forecast records in the plan what a recovery does to each service and container. It returns the services to wait for,
 // and a fault for each service that stays down or lacks data because a manager is lost. r.From may be nil.
-func (p *Planner) Forecast(r Restore) (awaited []string, lacks []state.Fault) {
-	world := p.recovered(r)
+func (p *Planner) Forecast(r Restore) (awaited []string, faults []state.Fault) {
+	world := p.swarmAfterRecovery(r)
 	if p.Plan.Recovery.Rung == document.RungForce {
-		p.Plan.Recovery.Ties = ties(r, world.Results())
+		p.Plan.Recovery.Ties = constraintsAfterForcedCluster(r, world.Results())
 	} else if r.From != nil {
-		p.Plan.Recovery.Ties = p.tiesToKeptData(r, world.Results())
+		p.Plan.Recovery.Ties = p.constraintsForSurvivingData(r, world.Results())
 	}
 	if len(p.Plan.Recovery.Ties) > 0 {
-		world = p.recovered(r)
+		world = p.swarmAfterRecovery(r)
 	}
 	p.World = world
 	results := world.Results()
@@ -50,16 +50,16 @@ func (p *Planner) Forecast(r Restore) (awaited []string, lacks []state.Fault) {
 		isOfLostManager := p.Plan.Recovery.Rung == document.RungForce && slices.ContainsFunc(result.Homes, r.isLostManager)
 		switch {
 		case isOfLostManager && result.Outcome.IsTrouble():
-			result.Remedy = successorWords(world, result)
+			result.Remedy = lostManagerRemedy(world, result)
 			text := strings.TrimSpace(a.Name + " " + result.Text + " " + result.Remedy)
-			lacks = append(lacks, state.Fault{Kind: state.FaultLostNode, Text: text})
+			faults = append(faults, state.Fault{Kind: state.FaultLostNode, Text: text})
 		case f.Ran:
 			for _, text := range f.Problems {
 				problems[text] = append(problems[text], a.Name)
 			}
 		}
 		isHeld := result.Outcome == document.Waits && (isOfLostManager || !result.Homes[0].IsLost())
-		if f.Ran && !isHeld && !r.waitsForActivation(a, result) {
+		if f.Ran && !isHeld && !r.waitsForInactiveNode(a, result) {
 			awaited = append(awaited, a.Name)
 		}
 		if !result.Outcome.IsTrouble() && len(f.Problems) > 0 && f.Ran {
@@ -75,12 +75,12 @@ func (p *Planner) Forecast(r Restore) (awaited []string, lacks []state.Fault) {
 		p.Hazard(diag.ServiceWontRun, 0, "", "%s %s may not run: %s", words.Plural(len(names), "Service", "Services"), words.Few(names, 8), text)
 	}
 	p.Plan.Applications = forecast.Sorted(list)
-	return awaited, lacks
+	return awaited, faults
 }
 
-// slowToRestart returns the services whose running task is replaced only after a long restart delay, for
+// servicesWithLongRestartDelay returns the services whose running task is replaced only after a long restart delay, for
 // document.ServiceWait.SlowToRestart. The plan must already have its forecast.
-func (p *Planner) slowToRestart(r Restore) (names []string) {
+func (p *Planner) servicesWithLongRestartDelay(r Restore) (names []string) {
 	for _, f := range p.Plan.Applications {
 		a := state.FindApplication(r.To.Services, f.Name)
 		if !f.Container && a != nil && slices.ContainsFunc(a.Tasks, state.PlannedTask.IsSlowToReplace) {
@@ -90,20 +90,20 @@ func (p *Planner) slowToRestart(r Restore) (names []string) {
 	return names
 }
 
-// waitsForActivation reports whether service a can't start until a drained or paused node becomes active, because that
+// waitsForInactiveNode reports whether service a can't start until a drained or paused node becomes active, because that
 // node has its data or no active node fits its constraints.
-func (r Restore) waitsForActivation(a *state.Application, result forecast.Result) bool {
-	return slices.ContainsFunc(r.To.inactiveTakers(a), func(n TargetNode) bool {
+func (r Restore) waitsForInactiveNode(a *state.Application, result forecast.Result) bool {
+	return slices.ContainsFunc(r.To.eligibleInactiveNodes(a), func(n TargetNode) bool {
 		hasData := result.Outcome == document.Waits && result.Keeper != nil && result.Keeper.Declared == n.Declared
 		return hasData || len(r.To.Takers(a)) == 0
 	})
 }
 
-// recovered returns a model of the swarm as it will be at the end of the recovery.
-func (p *Planner) recovered(r Restore) *forecast.World {
-	swarm := forecast.Recovery{Services: r.To.Services, Constraints: r.To.constraints, Steps: p.Plan.Steps, Ties: p.Plan.Recovery.Ties,
+// swarmAfterRecovery returns a model of the swarm as it will be at the end of the recovery.
+func (p *Planner) swarmAfterRecovery(r Restore) *forecast.World {
+	swarm := forecast.Recovery{Services: r.To.Services, Constraints: r.To.adaptedConstraints, Steps: p.Plan.Steps, Ties: p.Plan.Recovery.Ties,
 		Formers:  lists.Map(r.To.Formers, func(f cluster.Former) state.BackupNode { return f.BackupNode }),
-		IsSpared: func(m state.DataMount) bool { return p.isSpared(r, m) }}
+		IsSpared: func(m state.DataMount) bool { return p.mountNeedsNoRestore(r, m) }}
 	for _, n := range slices.Concat(r.To.Nodes, r.To.Inactive) {
 		if n.Declared != nil || !r.wasManager(n.ID) {
 			swarm.Nodes = append(swarm.Nodes, forecast.Node{SwarmNode: n.SwarmNode, Declared: n.Declared, HasUnknownLabels: !n.LabelsKnown})
@@ -122,10 +122,10 @@ func (r Restore) wasManager(nodeID string) bool {
 
 func (r Restore) isLostManager(n *forecast.Node) bool { return n.IsLost() && r.wasManager(n.ID) }
 
-// ties returns placement constraints for the services that could start without their data once a surviving manager
+// constraintsAfterForcedCluster returns placement constraints for the services that could start without their data once a surviving manager
 // forces a new cluster. Each constraint names the node with the data. Restored services are left out, because the
 // restore constrains them itself.
-func ties(r Restore, results []forecast.Result) (list []document.Tie) {
+func constraintsAfterForcedCluster(r Restore, results []forecast.Result) (list []document.Tie) {
 	for _, o := range results {
 		isParted := o.Outcome == document.WithoutData && o.Service.Mode == state.ModeReplicated && !o.Service.NoPlacement
 		switch {
@@ -139,8 +139,8 @@ func ties(r Restore, results []forecast.Result) (list []document.Tie) {
 	return list
 }
 
-// successorWords returns the remedy that gives a service the data of a lost manager back, or "" if there is none.
-func successorWords(world *forecast.World, r forecast.Result) string {
+// lostManagerRemedy returns the remedy that gives a service the data of a lost manager back, or "" if there is none.
+func lostManagerRemedy(world *forecast.World, r forecast.Result) string {
 	switch home := r.Homes[0]; {
 	case world.Successor(home) == nil:
 		return fmt.Sprintf("If %s is gone for good, remove its block, write replaces = [%[1]q] into that of its successor, and then: requeen apply", home.Name)
@@ -153,7 +153,7 @@ func successorWords(world *forecast.World, r forecast.Result) string {
 // serviceForecast converts result to the document.ServiceForecast that recovery plans contain, and adds where the
 // service's image comes from.
 func (p *Planner) serviceForecast(r Restore, a *state.Application, result forecast.Result) document.ServiceForecast {
-	f := document.ServiceForecast{Name: a.Name, Ran: r.ran(a), Finished: a.StaysFinished()}
+	f := document.ServiceForecast{Name: a.Name, Ran: r.wasRunningAtBackup(a), Finished: a.StaysFinished()}
 	takers := lists.Filter(r.To.Takers(a), func(n TargetNode) bool {
 		return result.Service == nil || n.Declared == nil || slices.Contains(result.After, n.Declared.Declared.Name)
 	})
@@ -164,9 +164,8 @@ func (p *Planner) serviceForecast(r Restore, a *state.Application, result foreca
 	}
 	for _, d := range r.List {
 		isFed := d.IsDump() && d.Place.Dump.Service == a.Name
-		if isFed || WorkedWith(a, &d.Place, d.Held) {
-			f.Data = append(f.Data, d.Held.ID())
-		} else if Uses(a, &d.Place) && (len(a.Tasks) == 0 || d.Held.NodeID == "") {
+		isNodeUnknown := len(a.Tasks) == 0 || d.Held.NodeID == ""
+		if isFed || WorkedWith(a, &d.Place, d.Held) || Uses(a, &d.Place) && isNodeUnknown {
 			f.Data = append(f.Data, d.Held.ID())
 		}
 	}
@@ -176,7 +175,7 @@ func (p *Planner) serviceForecast(r Restore, a *state.Application, result foreca
 	for _, m := range a.Mounts {
 		isRestored := slices.ContainsFunc(r.List, func(d Restored) bool { return d.Place.Path != "" && state.Within(m.Source, d.Place.Path) })
 		isNeeded := m.Type == state.MountBind && m.ReadOnly && applications.IsData(m.Source, "")
-		if isNeeded && areAllNew(takers) && !isRestored && !p.isSpared(r, m) {
+		if isNeeded && areAllFreshHosts(takers) && !isRestored && !p.mountNeedsNoRestore(r, m) {
 			f.Problems = append(f.Problems, m.Source+" is not restored, and has to be there on its host")
 		}
 	}
@@ -189,50 +188,50 @@ func (p *Planner) serviceForecast(r Restore, a *state.Application, result foreca
 	return f
 }
 
-// isSpared reports whether mount m needs no restore: a new host already has its source, the recovery recreates it
+// mountNeedsNoRestore reports whether mount m needs no restore: a new host already has its source, the recovery recreates it
 // empty, or it was deliberately left out of the backup.
-func (p *Planner) isSpared(r Restore, m state.DataMount) bool {
+func (p *Planner) mountNeedsNoRestore(r Restore, m state.DataMount) bool {
 	isRestored := slices.ContainsFunc(r.List, func(d Restored) bool { return Uses(&state.Application{Mounts: []state.DataMount{m}}, &d.Place) })
 	if r.From == nil || isRestored {
 		return false
 	}
-	isThere := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.Fresh() && hasSource(n.Host.Storage, m) })
-	isDismissed := m.Directory() == "" && p.isDismissed(r.From.Backup, m.Source)
-	if p.isMadeEmpty(r, m.Directory()) {
+	isThere := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.Fresh() && hasMountSource(n.Host.Storage, m) })
+	isDismissed := m.Directory() == "" && p.wasVolumeExcluded(r.From.Backup, m.Source)
+	if p.isRecreatedEmpty(r, m.Directory()) {
 		return true
 	}
 	return p.Plan.Recovery.Rung == document.RungRestore && (isThere || isDismissed)
 }
 
-// ran reports whether service a was running at the time of the backup, or was only waiting for something that the
+// wasRunningAtBackup reports whether service a was running at the time of the backup, or was only waiting for something that the
 // restore provides.
-func (r Restore) ran(a *state.Application) bool {
+func (r Restore) wasRunningAtBackup(a *state.Application) bool {
 	if a.Finished {
 		return false
 	}
-	return a.Ran() || a.StoppedServer || isWithheld(a) || r.waitedForNode(a)
+	return a.Ran() || a.StoppedServer || hasDataHomeConstraint(a) || r.wasWaitingForUnavailableNode(a)
 }
 
-// isWithheld reports whether service a carries requeen's temporary constraint to the node with its data. Such a service
+// hasDataHomeConstraint reports whether service a carries requeen's temporary constraint to the node with its data. Such a service
 // is meant to run, even if the backup caught it without a task, as happens right after a quiesce.
-func isWithheld(a *state.Application) bool {
+func hasDataHomeConstraint(a *state.Application) bool {
 	return !a.IsJob() && state.HomeIn(a.Constraints) != ""
 }
 
-// areAllNew reports whether nodes is not empty, and all its nodes are declared hosts without any swarm state.
-func areAllNew(nodes []TargetNode) bool {
+// areAllFreshHosts reports whether nodes is not empty, and all its nodes are declared hosts without any swarm state.
+func areAllFreshHosts(nodes []TargetNode) bool {
 	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n TargetNode) bool { return n.Declared == nil || !n.Declared.Fresh() })
 }
 
-// isDismissed reports whether backup b covers all applications but does not list the volume, which means that somebody
+// wasVolumeExcluded reports whether backup b covers all applications but does not list the volume, which means that somebody
 // excluded it.
-func (p *Planner) isDismissed(b *state.Backup, volume string) bool {
+func (p *Planner) wasVolumeExcluded(b *state.Backup, volume string) bool {
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Found }) &&
 		!slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return state.SourceMatches(volume, state.SourceSubject(d.Name)) })
 }
 
-// hasSource reports whether a host was observed to have the volume or path that mount m refers to. storage may be nil.
-func hasSource(storage *state.Storage, m state.DataMount) bool {
+// hasMountSource reports whether a host was observed to have the volume or path that mount m refers to. storage may be nil.
+func hasMountSource(storage *state.Storage, m state.DataMount) bool {
 	if storage == nil {
 		return false
 	}
@@ -250,7 +249,7 @@ func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Applicatio
 	if at := slices.IndexFunc(r.Images, func(l ImageLoad) bool { return isItsImage(l.Held) }); at >= 0 {
 		f.Image = document.ImageFromBackup
 		fits := func(n TargetNode) bool {
-			return n.Declared == nil || slices.ContainsFunc(r.Images, func(l ImageLoad) bool { return isItsImage(l.Held) && runsThere(l.Held.Image, n.Declared) })
+			return n.Declared == nil || slices.ContainsFunc(r.Images, func(l ImageLoad) bool { return isItsImage(l.Held) && matchesNodePlatform(l.Held.Image, n.Declared) })
 		}
 		if len(takers) > 0 && !slices.ContainsFunc(takers, fits) {
 			f.Problems = append(f.Problems, "its image is for "+r.Images[at].Held.Image.Platform)
@@ -268,11 +267,11 @@ func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Applicatio
 	f.Image = document.ImageFromRegistry
 	tag, _ := state.SplitImage(a.Image)
 	wasLocal := slices.ContainsFunc(r.From.Backup.Data, isItsImage) || strings.HasPrefix(tag, "localhost/")
-	needsRegistry := len(image.Questions) > 0 && !p.Images.runsOn(a, func(*cluster.Node) bool { return true })
-	mayBeOnNodes := !areAllNew(takers) && image.Pull == "" && !needsRegistry
+	needsRegistry := len(image.Questions) > 0 && !p.Images.allTasksRunOn(a, func(*cluster.Node) bool { return true })
+	mayBeOnNodes := !areAllFreshHosts(takers) && image.Pull == "" && !needsRegistry
 	switch {
 	case image.Gone && !wasLocal:
-		f.Problems = append(f.Problems, goneWords(image))
+		f.Problems = append(f.Problems, describeUnavailableImage(image))
 	case mayBeOnNodes, p.Cluster.Observed.Registries[cmp.Or(image.Pin, a.Image)].Has == state.Present:
 	case wasLocal:
 		f.Problems = append(f.Problems, "its image "+tag+" is not restored, and no registry is known to have it")

@@ -13,9 +13,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// holderOf returns the backup that actually stores the source held. That is b, unless b has borrowed the source from
+// backupStoring returns the backup that actually stores the source held. That is b, unless b has borrowed the source from
 // another backup, of which only the ID and the time are set in the result.
-func holderOf(b *state.Backup, held state.BackupData) *state.Backup {
+func backupStoring(b *state.Backup, held state.BackupData) *state.Backup {
 	if held.Earlier == "" {
 		return b
 	}
@@ -42,14 +42,14 @@ func (p *Places) Holder(c *lineage.Candidate, id string) *lineage.Candidate {
 	return cmp.Or(suspect, c)
 }
 
-// IsOlder reports whether the source held is borrowed from an older backup than r.From.
-func (r Restore) IsOlder(held state.BackupData) bool {
+// IsFromOlderBackup reports whether the source held is borrowed from an older backup than r.From.
+func (r Restore) IsFromOlderBackup(held state.BackupData) bool {
 	return held.Earlier != "" && held.TakenAt.Before(r.From.Backup.TakenAt)
 }
 
-// earlierHazard adds hazards for the sources that r takes from an older backup because its own backup lacks them.
-func (p *Planner) earlierHazard(r Restore) {
-	earlier := slices.DeleteFunc(slices.Clone(r.List), func(d Restored) bool { return !r.IsOlder(d.Held) || d.Held.PassedOver != "" })
+// warnOfOlderBackups adds hazards for the sources that r takes from an older backup because its own backup lacks them.
+func (p *Planner) warnOfOlderBackups(r Restore) {
+	earlier := slices.DeleteFunc(slices.Clone(r.List), func(d Restored) bool { return !r.IsFromOlderBackup(d.Held) || d.Held.PassedOver != "" })
 	for _, group := range words.Alike(earlier, func(d Restored) string { return d.Held.Earlier }) {
 		var ids []string
 		for _, d := range group {
@@ -61,11 +61,11 @@ func (p *Planner) earlierHazard(r Restore) {
 	}
 }
 
-// waitedForNode reports whether the replicated service a uses data or an image that r takes from an older backup. The
+// wasWaitingForUnavailableNode reports whether the replicated service a uses data or an image that r takes from an older backup. The
 // service then had no task at the time of the backup only because the node with that data or image was unavailable.
-func (r Restore) waitedForNode(a *state.Application) bool {
-	usesEarlier := slices.ContainsFunc(r.List, func(d Restored) bool { return r.IsOlder(d.Held) && Uses(a, &d.Place) }) ||
-		slices.ContainsFunc(r.Images, func(l ImageLoad) bool { return r.IsOlder(l.Held) && l.Held.Image.Reference == a.Image })
+func (r Restore) wasWaitingForUnavailableNode(a *state.Application) bool {
+	usesEarlier := slices.ContainsFunc(r.List, func(d Restored) bool { return r.IsFromOlderBackup(d.Held) && Uses(a, &d.Place) }) ||
+		slices.ContainsFunc(r.Images, func(l ImageLoad) bool { return r.IsFromOlderBackup(l.Held) && l.Held.Image.Reference == a.Image })
 	return usesEarlier && a.Mode == state.ModeReplicated && a.Replicas > 0
 }
 
@@ -74,13 +74,13 @@ func (r Restore) waitedForNode(a *state.Application) bool {
 // and it must not block the recovery.
 func (p *Places) ComesAlong(c *lineage.Candidate) func(id string) bool {
 	return func(id string) bool {
-		staysAsItIs := p.In.Restore == "" && p.isInPlace(c.Backup, *c.Backup.Source(id))
-		return p.WantsPart(id) && !staysAsItIs && (slices.Contains(p.In.Only, id) || !madeWithout(c.Backup, id))
+		staysAsItIs := p.In.Restore == "" && p.isStillOnOriginalHost(c.Backup, *c.Backup.Source(id))
+		return p.WantsPart(id) && !staysAsItIs && (slices.Contains(p.In.Only, id) || !wasUnreadableInBackup(c.Backup, id))
 	}
 }
 
-// madeWithout reports whether backup b lists the source id as one that could not be read.
-func madeWithout(b *state.Backup, id string) bool {
+// wasUnreadableInBackup reports whether backup b lists the source id as one that could not be read.
+func wasUnreadableInBackup(b *state.Backup, id string) bool {
 	d := b.Source(id)
 	return d != nil && d.Missing
 }
@@ -106,13 +106,13 @@ func (p *Places) LackingData(c *lineage.Candidate, target *cluster.Node) {
 
 // Holding returns the newest usable backup of the given block, other than than, that holds the source id, or nil. If
 // than is a safety copy, which belongs to no block, backups of any block qualify.
-func (p *Places) Holding(id string, than *state.Backup, block string) *state.Backup {
+func (p *Places) Holding(id string, current *state.Backup, block string) *state.Backup {
 	c := p.finder.NewestUsable(func(b *state.Backup) bool {
 		id := id
-		if listed := than.Source(id); listed != nil && b.CopyOf(*listed) != nil {
+		if listed := current.Source(id); listed != nil && b.CopyOf(*listed) != nil {
 			id = b.CopyOf(*listed).ID()
 		}
-		return b.HoldsAny(id) && b.ID != than.ID && (b.Backup == block || than.Kind == state.KindSafety)
+		return b.HoldsAny(id) && b.ID != current.ID && (b.Backup == block || current.Kind == state.KindSafety)
 	})
 	if c == nil {
 		return nil
@@ -120,11 +120,11 @@ func (p *Places) Holding(id string, than *state.Backup, block string) *state.Bac
 	return c.Backup
 }
 
-// useAnother returns the remedy for a source that is missing from the backup than. It names another backup that holds
+// otherBackupRemedy returns the remedy for a source that is missing from the backup than. It names another backup that holds
 // the source, if there is one.
-func (p *Places) useAnother(id string, than *state.Backup) string {
-	if other := p.Holding(id, than, than.Backup); other != nil {
-		if listed := than.Source(id); listed != nil {
+func (p *Places) otherBackupRemedy(id string, current *state.Backup) string {
+	if other := p.Holding(id, current, current.Backup); other != nil {
+		if listed := current.Source(id); listed != nil {
 			id = other.CopyOf(*listed).ID()
 		}
 		return fmt.Sprintf("Backup %s (%s old) has it: requeen plan -restore=%s -only=%s.", other.ID, words.Span(p.In.Now.Sub(other.TakenAt)), other.ID, id)
@@ -137,13 +137,13 @@ func (p *Places) useAnother(id string, than *state.Backup) string {
 // other applications stay stopped. Former returns a refusal if r would start an application without data that the
 // application is waiting for, unless -exclude names that data.
 func (p *Places) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
-	isBrought := func(source string) bool { return brings(r.List, source) }
+	isBrought := func(source string) bool { return includesSource(r.List, source) }
 	isStopped := func(service string) bool {
 		return slices.ContainsFunc(r.List, func(d Restored) bool { return slices.Contains(d.Place.Quiesce, service) })
 	}
 	var own []string
 	for _, d := range r.List {
-		own = append(own, p.applicationsNeeding(r.From.Backup, d.Held)...)
+		own = append(own, p.applicationsUsingSource(r.From.Backup, d.Held)...)
 		own = append(own, lists.Map(d.Place.Quiesce, p.Cluster.Workloads.ApplicationOf)...)
 	}
 	for _, former := range cluster.PendingRestores(p.Cluster.Observed) {
@@ -157,7 +157,7 @@ func (p *Places) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
 		left := lists.Filter(former.Sources, func(source string) bool {
 			held := r.From.Backup.Source(source)
 			isUnderShare := held != nil && p.wouldReplaceShare(r.From.Backup, *held)
-			return isData(source) && !isBrought(source) && !state.NamedBy(p.In.Exclude, source) && !isUnderShare
+			return isDataSourceID(source) && !isBrought(source) && !state.NamedBy(p.In.Exclude, source) && !isUnderShare
 		})
 		if former.Ending || len(left) == 0 {
 			r.InPlaceOf = append(r.InPlaceOf, former.ID)
@@ -179,9 +179,9 @@ func (p *Places) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
 	return nil
 }
 
-// isData reports whether the ID of a backup's part names a volume, directory or dump, and not an image, container or
+// isDataSourceID reports whether the ID of a backup's part names a volume, directory or dump, and not an image, container or
 // service.
-func isData(source string) bool {
+func isDataSourceID(source string) bool {
 	return !state.NamedBy([]string{state.DataImage + ".*", state.ContainerPart + ".*", "service.*"}, source)
 }
 
@@ -194,13 +194,13 @@ func (p *Places) partsOfApplications(former *cluster.PendingRestore, application
 	}
 	isOwn := func(application string) bool { return slices.Contains(applications, application) }
 	parts := lists.Filter(former.Sources, func(source string) bool {
-		switch b := p.backupListing(source, former.Backup); {
+		switch b := p.findBackupWithPart(source, former.Backup); {
 		case b == nil: // Any application may need data that no backup lists.
-			return isData(source)
+			return isDataSourceID(source)
 		case b.Container(source) != nil:
 			return isOwn(b.Container(source).Application)
 		default:
-			return isData(source) && slices.ContainsFunc(p.applicationsNeeding(b, *b.Source(source)), isOwn)
+			return isDataSourceID(source) && slices.ContainsFunc(p.applicationsUsingSource(b, *b.Source(source)), isOwn)
 		}
 	})
 	return append(parts, lists.Filter(former.Stopped, func(id string) bool {
@@ -209,9 +209,9 @@ func (p *Places) partsOfApplications(former *cluster.PendingRestore, application
 	})...)
 }
 
-// backupListing returns a backup that lists the source or container part, or nil if none does. It chooses the backup
+// findBackupWithPart returns a backup that lists the source or container part, or nil if none does. It chooses the backup
 // with the ID preferred if that qualifies.
-func (p *Places) backupListing(part, preferred string) (found *state.Backup) {
+func (p *Places) findBackupWithPart(part, preferred string) (found *state.Backup) {
 	for _, repository := range p.Cluster.Observed.Repositories {
 		for i := range repository.Backups {
 			b := &repository.Backups[i]
@@ -224,14 +224,14 @@ func (p *Places) backupListing(part, preferred string) (found *state.Backup) {
 	return found
 }
 
-// applicationsNeeding returns the names of the applications that use the source held now, or used it when backup b was
+// applicationsUsingSource returns the names of the applications that use the source held now, or used it when backup b was
 // made.
-func (p *Places) applicationsNeeding(b *state.Backup, held state.BackupData) []string {
+func (p *Places) applicationsUsingSource(b *state.Backup, held state.BackupData) []string {
 	place, _ := p.Cluster.Locator.PlaceOf(b, held)
 	services := p.Cluster.Observed.Swarm.Applications
 	users := slices.Concat(place.Quiesce, held.Containers)
 	if place.Dump != nil {
-		users = slices.Concat(users, clientsOf(place.Dump, services), []string{place.Dump.Service})
+		users = slices.Concat(users, dumpClientServices(place.Dump, services), []string{place.Dump.Service})
 	}
 	for _, a := range services {
 		if Uses(&a, place) {
@@ -240,16 +240,16 @@ func (p *Places) applicationsNeeding(b *state.Backup, held state.BackupData) []s
 	}
 	names := append(lists.Map(users, p.Cluster.Workloads.ApplicationOf), held.Application)
 	for _, c := range b.Containers {
-		if slices.Contains(held.Containers, c.Name) || mounts(c.Mounts, place) {
+		if slices.Contains(held.Containers, c.Name) || anyMountUses(c.Mounts, place) {
 			names = append(names, c.Application)
 		}
 	}
 	return lists.Filter(names, func(name string) bool { return name != "" })
 }
 
-// takesOverStopped reports whether r has to start the container with the given ID, because r takes it over from an
+// takesOverStoppedContainer reports whether r has to start the container with the given ID, because r takes it over from an
 // interrupted restore that stopped it.
-func (p *Places) takesOverStopped(r Restore, container string) bool {
+func (p *Places) takesOverStoppedContainer(r Restore, container string) bool {
 	return len(r.TakesOver) > 0 && slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(former *cluster.PendingRestore) bool {
 		return slices.Contains(r.TakesOver[former.ID], container) && slices.Contains(former.Stopped, container)
 	})

@@ -25,10 +25,10 @@ func DatabaseNames(list []state.Database) string {
 	return words.Few(names, 8)
 }
 
-// lackHazards adds a hazard for each database in held whose copy omits something, such as replication slots. The
+// warnOfDatabaseOmissions adds a hazard for each database in held whose copy omits something, such as replication slots. The
 // hazards belong to no step, because on a destructive step each would need a separate approval.
-func (p *Planner) lackHazards(r Restore, held state.BackupData) {
-	store := p.refilledStore(r, held)
+func (p *Planner) warnOfDatabaseOmissions(r Restore, held state.BackupData) {
+	store := p.storeWithRebuiltStandbys(r, held)
 	fillsStandbys := len(store) > 0 && !slices.ContainsFunc(store, func(member *state.BackupData) bool {
 		return !slices.ContainsFunc(r.List, func(d Restored) bool { return d.Held.ID() == member.ID() })
 	})
@@ -37,7 +37,7 @@ func (p *Planner) lackHazards(r Restore, held state.BackupData) {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: "If other consumers had slots, set them up anew.",
 				Text: db.Words() + " gets back only the replication slots of its standbys."}.AsTask(document.TaskOptional))
 		} else if db.Lacks != "" {
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: lackRemedy(db),
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: omissionRemedy(db),
 				Text: words.Sentence(db.Words() + " comes back without " + db.Lacks)}.AsTask(document.TaskRequired))
 		}
 	}
@@ -51,9 +51,9 @@ var omissionRemedies = map[string]string{
 	"wal":  "The WAL is restored into the data directory. To move it, stop the server and recreate the link.",
 }
 
-// lackRemedy returns the advice for what the copy of database db omits. It matches the omissions by their text, because
+// omissionRemedy returns the advice for what the copy of database db omits. It matches the omissions by their text, because
 // a manifest stores nothing else about them.
-func lackRemedy(db state.Database) string {
+func omissionRemedy(db state.Database) string {
 	var remedies []string
 	for _, o := range database.Named(db.Kind).Omissions {
 		if strings.Contains(db.Lacks, o.Words) {
@@ -63,9 +63,9 @@ func lackRemedy(db state.Database) string {
 	return cmp.Or(strings.Join(remedies, " "), diag.Remedy(diag.DatabaseLacks))
 }
 
-// refilledStore returns the replicated database to which held belongs, if a restore rebuilds that database's standbys
+// storeWithRebuiltStandbys returns the replicated database to which held belongs, if a restore rebuilds that database's standbys
 // from their primary. Otherwise it returns nil.
-func (p *Planner) refilledStore(r Restore, held state.BackupData) state.ReplicatedStore {
+func (p *Planner) storeWithRebuiltStandbys(r Restore, held state.BackupData) state.ReplicatedStore {
 	if !slices.ContainsFunc(held.Databases, func(db state.Database) bool { return database.IsRefilled(db.Kind) }) {
 		return nil
 	}
@@ -73,18 +73,18 @@ func (p *Planner) refilledStore(r Restore, held state.BackupData) state.Replicat
 	return lists.Find(stores, func(s state.ReplicatedStore) bool { return database.IsRefilled(s.Kind()) })
 }
 
-// standbyWords returns the sentence that the wait step adds about rebuilding PostgreSQL standbys, or "" if no restored
+// describeStandbyRebuild returns the sentence that the wait step adds about rebuilding PostgreSQL standbys, or "" if no restored
 // server has a standby.
-func (p *Planner) standbyWords(r Restore) string {
-	if !slices.ContainsFunc(r.List, func(d Restored) bool { return p.refilledStore(r, d.Held) != nil }) {
+func (p *Planner) describeStandbyRebuild(r Restore) string {
+	if !slices.ContainsFunc(r.List, func(d Restored) bool { return p.storeWithRebuiltStandbys(r, d.Held) != nil }) {
 		return ""
 	}
 	return " Then fills each restored PostgreSQL standby from its primary, makes its slot, and checks that all standbys follow."
 }
 
-// otherVersionHazard adds a hazard if the database files in held will run under another image than the one that wrote
+// warnOfChangedDatabaseImage adds a hazard if the database files in held will run under another image than the one that wrote
 // them.
-func (p *Planner) otherVersionHazard(r Restore, holder *state.Backup, held state.BackupData) {
+func (p *Planner) warnOfChangedDatabaseImage(r Restore, holder *state.Backup, held state.BackupData) {
 	if r.Purpose == Rollback || held.Application == "" {
 		return
 	}
@@ -126,12 +126,12 @@ func (p *Planner) LostDatabasesHazard(b *state.Backup, isRestored func(name stri
 	}
 }
 
-// gradeHazards adds hazards to a step if the restored copy held is damaged, inconsistent or suspect. They name a backup
+// warnOfFlawedCopy adds hazards to a step if the restored copy held is damaged, inconsistent or suspect. They name a backup
 // with a better copy, if there is one.
-func (p *Planner) gradeHazards(step int, r Restore, held state.BackupData) {
+func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 	holder := p.Places.Holder(r.From, held.Earlier)
-	p.otherVersionHazard(r, holder.Backup, held)
-	id := storedID(held)
+	p.warnOfChangedDatabaseImage(r, holder.Backup, held)
+	id := manifestSourceID(held)
 	grade := held.Grade()
 	isDamaged := holder.Backup.IsDamaged(id)
 	if grade == state.GradeGood && !isDamaged {
@@ -164,7 +164,7 @@ func (p *Planner) gradeHazards(step int, r Restore, held state.BackupData) {
 	}
 	h := document.Hazard{Code: diag.DataWhileWritten, Step: step, Text: subject + " may be damaged: " + held.Doubt() + ".", Remedy: "Check the application's data. No backup has a better copy"}
 	if held.IsSuspect() {
-		h.Code, h.Text = diag.DataShrunk, subject+" is suspect: "+held.Doubt()+"."+p.lostTablesWords(holder, id)
+		h.Code, h.Text = diag.DataShrunk, subject+" is suspect: "+held.Doubt()+"."+p.describeLostTables(holder, id)
 	}
 	var commands []string
 	if better != nil {
@@ -185,9 +185,9 @@ func (p *Planner) gradeHazards(step int, r Restore, held state.BackupData) {
 	p.Plan.Hazards = append(p.Plan.Hazards, h.AsTask(kind, commands...))
 }
 
-// storedID returns the ID under which manifests list held. It differs from held.ID() if only a folder of the source is
+// manifestSourceID returns the ID under which manifests list held. It differs from held.ID() if only a folder of the source is
 // restored, or if the source is restored under another name.
-func storedID(held state.BackupData) string {
+func manifestSourceID(held state.BackupData) string {
 	if held.Inside != nil {
 		return held.Inside.OuterID()
 	}
@@ -199,9 +199,9 @@ func restoreCommand(b *state.Backup, source string) string {
 	return "requeen " + strings.Join(lists.Map(b.RestoreArguments(source), words.Argument), " ")
 }
 
-// lostTablesWords returns a sentence that names the tables which have lost rows in a copy of source. It returns "" if
+// describeLostTables returns a sentence that names the tables which have lost rows in a copy of source. It returns "" if
 // no rows were lost, or if the tables' names were not decrypted.
-func (p *Planner) lostTablesWords(c *lineage.Candidate, source string) string {
+func (p *Planner) describeLostTables(c *lineage.Candidate, source string) string {
 	held := c.Backup.Source(source)
 	if held == nil || !held.HasLostRows() {
 		return ""

@@ -9,7 +9,7 @@ import (
 
 func TestEachOmissionGetsOnlyItsOwnAdvice(t *testing.T) {
 	for _, o := range database.Named(state.PostgreSQL).Omissions {
-		if got := lackRemedy(state.Database{Kind: state.PostgreSQL, Lacks: o.Words}); got != omissionRemedies[o.Word] {
+		if got := omissionRemedy(state.Database{Kind: state.PostgreSQL, Lacks: o.Words}); got != omissionRemedies[o.Word] {
 			t.Errorf("without %s: %s", o.Words, got)
 		}
 	}

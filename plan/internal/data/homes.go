@@ -27,19 +27,19 @@ func (p *Planner) HomeVolumes(r Restore, held state.BackupData, place *cluster.S
 	return lists.Map(nodes, func(node string) document.VolumeAt { return document.VolumeAt{Volume: place.Volume, Node: node} })
 }
 
-// tiesToKeptData returns placement constraints for the services whose data is still on its host, and which the restored
+// constraintsForSurvivingData returns placement constraints for the services whose data is still on its host, and which the restored
 // swarm could start on another node. Services that wait for the restore are left out, because the step that starts them
 // adds their constraint.
-func (p *Planner) tiesToKeptData(r Restore, results []forecast.Result) (list []document.Tie) {
+func (p *Planner) constraintsForSurvivingData(r Restore, results []forecast.Result) (list []document.Tie) {
 	for _, result := range results {
 		a := result.Service
 		waitsForImage := p.Plan.ImageOf(a.Name).Pin != "" && r.Brings()
 		waitsForRestore := result.IsRestored() || waitsForImage || slices.Contains(r.stoppedServices(), a.Name)
-		canBeTied := a.Mode == state.ModeReplicated && a.Replicas == 1 && !a.NoPlacement && r.ran(a)
+		canBeTied := a.Mode == state.ModeReplicated && a.Replicas == 1 && !a.NoPlacement && r.wasRunningAtBackup(a)
 		if waitsForRestore || !canBeTied {
 			continue
 		}
-		homes := p.homesOfService(r.From.Backup, a)
+		homes := p.nodesWithServiceData(r.From.Backup, a)
 		// The backup has none of the service's data.
 		if len(homes) == 0 && result.Keeper != nil && result.Keeper.Declared != nil {
 			homes = []string{result.Keeper.Declared.Declared.Name}
@@ -59,9 +59,9 @@ func (p *Planner) tiesToKeptData(r Restore, results []forecast.Result) (list []d
 	return list
 }
 
-// homesOfService returns the names of the nodes whose local disks hold the data that service a used at the time of
+// nodesWithServiceData returns the names of the nodes whose local disks hold the data that service a used at the time of
 // backup b.
-func (p *Planner) homesOfService(b *state.Backup, a *state.Application) (homes []string) {
+func (p *Planner) nodesWithServiceData(b *state.Backup, a *state.Application) (homes []string) {
 	for _, held := range b.Data {
 		place, isPlaced := p.Cluster.Locator.PlaceOf(b, held)
 		// The tasks that b lists say nothing about a copy that comes from another backup.

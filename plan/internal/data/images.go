@@ -16,8 +16,8 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// loadTimeout is how long loading an image may go without progress. Docker reports nothing while it unpacks an image.
-const loadTimeout = time.Hour
+// imageLoadTimeout is how long loading an image may go without progress. Docker reports nothing while it unpacks an image.
+const imageLoadTimeout = time.Hour
 
 // ImageLoad is an image from a backup, together with the nodes that load it.
 type ImageLoad struct {
@@ -34,7 +34,7 @@ type ImageLoad struct {
 // different image under the same tag also counts as lacking it.
 func (p *Images) ImageLoads(b *state.Backup, to *Target, wanted func(id string) bool, replace bool) (list []ImageLoad) {
 	held := p.storedImages(b, wanted)
-	list = p.pinLoads(to, held)
+	list = p.loadsForPinnedServices(to, held)
 	for _, d := range held {
 		load := ImageLoad{Held: d}
 		reference := d.Image.Reference
@@ -43,26 +43,26 @@ func (p *Images) ImageLoads(b *state.Backup, to *Target, wanted func(id string) 
 		if len(users) < len(all) { // The tag is not moved for services that are not restored.
 			users = lists.Filter(users, func(a *state.Application) bool { return p.Plan.ImageOf(a.Name).Service != "" })
 		}
-		takers := imageTakers(to, users)
-		forContainers := p.containerNodes(b, reference)
+		takers := eligibleNodesForImage(to, users)
+		forContainers := p.nodesOfContainersUsing(b, reference)
 		if len(users) == 0 { // No service will need the image on a drained node.
-			takers = inReach(to.Nodes)
+			takers = reachableNodes(to.Nodes)
 		}
 		if len(takers) == 0 { // The image's services fit no node, but later backups need the image.
-			takers = lists.Filter(imageTakers(to, nil), func(n *cluster.Node) bool { return n == p.Cluster.Membership.Successor(d.Node, d.NodeID) })
+			takers = lists.Filter(eligibleNodesForImage(to, nil), func(n *cluster.Node) bool { return n == p.Cluster.Membership.Successor(d.Node, d.NodeID) })
 		}
 		if len(users) == 0 && len(all)+len(forContainers) > 0 {
 			takers = nil
 		}
 		takers = lists.AppendNew(takers, forContainers...)
 		lacks := func(n *cluster.Node) bool {
-			return !hasImage(n, p.variantFor(n, held, reference).Image, users, replace)
+			return !hasImage(n, p.imageVariantForNode(n, held, reference).Image, users, replace)
 		}
 		if !slices.ContainsFunc(takers, lacks) {
 			continue
 		}
 		for _, a := range users {
-			if !p.runsOn(a, func(n *cluster.Node) bool { return !lacks(n) }) && !a.IsJob() {
+			if !p.allTasksRunOn(a, func(n *cluster.Node) bool { return !lacks(n) }) && !a.IsJob() {
 				load.Waiting = append(load.Waiting, a.Name)
 			}
 		}
@@ -74,7 +74,7 @@ func (p *Images) ImageLoads(b *state.Backup, to *Target, wanted func(id string) 
 			continue
 		}
 		for _, n := range takers {
-			if (isPinned || lacks(n)) && p.variantFor(n, held, reference).Name == d.Name {
+			if (isPinned || lacks(n)) && p.imageVariantForNode(n, held, reference).Name == d.Name {
 				load.Nodes = append(load.Nodes, n)
 			}
 		}
@@ -89,7 +89,7 @@ func (p *Images) ImageLoads(b *state.Backup, to *Target, wanted func(id string) 
 func (p *Images) storedImages(b *state.Backup, wanted func(id string) bool) []state.BackupData {
 	return lists.Filter(b.Data, func(d state.BackupData) bool {
 		isStored := d.Image != nil && !d.Missing
-		return isStored && wanted(d.ID()) && !p.places.resticLack(b, d, nil).Exists()
+		return isStored && wanted(d.ID()) && !p.places.resticObstacle(b, d, nil).Exists()
 	})
 }
 
@@ -104,15 +104,15 @@ func UsersOfImage(to *Target, reference string) (list []*state.Application) {
 	return list
 }
 
-// imageTakers returns the reachable nodes on which any of users may start, now or once the node is active. If users is
+// eligibleNodesForImage returns the reachable nodes on which any of users may start, now or once the node is active. If users is
 // empty, it returns all reachable nodes.
-func imageTakers(to *Target, users []*state.Application) []*cluster.Node {
-	return inReach(lists.Filter(slices.Concat(to.Nodes, to.Inactive), func(n TargetNode) bool {
-		return len(users) == 0 || slices.ContainsFunc(users, func(a *state.Application) bool { return len(to.unfulfilled(a, n)) == 0 })
+func eligibleNodesForImage(to *Target, users []*state.Application) []*cluster.Node {
+	return reachableNodes(lists.Filter(slices.Concat(to.Nodes, to.Inactive), func(n TargetNode) bool {
+		return len(users) == 0 || slices.ContainsFunc(users, func(a *state.Application) bool { return len(to.unsatisfiedConstraints(a, n)) == 0 })
 	}))
 }
 
-func inReach(nodes []TargetNode) (list []*cluster.Node) {
+func reachableNodes(nodes []TargetNode) (list []*cluster.Node) {
 	for _, n := range nodes {
 		if n.Declared != nil && n.Declared.Doubt == nil && n.Declared.Host.Looked == state.Present {
 			list = append(list, n.Declared)
@@ -140,23 +140,23 @@ func hasImage(n *cluster.Node, image *state.BackupImage, users []*state.Applicat
 	return !slices.ContainsFunc(users, func(a *state.Application) bool { return !finds(a.Image) })
 }
 
-// runsOn reports whether service a ran, and each of its tasks is on a host that still has the same node ID and
+// allTasksRunOn reports whether service a ran, and each of its tasks is on a host that still has the same node ID and
 // satisfies fit.
-func (p *Images) runsOn(a *state.Application, fit func(*cluster.Node) bool) bool {
+func (p *Images) allTasksRunOn(a *state.Application, fit func(*cluster.Node) bool) bool {
 	return a.Ran() && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
 		return !slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.Host.IsNode(t.NodeID) && fit(n) })
 	})
 }
 
-// variantFor chooses the image that node n gets among the images in held with the given reference. It prefers the image
+// imageVariantForNode chooses the image that node n gets among the images in held with the given reference. It prefers the image
 // that the node had, then one for the node's architecture, then the first.
-func (p *Images) variantFor(n *cluster.Node, held []state.BackupData, reference string) state.BackupData {
+func (p *Images) imageVariantForNode(n *cluster.Node, held []state.BackupData, reference string) state.BackupData {
 	variants := slices.DeleteFunc(slices.Clone(held), func(d state.BackupData) bool { return d.Image.Reference != reference })
 	for _, is := range []func(state.BackupData) bool{
 		func(d state.BackupData) bool {
-			return runsThere(d.Image, n) && p.Cluster.Membership.Successor(d.Node, d.NodeID) == n
+			return matchesNodePlatform(d.Image, n) && p.Cluster.Membership.Successor(d.Node, d.NodeID) == n
 		},
-		func(d state.BackupData) bool { return runsThere(d.Image, n) },
+		func(d state.BackupData) bool { return matchesNodePlatform(d.Image, n) },
 	} {
 		if at := slices.IndexFunc(variants, is); at >= 0 {
 			return variants[at]
@@ -165,9 +165,9 @@ func (p *Images) variantFor(n *cluster.Node, held []state.BackupData, reference 
 	return variants[0]
 }
 
-// runsThere reports whether image was built for the platform of node n. It also returns true if either platform is
+// matchesNodePlatform reports whether image was built for the platform of node n. It also returns true if either platform is
 // unknown.
-func runsThere(image *state.BackupImage, n *cluster.Node) bool {
+func matchesNodePlatform(image *state.BackupImage, n *cluster.Node) bool {
 	return image.Platform == "" || n.Host.System == "" || strings.HasPrefix(image.Platform+"/", n.Host.System+"/")
 }
 
@@ -176,7 +176,7 @@ func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 	b, image := r.From.Backup, load.Held.Image
 	r.Replace = r.Replace && !load.Fills
 	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.Name == load.Held.Object })
-	work := document.DataRestore{ID: r.ID, Backup: holderOf(b, load.Held).ID, Kind: state.DataImage, Name: load.Held.Name, Bytes: load.Held.Bytes, Replace: r.Replace, Gone: true, Tag: load.Tag}
+	work := document.DataRestore{ID: r.ID, Backup: backupStoring(b, load.Held).ID, Kind: state.DataImage, Name: load.Held.Name, Bytes: load.Held.Bytes, Replace: r.Replace, Gone: true, Tag: load.Tag}
 	if at >= 0 {
 		work.ObjectSHA256 = b.Stored[at].SHA256
 	}
@@ -195,14 +195,14 @@ func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 	}
 	var names, foreign []string
 	for _, n := range load.Nodes {
-		if names = append(names, n.Declared.Name); !runsThere(image, n) {
+		if names = append(names, n.Declared.Name); !matchesNodePlatform(image, n) {
 			foreign = append(foreign, fmt.Sprintf("%s is %s", n.Declared.Name, n.Host.System))
 		}
 	}
-	id := p.Step(load.Nodes[0], document.LoadImage, document.Safe, loadTimeout, work, "Loads the image %s (%s) from backup %s on %s%s",
+	id := p.Step(load.Nodes[0], document.LoadImage, document.Safe, imageLoadTimeout, work, "Loads the image %s (%s) from backup %s on %s%s",
 		state.SourceSubject(load.Held.Name), words.DecimalSize(load.Held.Bytes), work.Backup, words.Some(names), moved)
 	p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].With = p.Places.Holder(r.From, load.Held.Earlier).Repository, slices.Clip(names[1:])
-	p.Plan.Steps[id-1].Origin = &document.Origin{Application: load.Held.Application, TakenAt: holderOf(b, load.Held).FirstRead()}
+	p.Plan.Steps[id-1].Origin = &document.Origin{Application: load.Held.Application, TakenAt: backupStoring(b, load.Held).FirstRead()}
 	if r.Purpose == Rollback && load.MovesTag() {
 		p.Plan.Steps[id-1].Risk = document.Destructive
 		p.Hazard(diag.ImageReplaced, id, "", "The tag %s goes back to the image of %s ago", image.Reference, words.Span(p.In.Now.Sub(b.FirstRead())))
@@ -224,10 +224,10 @@ func ImagePart(reference string) string {
 type imageChoice struct {
 	*Images
 	document.ServiceImage
-	nodes     []*cluster.Node    // nodes are the nodes on which the service is expected to run.
-	ran       []state.TaskImage  // ran lists the images that the service's tasks ran at the time of the backup.
-	stored    []state.BackupData // stored lists the images in ran that the backup stores.
-	sharesTag bool               // sharesTag is set if a node would get a different image with the same tag from the backup.
+	nodes                      []*cluster.Node    // nodes are the nodes on which the service is expected to run.
+	taskImages                 []state.TaskImage  // ran lists the images that the service's tasks ran at the time of the backup.
+	storedInBackup             []state.BackupData // stored lists the images in ran that the backup stores.
+	backupHasOtherImageWithTag bool               // backupHasOtherImageWithTag is set if a node would get a different image with the same tag from the backup.
 }
 
 // ChooseImages decides how the named services get the images that they ran, and records that in the plan. It must be
@@ -246,12 +246,12 @@ func (p *Images) ChooseImages(from *lineage.Candidate, to *Target, services, req
 		}
 		c.Nodes = lists.Map(c.nodes, func(n *cluster.Node) string { return n.Declared.Name })
 		if !state.NamedBy(p.In.Exclude, ImagePart(a.Image)) {
-			c.read(from.Backup)
+			c.readFromBackup(from.Backup)
 		}
-		if len(c.stored) > 0 {
-			c.fromBackup()
+		if len(c.storedInBackup) > 0 {
+			c.planImageFromBackup()
 		} else {
-			c.fromRegistry()
+			c.planImageFromRegistry()
 		}
 		c.Required = c.Pull != "" && slices.Contains(required, a.Name)
 		if c.Pull != "" || len(c.IDs)+len(c.Questions) > 0 {
@@ -263,9 +263,9 @@ func (p *Images) ChooseImages(from *lineage.Candidate, to *Target, services, req
 // expectedNodes returns the reachable nodes that may run service a. If the service is running on some of them, it
 // returns only those.
 func (p *Images) expectedNodes(a *state.Application, to *Target) []*cluster.Node {
-	takers := inReach(to.Takers(a))
+	takers := reachableNodes(to.Takers(a))
 	if len(takers) == 0 {
-		takers = inReach(to.inactiveTakers(a))
+		takers = reachableNodes(to.eligibleInactiveNodes(a))
 	}
 	if current := lists.Filter(takers, func(n *cluster.Node) bool { return len(runningImages(n, a.Name)) > 0 }); len(current) > 0 {
 		return current
@@ -281,25 +281,27 @@ func runningImages(n *cluster.Node, service string) []string {
 	return n.Host.Storage.RunningImages(service)
 }
 
-// read sets the fields of c that come from backup b: which images the service ran, and which of them b stores.
-func (c *imageChoice) read(b *state.Backup) {
-	c.ran = lists.Filter(b.TaskImages, func(t state.TaskImage) bool { return t.Service == c.Service && t.Reference == c.Reference })
+// readFromBackup sets the fields of c that come from backup b: which images the service ran, and which of them b stores.
+func (c *imageChoice) readFromBackup(b *state.Backup) {
+	c.taskImages = lists.Filter(b.TaskImages, func(t state.TaskImage) bool { return t.Service == c.Service && t.Reference == c.Reference })
 	all := c.storedImages(b, func(id string) bool { return !state.NamedBy(c.In.Exclude, id) })
 	for _, d := range all {
-		didRun := len(c.ran) == 0 || slices.ContainsFunc(c.ran, func(t state.TaskImage) bool { return t.ID == d.Image.ID })
+		didRun := len(c.taskImages) == 0 || slices.ContainsFunc(c.taskImages, func(t state.TaskImage) bool { return t.ID == d.Image.ID })
 		if d.Image.Reference == c.Reference && didRun {
-			c.stored, c.IDs = append(c.stored, d), lists.AppendNew(c.IDs, d.Image.ID)
+			c.storedInBackup, c.IDs = append(c.storedInBackup, d), lists.AppendNew(c.IDs, d.Image.ID)
 		}
 	}
-	for _, t := range c.ran {
+	for _, t := range c.taskImages {
 		c.IDs = lists.AppendNew(c.IDs, t.ID, t.Digest)
 	}
-	c.sharesTag = len(c.stored) > 0 && slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool { return c.isOther(c.variantFor(n, all, c.Reference).Image.ID) })
+	c.backupHasOtherImageWithTag = len(c.storedInBackup) > 0 && slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool {
+		return c.isDifferentImage(c.imageVariantForNode(n, all, c.Reference).Image.ID)
+	})
 }
 
-// ask returns the registry's observed answer for an image reference. It also adds the reference to c.Questions, so that
+// lookUpInRegistry returns the registry's observed answer for an image reference. It also adds the reference to c.Questions, so that
 // the next observation looks it up.
-func (c *imageChoice) ask(reference string) state.RegistryAnswer {
+func (c *imageChoice) lookUpInRegistry(reference string) state.RegistryAnswer {
 	if state.IsLocalImage(reference) {
 		return state.RegistryAnswer{Has: state.Absent}
 	}
@@ -307,27 +309,27 @@ func (c *imageChoice) ask(reference string) state.RegistryAnswer {
 	return c.Cluster.Observed.Registries[reference]
 }
 
-// isOther reports whether an image ID or digest differs from all that the service ran.
-func (c *imageChoice) isOther(id string) bool { return !slices.Contains(c.IDs, id) }
+// isDifferentImage reports whether an image ID or digest differs from all that the service ran.
+func (c *imageChoice) isDifferentImage(id string) bool { return !slices.Contains(c.IDs, id) }
 
-// fromBackup handles a service whose image is stored in the backup. It pins the service to a local tag if the original
+// planImageFromBackup handles a service whose image is stored in the backup. It pins the service to a local tag if the original
 // tag could resolve to a different image.
-func (c *imageChoice) fromBackup() {
+func (c *imageChoice) planImageFromBackup() {
 	if state.IsPinned(c.Reference) {
 		c.IDs = nil
 		return
 	}
-	image := c.stored[0].Image
-	tag := c.ask(c.Reference)
+	image := c.storedInBackup[0].Image
+	tag := c.lookUpInRegistry(c.Reference)
 	c.Store = image.Store
 	// A running service may have newer registry credentials than the backup, and so resolve a tag that the plan could
 	// not.
-	mayHaveMoved := tag.Has == state.Unknown && c.RollsBack() && len(c.ran) > 0
+	mayHaveMoved := tag.Has == state.Unknown && c.RollsBack() && len(c.taskImages) > 0
 	isTagTaken := slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) && !hasImage(n, image, nil, true) })
-	movesTag := c.Plan.Move != nil || c.In.Restore != "" && c.WantsPart(c.stored[0].ID())
+	movesTag := c.Plan.Move != nil || c.In.Restore != "" && c.WantsPart(c.storedInBackup[0].ID())
 	switch {
-	case tag.Has == state.Present && c.isOther(tag.Digest),
-		tag.Has != state.Present && c.sharesTag,
+	case tag.Has == state.Present && c.isDifferentImage(tag.Digest),
+		tag.Has != state.Present && c.backupHasOtherImageWithTag,
 		mayHaveMoved && state.NamesRegistry(c.Reference):
 		c.Pin = state.LocalTag(c.Reference + "@" + image.ID)
 	case tag.Has != state.Present && isTagTaken && !movesTag:
@@ -335,18 +337,20 @@ func (c *imageChoice) fromBackup() {
 	}
 }
 
-// fromRegistry handles a service whose image is not stored in the backup. It pins the service to the image's digest if
+// planImageFromRegistry handles a service whose image is not stored in the backup. It pins the service to the image's digest if
 // necessary, and records whether the image must be pulled or is available nowhere.
-func (c *imageChoice) fromRegistry() {
+func (c *imageChoice) planImageFromRegistry() {
 	wanted, isConfirmed := c.Reference, false
-	if len(c.ran) > 0 {
-		ran := c.ran[0]
-		tag := c.ask(c.Reference)
-		isConfirmed = tag.Has == state.Present && !c.isOther(tag.Digest)
-		runsOther := slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool { return slices.ContainsFunc(runningImages(n, c.Service), c.isOther) })
+	if len(c.taskImages) > 0 {
+		ran := c.taskImages[0]
+		tag := c.lookUpInRegistry(c.Reference)
+		isConfirmed = tag.Has == state.Present && !c.isDifferentImage(tag.Digest)
+		runsOther := slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool {
+			return slices.ContainsFunc(runningImages(n, c.Service), c.isDifferentImage)
+		})
 		// containerd's image store has a digest for every image, even a locally built one.
 		mayBeBuilt := ran.Digest == ran.ID
-		isOnNodes := c.holders(c.Reference, ran.ID) == len(c.nodes)
+		isOnNodes := c.countNodesWithImage(c.Reference, ran.ID) == len(c.nodes)
 		acceptsTag := isOnNodes || !c.RollsBack() // In a rollback, a different image under the tag is the bad release.
 		switch digest := c.Reference + "@" + ran.Digest; {
 		case isConfirmed && !runsOther:
@@ -359,37 +363,37 @@ func (c *imageChoice) fromRegistry() {
 		}
 	}
 	isObserved := !slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool { return n.Host.Storage == nil && !n.Fresh() })
-	if holders := c.holders(wanted, ""); isObserved && holders < len(c.nodes) {
+	if holders := c.countNodesWithImage(wanted, ""); isObserved && holders < len(c.nodes) {
 		c.Pull = wanted
-		c.Gone = holders == 0 && !isConfirmed && c.ask(wanted).Has == state.Absent
+		c.Gone = holders == 0 && !isConfirmed && c.lookUpInRegistry(wanted).Has == state.Absent
 	} else if holders == 0 && !isConfirmed && state.IsPinned(wanted) {
-		c.ask(wanted) // The forecast uses the answer.
+		c.lookUpInRegistry(wanted) // The forecast uses the answer.
 	}
 }
 
-// holders counts the expected nodes on which reference resolves to the image with the given ID, or to any image if id
+// countNodesWithImage counts the expected nodes on which reference resolves to the image with the given ID, or to any image if id
 // is "".
-func (c *imageChoice) holders(reference, id string) int {
+func (c *imageChoice) countNodesWithImage(reference, id string) int {
 	return lists.Count(c.nodes, func(n *cluster.Node) bool {
 		return hasImage(n, &state.BackupImage{Reference: reference, ID: id}, nil, id != "")
 	})
 }
 
-// pinLoads returns the image loads that create the local tags to which services are pinned. They replace no existing
+// loadsForPinnedServices returns the image loads that create the local tags to which services are pinned. They replace no existing
 // image.
-func (p *Images) pinLoads(to *Target, held []state.BackupData) (list []ImageLoad) {
+func (p *Images) loadsForPinnedServices(to *Target, held []state.BackupData) (list []ImageLoad) {
 	pinned := lists.Filter(p.Plan.Images, func(image document.ServiceImage) bool {
 		return state.IsLocalImage(image.Pin) && state.FindApplication(to.Services, image.Service) != nil
 	})
 	for _, group := range words.Alike(pinned, func(image document.ServiceImage) string { return image.Pin }) {
 		image, names := group[0], lists.Map(group, func(image document.ServiceImage) string { return image.Service })
-		takers := imageTakers(to, lists.Map(names, func(name string) *state.Application { return state.FindApplication(to.Services, name) }))
+		takers := eligibleNodesForImage(to, lists.Map(names, func(name string) *state.Application { return state.FindApplication(to.Services, name) }))
 		takers = lists.Filter(takers, func(n *cluster.Node) bool { return !hasImage(n, &state.BackupImage{Reference: image.Pin}, nil, false) })
 		variants := lists.Filter(held, func(d state.BackupData) bool {
 			return d.Image.Reference == image.Reference && slices.Contains(image.IDs, d.Image.ID)
 		})
 		for _, d := range variants {
-			if nodes := lists.Filter(takers, func(n *cluster.Node) bool { return p.variantFor(n, variants, image.Reference).Name == d.Name }); len(nodes) > 0 {
+			if nodes := lists.Filter(takers, func(n *cluster.Node) bool { return p.imageVariantForNode(n, variants, image.Reference).Name == d.Name }); len(nodes) > 0 {
 				list = append(list, ImageLoad{Held: d, Nodes: nodes, Waiting: names, Fills: true, Tag: image.Pin})
 			}
 		}
@@ -397,13 +401,13 @@ func (p *Images) pinLoads(to *Target, held []state.BackupData) (list []ImageLoad
 	return list
 }
 
-func pinHazard(image document.ServiceImage) document.Hazard {
+func pinnedImageHazard(image document.ServiceImage) document.Hazard {
 	return document.Hazard{Code: diag.ServiceAdapted,
 		Text:   fmt.Sprintf("Service %s gets the image %s, because its tag may lead to another image than the one that it ran.", image.Service, image.Pin),
 		Remedy: "The next deployment gives it whatever " + image.Reference + " is then."}
 }
 
-func goneWords(image document.ServiceImage) string {
+func describeUnavailableImage(image document.ServiceImage) string {
 	return "its image " + image.Pull + " is not in the backup, on its nodes or in a registry"
 }
 
@@ -412,7 +416,7 @@ func goneWords(image document.ServiceImage) string {
 func (p *Images) GoneImages(goal cluster.Goal) *cluster.Unmet {
 	var reasons, parts []string
 	for _, image := range p.Plan.Images {
-		text := "Service " + image.Service + " could not start: " + goneWords(image) + "."
+		text := "Service " + image.Service + " could not start: " + describeUnavailableImage(image) + "."
 		switch {
 		case image.Gone && image.Required && image.Pin != "":
 			reasons, parts = append(reasons, text), append(parts, ImagePart(image.Reference))
@@ -432,8 +436,8 @@ func (p *Images) GoneImages(goal cluster.Goal) *cluster.Unmet {
 	return &cluster.Unmet{Code: diag.ImageGone, About: goal, Reason: strings.Join(reasons, " "), Remedy: remedy}
 }
 
-// goneImageHazard adds a hazard if the image of container c is neither in backup b nor in a registry.
-func (p *Images) goneImageHazard(b *state.Backup, c Container, work document.ContainerWork) {
+// warnOfUnavailableContainerImage adds a hazard if the image of container c is neither in backup b nor in a registry.
+func (p *Images) warnOfUnavailableContainerImage(b *state.Backup, c Container, work document.ContainerWork) {
 	isStored := slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
 		return d.Image != nil && !d.Missing && d.Image.Reference == c.Held.Image
 	})

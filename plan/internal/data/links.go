@@ -23,12 +23,12 @@ type MovedLinks struct {
 // MovedLinksOf compares the symbolic links on node n with those that backup b recorded for the source held. replaces is
 // false for a restore that keeps any existing data.
 func MovedLinksOf(b *state.Backup, held state.BackupData, place *cluster.Source, n *cluster.Node, replaces bool) (m MovedLinks) {
-	for _, path := range writtenPaths(held, place, n) {
+	for _, path := range pathsWrittenByRestore(held, place, n) {
 		now := n.Host.LinkedPath(path)
 		if now == nil {
 			continue
 		}
-		moved := held.MovedLinks(*now, holderOf(b, held).ID)
+		moved := held.MovedLinks(*now, backupStoring(b, held).ID)
 		m.Links = lists.AppendNew(m.Links, moved...)
 		if len(moved) == 0 || !held.NeedsLinkApproval(*now, n.Host.MachineID, replaces) {
 			continue
@@ -40,9 +40,9 @@ func MovedLinksOf(b *state.Backup, held state.BackupData, place *cluster.Source,
 	return m
 }
 
-// writtenPaths returns the paths whose symbolic links a restore of held would follow. If the destination is missing,
+// pathsWrittenByRestore returns the paths whose symbolic links a restore of held would follow. If the destination is missing,
 // the restore recreates the backup's links and volume, whose paths may in turn pass through the host's existing links.
-func writtenPaths(held state.BackupData, place *cluster.Source, n *cluster.Node) []string {
+func pathsWrittenByRestore(held state.BackupData, place *cluster.Source, n *cluster.Node) []string {
 	path := place.Path
 	if storage := n.Host.Storage; storage != nil && storage.Volume(place.Volume) != nil {
 		path = storage.Volume(place.Volume).Device
@@ -58,14 +58,14 @@ func writtenPaths(held state.BackupData, place *cluster.Source, n *cluster.Node)
 	return paths
 }
 
-// Changes returns a sentence that describes how the links differ from those in the backup.
-func (m MovedLinks) Changes(held state.BackupData) string {
+// DescribeChanges returns a sentence that describes how the links differ from those in the backup.
+func (m MovedLinks) DescribeChanges(held state.BackupData) string {
 	return words.Sentence(words.Capital(strings.Join(lists.Map(m.Links, held.LinkChange), "; ")))
 }
 
-// allowLinks lets the step with the given ID write through the changed symbolic links in m. If m has a Target, it also
+// allowChangedSymlinks lets the step with the given ID write through the changed symbolic links in m. If m has a Target, it also
 // adds a hazard that needs a separate approval, with without as its remedy.
-func (p *Planner) allowLinks(step int, held state.BackupData, m MovedLinks, without string) {
+func (p *Planner) allowChangedSymlinks(step int, held state.BackupData, m MovedLinks, remedy string) {
 	s := &p.Plan.Steps[step-1]
 	s.DataRestore.MovedLinks = m.Links
 	if m.Target == nil {
@@ -75,13 +75,13 @@ func (p *Planner) allowLinks(step int, held state.BackupData, m MovedLinks, with
 	if m.Target.IsVacant() {
 		effect = fmt.Sprintf("writes to %s on %s, which is empty or missing. Its disk may not be mounted", m.Target.Real, s.Node)
 	}
-	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LinkMoved, Step: step, Node: s.Node, Remedy: without,
-		Text: fmt.Sprintf("%s So the restore of %s %s.", m.Changes(held), held.ID(), effect)})
+	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LinkMoved, Step: step, Node: s.Node, Remedy: remedy,
+		Text: fmt.Sprintf("%s So the restore of %s %s.", m.DescribeChanges(held), held.ID(), effect)})
 }
 
-// linkWords returns a parenthesis that names the target of the symbolic links in the destination's path, or "" if there
+// describeSymlinkTarget returns a parenthesis that names the target of the symbolic links in the destination's path, or "" if there
 // are none. A restore never changes an existing link.
-func (d Restored) linkWords(m MovedLinks) string {
+func (d Restored) describeSymlinkTarget(m MovedLinks) string {
 	now := d.Node.Host.LinkedPath(d.Place.Path)
 	switch {
 	case now != nil && len(m.Links) > 0:

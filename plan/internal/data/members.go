@@ -16,8 +16,8 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// returning is a source that goes back in time: the plan restores it from a backup, or leaves it empty.
-type returning struct {
+// revertedSource is a source that goes back in time: the plan restores it from a backup, or leaves it empty.
+type revertedSource struct {
 	backup  *state.Backup // backup is the backup that lists the source.
 	id      string
 	node    string
@@ -30,46 +30,46 @@ func (p *Planner) PlanMembers() {
 	if len(p.Plan.Steps) == 0 {
 		return
 	}
-	all := p.returningSources()
+	all := p.revertedSources()
 	var seen []string
 	for _, first := range all {
-		for _, store := range p.storesOf(first) {
+		for _, store := range p.replicatedStoresOf(first) {
 			keys := lists.Map(store, func(d *state.BackupData) string { return d.ID() + " " + d.AsMember().Service })
 			if !slices.ContainsFunc(keys, func(key string) bool { return slices.Contains(seen, key) }) {
 				seen = append(seen, keys...)
-				p.planStore(store, lists.Filter(all, func(r returning) bool { return store.Has(r.id) }))
+				p.planReplicatedStore(store, lists.Filter(all, func(r revertedSource) bool { return store.Has(r.id) }))
 			}
 		}
 	}
 }
 
-// planStore records the members of one replicated database that are in back, and adds their hazards.
-func (p *Planner) planStore(store state.ReplicatedStore, back []returning) {
-	s := p.storeReturn(store, back)
+// planReplicatedStore records the members of one replicated database that are in back, and adds their hazards.
+func (p *Planner) planReplicatedStore(store state.ReplicatedStore, back []revertedSource) {
+	s := p.classifyStoreMembers(store, back)
 	p.Plan.Stores = append(p.Plan.Stores, s)
 	if len(s.Living) > 0 {
-		p.oldMemberHazard(s, back)
-		p.forecastMembers(s, back[0].backup)
+		p.warnOfOutdatedMembers(s, back)
+		p.updateForecastOfMembers(s, back[0].backup)
 	}
-	p.replicationHazard(store, back)
+	p.warnOfLostReplicationSettings(store, back)
 	if !p.isMoveStage() {
-		p.momentHazard(store, back)
+		p.warnOfMixedPointsInTime(store, back)
 	}
 }
 
 func (p *Planner) isMoveStage() bool { return p.Plan.Move != nil && p.Plan.Move.Stage != "" }
 
-// begunSources returns the sources that an interrupted restore has already restored, and whose services have not
+// sourcesRestoredBeforeInterruption returns the sources that an interrupted restore has already restored, and whose services have not
 // started since. It covers only the restores that the plan continues.
-func (p *Planner) begunSources() (list []returning) {
+func (p *Planner) sourcesRestoredBeforeInterruption() (list []revertedSource) {
 	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
 		isContinued := slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.DataRestore != nil && s.DataRestore.ID == r.ID })
 		for _, n := range lists.Filter(p.Cluster.Membership.Nodes, func(*cluster.Node) bool { return isContinued }) {
 			for _, id := range r.Sources {
-				b := p.listedBackup(cmp.Or(r.Borrowed[id], r.Backup))
+				b := p.backupByID(cmp.Or(r.Borrowed[id], r.Backup))
 				h := n.Host.Restore(r.ID, id)
 				if b != nil && h != nil && h.Phase == state.RestoreDone {
-					list = append(list, returning{backup: b, id: id, node: n.Declared.Name})
+					list = append(list, revertedSource{backup: b, id: id, node: n.Declared.Name})
 				}
 			}
 		}
@@ -77,17 +77,17 @@ func (p *Planner) begunSources() (list []returning) {
 	return list
 }
 
-// returningSources returns the sources that will hold a backup's data after the plan, and the members of replicated
+// revertedSources returns the sources that will hold a backup's data after the plan, and the members of replicated
 // databases that will be empty.
-func (p *Planner) returningSources() (list []returning) {
-	list = p.begunSources()
+func (p *Planner) revertedSources() (list []revertedSource) {
+	list = p.sourcesRestoredBeforeInterruption()
 	restoresFiles := func(s document.Step) bool { return s.Kind == document.RestoreVolume && s.DataRestore.Dump == nil }
 	for _, s := range lists.Filter(p.Plan.Steps, restoresFiles) {
 		r := s.DataRestore
 		isKept := !r.Replace && !r.Gone && p.Cluster.Membership.Node(s.Node).Content(&cluster.Source{Kind: r.Kind, Volume: r.Volume, Path: r.Path}) == cluster.ContentData
-		isListed := slices.ContainsFunc(list, func(o returning) bool { return o.id == r.Kind+"."+r.Name })
-		if b := p.listedBackup(r.Backup); b != nil && !isKept && !isListed {
-			list = append(list, returning{backup: b, id: r.Kind + "." + r.Name, node: s.Node})
+		isListed := slices.ContainsFunc(list, func(o revertedSource) bool { return o.id == r.Kind+"."+r.Name })
+		if b := p.backupByID(r.Backup); b != nil && !isKept && !isListed {
+			list = append(list, revertedSource{backup: b, id: r.Kind + "." + r.Name, node: s.Node})
 		}
 	}
 	given := p.Plan.GivenUp
@@ -101,18 +101,18 @@ func (p *Planner) returningSources() (list []returning) {
 		if d.AsMember() == nil || d.Missing || d.IsLeftBehind {
 			return false
 		}
-		return state.NamedBy(given, d.ID()) && !p.keepsData(&d)
+		return state.NamedBy(given, d.ID()) && !p.memberStillHasData(&d)
 	}
 	hasEmptyMember := func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, staysEmpty) }
 	if b := p.Cluster.History.NewestBackup(hasEmptyMember); b != nil {
 		for _, d := range lists.Filter(b.Data, staysEmpty) {
-			list = append(list, returning{backup: b, id: d.ID(), node: d.Node, isEmpty: true})
+			list = append(list, revertedSource{backup: b, id: d.ID(), node: d.Node, isEmpty: true})
 		}
 	}
 	return list
 }
 
-func (p *Planner) listedBackup(id string) *state.Backup {
+func (p *Planner) backupByID(id string) *state.Backup {
 	for _, r := range p.Cluster.Observed.Repositories {
 		if b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == id }); b != nil {
 			return b
@@ -121,9 +121,9 @@ func (p *Planner) listedBackup(id string) *state.Backup {
 	return nil
 }
 
-// storesOf returns the replicated databases to which the source r belongs, including members that only a newer backup
+// replicatedStoresOf returns the replicated databases to which the source r belongs, including members that only a newer backup
 // lists.
-func (p *Planner) storesOf(r returning) []state.ReplicatedStore {
+func (p *Planner) replicatedStoresOf(r revertedSource) []state.ReplicatedStore {
 	own := r.backup.Source(r.id)
 	if own == nil || own.AsMember() == nil {
 		return nil
@@ -151,9 +151,9 @@ func (p *Planner) hasMember(store state.ReplicatedStore, d *state.BackupData) bo
 	})
 }
 
-// keepsData reports whether the node of the database member d still has that member's data, whether or not the member
+// memberStillHasData reports whether the node of the database member d still has that member's data, whether or not the member
 // is running.
-func (p *Planner) keepsData(d *state.BackupData) bool {
+func (p *Planner) memberStillHasData(d *state.BackupData) bool {
 	n := p.Cluster.Membership.Successor(d.Node, d.NodeID)
 	if n == nil {
 		return false
@@ -165,13 +165,13 @@ func (p *Planner) keepsData(d *state.BackupData) bool {
 	return runs || n.Content(cluster.PlaceNamed(d.ID())) == cluster.ContentData
 }
 
-// storeReturn sorts the members of store into those that are restored or emptied (back), and those that keep their
+// classifyStoreMembers sorts the members of store into those that are restored or emptied (back), and those that keep their
 // data.
-func (p *Planner) storeReturn(store state.ReplicatedStore, back []returning) document.StoreReturn {
+func (p *Planner) classifyStoreMembers(store state.ReplicatedStore, back []revertedSource) document.StoreReturn {
 	b := back[0].backup
 	s := document.StoreReturn{Store: store.Words(), Kind: store.Kind(), Backup: b.ID}
 	isBack := func(d *state.BackupData) bool {
-		return slices.ContainsFunc(back, func(r returning) bool { return r.id == d.ID() })
+		return slices.ContainsFunc(back, func(r revertedSource) bool { return r.id == d.ID() })
 	}
 	s.Application = lists.Find(store, isBack).Application
 	// Unless the servers confirmed that they replicate, a server of another application is more likely a clone.
@@ -182,12 +182,12 @@ func (p *Planner) storeReturn(store state.ReplicatedStore, back []returning) doc
 	}
 	for _, d := range store {
 		m := document.StoreMember{Member: *d.AsMember(), Source: d.ID(), Node: d.Node, Application: d.Application}
-		if r := lists.Find(back, func(r returning) bool { return r.id == d.ID() }); r.id != "" {
+		if r := lists.Find(back, func(r revertedSource) bool { return r.id == d.ID() }); r.id != "" {
 			m.Node = r.node
 			s.Returning = append(s.Returning, m)
 			continue
 		}
-		if p.isMoveStage() || !p.keepsData(d) {
+		if p.isMoveStage() || !p.memberStillHasData(d) {
 			continue
 		}
 		m.Node = p.Cluster.Membership.Successor(d.Node, d.NodeID).Declared.Name
@@ -207,9 +207,9 @@ func (p *Planner) storeReturn(store state.ReplicatedStore, back []returning) doc
 	return s
 }
 
-// oldMemberHazard adds the hazard that asks for an approval before database members start with older or no data next to
+// warnOfOutdatedMembers adds the hazard that asks for an approval before database members start with older or no data next to
 // members that kept running.
-func (p *Planner) oldMemberHazard(s document.StoreReturn, back []returning) {
+func (p *Planner) warnOfOutdatedMembers(s document.StoreReturn, back []revertedSource) {
 	who, living := document.MemberServices(s.Returning), document.MemberServices(s.Living)
 	with := "with data of " + words.Time(back[0].backup.FirstRead())
 	if back[0].isEmpty {
@@ -228,7 +228,7 @@ func (p *Planner) oldMemberHazard(s document.StoreReturn, back []returning) {
 			", so check the members yourself afterwards."
 	}
 	arePeers := slices.ContainsFunc(s.Members(), func(m document.StoreMember) bool { return m.Member.Role == database.Peer })
-	empty := "requeen plan -exclude=" + words.Argument(strings.Join(lists.Map(back, func(r returning) string { return r.id }), ","))
+	empty := "requeen plan -exclude=" + words.Argument(strings.Join(lists.Map(back, func(r revertedSource) string { return r.id }), ","))
 	remedy := "To leave it empty instead: " + empty
 	isAskedFor := p.In.Restore != "" && p.Plan.Recovery == nil
 	switch {
@@ -249,9 +249,9 @@ func (p *Planner) oldMemberHazard(s document.StoreReturn, back []returning) {
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OldMemberReturns, Text: text, Remedy: remedy})
 }
 
-// forecastMembers marks the running members of a replicated database as affected in the plan's forecast. For the
+// updateForecastOfMembers marks the running members of a replicated database as affected in the plan's forecast. For the
 // restored members, it explains that the writes since the backup are not lost.
-func (p *Planner) forecastMembers(s document.StoreReturn, from *state.Backup) {
+func (p *Planner) updateForecastOfMembers(s document.StoreReturn, from *state.Backup) {
 	who := words.List(document.MemberServices(s.Returning))
 	for i, f := range p.Plan.Applications {
 		if f.Outcome == document.Restored && slices.Contains(document.MemberServices(s.Returning), f.Name) {
@@ -273,24 +273,24 @@ func (p *Planner) forecastMembers(s document.StoreReturn, from *state.Backup) {
 	p.Plan.Applications = forecast.Sorted(p.Plan.Applications)
 }
 
-// momentHazard adds hazards if the members of a replicated database are restored to different points in time. Copies
+// warnOfMixedPointsInTime adds hazards if the members of a replicated database are restored to different points in time. Copies
 // from different backups need an approval, and copies from different moments of one backup get a warning.
-func (p *Planner) momentHazard(store state.ReplicatedStore, back []returning) {
-	restored := lists.Filter(back, func(r returning) bool { return !r.isEmpty })
+func (p *Planner) warnOfMixedPointsInTime(store state.ReplicatedStore, back []revertedSource) {
+	restored := lists.Filter(back, func(r revertedSource) bool { return !r.isEmpty })
 	if len(restored) == 0 {
 		return
 	}
-	newest := slices.Max(lists.Map(restored, func(r returning) string { return r.backup.ID }))
-	older := lists.Filter(restored, func(r returning) bool { return r.backup.ID < newest && !memberIn(store, r).IsRefilled() })
-	isOldPrimary := func(r returning) bool {
-		return (r.isEmpty || r.backup.ID < newest) && memberIn(store, r).Role != database.Secondary
+	newest := slices.Max(lists.Map(restored, func(r revertedSource) string { return r.backup.ID }))
+	older := lists.Filter(restored, func(r revertedSource) bool { return r.backup.ID < newest && !membershipIn(store, r).IsRefilled() })
+	isOldPrimary := func(r revertedSource) bool {
+		return (r.isEmpty || r.backup.ID < newest) && membershipIn(store, r).Role != database.Secondary
 	}
 	if database.FollowsAnyPrimary(store.Kind()) && slices.ContainsFunc(back, isOldPrimary) {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ReplicaErased,
 			Text:   fmt.Sprintf("A master of %s returns older or emptier than its replicas. They would drop their keys of backup %s for its own.", store.Words(), newest),
 			Remedy: "Backup " + newest + " keeps those keys. To get them, make a replica the master afterwards, and restore that."})
 	}
-	if ids := lists.Map(older, func(r returning) string { return r.id }); len(older) > 0 {
+	if ids := lists.Map(older, func(r revertedSource) string { return r.id }); len(older) > 0 {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OldMemberReturns,
 			Text: fmt.Sprintf("The members of %s would come from different backups: %s from %s, and the others from %s. One may then stay out of the store.",
 				store.Words(), words.List(ids), older[0].backup.ID, newest),
@@ -300,10 +300,10 @@ func (p *Planner) momentHazard(store state.ReplicatedStore, back []returning) {
 	}
 }
 
-// replicationHazard adds a hazard for each restored MariaDB replica whose copy lacks its replication settings.
-func (p *Planner) replicationHazard(store state.ReplicatedStore, back []returning) {
+// warnOfLostReplicationSettings adds a hazard for each restored MariaDB replica whose copy lacks its replication settings.
+func (p *Planner) warnOfLostReplicationSettings(store state.ReplicatedStore, back []revertedSource) {
 	for _, d := range store {
-		isRestored := slices.ContainsFunc(back, func(r returning) bool { return r.id == d.ID() && !r.isEmpty })
+		isRestored := slices.ContainsFunc(back, func(r revertedSource) bool { return r.id == d.ID() && !r.isEmpty })
 		lacksSettings := slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Kind == database.MariaDB && db.IsByTool() })
 		if m := d.AsMember(); isRestored && lacksSettings && m.Role == database.Secondary {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: "Fill it from the primary, and set its replication up again.",
@@ -312,7 +312,7 @@ func (p *Planner) replicationHazard(store state.ReplicatedStore, back []returnin
 	}
 }
 
-// memberIn returns the role and service that the source r has in the replicated database store.
-func memberIn(store state.ReplicatedStore, r returning) *state.Membership {
+// membershipIn returns the role and service that the source r has in the replicated database store.
+func membershipIn(store state.ReplicatedStore, r revertedSource) *state.Membership {
 	return lists.Find(store, func(d *state.BackupData) bool { return d.ID() == r.id }).AsMember()
 }

@@ -18,60 +18,60 @@ import (
 
 const makeMountsTimeout = 15 * time.Minute
 
-// excluded is a bind mount that was excluded from a backup, with the node on which it belongs now.
-type excluded struct {
+// excludedMount is a bind mount that was excluded from a backup, with the node on which it belongs now.
+type excludedMount struct {
 	state.ExcludedPath
 	node *cluster.Node
 }
 
-// excludedOf returns the bind mounts that were excluded from the backup of r, whose nodes are reachable, and which
+// excludedMounts returns the bind mounts that were excluded from the backup of r, whose nodes are reachable, and which
 // -exclude does not name.
-func (p *Planner) excludedOf(r Restore) (list []excluded) {
+func (p *Planner) excludedMounts(r Restore) (list []excludedMount) {
 	for _, e := range r.From.Backup.Excluded {
 		n := p.Cluster.Membership.Successor(e.Node, e.NodeID)
-		if isInReach(n) && !state.NamedBy(p.In.Exclude, state.DataDirectory+"."+state.SourceName(e.Path, e.Node)) {
-			list = append(list, excluded{e, n})
+		if isReachable(n) && !state.NamedBy(p.In.Exclude, state.DataDirectory+"."+state.SourceName(e.Path, e.Node)) {
+			list = append(list, excludedMount{e, n})
 		}
 	}
 	return list
 }
 
-// isInReach reports whether n is not nil, its host answered, and its identity is not in doubt.
-func isInReach(n *cluster.Node) bool {
+// isReachable reports whether n is not nil, its host answered, and its identity is not in doubt.
+func isReachable(n *cluster.Node) bool {
 	return n != nil && n.Doubt == nil && n.Host.Looked == state.Present
 }
 
 // mayBeMissing reports whether the path was observed to be missing, or was not observed and the node is a new machine.
-func (e excluded) mayBeMissing() bool {
+func (e excludedMount) mayBeMissing() bool {
 	content := e.node.Content(&cluster.Source{Kind: state.DataDirectory, Path: e.Path})
 	isNewHost := e.Machine != state.MachineMark(e.node.Host.MachineID)
 	return content == cluster.ContentMissing || content == cluster.ContentUnknown && isNewHost
 }
 
-// liesIn reports whether the excluded path, or the target of its symbolic link, may be inside the restored source d.
-func (e excluded) liesIn(d Restored) bool {
+// isInside reports whether the excluded path, or the target of its symbolic link, may be inside the restored source d.
+func (e excludedMount) isInside(d Restored) bool {
 	holds := func(dir string) bool {
 		return dir != "" && (state.Within(e.Path, dir) || state.Within(e.RealPath(), dir))
 	}
 	return d.Node == e.node && (holds(d.Place.Path) || holds(d.Held.RealPath()))
 }
 
-// mountSteps adds steps that create the directories and volumes which applications mount but no restored data provides.
+// addMissingMountSteps adds steps that create the directories and volumes which applications mount but no restored data provides.
 // It is called once with a nil after, before any source is restored, and then after each source. rest lists the sources
 // that are restored later. No directory is created inside them yet, because they would then look as if they had data.
-func (p *Planner) mountSteps(r Restore, after *Restored, rest []Restored) {
+func (p *Planner) addMissingMountSteps(r Restore, after *Restored, rest []Restored) {
 	if after == nil {
-		p.sharedVolumeSteps(r)
+		p.addAllSharedVolumeSteps(r)
 	}
-	p.excludedSteps(r, func(e excluded) bool {
+	p.addExcludedDirectorySteps(r, func(e excludedMount) bool {
 		switch {
-		case slices.ContainsFunc(rest, e.liesIn):
+		case slices.ContainsFunc(rest, e.isInside):
 			return false
 		case after != nil:
-			return e.liesIn(*after) && (r.Replace || e.mayBeMissing())
+			return e.isInside(*after) && (r.Replace || e.mayBeMissing())
 		}
 		place := &cluster.Source{Kind: state.DataDirectory, Path: e.Path}
-		isMounted := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.Node == e.node && mounts(c.Held.Mounts, place) })
+		isMounted := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.Node == e.node && anyMountUses(c.Held.Mounts, place) })
 		isMounted = isMounted || slices.ContainsFunc(r.To.Services, func(a state.Application) bool {
 			return slices.Contains(r.Wait.Services, a.Name) && UsesAsData(&a, place)
 		})
@@ -80,11 +80,11 @@ func (p *Planner) mountSteps(r Restore, after *Restored, rest []Restored) {
 	})
 }
 
-// excludedSteps adds steps that recreate the chosen excluded directories, empty. An excluded file only gets a hazard,
+// addExcludedDirectorySteps adds steps that recreate the chosen excluded directories, empty. An excluded file only gets a hazard,
 // because an empty file could start its application without settings or passwords.
-func (p *Planner) excludedSteps(r Restore, chosen func(excluded) bool) {
-	list := lists.Filter(p.excludedOf(r), chosen)
-	for _, group := range words.Alike(list, func(e excluded) string { return e.node.Declared.Name }) {
+func (p *Planner) addExcludedDirectorySteps(r Restore, chosen func(excludedMount) bool) {
+	list := lists.Filter(p.excludedMounts(r), chosen)
+	for _, group := range words.Alike(list, func(e excludedMount) string { return e.node.Declared.Name }) {
 		n := group[0].node
 		var directories []state.ExcludedPath
 		var paths, files []string
@@ -109,14 +109,14 @@ func (p *Planner) excludedSteps(r Restore, chosen func(excluded) bool) {
 	}
 }
 
-// isMadeEmpty reports whether dir was excluded from the backup, so that a recovery recreates it empty.
-func (p *Planner) isMadeEmpty(r Restore, dir string) bool {
-	return slices.ContainsFunc(p.excludedOf(r), func(e excluded) bool { return !e.File && state.SourceMatches(dir, e.Path) })
+// isRecreatedEmpty reports whether dir was excluded from the backup, so that a recovery recreates it empty.
+func (p *Planner) isRecreatedEmpty(r Restore, dir string) bool {
+	return slices.ContainsFunc(p.excludedMounts(r), func(e excludedMount) bool { return !e.File && state.SourceMatches(dir, e.Path) })
 }
 
-// leavesMounted reports whether the source inner is on another file system that is mounted below d. A restore of d does
+// isSeparateMountBelow reports whether the source inner is on another file system that is mounted below d. A restore of d does
 // not move such a mount.
-func (d Restored) leavesMounted(inner *cluster.Source) bool {
+func (d Restored) isSeparateMountBelow(inner *cluster.Source) bool {
 	storage := d.Node.Host.Storage
 	if storage == nil {
 		return false
@@ -128,36 +128,36 @@ func (d Restored) leavesMounted(inner *cluster.Source) bool {
 	return below.Mount != outer.Mount && state.Within(below.Mount, outer.Real)
 }
 
-// hasDataAtTarget reports whether there is data at the path to which the source's symbolic links pointed. A restore
+// hasDataAtSymlinkTarget reports whether there is data at the path to which the source's symbolic links pointed. A restore
 // recreates those links.
-func (d Restored) hasDataAtTarget() bool {
+func (d Restored) hasDataAtSymlinkTarget() bool {
 	return len(d.Held.Links()) > 0 && d.Node.Content(&cluster.Source{Kind: state.DataDirectory, Path: d.Held.RealPath()}) == cluster.ContentData
 }
 
-// sharers returns the node that restores d, followed by the new hosts of the other nodes that used d through a network
+// nodesNeedingShare returns the node that restores d, followed by the new hosts of the other nodes that used d through a network
 // share.
-func (p *Places) sharers(d Restored) []*cluster.Node {
-	return append([]*cluster.Node{d.Node}, slices.DeleteFunc(p.newSharers(d.Held), func(n *cluster.Node) bool { return n == d.Node })...)
+func (p *Places) nodesNeedingShare(d Restored) []*cluster.Node {
+	return append([]*cluster.Node{d.Node}, slices.DeleteFunc(p.newHostsNeedingShare(d.Held), func(n *cluster.Node) bool { return n == d.Node })...)
 }
 
-// newSharers returns the reachable new hosts that replace the nodes which used held through a network share.
-func (p *Places) newSharers(held state.BackupData) (nodes []*cluster.Node) {
+// newHostsNeedingShare returns the reachable new hosts that replace the nodes which used held through a network share.
+func (p *Places) newHostsNeedingShare(held state.BackupData) (nodes []*cluster.Node) {
 	if held.Layout == nil {
 		return nil
 	}
 	for _, name := range held.Layout.Nodes {
-		if n := p.Cluster.Membership.Successor(name, ""); isInReach(n) && n.Fresh() {
+		if n := p.Cluster.Membership.Successor(name, ""); isReachable(n) && n.Fresh() {
 			nodes = lists.AppendNew(nodes, n)
 		}
 	}
 	return nodes
 }
 
-// shareRefusals returns a refusal for each source in list whose network share is not mounted on a host that needs it.
+// unmountedShareRefusals returns a refusal for each source in list whose network share is not mounted on a host that needs it.
 // The data would land on a local disk, and each node's applications would work with a separate, outdated copy.
-func (p *Places) shareRefusals(list []Restored) (refusals []dataRefusal) {
+func (p *Places) unmountedShareRefusals(list []Restored) (refusals []dataRefusal) {
 	for _, d := range list {
-		refusals = append(refusals, shareRefusal(d.Held, p.sharers(d))...)
+		refusals = append(refusals, unmountedShareRefusal(d.Held, p.nodesNeedingShare(d))...)
 	}
 	return refusals
 }
@@ -168,28 +168,28 @@ func (p *Places) UnmountedShares(b *state.Backup, wanted func(id string) bool, h
 	var refusals []dataRefusal
 	for _, held := range b.Data {
 		if wanted(held.ID()) {
-			refusals = append(refusals, shareRefusal(held, p.sharersAmong(held, hosts))...)
+			refusals = append(refusals, unmountedShareRefusal(held, p.newHostsNeedingShareAmong(held, hosts))...)
 		}
 	}
 	if len(refusals) == 0 {
 		return nil
 	}
-	return p.refusedData(b, refusals)
+	return p.mergeRefusals(b, refusals)
 }
 
-func (p *Places) sharersAmong(held state.BackupData, hosts []*cluster.Node) []*cluster.Node {
-	return lists.Filter(p.newSharers(held), func(n *cluster.Node) bool { return slices.Contains(hosts, n) })
+func (p *Places) newHostsNeedingShareAmong(held state.BackupData, hosts []*cluster.Node) []*cluster.Node {
+	return lists.Filter(p.newHostsNeedingShare(held), func(n *cluster.Node) bool { return slices.Contains(hosts, n) })
 }
 
-// shareRefusal returns one refusal if held was on a network share that some of the nodes have not mounted, and
+// unmountedShareRefusal returns one refusal if held was on a network share that some of the nodes have not mounted, and
 // otherwise nil.
-func shareRefusal(held state.BackupData, nodes []*cluster.Node) []dataRefusal {
+func unmountedShareRefusal(held state.BackupData, nodes []*cluster.Node) []dataRefusal {
 	dir := held.RealPath()
 	if !held.Shared || dir == "" {
 		return nil
 	}
-	share, point := shareOf(held)
-	lacking := lists.Filter(nodes, func(n *cluster.Node) bool { return lacksShare(n, dir, point) })
+	share, point := describeShare(held)
+	lacking := lists.Filter(nodes, func(n *cluster.Node) bool { return isShareUnmounted(n, dir, point) })
 	if len(lacking) == 0 {
 		return nil
 	}
@@ -204,9 +204,9 @@ func shareRefusal(held state.BackupData, nodes []*cluster.Node) []dataRefusal {
 			share, point, names, link, words.Argument(local))}}
 }
 
-// shareOf returns a description of the network share that held was on, and its mount point. Older backups record
+// describeShare returns a description of the network share that held was on, and its mount point. Older backups record
 // neither, so it falls back to "a share" and the source's own directory.
-func shareOf(held state.BackupData) (share, point string) {
+func describeShare(held state.BackupData) (share, point string) {
 	if held.Layout == nil && held.File {
 		return "a share", path.Dir(held.RealPath())
 	}
@@ -222,9 +222,9 @@ func shareOf(held state.BackupData) (share, point string) {
 	return share, cmp.Or(held.Layout.Mount, held.RealPath())
 }
 
-// sharesAt returns the sources of b that other nodes had on a network share at the same path as held. It returns nil
+// sharedCopiesAtSamePath returns the sources of b that other nodes had on a network share at the same path as held. It returns nil
 // unless held is a discovered source from a host's local disk.
-func sharesAt(b *state.Backup, held state.BackupData) []state.BackupData {
+func sharedCopiesAtSamePath(b *state.Backup, held state.BackupData) []state.BackupData {
 	if held.Shared || !held.Found || held.RealPath() == "" {
 		return nil
 	}
@@ -233,9 +233,9 @@ func sharesAt(b *state.Backup, held state.BackupData) []state.BackupData {
 	})
 }
 
-// shareUnder returns the server of the network share that holds path on node n now, or "" if none is known. n may be
+// shareServerAt returns the server of the network share that holds path on node n now, or "" if none is known. n may be
 // nil.
-func shareUnder(n *cluster.Node, path string) string {
+func shareServerAt(n *cluster.Node, path string) string {
 	if n == nil || n.Host.Storage == nil {
 		return ""
 	}
@@ -245,13 +245,13 @@ func shareUnder(n *cluster.Node, path string) string {
 // wouldReplaceShare reports whether held, a copy from a host's local disk, would be restored onto a network share of
 // which the backup has a separate copy.
 func (p *Places) wouldReplaceShare(b *state.Backup, held state.BackupData) bool {
-	return slices.ContainsFunc(sharesAt(b, held), func(share state.BackupData) bool {
+	return slices.ContainsFunc(sharedCopiesAtSamePath(b, held), func(share state.BackupData) bool {
 		wasNamedAlone := cluster.IsRestorePending(p.Cluster.Observed, held.ID()) && !cluster.IsRestorePending(p.Cluster.Observed, share.ID())
 		if wasNamedAlone || !p.IsSelectable(b, share) {
 			return false
 		}
 		place, _ := p.Cluster.Locator.PlaceOf(b, held)
-		server := shareUnder(p.Cluster.Membership.Node(place.Node), held.RealPath())
+		server := shareServerAt(p.Cluster.Membership.Node(place.Node), held.RealPath())
 		return server != "" && (share.Layout == nil || share.Layout.Server == server)
 	})
 }
@@ -259,15 +259,15 @@ func (p *Places) wouldReplaceShare(b *state.Backup, held state.BackupData) bool 
 // bareMountPoint returns the path of d if other nodes had a network share mounted at that path, and the node of d has
 // none there now. Otherwise it returns "".
 func bareMountPoint(b *state.Backup, d Restored) string {
-	if len(sharesAt(b, d.Held)) == 0 || shareUnder(d.Node, d.Held.RealPath()) != "" {
+	if len(sharedCopiesAtSamePath(b, d.Held)) == 0 || shareServerAt(d.Node, d.Held.RealPath()) != "" {
 		return ""
 	}
 	return d.Held.RealPath()
 }
 
-// lacksShare reports whether node n was observed to have no network share at dir, and no other file system mounted in
+// isShareUnmounted reports whether node n was observed to have no network share at dir, and no other file system mounted in
 // its place at point.
-func lacksShare(n *cluster.Node, dir, point string) bool {
+func isShareUnmounted(n *cluster.Node, dir, point string) bool {
 	if n.Host.Storage == nil || n.Host.Storage.Path(dir) == nil {
 		return false
 	}
@@ -276,20 +276,20 @@ func lacksShare(n *cluster.Node, dir, point string) bool {
 	return at.Server == "" && !isMounted
 }
 
-// sharedVolumeSteps adds steps that create the volumes which refer to a network share on the other nodes that used
+// addAllSharedVolumeSteps adds steps that create the volumes which refer to a network share on the other nodes that used
 // them. Docker would otherwise create an empty local volume of that name.
-func (p *Planner) sharedVolumeSteps(r Restore) {
+func (p *Planner) addAllSharedVolumeSteps(r Restore) {
 	for _, d := range r.List {
-		p.makeSharedVolume(r, d.Held, &d.Place, p.Places.sharers(d)[1:])
+		p.addSharedVolumeSteps(r, d.Held, &d.Place, p.Places.nodesNeedingShare(d)[1:])
 	}
 }
 
-func (p *Planner) makeSharedVolume(r Restore, held state.BackupData, place *cluster.Source, nodes []*cluster.Node) {
+func (p *Planner) addSharedVolumeSteps(r Restore, held state.BackupData, place *cluster.Source, nodes []*cluster.Node) {
 	for _, n := range nodes {
 		if !held.Shared || place.Volume == "" || n.Content(place) == cluster.ContentData {
 			continue
 		}
-		id := p.Step(n, document.MakeMounts, document.Safe, makeMountsTimeout, document.DataRestore{ID: r.ID, Backup: holderOf(r.From.Backup, held).ID},
+		id := p.Step(n, document.MakeMounts, document.Safe, makeMountsTimeout, document.DataRestore{ID: r.ID, Backup: backupStoring(r.From.Backup, held).ID},
 			"Makes volume %q on %s, whose data lie on a share", place.Volume, n.Declared.Name)
 		p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].SharedVolume = p.Places.Holder(r.From, held.Earlier).Repository, held.ID()
 	}

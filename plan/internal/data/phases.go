@@ -58,24 +58,24 @@ func (p *Planner) RestoreSteps(r Restore) {
 	p.Define(p.Swap(r))
 	p.Start(r)
 	p.Await(r)
-	p.middlewareSteps(r)
+	p.addProxyMiddlewareSteps(r)
 }
 
-// isRecorded reports whether the swarm must keep a record of r, so that an interrupted run can be continued. A dump
+// needsSwarmRecord reports whether the swarm must keep a record of r, so that an interrupted run can be continued. A dump
 // needs one even if no service is stopped, because an interruption leaves it half loaded.
-func (p *Planner) isRecorded(r Restore) bool {
-	return len(r.stoppedServices())+len(r.dumps())+len(r.Containers)+len(r.TakesOver) > 0 || p.stopsContainers(r)
+func (p *Planner) needsSwarmRecord(r Restore) bool {
+	return len(r.stoppedServices())+len(r.dumpSources())+len(r.Containers)+len(r.TakesOver) > 0 || p.stopsContainers(r)
 }
 
 func (p *Planner) stopsContainers(r Restore) bool {
-	return len(p.containersInTheWay(r)) > 0 || len(p.stoppedBefore(r)) > 0
+	return len(p.containersToStop(r)) > 0 || len(p.containersStoppedByInterruptedRun(r)) > 0
 }
 
 // Stop adds the steps that record r in the swarm, and that stop its services and containers.
 func (p *Planner) Stop(r Restore) {
 	changesService := func(d Definition) bool { return d.Changes != "" }
 	changes := r.Brings() || r.Purpose == Rollback && slices.ContainsFunc(r.Objects.Rest.Steps, changesService)
-	if changes && r.Purpose != Recovery && p.isRecorded(r) {
+	if changes && r.Purpose != Recovery && p.needsSwarmRecord(r) {
 		risk, how := document.Interrupts, "Notes the restore in the swarm"
 		if services, which := r.stoppedServices(), "the services that use the data"; len(services) > 0 {
 			if r.Purpose == Rollback {
@@ -85,9 +85,9 @@ func (p *Planner) Stop(r Restore) {
 		} else if len(r.To.Arriving) > 0 {
 			risk = document.Safe
 		}
-		p.Step(r.Through, document.Quiesce, risk, withholdTimeout, r.record(), "%s. %s. If this run is interrupted, the next plan continues it", r.Why, how)
+		p.Step(r.Through, document.Quiesce, risk, stopWorkloadsTimeout, r.swarmRecordPayload(), "%s. %s. If this run is interrupted, the next plan continues it", r.Why, how)
 	}
-	p.stopContainersSteps(r, p.containersInTheWay(r))
+	p.addStopContainersSteps(r, p.containersToStop(r))
 }
 
 // Swap adds the steps that load the images and restore the volumes and directories. It returns r with only the dumps
@@ -95,55 +95,55 @@ func (p *Planner) Stop(r Restore) {
 // data.
 func (p *Planner) Swap(r Restore) Restore {
 	objects := cmp.Or(r.Objects, &Objects{})
-	p.define(r, objects.First)
+	p.addDefinitionSteps(r, objects.First)
 	for _, load := range r.Images {
 		p.LoadImageStep(r, load)
 	}
 	if len(r.To.Arriving) > 0 {
-		p.fillArriving(r)
+		p.restoreOntoJoiningHosts(r)
 		return r
 	}
 	if r.Objects == nil || r.Purpose == Recovery || r.Purpose == Continuation {
 		later := slices.Concat(objects.Servers.Adapted, objects.Rest.Adapted)
 		p.AdaptStep(r.withServices(func(a state.Application) bool { return !slices.Contains(later, a.Name) }), nil)
 	}
-	first, dumps, containers := r.files(), r.dumps(), r.Containers
+	first, dumps, containers := r.fileSources(), r.dumpSources(), r.Containers
 	if r.Purpose == Recovery && len(objects.Servers.Steps) == 0 {
-		first, dumps = startOrder(slices.Concat(first, dumps), r.To.Services)
+		first, dumps = orderForFastestStart(slices.Concat(first, dumps), r.To.Services)
 	}
 	if r.Purpose == Recovery || r.Purpose == Continuation {
-		p.roomHazards(r, first)
+		p.warnOfSpaceShortage(r, first)
 	}
-	p.mountSteps(r, nil, first)
+	p.addMissingMountSteps(r, nil, first)
 	for i, d := range first {
 		// A proxy, for example, should not wait for a media library.
-		if r.Purpose == Recovery && d.Held.Bytes >= largeData {
-			containers = p.containerSteps(r, containers, slices.Concat(first[i:], dumps))
+		if r.Purpose == Recovery && d.Held.Bytes >= largeDataBytes {
+			containers = p.addReadyContainerSteps(r, containers, slices.Concat(first[i:], dumps))
 		}
 		if d.IsDump() {
-			p.restoreDumpStep(r, d)
+			p.addRestoreDumpStep(r, d)
 		} else {
-			p.restoreVolumeStep(r, d)
-			p.mountSteps(r, &d, first[i+1:])
+			p.addRestoreVolumeStep(r, d)
+			p.addMissingMountSteps(r, &d, first[i+1:])
 		}
 	}
-	r.List = append(r.files(), dumps...)
+	r.List = append(r.fileSources(), dumps...)
 	r.Containers = containers
 	return r
 }
 
-// fillArriving adds the steps that restore files onto hosts which accept no tasks yet, and that then create those
+// restoreOntoJoiningHosts adds the steps that restore files onto hosts which accept no tasks yet, and that then create those
 // hosts' other mounts.
-func (p *Planner) fillArriving(r Restore) {
-	for _, d := range r.files() {
+func (p *Planner) restoreOntoJoiningHosts(r Restore) {
+	for _, d := range r.fileSources() {
 		d.Place.Quiesce = nil
-		p.restoreVolumeStep(r, d)
+		p.addRestoreVolumeStep(r, d)
 	}
-	p.excludedSteps(r, func(e excluded) bool { return slices.Contains(r.To.Arriving, e.node) && e.mayBeMissing() })
+	p.addExcludedDirectorySteps(r, func(e excludedMount) bool { return slices.Contains(r.To.Arriving, e.node) && e.mayBeMissing() })
 	for _, held := range r.From.Backup.Data {
 		place, _ := p.Cluster.Locator.PlaceOf(r.From.Backup, held)
 		if !r.WithoutImages && !held.Missing && p.WantsPart(held.ID()) {
-			p.makeSharedVolume(r, held, place, p.Places.sharersAmong(held, r.To.Arriving))
+			p.addSharedVolumeSteps(r, held, place, p.Places.newHostsNeedingShareAmong(held, r.To.Arriving))
 		}
 	}
 }
@@ -152,19 +152,19 @@ func (p *Planner) fillArriving(r Restore) {
 // containers, and that define the remaining services.
 func (p *Planner) Define(r Restore) {
 	objects := cmp.Or(r.Objects, &Objects{})
-	p.define(r, objects.Servers)
-	for _, d := range r.dumps() {
-		p.restoreDumpStep(r, d)
+	p.addDefinitionSteps(r, objects.Servers)
+	for _, d := range r.dumpSources() {
+		p.addRestoreDumpStep(r, d)
 	}
-	p.define(r, objects.Networks)
-	p.containerSteps(r, r.Containers, nil)
+	p.addDefinitionSteps(r, objects.Networks)
+	p.addReadyContainerSteps(r, r.Containers, nil)
 	if r.Purpose != Parts {
-		p.define(r, objects.Rest)
+		p.addDefinitionSteps(r, objects.Rest)
 	}
 }
 
-// define adds the steps in list to the plan, followed by the step that adapts their services to the target.
-func (p *Planner) define(r Restore, list Definitions) {
+// addDefinitionSteps adds the steps in list to the plan, followed by the step that adapts their services to the target.
+func (p *Planner) addDefinitionSteps(r Restore, list Definitions) {
 	for _, d := range list.Steps {
 		if id := p.Add(d.Node, d.Step); d.Changes != "" {
 			p.Hazard(diag.ServiceReplaced, id, d.Node.Declared.Name, "%s", d.Changes)
@@ -178,8 +178,8 @@ func (p *Planner) define(r Restore, list Definitions) {
 // withServices returns a copy of r whose target has only the services that keep accepts. The copy shares the map of
 // dropped constraints with the original target.
 func (r Restore) withServices(keep func(state.Application) bool) Restore {
-	if r.To.dropped == nil {
-		r.To.dropped = map[string][]string{}
+	if r.To.droppedConstraints == nil {
+		r.To.droppedConstraints = map[string][]string{}
 	}
 	to := *r.To
 	to.Services = lists.Filter(to.Services, keep)
@@ -190,9 +190,9 @@ func (r Restore) withServices(keep func(state.Application) bool) Restore {
 // Start adds the step that starts the stopped services and containers again. Individually requested swarm objects are
 // restored only after that, so that their failure keeps no other service down.
 func (p *Planner) Start(r Restore) {
-	p.earlierHazard(r)
+	p.warnOfOlderBackups(r)
 	hasRecord := r.Purpose == Recovery && r.Brings() || r.Purpose == Continuation && len(r.List) == 0
-	if hasRecord || p.isRecorded(r) {
+	if hasRecord || p.needsSwarmRecord(r) {
 		text := "Scales the services back up, now that their data are restored"
 		if r.Purpose == Rollback {
 			text = "Scales the services back up, now that they are rolled back"
@@ -202,10 +202,10 @@ func (p *Planner) Start(r Restore) {
 		if p.stopsContainers(r) {
 			text += ", and starts the containers that were stopped for them"
 		}
-		p.Step(r.Through, document.Resume, document.Safe, ReleaseTimeout, r.record(), "%s", text)
+		p.Step(r.Through, document.Resume, document.Safe, ReleaseTimeout, r.swarmRecordPayload(), "%s", text)
 	}
 	if r.Purpose == Parts && r.Objects != nil {
-		p.define(r, r.Objects.Rest)
+		p.addDefinitionSteps(r, r.Objects.Rest)
 	}
 }
 
@@ -215,15 +215,15 @@ func (p *Planner) Await(r Restore) {
 	wait := r.Wait
 	wait.Containers = lists.AppendNew(wait.Containers, p.awaitedContainers(r)...)
 	if r.Purpose == Recovery && r.To != nil {
-		awaited, lacks := p.Forecast(r)
-		wait.Faults = append(wait.Faults, lacks...)
+		awaited, faults := p.Forecast(r)
+		wait.Faults = append(wait.Faults, faults...)
 		if !r.AwaitsNone {
 			wait.Services = lists.AppendNew(wait.Services, awaited...)
-			wait.SlowToRestart = p.slowToRestart(r)
+			wait.SlowToRestart = p.servicesWithLongRestartDelay(r)
 		}
 	} else {
 		wait.Services = lists.AppendNew(wait.Services, p.awaitedServices(r)...)
-		wait.Volumes = lists.AppendNew(wait.Volumes, p.volumesOfReplicas(r, wait.Services)...)
+		wait.Volumes = lists.AppendNew(wait.Volumes, p.perReplicaVolumes(r, wait.Services)...)
 		p.warnOfEarlyRuns(r, wait.Services)
 	}
 	wait.Lacks = state.FaultTexts(wait.Faults)
@@ -242,13 +242,13 @@ func (p *Planner) Await(r Restore) {
 		s.Recovery = p.Plan.Recovery.ID
 	case r.Purpose == Recovery:
 		s.Recovery = p.Plan.Recovery.ID
-		s.Reason = fmt.Sprintf("Waits up to %s for %s that ran before. The recovery fails if one does not run again, and says why.", words.Span(limit), countOf(wait))
+		s.Reason = fmt.Sprintf("Waits up to %s for %s that ran before. The recovery fails if one does not run again, and says why.", words.Span(limit), describeAwaitedCount(wait))
 	case r.Objects != nil && len(r.Objects.Services) > 0 && !r.Brings():
 		s.Repository, s.Objects = r.From.Repository, &document.ObjectsBack{Backup: r.From.Backup.ID, Kind: "service", Objects: r.Objects.Services}
 	default:
-		s.DataRestore = new(r.work())
+		s.DataRestore = new(r.stepPayload())
 	}
-	s.Reason += p.standbyWords(r)
+	s.Reason += p.describeStandbyRebuild(r)
 	p.Add(r.Through, s)
 }
 
@@ -266,9 +266,9 @@ func (p *Planner) warnOfEarlyRuns(r Restore, services []string) {
 	}
 }
 
-// volumesOfReplicas returns the per-task volumes of the named services, each with the node that holds its data. No
+// perReplicaVolumes returns the per-task volumes of the named services, each with the node that holds its data. No
 // placement constraint sends such a task to its volume, so the run has to check where it starts.
-func (p *Planner) volumesOfReplicas(r Restore, services []string) (list []document.VolumeAt) {
+func (p *Planner) perReplicaVolumes(r Restore, services []string) (list []document.VolumeAt) {
 	if r.To == nil || r.From == nil {
 		return nil
 	}
@@ -299,7 +299,7 @@ func (p *Planner) awaitedServices(r Restore) (names []string) {
 	if r.Purpose == Rollback || r.To == nil {
 		return nil
 	}
-	names = append(r.stoppedServices(), lists.Map(r.dumps(), func(d Restored) string { return d.Place.Dump.Service })...)
+	names = append(r.stoppedServices(), lists.Map(r.dumpSources(), func(d Restored) string { return d.Place.Dump.Service })...)
 	for _, load := range r.Images {
 		names = append(names, lists.Filter(load.Waiting, func(name string) bool {
 			a := state.FindApplication(r.To.Services, name)
@@ -315,7 +315,7 @@ func (p *Planner) awaitedServices(r Restore) (names []string) {
 	})
 }
 
-func countOf(wait document.ServiceWait) string {
+func describeAwaitedCount(wait document.ServiceWait) string {
 	text := "the " + words.Count(len(wait.Services), "service", "services")
 	if wait.All {
 		text = "the services"

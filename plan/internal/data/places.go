@@ -19,9 +19,9 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// resticLack returns why restic can't restore the source held on node n, or the zero value if it can or is not needed.
+// resticObstacle returns why restic can't restore the source held on node n, or the zero value if it can or is not needed.
 // A streamed source is read by the machine that runs requeen, and n may be nil for it.
-func (p *Places) resticLack(b *state.Backup, held state.BackupData, n *cluster.Node) state.ResticLack {
+func (p *Places) resticObstacle(b *state.Backup, held state.BackupData, n *cluster.Node) state.ResticLack {
 	here := p.Cluster.Observed.Restic
 	switch snapshot := b.SnapshotOf(held); {
 	case snapshot.ID == "":
@@ -40,11 +40,11 @@ func resticRefusal(id string, lack state.ResticLack) *dataRefusal {
 
 // Restored is a volume, directory or dump from a backup, together with its destination under the current configuration.
 type Restored struct {
-	Held   state.BackupData // Held is the backup's record of the source.
-	Place  cluster.Source   // Place is the destination. Its Quiesce field lists every service that uses the destination.
-	Node   *cluster.Node
-	object state.StoredObject
-	Fills  bool // Fills is set if the source was not requested, and is only restored where no data exists.
+	Held    state.BackupData // Held is the backup's record of the source.
+	Place   cluster.Source   // Place is the destination. Its Quiesce field lists every service that uses the destination.
+	Node    *cluster.Node
+	archive state.StoredObject
+	Fills   bool // Fills is set if the source was not requested, and is only restored where no data exists.
 }
 
 // dataRefusal describes why one source can't be restored.
@@ -53,13 +53,13 @@ type dataRefusal struct{ id, code, node, reason, remedy string }
 // Restorable returns the wanted sources of backup c with their destinations. If any of them can't be restored, it
 // returns only a refusal, because a service must not find half of its data.
 func (p *Places) Restorable(c *lineage.Candidate, wanted func(id string) bool) ([]Restored, *cluster.Unmet) {
-	return p.restorable(c, wanted, true)
+	return p.resolveSources(c, wanted, true)
 }
 
 // Recoverable is like Restorable, for applications that are already down. A lack of free space is no reason to refuse:
 // the host rejects that one source, and the run continues with the other applications.
 func (p *Places) Recoverable(c *lineage.Candidate, wanted func(id string) bool) ([]Restored, *cluster.Unmet) {
-	return p.restorable(c, wanted, false)
+	return p.resolveSources(c, wanted, false)
 }
 
 // WithSwarm returns the sources of backup c that are restored together with the swarm, or a refusal. A lack of free
@@ -67,12 +67,12 @@ func (p *Places) Recoverable(c *lineage.Candidate, wanted func(id string) bool) 
 // fit.
 func (p *Places) WithSwarm(c *lineage.Candidate) ([]Restored, *cluster.Unmet) {
 	isWorking := p.Cluster.Quorum.IsSwarmUsable() && p.Cluster.Membership.Identity.Replaces == ""
-	return p.restorable(c, p.ComesAlong(c), isWorking || p.Plan.Move != nil)
+	return p.resolveSources(c, p.ComesAlong(c), isWorking || p.Plan.Move != nil)
 }
 
-// restorable implements Restorable, Recoverable and WithSwarm. If mustFit is set, it refuses sources for which their
+// resolveSources implements Restorable, Recoverable and WithSwarm. If mustFit is set, it refuses sources for which their
 // node has too little free space.
-func (p *Places) restorable(c *lineage.Candidate, wanted func(id string) bool, mustFit bool) ([]Restored, *cluster.Unmet) {
+func (p *Places) resolveSources(c *lineage.Candidate, wanted func(id string) bool, mustFit bool) ([]Restored, *cluster.Unmet) {
 	var list []Restored
 	var refusals []dataRefusal
 	for _, held := range c.Backup.Data {
@@ -81,20 +81,20 @@ func (p *Places) restorable(c *lineage.Candidate, wanted func(id string) bool, m
 			continue
 		}
 		if isStoredImage {
-			if lack := p.resticLack(c.Backup, held, nil); lack.Exists() {
+			if lack := p.resticObstacle(c.Backup, held, nil); lack.Exists() {
 				refusals = append(refusals, *resticRefusal(held.ID(), lack))
 			}
 			continue
 		}
-		if d, refusal := p.restorableData(c.Backup, held, list); refusal != nil {
+		if d, refusal := p.resolveSource(c.Backup, held, list); refusal != nil {
 			// Docker creates a missing volume, but not a missing directory.
 			mayStartEmpty := held.Kind == state.DataVolume && !held.Mounted && p.Cluster.Durability.IsDisposableCopy(held)
 			if !mayStartEmpty || state.NamedBy(p.In.Only, held.ID()) {
 				refusals = append(refusals, *refusal)
 			}
-		} else if m := p.otherOwners(c, d); m != nil {
+		} else if m := p.fileOwnerMismatch(c, d); m != nil {
 			refusals = append(refusals, dataRefusal{id: held.ID(), code: diag.HostUnfit, node: d.Place.Node, reason: m.Reason, remedy: m.Remedy + "."})
-		} else if lack := d.roomLack(list); mustFit && lack != "" {
+		} else if lack := d.describeSpaceShortage(list); mustFit && lack != "" {
 			refusals = append(refusals, dataRefusal{id: held.ID(), code: diag.NoRoom, node: d.Place.Node, reason: lack, remedy: state.WithAsideAdvice("Free space on "+d.Place.Node+".", d.Node.Host.SetAsides)})
 		} else {
 			list = append(list, d)
@@ -102,11 +102,11 @@ func (p *Places) restorable(c *lineage.Candidate, wanted func(id string) bool, m
 	}
 	// A directory comes before the sources inside it. Otherwise it would look as if it already had data.
 	all := slices.Clone(list)
-	slices.SortStableFunc(list, func(a, b Restored) int { return a.depthIn(all) - b.depthIn(all) })
+	slices.SortStableFunc(list, func(a, b Restored) int { return a.countEnclosingDirectories(all) - b.countEnclosingDirectories(all) })
 	refusals = append(refusals, p.walRefusals(c.Backup, list, wanted)...)
-	refusals = slices.Concat(refusals, p.shareRefusals(list), p.innerRefusals(c.Backup, list), p.exclusionRefusals(c.Backup, list))
+	refusals = slices.Concat(refusals, p.unmountedShareRefusals(list), p.nestedSourceRefusals(c.Backup, list), p.exclusionRefusals(c.Backup, list))
 	if len(refusals) > 0 {
-		return nil, p.refusedData(c.Backup, refusals)
+		return nil, p.mergeRefusals(c.Backup, refusals)
 	}
 	selectable := p.Selectable(c.Backup)
 	absent := slices.DeleteFunc(slices.Clone(p.In.Only), func(part string) bool {
@@ -123,19 +123,19 @@ func (p *Places) restorable(c *lineage.Candidate, wanted func(id string) bool, m
 	return list, nil
 }
 
-// depthIn counts the directories in list that may contain d. A volume with driver options may be inside any directory
+// countEnclosingDirectories counts the directories in list that may contain d. A volume with driver options may be inside any directory
 // on its node.
-func (d Restored) depthIn(list []Restored) (depth int) {
+func (d Restored) countEnclosingDirectories(list []Restored) (depth int) {
 	for _, o := range list {
-		if o.mayHold(d) {
+		if o.mayContain(d) {
 			depth++
 		}
 	}
 	return depth
 }
 
-// mayHold reports whether the source inner may be located inside the directory d.
-func (d Restored) mayHold(inner Restored) bool {
+// mayContain reports whether the source inner may be located inside the directory d.
+func (d Restored) mayContain(inner Restored) bool {
 	if inner.Held.IsNestedIn(d.Held) {
 		return true
 	}
@@ -143,7 +143,7 @@ func (d Restored) mayHold(inner Restored) bool {
 	if d.Node != inner.Node || d.Place.Path == "" {
 		return false
 	}
-	return inner.Held.Mounted || liesBelow || d.holds(&inner.Place)
+	return inner.Held.Mounted || liesBelow || d.containsDirectory(&inner.Place)
 }
 
 // isOverwrittenBy reports whether an earlier step of r writes other files to the destination of the nested source d.
@@ -155,26 +155,26 @@ func (d Restored) isOverwrittenBy(r Restore) bool {
 	})
 }
 
-// holds reports whether the directory inner is strictly below the destination of d, on the same node.
-func (d Restored) holds(inner *cluster.Source) bool {
+// containsDirectory reports whether the directory inner is strictly below the destination of d, on the same node.
+func (d Restored) containsDirectory(inner *cluster.Source) bool {
 	if d.Place.Path == "" || inner.Node != d.Place.Node {
 		return false
 	}
 	return inner.Path != d.Place.Path && state.Within(inner.Path, d.Place.Path)
 }
 
-// innerRefusals returns a refusal for each source that is not restored, but would be moved aside with a restored,
+// nestedSourceRefusals returns a refusal for each source that is not restored, but would be moved aside with a restored,
 // discovered directory around it. The archive of that directory does not contain the inner source.
-func (p *Places) innerRefusals(b *state.Backup, list []Restored) (refusals []dataRefusal) {
+func (p *Places) nestedSourceRefusals(b *state.Backup, list []Restored) (refusals []dataRefusal) {
 	for _, outer := range list {
 		if !outer.Held.Found || p.In.Restore == "" || outer.IsGone() {
 			continue
 		}
 		for _, held := range b.Data {
 			inner, placed := p.Cluster.Locator.PlaceOf(b, held)
-			isInside := outer.holds(inner) || held.IsNestedIn(outer.Held)
-			staysInPlace := outer.Held.Omits(held) || outer.leavesMounted(inner)
-			if placed && isInside && !staysInPlace && !brings(list, held.ID()) {
+			isInside := outer.containsDirectory(inner) || held.IsNestedIn(outer.Held)
+			staysInPlace := outer.Held.Omits(held) || outer.isSeparateMountBelow(inner)
+			if placed && isInside && !staysInPlace && !includesSource(list, held.ID()) {
 				refusals = append(refusals, dataRefusal{id: outer.Held.ID(), code: diag.DataUnfit, node: outer.Place.Node,
 					reason: fmt.Sprintf("%s lies in %s, and would be moved aside with it", held.ID(), outer.Held.ID()), remedy: "Restore " + held.ID() + ", too."})
 			}
@@ -202,9 +202,9 @@ func (p *Places) exclusionRefusals(b *state.Backup, list []Restored) (refusals [
 	return refusals
 }
 
-// refusedData merges the refusals in list, which must not be empty, into one unmet goal. Its remedy ends with an
+// mergeRefusals merges the refusals in list, which must not be empty, into one unmet goal. Its remedy ends with an
 // -exclude flag that leaves out all the refused sources.
-func (p *Places) refusedData(b *state.Backup, list []dataRefusal) *cluster.Unmet {
+func (p *Places) mergeRefusals(b *state.Backup, list []dataRefusal) *cluster.Unmet {
 	var ids, reasons, remedies []string
 	node := list[0].node
 	for _, r := range list {
@@ -225,19 +225,19 @@ func (p *Places) refusedData(b *state.Backup, list []dataRefusal) *cluster.Unmet
 		Remedy: strings.Join(remedies, " ")}
 }
 
-// restorableData returns the source held with its destination, or the reason why it can't be restored. others are the
+// resolveSource returns the source held with its destination, or the reason why it can't be restored. others are the
 // sources that have been accepted so far.
-func (p *Places) restorableData(b *state.Backup, held state.BackupData, others []Restored) (Restored, *dataRefusal) {
+func (p *Places) resolveSource(b *state.Backup, held state.BackupData, others []Restored) (Restored, *dataRefusal) {
 	id := held.ID()
 	refuse := func(code, node, remedy, format string, args ...any) (Restored, *dataRefusal) {
 		return Restored{}, &dataRefusal{id: id, code: code, node: node, reason: fmt.Sprintf(format, args...), remedy: remedy}
 	}
 	if held.Missing {
-		return refuse(diag.DataUnfit, "", p.useAnother(id, b), "%s is not in backup %[2]s, because it could not be read when that was made", id, b.ID)
+		return refuse(diag.DataUnfit, "", p.otherBackupRemedy(id, b), "%s is not in backup %[2]s, because it could not be read when that was made", id, b.ID)
 	}
 	cfg, placed := p.Cluster.Locator.PlaceOf(b, held)
 	if cfg.Dump != nil {
-		cfg.Node = p.dumpNode(held, cfg)
+		cfg.Node = p.nodeForDumpRestore(held, cfg)
 		if reason, remedy := p.dumpRefusal(b, cfg.Dump); reason != "" {
 			return refuse(diag.DataUnfit, "", remedy, "%s", reason)
 		}
@@ -255,33 +255,33 @@ func (p *Places) restorableData(b *state.Backup, held state.BackupData, others [
 			"Backup %s holds %s of %s, but no backup block declares it any more, so it is not known where it belongs", b.ID, id, held.Node)
 	case at < 0:
 		return refuse(diag.DataUnfit, "", "Use another backup.", "Backup %s lists %s, but has no archive of it", b.ID, id)
-	case !isInReach(n) && cfg.Found:
+	case !isReachable(n) && cfg.Found:
 		return refuse(diag.DataUnfit, cfg.Node, fmt.Sprintf("Bring %[1]s back, or give it the address of a new host. Or remove its block, and write replaces = [%[1]q] into another node.", cfg.Node),
 			"%s belongs on %s, which can't be reached", id, cfg.Node)
-	case !isInReach(n):
+	case !isReachable(n):
 		return refuse(diag.DataUnfit, cfg.Node, "Bring "+cfg.Node+" back, or declare another node for it.", "%s belongs on %s, which can't be reached", id, cfg.Node)
 	}
-	if lack := p.resticLack(b, held, n); lack.Exists() {
+	if lack := p.resticObstacle(b, held, n); lack.Exists() {
 		return Restored{}, resticRefusal(id, lack)
 	}
-	d := Restored{Held: held, Place: *cfg, Node: n, object: b.Stored[at]}
+	d := Restored{Held: held, Place: *cfg, Node: n, archive: b.Stored[at]}
 	if d.IsDump() {
 		return d, nil
 	}
-	if i := slices.IndexFunc(others, d.hasSamePlace); i >= 0 {
+	if i := slices.IndexFunc(others, d.hasSameDestination); i >= 0 {
 		return refuse(diag.DataUnfit, cfg.Node, "Declare a node of its own for each.", "%s and %s both belong on %s, which has room for one of that name", others[i].Held.ID(), id, cfg.Node)
 	}
-	if repository := p.repositoryIn(d); repository != "" {
+	if repository := p.repositoryInsideDestination(d); repository != "" {
 		return refuse(diag.DataUnfit, cfg.Node, "Get its files with requeen backup files.", "%s holds the repository %s, which a restore would move aside", id, repository)
 	}
 	d.Place.Quiesce = slices.Clone(cfg.Quiesce)
-	for _, name := range p.usersNow(d) {
+	for _, name := range p.servicesUsingDestination(d) {
 		if !p.WantsPart(selection.PartSwarm) || p.In.Restore == "" { // A restored swarm has its own services.
 			d.Place.Quiesce = lists.AppendNew(d.Place.Quiesce, name)
 		}
 	}
 	if !p.WantsPart(selection.PartSwarm) {
-		d.Place.Quiesce = slices.DeleteFunc(d.Place.Quiesce, p.hasFinished)
+		d.Place.Quiesce = slices.DeleteFunc(d.Place.Quiesce, p.hasServiceCompleted)
 	}
 	// The service's spec does not name the volume yet, and changing the spec starts a task.
 	if v := cfg.Replaces; v != nil {
@@ -290,72 +290,72 @@ func (p *Places) restorableData(b *state.Backup, held state.BackupData, others [
 	return d, nil
 }
 
-func (d Restored) hasSamePlace(o Restored) bool {
+func (d Restored) hasSameDestination(o Restored) bool {
 	return d.Node == o.Node && d.Place.Volume == o.Place.Volume && d.Place.Path == o.Place.Path
 }
 
-// takesRoom reports whether restoring d needs free space for a full copy under Docker's data root. It is false if an
+// needsSpaceInDataRoot reports whether restoring d needs free space for a full copy under Docker's data root. It is false if an
 // interrupted restore or a move has already unpacked the data there, or if only changed files are fetched.
-func (d Restored) takesRoom() bool {
+func (d Restored) needsSpaceInDataRoot() bool {
 	isUnpacked := func(r state.HostRestore) bool { return r.Phase != state.RestoreBegun && r.Phase != state.RestoreDone }
 	isCopiedAhead := slices.Contains(d.Node.Host.CopiesAhead, state.CopyKey(state.DataVolume, d.Place.Volume))
 	isThere := isCopiedAhead || slices.ContainsFunc(d.Node.RestoresOf(d.Held.ID()), isUnpacked)
 	isOnDataRoot := d.Place.Kind == schema.DataVolume && !d.Held.Mounted
-	return isOnDataRoot && !isThere && !d.isCompared()
+	return isOnDataRoot && !isThere && !d.fetchesOnlyChangedFiles()
 }
 
-// isCompared reports whether the restore fetches only the files that differ from those on the host. The run measures
+// fetchesOnlyChangedFiles reports whether the restore fetches only the files that differ from those on the host. The run measures
 // how much free space they need before it stops anything.
-func (d Restored) isCompared() bool {
-	isTree := d.object.InRestic() && !d.object.Snapshot.Of(d.Held).Stream && !d.Held.File
+func (d Restored) fetchesOnlyChangedFiles() bool {
+	isTree := d.archive.InRestic() && !d.archive.Snapshot.Of(d.Held).Stream && !d.Held.File
 	isBegun := slices.ContainsFunc(d.Node.RestoresOf(d.Held.ID()), func(r state.HostRestore) bool { return r.Phase == state.RestoreBegun })
 	// A copy that a database's own tool made is always fetched in full.
 	sharesFiles := !d.IsGone() && !slices.ContainsFunc(d.Held.Databases, state.Database.IsByTool)
 	return isTree && (sharesFiles || isBegun)
 }
 
-// roomWith returns the free bytes that the node of d needs for d and for those of others that go to the same node.
-func (d Restored) roomWith(others []Restored) int64 {
+// bytesNeededWith returns the free bytes that the node of d needs for d and for those of others that go to the same node.
+func (d Restored) bytesNeededWith(others []Restored) int64 {
 	sum := d.Held.SizeOnDisk() + cluster.ExtraRoom
 	for _, o := range others {
-		if o.Node == d.Node && o.takesRoom() {
+		if o.Node == d.Node && o.needsSpaceInDataRoot() {
 			sum += o.Held.SizeOnDisk()
 		}
 	}
 	return sum
 }
 
-// roomLack returns why d does not fit on its node in addition to others. It returns "" if d fits, or if the free space
+// describeSpaceShortage returns why d does not fit on its node in addition to others. It returns "" if d fits, or if the free space
 // is unknown.
-func (d Restored) roomLack(others []Restored) string {
+func (d Restored) describeSpaceShortage(others []Restored) string {
 	free, known := d.Node.Host.SwarmDir.RootRoom()
-	if !d.takesRoom() || !known || free >= d.roomWith(others) {
+	if !d.needsSpaceInDataRoot() || !known || free >= d.bytesNeededWith(others) {
 		return ""
 	}
-	return fmt.Sprintf("%s has %s free, but %s needs %s more than the current data", d.Place.Node, words.DecimalSize(free), d.Held.ID(), words.DecimalSize(d.roomWith(others)))
+	return fmt.Sprintf("%s has %s free, but %s needs %s more than the current data", d.Place.Node, words.DecimalSize(free), d.Held.ID(), words.DecimalSize(d.bytesNeededWith(others)))
 }
 
-// roomHazards adds a hazard for each source that does not fit on its node when the sources are restored in the given
+// warnOfSpaceShortage adds a hazard for each source that does not fit on its node when the sources are restored in the given
 // order.
-func (p *Planner) roomHazards(r Restore, ordered []Restored) {
+func (p *Planner) warnOfSpaceShortage(r Restore, ordered []Restored) {
 	var fitting []Restored
 	for _, d := range ordered {
-		lack := d.roomLack(fitting)
+		lack := d.describeSpaceShortage(fitting)
 		if lack == "" {
 			fitting = append(fitting, d)
 			continue
 		}
-		names := cmp.Or(words.Some(applicationsOf(d, r.To.Services)), d.Held.Application, "its application")
+		names := cmp.Or(words.Some(applicationNamesUsing(d, r.To.Services)), d.Held.Application, "its application")
 		p.Hazard(diag.DataMayNotFit, 0, d.Place.Node, "%s. If it does not fit, the run leaves %s stopped, brings the other applications back, and ends as a failure", lack, names)
 	}
 }
 
-// repositoryIn returns the path of a backup repository inside the directory that restoring d would replace, or "" if
+// repositoryInsideDestination returns the path of a backup repository inside the directory that restoring d would replace, or "" if
 // there is none. It finds only repositories whose URL reveals the path. The host checks for others during the run.
-func (p *Places) repositoryIn(d Restored) string {
+func (p *Places) repositoryInsideDestination(d Restored) string {
 	var paths []string
 	if !d.IsGone() {
-		paths = sftpPaths(p.Cluster.Declared, d.Node)
+		paths = sftpRepositoryPaths(p.Cluster.Declared, d.Node)
 	}
 	if d.Node.Declared.Connection.Local || d.Held.Shared {
 		paths = append(paths, applications.RepositoryPaths(p.Cluster.Declared)...)
@@ -375,8 +375,8 @@ func (p *Places) repositoryIn(d Restored) string {
 	return ""
 }
 
-// sftpPaths returns the directories of the sftp:// repositories that are hosted on node n.
-func sftpPaths(cfg *schema.Config, n *cluster.Node) (paths []string) {
+// sftpRepositoryPaths returns the directories of the sftp:// repositories that are hosted on node n.
+func sftpRepositoryPaths(cfg *schema.Config, n *cluster.Node) (paths []string) {
 	names := []string{n.Declared.Address, n.Declared.Connection.SSH.Host}
 	for _, r := range cfg.Repositories {
 		if u, err := url.Parse(r.URL); err == nil && u.Scheme == "sftp" && slices.Contains(names, u.Hostname()) {
@@ -391,12 +391,12 @@ func sftpPaths(cfg *schema.Config, n *cluster.Node) (paths []string) {
 func (d Restored) IsGone() bool {
 	isDeviceVacant := !d.Held.Shared && d.Node.Content(&cluster.Source{Kind: state.DataDirectory, Path: d.Held.RealPath()}).IsVacant()
 	mayOutlast := d.Place.Kind != schema.DataDirectory && d.Held.Mounted && !isDeviceVacant
-	return d.Node.Content(&d.Place).IsVacant() && !mayOutlast && !d.hasDataAtTarget()
+	return d.Node.Content(&d.Place).IsVacant() && !mayOutlast && !d.hasDataAtSymlinkTarget()
 }
 
-// isInPlace reports whether the data of a discovered source is still on the machine from which it was backed up. A
+// isStillOnOriginalHost reports whether the data of a discovered source is still on the machine from which it was backed up. A
 // recovery that replaces nothing leaves such a source and its services alone.
-func (p *Places) isInPlace(b *state.Backup, held state.BackupData) bool {
+func (p *Places) isStillOnOriginalHost(b *state.Backup, held state.BackupData) bool {
 	if held.Dump != nil {
 		return p.Cluster.Locator.DumpedFilesPresence(held) != state.Absent
 	}

@@ -11,16 +11,16 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// largeData is the size in bytes from which a source or application counts as large. A recovery restores large ones
+// largeDataBytes is the size in bytes from which a source or application counts as large. A recovery restores large ones
 // last.
-const largeData = 256 << 20
+const largeDataBytes = 256 << 20
 
 // applicationData groups the sources of one stack or standalone service. A source that no service uses is a group of
 // its own.
 type applicationData struct {
-	sources []int // sources are indexes into the restore's list of sources.
-	bytes   int64
-	rank    int // rank is rankDatabase or rankFiles, plus rankLarge for a large application.
+	sourceIndexes []int // sources are indexes into the restore's list of sources.
+	bytes         int64
+	restoreRank   int // rank is rankDatabase or rankFiles, plus rankLarge for a large application.
 }
 
 // These ranks order the applications in a recovery, lowest first. rankLarge is added to the rank of a large
@@ -31,13 +31,13 @@ const (
 	rankLarge
 )
 
-// startOrder sorts a recovery's sources so that applications can start as early as possible: small applications before
+// orderForFastestStart sorts a recovery's sources so that applications can start as early as possible: small applications before
 // large ones, and within each class those with a database first. A directory still comes before the sources inside it.
 // The dumps that can be loaded only after all files are returned separately, in last.
-func startOrder(list []Restored, services []state.Application) (ordered, last []Restored) {
+func orderForFastestStart(list []Restored, services []state.Application) (ordered, last []Restored) {
 	isTaken := make([]bool, len(list))
 	for i, d := range list {
-		isTaken[i] = d.IsDump() && mayNeedAnyFiles(state.FindApplication(services, d.Place.Dump.Service))
+		isTaken[i] = d.IsDump() && mayDependOnAnyDirectory(state.FindApplication(services, d.Place.Dump.Service))
 		if isTaken[i] {
 			last = append(last, d)
 		}
@@ -49,9 +49,9 @@ func startOrder(list []Restored, services []state.Application) (ordered, last []
 		}
 	}
 	for _, app := range dataByApplication(list, services) {
-		for _, i := range app.sources {
+		for _, i := range app.sourceIndexes {
 			for outer, o := range list[:i] { // The list has the outermost directories first.
-				if o.mayHold(list[i]) {
+				if o.mayContain(list[i]) {
 					take(outer)
 				}
 			}
@@ -61,9 +61,9 @@ func startOrder(list []Restored, services []state.Application) (ordered, last []
 	return ordered, last
 }
 
-// mayNeedAnyFiles reports whether a database server could depend on any restored directory. That is so if server is nil
+// mayDependOnAnyDirectory reports whether a database server could depend on any restored directory. That is so if server is nil
 // (unknown), or has a bind mount, which a symbolic link may redirect to any directory.
-func mayNeedAnyFiles(server *state.Application) bool {
+func mayDependOnAnyDirectory(server *state.Application) bool {
 	return server == nil || slices.ContainsFunc(server.Mounts, func(m state.DataMount) bool { return m.Directory() != "" })
 }
 
@@ -72,51 +72,53 @@ func mayNeedAnyFiles(server *state.Application) bool {
 func dataByApplication(list []Restored, services []state.Application) (apps []*applicationData) {
 	byName := map[string]*applicationData{}
 	for i, d := range list {
-		names := applicationsOf(d, services)
+		names := applicationNamesUsing(d, services)
 		if len(names) == 0 {
 			names = []string{"source " + d.Held.ID()}
 		}
 		for _, name := range names {
 			if byName[name] == nil {
-				byName[name] = &applicationData{rank: rankFiles}
+				byName[name] = &applicationData{restoreRank: rankFiles}
 				apps = append(apps, byName[name])
 			}
 			app := byName[name]
-			app.sources = append(app.sources, i)
+			app.sourceIndexes = append(app.sourceIndexes, i)
 			app.bytes += d.Held.Bytes
 			if d.IsDump() || len(d.Held.Databases) > 0 {
-				app.rank = rankDatabase
+				app.restoreRank = rankDatabase
 			}
 		}
 	}
 	for _, app := range apps {
 		app.sortSources(list)
 	}
-	slices.SortStableFunc(apps, func(a, b *applicationData) int { return cmp.Or(a.rank-b.rank, cmp.Compare(a.bytes, b.bytes)) })
+	slices.SortStableFunc(apps, func(a, b *applicationData) int {
+		return cmp.Or(a.restoreRank-b.restoreRank, cmp.Compare(a.bytes, b.bytes))
+	})
 	return apps
 }
 
 // sortSources puts the application's small sources before its large ones, and its dumps last. It also adds rankLarge to
 // the rank of a large application.
 func (app *applicationData) sortSources(list []Restored) {
-	if app.bytes >= largeData {
-		app.rank += rankLarge
+	if app.bytes >= largeDataBytes {
+		app.restoreRank += rankLarge
 	}
 	turn := func(i int) int {
 		switch {
 		case list[i].IsDump():
 			return 2
-		case list[i].Held.Bytes >= largeData:
+		case list[i].Held.Bytes >= largeDataBytes:
 			return 1
 		}
 		return 0
 	}
-	slices.SortStableFunc(app.sources, func(a, b int) int { return turn(a) - turn(b) })
+	slices.SortStableFunc(app.sourceIndexes, func(a, b int) int { return turn(a) - turn(b) })
 }
 
-// applicationsOf returns the names of the applications that use the source d. A dump belongs to the application of its
+// applicationNamesUsing returns the names of the applications that use the source d. A dump belongs to the application of its
 // database server.
-func applicationsOf(d Restored, services []state.Application) (names []string) {
+func applicationNamesUsing(d Restored, services []state.Application) (names []string) {
 	isUser := func(a state.Application) bool {
 		if d.IsDump() {
 			return a.Name == d.Place.Dump.Service
@@ -197,14 +199,16 @@ type Definition struct {
 // Brings reports whether r restores any source, image or container.
 func (r Restore) Brings() bool { return len(r.List)+len(r.Images)+len(r.Containers) > 0 }
 
-// files returns the volumes and directories that r restores, without the dumps.
-func (r Restore) files() []Restored { return slices.DeleteFunc(slices.Clone(r.List), Restored.IsDump) }
+// fileSources returns the volumes and directories that r restores, without the dumps.
+func (r Restore) fileSources() []Restored {
+	return slices.DeleteFunc(slices.Clone(r.List), Restored.IsDump)
+}
 
-// dumps returns the dumps that r restores. Place.Quiesce of each lists the clients that stay stopped while it is
+// dumpSources returns the dumps that r restores. Place.Quiesce of each lists the clients that stay stopped while it is
 // loaded.
-func (r Restore) dumps() []Restored {
+func (r Restore) dumpSources() []Restored {
 	return lists.Map(lists.Filter(r.List, Restored.IsDump), func(d Restored) Restored {
-		d.Place.Quiesce = clientsOf(d.Place.Dump, r.To.Services)
+		d.Place.Quiesce = dumpClientServices(d.Place.Dump, r.To.Services)
 		return d
 	})
 }
@@ -212,19 +216,19 @@ func (r Restore) dumps() []Restored {
 // stoppedServices returns the sorted names of the services that are stopped during the restore.
 func (r Restore) stoppedServices() []string {
 	names := slices.Clone(r.Withheld)
-	for _, d := range slices.Concat(r.files(), r.dumps()) {
+	for _, d := range slices.Concat(r.fileSources(), r.dumpSources()) {
 		names = append(names, d.Place.Quiesce...)
 	}
 	return lists.Set(names)
 }
 
-// work returns the step payload with only the IDs of the restore and its backup.
-func (r Restore) work() document.DataRestore {
+// stepPayload returns the step payload with only the IDs of the restore and its backup.
+func (r Restore) stepPayload() document.DataRestore {
 	return document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID}
 }
 
-// record returns the payload of the steps that create and remove the swarm's record of the restore.
-func (r Restore) record() document.DataRestore {
+// swarmRecordPayload returns the payload of the steps that create and remove the swarm's record of the restore.
+func (r Restore) swarmRecordPayload() document.DataRestore {
 	return document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: r.stoppedServices(), InPlaceOf: r.InPlaceOf, TakesOver: r.TakesOver, Newer: r.Newer}
 }
 

@@ -25,14 +25,14 @@ import (
 // These timeouts limit the steps of a restore: stopping services, restoring one source, and starting or adapting
 // services.
 const (
-	withholdTimeout    = 10 * time.Minute
-	restoreDataTimeout = 12 * time.Hour
-	ReleaseTimeout     = 5 * time.Minute
+	stopWorkloadsTimeout = 10 * time.Minute
+	restoreDataTimeout   = 12 * time.Hour
+	ReleaseTimeout       = 5 * time.Minute
 )
 
-// stoppedBefore returns the IDs of the containers that an interrupted run has stopped, for r itself or for a restore
+// containersStoppedByInterruptedRun returns the IDs of the containers that an interrupted run has stopped, for r itself or for a restore
 // that r supersedes.
-func (p *Planner) stoppedBefore(r Restore) (ids []string) {
+func (p *Planner) containersStoppedByInterruptedRun(r Restore) (ids []string) {
 	for _, o := range cluster.PendingRestores(p.Cluster.Observed) {
 		if o.ID == r.ID || slices.Contains(r.InPlaceOf, o.ID) {
 			ids = append(ids, o.Stopped...)
@@ -41,9 +41,9 @@ func (p *Planner) stoppedBefore(r Restore) (ids []string) {
 	return ids
 }
 
-// restoreVolumeStep adds the step that restores the volume or directory d, and its hazards.
-func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
-	b := holderOf(r.From.Backup, d.Held)
+// addRestoreVolumeStep adds the step that restores the volume or directory d, and its hazards.
+func (p *Planner) addRestoreVolumeStep(r Restore, d Restored) {
+	b := backupStoring(r.From.Backup, d.Held)
 	where := fmt.Sprintf("volume %q", d.Place.Volume)
 	if d.Place.Kind == schema.DataDirectory {
 		where = d.Place.Path
@@ -55,7 +55,7 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	r.Replace = r.Replace && !d.Fills || isOverwritten
 	was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, r.ID, d.Held.ID())
 	back := was != nil && was.Phase == state.RestoreDone
-	displaced := p.displacedWords(r, d)
+	displaced := p.describeDisplacedData(r, d)
 	risk, what := document.Safe, "There are no data in that place now"
 	switch {
 	case back:
@@ -69,12 +69,12 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 		what = "If there are data in that place, they are kept and nothing is restored"
 	}
 	notice := ""
-	if finished := p.finishedWords(d); finished != "" && r.Purpose != Recovery {
+	if finished := p.describeCompletedServices(d); finished != "" && r.Purpose != Recovery {
 		what += ". " + finished
 		notice = words.Sentence(finished)
 	}
 	links := MovedLinksOf(r.From.Backup, d.Held, &d.Place, d.Node, r.Replace)
-	where += d.linkWords(links)
+	where += d.describeSymlinkTarget(links)
 	moved := ""
 	origin := document.Origin{Application: d.Held.Application, TakenAt: b.FirstRead()}
 	if d.Held.Node != d.Place.Node {
@@ -86,7 +86,7 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 		moved, those = moved+", the copy of "+old, "those that "+old+" had"
 	}
 	id := p.Step(d.Node, document.RestoreVolume, risk, restoreDataTimeout, document.DataRestore{ID: r.ID, Backup: b.ID, Services: slices.Clone(d.Place.Quiesce),
-		Kind: d.Place.Kind, Name: d.Place.Name, Volume: d.Place.Volume, Path: d.Place.Path, Inside: d.Held.Inside, ObjectSHA256: d.object.SHA256,
+		Kind: d.Place.Kind, Name: d.Place.Name, Volume: d.Place.Volume, Path: d.Place.Path, Inside: d.Held.Inside, ObjectSHA256: d.archive.SHA256,
 		Bytes: d.Held.Bytes, Files: d.Held.Files, Replace: r.Replace, Gone: gone, Outer: d.Held.OuterPath(), Nested: d.Held.NestedPaths()},
 		"Restores %s on %s from backup %s (%s old, %s in %s%s). %s",
 		where, d.Place.Node, b.ID, words.Span(p.In.Now.Sub(b.FirstRead())), words.DecimalSize(d.Held.Bytes), words.Count(int(d.Held.Files), "file", "files"), moved, what)
@@ -98,17 +98,17 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	if back {
 		links.Target = nil // Nothing is replaced a second time.
 	}
-	p.allowLinks(id, d.Held, links, "To leave that as it is, add: "+words.Argument("-exclude="+d.Held.ID()))
-	p.gradeHazards(id, r, d.Held)
-	p.lackHazards(r, d.Held)
-	p.readElsewhere(r.From, d.Held)
+	p.allowChangedSymlinks(id, d.Held, links, "To leave that as it is, add: "+words.Argument("-exclude="+d.Held.ID()))
+	p.warnOfFlawedCopy(id, r, d.Held)
+	p.warnOfDatabaseOmissions(r, d.Held)
+	p.warnOfCopyFromOtherMachine(r.From, d.Held)
 	if away := d.Held.ID() + "@" + d.Held.AwayOn; b.Holds(away) {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ReadElsewhere,
 			Text:   fmt.Sprintf("At backup %s, the service of %s ran on %s without these data. What it wrote there is not restored.", b.ID, d.Held.ID(), d.Held.AwayOn),
 			Remedy: fmt.Sprintf("To see those files: requeen backup files %s %s", b.ID, words.Argument(away))})
 	}
 	if r.Purpose != Recovery && !back {
-		p.placementHazards(id, r, d)
+		p.warnOfPlacementConflicts(id, r, d)
 	}
 	other := ""
 	// In a recovery, the restore of the swarm reports the other branch.
@@ -154,8 +154,8 @@ func (p *Planner) restoreID(c *lineage.Candidate, purpose string) string {
 	return p.Plan.PlannedAt.Format(state.IDTime) + "-" + hex.EncodeToString(sum[:3])
 }
 
-// brings reports whether list includes the source with the given ID.
-func brings(list []Restored, source string) bool {
+// includesSource reports whether list includes the source with the given ID.
+func includesSource(list []Restored, source string) bool {
 	return slices.ContainsFunc(list, func(d Restored) bool { return d.Held.ID() == source })
 }
 
@@ -166,11 +166,11 @@ func Who(r *cluster.PendingRestore) string {
 	return words.List(names)
 }
 
-const inStackToo = "If a stack deploys it, write the constraint into the stack's file too (deploy.placement.constraints), or the next deployment removes it."
+const stackFileReminder = "If a stack deploys it, write the constraint into the stack's file too (deploy.placement.constraints), or the next deployment removes it."
 
-// readElsewhere adds a hazard if another backup has a good copy of the volume held that was read on a different
+// warnOfCopyFromOtherMachine adds a hazard if another backup has a good copy of the volume held that was read on a different
 // machine. The hazard names the newest such backup.
-func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) {
+func (p *Planner) warnOfCopyFromOtherMachine(from *lineage.Candidate, held state.BackupData) {
 	id, swarm := held.ID(), p.Cluster.Observed.Swarm
 	mayBeOfTrial := swarm != nil && from.Backup.Epoch != swarm.Epoch
 	other := p.finder.NewestUsable(func(b *state.Backup) bool {
@@ -180,7 +180,7 @@ func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) 
 		if !hasGoodCopy || wasRecovered {
 			return false
 		}
-		return !b.Source(id).SamePlace(&held) && !p.continuesRestore(from.Backup, held, b)
+		return !b.Source(id).SamePlace(&held) && !p.descendsViaRestore(from.Backup, held, b)
 	})
 	if held.Kind != schema.DataVolume || other == nil {
 		return
@@ -203,10 +203,10 @@ func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) 
 		Remedy: fmt.Sprintf("To restore that one instead: requeen plan -restore=%s -only=%s", other.Backup.ID, id)})
 }
 
-// continuesRestore reports whether held is a good copy from the host that replaced the host in the backup earlier, and
+// descendsViaRestore reports whether held is a good copy from the host that replaced the host in the backup earlier, and
 // was read after a restore had moved the data to the new host. If the new host is lost too, and with it the record of
 // that restore, the two manifests are compared instead.
-func (p *Planner) continuesRestore(from *state.Backup, held state.BackupData, earlier *state.Backup) bool {
+func (p *Planner) descendsViaRestore(from *state.Backup, held state.BackupData, earlier *state.Backup) bool {
 	n := p.Cluster.Membership.Successor(held.Node, held.NodeID)
 	if n == nil || held.IsSuspect() {
 		return false
@@ -217,17 +217,17 @@ func (p *Planner) continuesRestore(from *state.Backup, held state.BackupData, ea
 		if !isSuccessor || earlier.Epoch != from.Epoch {
 			return false
 		}
-		return earlier.TakenAt.Before(from.TakenAt) && hasDataOf(&held, former)
+		return earlier.TakenAt.Before(from.TakenAt) && descendsFromCopy(&held, former)
 	}
 	return isSuccessor && slices.ContainsFunc(n.RestoresSince(held.ID(), earlier.TakenAt), func(r state.HostRestore) bool {
 		return !r.IsPartial && !r.IsDoneSince(held.TakenAt)
 	})
 }
 
-// placementHazards adds hazards for the services that may not start on the node to which d is restored. If a service
+// warnOfPlacementConflicts adds hazards for the services that may not start on the node to which d is restored. If a service
 // has been writing on another node, those writes stay behind, so the step becomes destructive and needs an approval.
 // Nothing is added if a service that uses d has several tasks or replicas, because each of those has its own volume.
-func (p *Planner) placementHazards(step int, r Restore, d Restored) {
+func (p *Planner) warnOfPlacementConflicts(step int, r Restore, d Restored) {
 	to := d.Node.Entry
 	if p.Cluster.Observed.Swarm == nil || to == nil {
 		return
@@ -237,10 +237,10 @@ func (p *Planner) placementHazards(step int, r Restore, d Restored) {
 		return
 	}
 	for _, s := range users {
-		away := r.excludingConstraints(s, to)
+		excluding := r.excludingConstraints(s, to)
 		elsewhere := len(s.RunsOn) > 0 && !slices.Contains(s.RunsOn, to.ID)
 		isScaledToZero := len(s.RunsOn) == 0 && s.Replicas == 0 && s.Scale == ""
-		start := p.LetStart(d.Node, away, s.Name, isScaledToZero)
+		start := p.LetStart(d.Node, excluding, s.Name, isScaledToZero)
 		switch {
 		case elsewhere:
 			on := p.Cluster.Membership.DescribeEntries(s.RunsOn)
@@ -249,16 +249,16 @@ func (p *Planner) placementHazards(step int, r Restore, d Restored) {
 				Text: fmt.Sprintf("%s works on %s, on a volume of its own there. What it has written since the backup stays on %[2]s. After the restore it starts on %[3]s, with the restored data.", s.Name, on, d.Place.Node),
 				Remedy: fmt.Sprintf("To take that along, keep the clients of %s from writing, declare %s on %s once more, and back it up (requeen apply -backup). Then declare it on %s again, and plan this anew.",
 					s.Name, d.Held.ID(), on, d.Place.Node)})
-			if len(away) > 0 || !to.TakesTasks() && !to.Down() {
+			if len(excluding) > 0 || !to.TakesTasks() && !to.Down() {
 				p.Plan.Hazards[len(p.Plan.Hazards)-1].Remedy += " " + start
 			}
-		case len(away) > 0:
+		case len(excluding) > 0:
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Place.Node, Remedy: start,
-				Text: fmt.Sprintf("%s can't start on %s, which gets its data: %s %s it away.", s.Name, d.Place.Node, words.List(away), words.Plural(len(away), "keeps", "keep"))})
+				Text: fmt.Sprintf("%s can't start on %s, which gets its data: %s %s it away.", s.Name, d.Place.Node, words.List(excluding), words.Plural(len(excluding), "keeps", "keep"))})
 		case !to.TakesTasks() && !to.Down():
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Place.Node, Remedy: "After the apply: docker node update --availability active " + p.Cluster.Membership.NodeArgument(to),
 				Text: fmt.Sprintf("%s can't start on %s, which gets its data and takes no tasks now.", s.Name, d.Place.Node)})
-		case r.redefines(s.Name): // The service gets its replica count from the backup.
+		case r.replacesServiceSpec(s.Name): // The service gets its replica count from the backup.
 		case isScaledToZero && placement.FitsElsewhere(p.Cluster.Observed.Swarm.Nodes, s.Constraints, to.ID):
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Node: d.Place.Node, Remedy: start,
 				Text: fmt.Sprintf("%s is scaled to 0, and stays so. When you start it, the swarm may choose another node than %s, and it begins there without its data.", s.Name, d.Place.Node)})
@@ -269,7 +269,7 @@ func (p *Planner) placementHazards(step int, r Restore, d Restored) {
 // excludingConstraints returns the current placement constraints of service s that will still exclude node n after the
 // restore.
 func (r Restore) excludingConstraints(s *state.ServiceScale, n *state.SwarmNode) []string {
-	if r.redefines(s.Name) {
+	if r.replacesServiceSpec(s.Name) {
 		return nil
 	}
 	constraints := s.Constraints
@@ -279,8 +279,8 @@ func (r Restore) excludingConstraints(s *state.ServiceScale, n *state.SwarmNode)
 	return placement.Unfulfilled(n, constraints)
 }
 
-// redefines reports whether r replaces the spec of an existing service with the spec from the backup.
-func (r Restore) redefines(service string) bool {
+// replacesServiceSpec reports whether r replaces the spec of an existing service with the spec from the backup.
+func (r Restore) replacesServiceSpec(service string) bool {
 	objects := cmp.Or(r.Objects, &Objects{})
 	return slices.ContainsFunc(slices.Concat(objects.First.Steps, objects.Servers.Steps, objects.Rest.Steps), func(d Definition) bool {
 		return d.Step.Kind == document.UpdateService && d.Changes != "" && d.Step.Objects.Objects[0].Name == service
@@ -289,21 +289,21 @@ func (r Restore) redefines(service string) bool {
 
 // LetStart returns a remedy with the commands that make a service start on node n, and on no other, after the restore.
 // away lists the constraints that must be removed. scaled is set if somebody scaled the service to 0 by hand.
-func (p *Planner) LetStart(n *cluster.Node, away []string, service string, scaled bool) string {
+func (p *Planner) LetStart(n *cluster.Node, excluding []string, service string, scaled bool) string {
 	on := n.Entry
 	text := "After the apply, let it start on " + n.Declared.Name + ": "
 	if !on.TakesTasks() && !on.Down() {
 		text += "docker node update --availability active " + p.Cluster.Membership.NodeArgument(on) + ", then "
 	}
 	text += "docker service update"
-	for _, c := range away {
+	for _, c := range excluding {
 		text += " --constraint-rm " + words.Argument(c)
 	}
 	text += " --constraint-add " + p.Cluster.Observed.Tie(on)
 	if scaled {
 		text += " --replicas 1"
 	}
-	return text + " " + service + ". " + inStackToo
+	return text + " " + service + ". " + stackFileReminder
 }
 
 // IsNeeded reports whether the source held is worth restoring along with the wanted sources: it is neither redundant
@@ -347,7 +347,7 @@ func UnfinishedRollback(goal cluster.Goal, r *cluster.PendingRestore, flags ...s
 		Remedy: "To finish it: requeen apply -restore=" + r.Backup + " " + strings.Join(flags, " ")}
 }
 
-const keptAnonymous = "The current anonymous volume is kept for at least a week"
+const anonymousVolumeKeptMessage = "The current anonymous volume is kept for at least a week"
 
 // IsNeedless reports whether held is a service's anonymous volume that had no files and is not named in -only. It need
 // not be restored, because the next task gets an empty volume without any change to the service.
@@ -379,9 +379,9 @@ func (p *Places) EmptiedWords(b *state.Backup, held state.BackupData, n *cluster
 		"Mount that volume, or restore them: requeen plan -restore=%s -only=%s", v.Service, v.Target, n.Declared.Name, cmp.Or(n.AnonymousVolume(v), held.Anonymous), b.ID, words.Argument(held.ID()))
 }
 
-// displacedWords returns a sentence on what happens to the newer data that a service has at the mount point of the
+// describeDisplacedData returns a sentence on what happens to the newer data that a service has at the mount point of the
 // restored anonymous volume d. It returns "" if there can be no such data.
-func (p *Planner) displacedWords(r Restore, d Restored) string {
+func (p *Planner) describeDisplacedData(r Restore, d Restored) string {
 	v := d.Place.Replaces
 	if v == nil {
 		return ""
@@ -389,8 +389,8 @@ func (p *Planner) displacedWords(r Restore, d Restored) string {
 	a := p.Cluster.Workloads.Application(v.Service)
 	isOwnHost := !d.Node.Fresh() && d.Held.Machine == state.MachineMark(d.Node.Host.MachineID)
 	switch {
-	case r.Purpose != Recovery && p.hasAnonymousNow(d):
-		return keptAnonymous
+	case r.Purpose != Recovery && p.isAnonymousVolumeInUse(d):
+		return anonymousVolumeKeptMessage
 	case r.Purpose != Recovery && a != nil && !a.MountsVolume(v.Named()),
 		r.Purpose == Recovery && isOwnHost && d.IsGone():
 		return fmt.Sprintf("The volume or directory that %s has at %s now is not deleted, but the service no longer uses it", v.Service, v.Target)
@@ -398,21 +398,21 @@ func (p *Planner) displacedWords(r Restore, d Restored) string {
 	return ""
 }
 
-// hasAnonymousNow reports whether a task is using the anonymous volume that restoring d replaces with a named volume.
-func (p *Planner) hasAnonymousNow(d Restored) bool {
+// isAnonymousVolumeInUse reports whether a task is using the anonymous volume that restoring d replaces with a named volume.
+func (p *Planner) isAnonymousVolumeInUse(d Restored) bool {
 	v := d.Place.Replaces
 	return v != nil && slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.AnonymousVolume(*v) != "" })
 }
 
-// hasFinished reports whether the running swarm has the named service, and its tasks have completed.
-func (p *Places) hasFinished(service string) bool {
+// hasServiceCompleted reports whether the running swarm has the named service, and its tasks have completed.
+func (p *Places) hasServiceCompleted(service string) bool {
 	a := p.Cluster.Workloads.Application(service)
 	return a != nil && a.HasEnded()
 }
 
-// finishedWords returns a sentence that names the completed services which use d and will not run again, or "" if there
+// describeCompletedServices returns a sentence that names the completed services which use d and will not run again, or "" if there
 // are none.
-func (p *Planner) finishedWords(d Restored) string {
+func (p *Planner) describeCompletedServices(d Restored) string {
 	if !p.Cluster.Quorum.IsSwarmUsable() {
 		return ""
 	}

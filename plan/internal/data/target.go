@@ -27,7 +27,7 @@ func (p *Places) CompareSuccessors(b *state.Backup, services []state.Application
 	for _, f := range p.Cluster.Membership.FormerNodes(b, nil) {
 		if f.Successor.Fresh() && slices.Contains(hosts, f.Successor) {
 			refusals = lists.AppendNew(refusals, p.CompareHost(newhost.Succession{Cluster: p.Cluster.Declared.Cluster,
-				Old: p.recordedNode(b, f.Name, f.NodeID), Host: &f.Successor.Host, Services: services, Containers: containers})...)
+				Old: p.nodeAtBackupTime(b, f.Name, f.NodeID), Host: &f.Successor.Host, Services: services, Containers: containers})...)
 		}
 	}
 	return refusals
@@ -46,18 +46,18 @@ func (p *Places) CompareHost(s newhost.Succession) (refusals []cluster.Unmet) {
 	return refusals
 }
 
-// otherOwners returns why the files of d would belong to different users on the destination host, or nil if they would
+// fileOwnerMismatch returns why the files of d would belong to different users on the destination host, or nil if they would
 // not. A dump has no file owners.
-func (p *Places) otherOwners(c *lineage.Candidate, d Restored) *newhost.Difference {
+func (p *Places) fileOwnerMismatch(c *lineage.Candidate, d Restored) *newhost.Difference {
 	if d.IsDump() {
 		return nil
 	}
-	return newhost.OtherOwners(p.recordedNode(p.Holder(c, d.Held.Earlier).Backup, d.Held.Node, d.Held.NodeID), &d.Node.Host)
+	return newhost.OtherOwners(p.nodeAtBackupTime(p.Holder(c, d.Held.Earlier).Backup, d.Held.Node, d.Held.NodeID), &d.Node.Host)
 }
 
-// recordedNode returns a node with the host settings that it had at the time of backup b. If the node was down then,
+// nodeAtBackupTime returns a node with the host settings that it had at the time of backup b. If the node was down then,
 // the settings come from an earlier backup. Older releases recorded only the managers' data roots and one address.
-func (p *Places) recordedNode(b *state.Backup, name, id string) state.BackupNode {
+func (p *Places) nodeAtBackupTime(b *state.Backup, name, id string) state.BackupNode {
 	setupIn := func(b *state.Backup) state.Setup {
 		return lists.Find(b.Nodes, func(n state.BackupNode) bool { return n.NodeID == id }).Setup
 	}
@@ -96,8 +96,8 @@ type Target struct {
 	successors []document.Successor
 	// Successions lists the same replacements as successors, with the new nodes' IDs and hostnames.
 	Successions []state.Succession
-	// dropped maps a service's name to the placement constraints that the restore removes from it.
-	dropped map[string][]string
+	// droppedConstraints maps a service's name to the placement constraints that the restore removes from it.
+	droppedConstraints map[string][]string
 }
 
 // TargetNode is a node of the target swarm, with the attributes that placement constraints test.
@@ -157,30 +157,30 @@ func (d *Target) AddSuccessor(st *state.State, f cluster.Former, id, hostname st
 	}
 }
 
-// constraints returns the user's own placement constraints of service a as they are after the restore: without the
+// adaptedConstraints returns the user's own placement constraints of service a as they are after the restore: without the
 // dropped ones, and with replaced nodes mapped to their successors.
-func (d *Target) constraints(a *state.Application) []string {
+func (d *Target) adaptedConstraints(a *state.Application) []string {
 	return placement.WithSuccessors(d.keptConstraints(a), d.Successions)
 }
 
 func (d *Target) keptConstraints(a *state.Application) []string {
-	return slices.DeleteFunc(state.OwnConstraints(a.Constraints), func(c string) bool { return slices.Contains(d.dropped[a.Name], c) })
+	return slices.DeleteFunc(state.OwnConstraints(a.Constraints), func(c string) bool { return slices.Contains(d.droppedConstraints[a.Name], c) })
 }
 
 // Takers returns the active nodes that satisfy the placement constraints of service a. Label constraints count as
 // satisfied on a node whose labels are unknown.
 func (d *Target) Takers(a *state.Application) (list []TargetNode) {
-	return lists.Filter(d.Nodes, func(n TargetNode) bool { return len(d.unfulfilled(a, n)) == 0 })
+	return lists.Filter(d.Nodes, func(n TargetNode) bool { return len(d.unsatisfiedConstraints(a, n)) == 0 })
 }
 
-// inactiveTakers returns the drained or paused nodes that satisfy the placement constraints of service a.
-func (d *Target) inactiveTakers(a *state.Application) []TargetNode {
-	return lists.Filter(d.Inactive, func(n TargetNode) bool { return len(d.unfulfilled(a, n)) == 0 })
+// eligibleInactiveNodes returns the drained or paused nodes that satisfy the placement constraints of service a.
+func (d *Target) eligibleInactiveNodes(a *state.Application) []TargetNode {
+	return lists.Filter(d.Inactive, func(n TargetNode) bool { return len(d.unsatisfiedConstraints(a, n)) == 0 })
 }
 
-// unfulfilled returns the placement constraints of service a that exclude node n, spelled as in the service's current
+// unsatisfiedConstraints returns the placement constraints of service a that exclude node n, spelled as in the service's current
 // spec.
-func (d *Target) unfulfilled(a *state.Application, n TargetNode) []string {
+func (d *Target) unsatisfiedConstraints(a *state.Application, n TargetNode) []string {
 	return lists.Filter(d.keptConstraints(a), func(c string) bool {
 		isJudged := n.LabelsKnown || placement.Parse(c).Label() == ""
 		return isJudged && len(placement.Unfulfilled(&n.SwarmNode, placement.WithSuccessors([]string{c}, d.Successions))) > 0
@@ -201,10 +201,10 @@ func Uses(a *state.Application, d *cluster.Source) bool {
 	return d.Dump == nil && d.Kind != state.DataImage && a.UsesPath(d.Path)
 }
 
-// usersNow returns the services of the running swarm that may be using the destination of d: those that mount it and
+// servicesUsingDestination returns the services of the running swarm that may be using the destination of d: those that mount it and
 // have a task on its node, or no task anywhere. Jobs and completed services are left out, because stopping and starting
 // them would run them again.
-func (p *Places) usersNow(d Restored) (names []string) {
+func (p *Places) servicesUsingDestination(d Restored) (names []string) {
 	if !p.Cluster.Quorum.IsSwarmUsable() {
 		return nil
 	}
@@ -223,7 +223,7 @@ func (p *Places) usersNow(d Restored) (names []string) {
 			if c.Service != a.Name || !c.Running {
 				return false
 			}
-			return mounts(lists.Filter(c.Mounts, func(m state.DataMount) bool { return m.Device != "" }), &d.Place)
+			return anyMountUses(lists.Filter(c.Mounts, func(m state.DataMount) bool { return m.Device != "" }), &d.Place)
 		})
 		isUser := Uses(a, &d.Place) || device != "" && a.UsesPath(device) || hasBoundVolume
 		if !isUser || !mayBeHere {
@@ -282,7 +282,7 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 	}
 	for i := range r.To.Services {
 		a := &r.To.Services[i]
-		if r.wouldRunAgain(a) {
+		if r.wouldRerunCompletedService(a) {
 			continue
 		}
 		if dropped := p.dropConstraints(r, a); len(dropped) > 0 {
@@ -292,7 +292,7 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 				Task: document.Task{Kind: document.TaskRequired, Instruction: "Remove the constraint where the service is deployed from."}})
 		}
 		if image := p.Plan.ImageOf(a.Name); image.Pin != "" {
-			hazards = append(hazards, pinHazard(image))
+			hazards = append(hazards, pinnedImageHazard(image))
 		}
 		if text := Adaptation(a, r.To, work.Images); text != "" {
 			h := document.Hazard{Code: diag.ServiceAdapted, Text: words.Sentence(text), Remedy: diag.Remedy(diag.ServiceAdapted)}
@@ -341,8 +341,8 @@ func VolumeHazard(v state.ServiceVolume) document.Hazard {
 			v.Service, v.Named()+":"+v.Target, v.Named())}.AsTask(document.TaskRequired)
 }
 
-// wouldRunAgain reports whether changing the spec of service a would rerun a service whose tasks have completed.
-func (r Restore) wouldRunAgain(a *state.Application) bool {
+// wouldRerunCompletedService reports whether changing the spec of service a would rerun a service whose tasks have completed.
+func (r Restore) wouldRerunCompletedService(a *state.Application) bool {
 	isScaledToZero := r.Purpose == Recovery && !a.IsJob()
 	return a.HasEnded() && !isScaledToZero
 }
@@ -351,7 +351,7 @@ func (r Restore) wouldRunAgain(a *state.Application) bool {
 // r.To. It must be called before the nodes that load the services' images are chosen.
 func (p *Planner) DropUnfulfilledConstraints(r Restore) {
 	for i := range r.To.Services {
-		if a := &r.To.Services[i]; !r.wouldRunAgain(a) {
+		if a := &r.To.Services[i]; !r.wouldRerunCompletedService(a) {
 			p.dropConstraints(r, a)
 		}
 	}
@@ -364,15 +364,15 @@ func (p *Planner) dropConstraints(r Restore, a *state.Application) []string {
 	ran := false
 	switch r.Purpose {
 	case Recovery:
-		ran = r.ran(a)
+		ran = r.wasRunningAtBackup(a)
 	case Continuation:
 		ran = p.Cluster.Observed.Swarm.Epoch == r.ID && (a.IsToRun() || slices.Contains(r.Withheld, a.Name))
 	}
-	if !ran || len(r.To.Takers(a))+len(r.To.inactiveTakers(a)) > 0 {
-		return r.To.dropped[a.Name]
+	if !ran || len(r.To.Takers(a))+len(r.To.eligibleInactiveNodes(a)) > 0 {
+		return r.To.droppedConstraints[a.Name]
 	}
-	if slices.ContainsFunc(p.Cluster.Membership.Nodes, r.To.lacks) {
-		return r.To.dropped[a.Name]
+	if slices.ContainsFunc(p.Cluster.Membership.Nodes, r.To.isMissingActiveNode) {
+		return r.To.droppedConstraints[a.Name]
 	}
 	nodes := lists.Filter(r.To.Nodes, func(n TargetNode) bool { return n.Declared != nil })
 	withData := lists.Filter(nodes, func(n TargetNode) bool {
@@ -384,17 +384,19 @@ func (p *Planner) dropConstraints(r Restore, a *state.Application) []string {
 	if len(nodes) == 0 {
 		return nil
 	}
-	nearest := slices.MinFunc(nodes, func(x, y TargetNode) int { return len(r.To.unfulfilled(a, x)) - len(r.To.unfulfilled(a, y)) })
-	if r.To.dropped == nil {
-		r.To.dropped = map[string][]string{}
+	nearest := slices.MinFunc(nodes, func(x, y TargetNode) int {
+		return len(r.To.unsatisfiedConstraints(a, x)) - len(r.To.unsatisfiedConstraints(a, y))
+	})
+	if r.To.droppedConstraints == nil {
+		r.To.droppedConstraints = map[string][]string{}
 	}
-	r.To.dropped[a.Name] = r.To.unfulfilled(a, nearest)
-	return r.To.dropped[a.Name]
+	r.To.droppedConstraints[a.Name] = r.To.unsatisfiedConstraints(a, nearest)
+	return r.To.droppedConstraints[a.Name]
 }
 
-// lacks reports whether n is declared to accept tasks, but is not among the target's active nodes. Such a node may
+// isMissingActiveNode reports whether n is declared to accept tasks, but is not among the target's active nodes. Such a node may
 // still join.
-func (d *Target) lacks(n *cluster.Node) bool {
+func (d *Target) isMissingActiveNode(n *cluster.Node) bool {
 	takesTasks := n.Declared.Availability == "" || n.Declared.Availability == schema.AvailabilityActive
 	return takesTasks && !slices.ContainsFunc(d.Nodes, func(o TargetNode) bool { return o.Declared == n })
 }
@@ -404,7 +406,7 @@ func (d *Target) lacks(n *cluster.Node) bool {
 func Adaptation(a *state.Application, to *Target, images []string) string {
 	var changes []string
 	own := to.keptConstraints(a)
-	for i, c := range to.constraints(a) {
+	for i, c := range to.adaptedConstraints(a) {
 		if c != own[i] {
 			changes = append(changes, fmt.Sprintf("the constraint %s in place of %s", c, own[i]))
 		}

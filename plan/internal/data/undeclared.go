@@ -16,12 +16,12 @@ func (p *Places) Undeclared(b *state.Backup) *cluster.Unmet {
 			continue
 		}
 		if _, isPlaced := p.Cluster.Locator.PlaceOf(b, held); held.Missing || !isPlaced {
-			_, refusal := p.restorableData(b, held, nil)
+			_, refusal := p.resolveSource(b, held, nil)
 			refusals = append(refusals, *refusal)
 		}
 	}
 	if len(refusals) == 0 {
 		return nil
 	}
-	return p.refusedData(b, refusals)
+	return p.mergeRefusals(b, refusals)
 }

@@ -267,7 +267,7 @@ func (p *Planner) recordNewerBackupsUsed(r *data.Restore) {
 	for _, d := range r.List {
 		isOfNewer := slices.ContainsFunc(p.applicationsUsingSource(r.From.Backup, d.Held, r.To.Services),
 			func(name string) bool { return r.Newer[name] != "" })
-		if isOfNewer && (d.Held.Earlier == "" || r.IsOlder(d.Held)) {
+		if isOfNewer && (d.Held.Earlier == "" || r.IsFromOlderBackup(d.Held)) {
 			older = append(older, d.Held.ID())
 		}
 	}

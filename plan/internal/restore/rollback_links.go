@@ -33,7 +33,7 @@ func (b *rollback) excludeRelinkedFiles() {
 		b.In.Exclude = append(slices.Clone(b.In.Exclude), held.ID())
 		b.relinkedFileIDs = append(b.relinkedFileIDs, held.ID())
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Node: place.Node,
-			Text:   fmt.Sprintf("%s is not rolled back. %s", place.Path, moved.Changes(held)),
+			Text:   fmt.Sprintf("%s is not rolled back. %s", place.Path, moved.DescribeChanges(held)),
 			Remedy: "To overwrite the current file too, add: " + words.Argument("-only="+held.ID())})
 	}
 }

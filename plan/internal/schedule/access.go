@@ -21,10 +21,10 @@ func isObserved(n *cluster.Node) bool {
 	return n.Doubt == nil && n.Host.Looked == state.Present && n.Host.MachineID != ""
 }
 
-// addAccess adds a step on node n that grants or revokes the SSH access of a backup's schedule, unless the schedule
+// addSSHAccessStep adds a step on node n that grants or revokes the SSH access of a backup's schedule, unless the schedule
 // must not change now. The backup block may no longer be declared.
-func (p *Planner) addAccess(n *cluster.Node, kind document.Kind, backup string, a document.Access, reason string) {
-	if !p.wantsSchedule(backup) || p.scheduleWaits(accessGoal(kind, backup, n), backup, n) {
+func (p *Planner) addSSHAccessStep(n *cluster.Node, kind document.Kind, backup string, a document.Access, reason string) {
+	if !p.wantsSchedule(backup) || p.scheduleWaits(sshAccessGoal(kind, backup, n), backup, n) {
 		return
 	}
 	s := document.Step{Kind: kind, Schedule: &document.Schedule{Backup: backup, Access: &a}, Risk: document.Safe, TimeoutSeconds: draft.Seconds(scheduleTimeout), Reason: reason}
@@ -36,40 +36,40 @@ func (p *Planner) addAccess(n *cluster.Node, kind document.Kind, backup string, 
 	p.Add(n, s)
 }
 
-func accessGoal(kind document.Kind, backup string, n *cluster.Node) cluster.Goal {
+func sshAccessGoal(kind document.Kind, backup string, n *cluster.Node) cluster.Goal {
 	return cluster.Goal{Value: fmt.Sprintf("%s the key of the schedule of backup %q on %s", kind, backup, n.Declared.Name)}
 }
 
-// needsLogin reports whether scheduled runs of block b need an SSH login on node n. Unlike cluster.NeedsLogin, it
+// needsSSHLogin reports whether scheduled runs of block b need an SSH login on node n. Unlike cluster.NeedsLogin, it
 // assigns each dump to the node that runs its service now. b may be nil.
-func (p *Planner) needsLogin(b *schema.Backup, n *cluster.Node) bool {
+func (p *Planner) needsSSHLogin(b *schema.Backup, n *cluster.Node) bool {
 	if b == nil {
 		return false
 	}
-	placed := backup.BlockView(p.Cluster.Sources, *b)
+	placed := backup.BlockWithAllSources(p.Cluster.Sources, *b)
 	return cluster.NeedsLogin(&placed, n.Declared)
 }
 
-// authorize adds the steps that create the SSH key of the schedule of b on node on, and authorize that key on each node
+// planSSHKeyAndLogins adds the steps that create the SSH key of the schedule of b on node on, and authorize that key on each node
 // that scheduled runs need. It does nothing unless the schedule sets authorize.
-func (p *Planner) authorize(b schema.Backup, on *cluster.Node) {
+func (p *Planner) planSSHKeyAndLogins(b schema.Backup, scheduleNode *cluster.Node) {
 	if !b.Schedule.Authorize {
 		return
 	}
-	if key := on.Host.Access.Key(p.Cluster.Declared.Cluster.Name, b.Name); key == nil || key.Public == "" {
-		p.addAccess(on, document.Authorize, b.Name, document.Access{On: on.Declared.Name},
-			fmt.Sprintf("Makes an ssh key for the schedule of backup %q. It stays on %s, for root only.", b.Name, on.Declared.Name))
+	if key := scheduleNode.Host.Access.Key(p.Cluster.Declared.Cluster.Name, b.Name); key == nil || key.Public == "" {
+		p.addSSHAccessStep(scheduleNode, document.Authorize, b.Name, document.Access{On: scheduleNode.Declared.Name},
+			fmt.Sprintf("Makes an ssh key for the schedule of backup %q. It stays on %s, for root only.", b.Name, scheduleNode.Declared.Name))
 	}
 	for _, n := range p.Cluster.Membership.Nodes {
-		if n.Doubt == nil && p.needsLogin(&b, n) {
-			p.authorizeOn(n, b.Name, on)
+		if n.Doubt == nil && p.needsSSHLogin(&b, n) {
+			p.planSSHLogin(n, b.Name, scheduleNode)
 		}
 	}
 }
 
-// serverAccess returns a sentence that names the SFTP servers on which installing the schedule of b authorizes its key,
+// describeSFTPKeyChange returns a sentence that names the SFTP servers on which installing the schedule of b authorizes its key,
 // or "" if there are none.
-func (p *Planner) serverAccess(b schema.Backup) string {
+func (p *Planner) describeSFTPKeyChange(b schema.Backup) string {
 	labels := lists.Filter(b.Places(), func(label string) bool {
 		r := p.Cluster.Declared.Repository(label)
 		return b.Schedule.Authorize && r != nil && strings.HasPrefix(strings.ToLower(r.URL), "sftp:")
@@ -80,14 +80,14 @@ func (p *Planner) serverAccess(b schema.Backup) string {
 	return fmt.Sprintf(" Adds its key to your login's .ssh/authorized_keys on the SFTP server of %s.", words.List(words.Quoted(labels)))
 }
 
-// authorizeOn adds the step that lets the schedule on node on log in to node n, unless that login already works. It
+// planSSHLogin adds the step that lets the schedule on node on log in to node n, unless that login already works. It
 // adds an unmet goal if the login can't be set up.
-func (p *Planner) authorizeOn(n *cluster.Node, backup string, on *cluster.Node) {
-	name, host, login := n.Declared.Name, on.Declared.Name, n.Host.Access
+func (p *Planner) planSSHLogin(n *cluster.Node, backup string, scheduleNode *cluster.Node) {
+	name, host, login := n.Declared.Name, scheduleNode.Declared.Name, n.Host.Access
 	unmet := func(reason, remedy string) {
-		p.Unmet(cluster.Unmet{Code: diag.ScheduleUnplaced, About: accessGoal(document.Authorize, backup, n), Node: name, Reason: reason, Remedy: remedy})
+		p.Unmet(cluster.Unmet{Code: diag.ScheduleUnplaced, About: sshAccessGoal(document.Authorize, backup, n), Node: name, Reason: reason, Remedy: remedy})
 	}
-	route := on.Host.Access.Key(p.Cluster.Declared.Cluster.Name, backup).Route(name)
+	route := scheduleNode.Host.Access.Key(p.Cluster.Declared.Cluster.Name, backup).Route(name)
 	switch {
 	case n.Declared.Connection.Local:
 		unmet(fmt.Sprintf("%s has a local connection, so requeen knows no ssh login there that runs on %s could use.", name, host),
@@ -103,7 +103,7 @@ func (p *Planner) authorizeOn(n *cluster.Node, backup string, on *cluster.Node) 
 		unmet(fmt.Sprintf("%s has no /etc/ssh/ssh_host_*_key.pub, so scheduled runs could not recognize it.", name), "Put the public host keys of its sshd there, then: requeen apply")
 		return
 	}
-	why := cluster.LoginLack(p.Cluster.Declared.Cluster.Name, backup, &on.Host, &n.Host)
+	why := cluster.LoginLack(p.Cluster.Declared.Cluster.Name, backup, &scheduleNode.Host, &n.Host)
 	isUserDeclared := n.Declared.Connection.SSH.User != "" // Otherwise each operator may log in as a different user.
 	hasOtherLogin := route != nil && (isUserDeclared && route.User != login.User || route.Port != login.Port)
 	if why == "" && hasOtherLogin {
@@ -112,36 +112,36 @@ func (p *Planner) authorizeOn(n *cluster.Node, backup string, on *cluster.Node) 
 	if why == "" {
 		return
 	}
-	p.addAccess(n, document.Authorize, backup, document.Access{On: host, From: on.Declared.Address, Address: n.Declared.Address, Port: login.Port, User: login.User},
+	p.addSSHAccessStep(n, document.Authorize, backup, document.Access{On: host, From: scheduleNode.Declared.Address, Address: n.Declared.Address, Port: login.Port, User: login.User},
 		fmt.Sprintf("Lets root on %s log in to %s as %s, for the schedule of backup %q: %s. Adds one line to ~%s/.ssh/authorized_keys, valid only from %s.",
-			host, name, login.User, backup, why, login.User, on.Declared.Address))
+			host, name, login.User, backup, why, login.User, scheduleNode.Declared.Address))
 }
 
-// revoke adds the steps that remove from node n the authorized keys of schedules that no longer need it. They also
+// planSSHRevocations adds the steps that remove from node n the authorized keys of schedules that no longer need it. They also
 // remove the private key of a schedule on n that no longer sets authorize. The key of a removed schedule is deleted
 // with that schedule.
-func (p *Planner) revoke(n *cluster.Node) {
+func (p *Planner) planSSHRevocations(n *cluster.Node) {
 	cfg, name := p.Cluster.Declared, n.Declared.Name
 	if !isObserved(n) {
 		return
 	}
 	for _, g := range n.Host.Access.Grants {
-		if b := cfg.Backup(g.Backup); g.Cluster == cfg.Cluster.Name && !p.needsLogin(b, n) {
-			p.addAccess(n, document.Revoke, g.Backup, document.Access{On: p.routedFrom(b, name), User: g.User},
+		if b := cfg.Backup(g.Backup); g.Cluster == cfg.Cluster.Name && !p.needsSSHLogin(b, n) {
+			p.addSSHAccessStep(n, document.Revoke, g.Backup, document.Access{On: p.scheduleNodeWithRouteTo(b, name), User: g.User},
 				fmt.Sprintf("No schedule of backup %q needs a key on %s any more. Removes its line from ~%s/.ssh/authorized_keys.", g.Backup, name, g.User))
 		}
 	}
 	for _, b := range cluster.SortedBackups(cfg) {
 		staysWithout := b.Schedule != nil && b.Schedule.On == name && !b.Schedule.Authorize
 		if staysWithout && n.Host.Access.Key(cfg.Cluster.Name, b.Name) != nil {
-			p.addAccess(n, document.Revoke, b.Name, document.Access{On: name}, fmt.Sprintf("The schedule of backup %q no longer has authorize. Removes its ssh key from %s.", b.Name, name))
+			p.addSSHAccessStep(n, document.Revoke, b.Name, document.Access{On: name}, fmt.Sprintf("The schedule of backup %q no longer has authorize. Removes its ssh key from %s.", b.Name, name))
 		}
 	}
 }
 
-// routedFrom returns the name of the node that runs the schedule of b, if that schedule keeps its key and has a
+// scheduleNodeWithRouteTo returns the name of the node that runs the schedule of b, if that schedule keeps its key and has a
 // recorded SSH route to the given node. Otherwise it returns "". b may be nil.
-func (p *Planner) routedFrom(b *schema.Backup, node string) string {
+func (p *Planner) scheduleNodeWithRouteTo(b *schema.Backup, node string) string {
 	if b == nil || b.Schedule == nil || !b.Schedule.Authorize {
 		return ""
 	}

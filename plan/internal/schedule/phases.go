@@ -41,41 +41,41 @@ func (p *Planner) AnnounceWithFirstBackups() {
 	}
 	p.Plan.FirstBackups = nil
 	for _, n := range p.Needs {
-		if !n.Unmet && !p.In.NoLock && !p.leavesDataOut(n.Block) {
+		if !n.Unmet && !p.In.NoLock && !p.leavesDataUnrestored(n.Block) {
 			p.Plan.FirstBackups = append(p.Plan.FirstBackups, n.Block.Name)
 		}
 	}
 	p.PlanSchedules()
 }
 
-// occasion returns "creation" or "recovery", for messages about what the first backups and the schedules follow.
-func (p *Planner) occasion() string {
+// creationOrRecovery returns "creation" or "recovery", for messages about what the first backups and the schedules follow.
+func (p *Planner) creationOrRecovery() string {
 	if p.Plan.Creates() {
 		return "creation"
 	}
 	return "recovery"
 }
 
-// loginLacks adds an unmet goal for each repository login that a host lacks for backups after a recovery. The recovery
+// reportMissingLogins adds an unmet goal for each repository login that a host lacks for backups after a recovery. The recovery
 // itself needs no such login, because requeen relays what a host can't read directly.
-func (p *Planner) loginLacks() {
+func (p *Planner) reportMissingLogins() {
 	for _, l := range p.In.Here.LoginLacks {
-		u := cluster.Unmet{Code: diag.ScheduleUnplaced, About: cluster.Goal{Value: fmt.Sprintf("schedule backup %q after the %s", l.Backup, p.occasion())}, Node: l.Node, Remedy: l.Remedy}
+		u := cluster.Unmet{Code: diag.ScheduleUnplaced, About: cluster.Goal{Value: fmt.Sprintf("schedule backup %q after the %s", l.Backup, p.creationOrRecovery())}, Node: l.Node, Remedy: l.Remedy}
 		consequence := "its schedule can't store backups"
 		if l.IsDirect {
 			u.Code = diag.RepositoryUnusable
-			u.About.Value = fmt.Sprintf("make backup %q after the %s", l.Backup, p.occasion())
+			u.About.Value = fmt.Sprintf("make backup %q after the %s", l.Backup, p.creationOrRecovery())
 			consequence = "the data of " + l.Node + " can't be backed up"
 		}
-		u.Reason = fmt.Sprintf("%s has no access to repository %q: %s A %s works all the same, but then %s.", l.Node, l.Repository, words.Sentence(l.Reason), p.occasion(), consequence)
+		u.Reason = fmt.Sprintf("%s has no access to repository %q: %s A %s works all the same, but then %s.", l.Node, l.Repository, words.Sentence(l.Reason), p.creationOrRecovery(), consequence)
 		p.Unmet(u)
 	}
 }
 
-// ReportLacks adds unmet goals for the environment variables and logins without which a schedule can't be installed
+// ReportMissingPrerequisites adds unmet goals for the environment variables and logins without which a schedule can't be installed
 // after a recovery. They do not block the recovery, because the applications matter more.
-func (p *Planner) ReportLacks() {
-	p.loginLacks()
+func (p *Planner) ReportMissingPrerequisites() {
+	p.reportMissingLogins()
 	for _, b := range cluster.SortedBackups(p.Cluster.Declared) {
 		if b.Schedule == nil || p.In.NoLock {
 			continue
@@ -89,8 +89,8 @@ func (p *Planner) ReportLacks() {
 			return slices.Contains(b.Schedule.Environment, name) || lacksURL && slices.Contains(p.Cluster.Declared.Outside.Environment, name)
 		})
 		if len(unset) > 0 {
-			p.Unmet(cluster.Unmet{Code: diag.ScheduleUnplaced, About: cluster.Goal{Value: fmt.Sprintf("schedule backup %q after the %s", b.Name, p.occasion())}, Node: b.Schedule.On,
-				Reason: fmt.Sprintf("%s %s not set here. A %s works all the same, but then fails to install the schedule.", words.List(unset), words.Plural(len(unset), "is", "are"), p.occasion()),
+			p.Unmet(cluster.Unmet{Code: diag.ScheduleUnplaced, About: cluster.Goal{Value: fmt.Sprintf("schedule backup %q after the %s", b.Name, p.creationOrRecovery())}, Node: b.Schedule.On,
+				Reason: fmt.Sprintf("%s %s not set here. A %s works all the same, but then fails to install the schedule.", words.List(unset), words.Plural(len(unset), "is", "are"), p.creationOrRecovery()),
 				Remedy: fmt.Sprintf("Set %s in the environment, then plan again.", words.List(unset))})
 		}
 	}
@@ -105,7 +105,7 @@ func (p *Planner) PlanSchedules() {
 	case p.defersSchedules():
 		p.announceSchedules()
 		if p.Plan.Recovery.MakesCluster() || p.Plan.Creates() {
-			p.ReportLacks()
+			p.ReportMissingPrerequisites()
 		}
 	case !p.In.NoLock && p.In.Restore == "":
 		p.declaredSchedules()
@@ -140,13 +140,13 @@ func (p *Planner) announceSchedules() {
 		if b.Schedule == nil {
 			continue
 		}
-		later := document.LaterSchedule{Backup: b.Name, Node: b.Schedule.On, LacksData: p.leavesDataOut(b)}
+		later := document.LaterSchedule{Backup: b.Name, Node: b.Schedule.On, LacksData: p.leavesDataUnrestored(b)}
 		later.Text = fmt.Sprintf("Then the same apply schedules backup %q on %s, %s, unless that is in place. It installs requeen, the configuration%s, a service and a timer",
 			b.Name, later.Node, b.Schedule.Words(), goesAlong(p.scheduleOf(b)))
 		if b.Schedule.Authorize {
 			later.Text += ", and authorizes the schedule's ssh key on the nodes that it needs"
 		}
-		later.Text += "." + p.serverAccess(b)
+		later.Text += "." + p.describeSFTPKeyChange(b)
 		if later.LacksData {
 			later.Text += " This plan leaves data out, so the schedule waits for a backup of the data."
 		}
@@ -157,8 +157,8 @@ func (p *Planner) announceSchedules() {
 	}
 }
 
-// leavesDataOut reports whether some data of block b will still be unrestored after the plan's steps.
-func (p *Planner) leavesDataOut(b schema.Backup) bool {
+// leavesDataUnrestored reports whether some data of block b will still be unrestored after the plan's steps.
+func (p *Planner) leavesDataUnrestored(b schema.Backup) bool {
 	isUnwanted := func(d *cluster.Source) bool { return !p.WantsPart(d.ID()) }
 	if p.Plan.Recovery.MakesCluster() && slices.ContainsFunc(p.Cluster.Sources.OfBlock(b.Name), isUnwanted) {
 		return true
@@ -174,8 +174,8 @@ func (p *Planner) leavesDataOut(b schema.Backup) bool {
 	return newest != nil && (!p.recovery.BringsApplications || slices.ContainsFunc(newest.Backup.Data, isLeftOut))
 }
 
-// PlanAnnounced adds the steps for the schedules that an earlier plan has announced, and no others.
-func (p *Planner) PlanAnnounced() {
+// PlanAnnouncedSchedules adds the steps for the schedules that an earlier plan has announced, and no others.
+func (p *Planner) PlanAnnouncedSchedules() {
 	for _, n := range p.Cluster.Membership.Nodes {
 		isOnNode := func(l document.LaterSchedule) bool { return l.Node == n.Declared.Name }
 		if n.Doubt != nil && slices.ContainsFunc(p.In.Schedules, isOnNode) {

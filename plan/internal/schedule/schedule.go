@@ -94,7 +94,7 @@ func (p *Planner) declaredSchedules() {
 		}
 	}
 	for _, n := range p.Cluster.Membership.Nodes { // once no run of a schedule that goes is at work
-		p.revoke(n)
+		p.planSSHRevocations(n)
 	}
 	for _, b := range cluster.SortedBackups(p.Cluster.Declared) {
 		if b.Schedule != nil && !p.awaitsDocker(b.Schedule.On) {
@@ -157,7 +157,7 @@ func (p *Planner) schedule(b schema.Backup) {
 	want.Helpers = p.carriedHelpers(n, b.Name)
 	why := p.scheduleDiffers(n, want)
 	if why == "" {
-		p.authorize(b, n)
+		p.planSSHKeyAndLogins(b, n)
 		return
 	}
 	if p.scheduleWaits(goal, b.Name, n) {
@@ -187,10 +187,10 @@ func (p *Planner) schedule(b schema.Backup) {
 			return
 		}
 	}
-	p.authorize(b, n)
+	p.planSSHKeyAndLogins(b, n)
 	p.addScheduleStep(n, document.Step{Kind: document.PutSchedule, Schedule: &want, Repository: b.Repository, Risk: document.Safe, TimeoutSeconds: draft.Seconds(scheduleTimeout),
 		Reason: words.Sentence(fmt.Sprintf("Schedules backup %q on %s, %s: %s. Installs requeen %s, the configuration%s, a service and a timer, for root only.%s Then tries there what its runs need",
-			b.Name, n.Declared.Name, b.Schedule.Words(), why, p.In.ToolVersion, goesAlong(want), p.serverAccess(b)))})
+			b.Name, n.Declared.Name, b.Schedule.Words(), why, p.In.ToolVersion, goesAlong(want), p.describeSFTPKeyChange(b)))})
 }
 
 // scheduleDiffers says why a schedule is to be put there, "" where it is as declared.
