@@ -13,9 +13,9 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// refusalsForUnmatchedExcludes returns a refusal for each value of -exclude that matches nothing. It is called on the finished
-// plan. A value is accepted if it may match a part that could not be observed, unless the plan restores a part with
-// almost the same name.
+// refusalsForUnmatchedExcludes returns a refusal for each value of -exclude that matches nothing. It is called on the
+// finished plan. A value is accepted if it may match a part that could not be observed, unless the plan restores a part
+// with almost the same name.
 func (p *planner) refusalsForUnmatchedExcludes(exclude []string) (list []Unmet) {
 	if len(exclude) == 0 {
 		return nil
@@ -31,15 +31,19 @@ func (p *planner) refusalsForUnmatchedExcludes(exclude []string) (list []Unmet) 
 		if len(candidates) == 0 {
 			candidates = known.Parts()
 		}
-		list = append(list, Unmet{Code: diag.NameUnmatched, About: cluster.Goal{Value: "leave out " + pattern},
-			Reason: "-exclude=" + words.Argument(pattern) + " matches nothing that requeen has found in the backups or the applications. Nothing is changed.",
-			Remedy: words.DidYouMean(pattern, candidates, diag.Remedy(diag.NameUnmatched))})
+		list = append(list, Unmet{
+			Code:  diag.NameUnmatched,
+			About: cluster.Goal{Value: "leave out " + pattern},
+			Reason: "-exclude=" + words.Argument(pattern) +
+				" matches nothing that requeen has found in the backups or the applications. Nothing is changed.",
+			Remedy: words.DidYouMean(pattern, candidates, diag.Remedy(diag.NameUnmatched)),
+		})
 	}
 	return list
 }
 
-// isLikelyTypoOf reports whether pattern is very probably a misspelling of part. Short names such as db1 and db2 are similar
-// by chance, so for them a small edit distance is not enough.
+// isLikelyTypoOf reports whether pattern is very probably a misspelling of part. Short names such as db1 and db2 are
+// similar by chance, so for them a small edit distance is not enough.
 func isLikelyTypoOf(pattern, part string) bool {
 	const longestShort = 5
 	_, name, _ := strings.Cut(pattern, ".")
@@ -47,7 +51,8 @@ func isLikelyTypoOf(pattern, part string) bool {
 	return words.Nearest(pattern, []string{part}) != "" && (len(name) > longestShort || strings.Contains(part, name))
 }
 
-// isFullyObservedFor reports whether every host and backup was read that could have a part of the kind that pattern names.
+// isFullyObservedFor reports whether every host and backup was read that could have a part of the kind that pattern
+// names.
 func (p *planner) isFullyObservedFor(pattern string) bool {
 	seen := p.Cluster.Observed
 	if selection.IsObject(pattern) {
@@ -55,7 +60,8 @@ func (p *planner) isFullyObservedFor(pattern string) bool {
 		return p.Plan.Opens == nil && len(seen.Parts) > 0 && !slices.ContainsFunc(seen.Parts, isUnread)
 	}
 	hasUnreadBackups := slices.ContainsFunc(seen.Repositories, func(r state.Repository) bool {
-		return r.Looked != state.Present || slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.Problem != nil && len(b.Data) == 0 })
+		return r.Looked != state.Present ||
+			slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.Problem != nil && len(b.Data) == 0 })
 	})
 	hasUnreadHosts := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
 		return !n.Declared.Connection.None && n.Host.Engine.Answered != state.Present
@@ -66,8 +72,8 @@ func (p *planner) isFullyObservedFor(pattern string) bool {
 	return p.Cluster.Quorum.IsSwarmUsable() || p.isRecoveryBackupOpened()
 }
 
-// isRecoveryBackupOpened reports whether the plan has a recovery whose backup was opened, so that the backup's services are
-// known.
+// isRecoveryBackupOpened reports whether the plan has a recovery whose backup was opened, so that the backup's services
+// are known.
 func (p *planner) isRecoveryBackupOpened() bool {
 	return p.Plan.Recovery != nil && slices.ContainsFunc(p.Cluster.History.Manifests(), func(b state.Backup) bool {
 		return b.ID == p.Plan.Recovery.Backup && b.Opening != nil && b.Opening.Store != nil

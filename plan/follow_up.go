@@ -29,8 +29,8 @@ func (p *planner) recoversOrRestores() bool {
 	return p.recovery.BringsLeader() || p.In.Restore != "" || finishesRecovery
 }
 
-// isMaintenanceGoal reports whether the unmet goal u concerns a backup, a node or the swarm's settings, and not the recovery
-// itself.
+// isMaintenanceGoal reports whether the unmet goal u concerns a backup, a node or the swarm's settings, and not the
+// recovery itself.
 func isMaintenanceGoal(u Unmet) bool {
 	switch u.About.Aspect {
 	case cluster.KnownSwarm, cluster.Led, cluster.Restored:

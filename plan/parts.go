@@ -15,7 +15,9 @@ import (
 // Declined reports whether the operator has given up the interrupted data restore with the given ID, by removing
 // ScaleWaitsLabel from all its services. They then run with the existing data.
 func Declined(st *state.State, restore string) bool {
-	return slices.ContainsFunc(cluster.PendingRestores(st), func(r *cluster.PendingRestore) bool { return r.ID == restore && r.Declined })
+	return slices.ContainsFunc(cluster.PendingRestores(st), func(r *cluster.PendingRestore) bool {
+		return r.ID == restore && r.Declined
+	})
 }
 
 // PartSwarm is the name by which -only and -exclude select the swarm's own state in a backup. Data is named like its

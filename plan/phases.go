@@ -20,13 +20,18 @@ func (p *planner) refuseAndStop(u *Unmet) {
 	}
 }
 
-// refuseWrongClusterOrTime refuses the plan if the observed cluster or swarm is not the configured one, or if no backup exists
-// for the requested time.
+// refuseWrongClusterOrTime refuses the plan if the observed cluster or swarm is not the configured one, or if no backup
+// exists for the requested time.
 func (p *planner) refuseWrongClusterOrTime() {
 	var otherCluster *Unmet
 	if observed, declared := p.In.State.Cluster, p.In.Config.Cluster.Name; observed != "" && observed != declared {
-		otherCluster = &Unmet{Code: diag.WrongCluster, About: cluster.GoalCluster(p.In.Config), Remedy: diag.Remedy(diag.WrongCluster),
-			Reason: fmt.Sprintf("The observed cluster is %q, but the configuration is for %q. Nothing is planned.", observed, declared)}
+		otherCluster = &Unmet{
+			Code:   diag.WrongCluster,
+			About:  cluster.GoalCluster(p.In.Config),
+			Remedy: diag.Remedy(diag.WrongCluster),
+			Reason: fmt.Sprintf("The observed cluster is %q, but the configuration is for %q. Nothing is planned.",
+				observed, declared),
+		}
 	}
 	p.refuseAndStop(cmp.Or(otherCluster, p.Cluster.Membership.Identity.Problem, p.finder.TimeRefusal()))
 }
@@ -59,8 +64,8 @@ func (p *planner) planFilesRestore() { p.planRestoreOrDiscardSteps(p.restores.Pl
 
 func (p *planner) planPartsRestore() { p.planRestoreOrDiscardSteps(p.restores.PlanParts) }
 
-// planSwarmRestore plans the requested restore of the whole swarm. If that is impossible, it reports the other unmet goals
-// and skips the remaining phases.
+// planSwarmRestore plans the requested restore of the whole swarm. If that is impossible, it reports the other unmet
+// goals and skips the remaining phases.
 func (p *planner) planSwarmRestore() {
 	if !p.planRestoreOrDiscardSteps(p.recovery.RestoreAsked) {
 		p.recovery.ReportNoLeader()
@@ -70,9 +75,9 @@ func (p *planner) planSwarmRestore() {
 	}
 }
 
-// planRestoreOrDiscardSteps runs the phase of a requested restore, and reports whether it added steps. If it added none, all earlier
-// steps are discarded too. Otherwise a backup of the state that the operator wants to undo would become the newest
-// backup.
+// planRestoreOrDiscardSteps runs the phase of a requested restore, and reports whether it added steps. If it added
+// none, all earlier steps are discarded too. Otherwise a backup of the state that the operator wants to undo would
+// become the newest backup.
 func (p *planner) planRestoreOrDiscardSteps(restore phase) bool {
 	before := len(p.Plan.Steps)
 	restore()
@@ -105,8 +110,8 @@ func (p *planner) planSchedules() {
 	}
 }
 
-// normalizeTargets returns in with its targets sorted and without duplicates. It returns an error for a target that is not
-// declared, because the resulting empty plan would look as if there were nothing to do.
+// normalizeTargets returns in with its targets sorted and without duplicates. It returns an error for a target that is
+// not declared, because the resulting empty plan would look as if there were nothing to do.
 func normalizeTargets(in Input) (Input, error) {
 	in.Targets = slices.Compact(slices.Sorted(slices.Values(in.Targets)))
 	for _, t := range in.Targets {
@@ -119,8 +124,8 @@ func normalizeTargets(in Input) (Input, error) {
 	return in, nil
 }
 
-// refuseIfTargetsSplitRecovery reports whether -target would run only a part of a recovery, and adds the refusal if so. If the
-// swarm is running and other managers have yet to rejoin, only targets that name one of those nodes are refused.
+// refuseIfTargetsSplitRecovery reports whether -target would run only a part of a recovery, and adds the refusal if so.
+// If the swarm is running and other managers have yet to rejoin, only targets that name one of those nodes are refused.
 func (p *planner) refuseIfTargetsSplitRecovery() bool {
 	if !p.Partial() {
 		return false
@@ -133,20 +138,28 @@ func (p *planner) refuseIfTargetsSplitRecovery() bool {
 	}
 	back := words.List(p.In.Targets)
 	if all.Recovery.Rung == RungGrow {
-		i := slices.IndexFunc(all.Steps, func(s Step) bool { return s.OfRecovery() && slices.Contains(p.In.Targets, s.Node) })
+		i := slices.IndexFunc(all.Steps, func(s Step) bool {
+			return s.OfRecovery() && slices.Contains(p.In.Targets, s.Node)
+		})
 		if i < 0 {
 			return false
 		}
 		back = all.Steps[i].Node
 	}
-	p.Unmet(Unmet{Code: diag.RecoveryTargeted, About: cluster.Goal{Value: "plan a recovery for " + back + " alone"},
-		Reason: fmt.Sprintf("The cluster needs a recovery: %s. Its steps depend on each other, so they can't be run in part: that could leave the cluster without a quorum, or with two swarms.",
+	p.Unmet(Unmet{
+		Code:  diag.RecoveryTargeted,
+		About: cluster.Goal{Value: "plan a recovery for " + back + " alone"},
+		Reason: fmt.Sprintf("The cluster needs a recovery: %s. "+
+			"Its steps depend on each other, so they can't be run in part: "+
+			"that could leave the cluster without a quorum, or with two swarms.",
 			all.Summary),
-		Remedy: diag.Remedy(diag.RecoveryTargeted)})
+		Remedy: diag.Remedy(diag.RecoveryTargeted),
+	})
 	return true
 }
 
-// withTargetsPrefix returns summary with a prefix that names the targets if the plan is partial, and otherwise unchanged.
+// withTargetsPrefix returns summary with a prefix that names the targets if the plan is partial, and otherwise
+// unchanged.
 func (p *planner) withTargetsPrefix(summary string) string {
 	if !p.Partial() {
 		return summary

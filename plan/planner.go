@@ -30,9 +30,9 @@ type planner struct {
 	schedules *schedule.Planner
 
 	restraints   shape.Restraints
-	restoreFlags []string // asked holds the flags of the requested restore, before their values are expanded.
-	// invariantSim and drawn are two simulations of the cluster before the first step. One checks the plan's invariants, and
-	// the other draws Plan.Picture.
+	restoreFlags []string // restoreFlags holds the flags of the requested restore, before their values are expanded.
+	// invariantSim and drawn are two simulations of the cluster before the first step. One checks the plan's
+	// invariants, and the other draws Plan.Picture.
 	invariantSim, pictureSim *simulation.Simulation
 	skipRemainingPhases      bool // skipRemainingPhases is set to skip the remaining phases.
 }
@@ -40,7 +40,11 @@ type planner struct {
 // newPlanner returns a planner with an empty draft for the configuration and observation in in.
 func newPlanner(in Input, restraints shape.Restraints) *planner {
 	in.Config = restraints.WithPostponed(in.Config, in.State)
-	p := &planner{Draft: draft.New(in), restraints: restraints, restoreFlags: append(AskedBy(in.Restore, in.Only, in.Exclude), AskedFiles(in.Files)...)}
+	p := &planner{
+		Draft:        draft.New(in),
+		restraints:   restraints,
+		restoreFlags: append(AskedBy(in.Restore, in.Only, in.Exclude), AskedFiles(in.Files)...),
+	}
 	p.finder = latest.NewFinder(p.Draft)
 	p.hosts = hosts.NewChecks(p.Draft, p.finder)
 	p.restores = restore.NewPlanner(p.Draft, p.finder, p.hosts)
@@ -84,7 +88,8 @@ func (p *planner) runPhases(phases []phase) error {
 }
 
 // kindsNeedingDockerAPI lists the kinds of steps that need the Docker API of their own nodes.
-var kindsNeedingDockerAPI = []Kind{Retain, Init, Join, Leave, Unlock, RestoreVolume, LoadImage, MakeMounts, StopContainers, RestoreContainers}
+var kindsNeedingDockerAPI = []Kind{Retain, Init, Join, Leave, Unlock, RestoreVolume, LoadImage, MakeMounts,
+	StopContainers, RestoreContainers}
 
 // nodesMissingHelper returns the nodes whose Docker API a step needs, but can't reach without requeen's helper program.
 func (p *planner) nodesMissingHelper() (nodes []*cluster.Node) {
@@ -101,7 +106,8 @@ func (p *planner) nodesMissingHelper() (nodes []*cluster.Node) {
 	return nodes
 }
 
-// addHazardsAndSummary completes the plan after its steps are added, with the expiry, fingerprint, hazards, problems and summary.
+// addHazardsAndSummary completes the plan after its steps are added, with the expiry, fingerprint, hazards, problems
+// and summary.
 func (p *planner) addHazardsAndSummary() {
 	if p.In.Restore != "" {
 		p.Plan.Asked = p.restoreFlags
@@ -117,11 +123,12 @@ func (p *planner) addHazardsAndSummary() {
 	p.findBackupGaps()
 	p.findWorkloadProblems()
 	p.backups.Protection.RecordSettingChanges()
-	p.Plan.Summary = p.withTargetsPrefix(p.summary(p.Wanted())) + p.finder.TimeMeaning() + p.backups.Protection.ReducedProtectionSummary()
+	p.Plan.Summary = p.withTargetsPrefix(p.summary(p.Wanted())) + p.finder.TimeMeaning() +
+		p.backups.Protection.ReducedProtectionSummary()
 }
 
-// simulateSteps simulates the steps, and returns an error if one breaks an invariant. Otherwise it sets Plan.Picture, which
-// shows the cluster after each step.
+// simulateSteps simulates the steps, and returns an error if one breaks an invariant. Otherwise it sets Plan.Picture,
+// which shows the cluster after each step.
 func (p *planner) simulateSteps() error {
 	if err := simulation.Check(p.invariantSim, p.Plan, p.Cluster); err != nil {
 		return err
@@ -138,8 +145,8 @@ func (p *planner) planCutOver() {
 	p.Plan.Summary = p.moves.CutOverSummary() + p.backups.Protection.ReducedProtectionSummary()
 }
 
-// moveLeaderGoalFirst moves the unmet goal of a swarm without a leader to the front, if only backups precede it. Those backups
-// are waiting for the leader.
+// moveLeaderGoalFirst moves the unmet goal of a swarm without a leader to the front, if only backups precede it. Those
+// backups are waiting for the leader.
 func (p *planner) moveLeaderGoalFirst() {
 	list := p.Plan.Unmet
 	lost := slices.IndexFunc(list, func(u Unmet) bool { return u.About == p.GoalLeader() })
@@ -148,8 +155,8 @@ func (p *planner) moveLeaderGoalFirst() {
 	}
 }
 
-// setExpiry sets Plan.Expires if the plan has a destructive step or restores swarm objects, unless the plan already has a
-// deadline, as a recovery does. A service or job from the time of the plan must not start unexpectedly weeks later.
+// setExpiry sets Plan.Expires if the plan has a destructive step or restores swarm objects, unless the plan already has
+// a deadline, as a recovery does. A service or job from the time of the plan must not start unexpectedly weeks later.
 func (p *planner) setExpiry() {
 	bounded := func(s Step) bool { return s.Destroys() || s.BringsObjects() }
 	if slices.ContainsFunc(p.Plan.Steps, bounded) && p.Plan.BegunUntil().IsZero() {

@@ -10,8 +10,8 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// findWorkloadProblems sets Plan.Troubles to the current problems of services and containers, and marks those that will fail
-// the apply. It also completes Plan.GivenUp.
+// findWorkloadProblems sets Plan.Troubles to the current problems of services and containers, and marks those that will
+// fail the apply. It also completes Plan.GivenUp.
 func (p *planner) findWorkloadProblems() {
 	p.findGivenUpData()
 	isOwnCommand := !p.In.Prune && len(p.In.Schedules) == 0 && p.In.Move.Stage == ""
@@ -37,12 +37,14 @@ func (p *planner) forecastFinalCheck() {
 	if p.Plan.Recovery != nil || slices.ContainsFunc(p.Plan.Steps, Step.BringsObjects) {
 		p.Plan.Applications = p.World.Ending(p.Plan, p.restores.DefinitionIn)
 	}
-	if problem := p.World.RecordProblem(p.Plan); problem != nil && !slices.ContainsFunc(p.Plan.Unmet, Unmet.IsUnusableRecord) {
+	if problem := p.World.RecordProblem(p.Plan); problem != nil &&
+		!slices.ContainsFunc(p.Plan.Unmet, Unmet.IsUnusableRecord) {
 		p.Unmet(*problem)
 	}
 }
 
-// hasCrashOrUnfinishedUpdate reports whether the service of f has crashed recently, or has an update that has not completed.
+// hasCrashOrUnfinishedUpdate reports whether the service of f has crashed recently, or has an update that has not
+// completed.
 func (p *planner) hasCrashOrUnfinishedUpdate(f health.Finding) bool {
 	a := p.Cluster.Workloads.Application(f.Name)
 	followsCrash := func(t state.PlannedTask) bool { return t.Crashes > 0 }
@@ -52,8 +54,8 @@ func (p *planner) hasCrashOrUnfinishedUpdate(f health.Finding) bool {
 	return f.HasCrashed || a.Update != "" || slices.ContainsFunc(a.Tasks, followsCrash)
 }
 
-// mayResolveProblem reports whether the plan may resolve the problem f, because it restores or restarts the service or container,
-// or gives up its data.
+// mayResolveProblem reports whether the plan may resolve the problem f, because it restores or restarts the service or
+// container, or gives up its data.
 func (p *planner) mayResolveProblem(f health.Finding) bool {
 	if f.State == health.Differs && f.Debt != nil && p.resolvesAllFaults(f.Debt.AllFaults()) {
 		return true
@@ -115,9 +117,12 @@ func (p *planner) findGivenUpData() {
 		excluded := slices.Clone(p.In.Exclude)
 		atHome := p.World.DataAtHome(p.Plan)
 		for _, f := range p.Plan.Applications {
-			isExcluded := state.NamedBy(p.In.Exclude, selection.ApplicationPrefix+f.Application) || state.NamedBy(p.In.Exclude, "service."+f.Name)
+			isExcluded := state.NamedBy(p.In.Exclude, selection.ApplicationPrefix+f.Application) ||
+				state.NamedBy(p.In.Exclude, "service."+f.Name)
 			if f.Outcome == document.WithoutData {
-				excluded = append(excluded, lists.Filter(f.Data, func(id string) bool { return isExcluded || state.NamedBy(p.In.Exclude, id) })...)
+				excluded = append(excluded, lists.Filter(f.Data, func(id string) bool {
+					return isExcluded || state.NamedBy(p.In.Exclude, id)
+				})...)
 			}
 		}
 		given = append(given, lists.Filter(excluded, func(name string) bool {

@@ -87,8 +87,8 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 	return parts
 }
 
-// restoresToDifferentNode reports whether the step restores the source id to a different node than a recovery from backup b would.
-// b may be nil.
+// restoresToDifferentNode reports whether the step restores the source id to a different node than a recovery from
+// backup b would. b may be nil.
 func (s Step) restoresToDifferentNode(membership *cluster.Membership, b *state.Backup, id string) bool {
 	if b == nil || s.Kind != RestoreVolume {
 		return false
@@ -100,8 +100,8 @@ func (s Step) restoresToDifferentNode(membership *cluster.Membership, b *state.B
 	return membership.Successor(held.Node, held.NodeID) != membership.Node(s.Node)
 }
 
-// overwritesNestedSource reports whether the step overwrites the nested source as a part of an enclosing directory, because the
-// restored backup stores it inside that directory.
+// overwritesNestedSource reports whether the step overwrites the nested source as a part of an enclosing directory,
+// because the restored backup stores it inside that directory.
 func (s Step) overwritesNestedSource(source *cluster.Source) bool {
 	d := s.DataRestore
 	if s.Kind != RestoreVolume || d.Path == "" {
@@ -114,9 +114,9 @@ func (s Step) overwritesNestedSource(source *cluster.Source) bool {
 	return !isOwnCopy && state.Within(source.Path, d.Path) && !state.WithinAny(source.Path, d.Nested)
 }
 
-// restoresIntoDataHome reports whether the step restores into the copy that holds the current data of the source id afterwards,
-// and so is named without a node. If a service runs on another node than its data, a complete restore to that node
-// makes it the new home of the data.
+// restoresIntoDataHome reports whether the step restores into the copy that holds the current data of the source id
+// afterwards, and so is named without a node. If a service runs on another node than its data, a complete restore to
+// that node makes it the new home of the data.
 func (s Step) restoresIntoDataHome(c *cluster.Cluster, id string) bool {
 	away := c.Homes.MisplacedOn(id)
 	movesHome := s.Kind == RestoreVolume && away != nil && away.Declared.Name == s.Node

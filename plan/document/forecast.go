@@ -28,7 +28,8 @@ const (
 )
 
 // Outcomes lists all outcomes, the worst first.
-var Outcomes = []Outcome{WithoutData, NoNode, Waits, MayNotRun, Unmanaged, Restored, Affected, Moves, Stops, Restarts, Starts}
+var Outcomes = []Outcome{WithoutData, NoNode, Waits, MayNotRun, Unmanaged, Restored, Affected, Moves, Stops, Restarts,
+	Starts}
 
 // IsTrouble reports whether the outcome means that the service or container may be down afterwards, or lacks its data.
 func (o Outcome) IsTrouble() bool {
@@ -75,7 +76,9 @@ type Forecast struct {
 // MayForce reports whether the plan allows requeen to force an update of the service if the swarm stops restarting its
 // tasks.
 func (p *Plan) MayForce(service string) bool {
-	return slices.ContainsFunc(p.Applications, func(f Forecast) bool { return f.Name == service && f.IsForced && !f.Refused })
+	return slices.ContainsFunc(p.Applications, func(f Forecast) bool {
+		return f.Name == service && f.IsForced && !f.Refused
+	})
 }
 
 // Replicas holds the desired and the expected number of a service's running replicas.

@@ -19,7 +19,8 @@ type Connection struct {
 func (c Connection) Command() string {
 	a := c.Attachment
 	if a.Node == "" {
-		return "docker service update --network-add " + words.Argument(strings.Join(append([]string{"name=" + a.Network}, a.Aliases...), ",alias=")) + " " + a.Name
+		return "docker service update --network-add " +
+			words.Argument(strings.Join(append([]string{"name=" + a.Network}, a.Aliases...), ",alias=")) + " " + a.Name
 	}
 	aliases := lists.Map(a.Aliases, func(alias string) string { return "--alias " + words.Argument(alias) + " " })
 	return "docker network connect " + strings.Join(aliases, "") + words.Argument(a.Network) + " " + a.Name

@@ -30,7 +30,11 @@ func (p *Plan) omittedSources() (omitted []outcome.Source) {
 			continue
 		}
 		for _, s := range lists.Filter(step.Data.Sources, func(s DataSource) bool { return s.LeftOut != "" }) {
-			omitted = append(omitted, outcome.Source{ID: s.ID(), IsFound: s.Found, IsDisposable: s.Durability.IsDisposable()})
+			omitted = append(omitted, outcome.Source{
+				ID:           s.ID(),
+				IsFound:      s.Found,
+				IsDisposable: s.Durability.IsDisposable(),
+			})
 		}
 	}
 	for _, id := range p.BackupGaps {
@@ -108,19 +112,21 @@ func (p *Plan) expectedAfterForecast(f Forecast) outcome.Workload {
 	return w
 }
 
-// findServiceWait returns the ServiceWait of the first step that waits for the named service or container, or nil if no step
-// does.
+// findServiceWait returns the ServiceWait of the first step that waits for the named service or container, or nil if no
+// step does.
 func (p *Plan) findServiceWait(name string) *ServiceWait {
 	isContainer := func(c ContainerAt) bool { return c.Name == name }
 	return lists.Find(p.Steps, func(s Step) bool {
 		if s.Await == nil {
 			return false
 		}
-		return s.Await.All || slices.Contains(s.Await.Services, name) || slices.ContainsFunc(s.Await.Containers, isContainer)
+		return s.Await.All || slices.Contains(s.Await.Services, name) ||
+			slices.ContainsFunc(s.Await.Containers, isContainer)
 	}).Await
 }
 
-// recoveryRestartsService reports whether the plan's recovery is expected to start the service again, because it was running before.
+// recoveryRestartsService reports whether the plan's recovery is expected to start the service again, because it was
+// running before.
 func (p *Plan) recoveryRestartsService(service string) bool {
 	return slices.ContainsFunc(p.Services, func(s ServiceForecast) bool { return s.Name == service && s.Ran })
 }

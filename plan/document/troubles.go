@@ -45,7 +45,15 @@ func IsTrouble(f health.Finding) bool {
 
 // TroubleOf converts a health finding to the Trouble that plans and the end of a run show.
 func TroubleOf(f health.Finding) Trouble {
-	t := Trouble{Name: health.Finding{Name: f.Name}.Subject(), Node: f.Node, State: string(f.State), Code: diag.ServiceWontRun, Text: f.Text(), Remedy: f.Remedy, Fails: f.Fails()}
+	t := Trouble{
+		Name:   health.Finding{Name: f.Name}.Subject(),
+		Node:   f.Node,
+		State:  string(f.State),
+		Code:   diag.ServiceWontRun,
+		Text:   f.Text(),
+		Remedy: f.Remedy,
+		Fails:  f.Fails(),
+	}
 	switch {
 	case f.State == health.WithoutData:
 		t.Code, t.IfDisposable = diag.DataLeftBehind, state.DisposableAdvice(f.Data...)

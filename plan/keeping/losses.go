@@ -9,16 +9,17 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// keepBackupsBeforeDataLoss sets InUse on the items that retention must keep: the last backup before a recent change of data,
-// and the last backup before a data loss that is still unresolved. It ignores losses of the sources in forget. A backup
-// in misdated does not count as a newer copy.
+// keepBackupsBeforeDataLoss sets InUse on the items that retention must keep: the last backup before a recent change of
+// data, and the last backup before a data loss that is still unresolved. It ignores losses of the sources in forget. A
+// backup in misdated does not count as a newer copy.
 func keepBackupsBeforeDataLoss(items []retention.Item, backups []*state.Backup, forget, misdated []string, now time.Time) {
 	reasons, hasNewer, lostSince := map[string]string{}, map[string]bool{}, map[string]string{}
 	newestFirst := func(a, b *state.Backup) int { return b.TakenAt.Compare(a.TakenAt) }
 	for _, b := range slices.SortedFunc(slices.Values(backups), newestFirst) {
 		for _, c := range b.Changes {
 			if now.Before(c.RetainedUntil()) {
-				reasons[c.Before] = "the last before " + c.Source + " was " + c.Kind + ", until " + c.RetainedUntil().Format(time.DateOnly)
+				reasons[c.Before] = "the last before " + c.Source + " was " + c.Kind + ", until " +
+					c.RetainedUntil().Format(time.DateOnly)
 			}
 		}
 		for _, d := range b.Data {

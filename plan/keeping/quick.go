@@ -10,9 +10,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// decideQuickBackupRetention decides for each of a block's quick backups whether it is kept. The keep rules ignore quick backups, so
-// that they never displace a regular backup.
-func decideQuickBackupRetention(m cluster.Measure, l lineage.Lineage, list []state.Backup, forget []string) (verdicts []retention.Verdict) {
+// decideQuickBackupRetention decides for each of a block's quick backups whether it is kept. The keep rules ignore
+// quick backups, so that they never displace a regular backup.
+func decideQuickBackupRetention(
+	m cluster.Measure, l lineage.Lineage, list []state.Backup, forget []string,
+) (verdicts []retention.Verdict) {
 	for _, b := range list {
 		if b.Kind != state.KindQuick || b.Backup != m.Block {
 			continue
@@ -41,9 +43,11 @@ func decideQuickBackupRetention(m cluster.Measure, l lineage.Lineage, list []sta
 	return verdicts
 }
 
-// sourcesWithoutNewerCopy returns the IDs of the sources in the backup quick for which no newer regular backup has an equally good
-// copy.
-func sourcesWithoutNewerCopy(m cluster.Measure, l lineage.Lineage, list []state.Backup, quick *state.Backup, forget []string) []string {
+// sourcesWithoutNewerCopy returns the IDs of the sources in the backup quick for which no newer regular backup has an
+// equally good copy.
+func sourcesWithoutNewerCopy(
+	m cluster.Measure, l lineage.Lineage, list []state.Backup, quick *state.Backup, forget []string,
+) []string {
 	return slices.DeleteFunc(cluster.HeldBy(quick, forget), func(id string) bool {
 		return slices.ContainsFunc(list, func(o state.Backup) bool {
 			return o.TakenAt.After(quick.TakenAt) && o.HoldsAsWell(id, quick) && m.Sound(&o) && l.Precedes(&o, m.Epoch)

@@ -46,7 +46,14 @@ func (p *Planner) addSwarmStateSteps(n *cluster.Need, c choice) {
 	node, name := c.voter.Node, c.voter.Node.Declared.Name
 	live := copiesWithoutStopping(n)
 	step := func(kind document.Kind, risk document.Risk, timeout time.Duration, reason string) {
-		s := document.Step{Kind: kind, Backup: n.Block.Name, Repository: n.Block.Repository, Risk: risk, TimeoutSeconds: draft.Seconds(timeout), Live: live}
+		s := document.Step{
+			Kind:           kind,
+			Backup:         n.Block.Name,
+			Repository:     n.Block.Repository,
+			Risk:           risk,
+			TimeoutSeconds: draft.Seconds(timeout),
+			Live:           live,
+		}
 		if kind == document.Verify {
 			s.Only = n.Only()
 			s.Quick = len(n.Quick) > 0
@@ -64,22 +71,28 @@ func (p *Planner) addSwarmStateSteps(n *cluster.Need, c choice) {
 			s.Drill, why = p.nodeForDueDrill(n)
 			if s.Drill != "" {
 				s.DrillCommands = drillCommands(n.Block, s.Drill)
-				reason += fmt.Sprintf(". Before storing it, test-boots it on %s, isolated from the live swarm: %s%s", s.Drill, why, describeDrillDataChecks(n, s.DrillCommands))
+				reason += fmt.Sprintf(". Before storing it, test-boots it on %s, isolated from the live swarm: %s%s",
+					s.Drill, why, describeDrillDataChecks(n, s.DrillCommands))
 			}
 		}
 		s.Reason = words.Sentence(reason)
 		p.Add(node, s)
 	}
 	if live {
-		step(document.Archive, document.Safe, copyLiveTimeout, fmt.Sprintf("%s. Copies %s's swarm state (%s) on its own disk while its engine keeps running: containers and services are not affected. %s",
+		step(document.Archive, document.Safe, copyLiveTimeout, fmt.Sprintf("%s. Copies %s's swarm state (%s) on its "+
+			"own disk while its engine keeps running: containers and services are not affected. %s",
 			p.describeWhyDue(n), name, words.DecimalSize(node.Host.SwarmDir.Bytes), c.reason))
-		step(document.Verify, document.Safe, verifyTimeout, p.describeVerifyStep(n)+". If the copy lacks anything that was written before it began, makes a new one first")
+		step(document.Verify, document.Safe, verifyTimeout, p.describeVerifyStep(n)+
+			". If the copy lacks anything that was written before it began, makes a new one first")
 		return
 	}
-	step(document.Stop, document.Interrupts, stopTimeout, fmt.Sprintf("%s. Stops %s's engine while its state is copied. %s", p.describeWhyDue(n), name, c.reason))
-	step(document.Archive, document.Safe, maxEngineDowntime(node), fmt.Sprintf("Copies the swarm state (%s) on %s's own disk. The upload waits until the engine runs again",
+	step(document.Stop, document.Interrupts, stopTimeout, fmt.Sprintf("%s. Stops %s's engine while its state is "+
+		"copied. %s", p.describeWhyDue(n), name, c.reason))
+	step(document.Archive, document.Safe, maxEngineDowntime(node), fmt.Sprintf("Copies the swarm state (%s) on %s's "+
+		"own disk. The upload waits until the engine runs again",
 		words.DecimalSize(node.Host.SwarmDir.Bytes), name))
-	back := fmt.Sprintf("Starts %s's engine again. If requeen loses the connection, %s starts it by itself after %s", name, name, words.Span(maxEngineDowntime(node)))
+	back := fmt.Sprintf("Starts %s's engine again. If requeen loses the connection, %s starts it by itself after %s",
+		name, name, words.Span(maxEngineDowntime(node)))
 	if cluster.NeedsUnlockKey(p.Cluster.Observed, node) {
 		step(document.Start, document.Safe, hosts.StartTimeout, back+". It then waits for the unlock key")
 		step(document.Unlock, document.Safe, hosts.UnlockTimeout, p.hosts.UnlockReason(name))
@@ -110,16 +123,20 @@ func describeStorage(cfg *schema.Config, repository string) string {
 	return fmt.Sprintf("stores it unencrypted in %q", repository)
 }
 
-// unmetIfCannotSign returns an unmet goal if the due backup can't be signed, and otherwise nil. The check lets the plan refuse
-// before anything is stopped.
+// unmetIfCannotSign returns an unmet goal if the due backup can't be signed, and otherwise nil. The check lets the plan
+// refuse before anything is stopped.
 func (p *Planner) unmetIfCannotSign(n *cluster.Need) *cluster.Unmet {
 	why := p.CannotSign(n.Block.Repository)
 	if why == "" {
 		return nil
 	}
-	return &cluster.Unmet{Code: diag.NoSignKey, About: n.Goal(),
-		Reason: words.Sentence(fmt.Sprintf("%s. A new backup can't be signed for repository %q: %s", words.Capital(n.Reason), n.Block.Repository, words.Clause(why))),
-		Remedy: diag.Remedy(diag.NoSignKey)}
+	return &cluster.Unmet{
+		Code:  diag.NoSignKey,
+		About: n.Goal(),
+		Reason: words.Sentence(fmt.Sprintf("%s. A new backup can't be signed for repository %q: %s",
+			words.Capital(n.Reason), n.Block.Repository, words.Clause(why))),
+		Remedy: diag.Remedy(diag.NoSignKey),
+	}
 }
 
 // MayStore adds an unmet goal if the due backup can't be stored, because locking is disabled or the backup can't be
@@ -136,19 +153,26 @@ func (p *Planner) MayStore(n *cluster.Need) {
 // if necessary, and verify the copy. If the backup is impossible, it adds an unmet goal instead.
 func (p *Planner) Backup(n *cluster.Need) {
 	if p.IsBusy() {
-		p.UnmetNeed(n, cluster.Unmet{Code: diag.RunInProgress, About: n.Goal(),
-			Reason: words.Capital(n.Reason) + ". No manager is stopped while another run is at work on " + words.List(p.Busy) + ".",
-			Remedy: diag.Remedy(diag.RunInProgress)})
+		p.UnmetNeed(n, cluster.Unmet{
+			Code:  diag.RunInProgress,
+			About: n.Goal(),
+			Reason: words.Capital(n.Reason) + ". No manager is stopped while another run is at work on " +
+				words.List(p.Busy) + ".",
+			Remedy: diag.Remedy(diag.RunInProgress),
+		})
 		return
 	}
 	c, u := p.choose(n)
 	if u == nil {
 		u = p.Data.BackupUnmet(n)
 	}
-	if u == nil && cluster.NeedsUnlockKey(p.Cluster.Observed, c.voter.Node) && !cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed) {
+	if u == nil && cluster.NeedsUnlockKey(p.Cluster.Observed, c.voter.Node) &&
+		!cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed) {
 		u = p.hosts.NoKey(n.Goal(), c.voter.Node)
 		if copiesWithoutStopping(n) {
-			u.Reason = fmt.Sprintf("The swarm is auto-locked, and its unlock key is not known: no running manager gives it, and cluster.unlock_key is %s. Without the key, a copy of %s can't be checked.",
+			u.Reason = fmt.Sprintf("The swarm is auto-locked, and its unlock key is not known: "+
+				"no running manager gives it, and cluster.unlock_key is %s. "+
+				"Without the key, a copy of %s can't be checked.",
 				hosts.KeyWord(p.Cluster.Declared.Cluster.UnlockKey), c.voter.Node.Declared.Name)
 		}
 	}
@@ -196,8 +220,8 @@ func NewestDrill(st *state.State, block string, now time.Time, whole bool) (newe
 	return newest, id
 }
 
-// nodeForDueDrill returns the node that test-restores the new backup, and a clause that states why a drill is due. Both are ""
-// if no drill is due.
+// nodeForDueDrill returns the node that test-restores the new backup, and a clause that states why a drill is due. Both
+// are "" if no drill is due.
 func (p *Planner) nodeForDueDrill(n *cluster.Need) (node, why string) {
 	d := n.Block.Drill
 	if d == nil {
@@ -217,14 +241,19 @@ func (p *Planner) nodeForDueDrill(n *cluster.Need) (node, why string) {
 func drillCommands(b schema.Backup, node string) (list []document.DataCommand) {
 	for _, d := range b.Data {
 		if len(d.Drill) > 0 {
-			list = append(list, document.DataCommand{Source: d.ID(), Node: node, Args: slices.Clone(d.Drill), TimeoutSeconds: draft.Seconds(d.Timeout)})
+			list = append(list, document.DataCommand{
+				Source:         d.ID(),
+				Node:           node,
+				Args:           slices.Clone(d.Drill),
+				TimeoutSeconds: draft.Seconds(d.Timeout),
+			})
 		}
 	}
 	return list
 }
 
-// describeDrillDataChecks returns the sentence that a step's description adds about how a drill checks the block's data, or "" if
-// the block has no data.
+// describeDrillDataChecks returns the sentence that a step's description adds about how a drill checks the block's
+// data, or "" if the block has no data.
 func describeDrillDataChecks(n *cluster.Need, commands []document.DataCommand) string {
 	if len(n.Sources) == 0 {
 		return ""
@@ -266,8 +295,8 @@ func isStepOfBackup(s document.Step, n *cluster.Need) bool {
 	return s.Kind != document.CleanUp && !s.OnRepository()
 }
 
-// CleanupSummary returns a summary of the steps that clean up after interrupted or finished runs and belong to none of the
-// backups in needs. It returns "" if there are none.
+// CleanupSummary returns a summary of the steps that clean up after interrupted or finished runs and belong to none of
+// the backups in needs. It returns "" if there are none.
 func (p *Planner) CleanupSummary(needs []*cluster.Need) string {
 	var left, parts []string
 	for _, s := range p.Plan.Steps {
@@ -297,13 +326,20 @@ func SourceFreshnessGoal(n *cluster.Need, s cluster.Coverage) cluster.Goal {
 		Value: fmt.Sprintf("backup %q: a copy younger than %s in %s", n.Block.Name, words.Span(n.Block.MaxAge), n.Where())}
 }
 
-// unmetForStaleSource returns the unmet goal for a source that has no recent backup, or whose service runs on another node than
-// the declared one.
+// unmetForStaleSource returns the unmet goal for a source that has no recent backup, or whose service runs on another
+// node than the declared one.
 func (p *Planner) unmetForStaleSource(n *cluster.Need, s cluster.Coverage) cluster.Unmet {
-	u := cluster.Unmet{Code: diag.DataNotFresh, About: SourceFreshnessGoal(n, s), Node: s.Node, Reason: words.Capital(s.Copied(p.In.Now)) + "."}
+	u := cluster.Unmet{
+		Code:   diag.DataNotFresh,
+		About:  SourceFreshnessGoal(n, s),
+		Node:   s.Node,
+		Reason: words.Capital(s.Copied(p.In.Now)) + ".",
+	}
 	if s.Elsewhere != "" {
 		u.Reason = s.Elsewhere + ". What it writes there is not backed up."
-		u.Remedy = fmt.Sprintf("To back it up, declare %s on the node where the service runs now. To go back to the data on %s, move the service there again and keep it there with a placement constraint.", s.ID(), s.Node)
+		u.Remedy = fmt.Sprintf("To back it up, declare %s on the node where the service runs now. "+
+			"To go back to the data on %s, move the service there again and keep it there with a placement constraint.",
+			s.ID(), s.Node)
 		return u
 	}
 	if o := p.Cluster.Sources.ReadObstacle(s.Source); o.Code != "" {
@@ -314,27 +350,35 @@ func (p *Planner) unmetForStaleSource(n *cluster.Need, s cluster.Coverage) clust
 		}
 		u.Remedy = "Fix that. The next plan then backs it up."
 		if s.Newest != nil {
-			u.Remedy += fmt.Sprintf(" If %s is gone for good, declare %s on another node, then restore it there: requeen plan -restore=latest -only=%s", s.Node, s.ID(), s.ID())
+			u.Remedy += fmt.Sprintf(" If %s is gone for good, declare %s on another node, "+
+				"then restore it there: requeen plan -restore=latest -only=%s", s.Node, s.ID(), s.ID())
 		}
 		return u
 	}
 	u.Reason += fmt.Sprintf(" It could not be read when backup %s was made. The next backup tries again.", n.Newest.ID)
-	u.Remedy = fmt.Sprintf("The output of that run says why. Fix it, then try again now: requeen apply -backup -target=%s%s", draft.TargetBackup, n.Block.Name)
+	u.Remedy = fmt.Sprintf("The output of that run says why. "+
+		"Fix it, then try again now: requeen apply -backup -target=%s%s", draft.TargetBackup, n.Block.Name)
 	return u
 }
 
-// unmetForSuspectBackup returns the unmet goal for a block whose newest backup is suspect and waits for the operator's decision.
+// unmetForSuspectBackup returns the unmet goal for a block whose newest backup is suspect and waits for the operator's
+// decision.
 func unmetForSuspectBackup(n *cluster.Need) cluster.Unmet {
 	fix := diag.Remedy(diag.SuspectWaits)
 	if n.Newest != nil {
 		fix = "See what is missing: requeen backup diff " + n.Newest.ID + " live. " + fix
 	}
-	return cluster.Unmet{Code: diag.SuspectWaits, About: n.Goal(), Remedy: fix,
-		Reason: words.Capital(n.Reason) + fmt.Sprintf(". No new one is made until that backup is %s old, or services are added or removed.", words.Span(n.Block.MaxAge))}
+	return cluster.Unmet{
+		Code:   diag.SuspectWaits,
+		About:  n.Goal(),
+		Remedy: fix,
+		Reason: words.Capital(n.Reason) + fmt.Sprintf(". No new one is made until that backup is %s old, "+
+			"or services are added or removed.", words.Span(n.Block.MaxAge)),
+	}
 }
 
-// mayStillNeedLocalCopy reports whether the copy that an interrupted run left on its host may still be needed, because the storage
-// did not return the manifest that would show whether it was stored.
+// mayStillNeedLocalCopy reports whether the copy that an interrupted run left on its host may still be needed, because
+// the storage did not return the manifest that would show whether it was stored.
 func mayStillNeedLocalCopy(n *cluster.Need, run string) bool {
 	return n.Unsure != nil || slices.ContainsFunc(n.Places, func(r *state.Repository) bool {
 		return slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.ID == run && cluster.Unread(&b) })
@@ -343,18 +387,27 @@ func mayStillNeedLocalCopy(n *cluster.Need, run string) bool {
 
 // UnmetForUnreadableBackup returns the unmet goal for a block whose newest backup can't be read now.
 func UnmetForUnreadableBackup(n *cluster.Need) cluster.Unmet {
-	return cluster.Unmet{Code: diag.FreshnessUnknown, About: n.Goal(), Reason: words.Sentence(words.Capital(n.Reason) + ". No new backup is made until that is known"),
-		Remedy: cmp.Or(n.Unsure.Problem.Remedy, diag.Remedy(diag.FreshnessUnknown))}
+	return cluster.Unmet{
+		Code:   diag.FreshnessUnknown,
+		About:  n.Goal(),
+		Reason: words.Sentence(words.Capital(n.Reason) + ". No new backup is made until that is known"),
+		Remedy: cmp.Or(n.Unsure.Problem.Remedy, diag.Remedy(diag.FreshnessUnknown)),
+	}
 }
 
-// reportBackupsWaitingForNodes adds an unmet goal for each due backup that is postponed because the plan rejoins nodes to the running
-// swarm.
+// reportBackupsWaitingForNodes adds an unmet goal for each due backup that is postponed because the plan rejoins nodes
+// to the running swarm.
 func (p *Planner) reportBackupsWaitingForNodes(needs []*cluster.Need) {
 	for _, n := range needs {
 		isWaiting := n.Due && !n.Met && !n.Unmet
 		if p.Plan.Recovery != nil && isWaiting {
-			p.UnmetNeed(n, cluster.Unmet{Code: diag.NotHealthy, About: n.Goal(), Remedy: "Run requeen apply to bring the nodes back, then plan again. To make the backup now, without waiting for them: requeen backup run " + n.Block.Name,
-				Reason: words.Capital(n.Reason) + ". This plan brings nodes back, and stops no manager at the same time."})
+			p.UnmetNeed(n, cluster.Unmet{
+				Code:  diag.NotHealthy,
+				About: n.Goal(),
+				Remedy: "Run requeen apply to bring the nodes back, then plan again. " +
+					"To make the backup now, without waiting for them: requeen backup run " + n.Block.Name,
+				Reason: words.Capital(n.Reason) + ". This plan brings nodes back, and stops no manager at the same time.",
+			})
 		}
 	}
 }
@@ -362,15 +415,16 @@ func (p *Planner) reportBackupsWaitingForNodes(needs []*cluster.Need) {
 // unreadableDiscoveredSourceRemedy returns the remedy for an automatically discovered source that can't be read.
 func unreadableDiscoveredSourceRemedy(s cluster.Coverage) string {
 	id := words.Argument(s.ID())
-	remedy := fmt.Sprintf("Fix that, and the next plan backs it up. To do without it, add %q to exclude in the applications block.", s.ID())
+	remedy := fmt.Sprintf("Fix that, and the next plan backs it up. "+
+		"To do without it, add %q to exclude in the applications block.", s.ID())
 	if s.Newest != nil {
 		remedy += " To restore it: requeen plan -restore=latest -only=" + id
 	}
 	return remedy
 }
 
-// reportMissingRestic adds one unmet goal for each machine on which a missing restic keeps sources in late from being backed
-// up.
+// reportMissingRestic adds one unmet goal for each machine on which a missing restic keeps sources in late from being
+// backed up.
 func (p *Planner) reportMissingRestic(n *cluster.Need, late []cluster.Coverage) {
 	nodeWithoutRestic := func(s cluster.Coverage) string { return p.Cluster.Sources.ResticLack(s.Source).Node }
 	for _, group := range words.Alike(late, nodeWithoutRestic) {
@@ -391,8 +445,17 @@ func BlockWithAllSources(sources *cluster.Sources, b schema.Backup) schema.Backu
 	b.Data = slices.DeleteFunc(slices.Clone(b.Data), func(d schema.Data) bool { return d.Found })
 	for i, s := range sources.OfBlock(b.Name) {
 		if s.Found {
-			b.Data = append(b.Data, schema.Data{Kind: s.Kind, Name: s.Name, Volume: s.Volume, Path: s.Path, Exclude: s.Exclude, Timeout: s.Timeout,
-				OnError: schema.OnErrorContinue, Found: true, Range: b.Applications.Range})
+			b.Data = append(b.Data, schema.Data{
+				Kind:    s.Kind,
+				Name:    s.Name,
+				Volume:  s.Volume,
+				Path:    s.Path,
+				Exclude: s.Exclude,
+				Timeout: s.Timeout,
+				OnError: schema.OnErrorContinue,
+				Found:   true,
+				Range:   b.Applications.Range,
+			})
 		}
 		b.Data[i].Node, b.Data[i].Incremental = s.Node, s.Incremental
 	}
@@ -401,19 +464,31 @@ func BlockWithAllSources(sources *cluster.Sources, b schema.Backup) schema.Backu
 
 // unmetForDisabledLock returns the unmet goal for a backup that is due while -lock=false is set.
 func unmetForDisabledLock(n *cluster.Need) cluster.Unmet {
-	return cluster.Unmet{Code: diag.LockNeeded, About: n.Goal(),
-		Reason: fmt.Sprintf("%s. A new one needs the lock of repository %q, which -lock=false does not take: without it, two runs could stop two managers.", words.Capital(n.Reason), n.Block.Repository),
-		Remedy: diag.Remedy(diag.LockNeeded)}
+	return cluster.Unmet{
+		Code:  diag.LockNeeded,
+		About: n.Goal(),
+		Reason: fmt.Sprintf("%s. A new one needs the lock of repository %q, "+
+			"which -lock=false does not take: without it, two runs could stop two managers.",
+			words.Capital(n.Reason), n.Block.Repository),
+		Remedy: diag.Remedy(diag.LockNeeded),
+	}
 }
 
-// convertToQuickBackup limits backup n to the requested applications. It adds an unmet goal if a pattern matches none of the
-// block's applications.
+// convertToQuickBackup limits backup n to the requested applications. It adds an unmet goal if a pattern matches none
+// of the block's applications.
 func (p *Planner) convertToQuickBackup(n *cluster.Need) {
 	n.MakeQuick(p.In.Quick)
 	if unmatched := p.Cluster.Sources.UnmatchedPatterns(n.Quick, n.Block.Included()); len(unmatched) > 0 {
-		names := lists.Filter(p.Cluster.Sources.ApplicationNames(), func(name string) bool { return state.Includes(n.Block.Included(), name) })
-		p.UnmetNeed(n, cluster.Unmet{Code: diag.BackupPartial, About: n.Goal(), Reason: fmt.Sprintf("Backup %q takes no %s.", n.Block.Name, words.List(unmatched)),
-			Remedy: words.DidYouMean(unmatched[0], state.ApplicationParts(names), "Name one of its applications: "+words.Few(names, 20)+".")})
+		names := lists.Filter(p.Cluster.Sources.ApplicationNames(), func(name string) bool {
+			return state.Includes(n.Block.Included(), name)
+		})
+		p.UnmetNeed(n, cluster.Unmet{
+			Code:   diag.BackupPartial,
+			About:  n.Goal(),
+			Reason: fmt.Sprintf("Backup %q takes no %s.", n.Block.Name, words.List(unmatched)),
+			Remedy: words.DidYouMean(unmatched[0], state.ApplicationParts(names),
+				"Name one of its applications: "+words.Few(names, 20)+"."),
+		})
 	}
 }
 
@@ -422,5 +497,7 @@ func includedContainers(list []state.BackupContainer, only []string) []state.Bac
 }
 
 func (p *Planner) databasesWithoutVolume(only []string) []state.Database {
-	return lists.Filter(p.Cluster.Sources.UnprotectedDatabases(), func(db state.Database) bool { return state.Includes(only, p.Cluster.Workloads.ApplicationOf(db.Name)) })
+	return lists.Filter(p.Cluster.Sources.UnprotectedDatabases(), func(db state.Database) bool {
+		return state.Includes(only, p.Cluster.Workloads.ApplicationOf(db.Name))
+	})
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// DeferBackupsUntilAfterRecovery adds to Plan.FirstBackups the due backups that only wait for the plan's recovery, so that the same
-// apply makes them afterwards. It skips backups that would interrupt a service or could miss data.
+// DeferBackupsUntilAfterRecovery adds to Plan.FirstBackups the due backups that only wait for the plan's recovery, so
+// that the same apply makes them afterwards. It skips backups that would interrupt a service or could miss data.
 func (p *Planner) DeferBackupsUntilAfterRecovery() {
 	staysWithoutLeader := slices.ContainsFunc(p.Plan.Unmet, func(u cluster.Unmet) bool { return u.About == p.GoalLeader() })
 	if p.Plan.Recovery == nil || p.In.NoLock || staysWithoutLeader {
@@ -23,29 +23,32 @@ func (p *Planner) DeferBackupsUntilAfterRecovery() {
 	}
 	for _, n := range p.Wanted() {
 		isWaiting := n.Due && !n.Met && !n.Unmet
-		interrupts := slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool { return len(s.Quiesce) > 0 || s.Before != nil })
+		interrupts := slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool {
+			return len(s.Quiesce) > 0 || s.Before != nil
+		})
 		if isWaiting && !interrupts && !p.mayHaveUnrestoredData(n) {
 			n.Due, p.Plan.FirstBackups = false, append(p.Plan.FirstBackups, n.Block.Name)
 		}
 	}
 }
 
-// mayHaveUnrestoredData reports whether some data of the block may still have to be restored after the recovery. A backup would
-// then make the empty volumes the latest copies.
+// mayHaveUnrestoredData reports whether some data of the block may still have to be restored after the recovery. A
+// backup would then make the empty volumes the latest copies.
 func (p *Planner) mayHaveUnrestoredData(n *cluster.Need) bool {
 	if n.Block.Applications == nil && len(n.Sources) == 0 {
 		return false
 	}
 	// PlanAfterRecovery has already handled the blocks whose applications are restored.
 	if p.Plan.Recovery.MakesCluster() {
-		return n.Block.Applications != nil || slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool { return !p.WantsPart(s.ID()) })
+		return n.Block.Applications != nil ||
+			slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool { return !p.WantsPart(s.ID()) })
 	}
 	hasOnlyEarlierEpochs := n.Newest == nil && len(n.Repo.Backups) > 0
 	return hasOnlyEarlierEpochs || len(cluster.PendingRestores(p.Cluster.Observed)) > 0
 }
 
-// AnnounceFollowUpBackups adds to the plan the backups that follow its restores, so that a later recovery does not undo them.
-// It also lists in Plan.BackupStops the services that any backup after the steps will stop.
+// AnnounceFollowUpBackups adds to the plan the backups that follow its restores, so that a later recovery does not undo
+// them. It also lists in Plan.BackupStops the services that any backup after the steps will stop.
 func (p *Planner) AnnounceFollowUpBackups() {
 	var reverted []state.RevertedPart
 	if p.Plan.Recovery == nil { // In a recovery, DeferBackupsUntilAfterRecovery has already chosen the backups.
@@ -53,7 +56,8 @@ func (p *Planner) AnnounceFollowUpBackups() {
 	}
 	for _, n := range p.Needs {
 		parts := lists.Filter(reverted, func(part state.RevertedPart) bool {
-			return p.Cluster.History.RecoveryBackupOf(part.ID, p.In.Now).Backup == n.Block.Name && p.existsAfterSteps(part.ID)
+			return p.Cluster.History.RecoveryBackupOf(part.ID, p.In.Now).Backup == n.Block.Name &&
+				p.existsAfterSteps(part.ID)
 		})
 		switch isInSteps := n.Met && n.Adopted == ""; {
 		case slices.Contains(p.Plan.FirstBackups, n.Block.Name):
@@ -72,13 +76,14 @@ func (p *Planner) existsAfterSteps(part string) bool {
 	return p.Cluster.Sources.HasPart(part) || slices.ContainsFunc(p.Plan.Steps, createsUsers)
 }
 
-// announceBackupAfterRestore adds a backup of the restored parts to Plan.RestoreBackups. If that backup can't run automatically, it
-// adds a hazard that asks the operator to make it.
+// announceBackupAfterRestore adds a backup of the restored parts to Plan.RestoreBackups. If that backup can't run
+// automatically, it adds a hazard that asks the operator to make it.
 func (p *Planner) announceBackupAfterRestore(n *cluster.Need, parts []state.RevertedPart) {
 	only := p.applicationsCoveringParts(n, parts)
 	stops := servicesStoppedByBackup(*n, only)
 	runsOtherCommand := slices.ContainsFunc(sourcesOfApplications(*n, only), func(s *cluster.Source) bool {
-		return s.Before != nil && !slices.ContainsFunc(parts, func(part state.RevertedPart) bool { return part.ID == s.ID() })
+		return s.Before != nil &&
+			!slices.ContainsFunc(parts, func(part state.RevertedPart) bool { return part.ID == s.ID() })
 	})
 	var obstacle string
 	switch others := lists.Filter(stops, func(service string) bool { return !p.isStoppedForRestore(service) }); {
@@ -95,9 +100,12 @@ func (p *Planner) announceBackupAfterRestore(n *cluster.Need, parts []state.Reve
 		p.Plan.BackupStops = lists.AppendNew(p.Plan.BackupStops, stops...)
 		return
 	}
-	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
-		Text:   "No backup follows this restore, because " + obstacle + ". Until the next backup, a recovery would undo the restore.",
-		Remedy: "Back up the restored state"}.AsTask(document.TaskRequired, "requeen backup run "+n.Block.Name))
+	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+		Code: diag.LeftAsItIs,
+		Text: "No backup follows this restore, because " + obstacle +
+			". Until the next backup, a recovery would undo the restore.",
+		Remedy: "Back up the restored state",
+	}.AsTask(document.TaskRequired, "requeen backup run "+n.Block.Name))
 }
 
 func (p *Planner) isStoppedForRestore(service string) bool {
@@ -106,9 +114,9 @@ func (p *Planner) isStoppedForRestore(service string) bool {
 	})
 }
 
-// applicationsCoveringParts returns the applications that a quick backup must include to hold all parts, or nil if the whole block
-// must be backed up. Other applications are left out, because their latest backup may be the next one that the operator
-// restores.
+// applicationsCoveringParts returns the applications that a quick backup must include to hold all parts, or nil if the
+// whole block must be backed up. Other applications are left out, because their latest backup may be the next one that
+// the operator restores.
 func (p *Planner) applicationsCoveringParts(n *cluster.Need, parts []state.RevertedPart) (only []string) {
 	if n.Block.Applications == nil {
 		return nil
@@ -143,8 +151,8 @@ func (p *Planner) applicationsOwningPart(n *cluster.Need, part string) []string 
 	return lists.Filter(owners, func(name string) bool { return name != "" && state.Includes(n.Block.Included(), name) })
 }
 
-// servicesStoppedByBackup returns the services that backup n scales to 0 if it is limited to the applications in only. If only is
-// nil, the whole block counts.
+// servicesStoppedByBackup returns the services that backup n scales to 0 if it is limited to the applications in only.
+// If only is nil, the whole block counts.
 func servicesStoppedByBackup(n cluster.Need, only []string) (services []string) {
 	for _, s := range sourcesOfApplications(n, only) {
 		services = lists.AppendNew(services, s.Quiesce...)

@@ -23,15 +23,18 @@ import (
 func (p *Planner) WarnOfInterruptedRuns() {
 	for _, n := range p.Cluster.Membership.Nodes {
 		for _, r := range cluster.InterruptedRuns(p.Cluster.Declared, p.Cluster.Observed, n) {
-			p.Hazard(diag.UnfinishedRun, 0, n.Declared.Name, "Run %s for backup %q was interrupted on %s in phase %s", r.ID, r.Backup, n.Declared.Name, r.Phase)
+			p.Hazard(diag.UnfinishedRun, 0, n.Declared.Name, "Run %s for backup %q was interrupted on %s in phase %s",
+				r.ID, r.Backup, n.Declared.Name, r.Phase)
 		}
 	}
 }
 
-// addManagerStopHazard adds a hazard about stopping a manager in step s. Its remedy is to copy the manager while it runs.
+// addManagerStopHazard adds a hazard about stopping a manager in step s. Its remedy is to copy the manager while it
+// runs.
 func (p *Planner) addManagerStopHazard(code string, s document.Step, format string, args ...any) {
 	p.Hazard(code, s.ID, s.Node, format, args...)
-	p.Plan.Hazards[len(p.Plan.Hazards)-1].Remedy = `To back up without stopping a manager, write in the backup's swarm block: consistency = "live"`
+	hazard := &p.Plan.Hazards[len(p.Plan.Hazards)-1]
+	hazard.Remedy = `To back up without stopping a manager, write in the backup's swarm block: consistency = "live"`
 }
 
 // AddManagerStopHazards adds the hazards of step s, which stops Docker on a manager for a backup.
@@ -43,13 +46,17 @@ func (p *Planner) AddManagerStopHazards(s document.Step) {
 	}
 	switch {
 	case s.Margin.Managers == 1:
-		p.addManagerStopHazard(diag.SingleManager, s, "%s is the only manager. While it is down, nothing can be deployed and failed containers are not replaced", s.Node)
+		p.addManagerStopHazard(diag.SingleManager, s,
+			"%s is the only manager. While it is down, nothing can be deployed and failed containers are not replaced",
+			s.Node)
 	case s.Margin.Spare == 0:
-		p.addManagerStopHazard(diag.NoSpareManager, s, "While %s is down, %d of %d managers are up, which is just enough. If one more fails, nothing can be deployed until it is back",
+		p.addManagerStopHazard(diag.NoSpareManager, s, "While %s is down, %d of %d managers are up, "+
+			"which is just enough. If one more fails, nothing can be deployed until it is back",
 			s.Node, s.Margin.Up, s.Margin.Managers)
 	}
 	if count := v.Entry.RunningTasks; count > 0 {
-		p.addManagerStopHazard(diag.TasksOnManager, s, "%s on %s and %s when its engine stops", words.Capital(words.Count(count, "task runs", "tasks run")), s.Node, words.Plural(count, "ends", "end"))
+		p.addManagerStopHazard(diag.TasksOnManager, s, "%s on %s and %s when its engine stops",
+			words.Capital(words.Count(count, "task runs", "tasks run")), s.Node, words.Plural(count, "ends", "end"))
 	}
 	if p.Cluster.Observed.Swarm == nil { // The manager's tasks are unknown without a running swarm.
 		p.hosts.OthersEnd(s.ID, n)
@@ -57,21 +64,24 @@ func (p *Planner) AddManagerStopHazards(s document.Step) {
 		p.hosts.OutsidersEnd(s.ID, n, v.Entry.RunningTasks)
 	}
 	if cluster.NeedsUnlockKey(p.Cluster.Observed, n) {
-		p.Hazard(diag.RebootWhileLocked, s.ID, s.Node, "The swarm is auto-locked. If %s reboots before this plan has unlocked it, it stays locked until someone unlocks it", s.Node)
+		p.Hazard(diag.RebootWhileLocked, s.ID, s.Node, "The swarm is auto-locked. "+
+			"If %s reboots before this plan has unlocked it, it stays locked until someone unlocks it", s.Node)
 	}
 }
 
-// AddStoredBackupHazards adds the hazards of step s, which stores a backup: that the backup needs an unlock key which it does not
-// contain, or is unencrypted.
+// AddStoredBackupHazards adds the hazards of step s, which stores a backup: that the backup needs an unlock key which
+// it does not contain, or is unencrypted.
 func (p *Planner) AddStoredBackupHazards(s document.Step) {
 	if cluster.NeedsUnlockKey(p.Cluster.Observed, p.Cluster.Membership.Node(s.Node)) && !p.storesUnlockKey(s) {
-		p.Hazard(diag.UnlockKeyElsewhere, s.ID, s.Node, "The swarm is auto-locked. Backup %q can be restored only with %s, which is not in the backup", s.Backup, p.describeRequiredUnlockKey())
+		p.Hazard(diag.UnlockKeyElsewhere, s.ID, s.Node,
+			"The swarm is auto-locked. Backup %q can be restored only with %s, which is not in the backup", s.Backup,
+			p.describeRequiredUnlockKey())
 	}
 	p.Repositories.PlaintextHazard(s)
 }
 
-// WarnOfSuspectBackups adds a hazard for each of the block's backups that is suspect or dated in the future, and is newer than
-// the newest usable backup.
+// WarnOfSuspectBackups adds a hazard for each of the block's backups that is suspect or dated in the future, and is
+// newer than the newest usable backup.
 func (p *Planner) WarnOfSuspectBackups(n *cluster.Need) {
 	if n.Repo == nil {
 		return
@@ -92,16 +102,18 @@ func (p *Planner) warnOfSuspectBackupsIn(n *cluster.Need, r *state.Repository) {
 			continue
 		}
 		if len(b.Suspect) > 0 {
-			p.Hazard(diag.SuspectBackup, 0, "", "Backup %s in repository %q is suspect: %s", b.ID, r.Name, strings.Join(trimmed(b.Suspect), "; "))
+			p.Hazard(diag.SuspectBackup, 0, "", "Backup %s in repository %q is suspect: %s", b.ID, r.Name,
+				strings.Join(trimmed(b.Suspect), "; "))
 		}
 		if ahead := b.TakenAt.Sub(p.In.Now); ahead > cluster.MaxSkew {
-			p.Hazard(diag.BackupFromFuture, 0, "", "Backup %s in repository %q is dated %s, which is %s in the future", b.ID, r.Name, words.Time(b.TakenAt), words.Span(ahead))
+			p.Hazard(diag.BackupFromFuture, 0, "", "Backup %s in repository %q is dated %s, which is %s in the future",
+				b.ID, r.Name, words.Time(b.TakenAt), words.Span(ahead))
 		}
 	}
 }
 
-// describeRequiredUnlockKey returns a phrase for the unlock key that the plan's backups need: the current key, or the new one if the plan
-// rotates it.
+// describeRequiredUnlockKey returns a phrase for the unlock key that the plan's backups need: the current key, or the
+// new one if the plan rotates it.
 func (p *Planner) describeRequiredUnlockKey() string {
 	for _, s := range p.Plan.Steps {
 		if s.Kind == document.RotateUnlockKey {
@@ -131,7 +143,13 @@ func (p *Data) WarnOfUnprotectedData() {
 	var names []string
 	for _, s := range p.Cluster.Sources.Protections(p.Needs) {
 		if s.IsUnprotected() && s.Unreadable == "" {
-			p.Plan.Unprotected = append(p.Plan.Unprotected, document.UnprotectedSource{Source: s.ID(), Node: s.Node, Bytes: s.Bytes, Services: s.Services, Containers: s.Containers})
+			p.Plan.Unprotected = append(p.Plan.Unprotected, document.UnprotectedSource{
+				Source:     s.ID(),
+				Node:       s.Node,
+				Bytes:      s.Bytes,
+				Services:   s.Services,
+				Containers: s.Containers,
+			})
 			names = append(names, s.Words())
 		}
 	}
@@ -197,7 +215,9 @@ const defaultDatabasePauseLimit = 30 * time.Second
 
 // warnOfPausedDatabases adds a hazard for the database servers that step s pauses while it copies their files.
 func (p *Data) warnOfPausedDatabases(s document.Step) {
-	paused := slices.DeleteFunc(databasesOf(s.Data.Sources), func(db state.Database) bool { return db.Method != state.ByPause || db.Kind == state.SQLite })
+	paused := slices.DeleteFunc(databasesOf(s.Data.Sources), func(db state.Database) bool {
+		return db.Method != state.ByPause || db.Kind == state.SQLite
+	})
 	if len(paused) == 0 {
 		return
 	}
@@ -207,11 +227,12 @@ func (p *Data) warnOfPausedDatabases(s document.Step) {
 			limit = time.Duration(d.PauseSeconds) * time.Second
 		}
 	}
-	p.Hazard(diag.DatabasePaused, s.ID, "", "Clients of %s wait for up to %s, while the files are copied on the host", data.DatabaseNames(paused), words.Span(limit))
+	p.Hazard(diag.DatabasePaused, s.ID, "", "Clients of %s wait for up to %s, while the files are copied on the host",
+		data.DatabaseNames(paused), words.Span(limit))
 }
 
-// warnOfUnsupportedStores adds a hazard for each data store whose files step s reads while the store is running, although
-// the store's manual forbids that.
+// warnOfUnsupportedStores adds a hazard for each data store whose files step s reads while the store is running,
+// although the store's manual forbids that.
 func (p *Data) warnOfUnsupportedStores(s document.Step) {
 	for _, d := range s.Data.Sources {
 		isKeptAtRest := slices.ContainsFunc(p.Cluster.Sources.All, func(o *cluster.Source) bool {
@@ -223,19 +244,26 @@ func (p *Data) warnOfUnsupportedStores(s document.Step) {
 		for _, c := range cluster.WritersOf(p.Cluster.Observed, d.Node, d.Volume, d.Path) {
 			store, found := database.UnsupportedOf(state.ImageRepository(c.Image))
 			if found && !isKeptAtRest {
-				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.StoreUnsupported, Step: s.ID, Node: d.Node, Remedy: store.Remedy,
-					Text: fmt.Sprintf("%s of %s may not come back from %s: %s.", store.Title, cmp.Or(c.Service, c.Name), d.ID(), store.Reason)})
+				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+					Code:   diag.StoreUnsupported,
+					Step:   s.ID,
+					Node:   d.Node,
+					Remedy: store.Remedy,
+					Text: fmt.Sprintf("%s of %s may not come back from %s: %s.", store.Title, cmp.Or(c.Service, c.Name),
+						d.ID(), store.Reason),
+				})
 				break
 			}
 		}
 	}
 }
 
-// warnOfDatabasesWithoutVolume adds a hazard for the databases that can't be backed up because their files are in no named volume or
-// bind mount.
+// warnOfDatabasesWithoutVolume adds a hazard for the databases that can't be backed up because their files are in no
+// named volume or bind mount.
 func (p *Data) warnOfDatabasesWithoutVolume() {
 	if list := p.Cluster.Sources.UnprotectedDatabases(); len(list) > 0 {
-		p.Hazard(diag.DatabaseHomeless, 0, "", "The files of %s are in no named volume and no bind mount", data.DatabaseNames(list))
+		p.Hazard(diag.DatabaseHomeless, 0, "", "The files of %s are in no named volume and no bind mount",
+			data.DatabaseNames(list))
 	}
 }
 
@@ -247,7 +275,8 @@ func describeDumps(sources []document.DataSource) (text string) {
 		case s.Dump.Kind != "":
 			text += ". " + s.ID() + " is " + s.Dump.Words()
 		default:
-			text += fmt.Sprintf(". %s is the output of %q in the container of %s", s.ID(), strings.Join(s.Dump.Command, " "), s.Dump.Service)
+			text += fmt.Sprintf(". %s is the output of %q in the container of %s", s.ID(),
+				strings.Join(s.Dump.Command, " "), s.Dump.Service)
 		}
 	}
 	return text
@@ -255,24 +284,28 @@ func describeDumps(sources []document.DataSource) (text string) {
 
 // describeIncrementalStep returns the description of a step that stores sources incrementally with restic.
 func (p *Data) describeIncrementalStep(n *cluster.Need, sources []document.DataSource) string {
-	text := fmt.Sprintf("Reads %s, and stores what has changed since the last backup in %q, with restic", sourceNames(sources), n.Block.Repository)
+	text := fmt.Sprintf("Reads %s, and stores what has changed since the last backup in %q, with restic",
+		sourceNames(sources), n.Block.Repository)
 	if n.Block.Direct {
 		text += ". The hosts write to the storage themselves"
 	}
 	if bytes := p.bytesInLegacyResticLayout(n, sources); bytes > 0 {
-		text += fmt.Sprintf(". The last backup has a restic repository for each source, and this one begins one for each node: it uploads all data once more (%s)", words.Size(bytes))
+		text += fmt.Sprintf(". The last backup has a restic repository for each source, "+
+			"and this one begins one for each node: it uploads all data once more (%s)", words.Size(bytes))
 	}
 	return text
 }
 
-// bytesInLegacyResticLayout returns the total size of those of sources that the block's newest backup stores in format 3, with one
-// restic repository per source. The next backup uploads that data again.
+// bytesInLegacyResticLayout returns the total size of those of sources that the block's newest backup stores in format
+// 3, with one restic repository per source. The next backup uploads that data again.
 func (p *Data) bytesInLegacyResticLayout(n *cluster.Need, sources []document.DataSource) (bytes int64) {
 	r := p.Cluster.Observed.Repository(n.Block.Repository)
 	if r == nil {
 		return 0
 	}
-	at := slices.IndexFunc(r.Backups, func(b state.Backup) bool { return b.Backup == n.Block.Name && b.Kind == state.KindRegular })
+	at := slices.IndexFunc(r.Backups, func(b state.Backup) bool {
+		return b.Backup == n.Block.Name && b.Kind == state.KindRegular
+	})
 	if at < 0 {
 		return 0
 	}
@@ -290,11 +323,13 @@ func (p *Data) hasHealthCheck(node, name string) bool {
 	if n == nil || n.Host.Storage == nil {
 		return false
 	}
-	return slices.ContainsFunc(n.Host.Storage.Containers, func(c state.LocalContainer) bool { return c.Name == name && c.HealthCheck })
+	return slices.ContainsFunc(n.Host.Storage.Containers, func(c state.LocalContainer) bool {
+		return c.Name == name && c.HealthCheck
+	})
 }
 
-// warnOfPausedContainers adds hazards for the services and containers that step s may pause to get a consistent copy of their
-// files.
+// warnOfPausedContainers adds hazards for the services and containers that step s may pause to get a consistent copy of
+// their files.
 func (p *Data) warnOfPausedContainers(s document.Step) {
 	var users, routed []string
 	limit := 0
@@ -313,11 +348,14 @@ func (p *Data) warnOfPausedContainers(s document.Step) {
 		}
 	}
 	if len(routed) > 0 {
-		p.Hazard(diag.DatabasePaused, s.ID, "", "%s may be paused for a database, and is then unhealthy until its next health check. A proxy such as Traefik drops its route for that time", words.Few(routed, 8))
+		p.Hazard(diag.DatabasePaused, s.ID, "", "%s may be paused for a database, "+
+			"and is then unhealthy until its next health check. A proxy such as Traefik drops its route for that time",
+			words.Few(routed, 8))
 	}
 	slices.Sort(users)
 	if users = slices.Compact(users); len(users) > 0 {
-		p.Hazard(diag.ContainersPaused, s.ID, "", "%s may be paused for up to %s, if %s files change while they are read", words.Few(users, 8),
+		p.Hazard(diag.ContainersPaused, s.ID, "",
+			"%s may be paused for up to %s, if %s files change while they are read", words.Few(users, 8),
 			words.Span(time.Duration(limit)*time.Second), words.Plural(len(users), "its", "their"))
 	}
 }
@@ -331,13 +369,14 @@ func (p *Data) warnOfOmittedSources(s document.Step) {
 		if slices.ContainsFunc(group, func(d document.DataSource) bool { return d.Node != node }) {
 			node = ""
 		}
-		p.Hazard(diag.DataLeftOut, s.ID, node, "%s %s not in the backup: %s", words.Few(lists.Map(group, document.DataSource.ID), 8),
+		p.Hazard(diag.DataLeftOut, s.ID, node, "%s %s not in the backup: %s",
+			words.Few(lists.Map(group, document.DataSource.ID), 8),
 			words.Plural(len(group), "is", "are"), words.Clause(group[0].LeftOut))
 	}
 }
 
-// warnOfUnresolvedComposeFiles adds a hazard for each node with Compose projects that refer to files whose paths can't be determined.
-// Projects whose directory is backed up are skipped.
+// warnOfUnresolvedComposeFiles adds a hazard for each node with Compose projects that refer to files whose paths can't
+// be determined. Projects whose directory is backed up are skipped.
 func (p *Data) warnOfUnresolvedComposeFiles() {
 	for _, n := range p.Cluster.Membership.Nodes {
 		if n.Host.Storage == nil {
@@ -350,9 +389,14 @@ func (p *Data) warnOfUnresolvedComposeFiles() {
 			}
 		}
 		if len(gaps) > 0 {
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataUnprotected, Node: n.Declared.Name,
-				Text:   "Compose on " + n.Declared.Name + " may need files that no backup holds: " + strings.Join(gaps, "; ") + ".",
-				Remedy: "The containers come back without them. Write such a path without a variable or ~, or give the project's directory a directory block."})
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+				Code: diag.DataUnprotected,
+				Node: n.Declared.Name,
+				Text: "Compose on " + n.Declared.Name + " may need files that no backup holds: " +
+					strings.Join(gaps, "; ") + ".",
+				Remedy: "The containers come back without them. " +
+					"Write such a path without a variable or ~, or give the project's directory a directory block.",
+			})
 		}
 	}
 }
@@ -362,7 +406,8 @@ func (p *Data) isContainerBackedUp(n *cluster.Node, c state.LocalContainer) bool
 		return false
 	}
 	return slices.ContainsFunc(p.Cluster.Declared.Backups, func(b schema.Backup) bool {
-		return b.Applications != nil && state.Includes(b.Included(), c.Application()) && applications.TakesContainer(b.Applications, c.Name, n.Declared.Name)
+		return b.Applications != nil && state.Includes(b.Included(), c.Application()) &&
+			applications.TakesContainer(b.Applications, c.Name, n.Declared.Name)
 	})
 }
 

@@ -57,8 +57,8 @@ func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks, r *
 // NeededByMove is the reason that a plan gives for a backup which a move to new hosts requires.
 const NeededByMove = "the move needs it"
 
-// FindDueBackups sets p.Needs to the state of each backup block, including whether a backup is due or requested. move is the
-// move whose data is copied ahead from a new backup, or nil.
+// FindDueBackups sets p.Needs to the state of each backup block, including whether a backup is due or requested. move
+// is the move whose data is copied ahead from a new backup, or nil.
 func (p *Planner) FindDueBackups(move *cluster.Move) {
 	isForMove := func(block string) bool { return move != nil && move.Block == block }
 	p.Needs = p.Cluster.DueBackups.Needs(p.In.Now, func(block string) bool {
@@ -75,8 +75,8 @@ func (p *Planner) FindDueBackups(move *cluster.Move) {
 	p.limitToApplications()
 }
 
-// ReportBlockedBackups adds an unmet goal for each backup block whose state can't be determined, whose newest backup is suspect,
-// or whose due backup can't be stored.
+// ReportBlockedBackups adds an unmet goal for each backup block whose state can't be determined, whose newest backup is
+// suspect, or whose due backup can't be stored.
 func (p *Planner) ReportBlockedBackups() {
 	for _, n := range p.Wanted() {
 		if n.Repo == nil {
@@ -113,8 +113,8 @@ func (p *Planner) PruneOnly() {
 	p.Repositories.pruneAlone()
 }
 
-// ReportBackupsWaitingForSwarm adds an unmet goal for each due backup that must wait until the swarm has a leader, or until nodes have
-// rejoined.
+// ReportBackupsWaitingForSwarm adds an unmet goal for each due backup that must wait until the swarm has a leader, or
+// until nodes have rejoined.
 func (p *Planner) ReportBackupsWaitingForSwarm() {
 	if p.Cluster.Quorum.IsSwarmUsable() {
 		p.reportBackupsWaitingForNodes(p.Wanted())
@@ -124,8 +124,13 @@ func (p *Planner) ReportBackupsWaitingForSwarm() {
 		if !n.Due || n.Met || n.Unmet {
 			continue
 		}
-		u := cluster.Unmet{Code: diag.NotHealthy, About: n.Goal(), Remedy: "Bring the swarm back first, then plan again.",
-			Reason: fmt.Sprintf("%s. The cluster is %s, and a new backup needs a leader that answers.", words.Capital(n.Reason), p.Cluster.Quorum.Condition.Name)}
+		u := cluster.Unmet{
+			Code:   diag.NotHealthy,
+			About:  n.Goal(),
+			Remedy: "Bring the swarm back first, then plan again.",
+			Reason: fmt.Sprintf("%s. The cluster is %s, and a new backup needs a leader that answers.",
+				words.Capital(n.Reason), p.Cluster.Quorum.Condition.Name),
+		}
 		if p.Plan.Recovery.MakesCluster() && n.Repo != nil && !p.In.NoLock {
 			u.Reason = words.Capital(n.Reason) + ". The next plan makes it."
 		}
@@ -151,7 +156,8 @@ func (p *Planner) PlanAfterRecovery() {
 		}
 	}
 	spare := p.Sim.Margin().Spare > 0 // No manager is stopped unless the quorum has one to spare.
-	if from != nil && p.Sim.NeedsKey(cmp.Or(from.NodeID(), from.State.NodeID)) && !cluster.NeedsUnlockKey(p.Cluster.Observed, from) {
+	if from != nil && p.Sim.NeedsKey(cmp.Or(from.NodeID(), from.State.NodeID)) &&
+		!cluster.NeedsUnlockKey(p.Cluster.Observed, from) {
 		from = nil // Only some managers were locked. Whether this one needs the unlock key is known once it has rejoined.
 	}
 	for _, n := range p.Needs {
@@ -166,8 +172,10 @@ func (p *Planner) PlanAfterRecovery() {
 			p.UnmetNeed(n, *u)
 			continue
 		}
-		if n.Block.Applications != nil && !p.recovery.BringsApplications && p.finder.NewestUsable(p.finder.ProtectsApplications) != nil {
-			continue // The next plan restores the applications, and ReportBackupsWaitingForSwarm tells the operator to run it.
+		if n.Block.Applications != nil && !p.recovery.BringsApplications &&
+			p.finder.NewestUsable(p.finder.ProtectsApplications) != nil {
+			// The next plan restores the applications, and ReportBackupsWaitingForSwarm tells the operator to run it.
+			continue
 		}
 		if n.Block.Applications != nil {
 			n.Due = false
@@ -187,8 +195,8 @@ func (p *Planner) PlanAfterRecovery() {
 	}
 }
 
-// MarkDueIfDataNowReadable marks a backup as due if data that could not be read earlier is readable after the plan has brought nodes
-// back.
+// MarkDueIfDataNowReadable marks a backup as due if data that could not be read earlier is readable after the plan has
+// brought nodes back.
 func (p *Planner) MarkDueIfDataNowReadable() {
 	if p.Plan.Recovery != nil {
 		return // No manager is stopped during a recovery.
@@ -237,7 +245,8 @@ func (p *Planner) limitToApplications() {
 		if n.Asked && len(p.In.Quick) > 0 {
 			p.convertToQuickBackup(n)
 		} else if unmatched := p.Cluster.Sources.UnmatchedPatterns(n.Block.Included(), nil); len(unmatched) > 0 {
-			p.Hazard(diag.IncludeUnmatched, 0, "", "Backup %q includes %s, but there is no such application", n.Block.Name, words.List(unmatched))
+			p.Hazard(diag.IncludeUnmatched, 0, "", "Backup %q includes %s, but there is no such application",
+				n.Block.Name, words.List(unmatched))
 		}
 	}
 }

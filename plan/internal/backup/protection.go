@@ -22,8 +22,8 @@ import (
 // recentBackupMaxAge is the maximum age at which a backup proves, without any other record, that its block was in use.
 const recentBackupMaxAge = 48 * time.Hour
 
-// RecordSettingChanges sets Plan.Protection to the changes that the configuration makes to the backup settings, with those
-// that reduce protection first. It does nothing for a plan that applies only a part of the configuration.
+// RecordSettingChanges sets Plan.Protection to the changes that the configuration makes to the backup settings, with
+// those that reduce protection first. It does nothing for a plan that applies only a part of the configuration.
 func (p *Protection) RecordSettingChanges() {
 	in := p.In
 	isLimited := p.Partial() || in.Prune || in.Restore != "" || in.Move.Stage != "" || len(in.Schedules)+len(in.Quick) > 0
@@ -32,12 +32,20 @@ func (p *Protection) RecordSettingChanges() {
 	}
 	var changes []document.ProtectionChange
 	for _, name := range p.removedBlocks() {
-		changes = append(changes, document.ProtectionChange{Backup: name, Setting: "backup block", Old: []string{"declared"}, Less: true, Effect: "Its backups end."})
+		changes = append(changes, document.ProtectionChange{
+			Backup:  name,
+			Setting: "backup block",
+			Old:     []string{"declared"},
+			Less:    true,
+			Effect:  "Its backups end.",
+		})
 		changes = append(changes, p.changeForDroppedSources(&schema.Backup{Name: name}, false)...)
 	}
 	for i := range in.Config.Backups {
 		b := &in.Config.Backups[i]
-		changes = append(changes, p.blockChanges(b, lists.Find(p.Needs, func(n *cluster.Need) bool { return n.Block.Name == b.Name }))...)
+		changes = append(changes, p.blockChanges(b, lists.Find(p.Needs, func(n *cluster.Need) bool {
+			return n.Block.Name == b.Name
+		}))...)
 	}
 	weaker := lists.Filter(changes, func(c document.ProtectionChange) bool { return c.Less })
 	others := lists.Filter(changes, func(c document.ProtectionChange) bool { return !c.Less })
@@ -76,8 +84,8 @@ func (p *Protection) removedBlocks() []string {
 	return lists.Filter(lists.Set(names), func(name string) bool { return p.In.Config.Backup(name) == nil })
 }
 
-// mayInferSettingsFromManifests reports whether the applied settings may be inferred from backup manifests if no apply has recorded
-// them. It is false in a recovery, whose configuration is often improvised.
+// mayInferSettingsFromManifests reports whether the applied settings may be inferred from backup manifests if no apply
+// has recorded them. It is false in a recovery, whose configuration is often improvised.
 func (p *Protection) mayInferSettingsFromManifests() bool {
 	return p.Plan.Recovery == nil && p.Cluster.Quorum.IsSwarmUsable()
 }
@@ -106,7 +114,9 @@ func (p *Protection) appliedSettings(b *schema.Backup) (old state.Protection, is
 	}
 	known := lists.Pointer(recorded, func(o *state.Protection) bool { return o.Backup == b.Name })
 	if known == nil && applied == nil && p.mayInferSettingsFromManifests() {
-		known = protection.OfManifests(p.In.Config, b, func(repository string) *state.Backup { return p.newestBackups(repository)[b.Name] })
+		known = protection.OfManifests(p.In.Config, b, func(repository string) *state.Backup {
+			return p.newestBackups(repository)[b.Name]
+		})
 		isOfManifests = known != nil
 	}
 	old = *cmp.Or(known, protection.OfOtherBlocks(b, recorded), &old)
@@ -115,9 +125,11 @@ func (p *Protection) appliedSettings(b *schema.Backup) (old state.Protection, is
 	}
 	// If a schedule's configuration can't be read, only its host is known.
 	if node := nodes[b.Name]; node != "" && b.Schedule == nil {
-		old.Settings = append([]state.ProtectionSetting{{Name: protection.Schedule, Values: []string{"installed on " + node}}}, old.Settings...)
+		old.Settings = append([]state.ProtectionSetting{{Name: protection.Schedule,
+			Values: []string{"installed on " + node}}}, old.Settings...)
 	} else if node != "" {
-		old.Settings = append([]state.ProtectionSetting{{Name: protection.ScheduleHost, Values: []string{node}}}, old.Settings...)
+		old.Settings = append([]state.ProtectionSetting{{Name: protection.ScheduleHost, Values: []string{node}}},
+			old.Settings...)
 	}
 	return old, isOfManifests
 }
@@ -127,7 +139,8 @@ func (p *Protection) blockChanges(b *schema.Backup, n *cluster.Need) []document.
 	old, isOfManifests := p.appliedSettings(b)
 	changes := protection.Compare(&old, p.In.Config, b)
 	findsLess := func(c document.ProtectionChange) bool {
-		return c.Less && slices.Contains([]string{protection.Applications, protection.Exclude, protection.Images, protection.Containers}, c.Setting)
+		return c.Less && slices.Contains([]string{protection.Applications, protection.Exclude, protection.Images,
+			protection.Containers}, c.Setting)
 	}
 	if isOfManifests || slices.ContainsFunc(changes, findsLess) {
 		changes = append(p.changeForDroppedSources(b, isOfManifests), changes...)
@@ -140,14 +153,24 @@ func (p *Protection) blockChanges(b *schema.Backup, n *cluster.Need) []document.
 	if !isOfManifests {
 		return changes
 	}
-	keep := document.ProtectionChange{Backup: b.Name, Setting: protection.Keep, OldUnknown: true, New: protection.Of(p.In.Config, b).Setting(protection.Keep).Values}
+	keep := document.ProtectionChange{
+		Backup:     b.Name,
+		Setting:    protection.Keep,
+		OldUnknown: true,
+		New:        protection.Of(p.In.Config, b).Setting(protection.Keep).Values,
+	}
 	keep.Less = p.countDeletions(&keep, n) > deletionsUnderUnchangedRules
-	return append(changes, keep, document.ProtectionChange{Backup: b.Name, Setting: "other settings", OldUnknown: true, New: []string{"as configured"},
-		Effect: "No apply has recorded them yet, and a backup shows only its sources and recipients."})
+	return append(changes, keep, document.ProtectionChange{
+		Backup:     b.Name,
+		Setting:    "other settings",
+		OldUnknown: true,
+		New:        []string{"as configured"},
+		Effect:     "No apply has recorded them yet, and a backup shows only its sources and recipients.",
+	})
 }
 
-// deletionsUnderUnchangedRules is the number of backups that may be due for deletion although the keep rules are unchanged, because
-// one was still in use at the last pruning.
+// deletionsUnderUnchangedRules is the number of backups that may be due for deletion although the keep rules are
+// unchanged, because one was still in use at the last pruning.
 const deletionsUnderUnchangedRules = 1
 
 // countDeletions records in c, a change of the keep rules, how many backups will be deleted once no saved plan refers
@@ -161,14 +184,16 @@ func (p *Protection) countDeletions(c *document.ProtectionChange, n *cluster.Nee
 	var counts []string
 	for _, r := range n.Places {
 		made := p.repositories.added(n, r)
-		verdicts, err := keeping.Judge(p.Cluster.DueBackups.MeasureFor(n.Block.Name, later), keepRules(n, r.Backups, later), r.Backups, made...)
+		verdicts, err := keeping.Judge(p.Cluster.DueBackups.MeasureFor(n.Block.Name, later),
+			keepRules(n, r.Backups, later), r.Backups, made...)
 		if err != nil {
 			return 0 // Loading the configuration already rejects such rules.
 		}
 		deleted := lists.Count(verdicts, func(v retention.Verdict) bool { return !v.Keep })
 		c.Deletes += deleted
 		most = max(most, deleted-len(made))
-		counts = append(counts, fmt.Sprintf("%d of %s in %q", deleted, words.Count(len(verdicts)-len(made), "backup", "backups"), r.Name))
+		counts = append(counts,
+			fmt.Sprintf("%d of %s in %q", deleted, words.Count(len(verdicts)-len(made), "backup", "backups"), r.Name))
 	}
 	c.Effect = "It is not known how many backups will be deleted."
 	if len(counts) > 0 {
@@ -177,22 +202,26 @@ func (p *Protection) countDeletions(c *document.ProtectionChange, n *cluster.Nee
 	return most
 }
 
-// changeForDroppedSources returns one change that lists the sources and containers which are in the newest backup of block b,
-// but which b no longer covers. It returns nil if there are none.
+// changeForDroppedSources returns one change that lists the sources and containers which are in the newest backup of
+// block b, but which b no longer covers. It returns nil if there are none.
 func (p *Protection) changeForDroppedSources(b *schema.Backup, isOfManifests bool) []document.ProtectionChange {
 	newest := p.newestBackups("")[b.Name]
 	if newest == nil {
 		return nil
 	}
 	isDropped := map[string]bool{}
-	for _, s := range p.Cluster.Sources.Protections([]*cluster.Need{{Block: *b, Sources: p.Cluster.Sources.OfBlock(b.Name)}}) {
-		hasOtherCause := s.Labelled || s.Unconnected || isOfManifests && p.Cluster.Sources.Inventory().IsLeftOut(s.Source, nil)
+	for _, s := range p.Cluster.Sources.Protections([]*cluster.Need{{Block: *b,
+		Sources: p.Cluster.Sources.OfBlock(b.Name)}}) {
+		hasOtherCause := s.Labelled || s.Unconnected ||
+			isOfManifests && p.Cluster.Sources.Inventory().IsLeftOut(s.Source, nil)
 		isDropped[s.ID()] = s.Block == "" && !hasOtherCause
 	}
 	var ids []string
 	for _, d := range newest.Data {
 		isDeclared := slices.ContainsFunc(b.Data, func(o schema.Data) bool { return o.ID() == d.ID() })
-		isTaken := slices.ContainsFunc(p.Cluster.Sources.OfBlock(b.Name), func(s *cluster.Source) bool { return s.ID() == d.ID() })
+		isTaken := slices.ContainsFunc(p.Cluster.Sources.OfBlock(b.Name), func(s *cluster.Source) bool {
+			return s.ID() == d.ID()
+		})
 		if isDeclared || isTaken {
 			continue
 		}
@@ -201,7 +230,8 @@ func (p *Protection) changeForDroppedSources(b *schema.Backup, isOfManifests boo
 		}
 	}
 	for _, o := range newest.Containers {
-		isCovered := b.Applications != nil && applications.TakesContainer(b.Applications, o.Name, o.Node) && state.Includes(b.Included(), o.Application)
+		isCovered := b.Applications != nil && applications.TakesContainer(b.Applications, o.Name, o.Node) &&
+			state.Includes(b.Included(), o.Application)
 		if !isCovered {
 			ids = append(ids, o.ID())
 		}
@@ -209,11 +239,17 @@ func (p *Protection) changeForDroppedSources(b *schema.Backup, isOfManifests boo
 	if len(ids) == 0 {
 		return nil
 	}
-	return []document.ProtectionChange{{Backup: b.Name, Setting: "sources", Old: lists.Set(ids), New: []string{"left out"}, Less: true}}
+	return []document.ProtectionChange{{
+		Backup:  b.Name,
+		Setting: "sources",
+		Old:     lists.Set(ids),
+		New:     []string{"left out"},
+		Less:    true,
+	}}
 }
 
-// changeForUndeclaredNodes returns one change that lists the sources in the newest backup of block b whose nodes are still
-// up, but no longer have a node block. It returns nil if there are none.
+// changeForUndeclaredNodes returns one change that lists the sources in the newest backup of block b whose nodes are
+// still up, but no longer have a node block. It returns nil if there are none.
 func (p *Protection) changeForUndeclaredNodes(b *schema.Backup) []document.ProtectionChange {
 	var ids, nodes []string
 	isUndeclared := func(nodeID string) bool {
@@ -235,17 +271,24 @@ func (p *Protection) changeForUndeclaredNodes(b *schema.Backup) []document.Prote
 	if len(ids) == 0 {
 		return nil
 	}
-	return []document.ProtectionChange{{Backup: b.Name, Setting: "sources", Old: lists.Set(ids), New: []string{"left out"}, Less: true,
-		Effect: "No node block declares " + words.List(nodes) + " any more."}}
+	return []document.ProtectionChange{{
+		Backup:  b.Name,
+		Setting: "sources",
+		Old:     lists.Set(ids),
+		New:     []string{"left out"},
+		Less:    true,
+		Effect:  "No node block declares " + words.List(nodes) + " any more.",
+	}}
 }
 
-// ReducedProtectionSummary returns the end of the plan's summary, which names the settings that reduce protection. It returns
-// "" if there are none.
+// ReducedProtectionSummary returns the end of the plan's summary, which names the settings that reduce protection. It
+// returns "" if there are none.
 func (p *Protection) ReducedProtectionSummary() string {
 	if !p.Plan.LessensProtection() {
 		return ""
 	}
-	return "; less protection: " + words.List(SettingNames(lists.Filter(p.Plan.Protection, func(c document.ProtectionChange) bool { return c.Less })))
+	return "; less protection: " +
+		words.List(SettingNames(lists.Filter(p.Plan.Protection, func(c document.ProtectionChange) bool { return c.Less })))
 }
 
 // SettingNames returns the names of the changed settings, without duplicates.

@@ -26,8 +26,8 @@ type Container struct {
 	Node *cluster.Node         // Node is the node on which the container belongs now.
 }
 
-// existingContainer returns the container of the same name that exists on the node now. It returns nil if there is none, or if
-// the node's containers were not observed.
+// existingContainer returns the container of the same name that exists on the node now. It returns nil if there is
+// none, or if the node's containers were not observed.
 func (c Container) existingContainer() *state.LocalContainer {
 	return c.Node.Host.Storage.Container(c.Held.Name)
 }
@@ -74,31 +74,38 @@ func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (
 		isSettled := func() bool {
 			return r.Purpose != Recovery && c.IsThere() && (c.existingContainer().Running || !held.Running)
 		}
-		isTakenOver := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(o *cluster.PendingRestore) bool {
-			isTaken := slices.Contains(r.InPlaceOf, o.ID) || slices.Contains(r.TakesOver[o.ID], held.ID())
-			return isTaken && slices.Contains(o.Sources, held.ID())
-		})
+		isTakenOver := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed),
+			func(o *cluster.PendingRestore) bool {
+				isTaken := slices.Contains(r.InPlaceOf, o.ID) || slices.Contains(r.TakesOver[o.ID], held.ID())
+				return isTaken && slices.Contains(o.Sources, held.ID())
+			})
 		leaveOut := func(text string) { faults = append(faults, state.NotRestored(text, held.ID())) }
 		isContinued := r.Purpose == Continuation && cluster.IsRestorePending(p.Cluster.Observed, held.ID())
 		isAskedFor := p.NamesPart(held.ID()) || r.Purpose == Recovery && p.WantsPart(held.ID())
+		hasSameName := func(o Container) bool { return o.Node == c.Node && o.Held.Name == held.Name }
 		switch {
 		case state.NamedBy(p.In.Exclude, held.ID()):
 		case !isReachable(c.Node):
 			if isAskedFor || isTakenOver || isContinued {
-				leaveOut(fmt.Sprintf("Container %s is not restored: %s can't be reached, or no node replaces it. Once that is fixed: requeen apply -restore=%s -only=%s.",
+				leaveOut(fmt.Sprintf("Container %s is not restored: %s can't be reached, or no node replaces it. "+
+					"Once that is fixed: requeen apply -restore=%s -only=%s.",
 					held.Name, held.Node, b.ID, held.ID()))
 			}
 		case !wanted(c) && !isTakenOver || isSettled():
 		case r.Purpose != Recovery && p.waitsForInterruptedRestore(r, c):
 			if wanted(c) {
-				leaveOut(fmt.Sprintf("Container %s is not restored: an interrupted restore has still to bring its data. To finish that: requeen apply.", held.Name))
+				leaveOut(fmt.Sprintf("Container %s is not restored: an interrupted restore has still to bring its "+
+					"data. To finish that: requeen apply.", held.Name))
 			}
 		case r.WithoutImages:
-			leaveOut(fmt.Sprintf("Container %s is not restored: the backup can't be read here. Once it can: requeen apply -restore=%s -only=%s.", held.Name, b.ID, held.ID()))
+			leaveOut(fmt.Sprintf("Container %s is not restored: the backup can't be read here. "+
+				"Once it can: requeen apply -restore=%s -only=%s.", held.Name, b.ID, held.ID()))
 		case held.Missing:
-			leaveOut(fmt.Sprintf("Container %s is not restored: it could not be read when backup %s was made.", held.Name, b.ID))
-		case slices.ContainsFunc(r.Containers, func(o Container) bool { return o.Node == c.Node && o.Held.Name == held.Name }):
-			leaveOut(fmt.Sprintf("Container %s of %s is not restored: %s gets another one of that name.", held.Name, held.Node, c.Node.Declared.Name))
+			leaveOut(fmt.Sprintf("Container %s is not restored: it could not be read when backup %s was made.",
+				held.Name, b.ID))
+		case slices.ContainsFunc(r.Containers, hasSameName):
+			leaveOut(fmt.Sprintf("Container %s of %s is not restored: %s gets another one of that name.", held.Name,
+				held.Node, c.Node.Declared.Name))
 		default:
 			r.Containers = append(r.Containers, c)
 		}
@@ -112,15 +119,23 @@ func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (
 // sharedNetworkRefusal returns a refusal if r replaces a container whose network namespace is used by another running
 // container, unless r recreates that other container too. Otherwise it returns nil.
 func (p *Containers) sharedNetworkRefusal(r *Restore) *cluster.Unmet {
-	for _, c := range lists.Filter(r.Containers, func(c Container) bool { return c.existingContainer() != nil && !c.IsThere() }) {
+	replacesExisting := func(c Container) bool { return c.existingContainer() != nil && !c.IsThere() }
+	for _, c := range lists.Filter(r.Containers, replacesExisting) {
 		for _, o := range c.Node.Host.Storage.Containers {
-			isMadeAgain := slices.ContainsFunc(r.Containers, func(g Container) bool { return g.Node == c.Node && g.Held.Name == o.Name && !g.IsThere() })
+			isMadeAgain := slices.ContainsFunc(r.Containers, func(g Container) bool {
+				return g.Node == c.Node && g.Held.Name == o.Name && !g.IsThere()
+			})
 			isGuest := o.GuestOf != "" && (o.GuestOf == c.existingContainer().ID || o.GuestOf == c.Held.Name)
 			isUp := o.Running || o.Restarting
 			if isGuest && isUp && !isMadeAgain {
-				return &cluster.Unmet{Code: diag.SharedPart, About: cluster.Goal{Value: "bring container " + c.Held.Name + " back"},
-					Reason: fmt.Sprintf("Container %s runs in the network of %s. It could not start once %[2]s is replaced.", o.Name, c.Held.Name),
-					Remedy: fmt.Sprintf("Stop it, and make it again afterwards. Or, if it was made anew with %s, add: -only=application.%s", c.Held.Name, o.Application())}
+				return &cluster.Unmet{
+					Code:  diag.SharedPart,
+					About: cluster.Goal{Value: "bring container " + c.Held.Name + " back"},
+					Reason: fmt.Sprintf("Container %s runs in the network of %s. "+
+						"It could not start once %[2]s is replaced.", o.Name, c.Held.Name),
+					Remedy: fmt.Sprintf("Stop it, and make it again afterwards. "+
+						"Or, if it was made anew with %s, add: -only=application.%s", c.Held.Name, o.Application()),
+				}
 			}
 		}
 	}
@@ -130,7 +145,8 @@ func (p *Containers) sharedNetworkRefusal(r *Restore) *cluster.Unmet {
 // CoversContainer reports whether backup b lists container c, or would have listed c if it had existed at the time.
 func (p *Containers) CoversContainer(b *state.Backup, c state.BackupContainer) bool {
 	for _, block := range p.Cluster.Declared.Backups {
-		if block.Name == b.Backup && block.Applications != nil && applications.TakesContainer(block.Applications, c.Name, c.Node) {
+		if block.Name == b.Backup && block.Applications != nil &&
+			applications.TakesContainer(block.Applications, c.Name, c.Node) {
 			return true
 		}
 	}
@@ -148,8 +164,8 @@ func (p *Containers) AwayNodes(b *state.Backup, ids []string) (names []string) {
 	return names
 }
 
-// waitsForInterruptedRestore reports whether container c uses data that an interrupted restore has yet to restore, and that r does not
-// include.
+// waitsForInterruptedRestore reports whether container c uses data that an interrupted restore has yet to restore, and
+// that r does not include.
 func (p *Containers) waitsForInterruptedRestore(r *Restore, c Container) bool {
 	return slices.ContainsFunc(r.From.Backup.Data, func(held state.BackupData) bool {
 		if !cluster.IsRestorePending(p.Cluster.Observed, held.ID()) {
@@ -159,7 +175,8 @@ func (p *Containers) waitsForInterruptedRestore(r *Restore, c Container) bool {
 			return false
 		}
 		place, _ := p.Cluster.Locator.PlaceOf(r.From.Backup, held)
-		isBack := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(o *cluster.PendingRestore) bool { return p.places.IsBack(o.ID, held.ID()) })
+		isBack := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed),
+			func(o *cluster.PendingRestore) bool { return p.places.IsBack(o.ID, held.ID()) })
 		return !isBack && c.usesSource(held, place)
 	})
 }
@@ -170,8 +187,8 @@ func (p *Places) IsBack(restore, source string) bool {
 	return was != nil && was.Phase == state.RestoreDone
 }
 
-// addMissingDataAndImages adds to r the missing data and images that its containers use, so that they do not start without them. It
-// returns a refusal if that data can't be restored.
+// addMissingDataAndImages adds to r the missing data and images that its containers use, so that they do not start
+// without them. It returns a refusal if that data can't be restored.
 func (p *Containers) addMissingDataAndImages(r *Restore) *cluster.Unmet {
 	b := r.From.Backup
 	gone, u := p.places.Restorable(r.From, func(id string) bool {
@@ -179,7 +196,9 @@ func (p *Containers) addMissingDataAndImages(r *Restore) *cluster.Unmet {
 		place, _ := p.Cluster.Locator.PlaceOf(b, held)
 		// A path that was not observed on its host counts as missing. That is safe, because existing data is not
 		// replaced.
-		isNeeded := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.usesSource(held, place) && c.Node.Has(place, held) != state.Present })
+		isNeeded := slices.ContainsFunc(r.Containers, func(c Container) bool {
+			return c.usesSource(held, place) && c.Node.Has(place, held) != state.Present
+		})
 		isOnOtherNodes := held.Shared && p.Cluster.Locator.Presence(b, held) == state.Present
 		if !isNeeded || isOnOtherNodes {
 			return false
@@ -192,7 +211,9 @@ func (p *Containers) addMissingDataAndImages(r *Restore) *cluster.Unmet {
 	r.List = append(gone, r.List...)
 	isIncluded := func(id string) bool { return !state.NamedBy(p.In.Exclude, id) }
 	for _, load := range p.images.ImageLoads(b, r.To, isIncluded, false) {
-		isLoaded := slices.ContainsFunc(r.Images, func(o ImageLoad) bool { return o.Held.ID() == load.Held.ID() && o.Tag == load.Tag })
+		isLoaded := slices.ContainsFunc(r.Images, func(o ImageLoad) bool {
+			return o.Held.ID() == load.Held.ID() && o.Tag == load.Tag
+		})
 		load.Fills = true
 		usesImage := func(c Container) bool { return c.Held.Image == load.Held.Image.Reference }
 		if !isLoaded && slices.ContainsFunc(r.Containers, usesImage) {
@@ -235,9 +256,11 @@ func (p *Planner) containersToStop(r Restore) map[*cluster.Node][]document.Conta
 		}
 		for _, o := range n.Host.Storage.Containers {
 			losesNetwork := slices.ContainsFunc(n.Host.Storage.Containers, func(owner state.LocalContainer) bool {
-				return o.GuestOf != "" && (o.GuestOf == owner.ID || o.GuestOf == owner.Name) && usesRestoredData(owner.Mounts)
+				return o.GuestOf != "" && (o.GuestOf == owner.ID || o.GuestOf == owner.Name) &&
+					usesRestoredData(owner.Mounts)
 			})
-			mustStop := usesRestoredData(o.Mounts) || losesNetwork || slices.Contains(r.Stopped, state.ContainerID(o.Name, n.Declared.Name))
+			mustStop := usesRestoredData(o.Mounts) || losesNetwork ||
+				slices.Contains(r.Stopped, state.ContainerID(o.Name, n.Declared.Name))
 			isUp := o.IsStandalone() && (o.Running || o.Restarting)
 			if isUp && mustStop || p.Places.takesOverStoppedContainer(r, state.ContainerID(o.Name, n.Declared.Name)) {
 				byNode[n] = append(byNode[n], document.ContainerWork{Name: o.Name, Start: true})
@@ -254,7 +277,8 @@ func (p *Planner) addStopContainersSteps(r Restore, byNode map[*cluster.Node][]d
 	}
 	for _, n := range p.Cluster.Membership.Nodes {
 		if list := byNode[n]; len(list) > 0 {
-			id := p.Step(n, document.StopContainers, document.Interrupts, stopWorkloadsTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
+			id := p.Step(n, document.StopContainers, document.Interrupts, stopWorkloadsTimeout,
+				document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
 				"Stops %s (%s). They start again once the data are back", which, words.List(containerNames(list)))
 			p.Plan.Steps[id-1].Containers = list
 		}
@@ -265,11 +289,13 @@ func containerNames(list []document.ContainerWork) []string {
 	return lists.Map(list, func(c document.ContainerWork) string { return c.Name })
 }
 
-// addReadyContainerSteps plans the restore of the containers whose applications need none of the pending data. It returns the
-// other containers, which the caller must plan later.
+// addReadyContainerSteps plans the restore of the containers whose applications need none of the pending data. It
+// returns the other containers, which the caller must plan later.
 func (p *Planner) addReadyContainerSteps(r Restore, containers []Container, pending []Restored) (later []Container) {
 	waits := func(c Container) bool {
-		return slices.ContainsFunc(pending, func(d Restored) bool { return c.Held.Guest || d.IsDump() || c.usesSource(d.Held, &d.Place) })
+		return slices.ContainsFunc(pending, func(d Restored) bool {
+			return c.Held.Guest || d.IsDump() || c.usesSource(d.Held, &d.Place)
+		})
 	}
 	var now []Container
 	for _, application := range words.Alike(containers, func(c Container) string { return c.Held.Application }) {
@@ -287,15 +313,22 @@ func (p *Planner) addReadyContainerSteps(r Restore, containers []Container, pend
 	return later
 }
 
-// addRestoreContainersStep adds one step that recreates or starts the containers in list. They must share a node and a repository.
+// addRestoreContainersStep adds one step that recreates or starts the containers in list. They must share a node and a
+// repository.
 func (p *Planner) addRestoreContainersStep(r Restore, list []Container) {
 	var (
 		work                    []document.ContainerWork
 		made, replaced, stopped []string
 	)
 	for _, c := range list {
-		work = append(work, document.ContainerWork{Name: c.Held.Name, Start: c.Held.Running, Source: c.Held.ID(),
-			Backup: cmp.Or(c.Held.Earlier, r.From.Backup.ID), Volumes: p.renamedVolumes(r, c), LoadsImage: r.loadsImageOf(c)})
+		work = append(work, document.ContainerWork{
+			Name:       c.Held.Name,
+			Start:      c.Held.Running,
+			Source:     c.Held.ID(),
+			Backup:     cmp.Or(c.Held.Earlier, r.From.Backup.ID),
+			Volumes:    p.renamedVolumes(r, c),
+			LoadsImage: r.loadsImageOf(c),
+		})
 		if !c.IsThere() {
 			made = append(made, c.Held.Name)
 			p.Images.warnOfUnavailableContainerImage(r.From.Backup, c, work[len(work)-1])
@@ -309,7 +342,8 @@ func (p *Planner) addRestoreContainersStep(r Restore, list []Container) {
 	}
 	risk, sentences := document.Safe, []string{"Starts the containers outside the swarm that ran, in Compose's order"}
 	if len(made) > 0 {
-		sentences = []string{fmt.Sprintf("Makes the containers outside the swarm again (%s), with their networks, and starts them in Compose's order", words.List(made))}
+		sentences = []string{fmt.Sprintf("Makes the containers outside the swarm again (%s), with their networks, "+
+			"and starts them in Compose's order", words.List(made))}
 	}
 	if len(stopped) > 0 {
 		sentences = append(sentences, "Not started, as before: "+words.List(stopped))
@@ -317,13 +351,19 @@ func (p *Planner) addRestoreContainersStep(r Restore, list []Container) {
 	if len(replaced) > 0 {
 		risk = document.Interrupts
 		asides := lists.Map(replaced, func(name string) string { return name + "-before-" + r.ID })
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "Replaced containers are kept, and Compose counts them as part of their project.",
-			Remedy: "To remove them, on " + list[0].Node.Declared.Name}.AsTask(document.TaskOptional, "docker rm "+strings.Join(asides, " ")))
-		sentences = append(sentences, fmt.Sprintf("Other containers have these names now: %s. They are stopped, and kept as NAME-before-%s",
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+			Code:   diag.LeftAsItIs,
+			Text:   "Replaced containers are kept, and Compose counts them as part of their project.",
+			Remedy: "To remove them, on " + list[0].Node.Declared.Name,
+		}.AsTask(document.TaskOptional, "docker rm "+strings.Join(asides, " ")))
+		sentences = append(sentences, fmt.Sprintf("Other containers have these names now: %s. "+
+			"They are stopped, and kept as NAME-before-%s",
 			words.List(replaced), r.ID))
 	}
-	id := p.Step(list[0].Node, document.RestoreContainers, risk, containersTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID}, "%s", strings.Join(sentences, ". "))
-	p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].Containers = p.Places.Holder(r.From, list[0].Held.Earlier).Repository, work
+	id := p.Step(list[0].Node, document.RestoreContainers, risk, containersTimeout,
+		document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID}, "%s", strings.Join(sentences, ". "))
+	p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].Containers = p.Places.Holder(r.From,
+		list[0].Held.Earlier).Repository, work
 }
 
 func (r Restore) loadsImageOf(c Container) bool {
@@ -341,7 +381,9 @@ func (p *Planner) renamedVolumes(r Restore, c Container) map[string]string {
 		if place, _ := p.Cluster.Locator.PlaceOf(b, held); c.usesSource(held, place) {
 			names[held.Anonymous] = place.Volume
 			owner, target, _ := strings.Cut(state.SourceSubject(held.Name), ":")
-			mounts := lists.Find(b.Containers, func(o state.BackupContainer) bool { return o.Name == owner && o.Node == c.Held.Node }).Mounts
+			mounts := lists.Find(b.Containers, func(o state.BackupContainer) bool {
+				return o.Name == owner && o.Node == c.Held.Node
+			}).Mounts
 			former := lists.Find(mounts, func(m state.DataMount) bool { return m.AnonymousAt == target }).Source
 			isSuperseded := storage != nil && storage.Volume(former) == nil && c.Node.Has(place, held) == state.Present
 			if includesSource(r.List, held.ID()) || isSuperseded {
@@ -361,7 +403,11 @@ func (p *Planner) renamedVolumes(r Restore, c Container) map[string]string {
 func (p *Planner) awaitedContainers(r Restore) (list []document.ContainerAt) {
 	for _, c := range r.Containers {
 		if c.Held.Running && !c.Held.Restarting {
-			list = append(list, document.ContainerAt{Name: c.Held.Name, Node: c.Node.Declared.Name, Unhealthy: c.Held.Unhealthy})
+			list = append(list, document.ContainerAt{
+				Name:      c.Held.Name,
+				Node:      c.Node.Declared.Name,
+				Unhealthy: c.Held.Unhealthy,
+			})
 		}
 	}
 	stopped := p.containersToStop(r)
@@ -373,9 +419,15 @@ func (p *Planner) awaitedContainers(r Restore) (list []document.ContainerAt) {
 			}
 		}
 		for _, name := range lists.AppendNew(containerNames(stopped[n]), earlier...) {
-			isRestored := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.Node == n && c.Held.Name == name })
+			isRestored := slices.ContainsFunc(r.Containers, func(c Container) bool {
+				return c.Node == n && c.Held.Name == name
+			})
 			if o := n.Host.Storage.Container(name); !isRestored && o != nil {
-				list = append(list, document.ContainerAt{Name: name, Node: n.Declared.Name, Unhealthy: o.Unhealthy || slices.Contains(earlier, name)})
+				list = append(list, document.ContainerAt{
+					Name:      name,
+					Node:      n.Declared.Name,
+					Unhealthy: o.Unhealthy || slices.Contains(earlier, name),
+				})
 			}
 		}
 	}
@@ -390,7 +442,9 @@ func (p *Planner) ContainersHazard(r Restore) {
 	var names []string
 	for _, d := range r.List {
 		for _, name := range d.Held.Containers {
-			isHeld := slices.ContainsFunc(r.From.Backup.Containers, func(c state.BackupContainer) bool { return c.Name == name })
+			isHeld := slices.ContainsFunc(r.From.Backup.Containers, func(c state.BackupContainer) bool {
+				return c.Name == name
+			})
 			if !isHeld && !state.IsLeftByRestore(name) {
 				names = append(names, name)
 			}
@@ -398,7 +452,9 @@ func (p *Planner) ContainersHazard(r Restore) {
 	}
 	slices.Sort(names)
 	if names = slices.Compact(names); len(names) > 0 {
-		p.Hazard(diag.ContainersNotRestored, 0, "", "%s ran outside the swarm. %s data are restored, but the backup does not hold %s",
-			words.Plural(len(names), "The container ", "The containers ")+words.Few(names, 8), words.Plural(len(names), "Its", "Their"), words.Plural(len(names), "the container", "the containers"))
+		p.Hazard(diag.ContainersNotRestored, 0, "",
+			"%s ran outside the swarm. %s data are restored, but the backup does not hold %s",
+			words.Plural(len(names), "The container ", "The containers ")+words.Few(names, 8),
+			words.Plural(len(names), "Its", "Their"), words.Plural(len(names), "the container", "the containers"))
 	}
 }

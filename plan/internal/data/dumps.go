@@ -22,17 +22,24 @@ import (
 
 // DumpOf converts the dump settings of a database block to the form in which steps and manifests store them.
 func DumpOf(d *schema.Dump) *state.Dump {
-	return &state.Dump{Service: d.Service, Kind: d.Kind, Command: slices.Clone(d.Command), Restore: slices.Clone(d.Restore), SkipsAside: !d.SetAside}
+	return &state.Dump{
+		Service:    d.Service,
+		Kind:       d.Kind,
+		Command:    slices.Clone(d.Command),
+		Restore:    slices.Clone(d.Restore),
+		SkipsAside: !d.SetAside,
+	}
 }
 
 // IsDump reports whether the source is a database dump, and not a volume or directory.
 func (d Restored) IsDump() bool { return d.Place.Dump != nil }
 
-// nodeForDumpRestore returns the name of the node that stores the record of a dump's restore, and the safety dump of the replaced
-// data. It prefers the node on which an interrupted restore began, then the node of the database service, then any
-// reachable manager.
+// nodeForDumpRestore returns the name of the node that stores the record of a dump's restore, and the safety dump of
+// the replaced data. It prefers the node on which an interrupted restore began, then the node of the database service,
+// then any reachable manager.
 func (p *Places) nodeForDumpRestore(held state.BackupData, cfg *cluster.Source) string {
-	candidates := slices.Concat([]*cluster.Node{p.Cluster.Membership.Node(cfg.Node), p.Cluster.Membership.Successor(held.Node, held.NodeID)}, p.Cluster.Membership.Managers())
+	candidates := slices.Concat([]*cluster.Node{p.Cluster.Membership.Node(cfg.Node),
+		p.Cluster.Membership.Successor(held.Node, held.NodeID)}, p.Cluster.Membership.Managers())
 	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
 		hasBegun := func(n *cluster.Node) bool { return n.Host.Restore(r.ID, held.ID()) != nil }
 		if at := slices.IndexFunc(p.Cluster.Membership.Nodes, hasBegun); at >= 0 {
@@ -51,7 +58,8 @@ func (p *Places) nodeForDumpRestore(held state.BackupData, cfg *cluster.Source) 
 // server's files are restored too, a system directory of the host, an outdated copy, and a local copy whose path is now
 // on a network share. Naming the source in -only generally overrides this.
 func (p *Places) IsRedundant(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
-	if held.Dump == nil || slices.Contains(p.In.Only, held.ID()) || cluster.IsRestorePending(p.Cluster.Observed, held.ID()) {
+	if held.Dump == nil || slices.Contains(p.In.Only, held.ID()) ||
+		cluster.IsRestorePending(p.Cluster.Observed, held.ID()) {
 		isUnwanted := isSystemDirWithoutAppData(b, held) || p.wouldReplaceShare(b, held)
 		return !p.IsSelectable(b, held) || isUnwanted && !slices.Contains(p.In.Only, held.ID())
 	}
@@ -62,8 +70,8 @@ func (p *Places) IsRedundant(b *state.Backup, held state.BackupData, wanted func
 	})
 }
 
-// dumpSupersedesFiles reports whether dump is a good dump from a newer backup than the server's files, and that newer backup has
-// no intact copy of the files.
+// dumpSupersedesFiles reports whether dump is a good dump from a newer backup than the server's files, and that newer
+// backup has no intact copy of the files.
 func (p *Places) dumpSupersedesFiles(b *state.Backup, dump, files state.BackupData) bool {
 	if !IsNewer(b, dump, files) || dump.IsDoubtful() {
 		return false
@@ -80,7 +88,8 @@ func IsNewer(b *state.Backup, held, other state.BackupData) bool {
 	return backupStoring(b, held).TakenAt.After(backupStoring(b, other).TakenAt)
 }
 
-// hasConsistentCopyOfServer reports whether copies includes a consistent file copy of the database server that the dump was taken from.
+// hasConsistentCopyOfServer reports whether copies includes a consistent file copy of the database server that the dump
+// was taken from.
 func hasConsistentCopyOfServer(dump *state.Dump, copies []state.Database) bool {
 	return slices.ContainsFunc(copies, func(db state.Database) bool {
 		return database.Named(db.Kind).IsDumpedAs(dump.Kind) && db.Name == dump.Service && !db.IsFlawed()
@@ -103,16 +112,22 @@ func dumpClientServices(d *schema.Dump, services []state.Application) (names []s
 // dumpRefusal returns why the dump d can't be loaded into its database service, and the remedy. Both are "" if it can.
 func (p *Places) dumpRefusal(b *state.Backup, d *schema.Dump) (reason, remedy string) {
 	a := p.Cluster.Workloads.Application(d.Service)
-	comesBack := p.In.Restore != "" && p.WantsPart(selection.PartSwarm) || slices.ContainsFunc(p.In.Only, selection.IsObject)
-	unknown := slices.DeleteFunc(slices.Clone(d.Clients), func(name string) bool { return p.Cluster.Workloads.Application(name) != nil })
+	comesBack := p.In.Restore != "" && p.WantsPart(selection.PartSwarm) ||
+		slices.ContainsFunc(p.In.Only, selection.IsObject)
+	unknown := slices.DeleteFunc(slices.Clone(d.Clients), func(name string) bool {
+		return p.Cluster.Workloads.Application(name) != nil
+	})
 	switch {
 	case comesBack || !p.Cluster.Quorum.IsSwarmUsable():
 	case a == nil:
-		return "The swarm has no service " + d.Service + " to feed the dump to", fmt.Sprintf("Deploy it, or restore it too: requeen plan -restore=%s -only=service.%s.", b.ID, d.Service)
+		return "The swarm has no service " + d.Service + " to feed the dump to",
+			fmt.Sprintf("Deploy it, or restore it too: requeen plan -restore=%s -only=service.%s.", b.ID, d.Service)
 	case len(unknown) > 0:
-		return "The swarm has no service " + words.List(unknown) + ", which clients names", "Correct clients in the database block. To list the names: docker service ls."
+		return "The swarm has no service " + words.List(unknown) + ", which clients names",
+			"Correct clients in the database block. To list the names: docker service ls."
 	case len(a.Tasks) > 1 || len(a.Tasks) == 0 && len(cluster.PendingRestores(p.Cluster.Observed)) == 0:
-		return fmt.Sprintf("%s has %d tasks, and a dump is fed to one", d.Service, len(a.Tasks)), "Scale it to 1 first: docker service scale " + d.Service + "=1."
+		return fmt.Sprintf("%s has %d tasks, and a dump is fed to one", d.Service, len(a.Tasks)),
+			"Scale it to 1 first: docker service scale " + d.Service + "=1."
 	}
 	return "", ""
 }
@@ -130,7 +145,8 @@ func (p *Planner) addRestoreDumpStep(r Restore, d Restored) {
 	case isNew:
 		risk, current = document.Safe, "No host had data of that service before this restore"
 	case was != nil && was.Phase == state.RestoreSwapping:
-		current, remedy = "The server may hold a part of it since the interruption", "Approve this. requeen status -all names the dump of the former data, if they were set aside."
+		current, remedy = "The server may hold a part of it since the interruption",
+			"Approve this. requeen status -all names the dump of the former data, if they were set aside."
 	case dump.SkipsAside:
 		current = "The current data are not kept (set_aside = false)"
 	}
@@ -139,20 +155,40 @@ func (p *Planner) addRestoreDumpStep(r Restore, d Restored) {
 		how = fmt.Sprintf("%q in the container of %s", strings.Join(dump.Restore, " "), dump.Service)
 	}
 	age := words.Span(p.In.Now.Sub(b.TakenAt))
-	id := p.Step(d.Node, document.RestoreVolume, risk, restoreDataTimeout, document.DataRestore{ID: r.ID, Backup: b.ID, Services: d.Place.Quiesce, Kind: d.Place.Kind, Name: d.Place.Name,
-		Dump: dump, ObjectSHA256: d.archive.SHA256, Bytes: d.Held.Bytes, Files: d.Held.Files, Replace: r.Replace && !d.Fills, Gone: isNew},
-		"Feeds %s from backup %s (%s old, %s) to %s. %s", d.Held.ID(), b.ID, age, words.DecimalSize(d.Held.Bytes), how, current)
+	payload := document.DataRestore{
+		ID:           r.ID,
+		Backup:       b.ID,
+		Services:     d.Place.Quiesce,
+		Kind:         d.Place.Kind,
+		Name:         d.Place.Name,
+		Dump:         dump,
+		ObjectSHA256: d.archive.SHA256,
+		Bytes:        d.Held.Bytes,
+		Files:        d.Held.Files,
+		Replace:      r.Replace && !d.Fills,
+		Gone:         isNew,
+	}
+	id := p.Step(d.Node, document.RestoreVolume, risk, restoreDataTimeout, payload,
+		"Feeds %s from backup %s (%s old, %s) to %s. %s", d.Held.ID(), b.ID, age, words.DecimalSize(d.Held.Bytes), how,
+		current)
 	p.Plan.Steps[id-1].Repository = p.Places.Holder(r.From, d.Held.Earlier).Repository
 	p.warnOfFlawedCopy(id, r, d.Held)
 	if !isNew {
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataReplaced, Step: id, Node: d.Place.Node, Remedy: remedy,
-			Text: fmt.Sprintf("The current data of %s are replaced by the dump of %s ago (%s). %s.", dump.Service, age, words.Time(b.TakenAt), current)})
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+			Code:   diag.DataReplaced,
+			Step:   id,
+			Node:   d.Place.Node,
+			Remedy: remedy,
+			Text: fmt.Sprintf("The current data of %s are replaced by the dump of %s ago (%s). %s.", dump.Service, age,
+				words.Time(b.TakenAt), current),
+		})
 	}
 }
 
 // KeptDumpHazard adds a hazard for a dump that is not restored because its database service still has its files.
 func (p *Planner) KeptDumpHazard(b *state.Backup, held state.BackupData) {
-	p.Hazard(diag.DataKept, 0, "", "%s is not restored, since %s still has the files of %s. To restore it afterwards: requeen plan -restore=%s -only=%[1]s",
+	p.Hazard(diag.DataKept, 0, "", "%s is not restored, since %s still has the files of %s. "+
+		"To restore it afterwards: requeen plan -restore=%s -only=%[1]s",
 		held.ID(), held.Node, held.Dump.Service, b.ID)
 }
 
@@ -167,7 +203,8 @@ func (p *Planner) LackingDumps(r Restore) (faults []state.Fault) {
 		case p.Cluster.Locator.DumpedFilesPresence(held) == state.Present:
 			p.KeptDumpHazard(b, held)
 		default:
-			text := fmt.Sprintf("%s is not restored, and %s may start without its data. If it does: requeen plan -restore=latest -only=%[1]s", held.ID(), held.Dump.Service)
+			text := fmt.Sprintf("%s is not restored, and %s may start without its data. "+
+				"If it does: requeen plan -restore=latest -only=%[1]s", held.ID(), held.Dump.Service)
 			faults = append(faults, state.NotRestored(text, held.ID()))
 		}
 	}
@@ -178,20 +215,25 @@ func (p *Planner) LackingDumps(r Restore) (faults []state.Fault) {
 // run on these volumes again.
 func (p *Planner) DumpedVolumes(r Restore) (list []document.VolumeAt) {
 	for _, held := range r.From.Backup.Data {
-		if held.Dump == nil || includesSource(r.List, held.ID()) || p.Cluster.Locator.DumpedFilesPresence(held) != state.Present {
+		if held.Dump == nil || includesSource(r.List, held.ID()) ||
+			p.Cluster.Locator.DumpedFilesPresence(held) != state.Present {
 			continue
 		}
 		for _, m := range held.Dump.Mounts {
 			if m.Type == state.MountVolume && !m.Shared && !state.IsTemplate(m.Source) {
-				list = append(list, document.VolumeAt{Volume: m.Source, Node: p.Cluster.Membership.Successor(held.Node, held.NodeID).Declared.Name})
+				list = append(list, document.VolumeAt{
+					Volume: m.Source,
+					Node:   p.Cluster.Membership.Successor(held.Node, held.NodeID).Declared.Name,
+				})
 			}
 		}
 	}
 	return list
 }
 
-// isSystemDirWithoutAppData reports whether a source is a system directory of the host that is not known to hold a service's data.
-// Such a source includes the directories that services mounted from below it, unless the backup has those separately.
+// isSystemDirWithoutAppData reports whether a source is a system directory of the host that is not known to hold a
+// service's data. Such a source includes the directories that services mounted from below it, unless the backup has
+// those separately.
 func isSystemDirWithoutAppData(b *state.Backup, held state.BackupData) bool {
 	if !applications.IsHostsOwn(held) {
 		return false
@@ -204,5 +246,8 @@ func isSystemDirWithoutAppData(b *state.Backup, held state.BackupData) bool {
 		return applications.IsData(dir, "") && !b.Holds(state.DataDirectory+"."+dir)
 	}
 	store := b.Opening.Content()
-	return store == nil || !slices.ContainsFunc(store.Applications, func(a state.Application) bool { return slices.ContainsFunc(a.Mounts, isHeldData) })
+	return store == nil ||
+		!slices.ContainsFunc(store.Applications, func(a state.Application) bool {
+			return slices.ContainsFunc(a.Mounts, isHeldData)
+		})
 }

@@ -27,7 +27,7 @@ type filesRestore struct {
 	*draft.Draft
 	goal   cluster.Goal
 	backup *state.Backup    // backup is the backup that stores the source.
-	source state.BackupData // held is the volume or directory that contains the files.
+	source state.BackupData // source is the volume or directory that contains the files.
 	paths  []string         // paths are the requested paths, relative to the source.
 }
 
@@ -39,20 +39,26 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 		return p.WantsPart(d.ID()) && (d.Kind == state.DataVolume || d.Kind == state.DataDirectory)
 	})
 	if len(wanted) == 0 {
-		return f.refuse(diag.DataUnfit, words.DidYouMean(p.In.Only[0], selection.PartsOf(c.Backup), f.findFileRemedy(paths[0])),
-			"Backup %s does not hold %s. It holds %s", c.Backup.ID, words.List(p.In.Only), words.Few(selection.PartsOf(c.Backup), selection.MostParts))
+		return f.refuse(diag.DataUnfit,
+			words.DidYouMean(p.In.Only[0], selection.PartsOf(c.Backup), f.findFileRemedy(paths[0])),
+			"Backup %s does not hold %s. It holds %s", c.Backup.ID, words.List(p.In.Only),
+			words.Few(selection.PartsOf(c.Backup), selection.MostParts))
 	}
-	if exact := lists.Filter(wanted, func(d state.BackupData) bool { return slices.Contains(p.In.Only, d.ID()) }); len(exact) > 0 {
+	isNamedExactly := func(d state.BackupData) bool { return slices.Contains(p.In.Only, d.ID()) }
+	if exact := lists.Filter(wanted, isNamedExactly); len(exact) > 0 {
 		wanted = exact // A name without a node also matches the copies on other nodes.
 	}
 	if len(wanted) > 1 {
-		return f.refuse(diag.FilesUnfit, "Name one of them in -only.", "-files needs one volume or directory, and -only means %s", words.Few(lists.Map(wanted, state.BackupData.ID), selection.MostParts))
+		return f.refuse(diag.FilesUnfit, "Name one of them in -only.",
+			"-files needs one volume or directory, and -only means %s",
+			words.Few(lists.Map(wanted, state.BackupData.ID), selection.MostParts))
 	}
 	f.source, f.backup = wanted[0], backupStoring(c.Backup, wanted[0])
 	place, placed := p.Cluster.Locator.PlaceOf(c.Backup, f.source)
 	object := lists.Pointer(c.Backup.Stored, func(o *state.StoredObject) bool { return o.Name == f.source.Object })
 	if f.source.Missing || object == nil {
-		return f.refuse(diag.DataUnfit, f.findFileRemedy(paths[0]), "Backup %s was made without %s", c.Backup.ID, f.source.ID())
+		return f.refuse(diag.DataUnfit, f.findFileRemedy(paths[0]), "Backup %s was made without %s", c.Backup.ID,
+			f.source.ID())
 	}
 	if u := cmp.Or(f.sourceRefusal(), f.destinationRefusal(place, placed)); u != nil {
 		return u
@@ -69,13 +75,28 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 	}
 	n := p.Cluster.Membership.Node(place.Node)
 	age := words.Span(p.In.Now.Sub(f.backup.TakenAt))
-	id := p.Step(n, document.RestoreFiles, document.Destructive, restoreDataTimeout, document.DataRestore{ID: p.restoreID(c, "files"), Backup: f.backup.ID,
-		Kind: place.Kind, Name: place.Name, Volume: place.Volume, Path: place.Path, ObjectSHA256: object.SHA256, Paths: paths, Files: chosen.Files, Bytes: chosen.Bytes},
-		"Puts %s back into %s on %s, from backup %s (%s old%s). Nothing is stopped, and files that the backup lacks stay", quotedPathList(paths), f.source.ID(), place.Node, f.backup.ID, age, size)
+	payload := document.DataRestore{
+		ID:           p.restoreID(c, "files"),
+		Backup:       f.backup.ID,
+		Kind:         place.Kind,
+		Name:         place.Name,
+		Volume:       place.Volume,
+		Path:         place.Path,
+		ObjectSHA256: object.SHA256,
+		Paths:        paths,
+		Files:        chosen.Files,
+		Bytes:        chosen.Bytes,
+	}
+	id := p.Step(n, document.RestoreFiles, document.Destructive, restoreDataTimeout, payload,
+		"Puts %s back into %s on %s, from backup %s (%s old%s). "+
+			"Nothing is stopped, and files that the backup lacks stay", quotedPathList(paths), f.source.ID(),
+		place.Node, f.backup.ID, age, size)
 	p.Plan.Steps[id-1].Repository = c.Repository
-	p.Hazard(diag.FilesReplaced, id, place.Node, "These files of %s go back to what they were %s ago (%s). Current ones that differ are moved aside, not deleted",
+	p.Hazard(diag.FilesReplaced, id, place.Node, "These files of %s go back to what they were %s ago (%s). "+
+		"Current ones that differ are moved aside, not deleted",
 		f.source.ID(), age, words.Time(f.backup.TakenAt))
-	p.allowChangedSymlinks(id, f.source, MovedLinksOf(c.Backup, f.source, place, n, true), "To get the files onto this machine instead: "+f.extractFilesCommand())
+	p.allowChangedSymlinks(id, f.source, MovedLinksOf(c.Backup, f.source, place, n, true),
+		"To get the files onto this machine instead: "+f.extractFilesCommand())
 	f.warnOfFileBindMounts(n, place)
 	return nil
 }
@@ -97,24 +118,27 @@ func (f filesRestore) fullRestoreCommand() string {
 }
 
 func (f filesRestore) extractFilesCommand() string {
-	return "requeen backup files -out found -- " + f.backup.ID + " " + f.source.ID() + " " + strings.Join(lists.Map(f.paths, words.Argument), " ")
+	return "requeen backup files -out found -- " + f.backup.ID + " " + f.source.ID() + " " +
+		strings.Join(lists.Map(f.paths, words.Argument), " ")
 }
 
 func (f filesRestore) sourceRefusal() *cluster.Unmet {
 	if f.source.File {
-		return f.refuse(diag.FilesUnfit, "Leave out -files: "+f.fullRestoreCommand(), "%s is a single file. Its containers see another one only when they start again", f.source.ID())
+		return f.refuse(diag.FilesUnfit, "Leave out -files: "+f.fullRestoreCommand(),
+			"%s is a single file. Its containers see another one only when they start again", f.source.ID())
 	}
 	for _, p := range f.paths {
 		if db := DescribeDatabaseAt(f.source, p); db != "" {
 			return f.refuse(diag.DatabaseFiles, "Restore the whole database: "+f.fullRestoreCommand(),
-				"%q belongs to %s, or holds it. A database's files can only be restored together, while it is stopped", p, db)
+				"%q belongs to %s, or holds it. A database's files can only be restored together, while it is stopped",
+				p, db)
 		}
 	}
 	return nil
 }
 
-// DescribeDatabaseAt returns a description of the database in held whose files overlap the path name, or "" if there is none. A
-// manifest does not list SQLite's files, so they are recognised by name here, and by content on the host.
+// DescribeDatabaseAt returns a description of the database in held whose files overlap the path name, or "" if there is
+// none. A manifest does not list SQLite's files, so they are recognised by name here, and by content on the host.
 func DescribeDatabaseAt(held state.BackupData, name string) string {
 	overlaps := func(dir string) bool {
 		a, b := path.Join("/", name), path.Join("/", dir)
@@ -141,9 +165,11 @@ func (f filesRestore) destinationRefusal(place *cluster.Source, placed bool) *cl
 	isPending := func(r *cluster.PendingRestore) bool { return slices.Contains(r.Sources, id) }
 	switch {
 	case !placed:
-		return f.refuse(diag.FilesUnfit, "Get the files onto this machine: "+export, "The configuration has no place for %s of %s", id, f.source.Node)
+		return f.refuse(diag.FilesUnfit, "Get the files onto this machine: "+export,
+			"The configuration has no place for %s of %s", id, f.source.Node)
 	case !isReachable(n):
-		return f.refuse(diag.FilesUnfit, "Bring "+place.Node+" back. Or get the files onto this machine: "+export, "%s is on %s, which can't be reached", id, place.Node)
+		return f.refuse(diag.FilesUnfit, "Bring "+place.Node+" back. Or get the files onto this machine: "+export,
+			"%s is on %s, which can't be reached", id, place.Node)
 	case slices.ContainsFunc(cluster.PendingRestores(f.Cluster.Observed), isPending):
 		return f.refuse(diag.FilesUnfit, "Finish that first: requeen apply", "A restore of all of %s was interrupted", id)
 	case n.Content(place) == cluster.ContentMissing:
@@ -155,18 +181,22 @@ func (f filesRestore) destinationRefusal(place *cluster.Source, placed bool) *cl
 func (f filesRestore) requestedFilesRefusal(c *state.ChosenFiles) *cluster.Unmet {
 	switch {
 	case c.Problem != nil:
-		return f.refuse(cmp.Or(c.Problem.Code, diag.BackupUnfit), cmp.Or(c.Problem.Remedy, diag.Remedy(diag.BackupUnfit)), "Backup %s can't be read: %s", f.backup.ID, c.Problem.Text)
+		return f.refuse(cmp.Or(c.Problem.Code, diag.BackupUnfit),
+			cmp.Or(c.Problem.Remedy, diag.Remedy(diag.BackupUnfit)), "Backup %s can't be read: %s", f.backup.ID,
+			c.Problem.Text)
 	case len(c.Missing) > 0:
-		return f.refuse(diag.FilesUnfit, f.findFileRemedy(c.Missing[0]), "Backup %s has no %s in %s. -files takes whole paths from the top of that, without wildcards",
+		return f.refuse(diag.FilesUnfit, f.findFileRemedy(c.Missing[0]),
+			"Backup %s has no %s in %s. -files takes whole paths from the top of that, without wildcards",
 			f.backup.ID, quotedPathList(c.Missing), f.source.ID())
 	case c.Link != "":
-		return f.refuse(diag.FilesUnfit, "Add: "+words.Argument("-files="+c.LinkTarget), "%q is a hard link. The archive has its content only as %q", c.Link, c.LinkTarget)
+		return f.refuse(diag.FilesUnfit, "Add: "+words.Argument("-files="+c.LinkTarget),
+			"%q is a hard link. The archive has its content only as %q", c.Link, c.LinkTarget)
 	}
 	return nil
 }
 
-// warnOfFileBindMounts adds a hazard for each running container that bind-mounts one of the restored files directly. Such a
-// mount keeps the old inode until the container restarts.
+// warnOfFileBindMounts adds a hazard for each running container that bind-mounts one of the restored files directly.
+// Such a mount keeps the old inode until the container restarts.
 func (f filesRestore) warnOfFileBindMounts(n *cluster.Node, place *cluster.Source) {
 	storage, top := n.Host.Storage, place.Path
 	if storage == nil {
@@ -177,7 +207,9 @@ func (f filesRestore) warnOfFileBindMounts(n *cluster.Node, place *cluster.Sourc
 	}
 	for _, c := range storage.Containers {
 		at := slices.IndexFunc(c.Mounts, func(m state.DataMount) bool {
-			isAsked := slices.ContainsFunc(f.paths, func(p string) bool { return state.Within(m.Source, path.Join(top, p)) })
+			isAsked := slices.ContainsFunc(f.paths, func(p string) bool {
+				return state.Within(m.Source, path.Join(top, p))
+			})
 			seen := storage.Path(m.Source)
 			isDirectory := seen != nil && (seen.Kind == state.PathDirectory || seen.Kind == state.PathEmpty)
 			return m.Type == state.MountBind && isAsked && !isDirectory
@@ -189,24 +221,41 @@ func (f filesRestore) warnOfFileBindMounts(n *cluster.Node, place *cluster.Sourc
 		if c.Service != "" {
 			where, restart = "a manager", health.RestartCommand(f.Cluster.Observed.Swarm, c.Service)
 		}
-		f.Plan.Hazards = append(f.Plan.Hazards, document.Hazard{Code: diag.FileMountedAlone, Node: place.Node, Remedy: "Restart it after the restore, on " + where,
-			Text: fmt.Sprintf("%s mounts %s alone. It keeps seeing the current file until it starts again.", cmp.Or(c.Service, c.Name), c.Mounts[at].Source)}.AsTask(document.TaskRequired, restart))
+		f.Plan.Hazards = append(f.Plan.Hazards, document.Hazard{
+			Code:   diag.FileMountedAlone,
+			Node:   place.Node,
+			Remedy: "Restart it after the restore, on " + where,
+			Text: fmt.Sprintf("%s mounts %s alone. It keeps seeing the current file until it starts again.",
+				cmp.Or(c.Service, c.Name), c.Mounts[at].Source),
+		}.AsTask(document.TaskRequired, restart))
 	}
 }
 
-// addProxyMiddlewareSteps adds steps that restore the proxy middlewares to which restored route files refer. A panel keeps the
-// middlewares of all applications in one shared file.
+// addProxyMiddlewareSteps adds steps that restore the proxy middlewares to which restored route files refer. A panel
+// keeps the middlewares of all applications in one shared file.
 func (p *Planner) addProxyMiddlewareSteps(r Restore) {
 	dir, name := path.Split(panels.MiddlewaresFile)
-	routes := lists.Filter(r.List, func(d Restored) bool { return d.Held.Inside != nil && d.Held.File && path.Dir(d.Place.Path)+"/" == dir })
-	for _, list := range words.Alike(routes, func(d Restored) string { return d.Held.Inside.Source + " " + d.Held.Earlier }) {
+	routes := lists.Filter(r.List, func(d Restored) bool {
+		return d.Held.Inside != nil && d.Held.File && path.Dir(d.Place.Path)+"/" == dir
+	})
+	byBackupSource := func(d Restored) string { return d.Held.Inside.Source + " " + d.Held.Earlier }
+	for _, list := range words.Alike(routes, byBackupSource) {
 		d := list[0]
 		from := p.Places.Holder(r.From, d.Held.Earlier)
 		top := strings.TrimSuffix(d.Place.Path, "/"+d.Held.Inside.Path)
-		id := p.Step(d.Node, document.RestoreFiles, document.Safe, restoreDataTimeout, document.DataRestore{ID: p.restoreID(from, "middlewares"), Backup: from.Backup.ID,
-			Kind: d.Held.Kind, Name: d.Held.Inside.Source, Path: top, ObjectSHA256: d.archive.SHA256,
-			Paths: []string{strings.TrimPrefix(panels.MiddlewaresFile, top+"/")}, Routes: lists.Map(list, func(d Restored) string { return d.Place.Path })},
-			"Adds the redirects and logins to %s that the restored routes need, if they are gone. Its other entries stay", name)
+		payload := document.DataRestore{
+			ID:           p.restoreID(from, "middlewares"),
+			Backup:       from.Backup.ID,
+			Kind:         d.Held.Kind,
+			Name:         d.Held.Inside.Source,
+			Path:         top,
+			ObjectSHA256: d.archive.SHA256,
+			Paths:        []string{strings.TrimPrefix(panels.MiddlewaresFile, top+"/")},
+			Routes:       lists.Map(list, func(d Restored) string { return d.Place.Path }),
+		}
+		id := p.Step(d.Node, document.RestoreFiles, document.Safe, restoreDataTimeout, payload,
+			"Adds the redirects and logins to %s that the restored routes need, if they are gone. "+
+				"Its other entries stay", name)
 		p.Plan.Steps[id-1].Repository = from.Repository
 	}
 }

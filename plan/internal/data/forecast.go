@@ -45,7 +45,9 @@ func (p *Planner) Forecast(r Restore) (awaited []string, faults []state.Fault) {
 		// A service that was crashing may have run on any node, so only services that ran give up data.
 		if result.Outcome == document.WithoutData && result.IsGivenUp() && f.Ran {
 			isHeld := func(d *state.BackupData) bool { return !d.IsLeftBehind }
-			p.Plan.GivenUp = append(p.Plan.GivenUp, lists.Filter(result.Data, func(id string) bool { return p.Cluster.History.NewestCopy(id, isHeld) == nil })...)
+			p.Plan.GivenUp = append(p.Plan.GivenUp, lists.Filter(result.Data, func(id string) bool {
+				return p.Cluster.History.NewestCopy(id, isHeld) == nil
+			})...)
 		}
 		isOfLostManager := p.Plan.Recovery.Rung == document.RungForce && slices.ContainsFunc(result.Homes, r.isLostManager)
 		switch {
@@ -72,7 +74,8 @@ func (p *Planner) Forecast(r Restore) (awaited []string, faults []state.Fault) {
 	}
 	for _, text := range slices.Sorted(maps.Keys(problems)) {
 		names := problems[text]
-		p.Hazard(diag.ServiceWontRun, 0, "", "%s %s may not run: %s", words.Plural(len(names), "Service", "Services"), words.Few(names, 8), text)
+		p.Hazard(diag.ServiceWontRun, 0, "", "%s %s may not run: %s", words.Plural(len(names), "Service", "Services"),
+			words.Few(names, 8), text)
 	}
 	p.Plan.Applications = forecast.Sorted(list)
 	return awaited, faults
@@ -101,12 +104,21 @@ func (r Restore) waitsForInactiveNode(a *state.Application, result forecast.Resu
 
 // swarmAfterRecovery returns a model of the swarm as it will be at the end of the recovery.
 func (p *Planner) swarmAfterRecovery(r Restore) *forecast.World {
-	swarm := forecast.Recovery{Services: r.To.Services, Constraints: r.To.adaptedConstraints, Steps: p.Plan.Steps, Ties: p.Plan.Recovery.Ties,
-		Formers:  lists.Map(r.To.Formers, func(f cluster.Former) state.BackupNode { return f.BackupNode }),
-		IsSpared: func(m state.DataMount) bool { return p.mountNeedsNoRestore(r, m) }}
+	swarm := forecast.Recovery{
+		Services:    r.To.Services,
+		Constraints: r.To.adaptedConstraints,
+		Steps:       p.Plan.Steps,
+		Ties:        p.Plan.Recovery.Ties,
+		Formers:     lists.Map(r.To.Formers, func(f cluster.Former) state.BackupNode { return f.BackupNode }),
+		IsSpared:    func(m state.DataMount) bool { return p.mountNeedsNoRestore(r, m) },
+	}
 	for _, n := range slices.Concat(r.To.Nodes, r.To.Inactive) {
 		if n.Declared != nil || !r.wasManager(n.ID) {
-			swarm.Nodes = append(swarm.Nodes, forecast.Node{SwarmNode: n.SwarmNode, Declared: n.Declared, HasUnknownLabels: !n.LabelsKnown})
+			swarm.Nodes = append(swarm.Nodes, forecast.Node{
+				SwarmNode:        n.SwarmNode,
+				Declared:         n.Declared,
+				HasUnknownLabels: !n.LabelsKnown,
+			})
 		} else {
 			swarm.Formers = append(swarm.Formers, state.BackupNode{NodeID: n.ID, Hostname: n.Hostname})
 		}
@@ -122,9 +134,9 @@ func (r Restore) wasManager(nodeID string) bool {
 
 func (r Restore) isLostManager(n *forecast.Node) bool { return n.IsLost() && r.wasManager(n.ID) }
 
-// constraintsAfterForcedCluster returns placement constraints for the services that could start without their data once a surviving manager
-// forces a new cluster. Each constraint names the node with the data. Restored services are left out, because the
-// restore constrains them itself.
+// constraintsAfterForcedCluster returns placement constraints for the services that could start without their data once
+// a surviving manager forces a new cluster. Each constraint names the node with the data. Restored services are left
+// out, because the restore constrains them itself.
 func constraintsAfterForcedCluster(r Restore, results []forecast.Result) (list []document.Tie) {
 	for _, o := range results {
 		isParted := o.Outcome == document.WithoutData && o.Service.Mode == state.ModeReplicated && !o.Service.NoPlacement
@@ -143,7 +155,8 @@ func constraintsAfterForcedCluster(r Restore, results []forecast.Result) (list [
 func lostManagerRemedy(world *forecast.World, r forecast.Result) string {
 	switch home := r.Homes[0]; {
 	case world.Successor(home) == nil:
-		return fmt.Sprintf("If %s is gone for good, remove its block, write replaces = [%[1]q] into that of its successor, and then: requeen apply", home.Name)
+		return fmt.Sprintf("If %s is gone for good, remove its block, "+
+			"write replaces = [%[1]q] into that of its successor, and then: requeen apply", home.Name)
 	case r.Backup != "":
 		return fmt.Sprintf("To restore the data: requeen plan -restore=%s%s", r.Backup, selection.Flags("only", r.Copies))
 	}
@@ -173,7 +186,9 @@ func (p *Planner) serviceForecast(r Restore, a *state.Application, result foreca
 		f.Problems = append(f.Problems, "it "+words.Clause(result.Text))
 	}
 	for _, m := range a.Mounts {
-		isRestored := slices.ContainsFunc(r.List, func(d Restored) bool { return d.Place.Path != "" && state.Within(m.Source, d.Place.Path) })
+		isRestored := slices.ContainsFunc(r.List, func(d Restored) bool {
+			return d.Place.Path != "" && state.Within(m.Source, d.Place.Path)
+		})
 		isNeeded := m.Type == state.MountBind && m.ReadOnly && applications.IsData(m.Source, "")
 		if isNeeded && areAllFreshHosts(takers) && !isRestored && !p.mountNeedsNoRestore(r, m) {
 			f.Problems = append(f.Problems, m.Source+" is not restored, and has to be there on its host")
@@ -188,14 +203,18 @@ func (p *Planner) serviceForecast(r Restore, a *state.Application, result foreca
 	return f
 }
 
-// mountNeedsNoRestore reports whether mount m needs no restore: a new host already has its source, the recovery recreates it
-// empty, or it was deliberately left out of the backup.
+// mountNeedsNoRestore reports whether mount m needs no restore: a new host already has its source, the recovery
+// recreates it empty, or it was deliberately left out of the backup.
 func (p *Planner) mountNeedsNoRestore(r Restore, m state.DataMount) bool {
-	isRestored := slices.ContainsFunc(r.List, func(d Restored) bool { return Uses(&state.Application{Mounts: []state.DataMount{m}}, &d.Place) })
+	isRestored := slices.ContainsFunc(r.List, func(d Restored) bool {
+		return Uses(&state.Application{Mounts: []state.DataMount{m}}, &d.Place)
+	})
 	if r.From == nil || isRestored {
 		return false
 	}
-	isThere := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.Fresh() && hasMountSource(n.Host.Storage, m) })
+	isThere := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
+		return n.Fresh() && hasMountSource(n.Host.Storage, m)
+	})
 	isDismissed := m.Directory() == "" && p.wasVolumeExcluded(r.From.Backup, m.Source)
 	if p.isRecreatedEmpty(r, m.Directory()) {
 		return true
@@ -203,8 +222,8 @@ func (p *Planner) mountNeedsNoRestore(r Restore, m state.DataMount) bool {
 	return p.Plan.Recovery.Rung == document.RungRestore && (isThere || isDismissed)
 }
 
-// wasRunningAtBackup reports whether service a was running at the time of the backup, or was only waiting for something that the
-// restore provides.
+// wasRunningAtBackup reports whether service a was running at the time of the backup, or was only waiting for something
+// that the restore provides.
 func (r Restore) wasRunningAtBackup(a *state.Application) bool {
 	if a.Finished {
 		return false
@@ -212,31 +231,37 @@ func (r Restore) wasRunningAtBackup(a *state.Application) bool {
 	return a.Ran() || a.StoppedServer || hasDataHomeConstraint(a) || r.wasWaitingForUnavailableNode(a)
 }
 
-// hasDataHomeConstraint reports whether service a carries requeen's temporary constraint to the node with its data. Such a service
-// is meant to run, even if the backup caught it without a task, as happens right after a quiesce.
+// hasDataHomeConstraint reports whether service a carries requeen's temporary constraint to the node with its data.
+// Such a service is meant to run, even if the backup caught it without a task, as happens right after a quiesce.
 func hasDataHomeConstraint(a *state.Application) bool {
 	return !a.IsJob() && state.HomeIn(a.Constraints) != ""
 }
 
 // areAllFreshHosts reports whether nodes is not empty, and all its nodes are declared hosts without any swarm state.
 func areAllFreshHosts(nodes []TargetNode) bool {
-	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n TargetNode) bool { return n.Declared == nil || !n.Declared.Fresh() })
+	return len(nodes) > 0 &&
+		!slices.ContainsFunc(nodes, func(n TargetNode) bool { return n.Declared == nil || !n.Declared.Fresh() })
 }
 
-// wasVolumeExcluded reports whether backup b covers all applications but does not list the volume, which means that somebody
-// excluded it.
+// wasVolumeExcluded reports whether backup b covers all applications but does not list the volume, which means that
+// somebody excluded it.
 func (p *Planner) wasVolumeExcluded(b *state.Backup, volume string) bool {
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Found }) &&
-		!slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return state.SourceMatches(volume, state.SourceSubject(d.Name)) })
+		!slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
+			return state.SourceMatches(volume, state.SourceSubject(d.Name))
+		})
 }
 
-// hasMountSource reports whether a host was observed to have the volume or path that mount m refers to. storage may be nil.
+// hasMountSource reports whether a host was observed to have the volume or path that mount m refers to. storage may be
+// nil.
 func hasMountSource(storage *state.Storage, m state.DataMount) bool {
 	if storage == nil {
 		return false
 	}
 	if m.Type == state.MountVolume {
-		return slices.ContainsFunc(storage.Volumes, func(v state.LocalVolume) bool { return state.SourceMatches(m.Source, v.Name) })
+		return slices.ContainsFunc(storage.Volumes, func(v state.LocalVolume) bool {
+			return state.SourceMatches(m.Source, v.Name)
+		})
 	}
 	at := storage.Path(m.Source)
 	return at != nil && at.Kind != state.PathMissing
@@ -249,7 +274,10 @@ func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Applicatio
 	if at := slices.IndexFunc(r.Images, func(l ImageLoad) bool { return isItsImage(l.Held) }); at >= 0 {
 		f.Image = document.ImageFromBackup
 		fits := func(n TargetNode) bool {
-			return n.Declared == nil || slices.ContainsFunc(r.Images, func(l ImageLoad) bool { return isItsImage(l.Held) && matchesNodePlatform(l.Held.Image, n.Declared) })
+			return n.Declared == nil ||
+				slices.ContainsFunc(r.Images, func(l ImageLoad) bool {
+					return isItsImage(l.Held) && matchesNodePlatform(l.Held.Image, n.Declared)
+				})
 		}
 		if len(takers) > 0 && !slices.ContainsFunc(takers, fits) {
 			f.Problems = append(f.Problems, "its image is for "+r.Images[at].Held.Image.Platform)
@@ -258,7 +286,8 @@ func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Applicatio
 	}
 	image := p.Plan.ImageOf(a.Name)
 	hasServiceImage := func(n TargetNode) bool {
-		return n.Declared != nil && hasImage(n.Declared, &state.BackupImage{Reference: cmp.Or(image.Pin, a.Image)}, nil, false)
+		return n.Declared != nil &&
+			hasImage(n.Declared, &state.BackupImage{Reference: cmp.Or(image.Pin, a.Image)}, nil, false)
 	}
 	if slices.ContainsFunc(takers, hasServiceImage) {
 		f.Image = document.ImageOnNodes
@@ -276,6 +305,7 @@ func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Applicatio
 	case wasLocal:
 		f.Problems = append(f.Problems, "its image "+tag+" is not restored, and no registry is known to have it")
 	default:
-		f.Problems = append(f.Problems, "its image is not in the backup, and no registry has confirmed that it has the image")
+		f.Problems = append(f.Problems,
+			"its image is not in the backup, and no registry has confirmed that it has the image")
 	}
 }

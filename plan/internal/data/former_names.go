@@ -15,7 +15,9 @@ func (p *Places) formerNodes(b *state.Backup) []cluster.Former {
 	list, earlier := p.Cluster.Membership.FormerNodes(b, b.Opening.Content()), p.Cluster.Membership.FormerNames()
 	all := slices.Concat(list, earlier)
 	for _, f := range earlier {
-		isListed := slices.ContainsFunc(list, func(o cluster.Former) bool { return o.NodeID == f.NodeID && o.Hostname == f.Hostname })
+		isListed := slices.ContainsFunc(list, func(o cluster.Former) bool {
+			return o.NodeID == f.NodeID && o.Hostname == f.Hostname
+		})
 		if !isListed && p.isNamedInConstraints(f) {
 			list = append(list, f)
 		}
@@ -30,7 +32,12 @@ func (p *Places) formerNodes(b *state.Backup) []cluster.Former {
 
 // isNamedInConstraints reports whether any service's placement constraints refer to the former node ID or hostname f.
 func (p *Places) isNamedInConstraints(f cluster.Former) bool {
-	renamed := []state.Succession{{FormerID: f.NodeID, ID: NewID(f.Successor), FormerHostname: f.Hostname, Hostname: f.Successor.Host.Hostname}}
+	renamed := []state.Succession{{
+		FormerID:       f.NodeID,
+		ID:             NewID(f.Successor),
+		FormerHostname: f.Hostname,
+		Hostname:       f.Successor.Host.Hostname,
+	}}
 	return slices.ContainsFunc(p.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
 		return !slices.Equal(placement.WithSuccessors(a.Constraints, renamed), a.Constraints)
 	})

@@ -25,8 +25,8 @@ func DatabaseNames(list []state.Database) string {
 	return words.Few(names, 8)
 }
 
-// warnOfDatabaseOmissions adds a hazard for each database in held whose copy omits something, such as replication slots. The
-// hazards belong to no step, because on a destructive step each would need a separate approval.
+// warnOfDatabaseOmissions adds a hazard for each database in held whose copy omits something, such as replication
+// slots. The hazards belong to no step, because on a destructive step each would need a separate approval.
 func (p *Planner) warnOfDatabaseOmissions(r Restore, held state.BackupData) {
 	store := p.storeWithRebuiltStandbys(r, held)
 	fillsStandbys := len(store) > 0 && !slices.ContainsFunc(store, func(member *state.BackupData) bool {
@@ -34,8 +34,11 @@ func (p *Planner) warnOfDatabaseOmissions(r Restore, held state.BackupData) {
 	})
 	for _, db := range held.Databases {
 		if db.Lacks == database.Slots && fillsStandbys {
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: "If other consumers had slots, set them up anew.",
-				Text: db.Words() + " gets back only the replication slots of its standbys."}.AsTask(document.TaskOptional))
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+				Code:   diag.DatabaseLacks,
+				Remedy: "If other consumers had slots, set them up anew.",
+				Text:   db.Words() + " gets back only the replication slots of its standbys.",
+			}.AsTask(document.TaskOptional))
 		} else if db.Lacks != "" {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: omissionRemedy(db),
 				Text: words.Sentence(db.Words() + " comes back without " + db.Lacks)}.AsTask(document.TaskRequired))
@@ -51,8 +54,8 @@ var omissionRemedies = map[string]string{
 	"wal":  "The WAL is restored into the data directory. To move it, stop the server and recreate the link.",
 }
 
-// omissionRemedy returns the advice for what the copy of database db omits. It matches the omissions by their text, because
-// a manifest stores nothing else about them.
+// omissionRemedy returns the advice for what the copy of database db omits. It matches the omissions by their text,
+// because a manifest stores nothing else about them.
 func omissionRemedy(db state.Database) string {
 	var remedies []string
 	for _, o := range database.Named(db.Kind).Omissions {
@@ -63,8 +66,8 @@ func omissionRemedy(db state.Database) string {
 	return cmp.Or(strings.Join(remedies, " "), diag.Remedy(diag.DatabaseLacks))
 }
 
-// storeWithRebuiltStandbys returns the replicated database to which held belongs, if a restore rebuilds that database's standbys
-// from their primary. Otherwise it returns nil.
+// storeWithRebuiltStandbys returns the replicated database to which held belongs, if a restore rebuilds that database's
+// standbys from their primary. Otherwise it returns nil.
 func (p *Planner) storeWithRebuiltStandbys(r Restore, held state.BackupData) state.ReplicatedStore {
 	if !slices.ContainsFunc(held.Databases, func(db state.Database) bool { return database.IsRefilled(db.Kind) }) {
 		return nil
@@ -73,17 +76,18 @@ func (p *Planner) storeWithRebuiltStandbys(r Restore, held state.BackupData) sta
 	return lists.Find(stores, func(s state.ReplicatedStore) bool { return database.IsRefilled(s.Kind()) })
 }
 
-// describeStandbyRebuild returns the sentence that the wait step adds about rebuilding PostgreSQL standbys, or "" if no restored
-// server has a standby.
+// describeStandbyRebuild returns the sentence that the wait step adds about rebuilding PostgreSQL standbys, or "" if no
+// restored server has a standby.
 func (p *Planner) describeStandbyRebuild(r Restore) string {
 	if !slices.ContainsFunc(r.List, func(d Restored) bool { return p.storeWithRebuiltStandbys(r, d.Held) != nil }) {
 		return ""
 	}
-	return " Then fills each restored PostgreSQL standby from its primary, makes its slot, and checks that all standbys follow."
+	return " Then fills each restored PostgreSQL standby from its primary, makes its slot, " +
+		"and checks that all standbys follow."
 }
 
-// warnOfChangedDatabaseImage adds a hazard if the database files in held will run under another image than the one that wrote
-// them.
+// warnOfChangedDatabaseImage adds a hazard if the database files in held will run under another image than the one that
+// wrote them.
 func (p *Planner) warnOfChangedDatabaseImage(r Restore, holder *state.Backup, held state.BackupData) {
 	if r.Purpose == Rollback || held.Application == "" {
 		return
@@ -98,8 +102,11 @@ func (p *Planner) warnOfChangedDatabaseImage(r Restore, holder *state.Backup, he
 		return r.From.Backup.ImageOf(name)
 	})
 	if was != "" {
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ServiceWontRun, Remedy: "If it does not start, restore the files with their image",
-			Text: fmt.Sprintf("The database in %s was written by %s, and gets %s. Another major version can't start on its files.", held.ID(), was, now),
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+			Code:   diag.ServiceWontRun,
+			Remedy: "If it does not start, restore the files with their image",
+			Text: fmt.Sprintf("The database in %s was written by %s, and gets %s. "+
+				"Another major version can't start on its files.", held.ID(), was, now),
 		}.AsTask(document.TaskRequired, restoreCommand(holder, "application."+held.Application)))
 	}
 }
@@ -111,7 +118,8 @@ func (p *Planner) LostDatabasesHazard(b *state.Backup, isRestored func(name stri
 		if !isRestored(db.Name) {
 			return true
 		}
-		return state.NamedBy(p.In.Exclude, "service."+db.Name) || state.NamedBy(p.In.Exclude, state.ContainerPart+"."+db.Name)
+		return state.NamedBy(p.In.Exclude, "service."+db.Name) ||
+			state.NamedBy(p.In.Exclude, state.ContainerPart+"."+db.Name)
 	})
 	if len(lost) > 0 {
 		kind := document.TaskMissing
@@ -119,15 +127,22 @@ func (p *Planner) LostDatabasesHazard(b *state.Backup, isRestored func(name stri
 		if p.Plan.Recovery != nil && p.Plan.Recovery.Rung != document.RungRestore {
 			kind = document.TaskRequired
 		}
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DatabaseHomeless,
-			Text:   fmt.Sprintf("Backup %s has no data of %s, whose files were in no volume. A new container starts empty.", b.ID, DatabaseNames(lost)),
-			Remedy: "If an old container still exists, copy the files out of it first. Afterwards mount a named volume at the data directory.",
-			Task:   document.Task{Kind: kind, Instruction: "Mount a named volume at the data directory, and fill the database again."}})
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+			Code: diag.DatabaseHomeless,
+			Text: fmt.Sprintf("Backup %s has no data of %s, whose files were in no volume. "+
+				"A new container starts empty.", b.ID, DatabaseNames(lost)),
+			Remedy: "If an old container still exists, copy the files out of it first. " +
+				"Afterwards mount a named volume at the data directory.",
+			Task: document.Task{
+				Kind:        kind,
+				Instruction: "Mount a named volume at the data directory, and fill the database again.",
+			},
+		})
 	}
 }
 
-// warnOfFlawedCopy adds hazards to a step if the restored copy held is damaged, inconsistent or suspect. They name a backup
-// with a better copy, if there is one.
+// warnOfFlawedCopy adds hazards to a step if the restored copy held is damaged, inconsistent or suspect. They name a
+// backup with a better copy, if there is one.
 func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 	holder := p.Places.Holder(r.From, held.Earlier)
 	p.warnOfChangedDatabaseImage(r, holder.Backup, held)
@@ -151,10 +166,13 @@ func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 	offer := ""
 	subject := fmt.Sprintf("The copy of %s in backup %s", id, holder.Backup.ID)
 	if better != nil {
-		offer = fmt.Sprintf(". Backup %s (%s old) has a better copy: requeen plan -restore=%[1]s -only=%[3]s", better.Backup.ID, words.Span(p.In.Now.Sub(better.Backup.TakenAt)), held.ID())
+		offer = fmt.Sprintf(". Backup %s (%s old) has a better copy: requeen plan -restore=%[1]s -only=%[3]s",
+			better.Backup.ID, words.Span(p.In.Now.Sub(better.Backup.TakenAt)), held.ID())
 	}
 	if isDamaged {
-		p.Hazard(diag.SourcesDamaged, step, "", "%s is damaged in repository %q. Files that no other repository has will be missing%s", subject, holder.Repository, offer)
+		p.Hazard(diag.SourcesDamaged, step, "",
+			"%s is damaged in repository %q. Files that no other repository has will be missing%s", subject,
+			holder.Repository, offer)
 	}
 	if grade == state.GradeBusy {
 		p.Hazard(diag.DataWhileWritten, step, "", "%s may be damaged: %s%s", subject, held.Doubt(), offer)
@@ -162,13 +180,19 @@ func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 	if grade.IsGood() {
 		return
 	}
-	h := document.Hazard{Code: diag.DataWhileWritten, Step: step, Text: subject + " may be damaged: " + held.Doubt() + ".", Remedy: "Check the application's data. No backup has a better copy"}
+	h := document.Hazard{
+		Code:   diag.DataWhileWritten,
+		Step:   step,
+		Text:   subject + " may be damaged: " + held.Doubt() + ".",
+		Remedy: "Check the application's data. No backup has a better copy",
+	}
 	if held.IsSuspect() {
 		h.Code, h.Text = diag.DataShrunk, subject+" is suspect: "+held.Doubt()+"."+p.describeLostTables(holder, id)
 	}
 	var commands []string
 	if better != nil {
-		h.Remedy, commands = "If data are missing, restore the good copy", []string{restoreCommand(better.Backup, held.ID())}
+		h.Remedy, commands = "If data are missing, restore the good copy",
+			[]string{restoreCommand(better.Backup, held.ID())}
 		if gap := holder.Backup.TakenAt.Sub(better.Backup.TakenAt); gap > 0 {
 			h.Remedy = "If data are missing, restore the older copy, which lacks " + words.Span(gap) + " of later work"
 		}
@@ -185,8 +209,8 @@ func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 	p.Plan.Hazards = append(p.Plan.Hazards, h.AsTask(kind, commands...))
 }
 
-// manifestSourceID returns the ID under which manifests list held. It differs from held.ID() if only a folder of the source is
-// restored, or if the source is restored under another name.
+// manifestSourceID returns the ID under which manifests list held. It differs from held.ID() if only a folder of the
+// source is restored, or if the source is restored under another name.
 func manifestSourceID(held state.BackupData) string {
 	if held.Inside != nil {
 		return held.Inside.OuterID()

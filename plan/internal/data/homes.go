@@ -24,12 +24,14 @@ func (p *Planner) HomeVolumes(r Restore, held state.BackupData, place *cluster.S
 	if !p.Restores(r, held) && p.Plan.Move == nil {
 		nodes = p.Cluster.Homes.LiveNodeNames(r.From.Backup, held, place)
 	}
-	return lists.Map(nodes, func(node string) document.VolumeAt { return document.VolumeAt{Volume: place.Volume, Node: node} })
+	return lists.Map(nodes, func(node string) document.VolumeAt {
+		return document.VolumeAt{Volume: place.Volume, Node: node}
+	})
 }
 
-// constraintsForSurvivingData returns placement constraints for the services whose data is still on its host, and which the restored
-// swarm could start on another node. Services that wait for the restore are left out, because the step that starts them
-// adds their constraint.
+// constraintsForSurvivingData returns placement constraints for the services whose data is still on its host, and which
+// the restored swarm could start on another node. Services that wait for the restore are left out, because the step
+// that starts them adds their constraint.
 func (p *Planner) constraintsForSurvivingData(r Restore, results []forecast.Result) (list []document.Tie) {
 	for _, result := range results {
 		a := result.Service

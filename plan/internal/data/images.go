@@ -16,7 +16,8 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// imageLoadTimeout is how long loading an image may go without progress. Docker reports nothing while it unpacks an image.
+// imageLoadTimeout is how long loading an image may go without progress. Docker reports nothing while it unpacks an
+// image.
 const imageLoadTimeout = time.Hour
 
 // ImageLoad is an image from a backup, together with the nodes that load it.
@@ -49,7 +50,9 @@ func (p *Images) ImageLoads(b *state.Backup, to *Target, wanted func(id string) 
 			takers = reachableNodes(to.Nodes)
 		}
 		if len(takers) == 0 { // The image's services fit no node, but later backups need the image.
-			takers = lists.Filter(eligibleNodesForImage(to, nil), func(n *cluster.Node) bool { return n == p.Cluster.Membership.Successor(d.Node, d.NodeID) })
+			takers = lists.Filter(eligibleNodesForImage(to, nil), func(n *cluster.Node) bool {
+				return n == p.Cluster.Membership.Successor(d.Node, d.NodeID)
+			})
 		}
 		if len(users) == 0 && len(all)+len(forContainers) > 0 {
 			takers = nil
@@ -104,11 +107,12 @@ func UsersOfImage(to *Target, reference string) (list []*state.Application) {
 	return list
 }
 
-// eligibleNodesForImage returns the reachable nodes on which any of users may start, now or once the node is active. If users is
-// empty, it returns all reachable nodes.
+// eligibleNodesForImage returns the reachable nodes on which any of users may start, now or once the node is active. If
+// users is empty, it returns all reachable nodes.
 func eligibleNodesForImage(to *Target, users []*state.Application) []*cluster.Node {
 	return reachableNodes(lists.Filter(slices.Concat(to.Nodes, to.Inactive), func(n TargetNode) bool {
-		return len(users) == 0 || slices.ContainsFunc(users, func(a *state.Application) bool { return len(to.unsatisfiedConstraints(a, n)) == 0 })
+		return len(users) == 0 ||
+			slices.ContainsFunc(users, func(a *state.Application) bool { return len(to.unsatisfiedConstraints(a, n)) == 0 })
 	}))
 }
 
@@ -144,14 +148,18 @@ func hasImage(n *cluster.Node, image *state.BackupImage, users []*state.Applicat
 // satisfies fit.
 func (p *Images) allTasksRunOn(a *state.Application, fit func(*cluster.Node) bool) bool {
 	return a.Ran() && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
-		return !slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.Host.IsNode(t.NodeID) && fit(n) })
+		return !slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
+			return n.Host.IsNode(t.NodeID) && fit(n)
+		})
 	})
 }
 
-// imageVariantForNode chooses the image that node n gets among the images in held with the given reference. It prefers the image
-// that the node had, then one for the node's architecture, then the first.
+// imageVariantForNode chooses the image that node n gets among the images in held with the given reference. It prefers
+// the image that the node had, then one for the node's architecture, then the first.
 func (p *Images) imageVariantForNode(n *cluster.Node, held []state.BackupData, reference string) state.BackupData {
-	variants := slices.DeleteFunc(slices.Clone(held), func(d state.BackupData) bool { return d.Image.Reference != reference })
+	variants := slices.DeleteFunc(slices.Clone(held), func(d state.BackupData) bool {
+		return d.Image.Reference != reference
+	})
 	for _, is := range []func(state.BackupData) bool{
 		func(d state.BackupData) bool {
 			return matchesNodePlatform(d.Image, n) && p.Cluster.Membership.Successor(d.Node, d.NodeID) == n
@@ -165,8 +173,8 @@ func (p *Images) imageVariantForNode(n *cluster.Node, held []state.BackupData, r
 	return variants[0]
 }
 
-// matchesNodePlatform reports whether image was built for the platform of node n. It also returns true if either platform is
-// unknown.
+// matchesNodePlatform reports whether image was built for the platform of node n. It also returns true if either
+// platform is unknown.
 func matchesNodePlatform(image *state.BackupImage, n *cluster.Node) bool {
 	return image.Platform == "" || n.Host.System == "" || strings.HasPrefix(image.Platform+"/", n.Host.System+"/")
 }
@@ -176,7 +184,16 @@ func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 	b, image := r.From.Backup, load.Held.Image
 	r.Replace = r.Replace && !load.Fills
 	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.Name == load.Held.Object })
-	work := document.DataRestore{ID: r.ID, Backup: backupStoring(b, load.Held).ID, Kind: state.DataImage, Name: load.Held.Name, Bytes: load.Held.Bytes, Replace: r.Replace, Gone: true, Tag: load.Tag}
+	work := document.DataRestore{
+		ID:      r.ID,
+		Backup:  backupStoring(b, load.Held).ID,
+		Kind:    state.DataImage,
+		Name:    load.Held.Name,
+		Bytes:   load.Held.Bytes,
+		Replace: r.Replace,
+		Gone:    true,
+		Tag:     load.Tag,
+	}
 	if at >= 0 {
 		work.ObjectSHA256 = b.Stored[at].SHA256
 	}
@@ -199,16 +216,23 @@ func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 			foreign = append(foreign, fmt.Sprintf("%s is %s", n.Declared.Name, n.Host.System))
 		}
 	}
-	id := p.Step(load.Nodes[0], document.LoadImage, document.Safe, imageLoadTimeout, work, "Loads the image %s (%s) from backup %s on %s%s",
+	id := p.Step(load.Nodes[0], document.LoadImage, document.Safe, imageLoadTimeout, work,
+		"Loads the image %s (%s) from backup %s on %s%s",
 		state.SourceSubject(load.Held.Name), words.DecimalSize(load.Held.Bytes), work.Backup, words.Some(names), moved)
-	p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].With = p.Places.Holder(r.From, load.Held.Earlier).Repository, slices.Clip(names[1:])
-	p.Plan.Steps[id-1].Origin = &document.Origin{Application: load.Held.Application, TakenAt: backupStoring(b, load.Held).FirstRead()}
+	p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].With = p.Places.Holder(r.From, load.Held.Earlier).Repository,
+		slices.Clip(names[1:])
+	p.Plan.Steps[id-1].Origin = &document.Origin{
+		Application: load.Held.Application,
+		TakenAt:     backupStoring(b, load.Held).FirstRead(),
+	}
 	if r.Purpose == Rollback && load.MovesTag() {
 		p.Plan.Steps[id-1].Risk = document.Destructive
-		p.Hazard(diag.ImageReplaced, id, "", "The tag %s goes back to the image of %s ago", image.Reference, words.Span(p.In.Now.Sub(b.FirstRead())))
+		p.Hazard(diag.ImageReplaced, id, "", "The tag %s goes back to the image of %s ago", image.Reference,
+			words.Span(p.In.Now.Sub(b.FirstRead())))
 	}
 	if len(foreign) > 0 {
-		p.Hazard(diag.OtherArchitecture, 0, "", "The image %s is for %s, but %s", state.SourceSubject(load.Held.Name), image.Platform, words.Some(foreign))
+		p.Hazard(diag.OtherArchitecture, 0, "", "The image %s is for %s, but %s", state.SourceSubject(load.Held.Name),
+			image.Platform, words.Some(foreign))
 	}
 }
 
@@ -224,10 +248,12 @@ func ImagePart(reference string) string {
 type imageChoice struct {
 	*Images
 	document.ServiceImage
-	nodes                      []*cluster.Node    // nodes are the nodes on which the service is expected to run.
-	taskImages                 []state.TaskImage  // ran lists the images that the service's tasks ran at the time of the backup.
-	storedInBackup             []state.BackupData // stored lists the images in ran that the backup stores.
-	backupHasOtherImageWithTag bool               // backupHasOtherImageWithTag is set if a node would get a different image with the same tag from the backup.
+	nodes []*cluster.Node // nodes are the nodes on which the service is expected to run.
+	// taskImages lists the images that the service's tasks ran at the time of the backup.
+	taskImages     []state.TaskImage
+	storedInBackup []state.BackupData // storedInBackup lists the images in ran that the backup stores.
+	// backupHasOtherImageWithTag is set if a node would get a different image with the same tag from the backup.
+	backupHasOtherImageWithTag bool
 }
 
 // ChooseImages decides how the named services get the images that they ran, and records that in the plan. It must be
@@ -239,8 +265,16 @@ func (p *Images) ChooseImages(from *lineage.Candidate, to *Target, services, req
 		if !slices.Contains(services, a.Name) || a.Image == "" || p.Plan.ImageOf(a.Name).Service != "" {
 			continue
 		}
-		c := imageChoice{Images: p, nodes: p.expectedNodes(a, to),
-			ServiceImage: document.ServiceImage{Service: a.Name, Reference: a.Image, Repository: from.Repository, Backup: from.Backup.ID}}
+		c := imageChoice{
+			Images: p,
+			nodes:  p.expectedNodes(a, to),
+			ServiceImage: document.ServiceImage{
+				Service:    a.Name,
+				Reference:  a.Image,
+				Repository: from.Repository,
+				Backup:     from.Backup.ID,
+			},
+		}
 		if len(c.nodes) == 0 {
 			continue
 		}
@@ -267,7 +301,8 @@ func (p *Images) expectedNodes(a *state.Application, to *Target) []*cluster.Node
 	if len(takers) == 0 {
 		takers = reachableNodes(to.eligibleInactiveNodes(a))
 	}
-	if current := lists.Filter(takers, func(n *cluster.Node) bool { return len(runningImages(n, a.Name)) > 0 }); len(current) > 0 {
+	runsService := func(n *cluster.Node) bool { return len(runningImages(n, a.Name)) > 0 }
+	if current := lists.Filter(takers, runsService); len(current) > 0 {
 		return current
 	}
 	return takers
@@ -283,10 +318,13 @@ func runningImages(n *cluster.Node, service string) []string {
 
 // readFromBackup sets the fields of c that come from backup b: which images the service ran, and which of them b stores.
 func (c *imageChoice) readFromBackup(b *state.Backup) {
-	c.taskImages = lists.Filter(b.TaskImages, func(t state.TaskImage) bool { return t.Service == c.Service && t.Reference == c.Reference })
+	c.taskImages = lists.Filter(b.TaskImages, func(t state.TaskImage) bool {
+		return t.Service == c.Service && t.Reference == c.Reference
+	})
 	all := c.storedImages(b, func(id string) bool { return !state.NamedBy(c.In.Exclude, id) })
 	for _, d := range all {
-		didRun := len(c.taskImages) == 0 || slices.ContainsFunc(c.taskImages, func(t state.TaskImage) bool { return t.ID == d.Image.ID })
+		didRun := len(c.taskImages) == 0 ||
+			slices.ContainsFunc(c.taskImages, func(t state.TaskImage) bool { return t.ID == d.Image.ID })
 		if d.Image.Reference == c.Reference && didRun {
 			c.storedInBackup, c.IDs = append(c.storedInBackup, d), lists.AppendNew(c.IDs, d.Image.ID)
 		}
@@ -299,8 +337,8 @@ func (c *imageChoice) readFromBackup(b *state.Backup) {
 	})
 }
 
-// lookUpInRegistry returns the registry's observed answer for an image reference. It also adds the reference to c.Questions, so that
-// the next observation looks it up.
+// lookUpInRegistry returns the registry's observed answer for an image reference. It also adds the reference to
+// c.Questions, so that the next observation looks it up.
 func (c *imageChoice) lookUpInRegistry(reference string) state.RegistryAnswer {
 	if state.IsLocalImage(reference) {
 		return state.RegistryAnswer{Has: state.Absent}
@@ -312,8 +350,8 @@ func (c *imageChoice) lookUpInRegistry(reference string) state.RegistryAnswer {
 // isDifferentImage reports whether an image ID or digest differs from all that the service ran.
 func (c *imageChoice) isDifferentImage(id string) bool { return !slices.Contains(c.IDs, id) }
 
-// planImageFromBackup handles a service whose image is stored in the backup. It pins the service to a local tag if the original
-// tag could resolve to a different image.
+// planImageFromBackup handles a service whose image is stored in the backup. It pins the service to a local tag if the
+// original tag could resolve to a different image.
 func (c *imageChoice) planImageFromBackup() {
 	if state.IsPinned(c.Reference) {
 		c.IDs = nil
@@ -325,7 +363,9 @@ func (c *imageChoice) planImageFromBackup() {
 	// A running service may have newer registry credentials than the backup, and so resolve a tag that the plan could
 	// not.
 	mayHaveMoved := tag.Has == state.Unknown && c.RollsBack() && len(c.taskImages) > 0
-	isTagTaken := slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) && !hasImage(n, image, nil, true) })
+	isTagTaken := slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool {
+		return hasImage(n, image, nil, false) && !hasImage(n, image, nil, true)
+	})
 	movesTag := c.Plan.Move != nil || c.In.Restore != "" && c.WantsPart(c.storedInBackup[0].ID())
 	switch {
 	case tag.Has == state.Present && c.isDifferentImage(tag.Digest),
@@ -337,8 +377,8 @@ func (c *imageChoice) planImageFromBackup() {
 	}
 }
 
-// planImageFromRegistry handles a service whose image is not stored in the backup. It pins the service to the image's digest if
-// necessary, and records whether the image must be pulled or is available nowhere.
+// planImageFromRegistry handles a service whose image is not stored in the backup. It pins the service to the image's
+// digest if necessary, and records whether the image must be pulled or is available nowhere.
 func (c *imageChoice) planImageFromRegistry() {
 	wanted, isConfirmed := c.Reference, false
 	if len(c.taskImages) > 0 {
@@ -371,29 +411,36 @@ func (c *imageChoice) planImageFromRegistry() {
 	}
 }
 
-// countNodesWithImage counts the expected nodes on which reference resolves to the image with the given ID, or to any image if id
-// is "".
+// countNodesWithImage counts the expected nodes on which reference resolves to the image with the given ID, or to any
+// image if id is "".
 func (c *imageChoice) countNodesWithImage(reference, id string) int {
 	return lists.Count(c.nodes, func(n *cluster.Node) bool {
 		return hasImage(n, &state.BackupImage{Reference: reference, ID: id}, nil, id != "")
 	})
 }
 
-// loadsForPinnedServices returns the image loads that create the local tags to which services are pinned. They replace no existing
-// image.
+// loadsForPinnedServices returns the image loads that create the local tags to which services are pinned. They replace
+// no existing image.
 func (p *Images) loadsForPinnedServices(to *Target, held []state.BackupData) (list []ImageLoad) {
 	pinned := lists.Filter(p.Plan.Images, func(image document.ServiceImage) bool {
 		return state.IsLocalImage(image.Pin) && state.FindApplication(to.Services, image.Service) != nil
 	})
 	for _, group := range words.Alike(pinned, func(image document.ServiceImage) string { return image.Pin }) {
 		image, names := group[0], lists.Map(group, func(image document.ServiceImage) string { return image.Service })
-		takers := eligibleNodesForImage(to, lists.Map(names, func(name string) *state.Application { return state.FindApplication(to.Services, name) }))
-		takers = lists.Filter(takers, func(n *cluster.Node) bool { return !hasImage(n, &state.BackupImage{Reference: image.Pin}, nil, false) })
+		takers := eligibleNodesForImage(to, lists.Map(names, func(name string) *state.Application {
+			return state.FindApplication(to.Services, name)
+		}))
+		takers = lists.Filter(takers, func(n *cluster.Node) bool {
+			return !hasImage(n, &state.BackupImage{Reference: image.Pin}, nil, false)
+		})
 		variants := lists.Filter(held, func(d state.BackupData) bool {
 			return d.Image.Reference == image.Reference && slices.Contains(image.IDs, d.Image.ID)
 		})
 		for _, d := range variants {
-			if nodes := lists.Filter(takers, func(n *cluster.Node) bool { return p.imageVariantForNode(n, variants, image.Reference).Name == d.Name }); len(nodes) > 0 {
+			getsVariant := func(n *cluster.Node) bool {
+				return p.imageVariantForNode(n, variants, image.Reference).Name == d.Name
+			}
+			if nodes := lists.Filter(takers, getsVariant); len(nodes) > 0 {
 				list = append(list, ImageLoad{Held: d, Nodes: nodes, Waiting: names, Fills: true, Tag: image.Pin})
 			}
 		}
@@ -402,9 +449,12 @@ func (p *Images) loadsForPinnedServices(to *Target, held []state.BackupData) (li
 }
 
 func pinnedImageHazard(image document.ServiceImage) document.Hazard {
-	return document.Hazard{Code: diag.ServiceAdapted,
-		Text:   fmt.Sprintf("Service %s gets the image %s, because its tag may lead to another image than the one that it ran.", image.Service, image.Pin),
-		Remedy: "The next deployment gives it whatever " + image.Reference + " is then."}
+	return document.Hazard{
+		Code: diag.ServiceAdapted,
+		Text: fmt.Sprintf("Service %s gets the image %s, because its tag may lead to another image than the "+
+			"one that it ran.", image.Service, image.Pin),
+		Remedy: "The next deployment gives it whatever " + image.Reference + " is then.",
+	}
 }
 
 func describeUnavailableImage(image document.ServiceImage) string {
@@ -431,7 +481,8 @@ func (p *Images) GoneImages(goal cluster.Goal) *cluster.Unmet {
 	}
 	remedy := diag.Remedy(diag.ImageGone)
 	if p.Plan.Move == nil {
-		remedy = "Push the image to its registry again, or name another backup. To keep the current image, also on restored data, add" + selection.Flags("exclude", parts)
+		remedy = "Push the image to its registry again, or name another backup. " +
+			"To keep the current image, also on restored data, add" + selection.Flags("exclude", parts)
 	}
 	return &cluster.Unmet{Code: diag.ImageGone, About: goal, Reason: strings.Join(reasons, " "), Remedy: remedy}
 }
@@ -442,8 +493,12 @@ func (p *Images) warnOfUnavailableContainerImage(b *state.Backup, c Container, w
 		return d.Image != nil && !d.Missing && d.Image.Reference == c.Held.Image
 	})
 	if !isStored && p.Cluster.Observed.Registries[work.ImageKey()].Has == state.Absent {
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ServiceWontRun,
-			Text:   fmt.Sprintf("Container %s can't be made: the image that it ran as %s is not in the backup, on %s or in a registry.", c.Held.Name, c.Held.Image, c.Node.Declared.Name),
-			Remedy: "Load that image on the node, or name another backup. To restore the rest, add" + selection.Flags("exclude", []string{work.Source})})
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+			Code: diag.ServiceWontRun,
+			Text: fmt.Sprintf("Container %s can't be made: the image that it ran as %s is not in the backup, "+
+				"on %s or in a registry.", c.Held.Name, c.Held.Image, c.Node.Declared.Name),
+			Remedy: "Load that image on the node, or name another backup. To restore the rest, add" +
+				selection.Flags("exclude", []string{work.Source}),
+		})
 	}
 }

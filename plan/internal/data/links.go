@@ -22,7 +22,9 @@ type MovedLinks struct {
 
 // MovedLinksOf compares the symbolic links on node n with those that backup b recorded for the source held. replaces is
 // false for a restore that keeps any existing data.
-func MovedLinksOf(b *state.Backup, held state.BackupData, place *cluster.Source, n *cluster.Node, replaces bool) (m MovedLinks) {
+func MovedLinksOf(
+	b *state.Backup, held state.BackupData, place *cluster.Source, n *cluster.Node, replaces bool,
+) (m MovedLinks) {
 	for _, path := range pathsWrittenByRestore(held, place, n) {
 		now := n.Host.LinkedPath(path)
 		if now == nil {
@@ -40,8 +42,9 @@ func MovedLinksOf(b *state.Backup, held state.BackupData, place *cluster.Source,
 	return m
 }
 
-// pathsWrittenByRestore returns the paths whose symbolic links a restore of held would follow. If the destination is missing,
-// the restore recreates the backup's links and volume, whose paths may in turn pass through the host's existing links.
+// pathsWrittenByRestore returns the paths whose symbolic links a restore of held would follow. If the destination is
+// missing, the restore recreates the backup's links and volume, whose paths may in turn pass through the host's
+// existing links.
 func pathsWrittenByRestore(held state.BackupData, place *cluster.Source, n *cluster.Node) []string {
 	path := place.Path
 	if storage := n.Host.Storage; storage != nil && storage.Volume(place.Volume) != nil {
@@ -63,8 +66,8 @@ func (m MovedLinks) DescribeChanges(held state.BackupData) string {
 	return words.Sentence(words.Capital(strings.Join(lists.Map(m.Links, held.LinkChange), "; ")))
 }
 
-// allowChangedSymlinks lets the step with the given ID write through the changed symbolic links in m. If m has a Target, it also
-// adds a hazard that needs a separate approval, with without as its remedy.
+// allowChangedSymlinks lets the step with the given ID write through the changed symbolic links in m. If m has a
+// Target, it also adds a hazard that needs a separate approval, with the given remedy.
 func (p *Planner) allowChangedSymlinks(step int, held state.BackupData, m MovedLinks, remedy string) {
 	s := &p.Plan.Steps[step-1]
 	s.DataRestore.MovedLinks = m.Links
@@ -73,14 +76,15 @@ func (p *Planner) allowChangedSymlinks(step int, held state.BackupData, m MovedL
 	}
 	effect := fmt.Sprintf("overwrites %s on %s, which may be other data", m.Target.Real, s.Node)
 	if m.Target.IsVacant() {
-		effect = fmt.Sprintf("writes to %s on %s, which is empty or missing. Its disk may not be mounted", m.Target.Real, s.Node)
+		effect = fmt.Sprintf("writes to %s on %s, which is empty or missing. Its disk may not be mounted",
+			m.Target.Real, s.Node)
 	}
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LinkMoved, Step: step, Node: s.Node, Remedy: remedy,
 		Text: fmt.Sprintf("%s So the restore of %s %s.", m.DescribeChanges(held), held.ID(), effect)})
 }
 
-// describeSymlinkTarget returns a parenthesis that names the target of the symbolic links in the destination's path, or "" if there
-// are none. A restore never changes an existing link.
+// describeSymlinkTarget returns a parenthesis that names the target of the symbolic links in the destination's path, or
+// "" if there are none. A restore never changes an existing link.
 func (d Restored) describeSymlinkTarget(m MovedLinks) string {
 	now := d.Node.Host.LinkedPath(d.Place.Path)
 	switch {

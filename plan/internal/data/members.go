@@ -59,11 +59,13 @@ func (p *Planner) planReplicatedStore(store state.ReplicatedStore, back []revert
 
 func (p *Planner) isMoveStage() bool { return p.Plan.Move != nil && p.Plan.Move.Stage != "" }
 
-// sourcesRestoredBeforeInterruption returns the sources that an interrupted restore has already restored, and whose services have not
-// started since. It covers only the restores that the plan continues.
+// sourcesRestoredBeforeInterruption returns the sources that an interrupted restore has already restored, and whose
+// services have not started since. It covers only the restores that the plan continues.
 func (p *Planner) sourcesRestoredBeforeInterruption() (list []revertedSource) {
 	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
-		isContinued := slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.DataRestore != nil && s.DataRestore.ID == r.ID })
+		isContinued := slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
+			return s.DataRestore != nil && s.DataRestore.ID == r.ID
+		})
 		for _, n := range lists.Filter(p.Cluster.Membership.Nodes, func(*cluster.Node) bool { return isContinued }) {
 			for _, id := range r.Sources {
 				b := p.backupByID(cmp.Or(r.Borrowed[id], r.Backup))
@@ -84,7 +86,9 @@ func (p *Planner) revertedSources() (list []revertedSource) {
 	restoresFiles := func(s document.Step) bool { return s.Kind == document.RestoreVolume && s.DataRestore.Dump == nil }
 	for _, s := range lists.Filter(p.Plan.Steps, restoresFiles) {
 		r := s.DataRestore
-		isKept := !r.Replace && !r.Gone && p.Cluster.Membership.Node(s.Node).Content(&cluster.Source{Kind: r.Kind, Volume: r.Volume, Path: r.Path}) == cluster.ContentData
+		isKept := !r.Replace && !r.Gone &&
+			p.Cluster.Membership.Node(s.Node).Content(&cluster.Source{Kind: r.Kind, Volume: r.Volume,
+				Path: r.Path}) == cluster.ContentData
 		isListed := slices.ContainsFunc(list, func(o revertedSource) bool { return o.id == r.Kind+"."+r.Name })
 		if b := p.backupByID(r.Backup); b != nil && !isKept && !isListed {
 			list = append(list, revertedSource{backup: b, id: r.Kind + "." + r.Name, node: s.Node})
@@ -121,15 +125,17 @@ func (p *Planner) backupByID(id string) *state.Backup {
 	return nil
 }
 
-// replicatedStoresOf returns the replicated databases to which the source r belongs, including members that only a newer backup
-// lists.
+// replicatedStoresOf returns the replicated databases to which the source r belongs, including members that only a
+// newer backup lists.
 func (p *Planner) replicatedStoresOf(r revertedSource) []state.ReplicatedStore {
 	own := r.backup.Source(r.id)
 	if own == nil || own.AsMember() == nil {
 		return nil
 	}
 	stores := r.backup.ReplicatedStoresOf(r.id)
-	newer := p.Cluster.History.NewestBackup(func(b *state.Backup) bool { return b.ID > r.backup.ID && b.ReplicatedStoreOf(r.id) != nil })
+	newer := p.Cluster.History.NewestBackup(func(b *state.Backup) bool {
+		return b.ID > r.backup.ID && b.ReplicatedStoreOf(r.id) != nil
+	})
 	for _, later := range cmp.Or(newer, &state.Backup{}).ReplicatedStoresOf(r.id) {
 		at := slices.IndexFunc(stores, func(s state.ReplicatedStore) bool { return s.Kind() == later.Kind() })
 		if at < 0 && own.AsMember().Kind != later.Kind() {
@@ -137,7 +143,9 @@ func (p *Planner) replicatedStoresOf(r revertedSource) []state.ReplicatedStore {
 		} else if at < 0 {
 			at, stores = len(stores), append(stores, state.ReplicatedStore{own})
 		}
-		stores[at] = append(stores[at], lists.Filter(later, func(d *state.BackupData) bool { return !p.hasMember(stores[at], d) })...)
+		stores[at] = append(stores[at], lists.Filter(later, func(d *state.BackupData) bool {
+			return !p.hasMember(stores[at], d)
+		})...)
 	}
 	return stores
 }
@@ -151,8 +159,8 @@ func (p *Planner) hasMember(store state.ReplicatedStore, d *state.BackupData) bo
 	})
 }
 
-// memberStillHasData reports whether the node of the database member d still has that member's data, whether or not the member
-// is running.
+// memberStillHasData reports whether the node of the database member d still has that member's data, whether or not the
+// member is running.
 func (p *Planner) memberStillHasData(d *state.BackupData) bool {
 	n := p.Cluster.Membership.Successor(d.Node, d.NodeID)
 	if n == nil {
@@ -161,12 +169,14 @@ func (p *Planner) memberStillHasData(d *state.BackupData) bool {
 	if n.Host.Storage == nil {
 		return n.Entry != nil && n.Entry.ID == d.NodeID && !n.Entry.Down()
 	}
-	runs := slices.ContainsFunc(n.Host.Storage.Containers, func(c state.LocalContainer) bool { return c.Running && c.Service == d.AsMember().Service })
+	runs := slices.ContainsFunc(n.Host.Storage.Containers, func(c state.LocalContainer) bool {
+		return c.Running && c.Service == d.AsMember().Service
+	})
 	return runs || n.Content(cluster.PlaceNamed(d.ID())) == cluster.ContentData
 }
 
-// classifyStoreMembers sorts the members of store into those that are restored or emptied (back), and those that keep their
-// data.
+// classifyStoreMembers sorts the members of store into those that are restored or emptied (back), and those that keep
+// their data.
 func (p *Planner) classifyStoreMembers(store state.ReplicatedStore, back []revertedSource) document.StoreReturn {
 	b := back[0].backup
 	s := document.StoreReturn{Store: store.Words(), Kind: store.Kind(), Backup: b.ID}
@@ -207,44 +217,55 @@ func (p *Planner) classifyStoreMembers(store state.ReplicatedStore, back []rever
 	return s
 }
 
-// warnOfOutdatedMembers adds the hazard that asks for an approval before database members start with older or no data next to
-// members that kept running.
+// warnOfOutdatedMembers adds the hazard that asks for an approval before database members start with older or no data
+// next to members that kept running.
 func (p *Planner) warnOfOutdatedMembers(s document.StoreReturn, back []revertedSource) {
 	who, living := document.MemberServices(s.Returning), document.MemberServices(s.Living)
 	with := "with data of " + words.Time(back[0].backup.FirstRead())
 	if back[0].isEmpty {
 		with = "empty"
 	}
-	text := fmt.Sprintf("%s %s %s beside the living members of %s (%s). %s may catch up, refuse to start, or take those back.",
-		words.List(who), words.Plural(len(who), "returns", "return"), with, s.Store, words.List(living), words.Plural(len(who), "It", "They"))
+	text := fmt.Sprintf("%s %s %s beside the living members of %s (%s). "+
+		"%s may catch up, refuse to start, or take those back.",
+		words.List(who), words.Plural(len(who), "returns", "return"), with, s.Store, words.List(living),
+		words.Plural(len(who), "It", "They"))
 	if s.BackupBlock != "" {
 		text += " So those are backed up first, and that backup is pinned."
 	} else {
 		text += " No backup of those is made first."
 	}
-	silent := document.MemberServices(lists.Filter(s.Members(), func(m document.StoreMember) bool { return m.Member.Role == "" }))
+	silent := document.MemberServices(lists.Filter(s.Members(), func(m document.StoreMember) bool {
+		return m.Member.Role == ""
+	}))
 	if len(silent) > 0 {
 		text += " requeen can't tell how " + words.List(silent) + words.Plural(len(silent), " replicates", " replicate") +
 			", so check the members yourself afterwards."
 	}
-	arePeers := slices.ContainsFunc(s.Members(), func(m document.StoreMember) bool { return m.Member.Role == database.Peer })
-	empty := "requeen plan -exclude=" + words.Argument(strings.Join(lists.Map(back, func(r revertedSource) string { return r.id }), ","))
+	arePeers := slices.ContainsFunc(s.Members(), func(m document.StoreMember) bool {
+		return m.Member.Role == database.Peer
+	})
+	empty := "requeen plan -exclude=" + words.Argument(strings.Join(lists.Map(back, func(r revertedSource) string {
+		return r.id
+	}), ","))
 	remedy := "To leave it empty instead: " + empty
 	isAskedFor := p.In.Restore != "" && p.Plan.Recovery == nil
 	switch {
 	case database.FollowsAnyPrimary(s.Kind):
-		remedy = "Replicas drop their keys for those of their master. So the run refuses to begin unless a living member is the master by then (" + diag.ReplicaErased + ")."
+		remedy = "Replicas drop their keys for those of their master. " +
+			"So the run refuses to begin unless a living member is the master by then (" + diag.ReplicaErased + ")."
 	case back[0].isEmpty:
 		remedy = diag.Remedy(diag.OldMemberReturns)
 	case database.NeedsItsPrimary(s.Kind) && !arePeers:
-		remedy = "Replicas can't follow an older primary, and the run fails if it can log in to them. To keep their newer rows, promote one of them instead."
+		remedy = "Replicas can't follow an older primary, and the run fails if it can log in to them. " +
+			"To keep their newer rows, promote one of them instead."
 	case isAskedFor:
 		remedy = ""
 	case database.JoinsEmpty(s.Kind):
 		remedy = "The store's own way is to remove the member, and to add it again empty. For that: " + empty
 	}
 	if isAskedFor {
-		remedy = strings.TrimSpace(fmt.Sprintf("%s To take the whole store back instead: requeen plan -restore=%s -only=application.%s", remedy, s.Backup, s.Application))
+		remedy = strings.TrimSpace(fmt.Sprintf("%s To take the whole store back instead: "+
+			"requeen plan -restore=%s -only=application.%s", remedy, s.Backup, s.Application))
 	}
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OldMemberReturns, Text: text, Remedy: remedy})
 }
@@ -255,7 +276,8 @@ func (p *Planner) updateForecastOfMembers(s document.StoreReturn, from *state.Ba
 	who := words.List(document.MemberServices(s.Returning))
 	for i, f := range p.Plan.Applications {
 		if f.Outcome == document.Restored && slices.Contains(document.MemberServices(s.Returning), f.Name) {
-			p.Plan.Applications[i].Text = fmt.Sprintf("runs on %s with %s as of %s. Only the living members of its store have the later writes.",
+			p.Plan.Applications[i].Text = fmt.Sprintf("runs on %s with %s as of %s. "+
+				"Only the living members of its store have the later writes.",
 				words.Some(f.After), words.Some(f.Data), words.Time(from.FirstRead()))
 		}
 	}
@@ -266,48 +288,73 @@ func (p *Planner) updateForecastOfMembers(s document.StoreReturn, from *state.Ba
 		if p.Cluster.Workloads.Application(m.Member.Service) != nil {
 			p.Plan.Untouched = max(p.Plan.Untouched-1, 0)
 		}
-		p.Plan.Applications = append(p.Plan.Applications, document.Forecast{Name: m.Member.Service, Application: cmp.Or(m.Application, m.Member.Service),
-			Outcome: document.Affected, Before: []string{m.Node}, After: []string{m.Node}, Data: []string{m.Source},
-			Text: fmt.Sprintf("runs on, and is in one store with %s, whose data are older.", who)})
+		p.Plan.Applications = append(p.Plan.Applications, document.Forecast{
+			Name:        m.Member.Service,
+			Application: cmp.Or(m.Application, m.Member.Service),
+			Outcome:     document.Affected,
+			Before:      []string{m.Node},
+			After:       []string{m.Node},
+			Data:        []string{m.Source},
+			Text:        fmt.Sprintf("runs on, and is in one store with %s, whose data are older.", who),
+		})
 	}
 	p.Plan.Applications = forecast.Sorted(p.Plan.Applications)
 }
 
-// warnOfMixedPointsInTime adds hazards if the members of a replicated database are restored to different points in time. Copies
-// from different backups need an approval, and copies from different moments of one backup get a warning.
+// warnOfMixedPointsInTime adds hazards if the members of a replicated database are restored to different points in
+// time. Copies from different backups need an approval, and copies from different moments of one backup get a warning.
 func (p *Planner) warnOfMixedPointsInTime(store state.ReplicatedStore, back []revertedSource) {
 	restored := lists.Filter(back, func(r revertedSource) bool { return !r.isEmpty })
 	if len(restored) == 0 {
 		return
 	}
 	newest := slices.Max(lists.Map(restored, func(r revertedSource) string { return r.backup.ID }))
-	older := lists.Filter(restored, func(r revertedSource) bool { return r.backup.ID < newest && !membershipIn(store, r).IsRefilled() })
+	older := lists.Filter(restored, func(r revertedSource) bool {
+		return r.backup.ID < newest && !membershipIn(store, r).IsRefilled()
+	})
 	isOldPrimary := func(r revertedSource) bool {
 		return (r.isEmpty || r.backup.ID < newest) && membershipIn(store, r).Role != database.Secondary
 	}
 	if database.FollowsAnyPrimary(store.Kind()) && slices.ContainsFunc(back, isOldPrimary) {
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ReplicaErased,
-			Text:   fmt.Sprintf("A master of %s returns older or emptier than its replicas. They would drop their keys of backup %s for its own.", store.Words(), newest),
-			Remedy: "Backup " + newest + " keeps those keys. To get them, make a replica the master afterwards, and restore that."})
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+			Code: diag.ReplicaErased,
+			Text: fmt.Sprintf("A master of %s returns older or emptier than its replicas. "+
+				"They would drop their keys of backup %s for its own.", store.Words(), newest),
+			Remedy: "Backup " + newest +
+				" keeps those keys. To get them, make a replica the master afterwards, and restore that.",
+		})
 	}
 	if ids := lists.Map(older, func(r revertedSource) string { return r.id }); len(older) > 0 {
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OldMemberReturns,
-			Text: fmt.Sprintf("The members of %s would come from different backups: %s from %s, and the others from %s. One may then stay out of the store.",
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+			Code: diag.OldMemberReturns,
+			Text: fmt.Sprintf("The members of %s would come from different backups: %s from %s, "+
+				"and the others from %s. One may then stay out of the store.",
 				store.Words(), words.List(ids), older[0].backup.ID, newest),
-			Remedy: fmt.Sprintf("To take all from one backup, add -restore=%s. To leave the older ones empty: -exclude=%s", older[0].backup.ID, words.Argument(strings.Join(ids, ",")))})
+			Remedy: fmt.Sprintf("To take all from one backup, add -restore=%s. "+
+				"To leave the older ones empty: -exclude=%s", older[0].backup.ID,
+				words.Argument(strings.Join(ids, ","))),
+		})
 	} else if len(restored) > 1 && store.IsApart() {
-		p.Hazard(diag.ServiceWontRun, 0, "", "The copies of the members of %s are not of one moment. One may then stay out of the store", store.Words())
+		p.Hazard(diag.ServiceWontRun, 0, "",
+			"The copies of the members of %s are not of one moment. One may then stay out of the store", store.Words())
 	}
 }
 
-// warnOfLostReplicationSettings adds a hazard for each restored MariaDB replica whose copy lacks its replication settings.
+// warnOfLostReplicationSettings adds a hazard for each restored MariaDB replica whose copy lacks its replication
+// settings.
 func (p *Planner) warnOfLostReplicationSettings(store state.ReplicatedStore, back []revertedSource) {
 	for _, d := range store {
 		isRestored := slices.ContainsFunc(back, func(r revertedSource) bool { return r.id == d.ID() && !r.isEmpty })
-		lacksSettings := slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Kind == database.MariaDB && db.IsByTool() })
+		lacksSettings := slices.ContainsFunc(d.Databases, func(db state.Database) bool {
+			return db.Kind == database.MariaDB && db.IsByTool()
+		})
 		if m := d.AsMember(); isRestored && lacksSettings && m.Role == database.Secondary {
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: "Fill it from the primary, and set its replication up again.",
-				Text: m.Service + " comes back without its replication settings. The run fails unless its start sets them."}.AsTask(document.TaskRequired))
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+				Code:   diag.DatabaseLacks,
+				Remedy: "Fill it from the primary, and set its replication up again.",
+				Text: m.Service + " comes back without its replication settings. " +
+					"The run fails unless its start sets them.",
+			}.AsTask(document.TaskRequired))
 		}
 	}
 }

@@ -56,9 +56,10 @@ func (e excludedMount) isInside(d Restored) bool {
 	return d.Node == e.node && (holds(d.Place.Path) || holds(d.Held.RealPath()))
 }
 
-// addMissingMountSteps adds steps that create the directories and volumes which applications mount but no restored data provides.
-// It is called once with a nil after, before any source is restored, and then after each source. rest lists the sources
-// that are restored later. No directory is created inside them yet, because they would then look as if they had data.
+// addMissingMountSteps adds steps that create the directories and volumes which applications mount but no restored data
+// provides. It is called once with a nil after, before any source is restored, and then after each source. rest lists
+// the sources that are restored later. No directory is created inside them yet, because they would then look as if they
+// had data.
 func (p *Planner) addMissingMountSteps(r Restore, after *Restored, rest []Restored) {
 	if after == nil {
 		p.addAllSharedVolumeSteps(r)
@@ -71,7 +72,9 @@ func (p *Planner) addMissingMountSteps(r Restore, after *Restored, rest []Restor
 			return e.isInside(*after) && (r.Replace || e.mayBeMissing())
 		}
 		place := &cluster.Source{Kind: state.DataDirectory, Path: e.Path}
-		isMounted := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.Node == e.node && anyMountUses(c.Held.Mounts, place) })
+		isMounted := slices.ContainsFunc(r.Containers, func(c Container) bool {
+			return c.Node == e.node && anyMountUses(c.Held.Mounts, place)
+		})
 		isMounted = isMounted || slices.ContainsFunc(r.To.Services, func(a state.Application) bool {
 			return slices.Contains(r.Wait.Services, a.Name) && UsesAsData(&a, place)
 		})
@@ -80,8 +83,8 @@ func (p *Planner) addMissingMountSteps(r Restore, after *Restored, rest []Restor
 	})
 }
 
-// addExcludedDirectorySteps adds steps that recreate the chosen excluded directories, empty. An excluded file only gets a hazard,
-// because an empty file could start its application without settings or passwords.
+// addExcludedDirectorySteps adds steps that recreate the chosen excluded directories, empty. An excluded file only gets
+// a hazard, because an empty file could start its application without settings or passwords.
 func (p *Planner) addExcludedDirectorySteps(r Restore, chosen func(excludedMount) bool) {
 	list := lists.Filter(p.excludedMounts(r), chosen)
 	for _, group := range words.Alike(list, func(e excludedMount) string { return e.node.Declared.Name }) {
@@ -97,13 +100,20 @@ func (p *Planner) addExcludedDirectorySteps(r Restore, chosen func(excludedMount
 			}
 		}
 		if len(files) > 0 {
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataNotHeld, Node: n.Declared.Name,
-				Text:   fmt.Sprintf("Backup %s excludes the %s %s. No empty file is made in its place.", r.From.Backup.ID, words.Plural(len(files), "file", "files"), words.List(files)),
-				Remedy: fmt.Sprintf("A service that mounts a missing file does not start. Put the %s on %s yourself.", words.Plural(len(files), "file", "files"), n.Declared.Name)}.AsTask(document.TaskRequired))
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+				Code: diag.DataNotHeld,
+				Node: n.Declared.Name,
+				Text: fmt.Sprintf("Backup %s excludes the %s %s. No empty file is made in its place.",
+					r.From.Backup.ID, words.Plural(len(files), "file", "files"), words.List(files)),
+				Remedy: fmt.Sprintf("A service that mounts a missing file does not start. "+
+					"Put the %s on %s yourself.", words.Plural(len(files), "file", "files"), n.Declared.Name),
+			}.AsTask(document.TaskRequired))
 		}
 		if len(directories) > 0 {
-			id := p.Step(n, document.MakeMounts, document.Safe, makeMountsTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
-				"Makes the excluded %s %s on %s: empty, with the former owner and mode", words.Plural(len(paths), "directory", "directories"), words.Few(paths, 8), n.Declared.Name)
+			id := p.Step(n, document.MakeMounts, document.Safe, makeMountsTimeout,
+				document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
+				"Makes the excluded %s %s on %s: empty, with the former owner and mode",
+				words.Plural(len(paths), "directory", "directories"), words.Few(paths, 8), n.Declared.Name)
 			p.Plan.Steps[id-1].Excluded = directories
 		}
 	}
@@ -111,11 +121,13 @@ func (p *Planner) addExcludedDirectorySteps(r Restore, chosen func(excludedMount
 
 // isRecreatedEmpty reports whether dir was excluded from the backup, so that a recovery recreates it empty.
 func (p *Planner) isRecreatedEmpty(r Restore, dir string) bool {
-	return slices.ContainsFunc(p.excludedMounts(r), func(e excludedMount) bool { return !e.File && state.SourceMatches(dir, e.Path) })
+	return slices.ContainsFunc(p.excludedMounts(r), func(e excludedMount) bool {
+		return !e.File && state.SourceMatches(dir, e.Path)
+	})
 }
 
-// isSeparateMountBelow reports whether the source inner is on another file system that is mounted below d. A restore of d does
-// not move such a mount.
+// isSeparateMountBelow reports whether the source inner is on another file system that is mounted below d. A restore of
+// d does not move such a mount.
 func (d Restored) isSeparateMountBelow(inner *cluster.Source) bool {
 	storage := d.Node.Host.Storage
 	if storage == nil {
@@ -128,16 +140,18 @@ func (d Restored) isSeparateMountBelow(inner *cluster.Source) bool {
 	return below.Mount != outer.Mount && state.Within(below.Mount, outer.Real)
 }
 
-// hasDataAtSymlinkTarget reports whether there is data at the path to which the source's symbolic links pointed. A restore
-// recreates those links.
+// hasDataAtSymlinkTarget reports whether there is data at the path to which the source's symbolic links pointed. A
+// restore recreates those links.
 func (d Restored) hasDataAtSymlinkTarget() bool {
-	return len(d.Held.Links()) > 0 && d.Node.Content(&cluster.Source{Kind: state.DataDirectory, Path: d.Held.RealPath()}) == cluster.ContentData
+	return len(d.Held.Links()) > 0 &&
+		d.Node.Content(&cluster.Source{Kind: state.DataDirectory, Path: d.Held.RealPath()}) == cluster.ContentData
 }
 
-// nodesNeedingShare returns the node that restores d, followed by the new hosts of the other nodes that used d through a network
-// share.
+// nodesNeedingShare returns the node that restores d, followed by the new hosts of the other nodes that used d through
+// a network share.
 func (p *Places) nodesNeedingShare(d Restored) []*cluster.Node {
-	return append([]*cluster.Node{d.Node}, slices.DeleteFunc(p.newHostsNeedingShare(d.Held), func(n *cluster.Node) bool { return n == d.Node })...)
+	return append([]*cluster.Node{d.Node},
+		slices.DeleteFunc(p.newHostsNeedingShare(d.Held), func(n *cluster.Node) bool { return n == d.Node })...)
 }
 
 // newHostsNeedingShare returns the reachable new hosts that replace the nodes which used held through a network share.
@@ -153,8 +167,9 @@ func (p *Places) newHostsNeedingShare(held state.BackupData) (nodes []*cluster.N
 	return nodes
 }
 
-// unmountedShareRefusals returns a refusal for each source in list whose network share is not mounted on a host that needs it.
-// The data would land on a local disk, and each node's applications would work with a separate, outdated copy.
+// unmountedShareRefusals returns a refusal for each source in list whose network share is not mounted on a host that
+// needs it. The data would land on a local disk, and each node's applications would work with a separate, outdated
+// copy.
 func (p *Places) unmountedShareRefusals(list []Restored) (refusals []dataRefusal) {
 	for _, d := range list {
 		refusals = append(refusals, unmountedShareRefusal(d.Held, p.nodesNeedingShare(d))...)
@@ -198,10 +213,15 @@ func unmountedShareRefusal(held state.BackupData, nodes []*cluster.Node) []dataR
 	if !state.Within(dir, point) { // The backup records only symbolic links that root owns.
 		link, local = ", and make the link by which "+dir+" led into it", dir
 	}
-	return []dataRefusal{{id: held.ID(), code: diag.DataUnfit, node: lacking[0].Declared.Name,
+	return []dataRefusal{{
+		id:     held.ID(),
+		code:   diag.DataUnfit,
+		node:   lacking[0].Declared.Name,
 		reason: fmt.Sprintf("%s lay on a share that is not mounted on %s", held.ID(), names),
-		remedy: fmt.Sprintf("Mount %s at %s on %s%s. If it is lost for good, type there to use the local disk: mkdir -p %[5]s && mount --bind %[5]s %[5]s.",
-			share, point, names, link, words.Argument(local))}}
+		remedy: fmt.Sprintf("Mount %s at %s on %s%s. If it is lost for good, "+
+			"type there to use the local disk: mkdir -p %[5]s && mount --bind %[5]s %[5]s.",
+			share, point, names, link, words.Argument(local)),
+	}}
 }
 
 // describeShare returns a description of the network share that held was on, and its mount point. Older backups record
@@ -222,8 +242,8 @@ func describeShare(held state.BackupData) (share, point string) {
 	return share, cmp.Or(held.Layout.Mount, held.RealPath())
 }
 
-// sharedCopiesAtSamePath returns the sources of b that other nodes had on a network share at the same path as held. It returns nil
-// unless held is a discovered source from a host's local disk.
+// sharedCopiesAtSamePath returns the sources of b that other nodes had on a network share at the same path as held. It
+// returns nil unless held is a discovered source from a host's local disk.
 func sharedCopiesAtSamePath(b *state.Backup, held state.BackupData) []state.BackupData {
 	if held.Shared || !held.Found || held.RealPath() == "" {
 		return nil
@@ -246,7 +266,8 @@ func shareServerAt(n *cluster.Node, path string) string {
 // which the backup has a separate copy.
 func (p *Places) wouldReplaceShare(b *state.Backup, held state.BackupData) bool {
 	return slices.ContainsFunc(sharedCopiesAtSamePath(b, held), func(share state.BackupData) bool {
-		wasNamedAlone := cluster.IsRestorePending(p.Cluster.Observed, held.ID()) && !cluster.IsRestorePending(p.Cluster.Observed, share.ID())
+		wasNamedAlone := cluster.IsRestorePending(p.Cluster.Observed, held.ID()) &&
+			!cluster.IsRestorePending(p.Cluster.Observed, share.ID())
 		if wasNamedAlone || !p.IsSelectable(b, share) {
 			return false
 		}
@@ -265,8 +286,8 @@ func bareMountPoint(b *state.Backup, d Restored) string {
 	return d.Held.RealPath()
 }
 
-// isShareUnmounted reports whether node n was observed to have no network share at dir, and no other file system mounted in
-// its place at point.
+// isShareUnmounted reports whether node n was observed to have no network share at dir, and no other file system
+// mounted in its place at point.
 func isShareUnmounted(n *cluster.Node, dir, point string) bool {
 	if n.Host.Storage == nil || n.Host.Storage.Path(dir) == nil {
 		return false
@@ -289,8 +310,13 @@ func (p *Planner) addSharedVolumeSteps(r Restore, held state.BackupData, place *
 		if !held.Shared || place.Volume == "" || n.Content(place) == cluster.ContentData {
 			continue
 		}
-		id := p.Step(n, document.MakeMounts, document.Safe, makeMountsTimeout, document.DataRestore{ID: r.ID, Backup: backupStoring(r.From.Backup, held).ID},
+		payload := document.DataRestore{
+			ID:     r.ID,
+			Backup: backupStoring(r.From.Backup, held).ID,
+		}
+		id := p.Step(n, document.MakeMounts, document.Safe, makeMountsTimeout, payload,
 			"Makes volume %q on %s, whose data lie on a share", place.Volume, n.Declared.Name)
-		p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].SharedVolume = p.Places.Holder(r.From, held.Earlier).Repository, held.ID()
+		p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].SharedVolume = p.Places.Holder(r.From,
+			held.Earlier).Repository, held.ID()
 	}
 }

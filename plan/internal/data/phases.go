@@ -61,8 +61,8 @@ func (p *Planner) RestoreSteps(r Restore) {
 	p.addProxyMiddlewareSteps(r)
 }
 
-// needsSwarmRecord reports whether the swarm must keep a record of r, so that an interrupted run can be continued. A dump
-// needs one even if no service is stopped, because an interruption leaves it half loaded.
+// needsSwarmRecord reports whether the swarm must keep a record of r, so that an interrupted run can be continued. A
+// dump needs one even if no service is stopped, because an interruption leaves it half loaded.
 func (p *Planner) needsSwarmRecord(r Restore) bool {
 	return len(r.stoppedServices())+len(r.dumpSources())+len(r.Containers)+len(r.TakesOver) > 0 || p.stopsContainers(r)
 }
@@ -85,7 +85,8 @@ func (p *Planner) Stop(r Restore) {
 		} else if len(r.To.Arriving) > 0 {
 			risk = document.Safe
 		}
-		p.Step(r.Through, document.Quiesce, risk, stopWorkloadsTimeout, r.swarmRecordPayload(), "%s. %s. If this run is interrupted, the next plan continues it", r.Why, how)
+		p.Step(r.Through, document.Quiesce, risk, stopWorkloadsTimeout, r.swarmRecordPayload(),
+			"%s. %s. If this run is interrupted, the next plan continues it", r.Why, how)
 	}
 	p.addStopContainersSteps(r, p.containersToStop(r))
 }
@@ -132,14 +133,16 @@ func (p *Planner) Swap(r Restore) Restore {
 	return r
 }
 
-// restoreOntoJoiningHosts adds the steps that restore files onto hosts which accept no tasks yet, and that then create those
-// hosts' other mounts.
+// restoreOntoJoiningHosts adds the steps that restore files onto hosts which accept no tasks yet, and that then create
+// those hosts' other mounts.
 func (p *Planner) restoreOntoJoiningHosts(r Restore) {
 	for _, d := range r.fileSources() {
 		d.Place.Quiesce = nil
 		p.addRestoreVolumeStep(r, d)
 	}
-	p.addExcludedDirectorySteps(r, func(e excludedMount) bool { return slices.Contains(r.To.Arriving, e.node) && e.mayBeMissing() })
+	p.addExcludedDirectorySteps(r, func(e excludedMount) bool {
+		return slices.Contains(r.To.Arriving, e.node) && e.mayBeMissing()
+	})
 	for _, held := range r.From.Backup.Data {
 		place, _ := p.Cluster.Locator.PlaceOf(r.From.Backup, held)
 		if !r.WithoutImages && !held.Missing && p.WantsPart(held.ID()) {
@@ -171,7 +174,9 @@ func (p *Planner) addDefinitionSteps(r Restore, list Definitions) {
 		}
 	}
 	if len(list.Adapted) > 0 {
-		p.AdaptStep(r.withServices(func(a state.Application) bool { return slices.Contains(list.Adapted, a.Name) }), lists.Set(list.Adapted))
+		p.AdaptStep(r.withServices(func(a state.Application) bool {
+			return slices.Contains(list.Adapted, a.Name)
+		}), lists.Set(list.Adapted))
 	}
 }
 
@@ -235,16 +240,27 @@ func (p *Planner) Await(r Restore) {
 	if wait.All {
 		named = nil
 	}
-	s := document.Step{Kind: document.AwaitServices, Risk: document.Safe, TimeoutSeconds: draft.Seconds(limit), Await: &wait,
-		Reason: fmt.Sprintf("Waits up to %s for %s. The run fails if one does not run, and says why.", words.Span(limit), cmp.Or(words.Some(named), "the services"))}
+	s := document.Step{
+		Kind:           document.AwaitServices,
+		Risk:           document.Safe,
+		TimeoutSeconds: draft.Seconds(limit),
+		Await:          &wait,
+		Reason: fmt.Sprintf("Waits up to %s for %s. The run fails if one does not run, and says why.",
+			words.Span(limit), cmp.Or(words.Some(named), "the services")),
+	}
 	switch {
 	case r.Purpose == Recovery && p.Plan.Recovery.Rung == document.RungStart:
 		s.Recovery = p.Plan.Recovery.ID
 	case r.Purpose == Recovery:
 		s.Recovery = p.Plan.Recovery.ID
-		s.Reason = fmt.Sprintf("Waits up to %s for %s that ran before. The recovery fails if one does not run again, and says why.", words.Span(limit), describeAwaitedCount(wait))
+		s.Reason = fmt.Sprintf("Waits up to %s for %s that ran before. "+
+			"The recovery fails if one does not run again, and says why.", words.Span(limit), describeAwaitedCount(wait))
 	case r.Objects != nil && len(r.Objects.Services) > 0 && !r.Brings():
-		s.Repository, s.Objects = r.From.Repository, &document.ObjectsBack{Backup: r.From.Backup.ID, Kind: "service", Objects: r.Objects.Services}
+		s.Repository, s.Objects = r.From.Repository, &document.ObjectsBack{
+			Backup:  r.From.Backup.ID,
+			Kind:    "service",
+			Objects: r.Objects.Services,
+		}
 	default:
 		s.DataRestore = new(r.stepPayload())
 	}
@@ -299,7 +315,9 @@ func (p *Planner) awaitedServices(r Restore) (names []string) {
 	if r.Purpose == Rollback || r.To == nil {
 		return nil
 	}
-	names = append(r.stoppedServices(), lists.Map(r.dumpSources(), func(d Restored) string { return d.Place.Dump.Service })...)
+	names = append(r.stoppedServices(), lists.Map(r.dumpSources(), func(d Restored) string {
+		return d.Place.Dump.Service
+	})...)
 	for _, load := range r.Images {
 		names = append(names, lists.Filter(load.Waiting, func(name string) bool {
 			a := state.FindApplication(r.To.Services, name)

@@ -19,8 +19,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// resticObstacle returns why restic can't restore the source held on node n, or the zero value if it can or is not needed.
-// A streamed source is read by the machine that runs requeen, and n may be nil for it.
+// resticObstacle returns why restic can't restore the source held on node n, or the zero value if it can or is not
+// needed. A streamed source is read by the machine that runs requeen, and n may be nil for it.
 func (p *Places) resticObstacle(b *state.Backup, held state.BackupData, n *cluster.Node) state.ResticLack {
 	here := p.Cluster.Observed.Restic
 	switch snapshot := b.SnapshotOf(held); {
@@ -35,7 +35,13 @@ func (p *Places) resticObstacle(b *state.Backup, held state.BackupData, n *clust
 // resticRefusal returns the refusal of the source id because restic is missing. The reason does not name the source, so
 // that equal reasons are printed only once.
 func resticRefusal(id string, lack state.ResticLack) *dataRefusal {
-	return &dataRefusal{id: id, code: diag.ResticMissing, node: lack.Node, reason: "The backup is incremental, but " + lack.Reason, remedy: words.Sentence(lack.Remedy)}
+	return &dataRefusal{
+		id:     id,
+		code:   diag.ResticMissing,
+		node:   lack.Node,
+		reason: "The backup is incremental, but " + lack.Reason,
+		remedy: words.Sentence(lack.Remedy),
+	}
 }
 
 // Restored is a volume, directory or dump from a backup, together with its destination under the current configuration.
@@ -72,7 +78,9 @@ func (p *Places) WithSwarm(c *lineage.Candidate) ([]Restored, *cluster.Unmet) {
 
 // resolveSources implements Restorable, Recoverable and WithSwarm. If mustFit is set, it refuses sources for which their
 // node has too little free space.
-func (p *Places) resolveSources(c *lineage.Candidate, wanted func(id string) bool, mustFit bool) ([]Restored, *cluster.Unmet) {
+func (p *Places) resolveSources(
+	c *lineage.Candidate, wanted func(id string) bool, mustFit bool,
+) ([]Restored, *cluster.Unmet) {
 	var list []Restored
 	var refusals []dataRefusal
 	for _, held := range c.Backup.Data {
@@ -93,18 +101,33 @@ func (p *Places) resolveSources(c *lineage.Candidate, wanted func(id string) boo
 				refusals = append(refusals, *refusal)
 			}
 		} else if m := p.fileOwnerMismatch(c, d); m != nil {
-			refusals = append(refusals, dataRefusal{id: held.ID(), code: diag.HostUnfit, node: d.Place.Node, reason: m.Reason, remedy: m.Remedy + "."})
+			refusals = append(refusals, dataRefusal{
+				id:     held.ID(),
+				code:   diag.HostUnfit,
+				node:   d.Place.Node,
+				reason: m.Reason,
+				remedy: m.Remedy + ".",
+			})
 		} else if lack := d.describeSpaceShortage(list); mustFit && lack != "" {
-			refusals = append(refusals, dataRefusal{id: held.ID(), code: diag.NoRoom, node: d.Place.Node, reason: lack, remedy: state.WithAsideAdvice("Free space on "+d.Place.Node+".", d.Node.Host.SetAsides)})
+			refusals = append(refusals, dataRefusal{
+				id:     held.ID(),
+				code:   diag.NoRoom,
+				node:   d.Place.Node,
+				reason: lack,
+				remedy: state.WithAsideAdvice("Free space on "+d.Place.Node+".", d.Node.Host.SetAsides),
+			})
 		} else {
 			list = append(list, d)
 		}
 	}
 	// A directory comes before the sources inside it. Otherwise it would look as if it already had data.
 	all := slices.Clone(list)
-	slices.SortStableFunc(list, func(a, b Restored) int { return a.countEnclosingDirectories(all) - b.countEnclosingDirectories(all) })
+	slices.SortStableFunc(list, func(a, b Restored) int {
+		return a.countEnclosingDirectories(all) - b.countEnclosingDirectories(all)
+	})
 	refusals = append(refusals, p.walRefusals(c.Backup, list, wanted)...)
-	refusals = slices.Concat(refusals, p.unmountedShareRefusals(list), p.nestedSourceRefusals(c.Backup, list), p.exclusionRefusals(c.Backup, list))
+	refusals = slices.Concat(refusals, p.unmountedShareRefusals(list), p.nestedSourceRefusals(c.Backup, list),
+		p.exclusionRefusals(c.Backup, list))
 	if len(refusals) > 0 {
 		return nil, p.mergeRefusals(c.Backup, refusals)
 	}
@@ -116,15 +139,20 @@ func (p *Places) resolveSources(c *lineage.Candidate, wanted func(id string) boo
 		return selection.Holds(selectable, func(id string) bool { return state.NamedBy([]string{part}, id) })
 	})
 	if len(absent) > 0 {
-		return nil, &cluster.Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore " + words.List(absent) + " from backup " + c.Backup.ID},
-			Reason: fmt.Sprintf("Backup %s does not hold %s; it holds %s.", c.Backup.ID, words.List(absent), words.Few(selection.PartsOf(c.Backup), selection.MostParts)),
-			Remedy: words.DidYouMean(absent[0], selection.PartsOf(c.Backup), "Name one of those, or another backup. To see what a backup holds: requeen backup show")}
+		return nil, &cluster.Unmet{
+			Code:  diag.DataUnfit,
+			About: cluster.Goal{Value: "restore " + words.List(absent) + " from backup " + c.Backup.ID},
+			Reason: fmt.Sprintf("Backup %s does not hold %s; it holds %s.", c.Backup.ID, words.List(absent),
+				words.Few(selection.PartsOf(c.Backup), selection.MostParts)),
+			Remedy: words.DidYouMean(absent[0], selection.PartsOf(c.Backup),
+				"Name one of those, or another backup. To see what a backup holds: requeen backup show"),
+		}
 	}
 	return list, nil
 }
 
-// countEnclosingDirectories counts the directories in list that may contain d. A volume with driver options may be inside any directory
-// on its node.
+// countEnclosingDirectories counts the directories in list that may contain d. A volume with driver options may be
+// inside any directory on its node.
 func (d Restored) countEnclosingDirectories(list []Restored) (depth int) {
 	for _, o := range list {
 		if o.mayContain(d) {
@@ -175,8 +203,13 @@ func (p *Places) nestedSourceRefusals(b *state.Backup, list []Restored) (refusal
 			isInside := outer.containsDirectory(inner) || held.IsNestedIn(outer.Held)
 			staysInPlace := outer.Held.Omits(held) || outer.isSeparateMountBelow(inner)
 			if placed && isInside && !staysInPlace && !includesSource(list, held.ID()) {
-				refusals = append(refusals, dataRefusal{id: outer.Held.ID(), code: diag.DataUnfit, node: outer.Place.Node,
-					reason: fmt.Sprintf("%s lies in %s, and would be moved aside with it", held.ID(), outer.Held.ID()), remedy: "Restore " + held.ID() + ", too."})
+				refusals = append(refusals, dataRefusal{
+					id:     outer.Held.ID(),
+					code:   diag.DataUnfit,
+					node:   outer.Place.Node,
+					reason: fmt.Sprintf("%s lies in %s, and would be moved aside with it", held.ID(), outer.Held.ID()),
+					remedy: "Restore " + held.ID() + ", too.",
+				})
 			}
 		}
 	}
@@ -194,8 +227,13 @@ func (p *Places) exclusionRefusals(b *state.Backup, list []Restored) (refusals [
 				continue
 			}
 			if !d.IsGone() && !p.WantsPart(selection.PartSwarm) {
-				refusals = append(refusals, dataRefusal{id: d.Held.ID(), code: diag.DataUnfit, node: d.Place.Node,
-					reason: fmt.Sprintf("%s is replaced as a whole, so %s can't be excluded", d.Held.ID(), inner), remedy: "Put single files back with -files."})
+				refusals = append(refusals, dataRefusal{
+					id:     d.Held.ID(),
+					code:   diag.DataUnfit,
+					node:   d.Place.Node,
+					reason: fmt.Sprintf("%s is replaced as a whole, so %s can't be excluded", d.Held.ID(), inner),
+					remedy: "Put single files back with -files.",
+				})
 			}
 		}
 	}
@@ -219,10 +257,16 @@ func (p *Places) mergeRefusals(b *state.Backup, list []dataRefusal) *cluster.Unm
 	isOther := func(part string) bool { return !slices.Contains(ids, part) }
 	if leavesSomething := len(p.In.Only) == 0 || slices.ContainsFunc(p.In.Only, isOther); leavesSomething {
 		without := words.Plural(len(list), "it (its", "them (their")
-		remedies = append(remedies, "To go on without "+without+" services then keep the current data, or start with none):"+selection.Flags("exclude", ids))
+		remedies = append(remedies, "To go on without "+without+
+			" services then keep the current data, or start with none):"+selection.Flags("exclude", ids))
 	}
-	return &cluster.Unmet{Code: list[0].code, About: cluster.Goal{Value: "restore " + words.Some(ids) + " from backup " + b.ID}, Node: node, Reason: strings.Join(reasons, " "),
-		Remedy: strings.Join(remedies, " ")}
+	return &cluster.Unmet{
+		Code:   list[0].code,
+		About:  cluster.Goal{Value: "restore " + words.Some(ids) + " from backup " + b.ID},
+		Node:   node,
+		Reason: strings.Join(reasons, " "),
+		Remedy: strings.Join(remedies, " "),
+	}
 }
 
 // resolveSource returns the source held with its destination, or the reason why it can't be restored. others are the
@@ -230,10 +274,17 @@ func (p *Places) mergeRefusals(b *state.Backup, list []dataRefusal) *cluster.Unm
 func (p *Places) resolveSource(b *state.Backup, held state.BackupData, others []Restored) (Restored, *dataRefusal) {
 	id := held.ID()
 	refuse := func(code, node, remedy, format string, args ...any) (Restored, *dataRefusal) {
-		return Restored{}, &dataRefusal{id: id, code: code, node: node, reason: fmt.Sprintf(format, args...), remedy: remedy}
+		return Restored{}, &dataRefusal{
+			id:     id,
+			code:   code,
+			node:   node,
+			reason: fmt.Sprintf(format, args...),
+			remedy: remedy,
+		}
 	}
 	if held.Missing {
-		return refuse(diag.DataUnfit, "", p.otherBackupRemedy(id, b), "%s is not in backup %[2]s, because it could not be read when that was made", id, b.ID)
+		return refuse(diag.DataUnfit, "", p.otherBackupRemedy(id, b),
+			"%s is not in backup %[2]s, because it could not be read when that was made", id, b.ID)
 	}
 	cfg, placed := p.Cluster.Locator.PlaceOf(b, held)
 	if cfg.Dump != nil {
@@ -246,20 +297,27 @@ func (p *Places) resolveSource(b *state.Backup, held state.BackupData, others []
 	n := p.Cluster.Membership.Node(cfg.Node)
 	switch {
 	case !placed && held.Found:
-		return refuse(diag.DataUnfit, "", fmt.Sprintf("Write replaces = [%q] into the node that takes its place.", held.Node), "%s was on %s, which is not in the configuration", id, held.Node)
+		return refuse(diag.DataUnfit, "",
+			fmt.Sprintf("Write replaces = [%q] into the node that takes its place.", held.Node),
+			"%s was on %s, which is not in the configuration", id, held.Node)
 	case !placed && held.Dump != nil:
-		return refuse(diag.DataUnfit, "", fmt.Sprintf("Declare database %q in backup %q, with service = %q.", held.Name, b.Backup, held.Dump.Service),
+		return refuse(diag.DataUnfit, "",
+			fmt.Sprintf("Declare database %q in backup %q, with service = %q.", held.Name, b.Backup, held.Dump.Service),
 			"Backup %s holds %s, but no backup block declares it any more, so it is not known how to restore it", b.ID, id)
 	case !placed:
-		return refuse(diag.DataUnfit, "", fmt.Sprintf("Declare %s %q in backup %q, with the node to restore it to.", held.Kind, held.Name, b.Backup),
-			"Backup %s holds %s of %s, but no backup block declares it any more, so it is not known where it belongs", b.ID, id, held.Node)
+		return refuse(diag.DataUnfit, "",
+			fmt.Sprintf("Declare %s %q in backup %q, with the node to restore it to.", held.Kind, held.Name, b.Backup),
+			"Backup %s holds %s of %s, but no backup block declares it any more, so it is not known where it belongs",
+			b.ID, id, held.Node)
 	case at < 0:
 		return refuse(diag.DataUnfit, "", "Use another backup.", "Backup %s lists %s, but has no archive of it", b.ID, id)
 	case !isReachable(n) && cfg.Found:
-		return refuse(diag.DataUnfit, cfg.Node, fmt.Sprintf("Bring %[1]s back, or give it the address of a new host. Or remove its block, and write replaces = [%[1]q] into another node.", cfg.Node),
+		return refuse(diag.DataUnfit, cfg.Node, fmt.Sprintf("Bring %[1]s back, or give it the address of a new host. "+
+			"Or remove its block, and write replaces = [%[1]q] into another node.", cfg.Node),
 			"%s belongs on %s, which can't be reached", id, cfg.Node)
 	case !isReachable(n):
-		return refuse(diag.DataUnfit, cfg.Node, "Bring "+cfg.Node+" back, or declare another node for it.", "%s belongs on %s, which can't be reached", id, cfg.Node)
+		return refuse(diag.DataUnfit, cfg.Node, "Bring "+cfg.Node+" back, or declare another node for it.",
+			"%s belongs on %s, which can't be reached", id, cfg.Node)
 	}
 	if lack := p.resticObstacle(b, held, n); lack.Exists() {
 		return Restored{}, resticRefusal(id, lack)
@@ -269,10 +327,12 @@ func (p *Places) resolveSource(b *state.Backup, held state.BackupData, others []
 		return d, nil
 	}
 	if i := slices.IndexFunc(others, d.hasSameDestination); i >= 0 {
-		return refuse(diag.DataUnfit, cfg.Node, "Declare a node of its own for each.", "%s and %s both belong on %s, which has room for one of that name", others[i].Held.ID(), id, cfg.Node)
+		return refuse(diag.DataUnfit, cfg.Node, "Declare a node of its own for each.",
+			"%s and %s both belong on %s, which has room for one of that name", others[i].Held.ID(), id, cfg.Node)
 	}
 	if repository := p.repositoryInsideDestination(d); repository != "" {
-		return refuse(diag.DataUnfit, cfg.Node, "Get its files with requeen backup files.", "%s holds the repository %s, which a restore would move aside", id, repository)
+		return refuse(diag.DataUnfit, cfg.Node, "Get its files with requeen backup files.",
+			"%s holds the repository %s, which a restore would move aside", id, repository)
 	}
 	d.Place.Quiesce = slices.Clone(cfg.Quiesce)
 	for _, name := range p.servicesUsingDestination(d) {
@@ -294,8 +354,8 @@ func (d Restored) hasSameDestination(o Restored) bool {
 	return d.Node == o.Node && d.Place.Volume == o.Place.Volume && d.Place.Path == o.Place.Path
 }
 
-// needsSpaceInDataRoot reports whether restoring d needs free space for a full copy under Docker's data root. It is false if an
-// interrupted restore or a move has already unpacked the data there, or if only changed files are fetched.
+// needsSpaceInDataRoot reports whether restoring d needs free space for a full copy under Docker's data root. It is
+// false if an interrupted restore or a move has already unpacked the data there, or if only changed files are fetched.
 func (d Restored) needsSpaceInDataRoot() bool {
 	isUnpacked := func(r state.HostRestore) bool { return r.Phase != state.RestoreBegun && r.Phase != state.RestoreDone }
 	isCopiedAhead := slices.Contains(d.Node.Host.CopiesAhead, state.CopyKey(state.DataVolume, d.Place.Volume))
@@ -304,17 +364,20 @@ func (d Restored) needsSpaceInDataRoot() bool {
 	return isOnDataRoot && !isThere && !d.fetchesOnlyChangedFiles()
 }
 
-// fetchesOnlyChangedFiles reports whether the restore fetches only the files that differ from those on the host. The run measures
-// how much free space they need before it stops anything.
+// fetchesOnlyChangedFiles reports whether the restore fetches only the files that differ from those on the host. The
+// run measures how much free space they need before it stops anything.
 func (d Restored) fetchesOnlyChangedFiles() bool {
 	isTree := d.archive.InRestic() && !d.archive.Snapshot.Of(d.Held).Stream && !d.Held.File
-	isBegun := slices.ContainsFunc(d.Node.RestoresOf(d.Held.ID()), func(r state.HostRestore) bool { return r.Phase == state.RestoreBegun })
+	isBegun := slices.ContainsFunc(d.Node.RestoresOf(d.Held.ID()), func(r state.HostRestore) bool {
+		return r.Phase == state.RestoreBegun
+	})
 	// A copy that a database's own tool made is always fetched in full.
 	sharesFiles := !d.IsGone() && !slices.ContainsFunc(d.Held.Databases, state.Database.IsByTool)
 	return isTree && (sharesFiles || isBegun)
 }
 
-// bytesNeededWith returns the free bytes that the node of d needs for d and for those of others that go to the same node.
+// bytesNeededWith returns the free bytes that the node of d needs for d and for those of others that go to the same
+// node.
 func (d Restored) bytesNeededWith(others []Restored) int64 {
 	sum := d.Held.SizeOnDisk() + cluster.ExtraRoom
 	for _, o := range others {
@@ -325,18 +388,19 @@ func (d Restored) bytesNeededWith(others []Restored) int64 {
 	return sum
 }
 
-// describeSpaceShortage returns why d does not fit on its node in addition to others. It returns "" if d fits, or if the free space
-// is unknown.
+// describeSpaceShortage returns why d does not fit on its node in addition to others. It returns "" if d fits, or if
+// the free space is unknown.
 func (d Restored) describeSpaceShortage(others []Restored) string {
 	free, known := d.Node.Host.SwarmDir.RootRoom()
 	if !d.needsSpaceInDataRoot() || !known || free >= d.bytesNeededWith(others) {
 		return ""
 	}
-	return fmt.Sprintf("%s has %s free, but %s needs %s more than the current data", d.Place.Node, words.DecimalSize(free), d.Held.ID(), words.DecimalSize(d.bytesNeededWith(others)))
+	return fmt.Sprintf("%s has %s free, but %s needs %s more than the current data", d.Place.Node,
+		words.DecimalSize(free), d.Held.ID(), words.DecimalSize(d.bytesNeededWith(others)))
 }
 
-// warnOfSpaceShortage adds a hazard for each source that does not fit on its node when the sources are restored in the given
-// order.
+// warnOfSpaceShortage adds a hazard for each source that does not fit on its node when the sources are restored in the
+// given order.
 func (p *Planner) warnOfSpaceShortage(r Restore, ordered []Restored) {
 	var fitting []Restored
 	for _, d := range ordered {
@@ -346,12 +410,14 @@ func (p *Planner) warnOfSpaceShortage(r Restore, ordered []Restored) {
 			continue
 		}
 		names := cmp.Or(words.Some(applicationNamesUsing(d, r.To.Services)), d.Held.Application, "its application")
-		p.Hazard(diag.DataMayNotFit, 0, d.Place.Node, "%s. If it does not fit, the run leaves %s stopped, brings the other applications back, and ends as a failure", lack, names)
+		p.Hazard(diag.DataMayNotFit, 0, d.Place.Node, "%s. If it does not fit, the run leaves %s stopped, "+
+			"brings the other applications back, and ends as a failure", lack, names)
 	}
 }
 
-// repositoryInsideDestination returns the path of a backup repository inside the directory that restoring d would replace, or "" if
-// there is none. It finds only repositories whose URL reveals the path. The host checks for others during the run.
+// repositoryInsideDestination returns the path of a backup repository inside the directory that restoring d would
+// replace, or "" if there is none. It finds only repositories whose URL reveals the path. The host checks for others
+// during the run.
 func (p *Places) repositoryInsideDestination(d Restored) string {
 	var paths []string
 	if !d.IsGone() {
@@ -389,13 +455,14 @@ func sftpRepositoryPaths(cfg *schema.Config, n *cluster.Node) (paths []string) {
 // IsGone reports whether the destination of d is known to be missing or empty. The files of a volume with driver
 // options may outlast the volume, so their directory must be missing or empty too.
 func (d Restored) IsGone() bool {
-	isDeviceVacant := !d.Held.Shared && d.Node.Content(&cluster.Source{Kind: state.DataDirectory, Path: d.Held.RealPath()}).IsVacant()
+	isDeviceVacant := !d.Held.Shared &&
+		d.Node.Content(&cluster.Source{Kind: state.DataDirectory, Path: d.Held.RealPath()}).IsVacant()
 	mayOutlast := d.Place.Kind != schema.DataDirectory && d.Held.Mounted && !isDeviceVacant
 	return d.Node.Content(&d.Place).IsVacant() && !mayOutlast && !d.hasDataAtSymlinkTarget()
 }
 
-// isStillOnOriginalHost reports whether the data of a discovered source is still on the machine from which it was backed up. A
-// recovery that replaces nothing leaves such a source and its services alone.
+// isStillOnOriginalHost reports whether the data of a discovered source is still on the machine from which it was
+// backed up. A recovery that replaces nothing leaves such a source and its services alone.
 func (p *Places) isStillOnOriginalHost(b *state.Backup, held state.BackupData) bool {
 	if held.Dump != nil {
 		return p.Cluster.Locator.DumpedFilesPresence(held) != state.Absent

@@ -18,9 +18,9 @@ const largeDataBytes = 256 << 20
 // applicationData groups the sources of one stack or standalone service. A source that no service uses is a group of
 // its own.
 type applicationData struct {
-	sourceIndexes []int // sources are indexes into the restore's list of sources.
+	sourceIndexes []int // sourceIndexes are indexes into the restore's list of sources.
 	bytes         int64
-	restoreRank   int // rank is rankDatabase or rankFiles, plus rankLarge for a large application.
+	restoreRank   int // restoreRank is rankDatabase or rankFiles, plus rankLarge for a large application.
 }
 
 // These ranks order the applications in a recovery, lowest first. rankLarge is added to the rank of a large
@@ -31,9 +31,9 @@ const (
 	rankLarge
 )
 
-// orderForFastestStart sorts a recovery's sources so that applications can start as early as possible: small applications before
-// large ones, and within each class those with a database first. A directory still comes before the sources inside it.
-// The dumps that can be loaded only after all files are returned separately, in last.
+// orderForFastestStart sorts a recovery's sources so that applications can start as early as possible: small
+// applications before large ones, and within each class those with a database first. A directory still comes before the
+// sources inside it. The dumps that can be loaded only after all files are returned separately, in last.
 func orderForFastestStart(list []Restored, services []state.Application) (ordered, last []Restored) {
 	isTaken := make([]bool, len(list))
 	for i, d := range list {
@@ -61,8 +61,8 @@ func orderForFastestStart(list []Restored, services []state.Application) (ordere
 	return ordered, last
 }
 
-// mayDependOnAnyDirectory reports whether a database server could depend on any restored directory. That is so if server is nil
-// (unknown), or has a bind mount, which a symbolic link may redirect to any directory.
+// mayDependOnAnyDirectory reports whether a database server could depend on any restored directory. That is so if
+// server is nil (unknown), or has a bind mount, which a symbolic link may redirect to any directory.
 func mayDependOnAnyDirectory(server *state.Application) bool {
 	return server == nil || slices.ContainsFunc(server.Mounts, func(m state.DataMount) bool { return m.Directory() != "" })
 }
@@ -116,8 +116,8 @@ func (app *applicationData) sortSources(list []Restored) {
 	slices.SortStableFunc(app.sourceIndexes, func(a, b int) int { return turn(a) - turn(b) })
 }
 
-// applicationNamesUsing returns the names of the applications that use the source d. A dump belongs to the application of its
-// database server.
+// applicationNamesUsing returns the names of the applications that use the source d. A dump belongs to the application
+// of its database server.
 func applicationNamesUsing(d Restored, services []state.Application) (names []string) {
 	isUser := func(a state.Application) bool {
 		if d.IsDump() {
@@ -138,10 +138,11 @@ type Purpose int
 
 // These are the purposes of a Restore.
 const (
-	Parts        Purpose = iota // Parts restores selected parts of a backup into a running swarm.
-	Recovery                    // Recovery restores the swarm first, and keeps its services stopped until their data is restored.
-	Continuation                // Continuation finishes an interrupted restore that the swarm has a record of.
-	Rollback                    // Rollback stops whole applications, and not only the services that use the data.
+	Parts Purpose = iota // Parts restores selected parts of a backup into a running swarm.
+	// Recovery restores the swarm first, and keeps its services stopped until their data is restored.
+	Recovery
+	Continuation // Continuation finishes an interrupted restore that the swarm has a record of.
+	Rollback     // Rollback stops whole applications, and not only the services that use the data.
 )
 
 // Restore is a request to restore applications into a target swarm. RestoreSteps plans it.
@@ -175,7 +176,8 @@ type Restore struct {
 // Objects holds the steps that restore service specs and the secrets, configs and networks that they refer to, grouped
 // by when they run.
 type Objects struct {
-	First       Definitions           // First runs before any source is restored, for services that stay stopped until then.
+	// First runs before any source is restored, for services that stay stopped until then.
+	First       Definitions
 	Servers     Definitions           // Servers defines the database services into which dumps are loaded.
 	Networks    Definitions           // Networks defines the networks that standalone containers need.
 	Rest        Definitions           // Rest defines all other objects.
@@ -229,7 +231,14 @@ func (r Restore) stepPayload() document.DataRestore {
 
 // swarmRecordPayload returns the payload of the steps that create and remove the swarm's record of the restore.
 func (r Restore) swarmRecordPayload() document.DataRestore {
-	return document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: r.stoppedServices(), InPlaceOf: r.InPlaceOf, TakesOver: r.TakesOver, Newer: r.Newer}
+	return document.DataRestore{
+		ID:        r.ID,
+		Backup:    r.From.Backup.ID,
+		Services:  r.stoppedServices(),
+		InPlaceOf: r.InPlaceOf,
+		TakesOver: r.TakesOver,
+		Newer:     r.Newer,
+	}
 }
 
 // NoteNewer records that an application is restored from the given backup instead of r.From.

@@ -30,8 +30,8 @@ const (
 	ReleaseTimeout       = 5 * time.Minute
 )
 
-// containersStoppedByInterruptedRun returns the IDs of the containers that an interrupted run has stopped, for r itself or for a restore
-// that r supersedes.
+// containersStoppedByInterruptedRun returns the IDs of the containers that an interrupted run has stopped, for r itself
+// or for a restore that r supersedes.
 func (p *Planner) containersStoppedByInterruptedRun(r Restore) (ids []string) {
 	for _, o := range cluster.PendingRestores(p.Cluster.Observed) {
 		if o.ID == r.ID || slices.Contains(r.InPlaceOf, o.ID) {
@@ -85,11 +85,27 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d Restored) {
 	if old, into := state.SplitRenamed(d.Held.ID()); into != "" {
 		moved, those = moved+", the copy of "+old, "those that "+old+" had"
 	}
-	id := p.Step(d.Node, document.RestoreVolume, risk, restoreDataTimeout, document.DataRestore{ID: r.ID, Backup: b.ID, Services: slices.Clone(d.Place.Quiesce),
-		Kind: d.Place.Kind, Name: d.Place.Name, Volume: d.Place.Volume, Path: d.Place.Path, Inside: d.Held.Inside, ObjectSHA256: d.archive.SHA256,
-		Bytes: d.Held.Bytes, Files: d.Held.Files, Replace: r.Replace, Gone: gone, Outer: d.Held.OuterPath(), Nested: d.Held.NestedPaths()},
+	payload := document.DataRestore{
+		ID:           r.ID,
+		Backup:       b.ID,
+		Services:     slices.Clone(d.Place.Quiesce),
+		Kind:         d.Place.Kind,
+		Name:         d.Place.Name,
+		Volume:       d.Place.Volume,
+		Path:         d.Place.Path,
+		Inside:       d.Held.Inside,
+		ObjectSHA256: d.archive.SHA256,
+		Bytes:        d.Held.Bytes,
+		Files:        d.Held.Files,
+		Replace:      r.Replace,
+		Gone:         gone,
+		Outer:        d.Held.OuterPath(),
+		Nested:       d.Held.NestedPaths(),
+	}
+	id := p.Step(d.Node, document.RestoreVolume, risk, restoreDataTimeout, payload,
 		"Restores %s on %s from backup %s (%s old, %s in %s%s). %s",
-		where, d.Place.Node, b.ID, words.Span(p.In.Now.Sub(b.FirstRead())), words.DecimalSize(d.Held.Bytes), words.Count(int(d.Held.Files), "file", "files"), moved, what)
+		where, d.Place.Node, b.ID, words.Span(p.In.Now.Sub(b.FirstRead())), words.DecimalSize(d.Held.Bytes),
+		words.Count(int(d.Held.Files), "file", "files"), moved, what)
 	p.Plan.Steps[id-1].Repository = p.Places.Holder(r.From, d.Held.Earlier).Repository
 	p.Plan.Steps[id-1].Origin, p.Plan.Steps[id-1].Notice = &origin, notice
 	if r.Replace { // Otherwise the step keeps the files of the network share.
@@ -103,9 +119,12 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d Restored) {
 	p.warnOfDatabaseOmissions(r, d.Held)
 	p.warnOfCopyFromOtherMachine(r.From, d.Held)
 	if away := d.Held.ID() + "@" + d.Held.AwayOn; b.Holds(away) {
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ReadElsewhere,
-			Text:   fmt.Sprintf("At backup %s, the service of %s ran on %s without these data. What it wrote there is not restored.", b.ID, d.Held.ID(), d.Held.AwayOn),
-			Remedy: fmt.Sprintf("To see those files: requeen backup files %s %s", b.ID, words.Argument(away))})
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+			Code: diag.ReadElsewhere,
+			Text: fmt.Sprintf("At backup %s, the service of %s ran on %s without these data. "+
+				"What it wrote there is not restored.", b.ID, d.Held.ID(), d.Held.AwayOn),
+			Remedy: fmt.Sprintf("To see those files: requeen backup files %s %s", b.ID, words.Argument(away)),
+		})
 	}
 	if r.Purpose != Recovery && !back {
 		p.warnOfPlacementConflicts(id, r, d)
@@ -118,7 +137,8 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d Restored) {
 	switch {
 	case back:
 	case displaced != "":
-		p.Hazard(diag.DataReplaced, id, d.Place.Node, "The current data of %s are replaced by those of %s ago (%s). %s", where, words.Span(p.In.Now.Sub(b.FirstRead())), words.Time(b.FirstRead()), displaced)
+		p.Hazard(diag.DataReplaced, id, d.Place.Node, "The current data of %s are replaced by those of %s ago (%s). %s",
+			where, words.Span(p.In.Now.Sub(b.FirstRead())), words.Time(b.FirstRead()), displaced)
 	case gone:
 		p.finder.UsesOneBranch(r.From.Backup, other)
 	case r.Replace:
@@ -126,17 +146,28 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d Restored) {
 		if p.In.Restore == "latest" {
 			unseen = p.finder.UnseenRepositories() + other
 		}
-		p.Hazard(diag.DataReplaced, id, d.Place.Node, "The current data of %s on %s are replaced by %s %s ago (%s). They are moved aside, not deleted%s",
+		p.Hazard(diag.DataReplaced, id, d.Place.Node,
+			"The current data of %s on %s are replaced by %s %s ago (%s). They are moved aside, not deleted%s",
 			where, d.Place.Node, those, words.Span(p.In.Now.Sub(b.FirstRead())), words.Time(b.FirstRead()), unseen)
 	default:
-		p.Hazard(diag.DataKept, id, d.Place.Node, "If %s on %s holds any data, they are kept and not restored. To replace them: requeen plan -restore=%s -only=%s",
+		p.Hazard(diag.DataKept, id, d.Place.Node, "If %s on %s holds any data, they are kept and not restored. "+
+			"To replace them: requeen plan -restore=%s -only=%s",
 			where, d.Place.Node, b.ID, d.Held.ID())
 	}
 }
 
 // Step adds a restore step on node n with the payload r and a formatted description. It returns the step's ID.
-func (p *Planner) Step(n *cluster.Node, kind document.Kind, risk document.Risk, timeout time.Duration, r document.DataRestore, format string, args ...any) int {
-	return p.Add(n, document.Step{Kind: kind, Risk: risk, TimeoutSeconds: draft.Seconds(timeout), DataRestore: &r, Reason: words.Sentence(fmt.Sprintf(format, args...))})
+func (p *Planner) Step(
+	n *cluster.Node, kind document.Kind, risk document.Risk, timeout time.Duration, r document.DataRestore,
+	format string, args ...any,
+) int {
+	return p.Add(n, document.Step{
+		Kind:           kind,
+		Risk:           risk,
+		TimeoutSeconds: draft.Seconds(timeout),
+		DataRestore:    &r,
+		Reason:         words.Sentence(fmt.Sprintf(format, args...)),
+	})
 }
 
 // NewRestoreID returns a new ID for a data restore from backup c, in the format of a recovery's ID. Each restore needs
@@ -150,7 +181,8 @@ func (p *Planner) ContainersRestoreID(c *lineage.Candidate) string {
 }
 
 func (p *Planner) restoreID(c *lineage.Candidate, purpose string) string {
-	sum := sha256.Sum256([]byte(p.Plan.Cluster + "\x00" + p.Plan.SwarmID + "\x00" + p.Plan.ConfigSHA256 + "\x00" + purpose + "\x00" + c.Backup.ID + "\x00" + p.Plan.PlannedAt.Format(time.RFC3339Nano)))
+	sum := sha256.Sum256([]byte(p.Plan.Cluster + "\x00" + p.Plan.SwarmID + "\x00" + p.Plan.ConfigSHA256 + "\x00" +
+		purpose + "\x00" + c.Backup.ID + "\x00" + p.Plan.PlannedAt.Format(time.RFC3339Nano)))
 	return p.Plan.PlannedAt.Format(state.IDTime) + "-" + hex.EncodeToString(sum[:3])
 }
 
@@ -166,10 +198,11 @@ func Who(r *cluster.PendingRestore) string {
 	return words.List(names)
 }
 
-const stackFileReminder = "If a stack deploys it, write the constraint into the stack's file too (deploy.placement.constraints), or the next deployment removes it."
+const stackFileReminder = "If a stack deploys it, write the constraint into the stack's file too " +
+	"(deploy.placement.constraints), or the next deployment removes it."
 
-// warnOfCopyFromOtherMachine adds a hazard if another backup has a good copy of the volume held that was read on a different
-// machine. The hazard names the newest such backup.
+// warnOfCopyFromOtherMachine adds a hazard if another backup has a good copy of the volume held that was read on a
+// different machine. The hazard names the newest such backup.
 func (p *Planner) warnOfCopyFromOtherMachine(from *lineage.Candidate, held state.BackupData) {
 	id, swarm := held.ID(), p.Cluster.Observed.Swarm
 	mayBeOfTrial := swarm != nil && from.Backup.Epoch != swarm.Epoch
@@ -224,15 +257,17 @@ func (p *Planner) descendsViaRestore(from *state.Backup, held state.BackupData, 
 	})
 }
 
-// warnOfPlacementConflicts adds hazards for the services that may not start on the node to which d is restored. If a service
-// has been writing on another node, those writes stay behind, so the step becomes destructive and needs an approval.
-// Nothing is added if a service that uses d has several tasks or replicas, because each of those has its own volume.
+// warnOfPlacementConflicts adds hazards for the services that may not start on the node to which d is restored. If a
+// service has been writing on another node, those writes stay behind, so the step becomes destructive and needs an
+// approval. Nothing is added if a service that uses d has several tasks or replicas, because each of those has its own
+// volume.
 func (p *Planner) warnOfPlacementConflicts(step int, r Restore, d Restored) {
 	to := d.Node.Entry
 	if p.Cluster.Observed.Swarm == nil || to == nil {
 		return
 	}
-	users := cluster.UsersOf(p.Cluster.Observed.Swarm, d.Place.Quiesce, d.Place.Volume, state.Home(to.ID), state.Home(d.Held.NodeID))
+	users := cluster.UsersOf(p.Cluster.Observed.Swarm, d.Place.Quiesce, d.Place.Volume, state.Home(to.ID),
+		state.Home(d.Held.NodeID))
 	if slices.ContainsFunc(users, func(s *state.ServiceScale) bool { return len(s.RunsOn) > 1 || s.Replicas > 1 }) {
 		return
 	}
@@ -245,23 +280,48 @@ func (p *Planner) warnOfPlacementConflicts(step int, r Restore, d Restored) {
 		case elsewhere:
 			on := p.Cluster.Membership.DescribeEntries(s.RunsOn)
 			p.Plan.Steps[step-1].Risk = document.Destructive
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataReplaced, Step: step, Node: d.Place.Node,
-				Text: fmt.Sprintf("%s works on %s, on a volume of its own there. What it has written since the backup stays on %[2]s. After the restore it starts on %[3]s, with the restored data.", s.Name, on, d.Place.Node),
-				Remedy: fmt.Sprintf("To take that along, keep the clients of %s from writing, declare %s on %s once more, and back it up (requeen apply -backup). Then declare it on %s again, and plan this anew.",
-					s.Name, d.Held.ID(), on, d.Place.Node)})
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+				Code: diag.DataReplaced,
+				Step: step,
+				Node: d.Place.Node,
+				Text: fmt.Sprintf("%s works on %s, on a volume of its own there. "+
+					"What it has written since the backup stays on %[2]s. "+
+					"After the restore it starts on %[3]s, with the restored data.", s.Name, on, d.Place.Node),
+				Remedy: fmt.Sprintf("To take that along, keep the clients of %s from writing, "+
+					"declare %s on %s once more, and back it up (requeen apply -backup). "+
+					"Then declare it on %s again, and plan this anew.",
+					s.Name, d.Held.ID(), on, d.Place.Node),
+			})
 			if len(excluding) > 0 || !to.TakesTasks() && !to.Down() {
 				p.Plan.Hazards[len(p.Plan.Hazards)-1].Remedy += " " + start
 			}
 		case len(excluding) > 0:
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Place.Node, Remedy: start,
-				Text: fmt.Sprintf("%s can't start on %s, which gets its data: %s %s it away.", s.Name, d.Place.Node, words.List(excluding), words.Plural(len(excluding), "keeps", "keep"))})
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+				Code:   diag.NotAsItWas,
+				Node:   d.Place.Node,
+				Remedy: start,
+				Text: fmt.Sprintf("%s can't start on %s, which gets its data: %s %s it away.", s.Name, d.Place.Node,
+					words.List(excluding), words.Plural(len(excluding), "keeps", "keep")),
+			})
 		case !to.TakesTasks() && !to.Down():
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Place.Node, Remedy: "After the apply: docker node update --availability active " + p.Cluster.Membership.NodeArgument(to),
-				Text: fmt.Sprintf("%s can't start on %s, which gets its data and takes no tasks now.", s.Name, d.Place.Node)})
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+				Code: diag.NotAsItWas,
+				Node: d.Place.Node,
+				Remedy: "After the apply: docker node update --availability active " +
+					p.Cluster.Membership.NodeArgument(to),
+				Text: fmt.Sprintf("%s can't start on %s, which gets its data and takes no tasks now.", s.Name,
+					d.Place.Node),
+			})
 		case r.replacesServiceSpec(s.Name): // The service gets its replica count from the backup.
 		case isScaledToZero && placement.FitsElsewhere(p.Cluster.Observed.Swarm.Nodes, s.Constraints, to.ID):
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Node: d.Place.Node, Remedy: start,
-				Text: fmt.Sprintf("%s is scaled to 0, and stays so. When you start it, the swarm may choose another node than %s, and it begins there without its data.", s.Name, d.Place.Node)})
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+				Code:   diag.DataLeftBehind,
+				Node:   d.Place.Node,
+				Remedy: start,
+				Text: fmt.Sprintf("%s is scaled to 0, and stays so. "+
+					"When you start it, the swarm may choose another node than %s, "+
+					"and it begins there without its data.", s.Name, d.Place.Node),
+			})
 		}
 	}
 }
@@ -282,13 +342,14 @@ func (r Restore) excludingConstraints(s *state.ServiceScale, n *state.SwarmNode)
 // replacesServiceSpec reports whether r replaces the spec of an existing service with the spec from the backup.
 func (r Restore) replacesServiceSpec(service string) bool {
 	objects := cmp.Or(r.Objects, &Objects{})
-	return slices.ContainsFunc(slices.Concat(objects.First.Steps, objects.Servers.Steps, objects.Rest.Steps), func(d Definition) bool {
-		return d.Step.Kind == document.UpdateService && d.Changes != "" && d.Step.Objects.Objects[0].Name == service
-	})
+	return slices.ContainsFunc(slices.Concat(objects.First.Steps, objects.Servers.Steps, objects.Rest.Steps),
+		func(d Definition) bool {
+			return d.Step.Kind == document.UpdateService && d.Changes != "" && d.Step.Objects.Objects[0].Name == service
+		})
 }
 
 // LetStart returns a remedy with the commands that make a service start on node n, and on no other, after the restore.
-// away lists the constraints that must be removed. scaled is set if somebody scaled the service to 0 by hand.
+// excluding lists the constraints that must be removed. scaled is set if somebody scaled the service to 0 by hand.
 func (p *Planner) LetStart(n *cluster.Node, excluding []string, service string, scaled bool) string {
 	on := n.Entry
 	text := "After the apply, let it start on " + n.Declared.Name + ": "
@@ -336,15 +397,21 @@ func (d Restored) IsOnlySeenBy(a *state.Application) bool {
 // MovesTag reports whether the load replaces a different image that a node has under the same tag.
 func (l ImageLoad) MovesTag() bool {
 	image := l.Held.Image
-	return !l.Fills && slices.ContainsFunc(l.Nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) && !hasImage(n, image, nil, true) })
+	return !l.Fills && slices.ContainsFunc(l.Nodes, func(n *cluster.Node) bool {
+		return hasImage(n, image, nil, false) && !hasImage(n, image, nil, true)
+	})
 }
 
 // UnfinishedRollback returns the refusal to end the interrupted rollback r with a restore of only data, because the
 // services would start with their newer specs. flags are appended to the command that finishes the rollback.
 func UnfinishedRollback(goal cluster.Goal, r *cluster.PendingRestore, flags ...string) *cluster.Unmet {
 	flags = lists.Map(slices.Concat(r.Rollback.Parts, flags), words.Argument)
-	return &cluster.Unmet{Code: diag.RollbackUnfinished, About: goal, Reason: "A rollback to backup " + r.Backup + " was interrupted, and its applications are stopped.",
-		Remedy: "To finish it: requeen apply -restore=" + r.Backup + " " + strings.Join(flags, " ")}
+	return &cluster.Unmet{
+		Code:   diag.RollbackUnfinished,
+		About:  goal,
+		Reason: "A rollback to backup " + r.Backup + " was interrupted, and its applications are stopped.",
+		Remedy: "To finish it: requeen apply -restore=" + r.Backup + " " + strings.Join(flags, " "),
+	}
 }
 
 const anonymousVolumeKeptMessage = "The current anonymous volume is kept for at least a week"
@@ -353,7 +420,8 @@ const anonymousVolumeKeptMessage = "The current anonymous volume is kept for at 
 // not be restored, because the next task gets an empty volume without any change to the service.
 func (p *Places) IsNeedless(held state.BackupData) bool {
 	_, isOfService := held.ServiceVolume()
-	hasOnlyFolders := held.Lasting != nil && held.Lasting.Files == 0 && held.Bytes == held.Files*state.EntryBytes && held.Grade().IsTrusted()
+	hasOnlyFolders := held.Lasting != nil && held.Lasting.Files == 0 && held.Bytes == held.Files*state.EntryBytes &&
+		held.Grade().IsTrusted()
 	return isOfService && (held.Empty() || hasOnlyFolders) && !slices.Contains(p.In.Only, held.ID())
 }
 
@@ -375,12 +443,14 @@ func (p *Places) EmptiedWords(b *state.Backup, held state.BackupData, n *cluster
 	if !isOfService || !n.IsManager() || held.Empty() || p.Cluster.Durability.IsDisposableCopy(held) {
 		return ""
 	}
-	return fmt.Sprintf("Service %s starts with an empty anonymous volume at %s, because the engine of %s is restarted. Its files stay there in the volume %s. "+
-		"Mount that volume, or restore them: requeen plan -restore=%s -only=%s", v.Service, v.Target, n.Declared.Name, cmp.Or(n.AnonymousVolume(v), held.Anonymous), b.ID, words.Argument(held.ID()))
+	return fmt.Sprintf("Service %s starts with an empty anonymous volume at %s, "+
+		"because the engine of %s is restarted. Its files stay there in the volume %s. "+
+		"Mount that volume, or restore them: requeen plan -restore=%s -only=%s", v.Service, v.Target, n.Declared.Name,
+		cmp.Or(n.AnonymousVolume(v), held.Anonymous), b.ID, words.Argument(held.ID()))
 }
 
-// describeDisplacedData returns a sentence on what happens to the newer data that a service has at the mount point of the
-// restored anonymous volume d. It returns "" if there can be no such data.
+// describeDisplacedData returns a sentence on what happens to the newer data that a service has at the mount point of
+// the restored anonymous volume d. It returns "" if there can be no such data.
 func (p *Planner) describeDisplacedData(r Restore, d Restored) string {
 	v := d.Place.Replaces
 	if v == nil {
@@ -393,15 +463,19 @@ func (p *Planner) describeDisplacedData(r Restore, d Restored) string {
 		return anonymousVolumeKeptMessage
 	case r.Purpose != Recovery && a != nil && !a.MountsVolume(v.Named()),
 		r.Purpose == Recovery && isOwnHost && d.IsGone():
-		return fmt.Sprintf("The volume or directory that %s has at %s now is not deleted, but the service no longer uses it", v.Service, v.Target)
+		return fmt.Sprintf("The volume or directory that %s has at %s now is not deleted, "+
+			"but the service no longer uses it", v.Service, v.Target)
 	}
 	return ""
 }
 
-// isAnonymousVolumeInUse reports whether a task is using the anonymous volume that restoring d replaces with a named volume.
+// isAnonymousVolumeInUse reports whether a task is using the anonymous volume that restoring d replaces with a named
+// volume.
 func (p *Planner) isAnonymousVolumeInUse(d Restored) bool {
 	v := d.Place.Replaces
-	return v != nil && slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.AnonymousVolume(*v) != "" })
+	return v != nil && slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
+		return n.AnonymousVolume(*v) != ""
+	})
 }
 
 // hasServiceCompleted reports whether the running swarm has the named service, and its tasks have completed.
@@ -410,8 +484,8 @@ func (p *Places) hasServiceCompleted(service string) bool {
 	return a != nil && a.HasEnded()
 }
 
-// describeCompletedServices returns a sentence that names the completed services which use d and will not run again, or "" if there
-// are none.
+// describeCompletedServices returns a sentence that names the completed services which use d and will not run again, or
+// "" if there are none.
 func (p *Planner) describeCompletedServices(d Restored) string {
 	if !p.Cluster.Quorum.IsSwarmUsable() {
 		return ""

@@ -22,12 +22,19 @@ import (
 // CompareSuccessors compares each host in hosts that has no swarm state with the node of backup b that it replaces. It
 // returns the differences that refuse the plan, and adds the others as hazards. File ownership is checked separately
 // for each source, because a source may come from another backup.
-func (p *Places) CompareSuccessors(b *state.Backup, services []state.Application, hosts []*cluster.Node) (refusals []cluster.Unmet) {
+func (p *Places) CompareSuccessors(
+	b *state.Backup, services []state.Application, hosts []*cluster.Node,
+) (refusals []cluster.Unmet) {
 	containers := lists.Filter(b.Containers, func(c state.BackupContainer) bool { return p.WantsPart(c.ID()) })
 	for _, f := range p.Cluster.Membership.FormerNodes(b, nil) {
 		if f.Successor.Fresh() && slices.Contains(hosts, f.Successor) {
-			refusals = lists.AppendNew(refusals, p.CompareHost(newhost.Succession{Cluster: p.Cluster.Declared.Cluster,
-				Old: p.nodeAtBackupTime(b, f.Name, f.NodeID), Host: &f.Successor.Host, Services: services, Containers: containers})...)
+			refusals = lists.AppendNew(refusals, p.CompareHost(newhost.Succession{
+				Cluster:    p.Cluster.Declared.Cluster,
+				Old:        p.nodeAtBackupTime(b, f.Name, f.NodeID),
+				Host:       &f.Successor.Host,
+				Services:   services,
+				Containers: containers,
+			})...)
 		}
 	}
 	return refusals
@@ -38,21 +45,31 @@ func (p *Places) CompareSuccessors(b *state.Backup, services []state.Application
 func (p *Places) CompareHost(s newhost.Succession) (refusals []cluster.Unmet) {
 	for _, d := range s.Differences() {
 		if !d.MayBeWanted {
-			refusals = append(refusals, cluster.Unmet{Code: diag.HostUnfit, About: cluster.Goal{Value: "run the applications on " + s.Host.Name}, Reason: d.Reason, Remedy: d.Remedy})
+			refusals = append(refusals, cluster.Unmet{
+				Code:   diag.HostUnfit,
+				About:  cluster.Goal{Value: "run the applications on " + s.Host.Name},
+				Reason: d.Reason,
+				Remedy: d.Remedy,
+			})
 		} else if !slices.ContainsFunc(p.Plan.Hazards, func(h document.Hazard) bool { return h.Text == d.Reason }) {
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.HostDiffers, Text: d.Reason, Remedy: d.Remedy})
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+				Code:   diag.HostDiffers,
+				Text:   d.Reason,
+				Remedy: d.Remedy,
+			})
 		}
 	}
 	return refusals
 }
 
-// fileOwnerMismatch returns why the files of d would belong to different users on the destination host, or nil if they would
-// not. A dump has no file owners.
+// fileOwnerMismatch returns why the files of d would belong to different users on the destination host, or nil if they
+// would not. A dump has no file owners.
 func (p *Places) fileOwnerMismatch(c *lineage.Candidate, d Restored) *newhost.Difference {
 	if d.IsDump() {
 		return nil
 	}
-	return newhost.OtherOwners(p.nodeAtBackupTime(p.Holder(c, d.Held.Earlier).Backup, d.Held.Node, d.Held.NodeID), &d.Node.Host)
+	return newhost.OtherOwners(p.nodeAtBackupTime(p.Holder(c, d.Held.Earlier).Backup, d.Held.Node, d.Held.NodeID),
+		&d.Node.Host)
 }
 
 // nodeAtBackupTime returns a node with the host settings that it had at the time of backup b. If the node was down then,
@@ -136,9 +153,13 @@ func (p *Places) LiveTarget(b *state.Backup) *Target {
 // and workers that are declared without a connection. They may rejoin by themselves.
 func (d *Target) AddUnseen(store *state.Store) {
 	for _, id := range slices.Sorted(maps.Keys(store.Nodes)) {
-		isDeclared := slices.ContainsFunc(d.Formers, func(f cluster.Former) bool { return f.NodeID == id && !f.Successor.Declared.Connection.None })
+		isDeclared := slices.ContainsFunc(d.Formers, func(f cluster.Former) bool {
+			return f.NodeID == id && !f.Successor.Declared.Connection.None
+		})
 		if !isDeclared {
-			d.Nodes = append(d.Nodes, TargetNode{SwarmNode: state.SwarmNode{ID: id, Hostname: store.Nodes[id].Hostname, Role: state.RoleWorker}})
+			d.Nodes = append(d.Nodes, TargetNode{
+				SwarmNode: state.SwarmNode{ID: id, Hostname: store.Nodes[id].Hostname, Role: state.RoleWorker},
+			})
 		}
 	}
 }
@@ -147,24 +168,32 @@ func (d *Target) AddUnseen(store *state.Store) {
 // former hostname is not mapped if a declared node has that hostname now.
 func (d *Target) AddSuccessor(st *state.State, f cluster.Former, id, hostname string) {
 	s := state.Succession{FormerID: f.NodeID, ID: id}
-	isInUse := slices.ContainsFunc(d.Nodes, func(n TargetNode) bool { return n.Declared != nil && strings.EqualFold(n.Hostname, f.Hostname) })
+	isInUse := slices.ContainsFunc(d.Nodes, func(n TargetNode) bool {
+		return n.Declared != nil && strings.EqualFold(n.Hostname, f.Hostname)
+	})
 	if !isInUse && !strings.EqualFold(f.Hostname, hostname) {
 		s.FormerHostname, s.Hostname, s.IsHostnameShared = f.Hostname, hostname, st.IsHostnameShared(hostname)
 	}
 	if s.FormerID != s.ID || s.FormerHostname != "" {
 		d.Successions = append(d.Successions, s)
-		d.successors = append(d.successors, document.Successor{Node: f.Successor.Declared.Name, FormerID: f.NodeID, FormerHostname: s.FormerHostname})
+		d.successors = append(d.successors, document.Successor{
+			Node:           f.Successor.Declared.Name,
+			FormerID:       f.NodeID,
+			FormerHostname: s.FormerHostname,
+		})
 	}
 }
 
-// adaptedConstraints returns the user's own placement constraints of service a as they are after the restore: without the
-// dropped ones, and with replaced nodes mapped to their successors.
+// adaptedConstraints returns the user's own placement constraints of service a as they are after the restore: without
+// the dropped ones, and with replaced nodes mapped to their successors.
 func (d *Target) adaptedConstraints(a *state.Application) []string {
 	return placement.WithSuccessors(d.keptConstraints(a), d.Successions)
 }
 
 func (d *Target) keptConstraints(a *state.Application) []string {
-	return slices.DeleteFunc(state.OwnConstraints(a.Constraints), func(c string) bool { return slices.Contains(d.droppedConstraints[a.Name], c) })
+	return slices.DeleteFunc(state.OwnConstraints(a.Constraints), func(c string) bool {
+		return slices.Contains(d.droppedConstraints[a.Name], c)
+	})
 }
 
 // Takers returns the active nodes that satisfy the placement constraints of service a. Label constraints count as
@@ -178,12 +207,13 @@ func (d *Target) eligibleInactiveNodes(a *state.Application) []TargetNode {
 	return lists.Filter(d.Inactive, func(n TargetNode) bool { return len(d.unsatisfiedConstraints(a, n)) == 0 })
 }
 
-// unsatisfiedConstraints returns the placement constraints of service a that exclude node n, spelled as in the service's current
-// spec.
+// unsatisfiedConstraints returns the placement constraints of service a that exclude node n, spelled as in the
+// service's current spec.
 func (d *Target) unsatisfiedConstraints(a *state.Application, n TargetNode) []string {
 	return lists.Filter(d.keptConstraints(a), func(c string) bool {
 		isJudged := n.LabelsKnown || placement.Parse(c).Label() == ""
-		return isJudged && len(placement.Unfulfilled(&n.SwarmNode, placement.WithSuccessors([]string{c}, d.Successions))) > 0
+		return isJudged && len(placement.Unfulfilled(&n.SwarmNode,
+			placement.WithSuccessors([]string{c}, d.Successions))) > 0
 	})
 }
 
@@ -195,15 +225,16 @@ func Uses(a *state.Application, d *cluster.Source) bool {
 	// A panel or file manager that mounts an enclosing directory does not count, and keeps running.
 	if d.IsInner {
 		return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
-			return state.SourceMatches(m.Directory(), d.Path) || state.Within(m.Directory(), d.Path) || m.HasSubpathIn(d.Path)
+			return state.SourceMatches(m.Directory(), d.Path) || state.Within(m.Directory(), d.Path) ||
+				m.HasSubpathIn(d.Path)
 		})
 	}
 	return d.Dump == nil && d.Kind != state.DataImage && a.UsesPath(d.Path)
 }
 
-// servicesUsingDestination returns the services of the running swarm that may be using the destination of d: those that mount it and
-// have a task on its node, or no task anywhere. Jobs and completed services are left out, because stopping and starting
-// them would run them again.
+// servicesUsingDestination returns the services of the running swarm that may be using the destination of d: those that
+// mount it and have a task on its node, or no task anywhere. Jobs and completed services are left out, because stopping
+// and starting them would run them again.
 func (p *Places) servicesUsingDestination(d Restored) (names []string) {
 	if !p.Cluster.Quorum.IsSwarmUsable() {
 		return nil
@@ -252,7 +283,9 @@ func WorkedWith(a *state.Application, d *cluster.Source, held state.BackupData) 
 	if !Uses(a, d) || held.IsLeftBehind {
 		return false
 	}
-	return slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return held.Shared || held.AwayOn != "" || t.NodeID == held.NodeID })
+	return slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
+		return held.Shared || held.AwayOn != "" || t.NodeID == held.NodeID
+	})
 }
 
 // AdaptStep adds the step that adapts service specs to the target swarm, if any needs it. The step points constraints
@@ -287,15 +320,26 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 		}
 		if dropped := p.dropConstraints(r, a); len(dropped) > 0 {
 			work.Dropped = append(work.Dropped, document.DroppedConstraints{Service: a.Name, Constraints: dropped})
-			hazards = append(hazards, document.Hazard{Code: diag.ConstraintDropped, Remedy: diag.Remedy(diag.ConstraintDropped),
-				Text: fmt.Sprintf("Service %s loses %s %s, which no host fulfils.", a.Name, words.Plural(len(dropped), "the constraint", "the constraints"), words.List(dropped)),
-				Task: document.Task{Kind: document.TaskRequired, Instruction: "Remove the constraint where the service is deployed from."}})
+			hazards = append(hazards, document.Hazard{
+				Code:   diag.ConstraintDropped,
+				Remedy: diag.Remedy(diag.ConstraintDropped),
+				Text: fmt.Sprintf("Service %s loses %s %s, which no host fulfils.", a.Name,
+					words.Plural(len(dropped), "the constraint", "the constraints"), words.List(dropped)),
+				Task: document.Task{
+					Kind:        document.TaskRequired,
+					Instruction: "Remove the constraint where the service is deployed from.",
+				},
+			})
 		}
 		if image := p.Plan.ImageOf(a.Name); image.Pin != "" {
 			hazards = append(hazards, pinnedImageHazard(image))
 		}
 		if text := Adaptation(a, r.To, work.Images); text != "" {
-			h := document.Hazard{Code: diag.ServiceAdapted, Text: words.Sentence(text), Remedy: diag.Remedy(diag.ServiceAdapted)}
+			h := document.Hazard{
+				Code:   diag.ServiceAdapted,
+				Text:   words.Sentence(text),
+				Remedy: diag.Remedy(diag.ServiceAdapted),
+			}
 			if changesConstraints := Adaptation(a, r.To, nil) != ""; changesConstraints {
 				h = h.AsTask(document.TaskRequired)
 			}
@@ -305,13 +349,15 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 	reason := strings.Join(lists.Map(hazards, func(h document.Hazard) string { return h.Text }), " ")
 	switch {
 	case !r.To.Known && len(work.Successors)+len(work.Images) > 0:
-		reason = strings.TrimSpace("Points placement constraints that name a replaced host to its successor, and services whose image digest is lost to the loaded image. " + reason)
+		reason = strings.TrimSpace("Points placement constraints that name a replaced host to its successor, " +
+			"and services whose image digest is lost to the loaded image. " + reason)
 	case len(hazards) == 0:
 		return
 	default:
 		reason = "Changes what can't run as it was. " + reason
 	}
-	id := p.Step(r.Through, document.Adapt, document.Safe, ReleaseTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: only}, "%s", reason)
+	id := p.Step(r.Through, document.Adapt, document.Safe, ReleaseTimeout,
+		document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: only}, "%s", reason)
 	p.Plan.Steps[id-1].Adapt = &work
 	for _, h := range hazards {
 		h.Step = id
@@ -325,7 +371,8 @@ func (p *Planner) AdaptOnly(r Restore, mayChange func(state.Application) bool) {
 	images := lists.Map(r.Images, func(load ImageLoad) string { return load.Held.Image.Reference })
 	changes := func(a state.Application) bool {
 		getsVolume := func(d Restored) bool { return d.Place.Replaces != nil && d.Place.Replaces.Service == a.Name }
-		getsOtherSpec := Adaptation(&a, r.To, lists.Filter(images, state.IsPinned)) != "" || p.Plan.ImageOf(a.Name).Pin != ""
+		getsOtherSpec := Adaptation(&a, r.To, lists.Filter(images, state.IsPinned)) != "" ||
+			p.Plan.ImageOf(a.Name).Pin != ""
 		return slices.ContainsFunc(r.List, getsVolume) || getsOtherSpec && mayChange(a)
 	}
 	if r = r.withServices(changes); len(r.To.Services) > 0 {
@@ -335,13 +382,18 @@ func (p *Planner) AdaptOnly(r Restore, mayChange func(state.Application) bool) {
 
 // VolumeHazard returns the hazard that a service gets a named volume in place of the anonymous volume v.
 func VolumeHazard(v state.ServiceVolume) document.Hazard {
-	return document.Hazard{Code: diag.ServiceAdapted,
-		Text: fmt.Sprintf("Service %s gets the volume %s at %s, because its next task would start with an empty anonymous one.", v.Service, v.Named(), v.Target),
-		Remedy: fmt.Sprintf("The next deployment starts %s without these data unless its stack's file has the volume. Write into the service: volumes: [%q], and at the top level: volumes: {%s: {name: %[3]s}}",
-			v.Service, v.Named()+":"+v.Target, v.Named())}.AsTask(document.TaskRequired)
+	return document.Hazard{
+		Code: diag.ServiceAdapted,
+		Text: fmt.Sprintf("Service %s gets the volume %s at %s, because its next task would start with an empty "+
+			"anonymous one.", v.Service, v.Named(), v.Target),
+		Remedy: fmt.Sprintf("The next deployment starts %s without these data unless its stack's file has the "+
+			"volume. Write into the service: volumes: [%q], and at the top level: volumes: {%s: {name: %[3]s}}",
+			v.Service, v.Named()+":"+v.Target, v.Named()),
+	}.AsTask(document.TaskRequired)
 }
 
-// wouldRerunCompletedService reports whether changing the spec of service a would rerun a service whose tasks have completed.
+// wouldRerunCompletedService reports whether changing the spec of service a would rerun a service whose tasks have
+// completed.
 func (r Restore) wouldRerunCompletedService(a *state.Application) bool {
 	isScaledToZero := r.Purpose == Recovery && !a.IsJob()
 	return a.HasEnded() && !isScaledToZero
@@ -376,7 +428,9 @@ func (p *Planner) dropConstraints(r Restore, a *state.Application) []string {
 	}
 	nodes := lists.Filter(r.To.Nodes, func(n TargetNode) bool { return n.Declared != nil })
 	withData := lists.Filter(nodes, func(n TargetNode) bool {
-		return slices.ContainsFunc(r.List, func(d Restored) bool { return d.Node == n.Declared && !d.Held.Shared && Uses(a, &d.Place) })
+		return slices.ContainsFunc(r.List, func(d Restored) bool {
+			return d.Node == n.Declared && !d.Held.Shared && Uses(a, &d.Place)
+		})
 	})
 	if len(withData) > 0 {
 		nodes = withData
@@ -394,8 +448,8 @@ func (p *Planner) dropConstraints(r Restore, a *state.Application) []string {
 	return r.To.droppedConstraints[a.Name]
 }
 
-// isMissingActiveNode reports whether n is declared to accept tasks, but is not among the target's active nodes. Such a node may
-// still join.
+// isMissingActiveNode reports whether n is declared to accept tasks, but is not among the target's active nodes. Such a
+// node may still join.
 func (d *Target) isMissingActiveNode(n *cluster.Node) bool {
 	takesTasks := n.Declared.Availability == "" || n.Declared.Availability == schema.AvailabilityActive
 	return takesTasks && !slices.ContainsFunc(d.Nodes, func(o TargetNode) bool { return o.Declared == n })
@@ -412,7 +466,8 @@ func Adaptation(a *state.Application, to *Target, images []string) string {
 		}
 	}
 	if slices.Contains(images, a.Image) {
-		changes = append(changes, fmt.Sprintf("the image %s, because an image loses its digest when it is loaded", state.LocalTag(a.Image)))
+		changes = append(changes,
+			fmt.Sprintf("the image %s, because an image loses its digest when it is loaded", state.LocalTag(a.Image)))
 	}
 	if len(changes) == 0 {
 		return ""

@@ -29,7 +29,9 @@ type Planner struct {
 }
 
 // NewPlanner returns a Planner that adds to the draft d.
-func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks, restores *restore.Planner, r *recovery.Planner) *Planner {
+func NewPlanner(
+	d *draft.Draft, finder *latest.Finder, checks *hosts.Checks, restores *restore.Planner, r *recovery.Planner,
+) *Planner {
 	return &Planner{d, finder, checks, restores, r}
 }
 
@@ -48,7 +50,8 @@ func (p *Planner) AnnounceWithFirstBackups() {
 	p.PlanSchedules()
 }
 
-// creationOrRecovery returns "creation" or "recovery", for messages about what the first backups and the schedules follow.
+// creationOrRecovery returns "creation" or "recovery", for messages about what the first backups and the schedules
+// follow.
 func (p *Planner) creationOrRecovery() string {
 	if p.Plan.Creates() {
 		return "creation"
@@ -56,24 +59,30 @@ func (p *Planner) creationOrRecovery() string {
 	return "recovery"
 }
 
-// reportMissingLogins adds an unmet goal for each repository login that a host lacks for backups after a recovery. The recovery
-// itself needs no such login, because requeen relays what a host can't read directly.
+// reportMissingLogins adds an unmet goal for each repository login that a host lacks for backups after a recovery. The
+// recovery itself needs no such login, because requeen relays what a host can't read directly.
 func (p *Planner) reportMissingLogins() {
 	for _, l := range p.In.Here.LoginLacks {
-		u := cluster.Unmet{Code: diag.ScheduleUnplaced, About: cluster.Goal{Value: fmt.Sprintf("schedule backup %q after the %s", l.Backup, p.creationOrRecovery())}, Node: l.Node, Remedy: l.Remedy}
+		u := cluster.Unmet{
+			Code:   diag.ScheduleUnplaced,
+			About:  cluster.Goal{Value: fmt.Sprintf("schedule backup %q after the %s", l.Backup, p.creationOrRecovery())},
+			Node:   l.Node,
+			Remedy: l.Remedy,
+		}
 		consequence := "its schedule can't store backups"
 		if l.IsDirect {
 			u.Code = diag.RepositoryUnusable
 			u.About.Value = fmt.Sprintf("make backup %q after the %s", l.Backup, p.creationOrRecovery())
 			consequence = "the data of " + l.Node + " can't be backed up"
 		}
-		u.Reason = fmt.Sprintf("%s has no access to repository %q: %s A %s works all the same, but then %s.", l.Node, l.Repository, words.Sentence(l.Reason), p.creationOrRecovery(), consequence)
+		u.Reason = fmt.Sprintf("%s has no access to repository %q: %s A %s works all the same, but then %s.", l.Node,
+			l.Repository, words.Sentence(l.Reason), p.creationOrRecovery(), consequence)
 		p.Unmet(u)
 	}
 }
 
-// ReportMissingPrerequisites adds unmet goals for the environment variables and logins without which a schedule can't be installed
-// after a recovery. They do not block the recovery, because the applications matter more.
+// ReportMissingPrerequisites adds unmet goals for the environment variables and logins without which a schedule can't
+// be installed after a recovery. They do not block the recovery, because the applications matter more.
 func (p *Planner) ReportMissingPrerequisites() {
 	p.reportMissingLogins()
 	for _, b := range cluster.SortedBackups(p.Cluster.Declared) {
@@ -84,14 +93,22 @@ func (p *Planner) ReportMissingPrerequisites() {
 		if on.Host.Schedule(p.Cluster.Declared.Cluster.Name, b.Name) != nil {
 			continue // The installed schedule already has the variables' values.
 		}
-		lacksURL := b.Notify != nil && (slices.ContainsFunc(b.Notify.URLs, draft.IsMissing) || draft.IsMissing(b.Notify.Heartbeat))
+		lacksURL := b.Notify != nil &&
+			(slices.ContainsFunc(b.Notify.URLs, draft.IsMissing) || draft.IsMissing(b.Notify.Heartbeat))
 		unset := lists.Filter(p.In.Here.Unset, func(name string) bool {
-			return slices.Contains(b.Schedule.Environment, name) || lacksURL && slices.Contains(p.Cluster.Declared.Outside.Environment, name)
+			return slices.Contains(b.Schedule.Environment, name) ||
+				lacksURL && slices.Contains(p.Cluster.Declared.Outside.Environment, name)
 		})
 		if len(unset) > 0 {
-			p.Unmet(cluster.Unmet{Code: diag.ScheduleUnplaced, About: cluster.Goal{Value: fmt.Sprintf("schedule backup %q after the %s", b.Name, p.creationOrRecovery())}, Node: b.Schedule.On,
-				Reason: fmt.Sprintf("%s %s not set here. A %s works all the same, but then fails to install the schedule.", words.List(unset), words.Plural(len(unset), "is", "are"), p.creationOrRecovery()),
-				Remedy: fmt.Sprintf("Set %s in the environment, then plan again.", words.List(unset))})
+			p.Unmet(cluster.Unmet{
+				Code:  diag.ScheduleUnplaced,
+				About: cluster.Goal{Value: fmt.Sprintf("schedule backup %q after the %s", b.Name, p.creationOrRecovery())},
+				Node:  b.Schedule.On,
+				Reason: fmt.Sprintf("%s %s not set here. A %s works all the same, "+
+					"but then fails to install the schedule.", words.List(unset), words.Plural(len(unset), "is", "are"),
+					p.creationOrRecovery()),
+				Remedy: fmt.Sprintf("Set %s in the environment, then plan again.", words.List(unset)),
+			})
 		}
 	}
 }
@@ -141,7 +158,8 @@ func (p *Planner) announceSchedules() {
 			continue
 		}
 		later := document.LaterSchedule{Backup: b.Name, Node: b.Schedule.On, LacksData: p.leavesDataUnrestored(b)}
-		later.Text = fmt.Sprintf("Then the same apply schedules backup %q on %s, %s, unless that is in place. It installs requeen, the configuration%s, a service and a timer",
+		later.Text = fmt.Sprintf("Then the same apply schedules backup %q on %s, %s, unless that is in place. "+
+			"It installs requeen, the configuration%s, a service and a timer",
 			b.Name, later.Node, b.Schedule.Words(), goesAlong(p.scheduleOf(b)))
 		if b.Schedule.Authorize {
 			later.Text += ", and authorizes the schedule's ssh key on the nodes that it needs"
@@ -151,7 +169,8 @@ func (p *Planner) announceSchedules() {
 			later.Text += " This plan leaves data out, so the schedule waits for a backup of the data."
 		}
 		if p.In.NoLock {
-			later.Text = fmt.Sprintf("With -lock=false, the schedule of backup %q on %s is only checked afterwards, and not installed.", b.Name, later.Node)
+			later.Text = fmt.Sprintf("With -lock=false, the schedule of backup %q on %s is only checked afterwards, "+
+				"and not installed.", b.Name, later.Node)
 		}
 		p.Plan.LaterSchedules = append(p.Plan.LaterSchedules, later)
 	}

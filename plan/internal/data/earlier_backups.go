@@ -13,8 +13,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// backupStoring returns the backup that actually stores the source held. That is b, unless b has borrowed the source from
-// another backup, of which only the ID and the time are set in the result.
+// backupStoring returns the backup that actually stores the source held. That is b, unless b has borrowed the source
+// from another backup, of which only the ID and the time are set in the result.
 func backupStoring(b *state.Backup, held state.BackupData) *state.Backup {
 	if held.Earlier == "" {
 		return b
@@ -49,23 +49,31 @@ func (r Restore) IsFromOlderBackup(held state.BackupData) bool {
 
 // warnOfOlderBackups adds hazards for the sources that r takes from an older backup because its own backup lacks them.
 func (p *Planner) warnOfOlderBackups(r Restore) {
-	earlier := slices.DeleteFunc(slices.Clone(r.List), func(d Restored) bool { return !r.IsFromOlderBackup(d.Held) || d.Held.PassedOver != "" })
+	earlier := slices.DeleteFunc(slices.Clone(r.List), func(d Restored) bool {
+		return !r.IsFromOlderBackup(d.Held) || d.Held.PassedOver != ""
+	})
 	for _, group := range words.Alike(earlier, func(d Restored) string { return d.Held.Earlier }) {
 		var ids []string
 		for _, d := range group {
 			ids = append(ids, d.Held.ID())
 		}
 		held := group[0].Held
-		p.Hazard(diag.OlderHoldsData, 0, "", "Backup %s was made without %s. Uses backup %s (%s old) for %s", r.From.Backup.ID, words.Few(ids, 8),
+		p.Hazard(diag.OlderHoldsData, 0, "", "Backup %s was made without %s. Uses backup %s (%s old) for %s",
+			r.From.Backup.ID, words.Few(ids, 8),
 			held.Earlier, words.Span(p.In.Now.Sub(held.TakenAt)), words.Plural(len(ids), "it", "them"))
 	}
 }
 
-// wasWaitingForUnavailableNode reports whether the replicated service a uses data or an image that r takes from an older backup. The
-// service then had no task at the time of the backup only because the node with that data or image was unavailable.
+// wasWaitingForUnavailableNode reports whether the replicated service a uses data or an image that r takes from an
+// older backup. The service then had no task at the time of the backup only because the node with that data or image
+// was unavailable.
 func (r Restore) wasWaitingForUnavailableNode(a *state.Application) bool {
-	usesEarlier := slices.ContainsFunc(r.List, func(d Restored) bool { return r.IsFromOlderBackup(d.Held) && Uses(a, &d.Place) }) ||
-		slices.ContainsFunc(r.Images, func(l ImageLoad) bool { return r.IsFromOlderBackup(l.Held) && l.Held.Image.Reference == a.Image })
+	usesEarlier := slices.ContainsFunc(r.List, func(d Restored) bool {
+		return r.IsFromOlderBackup(d.Held) && Uses(a, &d.Place)
+	}) ||
+		slices.ContainsFunc(r.Images, func(l ImageLoad) bool {
+			return r.IsFromOlderBackup(l.Held) && l.Held.Image.Reference == a.Image
+		})
 	return usesEarlier && a.Mode == state.ModeReplicated && a.Replicas > 0
 }
 
@@ -98,14 +106,17 @@ func (p *Places) LackingData(c *lineage.Candidate, target *cluster.Node) {
 		list = append(list, id)
 		also := ""
 		if other := p.Holding(id, c.Backup, d.Block); other != nil {
-			also = ". Backup " + other.ID + " (" + words.Span(p.In.Now.Sub(other.TakenAt)) + " old) has it. To restore it once the swarm is back: requeen plan -restore=" + other.ID + " -only=" + id
+			also = ". Backup " + other.ID + " (" + words.Span(p.In.Now.Sub(other.TakenAt)) +
+				" old) has it. To restore it once the swarm is back: requeen plan -restore=" + other.ID + " -only=" + id
 		}
-		p.Hazard(diag.DataNotHeld, 0, target.Declared.Name, "Backup %s does not hold %s. Services that use it start with the data that is there now, or with none%s", c.Backup.ID, id, also)
+		p.Hazard(diag.DataNotHeld, 0, target.Declared.Name,
+			"Backup %s does not hold %s. Services that use it start with the data that is there now, or with none%s",
+			c.Backup.ID, id, also)
 	}
 }
 
-// Holding returns the newest usable backup of the given block, other than than, that holds the source id, or nil. If
-// than is a safety copy, which belongs to no block, backups of any block qualify.
+// Holding returns the newest usable backup of the given block, other than current, that holds the source id, or nil. If
+// current is a safety copy, which belongs to no block, backups of any block qualify.
 func (p *Places) Holding(id string, current *state.Backup, block string) *state.Backup {
 	c := p.finder.NewestUsable(func(b *state.Backup) bool {
 		id := id
@@ -120,14 +131,15 @@ func (p *Places) Holding(id string, current *state.Backup, block string) *state.
 	return c.Backup
 }
 
-// otherBackupRemedy returns the remedy for a source that is missing from the backup than. It names another backup that holds
-// the source, if there is one.
+// otherBackupRemedy returns the remedy for a source that is missing from the backup current. It names another backup
+// that holds the source, if there is one.
 func (p *Places) otherBackupRemedy(id string, current *state.Backup) string {
 	if other := p.Holding(id, current, current.Backup); other != nil {
 		if listed := current.Source(id); listed != nil {
 			id = other.CopyOf(*listed).ID()
 		}
-		return fmt.Sprintf("Backup %s (%s old) has it: requeen plan -restore=%s -only=%s.", other.ID, words.Span(p.In.Now.Sub(other.TakenAt)), other.ID, id)
+		return fmt.Sprintf("Backup %s (%s old) has it: requeen plan -restore=%s -only=%s.", other.ID,
+			words.Span(p.In.Now.Sub(other.TakenAt)), other.ID, id)
 	}
 	return "Use another backup."
 }
@@ -147,7 +159,8 @@ func (p *Places) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
 		own = append(own, lists.Map(d.Place.Quiesce, p.Cluster.Workloads.ApplicationOf)...)
 	}
 	for _, former := range cluster.PendingRestores(p.Cluster.Observed) {
-		overlaps := slices.ContainsFunc(slices.Concat(former.Waiting, former.Again), isStopped) || slices.ContainsFunc(former.Sources, isBrought)
+		overlaps := slices.ContainsFunc(slices.Concat(former.Waiting, former.Again), isStopped) ||
+			slices.ContainsFunc(former.Sources, isBrought)
 		if !overlaps {
 			continue
 		}
@@ -165,22 +178,33 @@ func (p *Places) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
 			continue
 		}
 		parts := p.partsOfApplications(former, own)
-		if needed := lists.Filter(left, func(source string) bool { return slices.Contains(parts, source) }); len(needed) > 0 {
-			return &cluster.Unmet{Code: diag.DataUnfit, About: goal,
-				Reason: fmt.Sprintf("An interrupted restore was also to bring back %s from backup %s. This one would start %s without it.", needed[0], former.Backup, cmp.Or(Who(former), "its services")),
-				Remedy: fmt.Sprintf("Finish that restore first (requeen plan without -restore), or restore %[1]s too (-only=%[1]s), or go on without it (-exclude=%[1]s).", needed[0])}
+		isOwnPart := func(source string) bool { return slices.Contains(parts, source) }
+		if needed := lists.Filter(left, isOwnPart); len(needed) > 0 {
+			return &cluster.Unmet{
+				Code:  diag.DataUnfit,
+				About: goal,
+				Reason: fmt.Sprintf("An interrupted restore was also to bring back %s from backup %s. "+
+					"This one would start %s without it.", needed[0], former.Backup,
+					cmp.Or(Who(former), "its services")),
+				Remedy: fmt.Sprintf("Finish that restore first "+
+					"(requeen plan without -restore), or restore %[1]s too (-only=%[1]s), "+
+					"or go on without it (-exclude=%[1]s).", needed[0]),
+			}
 		}
 		if r.TakesOver == nil {
 			r.TakesOver = map[string][]string{}
 		}
-		r.TakesOver[former.ID] = lists.AppendNew([]string{}, slices.Concat(parts, lists.Filter(former.Sources, isBrought))...)
-		r.Withheld = append(r.Withheld, lists.Filter(former.Waiting, func(service string) bool { return slices.Contains(own, p.Cluster.Workloads.ApplicationOf(service)) })...)
+		r.TakesOver[former.ID] = lists.AppendNew([]string{},
+			slices.Concat(parts, lists.Filter(former.Sources, isBrought))...)
+		r.Withheld = append(r.Withheld, lists.Filter(former.Waiting, func(service string) bool {
+			return slices.Contains(own, p.Cluster.Workloads.ApplicationOf(service))
+		})...)
 	}
 	return nil
 }
 
-// isDataSourceID reports whether the ID of a backup's part names a volume, directory or dump, and not an image, container or
-// service.
+// isDataSourceID reports whether the ID of a backup's part names a volume, directory or dump, and not an image,
+// container or service.
 func isDataSourceID(source string) bool {
 	return !state.NamedBy([]string{state.DataImage + ".*", state.ContainerPart + ".*", "service.*"}, source)
 }
@@ -188,7 +212,9 @@ func isDataSourceID(source string) bool {
 // partsOfApplications returns the IDs of the sources and containers of an interrupted restore that belong to the given
 // applications. If the restore can't be divided, it returns all its sources.
 func (p *Places) partsOfApplications(former *cluster.PendingRestore, applications []string) []string {
-	hasRecord := slices.ContainsFunc(p.Cluster.Observed.Swarm.Restores, func(o state.RestoreRecord) bool { return o.ID == former.ID })
+	hasRecord := slices.ContainsFunc(p.Cluster.Observed.Swarm.Restores, func(o state.RestoreRecord) bool {
+		return o.ID == former.ID
+	})
 	if !hasRecord || former.Rollback != nil {
 		return former.Sources
 	}
@@ -209,8 +235,8 @@ func (p *Places) partsOfApplications(former *cluster.PendingRestore, application
 	})...)
 }
 
-// findBackupWithPart returns a backup that lists the source or container part, or nil if none does. It chooses the backup
-// with the ID preferred if that qualifies.
+// findBackupWithPart returns a backup that lists the source or container part, or nil if none does. It chooses the
+// backup with the ID preferred if that qualifies.
 func (p *Places) findBackupWithPart(part, preferred string) (found *state.Backup) {
 	for _, repository := range p.Cluster.Observed.Repositories {
 		for i := range repository.Backups {
@@ -224,8 +250,8 @@ func (p *Places) findBackupWithPart(part, preferred string) (found *state.Backup
 	return found
 }
 
-// applicationsUsingSource returns the names of the applications that use the source held now, or used it when backup b was
-// made.
+// applicationsUsingSource returns the names of the applications that use the source held now, or used it when backup b
+// was made.
 func (p *Places) applicationsUsingSource(b *state.Backup, held state.BackupData) []string {
 	place, _ := p.Cluster.Locator.PlaceOf(b, held)
 	services := p.Cluster.Observed.Swarm.Applications
@@ -247,10 +273,11 @@ func (p *Places) applicationsUsingSource(b *state.Backup, held state.BackupData)
 	return lists.Filter(names, func(name string) bool { return name != "" })
 }
 
-// takesOverStoppedContainer reports whether r has to start the container with the given ID, because r takes it over from an
-// interrupted restore that stopped it.
+// takesOverStoppedContainer reports whether r has to start the container with the given ID, because r takes it over
+// from an interrupted restore that stopped it.
 func (p *Places) takesOverStoppedContainer(r Restore, container string) bool {
-	return len(r.TakesOver) > 0 && slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(former *cluster.PendingRestore) bool {
-		return slices.Contains(r.TakesOver[former.ID], container) && slices.Contains(former.Stopped, container)
-	})
+	return len(r.TakesOver) > 0 &&
+		slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(former *cluster.PendingRestore) bool {
+			return slices.Contains(r.TakesOver[former.ID], container) && slices.Contains(former.Stopped, container)
+		})
 }

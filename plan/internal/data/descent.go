@@ -6,8 +6,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// descendsFromCopy reports whether the manifests show that the later copy of a source descends from the earlier copy. The
-// later copy must have all database instances of the earlier one or, if there are none, four fifths of its sampled
+// descendsFromCopy reports whether the manifests show that the later copy of a source descends from the earlier copy.
+// The later copy must have all database instances of the earlier one or, if there are none, four fifths of its sampled
 // files.
 func descendsFromCopy(later, earlier *state.BackupData) bool {
 	if len(earlier.Instances) > 0 {
