@@ -1,6 +1,6 @@
-// Package report has the judgements that read a plan, or ask the planner.
+// Package report groups the packages that assess a cluster with the help of the planner.
 //
-//   - status has the findings of status, and what host cleanup may delete.
-//   - loss is status -if-lost: it chooses the losses, and asks rules/forecast and the planner what each would cost.
-//   - advice asks the planner about each restore command in a message, and replaces those that it refuses.
+//   - status computes the findings of "requeen status", and decides what "requeen host cleanup" may delete.
+//   - loss implements "requeen status -if-lost": it asks rules/forecast and the planner what losing hosts would cost.
+//   - advice asks the planner about each restore command in a message, and replaces the refused commands.
 package report

@@ -1,7 +1,7 @@
-// Package advice checks the restore commands in messages before they are shown. It has no rules of its own: it asks the
-// planner, and replaces a refused command by the planner's reason and remedy.
+// Package advice checks the restore commands that messages recommend, before the messages are shown. The package has no
+// rules of its own: it asks the planner, and replaces a refused command with the planner's reason and remedy.
 //
-// A command whose sentence has "then", "once" or "afterwards" is for a time after some other work, and stays as it is.
+// A command whose sentence contains "then", "once" or "afterwards" is meant to follow other work, and is not checked.
 package advice
 
 import (
@@ -18,40 +18,44 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// mostChecked limits the different commands that one Checker plans, since each plan of a large swarm takes time.
+// mostChecked limits how many distinct commands one Checker plans, because planning a large swarm takes time.
 const mostChecked = 50
 
-// Checker checks messages against one configuration and one observation.
+// Checker verifies that the planner would accept the restore commands in messages, given one configuration and one
+// observation.
 type Checker struct {
 	in plan.Input
-	// ignoresOutages is set if the swarm may change before a command is typed.
+	// ignoresOutages is set if the swarm may change before the user types a command. Only refusals that the backups or
+	// the configuration cause count then.
 	ignoresOutages bool
 	// deployed returns the names of the swarm's applications.
 	deployed func() []string
 
 	mu       sync.Mutex
-	refusals map[string]*plan.Unmet // by request; nil for an accepted one
+	refusals map[string]*plan.Unmet // caches the planner's refusal of each request; nil means that the request is accepted
 }
 
-// ForNow returns a Checker for commands that are to be typed at once. The observation must include the hosts' storage.
-// Only Config, State and Now of the input are used.
+// ForNow returns a Checker for commands that the user would type right away. The observation must include the hosts'
+// storage. Only the input's Config, State and Now are used.
 func ForNow(in plan.Input) *Checker {
 	return &Checker{
-		in:       plan.Input{Config: in.Config, State: in.State, Now: in.Now},
-		deployed: sync.OnceValue(func() []string { return cluster.Join(in.Config, in.State).Sources.ApplicationNames() }),
+		in: plan.Input{Config: in.Config, State: in.State, Now: in.Now},
+		deployed: sync.OnceValue(func() []string {
+			return cluster.Join(in.Config, in.State).Sources.ApplicationNames()
+		}),
 		refusals: map[string]*plan.Unmet{},
 	}
 }
 
-// ForLater returns a Checker for commands that follow a run. It replaces only those that the backups or the
-// configuration rule out, whatever becomes of the swarm.
+// ForLater returns a Checker for commands that the user would type after a run. That Checker replaces only the commands
+// that the backups or the configuration rule out, whatever happens to the swarm.
 func ForLater(in plan.Input) *Checker {
 	c := ForNow(in)
 	c.ignoresOutages = true
 	return c
 }
 
-// Text returns a message in which each refused restore is replaced by the cause of its refusal.
+// Text returns the message with each restore command that the planner refuses replaced by the reason for the refusal.
 func (c *Checker) Text(text string) string {
 	for _, command := range slices.Backward(findCommands(text)) {
 		if command.isConditional {
@@ -69,7 +73,8 @@ func (c *Checker) Text(text string) string {
 	return text
 }
 
-// Hazard is Text for a hazard. A task with a refused command keeps only its instruction.
+// Hazard returns the hazard with the refused restore commands in its text and remedy replaced. If the remedy changes,
+// the hazard's task keeps only an instruction and loses its commands.
 func (c *Checker) Hazard(h plan.Hazard) plan.Hazard {
 	remedy := c.Text(h.Remedy)
 	if remedy != h.Remedy && h.Task.Kind != "" {
@@ -79,7 +84,7 @@ func (c *Checker) Hazard(h plan.Hazard) plan.Hazard {
 	return h
 }
 
-// CheckPlan checks the messages of a plan that was built from in.
+// CheckPlan replaces the refused restore commands in all messages of p, in place. p must have been built from in.
 func CheckPlan(in plan.Input, p *plan.Plan) {
 	c := ForNow(in)
 	c.ignoresOutages = len(p.Steps) > 0
@@ -97,6 +102,8 @@ func CheckPlan(in plan.Input, p *plan.Plan) {
 	}
 }
 
+// refusal returns why the planner refuses a request, and caches the answer. The result is nil if the request is
+// accepted, and also if mostChecked requests have already been planned.
 func (c *Checker) refusal(r request) *plan.Unmet {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -109,8 +116,8 @@ func (c *Checker) refusal(r request) *plan.Unmet {
 	return u
 }
 
-// ask returns why the planner refuses a request, or nil. Whether the swarm itself can be restored depends on tests of
-// the hosts that only its own plan makes, so an outage does not count for that request.
+// ask returns why the planner refuses a request, or nil if the planner accepts it. Outages are ignored for a request
+// that restores the swarm, because the outcome depends on host checks that only the real plan performs.
 func (c *Checker) ask(r request) *plan.Unmet {
 	data, hasData := c.dataOf(r)
 	if c.ignoresOutages || r.restoresSwarm() {
@@ -129,23 +136,29 @@ func (c *Checker) ask(r request) *plan.Unmet {
 	return lists.Pointer(refusals, func(*plan.Unmet) bool { return true })
 }
 
+// isUnfit reports whether the planner refused because the backup or its data is unusable for the request.
 func isUnfit(u *plan.Unmet) bool { return u.Code == diag.DataUnfit || u.Code == diag.BackupUnfit }
 
-// isRuledOut reports whether the planner refuses a restore of data before it looks at the swarm.
+// isRuledOut reports whether the planner refuses a restore of data regardless of the state of the swarm.
 func (c *Checker) isRuledOut(data request) bool {
 	withoutSwarm := *c.in.State
 	withoutSwarm.Swarm = nil
 	return slices.ContainsFunc(c.refusalsOf(data, &withoutSwarm), func(u plan.Unmet) bool { return isUnfit(&u) })
 }
 
-// dataOf returns a request for only the data that another one restores. The planner can judge objects only after it
-// has decrypted their backup, but it finds the places of their data from the manifest.
+// dataOf returns a request for only the data that r would restore, and whether r restores any data. The planner must
+// decrypt a backup to check services and other objects, but can locate their data from the manifest alone.
 func (c *Checker) dataOf(r request) (data request, hasData bool) {
-	data = request{backup: r.backup, exclude: append(lists.Filter(r.exclude, isData), plan.PartSwarm), only: lists.Filter(r.only, isData)}
+	data = request{
+		backup:  r.backup,
+		exclude: append(lists.Filter(r.exclude, isData), plan.PartSwarm),
+		only:    lists.Filter(r.only, isData),
+	}
 	for _, held := range c.manifest(r.backup).Data {
 		isNamed := state.NamedBy(r.only, "application."+held.Application)
 		isMissing := slices.Contains(r.only, plan.PartMissing) && !c.isDeployed(held.Application)
-		isNeeded := held.Kind != state.DataImage && !held.Missing && !held.IsLeftBehind && !held.Unused && !held.Durability.IsDisposable()
+		isCurrent := !held.Missing && !held.IsLeftBehind && !held.Unused
+		isNeeded := held.Kind != state.DataImage && isCurrent && !held.Durability.IsDisposable()
 		if held.Found && isNeeded && (isNamed || isMissing) {
 			data.only = append(data.only, held.ID())
 		}
@@ -155,7 +168,7 @@ func (c *Checker) dataOf(r request) (data request, hasData bool) {
 
 func isData(part string) bool { return part != plan.PartSwarm && !plan.IsObject(part) }
 
-// manifest returns a backup, or an empty one if no repository lists that ID.
+// manifest returns the readable backup with the given ID, or the zero Backup if no repository lists one.
 func (c *Checker) manifest(id string) state.Backup {
 	for _, r := range c.in.State.Repositories {
 		if b := lists.Find(r.Backups, func(b state.Backup) bool { return b.ID == id && b.Problem == nil }); b.ID != "" {
@@ -165,12 +178,14 @@ func (c *Checker) manifest(id string) state.Backup {
 	return state.Backup{}
 }
 
-// isDeployed is false only if the swarm answers and lacks an application.
+// isDeployed reports whether an application may be deployed. The result is false only if the swarm was observed and
+// does not have the application.
 func (c *Checker) isDeployed(application string) bool {
 	return c.in.State.Swarm == nil || slices.Contains(c.deployed(), application)
 }
 
-// refusalsOf plans a request, and returns the goals of the restore that the plan does not reach.
+// refusalsOf plans a request against st, and returns the planner's reasons for refusing the restore. The result is nil
+// if the planner does not refuse.
 func (c *Checker) refusalsOf(r request, st *state.State) []plan.Unmet {
 	p, err := plan.Build(plan.Input{Config: withIdentities(c.in.Config), State: st, Now: c.in.Now,
 		Restore: r.backup, Onto: r.onto, Only: r.only, Exclude: r.exclude, Files: r.files})
@@ -179,13 +194,14 @@ func (c *Checker) refusalsOf(r request, st *state.State) []plan.Unmet {
 	}
 	return lists.Filter(p.Unmet, func(u plan.Unmet) bool {
 		isOfRestore := u.About.Aspect == cluster.Anything || u.OfRestore()
-		// This machine's programs and another run say nothing about the time and place at which the command is typed.
+		// A missing program or another active run may not apply where and when the user types the command.
 		isIncidental := slices.Contains([]string{diag.ResticMissing, diag.RunInProgress, diag.RecordUnusable}, u.Code)
 		return isOfRestore && !isIncidental
 	})
 }
 
-// withIdentities returns the configuration of a machine that can decrypt the backups. A schedule's copy can't.
+// withIdentities returns a copy of the configuration in which every encrypted repository has an identity, as on a
+// machine that can decrypt the backups. The configuration that a schedule runs with has no identities.
 func withIdentities(cfg *schema.Config) *schema.Config {
 	copied := *cfg
 	copied.Repositories = lists.Map(cfg.Repositories, func(r schema.Repository) schema.Repository {

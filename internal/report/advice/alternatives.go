@@ -9,13 +9,16 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// mostExclusions limits how often a command gets a further -exclude, since the planner may refuse it for a new cause.
+// mostExclusions limits how many times more parts are excluded from a refused command. Each attempt may be refused for
+// a new reason.
 const mostExclusions = 3
 
-// exclusion matches the flag with which the planner ends a remedy. It is meant for the command that was just typed.
+// exclusion matches an -exclude flag at the end of a planner's remedy. The user is meant to add that flag to the
+// refused command.
 var exclusion = regexp.MustCompile(`: -exclude=(.+?)(?:\. [A-Z].*|\.? ?)$`)
 
-// replacement returns the text for a refused command: the cause, and those of the planner's remedies that work.
+// replacement returns the text that replaces a refused command: the reason for the refusal, followed by those of the
+// planner's remedies that would work.
 func (c *Checker) replacement(r request, typed string, u *plan.Unmet) string {
 	var remedies []string
 	isPartly, hasDropped := false, false
@@ -25,7 +28,8 @@ func (c *Checker) replacement(r request, typed string, u *plan.Unmet) string {
 		case at != nil:
 			if flag, works := c.workingExclusion(r, u); works {
 				isPartly = true
-				remedies = append(remedies, sentence[:at[0]]+": "+strings.TrimPrefix(typed, "$ ")+" "+flag+finalPeriod(sentence))
+				reduced := strings.TrimPrefix(typed, "$ ") + " " + flag
+				remedies = append(remedies, sentence[:at[0]]+": "+reduced+finalPeriod(sentence))
 			}
 		case !strings.Contains(sentence, "-restore=") || c.offersAlternative(sentence, r, u):
 			remedies = append(remedies, sentence)
@@ -39,9 +43,10 @@ func (c *Checker) replacement(r request, typed string, u *plan.Unmet) string {
 	return strings.TrimSpace(r.impossible(isPartly) + " " + words.Sentence(u.Reason) + " " + strings.Join(remedies, " "))
 }
 
+// finalPeriod returns "." if the sentence ends with a period, and "" otherwise.
 func finalPeriod(sentence string) string { return sentence[len(strings.TrimSuffix(sentence, ".")):] }
 
-// workingExclusion returns the -exclude flag with which the planner accepts a refused request.
+// workingExclusion returns an -exclude flag that makes the planner accept a refused request, and whether one was found.
 func (c *Checker) workingExclusion(r request, u *plan.Unmet) (flag string, works bool) {
 	var excluded []string
 	for range mostExclusions {
@@ -59,8 +64,9 @@ func (c *Checker) workingExclusion(r request, u *plan.Unmet) (flag string, works
 	return "", false
 }
 
-// offersAlternative reports whether the planner accepts all restores in a sentence, and none goes further back than the
-// refused one. An older backup, or the whole swarm in place of a source, would discard data for which no loss is open.
+// offersAlternative reports whether a sentence recommends restores that the planner accepts and that undo no more than
+// the refused restore. Restoring an older backup, or the whole swarm instead of one source, would discard data that was
+// never lost.
 func (c *Checker) offersAlternative(sentence string, refused request, u *plan.Unmet) bool {
 	alternatives := findCommands(sentence)
 	return len(alternatives) > 0 && !slices.ContainsFunc(alternatives, func(a command) bool {
@@ -69,7 +75,8 @@ func (c *Checker) offersAlternative(sentence string, refused request, u *plan.Un
 	})
 }
 
-// mayBeOlder is false only if a backup is known to be the refused one or a newer one.
+// mayBeOlder reports whether backup id may be older than the refused backup. The result is false only if id is known to
+// be the same backup or a newer one.
 func (c *Checker) mayBeOlder(id, refusedID string, u *plan.Unmet) bool {
 	if id == refusedID || refusedID == "latest" && strings.HasSuffix(u.Goal, " "+id) {
 		return false

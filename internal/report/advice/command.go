@@ -9,17 +9,18 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// request is what a restore command asks the planner for.
+// request holds the flags of a restore command: -restore, -onto, -only, -exclude and -files.
 type request struct {
 	backup, onto         string
 	only, exclude, files []string
 }
 
-// command is a restore command within a message.
+// command is a restore command that was found in a message, with its byte offsets.
 type command struct {
 	request
 	start, end int
-	// isConditional reports that its sentence asks for something else first, so the planner can't judge it yet.
+	// isConditional is set if the command's sentence asks for other work first, so that the planner can't check the
+	// command yet.
 	isConditional bool
 }
 
@@ -33,7 +34,7 @@ var (
 	unquoted     = strings.NewReplacer(`'\''`, "'", "'", "")
 )
 
-// findCommands returns the restore commands of a message that can be typed as they are.
+// findCommands returns the restore commands in a message that can be typed unchanged.
 func findCommands(text string) (list []command) {
 	if !strings.Contains(text, "-restore=") {
 		return nil
@@ -49,7 +50,7 @@ func findCommands(text string) (list []command) {
 	return list
 }
 
-// sentenceStart returns the offset of the sentence that contains an offset.
+// sentenceStart returns the offset at which the sentence containing text[offset] begins.
 func sentenceStart(text string, offset int) int {
 	ends := sentenceEnd.FindAllStringIndex(text[:offset], -1)
 	if len(ends) == 0 {
@@ -58,8 +59,8 @@ func sentenceStart(text string, offset int) int {
 	return ends[len(ends)-1][1]
 }
 
-// parseRequest reads a command's flags. isComplete is false without -restore, with a placeholder, and with -as-of,
-// which reads other repositories than the observed ones.
+// parseRequest parses the flags of a command line. isComplete is false if -restore is absent, if a value is a
+// placeholder, or if -as-of is present, because -as-of reads a state of the repositories that was not observed.
 func parseRequest(typed string) (r request, isComplete bool) {
 	for _, flag := range flags.FindAllString(typed, -1) {
 		switch name, value, _ := strings.Cut(unquoted.Replace(flag), "="); name {
@@ -85,7 +86,8 @@ func (r request) restoresSwarm() bool {
 	return (len(r.only) == 0 || slices.Contains(r.only, plan.PartSwarm)) && !slices.Contains(r.exclude, plan.PartSwarm)
 }
 
-// impossible returns the sentence that takes the place of a refused command. isPartly is set if the rest can be restored.
+// impossible returns the sentence that replaces a refused command. isPartly is set if the restore would work with some
+// parts excluded.
 func (r request) impossible(isPartly bool) string {
 	subject, backup := words.Some(r.only), "backup "+r.backup
 	switch {

@@ -14,12 +14,20 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Changes returns the losses that a plan makes worse or better, as they are after it. It costs nothing unless the plan
-// changes nodes, a schedule or the sources of a backup.
+// Changes returns the host-loss scenarios that a plan makes worse or better, as they would be after the plan has run.
+// here is the node on which requeen runs, or "". Changes returns early unless the plan changes nodes, a schedule or the
+// sources of a backup.
 func Changes(in plan.Input, here string, p *plan.Plan) (list []document.Loss) {
-	changesData := func(c plan.ProtectionChange) bool { return c.Setting == protection.Schedule || c.Setting == "sources" }
-	isChanging := slices.ContainsFunc(p.Steps, plan.Step.ChangesPlacement) || slices.ContainsFunc(p.Protection, changesData)
-	if !isChanging || p.Recovery != nil || p.Move != nil || in.Restore != "" || len(in.Targets) > 0 {
+	changesData := func(c plan.ProtectionChange) bool {
+		return c.Setting == protection.Schedule || c.Setting == "sources"
+	}
+	if !slices.ContainsFunc(p.Steps, plan.Step.ChangesPlacement) && !slices.ContainsFunc(p.Protection, changesData) {
+		return nil
+	}
+	if p.Recovery != nil || p.Move != nil {
+		return nil
+	}
+	if in.Restore != "" || len(in.Targets) > 0 {
 		return nil
 	}
 	before := newSurvey(in, here)
@@ -28,16 +36,20 @@ func Changes(in plan.Input, here string, p *plan.Plan) (list []document.Loss) {
 	}
 	after, was := before.after(p), before.losses()
 	losses := after.losses()
-	runsInBoth := func(f document.Forecast) bool { return runs(was, f.Name) && runs(losses, f.Name) } // being down is no gain
-	stopsApplication := slices.ContainsFunc(p.Applications, func(f document.Forecast) bool { return f.Outcome.IsTrouble() && runs(was, f.Name) })
+	// A service that the plan stops can no longer be lost, but that is no improvement.
+	runsInBoth := func(f document.Forecast) bool { return runs(was, f.Name) && runs(losses, f.Name) }
+	stopsApplication := slices.ContainsFunc(p.Applications, func(f document.Forecast) bool {
+		return f.Outcome.IsTrouble() && runs(was, f.Name)
+	})
 	for _, l := range losses {
 		old := lists.Find(was, func(o scenario) bool { return o.Kind == l.Kind && o.Name == l.Name })
 		inherits := func(step plan.Step) bool { return step.RestoresData() && slices.Contains(l.Nodes, step.Node) }
-		if old.Kind == "" && slices.ContainsFunc(p.Steps, inherits) { // it has the risks of its lost predecessor
+		if old.Kind == "" && slices.ContainsFunc(p.Steps, inherits) { // a replacement node inherits the old risks
 			continue
 		}
 		now := l.Loss
-		now.Applications, old.Applications = lists.Filter(now.Applications, runsInBoth), lists.Filter(old.Applications, runsInBoth)
+		now.Applications = lists.Filter(now.Applications, runsInBoth)
+		old.Applications = lists.Filter(old.Applications, runsInBoth)
 		if isWorse(now, old.Loss) {
 			l.Change = "worse"
 		} else if isWorse(old.Loss, now) && !stopsApplication {
@@ -51,15 +63,19 @@ func Changes(in plan.Input, here string, p *plan.Plan) (list []document.Loss) {
 	return list
 }
 
-// runs reports whether a service or container runs: the last loss, that of all hosts, stops it.
+// runs reports whether the named service or container is running. That is the case if the last scenario, the loss of
+// all hosts, stops it.
 func runs(losses []scenario, name string) bool {
-	return slices.ContainsFunc(losses[len(losses)-1].Applications, func(f document.Forecast) bool { return f.Name == name && f.Outcome != document.Waits })
+	return slices.ContainsFunc(losses[len(losses)-1].Applications, func(f document.Forecast) bool {
+		return f.Name == name && f.Outcome != document.Waits
+	})
 }
 
-// after returns the survey of the swarm that a plan leaves. It has today's backups.
+// after returns a survey of the swarm as it would be once the plan has run. The backups stay as they are now.
 func (s *survey) after(p *plan.Plan) *survey {
 	next, st := *s, *s.in.State
-	st.Swarm, st.Hosts = forecast.Observed(s.cluster).Follow(p.Steps).Swarm(), slices.Clone(st.Hosts)
+	st.Swarm = forecast.Observed(s.cluster).Follow(p.Steps).Swarm()
+	st.Hosts = slices.Clone(st.Hosts)
 	for i := range st.Hosts {
 		h := &st.Hosts[i]
 		isIt := func(n *state.SwarmNode) bool {
@@ -72,10 +88,14 @@ func (s *survey) after(p *plan.Plan) *survey {
 			d.HasKey, d.HasRootCA, d.HasStateFile, d.HasRaft = true, true, true, n.Votes()
 		}
 	}
-	next.in.State, next.cluster, next.intervals = &st, cluster.Join(s.in.Config, &st), map[string]int64{}
+	next.in.State = &st
+	next.cluster = cluster.Join(s.in.Config, &st)
+	next.intervals = map[string]int64{}
 	for _, b := range s.in.Config.Backups {
 		next.intervals[b.Name] = s.intervals[b.Name]
-		isRescheduled := slices.ContainsFunc(p.Protection, func(c plan.ProtectionChange) bool { return c.Backup == b.Name && c.Setting == protection.Schedule })
+		isRescheduled := slices.ContainsFunc(p.Protection, func(c plan.ProtectionChange) bool {
+			return c.Backup == b.Name && c.Setting == protection.Schedule
+		})
 		if b.Schedule == nil {
 			delete(next.intervals, b.Name)
 		} else if isRescheduled {
@@ -88,7 +108,8 @@ func (s *survey) after(p *plan.Plan) *survey {
 	return &next
 }
 
-// isWorse reports whether a loss costs more than another in any respect. The age of a backup is none.
+// isWorse reports whether loss l costs more than another loss in any respect. The current age of the backups is
+// ignored.
 func isWorse(l, than document.Loss) bool {
 	fates := []document.SwarmFate{document.SwarmNoQuorum, document.SwarmGone}
 	harms := []document.Outcome{document.MayNotRun, document.Stops, document.NoNode, document.WithoutData}
@@ -96,7 +117,12 @@ func isWorse(l, than document.Loss) bool {
 		other := lists.Find(than.Applications, func(o document.Forecast) bool { return o.Name == f.Name })
 		return slices.Index(harms, f.Outcome) > slices.Index(harms, other.Outcome)
 	}
+	switch {
+	case slices.Index(fates, l.Swarm) > slices.Index(fates, than.Swarm):
+		return true
+	case slices.ContainsFunc(l.Applications, suffersMore), len(l.Unsaved) > len(than.Unsaved):
+		return true
+	}
 	haveBackups := !l.DataAsOf.IsZero() && !than.DataAsOf.IsZero()
-	return slices.Index(fates, l.Swarm) > slices.Index(fates, than.Swarm) || slices.ContainsFunc(l.Applications, suffersMore) || len(l.Unsaved) > len(than.Unsaved) ||
-		haveBackups && cmp.Or(l.IntervalSeconds, math.MaxInt64) > cmp.Or(than.IntervalSeconds, math.MaxInt64)
+	return haveBackups && cmp.Or(l.IntervalSeconds, math.MaxInt64) > cmp.Or(than.IntervalSeconds, math.MaxInt64)
 }

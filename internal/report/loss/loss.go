@@ -1,5 +1,6 @@
-// Package loss works out what the loss of each node, each zone and all hosts would cost. It has no rules of its own:
-// package forecast says what happens, and package plan whether an observation without those hosts has a way back.
+// Package loss predicts the consequences of losing each node, each zone and all hosts of a swarm. The package has no
+// rules of its own: forecast predicts what happens to the services, and plan decides whether the swarm can be recovered
+// without those hosts.
 package loss
 
 import (
@@ -25,41 +26,50 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// FormatVersion is the version of a Table.
+// FormatVersion is the version of the JSON encoding of a Table.
 const FormatVersion = 1
 
-// Table is what each loss would cost.
+// Table lists the predicted consequences of losing each node, each zone and all hosts.
 type Table struct {
-	FormatVersion int             `json:"format_version"` // of this document
-	Cluster       string          `json:"cluster"`        // the cluster block's label
-	At            time.Time       `json:"at"`             // when it was worked out
-	Losses        []document.Loss `json:"losses"`         // each living node, each zone, and all hosts
+	FormatVersion int             `json:"format_version"` // the version of this JSON format
+	Cluster       string          `json:"cluster"`        // the label of the cluster block
+	At            time.Time       `json:"at"`             // when the table was computed
+	Losses        []document.Loss `json:"losses"`         // one entry for each node that is up, each zone, and all hosts
 }
 
-// ErrNoSwarm is returned where there is no working swarm to lose anything.
+// ErrNoSwarm is returned if the swarm is not working, so that no loss can be predicted.
 var ErrNoSwarm = errors.New("the swarm does not work now")
 
-// survey is a swarm whose losses are judged.
+// survey holds an observed swarm and its backups, from which the consequences of losing hosts are predicted.
 type survey struct {
 	in      plan.Input
 	here    string // the node on which requeen runs, or ""
 	cluster *cluster.Cluster
 	needs   []*cluster.Need
 	sources []cluster.Protection
-	// intervals are the seconds between scheduled backups, by block. dropped are the sources that backups no longer take.
+	// intervals maps the name of each backup block to the seconds between its scheduled runs.
 	intervals map[string]int64
-	dropped   []string
+	// dropped lists the IDs of the sources that a plan removes from the backups.
+	dropped []string
 }
 
 func newSurvey(in plan.Input, here string) *survey {
-	s := &survey{in: plan.Input{Config: in.Config, State: in.State, Now: in.Now, HelperSystems: in.HelperSystems, HelperLacks: in.HelperLacks},
-		here: here, cluster: cluster.Join(in.Config, in.State), intervals: map[string]int64{}}
+	s := &survey{
+		in: plan.Input{
+			Config: in.Config, State: in.State, Now: in.Now,
+			HelperSystems: in.HelperSystems, HelperLacks: in.HelperLacks,
+		},
+		here:      here,
+		cluster:   cluster.Join(in.Config, in.State),
+		intervals: map[string]int64{},
+	}
 	s.needs = s.cluster.DueBackups.Needs(in.Now, func(string) bool { return false })
 	s.sources = s.cluster.Sources.Protections(s.needs)
 	for _, h := range in.State.Hosts {
 		for _, installed := range h.Schedules {
 			setting := cmp.Or(installed.Protection, &state.Protection{}).Setting(protection.Schedule)
-			if installed.Cluster == in.State.Cluster && installed.Timer == "active" && setting != nil && len(setting.Amounts) > 0 {
+			isActive := installed.Cluster == in.State.Cluster && installed.Timer == "active"
+			if isActive && setting != nil && len(setting.Amounts) > 0 {
 				s.intervals[installed.Backup] = -setting.Amounts[0]
 			}
 		}
@@ -67,24 +77,27 @@ func newSurvey(in plan.Input, here string) *survey {
 	return s
 }
 
-// Of returns the table of an observation. here is the node on which requeen runs, or "".
+// Of predicts the consequences of losing each node, each zone and all hosts of the observed swarm. here is the node on
+// which requeen runs, or "". The error is ErrNoSwarm if the swarm is not working.
 func Of(in plan.Input, here string) (*Table, error) {
 	s := newSurvey(in, here)
 	if !s.cluster.Quorum.IsSwarmUsable() {
 		return nil, ErrNoSwarm
 	}
-	return &Table{FormatVersion, in.Config.Cluster.Name, in.Now, parallel.Map(s.losses(), runtime.GOMAXPROCS(0), s.withWayBack)}, nil
+	losses := parallel.Map(s.losses(), runtime.GOMAXPROCS(0), s.withWayBack)
+	return &Table{FormatVersion, in.Config.Cluster.Name, in.Now, losses}, nil
 }
 
-// scenario is a loss with the facts that its way back is planned from.
+// scenario is one simulated loss of hosts, with the facts that are needed to plan the recovery from it.
 type scenario struct {
 	document.Loss
-	ids     []string // of the lost nodes
+	ids     []string // the swarm IDs of the lost nodes
 	world   *forecast.World
 	results []forecast.Result
 }
 
-// losses returns each loss without its way back.
+// losses simulates the loss of each node that is up, of each zone, and finally of all hosts. No recovery is planned
+// yet.
 func (s *survey) losses() (list []scenario) {
 	nodes := lists.Filter(s.in.State.Swarm.Nodes, func(n state.SwarmNode) bool { return !n.Down() })
 	slices.SortStableFunc(nodes, func(a, b state.SwarmNode) int { return cmp.Compare(s.nameOf(a), s.nameOf(b)) })
@@ -108,8 +121,12 @@ func (s *survey) nameOf(n state.SwarmNode) string {
 	return cmp.Or(n.Hostname, n.ID)
 }
 
+// lose simulates the loss of the given nodes, and returns its effects on the swarm, the applications and their data.
 func (s *survey) lose(kind document.LossKind, name string, nodes ...state.SwarmNode) scenario {
-	l := scenario{Loss: document.Loss{Kind: kind, Name: name, Nodes: lists.Map(nodes, s.nameOf), Swarm: document.SwarmWorks}, world: forecast.Observed(s.cluster)}
+	l := scenario{
+		Loss:  document.Loss{Kind: kind, Name: name, Nodes: lists.Map(nodes, s.nameOf), Swarm: document.SwarmWorks},
+		world: forecast.Observed(s.cluster),
+	}
 	for _, n := range nodes {
 		l.ids = append(l.ids, n.ID)
 		if d := s.cluster.Membership.NodeByEntryID(n.ID); d == nil || d.Host.Storage == nil {
@@ -128,7 +145,8 @@ func (s *survey) lose(kind document.LossKind, name string, nodes ...state.SwarmN
 	return l
 }
 
-// noteMembers marks the services whose stores keep members on other nodes, and returns the IDs of their lost data.
+// noteMembers updates the forecasts of the services that are members of a replicated database. It returns the IDs of
+// the lost sources whose data survives on other members.
 func (s *survey) noteMembers(l *document.Loss) (replicated []string) {
 	b := s.cluster.History.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() && len(b.Data) > 0 })
 	for _, store := range lists.Filter(cmp.Or(b, &state.Backup{}).ReplicatedStores(), state.ReplicatedStore.IsShown) {
@@ -140,7 +158,8 @@ func (s *survey) noteMembers(l *document.Loss) (replicated []string) {
 		survives := store.SurvivesWith(staying)
 		for _, d := range lost {
 			f := lists.Pointer(l.Applications, func(f *document.Forecast) bool { return f.Name == d.AsMember().Service })
-			if f == nil || f.Outcome == document.WithoutData { // an empty member may take the others along
+			// a member that starts empty may make the others lose their data
+			if f == nil || f.Outcome == document.WithoutData {
 				continue
 			}
 			if !survives {
@@ -149,17 +168,21 @@ func (s *survey) noteMembers(l *document.Loss) (replicated []string) {
 				}
 				continue
 			}
-			f.Members, replicated = &document.Replicas{Wanted: store.Size(), Least: staying.Size(), Most: staying.Size()}, append(replicated, d.ID())
-			f.Text = fmt.Sprintf("is a member of %s, which loses %d of %d members.", store.Words(), store.Size()-staying.Size(), store.Size())
+			f.Members = &document.Replicas{Wanted: store.Size(), Least: staying.Size(), Most: staying.Size()}
+			replicated = append(replicated, d.ID())
+			f.Text = fmt.Sprintf("is a member of %s, which loses %d of %d members.",
+				store.Words(), store.Size()-staying.Size(), store.Size())
 		}
 	}
 	return replicated
 }
 
-// noteData notes how far the data of the lost nodes go back. The swarm's own state counts if no manager is left.
+// noteData records in l which data of the lost nodes has no backup, and how old the backups of the rest are. The
+// swarm's own state counts as data if no manager survives. The sources in replicated are skipped.
 func (s *survey) noteData(l *document.Loss, replicated []string) {
 	sources, needs := s.sources, s.needs
-	if st := s.withoutRepositories(l.Nodes); slices.ContainsFunc(st.Repositories, func(r state.Repository) bool { return r.Problem == lostWithHost }) {
+	st := s.withoutRepositories(l.Nodes)
+	if slices.ContainsFunc(st.Repositories, func(r state.Repository) bool { return r.Problem == lostWithHost }) {
 		without := newSurvey(plan.Input{Config: s.in.Config, State: st, Now: s.in.Now}, "")
 		sources, needs = without.sources, without.needs
 	}
@@ -169,21 +192,24 @@ func (s *survey) noteData(l *document.Loss, replicated []string) {
 	}
 	for _, p := range sources {
 		switch {
-		case !slices.Contains(l.Nodes, p.Node) || p.Shared || p.Kind == state.DataImage || slices.Contains(replicated, p.ID()):
+		case !slices.Contains(l.Nodes, p.Node), p.Shared, p.Kind == state.DataImage, slices.Contains(replicated, p.ID()):
 		case slices.Contains(s.dropped, p.ID()), p.Newest == nil && !p.LeftOut:
 			l.Unsaved = append(l.Unsaved, p.ID())
 		case p.Newest != nil:
 			note(p.Newest)
 		}
 	}
-	if made := lists.Filter(needs, func(n *cluster.Need) bool { return n.Newest != nil }); l.Swarm == document.SwarmGone && len(made) > 0 {
-		note(slices.MaxFunc(made, func(a, b *cluster.Need) int { return a.Newest.TakenAt.Compare(b.Newest.TakenAt) }).Newest)
+	made := lists.Filter(needs, func(n *cluster.Need) bool { return n.Newest != nil })
+	if l.Swarm == document.SwarmGone && len(made) > 0 {
+		byAge := func(a, b *cluster.Need) int { return a.Newest.TakenAt.Compare(b.Newest.TakenAt) }
+		note(slices.MaxFunc(made, byAge).Newest)
 	}
 	if l.IntervalSeconds == math.MaxInt64 {
 		l.IntervalSeconds = 0
 	}
 }
 
+// goesBack sets l.DataAsOf to the given time, unless DataAsOf is already earlier.
 func goesBack(l *document.Loss, to time.Time) {
 	if l.DataAsOf.IsZero() || to.Before(l.DataAsOf) {
 		l.DataAsOf = to
@@ -192,7 +218,8 @@ func goesBack(l *document.Loss, to time.Time) {
 
 var lostWithHost = &state.Problem{Text: "it lies on a lost host"}
 
-// withoutRepositories returns a copy of the observation in which the repositories on some nodes can't be read.
+// withoutRepositories returns a copy of the observation in which the repositories hosted on the named nodes are
+// unreadable.
 func (s *survey) withoutRepositories(nodes []string) *state.State {
 	st := *s.in.State
 	st.Repositories = lists.Map(st.Repositories, func(r state.Repository) state.Repository {
@@ -200,8 +227,10 @@ func (s *survey) withoutRepositories(nodes []string) *state.State {
 		isOn := func(name string) bool {
 			h, server := cmp.Or(st.Host(name), &state.Host{}), s.serverOf(at)
 			declared := lists.Find(s.in.Config.Nodes, func(n schema.Node) bool { return n.Name == name })
-			isLocal := slices.Contains([]string{"", "localhost", "127.0.0.1", "::1"}, server)
-			return isLocal && name == s.here || !isLocal && slices.Contains([]string{h.Address, h.Hostname, declared.Connection.SSH.Host}, server)
+			if slices.Contains([]string{"", "localhost", "127.0.0.1", "::1"}, server) {
+				return name == s.here
+			}
+			return slices.Contains([]string{h.Address, h.Hostname, declared.Connection.SSH.Host}, server)
 		}
 		if r.Lock = nil; err == nil && slices.ContainsFunc(nodes, isOn) {
 			return state.Repository{Name: r.Name, URL: r.URL, Looked: state.Absent, Problem: lostWithHost}
@@ -211,14 +240,15 @@ func (s *survey) withoutRepositories(nodes []string) *state.State {
 	return &st
 }
 
-// serverOf returns the name or address of the machine that has a repository, "" for the one that runs requeen.
+// serverOf returns the name or address of the machine that hosts a repository, or "" for the machine that runs requeen.
 func (s *survey) serverOf(repository *url.URL) string {
 	switch repository.Scheme {
 	case "sftp":
 		return repository.Hostname()
 	case "file":
 		storage := cmp.Or(cmp.Or(s.in.State.Host(s.here), &state.Host{}).Storage, &state.Storage{})
-		_, share, _ := strings.Cut(cmp.Or(storage.Path(repository.Path), &state.LocalPath{}).Server, " ") // KIND SERVER:PATH, or KIND //SERVER/PATH
+		// Server has the form "KIND SERVER:PATH" or "KIND //SERVER/PATH".
+		_, share, _ := strings.Cut(cmp.Or(storage.Path(repository.Path), &state.LocalPath{}).Server, " ")
 		if end := strings.IndexAny(strings.TrimPrefix(share, "//"), ":/"); end > 0 {
 			return strings.TrimPrefix(share, "//")[:end]
 		}

@@ -19,17 +19,21 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// withWayBack asks the planner for the way back onto new hosts, and for the restore of the services that start empty.
+// withWayBack plans the recovery from a loss onto new hosts, and the restores for services that would start empty. It
+// returns the loss, completed with any obstacle that the planner found.
 func (s *survey) withWayBack(l scenario) document.Loss {
 	in := s.afterLoss(l)
 	l.follow(in, func(p *plan.Plan) bool {
 		isLeftOut := func(name string) bool {
-			return !slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Kind == plan.Join && step.Node == name })
+			return !slices.ContainsFunc(p.Steps, func(step plan.Step) bool {
+				return step.Kind == plan.Join && step.Node == name
+			})
 		}
 		return p.Recovery.MakesCluster() || l.Swarm == document.SwarmWorks && !slices.ContainsFunc(l.Nodes, isLeftOut)
 	})
 	copies := map[string][]string{}
-	for _, r := range lists.Filter(l.results, func(r forecast.Result) bool { return r.Outcome == document.WithoutData && r.Backup != "" }) {
+	needsRestore := func(r forecast.Result) bool { return r.Outcome == document.WithoutData && r.Backup != "" }
+	for _, r := range lists.Filter(l.results, needsRestore) {
 		copies[r.Backup] = lists.AppendNew(copies[r.Backup], r.Copies...)
 	}
 	for _, in.Restore = range slices.Sorted(maps.Keys(copies)) {
@@ -41,10 +45,11 @@ func (s *survey) withWayBack(l scenario) document.Loss {
 	return l.Loss
 }
 
-// newHostPrefix begins the hostnames that are invented for the successors of lost nodes.
+// newHostPrefix starts the hostnames of the simulated hosts that replace lost nodes.
 const newHostPrefix = "new-"
 
-// withoutInventedHosts returns an obstacle that names each successor by its block, and has no command for its hostname.
+// withoutInventedHosts returns a copy of u that does not mention simulated hostnames. The reason names the replaced
+// node instead, and a remedy with such a hostname gives way to the code's general remedy.
 func withoutInventedHosts(u *plan.Unmet, nodes []string) *plan.Unmet {
 	if u == nil {
 		return nil
@@ -59,20 +64,27 @@ func withoutInventedHosts(u *plan.Unmet, nodes []string) *plan.Unmet {
 	return &worded
 }
 
-// follow makes one plan of the way back, and notes what it refuses, lacks and restores.
+// follow builds one plan of the recovery, and records in l its obstacle and the age of the data that it restores.
+// isPlanned reports whether the plan does its job; otherwise the recovery counts as refused.
 func (l *scenario) follow(in plan.Input, isPlanned func(*plan.Plan) bool) {
 	p, err := plan.Build(in)
 	if err != nil {
 		p = &plan.Plan{Unmet: []plan.Unmet{{Reason: err.Error()}}}
 	}
-	// The data of a service that has started empty come with the next plan.
-	failure := lists.Pointer(p.Unmet, func(u *plan.Unmet) bool { return u.Fails && (u.Code != diag.DataLeftBehind || len(p.Steps) == 0) })
+	// A service that has started empty gets its data from the next plan, so that is no failure.
+	failure := lists.Pointer(p.Unmet, func(u *plan.Unmet) bool {
+		return u.Fails && (u.Code != diag.DataLeftBehind || len(p.Steps) == 0)
+	})
 	if !isPlanned(p) {
-		cause := lists.Pointer(p.Unmet, func(u *plan.Unmet) bool { return u.About.Aspect != cluster.Stored && u.About.Aspect != cluster.Read })
-		l.Refused, l.Obstacle = true, cmp.Or(failure, cause, &plan.Unmet{Reason: p.Summary})
+		cause := lists.Pointer(p.Unmet, func(u *plan.Unmet) bool {
+			return u.About.Aspect != cluster.Stored && u.About.Aspect != cluster.Read
+		})
+		l.Refused = true
+		l.Obstacle = cmp.Or(failure, cause, &plan.Unmet{Reason: p.Summary})
 		return
 	}
-	if h := lists.Find(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.DataNotHeld }); h.Code != "" && failure == nil {
+	h := lists.Find(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.DataNotHeld })
+	if h.Code != "" && failure == nil {
 		failure = &plan.Unmet{Code: h.Code, Reason: h.Text, Remedy: h.Remedy}
 	}
 	l.Obstacle = cmp.Or(l.Obstacle, failure)
@@ -83,12 +95,15 @@ func (l *scenario) follow(in plan.Input, isPlanned func(*plan.Plan) bool) {
 	}
 }
 
-// afterLoss returns the input of a plan some time after a loss, when the blocks of the lost nodes name empty hosts.
+// afterLoss returns the planner's input as it would be some time after a loss, once the lost nodes' blocks point to
+// new, empty hosts.
 func (s *survey) afterLoss(l scenario) plan.Input {
-	in, cfg, st := s.in, *s.in.Config, s.withoutRepositories(l.Nodes)
-	in.Config, in.State, cfg.Nodes, st.Hosts = &cfg, st, slices.Clone(cfg.Nodes), slices.Clone(st.Hosts)
+	in, cfg := s.in, *s.in.Config
+	st := s.withoutRepositories(l.Nodes)
+	in.Config, in.State = &cfg, st
+	cfg.Nodes, st.Hosts = slices.Clone(cfg.Nodes), slices.Clone(st.Hosts)
 	cfg.Repositories = lists.Map(cfg.Repositories, func(r schema.Repository) schema.Repository {
-		if r.IsIdentityUnset { // whoever recovers has it
+		if r.IsIdentityUnset { // the person who recovers is assumed to have the identity
 			r.Identity = "elsewhere"
 		}
 		return r
@@ -98,7 +113,9 @@ func (s *survey) afterLoss(l scenario) plan.Input {
 	}
 	for i, entry := range s.in.State.Swarm.Nodes {
 		d := s.cluster.Membership.NodeByEntryID(entry.ID)
-		if isReplaced := slices.Contains(l.ids, entry.ID) || entry.Down() && d != nil && l.Swarm != document.SwarmWorks; !isReplaced {
+		isLost := slices.Contains(l.ids, entry.ID)
+		isDownInBrokenSwarm := entry.Down() && d != nil && l.Swarm != document.SwarmWorks
+		if !isLost && !isDownInBrokenSwarm {
 			continue
 		}
 		block := schema.Node{Name: s.nameOf(entry), Role: entry.Role}
@@ -112,9 +129,11 @@ func (s *survey) afterLoss(l scenario) plan.Input {
 		if block.Labels == nil {
 			block.Labels = cluster.Unmarked(entry.Labels)
 		}
-		block.Address, block.Connection.None = fmt.Sprintf("198.18.%d.%d", i/250, i%250+1), false // of the range for benchmarks
+		block.Address = fmt.Sprintf("198.18.%d.%d", i/250, i%250+1) // this range is reserved for benchmarks
+		block.Connection.None = false
 		cfg.Nodes = append(slices.DeleteFunc(cfg.Nodes, func(n schema.Node) bool { return n.Name == block.Name }), block)
-		st.Hosts = append(slices.DeleteFunc(st.Hosts, func(h state.Host) bool { return h.Name == block.Name }), emptyHost(block, cmp.Or(like, &cluster.Node{}).Host))
+		st.Hosts = slices.DeleteFunc(st.Hosts, func(h state.Host) bool { return h.Name == block.Name })
+		st.Hosts = append(st.Hosts, emptyHost(block, cmp.Or(like, &cluster.Node{}).Host))
 	}
 	if st.Swarm = l.world.Swarm(); l.Swarm != document.SwarmWorks {
 		s.loseQuorum(st)
@@ -122,15 +141,27 @@ func (s *survey) afterLoss(l scenario) plan.Input {
 	return in
 }
 
-// emptyHost returns a new host for a block, with the programs, settings, shares and disk size of another.
+// emptyHost returns a simulated, freshly installed host for a node block. Its programs, settings, network shares and
+// disk size are copied from like.
 func emptyHost(block schema.Node, like state.Host) state.Host {
-	h := state.Host{Name: block.Name, Address: block.Address, Looked: state.Present, MachineID: newHostPrefix + block.Name, Hostname: newHostPrefix + block.Name,
-		System: like.System, Restic: like.Restic, IDRanges: like.IDRanges, Service: like.Service, Storage: &state.Storage{}, ContainersLooked: state.Present,
-		Engine: state.Engine{Answered: state.Present, Version: like.Engine.Version, DataRoot: like.Engine.DataRoot, LocalNodeState: "inactive",
-			AddressPools: like.Engine.AddressPools, ContainerdImages: like.Engine.ContainerdImages}}
+	h := state.Host{
+		Name: block.Name, Address: block.Address, Looked: state.Present,
+		MachineID: newHostPrefix + block.Name, Hostname: newHostPrefix + block.Name,
+		System: like.System, Restic: like.Restic, IDRanges: like.IDRanges, Service: like.Service,
+		Storage: &state.Storage{}, ContainersLooked: state.Present,
+		Engine: state.Engine{
+			Answered: state.Present, Version: like.Engine.Version, DataRoot: like.Engine.DataRoot,
+			LocalNodeState: "inactive",
+			AddressPools:   like.Engine.AddressPools, ContainerdImages: like.Engine.ContainerdImages,
+		},
+	}
 	d := like.SwarmDir
-	h.SwarmDir = state.SwarmDir{Presence: state.Absent, Path: d.Path, TotalBytes: d.TotalBytes, FreeBytes: max(d.TotalBytes, d.FreeBytes), FreeInode: d.FreeInode,
-		RootTotalBytes: d.RootTotalBytes, RootFreeBytes: d.RootTotalBytes, RootTotalInodes: d.RootTotalInodes, RootFreeInodes: d.RootTotalInodes}
+	h.SwarmDir = state.SwarmDir{
+		Presence: state.Absent, Path: d.Path,
+		TotalBytes: d.TotalBytes, FreeBytes: max(d.TotalBytes, d.FreeBytes), FreeInode: d.FreeInode,
+		RootTotalBytes: d.RootTotalBytes, RootFreeBytes: d.RootTotalBytes,
+		RootTotalInodes: d.RootTotalInodes, RootFreeInodes: d.RootTotalInodes,
+	}
 	h.Storage.Paths = lists.Map(cmp.Or(like.Storage, h.Storage).Paths, func(p state.LocalPath) state.LocalPath {
 		if p.Server == "" && p.Kind != state.PathSpecial && applications.IsData(p.Path, "") {
 			p.Kind, p.Bytes = state.PathMissing, 0
@@ -140,23 +171,33 @@ func emptyHost(block schema.Node, like state.Host) state.Host {
 	return h
 }
 
-// loseQuorum takes the swarm out of an observation, and gives the remaining managers the log that they have now.
+// loseQuorum changes st into the observation of a swarm without a quorum: the swarm does not answer, and the surviving
+// managers have a Raft log with its current state.
 func (s *survey) loseQuorum(st *state.State) {
 	swarm := s.in.State.Swarm
-	store := &state.Store{Nodes: map[string]state.StoreNode{}, NodeLabels: map[string]map[string]string{}, Applications: swarm.Applications}
-	log := state.RaftReport{Index: swarm.VersionIndex + 1, ClusterID: swarm.ID, ClusterCreated: swarm.CreatedAt, Epoch: swarm.Epoch, ParentEpoch: swarm.ParentEpoch,
-		Role: state.RoleManager, RootCASHA256: swarm.RootCASHA256, Autolock: swarm.Autolock}
+	store := &state.Store{
+		Nodes: map[string]state.StoreNode{}, NodeLabels: map[string]map[string]string{},
+		Applications: swarm.Applications,
+	}
+	log := state.RaftReport{
+		Index: swarm.VersionIndex + 1, ClusterID: swarm.ID, ClusterCreated: swarm.CreatedAt,
+		Epoch: swarm.Epoch, ParentEpoch: swarm.ParentEpoch,
+		Role: state.RoleManager, RootCASHA256: swarm.RootCASHA256, Autolock: swarm.Autolock,
+	}
 	for _, n := range swarm.Nodes {
 		store.Nodes[n.ID], store.NodeLabels[n.ID] = state.StoreNode{Hostname: n.Hostname, Addr: n.Addr}, n.Labels
 		if n.Votes() {
-			log.Members, log.ManagerNodes = append(log.Members, state.Member{RaftID: n.ID, NodeID: n.ID, Addr: n.ManagerAddr}), append(log.ManagerNodes, n.ID)
+			log.Members = append(log.Members, state.Member{RaftID: n.ID, NodeID: n.ID, Addr: n.ManagerAddr})
+			log.ManagerNodes = append(log.ManagerNodes, n.ID)
 		}
 	}
 	for i := range st.Hosts {
 		h, own := &st.Hosts[i], log
 		if h.ContainersLooked = h.Looked; h.SwarmDir.HasRaft {
 			own.NodeID, own.RaftID = h.NodeID(), h.NodeID()
-			h.SwarmDir.Raft, h.SwarmDir.Store, h.Engine.LocalNodeState, h.Storage = &own, store, "pending", nil
+			h.SwarmDir.Raft, h.SwarmDir.Store = &own, store
+			h.Engine.LocalNodeState = "pending"
+			h.Storage = nil
 		}
 	}
 	st.Swarm, st.FirstLookedAt = nil, s.in.Now.Add(-time.Hour)

@@ -7,7 +7,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// logins reports the nodes that a schedule with authorize needs and can't log in to.
+// logins adds a finding for each node that a schedule with "authorize" needs but can't log in to.
 func (j *judge) logins() {
 	cfg := j.in.Config
 	isObserved := func(h *state.Host) bool { return h != nil && h.Looked == state.Present }
@@ -18,10 +18,11 @@ func (j *judge) logins() {
 			}
 			on, node := j.in.State.Host(b.Schedule.On), j.in.State.Host(n.Name)
 			if !isObserved(on) || !isObserved(node) || on.Schedule(cfg.Cluster.Name, b.Name) == nil {
-				continue // which has a finding of its own
+				continue // another finding covers this case
 			}
 			if why := cluster.LoginLack(cfg.Cluster.Name, b.Name, on, node); why != "" {
-				j.find(NeedsHand, "", n.Name, fmt.Sprintf("The schedule of backup %q can't log in to %s: %s.", b.Name, n.Name, why), "To authorize it: requeen apply")
+				text := fmt.Sprintf("The schedule of backup %q can't log in to %s: %s.", b.Name, n.Name, why)
+				j.find(NeedsHand, "", n.Name, text, "To authorize it: requeen apply")
 			}
 		}
 	}

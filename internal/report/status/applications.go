@@ -13,10 +13,11 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// mostNamed is how many sources, nodes or services a finding names.
+// mostNamed is the maximum number of sources, nodes or services that a finding lists by name.
 const mostNamed = 4
 
-// applications judges what the applications use against what backups hold.
+// applications compares the data that the applications use with the contents of the backups, and adds findings for the
+// differences.
 func (j *judge) applications() {
 	var unknown []string
 	for _, n := range j.needs {
@@ -29,7 +30,8 @@ func (j *judge) applications() {
 		return
 	}
 	if len(a.Unprotected) > 0 {
-		j.find(Note, diag.DataUnprotected, "", fmt.Sprintf("No backup holds %s. If a host is lost, its data are lost with it.", sourceNames(a.Unprotected)), j.toProtect())
+		text := fmt.Sprintf("No backup holds %s. If a host is lost, its data are lost with it.", sourceNames(a.Unprotected))
+		j.find(Note, diag.DataUnprotected, "", text, j.toProtect())
 	}
 	if ids := j.cluster.Sources.UncoveredVolumes(); len(ids) > 0 {
 		text, remedy := applications.UncoveredWords(ids)
@@ -48,7 +50,7 @@ func (j *judge) applications() {
 	}
 }
 
-// toProtect says which line protects all that the applications use.
+// toProtect returns the remedy that tells the user which configuration line backs up all application data.
 func (j *judge) toProtect() string {
 	switch blocks := j.in.Config.Backups; len(blocks) {
 	case 0:
@@ -64,30 +66,38 @@ func sourceNames(list []plan.UnprotectedSource) string {
 	return words.Few(names, mostNamed)
 }
 
-// pending names the sources that wait for the next backup. Other findings are about those that are late.
+// pending adds a note on the new sources that the next backup will include. Overdue sources are left to other findings.
 func (j *judge) pending(list []plan.UnprotectedSource) {
 	for _, b := range j.r.Backups {
 		waiting := slices.DeleteFunc(slices.Clone(list), func(p plan.UnprotectedSource) bool {
-			return !slices.ContainsFunc(b.Sources, func(s Source) bool { return s.Name == p.Source && !s.Late && !s.Missing && !s.Disposable })
+			return !slices.ContainsFunc(b.Sources, func(s Source) bool {
+				isOnTime := !s.Late && !s.Missing
+				return s.Name == p.Source && isOnTime && !s.Disposable
+			})
 		})
 		if len(waiting) > 0 && !b.Due {
-			j.find(Note, diag.DataUnprotected, "", fmt.Sprintf("%s %s new since the last backup. The next %q backup takes %s.", sourceNames(waiting),
-				words.Plural(len(waiting), "is", "are"), b.Name, words.Plural(len(waiting), "it", "them")), "To make it now: requeen apply -backup")
+			text := fmt.Sprintf("%s %s new since the last backup. The next %q backup takes %s.", sourceNames(waiting),
+				words.Plural(len(waiting), "is", "are"), b.Name, words.Plural(len(waiting), "it", "them"))
+			j.find(Note, diag.DataUnprotected, "", text, "To make it now: requeen apply -backup")
 		}
 	}
 }
 
-// notChecked names the nodes whose data nobody has seen, unless the verdict does.
+// notChecked adds a note on the nodes whose data was not observed, except for nodes that a protection flaw already
+// names.
 func (j *judge) notChecked(nodes []string) {
 	nodes = lists.Filter(nodes, func(node string) bool {
 		return !slices.ContainsFunc(j.flaws, func(f verdict.Flaw) bool { return f.Node == node })
 	})
 	if len(nodes) > 0 {
-		j.find(Note, diag.NodeNotChecked, "", fmt.Sprintf("The volumes, files and images of %s were not checked, so it is not known whether a backup holds them.", words.Few(nodes, mostNamed)), diag.Remedy(diag.NodeNotChecked))
+		text := fmt.Sprintf("The volumes, files and images of %s were not checked, "+
+			"so it is not known whether a backup holds them.", words.Few(nodes, mostNamed))
+		j.find(Note, diag.NodeNotChecked, "", text, diag.Remedy(diag.NodeNotChecked))
 	}
 }
 
-// unused names what one backup holds and no application uses.
+// unused adds a note on sources that are in a backup but that no application uses. All sources in list must be from the
+// same backup.
 func (j *judge) unused(list []UnusedSource) {
 	if len(list) == 0 {
 		return
@@ -97,6 +107,6 @@ func (j *judge) unused(list []UnusedSource) {
 	if len(cluster.PendingRestores(j.cluster.Observed)) > 0 {
 		condition += ", finish the interrupted restore with requeen apply, and then"
 	}
-	j.find(Note, "", "", fmt.Sprintf("Backup %s holds %s, which no application uses any more.", id, words.Few(names, mostNamed)),
-		fmt.Sprintf("%s: requeen plan -restore=%s -only=missing", condition, id))
+	text := fmt.Sprintf("Backup %s holds %s, which no application uses any more.", id, words.Few(names, mostNamed))
+	j.find(Note, "", "", text, fmt.Sprintf("%s: requeen plan -restore=%s -only=missing", condition, id))
 }

@@ -5,7 +5,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// checkAdvice replaces the restores that the planner would refuse, in all messages of the report.
+// checkAdvice replaces each restore command in the report's messages that the planner would refuse with the reason for
+// the refusal.
 func (j *judge) checkAdvice() {
 	c, r := advice.ForNow(plan.Input{Config: j.in.Config, State: j.in.State, Now: j.in.Now}), j.r
 	for i, f := range r.Findings {

@@ -7,19 +7,22 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Database is a database in the newest backup of a block.
+// Database describes a database in the newest backup of a backup block.
 type Database struct {
-	Kind   string `json:"kind"`   // such as postgresql
-	Name   string `json:"name"`   // of its service, or of its container outside the swarm
-	Source string `json:"source"` // that holds it, such as volume.shop_pgdata
-	Method string `json:"method"` // of its copy: the database's tool (such as pg_basebackup or clone), snapshot, old-snapshot, without-log, pause or none
-	// StartedAt is when a drill last started it from a backup, or checked its SQLite files; absent where none has.
+	Kind   string `json:"kind"`   // the database product, such as postgresql
+	Name   string `json:"name"`   // the name of its service, or of its standalone container
+	Source string `json:"source"` // the source that contains it, such as volume.shop_pgdata
+	// Method is how the database was copied: with its own tool (such as pg_basebackup or clone), or by snapshot,
+	// old-snapshot, without-log, pause or none.
+	Method string `json:"method"`
+	// StartedAt is when a drill last started the database from a backup, or checked its SQLite files. The field is
+	// absent if no drill has done so.
 	StartedAt time.Time `json:"started_at,omitzero"`
-	// Untried is why its last drill could not try it; absent where that did.
+	// Untried is why the last drill could not test the database. The field is absent if the drill did test it.
 	Untried string `json:"untried,omitempty"`
 }
 
-// databases says of each database in a block's newest backup when a drill last started it.
+// databases fills b.Databases with the databases in the block's newest backup, and when a drill last started each.
 func (j *judge) databases(f plan.Freshness, b *Backup) {
 	if f.Newest == nil {
 		return
@@ -30,7 +33,9 @@ func (j *judge) databases(f plan.Freshness, b *Backup) {
 			if proved := verdict.ProvedAt(j.in.State, d.Application, j.in.Now); proved.After(started) {
 				started, untried = proved, ""
 			}
-			b.Databases = append(b.Databases, Database{Kind: db.Kind, Name: db.Name, Source: d.ID(), Method: db.Method, StartedAt: started, Untried: untried})
+			b.Databases = append(b.Databases, Database{
+				Kind: db.Kind, Name: db.Name, Source: d.ID(), Method: db.Method, StartedAt: started, Untried: untried,
+			})
 		}
 	}
 }

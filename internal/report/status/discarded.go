@@ -10,19 +10,25 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// anonymousVolumes notes the durable files that the next deployment of their services discards.
+// anonymousVolumes adds a note on services that keep durable files in anonymous volumes, which their next deployment
+// discards.
 func (j *judge) anonymousVolumes() {
 	var ids []string
 	for _, p := range j.cluster.Sources.Protections(j.needs) {
 		service, _, _ := strings.Cut(p.Owner, ":")
 		isOfService := len(p.Containers) == 0 && j.cluster.Workloads.Application(service) != nil
-		if isOfService && !p.LeftOut && hasLastingFiles(p) && !j.cluster.Durability.IsDisposable(p.ID()) {
+		if !isOfService || p.LeftOut {
+			continue
+		}
+		if hasLastingFiles(p) && !j.cluster.Durability.IsDisposable(p.ID()) {
 			ids = lists.AppendNew(ids, p.ID())
 		}
 	}
 	if len(ids) > 0 {
-		text := fmt.Sprintf("The next deployment discards the files in %s, because each task gets a new anonymous volume.", words.Few(ids, mostNamed))
-		j.find(Note, "", "", text, "To keep them, copy them into a named volume, and mount it at that path.\n"+state.DisposableAdvice(ids...))
+		text := fmt.Sprintf("The next deployment discards the files in %s, because each task gets a new anonymous volume.",
+			words.Few(ids, mostNamed))
+		remedy := "To keep them, copy them into a named volume, and mount it at that path.\n"
+		j.find(Note, "", "", text, remedy+state.DisposableAdvice(ids...))
 	}
 }
 
@@ -38,14 +44,20 @@ func hasLastingFiles(p cluster.Protection) bool {
 	return !held.Empty() && (held.Lasting == nil || held.Lasting.Files > 0)
 }
 
-// changingHostnames notes the RabbitMQ services that will not find their data after their next deployment.
+// changingHostnames adds a note for each RabbitMQ service without a fixed hostname. Such a service does not find its
+// data after its next deployment.
 func (j *judge) changingHostnames() {
 	for _, a := range j.cluster.Observed.Swarm.Applications {
 		id := a.HostnameBoundData
-		if id == "" || j.cluster.Durability.IsDisposable(id) || cluster.IsExcludedFromBackups(j.cluster.Declared, &a, cluster.PlaceNamed(id), nil) {
+		if id == "" || j.cluster.Durability.IsDisposable(id) {
 			continue
 		}
-		text := fmt.Sprintf("%s has no fixed hostname, and RabbitMQ keeps its data in %s under its hostname. Its next deployment starts empty.", a.Name, id)
-		j.note(changingHostnames.of(a.Name), "", "", text, "To keep the data, set hostname in the stack's file to the one that its container has now.\n"+state.DisposableAdvice(id))
+		if cluster.IsExcludedFromBackups(j.cluster.Declared, &a, cluster.PlaceNamed(id), nil) {
+			continue
+		}
+		text := fmt.Sprintf("%s has no fixed hostname, and RabbitMQ keeps its data in %s under its hostname. "+
+			"Its next deployment starts empty.", a.Name, id)
+		remedy := "To keep the data, set hostname in the stack's file to the one that its container has now.\n"
+		j.note(changingHostnames.of(a.Name), "", "", text, remedy+state.DisposableAdvice(id))
 	}
 }

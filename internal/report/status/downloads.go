@@ -14,15 +14,15 @@ import (
 
 // Downloads is an estimate of the bytes that schedules download from a remote repository in 30 days.
 type Downloads struct {
-	Runs   int64 `json:"runs"`   // by the backups themselves
-	Checks int64 `json:"checks"` // by the daily check of older data
-	Drills int64 `json:"drills"` // by the drills of unchanged applications
+	Runs   int64 `json:"runs"`   // bytes downloaded by the backup runs themselves
+	Checks int64 `json:"checks"` // bytes downloaded by the daily check of older data
+	Drills int64 `json:"drills"` // bytes downloaded by the drills of unchanged applications
 }
 
-// runBytes is about the size of a run's listings, manifest, indexes and directories.
+// runBytes is roughly how much one backup run downloads for listings, manifests, indexes and directories.
 const runBytes = 1e6
 
-// String returns the sum, and the setting that lowers it most.
+// String returns a sentence with the total downloads, and names the setting that would reduce them most.
 func (d Downloads) String() string {
 	setting := "schedule { every }"
 	if d.Drills > d.Runs {
@@ -31,7 +31,8 @@ func (d Downloads) String() string {
 	return "Downloads: about " + words.Size(d.Runs+d.Checks+d.Drills) + " a month. For less, raise " + setting + "."
 }
 
-// add counts a block whose runs each read readBack bytes back, and whose applications have data bytes without their images.
+// add adds the monthly downloads of backup block b from repository r. stored is the size of the repository, data is the
+// size of the applications' data without images, and readBack is how much each run reads back to verify it.
 func (d *Downloads) add(b *schema.Backup, r *schema.Repository, stored, data, readBack int64) {
 	if r == nil || strings.HasPrefix(r.URL, "file:") || b.Schedule == nil {
 		return
@@ -45,10 +46,12 @@ func (d *Downloads) add(b *schema.Backup, r *schema.Repository, stored, data, re
 	}
 }
 
-// FirstDownloads estimates for a new configuration, by the sizes of its sources.
+// FirstDownloads estimates the monthly downloads of a configuration that has no backups yet, from the sizes of its
+// sources.
 func FirstDownloads(cfg *schema.Config, used *Applications) (d Downloads) {
 	b := &cfg.Backups[0]
-	data := SizeOf(lists.Filter(used.Pending, func(p plan.UnprotectedSource) bool { return !strings.HasPrefix(p.Source, "image.") }))
+	isData := func(p plan.UnprotectedSource) bool { return !strings.HasPrefix(p.Source, "image.") }
+	data := SizeOf(lists.Filter(used.Pending, isData))
 	readBack := data
 	if b.Incremental {
 		readBack = 0
@@ -57,7 +60,8 @@ func FirstDownloads(cfg *schema.Config, used *Applications) (d Downloads) {
 	return d
 }
 
-// downloads estimates by the newest backup of each block. It assumes that an S3 bucket compares checksums.
+// downloads estimates the monthly downloads from a repository, based on the newest backup of each block. It assumes
+// that an S3 bucket verifies checksums itself.
 func (j *judge) downloads(r state.Repository) (d Downloads) {
 	for _, b := range j.in.Config.Backups {
 		own := lists.Filter(r.Backups, func(o state.Backup) bool { return o.Backup == b.Name && o.Kind == state.KindRegular })
@@ -68,9 +72,11 @@ func (j *judge) downloads(r state.Repository) (d Downloads) {
 		for _, held := range lists.Filter(own[0].Data, func(held state.BackupData) bool { return held.Image == nil }) {
 			data += held.Bytes
 		}
-		readsPacks := !strings.HasPrefix(r.URL, "s3:") && !b.Direct || len(b.Copies) > 1 && b.Copies[0] == r.Name
+		isVerifiedByReading := !strings.HasPrefix(r.URL, "s3:") && !b.Direct
+		isSourceOfCopies := len(b.Copies) > 1 && b.Copies[0] == r.Name
+		readsPacks := isVerifiedByReading || isSourceOfCopies
 		for _, o := range lists.Filter(own[0].Stored, func(o state.StoredObject) bool { return !o.Shared }) {
-			if readBack += o.Size; readsPacks && len(own) > 1 { // the first backup adds everything
+			if readBack += o.Size; readsPacks && len(own) > 1 { // the first backup adds everything, so it is not typical
 				readBack += o.Snapshot.Added
 			}
 		}

@@ -11,10 +11,12 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// mostSingle is how many untied services get a finding each.
+// mostSingle is the maximum number of unconstrained services that get a finding each. If there are more, they are
+// grouped by node.
 const mostSingle = 5
 
-// untiedServices reports the services that the swarm may start without their data. Many are named by their homes.
+// untiedServices adds findings for services that no placement constraint keeps on the node with their data, so that the
+// swarm may start them empty elsewhere.
 func (j *judge) untiedServices() {
 	all := forecast.Observed(j.cluster).UntiedServices()
 	homesOf := func(u forecast.Untied) string {
@@ -32,20 +34,24 @@ func (j *judge) untiedServices() {
 			text = fmt.Sprintf("%s can leave their data: nothing ties them to %s.", words.Few(names, mostNamed), homesOf(u))
 		}
 		text += " A deployment or a reboot may choose another node."
-		if len(u.Homes) > 1 { // no constraint ties each replica to its own node
-			j.note(untiedServices.of(names...), diag.DataLeftBehind, "", text, "Give those nodes a label, and the service a constraint on it. Or make one service for each node.")
+		if len(u.Homes) > 1 { // a constraint can't keep each replica on its own node
+			j.note(untiedServices.of(names...), diag.DataLeftBehind, "", text,
+				"Give those nodes a label, and the service a constraint on it. Or make one service for each node.")
 			continue
 		}
 		severity := Note
 		if j.in.Config.Cluster.StrictStatus {
 			severity = NeedsHand
 		}
-		j.add(Finding{Severity: severity, Code: diag.DataLeftBehind, Text: text, IsUntied: true, topic: untiedServices.of(names...),
-			Remedy: j.tyingRemedy(names, &u.Homes[0].SwarmNode) + "\n" + state.DisposableAdvice(u.Data...)})
+		j.add(Finding{
+			Severity: severity, Code: diag.DataLeftBehind, Text: text, IsUntied: true, topic: untiedServices.of(names...),
+			Remedy: j.tyingRemedy(names, &u.Homes[0].SwarmNode) + "\n" + state.DisposableAdvice(u.Data...),
+		})
 	}
 }
 
-// tyingRemedy returns the lines for a stack's file, and the command that gives the first service a constraint now.
+// tyingRemedy returns advice on constraining services to the node with their data: the lines for the stack file, and
+// the command that adds the constraint to the first service right away.
 func (j *judge) tyingRemedy(services []string, home *state.SwarmNode) string {
 	lines := "Only a constraint in the stack's file outlasts a deployment:\n" +
 		"$ deploy: {placement: {constraints: [" + j.in.State.Tie(home) + "]}}\n"
@@ -56,8 +62,8 @@ func (j *judge) tyingRemedy(services []string, home *state.SwarmNode) string {
 	return lines + "To tie them now, update each of them on a manager, beginning with: " + command
 }
 
-// oldCopies notes the copies of services' data on nodes that are not their home. The notes have no remedy: requeen
-// can't know whether such a copy has writes that somebody needs.
+// oldCopies adds a note for each copy of a service's data on a node other than the one with the current data. The notes
+// have no remedy, because requeen can't know whether such a copy contains writes that somebody needs.
 func (j *judge) oldCopies() {
 	for _, old := range j.cluster.Locator.OldCopies() {
 		node, measures := old.Node.Declared.Name, "could not be measured"
@@ -65,7 +71,8 @@ func (j *judge) oldCopies() {
 			measures = measured.Words()
 		}
 		homes := words.Some(lists.Map(old.Hosts, func(h state.HomeHost) string { return h.Name }))
-		j.note(unusedCopies.of(old.ID+" on "+node), "", "", fmt.Sprintf("%s has another copy of %s, which %s. The home of %s is %s.",
-			node, old.ID, measures, old.Service, homes), "")
+		text := fmt.Sprintf("%s has another copy of %s, which %s. The home of %s is %s.",
+			node, old.ID, measures, old.Service, homes)
+		j.note(unusedCopies.of(old.ID+" on "+node), "", "", text, "")
 	}
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// registryImages names the images that a recovery has to pull.
+// registryImages adds notes on the images that are in no backup, so that a recovery would have to pull them from a
+// registry.
 func (j *judge) registryImages() {
 	if !slices.ContainsFunc(j.needs, func(n *cluster.Need) bool { return n.Block.Applications != nil }) {
 		return
@@ -22,23 +23,29 @@ func (j *judge) registryImages() {
 		switch {
 		case p.Kind != state.DataImage || !p.LeftOut || !j.hasBackedUpUser(p.Source):
 		case p.OnlyInRegistry:
-			j.note(unsavedImages.of(tag), "", "", fmt.Sprintf("Docker on %s can't save the image %s whole, so a recovery needs its registry, which has it now.", p.Node, tag),
-				fmt.Sprintf("For the next backup to hold it, run this on %s, with --user NAME before a private image: %s", p.Node, p.FetchCommand()))
+			text := fmt.Sprintf("Docker on %s can't save the image %s whole, "+
+				"so a recovery needs its registry, which has it now.", p.Node, tag)
+			remedy := fmt.Sprintf("For the next backup to hold it, run this on %s, "+
+				"with --user NAME before a private image: %s", p.Node, p.FetchCommand())
+			j.note(unsavedImages.of(tag), "", "", text, remedy)
 		default:
 			configured = lists.AppendNew(configured, tag)
 		}
 	}
 	if len(configured) > 0 {
-		j.find(Note, "", "", fmt.Sprintf("A recovery needs a registry for %s, which the backups leave out.", words.Few(configured, mostNamed)),
-			`To store every image, exclude none, and write in the applications block: images = "all"`)
+		text := fmt.Sprintf("A recovery needs a registry for %s, which the backups leave out.",
+			words.Few(configured, mostNamed))
+		j.find(Note, "", "", text, `To store every image, exclude none, and write in the applications block: images = "all"`)
 	}
 }
 
-// hasBackedUpUser reports whether a recovery brings back a service or a container that uses a source.
+// hasBackedUpUser reports whether a source is used by a service or container that a recovery would restore.
 func (j *judge) hasBackedUpUser(s applications.Source) bool {
 	takesContainer := func(n *cluster.Need) bool {
 		a := n.Block.Applications
-		return a != nil && slices.ContainsFunc(s.Containers, func(name string) bool { return applications.TakesContainer(a, name, s.Node) })
+		return a != nil && slices.ContainsFunc(s.Containers, func(name string) bool {
+			return applications.TakesContainer(a, name, s.Node)
+		})
 	}
 	return !s.Labelled && (len(s.Services) > 0 || slices.ContainsFunc(j.needs, takesContainer))
 }

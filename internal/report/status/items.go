@@ -14,12 +14,13 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Items returns the findings as the screen and the page show them: one item for each fact. With all, only the
-// findings that differ in nothing but their node are merged.
+// Items returns the report's findings for display, split into problems and notes, with related findings merged into
+// one. If all is set, findings are merged only if they differ in nothing but their node.
 func (r *Report) Items(all bool) (problems, notes []Finding) {
 	run := r.activeRun()
 	shown := lists.Filter(r.Findings, func(f Finding) bool {
-		isDetail := f.Severity == Note && (f.Code == diag.SingleManager || f.Code == diag.IdentityOnNode && r.Verdict == Attention)
+		isMinor := f.Code == diag.SingleManager || f.Code == diag.IdentityOnNode && r.Verdict == Attention
+		isDetail := f.Severity == Note && isMinor
 		return !f.IsRedundant && (all || !isDetail)
 	})
 	for _, group := range words.Alike(shown, func(f Finding) string {
@@ -33,10 +34,12 @@ func (r *Report) Items(all bool) (problems, notes []Finding) {
 		}
 		return fmt.Sprint(f.Severity, "\n", f.Code, "\n", words.AnyNode(f.Text, f.Node), "\n", words.AnyNode(f.Remedy, f.Node))
 	}) {
-		f := group[0] // the gravest
+		f := group[0] // the most severe finding
 		switch {
 		case !all && f.isTraceOf(run) && f.Severity == Note:
-			f = Finding{Severity: Note, Text: fmt.Sprintf("A run has been at work for %s (%s).", words.ShortSpan(r.ObservedAt.Sub(run.CreatedAt)), run.Owner)}
+			text := fmt.Sprintf("A run has been at work for %s (%s).",
+				words.ShortSpan(r.ObservedAt.Sub(run.CreatedAt)), run.Owner)
+			f = Finding{Severity: Note, Text: text}
 		case !all && f.isTraceOf(run):
 		case !all && f.data != nil:
 			f.Text = setAsideText(group)
@@ -54,7 +57,8 @@ func (r *Report) Items(all bool) (problems, notes []Finding) {
 	return problems, notes
 }
 
-// activeRun returns the run that is at work, or nil. At its start and end a run on this machine has no cluster lock.
+// activeRun returns the lock of the run in progress, or nil if there is none. A run on this machine holds no cluster
+// lock at its start and end, so the lock is then made up from its journal.
 func (r *Report) activeRun() *state.Lock {
 	if here := lists.Pointer(r.Unfinished, func(u *Run) bool { return u.Running }); here != nil && r.Lock == nil {
 		return &state.Lock{Owner: "on this machine", Run: here.Digest, CreatedAt: here.BeganAt}
@@ -62,18 +66,18 @@ func (r *Report) activeRun() *state.Lock {
 	return r.Lock
 }
 
-// isTraceOf reports whether a finding only shows that a run is at work.
+// isTraceOf reports whether the finding is only a side effect of the given run in progress. run may be nil.
 func (f Finding) isTraceOf(run *state.Lock) bool {
 	if run == nil {
 		return false
 	}
-	const review = time.Hour // a restore has its ID before its run begins
+	const review = time.Hour // a restore gets its ID when it is planned, before its run begins
 	isRestoring := f.data != nil && !f.data.Superseded && run.CreatedAt.Sub(lineage.BegunAt(f.data.Restore)) < review
 	isRunning := f.Severity == Note && (f.Code == diag.RunInProgress || f.Code == diag.UnfinishedRun)
 	return isRestoring || isRunning || f.lock != nil && f.lock.Run == run.Run
 }
 
-// setAsideText sums up the directories that were set aside for one reason.
+// setAsideText returns one summary for findings about directories that were set aside for the same reason.
 func setAsideText(group []Finding) string {
 	var bytes int64
 	for _, f := range group {
@@ -100,12 +104,14 @@ func setAsideText(group []Finding) string {
 	}
 }
 
-// Headline counts the problems of Items. Without any, it names the gravest reservation, and isClear is set if there is none.
+// Headline returns the one-line summary of the report, which counts the problems that Items returned. Without problems,
+// the summary names the most serious caveat. isClear is true if there is neither a problem nor a caveat.
 func (r *Report) Headline(problems []Finding) (text string, isClear bool) {
 	certain := lists.Count(problems, func(f Finding) bool { return f.Severity == NeedsHand })
 	open := len(problems) - certain
 	failed := lists.Filter(r.Protection, func(a verdict.Application) bool { return a.Drills.HasFailed })
-	found, unknown := words.Count(certain, "problem", "problems"), words.Count(open, "thing", "things")+" could not be checked"
+	found := words.Count(certain, "problem", "problems")
+	unknown := words.Count(open, "thing", "things") + " could not be checked"
 	switch {
 	case certain > 0 && open > 0:
 		return found + ", and " + unknown, false
@@ -118,14 +124,16 @@ func (r *Report) Headline(problems []Finding) (text string, isClear bool) {
 	case slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Code == diag.SourcesDamaged }):
 		return "The newest backup is good, but earlier backups are damaged", false
 	case len(failed) > 0:
-		return "The last drill of " + words.Few(lists.Map(failed, func(a verdict.Application) string { return a.Name }), mostNamed) + " has failed", false
+		names := lists.Map(failed, func(a verdict.Application) string { return a.Name })
+		return "The last drill of " + words.Few(names, mostNamed) + " has failed", false
 	case reservation(r.Applications) != "":
 		return "No problems found, but " + reservation(r.Applications), false
 	}
 	return "No problems found", true
 }
 
-// reservation returns what must be said of the applications' data beside "no problems", "" for nothing.
+// reservation returns the caveat about application data that must accompany "No problems found", or "" if there is
+// none.
 func reservation(a *Applications) string {
 	switch {
 	case a == nil:

@@ -6,7 +6,8 @@ import (
 	"github.com/requeen/requeen/internal/rules/verdict"
 )
 
-// protection takes over the verdict, with a finding for each flaw.
+// protection computes whether the backups protect each application, stores that in the report, and adds findings for
+// the flaws and data changes.
 func (j *judge) protection() {
 	v := verdict.Judge(verdict.Input{Cluster: j.cluster, Needs: j.needs, Now: j.in.Now})
 	for _, n := range j.needs {
@@ -26,9 +27,12 @@ func (j *judge) protection() {
 		if f.IsNotice {
 			severity = Note
 		}
-		// The findings on the backup block, on the sources in no backup and on the services say the same, with their remedies or sizes.
+		// These kinds are skipped, because the findings on backup blocks, unprotected sources and services cover them
+		// in more detail.
 		if !slices.Contains([]verdict.Kind{verdict.Overdue, verdict.New, verdict.Untaken, verdict.Away}, f.Kind) {
-			j.add(Finding{Severity: severity, Code: f.Code, Node: f.Node, Text: f.Text() + ".", Remedy: f.Remedy(), because: f.Because})
+			j.add(Finding{
+				Severity: severity, Code: f.Code, Node: f.Node, Text: f.Text() + ".", Remedy: f.Remedy(), because: f.Because,
+			})
 		}
 	}
 }

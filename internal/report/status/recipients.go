@@ -7,13 +7,16 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 )
 
-// recipients reports a repository whose identity is on this machine, and can't decrypt what is stored there.
-// An identity that is not here is normal, as in CI and on a schedule's host.
+// recipients adds a finding for each repository whose identity is on this machine but matches none of its recipients.
+// An identity that is absent is normal, as in CI and on a schedule's host.
 func (j *judge) recipients() {
 	for _, r := range j.in.Config.Repositories {
 		if keys := j.in.Here.OpensNone[r.Name]; len(keys) > 0 {
-			j.find(NeedsHand, diag.NeverOpened, "", fmt.Sprintf("The identity of repository %q matches none of its recipients, so it can't decrypt new backups.", r.Name),
-				fmt.Sprintf("Set identity to the right file, or put this one's public key (%s) into recipients and make a new backup: requeen apply -backup", strings.Join(keys, ", ")))
+			text := fmt.Sprintf("The identity of repository %q matches none of its recipients, "+
+				"so it can't decrypt new backups.", r.Name)
+			remedy := fmt.Sprintf("Set identity to the right file, or put this one's public key (%s) into recipients "+
+				"and make a new backup: requeen apply -backup", strings.Join(keys, ", "))
+			j.find(NeedsHand, diag.NeverOpened, "", text, remedy)
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// smallerRoom returns the free and total bytes of the file system with less room: the one with Docker's
-// data root, or the one where copies are made.
+// smallerRoom returns the free and total bytes of whichever file system has less free space: the one with Docker's data
+// root, or the one on which backups are staged.
 func smallerRoom(d state.SwarmDir) (free, total int64) {
 	if hasRootRoom(d) && (d.TotalBytes == 0 || d.RootFreeBytes < d.FreeBytes) {
 		return d.RootFreeBytes, d.RootTotalBytes
@@ -21,27 +21,34 @@ func smallerRoom(d state.SwarmDir) (free, total int64) {
 
 func hasRootRoom(d state.SwarmDir) bool { return d.RootTotalBytes > 0 && d.RootFreeBytes >= 0 }
 
-// room judges the file system of Docker's data root, and on a manager the one where its copy is made.
+// room adds findings if a node is low on disk space or inodes in Docker's data root or, on a manager, where backups are
+// staged.
 func (j *judge) room(n Node, h *state.Host) {
 	d, least := h.SwarmDir, j.in.Thresholds.DiskFree
 	lacks := func(remedy, format string, args ...any) {
 		j.find(NeedsHand, diag.NoRoom, n.Name, n.Name+" has only "+fmt.Sprintf(format, args...), remedy)
 	}
-	inRoot := state.WithAsideAdvice("Free some space there: a full disk can damage Docker's state.", h.SetAsides) + " To see what uses it: docker system df"
+	inRoot := state.WithAsideAdvice("Free some space there: a full disk can damage Docker's state.", h.SetAsides) +
+		" To see what uses it: docker system df"
 	isRootLow := hasRootRoom(d) && (d.RootFreeBytes < least || cluster.LacksRootBytes(d))
 	if isRootLow {
-		lacks(inRoot, "%s of %s free in Docker's data root (limit %s).", words.RoundSize(d.RootFreeBytes), words.RoundSize(d.RootTotalBytes), words.RoundSize(max(least, cluster.ExtraRoom)))
+		lacks(inRoot, "%s of %s free in Docker's data root (limit %s).", words.RoundSize(d.RootFreeBytes),
+			words.RoundSize(d.RootTotalBytes), words.RoundSize(max(least, cluster.ExtraRoom)))
 	}
 	if cluster.LacksRootInodes(d) {
 		lacks(inRoot, "%d of %d inodes free in Docker's data root.", d.RootFreeInodes, d.RootTotalInodes)
 	}
+	if n.Role != schema.RoleManager {
+		return
+	}
 	isOneDisk := hasRootRoom(d) && d.RootTotalBytes == d.TotalBytes
-	if n.Role != schema.RoleManager || isOneDisk && (isRootLow || cluster.LacksRootInodes(d)) {
+	if isOneDisk && (isRootLow || cluster.LacksRootInodes(d)) { // already reported above
 		return
 	}
 	forCopies := state.WithAsideAdvice("Free some space there. A full disk stops a manager.", h.SetAsides)
 	if isKnown := d.TotalBytes != 0 || d.FreeBytes != 0; isKnown && d.FreeBytes < least {
-		lacks(forCopies, "%s of %s free (limit %s; a backup needs %s there).", words.RoundSize(d.FreeBytes), words.RoundSize(d.TotalBytes), words.RoundSize(least), words.RoundSize(d.Bytes))
+		lacks(forCopies, "%s of %s free (limit %s; a backup needs %s there).", words.RoundSize(d.FreeBytes),
+			words.RoundSize(d.TotalBytes), words.RoundSize(least), words.RoundSize(d.Bytes))
 	}
 	if cluster.LacksInodes(d) {
 		lacks(forCopies, "%d inodes free where a backup is written first.", d.FreeInode)

@@ -14,10 +14,12 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// SafetyKey returns the key of a repository in state.HostSchedule.Safety. A result holds for one URL only.
+// SafetyKey returns the key under which state.HostSchedule.Safety stores a repository's deletion-protection result. The
+// key is a hash of the URL, because a result is valid for only one URL.
 func SafetyKey(url string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(url))) }
 
-// SafetyOfKind returns the result for a storage that is not probed, and nil for S3.
+// SafetyOfKind returns the deletion protection that follows from a repository's URL scheme alone. The result is nil for
+// S3, which has to be probed.
 func SafetyOfKind(url string) *state.Safety {
 	switch scheme, _, _ := strings.Cut(url, ":"); scheme {
 	case "s3":
@@ -32,7 +34,7 @@ func unknownSafety(reason string) *state.Safety {
 	return &state.Safety{Result: state.SafetyUnknown, Reason: reason}
 }
 
-// IsLessSafe reports whether a is a worse result than b.
+// IsLessSafe reports whether a protects backups from deletion less well than b.
 func IsLessSafe(a, b state.Safety) bool {
 	rank := func(s state.Safety) int {
 		return map[string]int{state.Deletable: -1, state.Safe: cmp.Or(s.Days, math.MaxInt32)}[s.Result]
@@ -40,7 +42,7 @@ func IsLessSafe(a, b state.Safety) bool {
 	return rank(a) < rank(b)
 }
 
-// SafetyText returns a result in words.
+// SafetyText describes how well backups are protected from deletion, such as "safe for 30 days".
 func SafetyText(s state.Safety) string {
 	text := "not known"
 	switch {
@@ -57,13 +59,14 @@ func SafetyText(s state.Safety) string {
 	return text
 }
 
-// SafetyRemedy is the next step where a result can be improved.
+// SafetyRemedy is the advice for a repository whose protection from deletion could be improved.
 const SafetyRemedy = "See: requeen explain protect-bucket"
 
-// SafetyLine returns the line on a repository, with the next step. proviso is empty where the key was the server's own.
+// SafetyLine returns a line that states whether a repository's backups would survive a break-in, with advice if needed.
+// proviso is a condition to include in the line, or "" if the probe used the server's own key.
 func SafetyLine(repository string, s state.Safety, proviso string) string {
 	line := fmt.Sprintf("Backups in %q after a break-in%s: %s", repository, proviso, SafetyText(s))
-	if s.Result == state.Safe { // the probe changes no setting
+	if s.Result == state.Safe { // the probe does not try to change the bucket's settings
 		line += ", unless the key may change the bucket's settings"
 	}
 	if s.Days == 0 {
@@ -72,7 +75,8 @@ func SafetyLine(repository string, s state.Safety, proviso string) string {
 	return line
 }
 
-// safety returns the worst result of the schedules that store in a repository. This machine's key says nothing about theirs.
+// safety returns the weakest deletion protection that any schedule has measured for the named repository, or nil if the
+// repository is not declared. This machine's key is not probed, because the schedules' keys may have other rights.
 func (j *judge) safety(name string) (worst *state.Safety) {
 	declared := j.in.Config.Repository(name)
 	if declared == nil {
@@ -88,7 +92,8 @@ func (j *judge) safety(name string) (worst *state.Safety) {
 	return cmp.Or(SafetyOfKind(declared.URL), worst, unknownSafety("no schedule stores there"))
 }
 
-// probed returns the result that a schedule has left on its host, unless the next one is two days late.
+// probed returns the deletion protection that a schedule last measured and stored on its host. The result is "unknown"
+// if there is no measurement, or if the next one is two days late.
 func (j *judge) probed(b schema.Backup, url string) *state.Safety {
 	h := j.in.State.Host(b.Schedule.On)
 	if h == nil || h.Looked != state.Present {

@@ -17,15 +17,15 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// BlockedService is a service that is to run and has no running task.
+// BlockedService is a service that should be running but has no running task.
 type BlockedService struct {
-	Name  string      `json:"name"`  // of the service
-	Lacks health.Lack `json:"lacks"` // what keeps it from running
-	// Detail is the image, the path, or why no node fits; absent where that is not known.
+	Name  string      `json:"name"`  // the name of the service
+	Lacks health.Lack `json:"lacks"` // the kind of thing that the service needs in order to run
+	// Detail names the missing image or path, or says why no node fits. The field is absent if that is unknown.
 	Detail string `json:"detail,omitempty"`
 }
 
-// services reports the judge's findings on the services and containers.
+// services adds findings for the services and containers that package health considers unhealthy or scaled to zero.
 func (j *judge) services() {
 	if !j.cluster.Quorum.IsSwarmUsable() {
 		return
@@ -39,11 +39,13 @@ func (j *judge) services() {
 		if j.r.Troubles = append(j.r.Troubles, t); j.isToldElsewhere(f) {
 			continue
 		}
-		ways := lists.Filter([]string{t.Remedy, t.IfDisposable, health.GivingUp(f.State, t.GiveUp)}, func(way string) bool { return way != "" })
+		ways := lists.Filter([]string{t.Remedy, t.IfDisposable, health.GivingUp(f.State, t.GiveUp)},
+			func(way string) bool { return way != "" })
 		j.find(severity, t.Code, "", strings.TrimSpace(f.Subject()+" "+t.Text+" "+f.Copies), strings.Join(ways, "\n"))
 	}
 	if idle := lists.Filter(findings, func(f health.Finding) bool { return f.State == health.Idle }); len(idle) > 0 {
-		j.find(Note, "", "", fmt.Sprintf("%s %s 0 replicas.", words.Few(lists.Map(idle, health.Finding.Subject), mostNamed), words.Plural(len(idle), "has", "have")), "")
+		names := words.Few(lists.Map(idle, health.Finding.Subject), mostNamed)
+		j.find(Note, "", "", fmt.Sprintf("%s %s 0 replicas.", names, words.Plural(len(idle), "has", "have")), "")
 	}
 	for _, f := range findings {
 		if j.r.Applications != nil && f.Lack != "" && f.Running == 0 {
@@ -52,10 +54,13 @@ func (j *judge) services() {
 	}
 }
 
-// isToldElsewhere reports whether a suspect copy or an unmet goal has a service's trouble, with a better remedy.
+// isToldElsewhere reports whether a service's problem is already reported, with a better remedy, as a suspect copy or
+// an unmet goal.
 func (j *judge) isToldElsewhere(f health.Finding) bool {
 	if f.State == health.WithoutData {
-		hasOtherCopy := slices.ContainsFunc(j.cluster.Homes.All().OfService(f.Name), func(h cluster.Home) bool { return len(h.Away)+len(h.Left) > 0 })
+		hasOtherCopy := slices.ContainsFunc(j.cluster.Homes.All().OfService(f.Name), func(h cluster.Home) bool {
+			return len(h.Away)+len(h.Left) > 0
+		})
 		return f.DirectoryFault == state.DirectoryReplaced && !hasOtherCopy && verdict.AreSuspect(j.flaws, f.Data)
 	}
 	isItsGoal := func(u plan.Unmet) bool {

@@ -8,13 +8,15 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// SeeDetails is the remedy of an item that stands for several notes.
+// SeeDetails is the remedy of a finding that summarises several notes.
 const SeeDetails = "For details: requeen status -all"
 
-// noteKind is the sentence that sums up several notes. Its argument is their number.
+// noteKind identifies notes that can be collapsed into one. Its value is the format string of their summary, which
+// takes their number.
 type noteKind string
 
-// Notes on services that are down and on recent losses of data have no kind, since each needs to be read.
+// These kinds of notes can be collapsed. Notes on services that are down and on recent data losses have no kind,
+// because the user needs to read each of them.
 const (
 	removedApplications noteKind = "%d removed applications can still be restored"
 	earlierChanges      noteKind = "%d earlier changes of data can still be undone"
@@ -27,7 +29,8 @@ const (
 	volumeHolders       noteKind = "%d containers of recoveries protect volumes from deletion"
 )
 
-// topic is what a note is about. Without names it counts as one thing.
+// topic holds the kind of a note and the names of the things that the note is about. A topic without names counts as
+// one thing in a summary.
 type topic struct {
 	kind  noteKind
 	names []string
@@ -35,7 +38,7 @@ type topic struct {
 
 func (k noteKind) of(names ...string) *topic { return &topic{k, names} }
 
-// collapse returns one item for notes of one kind.
+// collapse returns one finding that summarises several notes of the same kind.
 func collapse(group []Finding) Finding {
 	var names []string
 	for _, f := range group {

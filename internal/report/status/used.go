@@ -11,44 +11,52 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Applications is how services stand, and the volumes, files and images that they and containers use.
+// Applications lists the volumes, files and images that lack a backup or are no longer used, and the services that
+// can't start.
 type Applications struct {
-	// Unprotected are the sources that no backup block takes.
+	// Unprotected lists the sources that no backup block includes.
 	Unprotected []plan.UnprotectedSource `json:"unprotected,omitempty"`
-	// Pending are the sources that a block takes, and that no backup holds yet.
+	// Pending lists the sources that a backup block includes, but that are in no backup yet.
 	Pending []plan.UnprotectedSource `json:"pending,omitempty"`
-	// NotChecked are the nodes of which it is not known what they keep.
+	// NotChecked lists the nodes whose volumes, files and images could not be observed.
 	NotChecked []string `json:"not_checked,omitempty"`
-	// Unused are the sources of a newest backup that are gone, or that no application uses any more.
+	// Unused lists the sources in each block's newest backup that no longer exist, or that no application uses any
+	// more.
 	Unused []UnusedSource `json:"unused,omitempty"`
-	// Blocked are the services that have no running task, because they lack something.
+	// Blocked lists the services that have no running task because an image, a path or a suitable node is missing.
 	Blocked []BlockedService `json:"blocked_services,omitempty"`
 }
 
-// UnusedSource is a volume or a directory that is only in a backup now, as far as applications go.
+// UnusedSource is a volume or directory that is in a backup, but that no application uses any more.
 type UnusedSource struct {
-	Source   string `json:"source"`    // such as volume.shop_pgdata
-	Node     string `json:"node"`      // on which it was read
-	Bytes    int64  `json:"bytes"`     // of its copy, before that was compressed
-	BackupID string `json:"backup_id"` // that holds it
+	Source   string `json:"source"`    // the ID of the source, such as volume.shop_pgdata
+	Node     string `json:"node"`      // the node from which it was backed up
+	Bytes    int64  `json:"bytes"`     // its uncompressed size in the backup
+	BackupID string `json:"backup_id"` // the backup that contains it
 }
 
-// Used returns what the applications use, for a configuration that has no backups yet. It is nil
-// unless the swarm answers.
+// Used returns the sources that the applications use, for a configuration that has no backups yet. The result is nil if
+// the swarm does not answer, or if nothing is known about its applications.
 func Used(cfg *schema.Config, st *state.State, now time.Time) *Applications {
 	c := cluster.Join(cfg, st)
 	return used(c, c.DueBackups.Needs(now, nil), nil)
 }
 
-// used is Used where it is not known what the backups of the unknown blocks hold.
+// used returns the sources in use that no backup contains, or nil if nothing is known about the applications. unknown
+// names the backup blocks whose backups could not be read; their sources are not listed as pending.
 func used(c *cluster.Cluster, needs []*cluster.Need, unknown []string) *Applications {
 	hasStorage := slices.ContainsFunc(c.Membership.Nodes, func(n *cluster.Node) bool { return n.Host.Storage != nil })
-	if !c.Quorum.IsSwarmUsable() || !hasStorage && len(c.Observed.Swarm.Applications) == 0 {
+	if !c.Quorum.IsSwarmUsable() {
+		return nil
+	}
+	if !hasStorage && len(c.Observed.Swarm.Applications) == 0 {
 		return nil
 	}
 	a := &Applications{NotChecked: c.Sources.Inventory().Unchecked}
 	for _, p := range c.Sources.Protections(needs) {
-		source := plan.UnprotectedSource{Source: p.ID(), Node: p.Node, Bytes: p.Bytes, Services: p.Services, Containers: p.Containers}
+		source := plan.UnprotectedSource{
+			Source: p.ID(), Node: p.Node, Bytes: p.Bytes, Services: p.Services, Containers: p.Containers,
+		}
 		switch {
 		case p.IsUnprotected() && p.Unreadable == "":
 			a.Unprotected = append(a.Unprotected, source)
@@ -60,14 +68,14 @@ func used(c *cluster.Cluster, needs []*cluster.Need, unknown []string) *Applicat
 	return a
 }
 
-// isRebuilt reports whether the newest backup holds another image under the same tag.
+// isRebuilt reports whether an image's tag now points to a different image than in the newest backup.
 func isRebuilt(p cluster.Protection) bool {
 	held := p.Newest.Source(p.As).Image
 	return held != nil && p.ImageID != "" && held.ID != p.ImageID
 }
 
-// unused returns the data of a block's newest backup that no application uses any more. What a node that
-// was not checked may still use stays in the inventory.
+// unused returns the sources in a block's newest backup that no application uses any more. Sources on unchecked nodes
+// are not returned, because they stay in the inventory.
 func unused(c *cluster.Cluster, n *cluster.Need) (list []UnusedSource) {
 	if n.Newest == nil {
 		return nil
@@ -83,7 +91,7 @@ func unused(c *cluster.Cluster, n *cluster.Need) (list []UnusedSource) {
 	return list
 }
 
-// isInUse reports whether applications use a found source, on whichever node.
+// isInUse reports whether an application on any node still uses a source that a backup had discovered.
 func isInUse(inventory *applications.Inventory, d state.BackupData) bool {
 	return slices.ContainsFunc(inventory.Sources, func(s applications.Source) bool {
 		hasSameOwner := s.Owner != "" && s.Owner == state.SourceSubject(d.Name)
@@ -91,7 +99,7 @@ func isInUse(inventory *applications.Inventory, d state.BackupData) bool {
 	})
 }
 
-// isGone reports whether the engine of its node says that it has no such declared volume.
+// isGone reports whether a backed-up source is a declared volume that Docker on its node no longer has.
 func isGone(membership *cluster.Membership, n *cluster.Need, held state.BackupData) bool {
 	return slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool {
 		isDeclaredVolume := s.ID() == held.ID() && !s.Found && s.Kind == state.DataVolume
@@ -99,7 +107,7 @@ func isGone(membership *cluster.Membership, n *cluster.Need, held state.BackupDa
 	})
 }
 
-// SizeOf returns the sum of the sizes that are known.
+// SizeOf returns the total size of the sources in bytes. A source of unknown size counts as 0.
 func SizeOf(list []plan.UnprotectedSource) (bytes int64) {
 	for _, s := range list {
 		bytes += s.Bytes

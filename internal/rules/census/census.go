@@ -1,5 +1,5 @@
-// Package census finds the backups that have vanished from a repository. It compares a listing with what this
-// machine saw there earlier, and contacts nothing.
+// Package census detects backups that have vanished from a repository. It compares a repository's listing with the
+// backups that this machine saw there earlier, and performs no I/O.
 package census
 
 import (
@@ -13,35 +13,39 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Census lists the backups that a machine expects in a repository.
+// Census is the inventory of the backups that this machine expects to find in a repository.
 type Census struct {
-	Backups map[string]Entry `json:"backups"` // by ID
+	Backups map[string]Entry `json:"backups"` // keyed by backup ID
 	Rules   Rules            `json:"rules,omitempty"`
 }
 
-// Rules are the keep rules by backup block.
+// Rules maps the name of each backup block to its retention rules.
 type Rules map[string]retention.KeepRules
 
-// Entry is a backup that was seen whole.
+// Entry records a backup that this machine has seen intact in the repository.
 type Entry struct {
 	Block    string    `json:"block,omitempty"`
-	Swarm    string    `json:"swarm,omitempty"` // its ID; older releases did not record it
+	Swarm    string    `json:"swarm,omitempty"` // the swarm's ID; older releases did not record it
 	Kind     string    `json:"kind,omitempty"`
 	TakenAt  time.Time `json:"taken_at,omitzero"`
 	SeenAt   time.Time `json:"seen_at"`
 	IsPinned bool      `json:"pinned,omitempty"`
-	IsHeld   bool      `json:"held,omitempty"` // see heldBackups
+	IsHeld   bool      `json:"held,omitempty"` // retention keeps the backup beyond the numbers in keep
 	IsLost   bool      `json:"lost,omitempty"`
 }
 
-// History has a census for each disk that was seen under one URL, the latest first.
+// History holds one inventory of backups for each disk that has been seen under a repository's URL, the most recent
+// first.
 type History []Census
 
 const mostDisks = 10
 
-// Add enters a backup that is whole.
+// Add records that an intact backup was seen at the given time.
 func (c Census) Add(b *state.Backup, now time.Time) {
-	c.Backups[b.ID] = Entry{Block: b.Backup, Swarm: b.SwarmID, Kind: b.Kind, TakenAt: b.TakenAt, SeenAt: now, IsPinned: b.Pinned != nil && b.Pinned.Until.IsZero()}
+	c.Backups[b.ID] = Entry{
+		Block: b.Backup, Swarm: b.SwarmID, Kind: b.Kind, TakenAt: b.TakenAt, SeenAt: now,
+		IsPinned: b.Pinned != nil && b.Pinned.Until.IsZero(),
+	}
 }
 
 // Lost returns the vanished backups, the oldest first.
@@ -54,7 +58,8 @@ func (c Census) Lost() (lost []state.Absence) {
 	return lost
 }
 
-// Next returns the history after a listing. Its first census is that of the listing.
+// Next returns the history updated with a new listing of the repository. The first census of the result describes that
+// listing, and marks the backups that have vanished without explanation as lost.
 func (h History) Next(r *state.Repository, rules Rules, now time.Time) History {
 	last, others := h.split(r)
 	next, missing := Census{Backups: map[string]Entry{}, Rules: rules}, map[string]Entry{}
@@ -83,9 +88,12 @@ func (h History) Next(r *state.Repository, rules Rules, now time.Time) History {
 	}
 	expired := append(next.expired(rules, now), next.expired(last.Rules, now)...)
 	for id, e := range missing {
-		isRemoved := slices.ContainsFunc(r.Absences, func(a state.Absence) bool { return a.ID == id && a.Cause != state.AbsenceLost })
+		isRemoved := slices.ContainsFunc(r.Absences, func(a state.Absence) bool {
+			return a.ID == id && a.Cause != state.AbsenceLost
+		})
 		needsNote := e.IsPinned || e.IsHeld && hasAllNotes(r, e.SeenAt)
-		if e.IsLost = e.IsLost || needsNote || !slices.Contains(expired, id); e.IsLost && !isRemoved {
+		e.IsLost = e.IsLost || needsNote || !slices.Contains(expired, id)
+		if e.IsLost && !isRemoved {
 			next.Backups[id] = e
 		} else {
 			delete(next.Backups, id)
@@ -94,8 +102,8 @@ func (h History) Next(r *state.Repository, rules Rules, now time.Time) History {
 	return append(History{next}, others[:min(len(others), mostDisks-1)]...)
 }
 
-// heldBackups returns the listed backups that retention keeps beyond the numbers in keep: each has the last good
-// copy of a source that newer backups lack, or is the last before a loss of data.
+// heldBackups returns the IDs of the backups that retention keeps beyond the numbers in keep. Each of them has the last
+// good copy of a source that newer backups lack, or is the last backup before a loss of data.
 func heldBackups(backups []state.Backup) map[string]bool {
 	whole := lists.Filter(backups, func(b state.Backup) bool { return b.Problem == nil && b.Kind == state.KindRegular })
 	slices.SortFunc(whole, func(a, b state.Backup) int { return b.TakenAt.Compare(a.TakenAt) })
@@ -121,14 +129,17 @@ func heldBackups(backups []state.Backup) map[string]bool {
 	return held
 }
 
-// hasAllNotes reports whether no note of retention since a time can have expired.
+// hasAllNotes reports whether the repository is certain to still have every record of a pruned backup since the given
+// time. A repository keeps only a limited number of those records.
 func hasAllNotes(r *state.Repository, since time.Time) bool {
-	const few = 50 // half of what a repository keeps, since clocks differ
-	return lists.Count(r.Absences, func(a state.Absence) bool { return a.Cause == state.AbsencePruned && a.SeenAt.After(since) }) < few
+	const few = 50 // half of what a repository keeps, to allow for clock skew
+	isPrunedSince := func(a state.Absence) bool { return a.Cause == state.AbsencePruned && a.SeenAt.After(since) }
+	return lists.Count(r.Absences, isPrunedSince) < few
 }
 
-// split returns the census that shares most backups with a listing, or else the latest. A listing that shares
-// none, and has older backups, is of a disk that this machine has not seen yet.
+// split returns the census that shares the most backups with a listing, or else the most recent census, and the
+// remaining history. If the listing shares no backup and contains older ones, it is from a disk that this machine has
+// not seen, and own is empty.
 func (h History) split(r *state.Repository) (own Census, others History) {
 	if len(h) == 0 {
 		return Census{}, nil
@@ -146,9 +157,9 @@ func (h History) split(r *state.Repository) (own Census, others History) {
 	return h[at], slices.Delete(slices.Clone(h), at, at+1)
 }
 
-// expired returns the backups that keep rules no longer cover. Their removal needs no note: notes expire, and
-// neither an older release nor a bucket's expiry rule writes any.
-// The rules count the backups of each swarm by themselves.
+// expired returns the IDs of the backups that the retention rules no longer keep, counting each swarm's backups
+// separately. Such a backup may disappear without a removal record, because those records expire, and neither an older
+// release nor a bucket's lifecycle rule writes one.
 func (c Census) expired(rules Rules, now time.Time) (ids []string) {
 	swarms := lists.Map(slices.Collect(maps.Values(c.Backups)), func(e Entry) string { return e.Swarm })
 	slices.Sort(swarms)

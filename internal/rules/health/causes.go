@@ -13,18 +13,20 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// The engines' reasons for a task that does not run. A reason may repeat anything of the spec, so only these words are passed on.
+// These patterns match Docker's error messages for a task that does not run. Such a message may quote secret parts of
+// the spec, so only the matched text is passed on.
 var (
 	noNode   = regexp.MustCompile(`^no suitable node(?: \((.*)\))?`)
 	unsuited = regexp.MustCompile(`insufficient resources|host-mode port|max replicas|unsupported platform|missing plugin`)
 	noImage  = regexp.MustCompile(`(?i)no such image|pull access denied|manifest unknown|failed to resolve reference`)
-	noSource = regexp.MustCompile(`bind source path does not exist|(failed to mount local volume|error while mounting volume).*no such file or directory`)
-	ending   = regexp.MustCompile(`non-zero exit \(\d+\)(: dockerexec: unhealthy container)?|unhealthy container`)
+	noSource = regexp.MustCompile(`bind source path does not exist|` +
+		`(failed to mount local volume|error while mounting volume).*no such file or directory`)
+	ending = regexp.MustCompile(`non-zero exit \(\d+\)(: dockerexec: unhealthy container)?|unhealthy container`)
 )
 
 const fromBackup = " If a backup has it: requeen plan -restore=latest -only=missing"
 
-// judgeReplicas gives a finding its counts, and the state, cause and remedy that follow from them.
+// judgeReplicas fills in a finding's replica counts, and the state, cause and remedy that follow from them.
 func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicas) {
 	f.Running, f.Wanted, f.Unplaced = min(r.running, r.wanted), r.wanted, len(r.unplaced)
 	f.IsLasting = !a.ShortSince.IsZero() && j.now.Sub(a.ShortSince) >= Grace
@@ -45,7 +47,8 @@ func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicas) {
 	case r.missing > 0 && isRestartLimited:
 		f.State, f.Cause = GivenUp, "its task has ended, and its restart condition starts no other"
 		if a.MaxAttempts > 0 && a.RestartCondition != "none" && a.Completed == 0 {
-			f.Cause = "its task has ended, and the swarm has used up its " + words.Count(int(a.MaxAttempts), "restart attempt", "restart attempts")
+			f.Cause = "its task has ended, and the swarm has used up its " +
+				words.Count(int(a.MaxAttempts), "restart attempt", "restart attempts")
 		}
 		f.Remedy = "To start it again, on a manager: " + RestartCommand(j.swarm, a.Name)
 	case j.isForgotten(a):
@@ -56,7 +59,8 @@ func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicas) {
 		image, _ := state.SplitImage(a.Image)
 		f.lacks(LacksImage, image, "the image "+image+" is missing", "Push, build or load the image."+fromBackup)
 	case noSource.MatchString(a.Failure):
-		f.lacks(LacksSource, missingPath(a), "the mounted path "+cmp.Or(missingPath(a), "of a volume")+" is missing", "Create the path on the node."+fromBackup)
+		f.lacks(LacksSource, missingPath(a), "the mounted path "+cmp.Or(missingPath(a), "of a volume")+" is missing",
+			"Create the path on the node."+fromBackup)
 	case noNode.MatchString(a.Failure):
 		f.lacks(LacksNode, noNode.FindStringSubmatch(a.Failure)[1], "the swarm finds "+noNode.FindString(a.Failure), reasons)
 	case r.isCrashing || f.HasCrashed && ending.MatchString(a.Failure):
@@ -88,13 +92,17 @@ func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicas) {
 	}
 }
 
-// isForgotten reports whether a service stays pending although a node fits, because it was updated while none did.
+// isForgotten reports whether the scheduler has forgotten a service: its tasks stay pending although a node fits,
+// because the service was updated while no node did.
 func (j *judge) isForgotten(a *state.Application) bool {
+	if !isPending(a) || !mayBeForgotten(a) {
+		return false
+	}
 	hasHadTime := j.now.Sub(a.UpdatedAt) >= stuckTime
-	return isPending(a) && mayBeForgotten(a) && hasHadTime && j.mayStart(a) && !unsuited.MatchString(a.Failure)
+	return hasHadTime && j.mayStart(a) && !unsuited.MatchString(a.Failure)
 }
 
-// isPending reports whether a service has tasks, and none of them has a node.
+// isPending reports whether a service has tasks, and none of them is assigned to a node.
 func isPending(a *state.Application) bool {
 	return len(a.Tasks) > 0 && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID != "" })
 }
@@ -103,19 +111,22 @@ func mayBeForgotten(a *state.Application) bool {
 	return slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.MayBeForgotten })
 }
 
-// mayStart reports whether a node that takes tasks fulfils a service's constraints.
+// mayStart reports whether a ready, active node satisfies a service's constraints.
 func (j *judge) mayStart(a *state.Application) bool {
 	return slices.ContainsFunc(j.fitting(a), func(n *state.SwarmNode) bool { return n.Ready() && n.TakesTasks() })
 }
 
-// lacks makes a finding that of a service which lacks something. It is blocked only if none of its replicas runs.
+// lacks marks a service as short of replicas because an image, a path or a node is missing. Lack and Lacking, which
+// mark the service as blocked, are set only if no replica runs.
 func (f *Finding) lacks(lack Lack, lacking, cause, remedy string) {
-	if f.State, f.Cause, f.Remedy = Short, cause, remedy; f.Running == 0 {
+	f.State, f.Cause, f.Remedy = Short, cause, remedy
+	if f.Running == 0 {
 		f.Lack, f.Lacking = lack, lacking
 	}
 }
 
-// judgeNodes finds why some replicas have no node. It reports false if the swarm may still find one.
+// judgeNodes records in f why some replicas of a service have no node. It returns false and leaves f unchanged if the
+// swarm may still find a node.
 func (j *judge) judgeNodes(f *Finding, a *state.Application, unplaced []state.PlannedTask) bool {
 	fitting := j.fitting(a)
 	wasOn := func(n *state.SwarmNode) bool {
@@ -130,13 +141,15 @@ func (j *judge) judgeNodes(f *Finding, a *state.Application, unplaced []state.Pl
 	switch {
 	case slices.ContainsFunc(away, wasOn):
 		away = lists.Filter(away, wasOn)
-	case !needsMoreNodes: // the nodes that take tasks refuse it, and a drained one is no excuse for that
+	case !needsMoreNodes: // the active nodes reject the task, so a drained node is not the cause
 		away = nil
 	case slices.ContainsFunc(away, j.isHeldAsDeclared):
 		away = lists.Filter(away, j.isHeldAsDeclared)
 	}
-	unmet := placement.Unmet(lists.Filter(j.swarm.Nodes, func(n state.SwarmNode) bool { return n.TakesTasks() }), a.Constraints)
-	cause, remedy := "no node that takes tasks fulfils "+words.List(unmet), "Give a node the labels or the role that it needs, and then: requeen apply"
+	activeNodes := lists.Filter(j.swarm.Nodes, func(n state.SwarmNode) bool { return n.TakesTasks() })
+	unmet := placement.Unmet(activeNodes, a.Constraints)
+	cause := "no node that takes tasks fulfils " + words.List(unmet)
+	remedy := "Give a node the labels or the role that it needs, and then: requeen apply"
 	lacking := strings.Join(unmet, ", ")
 	switch {
 	case len(unmet) > 0:
@@ -147,7 +160,8 @@ func (j *judge) judgeNodes(f *Finding, a *state.Application, unplaced []state.Pl
 		cause, remedy = "the node that has its data is not in the swarm", "To see how it gets its data: requeen plan"
 	}
 	if f.Running > 0 {
-		remedy = fmt.Sprintf("Add a node that fits. Or keep the replicas that run, on a manager: docker service scale %s=%d", a.Name, f.Running)
+		remedy = fmt.Sprintf("Add a node that fits. Or keep the replicas that run, on a manager: "+
+			"docker service scale %s=%d", a.Name, f.Running)
 	}
 	unplanned := lists.Find(away, func(n *state.SwarmNode) bool { return !j.isHeldAsDeclared(n) })
 	if n := cmp.Or(unplanned, lists.Find(away, j.isHeldAsDeclared)); n != nil {
@@ -165,13 +179,13 @@ func (j *judge) judgeNodes(f *Finding, a *state.Application, unplaced []state.Pl
 		f.State = Waits
 	case !a.IsToRun(): // a global service without nodes
 		f.Lack = ""
-	case hasData && hasRun: // more replicas than nodes are often on purpose
+	case hasData && hasRun: // only replicas that had data count, since more replicas than nodes are often intended
 		f.Lack, f.Lacking = LacksNode, lacking
 	}
 	return true
 }
 
-// awaited returns why a node takes no tasks, and how it takes them again.
+// awaited returns the cause and the remedy for a service that waits for node n, which is down, drained or paused.
 func (j *judge) awaited(n *state.SwarmNode) (cause, remedy string) {
 	name, block := j.nameOf(n), j.Nodes[n.ID]
 	if host := j.Joining[n.ID]; host != "" && n.Down() {
@@ -179,7 +193,8 @@ func (j *judge) awaited(n *state.SwarmNode) (cause, remedy string) {
 	}
 	if n.Down() && !j.isHeldAsDeclared(n) {
 		return "it waits for " + name + ", which is down",
-			fmt.Sprintf("Bring %s back. If it is gone for good, remove its block, write replaces = [%[1]q] into the block of its successor, and then: requeen apply", name)
+			fmt.Sprintf("Bring %s back. If it is gone for good, remove its block, "+
+				"write replaces = [%[1]q] into the block of its successor, and then: requeen apply", name)
 	}
 	cause = "it waits for " + name + ", which is drained"
 	if !n.Drained() {
@@ -199,7 +214,7 @@ func Activation(node string) string {
 	return fmt.Sprintf(`Write availability = "active" into the block of %s, and then: requeen apply`, node)
 }
 
-// missingPath returns the path of a service's mount that its failure names, "" for none.
+// missingPath returns the mounted path that a service's error message mentions, or "" if it mentions none.
 func missingPath(a *state.Application) string {
 	fields := strings.FieldsFunc(a.Failure, func(r rune) bool { return strings.ContainsRune(` :,"`, r) })
 	for _, m := range a.Mounts {

@@ -9,7 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// containers judges the containers outside the swarm that the hosts list, and those that are owed.
+// containers returns a finding for each standalone container that a host lists or that has a pending check.
 func (j *judge) containers() (list []Finding) {
 	for _, h := range j.st.Hosts {
 		for _, c := range cmp.Or(h.Storage, &state.Storage{}).Containers {
@@ -19,29 +19,37 @@ func (j *judge) containers() (list []Finding) {
 		}
 	}
 	for i, d := range j.Debts {
-		if d.Node != "" && j.st.Host(d.Node) != nil { // nothing is owed on a node that has left the configuration
+		if d.Node != "" && j.st.Host(d.Node) != nil { // a check lapses when its node leaves the configuration
 			list = append(list, j.owedContainer(&j.Debts[i]))
 		}
 	}
 	return list
 }
 
-// Container judges a container of a host's list, to which nothing is owed. One that has ended may have been stopped on purpose.
+// Container returns the finding for a standalone container that has no pending check. An exited container counts as
+// finished, because it may have been stopped on purpose.
 func Container(node string, c state.LocalContainer) Finding {
 	f := Finding{Name: c.Name, Node: node, State: Runs, Running: 1, Wanted: 1, HasCrashed: c.Restarting || c.Crashed}
 	switch {
 	case c.Restarting:
-		f.State, f.Running, f.Cause, f.Remedy = Crashes, 0, "it ends again and again", "To see why, on "+node+": docker logs "+c.Name
+		f.State, f.Running = Crashes, 0
+		f.Cause, f.Remedy = "it ends again and again", "To see why, on "+node+": docker logs "+c.Name
 	case !c.Running:
 		f.State, f.Running, f.Wanted = Finished, 0, 0
 	}
 	return f
 }
 
+// owedContainer returns the finding for a standalone container that a run has changed and that has a pending check.
 func (j *judge) owedContainer(debt *state.Debt) Finding {
 	s := j.containerState(debt)
-	f := Finding{Name: debt.Name, Node: debt.Node, State: Short, Wanted: 1, Debt: debt, Cause: cmp.Or(s.Problem, "it is not there"), IsInOtherHands: j.isOfActiveRun(debt),
-		Remedy: "To start it, on " + debt.Node + ": docker start " + debt.Name, GiveUp: forgiving(debt)}
+	f := Finding{
+		Name: debt.Name, Node: debt.Node, State: Short, Wanted: 1, Debt: debt,
+		Cause:          cmp.Or(s.Problem, "it is not there"),
+		IsInOtherHands: j.isOfActiveRun(debt),
+		Remedy:         "To start it, on " + debt.Node + ": docker start " + debt.Name,
+		GiveUp:         forgiving(debt),
+	}
 	logs := "To see why, on " + debt.Node + ": docker logs " + debt.Name
 	switch isAsHealthyAsBefore := !s.Unhealthy || debt.MayBeUnhealthy; {
 	case s.Completed:
@@ -64,13 +72,16 @@ func (j *judge) owedContainer(debt *state.Debt) Finding {
 	return f
 }
 
-// containerState returns how an owed container stands, by the engine's answer or else by its host's list.
+// containerState returns the state of the container that a pending check is for. It prefers the state in
+// Expected.Containers, and falls back to the host's list of containers.
 func (j *judge) containerState(debt *state.Debt) state.ContainerState {
 	if s, isAnswered := j.Containers[debt.ID()]; isAnswered {
 		return s
 	}
 	storage := j.st.Host(debt.Node).Storage
-	isStoppedForRestore := slices.ContainsFunc(j.swarm.Restores, func(r state.RestoreRecord) bool { return slices.Contains(r.Stopped, debt.ID()) })
+	isStoppedForRestore := slices.ContainsFunc(j.swarm.Restores, func(r state.RestoreRecord) bool {
+		return slices.Contains(r.Stopped, debt.ID())
+	})
 	switch c := storage.Container(debt.Name); {
 	case storage == nil:
 		return state.ContainerState{IsUnknown: true, Problem: "its engine does not answer"}
@@ -81,15 +92,20 @@ func (j *judge) containerState(debt *state.Debt) state.ContainerState {
 	case c.IsStarting:
 		return state.ContainerState{IsUnknown: true, Problem: "it has only just started"}
 	case c.Running:
-		return state.ContainerState{Started: cmp.Or(c.ID, c.Name), Unhealthy: c.Unhealthy, Problem: "its health check does not pass"}
+		return state.ContainerState{
+			Started: cmp.Or(c.ID, c.Name), Unhealthy: c.Unhealthy, Problem: "its health check does not pass",
+		}
 	case isStoppedForRestore:
 		return state.ContainerState{Problem: "it waits for a restore that is not finished"}
 	}
 	return state.ContainerState{Problem: "it has ended"}
 }
 
-// ContainerStates asks each node once for its owed containers, and returns Expected.Containers.
-func ContainerStates(debts []state.Debt, ask func(node string, names []string) (map[string]state.ContainerState, error)) map[string]state.ContainerState {
+// ContainerStates returns the states of the containers that have pending checks, keyed by ID, for use as
+// Expected.Containers. It calls ask once per node. If ask fails, that node's containers are reported as unknown.
+func ContainerStates(
+	debts []state.Debt, ask func(node string, names []string) (map[string]state.ContainerState, error),
+) map[string]state.ContainerState {
 	all := map[string]state.ContainerState{}
 	owed := lists.Filter(debts, func(d state.Debt) bool { return d.Node != "" })
 	for _, some := range words.Alike(owed, func(d state.Debt) string { return d.Node }) {

@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	// CrashWatchLimit is how long a CrashWatch is worth continuing.
+	// CrashWatchLimit is the longest time for which a caller should keep feeding observations to a CrashWatch.
 	CrashWatchLimit = 90 * time.Second
-	// provingTime is how long a program has to run, beyond the lifetime of its failed starts, to count as up.
+	// provingTime is how much longer than its longest failed start a program must run to count as up.
 	provingTime = 10 * time.Second
-	// longestFailedStart is the lifetime above which a program had been up before it failed.
+	// longestFailedStart is the uptime from which a crash no longer counts as a failed start.
 	longestFailedStart = 30 * time.Minute
 	// loopLength is the number of failed starts in a row that make a crash loop.
 	loopLength = 2
@@ -22,20 +22,21 @@ const (
 // CrashVerdict is the result of a CrashWatch.
 type CrashVerdict int
 
-// The verdicts of a CrashWatch.
+// These are the possible results of a CrashWatch.
 const (
-	CrashUndecided CrashVerdict = iota // the starts so far prove nothing
-	StaysUp
-	StaysDown // it has failed once, and is not started again in time
-	CrashLoop
+	CrashUndecided CrashVerdict = iota // the observations so far are inconclusive
+	StaysUp                            // the program keeps running
+	StaysDown                          // the program has failed once, and was not restarted in time
+	CrashLoop                          // the program has failed to start repeatedly
 )
 
-// CrashWatch decides whether a replica or a container is in a crash loop. A single observation can't: it may meet
-// the program between its start and its next crash. The zero value is ready for use.
+// CrashWatch decides from a series of observations whether a replica or a container is in a crash loop. A single
+// observation is not enough, because it may catch the program between a start and the next crash. The zero value is
+// ready for use.
 type CrashWatch struct {
 	latest state.Starts
-	// ended are the last known uptimes of the attempts that have ended during the watch. A failure before the watch
-	// whose lifetime is unknown counts as CrashWatchLimit.
+	// ended holds the last known uptime of each attempt that ended during the watch. A failure before the watch whose
+	// uptime is unknown counts as CrashWatchLimit.
 	ended    []time.Duration
 	hasBegun bool
 }
@@ -74,8 +75,8 @@ func (w *CrashWatch) AtLimit() CrashVerdict {
 	return CrashUndecided
 }
 
-// failedStarts returns the lifetimes of the attempts that ended soon after their start. They come from the engine's
-// history, unless the watch has seen more of them than the engine remembers.
+// failedStarts returns the uptimes of the attempts that ended soon after they started. The uptimes come from Docker's
+// task history, unless the watch has seen more failures than Docker remembers.
 func (w *CrashWatch) failedStarts() []time.Duration {
 	isShort := func(lifetime time.Duration) bool { return lifetime < longestFailedStart }
 	remembered := lists.Filter(w.latest.Failures, isShort)

@@ -13,11 +13,12 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// mostPlaces is how many volumes of a service a message names.
+// mostPlaces is the maximum number of a service's volumes that a message lists.
 const mostPlaces = 6
 
-// judgeData makes a finding that of a service without its data, if their home is another node. The volumes of a
-// pending check count only where no home is known, as during the run's own wait.
+// judgeData sets a finding's state to WithoutData if the service does not use its current data, for example because
+// that data is on another node. The volumes of a pending check count only if their data home is unknown, as during the
+// run's own wait.
 func (j *judge) judgeData(f *Finding, a *state.Application, debt *state.Debt) {
 	stray := j.Strays[a.Name]
 	if debt != nil && len(stray.Data) == 0 {
@@ -26,21 +27,24 @@ func (j *judge) judgeData(f *Finding, a *state.Application, debt *state.Debt) {
 		}))
 	}
 	isGivenUp := !slices.ContainsFunc(stray.Data, func(id string) bool { return !state.NamedBy(j.GivenUp, id) })
-	if f.Data = stray.Data; isGivenUp && stray.Fault == "" { // the home has already ended the faults that an approval can end
+	f.Data = stray.Data
+	if isGivenUp && stray.Fault == "" { // a fault that an approval can end has already been cleared from the data home
 		return
 	}
-	f.State, f.strayText, f.Copies, f.Remedy, f.Lack = WithoutData, stray.Text, stray.Copies, stray.Remedy, ""
+	f.State, f.Lack = WithoutData, ""
+	f.strayText, f.Copies, f.Remedy = stray.Text, stray.Copies, stray.Remedy
 	codes := lists.Map(f.Data, func(id string) string { return diag.DataLeftBehind + ":" + id })
 	f.GiveUp = "requeen apply -approve=" + words.Argument(strings.Join(codes, ","))
 	switch f.DirectoryFault = stray.Fault; {
-	case stray.IsMovedByHand: // the other ways would drop its newer writes
+	case stray.IsMovedByHand: // the other remedies would discard the service's newer writes
 		f.Remedy, f.GiveUp = strings.TrimSpace("If you moved the data yourself: "+f.GiveUp+"\n"+f.Remedy), ""
-	case stray.Fault == state.DirectoryMountedLate, stray.Fault == state.DirectoryMountsUnknown: // no backup can read what the task has
+	case stray.Fault == state.DirectoryMountedLate, stray.Fault == state.DirectoryMountsUnknown:
+		// The task's data can't be accepted, because no backup could read it.
 		f.GiveUp = ""
 	}
 }
 
-// mounted returns the volumes that the tasks of a service mount, with their nodes.
+// mounted returns the volumes that a service's tasks mount, each with the task's node.
 func (j *judge) mounted(a *state.Application) (list []state.NodeVolume) {
 	for _, task := range a.Tasks {
 		n := j.nodes[task.NodeID]
@@ -53,36 +57,42 @@ func (j *judge) mounted(a *state.Application) (list []state.NodeVolume) {
 	return list
 }
 
-// awayFrom finds the tasks that have started on an empty volume, while theirs lies unused on another node.
+// awayFrom describes the tasks of a service that have started on an empty volume while the given volume with their data
+// is unused on another node. The result is zero if there are no such tasks.
 func (j *judge) awayFrom(a *state.Application, volumes []state.NodeVolume) (s Stray) {
 	isInUse := func(v state.NodeVolume) bool {
-		return slices.ContainsFunc(j.swarm.Applications, func(o state.Application) bool { return o.MountsVolume(v.Volume) && slices.Contains(j.mounted(&o), v) })
+		return slices.ContainsFunc(j.swarm.Applications, func(o state.Application) bool {
+			return o.MountsVolume(v.Volume) && slices.Contains(j.mounted(&o), v)
+		})
 	}
 	var nodes, places []string
 	for _, m := range j.mounted(a) {
 		if slices.Contains(volumes, m) {
 			continue
 		}
-		for _, v := range lists.Filter(volumes, func(v state.NodeVolume) bool { return isSameMount(a, v.Volume, m.Volume) && !isInUse(v) }) {
-			nodes, places = lists.AppendNew(nodes, m.Node), lists.AppendNew(places, "the volume "+v.Volume+" is on "+v.Node)
+		isLeftBehind := func(v state.NodeVolume) bool { return isSameMount(a, v.Volume, m.Volume) && !isInUse(v) }
+		for _, v := range lists.Filter(volumes, isLeftBehind) {
+			nodes = lists.AppendNew(nodes, m.Node)
+			places = lists.AppendNew(places, "the volume "+v.Volume+" is on "+v.Node)
 			s.Data = lists.AppendNew(s.Data, state.DataVolume+"."+m.Volume)
 		}
 	}
 	if len(nodes) > 0 {
-		s.Text, s.Remedy = fmt.Sprintf("runs on %s without its data: %s.", words.Some(nodes), words.Few(places, mostPlaces)), j.wayToVolumes(a, volumes)
+		s.Text = fmt.Sprintf("runs on %s without its data: %s.", words.Some(nodes), words.Few(places, mostPlaces))
+		s.Remedy = j.wayToVolumes(a, volumes)
 	}
 	return s
 }
 
-// isSameMount reports whether one mount of a service stands for both volumes.
+// isSameMount reports whether two volume names match the same mount of a service, whose source may be a template.
 func isSameMount(a *state.Application, one, other string) bool {
 	return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
 		return state.SourceMatches(m.Source, one) && state.SourceMatches(m.Source, other)
 	})
 }
 
-// wayToVolumes returns how the replicas of a service get back to the nodes with their volumes. Replicas that have their
-// data keep running.
+// wayToVolumes returns the remedy that moves a service's replicas back to the nodes with their volumes. The remedy
+// leaves replicas that already have their data running.
 func (j *judge) wayToVolumes(a *state.Application, volumes []state.NodeVolume) string {
 	homes := j.homesOfSlots(a, volumes, int(a.Replicas))
 	if a.Mode != state.ModeReplicated || len(homes) == 0 || slices.Contains(homes, nil) {
@@ -99,14 +109,15 @@ func (j *judge) wayToVolumes(a *state.Application, volumes []state.NodeVolume) s
 	return j.wayToOwnHome(a, homes, volumes)
 }
 
-// WayBack returns the remedy that ties a service to the node with its data. where says where its newer writes stay.
+// WayBack returns the remedy that moves a service back to the node with its data, by adding a placement constraint.
+// where is a phrase for the place at which the service's newer writes remain.
 func WayBack(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
 	return "To send it back, which leaves its newer writes " + where + ", on a manager: " +
 		"docker service update" + sentBackFlag(st, a) + tying(st, a, home)
 }
 
-// sentBackFlag returns the flag that sets state.SentBackLabel, or "" if the record has every node that the service leaves,
-// and a constraint is enough to end its conflict.
+// sentBackFlag returns the "docker service update" flag that sets state.SentBackLabel. The result is "" if the state
+// record already knows every node that the service is leaving, so that a constraint alone resolves the conflict.
 func sentBackFlag(st *state.State, a *state.Application) string {
 	var nodes []string
 	var reviewedAt time.Time
@@ -132,34 +143,38 @@ func sentBackFlag(st *state.State, a *state.Application) string {
 	return " --label-add " + words.Argument(state.SentBackLabel+"="+string(state.NewSentBack(nodes, reviewedAt)))
 }
 
-// WayToOneReplica is WayBack for a service that has one replica at its home, and others without the data.
+// WayToOneReplica returns the remedy that scales a service down to the one replica on the node with its data. where is
+// a phrase for the place at which the other replicas' writes remain.
 func WayToOneReplica(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
 	return "To keep the replica that has the data, which leaves the newer writes " + where + ", on a manager: " +
 		"docker service update --replicas 1" + sentBackFlag(st, a) + tying(st, a, home)
 }
 
-// WayToStay returns the remedy that ties a service to the home to which the swarm has brought it back.
+// WayToStay returns the remedy that constrains a service to the node with its data, after the swarm has moved the
+// service back there by itself. where is a phrase for the place at which its newer writes remain.
 func WayToStay(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
 	return "To tie it there, which leaves its newer writes " + where + ", on a manager: " + TieCommand(st, a, home)
 }
 
-// WayToOtherCopy returns the remedy that sends a service to a node on which it has worked away from its home.
+// WayToOtherCopy returns the remedy that starts a service on node n, which holds another copy of its data than the
+// authoritative one. name is the node's name in the message.
 func WayToOtherCopy(st *state.State, a *state.Application, n *state.SwarmNode, name string) string {
 	return "To start it on the copy of " + name + ", which you can then accept, on a manager: " + TieCommand(st, a, n)
 }
 
-// TieCommand returns the command that ties a service to a node.
+// TieCommand returns the docker command that constrains a service to a node.
 func TieCommand(st *state.State, a *state.Application, home *state.SwarmNode) string {
 	return "docker service update" + tying(st, a, home)
 }
 
-// tying returns the arguments of docker service update that tie a service to a node.
+// tying returns the "docker service update" arguments that constrain a service to a node, and remove the constraints
+// that conflict with that node.
 func tying(st *state.State, a *state.Application, home *state.SwarmNode) string {
 	return constraining(a, placement.Unfulfilled(home, state.OwnConstraints(a.Constraints)), st.Tie(home))
 }
 
-// constraining returns the arguments of docker service update that change the constraints of a service with data.
-// If the update replaces a task, the old one has to stop first, or two servers could write to one volume.
+// constraining returns the "docker service update" arguments that remove and add constraints of a service with data. If
+// the update replaces a task, the old task has to stop first, or two servers could write to one volume.
 func constraining(a *state.Application, removed []string, added ...string) string {
 	arguments := constraintRemovals(removed)
 	for _, constraint := range added {
@@ -171,7 +186,8 @@ func constraining(a *state.Application, removed []string, added ...string) strin
 	return arguments + " " + a.Name
 }
 
-// WayToHomes returns how each replica of a service starts on the node with its volume. The volumes name their nodes by ID.
+// WayToHomes returns the remedy that starts each replica of a service on the node with its volume. The Node field of
+// each volume must be a swarm node ID.
 func WayToHomes(st *state.State, a *state.Application, volumes []state.NodeVolume) string {
 	names := map[string]Node{}
 	for _, n := range st.Swarm.Nodes {
@@ -180,7 +196,8 @@ func WayToHomes(st *state.State, a *state.Application, volumes []state.NodeVolum
 	return newJudge(st, Expected{Nodes: names}).wayToVolumes(a, volumes)
 }
 
-// SlotHomes returns the nodes with a service's volumes, in the order of its slots, up to the first that takes no tasks.
+// SlotHomes returns the node that holds the volume of each of a service's slots, in slot order. The list ends before
+// the first node that accepts no tasks.
 func SlotHomes(st *state.State, a *state.Application, volumes []state.NodeVolume) (homes []state.Home) {
 	own := lists.Filter(volumes, func(v state.NodeVolume) bool { return a.MountsVolume(v.Volume) })
 	if len(own) == 0 {
@@ -195,7 +212,8 @@ func SlotHomes(st *state.State, a *state.Application, volumes []state.NodeVolume
 	return homes
 }
 
-// homesOfSlots returns the nodes with a service's volumes, in the order of its slots. One that takes no tasks is nil.
+// homesOfSlots returns the node that holds the volume of each of a service's slots, in slot order. An element is nil if
+// that node accepts no tasks.
 func (j *judge) homesOfSlots(a *state.Application, volumes []state.NodeVolume, slots int) (homes []*state.SwarmNode) {
 	mounts := slices.Concat(lists.Filter(a.Mounts, state.DataMount.IsPerSlot), a.Mounts)
 	left := slices.Clone(volumes)
@@ -209,8 +227,11 @@ func (j *judge) homesOfSlots(a *state.Application, volumes []state.NodeVolume, s
 		if at < 0 {
 			break
 		}
-		home := lists.Pointer(j.swarm.Nodes, func(n *state.SwarmNode) bool { return n.TakesTasks() && j.nameOf(n) == left[at].Node })
-		homes, left = append(homes, home), slices.Delete(left, at, at+1)
+		home := lists.Pointer(j.swarm.Nodes, func(n *state.SwarmNode) bool {
+			return n.TakesTasks() && j.nameOf(n) == left[at].Node
+		})
+		homes = append(homes, home)
+		left = slices.Delete(left, at, at+1)
 	}
 	return homes
 }

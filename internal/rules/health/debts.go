@@ -9,8 +9,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Merge adds new debts to a record, which may be nil. A later run lowers nothing that an earlier one still owes, but a
-// restore decides anew how many replicas there are, and where the data are.
+// Merge returns the pending checks in record combined with the new ones in more. record may be nil. A later run never
+// relaxes a check that an earlier run left pending, except that a restore redefines the number of replicas and the
+// location of the data.
 func Merge(record *state.Owed, more state.Owed) state.Owed {
 	record = cmp.Or(record, &state.Owed{})
 	all := state.Owed{Debts: slices.Clone(record.Debts), GivenUp: lists.Set(slices.Concat(record.GivenUp, more.GivenUp))}
@@ -31,19 +32,24 @@ func Merge(record *state.Owed, more state.Owed) state.Owed {
 		case old == nil:
 			all.Debts = append(all.Debts, next)
 		case next.Action == state.DebtRestored && next.Run != "" && next.Run != old.Run:
-			*old = joined(state.Debt{}.WithFaults(dataFaults(*old)...), next) // those last until the restore is done
+			// faults of the data last until the restore is done
+			*old = joined(state.Debt{}.WithFaults(dataFaults(*old)...), next)
 		default:
 			*old = joined(*old, next)
 		}
 	}
-	slices.SortFunc(all.Debts, func(a, b state.Debt) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node)) })
+	slices.SortFunc(all.Debts, func(a, b state.Debt) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node))
+	})
 	return all
 }
 
-// joined returns one debt for two of one workload.
+// joined combines two pending checks of the same service or container into one, with the stricter requirements of both.
 func joined(old, next state.Debt) state.Debt {
 	next.Run, next.Since = cmp.Or(next.Run, old.Run), cmp.Or(next.Since, old.Since)
-	next.Replicas, next.AllPlaced, next.MayWait = max(next.Replicas, old.Replicas), next.AllPlaced || old.AllPlaced, next.MayWait || old.MayWait
+	next.Replicas = max(next.Replicas, old.Replicas)
+	next.AllPlaced = next.AllPlaced || old.AllPlaced
+	next.MayWait = next.MayWait || old.MayWait
 	next.MustStay = next.MustStay || old.MustStay
 	next.HasUncheckedData = next.HasUncheckedData || old.HasUncheckedData
 	if len(next.Volumes) == 0 {
@@ -52,26 +58,33 @@ func joined(old, next state.Debt) state.Debt {
 	return withEarlierFaults(old, next)
 }
 
-// Settle returns a record without the debts that the findings show as kept. judged is what the findings were made with:
-// whatever another run has added to the record since stays, and so do the debts of a run that is at work.
+// Settle returns the record without the pending checks that have passed according to the findings. judged must be the
+// Expected value that produced the findings. Checks that another run has added since then are kept, and so are the
+// checks of a run in progress.
 func Settle(record state.Owed, judged Expected, findings []Finding) state.Owed {
 	isOpen := map[string]bool{}
 	for _, f := range findings {
 		isOpen[f.ID()] = f.Debt != nil
 	}
 	left := state.Owed{Reverted: record.Reverted, Debts: lists.Filter(record.Debts, func(d state.Debt) bool {
-		wasJudged := slices.ContainsFunc(judged.Debts, func(o state.Debt) bool { return o.Name == d.Name && reflect.DeepEqual(o, d) })
-		return !wasJudged || isOpen[d.ID()] || d.Run != "" && d.Run == judged.ActiveRun
+		wasJudged := slices.ContainsFunc(judged.Debts, func(o state.Debt) bool {
+			return o.Name == d.Name && reflect.DeepEqual(o, d)
+		})
+		isOfActiveRun := d.Run != "" && d.Run == judged.ActiveRun
+		return !wasJudged || isOpen[d.ID()] || isOfActiveRun
 	})}
 	for i, d := range left.Debts {
 		if hasTaskFault(d) && len(d.FaultRuns) == 0 {
 			left.Debts[i].FaultRuns = lists.Find(findings, func(f Finding) bool { return f.ID() == d.ID() }).runs
 		}
 	}
-	// Data stay given up only until their own services have started, and so have other homes.
-	left.GivenUp = lists.Filter(record.GivenUp, func(given string) bool { return !slices.Contains(judged.GivenUp, given) || judged.ActiveRun != "" })
+	// Data stays in GivenUp only until its service has started, which gives the service a new data home.
+	left.GivenUp = lists.Filter(record.GivenUp, func(given string) bool {
+		return !slices.Contains(judged.GivenUp, given) || judged.ActiveRun != ""
+	})
+	isGivenUp := func(id string) bool { return state.NamedBy(record.GivenUp, id) }
 	for _, f := range lists.Filter(findings, isYetToStart) {
-		left.GivenUp = append(left.GivenUp, lists.Filter(judged.Data[f.Name], func(id string) bool { return state.NamedBy(record.GivenUp, id) })...)
+		left.GivenUp = append(left.GivenUp, lists.Filter(judged.Data[f.Name], isGivenUp)...)
 	}
 	left.GivenUp = lists.Set(left.GivenUp)
 	return left

@@ -1,8 +1,9 @@
-// Package health is the one judge of whether services and containers are as they should be.
+// Package health decides whether swarm services and standalone containers are running as expected.
 //
-// Judge returns a Finding for each of them, from one observation and what is Expected. A Watch judges a series of
-// observations, in which a task counts only once it has stayed up, and Poll repeats an observation until it is steady.
-// A state.Debt is what a run has promised of a service. The swarm remembers it, and Settle removes it once it is kept.
+// Judge returns a Finding for each of them, given one observation and an Expected value. A Watch evaluates a series of
+// observations, in which a task counts only once it has stayed up, and Poll repeats an observation until the findings
+// are stable. A state.Debt is a pending check: a run has changed a service and must still verify that the service runs.
+// The swarm stores pending checks, and Settle removes those that have passed.
 //
-// The package is pure: it contacts nothing, and its callers bring the clock.
+// The package performs no I/O, and its callers supply the clock.
 package health

@@ -7,13 +7,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// dataFaults returns the faults of a debt that no new task ends.
+// dataFaults returns the faults of a pending check that concern data, and that replacing the tasks therefore does not
+// fix.
 func dataFaults(d state.Debt) []state.Fault { return lists.Filter(d.AllFaults(), state.Fault.IsOfData) }
 
-// hasTaskFault reports whether a debt has a fault that ends when its tasks are replaced.
+// hasTaskFault reports whether a pending check has a fault that replacing the tasks would fix.
 func hasTaskFault(d state.Debt) bool { return len(dataFaults(d)) < len(d.AllFaults()) }
 
-// withoutFaultsOf removes the faults that a restore of some sources ends. Any other debt stays as it was stored.
+// withoutFaultsOf returns a pending check without the faults that concern any of the restored sources. A check without
+// such faults is returned exactly as it was stored.
 func withoutFaultsOf(d state.Debt, restored []string) state.Debt {
 	isRestored := func(id string) bool { return slices.Contains(restored, id) }
 	left := lists.Filter(d.AllFaults(), func(f state.Fault) bool { return !slices.ContainsFunc(f.Sources, isRestored) })
@@ -23,7 +25,8 @@ func withoutFaultsOf(d state.Debt, restored []string) state.Debt {
 	return d.WithFaults(left...)
 }
 
-// withEarlierFaults adds the faults of old to next. A fault that is found again replaces its earlier entry.
+// withEarlierFaults returns the pending check next with the faults of old added. A fault that occurs in both keeps only
+// its newer entry.
 func withEarlierFaults(old, next state.Debt) state.Debt {
 	faults, runs := slices.Clone(old.AllFaults()), old.FaultRuns
 	for _, f := range next.AllFaults() {
@@ -40,8 +43,11 @@ func withEarlierFaults(old, next state.Debt) state.Debt {
 	return next.WithFaults(faults...)
 }
 
-// isSameFault reports whether two faults are about the same thing. Without a source, only an exact duplicate is.
+// isSameFault reports whether two faults describe the same problem. Faults without a source must also have the same
+// text.
 func isSameFault(a, b state.Fault) bool {
-	hasSameSubject := a.Kind == b.Kind && a.Node == b.Node && a.Target == b.Target && slices.Equal(a.Sources, b.Sources)
-	return hasSameSubject && (len(a.Sources) > 0 || a.Text == b.Text)
+	if a.Kind != b.Kind || a.Node != b.Node || a.Target != b.Target {
+		return false
+	}
+	return slices.Equal(a.Sources, b.Sources) && (len(a.Sources) > 0 || a.Text == b.Text)
 }

@@ -12,88 +12,94 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// State is how a service or a container stands.
+// State is the health status of a service or a container.
 type State string
 
-// The states.
+// These are the possible states of a service or a container.
 const (
 	Runs        State = "runs"
-	Idle        State = "idle"         // it has 0 replicas
-	Finished    State = "finished"     // it is a job, or its tasks have completed
-	Waits       State = "waits"        // a replica waits for a node that is declared as drained
-	UpdateStuck State = "update_stuck" // all replicas run, and the swarm has paused its update
-	Starting    State = "starting"     // a replica has a task that does not run yet
-	Short       State = "short"        // it lacks replicas, perhaps all
+	Idle        State = "idle"         // the service has 0 replicas
+	Finished    State = "finished"     // the service is a job, or its tasks have completed
+	Waits       State = "waits"        // a replica waits for a node that the configuration drains or pauses
+	UpdateStuck State = "update_stuck" // all replicas run, but the swarm has paused the service's update
+	Starting    State = "starting"     // a replica has a task that is not running yet
+	Short       State = "short"        // some or all replicas are missing
 	Crashes     State = "crashes"
-	GivenUp     State = "given_up" // its restart policy starts no other task
-	Stopped     State = "stopped"  // a run of requeen keeps it from running
-	Differs     State = "differs"  // it runs, and is not as its restore said
-	WithoutData State = "without_data"
+	GivenUp     State = "given_up"     // the restart policy starts no further task
+	Stopped     State = "stopped"      // a requeen run keeps the service stopped
+	Differs     State = "differs"      // the workload runs, but differs from the backup that was restored
+	WithoutData State = "without_data" // the service does not use its current data
 )
 
-// Lack is what keeps the swarm from starting a task.
+// Lack is the kind of missing thing that prevents the swarm from starting a task.
 type Lack string
 
-// The lacks.
+// These are the things that a task can lack.
 const (
 	LacksImage  Lack = "image"
-	LacksSource Lack = "source" // of a mount
+	LacksSource Lack = "source" // the source path of a mount
 	LacksNode   Lack = "node"
 )
 
-// Finding is the judgement on one service, or on one container outside the swarm.
+// Finding describes the health of one service or one standalone container.
 type Finding struct {
 	Name  string
-	Node  string // of a container
+	Node  string // the node of a standalone container; "" for a service
 	State State
-	// Running and Wanted count its replicas. Unplaced are those for which the swarm has no node.
+	// Running and Wanted count the running and the desired replicas. Unplaced counts the replicas for which the swarm
+	// has found no node.
 	Running, Wanted, Unplaced int
-	// Cause is a clause. It repeats nothing of the spec that could be secret.
+	// Cause is a clause that explains the state. It never quotes parts of the spec that could be secret.
 	Cause  string
-	Remedy string // ends with the thing to type
-	GiveUp string // the command that gives it up on purpose
-	// Failure is the engine's own reason. It may repeat anything of the spec, so no file has it.
+	Remedy string // advice for the user, which ends with the command to type
+	GiveUp string // the command with which the user accepts the problem instead of fixing it
+	// Failure is Docker's own error message. It may quote secrets from the spec, so it must not be written to a file.
 	Failure string
 	Lack    Lack
-	Lacking string   // the image, the path or the constraints, "" where they are not known
-	Data    []string // the IDs of the data that it runs without
-	Copies  string   // see Stray
-	// DirectoryFault is set if it lacks those data at their home.
+	Lacking string   // the missing image or path, or the unmet constraints; "" if unknown
+	Data    []string // the IDs of the sources that the service runs without
+	Copies  string   // sentences on the size and last change of each copy of those sources
+	// DirectoryFault is set if the service runs on the right node, but sees a different directory than the one with its
+	// data.
 	DirectoryFault state.DirectoryFault
-	// HasCrashed reports that its last task has failed, and that none has run for long since.
+	// HasCrashed is true if the last task failed, and no task has run for long since then.
 	HasCrashed bool
-	// Debt is nil if requeen owes it nothing, and also if it is as the debt says.
+	// Debt is the pending check that the workload does not pass yet. Debt is nil if there is no check, or if the check
+	// has passed.
 	Debt *state.Debt
-	// IsInOtherHands reports that a run which is at work has changed it.
+	// IsInOtherHands is true if another run, which is still in progress, has changed the workload.
 	IsInOtherHands bool
-	// IsLasting reports that it has lacked replicas for Grace.
+	// IsLasting is true if the service has been short of replicas for at least Grace.
 	IsLasting bool
-	// IsFinal reports that no more waiting helps. Only a Watch knows that of one which does not run.
+	// IsFinal is true if waiting longer would not change the finding. For a workload that is not running, only a Watch
+	// can determine that.
 	IsFinal bool
 
-	// awaitsHeldNode reports that its missing replicas wait for a node that is drained or paused, as declared or not.
+	// awaitsHeldNode is true if the missing replicas wait for a drained or paused node, whether or not the
+	// configuration declares that availability.
 	awaitsHeldNode bool
 
-	strayText string   // of WithoutData, without its subject
-	runs      []string // the IDs of its running tasks, or the start of a container
+	strayText string   // the description of the state WithoutData, without the service's name
+	runs      []string // the IDs of the running tasks, or the start of a container
 }
 
-// Grace is how long a service may lack replicas for its own reasons until that is a problem.
+// Grace is how long a service may be short of replicas, for reasons unrelated to requeen, before that counts as a
+// problem.
 const Grace = 5 * time.Minute
 
-// Blame says whose matter a finding is. The exit statuses follow from it.
+// Blame classifies a finding by what is responsible for it. The exit statuses are derived from the blame.
 type Blame int
 
-// The blames, the mildest first.
+// These are the kinds of blame, from the least to the most severe.
 const (
-	Nobody  Blame = iota
-	Planned       // it waits as declared, has 0 replicas, or is in the hands of a run at work
-	Itself        // it is not as it should be, for its own reasons
-	Requeen       // a run has changed it, and it has not been as that plan said since
-	Data          // it runs without its data
+	Nobody  Blame = iota // the workload is healthy
+	Planned              // the workload waits as declared, has 0 replicas, or is being changed by a run in progress
+	Itself               // the workload is unhealthy for reasons unrelated to requeen
+	Requeen              // a run changed the workload, and it has not run as planned since
+	Data                 // the service runs without its data
 )
 
-// Blame returns whose matter the finding is.
+// Blame returns what is responsible for the finding.
 func (f Finding) Blame() Blame {
 	switch {
 	case f.State == WithoutData:
@@ -108,28 +114,38 @@ func (f Finding) Blame() Blame {
 	return Itself
 }
 
-// Fails reports whether an apply fails for the finding.
+// Fails reports whether the finding makes an apply fail.
 func (f Finding) Fails() bool { return f.Blame().Fails() }
 
-// Fails reports whether an apply fails for a workload with this blame.
+// Fails reports whether a workload with this blame makes an apply fail.
 func (b Blame) Fails() bool { return b >= Requeen }
 
-// IsProblem reports whether the finding changes the exit status of status. isStrict is the setting strict_status.
+// IsProblem reports whether the finding affects the exit status of "requeen status". isStrict is the value of the
+// setting strict_status.
 func (f Finding) IsProblem(isStrict bool) bool {
-	isDown := f.Node == "" && f.Running < f.Wanted
-	return f.Fails() || f.Blame() == Itself && (f.IsBlocked() || isStrict && isDown && f.IsLasting)
+	switch {
+	case f.Fails():
+		return true
+	case f.Blame() != Itself:
+		return false
+	case f.IsBlocked():
+		return true
+	}
+	isServiceShort := f.Node == "" && f.Running < f.Wanted
+	return isStrict && isServiceShort && f.IsLasting
 }
 
-// IsBlocked reports whether a service lacks its image, a mounted path or a node, for all replicas or for one with data.
+// IsBlocked reports whether a missing image, mount path or node prevents all replicas of a service from running, or a
+// replica that has data.
 func (f Finding) IsBlocked() bool { return f.Lack != "" && f.State != Waits }
 
-// IsUp reports whether all replicas run, or have no need to.
+// IsUp reports whether all desired replicas are running and no requeen run has stopped the workload.
 func (f Finding) IsUp() bool { return f.State != Stopped && f.Running >= f.Wanted }
 
-// ID returns the name by which flags call the service or container.
+// ID returns the identifier of the service or container as command-line flags spell it.
 func (f Finding) ID() string { return state.Debt{Name: f.Name, Node: f.Node}.ID() }
 
-// Subject returns the name, with the node of a container.
+// Subject returns the name of the workload for the start of a sentence, such as "shop_db" or "proxy on node1".
 func (f Finding) Subject() string {
 	if f.Node != "" {
 		return f.Name + " on " + f.Node
@@ -139,7 +155,7 @@ func (f Finding) Subject() string {
 
 const restoreSubject = "The restore"
 
-// MidSentence returns a finding's subject as it is written after the first word of a sentence.
+// MidSentence returns the result of Finding.Subject capitalised for use in the middle of a sentence.
 func MidSentence(subject string) string {
 	if subject == restoreSubject {
 		return strings.ToLower(subject)
@@ -147,7 +163,7 @@ func MidSentence(subject string) string {
 	return subject
 }
 
-// Standing says in a clause without its subject how many replicas run.
+// Standing returns a phrase on how many replicas are running, such as "is down" or "has 1 of 3 replicas".
 func (f Finding) Standing() string {
 	switch {
 	case f.State == Idle:
@@ -160,7 +176,7 @@ func (f Finding) Standing() string {
 	return fmt.Sprintf("has %d of %d replicas", f.Running, f.Wanted)
 }
 
-// Text returns the finding in sentences, the first without its subject.
+// Text describes the finding in full sentences. The first sentence lacks its subject, which Subject returns.
 func (f Finding) Text() string {
 	text := f.Standing()
 	switch {
@@ -181,12 +197,14 @@ func (f Finding) Text() string {
 	return text
 }
 
-// Reason says in a clause why it does not run, with the engine's own words where it has some. No file may have it.
+// Reason returns a clause on why the workload is not running. The clause may quote Docker's error message, which can
+// contain secrets, so it must not be written to a file.
 func (f Finding) Reason() string {
 	reason := f.Cause
 	switch {
 	case f.State == Crashes && f.Node == "":
-		reason = "it ends again and again (" + cmp.Or(f.Failure, "without an error") + "). To see why: docker service logs " + f.Name
+		reason = "it ends again and again (" + cmp.Or(f.Failure, "without an error") + "). " +
+			"To see why: docker service logs " + f.Name
 	case f.Failure != "" && f.Unplaced == 0 && f.State != GivenUp:
 		reason = f.Failure
 	}
@@ -196,7 +214,8 @@ func (f Finding) Reason() string {
 	return reason
 }
 
-// GivingUp returns the sentence for the command that gives up a finding of some state, "" for no command.
+// GivingUp returns the sentence that offers a Finding.GiveUp command for a finding in state s, or "" if command is
+// empty.
 func GivingUp(s State, command string) string {
 	switch {
 	case command == "":
@@ -211,23 +230,26 @@ func GivingUp(s State, command string) string {
 	return "To give it up: " + command
 }
 
-// judgeFault makes a finding that of a workload which differs from its backup, while a debt has such a fault.
+// judgeFault sets a running workload's state to Differs if its pending check records differences from the restored
+// backup. debt may be nil.
 func (f *Finding) judgeFault(debt *state.Debt) {
 	if debt == nil || f.Running == 0 || f.State == WithoutData {
 		return
 	}
-	isReplaced := len(debt.FaultRuns) > 0 && len(f.runs) > 0 && !slices.ContainsFunc(f.runs, func(run string) bool { return slices.Contains(debt.FaultRuns, run) })
+	wasFaulty := func(run string) bool { return slices.Contains(debt.FaultRuns, run) }
+	isReplaced := len(debt.FaultRuns) > 0 && len(f.runs) > 0 && !slices.ContainsFunc(f.runs, wasFaulty)
 	faults := debt.AllFaults()
 	if isReplaced {
 		faults = dataFaults(*debt)
 	}
 	if len(faults) > 0 {
-		cause := strings.Join(state.FaultTexts(faults), state.FaultSeparator)
-		f.State, f.Cause, f.Remedy, f.GiveUp, f.Debt, f.IsFinal = Differs, cause, "", forgiving(debt), debt, true
+		f.State, f.IsFinal = Differs, true
+		f.Cause, f.Remedy = strings.Join(state.FaultTexts(faults), state.FaultSeparator), ""
+		f.Debt, f.GiveUp = debt, forgiving(debt)
 	}
 }
 
-// forgiving returns the command that removes a debt.
+// forgiving returns the requeen command that dismisses a pending check.
 func forgiving(debt *state.Debt) string {
 	return "requeen apply -approve=" + words.Argument(diag.ServicesDown+":"+debt.ID())
 }

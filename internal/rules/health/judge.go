@@ -9,64 +9,67 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Expected is what the configuration, the backups and the runs say about the services.
+// Expected holds what the configuration, the backups and earlier runs require of the services and containers.
 type Expected struct {
-	// Nodes are the declared nodes, by their IDs in the swarm. With nil, every node counts as declared as it is.
+	// Nodes maps swarm node IDs to their node blocks. If Nodes is nil, every node's current availability counts as
+	// declared.
 	Nodes map[string]Node
-	// Joining are the names of the empty hosts that take the places of lost nodes, by the IDs of those nodes.
+	// Joining maps the ID of each lost node to the name of the empty host that will replace it.
 	Joining map[string]string
-	// Strays are the services that run away from the homes of their data, by name.
+	// Strays describes the services that run without their current data, keyed by service name.
 	Strays map[string]Stray
-	// Homes are the living nodes that have the data of the services, by the services' names.
+	// Homes maps each service's name to the nodes that are up and hold its current data.
 	Homes map[string][]*state.SwarmNode
-	// Data are the IDs of those data, by the services' names.
+	// Data maps each service's name to the IDs of its sources on the nodes in Homes.
 	Data map[string][]string
 	state.Owed
-	// ActiveRun is the digest of the plan of another run that is at work, "" for none.
+	// ActiveRun is the plan digest of another run that is in progress, or "" if there is none.
 	ActiveRun string
-	// Containers are the states of containers by their IDs, where they were asked for. The others are judged by the
-	// hosts' lists.
+	// Containers holds the freshly queried states of standalone containers, keyed by ID. For any other container, its
+	// host's list of containers is used.
 	Containers map[string]state.ContainerState
 }
 
-// Node is a node block.
+// Node holds the settings of a configuration's node block that affect the health of services.
 type Node struct {
 	Name         string
-	Availability string // "" where it is not declared
+	Availability string // "" if the block does not set it
 	Replaces     []string
 }
 
-// Stray is a service that runs without its data.
+// Stray describes a service that runs without its current data, and how to fix that.
 type Stray struct {
-	Text   string // without its subject
+	Text   string // the description of the problem, without the service's name
 	Remedy string
-	Data   []string // their IDs
-	Copies string   // sentences on their sizes and last changes, here and at their home
-	// Fault is set if the service is at home, and has another directory there.
+	Data   []string // the IDs of the sources that the service runs without
+	Copies string   // sentences on the size and last change of the copy in use and of the authoritative copy
+	// Fault is set if the service runs on the right node, but sees a different directory than the one with its data.
 	Fault state.DirectoryFault
-	// IsMovedByHand reports that the service seems to have a current copy of its data.
+	// IsMovedByHand is true if somebody seems to have copied the current data to the service's new node.
 	IsMovedByHand bool
 }
 
-// judge has one observation in which the swarm has answered.
+// judge evaluates the health of the services and containers in one observation of the swarm.
 type judge struct {
 	Expected
 	st    *state.State
 	swarm *state.Swarm
-	now   time.Time // by the clock of the manager that answered
+	now   time.Time // the time of the observation, by the clock of the manager that answered
 	nodes map[string]*state.SwarmNode
-	debts map[string]*state.Debt // by their IDs
-	// hasStayedUp reports whether a running task or container counts, by the IDs of its workload and of its run.
+	debts map[string]*state.Debt // the pending checks, keyed by workload ID
+	// hasStayedUp reports whether a task or container has been up long enough to count as running. workload is the ID
+	// of the service or container, and run identifies the task or the container's start.
 	hasStayedUp func(workload, run string) bool
 }
 
-// Judge returns the findings on all services, and then on all containers outside the swarm. It returns none where
-// the swarm does not answer.
+// Judge returns a finding for each service, followed by one for each standalone container. The result is nil if the
+// swarm did not answer.
 func Judge(st *state.State, expected Expected) []Finding {
 	return newJudge(st, expected).all()
 }
 
-// Service returns the finding on one service by itself. It has no state if the swarm lacks the service.
+// Service returns the finding for the named service, without regard to the configuration or pending checks. The
+// finding's State is empty if the swarm has no such service.
 func Service(st *state.State, name string) Finding {
 	if st.Swarm == nil || st.Swarm.Application(name) == nil {
 		return Finding{Name: name}
@@ -75,8 +78,12 @@ func Service(st *state.State, name string) Finding {
 }
 
 func newJudge(st *state.State, expected Expected) *judge {
-	j := &judge{Expected: expected, st: st, swarm: st.Swarm, now: st.ObservedAt, nodes: map[string]*state.SwarmNode{}, debts: map[string]*state.Debt{},
-		hasStayedUp: func(_, _ string) bool { return true }}
+	j := &judge{
+		Expected: expected, st: st, swarm: st.Swarm, now: st.ObservedAt,
+		nodes:       map[string]*state.SwarmNode{},
+		debts:       map[string]*state.Debt{},
+		hasStayedUp: func(_, _ string) bool { return true },
+	}
 	if st.Swarm == nil {
 		return j
 	}
@@ -114,22 +121,23 @@ func (j *judge) nameOf(n *state.SwarmNode) string {
 	return cmp.Or(j.Nodes[n.ID].Name, host.Name, n.Hostname, n.ID)
 }
 
-// isHeldAsDeclared reports whether a node takes no tasks, and its block says so.
+// isHeldAsDeclared reports whether a node is drained or paused, and its block in the configuration also drains or
+// pauses it.
 func (j *judge) isHeldAsDeclared(n *state.SwarmNode) bool {
 	return isHeld(n.Availability) && (j.Nodes == nil || isHeld(j.Nodes[n.ID].Availability))
 }
 
 func isHeld(availability string) bool { return availability != "" && availability != "active" }
 
-// isOfActiveRun reports whether the run that is at work has promised something of a workload.
+// isOfActiveRun reports whether a pending check belongs to the run in progress. debt may be nil.
 func (j *judge) isOfActiveRun(debt *state.Debt) bool {
 	return j.ActiveRun != "" && debt != nil && debt.Run == j.ActiveRun
 }
 
-// Failing returns the findings for which an apply fails.
+// Failing returns the findings that make an apply fail.
 func Failing(list []Finding) []Finding { return lists.Filter(list, Finding.Fails) }
 
-// Worst orders findings by their blame, the gravest first.
+// Worst sorts findings in place by their blame, the most severe first, and returns the slice.
 func Worst(list []Finding) []Finding {
 	slices.SortStableFunc(list, func(a, b Finding) int { return int(b.Blame() - a.Blame()) })
 	return list

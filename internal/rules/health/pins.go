@@ -11,8 +11,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// stalePins returns the constraints of a service that ask for a node which no longer exists: the swarm has no such
-// entry, or its host has joined again. now is the node to name instead, nil where it is not known.
+// stalePins returns a service's constraints that require a node which no longer exists, because the swarm has no such
+// entry or its host has rejoined under a new ID. now is the node that the constraints should name instead, or nil if
+// that is unknown.
 func (j *judge) stalePins(a *state.Application) (pins []string, now *state.SwarmNode) {
 	for _, pin := range placement.Pins(a.Constraints) {
 		var rejoined *state.SwarmNode
@@ -24,7 +25,9 @@ func (j *judge) stalePins(a *state.Application) (pins []string, now *state.Swarm
 			return rejoined == nil
 		})
 		name := placement.Parse(pin).Value
-		mayJoin := slices.ContainsFunc(j.st.Hosts, func(h state.Host) bool { return h.NodeID() == "" && strings.EqualFold(h.Hostname, name) })
+		mayJoin := slices.ContainsFunc(j.st.Hosts, func(h state.Host) bool {
+			return h.NodeID() == "" && strings.EqualFold(h.Hostname, name)
+		})
 		if !exists && !mayJoin {
 			pins, now = append(pins, pin), cmp.Or(rejoined, j.successor(a, name))
 		}
@@ -35,7 +38,8 @@ func (j *judge) stalePins(a *state.Application) (pins []string, now *state.Swarm
 	return pins, now
 }
 
-// successor returns the node that replaces a lost one, or nil. A service with data has to go where those are instead.
+// successor returns the node whose block replaces the lost node, or nil. The result is always nil for a service with
+// data, which has to follow its data instead.
 func (j *judge) successor(a *state.Application, lost string) *state.SwarmNode {
 	if len(j.Data[a.Name]) > 0 {
 		return nil
@@ -43,7 +47,7 @@ func (j *judge) successor(a *state.Application, lost string) *state.SwarmNode {
 	return lists.Pointer(j.swarm.Nodes, func(n *state.SwarmNode) bool { return slices.Contains(j.Nodes[n.ID].Replaces, lost) })
 }
 
-// rollsBackToLostNode reports whether a rollback would tie a service to a node that no longer exists.
+// rollsBackToLostNode reports whether a rollback would constrain a service to a node that no longer exists.
 func (j *judge) rollsBackToLostNode(a *state.Application) bool {
 	former := *a
 	former.Constraints = a.RollbackConstraints
@@ -51,8 +55,8 @@ func (j *judge) rollsBackToLostNode(a *state.Application) bool {
 	return len(pins) > 0
 }
 
-// rejoined returns the entry under which the host of a node that is down works now, nil for none. Hosts behind one gateway
-// share their address, so the entry must also have the hostname, or the service's data.
+// rejoined returns the new swarm entry of a down node whose host has joined again, or nil. Hosts behind one gateway
+// share an address, so the new entry must also have the same hostname or the service's data.
 func (j *judge) rejoined(a *state.Application, old *state.SwarmNode) *state.SwarmNode {
 	if !old.Down() || j.Nodes[old.ID].Name != "" {
 		return nil
@@ -63,11 +67,13 @@ func (j *judge) rejoined(a *state.Application, old *state.SwarmNode) *state.Swar
 	})
 }
 
-// Repin returns the remedy that replaces some constraints of a service by one for a node. n is nil where it is not known.
+// Repin returns the remedy that replaces the constraints in pins with a constraint on node n. n is nil if the right
+// node is unknown.
 func Repin(st *state.State, service string, pins []string, n *state.SwarmNode) string {
 	command := "docker service update" + constraintRemovals(pins) + " --constraint-add "
 	if n == nil {
-		return "Find the ID of its node with docker node ls: any other lacks its data. Then, on a manager: " + command + "node.id==ID " + service
+		return "Find the ID of its node with docker node ls: any other lacks its data. Then, on a manager: " +
+			command + "node.id==ID " + service
 	}
 	return "To name the node as it is now, on a manager: " + command + st.Tie(n) + " " + service
 }

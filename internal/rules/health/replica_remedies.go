@@ -12,8 +12,9 @@ import (
 
 const letHomesTakeTasks = "Let the nodes with its volumes take tasks, and then: requeen status"
 
-// wayToAnyHome returns the remedy for replicas that mount the same name on several homes. Once the other nodes are
-// excluded, the swarm replaces only the tasks there, and prefers the homes that have no task.
+// wayToAnyHome returns the remedy for misplaced replicas that mount a volume of the same name on several nodes. The
+// remedy excludes all other nodes. The swarm then replaces only the tasks on those, and prefers the data nodes that
+// have no task.
 func (j *judge) wayToAnyHome(a *state.Application, homes []*state.SwarmNode, volumes []state.NodeVolume) string {
 	obstacles, candidates := j.obstaclesTo(a, homes)
 	var exclusions []string
@@ -26,8 +27,9 @@ func (j *judge) wayToAnyHome(a *state.Application, homes []*state.SwarmNode, vol
 		"docker service update" + sentBackFlag(j.st, a) + constraining(a, obstacles, exclusions...)
 }
 
-// wayToOwnHome returns the remedy that sends one replica to its own home. The swarm has no constraint for a single
-// task, so the replica is restarted while the other nodes are paused. A paused node keeps its running tasks.
+// wayToOwnHome returns the remedy that moves one misplaced replica to the node with its own volume. The swarm has no
+// constraint for a single task, so the replica is restarted while the other nodes are paused. A paused node keeps its
+// running tasks.
 func (j *judge) wayToOwnHome(a *state.Application, homes []*state.SwarmNode, volumes []state.NodeVolume) string {
 	task, home := j.firstStray(a, homes, volumes)
 	if home == nil {
@@ -55,9 +57,11 @@ func (j *judge) wayToOwnHome(a *state.Application, homes []*state.SwarmNode, vol
 	return text + "To see what is left to do: requeen status"
 }
 
-// firstStray returns the first task that is not on the node with its volume, and that node. homes are in the order
-// of the slots. The node is nil if there is no such task.
-func (j *judge) firstStray(a *state.Application, homes []*state.SwarmNode, volumes []state.NodeVolume) (state.PlannedTask, *state.SwarmNode) {
+// firstStray returns the first task that is not on the node with its volume, and that node. homes must be in slot
+// order. The returned node is nil if there is no such task.
+func (j *judge) firstStray(
+	a *state.Application, homes []*state.SwarmNode, volumes []state.NodeVolume,
+) (state.PlannedTask, *state.SwarmNode) {
 	hasVolumePerSlot := slices.ContainsFunc(a.Mounts, state.DataMount.IsPerSlot)
 	isVacant := func(home *state.SwarmNode) bool {
 		return !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID == home.ID })
@@ -75,8 +79,11 @@ func (j *judge) firstStray(a *state.Application, homes []*state.SwarmNode, volum
 	return state.PlannedTask{}, nil
 }
 
-// obstaclesTo returns the constraints that keep a service from its homes, and the nodes that fit it without those.
-func (j *judge) obstaclesTo(a *state.Application, homes []*state.SwarmNode) (obstacles []string, candidates []*state.SwarmNode) {
+// obstaclesTo returns the constraints that keep a service off the nodes in homes, and all nodes that would fit the
+// service without those constraints.
+func (j *judge) obstaclesTo(
+	a *state.Application, homes []*state.SwarmNode,
+) (obstacles []string, candidates []*state.SwarmNode) {
 	for _, home := range homes {
 		obstacles = lists.AppendNew(obstacles, placement.Unfulfilled(home, state.OwnConstraints(a.Constraints))...)
 	}

@@ -5,8 +5,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// RestartCommand returns the command that replaces the tasks of a service, without two of them writing to the same
-// data. swarm may be nil.
+// RestartCommand returns the docker command that replaces a service's tasks, in an order that never lets two tasks
+// write to the same data. swarm may be nil.
 func RestartCommand(swarm *state.Swarm, service string) string {
 	const command = "docker service update --force "
 	if swarm != nil {

@@ -12,35 +12,41 @@ import (
 )
 
 const (
-	// steadyTime is how long a task has to run until a Watch counts it. A restored swarm lists the tasks of the
-	// backup's time as running until their nodes report, and a program that can't start ends at once.
+	// steadyTime is how long a task must run before a Watch counts it. A restored swarm lists the tasks from the backup
+	// as running until their nodes report, and a program that can't start exits within moments.
 	steadyTime = 4 * time.Second
-	// FailedStarts is from how many in a row a running task has to outlast them.
+	// FailedStarts is the number of consecutive failed starts after which a task counts as running only once it has run
+	// longer than they did.
 	FailedStarts = 3
-	// crashSpan is how long after a crash a running task may still be one of a series of failed starts.
+	// crashSpan is how long after a crash the service still counts as crashed, even if a new task is running.
 	crashSpan = 2 * time.Minute
 )
 
-// replica is a slot, or the node of a global service's task.
+// replica identifies a replica by its slot or, for a global service, by its node.
 type replica struct {
 	slot int
 	node string
 }
 
-// replicas are the counts behind a finding.
+// replicas holds the replica counts of a service, from which its finding is derived.
 type replicas struct {
 	running, wanted int
-	unplaced        []state.PlannedTask // a global service without any node has one that is empty
-	missing         int                 // they have no task at all
-	isCrashing      bool
-	isDelayedByRun  bool // a missing one waits out its restart delay, because a run of requeen has ended its task
+	// the tasks without a usable node; one zero task for a global service that has no node
+	unplaced       []state.PlannedTask
+	missing        int // the number of replicas that have no task at all
+	isCrashing     bool
+	isDelayedByRun bool // a replica is waiting for its restart delay, because a requeen run stopped its task
 }
 
 func (j *judge) service(a *state.Application) Finding {
 	f := Finding{Name: a.Name, State: Runs, GiveUp: j.giveUp(a), Failure: a.Failure}
 	debt := j.debts[f.ID()]
 	f.HasCrashed = a.IsToRun() && !a.CrashedAt.IsZero() && (!a.Ran() || j.now.Sub(a.CrashedAt) < crashSpan)
-	wasEndedByRun := debt != nil && (debt.MustStay || !a.LastTaskAt.IsZero() && a.LastTaskAt.Before(debt.Since))
+	wasEndedByRun := false
+	if debt != nil {
+		isLastTaskOlder := !a.LastTaskAt.IsZero() && a.LastTaskAt.Before(debt.Since)
+		wasEndedByRun = debt.MustStay || isLastTaskOlder
+	}
 	switch cause, remedy := j.stoppedBy(a); {
 	case a.IsJob():
 		f.State = Finished
@@ -62,34 +68,43 @@ func (j *judge) service(a *state.Application) Finding {
 		if debt != nil && !isKept(f, a, debt) {
 			f.Debt = debt
 		}
-		f.runs = lists.Map(lists.Filter(a.Tasks, func(t state.PlannedTask) bool { return t.Running }), func(t state.PlannedTask) string { return t.ID })
+		running := lists.Filter(a.Tasks, func(t state.PlannedTask) bool { return t.Running })
+		f.runs = lists.Map(running, func(t state.PlannedTask) string { return t.ID })
 		f.judgeFault(debt)
 	}
-	f.IsInOtherHands = j.isOfActiveRun(f.Debt) && f.State != Waits || f.State == Stopped && j.ActiveRun != ""
+	isAwaitedByRun := j.isOfActiveRun(f.Debt) && f.State != Waits
+	isStoppedByRun := f.State == Stopped && j.ActiveRun != ""
+	f.IsInOtherHands = isAwaitedByRun || isStoppedByRun
 	return f
 }
 
-// isKept reports whether a service is as a debt says. One that waits as planned is still owed its start.
+// isKept reports whether a service passes a pending check. A service that waits for a drained node as planned does not
+// pass yet, because it still has to start.
 func isKept(f Finding, a *state.Application, debt *state.Debt) bool {
 	if f.State == WithoutData || f.State == Waits && debt.MayWait {
 		return false
 	}
 	hasSlots := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool { return strings.Contains(m.Source, ".Task.Slot") })
 	placed := f.Wanted - f.Unplaced
-	if hasSlots { // each has data of its own
+	if hasSlots { // each slot has its own data, so every replica must run
 		placed = f.Wanted
 	}
 	return f.Running >= min(max(debt.Replicas, 1), f.Wanted) && (!debt.AllPlaced || f.Running >= placed)
 }
 
-// stoppedBy returns why a run of requeen keeps a service from running, and how that run continues. Both are "" if none does.
+// stoppedBy returns why a requeen run keeps a service stopped, and how to continue that run. Both results are "" if no
+// run does.
 func (j *judge) stoppedBy(a *state.Application) (cause, remedy string) {
 	s := cmp.Or(j.swarm.Service(a.Name), &state.ServiceScale{})
 	isKeptAway := a.Mode == state.ModeReplicated && a.Replicas == 0 || slices.Contains(a.Constraints, state.ScaleConstraint)
-	isMoving := j.swarm.Move.IsOpen() && !j.swarm.Move.IsDecided() && slices.ContainsFunc(j.swarm.Move.Stopped(), func(m state.MovedService) bool { return m.Name == a.Name && m.Ran })
+	isMoveUndecided := j.swarm.Move.IsOpen() && !j.swarm.Move.IsDecided()
+	isMoving := isMoveUndecided && slices.ContainsFunc(j.swarm.Move.Stopped(), func(m state.MovedService) bool {
+		return m.Name == a.Name && m.Ran
+	})
 	switch {
 	case isMoving && !a.Ran():
-		return "a cut-over has stopped it, and is not finished", "To return to the old side: requeen abandon. To continue: requeen apply -cut-over"
+		return "a cut-over has stopped it, and is not finished",
+			"To return to the old side: requeen abandon. To continue: requeen apply -cut-over"
 	case !isKeptAway:
 		return "", ""
 	case j.waitsForRestore(a):
@@ -103,18 +118,20 @@ func (j *judge) stoppedBy(a *state.Application) (cause, remedy string) {
 func (j *judge) waitsForRestore(a *state.Application) bool {
 	s := j.swarm.Service(a.Name)
 	isWithheld := func(r state.RestoreRecord) bool { return r.Services[a.Name] != "" && r.Services[a.Name] != "0" }
-	return s != nil && s.Waits != "" && s.Scale != "0" || slices.ContainsFunc(j.swarm.Restores, isWithheld)
+	isLabelled := s != nil && s.Waits != "" && s.Scale != "0"
+	return isLabelled || slices.ContainsFunc(j.swarm.Restores, isWithheld)
 }
 
-// isDelayedByRun reports whether a task waits out a long restart delay because a run of requeen has ended the task
-// before it. debt may be nil.
+// isDelayedByRun reports whether a task is waiting for a long restart delay because a requeen run stopped the previous
+// task. debt may be nil.
 func isDelayedByRun(t state.PlannedTask, debt *state.Debt) bool {
 	return debt != nil && debt.MustStay && t.IsDelayedSince(debt.Since)
 }
 
-// count counts the replicas of a service that is to run. debt may be nil.
+// count counts the running, desired, unplaced and missing replicas of a service that should be running. debt may be
+// nil.
 func (j *judge) count(a *state.Application, wasEndedByRun bool, debt *state.Debt) (r replicas) {
-	slots := map[replica]bool{} // whether a task of it runs, or is between two runs
+	slots := map[replica]bool{} // true if a task of the replica is running, or is between two periodic runs
 	for _, t := range a.Tasks {
 		if isDelayedByRun(t, debt) {
 			r.isDelayedByRun = true
@@ -137,7 +154,7 @@ func (j *judge) count(a *state.Application, wasEndedByRun bool, debt *state.Debt
 		}
 		isRetry := t.Crashes >= FailedStarts && (!t.Running || j.now.Before(t.OutlastsAt.Add(steadyTime)))
 		r.isCrashing = r.isCrashing || isRetry
-		// A restored swarm lists the tasks of its backup as running, until their node reports or is given up.
+		// A restored swarm lists the tasks from its backup as running, until their node reports or is marked as down.
 		isUnconfirmed := debt != nil && hasNode && n.Unheard()
 		isRunning := t.Running && !isOnLostNode && !isUnconfirmed
 		slots[slot] = slots[slot] || isRunning && !isRetry && j.hasStayedUp(serviceID(a.Name), t.ID)
@@ -169,7 +186,8 @@ func (j *judge) count(a *state.Application, wasEndedByRun bool, debt *state.Debt
 	return r
 }
 
-// globalReplicas returns how many nodes are to have a task of a global service, which has some planned tasks.
+// globalReplicas returns how many nodes should run a task of a global service. If a constraint can't be evaluated, it
+// returns planned, the number of tasks that the swarm has created.
 func (j *judge) globalReplicas(a *state.Application, planned int) int {
 	fitting := j.fitting(a)
 	isUnjudged := func(n *state.SwarmNode) bool {
@@ -181,7 +199,7 @@ func (j *judge) globalReplicas(a *state.Application, planned int) int {
 	return lists.Count(fitting, func(n *state.SwarmNode) bool { return n.Ready() && n.TakesTasks() })
 }
 
-// fitting returns the nodes that fulfil a service's constraints, also those that take no tasks.
+// fitting returns the nodes that satisfy a service's constraints, including nodes that are down, drained or paused.
 func (j *judge) fitting(a *state.Application) (list []*state.SwarmNode) {
 	for i := range j.swarm.Nodes {
 		if n := &j.swarm.Nodes[i]; len(placement.Unfulfilled(n, a.Constraints)) == 0 {
@@ -191,12 +209,12 @@ func (j *judge) fitting(a *state.Application) (list []*state.SwarmNode) {
 	return list
 }
 
-// giveUp returns the command that gives a service up on purpose.
+// giveUp returns the docker command that stops a service on purpose, so that it no longer counts as a problem.
 func (j *judge) giveUp(a *state.Application) string {
 	switch s := j.swarm.Service(a.Name); {
 	case a.Mode == state.ModeGlobal:
 		return "docker service rm " + a.Name
-	case s != nil && s.Scale != "": // the next run would take it for one that it has stopped
+	case s != nil && s.Scale != "": // with the label, the next run would start the service again
 		return "docker service update --replicas 0 --label-rm " + state.ScaleLabel + " " + a.Name
 	}
 	return "docker service scale " + a.Name + "=0"

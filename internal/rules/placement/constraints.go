@@ -13,19 +13,20 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Constraint is a parsed placement constraint. It is zero for a text that the swarm refuses.
+// Constraint is a parsed placement constraint. The zero value stands for a constraint that the swarm can't parse.
 type Constraint struct {
-	// Key is in lower case, but for the name of a label.
+	// Key and Value are the two operands. Key is in lower case, except for the name of a label.
 	Key, Value string
-	IsEqual    bool // its operator is ==, and not !=
+	IsEqual    bool // true for the operator ==, and false for !=
 
 	parsed []constraint.Constraint
 }
 
-// cache has each Constraint by its text, because a plan matches the same ones many thousand times.
+// cache maps the text of each constraint to its parsed Constraint, because one plan matches the same constraints
+// thousands of times.
 var cache sync.Map
 
-// Parse returns a constraint as the swarm reads it.
+// Parse parses a placement constraint with swarmkit's parser. It returns the zero Constraint if the text is invalid.
 func Parse(text string) Constraint {
 	if known, isKnown := cache.Load(text); isKnown {
 		c, _ := known.(Constraint)
@@ -33,8 +34,12 @@ func Parse(text string) Constraint {
 	}
 	var c Constraint
 	if parsed, err := constraint.Parse([]string{text}); err == nil {
-		fields := reflect.ValueOf(parsed[0]) // swarmkit exports none of them
-		c = Constraint{Key: normalKey(fields.FieldByName("key").String()), Value: fields.FieldByName("exp").String(), parsed: parsed}
+		fields := reflect.ValueOf(parsed[0]) // swarmkit does not export the fields
+		c = Constraint{
+			Key:    normalKey(fields.FieldByName("key").String()),
+			Value:  fields.FieldByName("exp").String(),
+			parsed: parsed,
+		}
 		c.IsEqual = parsed[0].Match(c.Value)
 	}
 	cache.Store(text, c)
@@ -59,7 +64,7 @@ func (c Constraint) Operator() string {
 	return "!="
 }
 
-// Label returns the name of the node's label that the constraint is on, "" for none.
+// Label returns the name of the node label that the constraint tests, or "" if the constraint tests something else.
 func (c Constraint) Label() string {
 	if name, isOnLabel := strings.CutPrefix(c.Key, constraint.NodeLabelPrefix); isOnLabel {
 		return name
@@ -67,20 +72,28 @@ func (c Constraint) Label() string {
 	return ""
 }
 
-// NamesNode reports whether the constraint is on a node's ID or hostname.
+// NamesNode reports whether the constraint tests a node's ID or hostname.
 func (c Constraint) NamesNode() bool { return c.Key == "node.id" || c.Key == "node.hostname" }
 
-// IsUnjudged reports whether a constraint asks for something that was not observed of a node.
+// IsUnjudged reports whether a constraint can't be evaluated for a node, because the constraint is invalid or tests a
+// property that was not observed.
 func IsUnjudged(n *state.SwarmNode, text string) bool { return Parse(text).isUnjudged(n) }
 
 func (c Constraint) isUnjudged(n *state.SwarmNode) bool {
 	if label, isOnEngine := strings.CutPrefix(c.Key, constraint.EngineLabelPrefix); isOnEngine {
 		return n.Description == nil || n.Description.EngineLabels[label] == state.HiddenLabel
 	}
-	return c.parsed == nil || c.Key == "node.platform.arch" && n.Description == nil || c.Key == "node.ip" && n.Addr == ""
+	switch c.Key {
+	case "node.platform.arch":
+		return n.Description == nil
+	case "node.ip":
+		return n.Addr == ""
+	}
+	return c.parsed == nil
 }
 
-// Unfulfilled returns the constraints that keep a service from a node. One that can't be judged does not.
+// Unfulfilled returns the constraints that a node does not satisfy. A constraint that can't be evaluated counts as
+// satisfied.
 func Unfulfilled(n *state.SwarmNode, constraints []string) (list []string) {
 	for _, text := range constraints {
 		if c := Parse(text); !c.isUnjudged(n) && !c.matches(n) {
@@ -97,25 +110,32 @@ func (c Constraint) matches(n *state.SwarmNode) bool {
 	case "node.hostname":
 		return c.parsed[0].Match(n.Hostname)
 	}
-	platform, engine := api.Platform{OS: "linux"}, api.EngineDescription{} // as every host of requeen has
+	platform, engine := api.Platform{OS: "linux"}, api.EngineDescription{} // requeen supports only Linux hosts
 	if d := n.Description; d != nil {
 		platform, engine.Labels = api.Platform{OS: d.OS, Architecture: d.Architecture}, d.EngineLabels
 	}
-	node := api.Node{ID: n.ID, Spec: api.NodeSpec{Annotations: api.Annotations{Labels: n.Labels}}, Status: api.NodeStatus{Addr: n.Addr},
-		Description: &api.NodeDescription{Hostname: n.Hostname, Platform: &platform, Engine: &engine}}
+	node := api.Node{
+		ID:          n.ID,
+		Spec:        api.NodeSpec{Annotations: api.Annotations{Labels: n.Labels}},
+		Status:      api.NodeStatus{Addr: n.Addr},
+		Description: &api.NodeDescription{Hostname: n.Hostname, Platform: &platform, Engine: &engine},
+	}
 	if n.Role == state.RoleManager {
 		node.Role = api.NodeRoleManager
 	}
 	return constraint.NodeMatches(c.parsed, &node)
 }
 
-// FitsElsewhere reports whether a service with some constraints could ever start on another node than one, also on a node
-// that is away now.
+// FitsElsewhere reports whether any node other than nodeID satisfies the constraints. Nodes that are down or drained
+// count too.
 func FitsElsewhere(nodes []state.SwarmNode, constraints []string, nodeID string) bool {
-	return slices.ContainsFunc(nodes, func(n state.SwarmNode) bool { return n.ID != nodeID && len(Unfulfilled(&n, constraints)) == 0 })
+	return slices.ContainsFunc(nodes, func(n state.SwarmNode) bool {
+		return n.ID != nodeID && len(Unfulfilled(&n, constraints)) == 0
+	})
 }
 
-// Unmet returns the owner's constraints of a service if none of the nodes fulfils them all.
+// Unmet returns a service's user-defined constraints if no node satisfies them all, and nil otherwise. Constraints that
+// requeen added are ignored.
 func Unmet(nodes []state.SwarmNode, constraints []string) []string {
 	own := state.OwnConstraints(constraints)
 	if slices.ContainsFunc(nodes, func(n state.SwarmNode) bool { return len(Unfulfilled(&n, own)) == 0 }) {
@@ -124,8 +144,8 @@ func Unmet(nodes []state.SwarmNode, constraints []string) []string {
 	return own
 }
 
-// SelectsNodes reports whether the owner has chosen the nodes of a service, by a label or a name. The data of any
-// other global service are each node's own.
+// SelectsNodes reports whether user-defined constraints select a service's nodes by label or by name. A global service
+// without such constraints is assumed to keep separate data for each node.
 func SelectsNodes(constraints []string) bool {
 	return slices.ContainsFunc(state.OwnConstraints(constraints), func(text string) bool {
 		c := Parse(text)
@@ -133,7 +153,9 @@ func SelectsNodes(constraints []string) bool {
 	})
 }
 
-// Pins returns the owner's constraints that ask for one node by its ID or hostname.
+// Pins returns the user-defined constraints that require one particular node, by its ID or hostname.
 func Pins(constraints []string) []string {
-	return lists.Filter(state.OwnConstraints(constraints), func(text string) bool { return Parse(text).NamesNode() && Parse(text).IsEqual })
+	return lists.Filter(state.OwnConstraints(constraints), func(text string) bool {
+		return Parse(text).NamesNode() && Parse(text).IsEqual
+	})
 }

@@ -1,5 +1,7 @@
-// Package placement asks swarmkit's own code whether a node can take a task: manager/constraint parses and matches
-// constraints, and the filters of manager/scheduler judge platforms, plugins, reservations and replicas per node.
+// Package placement decides whether a swarm node can run a task, using swarmkit's own code. manager/constraint parses
+// and matches constraints, and the filters of manager/scheduler check platforms, plugins, reservations and replicas
+// per node.
 //
-// The package is pure. A fact that was not observed keeps no task from a node; IsUnjudged and Task.Unjudged name such rules.
+// The package performs no I/O. A rule that depends on something unobserved never rejects a node; IsUnjudged and
+// Task.Unjudged identify such rules.
 package placement

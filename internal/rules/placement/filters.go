@@ -14,38 +14,42 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Refusal is the filter that keeps a task from a node. It is nil for none.
+// Refusal is the scheduler filter that rejected a node for a task. A nil Refusal means that the node was accepted.
 type Refusal interface {
-	// Explain returns Docker's words for a refusal by that many nodes.
+	// Explain returns Docker's message for a task that this filter rejected on the given number of nodes.
 	Explain(nodes int) string
 }
 
-// Node is a node as the filters read it. It is not safe for concurrent use.
+// Node is a swarm node in the form that swarmkit's scheduler filters need. A Node is not safe for concurrent use.
 type Node struct {
 	info        scheduler.NodeInfo
 	description *state.NodeDescription
 }
 
-// NodeOf returns the node with a description, which is nil if it was not observed.
+// NodeOf returns a Node for the given description. d is nil if the node's description was not observed.
 func NodeOf(d *state.NodeDescription) *Node {
-	n := &Node{description: d, info: scheduler.NodeInfo{Node: &api.Node{}, ActiveTasksCountByService: map[string]int{}, AvailableResources: &api.Resources{}}}
+	n := &Node{description: d, info: scheduler.NodeInfo{
+		Node: &api.Node{}, ActiveTasksCountByService: map[string]int{}, AvailableResources: &api.Resources{},
+	}}
 	if d == nil {
 		return n
 	}
-	var engine *api.EngineDescription // without one, the filter asks for no plugin
+	var engine *api.EngineDescription // if this stays nil, the plugin filter accepts the node
 	for kind, names := range d.Plugins {
 		engine = cmp.Or(engine, &api.EngineDescription{})
-		engine.Plugins = append(engine.Plugins, lists.Map(names, func(name string) api.PluginDescription { return api.PluginDescription{Type: kind, Name: name} })...)
+		for _, name := range names {
+			engine.Plugins = append(engine.Plugins, api.PluginDescription{Type: kind, Name: name})
+		}
 	}
 	n.info.Description = &api.NodeDescription{Platform: &api.Platform{OS: d.OS, Architecture: d.Architecture}, Engine: engine}
 	return n
 }
 
-// Load is the share of a node that some tasks take.
+// Load is the resources, host ports and replicas that tasks occupy on a node.
 type Load struct {
 	Reserved  state.Resources
 	HostPorts []string
-	Replicas  int // of the service that is to be placed
+	Replicas  int // counts only the replicas of the service that is being placed
 }
 
 // Plus returns the sum of two loads.
@@ -53,25 +57,32 @@ func (l Load) Plus(o Load) Load {
 	return Load{l.Reserved.Plus(o.Reserved, 1), slices.Concat(l.HostPorts, o.HostPorts), l.Replicas + o.Replicas}
 }
 
-// Task is the next task of a service, as the filters read it. It is not safe for concurrent use.
+// Task is a service's next task in the form that swarmkit's scheduler filters need. A Task is not safe for concurrent
+// use.
 type Task struct {
 	service *state.Application
-	// fixed judge a node's description. resources and replicas are nil where they don't apply.
-	fixed               []scheduler.Filter
+	// fixed are the filters that depend only on a node's description, not on its load.
+	fixed []scheduler.Filter
+	// resources and replicas are nil if the service has no reservations or no limit of replicas per node.
 	resources, replicas scheduler.Filter
 }
 
-// hostPorts stands for the scheduler's filter, which can't be called: it reads a field that is not exported.
+// hostPorts is the Refusal for a conflict of host ports. The filter itself can't be run, because it reads an unexported
+// field.
 var hostPorts = &scheduler.HostPortFilter{}
 
-// TaskOf returns the next task of a service.
+// TaskOf returns the Task that the scheduler would have to place next for a service.
 func TaskOf(a *state.Application) *Task {
 	reserved := resourcesOf(a.Demands.Reserved)
 	container := &api.ContainerSpec{Mounts: lists.Map(a.Demands.Plugins[state.VolumePlugin], func(name string) api.Mount {
-		return api.Mount{Type: api.MountTypeVolume, VolumeOptions: &api.Mount_VolumeOptions{DriverConfig: &api.Driver{Name: name}}}
+		options := &api.Mount_VolumeOptions{DriverConfig: &api.Driver{Name: name}}
+		return api.Mount{Type: api.MountTypeVolume, VolumeOptions: options}
 	})}
-	task := &api.Task{Spec: api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: container}, Resources: &api.ResourceRequirements{Reservations: &reserved},
-		Placement: &api.Placement{MaxReplicas: a.MaxPerNode, Platforms: lists.Map(a.Demands.Platforms, platformOf)}}}
+	task := &api.Task{Spec: api.TaskSpec{
+		Runtime:   &api.TaskSpec_Container{Container: container},
+		Resources: &api.ResourceRequirements{Reservations: &reserved},
+		Placement: &api.Placement{MaxReplicas: a.MaxPerNode, Platforms: lists.Map(a.Demands.Platforms, platformOf)},
+	}}
 	for _, name := range a.Demands.Plugins[state.NetworkPlugin] {
 		task.Networks = append(task.Networks, &api.NetworkAttachment{Network: &api.Network{DriverState: &api.Driver{Name: name}}})
 	}
@@ -84,8 +95,13 @@ func TaskOf(a *state.Application) *Task {
 		}
 		return nil
 	}
-	return &Task{service: a, resources: applying(&scheduler.ResourceFilter{}), replicas: applying(&scheduler.MaxReplicasFilter{}),
-		fixed: lists.Filter([]scheduler.Filter{&scheduler.PluginFilter{}, &scheduler.PlatformFilter{}}, func(f scheduler.Filter) bool { return f.SetTask(task) })}
+	fixed := []scheduler.Filter{&scheduler.PluginFilter{}, &scheduler.PlatformFilter{}}
+	return &Task{
+		service:   a,
+		resources: applying(&scheduler.ResourceFilter{}),
+		replicas:  applying(&scheduler.MaxReplicasFilter{}),
+		fixed:     lists.Filter(fixed, func(f scheduler.Filter) bool { return f.SetTask(task) }),
+	}
 }
 
 func platformOf(text string) *api.Platform {
@@ -93,7 +109,8 @@ func platformOf(text string) *api.Platform {
 	return &api.Platform{OS: system, Architecture: architecture}
 }
 
-// resourcesOf returns each generic resource as a number, since a task can only ask for so many of a kind.
+// resourcesOf converts resources to swarmkit's type. Each generic resource becomes a count, because a task can only
+// request a number of each kind.
 func resourcesOf(r state.Resources) api.Resources {
 	converted := api.Resources{NanoCPUs: r.NanoCPUs, MemoryBytes: r.MemoryBytes}
 	for kind, count := range r.Generic {
@@ -102,12 +119,13 @@ func resourcesOf(r state.Resources) api.Resources {
 	return converted
 }
 
-// Competes reports whether other tasks on a node can keep the task from it.
+// Competes reports whether the task competes with other tasks for a node's resources, host ports or replica limit.
 func (t *Task) Competes() bool {
 	return t.resources != nil || t.replicas != nil || len(t.service.HostPorts) > 0
 }
 
-// Unsuited returns why a node can't run the task at all: it lacks the platform or a plugin.
+// Unsuited returns the filter that rejects a node because of its platform or a missing plugin, or nil if the node is
+// suitable.
 func (t *Task) Unsuited(n *Node) Refusal {
 	for _, f := range t.fixed {
 		if n.description != nil && !f.Check(&n.info) {
@@ -117,10 +135,12 @@ func (t *Task) Unsuited(n *Node) Refusal {
 	return nil
 }
 
-// Crowded returns why a node with some load has no room for the task.
+// Crowded returns the filter that rejects a node because its load leaves no capacity for the task, or nil if the task
+// fits.
 func (t *Task) Crowded(n *Node, load Load) Refusal {
 	if t.resources != nil && n.description != nil {
-		if *n.info.AvailableResources = resourcesOf(n.description.Resources.Plus(load.Reserved, -1)); !t.resources.Check(&n.info) {
+		*n.info.AvailableResources = resourcesOf(n.description.Resources.Plus(load.Reserved, -1))
+		if !t.resources.Check(&n.info) {
 			return t.resources
 		}
 	}
@@ -133,16 +153,21 @@ func (t *Task) Crowded(n *Node, load Load) Refusal {
 	return nil
 }
 
-// Measures returns a function for each thing that the task competes for, which says how much of that a load takes.
+// Measures returns one function for each resource that the task competes for. Each function returns how much of its
+// resource a Load occupies.
 func (t *Task) Measures() (list []func(Load) int64) {
 	if t.resources != nil {
-		list = append(list, func(l Load) int64 { return l.Reserved.NanoCPUs }, func(l Load) int64 { return l.Reserved.MemoryBytes })
+		list = append(list,
+			func(l Load) int64 { return l.Reserved.NanoCPUs },
+			func(l Load) int64 { return l.Reserved.MemoryBytes })
 	}
 	for _, kind := range slices.Sorted(maps.Keys(t.service.Demands.Reserved.Generic)) {
 		list = append(list, func(l Load) int64 { return l.Reserved.Generic[kind] })
 	}
 	for _, port := range t.service.HostPorts {
-		list = append(list, func(l Load) int64 { return int64(lists.Count(l.HostPorts, func(p string) bool { return p == port })) })
+		list = append(list, func(l Load) int64 {
+			return int64(lists.Count(l.HostPorts, func(p string) bool { return p == port }))
+		})
 	}
 	if t.replicas != nil {
 		list = append(list, func(l Load) int64 { return int64(l.Replicas) })
@@ -150,7 +175,7 @@ func (t *Task) Measures() (list []func(Load) int64) {
 	return list
 }
 
-// Unjudged returns the rules of the task that can't be judged for a node.
+// Unjudged returns a phrase for each of the task's placement requirements that can't be evaluated for a node.
 func (t *Task) Unjudged(n *Node) (rules []string) {
 	if t.service.Reserves && n.description == nil {
 		rules = append(rules, "its reserved memory and processors")

@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// WithSuccessors returns placement constraints that name the successors of lost nodes. The constraints by
-// which requeen has tied a service to its data are among them.
+// WithSuccessors returns the constraints with each reference to a lost node rewritten to its replacement. That includes
+// the constraints that requeen added to keep a service with its data.
 func WithSuccessors(constraints []string, list []state.Succession) []string {
 	changed := slices.Clone(constraints)
 	for i, text := range constraints {
@@ -22,7 +22,8 @@ func WithSuccessors(constraints []string, list []state.Succession) []string {
 	return changed
 }
 
-// AfterMove returns the constraints of a service on the new side of a move. targets has the new nodes by their names.
+// AfterMove returns the constraints that a service needs on the target side of a move. targets maps the names of the
+// new nodes to their swarm entries.
 func AfterMove(m *state.Move, st *state.State, constraints []string, targets map[string]state.SwarmNode) []string {
 	if len(m.Applications) > 0 {
 		target := targets[m.Nodes[0].To]
@@ -30,6 +31,9 @@ func AfterMove(m *state.Move, st *state.State, constraints []string, targets map
 	}
 	return WithSuccessors(constraints, lists.Map(m.Nodes, func(n state.MovedNode) state.Succession {
 		to := targets[n.To]
-		return state.Succession{FormerID: n.ID, ID: to.ID, FormerHostname: n.Hostname, Hostname: to.Hostname, IsHostnameShared: st.IsHostnameShared(to.Hostname)}
+		return state.Succession{
+			FormerID: n.ID, ID: to.ID,
+			FormerHostname: n.Hostname, Hostname: to.Hostname, IsHostnameShared: st.IsHostnameShared(to.Hostname),
+		}
 	}))
 }

@@ -12,15 +12,19 @@ import (
 // all is the value of a setting that has no limit.
 const all = "all"
 
-// Compare returns how a backup block differs from a recorded protection. A setting that either lacks is not compared.
+// Compare returns the settings in which a backup block differs from the recorded ones in old, and marks each change
+// that weakens the protection. A setting that only one side has is not compared.
 func Compare(old *state.Protection, cfg *schema.Config, b *schema.Backup) (changes []document.ProtectionChange) {
 	for _, now := range settingsOf(cfg, b) {
 		was := old.Setting(now.Name)
 		if was == nil || slices.Equal(was.Values, now.Values) {
 			continue
 		}
-		c := document.ProtectionChange{Backup: b.Name, Setting: now.Name, Less: now.isLess(*was, now.ProtectionSetting),
-			Old: lists.AppendNew(without(was.Values, now.Values), was.Values...), New: lists.AppendNew(without(now.Values, was.Values), now.Values...)}
+		c := document.ProtectionChange{
+			Backup: b.Name, Setting: now.Name, Less: now.isLess(*was, now.ProtectionSetting),
+			Old: lists.AppendNew(without(was.Values, now.Values), was.Values...),
+			New: lists.AppendNew(without(now.Values, was.Values), now.Values...),
+		}
 		if c.Less {
 			c.Effect = now.effect
 		}
@@ -29,14 +33,14 @@ func Compare(old *state.Protection, cfg *schema.Config, b *schema.Backup) (chang
 	return changes
 }
 
-// Equal reports whether two protections are the same.
+// Equal reports whether a and b are for the same backup block and have the same settings.
 func Equal(a, b state.Protection) bool {
 	return a.Backup == b.Backup && slices.EqualFunc(a.Settings, b.Settings, func(x, y state.ProtectionSetting) bool {
 		return x.Name == y.Name && slices.Equal(x.Values, y.Values)
 	})
 }
 
-// rule reports whether a change of a setting takes some protection away.
+// rule reports whether changing a setting from was to now weakens the protection.
 type rule func(was, now state.ProtectionSetting) bool
 
 func neutral(_, _ state.ProtectionSetting) bool { return false }
@@ -47,12 +51,12 @@ func gainsValue(was, now state.ProtectionSetting) bool {
 
 func losesValue(was, now state.ProtectionSetting) bool { return gainsValue(now, was) }
 
-// narrows is losesValue for a list whose widest value is all.
+// narrows reports whether a list setting loses a value, unless the new list contains "all".
 func narrows(was, now state.ProtectionSetting) bool {
 	return losesValue(was, now) && !slices.Contains(now.Values, all)
 }
 
-// widens is gainsValue for a list that admits everything while it is empty.
+// widens reports whether an allowlist admits more than before. An empty list admits everything.
 func widens(was, now state.ProtectionSetting) bool {
 	return len(was.Values) > 0 && (len(now.Values) == 0 || gainsValue(was, now))
 }

@@ -1,3 +1,3 @@
-// Package protection summarises what a configuration says about the safety of each backup block, and compares that
-// with a recorded summary. It is pure, and no summary holds a secret.
+// Package protection summarises the settings that determine how well each backup block protects data, and compares them
+// with a recorded summary. The package performs no I/O, and no summary contains a secret.
 package protection

@@ -7,8 +7,9 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// OfManifests returns the settings that a block's newest backup in each of its repositories shows: who can read it.
-// newest returns nil for a repository without one. The result is nil if no manifest shows anything.
+// OfManifests returns the encryption settings (recipients and plaintext) that a block's newest backup in each of its
+// repositories was made with. newest must return nil for a repository without a backup. The result is nil if no
+// manifest records such settings.
 func OfManifests(cfg *schema.Config, b *schema.Backup, newest func(repository string) *state.Backup) *state.Protection {
 	var readers, unencrypted []string
 	for _, name := range b.Places() {
@@ -20,8 +21,8 @@ func OfManifests(cfg *schema.Config, b *schema.Backup, newest func(repository st
 	return ofReaders(b, readers, unencrypted)
 }
 
-// OfOtherBlocks returns the settings that a new block is compared with: who can read the backups of the others.
-// The result is nil without any.
+// OfOtherBlocks returns the combined encryption settings (recipients and plaintext) of the other backup blocks, as the
+// baseline for a new block. The result is nil if they have none.
 func OfOtherBlocks(b *schema.Backup, others []state.Protection) *state.Protection {
 	values := map[string][]string{}
 	for _, o := range others {

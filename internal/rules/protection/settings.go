@@ -14,7 +14,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// The names of the settings that the planner refers to.
+// These are the names of the settings that the planner refers to.
 const (
 	Applications = "applications"
 	Exclude      = "exclude"
@@ -27,23 +27,25 @@ const (
 	ScheduleHost = "schedule.on"
 )
 
-// setting is a recorded setting with the rule that judges its changes. Hosts store its name and values, so another
-// spelling of either shows as a change.
+// setting is a recorded setting, with the rule that decides whether a change weakens the protection. Hosts store the
+// name and values, so respelling either one shows up as a change.
 type setting struct {
 	state.ProtectionSetting
 	isLess rule
-	effect string // of less protection
+	effect string // describes the consequence of weakening the setting
 }
 
 type settings []setting
 
 func (s *settings) add(name string, values []string, isLess rule, effect string, amounts ...int64) {
-	*s = append(*s, setting{state.ProtectionSetting{Name: name, Values: lists.Set(values), Amounts: amounts}, isLess, effect})
+	recorded := state.ProtectionSetting{Name: name, Values: lists.Set(values), Amounts: amounts}
+	*s = append(*s, setting{recorded, isLess, effect})
 }
 
-// Of returns the protection of a backup block.
+// Of returns a summary of the settings that determine how well a backup block protects data.
 func Of(cfg *schema.Config, b *schema.Backup) *state.Protection {
-	return &state.Protection{Backup: b.Name, Settings: lists.Map(settingsOf(cfg, b), func(s setting) state.ProtectionSetting { return s.ProtectionSetting })}
+	recorded := lists.Map(settingsOf(cfg, b), func(s setting) state.ProtectionSetting { return s.ProtectionSetting })
+	return &state.Protection{Backup: b.Name, Settings: recorded}
 }
 
 func settingsOf(cfg *schema.Config, b *schema.Backup) (s settings) {
@@ -80,7 +82,8 @@ func (s *settings) applications(a *schema.Applications) {
 
 func (s *settings) data(blocks []schema.Data) {
 	blocks = lists.Filter(blocks, func(d schema.Data) bool { return !d.Found })
-	s.add("declared sources", lists.Map(blocks, schema.Data.ID), losesValue, "New backups lack a removed one, unless an applications block finds its data.")
+	s.add("declared sources", lists.Map(blocks, schema.Data.ID), losesValue,
+		"New backups lack a removed one, unless an applications block finds its data.")
 	for _, d := range blocks {
 		place := cmp.Or(d.Volume, d.Path)
 		if d.Dump != nil {
@@ -88,7 +91,8 @@ func (s *settings) data(blocks []schema.Data) {
 		}
 		s.add(d.ID(), []string{place}, losesValue, "New backups hold other data under this name.")
 		s.add("node of "+d.ID(), valueIf(d.Node != "", d.Node), neutral, "")
-		precautions := slices.Concat(lists.Map(d.Quiesce, func(name string) string { return "quiesce " + name }), valueIf(d.Before != nil, "before"), valueIf(d.After != nil, "after"))
+		precautions := slices.Concat(lists.Map(d.Quiesce, func(name string) string { return "quiesce " + name }),
+			valueIf(d.Before != nil, "before"), valueIf(d.After != nil, "after"))
 		s.add("precautions of "+d.ID(), precautions, losesValue, "Its files may be read while they change.")
 		s.add("exclude of "+d.ID(), d.Exclude, gainsValue, "New backups lack the files that match.")
 	}
@@ -101,7 +105,8 @@ func (s *settings) keep(k *schema.Keep) {
 		return
 	}
 	r := keeping.Rules(k)
-	s.add(Keep, []string{r.String()}, decreases, "", int64(r.Last), int64(r.Hourly), int64(r.Daily), int64(r.Weekly), int64(r.Monthly), int64(r.Yearly), r.WithinSeconds)
+	s.add(Keep, []string{r.String()}, decreases, "",
+		int64(r.Last), int64(r.Hourly), int64(r.Daily), int64(r.Weekly), int64(r.Monthly), int64(r.Yearly), r.WithinSeconds)
 	s.add("keep.forget", k.Forget, gainsValue, "The last copy of such a source may be deleted.")
 }
 
@@ -132,16 +137,19 @@ func location(r *schema.Repository) string {
 }
 
 func (s *settings) times(b *schema.Backup) {
-	s.add("max_age", []string{schema.FormatDuration(b.MaxAge)}, decreases, "An older backup counts as fresh.", -int64(b.MaxAge.Seconds()))
+	s.add("max_age", []string{schema.FormatDuration(b.MaxAge)}, decreases, "An older backup counts as fresh.",
+		-int64(b.MaxAge.Seconds()))
 	if b.Schedule == nil {
 		s.add(Schedule, nil, losesValue, "Scheduled backups end.")
 		return
 	}
-	s.add(Schedule, []string{b.Schedule.Words()}, decreases, "Backups are made less often.", -int64(b.Schedule.Period().Seconds()))
+	s.add(Schedule, []string{b.Schedule.Words()}, decreases, "Backups are made less often.",
+		-int64(b.Schedule.Period().Seconds()))
 	s.add(ScheduleHost, []string{b.Schedule.On}, neutral, "")
 }
 
-// alerts names the ways in which a failure is reported. Their URLs and commands may be secret.
+// alerts adds the setting that lists the block's notification channels. It records only their names, because their URLs
+// and commands may be secret.
 func (s *settings) alerts(b *schema.Backup) {
 	ways := slices.Concat(valueIf(len(b.OnFailure) > 0, "on_failure"), valueIf(len(b.OnSuccess) > 0, "on_success"),
 		valueIf(b.Schedule != nil && b.Schedule.Textfile != "", "textfile"))
@@ -154,7 +162,8 @@ func (s *settings) alerts(b *schema.Backup) {
 	s.add("notifications", ways, losesValue, "A failed or missing backup may go unnoticed.")
 }
 
-// secretNames names secrets by their environment variables, and numbers the others.
+// secretNames returns a label for each of count secrets that does not reveal its value: the name of its environment
+// variable, or else a number.
 func secretNames(noun string, count int, variables []string) []string {
 	names := lists.Map(variables, func(name string) string { return noun + " from " + name })
 	for i := range count - len(variables) {
@@ -173,8 +182,10 @@ func (s *settings) drills(b *schema.Backup) {
 	if d := b.DrillBudget; d == nil {
 		s.add("drill.time_per_day", nil, losesValue, "The applications' backups are no longer tested.")
 	} else {
-		text := fmt.Sprintf("%s for %d GB, repeated after %s", schema.FormatDuration(d.Time), d.Gigabytes, schema.FormatDuration(d.Interval()))
-		s.add("drill.time_per_day", []string{text}, decreases, effect, int64(d.Time.Seconds()), d.Gigabytes, -int64(d.Interval().Seconds()))
+		text := fmt.Sprintf("%s for %d GB, repeated after %s",
+			schema.FormatDuration(d.Time), d.Gigabytes, schema.FormatDuration(d.Interval()))
+		s.add("drill.time_per_day", []string{text}, decreases, effect,
+			int64(d.Time.Seconds()), d.Gigabytes, -int64(d.Interval().Seconds()))
 	}
 	s.add("drill.exclude", b.DrillExclude, gainsValue, effect)
 	checks := lists.Map(b.Expect, func(e schema.Expectation) string { return "application." + e.Application })

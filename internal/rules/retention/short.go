@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// What stands in a reason between the fault of a backup in doubt and what the rules say of it.
+// In the reason for a faulty backup, these phrases separate the fault from the result of the keep rules.
 const (
 	keptByItself = ", so it does not count for the others; by itself: "
 	goneByItself = ", and no rule would keep it otherwise: "
@@ -13,11 +13,14 @@ const (
 
 const newestVerified = "the newest that is verified"
 
-// ruled is what a rule says of a backup that it keeps, with the span of the calendar if there is one.
-var ruled = regexp.MustCompile(`^(one of the last \d+|within [^,]+ of the newest|newest of the (hour|day|week|month|year) [^,]+)(, |$)`)
+// ruled matches the first keep rule in the reason for a kept backup. The second group is the calendar period, if the
+// rule has one.
+var ruled = regexp.MustCompile(
+	`^(one of the last \d+|within [^,]+ of the newest|newest of the (hour|day|week|month|year) [^,]+)(, |$)`)
 
-// Short is a verdict's reason in a few words, the same for backups that stay or go for the same: the first
-// rule that keeps one, and "" for one that goes since no rule covers it.
+// Short shortens a Verdict's reason, so that backups that are kept or removed for the same cause get the same text. The
+// result is the backup's fault, or else the first rule that keeps the backup. It is "" for a backup that is removed
+// only because no rule keeps it.
 func Short(reason string) string {
 	if gone, is := strings.CutPrefix(reason, Removed); is {
 		fault, _, doubted := strings.Cut(gone, goneByItself)

@@ -7,7 +7,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Paths returns the paths of the fields that differ, sorted.
+// Paths returns the sorted paths of the fields in which two specs differ.
 func Paths(a, b state.Spec) (paths []string) {
 	for _, f := range fields(a.Fields, b.Fields) {
 		paths = append(paths, f.Path)
@@ -15,22 +15,26 @@ func Paths(a, b state.Spec) (paths []string) {
 	return paths
 }
 
-// adapted are the fields that a restore may change. Its wait for the services checks their images and tasks.
+// adapted lists the spec fields that a restore may change on purpose. The restore checks images and tasks separately,
+// when it waits for the services.
 var adapted = []string{"image", "constraints", "replicas", "force-update"}
 
-// Unrestored returns the paths in which a restored service or container differs from its backup, without the
-// adaptations of a restore.
+// Unrestored returns the paths of the fields in which a restored service or container (live) differs from its backup
+// (held). Changes that a restore makes on purpose are ignored.
 func Unrestored(held, live state.Spec) []string {
 	hasNamedVolumes := onlyNamesVolumes(held, live)
 	paths := slices.DeleteFunc(Paths(held, live), func(path string) bool {
 		_, isHeld := held.Fields[path]
 		isFromImage := held.Kind == state.ContainerPart && !isHeld // a substitute for a lost image has its own defaults
-		return isFromImage || slices.Contains(adapted, path) || strings.HasPrefix(path, "labels.io.requeen.") || hasNamedVolumes && strings.HasPrefix(path, "mounts")
+		isAdapted := slices.Contains(adapted, path) || strings.HasPrefix(path, "labels.io.requeen.")
+		isNamedVolume := hasNamedVolumes && strings.HasPrefix(path, "mounts")
+		return isFromImage || isAdapted || isNamedVolume
 	})
 	return append(paths, live.DanglingSince(held)...)
 }
 
-// onlyNamesVolumes reports whether the mounts of a service differ, and only by named volumes in place of anonymous ones.
+// onlyNamesVolumes reports whether a service's mounts differ from the backup, and the only difference is that named
+// volumes replace anonymous ones.
 func onlyNamesVolumes(held, live state.Spec) bool {
 	was, is := mountsByTarget(held), mountsByTarget(live)
 	for target, mount := range is {

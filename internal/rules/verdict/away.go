@@ -12,7 +12,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// away finds the services that are without their data. A recovery would bring those back, without the newer writes.
+// away adds a flaw for each service that runs without its current data. A recovery would restore that data, but not the
+// service's newer writes.
 func (j *judge) away() {
 	for _, h := range j.Cluster.Homes.All() {
 		a := j.Cluster.Workloads.Application(h.Service)
@@ -22,7 +23,9 @@ func (j *judge) away() {
 		keySuffix := "" // a second flaw of the same data gets an alert of its own
 		if cause := j.otherCopyCause(a, h); cause != "" {
 			keySuffix = " directory"
-			j.addAway(a, Flaw{Sources: []string{h.ID}, cause: cause, remedy: "To see both copies, and how to choose: requeen status"})
+			j.addAway(a, Flaw{
+				Sources: []string{h.ID}, cause: cause, remedy: "To see both copies, and how to choose: requeen status",
+			})
 		}
 		for _, d := range h.Faulty {
 			if isReported := d.Fault == state.DirectoryReplaced && AreSuspect(j.flaws, []string{h.ID}); !isReported {
@@ -34,15 +37,21 @@ func (j *judge) away() {
 	}
 }
 
-// otherCopyCause says that a service uses or has used another copy than that of its home. It is "" otherwise.
+// otherCopyCause returns a clause stating that a service uses, or has used, a copy of its data other than the
+// authoritative one. The result is "" if the service has not, or is not running.
 func (j *judge) otherCopyCause(a *state.Application, h cluster.Home) string {
 	names := func(hosts []state.HomeHost) string {
 		return words.Some(lists.Map(hosts, func(h state.HomeHost) string { return h.Name }))
 	}
+	membership := j.Cluster.Membership
+	isCopiedByHand := func() bool {
+		return j.Cluster.History.IsCopiedByHand(h.ID, membership.NodeOfHost(h.Hosts[0]), membership.NodeOfHost(h.Away[0]))
+	}
 	switch {
 	case !a.Ran():
-	case len(h.Away) == 1 && len(h.Hosts) > 0 && j.Cluster.History.IsCopiedByHand(h.ID, j.Cluster.Membership.NodeOfHost(h.Hosts[0]), j.Cluster.Membership.NodeOfHost(h.Away[0])):
-		return fmt.Sprintf("%s runs on %s with a copy of %s, whose home is %s", a.Name, names(h.Away), sourcesMark, names(h.Hosts))
+	case len(h.Away) == 1 && len(h.Hosts) > 0 && isCopiedByHand():
+		return fmt.Sprintf("%s runs on %s with a copy of %s, whose home is %s",
+			a.Name, names(h.Away), sourcesMark, names(h.Hosts))
 	case len(h.Away) > 0:
 		return fmt.Sprintf("%s runs on %s without %s, which is on %s", a.Name, names(h.Away), sourcesMark, names(h.Hosts))
 	case h.MayBeMirrored():
@@ -54,7 +63,7 @@ func (j *judge) otherCopyCause(a *state.Application, h cluster.Home) string {
 	return ""
 }
 
-// addAway adds a flaw to each block that backs up a service.
+// addAway records f as a flaw of kind Away, once for each backup block that includes the service.
 func (j *judge) addAway(a *state.Application, f Flaw) {
 	application := cmp.Or(a.Stack, a.Name)
 	for _, n := range j.Needs {
@@ -66,7 +75,7 @@ func (j *judge) addAway(a *state.Application, f Flaw) {
 	}
 }
 
-// AreSuspect reports whether the newest copy of each of some sources is reported as suspect.
+// AreSuspect reports whether each of the given sources has a flaw of kind Suspect.
 func AreSuspect(flaws []Flaw, sources []string) bool {
 	isUnreported := func(id string) bool {
 		return !slices.ContainsFunc(flaws, func(f Flaw) bool { return f.Kind == Suspect && slices.Contains(f.Sources, id) })

@@ -16,8 +16,8 @@ import (
 
 const backUpNow = "To make a backup now: requeen apply -backup"
 
-// acrossRecoveries returns a block with its newest backup from before a recovery, where it has none since. The data
-// in that backup are as good as they were.
+// acrossRecoveries returns n or, if the block has no backup since the last recovery, a copy of n whose Newest is from
+// before that recovery. A recovery does not make the data in that backup any worse.
 func (j *judge) acrossRecoveries(n *cluster.Need) *cluster.Need {
 	if n.Newest != nil || n.Repo == nil {
 		return n
@@ -27,7 +27,8 @@ func (j *judge) acrossRecoveries(n *cluster.Need) *cluster.Need {
 	return &across
 }
 
-// block judges the sources of a backup block, and its repositories.
+// block finds the flaws of one backup block, including its sources and repositories, and records which applications the
+// block includes.
 func (j *judge) block(n *cluster.Need, protections []cluster.Protection) {
 	var names []string
 	for _, s := range j.sourcesOf(n, protections) {
@@ -36,7 +37,7 @@ func (j *judge) block(n *cluster.Need, protections []cluster.Protection) {
 	}
 	if n.Block.Applications != nil {
 		j.containers(n)
-		if n.Block.TakesAllApplications() { // a block with include has such a one beside it
+		if n.Block.TakesAllApplications() { // a block with "include" is always accompanied by a block for all applications
 			j.nodes(n, protections)
 			j.homeless(n)
 		}
@@ -53,18 +54,21 @@ func (j *judge) block(n *cluster.Need, protections []cluster.Protection) {
 	j.repositories(n)
 }
 
-// unmatched finds the patterns in include that name no application, as after a stack was renamed.
+// unmatched adds a flaw if patterns in a block's "include" match no application, as happens after a stack is renamed.
 func (j *judge) unmatched(n *cluster.Need) {
 	if patterns := j.Cluster.Sources.UnmatchedPatterns(n.Block.Included(), nil); len(patterns) > 0 {
-		j.flaws = append(j.flaws, Flaw{Kind: Unmatched, Block: n.Block.Name, Code: diag.IncludeUnmatched, remedy: diag.Remedy(diag.IncludeUnmatched),
-			cause: fmt.Sprintf("backup %q includes %s, but there is no such application", n.Block.Name, words.List(patterns))})
+		j.flaws = append(j.flaws, Flaw{
+			Kind: Unmatched, Block: n.Block.Name, Code: diag.IncludeUnmatched,
+			cause:  fmt.Sprintf("backup %q includes %s, but there is no such application", n.Block.Name, words.List(patterns)),
+			remedy: diag.Remedy(diag.IncludeUnmatched),
+		})
 	}
 }
 
-// isLeftOut reports whether nothing of the application is taken, and something is left out on purpose.
+// isLeftOut reports whether no part of the application is backed up, and at least one part is excluded on purpose.
 func (a *Application) isLeftOut() bool { return !a.isTaken && len(a.LeftOut) > 0 }
 
-// overdue finds a block without a recent backup.
+// overdue adds a flaw for the named applications if a block has no recent good backup, or if its backups can't be read.
 func (j *judge) overdue(n *cluster.Need, names []string) {
 	f := Flaw{Kind: Overdue, State: NotProtected, Applications: names, Block: n.Block.Name, remedy: backUpNow}
 	switch {
@@ -73,7 +77,8 @@ func (j *judge) overdue(n *cluster.Need, names []string) {
 		f.State, f.Code, f.Because, f.remedy = AtRisk, u.Code, u.Because, u.Remedy
 		f.cause = fmt.Sprintf("repository %q can't be read", n.Block.Repository)
 	case n.Unsure != nil:
-		f.State, f.Code, f.cause, f.remedy = AtRisk, diag.FreshnessUnknown, "the newest backup can't be read now", diag.Remedy(diag.FreshnessUnknown)
+		f.State, f.Code = AtRisk, diag.FreshnessUnknown
+		f.cause, f.remedy = "the newest backup can't be read now", diag.Remedy(diag.FreshnessUnknown)
 	case n.Newest == nil:
 		f.cause = "there is no good backup"
 	case j.Now.Sub(n.Newest.TakenAt) >= n.Block.MaxAge:
@@ -83,23 +88,28 @@ func (j *judge) overdue(n *cluster.Need, names []string) {
 	default:
 		return
 	}
-	if len(n.Block.Included()) > 0 { // the block for all applications says whether they are protected
+	if len(n.Block.Included()) > 0 { // only the block for all applications can make them unprotected
 		f.State, f.cause = AtRisk, fmt.Sprintf("in the block %q, %s", n.Block.Name, f.cause)
 	}
 	j.flaws = append(j.flaws, f)
 }
 
-// newestOf returns the newest backup of all blocks that is meant for an application, or nil.
+// newestOf returns the newest backup of any block that is meant to include the named application, or nil.
 func (j *judge) newestOf(name string) (newest *state.Backup) {
 	for _, n := range j.Needs {
-		if b := n.Newest; b != nil && state.Includes(b.Only, name) && (newest == nil || b.TakenAt.After(newest.TakenAt)) {
+		b := n.Newest
+		if b == nil || !state.Includes(b.Only, name) {
+			continue
+		}
+		if newest == nil || b.TakenAt.After(newest.TakenAt) {
 			newest = b
 		}
 	}
 	return newest
 }
 
-// swarmObjects enters the copy of the applications' services, secrets and configs, which every block's backup has.
+// swarmObjects records for each application which backup holds its services, secrets and configs; every block's backups
+// contain those. It also adds a notice for each application that is not yet backed up in full and has no other flaw.
 func (j *judge) swarmObjects() {
 	for _, name := range slices.Sorted(maps.Keys(j.applications)) {
 		a := j.applications[name]
@@ -115,7 +125,10 @@ func (j *judge) swarmObjects() {
 		if !a.lacksCopy || slices.ContainsFunc(j.flaws, func(f Flaw) bool { return slices.Contains(f.Applications, name) }) {
 			continue
 		}
-		f := Flaw{Kind: New, State: NotProtected, Applications: []string{name}, IsNotice: true, Code: diag.DataUnprotected, cause: "it is new since the last backup", remedy: backUpNow}
+		f := Flaw{
+			Kind: New, State: NotProtected, Applications: []string{name}, IsNotice: true, Code: diag.DataUnprotected,
+			cause: "it is new since the last backup", remedy: backUpNow,
+		}
 		if newest == nil {
 			f.cause = "there is no good backup"
 		} else if held != nil {
@@ -125,8 +138,8 @@ func (j *judge) swarmObjects() {
 	}
 }
 
-// isNew reports whether a backup has none of an application's services and containers, nor any of its data. An image
-// or a directory that was copied for other applications does not count.
+// isNew reports whether an application is new since backup b, which then has none of its services, containers or data.
+// An image or a directory that was backed up for other applications does not count.
 func (j *judge) isNew(name string, b *state.Backup) bool {
 	isUnlisted := b.Applications != nil && b.Applications[name] == "" // older manifests list no applications
 	hasData := slices.ContainsFunc(j.applications[name].Sources, func(c Copy) bool {
@@ -135,7 +148,10 @@ func (j *judge) isNew(name string, b *state.Backup) bool {
 		isOfOthers := hasKnownUsers && c.Source != name && !slices.Contains(applicationsOf(held), name)
 		return c.BackupID != "" && !isOfOthers
 	})
-	if hasData || !j.Cluster.Quorum.IsSwarmUsable() || slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool { return c.Application == name }) {
+	if hasData || !j.Cluster.Quorum.IsSwarmUsable() {
+		return false
+	}
+	if slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool { return c.Application == name }) {
 		return false
 	}
 	return !slices.ContainsFunc(j.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
@@ -143,6 +159,8 @@ func (j *judge) isNew(name string, b *state.Backup) bool {
 	})
 }
 
+// takesContainer reports whether a standalone container counts as included in the backups: no label excludes it, and
+// either an applications block takes it or no such block covers its application.
 func (j *judge) takesContainer(c state.LocalContainer, node string) bool {
 	takesAny := false
 	for _, n := range j.Needs {
@@ -155,7 +173,8 @@ func (j *judge) takesContainer(c state.LocalContainer, node string) bool {
 	return !takesAny && !c.Excluded
 }
 
-// containers finds the containers outside the swarm whose definitions the newest backup lacks.
+// containers adds a flaw for each standalone container whose definition is missing from a block's newest backup. If the
+// swarm does not answer, it also registers the applications of the backup's other containers.
 func (j *judge) containers(n *cluster.Need) {
 	if n.Newest == nil {
 		return
@@ -169,7 +188,8 @@ func (j *judge) containers(n *cluster.Need) {
 	}
 }
 
-// homeless finds the databases whose files no backup can take.
+// homeless adds a flaw for each database whose files are in no volume or bind mount, so that no backup can include
+// them.
 func (j *judge) homeless(n *cluster.Need) {
 	for _, db := range j.Cluster.Sources.UnprotectedDatabases() {
 		isContainer := j.Cluster.Observed.Swarm.Application(db.Name) == nil
@@ -179,20 +199,26 @@ func (j *judge) homeless(n *cluster.Need) {
 		names := []string{j.Cluster.Workloads.ApplicationOf(db.Name)}
 		last := j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, func(b *state.Backup) bool {
 			return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
-				return !d.IsSuspect() && slices.ContainsFunc(d.Databases, func(o state.Database) bool { return o.Kind == db.Kind && o.Name == db.Name })
+				return !d.IsSuspect() && slices.ContainsFunc(d.Databases, func(o state.Database) bool {
+					return o.Kind == db.Kind && o.Name == db.Name
+				})
 			})
 		})
 		remedy := diag.Remedy(diag.DatabaseHomeless)
 		if last != nil {
-			remedy = "It had a volume before. Mount that again. If that is gone: " + j.restoreCommand(last.ID, state.DatabasePart+"."+db.Name)
+			remedy = "It had a volume before. Mount that again. If that is gone: " +
+				j.restoreCommand(last.ID, state.DatabasePart+"."+db.Name)
 		}
 		j.holds(names, "", last)
-		j.flaws = append(j.flaws, Flaw{Kind: Homeless, State: NotProtected, Applications: names, Block: n.Block.Name, Code: diag.DatabaseHomeless, Sources: []string{db.Words()},
-			cause: "no volume holds the files of " + sourcesMark, remedy: remedy})
+		j.flaws = append(j.flaws, Flaw{
+			Kind: Homeless, State: NotProtected, Applications: names, Block: n.Block.Name, Code: diag.DatabaseHomeless,
+			Sources: []string{db.Words()}, cause: "no volume holds the files of " + sourcesMark, remedy: remedy,
+		})
 	}
 }
 
-// untaken notes the sources that no block takes: those that are left out, and those of a configuration without an applications block.
+// untaken adds a notice for each source that no backup block includes. It does nothing if any backup block has an
+// applications block.
 func (j *judge) untaken(protections []cluster.Protection) {
 	takesAll := slices.ContainsFunc(j.Needs, func(n *cluster.Need) bool { return n.Block.Applications != nil })
 	for _, p := range protections {
@@ -201,12 +227,16 @@ func (j *judge) untaken(protections []cluster.Protection) {
 		}
 		names := j.Cluster.Workloads.ApplicationsOf(p.Source)
 		j.holds(names, "", nil)
-		j.flaws = append(j.flaws, Flaw{Kind: Untaken, State: NotProtected, Applications: names, Code: diag.DataUnprotected, Sources: []string{p.ID()}, IsNotice: true,
-			cause: "no backup block takes " + sourcesMark, remedy: "To back up all data, add this line to a backup block: applications {}"})
+		j.flaws = append(j.flaws, Flaw{
+			Kind: Untaken, State: NotProtected, Applications: names, Code: diag.DataUnprotected,
+			Sources: []string{p.ID()}, IsNotice: true,
+			cause:  "no backup block takes " + sourcesMark,
+			remedy: "To back up all data, add this line to a backup block: applications {}",
+		})
 	}
 }
 
-// leftOut notes the volumes and directories that are in no backup on purpose.
+// leftOut records in each application the volumes and directories that are excluded from the backups on purpose.
 func (j *judge) leftOut(protections []cluster.Protection) {
 	for _, p := range protections {
 		if !p.LeftOut || p.Kind == state.DataImage {

@@ -14,32 +14,39 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Change is a warning of a loss that may be on purpose.
+// Change is a warning about a loss of data that may have been intended.
 type Change struct {
 	state.Problem
-	At      time.Time // when its last part was found
-	Removed string    // the application, if it was removed and no other has taken its place
+	At      time.Time // when the most recent part of the loss was detected
+	Removed string    // the name of the application, if it was removed and nothing has replaced it
 }
 
-// Changes returns a warning for each loss in a block's newest backup that may be on purpose. Its text stays the same
-// from night to night.
+// Changes returns a warning for each possibly intended loss of data that a block's newest backup records. A warning's
+// text stays the same from one backup run to the next.
 func (r Report) Changes(block string) []state.Problem {
 	return lists.Map(r.DatedChanges(block), func(c Change) state.Problem { return c.Problem })
 }
 
-// DatedChanges is Changes with their times and subjects.
+// DatedChanges returns the same warnings as Changes, each with the time of its detection and the name of any removed
+// application.
 func (r Report) DatedChanges(block string) []Change { return r.warnings(r.changes[block]) }
 
-// NewChanges returns the changes that the newest backups have found, as notices for the end of their run.
+// NewChanges returns a notice for each possibly intended loss of data that a block's newest backup was the first to
+// detect. The notices are shown at the end of the backup run.
 func (r Report) NewChanges() (list []Flaw) {
 	for _, block := range slices.Sorted(maps.Keys(r.changes)) {
-		for _, w := range r.warnings(lists.Filter(r.changes[block], func(c state.DataChange) bool { return c.At.Equal(r.newest[block]) })) {
-			list = append(list, Flaw{Block: block, Code: w.Code, IsNotice: true, cause: "note: " + words.Clause(w.Text), remedy: w.Remedy})
+		isNew := func(c state.DataChange) bool { return c.At.Equal(r.newest[block]) }
+		for _, w := range r.warnings(lists.Filter(r.changes[block], isNew)) {
+			list = append(list, Flaw{
+				Block: block, Code: w.Code, IsNotice: true, cause: "note: " + words.Clause(w.Text), remedy: w.Remedy,
+			})
 		}
 	}
 	return list
 }
 
+// warnings groups related data changes, and returns one warning for each group. Changes of excluded sources, and
+// removals of applications that are deployed again, are skipped.
 func (r Report) warnings(changes []state.DataChange) (list []Change) {
 	changes = lists.Filter(changes, func(c state.DataChange) bool {
 		return !slices.ContainsFunc(r.Applications, func(a Application) bool {
@@ -47,7 +54,7 @@ func (r Report) warnings(changes []state.DataChange) (list []Change) {
 		})
 	})
 	key := func(c state.DataChange) string {
-		if isWholeShrunk(c) { // the members of a quorum are compacted together, and can't go back one by one
+		if isWholeShrunk(c) { // the members of a replicated database shrink together, and can't be restored one by one
 			return c.Kind + c.Before + cmp.Or(c.Application, c.Source) + c.At.String()
 		}
 		if c.Text != "" {
@@ -58,7 +65,9 @@ func (r Report) warnings(changes []state.DataChange) (list []Change) {
 	for _, group := range words.Alike(changes, key) {
 		c := group[0]
 		sources := words.Few(lists.Map(group, func(c state.DataChange) string { return c.Source }), mostNamed)
-		text, part, remedy := c.Application+" is gone, or no longer uses "+sources, "application."+c.Application, "If that was not on purpose: "
+		text := c.Application + " is gone, or no longer uses " + sources
+		part := "application." + c.Application
+		remedy := "If that was not on purpose: "
 		switch {
 		case c.Source == part:
 			text = c.Application + " is gone"
@@ -83,7 +92,8 @@ func (r Report) warnings(changes []state.DataChange) (list []Change) {
 		if c.Application == "" || c.Text != "" || c.Kind == state.FilesRewritten && len(group) == 1 {
 			part = c.Source
 		}
-		switch names := tableNames(r.copyIn(c.Before, c.Source).BackupData, lists.Map(group, func(c state.DataChange) string { return c.Part })); {
+		marks := lists.Map(group, func(c state.DataChange) string { return c.Part })
+		switch names := tableNames(r.copyIn(c.Before, c.Source).BackupData, marks); {
 		case c.Kind == state.SourceShrunk:
 			part = cmp.Or(c.Part, strings.Join(lists.Map(group, func(c state.DataChange) string { return c.Source }), ","))
 		case c.Kind == state.RowsUncounted:
@@ -91,14 +101,19 @@ func (r Report) warnings(changes []state.DataChange) (list []Change) {
 		case len(names) > 0:
 			remedy = "The loss is in " + words.Few(names, mostNamed) + ". " + remedy
 		}
-		change.Problem = state.Problem{Code: diag.DataChanged, Remedy: r.edited(remedy + r.restoreCommand(c.Before, part) + r.keepSharedFlags(c)),
-			Text: fmt.Sprintf("%s. Backup %s has the earlier data, and stays until %s.", text, c.Before, c.RetainedUntil().Format(time.DateOnly))}
+		change.Problem = state.Problem{
+			Code:   diag.DataChanged,
+			Remedy: r.edited(remedy + r.restoreCommand(c.Before, part) + r.keepSharedFlags(c)),
+			Text: fmt.Sprintf("%s. Backup %s has the earlier data, and stays until %s.",
+				text, c.Before, c.RetainedUntil().Format(time.DateOnly)),
+		}
 		list = append(list, change)
 	}
 	return list
 }
 
-// keepSharedFlags returns the flags that keep the return of an application away from the volumes that others still use.
+// keepSharedFlags returns the -exclude flags that stop the restore of a removed application from overwriting volumes
+// that other applications still use.
 func (r Report) keepSharedFlags(c state.DataChange) (flags string) {
 	if c.Kind != state.SourceAbandoned {
 		return ""
@@ -118,10 +133,11 @@ func (r Report) keepSharedFlags(c state.DataChange) (flags string) {
 
 func isWholeShrunk(c state.DataChange) bool { return c.Kind == state.SourceShrunk && c.Part == "" }
 
-// backupsByID holds the backups of all repositories.
+// backupsByID maps backup IDs to the backups in all repositories.
 type backupsByID map[string]*state.Backup
 
-// copyIn returns a source of a backup. Its BackupData is nil where that is not listed.
+// copyIn returns the copy of a source in the backup with the given ID. The result's BackupData is nil if the backup is
+// unknown or lacks the source.
 func (all backupsByID) copyIn(id, source string) pastCopy {
 	b := cmp.Or(all[id], &state.Backup{ID: id})
 	return pastCopy{b.Source(source), b}

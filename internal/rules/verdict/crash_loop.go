@@ -8,16 +8,17 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// SilentServer is a service or container that serves a database from a source, and did not answer while the source was
-// read. It is stopped, starting, refusing requeen's login, or in a crash loop.
+// SilentServer is a database service or container that did not respond while its data was being backed up. The server
+// may be stopped, starting, rejecting requeen's login, or in a crash loop.
 type SilentServer struct {
 	Name string
-	// IsPresumed reports that no backup has met it as a server. It is only the sole writer of a database's files, and
-	// may be a tool or a leftover container.
+	// IsPresumed is true if no backup has recognised the workload as a database server. It is merely the only writer of
+	// a database's files, and may be a tool or a leftover container.
 	IsPresumed bool
 }
 
-// SilentServers returns the silent servers of a new copy.
+// SilentServers returns the database servers that use the source of the new copy d, but did not respond while d was
+// being made.
 func SilentServers(d state.BackupData, services []state.Application, earlier []state.Backup) (silent []SilentServer) {
 	if d.Missing || d.IsLeftBehind || d.Durability.IsDisposable() {
 		return nil
@@ -46,22 +47,23 @@ func runsPeriodically(a *state.Application) bool {
 	return a != nil && (a.IsJob() || slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.IsBetweenRuns }))
 }
 
-// isServer reports whether a database is a process that keeps data in its source.
+// isServer reports whether a database is a server process that keeps its data in the source, unlike SQLite.
 func isServer(db state.Database) bool { return db.Kind != state.SQLite && db.Method != state.ByNothing }
 
 func serverNames(d *state.BackupData) []string {
 	return lists.Map(lists.Filter(d.Databases, isServer), func(db state.Database) string { return db.Name })
 }
 
-// hasAnswered reports whether a server took part in its copy, or counted its rows.
+// hasAnswered reports whether a database server responded during the backup, by producing its copy or by counting its
+// rows.
 func hasAnswered(d *state.BackupData, db state.Database) bool {
 	hasCounted := d.ContentsLike(state.Contents{Kind: db.Kind, Name: db.Name}) != nil
 	return db.IsByTool() || db.Method == state.BySnapshot || hasCounted
 }
 
-// crashingDatabase returns a server of a source that can't start, unless that was accepted. last is the last good copy,
-// or nil. The function reduces d.Crashing to the servers that can't start, and keeps each there until it runs again:
-// stopping its service fixes nothing.
+// crashingDatabase returns a database server of the copy d that can't start, or nil if there is none or the user has
+// accepted its failure. last is the last good copy, or nil. The method also reduces d.Crashing to the servers that
+// can't start. A server stays in that list until it runs again, because stopping its service fixes nothing.
 func (h history) crashingDatabase(d, last *state.BackupData) (found *state.Database) {
 	var accepted []string
 	if last != nil {
@@ -84,7 +86,8 @@ func (h history) crashingDatabase(d, last *state.BackupData) (found *state.Datab
 	return found
 }
 
-// judgeServer returns the database of a server that is crashing now or was earlier, and whether it can start.
+// judgeServer returns the database of the named server, which is crashing now or was crashing earlier, and reports
+// whether the server can start.
 func (h history) judgeServer(d *state.BackupData, name string, isCrashingNow bool) (_ state.Database, canStart bool) {
 	isMeant := func(db state.Database) bool { return db.Name == name && isServer(db) }
 	hasServer := func(o *state.BackupData) bool { return slices.ContainsFunc(o.Databases, isMeant) }
@@ -98,7 +101,7 @@ func (h history) judgeServer(d *state.BackupData, name string, isCrashingNow boo
 		}
 		server = state.Database{Kind: d.Instances[0].Kind, Name: name, Directory: d.Instances[0].Directory}
 	}
-	if isQuiesced && slices.Contains(d.Steady, name) { // it never runs while its source is read
+	if isQuiesced && slices.Contains(d.Steady, name) { // a quiesced server never runs while its source is read
 		return server, true
 	}
 	return server, slices.ContainsFunc(d.Databases, func(db state.Database) bool {
@@ -107,7 +110,8 @@ func (h history) judgeServer(d *state.BackupData, name string, isCrashingNow boo
 	})
 }
 
-// markCrashing makes a copy suspect for a server that can't start. server may be nil. A loss of rows keeps its own text.
+// markCrashing marks a copy as suspect because its database server can't start. It does nothing if server is nil, or if
+// the copy is already suspect for lost rows.
 func markCrashing(d *state.BackupData, server *state.Database) {
 	if server != nil && !d.HasLostRows() {
 		d.Suspect = "holds " + server.Words() + ", which can't start"

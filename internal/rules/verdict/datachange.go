@@ -11,19 +11,22 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// recurrenceSpan is how long a drop is remembered, so that a monthly purge is recognised.
+// recurrenceSpan is how long a drop in rows or size is remembered, so that a monthly purge is recognised as recurring.
 const recurrenceSpan = 45 * 24 * time.Hour
 
-// changeLog collects the changes for a new manifest.
+// changeLog collects the possibly intended losses of data for the manifest of a new backup.
 type changeLog struct {
 	history
 	list []state.DataChange
 	now  time.Time
 }
 
-// DataChanges returns the changes that the marked copies of a new backup show, after the earlier ones that still
-// matter. Each manifest repeats those, since retention may delete the one that had them first.
-func DataChanges(copies []state.BackupData, block string, earlier []state.Backup, now time.Time, gaps ...state.Gap) []state.DataChange {
+// DataChanges returns the possibly intended losses of data for a new backup's manifest: the earlier ones that still
+// matter, followed by those that the new copies show. copies must have passed through MarkSuspect. Each manifest
+// repeats the earlier changes, because retention may delete the backup that first recorded them.
+func DataChanges(
+	copies []state.BackupData, block string, earlier []state.Backup, now time.Time, gaps ...state.Gap,
+) []state.DataChange {
 	l := changeLog{history: historyOf(block, earlier, func(string) bool { return false }), now: now}
 	if l.newest == nil {
 		return nil
@@ -38,23 +41,31 @@ func DataChanges(copies []state.BackupData, block string, earlier []state.Backup
 		}
 	}
 	markRepairs(l.list, earlier, earlier, l.history)
-	for _, d := range copies { // the newest backup may be from while the service was removed
-		if good := l.copies[d.ID()]; d.IsRenewed && d.IsAccepted && len(good) > 0 && hasLastingData(good[0].BackupData) {
+	for _, d := range copies {
+		// The newest backup may have been made while the service was removed, so the last good copy is used.
+		good := l.copies[d.ID()]
+		isAcceptedRenewal := d.IsRenewed && d.IsAccepted
+		if isAcceptedRenewal && len(good) > 0 && hasLastingData(good[0].BackupData) {
 			l.add(good[0], state.DataChange{Kind: state.SourceRenewed})
 		}
 	}
 	for _, was := range l.newest.Data {
-		good, d := l.copies[was.ID()], lists.Pointer(copies, func(d *state.BackupData) bool { return d.ID() == was.ID() })
+		good := l.copies[was.ID()]
+		d := lists.Pointer(copies, func(d *state.BackupData) bool { return d.ID() == was.ID() })
 		isReplaced := slices.ContainsFunc(copies, func(d state.BackupData) bool { return d.Replaces == was.ID() })
-		if len(good) == 0 || isReplaced || was.IsLeftBehind || d != nil && d.IsAccepted || !hasLastingData(good[0].BackupData) {
+		if len(good) == 0 || isReplaced || was.IsLeftBehind {
 			continue
 		}
+		if isAccepted := d != nil && d.IsAccepted; isAccepted || !hasLastingData(good[0].BackupData) {
+			continue
+		}
+		continuesSource := func(o state.BackupData) bool { return isContinuedBy(&was, o) }
 		switch last := l.all[was.ID()][0]; {
 		case d != nil && d.IsSuspect() && (d.LostSince == "" || d.LostSince != last.LostSince):
-			if len(d.LostTables) > 0 { // else its alarm is of the whole source
+			if len(d.LostTables) > 0 { // otherwise the alarm already covers the whole source
 				l.addRowDrops(last, d)
 			}
-		case was.Found && !was.Unused && !slices.ContainsFunc(copies, func(o state.BackupData) bool { return isContinuedBy(&was, o) }):
+		case was.Found && !was.Unused && !slices.ContainsFunc(copies, continuesSource):
 			l.add(good[0], state.DataChange{Kind: l.departure(good[0], copies), Twin: l.emptyTwin(good[0].BackupData, copies)})
 		case d == nil || d.Missing || d.MayShrink:
 		case !last.IsSuspect():
@@ -66,7 +77,7 @@ func DataChanges(copies []state.BackupData, block string, earlier []state.Backup
 			}
 		case d.IsSuspect() || d.AcceptedAt.Equal(last.backup.TakenAt):
 			l.addDrops(last, d)
-		default: // it was restored or repaired, perhaps not all of it
+		default: // the source was restored or repaired, but perhaps only in part
 			l.addRowDrops(good[0], d)
 		}
 	}
@@ -74,23 +85,31 @@ func DataChanges(copies []state.BackupData, block string, earlier []state.Backup
 	return l.list
 }
 
-// add enters a change since an earlier copy, unless the log has it. After another change of its source, only
-// a table is news, or that an abandoned source is back without its data.
+// add records change c, which happened after the copy before, unless c has no kind or the log already covers it. Once a
+// source has a change, only two more are recorded: the loss of another table, and the return of an abandoned source
+// without its data.
 func (l *changeLog) add(before pastCopy, c state.DataChange) {
 	c.Source, c.Application, c.Before, c.At = before.ID(), before.Application, before.backup.ID, l.now
 	isKnown := slices.ContainsFunc(l.list, func(o state.DataChange) bool {
-		isOngoing := o.Kind == c.Kind && (c.Kind == state.RowsUncounted || c.Kind == state.FilesRewritten && l.now.Sub(o.At) < comparedSpan)
-		isCovered := (o.Part == c.Part || c.Part == "") && (o.At.After(before.backup.TakenAt) || o.SeenAt.After(before.backup.TakenAt))
 		hasReturned := o.Kind == state.SourceAbandoned && c.Kind == state.SourceRenewed
 		isEarlierLoss := !o.RepairedAt.IsZero() && !o.RepairedAt.After(before.backup.TakenAt)
-		return o.Source == c.Source && !hasReturned && !isEarlierLoss && (isOngoing || isCovered)
+		if o.Source != c.Source || hasReturned || isEarlierLoss {
+			return false
+		}
+		isRecentRewrite := c.Kind == state.FilesRewritten && l.now.Sub(o.At) < comparedSpan
+		if o.Kind == c.Kind && (c.Kind == state.RowsUncounted || isRecentRewrite) {
+			return true
+		}
+		coversPart := o.Part == c.Part || c.Part == ""
+		return coversPart && (o.At.After(before.backup.TakenAt) || o.SeenAt.After(before.backup.TakenAt))
 	})
 	if c.Kind != "" && !isKnown {
 		l.list = append(l.list, c)
 	}
 }
 
-// recurs reports whether an earlier drop of the same part was about as large and has left about as much, and notes the time in that drop.
+// recurs reports whether a drop from had to left resembles an earlier drop of the same table or path. If so, it sets
+// SeenAt of the earlier drop to now.
 func (l *changeLog) recurs(source, part string, had, left, margin int64) bool {
 	earlier := lists.Pointer(l.list, func(o *state.DataChange) bool {
 		isAlike := had <= o.Had*10 && left*2 >= o.Left && left <= o.Left*4+margin
@@ -102,7 +121,8 @@ func (l *changeLog) recurs(source, part string, had, left, margin int64) bool {
 	return earlier != nil
 }
 
-// addRowDrops enters the rows that a copy has lost since an earlier one, unless their table has an alarm.
+// addRowDrops records the tables in which copy d has lost rows since the earlier copy c. Tables that already make d
+// suspect are skipped.
 func (l *changeLog) addRowDrops(c pastCopy, d *state.BackupData) {
 	for _, was := range c.Contents {
 		if now := d.ContentsLike(was); now != nil {
@@ -111,19 +131,29 @@ func (l *changeLog) addRowDrops(c pastCopy, d *state.BackupData) {
 					return false
 				}
 				hasAlarm := slices.Contains(d.LostTables, o.Was.Mark)
-				mayBeAccident := o.IsGone && lists.Count(l.list, func(c state.DataChange) bool { return c.Source == d.ID() && c.Part == o.Was.Mark }) < 2
+				earlierDrops := lists.Count(l.list, func(c state.DataChange) bool {
+					return c.Source == d.ID() && c.Part == o.Was.Mark
+				})
+				mayBeAccident := o.IsGone && earlierDrops < 2
 				return !hasAlarm && (mayBeAccident || !l.recurs(d.ID(), o.Was.Mark, o.Was.Rows, o.Left, leastRowsLost))
 			})
-			for _, o := range lists.Filter(list, func(o Drop) bool { return IsLarge(list) || o.IsGone && o.Was.Rows >= leastSteadyRows }) {
-				l.add(c, state.DataChange{Kind: state.RowsPurged, Part: o.Was.Mark, Text: o.text(*now), Had: o.Was.Rows, Left: o.Left, SeenAt: l.now})
+			isNotable := func(o Drop) bool { return IsLarge(list) || o.IsGone && o.Was.Rows >= leastSteadyRows }
+			for _, o := range lists.Filter(list, isNotable) {
+				l.add(c, state.DataChange{
+					Kind: state.RowsPurged, Part: o.Was.Mark, Text: o.text(*now), Had: o.Was.Rows, Left: o.Left, SeenAt: l.now,
+				})
 			}
-		} else if d.Dump != nil || slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Kind == was.Kind && db.Name == was.Name }) {
-			l.add(c, state.DataChange{Kind: state.RowsUncounted, Text: "holds " + was.Words() + ", whose rows can no longer be counted. A loss of rows would go unnoticed"})
+			continue
+		}
+		isSameDatabase := func(db state.Database) bool { return db.Kind == was.Kind && db.Name == was.Name }
+		if d.Dump != nil || slices.ContainsFunc(d.Databases, isSameDatabase) {
+			text := "holds " + was.Words() + ", whose rows can no longer be counted. A loss of rows would go unnoticed"
+			l.add(c, state.DataChange{Kind: state.RowsUncounted, Text: text})
 		}
 	}
 }
 
-// addDrops enters the rows and bytes that a copy has lost since an earlier one.
+// addDrops records the rows and bytes that copy d has lost since the earlier copy c.
 func (l *changeLog) addDrops(c pastCopy, d *state.BackupData) {
 	l.addRowDrops(c, d)
 	d, isComparable := l.withNewlyNested(d, c.BackupData)
@@ -138,29 +168,40 @@ func (l *changeLog) addDrops(c pastCopy, d *state.BackupData) {
 		had, size = sizeOf(c.BackupData, shrunk), sizeOf(d, shrunk)
 	}
 	if part := shrunkParts(&marked); text != "" && !l.recurs(d.ID(), part, had.Bytes, size.Bytes, leastBytesLost) {
-		l.add(c, state.DataChange{Kind: state.SourceShrunk, Part: part, Text: text, Had: had.Bytes, Left: size.Bytes, SeenAt: l.now})
+		l.add(c, state.DataChange{
+			Kind: state.SourceShrunk, Part: part, Text: text, Had: had.Bytes, Left: size.Bytes, SeenAt: l.now,
+		})
 	}
 }
 
-// NoteApplications records the applications in a new manifest, and adds a change for each that is gone and has none
-// yet. A new application with the image of a gone one is taken for a rename.
+// NoteApplications records the deployed applications in the new manifest b, and adds a change for each application that
+// has been removed and has no such change yet. A new application with the image of a removed one counts as a rename.
 func NoteApplications(b *state.Backup, services []state.Application, hasFoundData bool, earlier []state.Backup) {
 	b.Applications = map[string]string{}
 	for _, a := range services {
-		if name := cmp.Or(a.Stack, a.Name); !a.IsJob() && !a.Finished && !a.Excluded && state.Includes(b.Only, name) {
+		name := cmp.Or(a.Stack, a.Name)
+		isLongRunning := !a.IsJob() && !a.Finished
+		if isLongRunning && !a.Excluded && state.Includes(b.Only, name) {
 			b.Applications[name] = imageName(a.Image)
 		}
 	}
 	last := cmp.Or(historyOf(b.Backup, earlier, func(string) bool { return false }).newest, b)
 	was, now := applicationImages(last, false), applicationImages(b, true)
 	for _, name := range slices.Sorted(maps.Keys(was)) {
-		isPresent := slices.ContainsFunc(slices.Collect(maps.Keys(now)), func(o string) bool { return o == name || was[o] == "" && now[o] == was[name] })
+		isPresent := slices.ContainsFunc(slices.Collect(maps.Keys(now)), func(o string) bool {
+			isRenamed := was[o] == "" && now[o] == was[name]
+			return o == name || isRenamed
+		})
 		isReported := slices.ContainsFunc(b.Changes, func(c state.DataChange) bool {
 			return c.Application == name && c.Kind == state.SourceAbandoned && c.Before == last.ID
 		})
-		hasFinished := slices.ContainsFunc(services, func(a state.Application) bool { return a.Finished && cmp.Or(a.Stack, a.Name) == name })
+		hasFinished := slices.ContainsFunc(services, func(a state.Application) bool {
+			return a.Finished && cmp.Or(a.Stack, a.Name) == name
+		})
 		if !isPresent && !isReported && !hasFinished {
-			b.Changes = append(b.Changes, state.DataChange{Kind: state.SourceAbandoned, Source: "application." + name, Application: name, Before: last.ID, At: b.TakenAt})
+			b.Changes = append(b.Changes, state.DataChange{
+				Kind: state.SourceAbandoned, Source: "application." + name, Application: name, Before: last.ID, At: b.TakenAt,
+			})
 		}
 	}
 	noteRemovedAgain(b, services, last, earlier)
@@ -174,7 +215,8 @@ func imageName(reference string) string {
 	return state.ImageRepository(tag)
 }
 
-// applicationImages returns Backup.Applications with those outside the swarm.
+// applicationImages maps each application in a backup to its image name, including the applications that consist of
+// standalone containers. Stopped containers count only if withStopped is set.
 func applicationImages(b *state.Backup, withStopped bool) map[string]string {
 	all := map[string]string{}
 	for _, c := range lists.Filter(b.Containers, func(c state.BackupContainer) bool { return c.Running || withStopped }) {
@@ -184,12 +226,15 @@ func applicationImages(b *state.Backup, withStopped bool) map[string]string {
 	return all
 }
 
+// hasLastingData reports whether a copy holds rows or files whose loss would matter. Logs, caches, images and sources
+// with may_shrink do not count.
 func hasLastingData(d *state.BackupData) bool {
 	hasFiles := !d.Empty() && (d.Lasting == nil || d.Lasting.Bytes > 0)
 	return (hasFiles || rows(d) > 0) && d.Kind != state.DataImage && !d.MayShrink
 }
 
-// isContinuedBy reports whether a new copy is in use, and is of the same volume or of a directory around the same files.
+// isContinuedBy reports whether the new copy o continues the earlier copy d: o is in use, and is of the same volume or
+// of a directory that contains the same files.
 func isContinuedBy(d *state.BackupData, o state.BackupData) bool {
 	subject := state.SourceSubject(d.Name)
 	isAround := d.Kind == state.DataDirectory && o.Path != "" && state.Within(subject, o.Path)
@@ -197,11 +242,15 @@ func isContinuedBy(d *state.BackupData, o state.BackupData) bool {
 	return o.Kind == d.Kind && !o.Unused && (isSame || isAround)
 }
 
-// departure returns the kind of change by which a source is out of use. It is empty where its data seem to have moved.
+// departure returns the kind of change for a source that is no longer in use: SourceAbandoned or SourceRenewed. The
+// result is "" if the data seems to have moved to another source, or belonged to no application.
 func (h history) departure(was pastCopy, copies []state.BackupData) string {
 	isStored := func(c state.BackupContainer) bool { return slices.Contains(was.Containers, c.Name) }
 	isKept := slices.ContainsFunc(copies, func(d state.BackupData) bool { return d.ID() == was.ID() })
-	if was.Application == "" || isKept && len(was.Containers) > 0 && !slices.ContainsFunc(was.backup.Containers, isStored) {
+	if was.Application == "" {
+		return ""
+	}
+	if isKept && len(was.Containers) > 0 && !slices.ContainsFunc(was.backup.Containers, isStored) {
 		return "" // a container that ran for one command was no application
 	}
 	kind := state.SourceAbandoned
@@ -210,11 +259,14 @@ func (h history) departure(was pastCopy, copies []state.BackupData) string {
 			continue
 		}
 		isNew := h.newest.Source(d.ID()) == nil && !d.File
-		if mayBeStale := isNew && (len(h.copies[d.ID()]) > 0 || rows(&d)+leastRowsLost <= rows(was.BackupData)); mayBeStale && !was.File && !d.Missing {
+		mayBeStale := isNew && (len(h.copies[d.ID()]) > 0 || rows(&d)+leastRowsLost <= rows(was.BackupData))
+		if mayBeStale && !was.File && !d.Missing {
 			kind = state.SourceRenewed
 			continue
 		}
-		if before, now := sizesOf(was.BackupData, &d); was.File || isNew && now.Bytes*2 >= before.Bytes && rows(&d)*2 >= rows(was.BackupData) {
+		before, now := sizesOf(was.BackupData, &d)
+		hasMostData := now.Bytes*2 >= before.Bytes && rows(&d)*2 >= rows(was.BackupData)
+		if was.File || isNew && hasMostData {
 			return ""
 		}
 		if isNew && !d.Missing {
@@ -224,12 +276,13 @@ func (h history) departure(was pastCopy, copies []state.BackupData) string {
 	return kind
 }
 
-// emptyTwin returns the ID of a new volume that has the name of an abandoned one in another stack, and less than half
-// of its data. It returns "" if there is none.
+// emptyTwin detects a renamed stack. It returns the ID of a new volume in another stack that has the same short name as
+// the abandoned volume was, but less than half of its data. The result is "" if there is no such volume.
 func (h history) emptyTwin(was *state.BackupData, copies []state.BackupData) string {
 	name, isOfStack := strings.CutPrefix(was.Subject(), was.Application+"_")
 	for _, d := range copies {
-		isNewTwin := isOfStack && d.Subject() == d.Application+"_"+name && !d.Missing && h.newest.Source(d.ID()) == nil
+		hasSameName := isOfStack && d.Subject() == d.Application+"_"+name
+		isNewTwin := hasSameName && !d.Missing && h.newest.Source(d.ID()) == nil
 		if before, now := sizesOf(was, &d); isNewTwin && (now.Bytes*2 < before.Bytes || rows(&d)*2 < rows(was)) {
 			return d.ID()
 		}
@@ -237,16 +290,19 @@ func (h history) emptyTwin(was *state.BackupData, copies []state.BackupData) str
 	return ""
 }
 
-// changeInPlace returns the kind of change between two copies of one source, if any.
+// changeInPlace compares two copies of one source. It returns SourceRenewed if the source was replaced or emptied,
+// FilesRewritten if most old files were rewritten, and "" otherwise.
 func changeInPlace(last, d *state.BackupData) string {
 	was, now := sizesOf(last, d)
 	isOtherVolume := d.Anonymous != cmp.Or(last.Anonymous, d.Anonymous)
-	isEmptied := was.Old > 0 && now.Old == 0 && now.Files*4 <= was.Old // its application may have written a first file again
+	// The application may already have written a few new files.
+	isEmptied := was.Old > 0 && now.Old == 0 && now.Files*4 <= was.Old
 	if isOtherVolume && now.Bytes*2 < was.Bytes || isEmptied {
 		return state.SourceRenewed
 	}
 	deleted := max(was.Files-now.Files, 0)
-	if len(d.Instances) == 0 && hasLost(was.Old, now.Old+deleted, leastFilesLost, false) { // a server rewrites its own files
+	// a database rewrites its own files
+	if len(d.Instances) == 0 && hasLost(was.Old, now.Old+deleted, leastFilesLost, false) {
 		return state.FilesRewritten
 	}
 	return ""

@@ -1,9 +1,9 @@
-// Package verdict says of each application whether its backups protect it. Status, metrics, the end of a run,
-// messages and the heartbeat all repeat this one judgement. Whether a single copy is good is state's
-// Grade, by which latest and retention choose, too.
+// Package verdict decides for each application whether its backups protect it. The status report, the metrics, the
+// summary of a run, notifications and the heartbeat all use this one result. Whether a single copy is good is decided
+// by Grade in package state, which "latest" and retention use too.
 //
-// It also has the rules about losses. MarkSuspect marks the copies of a new backup that have lost rows, files or their
-// database, and DataChanges finds the losses that may be on purpose.
+// The package also detects losses of data. MarkSuspect marks the copies in a new backup that have lost rows, files or
+// their database, and DataChanges finds the losses that may have been intended.
 //
-// It is pure: it has no clock, contacts nothing and knows no plan.
+// The package reads no clock, performs no I/O and does not depend on the planner.
 package verdict

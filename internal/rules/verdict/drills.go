@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// DrillsOf returns when a database last started in a drill, when it last failed to, and why its last drill did
-// not try it.
+// DrillsOf returns when a database last started in a drill of the given backup block, and when it last failed to start.
+// untried is why the most recent drill skipped the database, or "".
 func DrillsOf(st *state.State, block string, db state.Database) (started, failed time.Time, untried string) {
 	var last time.Time
 	is := func(o state.DrillDatabase) bool { return o.Kind == db.Kind && o.Name == db.Name }

@@ -9,16 +9,18 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Drop is a table that has lost most of its rows. Every command finds lost rows by Drops.
+// Drop describes a database table that has lost most of its rows between two counts. All commands detect lost rows with
+// Drops.
 type Drop struct {
-	Was    state.Table
-	Left   int64
-	IsGone bool
-	// MayBeRenamed reports that a table of about its size is new.
+	Was    state.Table // the table at the earlier count
+	Left   int64       // the number of rows that remain
+	IsGone bool        // the table no longer exists
+	// MayBeRenamed is true if a new table of about the same size has appeared.
 	MayBeRenamed bool
 }
 
-// Drops compares two counts of a database. Sessions, caches, renamed tables and old partitions are no drops.
+// Drops compares two row counts of a database, and returns the tables that have lost most of their rows. Sessions,
+// caches, renamed tables and expired partitions are ignored.
 func Drops(was, now state.Contents) []Drop { return drops(was, now, false) }
 
 func drops(was, now state.Contents, isReported bool) []Drop {
@@ -36,8 +38,12 @@ func dropsAndRenames(was, now state.Contents, isReported bool) (list []Drop) {
 	})
 	for _, old := range was.List() {
 		t, isGone := after(old.Mark)
-		left, isExpired := remainingRows(old, t, isReported), isGone && old.Partition && now.Count > 0
-		if old.Transient || old.Unknown || isExpired || !hasLost(old.Rows, left, 0, isReported) {
+		if old.Transient || old.Unknown {
+			continue
+		}
+		left := remainingRows(old, t, isReported)
+		isExpired := isGone && old.Partition && now.Count > 0
+		if isExpired || !hasLost(old.Rows, left, 0, isReported) {
 			continue
 		}
 		isRenamed := func(o state.Table) bool {
@@ -53,7 +59,7 @@ func dropsAndRenames(was, now state.Contents, isReported bool) (list []Drop) {
 	return list
 }
 
-// IsLarge reports whether some drops together are worth a message.
+// IsLarge reports whether the drops together have lost enough rows to be worth a warning.
 func IsLarge(list []Drop) bool { return rowsLost(list) >= leastRowsLost }
 
 func rowsLost(list []Drop) (sum int64) {
@@ -63,13 +69,14 @@ func rowsLost(list []Drop) (sum int64) {
 	return sum
 }
 
-// text describes the drop for a manifest, so it names no table.
+// text describes the drop in the database in. The text is stored in a manifest, so it does not name the table.
 func (d Drop) text(in state.Contents) string {
 	switch {
 	case database.Named(in.Kind).IsCache:
 		return fmt.Sprintf("has %d of %s keys left in %s", d.Left, d.Was.RowsWords(), in.Words())
 	case d.MayBeRenamed:
-		return fmt.Sprintf("has lost a table with %s rows in %s, unless that was renamed: one of about its size is new", d.Was.RowsWords(), in.Words())
+		return fmt.Sprintf("has lost a table with %s rows in %s, unless that was renamed: one of about its size is new",
+			d.Was.RowsWords(), in.Words())
 	case d.IsGone:
 		return fmt.Sprintf("has lost a table with %s rows in %s", d.Was.RowsWords(), in.Words())
 	}

@@ -12,65 +12,66 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 )
 
-// Kind is the sort of a flaw.
+// Kind is the category of a Flaw.
 type Kind string
 
-// The kinds of flaws.
+// These are the kinds of flaws.
 const (
-	Overdue    Kind = "overdue"    // the block has no recent backup, or none can be seen
+	Overdue    Kind = "overdue"    // the block has no recent backup, or its backups can't be read
 	Missing    Kind = "missing"    // the newest backup lacks the source
-	Undeclared Kind = "undeclared" // the configuration has no way to the node
-	Homeless   Kind = "homeless"   // a database's files are in no source
-	Unchecked  Kind = "unchecked"  // the node can't be read now
-	Suspect    Kind = "suspect"    // the copy does not continue the last good one
+	Undeclared Kind = "undeclared" // the node is not declared, or is declared without a connection
+	Homeless   Kind = "homeless"   // a database's files are in no volume or bind mount
+	Unchecked  Kind = "unchecked"  // the node's data can't be observed now
+	Suspect    Kind = "suspect"    // the newest copy has lost data since the last good one
 	Away       Kind = "away"       // a service runs without its data
-	Damaged    Kind = "damaged"    // the repository has lost a part of the copy
-	NewDamage  Kind = "damage"     // only the run that finds it has this flaw; the repository and the node follow
+	Damaged    Kind = "damaged"    // the repository has lost part of the newest copy
+	NewDamage  Kind = "damage"     // this run found damage; the repository and node are appended to the kind
 	OldDamage  Kind = "old damage" // earlier backups have damaged sources
-	Torn       Kind = "torn"       // the copy is not of one moment
-	Drill      Kind = "drill"      // a database or an application did not start from its copy
-	New        Kind = "new"        // the next backup takes the application
-	Untaken    Kind = "untaken"    // no block has an applications block
-	Unmatched  Kind = "unmatched"  // include names no application
-	Room       Kind = "room"       // the storage is filling up
+	Torn       Kind = "torn"       // the copy may be inconsistent, because the source changed while it was read
+	Drill      Kind = "drill"      // a database or an application failed a test restore
+	New        Kind = "new"        // the application is new, and the next backup will include it
+	Untaken    Kind = "untaken"    // no backup block includes the source
+	Unmatched  Kind = "unmatched"  // a pattern in "include" matches no application
+	Room       Kind = "room"       // the repository's storage is filling up
 	Vanished   Kind = "vanished"   // backups are gone that requeen did not remove
-	Retention  Kind = "retention"  // the block has no keep
+	Retention  Kind = "retention"  // the backup block has no keep block
 )
 
-// Flaw is one cause, with the applications that it affects.
+// Flaw is one reason why backups fail to protect data, together with the applications that it affects.
 type Flaw struct {
 	Kind         Kind
-	State        State    // of its applications; empty for a flaw of a repository
+	State        State    // the resulting state of the applications; empty for a flaw of a repository
 	Applications []string // sorted
-	Block        string   // the backup block; empty where none is concerned
+	Block        string   // the name of the backup block; empty if the flaw concerns no block
 	Code, Node   string
 	Sources      []string // the IDs of the sources, or the names of the databases
-	// IsNotice reports that the flaw is expected, and wakes nobody.
+	// IsNotice is true if the flaw is expected, and therefore raises no alarm.
 	IsNotice bool
-	// Because is the part of the observation that the reason repeats.
+	// Because identifies the observed problem that the flaw's reason repeats, so that a report can avoid showing it
+	// twice.
 	Because cluster.Cause
 
-	lastGood  time.Time // of a loss: when the copy from before was read
-	keySuffix string    // of a further loss in one source
-	// cause is a clause, which may have sourcesMark.
+	lastGood  time.Time // for a loss of data, when the last copy from before the loss was read
+	keySuffix string    // distinguishes a further loss in the same source in Keys
+	// cause is a clause that explains the flaw, and may contain sourcesMark. remedy is the advice for the user.
 	cause, remedy string
 }
 
-// mostNamed is how many sources or applications a sentence names.
+// mostNamed is the maximum number of sources or applications that a sentence lists by name.
 const mostNamed = 3
 
-// Reason returns the cause as a clause.
+// Reason returns the cause of the flaw as a clause, with the names of its sources filled in.
 func (f Flaw) Reason() string {
 	return strings.Replace(f.cause, sourcesMark, words.Few(f.Sources, mostNamed), 1)
 }
 
-// sourcesMark stands in a cause for the names of the flaw's sources.
+// sourcesMark is the placeholder in a flaw's cause that Reason replaces with the names of the flaw's sources.
 const sourcesMark = "\x00"
 
-// Remedy returns what to type.
+// Remedy returns advice on fixing the flaw, which usually ends with a command.
 func (f Flaw) Remedy() string { return f.remedy }
 
-// Subject returns the applications and their state: shop is not backed up.
+// Subject returns a clause with the affected applications and their state, such as "shop is not backed up".
 func (f Flaw) Subject() string {
 	names, verb := words.Few(f.Applications, mostNamed), words.Plural(len(f.Applications), "is", "are")
 	if len(f.Applications) == 0 {
@@ -82,7 +83,8 @@ func (f Flaw) Subject() string {
 	return fmt.Sprintf("%s %s not backed up", names, verb)
 }
 
-// Text returns the flaw as a sentence without a full stop, the applications first.
+// Text describes the flaw in a sentence that starts with the affected applications, if there are any, and has no final
+// period.
 func (f Flaw) Text() string {
 	if f.State == "" {
 		return words.Capital(f.Reason())
@@ -90,7 +92,8 @@ func (f Flaw) Text() string {
 	return f.Subject() + ": " + f.Reason()
 }
 
-// Keys returns a name for each part of the flaw that stays the same from night to night.
+// Keys returns one identifier for each source of the flaw, or a single one if the flaw has no sources. The identifiers
+// stay the same from one backup run to the next.
 func (f Flaw) Keys() []string {
 	if len(f.Sources) == 0 {
 		return []string{string(f.Kind) + " " + f.Code + " " + f.Node}
@@ -98,7 +101,7 @@ func (f Flaw) Keys() []string {
 	return lists.Map(f.Sources, func(source string) string { return string(f.Kind) + " " + source + f.keySuffix })
 }
 
-// merged returns one flaw for all with the same cause, the gravest first.
+// merged combines flaws that have the same cause into one, and returns the result sorted with the most severe first.
 func merged(all []Flaw) (list []Flaw) {
 	for _, group := range words.Alike(all, func(f Flaw) string {
 		return fmt.Sprint(f.Kind, f.State, f.Block, f.Node, f.IsNotice, f.cause, f.remedy)
@@ -106,7 +109,8 @@ func merged(all []Flaw) (list []Flaw) {
 		f := group[0]
 		f.Applications, f.Sources = nil, nil
 		for _, o := range group {
-			f.Applications, f.Sources = lists.AppendNew(f.Applications, o.Applications...), lists.AppendNew(f.Sources, o.Sources...)
+			f.Applications = lists.AppendNew(f.Applications, o.Applications...)
+			f.Sources = lists.AppendNew(f.Sources, o.Sources...)
 		}
 		slices.Sort(f.Applications)
 		list = append(list, f)

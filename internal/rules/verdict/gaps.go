@@ -2,12 +2,14 @@ package verdict
 
 import "github.com/requeen/requeen/internal/state"
 
-// IsBackupGap reports whether the flaw is of data that a backup should hold, and that no step can read.
+// IsBackupGap reports whether the flaw concerns data that should be backed up but that no backup step can read: data on
+// an undeclared node, or a database without a volume.
 func (f Flaw) IsBackupGap() bool {
 	return (f.Kind == Undeclared || f.Kind == Homeless) && f.State == NotProtected
 }
 
-// Concerns reports whether the flaw is of a backup's block. For a quick backup, only has its applications, which count instead.
+// Concerns reports whether the flaw is relevant to a backup of the given block. For a quick backup, only lists its
+// applications, and those decide instead of the block.
 func (f Flaw) Concerns(block string, only []string) bool {
 	if len(only) > 0 {
 		return state.Includes(only, f.Applications...)

@@ -12,14 +12,15 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// The limits of a message, for a phone. requeen status has the rest.
+// These limits keep a notification readable on a phone. "requeen status" shows the rest.
 const (
 	longestTitle = 200 // bytes
 	longestLine  = 400
 	mostFlaws    = 3
 )
 
-// Message returns the title and the lines of a night's message. All news comes first, and then a few known flaws.
+// Message returns the title and the body lines of the notification for a backup run. New flaws, new warnings and solved
+// problems come first, followed by a few flaws that were reported earlier.
 func (n News) Message() (title string, lines []string) {
 	add := func(flaws []Flaw) {
 		for _, f := range flaws {
@@ -73,7 +74,7 @@ func (n News) Message() (title string, lines []string) {
 	return diag.Hide(title), lists.Map(slices.DeleteFunc(lines, func(line string) bool { return line == "" }), diag.Hide)
 }
 
-// remedyLines puts each command on a line of its own.
+// remedyLines splits a remedy into lines, with each command on a line of its own.
 func remedyLines(remedy string) (lines []string) {
 	for remedy != "" {
 		before, command, after := words.CutCommand(remedy)
@@ -92,7 +93,8 @@ func (n News) goodTitle() string {
 	return fmt.Sprintf("%s: backup %s is good", n.Cluster, n.Block)
 }
 
-// lastGood returns the line on the last good backup of a flaw's applications.
+// lastGood returns the notification line with the age of the last good backup of a flaw's applications, or "" for a
+// flaw of a repository.
 func (n News) lastGood(f Flaw) string {
 	at := cmp.Or(f.lastGood, n.Report.AsOf(f.Applications))
 	switch {
@@ -107,7 +109,7 @@ func (n News) lastGood(f Flaw) string {
 	return "Last good backup: " + words.Span(max(n.Now.Sub(at), 0).Round(time.Second)) + " ago."
 }
 
-// headline stands for a flaw whose first sentence is too long.
+// headline returns a short title for a flaw whose first sentence is too long to be one.
 func headline(f Flaw) string {
 	if f.State == "" {
 		return "Backup " + f.Block + " needs attention"
@@ -115,13 +117,14 @@ func headline(f Flaw) string {
 	return f.Subject()
 }
 
-// splitSentence returns the first sentence of a text without its full stop, and the others.
+// splitSentence returns the first sentence of a text without its period, and the remaining sentences.
 func splitSentence(text string) (first, rest string) {
 	first, rest, _ = strings.Cut(text, ". ")
 	return words.Clause(first), rest
 }
 
-// wholeSentences returns as many sentences of a flaw's text as fit a line.
+// wholeSentences shortens a flaw's text to the whole sentences that fit in longestLine bytes. If even the first
+// sentence is too long, it returns the flaw's headline instead.
 func wholeSentences(text string, f Flaw) string {
 	for len(text) > longestLine {
 		at := strings.LastIndex(text, ". ")

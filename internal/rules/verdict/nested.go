@@ -9,8 +9,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// withNewlyNested returns a directory's new copy with the sizes of the nested sources that an earlier copy still
-// included, so that both measure the same files. ok is false if one of those sources was not measured.
+// withNewlyNested makes a directory's new copy d comparable with an earlier copy that still included some nested
+// sources, which are now backed up separately. It returns d with the sizes of those sources added. ok is false if one
+// of them was not measured.
 func (h history) withNewlyNested(d, earlier *state.BackupData) (_ *state.BackupData, ok bool) {
 	moved := lists.Filter(d.NestedPaths(), func(dir string) bool { return !state.WithinAny(dir, earlier.NestedPaths()) })
 	if len(moved) == 0 {
@@ -31,21 +32,25 @@ func (h history) withNewlyNested(d, earlier *state.BackupData) (_ *state.BackupD
 	return &whole, true
 }
 
-// includedCopy returns what a backup knows of a nested source that it has stored inside the outer directory: its
-// databases, but not its size. It returns nil if the backup has no such directory.
+// includedCopy returns what backup b knows about the nested source d if b stored d as part of an outer directory: its
+// databases, but not its size. The result is nil if b has no such directory, or has a separate copy of d.
 func includedCopy(b *state.Backup, d state.BackupData) *state.BackupData {
 	outer := lists.Pointer(b.Data, func(o *state.BackupData) bool { return d.IsNestedIn(*o) && !o.Omits(d) })
 	if outer == nil || b.Source(d.ID()) != nil {
 		return nil
 	}
-	included := outer.Narrowed(d.Name, state.Inside{Source: outer.Name, Path: strings.TrimPrefix(d.RealPath(), outer.RealPath()+"/")})
+	inside := state.Inside{Source: outer.Name, Path: strings.TrimPrefix(d.RealPath(), outer.RealPath()+"/")}
+	included := outer.Narrowed(d.Name, inside)
 	included.Lasting = nil
 	return &included
 }
 
-// keepNestedFlag returns the flag that keeps a restore of a directory away from its nested sources, or "" without any.
+// keepNestedFlag returns the -exclude flag that stops the restore of a directory from overwriting the sources nested in
+// it, or "" if there are none.
 func keepNestedFlag(c pastCopy) string {
-	nested := lists.Filter(c.backup.Data, func(d state.BackupData) bool { return c.BackupData != nil && d.IsNestedIn(*c.BackupData) })
+	nested := lists.Filter(c.backup.Data, func(d state.BackupData) bool {
+		return c.BackupData != nil && d.IsNestedIn(*c.BackupData)
+	})
 	if len(nested) == 0 {
 		return ""
 	}

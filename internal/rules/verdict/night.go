@@ -11,83 +11,92 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Night is the end of a backup block's run, as messages and the heartbeat see it.
+// Night is the result of one run of a backup block, from which notifications and the heartbeat are derived.
 type Night struct {
 	Cluster, Block string
 	Report         Report
-	Flaws          []Flaw // the block's alarms, and those of the run itself
-	// Warnings are sent once. They are no alarm, and their end is no news.
+	Flaws          []Flaw // the block's flaws that raise an alarm, and the failures of the run itself
+	// Warnings are sent only once. They raise no alarm, and no notification is sent when they end.
 	Warnings []state.Problem
-	// Unjudged reports that the run has made no backup. It does not know then whether earlier flaws have ended.
+	// Unjudged is true if the run made no backup, and therefore can't tell whether earlier flaws have been fixed.
 	Unjudged bool
-	// IsSkipped reports that the run found a fresh backup. Suspect data may have been restored since, so they cause no message.
+	// IsSkipped is true if the run was skipped because a fresh backup exists. Suspect data may have been restored since
+	// that backup, so it triggers no notification.
 	IsSkipped bool
 	Now       time.Time
 }
 
-// Other returns a flaw of no application. name stays the same from night to night.
+// Other returns a flaw that affects no particular application. name becomes its Kind, and must stay the same from one
+// backup run to the next.
 func Other(name, block, cause, remedy string) Flaw {
 	return Flaw{Kind: Kind(name), Block: block, cause: cause, remedy: remedy}
 }
 
-// Unloaded returns the night of a run that could not load its configuration. Only its history knows applications.
+// Unloaded returns the result of a backup run that could not load its configuration. The affected applications are then
+// known only from the History of earlier runs.
 func Unloaded(cluster, block, cause, remedy string, now time.Time) Night {
 	r := Report{unread: map[string]bool{block: true}}
-	return Night{Cluster: cluster, Block: block, Report: r, Flaws: []Flaw{r.Failed(block, cause, remedy)}, Unjudged: true, Now: now}
+	flaws := []Flaw{r.Failed(block, cause, remedy)}
+	return Night{Cluster: cluster, Block: block, Report: r, Flaws: flaws, Unjudged: true, Now: now}
 }
 
-// IsWhole reports whether no application has a flaw and no backup has vanished. Only then is the heartbeat sent.
+// IsWhole reports whether the run was able to check the backups, no application has a flaw, and no backup has vanished.
+// The heartbeat is sent only in that case.
 func (n Night) IsWhole() bool {
 	return !n.Unjudged && !slices.ContainsFunc(n.Flaws, func(f Flaw) bool { return f.State != "" || f.Kind == Vanished })
 }
 
-// History is what the runs of a block on one machine leave for the next one.
+// History is the notification state that each run of a backup block stores on its machine for the next run.
 type History struct {
-	// Troubles are the parts of flaws that were reported and have not ended, by their keys.
+	// Troubles holds the problems that have been reported and still exist, keyed by the values of Flaw.Keys.
 	Troubles map[string]Trouble `json:"troubles,omitempty"`
-	// Trouble is set by releases that have no Troubles, after a run with any.
+	// Trouble is set after a run with problems by older releases, which do not have Troubles.
 	Trouble string `json:"trouble,omitempty"`
-	// Warned are the texts of the warnings that were sent.
+	// Warned holds the texts of the warnings that have already been sent.
 	Warned []string `json:"warned,omitempty"`
-	// Applications and LastGood are for a run that can't read the repository.
+	// Applications and LastGood hold the block's applications and the time of their last good backup, for use by a run
+	// that can't read the repository.
 	Applications []string  `json:"applications,omitempty"`
 	LastGood     time.Time `json:"last_good,omitzero"`
 }
 
-// Trouble is a part of a flaw that was reported.
+// Trouble records one problem that a notification has reported, with when it began and when it was last reported.
 type Trouble struct {
 	Text         string    `json:"text"`
 	Applications []string  `json:"applications,omitempty"`
 	Since        time.Time `json:"since"`
 	ReportedAt   time.Time `json:"reported_at"`
-	isDamage     bool      // of an ended trouble: its key is of NewDamage
+	isDamage     bool      // set on an ended problem whose kind was NewDamage
 }
 
-// A trouble is repeated after as long as it had lasted at its last message, within these bounds. They are a little
-// short of whole days, since nights differ in length.
+// A problem is reported again after about as long as it had lasted at its last notification, within these bounds. The
+// bounds are slightly less than whole days, because daily runs do not finish at the same time each day.
 const (
 	shortestSilence = 20 * time.Hour
 	longestSilence  = 13*24*time.Hour + shortestSilence
 )
 
-// isDue reports whether a flaw that was reported is to be repeated.
+// isDue reports whether it is time to send a notification about the problem, for the first time or as a reminder.
 func (t Trouble) isDue(now time.Time) bool {
 	silence := min(t.ReportedAt.Sub(t.Since)+shortestSilence, longestSilence)
 	return now.Sub(t.ReportedAt) >= silence || now.Before(t.ReportedAt)
 }
 
-// News is what a night has to say.
+// News is the result of a backup run compared with what earlier runs have already reported. It determines whether a
+// notification is sent, and its content.
 type News struct {
 	Night
-	// IsDue reports whether a flaw is new, is to be repeated, or has ended.
+	// IsDue is true if a notification should be sent, because a flaw is new, needs a reminder or has ended, or because
+	// a warning is new.
 	IsDue bool
-	Ended []Trouble
-	// After is the history for the next run, once the message has arrived.
+	Ended []Trouble // the problems that were reported earlier and no longer exist
+	// After is the history to store for the next run, provided that the notification is delivered.
 	After History
-	fresh int // how many of the flaws nobody has heard of
+	fresh int // the number of flaws at the start of Flaws that have never been reported
 }
 
-// News compares a night with the history of its block. The flaws that are new come first in it.
+// News compares the run's result with the history of its backup block, and returns what has to be reported. The new
+// flaws come first in the result's Flaws.
 func (n Night) News(before History) News {
 	out := News{Night: n, After: History{Troubles: map[string]Trouble{}, Applications: n.Report.byBlock[n.Block]}}
 	if out.After.LastGood = n.Report.AsOf(out.After.Applications); len(out.After.Applications) == 0 {
@@ -108,7 +117,10 @@ func (n Night) News(before History) News {
 		for _, key := range f.Keys() {
 			t := before.Troubles[key]
 			isNew = isNew || t.ReportedAt.IsZero()
-			out.IsDue = out.IsDue || t.isDue(n.Now) && (f.Kind != Suspect || !n.IsSkipped)
+			isSilenced := f.Kind == Suspect && n.IsSkipped
+			if t.isDue(n.Now) && !isSilenced {
+				out.IsDue = true
+			}
 			t.Text, t.Applications, t.Since = f.Reason(), f.Applications, cmp.Or(t.Since, n.Now)
 			out.After.Troubles[key] = t
 		}
@@ -133,7 +145,8 @@ func (n Night) News(before History) News {
 	if before.Trouble != "" && len(n.Flaws) == 0 {
 		out.Ended = append(out.Ended, Trouble{Text: "the trouble of the last run", Applications: out.After.Applications})
 	}
-	if isFirstRunHere := before.LastGood.IsZero() && len(before.Applications)+len(before.Troubles)+len(before.Warned) == 0; isFirstRunHere {
+	hasNoEntries := len(before.Applications)+len(before.Troubles)+len(before.Warned) == 0
+	if isFirstRunHere := before.LastGood.IsZero() && hasNoEntries; isFirstRunHere {
 		before.Warned = n.earlierChanges()
 	}
 	out.Warnings = lists.Filter(n.Warnings, func(w state.Problem) bool { return !slices.Contains(before.Warned, w.Text) })
@@ -144,7 +157,8 @@ func (n Night) News(before History) News {
 	return out
 }
 
-// earlierChanges returns the texts of the changes that runs on earlier days have found, and so have reported.
+// earlierChanges returns the texts of the data changes that were detected on earlier days, and that the runs of those
+// days have therefore already reported.
 func (n Night) earlierChanges() (texts []string) {
 	for _, c := range n.Report.DatedChanges(n.Block) {
 		if n.Report.newest[n.Block].Sub(c.At) > shortestSilence {
@@ -164,8 +178,8 @@ func (n News) markReported() {
 	}
 }
 
-// Undelivered returns the history for the next run where the message has reached nobody. That run reports the
-// flaws again, or their end.
+// Undelivered returns the history to store for the next run if the notification could not be delivered. That run then
+// reports the same new and ended problems again.
 func (n News) Undelivered(before History) History {
 	h := n.After
 	h.Troubles, h.Trouble, h.Warned = maps.Clone(h.Troubles), before.Trouble, before.Warned
@@ -181,10 +195,11 @@ func (n News) Undelivered(before History) History {
 	return h
 }
 
-// protectedAgain returns the applications of the ended troubles that are protected now.
+// protectedAgain returns the applications whose reported problems have ended and that are now protected.
 func (n News) protectedAgain() (names []string) {
 	for _, a := range n.Report.Applications {
-		if a.State == Protected && slices.ContainsFunc(n.Ended, func(t Trouble) bool { return slices.Contains(t.Applications, a.Name) }) {
+		wasAffected := func(t Trouble) bool { return slices.Contains(t.Applications, a.Name) }
+		if a.State == Protected && slices.ContainsFunc(n.Ended, wasAffected) {
 			names = lists.AppendNew(names, a.Name)
 		}
 	}

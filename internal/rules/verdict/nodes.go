@@ -12,7 +12,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// nodes finds the applications on nodes whose data nobody has seen.
+// nodes adds flaws for the applications on nodes whose data could not be observed, because the node is undeclared or
+// unreachable.
 func (j *judge) nodes(n *cluster.Need, protections []cluster.Protection) {
 	for _, name := range j.Cluster.Sources.Inventory().Unchecked {
 		node := j.Cluster.Membership.Node(name)
@@ -21,23 +22,28 @@ func (j *judge) nodes(n *cluster.Need, protections []cluster.Protection) {
 		switch {
 		case node == nil:
 		case node.Declared.Connection.None:
-			f.cause, f.remedy = name+" is declared without a connection", "Give the node a connection, or add its data to exclude. Then: requeen apply"
+			f.cause = name + " is declared without a connection"
+			f.remedy = "Give the node a connection, or add its data to exclude. Then: requeen apply"
 		default:
 			f.Kind, f.cause, f.remedy = Unchecked, Unreachable(node), reachRemedy(node)
 			if node.Host.Looked == state.Present {
-				f.cause, f.remedy = "the volumes and files of "+name+" can't be listed", "Check that Docker runs there, and answers. Then: requeen apply -backup"
+				f.cause = "the volumes and files of " + name + " can't be listed"
+				f.remedy = "Check that Docker runs there, and answers. Then: requeen apply -backup"
 			}
 		}
 		var lacking []string
 		for _, p := range protections {
 			if p.Node == name && p.Unconnected && p.IsUnprotected() {
 				lacks := f
-				lacks.State, lacks.Applications, lacks.Sources = NotProtected, j.Cluster.Workloads.ApplicationsOf(p.Source), []string{p.ID()}
-				j.holds(lacks.Applications, p.ID(), j.lastGoodOf(n, &cluster.Source{Kind: p.Kind, Name: p.Name, Node: p.Node, Found: true}))
-				j.flaws, lacking = append(j.flaws, lacks), append(lacking, lacks.Applications...)
+				lacks.State, lacks.Sources = NotProtected, []string{p.ID()}
+				lacks.Applications = j.Cluster.Workloads.ApplicationsOf(p.Source)
+				lastGood := j.lastGoodOf(n, &cluster.Source{Kind: p.Kind, Name: p.Name, Node: p.Node, Found: true})
+				j.holds(lacks.Applications, p.ID(), lastGood)
+				j.flaws = append(j.flaws, lacks)
+				lacking = append(lacking, lacks.Applications...)
 			}
 		}
-		if node != nil && node.Declared.Connection.None { // somebody has decided that
+		if node != nil && node.Declared.Connection.None { // the user chose not to connect this node
 			continue
 		}
 		for _, o := range j.flaws {
@@ -45,14 +51,15 @@ func (j *judge) nodes(n *cluster.Need, protections []cluster.Protection) {
 				lacking = append(lacking, o.Applications...)
 			}
 		}
-		f.State, f.Applications = AtRisk, lists.Filter(j.applicationsOn(n, name), func(a string) bool { return !slices.Contains(lacking, a) })
+		f.State = AtRisk
+		f.Applications = lists.Filter(j.applicationsOn(n, name), func(a string) bool { return !slices.Contains(lacking, a) })
 		if len(f.Applications) > 0 {
 			j.flaws = append(j.flaws, f)
 		}
 	}
 }
 
-// applicationsOn returns the applications that have tasks or sources on a node, and are to be backed up.
+// applicationsOn returns the applications that should be backed up and have tasks or sources on the named node.
 func (j *judge) applicationsOn(n *cluster.Need, node string) (names []string) {
 	for _, a := range j.Cluster.Observed.Swarm.Applications {
 		if !a.Excluded && slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return j.nameOf(t.NodeID) == node }) {
@@ -67,7 +74,8 @@ func (j *judge) applicationsOn(n *cluster.Need, node string) (names []string) {
 	return names
 }
 
-// nameOf returns the name by which the inventory calls a node of the swarm.
+// nameOf returns the name that the inventory of sources uses for the swarm node with the given ID, or "" if there is no
+// such node.
 func (j *judge) nameOf(id string) string {
 	if n := j.Cluster.Membership.NodeByEntryID(id); n != nil {
 		return n.Declared.Name
@@ -78,7 +86,7 @@ func (j *judge) nameOf(id string) string {
 	return ""
 }
 
-// sshCauses are short words for the messages of ssh.
+// sshCauses maps fragments of ssh's error messages to short descriptions for the user.
 var sshCauses = []struct{ message, words string }{
 	{"timed out", "ssh timed out"},
 	{"No route to host", "no route to it"},
@@ -87,7 +95,8 @@ var sshCauses = []struct{ message, words string }{
 	{"Could not resolve", "its name is unknown"},
 }
 
-// Unreachable says in a clause why a node's host was not observed: w1 can't be reached (ssh timed out).
+// Unreachable returns a clause on why a node's host could not be observed, such as "w1 can't be reached (ssh timed
+// out)".
 func Unreachable(n *cluster.Node) string {
 	for _, cause := range sshCauses {
 		if p := n.Host.Problem; p != nil && strings.Contains(p.Text, cause.message) {
@@ -105,10 +114,14 @@ func reachRemedy(n *cluster.Node) string {
 	return remedy + " Then: requeen apply -backup"
 }
 
-// Unreached returns the flaw of a block's run that could not begin because no manager's host was observed.
+// Unreached returns the flaw for a backup run that could not start because no manager's host was reachable. found is
+// false if that was not the cause.
 func (r Report) Unreached(membership *cluster.Membership, block string) (f Flaw, found bool) {
-	managers := lists.Filter(membership.Nodes, func(n *cluster.Node) bool { return n.IsManager() && !n.Declared.Connection.None })
-	if len(managers) == 0 || slices.ContainsFunc(managers, func(n *cluster.Node) bool { return n.Host.Looked == state.Present || n.Host.Problem == nil }) {
+	managers := lists.Filter(membership.Nodes, func(n *cluster.Node) bool {
+		return n.IsManager() && !n.Declared.Connection.None
+	})
+	mayBeReachable := func(n *cluster.Node) bool { return n.Host.Looked == state.Present || n.Host.Problem == nil }
+	if len(managers) == 0 || slices.ContainsFunc(managers, mayBeReachable) {
 		return Flaw{}, false
 	}
 	f = r.Failed(block, words.Few(lists.Map(managers, Unreachable), mostNamed), reachRemedy(managers[0]))
@@ -116,7 +129,7 @@ func (r Report) Unreached(membership *cluster.Membership, block string) (f Flaw,
 	return f, true
 }
 
-// Failed returns the flaw of a block's run that has made no backup.
+// Failed returns the flaw for a backup run that made no backup. The flaw affects all applications of the block.
 func (r Report) Failed(block, cause, remedy string) Flaw {
 	return Flaw{Kind: Overdue, State: NotProtected, Block: block, Applications: r.byBlock[block], cause: cause, remedy: remedy}
 }

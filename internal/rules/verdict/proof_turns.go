@@ -11,27 +11,30 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// shortestDrill is the time with less of which no drill begins.
+// shortestDrill is the minimum time that must be left for a drill to be started.
 const shortestDrill = 15 * time.Second
 
-// budgetDays is the number of days whose budget one drill may take.
+// budgetDays is how many days' worth of the drill budget a single drill may use.
 const budgetDays = 7
 
-// Turn is the next drill of a schedule.
+// Turn describes the application that a schedule should drill next, and the limits of that drill.
 type Turn struct {
 	Application string
 	Bytes       int64
-	MostBytes   int64 // with more it is not judged
+	MostBytes   int64 // a larger application is not drilled, and its result is "not judged"
 	Limit       time.Duration
-	Timeout     string // the reason to record if Limit ends it
-	Proved      string // the fingerprint of its last drill, if that was a proof
-	Postpones   bool   // the application keeps its turn if Limit ends it
+	Timeout     string // the reason to record if the drill exceeds Limit
+	Proved      string // the fingerprint from the application's last drill, if that drill passed
+	Postpones   bool   // if the drill exceeds Limit, it is postponed and the application stays next in line
 }
 
-// NextTurn returns the application that a block's schedule drills now, if now's calendar day has budget left. The next
-// days pay for a drill that takes more. Each is tried once a day at most, and any result ends its turn.
-// hasChanged reports whether an application differs from the fingerprint of its last drill.
-func (r Report) NextTurn(cfg *schema.Config, st *state.State, block string, now, end time.Time, hasChanged func(last state.Proof) bool) (_ Turn, found bool) {
+// NextTurn returns the application that a block's schedule should drill now. found is false if no drill is due or
+// today's budget is used up. A drill that exceeds the daily budget is charged to the following days. Each application
+// is drilled at most once a day, whatever the result. hasChanged reports whether an application differs from the
+// fingerprint of its last drill.
+func (r Report) NextTurn(
+	cfg *schema.Config, st *state.State, block string, now, end time.Time, hasChanged func(last state.Proof) bool,
+) (_ Turn, found bool) {
 	all, budget := proofsIn(st, now), cfg.Backup(block).DrillBudget
 	midnight := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, now.Location())
 	dayBytes := budget.Gigabytes * 1e9
@@ -46,28 +49,36 @@ func (r Report) NextTurn(cfg *schema.Config, st *state.State, block string, now,
 		}
 	}
 	waiting := lists.Filter(r.Applications, func(a Application) bool {
-		isInBackup := a.isDeployed && slices.Contains(r.byBlock[block], a.Name) && (a.State == Protected || a.State == AtRisk)
+		hasBackup := a.State == Protected || a.State == AtRisk
+		isInBackup := a.isDeployed && slices.Contains(r.byBlock[block], a.Name) && hasBackup
 		record := recordOf(all, a.Name)
 		isSettled := record.last.Result == state.Proved || record.isRepeated && record.alarm() == ""
 		isDue := !isSettled || record.last.At.Add(budget.Interval()).Before(midnight.Add(proofDay)) || hasChanged(record.last)
-		return isInBackup && !isDrillExcluded(cfg, a.Name) && a.Drills.At.Before(midnight) && isDue
+		isEligible := isInBackup && !isDrillExcluded(cfg, a.Name)
+		return isEligible && a.Drills.At.Before(midnight) && isDue
 	})
 	limit := min(budgetDays*budget.Time, end.Sub(now))
 	if len(waiting) == 0 || min(timeLeft, limit) < shortestDrill {
 		return Turn{}, false
 	}
 	a := slices.MinFunc(waiting, func(a, b Application) int {
-		return cmp.Or(recordOf(all, a.Name).waitsSince().Compare(recordOf(all, b.Name).waitsSince()), cmp.Compare(a.Bytes, b.Bytes))
+		byWait := recordOf(all, a.Name).waitsSince().Compare(recordOf(all, b.Name).waitsSince())
+		return cmp.Or(byWait, cmp.Compare(a.Bytes, b.Bytes))
 	})
-	t := Turn{Application: a.Name, Bytes: a.Bytes, MostBytes: budgetDays * dayBytes, Limit: limit, Postpones: !isFirst && limit < budgetDays*budget.Time,
-		Timeout: "it needs more than the " + words.Span(limit) + " that a week of time_per_day and the next backup leave"}
+	t := Turn{
+		Application: a.Name, Bytes: a.Bytes, MostBytes: budgetDays * dayBytes, Limit: limit,
+		Postpones: !isFirst && limit < budgetDays*budget.Time,
+		Timeout:   "it needs more than the " + words.Span(limit) + " that a week of time_per_day and the next backup leave",
+	}
 	if last := recordOf(all, a.Name).last; last.Result == state.Proved {
 		t.Proved = last.Fingerprint
 	}
-	return t, a.Bytes > t.MostBytes || min(a.Bytes, dayBytes) <= bytesLeft // else it is the first on another day
+	// An application that exceeds the rest of today's budget goes first on another day.
+	return t, a.Bytes > t.MostBytes || min(a.Bytes, dayBytes) <= bytesLeft
 }
 
-// waitsSince orders the turns. A first failure that is or may become an alarm is repeated before all others.
+// waitsSince returns the time by which applications are queued for drills, normally that of the last drill. A first
+// failure that is or may become an alarm gets the earliest time, so that its drill is repeated before all others.
 func (r drillRecord) waitsSince() time.Time {
 	isFirstFailure := len(r.failures) == 1 && r.last.Result == state.ProofFailed
 	if isFirstFailure && (r.last.Certain || r.proved.Result != "") {

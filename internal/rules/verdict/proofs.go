@@ -11,25 +11,29 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Drills is what the drills of an application have shown.
+// Drills summarises the results of an application's drills (test restores).
 type Drills struct {
-	Result string    `json:"result"`           // of the last one: proved, failed or not_judged
-	At     time.Time `json:"at"`               // of the last one
-	Reason string    `json:"reason,omitempty"` // why the last one was no proof
-	// ProvedAt is when it last came back from a backup. It is absent where it never has.
-	ProvedAt     time.Time `json:"proved_at,omitzero"`
-	ProvedBackup string    `json:"proved_backup_id,omitempty"` // which retention may have removed since
-	BackSeconds  float64   `json:"back_seconds,omitempty"`     // how long that took
-	Checked      string    `json:"checked,omitempty"`          // the content that was found then; absent if it has only started
-	// HasFailed reports that its last drill has failed, and that it is still drilled.
+	Result string    `json:"result"`           // the result of the last drill: proved, failed or not_judged
+	At     time.Time `json:"at"`               // the time of the last drill
+	Reason string    `json:"reason,omitempty"` // why the last drill did not pass
+	// ProvedAt is when the application last passed a drill. The field is absent if it never has.
+	ProvedAt time.Time `json:"proved_at,omitzero"`
+	// the backup that passed; retention may have removed it since
+	ProvedBackup string  `json:"proved_backup_id,omitempty"`
+	BackSeconds  float64 `json:"back_seconds,omitempty"` // how long the restore took in that drill
+	// the content that this drill verified; absent if the application was only started
+	Checked string `json:"checked,omitempty"`
+	// HasFailed is true if the last drill failed and the application is not excluded from drills.
 	HasFailed bool `json:"-"`
 }
 
-// Text returns "proved 3 days ago: 14 tables, back in 14 s", and a later result without its reason. when words a time.
+// Text describes the last passed drill, such as "proved 3 days ago: 14 tables, back in 14 s", followed by any later
+// result without its reason. when formats the times.
 func (d Drills) Text(when func(time.Time) string) string {
 	text := "never proved"
 	if d.Checked != "" {
-		text = "proved " + when(d.ProvedAt) + ": " + d.Checked + ", back in " + words.Span(time.Duration(max(d.BackSeconds, 1)*float64(time.Second)).Round(time.Second))
+		took := time.Duration(max(d.BackSeconds, 1) * float64(time.Second)).Round(time.Second)
+		text = "proved " + when(d.ProvedAt) + ": " + d.Checked + ", back in " + words.Span(took)
 	} else if !d.ProvedAt.IsZero() {
 		text = "started " + when(d.ProvedAt) + "; its content was not checked"
 	}
@@ -42,7 +46,7 @@ func (d Drills) Text(when func(time.Time) string) string {
 	return text
 }
 
-// Ago words times for Drills.Text.
+// Ago returns a function that formats a time relative to now, such as "3 days ago", for use with Drills.Text.
 func Ago(now time.Time) func(time.Time) string {
 	return func(at time.Time) string {
 		if age := now.Sub(at); age >= 2*proofDay {
@@ -54,24 +58,29 @@ func Ago(now time.Time) func(time.Time) string {
 
 const proofDay = 24 * time.Hour
 
-// proofsIn returns the results in all repositories, the newest first, without those of a clock that was far ahead.
+// proofsIn returns the drill results from all repositories, the newest first and without duplicates. Results dated a
+// day or more in the future are ignored, because their clock was wrong.
 func proofsIn(st *state.State, now time.Time) (all []state.Proof) {
 	for _, r := range st.Repositories {
 		all = append(all, lists.Filter(r.Proofs, func(p state.Proof) bool { return p.At.Sub(now) < proofDay })...)
 	}
 	slices.SortStableFunc(all, func(a, b state.Proof) int { return b.At.Compare(a.At) })
-	return slices.CompactFunc(all, func(a, b state.Proof) bool { return a.At.Equal(b.At) && a.Application == b.Application })
+	return slices.CompactFunc(all, func(a, b state.Proof) bool {
+		return a.At.Equal(b.At) && a.Application == b.Application
+	})
 }
 
-// drillRecord is the history of one application. last and proved are zero where there is none.
+// drillRecord is the drill history of one application. last is its most recent drill, and proved the most recent one
+// that passed; each is zero if there is no such drill.
 type drillRecord struct {
 	last, proved state.Proof
-	isRepeated   bool          // the last two drills have restored data, and had the same result
-	failures     []state.Proof // since proved, the newest first
+	isRepeated   bool          // the last two drills both restored data and had the same result
+	failures     []state.Proof // the failures since the last passed drill, the newest first
 }
 
-// recordOf counts the failure of an incomplete backup only until another backup is drilled: an application that can't
-// be judged has no proof with which to end an alarm.
+// recordOf returns an application's drill history from all results, which must be sorted newest first. A failure caused
+// by an incomplete backup counts only until another backup is drilled. Otherwise an application whose drills are
+// inconclusive could never end the alarm.
 func recordOf(all []state.Proof, application string) (r drillRecord) {
 	for _, p := range slices.Backward(all) {
 		if p.Application != application || p.IsPostponed() {
@@ -91,12 +100,13 @@ func recordOf(all []state.Proof, application string) (r drillRecord) {
 	return r
 }
 
-// ProvedAt returns when an application last came back in a drill, or the zero time.
+// ProvedAt returns when an application last passed a drill, or the zero time if it never has.
 func ProvedAt(st *state.State, application string, now time.Time) time.Time {
 	return recordOf(proofsIn(st, now), application).proved.At
 }
 
-// alarm returns why the application is at risk, or "". One that has never been proved may just not run in isolation.
+// alarm returns why the drill results put the application at risk, or "" if they don't. Failures of an application that
+// has never passed count only if they are certain, because it may simply be unable to run in isolation.
 func (r drillRecord) alarm() string {
 	switch {
 	case len(r.failures) > 0 && r.failures[0].Certain:
@@ -116,7 +126,8 @@ func isDrillExcluded(cfg *schema.Config, name string) bool {
 	return false
 }
 
-// drills enters the results of the applications' drills, and their alarms in each block that takes the application.
+// drills records each application's drill results. If they are alarming, it adds a flaw for each backup block that
+// includes the application.
 func (j *judge) drills() {
 	all := proofsIn(j.Cluster.Observed, j.Now)
 	for _, n := range j.Needs {
@@ -125,11 +136,20 @@ func (j *judge) drills() {
 			if r.last.Result == "" {
 				continue
 			}
-			a.Drills = Drills{Result: r.last.Result, At: r.last.At, Reason: r.last.Reason, ProvedAt: r.proved.At, ProvedBackup: r.proved.Backup, BackSeconds: r.proved.Took.Seconds(), Checked: r.proved.Checked}
+			a.Drills = Drills{
+				Result: r.last.Result, At: r.last.At, Reason: r.last.Reason,
+				ProvedAt: r.proved.At, ProvedBackup: r.proved.Backup,
+				BackSeconds: r.proved.Took.Seconds(), Checked: r.proved.Checked,
+			}
 			a.Drills.HasFailed = r.last.Result == state.ProofFailed && !isDrillExcluded(j.Cluster.Declared, name)
 			if cause := r.alarm(); cause != "" && !isDrillExcluded(j.Cluster.Declared, name) {
-				j.flaws = append(j.flaws, Flaw{Kind: Drill, State: AtRisk, Applications: []string{name}, Sources: []string{"application." + name}, Block: n.Block.Name, Code: diag.DrillFailed,
-					cause: cause, remedy: "If it can't run in isolation, name it in drill { exclude }. To see its log, or to prove it after a fix and a new backup: requeen backup drill -only=" + words.Argument("application."+name)})
+				remedy := "If it can't run in isolation, name it in drill { exclude }. " +
+					"To see its log, or to prove it after a fix and a new backup: requeen backup drill -only=" +
+					words.Argument("application."+name)
+				j.flaws = append(j.flaws, Flaw{
+					Kind: Drill, State: AtRisk, Applications: []string{name}, Sources: []string{"application." + name},
+					Block: n.Block.Name, Code: diag.DrillFailed, cause: cause, remedy: remedy,
+				})
 			}
 		}
 	}

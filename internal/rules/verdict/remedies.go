@@ -2,7 +2,8 @@ package verdict
 
 import "slices"
 
-// WithRemedies returns the report with every remedy passed through edit, also those of its changes.
+// WithRemedies returns a copy of the report in which every remedy has been passed through edit, including the remedies
+// that Changes returns later.
 func (r Report) WithRemedies(edit func(string) string) Report {
 	r.Applications, r.Flaws, r.editRemedy = slices.Clone(r.Applications), slices.Clone(r.Flaws), edit
 	for i, a := range r.Applications {

@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// addAbandonedAgain enters the abandoned sources that were back in use since the last regular backup, and are out of use
-// again. Only a quick backup has their newest data.
+// addAbandonedAgain records the abandoned sources that came back into use after the last regular backup and have been
+// abandoned again. Only a quick backup has their newest data.
 func (l *changeLog) addAbandonedAgain(earlier []state.Backup) {
 	for _, c := range l.list {
 		quick := lastQuickUse(c, l.newest, earlier)
@@ -17,7 +17,9 @@ func (l *changeLog) addAbandonedAgain(earlier []state.Backup) {
 		}
 		for i := range quick.Data {
 			was := pastCopy{&quick.Data[i], quick}
-			isContinued := slices.ContainsFunc(l.current, func(d state.BackupData) bool { return isContinuedBy(was.BackupData, d) })
+			isContinued := slices.ContainsFunc(l.current, func(d state.BackupData) bool {
+				return isContinuedBy(was.BackupData, d)
+			})
 			if isInUseBy(was.BackupData, c) && !isContinued {
 				l.add(was, state.DataChange{Kind: l.departure(was, l.current)})
 			}
@@ -25,7 +27,8 @@ func (l *changeLog) addAbandonedAgain(earlier []state.Backup) {
 	}
 }
 
-// noteRemovedAgain is addAbandonedAgain for applications without data. last is the block's newest regular backup.
+// noteRemovedAgain adds a change to b for each removed application without data that a quick backup saw deployed again,
+// and that has since been removed once more. last is the block's newest regular backup.
 func noteRemovedAgain(b *state.Backup, services []state.Application, last *state.Backup, earlier []state.Backup) {
 	for _, c := range b.Changes {
 		quick := lastQuickUse(c, last, earlier)
@@ -33,7 +36,9 @@ func noteRemovedAgain(b *state.Backup, services []state.Application, last *state
 			continue
 		}
 		_, isListed := applicationImages(b, true)[c.Application]
-		isDeployed := slices.ContainsFunc(services, func(a state.Application) bool { return cmp.Or(a.Stack, a.Name) == c.Application })
+		isDeployed := slices.ContainsFunc(services, func(a state.Application) bool {
+			return cmp.Or(a.Stack, a.Name) == c.Application
+		})
 		isReported := slices.ContainsFunc(b.Changes, func(o state.DataChange) bool {
 			return o.Kind == c.Kind && o.Application == c.Application && o.At.Equal(b.TakenAt)
 		})
@@ -44,8 +49,8 @@ func noteRemovedAgain(b *state.Backup, services []state.Application, last *state
 	}
 }
 
-// lastQuickUse returns the newest quick backup since a block's last regular one in which an abandoned source or a removed
-// application is back. It returns nil if there is none, and for any other change.
+// lastQuickUse returns the newest quick backup after the regular backup last in which the abandoned source or removed
+// application of change c was in use again. The result is nil if there is none, or if c is another kind of change.
 func lastQuickUse(c state.DataChange, last *state.Backup, earlier []state.Backup) (found *state.Backup) {
 	if c.Kind != state.SourceAbandoned {
 		return nil

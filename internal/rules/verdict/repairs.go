@@ -14,8 +14,8 @@ import (
 // oldFileAge is the age from which state.Lasting counts a file as old.
 const oldFileAge = 7 * 24 * time.Hour
 
-// openChanges returns the changes in a block's newest backup whose losses are still open. The manifest keeps the
-// others, so their earlier backups stay for as long as the notes have promised.
+// openChanges returns the data changes in a block's newest backup whose losses have not been repaired. The manifest
+// also keeps the repaired ones, so that their earlier backups are retained for as long as the warnings promised.
 func (j *judge) openChanges(n *cluster.Need) []state.DataChange {
 	if len(n.Newest.Changes) == 0 {
 		return nil
@@ -29,7 +29,7 @@ func (j *judge) openChanges(n *cluster.Need) []state.DataChange {
 	})
 }
 
-// historyUntil returns the history of a block, in which a backup is the newest regular one.
+// historyUntil returns the history of a backup's block, ignoring regular backups that were made after newest.
 func (j *judge) historyUntil(newest *state.Backup) history {
 	var earlier []state.Backup
 	for _, b := range j.backupsByID {
@@ -40,8 +40,8 @@ func (j *judge) historyUntil(newest *state.Backup) history {
 	return historyOf(newest.Backup, earlier, func(string) bool { return false })
 }
 
-// isRepaired reports whether a backup shows the repair of a loss, or the swarm does until the next backup.
-// No host is asked, so the answer outlasts the host that had the data.
+// isRepaired reports whether the loss in change c has been repaired, according to a later backup or, until the next
+// backup, to the swarm's state. No host is consulted, so the answer stays valid if the host with the data is lost.
 func (j *judge) isRepaired(n *cluster.Need, c state.DataChange, h history) bool {
 	l := dataLoss{c, j.copyIn(c.Before, c.Source)}
 	showsRepair := func(b *state.Backup) bool { return l.isRepairedIn(b, h) }
@@ -53,11 +53,14 @@ func (j *judge) isRepaired(n *cluster.Need, c state.DataChange, h history) bool 
 	}
 	return slices.ContainsFunc(j.Cluster.Sources.RevertedParts(j.Now), func(part state.RevertedPart) bool {
 		restored := j.copyIn(part.From, c.Source)
-		return part.ID == c.Source && restored.BackupData != nil && restored.backup.TakenAt.Before(c.At) && l.isBackIn(restored.BackupData)
+		if part.ID != c.Source || restored.BackupData == nil {
+			return false
+		}
+		return restored.backup.TakenAt.Before(c.At) && l.isBackIn(restored.BackupData)
 	})
 }
 
-// isUsedAgain reports whether an application mounts the source that it had abandoned.
+// isUsedAgain reports whether the application of change c again mounts the source that it had abandoned.
 func (j *judge) isUsedAgain(n *cluster.Need, c state.DataChange) bool {
 	return slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool {
 		isSame := state.SourceSubject(s.ID()) == state.SourceSubject(c.Source)
@@ -65,8 +68,9 @@ func (j *judge) isUsedAgain(n *cluster.Need, c state.DataChange) bool {
 	})
 }
 
-// hasGoodCopySince reports whether a later backup, which may be a quick one, has found a suspect source good again.
-// Another block may never have seen the lost data, so its copy counts only if that has followed a restore.
+// hasGoodCopySince reports whether a backup after the suspect one, possibly a quick backup, has a good copy of the
+// source. Another block may never have seen the lost data, so its copy counts only if it was made right after a
+// restore.
 func (j *judge) hasGoodCopySince(suspect *state.Backup, source string) bool {
 	later := j.Cluster.History.NewestSince(suspect.TakenAt, j.Now, func(b *state.Backup) bool {
 		return b.Holds(source) && (b.Backup == suspect.Backup || isFirstAfterRestore(*b.Source(source)))
@@ -74,14 +78,16 @@ func (j *judge) hasGoodCopySince(suspect *state.Backup, source string) bool {
 	return later != nil && later.Grade(source).IsGood()
 }
 
-// MarkRepairs sets RepairedAt in the changes of a new backup that its copies show to be repaired.
+// MarkRepairs sets RepairedAt and WasRestored in those changes of the new backup b whose lost data is present again in
+// copies.
 func MarkRepairs(b *state.Backup, copies []state.BackupData, earlier []state.Backup) {
 	complete := *b
 	complete.Data = copies
 	markRepairs(b.Changes, earlier, []state.Backup{complete}, historyOf(b.Backup, earlier, func(string) bool { return false }))
 }
 
-// markRepairs sets RepairedAt and WasRestored in the changes whose repair one of the candidates shows.
+// markRepairs sets RepairedAt and WasRestored in each change whose lost data is present again in one of the candidate
+// backups.
 func markRepairs(changes []state.DataChange, earlier, candidates []state.Backup, h history) {
 	for i, c := range changes {
 		if !c.RepairedAt.IsZero() || c.Before == "" {
@@ -97,18 +103,21 @@ func markRepairs(changes []state.DataChange, earlier, candidates []state.Backup,
 		}
 		first := slices.MinFunc(repaired, func(a, b state.Backup) int { return a.TakenAt.Compare(b.TakenAt) })
 		changes[i].RepairedAt = first.TakenAt
-		changes[i].WasRestored = slices.ContainsFunc(repaired, func(b state.Backup) bool { return slices.ContainsFunc(b.Data, l.isRestoredIn) })
+		changes[i].WasRestored = slices.ContainsFunc(repaired, func(b state.Backup) bool {
+			return slices.ContainsFunc(b.Data, l.isRestoredIn)
+		})
 	}
 }
 
-// dataLoss is a change with the copy from before it. That copy's BackupData is nil if no readable backup has it.
+// dataLoss pairs a data change with the source's copy from before the change. That copy's BackupData is nil if no
+// readable backup has it.
 type dataLoss struct {
 	state.DataChange
 	before pastCopy
 }
 
-// isRepairedIn reports whether a later backup has what was lost. New rows and files alone repair nothing, so the data
-// must have come with the restore of a backup from before the loss, or all at once since the block's last backup.
+// isRepairedIn reports whether the later backup b contains the lost data again. Gradual growth is no repair, so the
+// data must have come from restoring a backup from before the loss, or all at once since the block's last backup.
 func (l dataLoss) isRepairedIn(b *state.Backup, h history) bool {
 	switch l.Kind {
 	case state.SourceAbandoned:
@@ -134,9 +143,10 @@ func (l dataLoss) isRepairedIn(b *state.Backup, h history) bool {
 	})
 }
 
-// isRestoredIn reports whether a copy has what was lost, and has followed the restore of a backup from before the loss.
+// isRestoredIn reports whether copy d contains the lost data again because a backup from before the loss was restored.
 func (l dataLoss) isRestoredIn(d state.BackupData) bool {
-	return followsRestore(d) && d.RestoredAsOf.Before(l.At) && l.mayContinue(&d) && l.isBackIn(&d)
+	isRestoreFromBefore := followsRestore(d) && d.RestoredAsOf.Before(l.At)
+	return isRestoreFromBefore && l.mayContinue(&d) && l.isBackIn(&d)
 }
 
 // followsRestore reports whether a copy is the first after a restore. Releases up to 682e5215 did not record the time
@@ -145,7 +155,8 @@ func followsRestore(d state.BackupData) bool {
 	return !d.RestoredAsOf.IsZero() || isFirstAfterRestore(d)
 }
 
-// isInUseIn reports whether a backup has an abandoned source in use by its application, or has the removed application.
+// isInUseIn reports whether backup b shows the abandoned source in use by its application again, or contains the
+// removed application.
 func (l dataLoss) isInUseIn(b *state.Backup) bool {
 	if l.Source == "application."+l.Application {
 		_, isListed := applicationImages(b, false)[l.Application]
@@ -154,13 +165,15 @@ func (l dataLoss) isInUseIn(b *state.Backup) bool {
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return isInUseBy(&d, l.DataChange) })
 }
 
-// isInUseBy reports whether a copy is of a change's source, and the change's application uses it.
+// isInUseBy reports whether d is a copy of the source of change c, made while the change's application was using that
+// source.
 func isInUseBy(d *state.BackupData, c state.DataChange) bool {
 	isSame := state.SourceSubject(d.ID()) == state.SourceSubject(c.Source)
-	return isSame && !d.Unused && !d.Missing && slices.Contains(applicationsOf(d), c.Application)
+	isInUse := !d.Unused && !d.Missing
+	return isSame && isInUse && slices.Contains(applicationsOf(d), c.Application)
 }
 
-// mayContinue reports whether a copy is of the source that has lost data, or of one that has taken its place.
+// mayContinue reports whether d is a copy of the source that lost data, or of a new source that has replaced it.
 func (l dataLoss) mayContinue(d *state.BackupData) bool {
 	if d.Missing || d.Unused || d.IsLeftBehind {
 		return false
@@ -169,13 +182,14 @@ func (l dataLoss) mayContinue(d *state.BackupData) bool {
 	return d.ID() == l.Source || isSuccessor
 }
 
-// amount is a number of rows, files or bytes before a loss, and in a later copy.
+// amount is a number of rows, files or bytes, measured before a loss and again in a later copy.
 type amount struct{ before, now int64 }
 
-// notCounted is the later amount where a copy has no row count.
+// notCounted is the value of amount.now if the later copy has no row count.
 const notCounted = -1
 
-// amounts returns the measures of what was lost, in the same order for every copy. It is empty without the copy from before.
+// amounts returns each quantity that the loss affected, as measured before the loss and in copy d. The order is the
+// same for every copy. The result is empty if the copy from before the loss is unavailable.
 func (l dataLoss) amounts(d *state.BackupData) []amount {
 	if l.before.BackupData == nil {
 		return nil
@@ -212,7 +226,8 @@ func (l dataLoss) tableRows(d *state.BackupData) (list []amount) {
 	return list
 }
 
-// ownedSizes measures the paths in a shared directory that have shrunk.
+// ownedSizes returns the bytes and files, before the loss and in copy d, of each path in a shared directory that has
+// shrunk.
 func (l dataLoss) ownedSizes(d *state.BackupData) (list []amount) {
 	outer := state.BackupData{Name: d.Name, Path: d.Subject()}
 	for _, was := range l.before.Owned {
@@ -224,7 +239,8 @@ func (l dataLoss) ownedSizes(d *state.BackupData) (list []amount) {
 	return list
 }
 
-// isBackIn reports whether a copy has four fifths of what the source had, by every measure.
+// isBackIn reports whether copy d has at least four fifths of the rows, files and bytes that the source had before the
+// loss.
 func (l dataLoss) isBackIn(d *state.BackupData) bool {
 	measured := lists.Filter(l.amounts(d), func(a amount) bool { return a.before > 0 })
 	return len(measured) > 0 && !slices.ContainsFunc(measured, func(a amount) bool {
@@ -232,8 +248,8 @@ func (l dataLoss) isBackIn(d *state.BackupData) bool {
 	})
 }
 
-// hasJumped reports whether a third of what the source had has come since the newest earlier copy that was measured.
-// Without such a copy nothing shows a repair.
+// hasJumped reports whether copy d has gained at least a third of the source's size before the loss since the newest
+// measured copy in newestFirst. The result is false if none of those copies was measured.
 func (l dataLoss) hasJumped(newestFirst []pastCopy, d *state.BackupData) bool {
 	earlier := lists.Map(newestFirst, func(c pastCopy) []amount { return l.amounts(c.BackupData) })
 	for i, a := range l.amounts(d) {
@@ -245,10 +261,12 @@ func (l dataLoss) hasJumped(newestFirst []pastCopy, d *state.BackupData) bool {
 	return false
 }
 
-// isCountedAgain reports whether a copy has the row counts of all databases that an earlier one had. Either may be nil.
+// isCountedAgain reports whether the copy now has row counts for all databases that were counted in the copy before.
+// Either copy may be nil.
 func isCountedAgain(before, now *state.BackupData) bool {
 	if now == nil || len(now.Contents) == 0 {
 		return false
 	}
-	return before == nil || !slices.ContainsFunc(before.Contents, func(was state.Contents) bool { return now.ContentsLike(was) == nil })
+	isUncounted := func(was state.Contents) bool { return now.ContentsLike(was) == nil }
+	return before == nil || !slices.ContainsFunc(before.Contents, isUncounted)
 }

@@ -8,14 +8,15 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 )
 
-// A storage is filling up if it has room for fewer backups than this. With keep, old backups make room for new ones,
-// so the larger number counts only on a storage that is nine tenths full.
+// A repository is filling up if its free space holds fewer backups than these numbers. With a keep block, deleting old
+// backups frees space for new ones, so the larger number then applies only once the storage is nine tenths full.
 const (
 	fewBackups  = 3
 	someBackups = 30
 )
 
-// repositories finds a block that deletes no backup, and the storages that are filling up.
+// repositories adds a notice if a backup block never deletes backups, and a flaw for each of its repositories that is
+// filling up.
 func (j *judge) repositories(n *cluster.Need) {
 	const addKeep = "add a keep block to backup %q, such as: keep { daily = 7 }"
 	if n.Block.Keep == nil && n.Newest != nil {
@@ -28,12 +29,17 @@ func (j *judge) repositories(n *cluster.Need) {
 		if r.Room == nil || size == 0 {
 			continue
 		}
-		fits, grows := r.Room.FreeBytes/size, n.Block.Keep == nil || r.Room.FreeBytes < r.Room.TotalBytes/10
+		fits := r.Room.FreeBytes / size
+		grows := n.Block.Keep == nil || r.Room.FreeBytes < r.Room.TotalBytes/10
 		if fits >= someBackups || fits >= fewBackups && !grows {
 			continue
 		}
-		f := Flaw{Kind: Room, Block: n.Block.Name, Code: diag.NoRoom, Sources: []string{r.Name}, remedy: "Make room there, or lower the numbers in keep. Then: requeen apply",
-			cause: fmt.Sprintf("repository %q is filling up: %s are free, and a backup adds about %s", r.Name, words.Size(r.Room.FreeBytes), words.Size(size))}
+		f := Flaw{
+			Kind: Room, Block: n.Block.Name, Code: diag.NoRoom, Sources: []string{r.Name},
+			cause: fmt.Sprintf("repository %q is filling up: %s are free, and a backup adds about %s",
+				r.Name, words.Size(r.Room.FreeBytes), words.Size(size)),
+			remedy: "Make room there, or lower the numbers in keep. Then: requeen apply",
+		}
 		if n.Block.Keep == nil {
 			f.remedy = "Make room there, or " + fmt.Sprintf(addKeep, n.Block.Name)
 		}

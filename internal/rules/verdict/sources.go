@@ -14,17 +14,18 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// source is a source of a block with its copies.
+// source is a volume, directory, dump or image of a backup block, together with the backups that contain it.
 type source struct {
 	id, node     string
 	applications []string
-	live         *cluster.Source // nil where only a backup names it
-	newest, good *state.Backup   // that hold it; nil where none does
-	renamed      *state.Backup   // newer than good, with a good copy under an earlier name
-	elsewhere    string          // see cluster.Coverage
+	live         *cluster.Source // the source as observed now; nil if it is known only from a backup
+	newest, good *state.Backup   // the newest backups with any copy and with a good copy; nil if there is none
+	renamed      *state.Backup   // a backup newer than good that has a good copy under the source's former name
+	elsewhere    string          // the value of cluster.Coverage.Elsewhere
 }
 
-// sourcesOf returns the sources of a block. Without a swarm that answers, the found ones are those of its newest backup.
+// sourcesOf returns the sources of a backup block. If the swarm does not answer, the automatically discovered sources
+// are taken from the block's newest backup.
 func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (list []source) {
 	for i, d := range n.Sources {
 		s := source{id: d.ID(), node: d.Node, applications: slices.Clone(d.Applications), live: d}
@@ -40,15 +41,17 @@ func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (li
 	}
 	if n.Newest != nil && !j.Cluster.Quorum.IsSwarmUsable() {
 		for _, d := range lists.Filter(n.Newest.Data, func(d state.BackupData) bool { return d.Found }) {
-			list = append(list, source{id: d.ID(), node: d.Node, applications: applicationsOf(&d), newest: j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, func(b *state.Backup) bool { return b.Holds(d.ID()) })})
+			newest := j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, func(b *state.Backup) bool { return b.Holds(d.ID()) })
+			list = append(list, source{id: d.ID(), node: d.Node, applications: applicationsOf(&d), newest: newest})
 		}
 	}
 	for i := range list {
 		s := &list[i]
-		if len(s.applications) == 0 && s.newest != nil { // as of a stopped service on a node that is off
+		if len(s.applications) == 0 && s.newest != nil { // for example, a stopped service on a node that is off
 			s.applications = applicationsOf(s.newest.Source(s.id))
 		}
-		if s.live != nil && j.Cluster.Workloads.IsSourceUnused(s.live) { // an application that is gone is not protected by its volume
+		// a leftover volume does not protect a removed application
+		if s.live != nil && j.Cluster.Workloads.IsSourceUnused(s.live) {
 			s.applications = lists.Filter(s.applications, func(name string) bool { return j.applications[name] != nil })
 		}
 		if len(s.applications) == 0 {
@@ -67,7 +70,7 @@ func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (li
 	return list
 }
 
-// lastGoodOf returns the newest backup with a good copy of a source, also under an earlier name, or nil.
+// lastGoodOf returns the newest backup that has a good copy of a source, under its current or a former name, or nil.
 func (j *judge) lastGoodOf(n *cluster.Need, s *cluster.Source) *state.Backup {
 	return j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, func(b *state.Backup) bool {
 		held := s.CopyIn(b)
@@ -76,14 +79,17 @@ func (j *judge) lastGoodOf(n *cluster.Need, s *cluster.Source) *state.Backup {
 }
 
 func applicationsOf(d *state.BackupData) []string {
-	return slices.DeleteFunc(append([]string{d.Application}, d.OtherApplications...), func(name string) bool { return name == "" })
+	names := append([]string{d.Application}, d.OtherApplications...)
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }
 
-// source judges one source. Its flaws are those of its own applications alone.
+// source records the last good copy of one source and adds its flaws. The flaws affect only the applications that use
+// the source.
 func (j *judge) source(n *cluster.Need, s source) {
 	isNew := j.isNewSource(n, s)
 	isDisposable := j.isDisposable(n, s)
-	datesApplication := !isNew || s.good != nil || s.renamed != nil // it did not have a new source at the time of its other copies
+	// A new source did not exist when the application's other copies were made, so it does not affect AsOf.
+	datesApplication := !isNew || s.good != nil || s.renamed != nil
 	if isDisposable {
 		datesApplication = s.good != nil && s.good == n.Newest
 	}
@@ -103,7 +109,11 @@ func (j *judge) source(n *cluster.Need, s source) {
 	}
 	listed := n.Newest.Source(s.id)
 	isLate := s.newest == nil || s.newest != n.Newest && j.Now.Sub(s.newest.TakenAt) >= n.Block.MaxAge
-	if isMissing := listed != nil && listed.Missing || listed == nil && isLate && !isNew; isMissing || s.elsewhere != "" {
+	isMissing := isLate && !isNew
+	if listed != nil {
+		isMissing = listed.Missing
+	}
+	if isMissing || s.elsewhere != "" {
 		j.missing(n, s)
 	}
 	if s.newest != nil {
@@ -111,12 +121,14 @@ func (j *judge) source(n *cluster.Need, s source) {
 	}
 }
 
-// hasNewData reports whether all copies of a source are of data that an approval or a new deployment has given up.
+// hasNewData reports whether a source holds new data that no backup has yet, because an approval or a redeployment has
+// given up the backed-up data.
 func (j *judge) hasNewData(s source) bool {
 	return s.live != nil && (j.Cluster.Homes.IsNewlyAccepted(s.live) || j.Cluster.Homes.WasRedeployedWithNewData(s.live))
 }
 
-// isDisposable reports whether the flaws of a source don't matter. Those of its repository always do.
+// isDisposable reports whether a source's flaws can be ignored because its data is disposable. The result is false if
+// the repository has damaged the copy or had no space for it, since that always matters.
 func (j *judge) isDisposable(n *cluster.Need, s source) bool {
 	if n.Newest != nil && (n.Newest.IsDamaged(s.id) || cmp.Or(n.Newest.Source(s.id), &state.BackupData{}).NoRoomIn != "") {
 		return false
@@ -128,7 +140,7 @@ func copyFor(d *state.BackupData, application string) *state.BackupData {
 	return d.For(func(name string) bool { return name == application })
 }
 
-// goodFor returns the newest backup with a copy that is good for one application, or nil.
+// goodFor returns the newest backup whose copy of the source is good for the named application, or nil.
 func (s source) goodFor(application string) *state.Backup {
 	isNewest := s.newest != nil && (s.renamed == nil || s.newest.TakenAt.After(s.renamed.TakenAt))
 	if isNewest && !s.newest.IsDamaged(s.id) && copyFor(s.newest.Source(s.id), application).Grade().IsGood() {
@@ -137,15 +149,21 @@ func (s source) goodFor(application string) *state.Backup {
 	return cmp.Or(s.renamed, s.good)
 }
 
-// isNewSource reports whether a found source has appeared since the newest backup, and the next one can take it.
+// isNewSource reports whether a discovered source has appeared since the block's newest backup, and the next backup can
+// include it.
 func (j *judge) isNewSource(n *cluster.Need, s source) bool {
 	return s.live != nil && j.Cluster.Sources.IsNewSince(s.live, n.Newest)
 }
 
-// missing is the flaw of a source that the newest backup lacks.
+// missing adds the flaw for a source that the block's newest backup lacks, with the most specific cause and remedy that
+// are known.
 func (j *judge) missing(n *cluster.Need, s source) {
-	f := Flaw{Kind: Missing, State: NotProtected, Applications: s.applications, Block: n.Block.Name, Code: diag.DataNotFresh, Node: s.node, Sources: []string{s.id},
-		cause: "the newest backup was made without " + sourcesMark + " on " + s.node, remedy: "The output of that run says why. Fix it, then: requeen apply -backup"}
+	f := Flaw{
+		Kind: Missing, State: NotProtected, Applications: s.applications, Block: n.Block.Name,
+		Code: diag.DataNotFresh, Node: s.node, Sources: []string{s.id},
+		cause:  "the newest backup was made without " + sourcesMark + " on " + s.node,
+		remedy: "The output of that run says why. Fix it, then: requeen apply -backup",
+	}
 	reason, node := j.Unread[s.id], j.Cluster.Membership.Node(s.node)
 	if s.live != nil {
 		o := j.Cluster.Sources.ReadObstacle(s.live)
@@ -155,13 +173,15 @@ func (j *judge) missing(n *cluster.Need, s source) {
 	case node != nil && node.Host.Looked != state.Present:
 		f.cause, f.remedy, f.Because = Unreachable(node), reachRemedy(node), cluster.Cause{}
 		if s.live != nil && !s.live.Found {
-			f.remedy += ". If the node is gone for good, declare the data on another one, then: requeen plan -restore=latest -only=" + s.id
+			f.remedy += ". If the node is gone for good, declare the data on another one, " +
+				"then: requeen plan -restore=latest -only=" + s.id
 		}
 	case s.elsewhere != "":
 		f.cause, f.remedy = sourcesMark+" is not in use any more. "+s.elsewhere, diag.Remedy(diag.DataNotFresh)
 	case cmp.Or(n.Newest.Source(s.id), &state.BackupData{}).NoRoomIn != "":
 		full := n.Newest.Source(s.id).NoRoomIn
-		f.cause, f.remedy = fmt.Sprintf("repository %q had no room for %s", full, sourcesMark), "Make room there. Then: requeen apply -backup"
+		f.cause = fmt.Sprintf("repository %q had no room for %s", full, sourcesMark)
+		f.remedy = "Make room there. Then: requeen apply -backup"
 		if len(n.Places) > 1 {
 			f.remedy = "Make room there. Until then, new backups go to the next repository first: requeen apply -backup"
 		}
@@ -174,13 +194,13 @@ func (j *judge) missing(n *cluster.Need, s source) {
 			f.remedy = "To do without the source, leave it out of the configuration. To restore its last good copy: " +
 				"requeen plan -restore=" + s.good.ID + " -only=" + words.Argument(s.id)
 		}
-	case n.Newest.Source(s.id) == nil || n.Newest.Source(s.id).Skipped: // whatever was in the way is gone
+	case n.Newest.Source(s.id) == nil || n.Newest.Source(s.id).Skipped: // the obstacle no longer exists
 		f.remedy = backUpNow
 	}
 	j.flaws = append(j.flaws, f)
 }
 
-// isGone reports whether a source is known to be no longer where its backups have read it.
+// isGone reports whether a source is known to be missing or empty at the place from which it was backed up.
 func (j *judge) isGone(s source) bool {
 	if held := cmp.Or(s.good, &state.Backup{}).Source(s.id); held != nil && held.Image != nil {
 		return j.Cluster.Locator.Presence(s.good, *held) == state.Absent
@@ -192,20 +212,27 @@ func (j *judge) isGone(s source) bool {
 	return node != nil && node.Content(s.live).IsVacant()
 }
 
-// doubts finds the flaws of a source's newest copy.
+// doubts adds the flaws of d, the newest copy of a source: lost data, damage, an inconsistent copy, or a failed drill.
 func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 	add := func(f Flaw) {
 		f.State, f.Block, f.Node = AtRisk, n.Block.Name, d.Node
 		j.flaws = append(j.flaws, f)
 	}
-	hasDirectoryAgain := d.IsOtherDirectory && s.live != nil && j.Cluster.Quorum.IsSwarmUsable() && j.Cluster.Homes.DirectoryFault(s.live) == ""
+	hasDirectoryAgain := false
+	if d.IsOtherDirectory && s.live != nil {
+		hasDirectoryAgain = j.Cluster.Quorum.IsSwarmUsable() && j.Cluster.Homes.DirectoryFault(s.live) == ""
+	}
 	isAccepted := hasDirectoryAgain && j.Cluster.Homes.IsNewlyAccepted(s.live)
 	isRestored := len(j.Cluster.Membership.Node(d.Node).RestoresSince(d.ID(), d.TakenAt)) > 0
 	isRepaired := d.IsSuspect() && j.hasGoodCopySince(s.newest, s.id)
 	for loss := d; loss.IsSuspect() && !isAccepted && !isRepaired; {
 		before := j.copyIn(cmp.Or(loss.LostSince, j.lastGoodBackup(s)), s.id)
-		f := Flaw{Kind: Suspect, Applications: lists.Filter(s.applications, func(name string) bool { return copyFor(loss, name).IsSuspect() }),
-			Code: diag.DataShrunk, Sources: []string{s.id}, cause: s.id + " " + loss.SuspectWords(), remedy: j.suspectRemedy(n, loss, before.backup.ID)}
+		f := Flaw{
+			Kind: Suspect, Code: diag.DataShrunk, Sources: []string{s.id},
+			Applications: lists.Filter(s.applications, func(name string) bool { return copyFor(loss, name).IsSuspect() }),
+			cause:        s.id + " " + loss.SuspectWords(),
+			remedy:       j.suspectRemedy(n, loss, before.backup.ID),
+		}
 		if loss == d && isRestored { // a second restore would replace the newer writes
 			f.remedy = "It has been restored since. The next backup checks it: requeen backup run " + n.Block.Name
 		} else if loss == d && hasDirectoryAgain && !j.isGone(s) {
@@ -227,11 +254,14 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 		add(f)
 	}
 	if s.newest.IsDamaged(s.id) {
-		add(Flaw{Kind: Damaged, Applications: s.applications, Code: diag.SourcesDamaged, Sources: []string{s.id}, cause: "the stored copy of " + sourcesMark + " is damaged", remedy: backUpNow})
+		add(Flaw{
+			Kind: Damaged, Applications: s.applications, Code: diag.SourcesDamaged, Sources: []string{s.id},
+			cause: "the stored copy of " + sourcesMark + " is damaged", remedy: backUpNow,
+		})
 	}
 	hasFlawedDatabase := false
 	for _, db := range d.Databases {
-		// The flaw of a database is that of its own application, where that is one of the source's.
+		// A database's flaw affects only its own application, if that application is among the source's users.
 		own := s.applications
 		if name := j.Cluster.Workloads.ApplicationOf(db.Name); slices.Contains(own, name) {
 			own = []string{name}
@@ -241,21 +271,31 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 		case db.IsFlawed():
 			has, remedy := db.Flaw(s.id)
 			hasFlawedDatabase = true
-			add(Flaw{Kind: Torn, Applications: own, Code: diag.SourcesFailed, Sources: []string{db.Words()}, cause: "the newest backup has " + has, remedy: "The output of that run says why. " + remedy})
+			add(Flaw{
+				Kind: Torn, Applications: own, Code: diag.SourcesFailed, Sources: []string{db.Words()},
+				cause: "the newest backup has " + has, remedy: "The output of that run says why. " + remedy,
+			})
 		case failed.After(started):
-			add(Flaw{Kind: Drill, Applications: own, Sources: []string{db.Words()}, cause: fmt.Sprintf("%s %s in a drill %s ago", db.Words(), drillFailure(db), words.ShortSpan(j.Now.Sub(failed))),
-				remedy: "To see what it says: requeen backup drill -on " + d.Node})
+			add(Flaw{
+				Kind: Drill, Applications: own, Sources: []string{db.Words()},
+				cause:  fmt.Sprintf("%s %s in a drill %s ago", db.Words(), drillFailure(db), words.ShortSpan(j.Now.Sub(failed))),
+				remedy: "To see what it says: requeen backup drill -on " + d.Node,
+			})
 		}
 	}
 	if d.Grade() == state.GradeTorn && !hasFlawedDatabase {
-		add(Flaw{Kind: Torn, Applications: s.applications, Code: diag.DataWhileWritten, Sources: []string{s.id}, cause: sourcesMark + " may have been written to while it was read, so its copy may not start",
-			remedy: "The output of that run says why. If it happens again, give the source a block with quiesce. Then: requeen apply -backup"})
+		add(Flaw{
+			Kind: Torn, Applications: s.applications, Code: diag.DataWhileWritten, Sources: []string{s.id},
+			cause: sourcesMark + " may have been written to while it was read, so its copy may not start",
+			remedy: "The output of that run says why. If it happens again, give the source a block with quiesce. " +
+				"Then: requeen apply -backup",
+		})
 	}
 }
 
-// lastGoodBackup returns the ID of the newest backup with a good copy from before a source's suspect one, or "latest"
-// for none. It may be a quick backup. Another block may never have seen lost data, so its copy counts only for a
-// database that can't start.
+// lastGoodBackup returns the ID of the newest backup, possibly a quick one, that has a good copy from before a source's
+// suspect copy. The result is "latest" if there is none. Another block may never have seen the lost data, so its copy
+// counts only for a database that can't start.
 func (j *judge) lastGoodBackup(s source) string {
 	cannotStart := len(s.newest.Source(s.id).Crashing) > 0
 	found := j.Cluster.History.NewestSince(time.Time{}, j.Now, func(b *state.Backup) bool {
@@ -265,7 +305,7 @@ func (j *judge) lastGoodBackup(s source) string {
 	return cmp.Or(found, s.good, &state.Backup{ID: "latest"}).ID
 }
 
-// shrunkParts returns the owned paths that have lost their files, as -only takes them.
+// shrunkParts returns the paths in a shared directory that have lost their files, as a value for the -only flag.
 func shrunkParts(d *state.BackupData) string {
 	outer := state.BackupData{Name: d.Name, Path: d.Subject()}
 	return strings.Join(lists.Map(d.ShrunkPaths(), func(o state.OwnedPath) string { return outer.InnerID(o.Path) }), ",")
@@ -277,7 +317,7 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 		was, _ := before.backup.ImageChange(*before.BackupData, func(name string) string {
 			return cmp.Or(j.Cluster.Workloads.Application(name), &state.Application{Image: n.Newest.ImageOf(name)}).Image
 		})
-		if was != "" { // the files need their own image
+		if was != "" { // the old files need the old image
 			part = "application." + d.Application
 		}
 	}
@@ -289,7 +329,8 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 	}
 	if d.Replaces != "" && d.Replaces != d.ID() {
 		good := j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, func(b *state.Backup) bool { return b.HoldsWhole(d.Replaces) })
-		restore = "If that is a mistake, mount " + d.Replaces + " again. If it is gone: " + j.restoreCommand(cmp.Or(good, &state.Backup{ID: "latest"}).ID, d.Replaces)
+		restore = "If that is a mistake, mount " + d.Replaces + " again. If it is gone: " +
+			j.restoreCommand(cmp.Or(good, &state.Backup{ID: "latest"}).ID, d.Replaces)
 	}
 	if advice := state.DisposableAdvice(d.ID()); advice != "" && len(d.OtherApplications)+len(d.Instances) == 0 {
 		restore += ". " + advice

@@ -12,18 +12,20 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// A copy has to lose so much to be suspect: small sources halve all the time.
+// A copy must lose at least this many bytes or files to become suspect, because small sources often shrink by half.
 const (
 	leastBytesLost = 1 << 20
 	leastFilesLost = 50
-	// emptyBytes is the size below which a source that was large is as good as empty.
+	// emptyBytes is the size below which a formerly large source counts as empty.
 	emptyBytes = 16 << 10
 )
 
-// MarkSuspect returns the copies of a new backup, with those marked that do not continue their last good copies in
-// the block's earlier backups. For an accepted source, the copy that was reported last counts as good. So an
-// approval covers no later loss.
-func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup, accepted func(source string) bool) []state.BackupData {
+// MarkSuspect returns the copies of a new backup, and marks as suspect those that have lost data since their last good
+// copy in the block's earlier backups. accepted reports whether the user has approved a source's loss. The copy that
+// was reported last then counts as good, so an approval covers no later loss.
+func MarkSuspect(
+	copies []state.BackupData, block string, earlier []state.Backup, accepted func(source string) bool,
+) []state.BackupData {
 	h, marked := historyOf(block, earlier, accepted), slices.Clone(copies)
 	h.current = copies
 	for i := range marked {
@@ -35,11 +37,14 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 		}
 		last := h.last(d.ID(), func(*state.BackupData) bool { return true })
 		crashing := h.crashingDatabase(d, last)
-		if d.Missing || d.Kind == state.DataImage || d.IsLeftBehind || d.Durability.IsDisposable() {
+		if d.Missing || d.IsLeftBehind {
+			continue
+		}
+		if d.Kind == state.DataImage || d.Durability.IsDisposable() {
 			continue
 		}
 		d.RestoredAsOf = restoredBackup(*d, earlier).TakenAt
-		if d.Dump != nil && d.AwayOn != "" { // it has the name of the home's dumps, but not their database
+		if d.Dump != nil && d.AwayOn != "" { // the dump has the usual name, but is of another copy of the database
 			d.Suspect, d.Replaces = "was dumped on "+d.AwayOn+", away from the home of its data", d.ID()
 			continue
 		}
@@ -50,7 +55,7 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 		}
 		if d.IsAccepted && h.newest != nil {
 			d.AcceptedAt = h.newest.TakenAt.Add(time.Second)
-			if crashing != nil { // a new home needs a first copy that counts, so the next backup reports the crash
+			if crashing != nil { // the accepted data needs a first good copy, so the next backup reports the crash
 				d.Crashing = nil
 			}
 			continue
@@ -85,7 +90,8 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 	return marked
 }
 
-// markOtherDirectory makes the copy of a replaced directory suspect, whatever its size, unless that was just accepted.
+// markOtherDirectory marks a copy as suspect, whatever its size, if its directory was replaced by another one. It does
+// nothing if the user has just accepted the replacement.
 func (h history) markOtherDirectory(d *state.BackupData) {
 	all := h.all[d.ID()]
 	isAccepted := len(all) > 0 && all[0].IsSuspect() && h.unaccepted[d.ID()] == nil
@@ -98,22 +104,26 @@ func (h history) markOtherDirectory(d *state.BackupData) {
 	}
 }
 
-// history holds the copies in a block's backups, by source.
+// history indexes the copies of each source in a backup block's earlier backups, as the baseline for detecting losses.
 type history struct {
-	good       []map[string]*state.BackupData // of each backup, the newest first
-	copies     map[string][]pastCopy          // the same, by source
-	all        map[string][]pastCopy          // with the suspect ones
-	current    []state.BackupData             // of the new backup
+	good       []map[string]*state.BackupData // the good copies in each backup by source ID, the newest backup first
+	copies     map[string][]pastCopy          // the good copies of each source, the newest first
+	all        map[string][]pastCopy          // all copies of each source, including the suspect ones
+	current    []state.BackupData             // the copies in the new backup
 	newest     *state.Backup
-	acceptedAt map[string]time.Time // see BackupData
-	// unaccepted are the newest copies that are suspect, and that nobody has accepted.
+	acceptedAt map[string]time.Time // the current BackupData.AcceptedAt of each source
+	// unaccepted maps source IDs to their newest copy, if that copy is suspect and the user has not accepted it.
 	unaccepted map[string]*state.BackupData
 }
 
+// historyOf builds the history of a block from earlier backups. accepted reports whether the user has approved a
+// source's loss, in which case the source's newest copy counts as good.
 func historyOf(block string, earlier []state.Backup, accepted func(source string) bool) (h history) {
 	var list []state.Backup
 	for _, b := range earlier {
-		if b, isBaseline := withSparedCopies(b); isBaseline && b.Backup == block && b.Kind != state.KindQuick && b.Problem == nil {
+		b, isBaseline := withSparedCopies(b)
+		isOwnFullBackup := b.Backup == block && b.Kind != state.KindQuick
+		if isBaseline && isOwnFullBackup && b.Problem == nil {
 			list = append(list, b)
 		}
 	}
@@ -153,7 +163,7 @@ func historyOf(block string, earlier []state.Backup, accepted func(source string
 	return h
 }
 
-// last returns the newest good copy of a source that fits, or nil.
+// last returns the newest good copy of the source id for which fits returns true, or nil.
 func (h history) last(id string, fits func(*state.BackupData) bool) *state.BackupData {
 	for _, good := range h.good {
 		if d := good[id]; d != nil && fits(d) {
@@ -163,15 +173,18 @@ func (h history) last(id string, fits func(*state.BackupData) bool) *state.Backu
 	return nil
 }
 
-// otherDatabase says that a copy holds another database than before, and returns the source of the earlier one. Both
-// are empty where it does not, and the source after an upgrade. all are the copies of the new backup.
+// otherDatabase detects that copy d holds a different database instance than earlier backups did. It returns a
+// description, and the ID of the source that held the earlier instance. Both are "" if the instance is the same, and
+// replaces is also "" after an upgrade. all holds the copies of the new backup.
 func (h history) otherDatabase(d *state.BackupData, all []state.BackupData) (text, replaces string) {
 	for _, now := range d.Instances {
 		last := h.last(d.ID(), func(o *state.BackupData) bool { return instanceAt(o, now.Kind, now.Directory) != nil })
 		if last != nil && (instanceAt(last, now.Kind, now.Directory).Mark == now.Mark || h.isFromOtherSource(d, now)) {
 			continue
 		}
-		server := lists.Pointer(d.Databases, func(db *state.Database) bool { return db.Kind == now.Kind && db.Directory == now.Directory })
+		server := lists.Pointer(d.Databases, func(db *state.Database) bool {
+			return db.Kind == now.Kind && db.Directory == now.Directory
+		})
 		name := database.Named(now.Kind).Title
 		if server != nil {
 			name = server.Words()
@@ -197,12 +210,14 @@ func (h history) otherDatabase(d *state.BackupData, all []state.BackupData) (tex
 	return "", ""
 }
 
-// isUpgraded reports whether a server's new database has another image and the rows of the last one, as after a dump
-// and a load. That copy replaces nothing, and the last one may not start with the new image.
+// isUpgraded reports whether a server's new database has a different image but the rows of the last copy, as after an
+// upgrade by dump and reload. Such a copy replaces nothing, and the last copy may not start with the new image.
 func isUpgraded(last, d *state.BackupData, server state.Database) bool {
 	own := state.Contents{Kind: server.Kind, Name: server.Name}
 	was, now := last.ContentsLike(own), d.ContentsLike(own)
-	hasOtherImage := slices.ContainsFunc(last.Databases, func(db state.Database) bool { return db.Name == server.Name && db.Image != server.Image })
+	hasOtherImage := slices.ContainsFunc(last.Databases, func(db state.Database) bool {
+		return db.Name == server.Name && db.Image != server.Image
+	})
 	if !hasOtherImage || was == nil || now == nil {
 		return false
 	}
@@ -214,7 +229,8 @@ func isUpgraded(last, d *state.BackupData, server state.Database) bool {
 	})
 }
 
-// isFromOtherSource reports whether a good copy of another source has an instance, as after a restore with OLD=NEW.
+// isFromOtherSource reports whether the database instance i appears in a good copy of a source other than d, as it does
+// after a restore with OLD=NEW.
 func (h history) isFromOtherSource(d *state.BackupData, i state.Instance) bool {
 	for id := range h.copies {
 		isOther := state.SourceSubject(id) != state.SourceSubject(d.ID())
@@ -227,7 +243,8 @@ func (h history) isFromOtherSource(d *state.BackupData, i state.Instance) bool {
 	return false
 }
 
-// hasSameNewDatabase reports whether a copy has the instances of a suspect one, and no server has gone back to a good one.
+// hasSameNewDatabase reports whether copy d has the same database instances as an earlier suspect copy, and the servers
+// have not all returned to instances from good copies.
 func (h history) hasSameNewDatabase(d, suspect *state.BackupData) bool {
 	isBack := slices.ContainsFunc(d.Instances, func(i state.Instance) bool { return runsOn(d, i) && h.hasRunOn(d.ID(), i) })
 	isAnyNew := slices.ContainsFunc(d.Instances, func(i state.Instance) bool { return runsOn(d, i) && !h.hasRunOn(d.ID(), i) })
@@ -235,20 +252,23 @@ func (h history) hasSameNewDatabase(d, suspect *state.BackupData) bool {
 	return hasSameInstances && (isAnyNew || !isBack)
 }
 
-// runsOn reports whether a server ran on an instance of the copy.
+// runsOn reports whether copy d contains the database instance i, and a server was running on it.
 func runsOn(d *state.BackupData, i state.Instance) bool {
-	return slices.Contains(d.Instances, i) && slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Directory == i.Directory })
+	return slices.Contains(d.Instances, i) &&
+		slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Directory == i.Directory })
 }
 
-// hasRunOn reports whether a server ran on an instance in a good copy of a source.
+// hasRunOn reports whether any good copy of the source id shows a server running on the database instance i.
 func (h history) hasRunOn(id string, i state.Instance) bool {
 	return h.last(id, func(o *state.BackupData) bool { return runsOn(o, i) }) != nil
 }
 
-// goneDatabase returns an instance of the last good copy on which a server ran and that no new copy has, and nil if the
-// source still has one of its kind. An application that no longer uses the source may have taken its database along.
+// goneDatabase returns a database instance that a server used in the copy last and that no new copy contains. The
+// result is nil if the source still has a database of that kind. It is also nil if an application has stopped using the
+// source, because the database may have left with it.
 func (h history) goneDatabase(last, d *state.BackupData, all []state.BackupData) *state.Instance {
-	hasSameUsers := d.Application == last.Application && len(d.OtherApplications) >= len(last.OtherApplications) && len(d.Containers) >= len(last.Containers)
+	hasSameUsers := d.Application == last.Application &&
+		len(d.OtherApplications) >= len(last.OtherApplications) && len(d.Containers) >= len(last.Containers)
 	if d.Lasting == nil || !hasSameUsers {
 		return nil
 	}
@@ -256,15 +276,21 @@ func (h history) goneDatabase(last, d *state.BackupData, all []state.BackupData)
 		isElsewhere := slices.ContainsFunc(all, func(o state.BackupData) bool {
 			return o.Node == d.Node && slices.ContainsFunc(o.Instances, func(i state.Instance) bool { return i.Mark == was.Mark })
 		})
-		stillRuns := slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Kind == was.Kind || db.Directory == was.Directory })
+		stillRuns := slices.ContainsFunc(d.Databases, func(db state.Database) bool {
+			return db.Kind == was.Kind || db.Directory == was.Directory
+		})
 		isNested := state.WithinAny(path.Join(d.Subject(), was.Directory), d.NestedPaths())
-		isLeft := isElsewhere || isNested || stillRuns || slices.ContainsFunc(d.Instances, func(i state.Instance) bool { return i.Kind == was.Kind })
-		return !isLeft && h.hasRunOn(d.ID(), *was)
+		if isElsewhere || isNested || stillRuns {
+			return false
+		}
+		hasSameKind := slices.ContainsFunc(d.Instances, func(i state.Instance) bool { return i.Kind == was.Kind })
+		return !hasSameKind && h.hasRunOn(d.ID(), *was)
 	})
 }
 
-// leftBy returns the last copy of the database that a server has left for the one with the mark, or nil. A further
-// replica leaves none, and neither does a server that has run away from the home of its data.
+// leftBy returns the last good copy of the database instance that a server used before it switched to the instance with
+// the given mark. The result is nil if the server has abandoned no instance, as when a replica was added. Copies that a
+// misplaced server left behind are ignored.
 func (h history) leftBy(server state.Database, mark string, all []state.BackupData) (left *state.BackupData) {
 	for _, good := range h.good {
 		hasRun := false
@@ -297,7 +323,8 @@ func instanceAt(d *state.BackupData, kind, directory string) *state.Instance {
 	return lists.Pointer(d.Instances, func(o *state.Instance) bool { return o.Kind == kind && o.Directory == directory })
 }
 
-// marksOf returns the marks of the instances on which a service's servers of one kind ran.
+// marksOf returns the identifiers (marks) of the database instances in copy d that a service's servers of one kind were
+// running on.
 func marksOf(d *state.BackupData, server state.Database) (marks []string) {
 	for _, db := range d.Databases {
 		if at := instanceAt(d, db.Kind, db.Directory); at != nil && db.Kind == server.Kind && db.Name == server.Name {
@@ -307,28 +334,30 @@ func marksOf(d *state.BackupData, server state.Database) (marks []string) {
 	return marks
 }
 
-// sizesOf returns the sizes of two copies in one measure: without logs and caches where both were measured so.
-// Both are zero where they have no common measure.
+// sizesOf returns the sizes of two copies in comparable terms. Logs and caches are excluded if both copies were
+// measured without them by the same rule. Both results are zero if the sizes are not comparable.
 func sizesOf(last, d *state.BackupData) (was, now state.Lasting) {
 	switch {
 	case last.Lasting != nil && d.Lasting != nil && last.Lasting.Rule == d.Lasting.Rule:
 		return *last.Lasting, *d.Lasting
-	case d.Dump != nil: // its files are pieces
+	case d.Dump != nil: // a dump is split into pieces, so their number means nothing
 		return state.Lasting{Bytes: last.Bytes}, state.Lasting{Bytes: d.Bytes}
-	case isByTool(d) && !isByTool(last): // it lacks the old log, which may be most of the files
+	case isByTool(d) && !isByTool(last): // a tool's copy omits old logs, which may be most of the files
 		return was, now
 	}
 	return state.Lasting{Bytes: last.Bytes, Files: last.Files}, state.Lasting{Bytes: d.Bytes, Files: d.Files}
 }
 
-// lossWords describes a loss of more than half of a source's files or bytes, and is empty without one. With alarmsOnly
-// the bytes count only if most files are gone too, or are empty.
+// lossWords describes the loss of more than half of a source's files or bytes, or returns "" if there is no such loss.
+// If alarmsOnly is set, lost bytes count only if most files are gone too, or the source is almost empty.
 func lossWords(was, now state.Lasting, isReported, alarmsOnly bool) string {
-	mayBeCompacted := alarmsOnly && !isReported && now.Files*2 >= was.Files && now.Bytes >= emptyBytes
+	hasKeptFiles := now.Files*2 >= was.Files && now.Bytes >= emptyBytes
+	mayBeCompacted := alarmsOnly && !isReported && hasKeptFiles
+	mayBePacked := was.Bytes-now.Bytes < min(was.Bytes/10, leastBytesLost)
 	switch {
 	case hasLost(was.Bytes, now.Bytes, leastBytesLost, isReported) && !mayBeCompacted:
 		return state.ShrunkWords(was.Bytes, now.Bytes)
-	case hasLost(was.Files, now.Files, leastFilesLost, isReported) && was.Bytes-now.Bytes >= min(was.Bytes/10, leastBytesLost): // else they were packed
+	case hasLost(was.Files, now.Files, leastFilesLost, isReported) && !mayBePacked:
 		return fmt.Sprintf("has shrunk from %d files to %d", was.Files, now.Files)
 	}
 	return ""

@@ -13,43 +13,53 @@ import (
 )
 
 const (
-	// comparedSpan is how far back good copies are compared, so that hourly backups notice a night's loss.
+	// comparedSpan is how far back a new copy is compared with good copies, so that hourly backups notice a loss that
+	// is spread over a day.
 	comparedSpan = 24 * time.Hour
-	// leastRowsLost is the smallest loss of a database that is reported.
+	// leastRowsLost is the smallest number of rows whose loss from a database is reported.
 	leastRowsLost = 100
-	// A table with leastSteadyRows is taken for no queue once it has had rows for steadySpan.
+	// A table with at least leastSteadyRows rows is assumed not to be a queue once it has had rows for steadySpan.
 	leastSteadyRows = 10
 	steadySpan      = 3 * 24 * time.Hour
-	// largeTableRows are enough for that in a younger backup history.
+	// largeTableRows is the size from which a table that was never empty is assumed not to be a queue, even if the
+	// backups cover less than steadySpan.
 	largeTableRows = 1000
 )
 
-// transientStore matches the names of services whose keys come and go, even without an expiry. Dokploy appends six characters.
-var transientStore = regexp.MustCompile(`(?i)(cache|queue|session|broker)s?([_.-](redis|valkey|\d+))*(-[a-z0-9]{6})?$`)
+// transientStore matches the names of cache, queue and session services, whose keys come and go even without an expiry.
+// Dokploy appends six characters to a name.
+var transientStore = regexp.MustCompile(
+	`(?i)(cache|queue|session|broker)s?([_.-](redis|valkey|\d+))*(-[a-z0-9]{6})?$`)
 
-// pastCopy is an earlier copy with its backup.
+// pastCopy is an earlier copy of a source, together with the backup that contains it.
 type pastCopy struct {
 	*state.BackupData
 	backup *state.Backup
 }
 
-// comparedCopies returns the last good copy of a source, and then those of the last day, the fullest first. The newest
-// one with counted rows is always among them. None is from before an accepted loss or a reported purge.
+// comparedCopies returns the earlier copies that the new copy d is compared with: the last good copy, followed by the
+// good copies of the last day, the largest first. The newest copy with row counts is always included. Apart from the
+// first, none is from before an accepted loss or a reported purge.
 func (h history) comparedCopies(d *state.BackupData) (list []pastCopy) {
 	hasRows := false
 	for _, c := range h.copies[d.ID()] {
 		isRecent := !d.TakenAt.IsZero() && d.TakenAt.Sub(c.backup.TakenAt) <= comparedSpan
-		isWanted := isRecent || !hasRows && len(c.Contents) > 0 && len(d.Contents) > 0
+		isFirstWithRows := !hasRows && len(c.Contents) > 0 && len(d.Contents) > 0
+		isWanted := isRecent || isFirstWithRows
 		isPurgedSince := slices.ContainsFunc(h.newest.Changes, func(o state.DataChange) bool {
 			return o.Kind == state.RowsPurged && o.Source == d.ID() && o.SeenAt.After(c.backup.TakenAt)
 		})
-		if len(list) == 0 || isWanted && !isPurgedSince && !c.backup.TakenAt.Before(d.AcceptedAt) {
+		isOutdated := isPurgedSince || c.backup.TakenAt.Before(d.AcceptedAt)
+		if len(list) == 0 || isWanted && !isOutdated {
 			list, hasRows = append(list, c), hasRows || len(c.Contents) > 0
 		}
 	}
 	slices.SortStableFunc(list[min(1, len(list)):], func(a, b pastCopy) int {
 		sizeA, sizeB := sizesOf(a.BackupData, b.BackupData)
-		return cmp.Or(cmp.Compare(rows(b.BackupData), rows(a.BackupData)), cmp.Compare(sizeB.Bytes, sizeA.Bytes), cmp.Compare(sizeB.Old, sizeA.Old))
+		return cmp.Or(
+			cmp.Compare(rows(b.BackupData), rows(a.BackupData)),
+			cmp.Compare(sizeB.Bytes, sizeA.Bytes),
+			cmp.Compare(sizeB.Old, sizeA.Old))
 	})
 	return list
 }
@@ -61,8 +71,9 @@ func rows(d *state.BackupData) (sum int64) {
 	return sum
 }
 
-// markLoss marks a copy that has lost its rows or files. A reported loss is measured against the same copy until it
-// ends. A table that is emptied meanwhile is a further loss: its LostSince names a copy that has the earlier mark.
+// markLoss marks copy d as suspect if it has lost its rows or files. A loss that was already reported is measured
+// against the same earlier copy until it ends. A table that is emptied in the meantime counts as a further loss, whose
+// LostSince names a copy that is itself marked with the earlier loss.
 func (h history) markLoss(d *state.BackupData) {
 	none, all := &state.BackupData{}, h.all[d.ID()]
 	reported := cmp.Or(h.unaccepted[d.ID()], none)
@@ -81,12 +92,14 @@ func (h history) markLoss(d *state.BackupData) {
 	_ = slices.ContainsFunc(h.comparedCopies(d), func(c pastCopy) bool { return h.markLossSince(d, c, reported) })
 }
 
-// hasOpenLoss reports whether an earlier copy has a loss that nobody had accepted at the time of d.
+// hasOpenLoss reports whether the earlier copy c is marked with a loss that the user had not accepted when copy d was
+// made.
 func hasOpenLoss(c pastCopy, d *state.BackupData) bool {
 	return c.LostSince != "" && c.backup.TakenAt.After(d.AcceptedAt)
 }
 
-// markLossSince replaces the marks of a copy by its loss since an earlier one, and reports whether there is any.
+// markLossSince marks copy d with what it has lost since the earlier copy c, replacing any previous marks, and reports
+// whether it has lost anything.
 func (h history) markLossSince(d *state.BackupData, c pastCopy, reported *state.BackupData) bool {
 	d.Suspect, d.ShrunkFrom, d.LostSince, d.LostTables = "", 0, c.backup.ID, slices.Clone(reported.LostTables)
 	for _, was := range c.Contents {
@@ -96,7 +109,8 @@ func (h history) markLossSince(d *state.BackupData, c pastCopy, reported *state.
 			d.Suspect = cmp.Or(d.Suspect, reported.Suspect)
 		}
 	}
-	if whole, isComparable := h.withNewlyNested(d, c.BackupData); isComparable && d.Suspect == "" && !hasOpenLoss(c, d) {
+	whole, isComparable := h.withNewlyNested(d, c.BackupData)
+	if isComparable && d.Suspect == "" && !hasOpenLoss(c, d) {
 		if d.Suspect = lostFiles(whole, c.BackupData, reported, true); d.Suspect != "" {
 			d.ShrunkFrom = max(c.Bytes, 1)
 		}
@@ -107,7 +121,8 @@ func (h history) markLossSince(d *state.BackupData, c pastCopy, reported *state.
 	return d.Suspect != ""
 }
 
-// hasLost reports whether less than half of an amount is left. A reported loss lasts until four fifths are back.
+// hasLost reports whether an amount has dropped from was to less than half, and by at least least. A loss that was
+// already reported lasts until four fifths are back.
 func hasLost(was, now, least int64, isReported bool) bool {
 	if isReported {
 		return now*5 < was*4 && was-now >= least/5
@@ -115,12 +130,16 @@ func hasLost(was, now, least int64, isReported bool) bool {
 	return now*2 < was && was-now >= least
 }
 
-// lostRows describes a database, or a table that only grew, that is as good as empty. It returns "" for neither.
-func (h history) lostRows(d *state.BackupData, good pastCopy, was, now state.Contents, reported *state.BackupData) (text string) {
+// lostRows describes the loss if a database, or a table that used only to grow, is now almost empty, and adds such
+// tables to d.LostTables. The result is "" if neither happened.
+func (h history) lostRows(
+	d *state.BackupData, good pastCopy, was, now state.Contents, reported *state.BackupData,
+) (text string) {
 	isReported, isCache := reported.HasLostRows(), database.Named(now.Kind).IsCache
 	after, trends := now.Index(), h.trends(d, good, was)
 	var had int64
-	for _, old := range lists.Filter(was.List(), func(t state.Table) bool { return !t.Transient && !t.Unknown && !trends[t.Mark].isDrained() }) {
+	isDurable := func(t state.Table) bool { return !t.Transient && !t.Unknown && !trends[t.Mark].isDrained() }
+	for _, old := range lists.Filter(was.List(), isDurable) {
 		if t, _ := after(old.Mark); t.Unknown && isReported {
 			return reported.Suspect
 		}
@@ -128,7 +147,8 @@ func (h history) lostRows(d *state.BackupData, good pastCopy, was, now state.Con
 	}
 	list := lists.Filter(drops(was, now, isReported), func(o Drop) bool { return !trends[o.Was.Mark].isDrained() })
 	for _, o := range list {
-		isEmptied := o.Left*100 <= o.Was.Rows && !o.IsGone && !isCache && trends[o.Was.Mark].hasOnlyGrown(o.Was) // the application writes on
+		isNearlyEmpty := o.Left*100 <= o.Was.Rows && !o.IsGone // the application may have written new rows since
+		isEmptied := isNearlyEmpty && !isCache && trends[o.Was.Mark].hasOnlyGrown(o.Was)
 		if isEmptied || slices.Contains(reported.LostTables, o.Was.Mark) {
 			d.LostTables, text = lists.AppendNew(d.LostTables, o.Was.Mark), cmp.Or(text, o.text(now))
 		}
@@ -141,16 +161,18 @@ func (h history) lostRows(d *state.BackupData, good pastCopy, was, now state.Con
 		unit = "keys"
 	}
 	intact := lists.Count(now.List(), func(t state.Table) bool {
-		return t.Rows >= leastRowsLost && !t.Transient && !slices.ContainsFunc(list, func(o Drop) bool { return o.Was.Mark == t.Mark })
+		hasDropped := func(o Drop) bool { return o.Was.Mark == t.Mark }
+		return t.Rows >= leastRowsLost && !t.Transient && !slices.ContainsFunc(list, hasDropped)
 	})
-	isEmpty := has*100 <= had && intact < len(list) // else one large table was purged
+	isEmpty := has*100 <= had && intact < len(list) // otherwise only one large table was purged
 	if hasLost(had, has, leastRowsLost, isReported) && (isEmpty || isReported && text == "") {
 		return fmt.Sprintf("has %d of %s%d %s left in %s", has, about, had, unit, now.Words())
 	}
 	return text
 }
 
-// LostTableNames returns the tables for which a copy is suspect, as far as the copy from before has their names.
+// LostTableNames returns the names of the tables whose lost rows make copy d suspect. The names come from the earlier
+// copy, which may be nil or lack them.
 func LostTableNames(d *state.BackupData, earlier *state.BackupData) []string {
 	marks := d.LostTables
 	for _, was := range cmp.Or(earlier, &state.BackupData{}).Contents {
@@ -170,10 +192,12 @@ func tableNames(d *state.BackupData, marks []string) (names []string) {
 	return names
 }
 
-// RowsLeftOf returns the rows by which an alarm compares the table with an earlier count.
+// RowsLeftOf returns the row count of table t that loss detection compares with the earlier count was. If imprecise
+// statistics could explain the difference, the result is the earlier count.
 func RowsLeftOf(t state.Table, was state.Table) int64 { return remainingRows(was, t, false) }
 
-// remainingRows returns the rows of a table, or its earlier rows where poor statistics could explain the difference.
+// remainingRows returns a table's current row count, or its earlier count if imprecise statistics could explain the
+// difference.
 func remainingRows(was, now state.Table, isReported bool) int64 {
 	hasStatistics := now.Estimated && now.Rows > state.CountLimit
 	isCertain := now.IsExact() && (was.IsExact() || isReported) || now.HasLostMost(was)
@@ -188,15 +212,16 @@ func mayBeRenamedTo(t state.Table, added state.Table) bool {
 	return added.LeastRows()*5 >= t.LeastRows()*4 && added.LeastRows() <= 2*t.LeastRows()
 }
 
-// trend is the past of a table in the good copies.
+// trend summarises how a table's row count has changed across the earlier good copies.
 type trend struct {
-	halvings  int
-	hasFallen bool          // since the last accepted loss
-	wasEmpty  bool          // or absent
-	filledFor time.Duration // without a break
+	halvings  int           // how often the table lost most of its rows
+	hasFallen bool          // the count has fallen by more than a tenth since the last accepted loss
+	wasEmpty  bool          // the table was empty or absent in some copy
+	filledFor time.Duration // how long the table has had rows without interruption
 }
 
-// isDrained reports whether the table behaves like a queue. One halving may have been the removal of test data.
+// isDrained reports whether the table behaves like a queue, because it has lost most of its rows repeatedly. A single
+// such loss may have been the removal of test data.
 func (t trend) isDrained() bool { return t.halvings > 1 }
 
 func (t trend) hasOnlyGrown(table state.Table) bool {
@@ -204,7 +229,7 @@ func (t trend) hasOnlyGrown(table state.Table) bool {
 	return !t.hasFallen && (isSteady || !t.wasEmpty && table.Rows >= largeTableRows)
 }
 
-// trends returns the past of a database's tables up to a good copy, by their marks.
+// trends returns the trend of each table of a database up to the copy good, keyed by Table.Mark.
 func (h history) trends(d *state.BackupData, good pastCopy, contents state.Contents) map[string]trend {
 	trends, tables, later, successor := map[string]trend{}, contents.List(), contents.List(), contents
 	for _, c := range h.copies[d.ID()] {
@@ -217,7 +242,7 @@ func (h history) trends(d *state.BackupData, good pastCopy, contents state.Conte
 		for i, next := range later {
 			table, isAbsent := find(next.Mark)
 			if at := slices.IndexFunc(gone, func(o state.Table) bool { return mayBeRenamedTo(o, next) }); isAbsent && at >= 0 {
-				table = gone[at] // a renamed table keeps its past
+				table = gone[at] // a renamed table keeps its trend
 			}
 			if table.Unknown {
 				continue
@@ -226,7 +251,7 @@ func (h history) trends(d *state.BackupData, good pastCopy, contents state.Conte
 			if next.HasLostMost(table) {
 				t.halvings++
 			}
-			hasFallen := next.IsExact() && next.Rows*10 < table.LeastRows()*9 // a few orders are cancelled in any shop
+			hasFallen := next.IsExact() && next.Rows*10 < table.LeastRows()*9 // small decreases are normal in any table
 			t.hasFallen = t.hasFallen || hasFallen && !c.backup.TakenAt.Before(d.AcceptedAt)
 			if t.wasEmpty = t.wasEmpty || table.Rows == 0; !t.wasEmpty {
 				t.filledFor = good.backup.TakenAt.Sub(c.backup.TakenAt)
@@ -237,7 +262,7 @@ func (h history) trends(d *state.BackupData, good pastCopy, contents state.Conte
 	return trends
 }
 
-// goneTables returns the tables with rows that a later count lacks.
+// goneTables returns the tables that had rows in was and no longer exist in now.
 func goneTables(was, now state.Contents) []state.Table {
 	find := now.Index()
 	return lists.Filter(was.List(), func(t state.Table) bool {

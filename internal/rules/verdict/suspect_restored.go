@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// continuesRestoredCopy reports whether the first copy after a restore has lost nothing of the copy that was restored.
-// The backups in between hold a state that was given up on purpose, so they are not compared.
+// continuesRestoredCopy reports whether d is the first copy after a restore and has lost nothing of the copy that was
+// restored. The backups in between hold a state that was discarded on purpose, so they are not compared.
 func continuesRestoredCopy(d state.BackupData, earlier []state.Backup) bool {
 	if d.RestoredFrom == "" {
 		return false
@@ -31,7 +31,8 @@ func continuesRestoredCopy(d state.BackupData, earlier []state.Backup) bool {
 	return !MarkSuspect([]state.BackupData{d}, restored.Backup, []state.Backup{restored}, acceptAll)[0].IsSuspect()
 }
 
-// restoredBackup returns the backup that was restored just before a new copy, or an empty one.
+// restoredBackup returns the backup that was restored just before the new copy d was made, or the zero Backup if there
+// is none.
 func restoredBackup(d state.BackupData, earlier []state.Backup) state.Backup {
 	id, _, _ := strings.Cut(d.RestoredFrom, "@")
 	if id == "" {
@@ -40,8 +41,8 @@ func restoredBackup(d state.BackupData, earlier []state.Backup) state.Backup {
 	return lists.Find(earlier, func(b state.Backup) bool { return b.ID == id })
 }
 
-// restoredCopies returns the backups outside a block's own history, reduced to their first copies after a restore.
-// The block's next backup is compared with these copies.
+// restoredCopies returns the quick backups and other blocks' backups, each reduced to the copies that were made right
+// after a restore. The block's next backup is compared with these copies.
 func restoredCopies(block string, earlier []state.Backup) (list []state.Backup) {
 	for _, b := range earlier {
 		if isOutside := b.Kind == state.KindQuick || b.Backup != block; !isOutside || b.Problem != nil {

@@ -6,8 +6,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// withSparedCopies returns a backup as a baseline for losses, and whether it is one. A recovery may take the copies that
-// the doubts about a suspect backup spare, so those count. Its other copies count as not read.
+// withSparedCopies prepares a backup for use as a baseline in loss detection, and reports whether it is usable as one.
+// In a suspect backup, the copies that the suspicion does not affect still count, because a recovery may use them. All
+// other copies are marked as Missing.
 func withSparedCopies(b state.Backup) (state.Backup, bool) {
 	if len(b.Suspect) == 0 {
 		return b, true

@@ -12,7 +12,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// vanished finds the repositories of a block that have lost backups.
+// vanished adds a flaw for each of a block's repositories from which backups have disappeared without requeen removing
+// them.
 func (j *judge) vanished(n *cluster.Need) {
 	for _, name := range n.Block.Places() {
 		r := j.Cluster.Observed.Repository(name)
@@ -25,15 +26,22 @@ func (j *judge) vanished(n *cluster.Need) {
 			remedy = "A bucket with versions still has them. To find the time for -as-of: requeen backup list. " + remedy
 		}
 		areOldest := !slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.Problem == nil && b.ID < newest })
-		if areOldest && !n.Block.Incremental && slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.Problem == nil && b.TakenAt.Before(seenAt) }) {
-			remedy = `If a rule of the storage deletes old backups, let keep delete them first: for a rule of 30 days, write only keep { within = "28d" }. ` + remedy
+		predatesLoss := func(b state.Backup) bool { return b.Problem == nil && b.TakenAt.Before(seenAt) }
+		if areOldest && !n.Block.Incremental && slices.ContainsFunc(r.Backups, predatesLoss) {
+			remedy = `If a rule of the storage deletes old backups, let keep delete them first: ` +
+				`for a rule of 30 days, write only keep { within = "28d" }. ` + remedy
 		}
-		j.flaws = append(j.flaws, Flaw{Kind: Vanished, Block: n.Block.Name, Code: diag.BackupsVanished, Sources: []string{name}, remedy: remedy,
-			cause: fmt.Sprintf("at least %s vanished from repository %q. The newest known is %s, last seen %s", words.Count(len(r.Lost), "backup has", "backups have"), name, newest, words.Time(r.Lost[len(r.Lost)-1].SeenAt))})
+		cause := fmt.Sprintf("at least %s vanished from repository %q. The newest known is %s, last seen %s",
+			words.Count(len(r.Lost), "backup has", "backups have"), name, newest, words.Time(r.Lost[len(r.Lost)-1].SeenAt))
+		j.flaws = append(j.flaws, Flaw{
+			Kind: Vanished, Block: n.Block.Name, Code: diag.BackupsVanished, Sources: []string{name},
+			cause: cause, remedy: remedy,
+		})
 	}
 }
 
-// oldDamage finds a block's earlier backups with damaged sources. That is a notice, since nothing repairs them.
+// oldDamage adds a notice for each repository in which a block's earlier backups have damaged sources. That raises no
+// alarm, because nothing can repair them.
 func (j *judge) oldDamage(n *cluster.Need) {
 	for _, r := range n.Places {
 		count := lists.Count(r.Backups, func(b state.Backup) bool {
@@ -41,8 +49,12 @@ func (j *judge) oldDamage(n *cluster.Need) {
 			return isEarlier && b.Backup == n.Block.Name && len(b.DamagedSources()) > 0
 		})
 		if count > 0 {
-			j.flaws = append(j.flaws, Flaw{Kind: OldDamage, Block: n.Block.Name, Code: diag.SourcesDamaged, IsNotice: true, remedy: diag.Remedy(diag.SourcesDamaged),
-				cause: fmt.Sprintf("%s damaged data in repository %q", words.Count(count, "earlier backup has", "earlier backups have"), r.Name)})
+			j.flaws = append(j.flaws, Flaw{
+				Kind: OldDamage, Block: n.Block.Name, Code: diag.SourcesDamaged, IsNotice: true,
+				cause: fmt.Sprintf("%s damaged data in repository %q",
+					words.Count(count, "earlier backup has", "earlier backups have"), r.Name),
+				remedy: diag.Remedy(diag.SourcesDamaged),
+			})
 		}
 	}
 }

@@ -11,84 +11,95 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// State is the verdict in one word.
+// State says how well the backups protect an application.
 type State string
 
-// The states.
+// These are the protection states of an application.
 const (
 	Protected    State = "protected"
-	AtRisk       State = "at-risk"       // its data are in the backup, but that copy or the next one is in doubt
-	NotProtected State = "not-protected" // data of it are missing from the newest backup, or that is too old
-	LeftOut      State = "left-out"      // on purpose
+	AtRisk       State = "at-risk"       // the data is backed up, but that copy or the next one may be unusable
+	NotProtected State = "not-protected" // the newest backup lacks some of the data, or is too old
+	LeftOut      State = "left-out"      // the application is excluded from the backups on purpose
 )
 
-// States lists all of them, the gravest first.
+// States lists all protection states, the most severe first.
 var States = []State{NotProtected, AtRisk, Protected, LeftOut}
 
-// Application is the verdict on a stack, a Compose project, or a service or container on its own.
+// Application describes how well the backups protect a stack, a Compose project, or a service or container that belongs
+// to neither.
 type Application struct {
-	Name  string `json:"name"`  // a source that nothing is seen to use stands under its own name
+	Name  string `json:"name"`  // the application's name, or the ID of a source that no known application uses
 	State State  `json:"state"` // protected, at-risk, not-protected or left-out
-	// AsOf is the time of the oldest of its parts' last good copies. It is absent where a part has no good copy.
+	// AsOf is the time to which the application can be restored: that of the oldest among the last good copies of its
+	// parts. The field is absent if a part has no good copy.
 	AsOf time.Time `json:"as_of,omitzero"`
-	// Bytes is the size of its sources in their last good copies, before compression. A shared source counts for each user,
-	// and a path inside a shared directory for its owner.
+	// Bytes is the uncompressed size of the last good copies of the application's sources. A shared source counts for
+	// each application that uses it, and a path inside a shared directory counts for its owner.
 	Bytes int64 `json:"bytes,omitempty"`
-	// Sources are its volumes, directories, images and dumps that a backup takes.
+	// Sources lists the application's volumes, directories, images and dumps that are included in backups.
 	Sources []Copy `json:"sources,omitempty"`
-	// LeftOut are its volumes and directories that are in no backup on purpose.
+	// LeftOut lists the application's volumes and directories that are excluded from the backups on purpose.
 	LeftOut []string `json:"left_out,omitempty"`
-	Code    string   `json:"code,omitempty"`   // the RQ code of its gravest flaw
-	Reason  string   `json:"reason,omitempty"` // why it is not protected, as a clause
-	Remedy  string   `json:"remedy,omitempty"` // what to type
-	// IsExpected reports that it is not protected, and that this is no alarm: it is new, or no block has applications.
+	Code    string   `json:"code,omitempty"`   // the RQ code of the most severe flaw
+	Reason  string   `json:"reason,omitempty"` // a clause on why the application is not protected
+	Remedy  string   `json:"remedy,omitempty"` // advice on fixing that flaw
+	// IsExpected is true if the application is not protected but raises no alarm, because it is new or because no
+	// backup block has an applications block.
 	IsExpected bool `json:"expected,omitempty"`
-	// Drills is absent where it has had no drill.
+	// Drills summarises the application's test restores. The field is absent if there have been none.
 	Drills Drills `json:"drills,omitzero"`
 
-	isTaken, lacksCopy bool
-	isDeployed         bool // it has a service or a container
+	isTaken    bool // a backup block includes at least one part of the application
+	lacksCopy  bool // at least one part has no good copy
+	isDeployed bool // the application has a service or a container
 }
 
-// IsAlarming reports whether it is at risk, or unexpectedly not protected.
+// IsAlarming reports whether the application is at risk or unprotected, and that state is not expected.
 func (a Application) IsAlarming() bool {
 	return !a.IsExpected && (a.State == AtRisk || a.State == NotProtected)
 }
 
-// Copy is the last good copy of a source.
+// Copy identifies the backup that has the last good copy of a source.
 type Copy struct {
-	Source   string `json:"source"`              // such as volume.shop_pgdata
-	BackupID string `json:"backup_id,omitempty"` // absent where no backup has a good copy
+	Source   string `json:"source"`              // the ID of the source, such as volume.shop_pgdata
+	BackupID string `json:"backup_id,omitempty"` // the backup's ID; absent if no backup has a good copy
 
 	takenAt time.Time
 	bytes   int64
 }
 
-// Input is all that is judged.
+// Input holds the cluster and the state of its backups, from which Judge computes a Report.
 type Input struct {
 	Cluster *cluster.Cluster
-	Needs   []*cluster.Need // of all backup blocks
+	Needs   []*cluster.Need // one for each backup block
 	Now     time.Time
-	// Unread has the reasons why a run could not read sources, by their IDs. No manifest has them.
+	// Unread maps the IDs of the sources that the current run could not read to the reasons. Manifests do not record
+	// those reasons.
 	Unread map[string]string
 }
 
-// Report is the verdict on all applications.
+// Report holds the protection state of every application, and the flaws that explain those states.
 type Report struct {
-	Applications []Application // by name
-	Flaws        []Flaw        // the gravest first
+	Applications []Application // sorted by name
+	Flaws        []Flaw        // the most severe first
 
-	byBlock map[string][]string           // the applications that each backup block protects
+	byBlock map[string][]string           // the names of the applications that each backup block includes
 	unread  map[string]bool               // the blocks whose repositories can't be read
-	newest  map[string]time.Time          // of each block's newest good backup
-	changes map[string][]state.DataChange // in that backup
+	newest  map[string]time.Time          // the time of each block's newest good backup
+	changes map[string][]state.DataChange // the unrepaired data changes in each block's newest good backup
 	backupsByID
-	editRemedy func(string) string // see WithRemedies; may be nil
+	editRemedy func(string) string // set by WithRemedies; may be nil
 }
 
-// Judge returns the verdict.
+// Judge decides for each application whether the backups protect it, and finds the flaws of the backups and
+// repositories.
 func Judge(in Input) Report {
-	j := &judge{Input: in, applications: map[string]*Application{}, byBlock: map[string][]string{}, backupsByID: backupsByID{}}
+	j := &judge{
+		Input:        in,
+		applications: map[string]*Application{},
+		byBlock:      map[string][]string{},
+		backupsByID:  backupsByID{},
+	}
 	for _, r := range in.Cluster.Observed.Repositories {
 		for i, b := range r.Backups {
 			j.backupsByID[b.ID] = cmp.Or(j.backupsByID[b.ID], &r.Backups[i])
@@ -122,7 +133,8 @@ func (j *judge) application(name string) *Application {
 	return j.applications[name]
 }
 
-// listApplications enters the services and containers that run. Without a swarm that answers, only backups name applications.
+// listApplications registers the applications of all observed services and standalone containers. If the swarm does not
+// answer, it does nothing, and applications are known only from backups.
 func (j *judge) listApplications() {
 	if !j.Cluster.Quorum.IsSwarmUsable() {
 		return
@@ -151,8 +163,9 @@ func (j *judge) listApplications() {
 	}
 }
 
-// holds notes the last good copy of a part of applications. good is nil where there is none. Of a source that
-// several blocks take, the newest copy counts.
+// holds records for the named applications that the backup good has the last good copy of a source. good is nil if
+// there is no such copy, and source is "" for a part that is not listed as a source. If several blocks include the
+// source, the newest copy counts.
 func (j *judge) holds(names []string, source string, good *state.Backup) {
 	held := Copy{Source: source}
 	if good != nil {
@@ -175,7 +188,7 @@ func (j *judge) holds(names []string, source string, good *state.Backup) {
 	}
 }
 
-// count enters the copy of a part into the application's AsOf.
+// count lowers the application's AsOf to the time of a part's last good copy, or sets lacksCopy if the part has none.
 func (a *Application) count(held Copy) {
 	if held.BackupID == "" {
 		a.lacksCopy = true
@@ -206,7 +219,8 @@ func (j *judge) report() (r Report) {
 		if a.lacksCopy {
 			a.AsOf = time.Time{}
 		}
-		if own := merged(lists.Filter(j.flaws, func(f Flaw) bool { return slices.Contains(f.Applications, name) })); len(own) > 0 {
+		own := merged(lists.Filter(j.flaws, func(f Flaw) bool { return slices.Contains(f.Applications, name) }))
+		if len(own) > 0 {
 			f := own[0]
 			a.State, a.Code, a.Reason, a.Remedy, a.IsExpected = f.State, f.Code, f.Reason(), f.Remedy(), f.IsNotice
 		} else if !a.isTaken {
@@ -217,12 +231,13 @@ func (j *judge) report() (r Report) {
 	return r
 }
 
-// Alarms returns the flaws of a backup block that a person has to hear of.
+// Alarms returns the flaws of a backup block that the user must be alerted to, which are all except the notices.
 func (r Report) Alarms(block string) []Flaw {
 	return lists.Filter(r.Flaws, func(f Flaw) bool { return f.Block == block && !f.IsNotice })
 }
 
-// AsOf returns the time as of which all of the named applications have good copies. It is zero where one has none.
+// AsOf returns the earliest Application.AsOf among the named applications. The result is the zero time if any of them
+// lacks a good copy.
 func (r Report) AsOf(names []string) (at time.Time) {
 	for _, a := range r.Applications {
 		switch {
