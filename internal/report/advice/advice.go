@@ -18,8 +18,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// mostChecked limits how many distinct commands one Checker plans, because planning a large swarm takes time.
-const mostChecked = 50
+// maxPlannedCommands limits how many distinct commands one Checker plans, because planning a large swarm takes time.
+const maxPlannedCommands = 50
 
 // Checker verifies that the planner would accept the restore commands in messages, given one configuration and one
 // observation.
@@ -28,8 +28,8 @@ type Checker struct {
 	// ignoresOutages is set if the swarm may change before the user types a command. Only refusals that the backups or
 	// the configuration cause count then.
 	ignoresOutages bool
-	// deployed returns the names of the swarm's applications.
-	deployed func() []string
+	// deployedApplications returns the names of the swarm's applications.
+	deployedApplications func() []string
 
 	mu       sync.Mutex
 	refusals map[string]*plan.Unmet // caches the planner's refusal of each request; nil means that the request is accepted
@@ -40,7 +40,7 @@ type Checker struct {
 func ForNow(in plan.Input) *Checker {
 	return &Checker{
 		in: plan.Input{Config: in.Config, State: in.State, Now: in.Now},
-		deployed: sync.OnceValue(func() []string {
+		deployedApplications: sync.OnceValue(func() []string {
 			return cluster.Join(in.Config, in.State).Sources.ApplicationNames()
 		}),
 		refusals: map[string]*plan.Unmet{},
@@ -57,12 +57,12 @@ func ForLater(in plan.Input) *Checker {
 
 // Text returns the message with each restore command that the planner refuses replaced by the reason for the refusal.
 func (c *Checker) Text(text string) string {
-	for _, command := range slices.Backward(findCommands(text)) {
+	for _, command := range slices.Backward(findRestoreCommands(text)) {
 		if command.isConditional {
 			continue
 		}
-		if u := c.refusal(command.request); u != nil {
-			cause := c.replacement(command.request, text[command.start:command.end], u)
+		if u := c.cachedRefusal(command.restoreRequest); u != nil {
+			cause := c.replacementText(command.restoreRequest, text[command.start:command.end], u)
 			rest := text[command.end:]
 			if strings.HasPrefix(rest, ".") {
 				cause = strings.TrimSuffix(cause, ".")
@@ -102,32 +102,32 @@ func CheckPlan(in plan.Input, p *plan.Plan) {
 	}
 }
 
-// refusal returns why the planner refuses a request, and caches the answer. The result is nil if the request is
-// accepted, and also if mostChecked requests have already been planned.
-func (c *Checker) refusal(r request) *plan.Unmet {
+// cachedRefusal returns why the planner refuses a request, and caches the answer. The result is nil if the request is
+// accepted, and also if maxPlannedCommands requests have already been planned.
+func (c *Checker) cachedRefusal(r restoreRequest) *plan.Unmet {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	key := fmt.Sprintf("%q", r)
 	u, isKnown := c.refusals[key]
-	if !isKnown && len(c.refusals) < mostChecked {
-		u = c.ask(r)
+	if !isKnown && len(c.refusals) < maxPlannedCommands {
+		u = c.askPlanner(r)
 		c.refusals[key] = u
 	}
 	return u
 }
 
-// ask returns why the planner refuses a request, or nil if the planner accepts it. Outages are ignored for a request
-// that restores the swarm, because the outcome depends on host checks that only the real plan performs.
-func (c *Checker) ask(r request) *plan.Unmet {
-	data, hasData := c.dataOf(r)
+// askPlanner returns why the planner refuses a request, or nil if the planner accepts it. Outages are ignored for a
+// request that restores the swarm, because the outcome depends on host checks that only the real plan performs.
+func (c *Checker) askPlanner(r restoreRequest) *plan.Unmet {
+	data, hasData := c.dataOnlyRequest(r)
 	if c.ignoresOutages || r.restoresSwarm() {
-		if !hasData || !c.isRuledOut(data) {
+		if !hasData || !c.isRefusedWithoutSwarm(data) {
 			return nil
 		}
 		if r.restoresSwarm() {
 			data = r
 		}
-		return lists.Pointer(c.refusalsOf(data, c.in.State), isUnfit)
+		return lists.Pointer(c.refusalsOf(data, c.in.State), isBackupOrDataUnfit)
 	}
 	refusals := c.refusalsOf(r, c.in.State)
 	if len(refusals) == 0 && hasData && slices.ContainsFunc(r.only, plan.IsObject) {
@@ -136,27 +136,29 @@ func (c *Checker) ask(r request) *plan.Unmet {
 	return lists.Pointer(refusals, func(*plan.Unmet) bool { return true })
 }
 
-// isUnfit reports whether the planner refused because the backup or its data is unusable for the request.
-func isUnfit(u *plan.Unmet) bool { return u.Code == diag.DataUnfit || u.Code == diag.BackupUnfit }
-
-// isRuledOut reports whether the planner refuses a restore of data regardless of the state of the swarm.
-func (c *Checker) isRuledOut(data request) bool {
-	withoutSwarm := *c.in.State
-	withoutSwarm.Swarm = nil
-	return slices.ContainsFunc(c.refusalsOf(data, &withoutSwarm), func(u plan.Unmet) bool { return isUnfit(&u) })
+// isBackupOrDataUnfit reports whether the planner refused because the backup or its data is unusable for the request.
+func isBackupOrDataUnfit(u *plan.Unmet) bool {
+	return u.Code == diag.DataUnfit || u.Code == diag.BackupUnfit
 }
 
-// dataOf returns a request for only the data that r would restore, and whether r restores any data. The planner must
-// decrypt a backup to check services and other objects, but can locate their data from the manifest alone.
-func (c *Checker) dataOf(r request) (data request, hasData bool) {
-	data = request{
+// isRefusedWithoutSwarm reports whether the planner refuses a restore of data regardless of the state of the swarm.
+func (c *Checker) isRefusedWithoutSwarm(data restoreRequest) bool {
+	withoutSwarm := *c.in.State
+	withoutSwarm.Swarm = nil
+	return slices.ContainsFunc(c.refusalsOf(data, &withoutSwarm), func(u plan.Unmet) bool { return isBackupOrDataUnfit(&u) })
+}
+
+// dataOnlyRequest returns a request for only the data that r would restore, and whether r restores any data. The
+// planner must decrypt a backup to check services and other objects, but can locate their data from the manifest alone.
+func (c *Checker) dataOnlyRequest(r restoreRequest) (data restoreRequest, hasData bool) {
+	data = restoreRequest{
 		backup:  r.backup,
-		exclude: append(lists.Filter(r.exclude, isData), plan.PartSwarm),
-		only:    lists.Filter(r.only, isData),
+		exclude: append(lists.Filter(r.exclude, isDataPart), plan.PartSwarm),
+		only:    lists.Filter(r.only, isDataPart),
 	}
-	for _, held := range c.manifest(r.backup).Data {
+	for _, held := range c.backupByID(r.backup).Data {
 		isNamed := state.NamedBy(r.only, "application."+held.Application)
-		isMissing := slices.Contains(r.only, plan.PartMissing) && !c.isDeployed(held.Application)
+		isMissing := slices.Contains(r.only, plan.PartMissing) && !c.mayBeDeployed(held.Application)
 		isCurrent := !held.Missing && !held.IsLeftBehind && !held.Unused
 		isNeeded := held.Kind != state.DataImage && isCurrent && !held.Durability.IsDisposable()
 		if held.Found && isNeeded && (isNamed || isMissing) {
@@ -166,10 +168,10 @@ func (c *Checker) dataOf(r request) (data request, hasData bool) {
 	return data, len(r.only) == 0 || len(data.only) > 0
 }
 
-func isData(part string) bool { return part != plan.PartSwarm && !plan.IsObject(part) }
+func isDataPart(part string) bool { return part != plan.PartSwarm && !plan.IsObject(part) }
 
-// manifest returns the readable backup with the given ID, or the zero Backup if no repository lists one.
-func (c *Checker) manifest(id string) state.Backup {
+// backupByID returns the readable backup with the given ID, or the zero Backup if no repository lists one.
+func (c *Checker) backupByID(id string) state.Backup {
 	for _, r := range c.in.State.Repositories {
 		if b := lists.Find(r.Backups, func(b state.Backup) bool { return b.ID == id && b.Problem == nil }); b.ID != "" {
 			return b
@@ -178,16 +180,16 @@ func (c *Checker) manifest(id string) state.Backup {
 	return state.Backup{}
 }
 
-// isDeployed reports whether an application may be deployed. The result is false only if the swarm was observed and
+// mayBeDeployed reports whether an application may be deployed. The result is false only if the swarm was observed and
 // does not have the application.
-func (c *Checker) isDeployed(application string) bool {
-	return c.in.State.Swarm == nil || slices.Contains(c.deployed(), application)
+func (c *Checker) mayBeDeployed(application string) bool {
+	return c.in.State.Swarm == nil || slices.Contains(c.deployedApplications(), application)
 }
 
 // refusalsOf plans a request against st, and returns the planner's reasons for refusing the restore. The result is nil
 // if the planner does not refuse.
-func (c *Checker) refusalsOf(r request, st *state.State) []plan.Unmet {
-	p, err := plan.Build(plan.Input{Config: withIdentities(c.in.Config), State: st, Now: c.in.Now,
+func (c *Checker) refusalsOf(r restoreRequest, st *state.State) []plan.Unmet {
+	p, err := plan.Build(plan.Input{Config: withPlaceholderIdentities(c.in.Config), State: st, Now: c.in.Now,
 		Restore: r.backup, Onto: r.onto, Only: r.only, Exclude: r.exclude, Files: r.files})
 	if err != nil || len(p.Steps) > 0 || p.Opens != nil {
 		return nil
@@ -200,9 +202,9 @@ func (c *Checker) refusalsOf(r request, st *state.State) []plan.Unmet {
 	})
 }
 
-// withIdentities returns a copy of the configuration in which every encrypted repository has an identity, as on a
-// machine that can decrypt the backups. The configuration that a schedule runs with has no identities.
-func withIdentities(cfg *schema.Config) *schema.Config {
+// withPlaceholderIdentities returns a copy of the configuration in which every encrypted repository has an identity, as
+// on a machine that can decrypt the backups. The configuration that a schedule runs with has no identities.
+func withPlaceholderIdentities(cfg *schema.Config) *schema.Config {
 	copied := *cfg
 	copied.Repositories = lists.Map(cfg.Repositories, func(r schema.Repository) schema.Repository {
 		if r.Identity == "" && !r.Plaintext {

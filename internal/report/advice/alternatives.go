@@ -9,29 +9,29 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// mostExclusions limits how many times more parts are excluded from a refused command. Each attempt may be refused for
-// a new reason.
-const mostExclusions = 3
+// maxExclusionAttempts limits how many times more parts are excluded from a refused command. Each attempt may be
+// refused for a new reason.
+const maxExclusionAttempts = 3
 
-// exclusion matches an -exclude flag at the end of a planner's remedy. The user is meant to add that flag to the
-// refused command.
-var exclusion = regexp.MustCompile(`: -exclude=(.+?)(?:\. [A-Z].*|\.? ?)$`)
+// excludeFlagPattern matches an -exclude flag at the end of a planner's remedy. The user is meant to add that flag to
+// the refused command.
+var excludeFlagPattern = regexp.MustCompile(`: -exclude=(.+?)(?:\. [A-Z].*|\.? ?)$`)
 
-// replacement returns the text that replaces a refused command: the reason for the refusal, followed by those of the
+// replacementText returns the text that replaces a refused command: the reason for the refusal, followed by those of the
 // planner's remedies that would work.
-func (c *Checker) replacement(r request, typed string, u *plan.Unmet) string {
+func (c *Checker) replacementText(r restoreRequest, typed string, u *plan.Unmet) string {
 	var remedies []string
 	isPartly, hasDropped := false, false
 	for _, sentence := range strings.SplitAfter(u.Remedy, ". ") {
 		sentence = strings.TrimSpace(sentence)
-		switch at := exclusion.FindStringIndex(sentence); {
+		switch at := excludeFlagPattern.FindStringIndex(sentence); {
 		case at != nil:
-			if flag, works := c.workingExclusion(r, u); works {
+			if flag, works := c.findAcceptedExcludeFlag(r, u); works {
 				isPartly = true
 				reduced := strings.TrimPrefix(typed, "$ ") + " " + flag
 				remedies = append(remedies, sentence[:at[0]]+": "+reduced+finalPeriod(sentence))
 			}
-		case !strings.Contains(sentence, "-restore=") || c.offersAlternative(sentence, r, u):
+		case !strings.Contains(sentence, "-restore=") || c.offersSafeAlternative(sentence, r, u):
 			remedies = append(remedies, sentence)
 		default:
 			hasDropped = true
@@ -40,38 +40,39 @@ func (c *Checker) replacement(r request, typed string, u *plan.Unmet) string {
 	if hasDropped && len(remedies) == 0 {
 		remedies = []string{"To see the other backups: requeen backup list"}
 	}
-	return strings.TrimSpace(r.impossible(isPartly) + " " + words.Sentence(u.Reason) + " " + strings.Join(remedies, " "))
+	return strings.TrimSpace(r.refusalSentence(isPartly) + " " + words.Sentence(u.Reason) + " " + strings.Join(remedies, " "))
 }
 
 // finalPeriod returns "." if the sentence ends with a period, and "" otherwise.
 func finalPeriod(sentence string) string { return sentence[len(strings.TrimSuffix(sentence, ".")):] }
 
-// workingExclusion returns an -exclude flag that makes the planner accept a refused request, and whether one was found.
-func (c *Checker) workingExclusion(r request, u *plan.Unmet) (flag string, works bool) {
+// findAcceptedExcludeFlag returns an -exclude flag that makes the planner accept a refused request, and whether one was
+// found.
+func (c *Checker) findAcceptedExcludeFlag(r restoreRequest, u *plan.Unmet) (flag string, works bool) {
 	var excluded []string
-	for range mostExclusions {
-		match := exclusion.FindStringSubmatch(u.Remedy)
+	for range maxExclusionAttempts {
+		match := excludeFlagPattern.FindStringSubmatch(u.Remedy)
 		if match == nil {
 			break
 		}
 		excluded = append(excluded, strings.Split(match[1], ",")...)
 		reduced := r
 		reduced.exclude = slices.Concat(r.exclude, excluded)
-		if u = c.refusal(reduced); u == nil {
+		if u = c.cachedRefusal(reduced); u == nil {
 			return words.Argument("-exclude=" + strings.Join(excluded, ",")), true
 		}
 	}
 	return "", false
 }
 
-// offersAlternative reports whether a sentence recommends restores that the planner accepts and that undo no more than
-// the refused restore. Restoring an older backup, or the whole swarm instead of one source, would discard data that was
-// never lost.
-func (c *Checker) offersAlternative(sentence string, refused request, u *plan.Unmet) bool {
-	alternatives := findCommands(sentence)
-	return len(alternatives) > 0 && !slices.ContainsFunc(alternatives, func(a command) bool {
+// offersSafeAlternative reports whether a sentence recommends restores that the planner accepts and that undo no more
+// than the refused restore. Restoring an older backup, or the whole swarm instead of one source, would discard data
+// that was never lost.
+func (c *Checker) offersSafeAlternative(sentence string, refused restoreRequest, u *plan.Unmet) bool {
+	alternatives := findRestoreCommands(sentence)
+	return len(alternatives) > 0 && !slices.ContainsFunc(alternatives, func(a restoreCommand) bool {
 		isWider := a.restoresSwarm() && !refused.restoresSwarm()
-		return isWider || c.mayBeOlder(a.backup, refused.backup, u) || c.refusal(a.request) != nil
+		return isWider || c.mayBeOlder(a.backup, refused.backup, u) || c.cachedRefusal(a.restoreRequest) != nil
 	})
 }
 
@@ -81,6 +82,6 @@ func (c *Checker) mayBeOlder(id, refusedID string, u *plan.Unmet) bool {
 	if id == refusedID || refusedID == "latest" && strings.HasSuffix(u.Goal, " "+id) {
 		return false
 	}
-	refused := c.manifest(refusedID)
-	return refused.ID == "" || c.manifest(id).TakenAt.Before(refused.TakenAt)
+	refused := c.backupByID(refusedID)
+	return refused.ID == "" || c.backupByID(id).TakenAt.Before(refused.TakenAt)
 }

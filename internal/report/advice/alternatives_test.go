@@ -55,10 +55,10 @@ func TestTheRestoreOfAVolumeIsNotWidenedToTheSwarm(t *testing.T) {
 func TestAnotherRestoreFromTheSameBackupIsOffered(t *testing.T) {
 	in := caseInput(t, "data-restore")
 	id := in.State.Repositories[0].Backups[0].ID
-	refused := request{backup: id, only: []string{"database.shop"}}
+	refused := restoreRequest{backup: id, only: []string{"database.shop"}}
 	for only, isOffered := range map[string]bool{"service.db_postgres": true, "volume.unknown": false} {
 		remedy := "Deploy it, or restore it too: requeen plan -restore=" + id + " -only=" + only + "."
-		got := ForNow(in).replacement(refused, "", &plan.Unmet{Reason: "The swarm lacks its service", Remedy: remedy})
+		got := ForNow(in).replacementText(refused, "", &plan.Unmet{Reason: "The swarm lacks its service", Remedy: remedy})
 		if strings.HasSuffix(got, remedy) != isOffered {
 			t.Errorf("%s: %s", only, got)
 		}

@@ -9,15 +9,15 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// request holds the flags of a restore command: -restore, -onto, -only, -exclude and -files.
-type request struct {
+// restoreRequest holds the flags of a restore command: -restore, -onto, -only, -exclude and -files.
+type restoreRequest struct {
 	backup, onto         string
 	only, exclude, files []string
 }
 
-// command is a restore command that was found in a message, with its byte offsets.
-type command struct {
-	request
+// restoreCommand is a restore command that was found in a message, with its byte offsets.
+type restoreCommand struct {
+	restoreRequest
 	start, end int
 	// isConditional is set if the command's sentence asks for other work first, so that the planner can't check the
 	// command yet.
@@ -27,24 +27,24 @@ type command struct {
 const flagPattern = `(?:-|'-[^']*')(?:'[^']*'|\\'|[^\s'])*`
 
 var (
-	flags        = regexp.MustCompile(flagPattern)
-	commands     = regexp.MustCompile(`(?:\$ )?requeen(?: ` + flagPattern + `)? (?:plan|apply)(?: ` + flagPattern + `)+`)
-	sentenceEnd  = regexp.MustCompile(`[.?] |[^:]\n`)
-	precondition = regexp.MustCompile(`(?i)\b(?:then|once|afterwards)\b|&& $`)
-	unquoted     = strings.NewReplacer(`'\''`, "'", "'", "")
+	flagRegexp         = regexp.MustCompile(flagPattern)
+	commandRegexp      = regexp.MustCompile(`(?:\$ )?requeen(?: ` + flagPattern + `)? (?:plan|apply)(?: ` + flagPattern + `)+`)
+	sentenceEnd        = regexp.MustCompile(`[.?] |[^:]\n`)
+	preconditionRegexp = regexp.MustCompile(`(?i)\b(?:then|once|afterwards)\b|&& $`)
+	shellUnquoter      = strings.NewReplacer(`'\''`, "'", "'", "")
 )
 
-// findCommands returns the restore commands in a message that can be typed unchanged.
-func findCommands(text string) (list []command) {
+// findRestoreCommands returns the restore commands in a message that can be typed unchanged.
+func findRestoreCommands(text string) (list []restoreCommand) {
 	if !strings.Contains(text, "-restore=") {
 		return nil
 	}
-	for _, at := range commands.FindAllStringIndex(text, -1) {
+	for _, at := range commandRegexp.FindAllStringIndex(text, -1) {
 		typed := strings.TrimRight(text[at[0]:at[1]], ".,;:)")
 		r, isComplete := parseRequest(typed)
 		if isComplete {
 			sentence := text[sentenceStart(text, at[0]):at[0]]
-			list = append(list, command{r, at[0], at[0] + len(typed), precondition.MatchString(sentence)})
+			list = append(list, restoreCommand{r, at[0], at[0] + len(typed), preconditionRegexp.MatchString(sentence)})
 		}
 	}
 	return list
@@ -61,9 +61,9 @@ func sentenceStart(text string, offset int) int {
 
 // parseRequest parses the flags of a command line. isComplete is false if -restore is absent, if a value is a
 // placeholder, or if -as-of is present, because -as-of reads a state of the repositories that was not observed.
-func parseRequest(typed string) (r request, isComplete bool) {
-	for _, flag := range flags.FindAllString(typed, -1) {
-		switch name, value, _ := strings.Cut(unquoted.Replace(flag), "="); name {
+func parseRequest(typed string) (r restoreRequest, isComplete bool) {
+	for _, flag := range flagRegexp.FindAllString(typed, -1) {
+		switch name, value, _ := strings.Cut(shellUnquoter.Replace(flag), "="); name {
 		case "-restore":
 			r.backup = value
 		case "-onto":
@@ -82,13 +82,13 @@ func parseRequest(typed string) (r request, isComplete bool) {
 	return r, r.backup != "" && r.backup != "ID" && r.onto != "NODE" && !namesNoPart
 }
 
-func (r request) restoresSwarm() bool {
+func (r restoreRequest) restoresSwarm() bool {
 	return (len(r.only) == 0 || slices.Contains(r.only, plan.PartSwarm)) && !slices.Contains(r.exclude, plan.PartSwarm)
 }
 
-// impossible returns the sentence that replaces a refused command. isPartly is set if the restore would work with some
-// parts excluded.
-func (r request) impossible(isPartly bool) string {
+// refusalSentence returns the sentence that replaces a refused command. isPartly is set if the restore would work with
+// some parts excluded.
+func (r restoreRequest) refusalSentence(isPartly bool) string {
 	subject, backup := words.Some(r.only), "backup "+r.backup
 	switch {
 	case r.restoresSwarm():

@@ -8,10 +8,10 @@ import (
 func TestFindCommands(t *testing.T) {
 	type found struct {
 		typed string
-		request
+		restoreRequest
 		isConditional bool
 	}
-	volume := request{backup: "B", only: []string{"volume.a"}}
+	volume := restoreRequest{backup: "B", only: []string{"volume.a"}}
 	for text, want := range map[string][]found{
 		"If data are lost: requeen apply -restore=B -only=volume.a. If not: requeen apply -backup": {
 			{"requeen apply -restore=B -only=volume.a", volume, false}},
@@ -20,14 +20,14 @@ func TestFindCommands(t *testing.T) {
 			{"$ requeen -chdir='my dir' apply -restore=B -only=volume.a", volume, false}},
 		`(requeen apply -restore=B '-only=volume.a,directory./x y' -files='it'\''s')`: {
 			{`requeen apply -restore=B '-only=volume.a,directory./x y' -files='it'\''s'`,
-				request{backup: "B", only: []string{"volume.a", "directory./x y"}, files: []string{"it's"}}, false}},
+				restoreRequest{backup: "B", only: []string{"volume.a", "directory./x y"}, files: []string{"it's"}}, false}},
 		"Name one: requeen plan -restore=ID -only=volume.a":       nil,
 		"There: requeen plan -restore=latest -only=volume.NAME":   nil,
 		"Go back: requeen apply -as-of=yesterday -restore=latest": nil,
 	} {
 		var got []found
-		for _, c := range findCommands(text) {
-			got = append(got, found{text[c.start:c.end], c.request, c.isConditional})
+		for _, c := range findRestoreCommands(text) {
+			got = append(got, found{text[c.start:c.end], c.restoreRequest, c.isConditional})
 		}
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%q:\n got %+v\nwant %+v", text, got, want)

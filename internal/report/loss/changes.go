@@ -30,16 +30,16 @@ func Changes(in plan.Input, here string, p *plan.Plan) (list []document.Loss) {
 	if in.Restore != "" || len(in.Targets) > 0 {
 		return nil
 	}
-	before := newSurvey(in, here)
+	before := newLossPredictor(in, here)
 	if !before.cluster.Quorum.IsSwarmUsable() {
 		return nil
 	}
-	after, was := before.after(p), before.losses()
-	losses := after.losses()
+	after, was := before.afterPlan(p), before.simulateAllLosses()
+	losses := after.simulateAllLosses()
 	// A service that the plan stops can no longer be lost, but that is no improvement.
-	runsInBoth := func(f document.Forecast) bool { return runs(was, f.Name) && runs(losses, f.Name) }
+	runsInBoth := func(f document.Forecast) bool { return isRunning(was, f.Name) && isRunning(losses, f.Name) }
 	stopsApplication := slices.ContainsFunc(p.Applications, func(f document.Forecast) bool {
-		return f.Outcome.IsTrouble() && runs(was, f.Name)
+		return f.Outcome.IsTrouble() && isRunning(was, f.Name)
 	})
 	for _, l := range losses {
 		old := lists.Find(was, func(o scenario) bool { return o.Kind == l.Kind && o.Name == l.Name })
@@ -56,32 +56,32 @@ func Changes(in plan.Input, here string, p *plan.Plan) (list []document.Loss) {
 			l.Change = "better"
 		}
 		if l.Change != "" {
-			list = append(list, after.withWayBack(l))
+			list = append(list, after.planRecovery(l))
 		}
 	}
 	slices.SortStableFunc(list, func(a, b document.Loss) int { return cmp.Compare(b.Change, a.Change) })
 	return list
 }
 
-// runs reports whether the named service or container is running. That is the case if the last scenario, the loss of
-// all hosts, stops it.
-func runs(losses []scenario, name string) bool {
+// isRunning reports whether the named service or container is running. That is the case if the last scenario, the loss
+// of all hosts, stops it.
+func isRunning(losses []scenario, name string) bool {
 	return slices.ContainsFunc(losses[len(losses)-1].Applications, func(f document.Forecast) bool {
 		return f.Name == name && f.Outcome != document.Waits
 	})
 }
 
-// after returns a survey of the swarm as it would be once the plan has run. The backups stay as they are now.
-func (s *survey) after(p *plan.Plan) *survey {
+// afterPlan returns a survey of the swarm as it would be once the plan has run. The backups stay as they are now.
+func (s *lossPredictor) afterPlan(p *plan.Plan) *lossPredictor {
 	next, st := *s, *s.in.State
 	st.Swarm = forecast.Observed(s.cluster).Follow(p.Steps).Swarm()
 	st.Hosts = slices.Clone(st.Hosts)
 	for i := range st.Hosts {
 		h := &st.Hosts[i]
-		isIt := func(n *state.SwarmNode) bool {
+		isHostsEntry := func(n *state.SwarmNode) bool {
 			return h.IsNode(n.ID) || s.cluster.Membership.EntryByID(n.ID) == nil && n.Addr == h.Address
 		}
-		if n := lists.Pointer(st.Swarm.Nodes, isIt); n != nil && (n.ID != h.NodeID() || n.Role != h.SwarmDir.Role) {
+		if n := lists.Pointer(st.Swarm.Nodes, isHostsEntry); n != nil && (n.ID != h.NodeID() || n.Role != h.SwarmDir.Role) {
 			d := &h.SwarmDir
 			h.Engine.LocalNodeState, h.Engine.NodeID, h.Engine.ControlAvailable = "active", n.ID, n.Votes()
 			d.Presence, d.ClusterID, d.NodeID, d.Role = state.Present, st.Swarm.ID, n.ID, n.Role
@@ -90,20 +90,20 @@ func (s *survey) after(p *plan.Plan) *survey {
 	}
 	next.in.State = &st
 	next.cluster = cluster.Join(s.in.Config, &st)
-	next.intervals = map[string]int64{}
+	next.backupIntervals = map[string]int64{}
 	for _, b := range s.in.Config.Backups {
-		next.intervals[b.Name] = s.intervals[b.Name]
+		next.backupIntervals[b.Name] = s.backupIntervals[b.Name]
 		isRescheduled := slices.ContainsFunc(p.Protection, func(c plan.ProtectionChange) bool {
 			return c.Backup == b.Name && c.Setting == protection.Schedule
 		})
 		if b.Schedule == nil {
-			delete(next.intervals, b.Name)
+			delete(next.backupIntervals, b.Name)
 		} else if isRescheduled {
-			next.intervals[b.Name] = int64(b.Schedule.Period().Seconds())
+			next.backupIntervals[b.Name] = int64(b.Schedule.Period().Seconds())
 		}
 	}
 	for _, c := range lists.Filter(p.Protection, func(c plan.ProtectionChange) bool { return c.Setting == "sources" }) {
-		next.dropped = append(next.dropped, c.Old...)
+		next.droppedSources = append(next.droppedSources, c.Old...)
 	}
 	return &next
 }

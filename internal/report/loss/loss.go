@@ -40,28 +40,28 @@ type Table struct {
 // ErrNoSwarm is returned if the swarm is not working, so that no loss can be predicted.
 var ErrNoSwarm = errors.New("the swarm does not work now")
 
-// survey holds an observed swarm and its backups, from which the consequences of losing hosts are predicted.
-type survey struct {
-	in      plan.Input
-	here    string // the node on which requeen runs, or ""
-	cluster *cluster.Cluster
-	needs   []*cluster.Need
-	sources []cluster.Protection
-	// intervals maps the name of each backup block to the seconds between its scheduled runs.
-	intervals map[string]int64
-	// dropped lists the IDs of the sources that a plan removes from the backups.
-	dropped []string
+// lossPredictor holds an observed swarm and its backups, from which the consequences of losing hosts are predicted.
+type lossPredictor struct {
+	in        plan.Input
+	localNode string // the node on which requeen runs, or ""
+	cluster   *cluster.Cluster
+	needs     []*cluster.Need
+	sources   []cluster.Protection
+	// backupIntervals maps the name of each backup block to the seconds between its scheduled runs.
+	backupIntervals map[string]int64
+	// droppedSources lists the IDs of the sources that a plan removes from the backups.
+	droppedSources []string
 }
 
-func newSurvey(in plan.Input, here string) *survey {
-	s := &survey{
+func newLossPredictor(in plan.Input, here string) *lossPredictor {
+	s := &lossPredictor{
 		in: plan.Input{
 			Config: in.Config, State: in.State, Now: in.Now,
 			HelperSystems: in.HelperSystems, HelperLacks: in.HelperLacks,
 		},
-		here:      here,
-		cluster:   cluster.Join(in.Config, in.State),
-		intervals: map[string]int64{},
+		localNode:       here,
+		cluster:         cluster.Join(in.Config, in.State),
+		backupIntervals: map[string]int64{},
 	}
 	s.needs = s.cluster.DueBackups.Needs(in.Now, func(string) bool { return false })
 	s.sources = s.cluster.Sources.Protections(s.needs)
@@ -70,7 +70,7 @@ func newSurvey(in plan.Input, here string) *survey {
 			setting := cmp.Or(installed.Protection, &state.Protection{}).Setting(protection.Schedule)
 			isActive := installed.Cluster == in.State.Cluster && installed.Timer == "active"
 			if isActive && setting != nil && len(setting.Amounts) > 0 {
-				s.intervals[installed.Backup] = -setting.Amounts[0]
+				s.backupIntervals[installed.Backup] = -setting.Amounts[0]
 			}
 		}
 	}
@@ -80,57 +80,58 @@ func newSurvey(in plan.Input, here string) *survey {
 // Of predicts the consequences of losing each node, each zone and all hosts of the observed swarm. here is the node on
 // which requeen runs, or "". The error is ErrNoSwarm if the swarm is not working.
 func Of(in plan.Input, here string) (*Table, error) {
-	s := newSurvey(in, here)
+	s := newLossPredictor(in, here)
 	if !s.cluster.Quorum.IsSwarmUsable() {
 		return nil, ErrNoSwarm
 	}
-	losses := parallel.Map(s.losses(), runtime.GOMAXPROCS(0), s.withWayBack)
+	losses := parallel.Map(s.simulateAllLosses(), runtime.GOMAXPROCS(0), s.planRecovery)
 	return &Table{FormatVersion, in.Config.Cluster.Name, in.Now, losses}, nil
 }
 
 // scenario is one simulated loss of hosts, with the facts that are needed to plan the recovery from it.
 type scenario struct {
 	document.Loss
-	ids     []string // the swarm IDs of the lost nodes
-	world   *forecast.World
-	results []forecast.Result
+	lostNodeIDs []string // the swarm IDs of the lost nodes
+	world       *forecast.World
+	results     []forecast.Result
 }
 
-// losses simulates the loss of each node that is up, of each zone, and finally of all hosts. No recovery is planned
-// yet.
-func (s *survey) losses() (list []scenario) {
+// simulateAllLosses simulates the loss of each node that is up, of each zone, and finally of all hosts. No recovery is
+// planned yet.
+func (s *lossPredictor) simulateAllLosses() (list []scenario) {
 	nodes := lists.Filter(s.in.State.Swarm.Nodes, func(n state.SwarmNode) bool { return !n.Down() })
-	slices.SortStableFunc(nodes, func(a, b state.SwarmNode) int { return cmp.Compare(s.nameOf(a), s.nameOf(b)) })
+	slices.SortStableFunc(nodes, func(a, b state.SwarmNode) int { return cmp.Compare(s.nodeName(a), s.nodeName(b)) })
 	zones := map[string][]state.SwarmNode{}
 	for _, n := range nodes {
-		list = append(list, s.lose(document.LossOfNode, s.nameOf(n), n))
+		list = append(list, s.simulateLoss(document.LossOfNode, s.nodeName(n), n))
 		if zone := n.Labels["zone"]; zone != "" {
 			zones[zone] = append(zones[zone], n)
 		}
 	}
 	for _, zone := range slices.Sorted(maps.Keys(zones)) {
-		list = append(list, s.lose(document.LossOfZone, zone, zones[zone]...))
+		list = append(list, s.simulateLoss(document.LossOfZone, zone, zones[zone]...))
 	}
-	return append(list, s.lose(document.LossOfAll, "", nodes...))
+	return append(list, s.simulateLoss(document.LossOfAll, "", nodes...))
 }
 
-func (s *survey) nameOf(n state.SwarmNode) string {
+func (s *lossPredictor) nodeName(n state.SwarmNode) string {
 	if d := s.cluster.Membership.NodeByEntryID(n.ID); d != nil {
 		return d.Declared.Name
 	}
 	return cmp.Or(n.Hostname, n.ID)
 }
 
-// lose simulates the loss of the given nodes, and returns its effects on the swarm, the applications and their data.
-func (s *survey) lose(kind document.LossKind, name string, nodes ...state.SwarmNode) scenario {
+// simulateLoss simulates the loss of the given nodes, and returns its effects on the swarm, the applications and their
+// data.
+func (s *lossPredictor) simulateLoss(kind document.LossKind, name string, nodes ...state.SwarmNode) scenario {
 	l := scenario{
-		Loss:  document.Loss{Kind: kind, Name: name, Nodes: lists.Map(nodes, s.nameOf), Swarm: document.SwarmWorks},
+		Loss:  document.Loss{Kind: kind, Name: name, Nodes: lists.Map(nodes, s.nodeName), Swarm: document.SwarmWorks},
 		world: forecast.Observed(s.cluster),
 	}
 	for _, n := range nodes {
-		l.ids = append(l.ids, n.ID)
+		l.lostNodeIDs = append(l.lostNodeIDs, n.ID)
 		if d := s.cluster.Membership.NodeByEntryID(n.ID); d == nil || d.Host.Storage == nil {
-			l.Unchecked = append(l.Unchecked, s.nameOf(n))
+			l.Unchecked = append(l.Unchecked, s.nodeName(n))
 		}
 	}
 	left := cluster.Counted(s.in.State.Swarm.Nodes)
@@ -139,15 +140,15 @@ func (s *survey) lose(kind document.LossKind, name string, nodes ...state.SwarmN
 	} else if left.Spare() < 0 {
 		l.Swarm = document.SwarmNoQuorum
 	}
-	l.results = l.world.Lose(l.ids, l.Swarm == document.SwarmWorks)
+	l.results = l.world.Lose(l.lostNodeIDs, l.Swarm == document.SwarmWorks)
 	l.Applications = forecast.Sorted(lists.Map(l.results, func(r forecast.Result) document.Forecast { return r.Forecast }))
-	s.noteData(&l.Loss, s.noteMembers(&l.Loss))
+	s.recordDataLoss(&l.Loss, s.recordReplicatedStores(&l.Loss))
 	return l
 }
 
-// noteMembers updates the forecasts of the services that are members of a replicated database. It returns the IDs of
-// the lost sources whose data survives on other members.
-func (s *survey) noteMembers(l *document.Loss) (replicated []string) {
+// recordReplicatedStores updates the forecasts of the services that are members of a replicated database. It returns
+// the IDs of the lost sources whose data survives on other members.
+func (s *lossPredictor) recordReplicatedStores(l *document.Loss) (replicated []string) {
 	b := s.cluster.History.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() && len(b.Data) > 0 })
 	for _, store := range lists.Filter(cmp.Or(b, &state.Backup{}).ReplicatedStores(), state.ReplicatedStore.IsShown) {
 		staying := state.ReplicatedStore(lists.Filter(store, func(d *state.BackupData) bool {
@@ -177,23 +178,23 @@ func (s *survey) noteMembers(l *document.Loss) (replicated []string) {
 	return replicated
 }
 
-// noteData records in l which data of the lost nodes has no backup, and how old the backups of the rest are. The
+// recordDataLoss records in l which data of the lost nodes has no backup, and how old the backups of the rest are. The
 // swarm's own state counts as data if no manager survives. The sources in replicated are skipped.
-func (s *survey) noteData(l *document.Loss, replicated []string) {
+func (s *lossPredictor) recordDataLoss(l *document.Loss, replicated []string) {
 	sources, needs := s.sources, s.needs
-	st := s.withoutRepositories(l.Nodes)
-	if slices.ContainsFunc(st.Repositories, func(r state.Repository) bool { return r.Problem == lostWithHost }) {
-		without := newSurvey(plan.Input{Config: s.in.Config, State: st, Now: s.in.Now}, "")
+	st := s.withoutRepositoriesOn(l.Nodes)
+	if slices.ContainsFunc(st.Repositories, func(r state.Repository) bool { return r.Problem == repositoryLostWithHost }) {
+		without := newLossPredictor(plan.Input{Config: s.in.Config, State: st, Now: s.in.Now}, "")
 		sources, needs = without.sources, without.needs
 	}
 	note := func(b *state.Backup) {
-		goesBack(l, b.TakenAt)
-		l.IntervalSeconds = max(l.IntervalSeconds, cmp.Or(s.intervals[b.Backup], math.MaxInt64))
+		lowerDataAsOf(l, b.TakenAt)
+		l.IntervalSeconds = max(l.IntervalSeconds, cmp.Or(s.backupIntervals[b.Backup], math.MaxInt64))
 	}
 	for _, p := range sources {
 		switch {
 		case !slices.Contains(l.Nodes, p.Node), p.Shared, p.Kind == state.DataImage, slices.Contains(replicated, p.ID()):
-		case slices.Contains(s.dropped, p.ID()), p.Newest == nil && !p.LeftOut:
+		case slices.Contains(s.droppedSources, p.ID()), p.Newest == nil && !p.LeftOut:
 			l.Unsaved = append(l.Unsaved, p.ID())
 		case p.Newest != nil:
 			note(p.Newest)
@@ -209,44 +210,45 @@ func (s *survey) noteData(l *document.Loss, replicated []string) {
 	}
 }
 
-// goesBack sets l.DataAsOf to the given time, unless DataAsOf is already earlier.
-func goesBack(l *document.Loss, to time.Time) {
+// lowerDataAsOf sets l.DataAsOf to the given time, unless DataAsOf is already earlier.
+func lowerDataAsOf(l *document.Loss, to time.Time) {
 	if l.DataAsOf.IsZero() || to.Before(l.DataAsOf) {
 		l.DataAsOf = to
 	}
 }
 
-var lostWithHost = &state.Problem{Text: "it lies on a lost host"}
+var repositoryLostWithHost = &state.Problem{Text: "it lies on a lost host"}
 
-// withoutRepositories returns a copy of the observation in which the repositories hosted on the named nodes are
+// withoutRepositoriesOn returns a copy of the observation in which the repositories hosted on the named nodes are
 // unreadable.
-func (s *survey) withoutRepositories(nodes []string) *state.State {
+func (s *lossPredictor) withoutRepositoriesOn(nodes []string) *state.State {
 	st := *s.in.State
 	st.Repositories = lists.Map(st.Repositories, func(r state.Repository) state.Repository {
 		at, err := url.Parse(r.URL)
 		isOn := func(name string) bool {
-			h, server := cmp.Or(st.Host(name), &state.Host{}), s.serverOf(at)
+			h, server := cmp.Or(st.Host(name), &state.Host{}), s.repositoryServer(at)
 			declared := lists.Find(s.in.Config.Nodes, func(n schema.Node) bool { return n.Name == name })
 			if slices.Contains([]string{"", "localhost", "127.0.0.1", "::1"}, server) {
-				return name == s.here
+				return name == s.localNode
 			}
 			return slices.Contains([]string{h.Address, h.Hostname, declared.Connection.SSH.Host}, server)
 		}
 		if r.Lock = nil; err == nil && slices.ContainsFunc(nodes, isOn) {
-			return state.Repository{Name: r.Name, URL: r.URL, Looked: state.Absent, Problem: lostWithHost}
+			return state.Repository{Name: r.Name, URL: r.URL, Looked: state.Absent, Problem: repositoryLostWithHost}
 		}
 		return r
 	})
 	return &st
 }
 
-// serverOf returns the name or address of the machine that hosts a repository, or "" for the machine that runs requeen.
-func (s *survey) serverOf(repository *url.URL) string {
+// repositoryServer returns the name or address of the machine that hosts a repository, or "" for the machine that runs
+// requeen.
+func (s *lossPredictor) repositoryServer(repository *url.URL) string {
 	switch repository.Scheme {
 	case "sftp":
 		return repository.Hostname()
 	case "file":
-		storage := cmp.Or(cmp.Or(s.in.State.Host(s.here), &state.Host{}).Storage, &state.Storage{})
+		storage := cmp.Or(cmp.Or(s.in.State.Host(s.localNode), &state.Host{}).Storage, &state.Storage{})
 		// Server has the form "KIND SERVER:PATH" or "KIND //SERVER/PATH".
 		_, share, _ := strings.Cut(cmp.Or(storage.Path(repository.Path), &state.LocalPath{}).Server, " ")
 		if end := strings.IndexAny(strings.TrimPrefix(share, "//"), ":/"); end > 0 {

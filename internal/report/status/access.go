@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// logins adds a finding for each node that a schedule with "authorize" needs but can't log in to.
-func (j *judge) logins() {
+// checkScheduleLogins adds a finding for each node that a schedule with "authorize" needs but can't log in to.
+func (j *judge) checkScheduleLogins() {
 	cfg := j.in.Config
 	isObserved := func(h *state.Host) bool { return h != nil && h.Looked == state.Present }
 	for _, b := range cfg.Backups {

@@ -13,45 +13,45 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// mostNamed is the maximum number of sources, nodes or services that a finding lists by name.
-const mostNamed = 4
+// maxListedNames is the maximum number of sources, nodes or services that a finding lists by name.
+const maxListedNames = 4
 
-// applications compares the data that the applications use with the contents of the backups, and adds findings for the
-// differences.
-func (j *judge) applications() {
+// checkApplicationData compares the data that the applications use with the contents of the backups, and adds findings
+// for the differences.
+func (j *judge) checkApplicationData() {
 	var unknown []string
 	for _, n := range j.needs {
 		if n.Repo == nil || n.Unsure != nil {
 			unknown = append(unknown, n.Block.Name)
 		}
 	}
-	a := used(j.cluster, j.needs, unknown)
+	a := findUnprotectedSources(j.cluster, j.needs, unknown)
 	if j.r.Applications = a; a == nil {
 		return
 	}
 	if len(a.Unprotected) > 0 {
 		text := fmt.Sprintf("No backup holds %s. If a host is lost, its data are lost with it.", sourceNames(a.Unprotected))
-		j.find(Note, diag.DataUnprotected, "", text, j.toProtect())
+		j.find(Note, diag.DataUnprotected, "", text, j.protectAllRemedy())
 	}
 	if ids := j.cluster.Sources.UncoveredVolumes(); len(ids) > 0 {
 		text, remedy := applications.UncoveredWords(ids)
 		j.find(Note, diag.DataUnprotected, "", text, remedy)
 	}
-	j.anonymousVolumes()
-	j.changingHostnames()
-	j.registryImages()
+	j.noteAnonymousVolumes()
+	j.noteUnstableRabbitHostnames()
+	j.noteImagesNeedingRegistry()
 	j.expectations()
-	j.pending(a.Pending)
-	j.notChecked(a.NotChecked)
+	j.notePendingSources(a.Pending)
+	j.noteUncheckedNodes(a.NotChecked)
 	for _, n := range j.needs {
-		list := unused(j.cluster, n)
+		list := findUnusedSources(j.cluster, n)
 		a.Unused = append(a.Unused, list...)
-		j.unused(list)
+		j.noteUnusedSources(list)
 	}
 }
 
-// toProtect returns the remedy that tells the user which configuration line backs up all application data.
-func (j *judge) toProtect() string {
+// protectAllRemedy returns the remedy that tells the user which configuration line backs up all application data.
+func (j *judge) protectAllRemedy() string {
 	switch blocks := j.in.Config.Backups; len(blocks) {
 	case 0:
 		return "To back them up, add a backup block with this line: applications {}"
@@ -63,11 +63,12 @@ func (j *judge) toProtect() string {
 
 func sourceNames(list []plan.UnprotectedSource) string {
 	names := lists.Map(list, func(s plan.UnprotectedSource) string { return s.Source })
-	return words.Few(names, mostNamed)
+	return words.Few(names, maxListedNames)
 }
 
-// pending adds a note on the new sources that the next backup will include. Overdue sources are left to other findings.
-func (j *judge) pending(list []plan.UnprotectedSource) {
+// notePendingSources adds a note on the new sources that the next backup will include. Overdue sources are left to
+// other findings.
+func (j *judge) notePendingSources(list []plan.UnprotectedSource) {
 	for _, b := range j.r.Backups {
 		waiting := slices.DeleteFunc(slices.Clone(list), func(p plan.UnprotectedSource) bool {
 			return !slices.ContainsFunc(b.Sources, func(s Source) bool {
@@ -83,22 +84,22 @@ func (j *judge) pending(list []plan.UnprotectedSource) {
 	}
 }
 
-// notChecked adds a note on the nodes whose data was not observed, except for nodes that a protection flaw already
-// names.
-func (j *judge) notChecked(nodes []string) {
+// noteUncheckedNodes adds a note on the nodes whose data was not observed, except for nodes that a protection flaw
+// already names.
+func (j *judge) noteUncheckedNodes(nodes []string) {
 	nodes = lists.Filter(nodes, func(node string) bool {
 		return !slices.ContainsFunc(j.flaws, func(f verdict.Flaw) bool { return f.Node == node })
 	})
 	if len(nodes) > 0 {
 		text := fmt.Sprintf("The volumes, files and images of %s were not checked, "+
-			"so it is not known whether a backup holds them.", words.Few(nodes, mostNamed))
+			"so it is not known whether a backup holds them.", words.Few(nodes, maxListedNames))
 		j.find(Note, diag.NodeNotChecked, "", text, diag.Remedy(diag.NodeNotChecked))
 	}
 }
 
-// unused adds a note on sources that are in a backup but that no application uses. All sources in list must be from the
-// same backup.
-func (j *judge) unused(list []UnusedSource) {
+// noteUnusedSources adds a note on sources that are in a backup but that no application uses. All sources in list must
+// be from the same backup.
+func (j *judge) noteUnusedSources(list []UnusedSource) {
 	if len(list) == 0 {
 		return
 	}
@@ -107,6 +108,6 @@ func (j *judge) unused(list []UnusedSource) {
 	if len(cluster.PendingRestores(j.cluster.Observed)) > 0 {
 		condition += ", finish the interrupted restore with requeen apply, and then"
 	}
-	text := fmt.Sprintf("Backup %s holds %s, which no application uses any more.", id, words.Few(names, mostNamed))
+	text := fmt.Sprintf("Backup %s holds %s, which no application uses any more.", id, words.Few(names, maxListedNames))
 	j.find(Note, "", "", text, fmt.Sprintf("%s: requeen plan -restore=%s -only=missing", condition, id))
 }

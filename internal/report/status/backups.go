@@ -30,7 +30,7 @@ func (j *judge) backups() {
 		j.copies(f, &b)
 		j.sources(f, &b)
 		j.drills(f, &b)
-		j.databases(f, &b)
+		j.collectDatabases(f, &b)
 		j.backup(f, b)
 		j.r.Backups = append(j.r.Backups, b)
 	}

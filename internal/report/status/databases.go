@@ -22,14 +22,15 @@ type Database struct {
 	Untried string `json:"untried,omitempty"`
 }
 
-// databases fills b.Databases with the databases in the block's newest backup, and when a drill last started each.
-func (j *judge) databases(f plan.Freshness, b *Backup) {
+// collectDatabases fills b.Databases with the databases in the block's newest backup, and when a drill last started
+// each.
+func (j *judge) collectDatabases(f plan.Freshness, b *Backup) {
 	if f.Newest == nil {
 		return
 	}
 	for _, d := range f.Newest.Data {
 		for _, db := range d.Databases {
-			started, _, untried := verdict.DrillsOf(j.in.State, b.Name, db)
+			started, _, untried := verdict.DatabaseDrillTimes(j.in.State, b.Name, db)
 			if proved := verdict.ProvedAt(j.in.State, d.Application, j.in.Now); proved.After(started) {
 				started, untried = proved, ""
 			}

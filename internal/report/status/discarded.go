@@ -10,9 +10,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// anonymousVolumes adds a note on services that keep durable files in anonymous volumes, which their next deployment
+// noteAnonymousVolumes adds a note on services that keep durable files in anonymous volumes, which their next deployment
 // discards.
-func (j *judge) anonymousVolumes() {
+func (j *judge) noteAnonymousVolumes() {
 	var ids []string
 	for _, p := range j.cluster.Sources.Protections(j.needs) {
 		service, _, _ := strings.Cut(p.Owner, ":")
@@ -20,20 +20,20 @@ func (j *judge) anonymousVolumes() {
 		if !isOfService || p.LeftOut {
 			continue
 		}
-		if hasLastingFiles(p) && !j.cluster.Durability.IsDisposable(p.ID()) {
+		if hasDurableFiles(p) && !j.cluster.Durability.IsDisposable(p.ID()) {
 			ids = lists.AppendNew(ids, p.ID())
 		}
 	}
 	if len(ids) > 0 {
 		text := fmt.Sprintf("The next deployment discards the files in %s, because each task gets a new anonymous volume.",
-			words.Few(ids, mostNamed))
+			words.Few(ids, maxListedNames))
 		remedy := "To keep them, copy them into a named volume, and mount it at that path.\n"
 		j.find(Note, "", "", text, remedy+state.DisposableAdvice(ids...))
 	}
 }
 
-// hasLastingFiles reports whether a source is known to hold more than logs and caches.
-func hasLastingFiles(p cluster.Protection) bool {
+// hasDurableFiles reports whether a source is known to hold more than logs and caches.
+func hasDurableFiles(p cluster.Protection) bool {
 	if len(p.Databases) > 0 {
 		return true
 	}
@@ -44,9 +44,9 @@ func hasLastingFiles(p cluster.Protection) bool {
 	return !held.Empty() && (held.Lasting == nil || held.Lasting.Files > 0)
 }
 
-// changingHostnames adds a note for each RabbitMQ service without a fixed hostname. Such a service does not find its
-// data after its next deployment.
-func (j *judge) changingHostnames() {
+// noteUnstableRabbitHostnames adds a note for each RabbitMQ service without a fixed hostname. Such a service does not
+// find its data after its next deployment.
+func (j *judge) noteUnstableRabbitHostnames() {
 	for _, a := range j.cluster.Observed.Swarm.Applications {
 		id := a.HostnameBoundData
 		if id == "" || j.cluster.Durability.IsDisposable(id) {
@@ -58,6 +58,6 @@ func (j *judge) changingHostnames() {
 		text := fmt.Sprintf("%s has no fixed hostname, and RabbitMQ keeps its data in %s under its hostname. "+
 			"Its next deployment starts empty.", a.Name, id)
 		remedy := "To keep the data, set hostname in the stack's file to the one that its container has now.\n"
-		j.note(changingHostnames.of(a.Name), "", "", text, remedy+state.DisposableAdvice(id))
+		j.note(changingHostnames.about(a.Name), "", "", text, remedy+state.DisposableAdvice(id))
 	}
 }

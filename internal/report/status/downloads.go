@@ -19,8 +19,8 @@ type Downloads struct {
 	Drills int64 `json:"drills"` // bytes downloaded by the drills of unchanged applications
 }
 
-// runBytes is roughly how much one backup run downloads for listings, manifests, indexes and directories.
-const runBytes = 1e6
+// downloadBytesPerRun is roughly how much one backup run downloads for listings, manifests, indexes and directories.
+const downloadBytesPerRun = 1e6
 
 // String returns a sentence with the total downloads, and names the setting that would reduce them most.
 func (d Downloads) String() string {
@@ -31,14 +31,14 @@ func (d Downloads) String() string {
 	return "Downloads: about " + words.Size(d.Runs+d.Checks+d.Drills) + " a month. For less, raise " + setting + "."
 }
 
-// add adds the monthly downloads of backup block b from repository r. stored is the size of the repository, data is the
-// size of the applications' data without images, and readBack is how much each run reads back to verify it.
-func (d *Downloads) add(b *schema.Backup, r *schema.Repository, stored, data, readBack int64) {
+// addBackupBlock adds the monthly downloads of backup block b from repository r. stored is the size of the repository,
+// data is the size of the applications' data without images, and readBack is how much each run reads back to verify it.
+func (d *Downloads) addBackupBlock(b *schema.Backup, r *schema.Repository, stored, data, readBack int64) {
 	if r == nil || strings.HasPrefix(r.URL, "file:") || b.Schedule == nil {
 		return
 	}
 	monthly := func(bytes int64, every time.Duration) int64 { return int64(float64(bytes) * 30 * 24 / every.Hours()) }
-	if d.Runs += monthly(runBytes+readBack, b.Schedule.Period()); b.Incremental {
+	if d.Runs += monthly(downloadBytesPerRun+readBack, b.Schedule.Period()); b.Incremental {
 		d.Checks += 30 * stored / state.CheckDays(stored)
 	}
 	if budget := b.DrillBudget; budget != nil && b.Places()[0] == r.Name {
@@ -56,13 +56,13 @@ func FirstDownloads(cfg *schema.Config, used *Applications) (d Downloads) {
 	if b.Incremental {
 		readBack = 0
 	}
-	d.add(b, cfg.Repository(b.Repository), data, data, readBack)
+	d.addBackupBlock(b, cfg.Repository(b.Repository), data, data, readBack)
 	return d
 }
 
-// downloads estimates the monthly downloads from a repository, based on the newest backup of each block. It assumes
-// that an S3 bucket verifies checksums itself.
-func (j *judge) downloads(r state.Repository) (d Downloads) {
+// estimateDownloads estimates the monthly downloads from a repository, based on the newest backup of each block. It
+// assumes that an S3 bucket verifies checksums itself.
+func (j *judge) estimateDownloads(r state.Repository) (d Downloads) {
 	for _, b := range j.in.Config.Backups {
 		own := lists.Filter(r.Backups, func(o state.Backup) bool { return o.Backup == b.Name && o.Kind == state.KindRegular })
 		if len(own) == 0 || !slices.Contains(b.Places(), r.Name) {
@@ -80,7 +80,7 @@ func (j *judge) downloads(r state.Repository) (d Downloads) {
 				readBack += o.Snapshot.Added
 			}
 		}
-		d.add(&b, j.in.Config.Repository(r.Name), r.Usage.Bytes, data, readBack)
+		d.addBackupBlock(&b, j.in.Config.Repository(r.Name), r.Usage.Bytes, data, readBack)
 	}
 	return d
 }

@@ -76,7 +76,7 @@ func (r *Report) DrillSummary() string {
 		}
 	}
 	if failed := names[state.ProofFailed]; len(failed) > 0 {
-		text += ", " + words.Few(failed, mostNamed) + " failed"
+		text += ", " + words.Few(failed, maxListedNames) + " failed"
 	}
 	return text + " (oldest " + ago(r.ObservedAt, oldest) + ")"
 }

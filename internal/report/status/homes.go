@@ -11,19 +11,19 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// mostSingle is the maximum number of unconstrained services that get a finding each. If there are more, they are
-// grouped by node.
-const mostSingle = 5
+// maxUngroupedServices is the maximum number of unconstrained services that get a finding each. If there are more, they
+// are grouped by node.
+const maxUngroupedServices = 5
 
-// untiedServices adds findings for services that no placement constraint keeps on the node with their data, so that the
-// swarm may start them empty elsewhere.
-func (j *judge) untiedServices() {
+// checkUnconstrainedServices adds findings for services that no placement constraint keeps on the node with their data,
+// so that the swarm may start them empty elsewhere.
+func (j *judge) checkUnconstrainedServices() {
 	all := forecast.Observed(j.cluster).UntiedServices()
 	homesOf := func(u forecast.Untied) string {
 		return words.Some(lists.Map(u.Homes, func(n *forecast.Node) string { return n.Name }))
 	}
 	for _, group := range words.Alike(all, func(u forecast.Untied) string {
-		if len(all) > mostSingle {
+		if len(all) > maxUngroupedServices {
 			return homesOf(u)
 		}
 		return u.Service
@@ -31,11 +31,11 @@ func (j *judge) untiedServices() {
 		u, names := group[0], lists.Map(group, func(u forecast.Untied) string { return u.Service })
 		text := fmt.Sprintf("%s can leave its data: nothing ties it to %s, with %s.", u.Service, homesOf(u), words.Some(u.Data))
 		if len(group) > 1 {
-			text = fmt.Sprintf("%s can leave their data: nothing ties them to %s.", words.Few(names, mostNamed), homesOf(u))
+			text = fmt.Sprintf("%s can leave their data: nothing ties them to %s.", words.Few(names, maxListedNames), homesOf(u))
 		}
 		text += " A deployment or a reboot may choose another node."
 		if len(u.Homes) > 1 { // a constraint can't keep each replica on its own node
-			j.note(untiedServices.of(names...), diag.DataLeftBehind, "", text,
+			j.note(unconstrainedServices.about(names...), diag.DataLeftBehind, "", text,
 				"Give those nodes a label, and the service a constraint on it. Or make one service for each node.")
 			continue
 		}
@@ -44,15 +44,16 @@ func (j *judge) untiedServices() {
 			severity = NeedsHand
 		}
 		j.add(Finding{
-			Severity: severity, Code: diag.DataLeftBehind, Text: text, IsUntied: true, topic: untiedServices.of(names...),
-			Remedy: j.tyingRemedy(names, &u.Homes[0].SwarmNode) + "\n" + state.DisposableAdvice(u.Data...),
+			Severity: severity, Code: diag.DataLeftBehind, Text: text, IsUntied: true,
+			topic:  unconstrainedServices.about(names...),
+			Remedy: j.addConstraintRemedy(names, &u.Homes[0].SwarmNode) + "\n" + state.DisposableAdvice(u.Data...),
 		})
 	}
 }
 
-// tyingRemedy returns advice on constraining services to the node with their data: the lines for the stack file, and
-// the command that adds the constraint to the first service right away.
-func (j *judge) tyingRemedy(services []string, home *state.SwarmNode) string {
+// addConstraintRemedy returns advice on constraining services to the node with their data: the lines for the stack
+// file, and the command that adds the constraint to the first service right away.
+func (j *judge) addConstraintRemedy(services []string, home *state.SwarmNode) string {
 	lines := "Only a constraint in the stack's file outlasts a deployment:\n" +
 		"$ deploy: {placement: {constraints: [" + j.in.State.Tie(home) + "]}}\n"
 	command := health.TieCommand(j.in.State, j.cluster.Workloads.Application(services[0]), home)
@@ -62,9 +63,9 @@ func (j *judge) tyingRemedy(services []string, home *state.SwarmNode) string {
 	return lines + "To tie them now, update each of them on a manager, beginning with: " + command
 }
 
-// oldCopies adds a note for each copy of a service's data on a node other than the one with the current data. The notes
-// have no remedy, because requeen can't know whether such a copy contains writes that somebody needs.
-func (j *judge) oldCopies() {
+// noteOldDataCopies adds a note for each copy of a service's data on a node other than the one with the current data.
+// The notes have no remedy, because requeen can't know whether such a copy contains writes that somebody needs.
+func (j *judge) noteOldDataCopies() {
 	for _, old := range j.cluster.Locator.OldCopies() {
 		node, measures := old.Node.Declared.Name, "could not be measured"
 		if measured := old.Node.Host.Storage.Copy(old.ID); measured != nil && !measured.ChangedAt.IsZero() {
@@ -73,6 +74,6 @@ func (j *judge) oldCopies() {
 		homes := words.Some(lists.Map(old.Hosts, func(h state.HomeHost) string { return h.Name }))
 		text := fmt.Sprintf("%s has another copy of %s, which %s. The home of %s is %s.",
 			node, old.ID, measures, old.Service, homes)
-		j.note(unusedCopies.of(old.ID+" on "+node), "", "", text, "")
+		j.note(unusedCopies.about(old.ID+" on "+node), "", "", text, "")
 	}
 }

@@ -11,9 +11,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// clone adds a finding if another machine seems to use a node's ID. The swarm lists the hostname and address of the
-// last machine that registered with that ID. A different address alone gives only a note, because NAT also causes that.
-func (j *judge) clone(n Node, h *state.Host) {
+// checkDuplicateNodeID adds a finding if another machine seems to use a node's ID. The swarm lists the hostname and
+// address of the last machine that registered with that ID. A different address alone gives only a note, because NAT
+// also causes that.
+func (j *judge) checkDuplicateNodeID(n Node, h *state.Host) {
 	m := j.member(h.NodeID())
 	if m == nil || !m.Ready() || j.cluster.Membership.Node(n.Name).Doubt != nil {
 		return
@@ -33,9 +34,9 @@ func (j *judge) clone(n Node, h *state.Host) {
 	}
 }
 
-// rotation adds a note while the swarm's CA is being rotated. The rotation ends when every node has a new certificate,
-// so a node that is down blocks it.
-func (j *judge) rotation(s *state.Swarm) {
+// noteCARotation adds a note while the swarm's CA is being rotated. The rotation ends when every node has a new
+// certificate, so a node that is down blocks it.
+func (j *judge) noteCARotation(s *state.Swarm) {
 	if !s.RootRotating {
 		return
 	}

@@ -11,9 +11,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// registryImages adds notes on the images that are in no backup, so that a recovery would have to pull them from a
-// registry.
-func (j *judge) registryImages() {
+// noteImagesNeedingRegistry adds notes on the images that are in no backup, so that a recovery would have to pull them
+// from a registry.
+func (j *judge) noteImagesNeedingRegistry() {
 	if !slices.ContainsFunc(j.needs, func(n *cluster.Need) bool { return n.Block.Applications != nil }) {
 		return
 	}
@@ -21,26 +21,26 @@ func (j *judge) registryImages() {
 	for _, p := range j.cluster.Sources.Protections(j.needs) {
 		tag, _ := state.SplitImage(p.Subject)
 		switch {
-		case p.Kind != state.DataImage || !p.LeftOut || !j.hasBackedUpUser(p.Source):
+		case p.Kind != state.DataImage || !p.LeftOut || !j.isUsedByBackedUpWorkload(p.Source):
 		case p.OnlyInRegistry:
 			text := fmt.Sprintf("Docker on %s can't save the image %s whole, "+
 				"so a recovery needs its registry, which has it now.", p.Node, tag)
 			remedy := fmt.Sprintf("For the next backup to hold it, run this on %s, "+
 				"with --user NAME before a private image: %s", p.Node, p.FetchCommand())
-			j.note(unsavedImages.of(tag), "", "", text, remedy)
+			j.note(unsavedImages.about(tag), "", "", text, remedy)
 		default:
 			configured = lists.AppendNew(configured, tag)
 		}
 	}
 	if len(configured) > 0 {
 		text := fmt.Sprintf("A recovery needs a registry for %s, which the backups leave out.",
-			words.Few(configured, mostNamed))
+			words.Few(configured, maxListedNames))
 		j.find(Note, "", "", text, `To store every image, exclude none, and write in the applications block: images = "all"`)
 	}
 }
 
-// hasBackedUpUser reports whether a source is used by a service or container that a recovery would restore.
-func (j *judge) hasBackedUpUser(s applications.Source) bool {
+// isUsedByBackedUpWorkload reports whether a source is used by a service or container that a recovery would restore.
+func (j *judge) isUsedByBackedUpWorkload(s applications.Source) bool {
 	takesContainer := func(n *cluster.Need) bool {
 		a := n.Block.Applications
 		return a != nil && slices.ContainsFunc(s.Containers, func(name string) bool {

@@ -25,7 +25,7 @@ func (r *Report) Items(all bool) (problems, notes []Finding) {
 	})
 	for _, group := range words.Alike(shown, func(f Finding) string {
 		switch {
-		case !all && f.isTraceOf(run):
+		case !all && f.isCausedByActiveRun(run):
 			return "run"
 		case !all && f.data != nil:
 			return fmt.Sprint("data ", f.data.IsLeftBehind, f.Remedy)
@@ -36,15 +36,15 @@ func (r *Report) Items(all bool) (problems, notes []Finding) {
 	}) {
 		f := group[0] // the most severe finding
 		switch {
-		case !all && f.isTraceOf(run) && f.Severity == Note:
+		case !all && f.isCausedByActiveRun(run) && f.Severity == Note:
 			text := fmt.Sprintf("A run has been at work for %s (%s).",
 				words.ShortSpan(r.ObservedAt.Sub(run.CreatedAt)), run.Owner)
 			f = Finding{Severity: Note, Text: text}
-		case !all && f.isTraceOf(run):
+		case !all && f.isCausedByActiveRun(run):
 		case !all && f.data != nil:
-			f.Text = setAsideText(group)
+			f.Text = summarizeSetAsideDirectories(group)
 		case !all && f.Severity == Note && f.topic != nil:
-			f = collapse(group)
+			f = collapseNotes(group)
 		default:
 			f.Text = words.AlsoTrue(f.Text, words.Others(group, func(f Finding) string { return f.Node }))
 		}
@@ -66,8 +66,8 @@ func (r *Report) activeRun() *state.Lock {
 	return r.Lock
 }
 
-// isTraceOf reports whether the finding is only a side effect of the given run in progress. run may be nil.
-func (f Finding) isTraceOf(run *state.Lock) bool {
+// isCausedByActiveRun reports whether the finding is only a side effect of the given run in progress. run may be nil.
+func (f Finding) isCausedByActiveRun(run *state.Lock) bool {
 	if run == nil {
 		return false
 	}
@@ -77,8 +77,9 @@ func (f Finding) isTraceOf(run *state.Lock) bool {
 	return isRestoring || isRunning || f.lock != nil && f.lock.Run == run.Run
 }
 
-// setAsideText returns one summary for findings about directories that were set aside for the same reason.
-func setAsideText(group []Finding) string {
+// summarizeSetAsideDirectories returns one summary for findings about directories that were set aside for the same
+// reason.
+func summarizeSetAsideDirectories(group []Finding) string {
 	var bytes int64
 	for _, f := range group {
 		bytes += f.data.Bytes
@@ -91,7 +92,7 @@ func setAsideText(group []Finding) string {
 	if isMeasured := !slices.ContainsFunc(group, func(f Finding) bool { return f.data.Bytes == 0 }); isMeasured {
 		text += " (" + words.RoundSize(bytes) + ")"
 	}
-	text += " on " + words.Few(lists.Set(lists.Map(group, func(f Finding) string { return f.Node })), mostNamed)
+	text += " on " + words.Few(lists.Set(lists.Map(group, func(f Finding) string { return f.Node })), maxListedNames)
 	switch {
 	case a.Superseded && a.IsLeftBehind:
 		return text + " with data that services have left behind. They may hold writes that no backup has."
@@ -125,16 +126,16 @@ func (r *Report) Headline(problems []Finding) (text string, isClear bool) {
 		return "The newest backup is good, but earlier backups are damaged", false
 	case len(failed) > 0:
 		names := lists.Map(failed, func(a verdict.Application) string { return a.Name })
-		return "The last drill of " + words.Few(names, mostNamed) + " has failed", false
-	case reservation(r.Applications) != "":
-		return "No problems found, but " + reservation(r.Applications), false
+		return "The last drill of " + words.Few(names, maxListedNames) + " has failed", false
+	case dataCoverageCaveat(r.Applications) != "":
+		return "No problems found, but " + dataCoverageCaveat(r.Applications), false
 	}
 	return "No problems found", true
 }
 
-// reservation returns the caveat about application data that must accompany "No problems found", or "" if there is
-// none.
-func reservation(a *Applications) string {
+// dataCoverageCaveat returns the caveat about application data that must accompany "No problems found", or "" if there
+// is none.
+func dataCoverageCaveat(a *Applications) string {
 	switch {
 	case a == nil:
 	case len(a.Unprotected) > 0:

@@ -46,22 +46,22 @@ func Judge(in Input) (*Report, error) {
 		!slices.ContainsFunc(j.r.Nodes, func(n Node) bool { return n.Role == schema.RoleManager && n.Looked })
 	j.repositories()
 	j.backups()
-	j.protection()
-	j.applications()
-	j.services()
-	j.untiedServices()
-	j.oldCopies()
+	j.checkProtection()
+	j.checkApplicationData()
+	j.checkServiceHealth()
+	j.checkUnconstrainedServices()
+	j.noteOldDataCopies()
 	for _, w := range j.cluster.Sources.StartFirstWarnings() {
-		j.note(startFirstDatabases.of(), w.Code, "", w.Text, w.Remedy)
+		j.note(startFirstDatabases.about(), w.Code, "", w.Text, w.Remedy)
 	}
 	j.schedules()
 	j.keys()
-	j.recipients()
+	j.checkIdentityMatchesRecipients()
 	j.goals()
 	j.restores()
 	j.runs()
 	j.settle()
-	j.checkAdvice()
+	j.replaceRefusedRestores()
 	return j.r, nil
 }
 
@@ -83,7 +83,7 @@ func (j *judge) find(s Severity, code, node, text, remedy string) {
 }
 
 // note adds a note that Items may collapse with others of its kind.
-func (j *judge) note(t *topic, code, node, text, remedy string) {
+func (j *judge) note(t *noteTopic, code, node, text, remedy string) {
 	j.add(Finding{Severity: Note, Code: code, Node: node, Text: text, Remedy: remedy, topic: t})
 }
 
@@ -127,7 +127,7 @@ func (j *judge) swarm() {
 		return
 	}
 	j.unfenced()
-	j.rotation(s)
+	j.noteCARotation(s)
 	if s.Autolock && !j.r.UnlockKeyKnown {
 		j.find(NeedsHand, diag.NoUnlockKey, "", "The swarm is auto-locked, but requeen could not get the unlock key from a manager or the configuration.", "Set cluster.unlock_key, for instance to env(\"UNLOCK_KEY\").")
 	}
@@ -173,7 +173,7 @@ func (j *judge) goals() {
 		if u.Code == diag.NotHealthy && u.About == plan.GoalLeader(j.in.Config) || own[u.About] {
 			continue
 		}
-		if u.Code == diag.DataLeftBehind { // see services
+		if u.Code == diag.DataLeftBehind { // see checkServiceHealth
 			continue
 		}
 		isOfRefusedChange := func(f plan.Forecast) bool { return f.Refused && len(f.Before) > 0 }
@@ -289,9 +289,9 @@ func (j *judge) lock(which string, l *state.Lock) {
 
 func (j *judge) repositories() {
 	for _, r := range j.in.State.Repositories {
-		out := Repository{Name: r.Name, URL: r.URL, Looked: r.Looked == state.Present, Lock: r.Lock, Safety: j.safety(r.Name)}
+		out := Repository{Name: r.Name, URL: r.URL, Looked: r.Looked == state.Present, Lock: r.Lock, Safety: j.weakestDeletionSafety(r.Name)}
 		if u := r.Usage; u != nil {
-			out.Bytes, out.RecentBytes, out.Downloads = &u.Bytes, u.RecentBytes, j.downloads(r)
+			out.Bytes, out.RecentBytes, out.Downloads = &u.Bytes, u.RecentBytes, j.estimateDownloads(r)
 		}
 		if r.Room != nil {
 			out.FreeBytes = &r.Room.FreeBytes

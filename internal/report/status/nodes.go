@@ -23,7 +23,7 @@ func (j *judge) nodes() {
 		n := Node{NodeState: ns, EngineVersion: h.Engine.Version, CertificateExpiry: h.SwarmDir.CertificateExpiry,
 			ClockSkewSeconds: h.ClockSkew.Seconds(),
 			StartsAtBoot:     h.Service.FileState, Holds: h.Service.Holds, SetAsides: h.SetAsides, Recoveries: h.Recoveries, Looked: h.Looked == state.Present}
-		n.DiskFree, n.DiskTotal = smallerRoom(h.SwarmDir)
+		n.DiskFree, n.DiskTotal = fullestDiskSpace(h.SwarmDir)
 		for _, r := range h.Runs {
 			n.Runs = append(n.Runs, r.ID)
 		}
@@ -59,8 +59,8 @@ func (j *judge) node(n Node, h *state.Host) {
 		}
 		j.find(NeedsHand, diag.ClockSkew, n.Name, fmt.Sprintf("The clock of %s is %s %s this machine's.", n.Name, words.ShortSpan(skew), way), "Correct both clocks. On each machine: timedatectl set-ntp true")
 	}
-	j.room(n, h)
-	j.clone(n, h)
+	j.checkDiskSpace(n, h)
+	j.checkDuplicateNodeID(n, h)
 	j.certificate(n, h)
 	j.start(n, h)
 	j.recoveries(h)

@@ -7,9 +7,9 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 )
 
-// recipients adds a finding for each repository whose identity is on this machine but matches none of its recipients.
-// An identity that is absent is normal, as in CI and on a schedule's host.
-func (j *judge) recipients() {
+// checkIdentityMatchesRecipients adds a finding for each repository whose identity is on this machine but matches none
+// of its recipients. An identity that is absent is normal, as in CI and on a schedule's host.
+func (j *judge) checkIdentityMatchesRecipients() {
 	for _, r := range j.in.Config.Repositories {
 		if keys := j.in.Here.OpensNone[r.Name]; len(keys) > 0 {
 			text := fmt.Sprintf("The identity of repository %q matches none of its recipients, "+

@@ -209,5 +209,5 @@ type Finding struct {
 	// Items merges findings by these.
 	data  *Aside
 	lock  *state.Lock
-	topic *topic
+	topic *noteTopic
 }

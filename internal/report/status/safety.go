@@ -75,16 +75,17 @@ func SafetyLine(repository string, s state.Safety, proviso string) string {
 	return line
 }
 
-// safety returns the weakest deletion protection that any schedule has measured for the named repository, or nil if the
-// repository is not declared. This machine's key is not probed, because the schedules' keys may have other rights.
-func (j *judge) safety(name string) (worst *state.Safety) {
+// weakestDeletionSafety returns the weakest deletion protection that any schedule has measured for the named
+// repository, or nil if the repository is not declared. This machine's key is not probed, because the schedules' keys
+// may have other rights.
+func (j *judge) weakestDeletionSafety(name string) (worst *state.Safety) {
 	declared := j.in.Config.Repository(name)
 	if declared == nil {
 		return nil
 	}
 	for _, b := range j.in.Config.Backups {
 		if b.Schedule != nil && slices.Contains(b.Places(), name) {
-			if s := j.probed(b, declared.URL); worst == nil || IsLessSafe(*s, *worst) {
+			if s := j.lastProbedSafety(b, declared.URL); worst == nil || IsLessSafe(*s, *worst) {
 				worst = s
 			}
 		}
@@ -92,9 +93,9 @@ func (j *judge) safety(name string) (worst *state.Safety) {
 	return cmp.Or(SafetyOfKind(declared.URL), worst, unknownSafety("no schedule stores there"))
 }
 
-// probed returns the deletion protection that a schedule last measured and stored on its host. The result is "unknown"
-// if there is no measurement, or if the next one is two days late.
-func (j *judge) probed(b schema.Backup, url string) *state.Safety {
+// lastProbedSafety returns the deletion protection that a schedule last measured and stored on its host. The result is
+// "unknown" if there is no measurement, or if the next one is two days late.
+func (j *judge) lastProbedSafety(b schema.Backup, url string) *state.Safety {
 	h := j.in.State.Host(b.Schedule.On)
 	if h == nil || h.Looked != state.Present {
 		return unknownSafety("the schedule's host could not be checked")

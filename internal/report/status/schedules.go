@@ -36,7 +36,7 @@ func (j *judge) schedules() {
 			}
 		}
 	}
-	j.logins()
+	j.checkScheduleLogins()
 	for _, b := range plan.StraySchedules(j.in.Config, j.in.State, j.in.Now) {
 		j.find(NeedsHand, diag.ScheduleStray, b.ScheduledOn, fmt.Sprintf("The schedule of backup %[2]q may still run on %[4]s, which is no longer in the configuration. It made backup %[1]s %[3]s.",
 			b.ID, b.Backup, ago(j.in.Now, b.TakenAt), b.ScheduledOn), state.StrayScheduleRemedy(&b))

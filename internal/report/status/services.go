@@ -25,8 +25,9 @@ type BlockedService struct {
 	Detail string `json:"detail,omitempty"`
 }
 
-// services adds findings for the services and containers that package health considers unhealthy or scaled to zero.
-func (j *judge) services() {
+// checkServiceHealth adds findings for the services and containers that package health considers unhealthy or scaled to
+// zero.
+func (j *judge) checkServiceHealth() {
 	if !j.cluster.Quorum.IsSwarmUsable() {
 		return
 	}
@@ -36,15 +37,15 @@ func (j *judge) services() {
 		if f.IsProblem(j.in.Config.Cluster.StrictStatus) {
 			severity, t.GiveUp = NeedsHand, f.GiveUp
 		}
-		if j.r.Troubles = append(j.r.Troubles, t); j.isToldElsewhere(f) {
+		if j.r.Troubles = append(j.r.Troubles, t); j.isReportedElsewhere(f) {
 			continue
 		}
-		ways := lists.Filter([]string{t.Remedy, t.IfDisposable, health.GivingUp(f.State, t.GiveUp)},
+		remedies := lists.Filter([]string{t.Remedy, t.IfDisposable, health.GivingUp(f.State, t.GiveUp)},
 			func(way string) bool { return way != "" })
-		j.find(severity, t.Code, "", strings.TrimSpace(f.Subject()+" "+t.Text+" "+f.Copies), strings.Join(ways, "\n"))
+		j.find(severity, t.Code, "", strings.TrimSpace(f.Subject()+" "+t.Text+" "+f.Copies), strings.Join(remedies, "\n"))
 	}
 	if idle := lists.Filter(findings, func(f health.Finding) bool { return f.State == health.Idle }); len(idle) > 0 {
-		names := words.Few(lists.Map(idle, health.Finding.Subject), mostNamed)
+		names := words.Few(lists.Map(idle, health.Finding.Subject), maxListedNames)
 		j.find(Note, "", "", fmt.Sprintf("%s %s 0 replicas.", names, words.Plural(len(idle), "has", "have")), "")
 	}
 	for _, f := range findings {
@@ -54,14 +55,14 @@ func (j *judge) services() {
 	}
 }
 
-// isToldElsewhere reports whether a service's problem is already reported, with a better remedy, as a suspect copy or
-// an unmet goal.
-func (j *judge) isToldElsewhere(f health.Finding) bool {
+// isReportedElsewhere reports whether a service's problem is already reported, with a better remedy, as a suspect copy
+// or an unmet goal.
+func (j *judge) isReportedElsewhere(f health.Finding) bool {
 	if f.State == health.WithoutData {
 		hasOtherCopy := slices.ContainsFunc(j.cluster.Homes.All().OfService(f.Name), func(h cluster.Home) bool {
 			return len(h.Away)+len(h.Left) > 0
 		})
-		return f.DirectoryFault == state.DirectoryReplaced && !hasOtherCopy && verdict.AreSuspect(j.flaws, f.Data)
+		return f.DirectoryFault == state.DirectoryReplaced && !hasOtherCopy && verdict.AreSourcesSuspect(j.flaws, f.Data)
 	}
 	isItsGoal := func(u plan.Unmet) bool {
 		return u.Code == diag.ServiceWaits && f.Name != "" && u.About.Subject == f.Name

@@ -18,28 +18,28 @@ type noteKind string
 // These kinds of notes can be collapsed. Notes on services that are down and on recent data losses have no kind,
 // because the user needs to read each of them.
 const (
-	removedApplications noteKind = "%d removed applications can still be restored"
-	earlierChanges      noteKind = "%d earlier changes of data can still be undone"
-	untiedServices      noteKind = "%d services can leave their data, since no constraint ties them to a node"
-	startFirstDatabases noteKind = "A deployment can ruin %d databases, since their update order is start-first"
-	changingHostnames   noteKind = "%d RabbitMQ services have no fixed hostname, so their next deployment starts empty"
-	unsavedImages       noteKind = "Docker can't save %d images whole, so a recovery needs their registry"
-	unusedCopies        noteKind = "%d copies of data are on nodes that do not use them"
-	oldSwarmDirectories noteKind = "%d old swarm directories still hold keys"
-	volumeHolders       noteKind = "%d containers of recoveries protect volumes from deletion"
+	removedApplications   noteKind = "%d removed applications can still be restored"
+	earlierChanges        noteKind = "%d earlier changes of data can still be undone"
+	unconstrainedServices noteKind = "%d services can leave their data, since no constraint ties them to a node"
+	startFirstDatabases   noteKind = "A deployment can ruin %d databases, since their update order is start-first"
+	changingHostnames     noteKind = "%d RabbitMQ services have no fixed hostname, so their next deployment starts empty"
+	unsavedImages         noteKind = "Docker can't save %d images whole, so a recovery needs their registry"
+	unusedCopies          noteKind = "%d copies of data are on nodes that do not use them"
+	oldSwarmDirectories   noteKind = "%d old swarm directories still hold keys"
+	volumeHolders         noteKind = "%d containers of recoveries protect volumes from deletion"
 )
 
-// topic holds the kind of a note and the names of the things that the note is about. A topic without names counts as
+// noteTopic holds the kind of a note and the names of the things that the note is about. A topic without names counts as
 // one thing in a summary.
-type topic struct {
+type noteTopic struct {
 	kind  noteKind
 	names []string
 }
 
-func (k noteKind) of(names ...string) *topic { return &topic{k, names} }
+func (k noteKind) about(names ...string) *noteTopic { return &noteTopic{k, names} }
 
-// collapse returns one finding that summarises several notes of the same kind.
-func collapse(group []Finding) Finding {
+// collapseNotes returns one finding that summarises several notes of the same kind.
+func collapseNotes(group []Finding) Finding {
 	var names []string
 	for _, f := range group {
 		names = lists.AppendNew(names, f.topic.names...)

@@ -39,12 +39,13 @@ type UnusedSource struct {
 // the swarm does not answer, or if nothing is known about its applications.
 func Used(cfg *schema.Config, st *state.State, now time.Time) *Applications {
 	c := cluster.Join(cfg, st)
-	return used(c, c.DueBackups.Needs(now, nil), nil)
+	return findUnprotectedSources(c, c.DueBackups.Needs(now, nil), nil)
 }
 
-// used returns the sources in use that no backup contains, or nil if nothing is known about the applications. unknown
-// names the backup blocks whose backups could not be read; their sources are not listed as pending.
-func used(c *cluster.Cluster, needs []*cluster.Need, unknown []string) *Applications {
+// findUnprotectedSources returns the sources in use that no backup contains, or nil if nothing is known about the
+// applications. unknown names the backup blocks whose backups could not be read; their sources are not listed as
+// pending.
+func findUnprotectedSources(c *cluster.Cluster, needs []*cluster.Need, unknown []string) *Applications {
 	hasStorage := slices.ContainsFunc(c.Membership.Nodes, func(n *cluster.Node) bool { return n.Host.Storage != nil })
 	if !c.Quorum.IsSwarmUsable() {
 		return nil
@@ -61,22 +62,22 @@ func used(c *cluster.Cluster, needs []*cluster.Need, unknown []string) *Applicat
 		case p.IsUnprotected() && p.Unreadable == "":
 			a.Unprotected = append(a.Unprotected, source)
 		case p.Block == "" || slices.Contains(unknown, p.Block):
-		case !p.IsHeld, p.Newest != nil && isRebuilt(p):
+		case !p.IsHeld, p.Newest != nil && isImageRebuilt(p):
 			a.Pending = append(a.Pending, source)
 		}
 	}
 	return a
 }
 
-// isRebuilt reports whether an image's tag now points to a different image than in the newest backup.
-func isRebuilt(p cluster.Protection) bool {
+// isImageRebuilt reports whether an image's tag now points to a different image than in the newest backup.
+func isImageRebuilt(p cluster.Protection) bool {
 	held := p.Newest.Source(p.As).Image
 	return held != nil && p.ImageID != "" && held.ID != p.ImageID
 }
 
-// unused returns the sources in a block's newest backup that no application uses any more. Sources on unchecked nodes
-// are not returned, because they stay in the inventory.
-func unused(c *cluster.Cluster, n *cluster.Need) (list []UnusedSource) {
+// findUnusedSources returns the sources in a block's newest backup that no application uses any more. Sources on
+// unchecked nodes are not returned, because they stay in the inventory.
+func findUnusedSources(c *cluster.Cluster, n *cluster.Need) (list []UnusedSource) {
 	if n.Newest == nil {
 		return nil
 	}
@@ -84,7 +85,7 @@ func unused(c *cluster.Cluster, n *cluster.Need) (list []UnusedSource) {
 		if d.Missing || d.Kind == state.DataImage || c.Durability.IsDisposableCopy(d) {
 			continue
 		}
-		if d.Found && !isInUse(c.Sources.Inventory(), d) || !d.Found && isGone(c.Membership, n, d) {
+		if d.Found && !isInUse(c.Sources.Inventory(), d) || !d.Found && isDeclaredVolumeGone(c.Membership, n, d) {
 			list = append(list, UnusedSource{Source: d.ID(), Node: d.Node, Bytes: d.Bytes, BackupID: n.Newest.ID})
 		}
 	}
@@ -99,8 +100,8 @@ func isInUse(inventory *applications.Inventory, d state.BackupData) bool {
 	})
 }
 
-// isGone reports whether a backed-up source is a declared volume that Docker on its node no longer has.
-func isGone(membership *cluster.Membership, n *cluster.Need, held state.BackupData) bool {
+// isDeclaredVolumeGone reports whether a backed-up source is a declared volume that Docker on its node no longer has.
+func isDeclaredVolumeGone(membership *cluster.Membership, n *cluster.Need, held state.BackupData) bool {
 	return slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool {
 		isDeclaredVolume := s.ID() == held.ID() && !s.Found && s.Kind == state.DataVolume
 		return isDeclaredVolume && membership.Node(s.Node) != nil && membership.Node(s.Node).Content(s) == cluster.ContentMissing

@@ -24,21 +24,21 @@ type Rules map[string]retention.KeepRules
 
 // Entry records a backup that this machine has seen intact in the repository.
 type Entry struct {
-	Block    string    `json:"block,omitempty"`
-	Swarm    string    `json:"swarm,omitempty"` // the swarm's ID; older releases did not record it
-	Kind     string    `json:"kind,omitempty"`
-	TakenAt  time.Time `json:"taken_at,omitzero"`
-	SeenAt   time.Time `json:"seen_at"`
-	IsPinned bool      `json:"pinned,omitempty"`
-	IsHeld   bool      `json:"held,omitempty"` // retention keeps the backup beyond the numbers in keep
-	IsLost   bool      `json:"lost,omitempty"`
+	Block             string    `json:"block,omitempty"`
+	Swarm             string    `json:"swarm,omitempty"` // the swarm's ID; older releases did not record it
+	Kind              string    `json:"kind,omitempty"`
+	TakenAt           time.Time `json:"taken_at,omitzero"`
+	SeenAt            time.Time `json:"seen_at"`
+	IsPinned          bool      `json:"pinned,omitempty"`
+	IsKeptBeyondRules bool      `json:"held,omitempty"` // retention keeps the backup beyond the numbers in keep
+	IsLost            bool      `json:"lost,omitempty"`
 }
 
 // History holds one inventory of backups for each disk that has been seen under a repository's URL, the most recent
 // first.
 type History []Census
 
-const mostDisks = 10
+const maxRememberedDisks = 10
 
 // Add records that an intact backup was seen at the given time.
 func (c Census) Add(b *state.Backup, now time.Time) {
@@ -61,7 +61,7 @@ func (c Census) Lost() (lost []state.Absence) {
 // Next returns the history updated with a new listing of the repository. The first census of the result describes that
 // listing, and marks the backups that have vanished without explanation as lost.
 func (h History) Next(r *state.Repository, rules Rules, now time.Time) History {
-	last, others := h.split(r)
+	last, others := h.splitOffMatchingCensus(r)
 	next, missing := Census{Backups: map[string]Entry{}, Rules: rules}, map[string]Entry{}
 	maps.Copy(missing, last.Backups)
 	for _, a := range r.Absences {
@@ -80,31 +80,31 @@ func (h History) Next(r *state.Repository, rules Rules, now time.Time) History {
 			delete(missing, b.ID)
 		}
 	}
-	for id := range heldBackups(r.Backups) {
+	for id := range backupsKeptBeyondRules(r.Backups) {
 		if e, isKnown := next.Backups[id]; isKnown {
-			e.IsHeld = true
+			e.IsKeptBeyondRules = true
 			next.Backups[id] = e
 		}
 	}
-	expired := append(next.expired(rules, now), next.expired(last.Rules, now)...)
+	expired := append(next.expiredBackupIDs(rules, now), next.expiredBackupIDs(last.Rules, now)...)
 	for id, e := range missing {
 		isRemoved := slices.ContainsFunc(r.Absences, func(a state.Absence) bool {
 			return a.ID == id && a.Cause != state.AbsenceLost
 		})
-		needsNote := e.IsPinned || e.IsHeld && hasAllNotes(r, e.SeenAt)
-		e.IsLost = e.IsLost || needsNote || !slices.Contains(expired, id)
+		needsRemovalRecord := e.IsPinned || e.IsKeptBeyondRules && hasAllPruneRecordsSince(r, e.SeenAt)
+		e.IsLost = e.IsLost || needsRemovalRecord || !slices.Contains(expired, id)
 		if e.IsLost && !isRemoved {
 			next.Backups[id] = e
 		} else {
 			delete(next.Backups, id)
 		}
 	}
-	return append(History{next}, others[:min(len(others), mostDisks-1)]...)
+	return append(History{next}, others[:min(len(others), maxRememberedDisks-1)]...)
 }
 
-// heldBackups returns the IDs of the backups that retention keeps beyond the numbers in keep. Each of them has the last
-// good copy of a source that newer backups lack, or is the last backup before a loss of data.
-func heldBackups(backups []state.Backup) map[string]bool {
+// backupsKeptBeyondRules returns the IDs of the backups that retention keeps beyond the numbers in keep. Each of them
+// has the last good copy of a source that newer backups lack, or is the last backup before a loss of data.
+func backupsKeptBeyondRules(backups []state.Backup) map[string]bool {
 	whole := lists.Filter(backups, func(b state.Backup) bool { return b.Problem == nil && b.Kind == state.KindRegular })
 	slices.SortFunc(whole, func(a, b state.Backup) int { return b.TakenAt.Compare(a.TakenAt) })
 	held, isBeforeLoss, sources := map[string]bool{}, map[string]bool{}, map[string]map[string]bool{}
@@ -129,18 +129,18 @@ func heldBackups(backups []state.Backup) map[string]bool {
 	return held
 }
 
-// hasAllNotes reports whether the repository is certain to still have every record of a pruned backup since the given
-// time. A repository keeps only a limited number of those records.
-func hasAllNotes(r *state.Repository, since time.Time) bool {
+// hasAllPruneRecordsSince reports whether the repository is certain to still have every record of a pruned backup since
+// the given time. A repository keeps only a limited number of those records.
+func hasAllPruneRecordsSince(r *state.Repository, since time.Time) bool {
 	const few = 50 // half of what a repository keeps, to allow for clock skew
 	isPrunedSince := func(a state.Absence) bool { return a.Cause == state.AbsencePruned && a.SeenAt.After(since) }
 	return lists.Count(r.Absences, isPrunedSince) < few
 }
 
-// split returns the census that shares the most backups with a listing, or else the most recent census, and the
-// remaining history. If the listing shares no backup and contains older ones, it is from a disk that this machine has
-// not seen, and own is empty.
-func (h History) split(r *state.Repository) (own Census, others History) {
+// splitOffMatchingCensus returns the census that shares the most backups with a listing, or else the most recent
+// census, and the remaining history. If the listing shares no backup and contains older ones, it is from a disk that
+// this machine has not seen, and own is empty.
+func (h History) splitOffMatchingCensus(r *state.Repository) (own Census, others History) {
 	if len(h) == 0 {
 		return Census{}, nil
 	}
@@ -157,19 +157,19 @@ func (h History) split(r *state.Repository) (own Census, others History) {
 	return h[at], slices.Delete(slices.Clone(h), at, at+1)
 }
 
-// expired returns the IDs of the backups that the retention rules no longer keep, counting each swarm's backups
+// expiredBackupIDs returns the IDs of the backups that the retention rules no longer keep, counting each swarm's backups
 // separately. Such a backup may disappear without a removal record, because those records expire, and neither an older
 // release nor a bucket's lifecycle rule writes one.
-func (c Census) expired(rules Rules, now time.Time) (ids []string) {
+func (c Census) expiredBackupIDs(rules Rules, now time.Time) (ids []string) {
 	swarms := lists.Map(slices.Collect(maps.Values(c.Backups)), func(e Entry) string { return e.Swarm })
 	slices.Sort(swarms)
 	for _, swarm := range slices.Compact(swarms) {
-		ids = append(ids, c.expiredOf(swarm, rules, now)...)
+		ids = append(ids, c.expiredBackupIDsOfSwarm(swarm, rules, now)...)
 	}
 	return ids
 }
 
-func (c Census) expiredOf(swarm string, rules Rules, now time.Time) (ids []string) {
+func (c Census) expiredBackupIDsOfSwarm(swarm string, rules Rules, now time.Time) (ids []string) {
 	for block, keep := range rules {
 		var items []retention.Item
 		for id, e := range c.Backups {

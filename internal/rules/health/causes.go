@@ -16,18 +16,20 @@ import (
 // These patterns match Docker's error messages for a task that does not run. Such a message may quote secret parts of
 // the spec, so only the matched text is passed on.
 var (
-	noNode   = regexp.MustCompile(`^no suitable node(?: \((.*)\))?`)
-	unsuited = regexp.MustCompile(`insufficient resources|host-mode port|max replicas|unsupported platform|missing plugin`)
-	noImage  = regexp.MustCompile(`(?i)no such image|pull access denied|manifest unknown|failed to resolve reference`)
-	noSource = regexp.MustCompile(`bind source path does not exist|` +
+	noSuitableNodeError = regexp.MustCompile(`^no suitable node(?: \((.*)\))?`)
+	unsuitableNodeError = regexp.MustCompile(
+		`insufficient resources|host-mode port|max replicas|unsupported platform|missing plugin`)
+	missingImageError = regexp.MustCompile(
+		`(?i)no such image|pull access denied|manifest unknown|failed to resolve reference`)
+	missingMountSourceError = regexp.MustCompile(`bind source path does not exist|` +
 		`(failed to mount local volume|error while mounting volume).*no such file or directory`)
-	ending = regexp.MustCompile(`non-zero exit \(\d+\)(: dockerexec: unhealthy container)?|unhealthy container`)
+	taskExitError = regexp.MustCompile(`non-zero exit \(\d+\)(: dockerexec: unhealthy container)?|unhealthy container`)
 )
 
-const fromBackup = " If a backup has it: requeen plan -restore=latest -only=missing"
+const restoreMissingHint = " If a backup has it: requeen plan -restore=latest -only=missing"
 
 // judgeReplicas fills in a finding's replica counts, and the state, cause and remedy that follow from them.
-func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicas) {
+func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicaCounts) {
 	f.Running, f.Wanted, f.Unplaced = min(r.running, r.wanted), r.wanted, len(r.unplaced)
 	f.IsLasting = !a.ShortSince.IsZero() && j.now.Sub(a.ShortSince) >= Grace
 	isRestartLimited := a.RestartCondition != "" || a.MaxAttempts > 0
@@ -51,23 +53,26 @@ func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicas) {
 				words.Count(int(a.MaxAttempts), "restart attempt", "restart attempts")
 		}
 		f.Remedy = "To start it again, on a manager: " + RestartCommand(j.swarm, a.Name)
-	case j.isForgotten(a):
-		f.lacks(LacksNode, "", "a node fits, but the swarm has stopped scheduling its task after an update of the service",
+	case j.isForgottenByScheduler(a):
+		f.markAsLacking(LacksNode, "",
+			"a node fits, but the swarm has stopped scheduling its task after an update of the service",
 			"To start it, on a manager: "+RestartCommand(j.swarm, a.Name))
-	case len(r.unplaced)+r.missing >= f.Wanted-f.Running && j.judgeNodes(f, a, r.unplaced):
-	case noImage.MatchString(a.Failure):
+	case len(r.unplaced)+r.missing >= f.Wanted-f.Running && j.explainUnplacedReplicas(f, a, r.unplaced):
+	case missingImageError.MatchString(a.Failure):
 		image, _ := state.SplitImage(a.Image)
-		f.lacks(LacksImage, image, "the image "+image+" is missing", "Push, build or load the image."+fromBackup)
-	case noSource.MatchString(a.Failure):
-		f.lacks(LacksSource, missingPath(a), "the mounted path "+cmp.Or(missingPath(a), "of a volume")+" is missing",
-			"Create the path on the node."+fromBackup)
-	case noNode.MatchString(a.Failure):
-		f.lacks(LacksNode, noNode.FindStringSubmatch(a.Failure)[1], "the swarm finds "+noNode.FindString(a.Failure), reasons)
-	case r.isCrashing || f.HasCrashed && ending.MatchString(a.Failure):
+		f.markAsLacking(LacksImage, image, "the image "+image+" is missing", "Push, build or load the image."+restoreMissingHint)
+	case missingMountSourceError.MatchString(a.Failure):
+		f.markAsLacking(LacksSource, missingMountPath(a),
+			"the mounted path "+cmp.Or(missingMountPath(a), "of a volume")+" is missing",
+			"Create the path on the node."+restoreMissingHint)
+	case noSuitableNodeError.MatchString(a.Failure):
+		f.markAsLacking(LacksNode, noSuitableNodeError.FindStringSubmatch(a.Failure)[1],
+			"the swarm finds "+noSuitableNodeError.FindString(a.Failure), reasons)
+	case r.isCrashing || f.HasCrashed && taskExitError.MatchString(a.Failure):
 		f.State, f.Remedy = Crashes, "To see why, on a manager: docker service logs "+a.Name
-		f.Cause = "it ends again and again (" + cmp.Or(ending.FindString(a.Failure), "with an error") + ")"
+		f.Cause = "it ends again and again (" + cmp.Or(taskExitError.FindString(a.Failure), "with an error") + ")"
 		if !r.isCrashing {
-			f.Cause = "its last task has failed (" + ending.FindString(a.Failure) + ")"
+			f.Cause = "its last task has failed (" + taskExitError.FindString(a.Failure) + ")"
 		} else if a.Failure == "" && a.Ran() {
 			f.Cause = "its last starts have failed, and its new task has not outlasted them yet"
 		}
@@ -92,59 +97,61 @@ func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicas) {
 	}
 }
 
-// isForgotten reports whether the scheduler has forgotten a service: its tasks stay pending although a node fits,
-// because the service was updated while no node did.
-func (j *judge) isForgotten(a *state.Application) bool {
-	if !isPending(a) || !mayBeForgotten(a) {
+// isForgottenByScheduler reports whether the scheduler has forgotten a service: its tasks stay pending although a node
+// fits, because the service was updated while no node did.
+func (j *judge) isForgottenByScheduler(a *state.Application) bool {
+	if !areAllTasksUnassigned(a) || !hasPossiblyForgottenTask(a) {
 		return false
 	}
-	hasHadTime := j.now.Sub(a.UpdatedAt) >= stuckTime
-	return hasHadTime && j.mayStart(a) && !unsuited.MatchString(a.Failure)
+	hasHadTime := j.now.Sub(a.UpdatedAt) >= stuckTaskTimeout
+	return hasHadTime && j.hasEligibleNode(a) && !unsuitableNodeError.MatchString(a.Failure)
 }
 
-// isPending reports whether a service has tasks, and none of them is assigned to a node.
-func isPending(a *state.Application) bool {
+// areAllTasksUnassigned reports whether a service has tasks, and none of them is assigned to a node.
+func areAllTasksUnassigned(a *state.Application) bool {
 	return len(a.Tasks) > 0 && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID != "" })
 }
 
-func mayBeForgotten(a *state.Application) bool {
+func hasPossiblyForgottenTask(a *state.Application) bool {
 	return slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.MayBeForgotten })
 }
 
-// mayStart reports whether a ready, active node satisfies a service's constraints.
-func (j *judge) mayStart(a *state.Application) bool {
-	return slices.ContainsFunc(j.fitting(a), func(n *state.SwarmNode) bool { return n.Ready() && n.TakesTasks() })
+// hasEligibleNode reports whether a ready, active node satisfies a service's constraints.
+func (j *judge) hasEligibleNode(a *state.Application) bool {
+	return slices.ContainsFunc(j.nodesMatchingConstraints(a), func(n *state.SwarmNode) bool {
+		return n.Ready() && n.TakesTasks()
+	})
 }
 
-// lacks marks a service as short of replicas because an image, a path or a node is missing. Lack and Lacking, which
-// mark the service as blocked, are set only if no replica runs.
-func (f *Finding) lacks(lack Lack, lacking, cause, remedy string) {
+// markAsLacking marks a service as short of replicas because an image, a path or a node is missing. Lack and Lacking,
+// which mark the service as blocked, are set only if no replica runs.
+func (f *Finding) markAsLacking(lack Lack, lacking, cause, remedy string) {
 	f.State, f.Cause, f.Remedy = Short, cause, remedy
 	if f.Running == 0 {
 		f.Lack, f.Lacking = lack, lacking
 	}
 }
 
-// judgeNodes records in f why some replicas of a service have no node. It returns false and leaves f unchanged if the
-// swarm may still find a node.
-func (j *judge) judgeNodes(f *Finding, a *state.Application, unplaced []state.PlannedTask) bool {
-	fitting := j.fitting(a)
+// explainUnplacedReplicas records in f why some replicas of a service have no node. It returns false and leaves f
+// unchanged if the swarm may still find a node.
+func (j *judge) explainUnplacedReplicas(f *Finding, a *state.Application, unplaced []state.PlannedTask) bool {
+	fitting := j.nodesMatchingConstraints(a)
 	wasOn := func(n *state.SwarmNode) bool {
 		return slices.ContainsFunc(unplaced, func(t state.PlannedTask) bool { return t.FormerNodeID == n.ID })
 	}
-	away := lists.Filter(fitting, func(n *state.SwarmNode) bool { return !n.TakesTasks() })
-	isRefused := noNode.MatchString(a.Failure)
-	if len(away) < len(fitting) && !isRefused {
+	inactive := lists.Filter(fitting, func(n *state.SwarmNode) bool { return !n.TakesTasks() })
+	isRefused := noSuitableNodeError.MatchString(a.Failure)
+	if len(inactive) < len(fitting) && !isRefused {
 		return false
 	}
-	needsMoreNodes := len(away) == len(fitting) || f.Running > 0 && (a.MaxPerNode > 0 || len(a.HostPorts) > 0)
+	needsMoreNodes := len(inactive) == len(fitting) || f.Running > 0 && (a.MaxPerNode > 0 || len(a.HostPorts) > 0)
 	switch {
-	case slices.ContainsFunc(away, wasOn):
-		away = lists.Filter(away, wasOn)
+	case slices.ContainsFunc(inactive, wasOn):
+		inactive = lists.Filter(inactive, wasOn)
 	case !needsMoreNodes: // the active nodes reject the task, so a drained node is not the cause
-		away = nil
-	case slices.ContainsFunc(away, j.isHeldAsDeclared):
-		away = lists.Filter(away, j.isHeldAsDeclared)
+		inactive = nil
+	case slices.ContainsFunc(inactive, j.isInactiveAsDeclared):
+		inactive = lists.Filter(inactive, j.isInactiveAsDeclared)
 	}
 	activeNodes := lists.Filter(j.swarm.Nodes, func(n state.SwarmNode) bool { return n.TakesTasks() })
 	unmet := placement.Unmet(activeNodes, a.Constraints)
@@ -154,7 +161,8 @@ func (j *judge) judgeNodes(f *Finding, a *state.Application, unplaced []state.Pl
 	switch {
 	case len(unmet) > 0:
 	case isRefused:
-		cause, lacking = "the swarm finds "+noNode.FindString(a.Failure), noNode.FindStringSubmatch(a.Failure)[1]
+		cause = "the swarm finds " + noSuitableNodeError.FindString(a.Failure)
+		lacking = noSuitableNodeError.FindStringSubmatch(a.Failure)[1]
 		remedy = "Add a node that fits. To see the swarm's reason, on a manager: docker service ps --no-trunc " + a.Name
 	default:
 		cause, remedy = "the node that has its data is not in the swarm", "To see how it gets its data: requeen plan"
@@ -163,19 +171,19 @@ func (j *judge) judgeNodes(f *Finding, a *state.Application, unplaced []state.Pl
 		remedy = fmt.Sprintf("Add a node that fits. Or keep the replicas that run, on a manager: "+
 			"docker service scale %s=%d", a.Name, f.Running)
 	}
-	unplanned := lists.Find(away, func(n *state.SwarmNode) bool { return !j.isHeldAsDeclared(n) })
-	if n := cmp.Or(unplanned, lists.Find(away, j.isHeldAsDeclared)); n != nil {
-		cause, remedy = j.awaited(n)
-		f.awaitsHeldNode = isHeld(n.Availability)
+	unplanned := lists.Find(inactive, func(n *state.SwarmNode) bool { return !j.isInactiveAsDeclared(n) })
+	if n := cmp.Or(unplanned, lists.Find(inactive, j.isInactiveAsDeclared)); n != nil {
+		cause, remedy = j.describeUnavailableNode(n)
+		f.awaitsDrainedOrPausedNode = isDrainedOrPaused(n.Availability)
 	}
-	if pins, now := j.stalePins(a); len(pins) > 0 {
+	if pins, now := j.constraintsOnLostNodes(a); len(pins) > 0 {
 		cause, remedy = "no node that takes tasks fulfils "+words.List(pins), Repin(j.st, a.Name, pins, now)
-		away, f.awaitsHeldNode = nil, false
+		inactive, f.awaitsDrainedOrPausedNode = nil, false
 	}
-	f.lacks(LacksNode, lacking, cause, remedy)
+	f.markAsLacking(LacksNode, lacking, cause, remedy)
 	hasData := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool { return !m.ReadOnly && !m.Shared })
 	switch hasRun := slices.ContainsFunc(unplaced, func(t state.PlannedTask) bool { return t.FormerNodeID != "" }); {
-	case len(away) > 0 && unplanned == nil:
+	case len(inactive) > 0 && unplanned == nil:
 		f.State = Waits
 	case !a.IsToRun(): // a global service without nodes
 		f.Lack = ""
@@ -185,13 +193,14 @@ func (j *judge) judgeNodes(f *Finding, a *state.Application, unplaced []state.Pl
 	return true
 }
 
-// awaited returns the cause and the remedy for a service that waits for node n, which is down, drained or paused.
-func (j *judge) awaited(n *state.SwarmNode) (cause, remedy string) {
-	name, block := j.nameOf(n), j.Nodes[n.ID]
+// describeUnavailableNode returns the cause and the remedy for a service that waits for node n, which is down, drained
+// or paused.
+func (j *judge) describeUnavailableNode(n *state.SwarmNode) (cause, remedy string) {
+	name, block := j.nodeName(n), j.Nodes[n.ID]
 	if host := j.Joining[n.ID]; host != "" && n.Down() {
 		return "it waits for " + name + ", which is down", "The host " + host + " is in no swarm. To join it: requeen apply"
 	}
-	if n.Down() && !j.isHeldAsDeclared(n) {
+	if n.Down() && !j.isInactiveAsDeclared(n) {
 		return "it waits for " + name + ", which is down",
 			fmt.Sprintf("Bring %s back. If it is gone for good, remove its block, "+
 				"write replaces = [%[1]q] into the block of its successor, and then: requeen apply", name)
@@ -214,8 +223,8 @@ func Activation(node string) string {
 	return fmt.Sprintf(`Write availability = "active" into the block of %s, and then: requeen apply`, node)
 }
 
-// missingPath returns the mounted path that a service's error message mentions, or "" if it mentions none.
-func missingPath(a *state.Application) string {
+// missingMountPath returns the mounted path that a service's error message mentions, or "" if it mentions none.
+func missingMountPath(a *state.Application) string {
 	fields := strings.FieldsFunc(a.Failure, func(r rune) bool { return strings.ContainsRune(` :,"`, r) })
 	for _, m := range a.Mounts {
 		if dir := m.Directory(); dir != "" && slices.Contains(fields, dir) {

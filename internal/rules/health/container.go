@@ -9,18 +9,18 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// containers returns a finding for each standalone container that a host lists or that has a pending check.
-func (j *judge) containers() (list []Finding) {
+// containerFindings returns a finding for each standalone container that a host lists or that has a pending check.
+func (j *judge) containerFindings() (list []Finding) {
 	for _, h := range j.st.Hosts {
 		for _, c := range cmp.Or(h.Storage, &state.Storage{}).Containers {
-			if c.IsStandalone() && j.debts[state.ContainerID(c.Name, h.Name)] == nil {
+			if c.IsStandalone() && j.pendingChecks[state.ContainerID(c.Name, h.Name)] == nil {
 				list = append(list, Container(h.Name, c))
 			}
 		}
 	}
 	for i, d := range j.Debts {
 		if d.Node != "" && j.st.Host(d.Node) != nil { // a check lapses when its node leaves the configuration
-			list = append(list, j.owedContainer(&j.Debts[i]))
+			list = append(list, j.pendingContainerFinding(&j.Debts[i]))
 		}
 	}
 	return list
@@ -40,15 +40,16 @@ func Container(node string, c state.LocalContainer) Finding {
 	return f
 }
 
-// owedContainer returns the finding for a standalone container that a run has changed and that has a pending check.
-func (j *judge) owedContainer(debt *state.Debt) Finding {
+// pendingContainerFinding returns the finding for a standalone container that a run has changed and that has a pending
+// check.
+func (j *judge) pendingContainerFinding(debt *state.Debt) Finding {
 	s := j.containerState(debt)
 	f := Finding{
 		Name: debt.Name, Node: debt.Node, State: Short, Wanted: 1, Debt: debt,
 		Cause:          cmp.Or(s.Problem, "it is not there"),
-		IsInOtherHands: j.isOfActiveRun(debt),
+		IsInOtherHands: j.belongsToActiveRun(debt),
 		Remedy:         "To start it, on " + debt.Node + ": docker start " + debt.Name,
-		GiveUp:         forgiving(debt),
+		GiveUp:         dismissCheckCommand(debt),
 	}
 	logs := "To see why, on " + debt.Node + ": docker logs " + debt.Name
 	switch isAsHealthyAsBefore := !s.Unhealthy || debt.MayBeUnhealthy; {
@@ -66,9 +67,9 @@ func (j *judge) owedContainer(debt *state.Debt) Finding {
 		f.Remedy = "Make it again. If a backup has it: requeen plan -restore=latest -only=" + words.Argument(debt.ID())
 	}
 	if answered := j.Containers[debt.ID()]; answered.Started != "" {
-		f.runs = []string{answered.Started}
+		f.runningIDs = []string{answered.Started}
 	}
-	f.judgeFault(debt)
+	f.applyRestoreFaults(debt)
 	return f
 }
 

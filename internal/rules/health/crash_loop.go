@@ -11,12 +11,12 @@ import (
 const (
 	// CrashWatchLimit is the longest time for which a caller should keep feeding observations to a CrashWatch.
 	CrashWatchLimit = 90 * time.Second
-	// provingTime is how much longer than its longest failed start a program must run to count as up.
-	provingTime = 10 * time.Second
+	// stableUptimeMargin is how much longer than its longest failed start a program must run to count as up.
+	stableUptimeMargin = 10 * time.Second
 	// longestFailedStart is the uptime from which a crash no longer counts as a failed start.
 	longestFailedStart = 30 * time.Minute
-	// loopLength is the number of failed starts in a row that make a crash loop.
-	loopLength = 2
+	// crashLoopThreshold is the number of failed starts in a row that make a crash loop.
+	crashLoopThreshold = 2
 )
 
 // CrashVerdict is the result of a CrashWatch.
@@ -35,26 +35,26 @@ const (
 // ready for use.
 type CrashWatch struct {
 	latest state.Starts
-	// ended holds the last known uptime of each attempt that ended during the watch. A failure before the watch whose
-	// uptime is unknown counts as CrashWatchLimit.
-	ended    []time.Duration
-	hasBegun bool
+	// endedUptimes holds the last known uptime of each attempt that ended during the watch. A failure before the watch
+	// whose uptime is unknown counts as CrashWatchLimit.
+	endedUptimes []time.Duration
+	hasBegun     bool
 }
 
 // Add records an observation, and returns the verdict so far.
 func (w *CrashWatch) Add(s state.Starts) CrashVerdict {
 	switch {
 	case !w.hasBegun && s.HasFailedBefore && len(s.Failures) == 0:
-		w.ended = append(w.ended, CrashWatchLimit)
+		w.endedUptimes = append(w.endedUptimes, CrashWatchLimit)
 	case w.hasBegun && w.latest.Attempt != s.Attempt:
-		w.ended = append(w.ended, w.latest.Uptime)
+		w.endedUptimes = append(w.endedUptimes, w.latest.Uptime)
 	}
 	w.latest, w.hasBegun = s, true
-	failed := w.failedStarts()
+	failed := w.failedStartUptimes()
 	switch {
-	case s.IsRunning && s.Uptime >= provingTime+slices.Max(append(failed, 0)):
+	case s.IsRunning && s.Uptime >= stableUptimeMargin+slices.Max(append(failed, 0)):
 		return StaysUp
-	case !s.IsRunning && len(failed) >= loopLength:
+	case !s.IsRunning && len(failed) >= crashLoopThreshold:
 		return CrashLoop
 	case s.Attempt == "":
 		return StaysDown
@@ -65,7 +65,7 @@ func (w *CrashWatch) Add(s state.Starts) CrashVerdict {
 // AtLimit returns the verdict of a watch that is still undecided after CrashWatchLimit.
 func (w *CrashWatch) AtLimit() CrashVerdict {
 	switch {
-	case len(w.failedStarts()) >= loopLength:
+	case len(w.failedStartUptimes()) >= crashLoopThreshold:
 		return CrashLoop
 	case w.latest.IsRunning:
 		return StaysUp
@@ -75,13 +75,13 @@ func (w *CrashWatch) AtLimit() CrashVerdict {
 	return CrashUndecided
 }
 
-// failedStarts returns the uptimes of the attempts that ended soon after they started. The uptimes come from Docker's
-// task history, unless the watch has seen more failures than Docker remembers.
-func (w *CrashWatch) failedStarts() []time.Duration {
+// failedStartUptimes returns the uptimes of the attempts that ended soon after they started. The uptimes come from
+// Docker's task history, unless the watch has seen more failures than Docker remembers.
+func (w *CrashWatch) failedStartUptimes() []time.Duration {
 	isShort := func(lifetime time.Duration) bool { return lifetime < longestFailedStart }
 	remembered := lists.Filter(w.latest.Failures, isShort)
-	if len(w.ended) > len(remembered) {
-		return slices.Clone(w.ended)
+	if len(w.endedUptimes) > len(remembered) {
+		return slices.Clone(w.endedUptimes)
 	}
 	return remembered
 }

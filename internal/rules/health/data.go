@@ -13,60 +13,60 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// mostPlaces is the maximum number of a service's volumes that a message lists.
-const mostPlaces = 6
+// maxListedVolumes is the maximum number of a service's volumes that a message lists.
+const maxListedVolumes = 6
 
-// judgeData sets a finding's state to WithoutData if the service does not use its current data, for example because
-// that data is on another node. The volumes of a pending check count only if their data home is unknown, as during the
-// run's own wait.
-func (j *judge) judgeData(f *Finding, a *state.Application, debt *state.Debt) {
-	stray := j.Strays[a.Name]
-	if debt != nil && len(stray.Data) == 0 {
-		stray = j.awayFrom(a, lists.Filter(debt.Volumes, func(v state.NodeVolume) bool {
+// checkRunsWithData sets a finding's state to WithoutData if the service does not use its current data, for example
+// because that data is on another node. The volumes of a pending check count only if their data home is unknown, as
+// during the run's own wait.
+func (j *judge) checkRunsWithData(f *Finding, a *state.Application, debt *state.Debt) {
+	misplaced := j.Strays[a.Name]
+	if debt != nil && len(misplaced.Data) == 0 {
+		misplaced = j.findMisplacedTasks(a, lists.Filter(debt.Volumes, func(v state.NodeVolume) bool {
 			return !slices.Contains(j.Data[a.Name], state.DataVolume+"."+state.SourceName(v.Volume, ""))
 		}))
 	}
-	isGivenUp := !slices.ContainsFunc(stray.Data, func(id string) bool { return !state.NamedBy(j.GivenUp, id) })
-	f.Data = stray.Data
-	if isGivenUp && stray.Fault == "" { // a fault that an approval can end has already been cleared from the data home
+	isGivenUp := !slices.ContainsFunc(misplaced.Data, func(id string) bool { return !state.NamedBy(j.GivenUp, id) })
+	f.Data = misplaced.Data
+	if isGivenUp && misplaced.Fault == "" { // a fault that an approval can end has already been cleared from the data home
 		return
 	}
 	f.State, f.Lack = WithoutData, ""
-	f.strayText, f.Copies, f.Remedy = stray.Text, stray.Copies, stray.Remedy
+	f.withoutDataText, f.Copies, f.Remedy = misplaced.Text, misplaced.Copies, misplaced.Remedy
 	codes := lists.Map(f.Data, func(id string) string { return diag.DataLeftBehind + ":" + id })
 	f.GiveUp = "requeen apply -approve=" + words.Argument(strings.Join(codes, ","))
-	switch f.DirectoryFault = stray.Fault; {
-	case stray.IsMovedByHand: // the other remedies would discard the service's newer writes
+	switch f.DirectoryFault = misplaced.Fault; {
+	case misplaced.IsMovedByHand: // the other remedies would discard the service's newer writes
 		f.Remedy, f.GiveUp = strings.TrimSpace("If you moved the data yourself: "+f.GiveUp+"\n"+f.Remedy), ""
-	case stray.Fault == state.DirectoryMountedLate, stray.Fault == state.DirectoryMountsUnknown:
+	case misplaced.Fault == state.DirectoryMountedLate, misplaced.Fault == state.DirectoryMountsUnknown:
 		// The task's data can't be accepted, because no backup could read it.
 		f.GiveUp = ""
 	}
 }
 
-// mounted returns the volumes that a service's tasks mount, each with the task's node.
-func (j *judge) mounted(a *state.Application) (list []state.NodeVolume) {
+// mountedVolumes returns the volumes that a service's tasks mount, each with the task's node.
+func (j *judge) mountedVolumes(a *state.Application) (list []state.NodeVolume) {
 	for _, task := range a.Tasks {
 		n := j.nodes[task.NodeID]
 		for _, m := range a.Mounts {
 			if n != nil && m.Type == state.MountVolume {
-				list = append(list, state.NodeVolume{Volume: state.FillTask(m.Source, task, n.Hostname), Node: j.nameOf(n)})
+				list = append(list, state.NodeVolume{Volume: state.FillTask(m.Source, task, n.Hostname), Node: j.nodeName(n)})
 			}
 		}
 	}
 	return list
 }
 
-// awayFrom describes the tasks of a service that have started on an empty volume while the given volume with their data
-// is unused on another node. The result is zero if there are no such tasks.
-func (j *judge) awayFrom(a *state.Application, volumes []state.NodeVolume) (s Stray) {
+// findMisplacedTasks describes the tasks of a service that have started on an empty volume while the given volume with
+// their data is unused on another node. The result is zero if there are no such tasks.
+func (j *judge) findMisplacedTasks(a *state.Application, volumes []state.NodeVolume) (s Stray) {
 	isInUse := func(v state.NodeVolume) bool {
 		return slices.ContainsFunc(j.swarm.Applications, func(o state.Application) bool {
-			return o.MountsVolume(v.Volume) && slices.Contains(j.mounted(&o), v)
+			return o.MountsVolume(v.Volume) && slices.Contains(j.mountedVolumes(&o), v)
 		})
 	}
 	var nodes, places []string
-	for _, m := range j.mounted(a) {
+	for _, m := range j.mountedVolumes(a) {
 		if slices.Contains(volumes, m) {
 			continue
 		}
@@ -78,8 +78,8 @@ func (j *judge) awayFrom(a *state.Application, volumes []state.NodeVolume) (s St
 		}
 	}
 	if len(nodes) > 0 {
-		s.Text = fmt.Sprintf("runs on %s without its data: %s.", words.Some(nodes), words.Few(places, mostPlaces))
-		s.Remedy = j.wayToVolumes(a, volumes)
+		s.Text = fmt.Sprintf("runs on %s without its data: %s.", words.Some(nodes), words.Few(places, maxListedVolumes))
+		s.Remedy = j.returnToVolumesRemedy(a, volumes)
 	}
 	return s
 }
@@ -91,12 +91,12 @@ func isSameMount(a *state.Application, one, other string) bool {
 	})
 }
 
-// wayToVolumes returns the remedy that moves a service's replicas back to the nodes with their volumes. The remedy
-// leaves replicas that already have their data running.
-func (j *judge) wayToVolumes(a *state.Application, volumes []state.NodeVolume) string {
-	homes := j.homesOfSlots(a, volumes, int(a.Replicas))
+// returnToVolumesRemedy returns the remedy that moves a service's replicas back to the nodes with their volumes. The
+// remedy leaves replicas that already have their data running.
+func (j *judge) returnToVolumesRemedy(a *state.Application, volumes []state.NodeVolume) string {
+	homes := j.volumeNodesBySlot(a, volumes, int(a.Replicas))
 	if a.Mode != state.ModeReplicated || len(homes) == 0 || slices.Contains(homes, nil) {
-		return letHomesTakeTasks
+		return activateVolumeNodesRemedy
 	}
 	entries := lists.Map(homes, j.st.NodeArgument)
 	if len(lists.Set(entries)) == 1 {
@@ -104,16 +104,16 @@ func (j *judge) wayToVolumes(a *state.Application, volumes []state.NodeVolume) s
 	}
 	hasHomeForEach := len(lists.Set(entries)) == int(a.Replicas)
 	if hasHomeForEach && !slices.ContainsFunc(a.Mounts, state.DataMount.IsPerSlot) {
-		return j.wayToAnyHome(a, homes, volumes)
+		return j.excludeOtherNodesRemedy(a, homes, volumes)
 	}
-	return j.wayToOwnHome(a, homes, volumes)
+	return j.moveOneReplicaRemedy(a, homes, volumes)
 }
 
 // WayBack returns the remedy that moves a service back to the node with its data, by adding a placement constraint.
 // where is a phrase for the place at which the service's newer writes remain.
 func WayBack(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
 	return "To send it back, which leaves its newer writes " + where + ", on a manager: " +
-		"docker service update" + sentBackFlag(st, a) + tying(st, a, home)
+		"docker service update" + sentBackFlag(st, a) + pinToNodeArguments(st, a, home)
 }
 
 // sentBackFlag returns the "docker service update" flag that sets state.SentBackLabel. The result is "" if the state
@@ -147,7 +147,7 @@ func sentBackFlag(st *state.State, a *state.Application) string {
 // a phrase for the place at which the other replicas' writes remain.
 func WayToOneReplica(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
 	return "To keep the replica that has the data, which leaves the newer writes " + where + ", on a manager: " +
-		"docker service update --replicas 1" + sentBackFlag(st, a) + tying(st, a, home)
+		"docker service update --replicas 1" + sentBackFlag(st, a) + pinToNodeArguments(st, a, home)
 }
 
 // WayToStay returns the remedy that constrains a service to the node with its data, after the swarm has moved the
@@ -164,19 +164,19 @@ func WayToOtherCopy(st *state.State, a *state.Application, n *state.SwarmNode, n
 
 // TieCommand returns the docker command that constrains a service to a node.
 func TieCommand(st *state.State, a *state.Application, home *state.SwarmNode) string {
-	return "docker service update" + tying(st, a, home)
+	return "docker service update" + pinToNodeArguments(st, a, home)
 }
 
-// tying returns the "docker service update" arguments that constrain a service to a node, and remove the constraints
-// that conflict with that node.
-func tying(st *state.State, a *state.Application, home *state.SwarmNode) string {
-	return constraining(a, placement.Unfulfilled(home, state.OwnConstraints(a.Constraints)), st.Tie(home))
+// pinToNodeArguments returns the "docker service update" arguments that constrain a service to a node, and remove the
+// constraints that conflict with that node.
+func pinToNodeArguments(st *state.State, a *state.Application, home *state.SwarmNode) string {
+	return constraintUpdateArguments(a, placement.Unfulfilled(home, state.OwnConstraints(a.Constraints)), st.Tie(home))
 }
 
-// constraining returns the "docker service update" arguments that remove and add constraints of a service with data. If
-// the update replaces a task, the old task has to stop first, or two servers could write to one volume.
-func constraining(a *state.Application, removed []string, added ...string) string {
-	arguments := constraintRemovals(removed)
+// constraintUpdateArguments returns the "docker service update" arguments that remove and add constraints of a service
+// with data. If the update replaces a task, the old task has to stop first, or two servers could write to one volume.
+func constraintUpdateArguments(a *state.Application, removed []string, added ...string) string {
+	arguments := constraintRemovalFlags(removed)
 	for _, constraint := range added {
 		arguments += " --constraint-add " + words.Argument(constraint)
 	}
@@ -193,7 +193,7 @@ func WayToHomes(st *state.State, a *state.Application, volumes []state.NodeVolum
 	for _, n := range st.Swarm.Nodes {
 		names[n.ID] = Node{Name: n.ID}
 	}
-	return newJudge(st, Expected{Nodes: names}).wayToVolumes(a, volumes)
+	return newJudge(st, Expected{Nodes: names}).returnToVolumesRemedy(a, volumes)
 }
 
 // SlotHomes returns the node that holds the volume of each of a service's slots, in slot order. The list ends before
@@ -203,7 +203,7 @@ func SlotHomes(st *state.State, a *state.Application, volumes []state.NodeVolume
 	if len(own) == 0 {
 		return nil
 	}
-	for _, n := range newJudge(st, Expected{}).homesOfSlots(a, own, len(own)) {
+	for _, n := range newJudge(st, Expected{}).volumeNodesBySlot(a, own, len(own)) {
 		if n == nil {
 			break
 		}
@@ -212,9 +212,9 @@ func SlotHomes(st *state.State, a *state.Application, volumes []state.NodeVolume
 	return homes
 }
 
-// homesOfSlots returns the node that holds the volume of each of a service's slots, in slot order. An element is nil if
-// that node accepts no tasks.
-func (j *judge) homesOfSlots(a *state.Application, volumes []state.NodeVolume, slots int) (homes []*state.SwarmNode) {
+// volumeNodesBySlot returns the node that holds the volume of each of a service's slots, in slot order. An element is
+// nil if that node accepts no tasks.
+func (j *judge) volumeNodesBySlot(a *state.Application, volumes []state.NodeVolume, slots int) (homes []*state.SwarmNode) {
 	mounts := slices.Concat(lists.Filter(a.Mounts, state.DataMount.IsPerSlot), a.Mounts)
 	left := slices.Clone(volumes)
 	for slot := 1; slot <= slots; slot++ {
@@ -228,7 +228,7 @@ func (j *judge) homesOfSlots(a *state.Application, volumes []state.NodeVolume, s
 			break
 		}
 		home := lists.Pointer(j.swarm.Nodes, func(n *state.SwarmNode) bool {
-			return n.TakesTasks() && j.nameOf(n) == left[at].Node
+			return n.TakesTasks() && j.nodeName(n) == left[at].Node
 		})
 		homes = append(homes, home)
 		left = slices.Delete(left, at, at+1)

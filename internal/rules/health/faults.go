@@ -14,9 +14,9 @@ func dataFaults(d state.Debt) []state.Fault { return lists.Filter(d.AllFaults(),
 // hasTaskFault reports whether a pending check has a fault that replacing the tasks would fix.
 func hasTaskFault(d state.Debt) bool { return len(dataFaults(d)) < len(d.AllFaults()) }
 
-// withoutFaultsOf returns a pending check without the faults that concern any of the restored sources. A check without
-// such faults is returned exactly as it was stored.
-func withoutFaultsOf(d state.Debt, restored []string) state.Debt {
+// withoutRestoredFaults returns a pending check without the faults that concern any of the restored sources. A check
+// without such faults is returned exactly as it was stored.
+func withoutRestoredFaults(d state.Debt, restored []string) state.Debt {
 	isRestored := func(id string) bool { return slices.Contains(restored, id) }
 	left := lists.Filter(d.AllFaults(), func(f state.Fault) bool { return !slices.ContainsFunc(f.Sources, isRestored) })
 	if len(left) == len(d.AllFaults()) {

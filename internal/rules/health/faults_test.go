@@ -45,8 +45,8 @@ func TestFaultsAreMergedByTheirSubjects(t *testing.T) {
 func TestNewTasksEndOnlyTheFaultsOfTheOldTasks(t *testing.T) {
 	debt := state.Debt{FaultRuns: []string{"old"}}.
 		WithFaults(state.Fault{Kind: state.FaultImage, Text: "image"}, state.NotRestored("data", "volume.a"))
-	f := Finding{Running: 1, runs: []string{"new"}}
-	if f.judgeFault(&debt); f.State != Differs || f.Cause != "data" {
+	f := Finding{Running: 1, runningIDs: []string{"new"}}
+	if f.applyRestoreFaults(&debt); f.State != Differs || f.Cause != "data" {
 		t.Errorf("the finding is %+v", f)
 	}
 }

@@ -75,12 +75,12 @@ type Finding struct {
 	// can determine that.
 	IsFinal bool
 
-	// awaitsHeldNode is true if the missing replicas wait for a drained or paused node, whether or not the
+	// awaitsDrainedOrPausedNode is true if the missing replicas wait for a drained or paused node, whether or not the
 	// configuration declares that availability.
-	awaitsHeldNode bool
+	awaitsDrainedOrPausedNode bool
 
-	strayText string   // the description of the state WithoutData, without the service's name
-	runs      []string // the IDs of the running tasks, or the start of a container
+	withoutDataText string   // the description of the state WithoutData, without the service's name
+	runningIDs      []string // the IDs of the running tasks, or the start of a container
 }
 
 // Grace is how long a service may be short of replicas, for reasons unrelated to requeen, before that counts as a
@@ -181,7 +181,7 @@ func (f Finding) Text() string {
 	text := f.Standing()
 	switch {
 	case f.State == WithoutData:
-		return f.strayText
+		return f.withoutDataText
 	case f.Name == "":
 		return "has not brought everything back. " + f.Cause
 	case f.State == Differs:
@@ -230,14 +230,14 @@ func GivingUp(s State, command string) string {
 	return "To give it up: " + command
 }
 
-// judgeFault sets a running workload's state to Differs if its pending check records differences from the restored
-// backup. debt may be nil.
-func (f *Finding) judgeFault(debt *state.Debt) {
+// applyRestoreFaults sets a running workload's state to Differs if its pending check records differences from the
+// restored backup. debt may be nil.
+func (f *Finding) applyRestoreFaults(debt *state.Debt) {
 	if debt == nil || f.Running == 0 || f.State == WithoutData {
 		return
 	}
 	wasFaulty := func(run string) bool { return slices.Contains(debt.FaultRuns, run) }
-	isReplaced := len(debt.FaultRuns) > 0 && len(f.runs) > 0 && !slices.ContainsFunc(f.runs, wasFaulty)
+	isReplaced := len(debt.FaultRuns) > 0 && len(f.runningIDs) > 0 && !slices.ContainsFunc(f.runningIDs, wasFaulty)
 	faults := debt.AllFaults()
 	if isReplaced {
 		faults = dataFaults(*debt)
@@ -245,11 +245,11 @@ func (f *Finding) judgeFault(debt *state.Debt) {
 	if len(faults) > 0 {
 		f.State, f.IsFinal = Differs, true
 		f.Cause, f.Remedy = strings.Join(state.FaultTexts(faults), state.FaultSeparator), ""
-		f.Debt, f.GiveUp = debt, forgiving(debt)
+		f.Debt, f.GiveUp = debt, dismissCheckCommand(debt)
 	}
 }
 
-// forgiving returns the requeen command that dismisses a pending check.
-func forgiving(debt *state.Debt) string {
+// dismissCheckCommand returns the requeen command that dismisses a pending check.
+func dismissCheckCommand(debt *state.Debt) string {
 	return "requeen apply -approve=" + words.Argument(diag.ServicesDown+":"+debt.ID())
 }

@@ -52,11 +52,11 @@ type Stray struct {
 // judge evaluates the health of the services and containers in one observation of the swarm.
 type judge struct {
 	Expected
-	st    *state.State
-	swarm *state.Swarm
-	now   time.Time // the time of the observation, by the clock of the manager that answered
-	nodes map[string]*state.SwarmNode
-	debts map[string]*state.Debt // the pending checks, keyed by workload ID
+	st            *state.State
+	swarm         *state.Swarm
+	now           time.Time // the time of the observation, by the clock of the manager that answered
+	nodes         map[string]*state.SwarmNode
+	pendingChecks map[string]*state.Debt // the pending checks, keyed by workload ID
 	// hasStayedUp reports whether a task or container has been up long enough to count as running. workload is the ID
 	// of the service or container, and run identifies the task or the container's start.
 	hasStayedUp func(workload, run string) bool
@@ -65,7 +65,7 @@ type judge struct {
 // Judge returns a finding for each service, followed by one for each standalone container. The result is nil if the
 // swarm did not answer.
 func Judge(st *state.State, expected Expected) []Finding {
-	return newJudge(st, expected).all()
+	return newJudge(st, expected).allFindings()
 }
 
 // Service returns the finding for the named service, without regard to the configuration or pending checks. The
@@ -74,15 +74,15 @@ func Service(st *state.State, name string) Finding {
 	if st.Swarm == nil || st.Swarm.Application(name) == nil {
 		return Finding{Name: name}
 	}
-	return newJudge(st, Expected{}).service(st.Swarm.Application(name))
+	return newJudge(st, Expected{}).serviceFinding(st.Swarm.Application(name))
 }
 
 func newJudge(st *state.State, expected Expected) *judge {
 	j := &judge{
 		Expected: expected, st: st, swarm: st.Swarm, now: st.ObservedAt,
-		nodes:       map[string]*state.SwarmNode{},
-		debts:       map[string]*state.Debt{},
-		hasStayedUp: func(_, _ string) bool { return true },
+		nodes:         map[string]*state.SwarmNode{},
+		pendingChecks: map[string]*state.Debt{},
+		hasStayedUp:   func(_, _ string) bool { return true },
 	}
 	if st.Swarm == nil {
 		return j
@@ -94,43 +94,45 @@ func newJudge(st *state.State, expected Expected) *judge {
 		j.nodes[st.Swarm.Nodes[i].ID] = &st.Swarm.Nodes[i]
 	}
 	for i, d := range expected.Debts {
-		j.debts[d.ID()] = &expected.Debts[i]
+		j.pendingChecks[d.ID()] = &expected.Debts[i]
 	}
 	return j
 }
 
-func (j *judge) all() (list []Finding) {
+func (j *judge) allFindings() (list []Finding) {
 	if j.swarm == nil {
 		return nil
 	}
 	for i := range j.swarm.Applications {
-		list = append(list, j.service(&j.swarm.Applications[i]))
+		list = append(list, j.serviceFinding(&j.swarm.Applications[i]))
 	}
-	list = append(list, j.containers()...)
-	if lacks := j.debts[state.Debt{}.ID()]; lacks != nil && len(lacks.AllFaults()) > 0 {
+	list = append(list, j.containerFindings()...)
+	if restoreCheck := j.pendingChecks[state.Debt{}.ID()]; restoreCheck != nil && len(restoreCheck.AllFaults()) > 0 {
 		f := Finding{Running: 1, Wanted: 1}
-		f.judgeFault(lacks)
+		f.applyRestoreFaults(restoreCheck)
 		list = append(list, f)
 	}
 	return list
 }
 
-// nameOf returns the name of a node in the configuration, or else its hostname.
-func (j *judge) nameOf(n *state.SwarmNode) string {
+// nodeName returns the name of a node in the configuration, or else its hostname.
+func (j *judge) nodeName(n *state.SwarmNode) string {
 	host := lists.Find(j.st.Hosts, func(h state.Host) bool { return h.IsNode(n.ID) })
 	return cmp.Or(j.Nodes[n.ID].Name, host.Name, n.Hostname, n.ID)
 }
 
-// isHeldAsDeclared reports whether a node is drained or paused, and its block in the configuration also drains or
+// isInactiveAsDeclared reports whether a node is drained or paused, and its block in the configuration also drains or
 // pauses it.
-func (j *judge) isHeldAsDeclared(n *state.SwarmNode) bool {
-	return isHeld(n.Availability) && (j.Nodes == nil || isHeld(j.Nodes[n.ID].Availability))
+func (j *judge) isInactiveAsDeclared(n *state.SwarmNode) bool {
+	return isDrainedOrPaused(n.Availability) && (j.Nodes == nil || isDrainedOrPaused(j.Nodes[n.ID].Availability))
 }
 
-func isHeld(availability string) bool { return availability != "" && availability != "active" }
+func isDrainedOrPaused(availability string) bool {
+	return availability != "" && availability != "active"
+}
 
-// isOfActiveRun reports whether a pending check belongs to the run in progress. debt may be nil.
-func (j *judge) isOfActiveRun(debt *state.Debt) bool {
+// belongsToActiveRun reports whether a pending check belongs to the run in progress. debt may be nil.
+func (j *judge) belongsToActiveRun(debt *state.Debt) bool {
 	return j.ActiveRun != "" && debt != nil && debt.Run == j.ActiveRun
 }
 

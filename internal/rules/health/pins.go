@@ -11,17 +11,17 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// stalePins returns a service's constraints that require a node which no longer exists, because the swarm has no such
-// entry or its host has rejoined under a new ID. now is the node that the constraints should name instead, or nil if
-// that is unknown.
-func (j *judge) stalePins(a *state.Application) (pins []string, now *state.SwarmNode) {
+// constraintsOnLostNodes returns a service's constraints that require a node which no longer exists, because the swarm
+// has no such entry or its host has rejoined under a new ID. now is the node that the constraints should name instead,
+// or nil if that is unknown.
+func (j *judge) constraintsOnLostNodes(a *state.Application) (pins []string, now *state.SwarmNode) {
 	for _, pin := range placement.Pins(a.Constraints) {
 		var rejoined *state.SwarmNode
 		exists := slices.ContainsFunc(j.swarm.Nodes, func(n state.SwarmNode) bool {
 			if len(placement.Unfulfilled(&n, []string{pin})) > 0 {
 				return false
 			}
-			rejoined = j.rejoined(a, &n)
+			rejoined = j.rejoinedEntry(a, &n)
 			return rejoined == nil
 		})
 		name := placement.Parse(pin).Value
@@ -29,7 +29,7 @@ func (j *judge) stalePins(a *state.Application) (pins []string, now *state.Swarm
 			return h.NodeID() == "" && strings.EqualFold(h.Hostname, name)
 		})
 		if !exists && !mayJoin {
-			pins, now = append(pins, pin), cmp.Or(rejoined, j.successor(a, name))
+			pins, now = append(pins, pin), cmp.Or(rejoined, j.replacementNode(a, name))
 		}
 	}
 	if homes := j.Homes[a.Name]; len(homes) == 1 {
@@ -38,9 +38,9 @@ func (j *judge) stalePins(a *state.Application) (pins []string, now *state.Swarm
 	return pins, now
 }
 
-// successor returns the node whose block replaces the lost node, or nil. The result is always nil for a service with
-// data, which has to follow its data instead.
-func (j *judge) successor(a *state.Application, lost string) *state.SwarmNode {
+// replacementNode returns the node whose block replaces the lost node, or nil. The result is always nil for a service
+// with data, which has to follow its data instead.
+func (j *judge) replacementNode(a *state.Application, lost string) *state.SwarmNode {
 	if len(j.Data[a.Name]) > 0 {
 		return nil
 	}
@@ -51,13 +51,13 @@ func (j *judge) successor(a *state.Application, lost string) *state.SwarmNode {
 func (j *judge) rollsBackToLostNode(a *state.Application) bool {
 	former := *a
 	former.Constraints = a.RollbackConstraints
-	pins, _ := j.stalePins(&former)
+	pins, _ := j.constraintsOnLostNodes(&former)
 	return len(pins) > 0
 }
 
-// rejoined returns the new swarm entry of a down node whose host has joined again, or nil. Hosts behind one gateway
+// rejoinedEntry returns the new swarm entry of a down node whose host has joined again, or nil. Hosts behind one gateway
 // share an address, so the new entry must also have the same hostname or the service's data.
-func (j *judge) rejoined(a *state.Application, old *state.SwarmNode) *state.SwarmNode {
+func (j *judge) rejoinedEntry(a *state.Application, old *state.SwarmNode) *state.SwarmNode {
 	if !old.Down() || j.Nodes[old.ID].Name != "" {
 		return nil
 	}
@@ -70,7 +70,7 @@ func (j *judge) rejoined(a *state.Application, old *state.SwarmNode) *state.Swar
 // Repin returns the remedy that replaces the constraints in pins with a constraint on node n. n is nil if the right
 // node is unknown.
 func Repin(st *state.State, service string, pins []string, n *state.SwarmNode) string {
-	command := "docker service update" + constraintRemovals(pins) + " --constraint-add "
+	command := "docker service update" + constraintRemovalFlags(pins) + " --constraint-add "
 	if n == nil {
 		return "Find the ID of its node with docker node ls: any other lacks its data. Then, on a manager: " +
 			command + "node.id==ID " + service
@@ -78,6 +78,6 @@ func Repin(st *state.State, service string, pins []string, n *state.SwarmNode) s
 	return "To name the node as it is now, on a manager: " + command + st.Tie(n) + " " + service
 }
 
-func constraintRemovals(constraints []string) string {
+func constraintRemovalFlags(constraints []string) string {
 	return strings.Join(lists.Map(constraints, func(c string) string { return " --constraint-rm " + words.Argument(c) }), "")
 }

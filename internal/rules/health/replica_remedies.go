@@ -10,13 +10,13 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-const letHomesTakeTasks = "Let the nodes with its volumes take tasks, and then: requeen status"
+const activateVolumeNodesRemedy = "Let the nodes with its volumes take tasks, and then: requeen status"
 
-// wayToAnyHome returns the remedy for misplaced replicas that mount a volume of the same name on several nodes. The
-// remedy excludes all other nodes. The swarm then replaces only the tasks on those, and prefers the data nodes that
-// have no task.
-func (j *judge) wayToAnyHome(a *state.Application, homes []*state.SwarmNode, volumes []state.NodeVolume) string {
-	obstacles, candidates := j.obstaclesTo(a, homes)
+// excludeOtherNodesRemedy returns the remedy for misplaced replicas that mount a volume of the same name on several
+// nodes. The remedy excludes all other nodes. The swarm then replaces only the tasks on those, and prefers the data
+// nodes that have no task.
+func (j *judge) excludeOtherNodesRemedy(a *state.Application, homes []*state.SwarmNode, volumes []state.NodeVolume) string {
+	obstacles, candidates := j.constraintsExcluding(a, homes)
 	var exclusions []string
 	for _, n := range candidates {
 		if !j.hasVolume(n, volumes) {
@@ -24,21 +24,21 @@ func (j *judge) wayToAnyHome(a *state.Application, homes []*state.SwarmNode, vol
 		}
 	}
 	return "To keep its replicas on the nodes with its data, which leaves the newer writes where they are, on a manager: " +
-		"docker service update" + sentBackFlag(j.st, a) + constraining(a, obstacles, exclusions...)
+		"docker service update" + sentBackFlag(j.st, a) + constraintUpdateArguments(a, obstacles, exclusions...)
 }
 
-// wayToOwnHome returns the remedy that moves one misplaced replica to the node with its own volume. The swarm has no
-// constraint for a single task, so the replica is restarted while the other nodes are paused. A paused node keeps its
-// running tasks.
-func (j *judge) wayToOwnHome(a *state.Application, homes []*state.SwarmNode, volumes []state.NodeVolume) string {
-	task, home := j.firstStray(a, homes, volumes)
+// moveOneReplicaRemedy returns the remedy that moves one misplaced replica to the node with its own volume. The swarm
+// has no constraint for a single task, so the replica is restarted while the other nodes are paused. A paused node
+// keeps its running tasks.
+func (j *judge) moveOneReplicaRemedy(a *state.Application, homes []*state.SwarmNode, volumes []state.NodeVolume) string {
+	task, home := j.firstMisplacedTask(a, homes, volumes)
 	if home == nil {
-		return letHomesTakeTasks
+		return activateVolumeNodesRemedy
 	}
-	obstacles, candidates := j.obstaclesTo(a, homes)
+	obstacles, candidates := j.constraintsExcluding(a, homes)
 	var before, after string
 	if len(obstacles) > 0 {
-		before = "$ docker service update --detach" + constraining(a, obstacles) + "\n"
+		before = "$ docker service update --detach" + constraintUpdateArguments(a, obstacles) + "\n"
 	}
 	for _, n := range candidates {
 		if n.ID != home.ID && n.TakesTasks() {
@@ -57,9 +57,9 @@ func (j *judge) wayToOwnHome(a *state.Application, homes []*state.SwarmNode, vol
 	return text + "To see what is left to do: requeen status"
 }
 
-// firstStray returns the first task that is not on the node with its volume, and that node. homes must be in slot
-// order. The returned node is nil if there is no such task.
-func (j *judge) firstStray(
+// firstMisplacedTask returns the first task that is not on the node with its volume, and that node. homes must be in
+// slot order. The returned node is nil if there is no such task.
+func (j *judge) firstMisplacedTask(
 	a *state.Application, homes []*state.SwarmNode, volumes []state.NodeVolume,
 ) (state.PlannedTask, *state.SwarmNode) {
 	hasVolumePerSlot := slices.ContainsFunc(a.Mounts, state.DataMount.IsPerSlot)
@@ -79,9 +79,9 @@ func (j *judge) firstStray(
 	return state.PlannedTask{}, nil
 }
 
-// obstaclesTo returns the constraints that keep a service off the nodes in homes, and all nodes that would fit the
-// service without those constraints.
-func (j *judge) obstaclesTo(
+// constraintsExcluding returns the constraints that keep a service off the nodes in homes, and all nodes that would fit
+// the service without those constraints.
+func (j *judge) constraintsExcluding(
 	a *state.Application, homes []*state.SwarmNode,
 ) (obstacles []string, candidates []*state.SwarmNode) {
 	for _, home := range homes {
@@ -89,9 +89,9 @@ func (j *judge) obstaclesTo(
 	}
 	freed := *a
 	freed.Constraints = lists.Filter(a.Constraints, func(c string) bool { return !slices.Contains(obstacles, c) })
-	return obstacles, j.fitting(&freed)
+	return obstacles, j.nodesMatchingConstraints(&freed)
 }
 
 func (j *judge) hasVolume(n *state.SwarmNode, volumes []state.NodeVolume) bool {
-	return slices.ContainsFunc(volumes, func(v state.NodeVolume) bool { return v.Node == j.nameOf(n) })
+	return slices.ContainsFunc(volumes, func(v state.NodeVolume) bool { return v.Node == j.nodeName(n) })
 }

@@ -12,24 +12,24 @@ import (
 )
 
 const (
-	// steadyTime is how long a task must run before a Watch counts it. A restored swarm lists the tasks from the backup
-	// as running until their nodes report, and a program that can't start exits within moments.
-	steadyTime = 4 * time.Second
+	// minStableUptime is how long a task must run before a Watch counts it. A restored swarm lists the tasks from the
+	// backup as running until their nodes report, and a program that can't start exits within moments.
+	minStableUptime = 4 * time.Second
 	// FailedStarts is the number of consecutive failed starts after which a task counts as running only once it has run
 	// longer than they did.
 	FailedStarts = 3
-	// crashSpan is how long after a crash the service still counts as crashed, even if a new task is running.
-	crashSpan = 2 * time.Minute
+	// recentCrashWindow is how long after a crash the service still counts as crashed, even if a new task is running.
+	recentCrashWindow = 2 * time.Minute
 )
 
-// replica identifies a replica by its slot or, for a global service, by its node.
-type replica struct {
+// replicaKey identifies a replica by its slot or, for a global service, by its node.
+type replicaKey struct {
 	slot int
 	node string
 }
 
-// replicas holds the replica counts of a service, from which its finding is derived.
-type replicas struct {
+// replicaCounts holds the replica counts of a service, from which its finding is derived.
+type replicaCounts struct {
 	running, wanted int
 	// the tasks without a usable node; one zero task for a global service that has no node
 	unplaced       []state.PlannedTask
@@ -38,16 +38,16 @@ type replicas struct {
 	isDelayedByRun bool // a replica is waiting for its restart delay, because a requeen run stopped its task
 }
 
-func (j *judge) service(a *state.Application) Finding {
-	f := Finding{Name: a.Name, State: Runs, GiveUp: j.giveUp(a), Failure: a.Failure}
-	debt := j.debts[f.ID()]
-	f.HasCrashed = a.IsToRun() && !a.CrashedAt.IsZero() && (!a.Ran() || j.now.Sub(a.CrashedAt) < crashSpan)
+func (j *judge) serviceFinding(a *state.Application) Finding {
+	f := Finding{Name: a.Name, State: Runs, GiveUp: j.stopServiceCommand(a), Failure: a.Failure}
+	debt := j.pendingChecks[f.ID()]
+	f.HasCrashed = a.IsToRun() && !a.CrashedAt.IsZero() && (!a.Ran() || j.now.Sub(a.CrashedAt) < recentCrashWindow)
 	wasEndedByRun := false
 	if debt != nil {
 		isLastTaskOlder := !a.LastTaskAt.IsZero() && a.LastTaskAt.Before(debt.Since)
 		wasEndedByRun = debt.MustStay || isLastTaskOlder
 	}
-	switch cause, remedy := j.stoppedBy(a); {
+	switch cause, remedy := j.describeStopByRun(a); {
 	case a.IsJob():
 		f.State = Finished
 	case cause != "":
@@ -55,7 +55,7 @@ func (j *judge) service(a *state.Application) Finding {
 		f.Debt = cmp.Or(debt, &state.Debt{Name: a.Name, Action: state.DebtStopped, Run: j.ActiveRun})
 	case a.Mode != state.ModeGlobal && a.Replicas == 0, slices.Contains(a.Constraints, state.StoppedConstraint):
 		if f.State = Idle; j.Strays[a.Name].Fault != "" {
-			j.judgeData(&f, a, debt)
+			j.checkRunsWithData(&f, a, debt)
 		}
 	case a.Finished && !wasEndedByRun:
 		f.State = Finished
@@ -63,24 +63,24 @@ func (j *judge) service(a *state.Application) Finding {
 		if debt == nil && state.HomeIn(a.Constraints) != "" {
 			debt = &state.Debt{Name: a.Name, Action: state.DebtStopped, Run: j.ActiveRun, Replicas: 1, MayWait: true}
 		}
-		j.judgeReplicas(&f, a, j.count(a, wasEndedByRun, debt))
-		j.judgeData(&f, a, debt)
-		if debt != nil && !isKept(f, a, debt) {
+		j.judgeReplicas(&f, a, j.countReplicas(a, wasEndedByRun, debt))
+		j.checkRunsWithData(&f, a, debt)
+		if debt != nil && !passesPendingCheck(f, a, debt) {
 			f.Debt = debt
 		}
 		running := lists.Filter(a.Tasks, func(t state.PlannedTask) bool { return t.Running })
-		f.runs = lists.Map(running, func(t state.PlannedTask) string { return t.ID })
-		f.judgeFault(debt)
+		f.runningIDs = lists.Map(running, func(t state.PlannedTask) string { return t.ID })
+		f.applyRestoreFaults(debt)
 	}
-	isAwaitedByRun := j.isOfActiveRun(f.Debt) && f.State != Waits
+	isAwaitedByRun := j.belongsToActiveRun(f.Debt) && f.State != Waits
 	isStoppedByRun := f.State == Stopped && j.ActiveRun != ""
 	f.IsInOtherHands = isAwaitedByRun || isStoppedByRun
 	return f
 }
 
-// isKept reports whether a service passes a pending check. A service that waits for a drained node as planned does not
-// pass yet, because it still has to start.
-func isKept(f Finding, a *state.Application, debt *state.Debt) bool {
+// passesPendingCheck reports whether a service passes a pending check. A service that waits for a drained node as
+// planned does not pass yet, because it still has to start.
+func passesPendingCheck(f Finding, a *state.Application, debt *state.Debt) bool {
 	if f.State == WithoutData || f.State == Waits && debt.MayWait {
 		return false
 	}
@@ -92,9 +92,9 @@ func isKept(f Finding, a *state.Application, debt *state.Debt) bool {
 	return f.Running >= min(max(debt.Replicas, 1), f.Wanted) && (!debt.AllPlaced || f.Running >= placed)
 }
 
-// stoppedBy returns why a requeen run keeps a service stopped, and how to continue that run. Both results are "" if no
-// run does.
-func (j *judge) stoppedBy(a *state.Application) (cause, remedy string) {
+// describeStopByRun returns why a requeen run keeps a service stopped, and how to continue that run. Both results are
+// "" if no run does.
+func (j *judge) describeStopByRun(a *state.Application) (cause, remedy string) {
 	s := cmp.Or(j.swarm.Service(a.Name), &state.ServiceScale{})
 	isKeptAway := a.Mode == state.ModeReplicated && a.Replicas == 0 || slices.Contains(a.Constraints, state.ScaleConstraint)
 	isMoveUndecided := j.swarm.Move.IsOpen() && !j.swarm.Move.IsDecided()
@@ -128,16 +128,16 @@ func isDelayedByRun(t state.PlannedTask, debt *state.Debt) bool {
 	return debt != nil && debt.MustStay && t.IsDelayedSince(debt.Since)
 }
 
-// count counts the running, desired, unplaced and missing replicas of a service that should be running. debt may be
-// nil.
-func (j *judge) count(a *state.Application, wasEndedByRun bool, debt *state.Debt) (r replicas) {
-	slots := map[replica]bool{} // true if a task of the replica is running, or is between two periodic runs
+// countReplicas counts the running, desired, unplaced and missing replicas of a service that should be running. debt
+// may be nil.
+func (j *judge) countReplicas(a *state.Application, wasEndedByRun bool, debt *state.Debt) (r replicaCounts) {
+	slots := map[replicaKey]bool{} // true if a task of the replica is running, or is between two periodic runs
 	for _, t := range a.Tasks {
 		if isDelayedByRun(t, debt) {
 			r.isDelayedByRun = true
 			continue
 		}
-		slot, n := replica{slot: t.Slot}, j.nodes[t.NodeID]
+		slot, n := replicaKey{slot: t.Slot}, j.nodes[t.NodeID]
 		isOnLostNode := t.NodeID != "" && (n == nil || n.Down())
 		if t.IsBetweenRuns { // the swarm moves such a task only when its delay is over
 			isOnLostNode = isOnLostNode || n != nil && n.Drained()
@@ -148,11 +148,11 @@ func (j *judge) count(a *state.Application, wasEndedByRun bool, debt *state.Debt
 			}
 		}
 		hasNode := n != nil && !isOnLostNode
-		if t.IsBetweenRuns && (hasNode || slices.ContainsFunc(j.fitting(a), (*state.SwarmNode).TakesTasks)) {
+		if t.IsBetweenRuns && (hasNode || slices.ContainsFunc(j.nodesMatchingConstraints(a), (*state.SwarmNode).TakesTasks)) {
 			slots[slot] = true
 			continue
 		}
-		isRetry := t.Crashes >= FailedStarts && (!t.Running || j.now.Before(t.OutlastsAt.Add(steadyTime)))
+		isRetry := t.Crashes >= FailedStarts && (!t.Running || j.now.Before(t.OutlastsAt.Add(minStableUptime)))
 		r.isCrashing = r.isCrashing || isRetry
 		// A restored swarm lists the tasks from its backup as running, until their node reports or is marked as down.
 		isUnconfirmed := debt != nil && hasNode && n.Unheard()
@@ -165,19 +165,19 @@ func (j *judge) count(a *state.Application, wasEndedByRun bool, debt *state.Debt
 			r.unplaced = append(r.unplaced, t)
 		}
 	}
-	r.unplaced = lists.Filter(r.unplaced, func(t state.PlannedTask) bool { return !slots[replica{slot: t.Slot}] })
+	r.unplaced = lists.Filter(r.unplaced, func(t state.PlannedTask) bool { return !slots[replicaKey{slot: t.Slot}] })
 	for _, runs := range slots {
 		if runs {
 			r.running++
 		}
 	}
 	if r.wanted = int(a.Replicas); a.Mode == state.ModeGlobal {
-		r.wanted = max(len(slots), j.globalReplicas(a, len(slots)))
+		r.wanted = max(len(slots), j.desiredGlobalReplicas(a, len(slots)))
 	}
 	if !wasEndedByRun {
 		r.wanted -= min(int(a.Completed), max(r.wanted-len(slots), 0))
 	}
-	hasHadNode := func() bool { return debt != nil || len(j.fitting(a)) > 0 }
+	hasHadNode := func() bool { return debt != nil || len(j.nodesMatchingConstraints(a)) > 0 }
 	if a.Mode == state.ModeGlobal && r.wanted == 0 && a.Completed == 0 && hasHadNode() {
 		r.wanted, r.unplaced = 1, []state.PlannedTask{{}}
 		return r
@@ -186,10 +186,10 @@ func (j *judge) count(a *state.Application, wasEndedByRun bool, debt *state.Debt
 	return r
 }
 
-// globalReplicas returns how many nodes should run a task of a global service. If a constraint can't be evaluated, it
-// returns planned, the number of tasks that the swarm has created.
-func (j *judge) globalReplicas(a *state.Application, planned int) int {
-	fitting := j.fitting(a)
+// desiredGlobalReplicas returns how many nodes should run a task of a global service. If a constraint can't be
+// evaluated, it returns planned, the number of tasks that the swarm has created.
+func (j *judge) desiredGlobalReplicas(a *state.Application, planned int) int {
+	fitting := j.nodesMatchingConstraints(a)
 	isUnjudged := func(n *state.SwarmNode) bool {
 		return slices.ContainsFunc(a.Constraints, func(c string) bool { return placement.IsUnjudged(n, c) })
 	}
@@ -199,8 +199,9 @@ func (j *judge) globalReplicas(a *state.Application, planned int) int {
 	return lists.Count(fitting, func(n *state.SwarmNode) bool { return n.Ready() && n.TakesTasks() })
 }
 
-// fitting returns the nodes that satisfy a service's constraints, including nodes that are down, drained or paused.
-func (j *judge) fitting(a *state.Application) (list []*state.SwarmNode) {
+// nodesMatchingConstraints returns the nodes that satisfy a service's constraints, including nodes that are down,
+// drained or paused.
+func (j *judge) nodesMatchingConstraints(a *state.Application) (list []*state.SwarmNode) {
 	for i := range j.swarm.Nodes {
 		if n := &j.swarm.Nodes[i]; len(placement.Unfulfilled(n, a.Constraints)) == 0 {
 			list = append(list, n)
@@ -209,8 +210,9 @@ func (j *judge) fitting(a *state.Application) (list []*state.SwarmNode) {
 	return list
 }
 
-// giveUp returns the docker command that stops a service on purpose, so that it no longer counts as a problem.
-func (j *judge) giveUp(a *state.Application) string {
+// stopServiceCommand returns the docker command that stops a service on purpose, so that it no longer counts as a
+// problem.
+func (j *judge) stopServiceCommand(a *state.Application) string {
 	switch s := j.swarm.Service(a.Name); {
 	case a.Mode == state.ModeGlobal:
 		return "docker service rm " + a.Name

@@ -93,7 +93,7 @@ func TestAPendingTaskIsReplacedOnceIfANodeFits(t *testing.T) {
 		for waited := time.Duration(0); waited < time.Minute; waited += time.Second {
 			if w.Judge(st, expected, began.Add(waited)); w.NeedsRestart("db", began.Add(waited)) {
 				restarts++
-				if waited < stuckTime {
+				if waited < stuckTaskTimeout {
 					t.Errorf("the scheduler has had only %s", waited)
 				}
 			}

@@ -22,13 +22,13 @@ type Constraint struct {
 	parsed []constraint.Constraint
 }
 
-// cache maps the text of each constraint to its parsed Constraint, because one plan matches the same constraints
-// thousands of times.
-var cache sync.Map
+// parsedConstraints maps the text of each constraint to its parsed Constraint, because one plan matches the same
+// constraints thousands of times.
+var parsedConstraints sync.Map
 
 // Parse parses a placement constraint with swarmkit's parser. It returns the zero Constraint if the text is invalid.
 func Parse(text string) Constraint {
-	if known, isKnown := cache.Load(text); isKnown {
+	if known, isKnown := parsedConstraints.Load(text); isKnown {
 		c, _ := known.(Constraint)
 		return c
 	}
@@ -36,17 +36,17 @@ func Parse(text string) Constraint {
 	if parsed, err := constraint.Parse([]string{text}); err == nil {
 		fields := reflect.ValueOf(parsed[0]) // swarmkit does not export the fields
 		c = Constraint{
-			Key:    normalKey(fields.FieldByName("key").String()),
+			Key:    normalizeKey(fields.FieldByName("key").String()),
 			Value:  fields.FieldByName("exp").String(),
 			parsed: parsed,
 		}
 		c.IsEqual = parsed[0].Match(c.Value)
 	}
-	cache.Store(text, c)
+	parsedConstraints.Store(text, c)
 	return c
 }
 
-func normalKey(key string) string {
+func normalizeKey(key string) string {
 	lower := strings.ToLower(key)
 	for _, prefix := range []string{constraint.NodeLabelPrefix, constraint.EngineLabelPrefix} {
 		if strings.HasPrefix(lower, prefix) {
@@ -77,9 +77,9 @@ func (c Constraint) NamesNode() bool { return c.Key == "node.id" || c.Key == "no
 
 // IsUnjudged reports whether a constraint can't be evaluated for a node, because the constraint is invalid or tests a
 // property that was not observed.
-func IsUnjudged(n *state.SwarmNode, text string) bool { return Parse(text).isUnjudged(n) }
+func IsUnjudged(n *state.SwarmNode, text string) bool { return Parse(text).isUndecidable(n) }
 
-func (c Constraint) isUnjudged(n *state.SwarmNode) bool {
+func (c Constraint) isUndecidable(n *state.SwarmNode) bool {
 	if label, isOnEngine := strings.CutPrefix(c.Key, constraint.EngineLabelPrefix); isOnEngine {
 		return n.Description == nil || n.Description.EngineLabels[label] == state.HiddenLabel
 	}
@@ -96,7 +96,7 @@ func (c Constraint) isUnjudged(n *state.SwarmNode) bool {
 // satisfied.
 func Unfulfilled(n *state.SwarmNode, constraints []string) (list []string) {
 	for _, text := range constraints {
-		if c := Parse(text); !c.isUnjudged(n) && !c.matches(n) {
+		if c := Parse(text); !c.isUndecidable(n) && !c.matches(n) {
 			list = append(list, text)
 		}
 	}

@@ -61,19 +61,19 @@ func (l Load) Plus(o Load) Load {
 // use.
 type Task struct {
 	service *state.Application
-	// fixed are the filters that depend only on a node's description, not on its load.
-	fixed []scheduler.Filter
-	// resources and replicas are nil if the service has no reservations or no limit of replicas per node.
-	resources, replicas scheduler.Filter
+	// staticFilters are the filters that depend only on a node's description, not on its load.
+	staticFilters []scheduler.Filter
+	// resourceFilter and maxReplicasFilter are nil if the service has no reservations or no limit of replicas per node.
+	resourceFilter, maxReplicasFilter scheduler.Filter
 }
 
-// hostPorts is the Refusal for a conflict of host ports. The filter itself can't be run, because it reads an unexported
-// field.
-var hostPorts = &scheduler.HostPortFilter{}
+// hostPortFilter is the Refusal for a conflict of host ports. The filter itself can't be run, because it reads an
+// unexported field.
+var hostPortFilter = &scheduler.HostPortFilter{}
 
 // TaskOf returns the Task that the scheduler would have to place next for a service.
 func TaskOf(a *state.Application) *Task {
-	reserved := resourcesOf(a.Demands.Reserved)
+	reserved := toSwarmkitResources(a.Demands.Reserved)
 	container := &api.ContainerSpec{Mounts: lists.Map(a.Demands.Plugins[state.VolumePlugin], func(name string) api.Mount {
 		options := &api.Mount_VolumeOptions{DriverConfig: &api.Driver{Name: name}}
 		return api.Mount{Type: api.MountTypeVolume, VolumeOptions: options}
@@ -81,7 +81,7 @@ func TaskOf(a *state.Application) *Task {
 	task := &api.Task{Spec: api.TaskSpec{
 		Runtime:   &api.TaskSpec_Container{Container: container},
 		Resources: &api.ResourceRequirements{Reservations: &reserved},
-		Placement: &api.Placement{MaxReplicas: a.MaxPerNode, Platforms: lists.Map(a.Demands.Platforms, platformOf)},
+		Placement: &api.Placement{MaxReplicas: a.MaxPerNode, Platforms: lists.Map(a.Demands.Platforms, parsePlatform)},
 	}}
 	for _, name := range a.Demands.Plugins[state.NetworkPlugin] {
 		task.Networks = append(task.Networks, &api.NetworkAttachment{Network: &api.Network{DriverState: &api.Driver{Name: name}}})
@@ -97,21 +97,21 @@ func TaskOf(a *state.Application) *Task {
 	}
 	fixed := []scheduler.Filter{&scheduler.PluginFilter{}, &scheduler.PlatformFilter{}}
 	return &Task{
-		service:   a,
-		resources: applying(&scheduler.ResourceFilter{}),
-		replicas:  applying(&scheduler.MaxReplicasFilter{}),
-		fixed:     lists.Filter(fixed, func(f scheduler.Filter) bool { return f.SetTask(task) }),
+		service:           a,
+		resourceFilter:    applying(&scheduler.ResourceFilter{}),
+		maxReplicasFilter: applying(&scheduler.MaxReplicasFilter{}),
+		staticFilters:     lists.Filter(fixed, func(f scheduler.Filter) bool { return f.SetTask(task) }),
 	}
 }
 
-func platformOf(text string) *api.Platform {
+func parsePlatform(text string) *api.Platform {
 	system, architecture, _ := strings.Cut(text, "/")
 	return &api.Platform{OS: system, Architecture: architecture}
 }
 
-// resourcesOf converts resources to swarmkit's type. Each generic resource becomes a count, because a task can only
-// request a number of each kind.
-func resourcesOf(r state.Resources) api.Resources {
+// toSwarmkitResources converts resources to swarmkit's type. Each generic resource becomes a count, because a task can
+// only request a number of each kind.
+func toSwarmkitResources(r state.Resources) api.Resources {
 	converted := api.Resources{NanoCPUs: r.NanoCPUs, MemoryBytes: r.MemoryBytes}
 	for kind, count := range r.Generic {
 		converted.Generic = append(converted.Generic, genericresource.NewDiscrete(kind, count))
@@ -121,13 +121,13 @@ func resourcesOf(r state.Resources) api.Resources {
 
 // Competes reports whether the task competes with other tasks for a node's resources, host ports or replica limit.
 func (t *Task) Competes() bool {
-	return t.resources != nil || t.replicas != nil || len(t.service.HostPorts) > 0
+	return t.resourceFilter != nil || t.maxReplicasFilter != nil || len(t.service.HostPorts) > 0
 }
 
 // Unsuited returns the filter that rejects a node because of its platform or a missing plugin, or nil if the node is
 // suitable.
 func (t *Task) Unsuited(n *Node) Refusal {
-	for _, f := range t.fixed {
+	for _, f := range t.staticFilters {
 		if n.description != nil && !f.Check(&n.info) {
 			return f
 		}
@@ -138,17 +138,17 @@ func (t *Task) Unsuited(n *Node) Refusal {
 // Crowded returns the filter that rejects a node because its load leaves no capacity for the task, or nil if the task
 // fits.
 func (t *Task) Crowded(n *Node, load Load) Refusal {
-	if t.resources != nil && n.description != nil {
-		*n.info.AvailableResources = resourcesOf(n.description.Resources.Plus(load.Reserved, -1))
-		if !t.resources.Check(&n.info) {
-			return t.resources
+	if t.resourceFilter != nil && n.description != nil {
+		*n.info.AvailableResources = toSwarmkitResources(n.description.Resources.Plus(load.Reserved, -1))
+		if !t.resourceFilter.Check(&n.info) {
+			return t.resourceFilter
 		}
 	}
 	if slices.ContainsFunc(t.service.HostPorts, func(port string) bool { return slices.Contains(load.HostPorts, port) }) {
-		return hostPorts
+		return hostPortFilter
 	}
-	if n.info.ActiveTasksCountByService[""] = load.Replicas; t.replicas != nil && !t.replicas.Check(&n.info) {
-		return t.replicas
+	if n.info.ActiveTasksCountByService[""] = load.Replicas; t.maxReplicasFilter != nil && !t.maxReplicasFilter.Check(&n.info) {
+		return t.maxReplicasFilter
 	}
 	return nil
 }
@@ -156,7 +156,7 @@ func (t *Task) Crowded(n *Node, load Load) Refusal {
 // Measures returns one function for each resource that the task competes for. Each function returns how much of its
 // resource a Load occupies.
 func (t *Task) Measures() (list []func(Load) int64) {
-	if t.resources != nil {
+	if t.resourceFilter != nil {
 		list = append(list,
 			func(l Load) int64 { return l.Reserved.NanoCPUs },
 			func(l Load) int64 { return l.Reserved.MemoryBytes })
@@ -169,7 +169,7 @@ func (t *Task) Measures() (list []func(Load) int64) {
 			return int64(lists.Count(l.HostPorts, func(p string) bool { return p == port }))
 		})
 	}
-	if t.replicas != nil {
+	if t.maxReplicasFilter != nil {
 		list = append(list, func(l Load) int64 { return int64(l.Replicas) })
 	}
 	return list

@@ -9,8 +9,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// all is the value of a setting that has no limit.
-const all = "all"
+// unlimited is the value of a setting that has no limit.
+const unlimited = "all"
 
 // Compare returns the settings in which a backup block differs from the recorded ones in old, and marks each change
 // that weakens the protection. A setting that only one side has is not compared.
@@ -21,12 +21,12 @@ func Compare(old *state.Protection, cfg *schema.Config, b *schema.Backup) (chang
 			continue
 		}
 		c := document.ProtectionChange{
-			Backup: b.Name, Setting: now.Name, Less: now.isLess(*was, now.ProtectionSetting),
+			Backup: b.Name, Setting: now.Name, Less: now.isWeakened(*was, now.ProtectionSetting),
 			Old: lists.AppendNew(without(was.Values, now.Values), was.Values...),
 			New: lists.AppendNew(without(now.Values, was.Values), now.Values...),
 		}
 		if c.Less {
-			c.Effect = now.effect
+			c.Effect = now.weakeningEffect
 		}
 		changes = append(changes, c)
 	}
@@ -40,10 +40,10 @@ func Equal(a, b state.Protection) bool {
 	})
 }
 
-// rule reports whether changing a setting from was to now weakens the protection.
-type rule func(was, now state.ProtectionSetting) bool
+// weakeningRule reports whether changing a setting from was to now weakens the protection.
+type weakeningRule func(was, now state.ProtectionSetting) bool
 
-func neutral(_, _ state.ProtectionSetting) bool { return false }
+func neverWeakens(_, _ state.ProtectionSetting) bool { return false }
 
 func gainsValue(was, now state.ProtectionSetting) bool {
 	return len(without(now.Values, was.Values)) > 0
@@ -51,17 +51,17 @@ func gainsValue(was, now state.ProtectionSetting) bool {
 
 func losesValue(was, now state.ProtectionSetting) bool { return gainsValue(now, was) }
 
-// narrows reports whether a list setting loses a value, unless the new list contains "all".
-func narrows(was, now state.ProtectionSetting) bool {
-	return losesValue(was, now) && !slices.Contains(now.Values, all)
+// narrowsSelection reports whether a list setting loses a value, unless the new list contains "all".
+func narrowsSelection(was, now state.ProtectionSetting) bool {
+	return losesValue(was, now) && !slices.Contains(now.Values, unlimited)
 }
 
-// widens reports whether an allowlist admits more than before. An empty list admits everything.
-func widens(was, now state.ProtectionSetting) bool {
+// widensAllowlist reports whether an allowlist admits more than before. An empty list admits everything.
+func widensAllowlist(was, now state.ProtectionSetting) bool {
 	return len(was.Values) > 0 && (len(now.Values) == 0 || gainsValue(was, now))
 }
 
-func decreases(was, now state.ProtectionSetting) bool {
+func decreasesAnyAmount(was, now state.ProtectionSetting) bool {
 	for i := range min(len(was.Amounts), len(now.Amounts)) {
 		if now.Amounts[i] < was.Amounts[i] {
 			return true

@@ -15,10 +15,10 @@ func OfManifests(cfg *schema.Config, b *schema.Backup, newest func(repository st
 	for _, name := range b.Places() {
 		if m := newest(name); m != nil {
 			readers = append(readers, lists.Map(m.Recipients, recipients.Key)...)
-			unencrypted = append(unencrypted, valueIf(m.PlainStored, location(cfg.Repository(name)))...)
+			unencrypted = append(unencrypted, valueIf(m.PlainStored, repositoryLocation(cfg.Repository(name)))...)
 		}
 	}
-	return ofReaders(b, readers, unencrypted)
+	return encryptionSettings(b, readers, unencrypted)
 }
 
 // OfOtherBlocks returns the combined encryption settings (recipients and plaintext) of the other backup blocks, as the
@@ -30,10 +30,10 @@ func OfOtherBlocks(b *schema.Backup, others []state.Protection) *state.Protectio
 			values[s.Name] = append(values[s.Name], s.Values...)
 		}
 	}
-	return ofReaders(b, values[Recipients], values[Plaintext])
+	return encryptionSettings(b, values[Recipients], values[Plaintext])
 }
 
-func ofReaders(b *schema.Backup, readers, unencrypted []string) *state.Protection {
+func encryptionSettings(b *schema.Backup, readers, unencrypted []string) *state.Protection {
 	if len(readers)+len(unencrypted) == 0 {
 		return nil
 	}

@@ -31,15 +31,15 @@ const (
 // name and values, so respelling either one shows up as a change.
 type setting struct {
 	state.ProtectionSetting
-	isLess rule
-	effect string // describes the consequence of weakening the setting
+	isWeakened      weakeningRule
+	weakeningEffect string // describes the consequence of weakening the setting
 }
 
 type settings []setting
 
-func (s *settings) add(name string, values []string, isLess rule, effect string, amounts ...int64) {
+func (s *settings) add(name string, values []string, isWeakened weakeningRule, effect string, amounts ...int64) {
 	recorded := state.ProtectionSetting{Name: name, Values: lists.Set(values), Amounts: amounts}
-	*s = append(*s, setting{recorded, isLess, effect})
+	*s = append(*s, setting{recorded, isWeakened, effect})
 }
 
 // Of returns a summary of the settings that determine how well a backup block protects data.
@@ -49,38 +49,38 @@ func Of(cfg *schema.Config, b *schema.Backup) *state.Protection {
 }
 
 func settingsOf(cfg *schema.Config, b *schema.Backup) (s settings) {
-	s.applications(b.Applications)
-	s.data(b.Data)
+	s.addApplications(b.Applications)
+	s.addDeclaredSources(b.Data)
 	s.add("disposable", cfg.Cluster.Disposable, gainsValue, "A loss of data that match raises no alarm.")
 	s.add("durable", cfg.Cluster.Durable, losesValue, "A loss of logs and caches that matched raises no alarm.")
-	s.keep(b.Keep)
-	s.repositories(cfg, b)
-	s.times(b)
-	s.alerts(b)
-	s.drills(b)
+	s.addRetention(b.Keep)
+	s.addRepositories(cfg, b)
+	s.addMaxAgeAndSchedule(b)
+	s.addNotifications(b)
+	s.addDrills(b)
 	return s
 }
 
-func (s *settings) applications(a *schema.Applications) {
+func (s *settings) addApplications(a *schema.Applications) {
 	const effect = "Volumes, bind mounts and images of some applications are no longer found."
 	switch {
 	case a == nil:
-		s.add(Applications, nil, narrows, effect)
+		s.add(Applications, nil, narrowsSelection, effect)
 		return
 	case len(a.Include) == 0:
-		s.add(Applications, []string{all}, narrows, effect)
+		s.add(Applications, []string{unlimited}, narrowsSelection, effect)
 	default:
-		s.add(Applications, a.Include, narrows, effect)
+		s.add(Applications, a.Include, narrowsSelection, effect)
 	}
 	s.add(Exclude, a.Exclude, gainsValue, "New backups lack what matches.")
 	s.add("exclude_files", a.ExcludeFiles, gainsValue, "New backups lack the files that match.")
 	rank := slices.Index([]string{schema.ImagesNone, schema.ImagesLocal, schema.ImagesAll}, a.Images)
-	s.add(Images, []string{a.Images}, decreases, "New backups hold fewer images.", int64(rank))
-	s.add(Containers, valueIf(!a.NoContainers, all), losesValue, "New backups lack the containers outside the swarm.")
+	s.add(Images, []string{a.Images}, decreasesAnyAmount, "New backups hold fewer images.", int64(rank))
+	s.add(Containers, valueIf(!a.NoContainers, unlimited), losesValue, "New backups lack the containers outside the swarm.")
 	s.add("may_shrink", slices.Concat(a.MayShrink, a.MayShrinkFiles), gainsValue, "A loss of data that match raises no alarm.")
 }
 
-func (s *settings) data(blocks []schema.Data) {
+func (s *settings) addDeclaredSources(blocks []schema.Data) {
 	blocks = lists.Filter(blocks, func(d schema.Data) bool { return !d.Found })
 	s.add("declared sources", lists.Map(blocks, schema.Data.ID), losesValue,
 		"New backups lack a removed one, unless an applications block finds its data.")
@@ -90,7 +90,7 @@ func (s *settings) data(blocks []schema.Data) {
 			place = d.Dump.Service
 		}
 		s.add(d.ID(), []string{place}, losesValue, "New backups hold other data under this name.")
-		s.add("node of "+d.ID(), valueIf(d.Node != "", d.Node), neutral, "")
+		s.add("node of "+d.ID(), valueIf(d.Node != "", d.Node), neverWeakens, "")
 		precautions := slices.Concat(lists.Map(d.Quiesce, func(name string) string { return "quiesce " + name }),
 			valueIf(d.Before != nil, "before"), valueIf(d.After != nil, "after"))
 		s.add("precautions of "+d.ID(), precautions, losesValue, "Its files may be read while they change.")
@@ -98,37 +98,37 @@ func (s *settings) data(blocks []schema.Data) {
 	}
 }
 
-func (s *settings) keep(k *schema.Keep) {
+func (s *settings) addRetention(k *schema.Keep) {
 	if k == nil {
-		s.add(Keep, []string{all}, neutral, "", math.MaxInt32)
-		s.add("keep.forget", nil, neutral, "")
+		s.add(Keep, []string{unlimited}, neverWeakens, "", math.MaxInt32)
+		s.add("keep.forget", nil, neverWeakens, "")
 		return
 	}
 	r := keeping.Rules(k)
-	s.add(Keep, []string{r.String()}, decreases, "",
+	s.add(Keep, []string{r.String()}, decreasesAnyAmount, "",
 		int64(r.Last), int64(r.Hourly), int64(r.Daily), int64(r.Weekly), int64(r.Monthly), int64(r.Yearly), r.WithinSeconds)
 	s.add("keep.forget", k.Forget, gainsValue, "The last copy of such a source may be deleted.")
 }
 
-func (s *settings) repositories(cfg *schema.Config, b *schema.Backup) {
+func (s *settings) addRepositories(cfg *schema.Config, b *schema.Backup) {
 	var locations, readers, unencrypted, signers []string
 	for _, name := range b.Places() {
 		if r := cfg.Repository(name); r != nil {
-			locations = append(locations, location(r))
+			locations = append(locations, repositoryLocation(r))
 			readers = append(readers, lists.Map(r.Recipients, recipients.Key)...)
-			unencrypted = append(unencrypted, valueIf(r.Plaintext, location(r))...)
+			unencrypted = append(unencrypted, valueIf(r.Plaintext, repositoryLocation(r))...)
 			signers = append(signers, r.VerifyKeys...)
 		}
 	}
 	s.add("repositories", locations, losesValue, "A removed repository gets no new backups, and no restore finds its old ones.")
 	s.add(Recipients, readers, gainsValue, "Whoever has an added key can read new backups.")
 	s.add(Plaintext, unencrypted, gainsValue, "Whoever can read that repository can read new backups.")
-	s.add("verify_key", signers, widens, "Backups that the old keys have not signed are trusted.")
+	s.add("verify_key", signers, widensAllowlist, "Backups that the old keys have not signed are trusted.")
 	s.add("unlock_key_escrow", valueIf(b.KeyEscrow, "true"), losesValue, "New backups lack the unlock key.")
 }
 
-// location returns a repository's URL without credentials and options.
-func location(r *schema.Repository) string {
+// repositoryLocation returns a repository's URL without credentials and options.
+func repositoryLocation(r *schema.Repository) string {
 	readable, err := url.PathUnescape(r.Location())
 	if err != nil {
 		return r.Location()
@@ -136,35 +136,36 @@ func location(r *schema.Repository) string {
 	return readable
 }
 
-func (s *settings) times(b *schema.Backup) {
-	s.add("max_age", []string{schema.FormatDuration(b.MaxAge)}, decreases, "An older backup counts as fresh.",
+func (s *settings) addMaxAgeAndSchedule(b *schema.Backup) {
+	s.add("max_age", []string{schema.FormatDuration(b.MaxAge)}, decreasesAnyAmount, "An older backup counts as fresh.",
 		-int64(b.MaxAge.Seconds()))
 	if b.Schedule == nil {
 		s.add(Schedule, nil, losesValue, "Scheduled backups end.")
 		return
 	}
-	s.add(Schedule, []string{b.Schedule.Words()}, decreases, "Backups are made less often.",
+	s.add(Schedule, []string{b.Schedule.Words()}, decreasesAnyAmount, "Backups are made less often.",
 		-int64(b.Schedule.Period().Seconds()))
-	s.add(ScheduleHost, []string{b.Schedule.On}, neutral, "")
+	s.add(ScheduleHost, []string{b.Schedule.On}, neverWeakens, "")
 }
 
-// alerts adds the setting that lists the block's notification channels. It records only their names, because their URLs
-// and commands may be secret.
-func (s *settings) alerts(b *schema.Backup) {
-	ways := slices.Concat(valueIf(len(b.OnFailure) > 0, "on_failure"), valueIf(len(b.OnSuccess) > 0, "on_success"),
+// addNotifications adds the setting that lists the block's notification channels. It records only their names, because
+// their URLs and commands may be secret.
+func (s *settings) addNotifications(b *schema.Backup) {
+	channels := slices.Concat(valueIf(len(b.OnFailure) > 0, "on_failure"), valueIf(len(b.OnSuccess) > 0, "on_success"),
 		valueIf(b.Schedule != nil && b.Schedule.Textfile != "", "textfile"))
 	if n := b.Notify; n != nil {
-		ways = slices.Concat(ways, secretNames("URL", len(n.URLs), n.URLVariables), valueIf(n.OnSuccess(), "messages on success"))
+		channels = slices.Concat(channels, labelsForSecrets("URL", len(n.URLs), n.URLVariables),
+			valueIf(n.OnSuccess(), "messages on success"))
 		if n.Heartbeat.Set() {
-			ways = append(ways, secretNames("heartbeat", 1, n.HeartbeatVariables)...)
+			channels = append(channels, labelsForSecrets("heartbeat", 1, n.HeartbeatVariables)...)
 		}
 	}
-	s.add("notifications", ways, losesValue, "A failed or missing backup may go unnoticed.")
+	s.add("notifications", channels, losesValue, "A failed or missing backup may go unnoticed.")
 }
 
-// secretNames returns a label for each of count secrets that does not reveal its value: the name of its environment
+// labelsForSecrets returns a label for each of count secrets that does not reveal its value: the name of its environment
 // variable, or else a number.
-func secretNames(noun string, count int, variables []string) []string {
+func labelsForSecrets(noun string, count int, variables []string) []string {
 	names := lists.Map(variables, func(name string) string { return noun + " from " + name })
 	for i := range count - len(variables) {
 		names = append(names, fmt.Sprintf("%s %d", noun, i+1))
@@ -172,19 +173,19 @@ func secretNames(noun string, count int, variables []string) []string {
 	return names
 }
 
-func (s *settings) drills(b *schema.Backup) {
+func (s *settings) addDrills(b *schema.Backup) {
 	const effect = "Backups are tested less."
 	if d := b.Drill; d == nil {
 		s.add("drill.every", nil, losesValue, "The swarm's backups are no longer tested.")
 	} else {
-		s.add("drill.every", []string{schema.FormatDuration(d.Every)}, decreases, effect, -int64(d.Every.Seconds()))
+		s.add("drill.every", []string{schema.FormatDuration(d.Every)}, decreasesAnyAmount, effect, -int64(d.Every.Seconds()))
 	}
 	if d := b.DrillBudget; d == nil {
 		s.add("drill.time_per_day", nil, losesValue, "The applications' backups are no longer tested.")
 	} else {
 		text := fmt.Sprintf("%s for %d GB, repeated after %s",
 			schema.FormatDuration(d.Time), d.Gigabytes, schema.FormatDuration(d.Interval()))
-		s.add("drill.time_per_day", []string{text}, decreases, effect,
+		s.add("drill.time_per_day", []string{text}, decreasesAnyAmount, effect,
 			int64(d.Time.Seconds()), d.Gigabytes, -int64(d.Interval().Seconds()))
 	}
 	s.add("drill.exclude", b.DrillExclude, gainsValue, effect)

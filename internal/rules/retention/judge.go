@@ -103,7 +103,7 @@ func Judge(rules KeepRules, items []Item) ([]Verdict, error) {
 		case it.Fault == "":
 			f = together[good]
 			if good == 0 {
-				f.keeps = append([]string{newestVerified}, f.keeps...)
+				f.keeps = append([]string{newestVerifiedReason}, f.keeps...)
 			}
 			good++
 		case len(j.good) > 0:
@@ -186,11 +186,11 @@ func (f finding) verdict(it Item) Verdict {
 	case v.Keep && v.Counts:
 		v.Reason = Kept + kept
 	case v.Keep:
-		v.Reason = Kept + it.Fault + keptByItself + kept
+		v.Reason = Kept + it.Fault + keptDespiteFaultSeparator + kept
 	case v.Counts:
 		v.Reason = Removed + failed
 	default:
-		v.Reason = Removed + it.Fault + goneByItself + failed
+		v.Reason = Removed + it.Fault + removedWithFaultSeparator + failed
 	}
 	return v
 }

@@ -7,15 +7,15 @@ import (
 
 // In the reason for a faulty backup, these phrases separate the fault from the result of the keep rules.
 const (
-	keptByItself = ", so it does not count for the others; by itself: "
-	goneByItself = ", and no rule would keep it otherwise: "
+	keptDespiteFaultSeparator = ", so it does not count for the others; by itself: "
+	removedWithFaultSeparator = ", and no rule would keep it otherwise: "
 )
 
-const newestVerified = "the newest that is verified"
+const newestVerifiedReason = "the newest that is verified"
 
-// ruled matches the first keep rule in the reason for a kept backup. The second group is the calendar period, if the
-// rule has one.
-var ruled = regexp.MustCompile(
+// keepRuleRegexp matches the first keep rule in the reason for a kept backup. The second group is the calendar period,
+// if the rule has one.
+var keepRuleRegexp = regexp.MustCompile(
 	`^(one of the last \d+|within [^,]+ of the newest|newest of the (hour|day|week|month|year) [^,]+)(, |$)`)
 
 // Short shortens a Verdict's reason, so that backups that are kept or removed for the same cause get the same text. The
@@ -23,17 +23,17 @@ var ruled = regexp.MustCompile(
 // only because no rule keeps it.
 func Short(reason string) string {
 	if gone, is := strings.CutPrefix(reason, Removed); is {
-		fault, _, doubted := strings.Cut(gone, goneByItself)
+		fault, _, doubted := strings.Cut(gone, removedWithFaultSeparator)
 		if !doubted {
 			return ""
 		}
 		return fault
 	}
 	kept := strings.TrimPrefix(reason, Kept)
-	if fault, _, doubted := strings.Cut(kept, keptByItself); doubted {
+	if fault, _, doubted := strings.Cut(kept, keptDespiteFaultSeparator); doubted {
 		return fault
 	}
-	rule := ruled.FindStringSubmatch(strings.TrimPrefix(kept, newestVerified+", "))
+	rule := keepRuleRegexp.FindStringSubmatch(strings.TrimPrefix(kept, newestVerifiedReason+", "))
 	switch {
 	case rule == nil:
 		return kept

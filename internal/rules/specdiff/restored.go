@@ -15,28 +15,28 @@ func Paths(a, b state.Spec) (paths []string) {
 	return paths
 }
 
-// adapted lists the spec fields that a restore may change on purpose. The restore checks images and tasks separately,
-// when it waits for the services.
-var adapted = []string{"image", "constraints", "replicas", "force-update"}
+// fieldsChangedByRestore lists the spec fields that a restore may change on purpose. The restore checks images and
+// tasks separately, when it waits for the services.
+var fieldsChangedByRestore = []string{"image", "constraints", "replicas", "force-update"}
 
 // Unrestored returns the paths of the fields in which a restored service or container (live) differs from its backup
 // (held). Changes that a restore makes on purpose are ignored.
-func Unrestored(held, live state.Spec) []string {
-	hasNamedVolumes := onlyNamesVolumes(held, live)
-	paths := slices.DeleteFunc(Paths(held, live), func(path string) bool {
-		_, isHeld := held.Fields[path]
-		isFromImage := held.Kind == state.ContainerPart && !isHeld // a substitute for a lost image has its own defaults
-		isAdapted := slices.Contains(adapted, path) || strings.HasPrefix(path, "labels.io.requeen.")
+func Unrestored(backedUp, live state.Spec) []string {
+	hasNamedVolumes := differsOnlyByNamedVolumes(backedUp, live)
+	paths := slices.DeleteFunc(Paths(backedUp, live), func(path string) bool {
+		_, isHeld := backedUp.Fields[path]
+		isFromImage := backedUp.Kind == state.ContainerPart && !isHeld // a substitute for a lost image has its own defaults
+		isAdapted := slices.Contains(fieldsChangedByRestore, path) || strings.HasPrefix(path, "labels.io.requeen.")
 		isNamedVolume := hasNamedVolumes && strings.HasPrefix(path, "mounts")
 		return isFromImage || isAdapted || isNamedVolume
 	})
-	return append(paths, live.DanglingSince(held)...)
+	return append(paths, live.DanglingSince(backedUp)...)
 }
 
-// onlyNamesVolumes reports whether a service's mounts differ from the backup, and the only difference is that named
-// volumes replace anonymous ones.
-func onlyNamesVolumes(held, live state.Spec) bool {
-	was, is := mountsByTarget(held), mountsByTarget(live)
+// differsOnlyByNamedVolumes reports whether a service's mounts differ from the backup, and the only difference is that
+// named volumes replace anonymous ones.
+func differsOnlyByNamedVolumes(backedUp, live state.Spec) bool {
+	was, is := mountsByTarget(backedUp), mountsByTarget(live)
 	for target, mount := range is {
 		named := state.ServiceVolume{Service: live.Name, Target: target}.Named()
 		if mount != was[target] && !strings.HasPrefix(mount, "volume "+named+" ") {
@@ -44,7 +44,7 @@ func onlyNamesVolumes(held, live state.Spec) bool {
 		}
 		delete(was, target)
 	}
-	return len(was) == 0 && held.Fields["mounts"].Value != live.Fields["mounts"].Value
+	return len(was) == 0 && backedUp.Fields["mounts"].Value != live.Fields["mounts"].Value
 }
 
 func mountsByTarget(s state.Spec) map[string]string {

@@ -14,11 +14,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-const backUpNow = "To make a backup now: requeen apply -backup"
+const backUpNowRemedy = "To make a backup now: requeen apply -backup"
 
-// acrossRecoveries returns n or, if the block has no backup since the last recovery, a copy of n whose Newest is from
-// before that recovery. A recovery does not make the data in that backup any worse.
-func (j *judge) acrossRecoveries(n *cluster.Need) *cluster.Need {
+// withPreRecoveryBackup returns n or, if the block has no backup since the last recovery, a copy of n whose Newest is
+// from before that recovery. A recovery does not make the data in that backup any worse.
+func (j *judge) withPreRecoveryBackup(n *cluster.Need) *cluster.Need {
 	if n.Newest != nil || n.Repo == nil {
 		return n
 	}
@@ -27,38 +27,39 @@ func (j *judge) acrossRecoveries(n *cluster.Need) *cluster.Need {
 	return &across
 }
 
-// block finds the flaws of one backup block, including its sources and repositories, and records which applications the
-// block includes.
-func (j *judge) block(n *cluster.Need, protections []cluster.Protection) {
+// checkBackupBlock finds the flaws of one backup block, including its sources and repositories, and records which
+// applications the block includes.
+func (j *judge) checkBackupBlock(n *cluster.Need, protections []cluster.Protection) {
 	var names []string
 	for _, s := range j.sourcesOf(n, protections) {
-		j.source(n, s)
+		j.checkSource(n, s)
 		names = lists.AppendNew(names, s.applications...)
 	}
 	if n.Block.Applications != nil {
-		j.containers(n)
+		j.checkStandaloneContainers(n)
 		if n.Block.TakesAllApplications() { // a block with "include" is always accompanied by a block for all applications
-			j.nodes(n, protections)
-			j.homeless(n)
+			j.checkUnobservedNodes(n, protections)
+			j.checkDatabasesWithoutVolume(n)
 		}
-		j.unmatched(n)
+		j.checkIncludePatterns(n)
 		names = slices.DeleteFunc(slices.Collect(maps.Keys(j.applications)), func(name string) bool {
 			return j.applications[name].isLeftOut() || !state.Includes(n.Block.Included(), name)
 		})
 	}
 	slices.Sort(names)
-	j.byBlock[n.Block.Name] = names
-	j.overdue(n, names)
-	j.vanished(n)
-	j.oldDamage(n)
-	j.repositories(n)
+	j.applicationsByBlock[n.Block.Name] = names
+	j.checkOverdue(n, names)
+	j.checkVanishedBackups(n)
+	j.noteDamagedOldBackups(n)
+	j.checkRetentionAndFreeSpace(n)
 }
 
-// unmatched adds a flaw if patterns in a block's "include" match no application, as happens after a stack is renamed.
-func (j *judge) unmatched(n *cluster.Need) {
+// checkIncludePatterns adds a flaw if patterns in a block's "include" match no application, as happens after a stack is
+// renamed.
+func (j *judge) checkIncludePatterns(n *cluster.Need) {
 	if patterns := j.Cluster.Sources.UnmatchedPatterns(n.Block.Included(), nil); len(patterns) > 0 {
 		j.flaws = append(j.flaws, Flaw{
-			Kind: Unmatched, Block: n.Block.Name, Code: diag.IncludeUnmatched,
+			Kind: UnmatchedInclude, Block: n.Block.Name, Code: diag.IncludeUnmatched,
 			cause:  fmt.Sprintf("backup %q includes %s, but there is no such application", n.Block.Name, words.List(patterns)),
 			remedy: diag.Remedy(diag.IncludeUnmatched),
 		})
@@ -66,11 +67,12 @@ func (j *judge) unmatched(n *cluster.Need) {
 }
 
 // isLeftOut reports whether no part of the application is backed up, and at least one part is excluded on purpose.
-func (a *Application) isLeftOut() bool { return !a.isTaken && len(a.LeftOut) > 0 }
+func (a *Application) isLeftOut() bool { return !a.isIncluded && len(a.LeftOut) > 0 }
 
-// overdue adds a flaw for the named applications if a block has no recent good backup, or if its backups can't be read.
-func (j *judge) overdue(n *cluster.Need, names []string) {
-	f := Flaw{Kind: Overdue, State: NotProtected, Applications: names, Block: n.Block.Name, remedy: backUpNow}
+// checkOverdue adds a flaw for the named applications if a block has no recent good backup, or if its backups can't be
+// read.
+func (j *judge) checkOverdue(n *cluster.Need, names []string) {
+	f := Flaw{Kind: Overdue, State: NotProtected, Applications: names, Block: n.Block.Name, remedy: backUpNowRemedy}
 	switch {
 	case n.Repo == nil:
 		u := cluster.UnmetForUnusableRepository(j.Cluster.Observed, n)
@@ -94,8 +96,8 @@ func (j *judge) overdue(n *cluster.Need, names []string) {
 	j.flaws = append(j.flaws, f)
 }
 
-// newestOf returns the newest backup of any block that is meant to include the named application, or nil.
-func (j *judge) newestOf(name string) (newest *state.Backup) {
+// newestBackupFor returns the newest backup of any block that is meant to include the named application, or nil.
+func (j *judge) newestBackupFor(name string) (newest *state.Backup) {
 	for _, n := range j.Needs {
 		b := n.Newest
 		if b == nil || !state.Includes(b.Only, name) {
@@ -108,26 +110,27 @@ func (j *judge) newestOf(name string) (newest *state.Backup) {
 	return newest
 }
 
-// swarmObjects records for each application which backup holds its services, secrets and configs; every block's backups
-// contain those. It also adds a notice for each application that is not yet backed up in full and has no other flaw.
-func (j *judge) swarmObjects() {
+// recordSwarmObjectCopies records for each application which backup holds its services, secrets and configs; every
+// block's backups contain those. It also adds a notice for each application that is not yet backed up in full and has
+// no other flaw.
+func (j *judge) recordSwarmObjectCopies() {
 	for _, name := range slices.Sorted(maps.Keys(j.applications)) {
 		a := j.applications[name]
 		if a.isLeftOut() {
 			continue
 		}
-		newest := j.newestOf(name)
+		newest := j.newestBackupFor(name)
 		held := newest
-		if held != nil && j.isNew(name, held) {
+		if held != nil && j.isApplicationNewSince(name, held) {
 			held = nil
 		}
-		j.holds([]string{name}, "", held)
+		j.recordLastGoodCopy([]string{name}, "", held)
 		if !a.lacksCopy || slices.ContainsFunc(j.flaws, func(f Flaw) bool { return slices.Contains(f.Applications, name) }) {
 			continue
 		}
 		f := Flaw{
-			Kind: New, State: NotProtected, Applications: []string{name}, IsNotice: true, Code: diag.DataUnprotected,
-			cause: "it is new since the last backup", remedy: backUpNow,
+			Kind: NewApplication, State: NotProtected, Applications: []string{name}, IsNotice: true, Code: diag.DataUnprotected,
+			cause: "it is new since the last backup", remedy: backUpNowRemedy,
 		}
 		if newest == nil {
 			f.cause = "there is no good backup"
@@ -138,9 +141,9 @@ func (j *judge) swarmObjects() {
 	}
 }
 
-// isNew reports whether an application is new since backup b, which then has none of its services, containers or data.
-// An image or a directory that was backed up for other applications does not count.
-func (j *judge) isNew(name string, b *state.Backup) bool {
+// isApplicationNewSince reports whether an application is new since backup b, which then has none of its services,
+// containers or data. An image or a directory that was backed up for other applications does not count.
+func (j *judge) isApplicationNewSince(name string, b *state.Backup) bool {
 	isUnlisted := b.Applications != nil && b.Applications[name] == "" // older manifests list no applications
 	hasData := slices.ContainsFunc(j.applications[name].Sources, func(c Copy) bool {
 		held := j.copyIn(c.BackupID, c.Source).BackupData
@@ -159,9 +162,9 @@ func (j *judge) isNew(name string, b *state.Backup) bool {
 	})
 }
 
-// takesContainer reports whether a standalone container counts as included in the backups: no label excludes it, and
+// includesContainer reports whether a standalone container counts as included in the backups: no label excludes it, and
 // either an applications block takes it or no such block covers its application.
-func (j *judge) takesContainer(c state.LocalContainer, node string) bool {
+func (j *judge) includesContainer(c state.LocalContainer, node string) bool {
 	takesAny := false
 	for _, n := range j.Needs {
 		if a := n.Block.Applications; a != nil && state.Includes(a.Include, c.Application()) {
@@ -173,24 +176,24 @@ func (j *judge) takesContainer(c state.LocalContainer, node string) bool {
 	return !takesAny && !c.Excluded
 }
 
-// containers adds a flaw for each standalone container whose definition is missing from a block's newest backup. If the
-// swarm does not answer, it also registers the applications of the backup's other containers.
-func (j *judge) containers(n *cluster.Need) {
+// checkStandaloneContainers adds a flaw for each standalone container whose definition is missing from a block's newest
+// backup. If the swarm does not answer, it also registers the applications of the backup's other containers.
+func (j *judge) checkStandaloneContainers(n *cluster.Need) {
 	if n.Newest == nil {
 		return
 	}
 	for _, c := range n.Newest.Containers {
 		if c.Missing {
-			j.missing(n, source{id: c.ID(), node: c.Node, applications: []string{c.Application}})
+			j.addMissingSourceFlaw(n, source{id: c.ID(), node: c.Node, applications: []string{c.Application}})
 		} else if !j.Cluster.Quorum.IsSwarmUsable() {
-			j.application(c.Application)
+			j.ensureApplication(c.Application)
 		}
 	}
 }
 
-// homeless adds a flaw for each database whose files are in no volume or bind mount, so that no backup can include
-// them.
-func (j *judge) homeless(n *cluster.Need) {
+// checkDatabasesWithoutVolume adds a flaw for each database whose files are in no volume or bind mount, so that no
+// backup can include them.
+func (j *judge) checkDatabasesWithoutVolume(n *cluster.Need) {
 	for _, db := range j.Cluster.Sources.UnprotectedDatabases() {
 		isContainer := j.Cluster.Observed.Swarm.Application(db.Name) == nil
 		if isContainer && !applications.TakesContainer(n.Block.Applications, db.Name, "") {
@@ -209,41 +212,43 @@ func (j *judge) homeless(n *cluster.Need) {
 			remedy = "It had a volume before. Mount that again. If that is gone: " +
 				j.restoreCommand(last.ID, state.DatabasePart+"."+db.Name)
 		}
-		j.holds(names, "", last)
+		j.recordLastGoodCopy(names, "", last)
 		j.flaws = append(j.flaws, Flaw{
-			Kind: Homeless, State: NotProtected, Applications: names, Block: n.Block.Name, Code: diag.DatabaseHomeless,
-			Sources: []string{db.Words()}, cause: "no volume holds the files of " + sourcesMark, remedy: remedy,
+			Kind: DatabaseWithoutVolume, State: NotProtected, Code: diag.DatabaseHomeless,
+			Applications: names, Block: n.Block.Name,
+			Sources: []string{db.Words()}, cause: "no volume holds the files of " + sourcesPlaceholder, remedy: remedy,
 		})
 	}
 }
 
-// untaken adds a notice for each source that no backup block includes. It does nothing if any backup block has an
-// applications block.
-func (j *judge) untaken(protections []cluster.Protection) {
+// noteUnprotectedSources adds a notice for each source that no backup block includes. It does nothing if any backup
+// block has an applications block.
+func (j *judge) noteUnprotectedSources(protections []cluster.Protection) {
 	takesAll := slices.ContainsFunc(j.Needs, func(n *cluster.Need) bool { return n.Block.Applications != nil })
 	for _, p := range protections {
 		if !p.IsUnprotected() || takesAll {
 			continue
 		}
 		names := j.Cluster.Workloads.ApplicationsOf(p.Source)
-		j.holds(names, "", nil)
+		j.recordLastGoodCopy(names, "", nil)
 		j.flaws = append(j.flaws, Flaw{
-			Kind: Untaken, State: NotProtected, Applications: names, Code: diag.DataUnprotected,
+			Kind: NotIncluded, State: NotProtected, Applications: names, Code: diag.DataUnprotected,
 			Sources: []string{p.ID()}, IsNotice: true,
-			cause:  "no backup block takes " + sourcesMark,
+			cause:  "no backup block takes " + sourcesPlaceholder,
 			remedy: "To back up all data, add this line to a backup block: applications {}",
 		})
 	}
 }
 
-// leftOut records in each application the volumes and directories that are excluded from the backups on purpose.
-func (j *judge) leftOut(protections []cluster.Protection) {
+// recordExcludedSources records in each application the volumes and directories that are excluded from the backups on
+// purpose.
+func (j *judge) recordExcludedSources(protections []cluster.Protection) {
 	for _, p := range protections {
 		if !p.LeftOut || p.Kind == state.DataImage {
 			continue
 		}
 		for _, name := range j.Cluster.Workloads.ApplicationsOf(p.Source) {
-			j.application(name).LeftOut = append(j.application(name).LeftOut, p.ID())
+			j.ensureApplication(name).LeftOut = append(j.ensureApplication(name).LeftOut, p.ID())
 		}
 	}
 }

@@ -29,14 +29,14 @@ func (r Report) Changes(block string) []state.Problem {
 
 // DatedChanges returns the same warnings as Changes, each with the time of its detection and the name of any removed
 // application.
-func (r Report) DatedChanges(block string) []Change { return r.warnings(r.changes[block]) }
+func (r Report) DatedChanges(block string) []Change { return r.changeWarnings(r.changes[block]) }
 
 // NewChanges returns a notice for each possibly intended loss of data that a block's newest backup was the first to
 // detect. The notices are shown at the end of the backup run.
 func (r Report) NewChanges() (list []Flaw) {
 	for _, block := range slices.Sorted(maps.Keys(r.changes)) {
-		isNew := func(c state.DataChange) bool { return c.At.Equal(r.newest[block]) }
-		for _, w := range r.warnings(lists.Filter(r.changes[block], isNew)) {
+		isNew := func(c state.DataChange) bool { return c.At.Equal(r.newestBackupTimes[block]) }
+		for _, w := range r.changeWarnings(lists.Filter(r.changes[block], isNew)) {
 			list = append(list, Flaw{
 				Block: block, Code: w.Code, IsNotice: true, cause: "note: " + words.Clause(w.Text), remedy: w.Remedy,
 			})
@@ -45,16 +45,16 @@ func (r Report) NewChanges() (list []Flaw) {
 	return list
 }
 
-// warnings groups related data changes, and returns one warning for each group. Changes of excluded sources, and
+// changeWarnings groups related data changes, and returns one warning for each group. Changes of excluded sources, and
 // removals of applications that are deployed again, are skipped.
-func (r Report) warnings(changes []state.DataChange) (list []Change) {
+func (r Report) changeWarnings(changes []state.DataChange) (list []Change) {
 	changes = lists.Filter(changes, func(c state.DataChange) bool {
 		return !slices.ContainsFunc(r.Applications, func(a Application) bool {
 			return slices.Contains(a.LeftOut, c.Source) || a.isDeployed && c.Source == "application."+a.Name
 		})
 	})
 	key := func(c state.DataChange) string {
-		if isWholeShrunk(c) { // the members of a replicated database shrink together, and can't be restored one by one
+		if isWholeSourceShrunk(c) { // the members of a replicated database shrink together, and can't be restored one by one
 			return c.Kind + c.Before + cmp.Or(c.Application, c.Source) + c.At.String()
 		}
 		if c.Text != "" {
@@ -64,7 +64,7 @@ func (r Report) warnings(changes []state.DataChange) (list []Change) {
 	}
 	for _, group := range words.Alike(changes, key) {
 		c := group[0]
-		sources := words.Few(lists.Map(group, func(c state.DataChange) string { return c.Source }), mostNamed)
+		sources := words.Few(lists.Map(group, func(c state.DataChange) string { return c.Source }), maxListedNames)
 		text := c.Application + " is gone, or no longer uses " + sources
 		part := "application." + c.Application
 		remedy := "If that was not on purpose: "
@@ -75,7 +75,7 @@ func (r Report) warnings(changes []state.DataChange) (list []Change) {
 			text = cmp.Or(c.Application, "An application") + " has a new or empty volume in place of the data of " + sources
 		case c.Kind == state.FilesRewritten:
 			text = "Most old files of " + sources + " were rewritten"
-		case isWholeShrunk(c) && len(group) > 1:
+		case isWholeSourceShrunk(c) && len(group) > 1:
 			text = sources + " have shrunk; the first " + c.Text
 		case c.Text != "":
 			if text = c.Source + " " + c.Text; len(group) > 1 {
@@ -99,11 +99,11 @@ func (r Report) warnings(changes []state.DataChange) (list []Change) {
 		case c.Kind == state.RowsUncounted:
 			remedy = "The output of the run says why. If rows are lost: "
 		case len(names) > 0:
-			remedy = "The loss is in " + words.Few(names, mostNamed) + ". " + remedy
+			remedy = "The loss is in " + words.Few(names, maxListedNames) + ". " + remedy
 		}
 		change.Problem = state.Problem{
 			Code:   diag.DataChanged,
-			Remedy: r.edited(remedy + r.restoreCommand(c.Before, part) + r.keepSharedFlags(c)),
+			Remedy: r.applyRemedyEdit(remedy + r.restoreCommand(c.Before, part) + r.excludeSharedVolumesFlags(c)),
 			Text: fmt.Sprintf("%s. Backup %s has the earlier data, and stays until %s.",
 				text, c.Before, c.RetainedUntil().Format(time.DateOnly)),
 		}
@@ -112,9 +112,9 @@ func (r Report) warnings(changes []state.DataChange) (list []Change) {
 	return list
 }
 
-// keepSharedFlags returns the -exclude flags that stop the restore of a removed application from overwriting volumes
-// that other applications still use.
-func (r Report) keepSharedFlags(c state.DataChange) (flags string) {
+// excludeSharedVolumesFlags returns the -exclude flags that stop the restore of a removed application from overwriting
+// volumes that other applications still use.
+func (r Report) excludeSharedVolumesFlags(c state.DataChange) (flags string) {
 	if c.Kind != state.SourceAbandoned {
 		return ""
 	}
@@ -131,7 +131,9 @@ func (r Report) keepSharedFlags(c state.DataChange) (flags string) {
 	return flags
 }
 
-func isWholeShrunk(c state.DataChange) bool { return c.Kind == state.SourceShrunk && c.Part == "" }
+func isWholeSourceShrunk(c state.DataChange) bool {
+	return c.Kind == state.SourceShrunk && c.Part == ""
+}
 
 // backupsByID maps backup IDs to the backups in all repositories.
 type backupsByID map[string]*state.Backup

@@ -31,7 +31,9 @@ func SilentServers(d state.BackupData, services []state.Application, earlier []s
 		}
 	}
 	for _, name := range lists.Set(known) {
-		if !slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Name == name && hasAnswered(&d, db) }) {
+		if !slices.ContainsFunc(d.Databases, func(db state.Database) bool {
+			return db.Name == name && hasServerResponded(&d, db)
+		}) {
 			silent = append(silent, SilentServer{Name: name})
 		}
 	}
@@ -54,28 +56,28 @@ func serverNames(d *state.BackupData) []string {
 	return lists.Map(lists.Filter(d.Databases, isServer), func(db state.Database) string { return db.Name })
 }
 
-// hasAnswered reports whether a database server responded during the backup, by producing its copy or by counting its
-// rows.
-func hasAnswered(d *state.BackupData, db state.Database) bool {
+// hasServerResponded reports whether a database server responded during the backup, by producing its copy or by
+// counting its rows.
+func hasServerResponded(d *state.BackupData, db state.Database) bool {
 	hasCounted := d.ContentsLike(state.Contents{Kind: db.Kind, Name: db.Name}) != nil
 	return db.IsByTool() || db.Method == state.BySnapshot || hasCounted
 }
 
-// crashingDatabase returns a database server of the copy d that can't start, or nil if there is none or the user has
-// accepted its failure. last is the last good copy, or nil. The method also reduces d.Crashing to the servers that
+// updateCrashingServers returns a database server of the copy d that can't start, or nil if there is none or the user
+// has accepted its failure. last is the last good copy, or nil. The method also reduces d.Crashing to the servers that
 // can't start. A server stays in that list until it runs again, because stopping its service fixes nothing.
-func (h history) crashingDatabase(d, last *state.BackupData) (found *state.Database) {
+func (h copyHistory) updateCrashingServers(d, last *state.BackupData) (found *state.Database) {
 	var accepted []string
 	if last != nil {
 		accepted = last.Crashing
 	}
 	observed, reported := d.Crashing, accepted
-	if suspect := h.unaccepted[d.ID()]; suspect != nil {
+	if suspect := h.unacceptedSuspects[d.ID()]; suspect != nil {
 		reported = suspect.Crashing
 	}
 	d.Crashing = nil
 	for _, name := range lists.Set(slices.Concat(observed, reported)) {
-		server, canStart := h.judgeServer(d, name, slices.Contains(observed, name))
+		server, canStart := h.checkServerCanStart(d, name, slices.Contains(observed, name))
 		if canStart {
 			continue
 		}
@@ -86,12 +88,12 @@ func (h history) crashingDatabase(d, last *state.BackupData) (found *state.Datab
 	return found
 }
 
-// judgeServer returns the database of the named server, which is crashing now or was crashing earlier, and reports
-// whether the server can start.
-func (h history) judgeServer(d *state.BackupData, name string, isCrashingNow bool) (_ state.Database, canStart bool) {
+// checkServerCanStart returns the database of the named server, which is crashing now or was crashing earlier, and
+// reports whether the server can start.
+func (h copyHistory) checkServerCanStart(d *state.BackupData, name string, isCrashingNow bool) (_ state.Database, canStart bool) {
 	isMeant := func(db state.Database) bool { return db.Name == name && isServer(db) }
 	hasServer := func(o *state.BackupData) bool { return slices.ContainsFunc(o.Databases, isMeant) }
-	server := lists.Find(cmp.Or(h.last(d.ID(), hasServer), d).Databases, isMeant)
+	server := lists.Find(cmp.Or(h.lastGoodCopy(d.ID(), hasServer), d).Databases, isMeant)
 	isPresumed, isQuiesced := server.Name == "", slices.Contains(d.Quiesced, name)
 	if isPresumed {
 		isStillDown := slices.Contains(d.Silent, name) && !slices.Contains(d.Steady, name)
@@ -106,7 +108,7 @@ func (h history) judgeServer(d *state.BackupData, name string, isCrashingNow boo
 	}
 	return server, slices.ContainsFunc(d.Databases, func(db state.Database) bool {
 		isSame := db.Name == name || db.Directory == server.Directory
-		return isSame && (hasAnswered(d, db) || !isCrashingNow)
+		return isSame && (hasServerResponded(d, db) || !isCrashingNow)
 	})
 }
 

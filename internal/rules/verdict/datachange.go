@@ -16,7 +16,7 @@ const recurrenceSpan = 45 * 24 * time.Hour
 
 // changeLog collects the possibly intended losses of data for the manifest of a new backup.
 type changeLog struct {
-	history
+	copyHistory
 	list []state.DataChange
 	now  time.Time
 }
@@ -27,11 +27,11 @@ type changeLog struct {
 func DataChanges(
 	copies []state.BackupData, block string, earlier []state.Backup, now time.Time, gaps ...state.Gap,
 ) []state.DataChange {
-	l := changeLog{history: historyOf(block, earlier, func(string) bool { return false }), now: now}
+	l := changeLog{copyHistory: newCopyHistory(block, earlier, func(string) bool { return false }), now: now}
 	if l.newest == nil {
 		return nil
 	}
-	l.current = copies
+	l.newCopies = copies
 	for _, c := range l.newest.Changes {
 		if state.WithoutGaps(now, gaps, 0).Sub(state.WithoutGaps(c.At, gaps, 0)) >= state.ChangeRetention {
 			c.Before = ""
@@ -40,43 +40,46 @@ func DataChanges(
 			l.list = append(l.list, c)
 		}
 	}
-	markRepairs(l.list, earlier, earlier, l.history)
+	markRepairs(l.list, earlier, earlier, l.copyHistory)
 	for _, d := range copies {
 		// The newest backup may have been made while the service was removed, so the last good copy is used.
-		good := l.copies[d.ID()]
+		good := l.goodBySource[d.ID()]
 		isAcceptedRenewal := d.IsRenewed && d.IsAccepted
-		if isAcceptedRenewal && len(good) > 0 && hasLastingData(good[0].BackupData) {
+		if isAcceptedRenewal && len(good) > 0 && hasDurableData(good[0].BackupData) {
 			l.add(good[0], state.DataChange{Kind: state.SourceRenewed})
 		}
 	}
 	for _, was := range l.newest.Data {
-		good := l.copies[was.ID()]
+		good := l.goodBySource[was.ID()]
 		d := lists.Pointer(copies, func(d *state.BackupData) bool { return d.ID() == was.ID() })
 		isReplaced := slices.ContainsFunc(copies, func(d state.BackupData) bool { return d.Replaces == was.ID() })
 		if len(good) == 0 || isReplaced || was.IsLeftBehind {
 			continue
 		}
-		if isAccepted := d != nil && d.IsAccepted; isAccepted || !hasLastingData(good[0].BackupData) {
+		if isAccepted := d != nil && d.IsAccepted; isAccepted || !hasDurableData(good[0].BackupData) {
 			continue
 		}
 		continuesSource := func(o state.BackupData) bool { return isContinuedBy(&was, o) }
-		switch last := l.all[was.ID()][0]; {
+		switch last := l.allBySource[was.ID()][0]; {
 		case d != nil && d.IsSuspect() && (d.LostSince == "" || d.LostSince != last.LostSince):
 			if len(d.LostTables) > 0 { // otherwise the alarm already covers the whole source
 				l.addRowDrops(last, d)
 			}
 		case was.Found && !was.Unused && !slices.ContainsFunc(copies, continuesSource):
-			l.add(good[0], state.DataChange{Kind: l.departure(good[0], copies), Twin: l.emptyTwin(good[0].BackupData, copies)})
+			l.add(good[0], state.DataChange{
+				Kind: l.classifyUnusedSource(good[0], copies),
+				Twin: l.findRenamedStackVolume(good[0].BackupData, copies),
+			})
 		case d == nil || d.Missing || d.MayShrink:
 		case !last.IsSuspect():
-			for _, c := range l.comparedCopies(d) {
-				if whole, isComparable := l.withNewlyNested(d, c.BackupData); isComparable {
-					l.add(c, state.DataChange{Kind: changeInPlace(c.BackupData, whole)})
+			for _, c := range l.baselineCopies(d) {
+				if whole, isComparable := l.withNewlyNestedSizes(d, c.BackupData); isComparable {
+					l.add(c, state.DataChange{Kind: classifyInPlaceChange(c.BackupData, whole)})
 				}
-				l.addDrops(c, d)
+				l.addRowAndSizeDrops(c, d)
 			}
 		case d.IsSuspect() || d.AcceptedAt.Equal(last.backup.TakenAt):
-			l.addDrops(last, d)
+			l.addRowAndSizeDrops(last, d)
 		default: // the source was restored or repaired, but perhaps only in part
 			l.addRowDrops(good[0], d)
 		}
@@ -96,7 +99,7 @@ func (l *changeLog) add(before pastCopy, c state.DataChange) {
 		if o.Source != c.Source || hasReturned || isEarlierLoss {
 			return false
 		}
-		isRecentRewrite := c.Kind == state.FilesRewritten && l.now.Sub(o.At) < comparedSpan
+		isRecentRewrite := c.Kind == state.FilesRewritten && l.now.Sub(o.At) < comparisonWindow
 		if o.Kind == c.Kind && (c.Kind == state.RowsUncounted || isRecentRewrite) {
 			return true
 		}
@@ -108,9 +111,9 @@ func (l *changeLog) add(before pastCopy, c state.DataChange) {
 	}
 }
 
-// recurs reports whether a drop from had to left resembles an earlier drop of the same table or path. If so, it sets
-// SeenAt of the earlier drop to now.
-func (l *changeLog) recurs(source, part string, had, left, margin int64) bool {
+// matchRecurringDrop reports whether a drop from had to left resembles an earlier drop of the same table or path. If
+// so, it sets SeenAt of the earlier drop to now.
+func (l *changeLog) matchRecurringDrop(source, part string, had, left, margin int64) bool {
 	earlier := lists.Pointer(l.list, func(o *state.DataChange) bool {
 		isAlike := had <= o.Had*10 && left*2 >= o.Left && left <= o.Left*4+margin
 		return o.Source == source && o.Part == part && isAlike && !o.WasRestored
@@ -135,12 +138,13 @@ func (l *changeLog) addRowDrops(c pastCopy, d *state.BackupData) {
 					return c.Source == d.ID() && c.Part == o.Was.Mark
 				})
 				mayBeAccident := o.IsGone && earlierDrops < 2
-				return !hasAlarm && (mayBeAccident || !l.recurs(d.ID(), o.Was.Mark, o.Was.Rows, o.Left, leastRowsLost))
+				return !hasAlarm && (mayBeAccident || !l.matchRecurringDrop(d.ID(), o.Was.Mark, o.Was.Rows, o.Left, minRowsLost))
 			})
-			isNotable := func(o Drop) bool { return IsLarge(list) || o.IsGone && o.Was.Rows >= leastSteadyRows }
+			isNotable := func(o Drop) bool { return isLargeRowLoss(list) || o.IsGone && o.Was.Rows >= minSteadyTableRows }
 			for _, o := range lists.Filter(list, isNotable) {
 				l.add(c, state.DataChange{
-					Kind: state.RowsPurged, Part: o.Was.Mark, Text: o.text(*now), Had: o.Was.Rows, Left: o.Left, SeenAt: l.now,
+					Kind: state.RowsPurged, Part: o.Was.Mark, Text: o.describe(*now),
+					Had: o.Was.Rows, Left: o.Left, SeenAt: l.now,
 				})
 			}
 			continue
@@ -153,21 +157,21 @@ func (l *changeLog) addRowDrops(c pastCopy, d *state.BackupData) {
 	}
 }
 
-// addDrops records the rows and bytes that copy d has lost since the earlier copy c.
-func (l *changeLog) addDrops(c pastCopy, d *state.BackupData) {
+// addRowAndSizeDrops records the rows and bytes that copy d has lost since the earlier copy c.
+func (l *changeLog) addRowAndSizeDrops(c pastCopy, d *state.BackupData) {
 	l.addRowDrops(c, d)
-	d, isComparable := l.withNewlyNested(d, c.BackupData)
+	d, isComparable := l.withNewlyNestedSizes(d, c.BackupData)
 	if !isComparable {
 		return
 	}
 	marked := *d
 	marked.Owned = lists.Map(d.Owned, func(o state.OwnedPath) state.OwnedPath { o.Shrunk = false; return o })
-	text := lostFiles(&marked, c.BackupData, &state.BackupData{}, false)
-	had, size := sizesOf(c.BackupData, d)
+	text := detectFileLoss(&marked, c.BackupData, &state.BackupData{}, false)
+	had, size := comparableSizes(c.BackupData, d)
 	if shrunk := marked.ShrunkPaths(); len(shrunk) > 0 {
-		had, size = sizeOf(c.BackupData, shrunk), sizeOf(d, shrunk)
+		had, size = totalSizeOfPaths(c.BackupData, shrunk), totalSizeOfPaths(d, shrunk)
 	}
-	if part := shrunkParts(&marked); text != "" && !l.recurs(d.ID(), part, had.Bytes, size.Bytes, leastBytesLost) {
+	if part := shrunkPathIDs(&marked); text != "" && !l.matchRecurringDrop(d.ID(), part, had.Bytes, size.Bytes, minBytesLost) {
 		l.add(c, state.DataChange{
 			Kind: state.SourceShrunk, Part: part, Text: text, Had: had.Bytes, Left: size.Bytes, SeenAt: l.now,
 		})
@@ -185,7 +189,7 @@ func NoteApplications(b *state.Backup, services []state.Application, hasFoundDat
 			b.Applications[name] = imageName(a.Image)
 		}
 	}
-	last := cmp.Or(historyOf(b.Backup, earlier, func(string) bool { return false }).newest, b)
+	last := cmp.Or(newCopyHistory(b.Backup, earlier, func(string) bool { return false }).newest, b)
 	was, now := applicationImages(last, false), applicationImages(b, true)
 	for _, name := range slices.Sorted(maps.Keys(was)) {
 		isPresent := slices.ContainsFunc(slices.Collect(maps.Keys(now)), func(o string) bool {
@@ -226,11 +230,11 @@ func applicationImages(b *state.Backup, withStopped bool) map[string]string {
 	return all
 }
 
-// hasLastingData reports whether a copy holds rows or files whose loss would matter. Logs, caches, images and sources
+// hasDurableData reports whether a copy holds rows or files whose loss would matter. Logs, caches, images and sources
 // with may_shrink do not count.
-func hasLastingData(d *state.BackupData) bool {
+func hasDurableData(d *state.BackupData) bool {
 	hasFiles := !d.Empty() && (d.Lasting == nil || d.Lasting.Bytes > 0)
-	return (hasFiles || rows(d) > 0) && d.Kind != state.DataImage && !d.MayShrink
+	return (hasFiles || totalRows(d) > 0) && d.Kind != state.DataImage && !d.MayShrink
 }
 
 // isContinuedBy reports whether the new copy o continues the earlier copy d: o is in use, and is of the same volume or
@@ -242,9 +246,9 @@ func isContinuedBy(d *state.BackupData, o state.BackupData) bool {
 	return o.Kind == d.Kind && !o.Unused && (isSame || isAround)
 }
 
-// departure returns the kind of change for a source that is no longer in use: SourceAbandoned or SourceRenewed. The
-// result is "" if the data seems to have moved to another source, or belonged to no application.
-func (h history) departure(was pastCopy, copies []state.BackupData) string {
+// classifyUnusedSource returns the kind of change for a source that is no longer in use: SourceAbandoned or
+// SourceRenewed. The result is "" if the data seems to have moved to another source, or belonged to no application.
+func (h copyHistory) classifyUnusedSource(was pastCopy, copies []state.BackupData) string {
 	isStored := func(c state.BackupContainer) bool { return slices.Contains(was.Containers, c.Name) }
 	isKept := slices.ContainsFunc(copies, func(d state.BackupData) bool { return d.ID() == was.ID() })
 	if was.Application == "" {
@@ -259,13 +263,13 @@ func (h history) departure(was pastCopy, copies []state.BackupData) string {
 			continue
 		}
 		isNew := h.newest.Source(d.ID()) == nil && !d.File
-		mayBeStale := isNew && (len(h.copies[d.ID()]) > 0 || rows(&d)+leastRowsLost <= rows(was.BackupData))
+		mayBeStale := isNew && (len(h.goodBySource[d.ID()]) > 0 || totalRows(&d)+minRowsLost <= totalRows(was.BackupData))
 		if mayBeStale && !was.File && !d.Missing {
 			kind = state.SourceRenewed
 			continue
 		}
-		before, now := sizesOf(was.BackupData, &d)
-		hasMostData := now.Bytes*2 >= before.Bytes && rows(&d)*2 >= rows(was.BackupData)
+		before, now := comparableSizes(was.BackupData, &d)
+		hasMostData := now.Bytes*2 >= before.Bytes && totalRows(&d)*2 >= totalRows(was.BackupData)
 		if was.File || isNew && hasMostData {
 			return ""
 		}
@@ -276,24 +280,25 @@ func (h history) departure(was pastCopy, copies []state.BackupData) string {
 	return kind
 }
 
-// emptyTwin detects a renamed stack. It returns the ID of a new volume in another stack that has the same short name as
-// the abandoned volume was, but less than half of its data. The result is "" if there is no such volume.
-func (h history) emptyTwin(was *state.BackupData, copies []state.BackupData) string {
+// findRenamedStackVolume detects a renamed stack. It returns the ID of a new volume in another stack that has the same
+// short name as the abandoned volume was, but less than half of its data. The result is "" if there is no such volume.
+func (h copyHistory) findRenamedStackVolume(was *state.BackupData, copies []state.BackupData) string {
 	name, isOfStack := strings.CutPrefix(was.Subject(), was.Application+"_")
 	for _, d := range copies {
 		hasSameName := isOfStack && d.Subject() == d.Application+"_"+name
 		isNewTwin := hasSameName && !d.Missing && h.newest.Source(d.ID()) == nil
-		if before, now := sizesOf(was, &d); isNewTwin && (now.Bytes*2 < before.Bytes || rows(&d)*2 < rows(was)) {
+		before, now := comparableSizes(was, &d)
+		if isNewTwin && (now.Bytes*2 < before.Bytes || totalRows(&d)*2 < totalRows(was)) {
 			return d.ID()
 		}
 	}
 	return ""
 }
 
-// changeInPlace compares two copies of one source. It returns SourceRenewed if the source was replaced or emptied,
-// FilesRewritten if most old files were rewritten, and "" otherwise.
-func changeInPlace(last, d *state.BackupData) string {
-	was, now := sizesOf(last, d)
+// classifyInPlaceChange compares two copies of one source. It returns SourceRenewed if the source was replaced or
+// emptied, FilesRewritten if most old files were rewritten, and "" otherwise.
+func classifyInPlaceChange(last, d *state.BackupData) string {
+	was, now := comparableSizes(last, d)
 	isOtherVolume := d.Anonymous != cmp.Or(last.Anonymous, d.Anonymous)
 	// The application may already have written a few new files.
 	isEmptied := was.Old > 0 && now.Old == 0 && now.Files*4 <= was.Old
@@ -302,7 +307,7 @@ func changeInPlace(last, d *state.BackupData) string {
 	}
 	deleted := max(was.Files-now.Files, 0)
 	// a database rewrites its own files
-	if len(d.Instances) == 0 && hasLost(was.Old, now.Old+deleted, leastFilesLost, false) {
+	if len(d.Instances) == 0 && isSignificantLoss(was.Old, now.Old+deleted, minFilesLost, false) {
 		return state.FilesRewritten
 	}
 	return ""

@@ -7,9 +7,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// DrillsOf returns when a database last started in a drill of the given backup block, and when it last failed to start.
-// untried is why the most recent drill skipped the database, or "".
-func DrillsOf(st *state.State, block string, db state.Database) (started, failed time.Time, untried string) {
+// DatabaseDrillTimes returns when a database last started in a drill of the given backup block, and when it last failed
+// to start. untried is why the most recent drill skipped the database, or "".
+func DatabaseDrillTimes(st *state.State, block string, db state.Database) (started, failed time.Time, untried string) {
 	var last time.Time
 	is := func(o state.DrillDatabase) bool { return o.Kind == db.Kind && o.Name == db.Name }
 	for _, r := range st.Repositories {
@@ -34,7 +34,7 @@ func DrillsOf(st *state.State, block string, db state.Database) (started, failed
 	return started, failed, untried
 }
 
-func drillFailure(db state.Database) string {
+func describeDrillFailure(db state.Database) string {
 	if db.Kind == state.SQLite {
 		return "failed the check of its files"
 	}

@@ -21,14 +21,14 @@ type Drop struct {
 
 // Drops compares two row counts of a database, and returns the tables that have lost most of their rows. Sessions,
 // caches, renamed tables and expired partitions are ignored.
-func Drops(was, now state.Contents) []Drop { return drops(was, now, false) }
+func Drops(was, now state.Contents) []Drop { return dropsWithoutRenames(was, now, false) }
 
-func drops(was, now state.Contents, isReported bool) []Drop {
+func dropsWithoutRenames(was, now state.Contents, isReported bool) []Drop {
 	return lists.Filter(dropsAndRenames(was, now, isReported), func(d Drop) bool { return !d.MayBeRenamed })
 }
 
 func dropsAndRenames(was, now state.Contents, isReported bool) (list []Drop) {
-	if database.Named(now.Kind).IsCache && transientStore.MatchString(now.Name) {
+	if database.Named(now.Kind).IsCache && transientStoreName.MatchString(now.Name) {
 		return nil
 	}
 	before, after := was.Index(), now.Index()
@@ -43,7 +43,7 @@ func dropsAndRenames(was, now state.Contents, isReported bool) (list []Drop) {
 		}
 		left := remainingRows(old, t, isReported)
 		isExpired := isGone && old.Partition && now.Count > 0
-		if isExpired || !hasLost(old.Rows, left, 0, isReported) {
+		if isExpired || !isSignificantLoss(old.Rows, left, 0, isReported) {
 			continue
 		}
 		isRenamed := func(o state.Table) bool {
@@ -59,8 +59,8 @@ func dropsAndRenames(was, now state.Contents, isReported bool) (list []Drop) {
 	return list
 }
 
-// IsLarge reports whether the drops together have lost enough rows to be worth a warning.
-func IsLarge(list []Drop) bool { return rowsLost(list) >= leastRowsLost }
+// isLargeRowLoss reports whether the drops together have lost enough rows to be worth a warning.
+func isLargeRowLoss(list []Drop) bool { return rowsLost(list) >= minRowsLost }
 
 func rowsLost(list []Drop) (sum int64) {
 	for _, d := range list {
@@ -69,8 +69,8 @@ func rowsLost(list []Drop) (sum int64) {
 	return sum
 }
 
-// text describes the drop in the database in. The text is stored in a manifest, so it does not name the table.
-func (d Drop) text(in state.Contents) string {
+// describe describes the drop in the database in. The text is stored in a manifest, so it does not name the table.
+func (d Drop) describe(in state.Contents) string {
 	switch {
 	case database.Named(in.Kind).IsCache:
 		return fmt.Sprintf("has %d of %s keys left in %s", d.Left, d.Was.RowsWords(), in.Words())

@@ -17,24 +17,24 @@ type Kind string
 
 // These are the kinds of flaws.
 const (
-	Overdue    Kind = "overdue"    // the block has no recent backup, or its backups can't be read
-	Missing    Kind = "missing"    // the newest backup lacks the source
-	Undeclared Kind = "undeclared" // the node is not declared, or is declared without a connection
-	Homeless   Kind = "homeless"   // a database's files are in no volume or bind mount
-	Unchecked  Kind = "unchecked"  // the node's data can't be observed now
-	Suspect    Kind = "suspect"    // the newest copy has lost data since the last good one
-	Away       Kind = "away"       // a service runs without its data
-	Damaged    Kind = "damaged"    // the repository has lost part of the newest copy
-	NewDamage  Kind = "damage"     // this run found damage; the repository and node are appended to the kind
-	OldDamage  Kind = "old damage" // earlier backups have damaged sources
-	Torn       Kind = "torn"       // the copy may be inconsistent, because the source changed while it was read
-	Drill      Kind = "drill"      // a database or an application failed a test restore
-	New        Kind = "new"        // the application is new, and the next backup will include it
-	Untaken    Kind = "untaken"    // no backup block includes the source
-	Unmatched  Kind = "unmatched"  // a pattern in "include" matches no application
-	Room       Kind = "room"       // the repository's storage is filling up
-	Vanished   Kind = "vanished"   // backups are gone that requeen did not remove
-	Retention  Kind = "retention"  // the backup block has no keep block
+	Overdue               Kind = "overdue"    // the block has no recent backup, or its backups can't be read
+	Missing               Kind = "missing"    // the newest backup lacks the source
+	UndeclaredNode        Kind = "undeclared" // the node is not declared, or is declared without a connection
+	DatabaseWithoutVolume Kind = "homeless"   // a database's files are in no volume or bind mount
+	UncheckedNode         Kind = "unchecked"  // the node's data can't be observed now
+	Suspect               Kind = "suspect"    // the newest copy has lost data since the last good one
+	Away                  Kind = "away"       // a service runs without its data
+	Damaged               Kind = "damaged"    // the repository has lost part of the newest copy
+	NewDamage             Kind = "damage"     // this run found damage; the repository and node are appended to the kind
+	OldDamage             Kind = "old damage" // earlier backups have damaged sources
+	Inconsistent          Kind = "torn"       // the copy may be inconsistent, because the source changed while it was read
+	FailedDrill           Kind = "drill"      // a database or an application failed a test restore
+	NewApplication        Kind = "new"        // the application is new, and the next backup will include it
+	NotIncluded           Kind = "untaken"    // no backup block includes the source
+	UnmatchedInclude      Kind = "unmatched"  // a pattern in "include" matches no application
+	LowSpace              Kind = "room"       // the repository's storage is filling up
+	Vanished              Kind = "vanished"   // backups are gone that requeen did not remove
+	NoRetention           Kind = "retention"  // the backup block has no keep block
 )
 
 // Flaw is one reason why backups fail to protect data, together with the applications that it affects.
@@ -53,27 +53,27 @@ type Flaw struct {
 
 	lastGood  time.Time // for a loss of data, when the last copy from before the loss was read
 	keySuffix string    // distinguishes a further loss in the same source in Keys
-	// cause is a clause that explains the flaw, and may contain sourcesMark. remedy is the advice for the user.
+	// cause is a clause that explains the flaw, and may contain sourcesPlaceholder. remedy is the advice for the user.
 	cause, remedy string
 }
 
-// mostNamed is the maximum number of sources or applications that a sentence lists by name.
-const mostNamed = 3
+// maxListedNames is the maximum number of sources or applications that a sentence lists by name.
+const maxListedNames = 3
 
 // Reason returns the cause of the flaw as a clause, with the names of its sources filled in.
 func (f Flaw) Reason() string {
-	return strings.Replace(f.cause, sourcesMark, words.Few(f.Sources, mostNamed), 1)
+	return strings.Replace(f.cause, sourcesPlaceholder, words.Few(f.Sources, maxListedNames), 1)
 }
 
-// sourcesMark is the placeholder in a flaw's cause that Reason replaces with the names of the flaw's sources.
-const sourcesMark = "\x00"
+// sourcesPlaceholder is the placeholder in a flaw's cause that Reason replaces with the names of the flaw's sources.
+const sourcesPlaceholder = "\x00"
 
 // Remedy returns advice on fixing the flaw, which usually ends with a command.
 func (f Flaw) Remedy() string { return f.remedy }
 
 // Subject returns a clause with the affected applications and their state, such as "shop is not backed up".
 func (f Flaw) Subject() string {
-	names, verb := words.Few(f.Applications, mostNamed), words.Plural(len(f.Applications), "is", "are")
+	names, verb := words.Few(f.Applications, maxListedNames), words.Plural(len(f.Applications), "is", "are")
 	if len(f.Applications) == 0 {
 		names, verb = "The swarm", "is"
 	}
@@ -101,8 +101,8 @@ func (f Flaw) Keys() []string {
 	return lists.Map(f.Sources, func(source string) string { return string(f.Kind) + " " + source + f.keySuffix })
 }
 
-// merged combines flaws that have the same cause into one, and returns the result sorted with the most severe first.
-func merged(all []Flaw) (list []Flaw) {
+// mergeFlaws combines flaws that have the same cause into one, and returns the result sorted with the most severe first.
+func mergeFlaws(all []Flaw) (list []Flaw) {
 	for _, group := range words.Alike(all, func(f Flaw) string {
 		return fmt.Sprint(f.Kind, f.State, f.Block, f.Node, f.IsNotice, f.cause, f.remedy)
 	}) {

@@ -5,7 +5,7 @@ import "github.com/requeen/requeen/internal/state"
 // IsBackupGap reports whether the flaw concerns data that should be backed up but that no backup step can read: data on
 // an undeclared node, or a database without a volume.
 func (f Flaw) IsBackupGap() bool {
-	return (f.Kind == Undeclared || f.Kind == Homeless) && f.State == NotProtected
+	return (f.Kind == UndeclaredNode || f.Kind == DatabaseWithoutVolume) && f.State == NotProtected
 }
 
 // Concerns reports whether the flaw is relevant to a backup of the given block. For a quick backup, only lists its

@@ -14,9 +14,9 @@ import (
 
 // These limits keep a notification readable on a phone. "requeen status" shows the rest.
 const (
-	longestTitle = 200 // bytes
-	longestLine  = 400
-	mostFlaws    = 3
+	maxTitleBytes  = 200 // bytes
+	maxLineBytes   = 400
+	maxListedFlaws = 3
 )
 
 // Message returns the title and the body lines of the notification for a backup run. New flaws, new warnings and solved
@@ -24,16 +24,16 @@ const (
 func (n News) Message() (title string, lines []string) {
 	add := func(flaws []Flaw) {
 		for _, f := range flaws {
-			text := wholeSentences(f.Text(), f)
+			text := truncateToSentences(f.Text(), f)
 			if title == "" {
-				if title, text = splitSentence(text); len(title) > longestTitle {
-					title, text = headline(f), wholeSentences(f.Text(), f)
+				if title, text = splitSentence(text); len(title) > maxTitleBytes {
+					title, text = shortTitle(f), truncateToSentences(f.Text(), f)
 				}
 			}
-			lines = slices.Concat(lines, []string{text, n.lastGood(f)}, remedyLines(f.Remedy()))
+			lines = slices.Concat(lines, []string{text, n.lastGoodBackupLine(f)}, remedyLines(f.Remedy()))
 		}
 	}
-	add(n.Flaws[:n.fresh])
+	add(n.Flaws[:n.newFlawCount])
 	for _, w := range n.Warnings {
 		if title == "" {
 			title, w.Text = splitSentence(w.Text)
@@ -44,15 +44,15 @@ func (n News) Message() (title string, lines []string) {
 	ended := lists.AppendNew(nil, lists.Map(n.Ended, func(t Trouble) string { return t.Text })...)
 	for _, text := range ended {
 		lasts := damage != nil && slices.ContainsFunc(n.Ended, func(t Trouble) bool { return t.Text == text && t.isDamage })
-		if first, _ := splitSentence(text); len(first) <= longestLine && !lasts {
+		if first, _ := splitSentence(text); len(first) <= maxLineBytes && !lasts {
 			lines = append(lines, "Solved: "+words.Sentence(first))
 		}
 	}
-	if title == "" && len(n.Flaws) > 0 && len(n.protectedAgain()) > 0 {
-		title = n.goodTitle() + ", but other troubles remain"
+	if title == "" && len(n.Flaws) > 0 && len(n.applicationsProtectedAgain()) > 0 {
+		title = n.successTitle() + ", but other troubles remain"
 	}
-	shown := max(n.fresh, min(len(n.Flaws), mostFlaws))
-	add(n.Flaws[n.fresh:shown])
+	shown := max(n.newFlawCount, min(len(n.Flaws), maxListedFlaws))
+	add(n.Flaws[n.newFlawCount:shown])
 	if more := len(n.Flaws) - shown; more > 0 {
 		var names []string
 		for _, f := range n.Flaws[shown:] {
@@ -60,12 +60,12 @@ func (n News) Message() (title string, lines []string) {
 		}
 		text := "And " + words.Count(more, "earlier trouble", "earlier troubles")
 		if len(names) > 0 {
-			text += ", of " + words.Few(names, 2*mostNamed)
+			text += ", of " + words.Few(names, 2*maxListedNames)
 		}
 		lines = append(lines, text+": requeen status")
 	}
 	if title == "" {
-		if title = n.goodTitle(); damage != nil {
+		if title = n.successTitle(); damage != nil {
 			title += ", but earlier backups stay damaged"
 			lines = append(lines, damage.Text()+".", damage.Remedy())
 		}
@@ -83,9 +83,9 @@ func remedyLines(remedy string) (lines []string) {
 	return lines
 }
 
-func (n News) goodTitle() string {
-	if again := n.protectedAgain(); len(again) > 0 {
-		return words.Few(again, mostNamed) + " " + words.Plural(len(again), "is", "are") + " protected again"
+func (n News) successTitle() string {
+	if again := n.applicationsProtectedAgain(); len(again) > 0 {
+		return words.Few(again, maxListedNames) + " " + words.Plural(len(again), "is", "are") + " protected again"
 	}
 	if len(n.Ended) > 0 {
 		return fmt.Sprintf("%s: backup %s is good again", n.Cluster, n.Block)
@@ -93,14 +93,14 @@ func (n News) goodTitle() string {
 	return fmt.Sprintf("%s: backup %s is good", n.Cluster, n.Block)
 }
 
-// lastGood returns the notification line with the age of the last good backup of a flaw's applications, or "" for a
-// flaw of a repository.
-func (n News) lastGood(f Flaw) string {
+// lastGoodBackupLine returns the notification line with the age of the last good backup of a flaw's applications, or ""
+// for a flaw of a repository.
+func (n News) lastGoodBackupLine(f Flaw) string {
 	at := cmp.Or(f.lastGood, n.Report.AsOf(f.Applications))
 	switch {
 	case f.State == "":
 		return ""
-	case len(f.Applications) == 0 || n.Report.unread[n.Block]:
+	case len(f.Applications) == 0 || n.Report.unreadableBlocks[n.Block]:
 		at = n.After.LastGood
 	}
 	if at.IsZero() {
@@ -109,8 +109,8 @@ func (n News) lastGood(f Flaw) string {
 	return "Last good backup: " + words.Span(max(n.Now.Sub(at), 0).Round(time.Second)) + " ago."
 }
 
-// headline returns a short title for a flaw whose first sentence is too long to be one.
-func headline(f Flaw) string {
+// shortTitle returns a short title for a flaw whose first sentence is too long to be one.
+func shortTitle(f Flaw) string {
 	if f.State == "" {
 		return "Backup " + f.Block + " needs attention"
 	}
@@ -123,13 +123,13 @@ func splitSentence(text string) (first, rest string) {
 	return words.Clause(first), rest
 }
 
-// wholeSentences shortens a flaw's text to the whole sentences that fit in longestLine bytes. If even the first
+// truncateToSentences shortens a flaw's text to the whole sentences that fit in maxLineBytes bytes. If even the first
 // sentence is too long, it returns the flaw's headline instead.
-func wholeSentences(text string, f Flaw) string {
-	for len(text) > longestLine {
+func truncateToSentences(text string, f Flaw) string {
+	for len(text) > maxLineBytes {
 		at := strings.LastIndex(text, ". ")
 		if at < 0 {
-			return headline(f) + ". The cause is in the output of the run."
+			return shortTitle(f) + ". The cause is in the output of the run."
 		}
 		text = text[:at]
 	}

@@ -9,15 +9,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// withNewlyNested makes a directory's new copy d comparable with an earlier copy that still included some nested
+// withNewlyNestedSizes makes a directory's new copy d comparable with an earlier copy that still included some nested
 // sources, which are now backed up separately. It returns d with the sizes of those sources added. ok is false if one
 // of them was not measured.
-func (h history) withNewlyNested(d, earlier *state.BackupData) (_ *state.BackupData, ok bool) {
+func (h copyHistory) withNewlyNestedSizes(d, earlier *state.BackupData) (_ *state.BackupData, ok bool) {
 	moved := lists.Filter(d.NestedPaths(), func(dir string) bool { return !state.WithinAny(dir, earlier.NestedPaths()) })
 	if len(moved) == 0 {
 		return d, true
 	}
-	nested := lists.Filter(h.current, func(o state.BackupData) bool { return o.IsNestedIn(*d) && !earlier.Omits(o) })
+	nested := lists.Filter(h.newCopies, func(o state.BackupData) bool { return o.IsNestedIn(*d) && !earlier.Omits(o) })
 	isUnmeasured := func(o state.BackupData) bool { return o.Missing || o.Lasting == nil }
 	hasSameRule := d.Lasting != nil && earlier.Lasting != nil && d.Lasting.Rule == earlier.Lasting.Rule
 	if !hasSameRule || len(nested) < len(moved) || slices.ContainsFunc(nested, isUnmeasured) {
@@ -32,9 +32,10 @@ func (h history) withNewlyNested(d, earlier *state.BackupData) (_ *state.BackupD
 	return &whole, true
 }
 
-// includedCopy returns what backup b knows about the nested source d if b stored d as part of an outer directory: its
-// databases, but not its size. The result is nil if b has no such directory, or has a separate copy of d.
-func includedCopy(b *state.Backup, d state.BackupData) *state.BackupData {
+// copyWithinOuterDirectory returns what backup b knows about the nested source d if b stored d as part of an outer
+// directory: its databases, but not its size. The result is nil if b has no such directory, or has a separate copy of
+// d.
+func copyWithinOuterDirectory(b *state.Backup, d state.BackupData) *state.BackupData {
 	outer := lists.Pointer(b.Data, func(o *state.BackupData) bool { return d.IsNestedIn(*o) && !o.Omits(d) })
 	if outer == nil || b.Source(d.ID()) != nil {
 		return nil
@@ -45,9 +46,9 @@ func includedCopy(b *state.Backup, d state.BackupData) *state.BackupData {
 	return &included
 }
 
-// keepNestedFlag returns the -exclude flag that stops the restore of a directory from overwriting the sources nested in
-// it, or "" if there are none.
-func keepNestedFlag(c pastCopy) string {
+// excludeNestedFlag returns the -exclude flag that stops the restore of a directory from overwriting the sources nested
+// in it, or "" if there are none.
+func excludeNestedFlag(c pastCopy) string {
 	nested := lists.Filter(c.backup.Data, func(d state.BackupData) bool {
 		return c.BackupData != nil && d.IsNestedIn(*c.BackupData)
 	})

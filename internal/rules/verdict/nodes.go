@@ -12,12 +12,12 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// nodes adds flaws for the applications on nodes whose data could not be observed, because the node is undeclared or
-// unreachable.
-func (j *judge) nodes(n *cluster.Need, protections []cluster.Protection) {
+// checkUnobservedNodes adds flaws for the applications on nodes whose data could not be observed, because the node is
+// undeclared or unreachable.
+func (j *judge) checkUnobservedNodes(n *cluster.Need, protections []cluster.Protection) {
 	for _, name := range j.Cluster.Sources.Inventory().Unchecked {
 		node := j.Cluster.Membership.Node(name)
-		f := Flaw{Kind: Undeclared, Block: n.Block.Name, Code: diag.NodeNotChecked, Node: name,
+		f := Flaw{Kind: UndeclaredNode, Block: n.Block.Name, Code: diag.NodeNotChecked, Node: name,
 			cause: name + " is in the swarm, but not in the configuration", remedy: "To add it: requeen node add"}
 		switch {
 		case node == nil:
@@ -25,7 +25,7 @@ func (j *judge) nodes(n *cluster.Need, protections []cluster.Protection) {
 			f.cause = name + " is declared without a connection"
 			f.remedy = "Give the node a connection, or add its data to exclude. Then: requeen apply"
 		default:
-			f.Kind, f.cause, f.remedy = Unchecked, Unreachable(node), reachRemedy(node)
+			f.Kind, f.cause, f.remedy = UncheckedNode, describeUnreachableNode(node), unreachableNodeRemedy(node)
 			if node.Host.Looked == state.Present {
 				f.cause = "the volumes and files of " + name + " can't be listed"
 				f.remedy = "Check that Docker runs there, and answers. Then: requeen apply -backup"
@@ -37,8 +37,8 @@ func (j *judge) nodes(n *cluster.Need, protections []cluster.Protection) {
 				lacks := f
 				lacks.State, lacks.Sources = NotProtected, []string{p.ID()}
 				lacks.Applications = j.Cluster.Workloads.ApplicationsOf(p.Source)
-				lastGood := j.lastGoodOf(n, &cluster.Source{Kind: p.Kind, Name: p.Name, Node: p.Node, Found: true})
-				j.holds(lacks.Applications, p.ID(), lastGood)
+				lastGood := j.lastGoodBackupOf(n, &cluster.Source{Kind: p.Kind, Name: p.Name, Node: p.Node, Found: true})
+				j.recordLastGoodCopy(lacks.Applications, p.ID(), lastGood)
 				j.flaws = append(j.flaws, lacks)
 				lacking = append(lacking, lacks.Applications...)
 			}
@@ -62,7 +62,7 @@ func (j *judge) nodes(n *cluster.Need, protections []cluster.Protection) {
 // applicationsOn returns the applications that should be backed up and have tasks or sources on the named node.
 func (j *judge) applicationsOn(n *cluster.Need, node string) (names []string) {
 	for _, a := range j.Cluster.Observed.Swarm.Applications {
-		if !a.Excluded && slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return j.nameOf(t.NodeID) == node }) {
+		if !a.Excluded && slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return j.nodeName(t.NodeID) == node }) {
 			names = lists.AppendNew(names, cmp.Or(a.Stack, a.Name))
 		}
 	}
@@ -74,9 +74,9 @@ func (j *judge) applicationsOn(n *cluster.Need, node string) (names []string) {
 	return names
 }
 
-// nameOf returns the name that the inventory of sources uses for the swarm node with the given ID, or "" if there is no
-// such node.
-func (j *judge) nameOf(id string) string {
+// nodeName returns the name that the inventory of sources uses for the swarm node with the given ID, or "" if there is
+// no such node.
+func (j *judge) nodeName(id string) string {
 	if n := j.Cluster.Membership.NodeByEntryID(id); n != nil {
 		return n.Declared.Name
 	}
@@ -95,9 +95,9 @@ var sshCauses = []struct{ message, words string }{
 	{"Could not resolve", "its name is unknown"},
 }
 
-// Unreachable returns a clause on why a node's host could not be observed, such as "w1 can't be reached (ssh timed
-// out)".
-func Unreachable(n *cluster.Node) string {
+// describeUnreachableNode returns a clause on why a node's host could not be observed, such as "w1 can't be reached
+// (ssh timed out)".
+func describeUnreachableNode(n *cluster.Node) string {
 	for _, cause := range sshCauses {
 		if p := n.Host.Problem; p != nil && strings.Contains(p.Text, cause.message) {
 			return n.Briefly() + " (" + cause.words + ")"
@@ -106,7 +106,7 @@ func Unreachable(n *cluster.Node) string {
 	return n.Briefly()
 }
 
-func reachRemedy(n *cluster.Node) string {
+func unreachableNodeRemedy(n *cluster.Node) string {
 	remedy := "Check that " + n.Declared.Name + " is on, and that ssh reaches it."
 	if p := n.Host.Problem; p != nil && p.Remedy != "" && p.Remedy != diag.Remedy(diag.HostUnreachable) {
 		remedy = words.Sentence(p.Remedy)
@@ -124,12 +124,16 @@ func (r Report) Unreached(membership *cluster.Membership, block string) (f Flaw,
 	if len(managers) == 0 || slices.ContainsFunc(managers, mayBeReachable) {
 		return Flaw{}, false
 	}
-	f = r.Failed(block, words.Few(lists.Map(managers, Unreachable), mostNamed), reachRemedy(managers[0]))
+	f = r.Failed(block, words.Few(lists.Map(managers, describeUnreachableNode), maxListedNames),
+		unreachableNodeRemedy(managers[0]))
 	f.Code, f.Node = diag.HostUnreachable, managers[0].Declared.Name
 	return f, true
 }
 
 // Failed returns the flaw for a backup run that made no backup. The flaw affects all applications of the block.
 func (r Report) Failed(block, cause, remedy string) Flaw {
-	return Flaw{Kind: Overdue, State: NotProtected, Block: block, Applications: r.byBlock[block], cause: cause, remedy: remedy}
+	return Flaw{
+		Kind: Overdue, State: NotProtected, Block: block, Applications: r.applicationsByBlock[block],
+		cause: cause, remedy: remedy,
+	}
 }

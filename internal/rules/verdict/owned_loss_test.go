@@ -47,7 +47,7 @@ func TestALossInASharedDirectoryConcernsItsOwner(t *testing.T) {
 			t.Errorf("%s: suspect for %q, want %q", name, got, c.suspect)
 		}
 	}
-	if d := copyOf(7000, 100); bytesOf(&d, "wiki") != 3e6 || bytesOf(&d, "panel") != 210e6 {
-		t.Errorf("wiki has %d bytes, and the panel %d", bytesOf(&d, "wiki"), bytesOf(&d, "panel"))
+	if d := copyOf(7000, 100); applicationBytes(&d, "wiki") != 3e6 || applicationBytes(&d, "panel") != 210e6 {
+		t.Errorf("wiki has %d bytes, and the panel %d", applicationBytes(&d, "wiki"), applicationBytes(&d, "panel"))
 	}
 }

@@ -49,20 +49,20 @@ func (d Drills) Text(when func(time.Time) string) string {
 // Ago returns a function that formats a time relative to now, such as "3 days ago", for use with Drills.Text.
 func Ago(now time.Time) func(time.Time) string {
 	return func(at time.Time) string {
-		if age := now.Sub(at); age >= 2*proofDay {
-			return words.RoundSpan(age.Truncate(proofDay)) + " ago"
+		if age := now.Sub(at); age >= 2*oneDay {
+			return words.RoundSpan(age.Truncate(oneDay)) + " ago"
 		}
 		return words.Span(max(now.Sub(at), time.Second)) + " ago"
 	}
 }
 
-const proofDay = 24 * time.Hour
+const oneDay = 24 * time.Hour
 
-// proofsIn returns the drill results from all repositories, the newest first and without duplicates. Results dated a
-// day or more in the future are ignored, because their clock was wrong.
-func proofsIn(st *state.State, now time.Time) (all []state.Proof) {
+// allDrillResults returns the drill results from all repositories, the newest first and without duplicates. Results
+// dated a day or more in the future are ignored, because their clock was wrong.
+func allDrillResults(st *state.State, now time.Time) (all []state.Proof) {
 	for _, r := range st.Repositories {
-		all = append(all, lists.Filter(r.Proofs, func(p state.Proof) bool { return p.At.Sub(now) < proofDay })...)
+		all = append(all, lists.Filter(r.Proofs, func(p state.Proof) bool { return p.At.Sub(now) < oneDay })...)
 	}
 	slices.SortStableFunc(all, func(a, b state.Proof) int { return b.At.Compare(a.At) })
 	return slices.CompactFunc(all, func(a, b state.Proof) bool {
@@ -70,18 +70,18 @@ func proofsIn(st *state.State, now time.Time) (all []state.Proof) {
 	})
 }
 
-// drillRecord is the drill history of one application. last is its most recent drill, and proved the most recent one
+// drillRecord is the drill history of one application. last is its most recent drill, and lastPassed the most recent one
 // that passed; each is zero if there is no such drill.
 type drillRecord struct {
-	last, proved state.Proof
-	isRepeated   bool          // the last two drills both restored data and had the same result
-	failures     []state.Proof // the failures since the last passed drill, the newest first
+	last, lastPassed  state.Proof
+	hasRepeatedResult bool          // the last two drills both restored data and had the same result
+	failures          []state.Proof // the failures since the last passed drill, the newest first
 }
 
-// recordOf returns an application's drill history from all results, which must be sorted newest first. A failure caused
-// by an incomplete backup counts only until another backup is drilled. Otherwise an application whose drills are
+// drillRecordOf returns an application's drill history from all results, which must be sorted newest first. A failure
+// caused by an incomplete backup counts only until another backup is drilled. Otherwise an application whose drills are
 // inconclusive could never end the alarm.
-func recordOf(all []state.Proof, application string) (r drillRecord) {
+func drillRecordOf(all []state.Proof, application string) (r drillRecord) {
 	for _, p := range slices.Backward(all) {
 		if p.Application != application || p.IsPostponed() {
 			continue
@@ -89,10 +89,10 @@ func recordOf(all []state.Proof, application string) (r drillRecord) {
 		r.failures = slices.DeleteFunc(r.failures, func(f state.Proof) bool {
 			return f.IsIncomplete() && f.Backup != p.Backup && !p.Certain
 		})
-		r.isRepeated = p.Result == r.last.Result && min(p.Bytes, r.last.Bytes) > 0
+		r.hasRepeatedResult = p.Result == r.last.Result && min(p.Bytes, r.last.Bytes) > 0
 		switch r.last = p; p.Result {
 		case state.Proved:
-			r.proved, r.failures = p, nil
+			r.lastPassed, r.failures = p, nil
 		case state.ProofFailed:
 			r.failures = slices.Insert(r.failures, 0, p)
 		}
@@ -102,16 +102,17 @@ func recordOf(all []state.Proof, application string) (r drillRecord) {
 
 // ProvedAt returns when an application last passed a drill, or the zero time if it never has.
 func ProvedAt(st *state.State, application string, now time.Time) time.Time {
-	return recordOf(proofsIn(st, now), application).proved.At
+	return drillRecordOf(allDrillResults(st, now), application).lastPassed.At
 }
 
-// alarm returns why the drill results put the application at risk, or "" if they don't. Failures of an application that
-// has never passed count only if they are certain, because it may simply be unable to run in isolation.
-func (r drillRecord) alarm() string {
+// alarmReason returns why the drill results put the application at risk, or "" if they don't. Failures of an
+// application that has never passed count only if they are certain, because it may simply be unable to run in
+// isolation.
+func (r drillRecord) alarmReason() string {
 	switch {
 	case len(r.failures) > 0 && r.failures[0].Certain:
 		return "it did not come back in a drill: " + words.Clause(r.failures[0].Reason)
-	case len(r.failures) > 1 && r.proved.Result != "":
+	case len(r.failures) > 1 && r.lastPassed.Result != "":
 		return "it was proved before, and has failed its last two drills: " + words.Clause(r.failures[0].Reason)
 	}
 	return ""
@@ -126,28 +127,28 @@ func isDrillExcluded(cfg *schema.Config, name string) bool {
 	return false
 }
 
-// drills records each application's drill results. If they are alarming, it adds a flaw for each backup block that
+// checkDrills records each application's drill results. If they are alarming, it adds a flaw for each backup block that
 // includes the application.
-func (j *judge) drills() {
-	all := proofsIn(j.Cluster.Observed, j.Now)
+func (j *judge) checkDrills() {
+	all := allDrillResults(j.Cluster.Observed, j.Now)
 	for _, n := range j.Needs {
-		for _, name := range j.byBlock[n.Block.Name] {
-			r, a := recordOf(all, name), j.application(name)
+		for _, name := range j.applicationsByBlock[n.Block.Name] {
+			r, a := drillRecordOf(all, name), j.ensureApplication(name)
 			if r.last.Result == "" {
 				continue
 			}
 			a.Drills = Drills{
 				Result: r.last.Result, At: r.last.At, Reason: r.last.Reason,
-				ProvedAt: r.proved.At, ProvedBackup: r.proved.Backup,
-				BackSeconds: r.proved.Took.Seconds(), Checked: r.proved.Checked,
+				ProvedAt: r.lastPassed.At, ProvedBackup: r.lastPassed.Backup,
+				BackSeconds: r.lastPassed.Took.Seconds(), Checked: r.lastPassed.Checked,
 			}
 			a.Drills.HasFailed = r.last.Result == state.ProofFailed && !isDrillExcluded(j.Cluster.Declared, name)
-			if cause := r.alarm(); cause != "" && !isDrillExcluded(j.Cluster.Declared, name) {
+			if cause := r.alarmReason(); cause != "" && !isDrillExcluded(j.Cluster.Declared, name) {
 				remedy := "If it can't run in isolation, name it in drill { exclude }. " +
 					"To see its log, or to prove it after a fix and a new backup: requeen backup drill -only=" +
 					words.Argument("application."+name)
 				j.flaws = append(j.flaws, Flaw{
-					Kind: Drill, State: AtRisk, Applications: []string{name}, Sources: []string{"application." + name},
+					Kind: FailedDrill, State: AtRisk, Applications: []string{name}, Sources: []string{"application." + name},
 					Block: n.Block.Name, Code: diag.DrillFailed, cause: cause, remedy: remedy,
 				})
 			}

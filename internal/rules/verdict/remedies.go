@@ -15,7 +15,7 @@ func (r Report) WithRemedies(edit func(string) string) Report {
 	return r
 }
 
-func (r Report) edited(remedy string) string {
+func (r Report) applyRemedyEdit(remedy string) string {
 	if r.editRemedy == nil {
 		return remedy
 	}

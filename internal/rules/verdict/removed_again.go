@@ -11,17 +11,17 @@ import (
 // abandoned again. Only a quick backup has their newest data.
 func (l *changeLog) addAbandonedAgain(earlier []state.Backup) {
 	for _, c := range l.list {
-		quick := lastQuickUse(c, l.newest, earlier)
+		quick := lastQuickBackupUsing(c, l.newest, earlier)
 		if quick == nil {
 			continue
 		}
 		for i := range quick.Data {
 			was := pastCopy{&quick.Data[i], quick}
-			isContinued := slices.ContainsFunc(l.current, func(d state.BackupData) bool {
+			isContinued := slices.ContainsFunc(l.newCopies, func(d state.BackupData) bool {
 				return isContinuedBy(was.BackupData, d)
 			})
 			if isInUseBy(was.BackupData, c) && !isContinued {
-				l.add(was, state.DataChange{Kind: l.departure(was, l.current)})
+				l.add(was, state.DataChange{Kind: l.classifyUnusedSource(was, l.newCopies)})
 			}
 		}
 	}
@@ -31,7 +31,7 @@ func (l *changeLog) addAbandonedAgain(earlier []state.Backup) {
 // and that has since been removed once more. last is the block's newest regular backup.
 func noteRemovedAgain(b *state.Backup, services []state.Application, last *state.Backup, earlier []state.Backup) {
 	for _, c := range b.Changes {
-		quick := lastQuickUse(c, last, earlier)
+		quick := lastQuickBackupUsing(c, last, earlier)
 		if quick == nil || c.Source != "application."+c.Application {
 			continue
 		}
@@ -49,9 +49,10 @@ func noteRemovedAgain(b *state.Backup, services []state.Application, last *state
 	}
 }
 
-// lastQuickUse returns the newest quick backup after the regular backup last in which the abandoned source or removed
-// application of change c was in use again. The result is nil if there is none, or if c is another kind of change.
-func lastQuickUse(c state.DataChange, last *state.Backup, earlier []state.Backup) (found *state.Backup) {
+// lastQuickBackupUsing returns the newest quick backup after the regular backup last in which the abandoned source or
+// removed application of change c was in use again. The result is nil if there is none, or if c is another kind of
+// change.
+func lastQuickBackupUsing(c state.DataChange, last *state.Backup, earlier []state.Backup) (found *state.Backup) {
 	if c.Kind != state.SourceAbandoned {
 		return nil
 	}

@@ -14,9 +14,10 @@ import (
 // oldFileAge is the age from which state.Lasting counts a file as old.
 const oldFileAge = 7 * 24 * time.Hour
 
-// openChanges returns the data changes in a block's newest backup whose losses have not been repaired. The manifest
-// also keeps the repaired ones, so that their earlier backups are retained for as long as the warnings promised.
-func (j *judge) openChanges(n *cluster.Need) []state.DataChange {
+// unrepairedChanges returns the data changes in a block's newest backup whose losses have not been repaired. The
+// manifest also keeps the repaired ones, so that their earlier backups are retained for as long as the warnings
+// promised.
+func (j *judge) unrepairedChanges(n *cluster.Need) []state.DataChange {
 	if len(n.Newest.Changes) == 0 {
 		return nil
 	}
@@ -30,38 +31,38 @@ func (j *judge) openChanges(n *cluster.Need) []state.DataChange {
 }
 
 // historyUntil returns the history of a backup's block, ignoring regular backups that were made after newest.
-func (j *judge) historyUntil(newest *state.Backup) history {
+func (j *judge) historyUntil(newest *state.Backup) copyHistory {
 	var earlier []state.Backup
 	for _, b := range j.backupsByID {
 		if b.Kind == state.KindQuick || !b.TakenAt.After(newest.TakenAt) {
 			earlier = append(earlier, *b)
 		}
 	}
-	return historyOf(newest.Backup, earlier, func(string) bool { return false })
+	return newCopyHistory(newest.Backup, earlier, func(string) bool { return false })
 }
 
 // isRepaired reports whether the loss in change c has been repaired, according to a later backup or, until the next
 // backup, to the swarm's state. No host is consulted, so the answer stays valid if the host with the data is lost.
-func (j *judge) isRepaired(n *cluster.Need, c state.DataChange, h history) bool {
+func (j *judge) isRepaired(n *cluster.Need, c state.DataChange, h copyHistory) bool {
 	l := dataLoss{c, j.copyIn(c.Before, c.Source)}
 	showsRepair := func(b *state.Backup) bool { return l.isRepairedIn(b, h) }
 	if !c.RepairedAt.IsZero() || j.Cluster.History.NewestSince(c.At, j.Now, showsRepair) != nil {
 		return true
 	}
 	if c.Kind == state.SourceAbandoned {
-		return j.isUsedAgain(n, c)
+		return j.isAbandonedSourceUsedAgain(n, c)
 	}
 	return slices.ContainsFunc(j.Cluster.Sources.RevertedParts(j.Now), func(part state.RevertedPart) bool {
 		restored := j.copyIn(part.From, c.Source)
 		if part.ID != c.Source || restored.BackupData == nil {
 			return false
 		}
-		return restored.backup.TakenAt.Before(c.At) && l.isBackIn(restored.BackupData)
+		return restored.backup.TakenAt.Before(c.At) && l.isMostlyPresentIn(restored.BackupData)
 	})
 }
 
-// isUsedAgain reports whether the application of change c again mounts the source that it had abandoned.
-func (j *judge) isUsedAgain(n *cluster.Need, c state.DataChange) bool {
+// isAbandonedSourceUsedAgain reports whether the application of change c again mounts the source that it had abandoned.
+func (j *judge) isAbandonedSourceUsedAgain(n *cluster.Need, c state.DataChange) bool {
 	return slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool {
 		isSame := state.SourceSubject(s.ID()) == state.SourceSubject(c.Source)
 		return isSame && slices.Contains(s.Applications, c.Application) && !j.Cluster.Workloads.IsSourceUnused(s)
@@ -83,12 +84,13 @@ func (j *judge) hasGoodCopySince(suspect *state.Backup, source string) bool {
 func MarkRepairs(b *state.Backup, copies []state.BackupData, earlier []state.Backup) {
 	complete := *b
 	complete.Data = copies
-	markRepairs(b.Changes, earlier, []state.Backup{complete}, historyOf(b.Backup, earlier, func(string) bool { return false }))
+	markRepairs(b.Changes, earlier, []state.Backup{complete},
+		newCopyHistory(b.Backup, earlier, func(string) bool { return false }))
 }
 
 // markRepairs sets RepairedAt and WasRestored in each change whose lost data is present again in one of the candidate
 // backups.
-func markRepairs(changes []state.DataChange, earlier, candidates []state.Backup, h history) {
+func markRepairs(changes []state.DataChange, earlier, candidates []state.Backup, h copyHistory) {
 	for i, c := range changes {
 		if !c.RepairedAt.IsZero() || c.Before == "" {
 			continue
@@ -118,35 +120,35 @@ type dataLoss struct {
 
 // isRepairedIn reports whether the later backup b contains the lost data again. Gradual growth is no repair, so the
 // data must have come from restoring a backup from before the loss, or all at once since the block's last backup.
-func (l dataLoss) isRepairedIn(b *state.Backup, h history) bool {
+func (l dataLoss) isRepairedIn(b *state.Backup, h copyHistory) bool {
 	switch l.Kind {
 	case state.SourceAbandoned:
 		return l.isInUseIn(b)
 	case state.RowsUncounted:
-		return isCountedAgain(l.before.BackupData, b.Source(l.Source))
+		return hasRowCountsAgain(l.before.BackupData, b.Source(l.Source))
 	}
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
 		if followsRestore(d) {
 			return l.isRestoredIn(d)
 		}
-		if !l.mayContinue(&d) || !l.isBackIn(&d) {
+		if !l.isSameOrReplacementSource(&d) || !l.isMostlyPresentIn(&d) {
 			return false
 		}
 		haveFilesAged := l.Kind == state.FilesRewritten && b.TakenAt.Sub(l.before.backup.TakenAt) >= oldFileAge
 		if isNext := h.newest != nil && b.TakenAt.After(h.newest.TakenAt); !isNext || haveFilesAged {
 			return false
 		}
-		sinceLoss := lists.Filter(h.all[d.ID()], func(c pastCopy) bool {
+		sinceLoss := lists.Filter(h.allBySource[d.ID()], func(c pastCopy) bool {
 			return !c.backup.TakenAt.Before(l.At) && c.backup.TakenAt.Before(b.TakenAt)
 		})
-		return l.hasJumped(sinceLoss, &d)
+		return l.hasRegrownAtOnce(sinceLoss, &d)
 	})
 }
 
 // isRestoredIn reports whether copy d contains the lost data again because a backup from before the loss was restored.
 func (l dataLoss) isRestoredIn(d state.BackupData) bool {
 	isRestoreFromBefore := followsRestore(d) && d.RestoredAsOf.Before(l.At)
-	return isRestoreFromBefore && l.mayContinue(&d) && l.isBackIn(&d)
+	return isRestoreFromBefore && l.isSameOrReplacementSource(&d) && l.isMostlyPresentIn(&d)
 }
 
 // followsRestore reports whether a copy is the first after a restore. Releases up to 682e5215 did not record the time
@@ -173,8 +175,9 @@ func isInUseBy(d *state.BackupData, c state.DataChange) bool {
 	return isSame && isInUse && slices.Contains(applicationsOf(d), c.Application)
 }
 
-// mayContinue reports whether d is a copy of the source that lost data, or of a new source that has replaced it.
-func (l dataLoss) mayContinue(d *state.BackupData) bool {
+// isSameOrReplacementSource reports whether d is a copy of the source that lost data, or of a new source that has
+// replaced it.
+func (l dataLoss) isSameOrReplacementSource(d *state.BackupData) bool {
 	if d.Missing || d.Unused || d.IsLeftBehind {
 		return false
 	}
@@ -182,40 +185,40 @@ func (l dataLoss) mayContinue(d *state.BackupData) bool {
 	return d.ID() == l.Source || isSuccessor
 }
 
-// amount is a number of rows, files or bytes, measured before a loss and again in a later copy.
-type amount struct{ before, now int64 }
+// beforeAndAfter is a number of rows, files or bytes, measured before a loss and again in a later copy.
+type beforeAndAfter struct{ before, now int64 }
 
 // notCounted is the value of amount.now if the later copy has no row count.
 const notCounted = -1
 
-// amounts returns each quantity that the loss affected, as measured before the loss and in copy d. The order is the
-// same for every copy. The result is empty if the copy from before the loss is unavailable.
-func (l dataLoss) amounts(d *state.BackupData) []amount {
+// measureAgainst returns each quantity that the loss affected, as measured before the loss and in copy d. The order is
+// the same for every copy. The result is empty if the copy from before the loss is unavailable.
+func (l dataLoss) measureAgainst(d *state.BackupData) []beforeAndAfter {
 	if l.before.BackupData == nil {
 		return nil
 	}
-	had, size := sizesOf(l.before.BackupData, d)
+	had, size := comparableSizes(l.before.BackupData, d)
 	switch {
 	case l.Kind == state.RowsPurged:
 		return l.tableRows(d)
 	case l.Kind == state.FilesRewritten:
-		return []amount{{had.Old, size.Old}}
+		return []beforeAndAfter{{had.Old, size.Old}}
 	case l.Kind == state.SourceRenewed:
-		allRows := amount{rows(l.before.BackupData), rows(d)}
+		allRows := beforeAndAfter{totalRows(l.before.BackupData), totalRows(d)}
 		if len(d.Contents) == 0 {
 			allRows.now = notCounted
 		}
-		return []amount{{had.Bytes, size.Bytes}, {had.Files, size.Files}, allRows}
+		return []beforeAndAfter{{had.Bytes, size.Bytes}, {had.Files, size.Files}, allRows}
 	case l.Part != "":
-		return l.ownedSizes(d)
+		return l.shrunkPathSizes(d)
 	}
-	return []amount{{had.Bytes, size.Bytes}, {had.Files, size.Files}}
+	return []beforeAndAfter{{had.Bytes, size.Bytes}, {had.Files, size.Files}}
 }
 
-func (l dataLoss) tableRows(d *state.BackupData) (list []amount) {
+func (l dataLoss) tableRows(d *state.BackupData) (list []beforeAndAfter) {
 	for _, was := range l.before.Contents {
 		old, _ := was.Index()(l.Part)
-		a := amount{old.Rows, notCounted}
+		a := beforeAndAfter{old.Rows, notCounted}
 		if now := d.ContentsLike(was); now != nil {
 			if table, _ := now.Index()(l.Part); !table.Unknown {
 				a.now = table.Rows
@@ -226,34 +229,34 @@ func (l dataLoss) tableRows(d *state.BackupData) (list []amount) {
 	return list
 }
 
-// ownedSizes returns the bytes and files, before the loss and in copy d, of each path in a shared directory that has
-// shrunk.
-func (l dataLoss) ownedSizes(d *state.BackupData) (list []amount) {
+// shrunkPathSizes returns the bytes and files, before the loss and in copy d, of each path in a shared directory that
+// has shrunk.
+func (l dataLoss) shrunkPathSizes(d *state.BackupData) (list []beforeAndAfter) {
 	outer := state.BackupData{Name: d.Name, Path: d.Subject()}
 	for _, was := range l.before.Owned {
 		if was.Lasting != nil && slices.Contains(strings.Split(l.Part, ","), outer.InnerID(was.Path)) {
-			now := cmp.Or(ownedAt(d, was.Path), &state.OwnedPath{Lasting: &state.Lasting{}}).Lasting
-			list = append(list, amount{was.Lasting.Bytes, now.Bytes}, amount{was.Lasting.Files, now.Files})
+			now := cmp.Or(measuredOwnedPath(d, was.Path), &state.OwnedPath{Lasting: &state.Lasting{}}).Lasting
+			list = append(list, beforeAndAfter{was.Lasting.Bytes, now.Bytes}, beforeAndAfter{was.Lasting.Files, now.Files})
 		}
 	}
 	return list
 }
 
-// isBackIn reports whether copy d has at least four fifths of the rows, files and bytes that the source had before the
-// loss.
-func (l dataLoss) isBackIn(d *state.BackupData) bool {
-	measured := lists.Filter(l.amounts(d), func(a amount) bool { return a.before > 0 })
-	return len(measured) > 0 && !slices.ContainsFunc(measured, func(a amount) bool {
-		return a.now == notCounted || hasLost(a.before, a.now, 0, true)
+// isMostlyPresentIn reports whether copy d has at least four fifths of the rows, files and bytes that the source had
+// before the loss.
+func (l dataLoss) isMostlyPresentIn(d *state.BackupData) bool {
+	measured := lists.Filter(l.measureAgainst(d), func(a beforeAndAfter) bool { return a.before > 0 })
+	return len(measured) > 0 && !slices.ContainsFunc(measured, func(a beforeAndAfter) bool {
+		return a.now == notCounted || isSignificantLoss(a.before, a.now, 0, true)
 	})
 }
 
-// hasJumped reports whether copy d has gained at least a third of the source's size before the loss since the newest
-// measured copy in newestFirst. The result is false if none of those copies was measured.
-func (l dataLoss) hasJumped(newestFirst []pastCopy, d *state.BackupData) bool {
-	earlier := lists.Map(newestFirst, func(c pastCopy) []amount { return l.amounts(c.BackupData) })
-	for i, a := range l.amounts(d) {
-		previous := lists.Find(earlier, func(o []amount) bool { return o[i].before > 0 && o[i].now != notCounted })
+// hasRegrownAtOnce reports whether copy d has gained at least a third of the source's size before the loss since the
+// newest measured copy in newestFirst. The result is false if none of those copies was measured.
+func (l dataLoss) hasRegrownAtOnce(newestFirst []pastCopy, d *state.BackupData) bool {
+	earlier := lists.Map(newestFirst, func(c pastCopy) []beforeAndAfter { return l.measureAgainst(c.BackupData) })
+	for i, a := range l.measureAgainst(d) {
+		previous := lists.Find(earlier, func(o []beforeAndAfter) bool { return o[i].before > 0 && o[i].now != notCounted })
 		if a.before > 0 && previous != nil && (a.now-previous[i].now)*3 >= a.before {
 			return true
 		}
@@ -261,9 +264,9 @@ func (l dataLoss) hasJumped(newestFirst []pastCopy, d *state.BackupData) bool {
 	return false
 }
 
-// isCountedAgain reports whether the copy now has row counts for all databases that were counted in the copy before.
+// hasRowCountsAgain reports whether the copy now has row counts for all databases that were counted in the copy before.
 // Either copy may be nil.
-func isCountedAgain(before, now *state.BackupData) bool {
+func hasRowCountsAgain(before, now *state.BackupData) bool {
 	if now == nil || len(now.Contents) == 0 {
 		return false
 	}

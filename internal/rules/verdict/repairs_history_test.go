@@ -88,8 +88,8 @@ func TestRewrittenFilesThatOnlyAgeAreNotRepaired(t *testing.T) {
 	}
 	before := backup(0, 700)
 	l := dataLoss{state.DataChange{Kind: state.FilesRewritten, Source: "volume.uploads"}, pastCopy{&before.Data[0], before}}
-	after := func(last *state.Backup) history {
-		return historyOf("", []state.Backup{*last}, func(string) bool { return false })
+	after := func(last *state.Backup) copyHistory {
+		return newCopyHistory("", []state.Backup{*last}, func(string) bool { return false })
 	}
 	if !l.isRepairedIn(backup(2, 700), after(backup(1, 0))) {
 		t.Error("the old files are back, and the loss is open")

@@ -8,10 +8,10 @@ import (
 
 func TestRowsAreCountedAgainOnceEveryDatabaseIs(t *testing.T) {
 	both := &state.BackupData{Contents: []state.Contents{{Kind: state.PostgreSQL, Name: "shop"}, {Kind: state.SQLite, Name: "wiki"}}}
-	if !isCountedAgain(both, both) {
+	if !hasRowCountsAgain(both, both) {
 		t.Error("the note stays although all rows are counted")
 	}
-	if isCountedAgain(both, &state.BackupData{Contents: both.Contents[:1]}) || isCountedAgain(both, nil) {
+	if hasRowCountsAgain(both, &state.BackupData{Contents: both.Contents[:1]}) || hasRowCountsAgain(both, nil) {
 		t.Error("the note ends although a database is not counted")
 	}
 }
@@ -33,13 +33,13 @@ func TestWhenACopyHasItsLostDataAgain(t *testing.T) {
 		{shrinking, "MIB=95", true},
 		{shrinking, "MIB=55", false},
 	} {
-		if got := (dataLoss{c.change, pastCopy{BackupData: &before}}).isBackIn(new(describedCopy(c.copy))); got != c.want {
+		if got := (dataLoss{c.change, pastCopy{BackupData: &before}}).isMostlyPresentIn(new(describedCopy(c.copy))); got != c.want {
 			t.Errorf("%s, and then %s: the data are back is %t, want %t", c.change.Kind, c.copy, got, c.want)
 		}
 	}
 	fewFiles := describedCopy("MIB=95")
 	fewFiles.Lasting.Files = 9
-	if (dataLoss{shrinking, pastCopy{BackupData: &before}}).isBackIn(&fewFiles) {
+	if (dataLoss{shrinking, pastCopy{BackupData: &before}}).isMostlyPresentIn(&fewFiles) {
 		t.Error("a copy with most bytes but few files counts as whole")
 	}
 }

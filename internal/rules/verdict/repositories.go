@@ -11,16 +11,16 @@ import (
 // A repository is filling up if its free space holds fewer backups than these numbers. With a keep block, deleting old
 // backups frees space for new ones, so the larger number then applies only once the storage is nine tenths full.
 const (
-	fewBackups  = 3
-	someBackups = 30
+	criticalBackupsLeft = 3
+	lowBackupsLeft      = 30
 )
 
-// repositories adds a notice if a backup block never deletes backups, and a flaw for each of its repositories that is
-// filling up.
-func (j *judge) repositories(n *cluster.Need) {
+// checkRetentionAndFreeSpace adds a notice if a backup block never deletes backups, and a flaw for each of its
+// repositories that is filling up.
+func (j *judge) checkRetentionAndFreeSpace(n *cluster.Need) {
 	const addKeep = "add a keep block to backup %q, such as: keep { daily = 7 }"
 	if n.Block.Keep == nil && n.Newest != nil {
-		j.flaws = append(j.flaws, Flaw{Kind: Retention, Block: n.Block.Name, IsNotice: true,
+		j.flaws = append(j.flaws, Flaw{Kind: NoRetention, Block: n.Block.Name, IsNotice: true,
 			cause:  fmt.Sprintf("backup %q has no keep block, so repository %q grows for ever", n.Block.Name, n.Block.Repository),
 			remedy: "To delete old backups, " + fmt.Sprintf(addKeep, n.Block.Name)})
 	}
@@ -31,11 +31,11 @@ func (j *judge) repositories(n *cluster.Need) {
 		}
 		fits := r.Room.FreeBytes / size
 		grows := n.Block.Keep == nil || r.Room.FreeBytes < r.Room.TotalBytes/10
-		if fits >= someBackups || fits >= fewBackups && !grows {
+		if fits >= lowBackupsLeft || fits >= criticalBackupsLeft && !grows {
 			continue
 		}
 		f := Flaw{
-			Kind: Room, Block: n.Block.Name, Code: diag.NoRoom, Sources: []string{r.Name},
+			Kind: LowSpace, Block: n.Block.Name, Code: diag.NoRoom, Sources: []string{r.Name},
 			cause: fmt.Sprintf("repository %q is filling up: %s are free, and a backup adds about %s",
 				r.Name, words.Size(r.Room.FreeBytes), words.Size(size)),
 			remedy: "Make room there, or lower the numbers in keep. Then: requeen apply",

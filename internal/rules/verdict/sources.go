@@ -16,12 +16,12 @@ import (
 
 // source is a volume, directory, dump or image of a backup block, together with the backups that contain it.
 type source struct {
-	id, node     string
-	applications []string
-	live         *cluster.Source // the source as observed now; nil if it is known only from a backup
-	newest, good *state.Backup   // the newest backups with any copy and with a good copy; nil if there is none
-	renamed      *state.Backup   // a backup newer than good that has a good copy under the source's former name
-	elsewhere    string          // the value of cluster.Coverage.Elsewhere
+	id, node        string
+	applications    []string
+	live            *cluster.Source // the source as observed now; nil if it is known only from a backup
+	newest, good    *state.Backup   // the newest backups with any copy and with a good copy; nil if there is none
+	underFormerName *state.Backup   // a backup newer than good that has a good copy under the source's former name
+	elsewhere       string          // the value of cluster.Coverage.Elsewhere
 }
 
 // sourcesOf returns the sources of a backup block. If the swarm does not answer, the automatically discovered sources
@@ -62,16 +62,17 @@ func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (li
 			s.good = j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, isGood)
 		}
 		if s.live != nil && s.good != n.Newest {
-			if last := j.lastGoodOf(n, s.live); last != nil && !last.Holds(s.id) {
-				s.renamed = last
+			if last := j.lastGoodBackupOf(n, s.live); last != nil && !last.Holds(s.id) {
+				s.underFormerName = last
 			}
 		}
 	}
 	return list
 }
 
-// lastGoodOf returns the newest backup that has a good copy of a source, under its current or a former name, or nil.
-func (j *judge) lastGoodOf(n *cluster.Need, s *cluster.Source) *state.Backup {
+// lastGoodBackupOf returns the newest backup that has a good copy of a source, under its current or a former name, or
+// nil.
+func (j *judge) lastGoodBackupOf(n *cluster.Need, s *cluster.Source) *state.Backup {
 	return j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, func(b *state.Backup) bool {
 		held := s.CopyIn(b)
 		return held != nil && b.Grade(held.ID()).IsGood()
@@ -83,25 +84,25 @@ func applicationsOf(d *state.BackupData) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }
 
-// source records the last good copy of one source and adds its flaws. The flaws affect only the applications that use
-// the source.
-func (j *judge) source(n *cluster.Need, s source) {
+// checkSource records the last good copy of one source and adds its flaws. The flaws affect only the applications that
+// use the source.
+func (j *judge) checkSource(n *cluster.Need, s source) {
 	isNew := j.isNewSource(n, s)
 	isDisposable := j.isDisposable(n, s)
 	// A new source did not exist when the application's other copies were made, so it does not affect AsOf.
-	datesApplication := !isNew || s.good != nil || s.renamed != nil
+	datesApplication := !isNew || s.good != nil || s.underFormerName != nil
 	if isDisposable {
 		datesApplication = s.good != nil && s.good == n.Newest
 	}
 	if j.hasNewData(s) {
-		j.holds(s.applications, s.id, nil)
+		j.recordLastGoodCopy(s.applications, s.id, nil)
 	} else if datesApplication {
 		for _, name := range s.applications {
-			j.holds([]string{name}, s.id, s.goodFor(name))
+			j.recordLastGoodCopy([]string{name}, s.id, s.goodBackupFor(name))
 		}
 	} else {
 		for _, name := range s.applications {
-			j.application(name).isTaken = true
+			j.ensureApplication(name).isIncluded = true
 		}
 	}
 	if n.Newest == nil || n.Unsure != nil || isDisposable {
@@ -114,10 +115,10 @@ func (j *judge) source(n *cluster.Need, s source) {
 		isMissing = listed.Missing
 	}
 	if isMissing || s.elsewhere != "" {
-		j.missing(n, s)
+		j.addMissingSourceFlaw(n, s)
 	}
 	if s.newest != nil {
-		j.doubts(n, s, s.newest.Source(s.id))
+		j.checkNewestCopy(n, s, s.newest.Source(s.id))
 	}
 }
 
@@ -136,17 +137,17 @@ func (j *judge) isDisposable(n *cluster.Need, s source) bool {
 	return j.Cluster.Durability.IsDisposable(s.id)
 }
 
-func copyFor(d *state.BackupData, application string) *state.BackupData {
+func copyForApplication(d *state.BackupData, application string) *state.BackupData {
 	return d.For(func(name string) bool { return name == application })
 }
 
-// goodFor returns the newest backup whose copy of the source is good for the named application, or nil.
-func (s source) goodFor(application string) *state.Backup {
-	isNewest := s.newest != nil && (s.renamed == nil || s.newest.TakenAt.After(s.renamed.TakenAt))
-	if isNewest && !s.newest.IsDamaged(s.id) && copyFor(s.newest.Source(s.id), application).Grade().IsGood() {
+// goodBackupFor returns the newest backup whose copy of the source is good for the named application, or nil.
+func (s source) goodBackupFor(application string) *state.Backup {
+	isNewest := s.newest != nil && (s.underFormerName == nil || s.newest.TakenAt.After(s.underFormerName.TakenAt))
+	if isNewest && !s.newest.IsDamaged(s.id) && copyForApplication(s.newest.Source(s.id), application).Grade().IsGood() {
 		return s.newest
 	}
-	return cmp.Or(s.renamed, s.good)
+	return cmp.Or(s.underFormerName, s.good)
 }
 
 // isNewSource reports whether a discovered source has appeared since the block's newest backup, and the next backup can
@@ -155,13 +156,13 @@ func (j *judge) isNewSource(n *cluster.Need, s source) bool {
 	return s.live != nil && j.Cluster.Sources.IsNewSince(s.live, n.Newest)
 }
 
-// missing adds the flaw for a source that the block's newest backup lacks, with the most specific cause and remedy that
-// are known.
-func (j *judge) missing(n *cluster.Need, s source) {
+// addMissingSourceFlaw adds the flaw for a source that the block's newest backup lacks, with the most specific cause
+// and remedy that are known.
+func (j *judge) addMissingSourceFlaw(n *cluster.Need, s source) {
 	f := Flaw{
 		Kind: Missing, State: NotProtected, Applications: s.applications, Block: n.Block.Name,
 		Code: diag.DataNotFresh, Node: s.node, Sources: []string{s.id},
-		cause:  "the newest backup was made without " + sourcesMark + " on " + s.node,
+		cause:  "the newest backup was made without " + sourcesPlaceholder + " on " + s.node,
 		remedy: "The output of that run says why. Fix it, then: requeen apply -backup",
 	}
 	reason, node := j.Unread[s.id], j.Cluster.Membership.Node(s.node)
@@ -171,37 +172,37 @@ func (j *judge) missing(n *cluster.Need, s source) {
 	}
 	switch {
 	case node != nil && node.Host.Looked != state.Present:
-		f.cause, f.remedy, f.Because = Unreachable(node), reachRemedy(node), cluster.Cause{}
+		f.cause, f.remedy, f.Because = describeUnreachableNode(node), unreachableNodeRemedy(node), cluster.Cause{}
 		if s.live != nil && !s.live.Found {
 			f.remedy += ". If the node is gone for good, declare the data on another one, " +
 				"then: requeen plan -restore=latest -only=" + s.id
 		}
 	case s.elsewhere != "":
-		f.cause, f.remedy = sourcesMark+" is not in use any more. "+s.elsewhere, diag.Remedy(diag.DataNotFresh)
+		f.cause, f.remedy = sourcesPlaceholder+" is not in use any more. "+s.elsewhere, diag.Remedy(diag.DataNotFresh)
 	case cmp.Or(n.Newest.Source(s.id), &state.BackupData{}).NoRoomIn != "":
 		full := n.Newest.Source(s.id).NoRoomIn
-		f.cause = fmt.Sprintf("repository %q had no room for %s", full, sourcesMark)
+		f.cause = fmt.Sprintf("repository %q had no room for %s", full, sourcesPlaceholder)
 		f.remedy = "Make room there. Then: requeen apply -backup"
 		if len(n.Places) > 1 {
 			f.remedy = "Make room there. Until then, new backups go to the next repository first: requeen apply -backup"
 		}
 	case reason != "":
-		f.cause = sourcesMark + " on " + s.node + " can't be read: " + words.Clause(reason)
+		f.cause = sourcesPlaceholder + " on " + s.node + " can't be read: " + words.Clause(reason)
 		f.remedy = "Fix that, or leave the source out of the configuration. Then: requeen apply -backup"
 		if j.Cluster.Homes.MisplacedOn(s.id) != nil || s.live != nil && j.Cluster.Homes.DirectoryFault(s.live) != "" {
 			f.remedy = "Its service lacks these data (" + diag.DataLeftBehind + "). To see the choices: requeen status"
-		} else if s.good != nil && j.isGone(s) {
+		} else if s.good != nil && j.isSourceGone(s) {
 			f.remedy = "To do without the source, leave it out of the configuration. To restore its last good copy: " +
 				"requeen plan -restore=" + s.good.ID + " -only=" + words.Argument(s.id)
 		}
 	case n.Newest.Source(s.id) == nil || n.Newest.Source(s.id).Skipped: // the obstacle no longer exists
-		f.remedy = backUpNow
+		f.remedy = backUpNowRemedy
 	}
 	j.flaws = append(j.flaws, f)
 }
 
-// isGone reports whether a source is known to be missing or empty at the place from which it was backed up.
-func (j *judge) isGone(s source) bool {
+// isSourceGone reports whether a source is known to be missing or empty at the place from which it was backed up.
+func (j *judge) isSourceGone(s source) bool {
 	if held := cmp.Or(s.good, &state.Backup{}).Source(s.id); held != nil && held.Image != nil {
 		return j.Cluster.Locator.Presence(s.good, *held) == state.Absent
 	}
@@ -212,8 +213,9 @@ func (j *judge) isGone(s source) bool {
 	return node != nil && node.Content(s.live).IsVacant()
 }
 
-// doubts adds the flaws of d, the newest copy of a source: lost data, damage, an inconsistent copy, or a failed drill.
-func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
+// checkNewestCopy adds the flaws of d, the newest copy of a source: lost data, damage, an inconsistent copy, or a
+// failed drill.
+func (j *judge) checkNewestCopy(n *cluster.Need, s source, d *state.BackupData) {
 	add := func(f Flaw) {
 		f.State, f.Block, f.Node = AtRisk, n.Block.Name, d.Node
 		j.flaws = append(j.flaws, f)
@@ -226,27 +228,29 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 	isRestored := len(j.Cluster.Membership.Node(d.Node).RestoresSince(d.ID(), d.TakenAt)) > 0
 	isRepaired := d.IsSuspect() && j.hasGoodCopySince(s.newest, s.id)
 	for loss := d; loss.IsSuspect() && !isAccepted && !isRepaired; {
-		before := j.copyIn(cmp.Or(loss.LostSince, j.lastGoodBackup(s)), s.id)
+		before := j.copyIn(cmp.Or(loss.LostSince, j.lastGoodBackupID(s)), s.id)
 		f := Flaw{
 			Kind: Suspect, Code: diag.DataShrunk, Sources: []string{s.id},
-			Applications: lists.Filter(s.applications, func(name string) bool { return copyFor(loss, name).IsSuspect() }),
-			cause:        s.id + " " + loss.SuspectWords(),
-			remedy:       j.suspectRemedy(n, loss, before.backup.ID),
+			Applications: lists.Filter(s.applications, func(name string) bool {
+				return copyForApplication(loss, name).IsSuspect()
+			}),
+			cause:  s.id + " " + loss.SuspectWords(),
+			remedy: j.suspectRemedy(n, loss, before.backup.ID),
 		}
 		if loss == d && isRestored { // a second restore would replace the newer writes
 			f.remedy = "It has been restored since. The next backup checks it: requeen backup run " + n.Block.Name
-		} else if loss == d && hasDirectoryAgain && !j.isGone(s) {
+		} else if loss == d && hasDirectoryAgain && !j.isSourceGone(s) {
 			f.remedy = "The directory has its files again. The next backup checks them: requeen backup run " + n.Block.Name
 		}
 		if names := LostTableNames(loss, before.BackupData); loss.HasLostRows() && len(names) > 0 {
-			f.cause += " (" + words.Few(names, mostNamed) + ")"
+			f.cause += " (" + words.Few(names, maxListedNames) + ")"
 		} else if loss.HasLostRows() {
 			f.remedy = "To see the tables: requeen backup rows. " + f.remedy
 		}
 		if before.BackupData != nil {
 			f.lastGood = before.TakenAt
 		}
-		if before.BackupData == nil || !hasOpenLoss(before, d) || before.LostSince >= loss.LostSince {
+		if before.BackupData == nil || !hasUnacceptedLoss(before, d) || before.LostSince >= loss.LostSince {
 			add(f)
 			break
 		}
@@ -256,7 +260,7 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 	if s.newest.IsDamaged(s.id) {
 		add(Flaw{
 			Kind: Damaged, Applications: s.applications, Code: diag.SourcesDamaged, Sources: []string{s.id},
-			cause: "the stored copy of " + sourcesMark + " is damaged", remedy: backUpNow,
+			cause: "the stored copy of " + sourcesPlaceholder + " is damaged", remedy: backUpNowRemedy,
 		})
 	}
 	hasFlawedDatabase := false
@@ -266,37 +270,38 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 		if name := j.Cluster.Workloads.ApplicationOf(db.Name); slices.Contains(own, name) {
 			own = []string{name}
 		}
-		started, failed, _ := DrillsOf(j.Cluster.Observed, n.Block.Name, db)
+		started, failed, _ := DatabaseDrillTimes(j.Cluster.Observed, n.Block.Name, db)
 		switch {
 		case db.IsFlawed():
 			has, remedy := db.Flaw(s.id)
 			hasFlawedDatabase = true
 			add(Flaw{
-				Kind: Torn, Applications: own, Code: diag.SourcesFailed, Sources: []string{db.Words()},
+				Kind: Inconsistent, Applications: own, Code: diag.SourcesFailed, Sources: []string{db.Words()},
 				cause: "the newest backup has " + has, remedy: "The output of that run says why. " + remedy,
 			})
 		case failed.After(started):
 			add(Flaw{
-				Kind: Drill, Applications: own, Sources: []string{db.Words()},
-				cause:  fmt.Sprintf("%s %s in a drill %s ago", db.Words(), drillFailure(db), words.ShortSpan(j.Now.Sub(failed))),
+				Kind: FailedDrill, Applications: own, Sources: []string{db.Words()},
+				cause: fmt.Sprintf("%s %s in a drill %s ago",
+					db.Words(), describeDrillFailure(db), words.ShortSpan(j.Now.Sub(failed))),
 				remedy: "To see what it says: requeen backup drill -on " + d.Node,
 			})
 		}
 	}
 	if d.Grade() == state.GradeTorn && !hasFlawedDatabase {
 		add(Flaw{
-			Kind: Torn, Applications: s.applications, Code: diag.DataWhileWritten, Sources: []string{s.id},
-			cause: sourcesMark + " may have been written to while it was read, so its copy may not start",
+			Kind: Inconsistent, Applications: s.applications, Code: diag.DataWhileWritten, Sources: []string{s.id},
+			cause: sourcesPlaceholder + " may have been written to while it was read, so its copy may not start",
 			remedy: "The output of that run says why. If it happens again, give the source a block with quiesce. " +
 				"Then: requeen apply -backup",
 		})
 	}
 }
 
-// lastGoodBackup returns the ID of the newest backup, possibly a quick one, that has a good copy from before a source's
-// suspect copy. The result is "latest" if there is none. Another block may never have seen the lost data, so its copy
-// counts only for a database that can't start.
-func (j *judge) lastGoodBackup(s source) string {
+// lastGoodBackupID returns the ID of the newest backup, possibly a quick one, that has a good copy from before a
+// source's suspect copy. The result is "latest" if there is none. Another block may never have seen the lost data, so
+// its copy counts only for a database that can't start.
+func (j *judge) lastGoodBackupID(s source) string {
 	cannotStart := len(s.newest.Source(s.id).Crashing) > 0
 	found := j.Cluster.History.NewestSince(time.Time{}, j.Now, func(b *state.Backup) bool {
 		isComparable := b.Backup == s.newest.Backup || cannotStart
@@ -305,14 +310,14 @@ func (j *judge) lastGoodBackup(s source) string {
 	return cmp.Or(found, s.good, &state.Backup{ID: "latest"}).ID
 }
 
-// shrunkParts returns the paths in a shared directory that have lost their files, as a value for the -only flag.
-func shrunkParts(d *state.BackupData) string {
+// shrunkPathIDs returns the paths in a shared directory that have lost their files, as a value for the -only flag.
+func shrunkPathIDs(d *state.BackupData) string {
 	outer := state.BackupData{Name: d.Name, Path: d.Subject()}
 	return strings.Join(lists.Map(d.ShrunkPaths(), func(o state.OwnedPath) string { return outer.InnerID(o.Path) }), ",")
 }
 
 func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string) string {
-	part := cmp.Or(shrunkParts(d), d.ID())
+	part := cmp.Or(shrunkPathIDs(d), d.ID())
 	if before := j.copyIn(from, d.ID()); before.BackupData != nil && d.Application != "" {
 		was, _ := before.backup.ImageChange(*before.BackupData, func(name string) string {
 			return cmp.Or(j.Cluster.Workloads.Application(name), &state.Application{Image: n.Newest.ImageOf(name)}).Image
@@ -321,7 +326,7 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 			part = "application." + d.Application
 		}
 	}
-	restore := "If data are lost: " + j.restoreCommand(from, part) + keepNestedFlag(j.copyIn(from, d.ID()))
+	restore := "If data are lost: " + j.restoreCommand(from, part) + excludeNestedFlag(j.copyIn(from, d.ID()))
 	if len(d.Crashing) > 0 && from == "latest" {
 		restore = "The log of " + d.Crashing[0] + " says why. No backup has a good copy"
 	} else if len(d.Crashing) > 0 {

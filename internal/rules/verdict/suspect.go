@@ -14,10 +14,10 @@ import (
 
 // A copy must lose at least this many bytes or files to become suspect, because small sources often shrink by half.
 const (
-	leastBytesLost = 1 << 20
-	leastFilesLost = 50
-	// emptyBytes is the size below which a formerly large source counts as empty.
-	emptyBytes = 16 << 10
+	minBytesLost = 1 << 20
+	minFilesLost = 50
+	// nearlyEmptyBytes is the size below which a formerly large source counts as empty.
+	nearlyEmptyBytes = 16 << 10
 )
 
 // MarkSuspect returns the copies of a new backup, and marks as suspect those that have lost data since their last good
@@ -26,8 +26,8 @@ const (
 func MarkSuspect(
 	copies []state.BackupData, block string, earlier []state.Backup, accepted func(source string) bool,
 ) []state.BackupData {
-	h, marked := historyOf(block, earlier, accepted), slices.Clone(copies)
-	h.current = copies
+	h, marked := newCopyHistory(block, earlier, accepted), slices.Clone(copies)
+	h.newCopies = copies
 	for i := range marked {
 		d := &marked[i]
 		d.Suspect, d.Replaces, d.ShrunkFrom, d.LostSince, d.AcceptedAt = "", "", 0, "", h.acceptedAt[d.ID()]
@@ -35,8 +35,8 @@ func MarkSuspect(
 		for i := range d.Owned {
 			d.Owned[i].Shrunk = false
 		}
-		last := h.last(d.ID(), func(*state.BackupData) bool { return true })
-		crashing := h.crashingDatabase(d, last)
+		last := h.lastGoodCopy(d.ID(), func(*state.BackupData) bool { return true })
+		crashing := h.updateCrashingServers(d, last)
 		if d.Missing || d.IsLeftBehind {
 			continue
 		}
@@ -60,18 +60,18 @@ func MarkSuspect(
 			}
 			continue
 		}
-		if was := h.unaccepted[d.ID()]; was != nil && was.Replaces != "" && h.hasSameNewDatabase(d, was) {
+		if was := h.unacceptedSuspects[d.ID()]; was != nil && was.Replaces != "" && h.hasSameNewDatabase(d, was) {
 			d.Suspect, d.Replaces = was.Suspect, was.Replaces // whether or not its server runs
 			continue
 		}
-		if d.Suspect, d.Replaces = h.otherDatabase(d, copies); d.Suspect != "" {
+		if d.Suspect, d.Replaces = h.detectReplacedDatabase(d, copies); d.Suspect != "" {
 			continue
 		}
 		if last == nil {
 			markCrashing(d, crashing)
 			continue
 		}
-		if gone := h.goneDatabase(last, d, copies); gone != nil {
+		if gone := h.findVanishedDatabase(last, d, copies); gone != nil {
 			d.Suspect, d.Replaces = "no longer holds its "+database.Named(gone.Kind).Title, d.ID()
 			continue
 		}
@@ -85,16 +85,16 @@ func MarkSuspect(
 		markCrashing(d, crashing)
 	}
 	for i := range marked {
-		h.markOtherDirectory(&marked[i])
+		h.markReplacedDirectory(&marked[i])
 	}
 	return marked
 }
 
-// markOtherDirectory marks a copy as suspect, whatever its size, if its directory was replaced by another one. It does
-// nothing if the user has just accepted the replacement.
-func (h history) markOtherDirectory(d *state.BackupData) {
-	all := h.all[d.ID()]
-	isAccepted := len(all) > 0 && all[0].IsSuspect() && h.unaccepted[d.ID()] == nil
+// markReplacedDirectory marks a copy as suspect, whatever its size, if its directory was replaced by another one. It
+// does nothing if the user has just accepted the replacement.
+func (h copyHistory) markReplacedDirectory(d *state.BackupData) {
+	all := h.allBySource[d.ID()]
+	isAccepted := len(all) > 0 && all[0].IsSuspect() && h.unacceptedSuspects[d.ID()] == nil
 	if d.IsOtherDirectory = d.IsOtherDirectory && !d.Missing && !isAccepted; !d.IsOtherDirectory {
 		return
 	}
@@ -104,24 +104,25 @@ func (h history) markOtherDirectory(d *state.BackupData) {
 	}
 }
 
-// history indexes the copies of each source in a backup block's earlier backups, as the baseline for detecting losses.
-type history struct {
-	good       []map[string]*state.BackupData // the good copies in each backup by source ID, the newest backup first
-	copies     map[string][]pastCopy          // the good copies of each source, the newest first
-	all        map[string][]pastCopy          // all copies of each source, including the suspect ones
-	current    []state.BackupData             // the copies in the new backup
-	newest     *state.Backup
-	acceptedAt map[string]time.Time // the current BackupData.AcceptedAt of each source
-	// unaccepted maps source IDs to their newest copy, if that copy is suspect and the user has not accepted it.
-	unaccepted map[string]*state.BackupData
+// copyHistory indexes the copies of each source in a backup block's earlier backups, as the baseline for detecting
+// losses.
+type copyHistory struct {
+	goodByBackup []map[string]*state.BackupData // the good copies in each backup by source ID, the newest backup first
+	goodBySource map[string][]pastCopy          // the good copies of each source, the newest first
+	allBySource  map[string][]pastCopy          // all copies of each source, including the suspect ones
+	newCopies    []state.BackupData             // the copies in the new backup
+	newest       *state.Backup
+	acceptedAt   map[string]time.Time // the current BackupData.AcceptedAt of each source
+	// unacceptedSuspects maps source IDs to their newest copy, if that copy is suspect and the user has not accepted it.
+	unacceptedSuspects map[string]*state.BackupData
 }
 
-// historyOf builds the history of a block from earlier backups. accepted reports whether the user has approved a
+// newCopyHistory builds the history of a block from earlier backups. accepted reports whether the user has approved a
 // source's loss, in which case the source's newest copy counts as good.
-func historyOf(block string, earlier []state.Backup, accepted func(source string) bool) (h history) {
+func newCopyHistory(block string, earlier []state.Backup, accepted func(source string) bool) (h copyHistory) {
 	var list []state.Backup
 	for _, b := range earlier {
-		b, isBaseline := withSparedCopies(b)
+		b, isBaseline := asLossBaseline(b)
 		isOwnFullBackup := b.Backup == block && b.Kind != state.KindQuick
 		if isBaseline && isOwnFullBackup && b.Problem == nil {
 			list = append(list, b)
@@ -130,12 +131,14 @@ func historyOf(block string, earlier []state.Backup, accepted func(source string
 	newestFirst := func(a, b state.Backup) int { return b.TakenAt.Compare(a.TakenAt) }
 	if len(list) > 0 {
 		newest := slices.MinFunc(list, newestFirst)
-		h.newest, list = &newest, append(list, restoredCopies(block, earlier)...)
+		h.newest, list = &newest, append(list, postRestoreCopies(block, earlier)...)
 	}
 	slices.SortStableFunc(list, newestFirst)
 	hasNewer := map[string]bool{}
-	h.all = map[string][]pastCopy{}
-	h.unaccepted, h.copies, h.acceptedAt = map[string]*state.BackupData{}, map[string][]pastCopy{}, map[string]time.Time{}
+	h.allBySource = map[string][]pastCopy{}
+	h.unacceptedSuspects = map[string]*state.BackupData{}
+	h.goodBySource = map[string][]pastCopy{}
+	h.acceptedAt = map[string]time.Time{}
 	for at := range list {
 		b := &list[at]
 		good := map[string]*state.BackupData{}
@@ -152,20 +155,20 @@ func historyOf(block string, earlier []state.Backup, accepted func(source string
 				h.acceptedAt[id] = d.AcceptedAt
 			}
 			if !d.IsSuspect() || isAccepted {
-				good[id], h.copies[id] = d, append(h.copies[id], pastCopy{d, b})
+				good[id], h.goodBySource[id] = d, append(h.goodBySource[id], pastCopy{d, b})
 			} else if !hasNewer[id] {
-				h.unaccepted[id] = d
+				h.unacceptedSuspects[id] = d
 			}
-			hasNewer[id], h.all[id] = true, append(h.all[id], pastCopy{d, b})
+			hasNewer[id], h.allBySource[id] = true, append(h.allBySource[id], pastCopy{d, b})
 		}
-		h.good = append(h.good, good)
+		h.goodByBackup = append(h.goodByBackup, good)
 	}
 	return h
 }
 
-// last returns the newest good copy of the source id for which fits returns true, or nil.
-func (h history) last(id string, fits func(*state.BackupData) bool) *state.BackupData {
-	for _, good := range h.good {
+// lastGoodCopy returns the newest good copy of the source id for which fits returns true, or nil.
+func (h copyHistory) lastGoodCopy(id string, fits func(*state.BackupData) bool) *state.BackupData {
+	for _, good := range h.goodByBackup {
 		if d := good[id]; d != nil && fits(d) {
 			return d
 		}
@@ -173,13 +176,13 @@ func (h history) last(id string, fits func(*state.BackupData) bool) *state.Backu
 	return nil
 }
 
-// otherDatabase detects that copy d holds a different database instance than earlier backups did. It returns a
+// detectReplacedDatabase detects that copy d holds a different database instance than earlier backups did. It returns a
 // description, and the ID of the source that held the earlier instance. Both are "" if the instance is the same, and
 // replaces is also "" after an upgrade. all holds the copies of the new backup.
-func (h history) otherDatabase(d *state.BackupData, all []state.BackupData) (text, replaces string) {
+func (h copyHistory) detectReplacedDatabase(d *state.BackupData, all []state.BackupData) (text, replaces string) {
 	for _, now := range d.Instances {
-		last := h.last(d.ID(), func(o *state.BackupData) bool { return instanceAt(o, now.Kind, now.Directory) != nil })
-		if last != nil && (instanceAt(last, now.Kind, now.Directory).Mark == now.Mark || h.isFromOtherSource(d, now)) {
+		last := h.lastGoodCopy(d.ID(), func(o *state.BackupData) bool { return instanceAt(o, now.Kind, now.Directory) != nil })
+		if last != nil && (instanceAt(last, now.Kind, now.Directory).Mark == now.Mark || h.isInstanceFromOtherSource(d, now)) {
 			continue
 		}
 		server := lists.Pointer(d.Databases, func(db *state.Database) bool {
@@ -190,7 +193,7 @@ func (h history) otherDatabase(d *state.BackupData, all []state.BackupData) (tex
 			name = server.Words()
 		}
 		if last == nil && server != nil {
-			last = h.leftBy(*server, now.Mark, all)
+			last = h.copyOfAbandonedInstance(*server, now.Mark, all)
 		}
 		if last == nil {
 			continue
@@ -229,12 +232,12 @@ func isUpgraded(last, d *state.BackupData, server state.Database) bool {
 	})
 }
 
-// isFromOtherSource reports whether the database instance i appears in a good copy of a source other than d, as it does
-// after a restore with OLD=NEW.
-func (h history) isFromOtherSource(d *state.BackupData, i state.Instance) bool {
-	for id := range h.copies {
+// isInstanceFromOtherSource reports whether the database instance i appears in a good copy of a source other than d, as
+// it does after a restore with OLD=NEW.
+func (h copyHistory) isInstanceFromOtherSource(d *state.BackupData, i state.Instance) bool {
+	for id := range h.goodBySource {
 		isOther := state.SourceSubject(id) != state.SourceSubject(d.ID())
-		if isOther && h.last(id, func(o *state.BackupData) bool {
+		if isOther && h.lastGoodCopy(id, func(o *state.BackupData) bool {
 			return slices.ContainsFunc(o.Instances, func(was state.Instance) bool { return was.Mark == i.Mark })
 		}) != nil {
 			return true
@@ -245,28 +248,32 @@ func (h history) isFromOtherSource(d *state.BackupData, i state.Instance) bool {
 
 // hasSameNewDatabase reports whether copy d has the same database instances as an earlier suspect copy, and the servers
 // have not all returned to instances from good copies.
-func (h history) hasSameNewDatabase(d, suspect *state.BackupData) bool {
-	isBack := slices.ContainsFunc(d.Instances, func(i state.Instance) bool { return runsOn(d, i) && h.hasRunOn(d.ID(), i) })
-	isAnyNew := slices.ContainsFunc(d.Instances, func(i state.Instance) bool { return runsOn(d, i) && !h.hasRunOn(d.ID(), i) })
+func (h copyHistory) hasSameNewDatabase(d, suspect *state.BackupData) bool {
+	isBack := slices.ContainsFunc(d.Instances, func(i state.Instance) bool {
+		return hasServerOnInstance(d, i) && h.hadServerOnInstance(d.ID(), i)
+	})
+	isAnyNew := slices.ContainsFunc(d.Instances, func(i state.Instance) bool {
+		return hasServerOnInstance(d, i) && !h.hadServerOnInstance(d.ID(), i)
+	})
 	hasSameInstances := len(d.Instances) > 0 && slices.Equal(suspect.Instances, d.Instances)
 	return hasSameInstances && (isAnyNew || !isBack)
 }
 
-// runsOn reports whether copy d contains the database instance i, and a server was running on it.
-func runsOn(d *state.BackupData, i state.Instance) bool {
+// hasServerOnInstance reports whether copy d contains the database instance i, and a server was running on it.
+func hasServerOnInstance(d *state.BackupData, i state.Instance) bool {
 	return slices.Contains(d.Instances, i) &&
 		slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Directory == i.Directory })
 }
 
-// hasRunOn reports whether any good copy of the source id shows a server running on the database instance i.
-func (h history) hasRunOn(id string, i state.Instance) bool {
-	return h.last(id, func(o *state.BackupData) bool { return runsOn(o, i) }) != nil
+// hadServerOnInstance reports whether any good copy of the source id shows a server running on the database instance i.
+func (h copyHistory) hadServerOnInstance(id string, i state.Instance) bool {
+	return h.lastGoodCopy(id, func(o *state.BackupData) bool { return hasServerOnInstance(o, i) }) != nil
 }
 
-// goneDatabase returns a database instance that a server used in the copy last and that no new copy contains. The
-// result is nil if the source still has a database of that kind. It is also nil if an application has stopped using the
-// source, because the database may have left with it.
-func (h history) goneDatabase(last, d *state.BackupData, all []state.BackupData) *state.Instance {
+// findVanishedDatabase returns a database instance that a server used in the copy last and that no new copy contains.
+// The result is nil if the source still has a database of that kind. It is also nil if an application has stopped using
+// the source, because the database may have left with it.
+func (h copyHistory) findVanishedDatabase(last, d *state.BackupData, all []state.BackupData) *state.Instance {
 	hasSameUsers := d.Application == last.Application &&
 		len(d.OtherApplications) >= len(last.OtherApplications) && len(d.Containers) >= len(last.Containers)
 	if d.Lasting == nil || !hasSameUsers {
@@ -284,18 +291,20 @@ func (h history) goneDatabase(last, d *state.BackupData, all []state.BackupData)
 			return false
 		}
 		hasSameKind := slices.ContainsFunc(d.Instances, func(i state.Instance) bool { return i.Kind == was.Kind })
-		return !hasSameKind && h.hasRunOn(d.ID(), *was)
+		return !hasSameKind && h.hadServerOnInstance(d.ID(), *was)
 	})
 }
 
-// leftBy returns the last good copy of the database instance that a server used before it switched to the instance with
-// the given mark. The result is nil if the server has abandoned no instance, as when a replica was added. Copies that a
-// misplaced server left behind are ignored.
-func (h history) leftBy(server state.Database, mark string, all []state.BackupData) (left *state.BackupData) {
-	for _, good := range h.good {
+// copyOfAbandonedInstance returns the last good copy of the database instance that a server used before it switched to
+// the instance with the given mark. The result is nil if the server has abandoned no instance, as when a replica was
+// added. Copies that a misplaced server left behind are ignored.
+func (h copyHistory) copyOfAbandonedInstance(
+	server state.Database, mark string, all []state.BackupData,
+) (left *state.BackupData) {
+	for _, good := range h.goodByBackup {
 		hasRun := false
 		for _, d := range good {
-			marks := marksOf(d, server)
+			marks := instanceMarksOf(d, server)
 			if slices.Contains(marks, mark) {
 				return nil
 			}
@@ -305,7 +314,7 @@ func (h history) leftBy(server state.Database, mark string, all []state.BackupDa
 			for _, m := range marks {
 				hasRun = true
 				stillRuns := slices.ContainsFunc(all, func(o state.BackupData) bool {
-					return slices.Contains(marksOf(&o, server), m) || o.Missing && o.ID() == d.ID()
+					return slices.Contains(instanceMarksOf(&o, server), m) || o.Missing && o.ID() == d.ID()
 				})
 				if !stillRuns && (left == nil || d.ID() < left.ID()) {
 					left = d
@@ -323,9 +332,9 @@ func instanceAt(d *state.BackupData, kind, directory string) *state.Instance {
 	return lists.Pointer(d.Instances, func(o *state.Instance) bool { return o.Kind == kind && o.Directory == directory })
 }
 
-// marksOf returns the identifiers (marks) of the database instances in copy d that a service's servers of one kind were
-// running on.
-func marksOf(d *state.BackupData, server state.Database) (marks []string) {
+// instanceMarksOf returns the identifiers (marks) of the database instances in copy d that a service's servers of one
+// kind were running on.
+func instanceMarksOf(d *state.BackupData, server state.Database) (marks []string) {
 	for _, db := range d.Databases {
 		if at := instanceAt(d, db.Kind, db.Directory); at != nil && db.Kind == server.Kind && db.Name == server.Name {
 			marks = append(marks, at.Mark)
@@ -334,35 +343,36 @@ func marksOf(d *state.BackupData, server state.Database) (marks []string) {
 	return marks
 }
 
-// sizesOf returns the sizes of two copies in comparable terms. Logs and caches are excluded if both copies were
+// comparableSizes returns the sizes of two copies in comparable terms. Logs and caches are excluded if both copies were
 // measured without them by the same rule. Both results are zero if the sizes are not comparable.
-func sizesOf(last, d *state.BackupData) (was, now state.Lasting) {
+func comparableSizes(last, d *state.BackupData) (was, now state.Lasting) {
 	switch {
 	case last.Lasting != nil && d.Lasting != nil && last.Lasting.Rule == d.Lasting.Rule:
 		return *last.Lasting, *d.Lasting
 	case d.Dump != nil: // a dump is split into pieces, so their number means nothing
 		return state.Lasting{Bytes: last.Bytes}, state.Lasting{Bytes: d.Bytes}
-	case isByTool(d) && !isByTool(last): // a tool's copy omits old logs, which may be most of the files
+	// A tool's copy omits old logs, which may be most of the files.
+	case isCopiedByDatabaseTool(d) && !isCopiedByDatabaseTool(last):
 		return was, now
 	}
 	return state.Lasting{Bytes: last.Bytes, Files: last.Files}, state.Lasting{Bytes: d.Bytes, Files: d.Files}
 }
 
-// lossWords describes the loss of more than half of a source's files or bytes, or returns "" if there is no such loss.
-// If alarmsOnly is set, lost bytes count only if most files are gone too, or the source is almost empty.
-func lossWords(was, now state.Lasting, isReported, alarmsOnly bool) string {
-	hasKeptFiles := now.Files*2 >= was.Files && now.Bytes >= emptyBytes
+// describeSizeLoss describes the loss of more than half of a source's files or bytes, or returns "" if there is no such
+// loss. If alarmsOnly is set, lost bytes count only if most files are gone too, or the source is almost empty.
+func describeSizeLoss(was, now state.Lasting, isReported, alarmsOnly bool) string {
+	hasKeptFiles := now.Files*2 >= was.Files && now.Bytes >= nearlyEmptyBytes
 	mayBeCompacted := alarmsOnly && !isReported && hasKeptFiles
-	mayBePacked := was.Bytes-now.Bytes < min(was.Bytes/10, leastBytesLost)
+	mayBePacked := was.Bytes-now.Bytes < min(was.Bytes/10, minBytesLost)
 	switch {
-	case hasLost(was.Bytes, now.Bytes, leastBytesLost, isReported) && !mayBeCompacted:
+	case isSignificantLoss(was.Bytes, now.Bytes, minBytesLost, isReported) && !mayBeCompacted:
 		return state.ShrunkWords(was.Bytes, now.Bytes)
-	case hasLost(was.Files, now.Files, leastFilesLost, isReported) && !mayBePacked:
+	case isSignificantLoss(was.Files, now.Files, minFilesLost, isReported) && !mayBePacked:
 		return fmt.Sprintf("has shrunk from %d files to %d", was.Files, now.Files)
 	}
 	return ""
 }
 
-func isByTool(d *state.BackupData) bool {
+func isCopiedByDatabaseTool(d *state.BackupData) bool {
 	return slices.ContainsFunc(d.Databases, state.Database.IsByTool)
 }

@@ -13,22 +13,23 @@ import (
 )
 
 const (
-	// comparedSpan is how far back a new copy is compared with good copies, so that hourly backups notice a loss that
-	// is spread over a day.
-	comparedSpan = 24 * time.Hour
-	// leastRowsLost is the smallest number of rows whose loss from a database is reported.
-	leastRowsLost = 100
-	// A table with at least leastSteadyRows rows is assumed not to be a queue once it has had rows for steadySpan.
-	leastSteadyRows = 10
-	steadySpan      = 3 * 24 * time.Hour
+	// comparisonWindow is how far back a new copy is compared with good copies, so that hourly backups notice a loss
+	// that is spread over a day.
+	comparisonWindow = 24 * time.Hour
+	// minRowsLost is the smallest number of rows whose loss from a database is reported.
+	minRowsLost = 100
+	// A table with at least minSteadyTableRows rows is assumed not to be a queue once it has had rows for
+	// minSteadyTableAge.
+	minSteadyTableRows = 10
+	minSteadyTableAge  = 3 * 24 * time.Hour
 	// largeTableRows is the size from which a table that was never empty is assumed not to be a queue, even if the
-	// backups cover less than steadySpan.
+	// backups cover less than minSteadyTableAge.
 	largeTableRows = 1000
 )
 
-// transientStore matches the names of cache, queue and session services, whose keys come and go even without an expiry.
-// Dokploy appends six characters to a name.
-var transientStore = regexp.MustCompile(
+// transientStoreName matches the names of cache, queue and session services, whose keys come and go even without an
+// expiry. Dokploy appends six characters to a name.
+var transientStoreName = regexp.MustCompile(
 	`(?i)(cache|queue|session|broker)s?([_.-](redis|valkey|\d+))*(-[a-z0-9]{6})?$`)
 
 // pastCopy is an earlier copy of a source, together with the backup that contains it.
@@ -37,13 +38,13 @@ type pastCopy struct {
 	backup *state.Backup
 }
 
-// comparedCopies returns the earlier copies that the new copy d is compared with: the last good copy, followed by the
+// baselineCopies returns the earlier copies that the new copy d is compared with: the last good copy, followed by the
 // good copies of the last day, the largest first. The newest copy with row counts is always included. Apart from the
 // first, none is from before an accepted loss or a reported purge.
-func (h history) comparedCopies(d *state.BackupData) (list []pastCopy) {
+func (h copyHistory) baselineCopies(d *state.BackupData) (list []pastCopy) {
 	hasRows := false
-	for _, c := range h.copies[d.ID()] {
-		isRecent := !d.TakenAt.IsZero() && d.TakenAt.Sub(c.backup.TakenAt) <= comparedSpan
+	for _, c := range h.goodBySource[d.ID()] {
+		isRecent := !d.TakenAt.IsZero() && d.TakenAt.Sub(c.backup.TakenAt) <= comparisonWindow
 		isFirstWithRows := !hasRows && len(c.Contents) > 0 && len(d.Contents) > 0
 		isWanted := isRecent || isFirstWithRows
 		isPurgedSince := slices.ContainsFunc(h.newest.Changes, func(o state.DataChange) bool {
@@ -55,16 +56,16 @@ func (h history) comparedCopies(d *state.BackupData) (list []pastCopy) {
 		}
 	}
 	slices.SortStableFunc(list[min(1, len(list)):], func(a, b pastCopy) int {
-		sizeA, sizeB := sizesOf(a.BackupData, b.BackupData)
+		sizeA, sizeB := comparableSizes(a.BackupData, b.BackupData)
 		return cmp.Or(
-			cmp.Compare(rows(b.BackupData), rows(a.BackupData)),
+			cmp.Compare(totalRows(b.BackupData), totalRows(a.BackupData)),
 			cmp.Compare(sizeB.Bytes, sizeA.Bytes),
 			cmp.Compare(sizeB.Old, sizeA.Old))
 	})
 	return list
 }
 
-func rows(d *state.BackupData) (sum int64) {
+func totalRows(d *state.BackupData) (sum int64) {
 	for _, c := range d.Contents {
 		sum += c.Rows
 	}
@@ -74,9 +75,9 @@ func rows(d *state.BackupData) (sum int64) {
 // markLoss marks copy d as suspect if it has lost its rows or files. A loss that was already reported is measured
 // against the same earlier copy until it ends. A table that is emptied in the meantime counts as a further loss, whose
 // LostSince names a copy that is itself marked with the earlier loss.
-func (h history) markLoss(d *state.BackupData) {
-	none, all := &state.BackupData{}, h.all[d.ID()]
-	reported := cmp.Or(h.unaccepted[d.ID()], none)
+func (h copyHistory) markLoss(d *state.BackupData) {
+	none, all := &state.BackupData{}, h.allBySource[d.ID()]
+	reported := cmp.Or(h.unacceptedSuspects[d.ID()], none)
 	if reported.LostSince != "" && h.markLossSince(d, all[0], none) && len(d.LostTables) > 0 {
 		return
 	}
@@ -84,34 +85,34 @@ func (h history) markLoss(d *state.BackupData) {
 		if reported.LostSince == "" || c.backup.ID != reported.LostSince {
 			continue
 		}
-		if h.markLossSince(d, c, reported) || !hasOpenLoss(c, d) {
+		if h.markLossSince(d, c, reported) || !hasUnacceptedLoss(c, d) {
 			return
 		}
 		reported = c.BackupData
 	}
-	_ = slices.ContainsFunc(h.comparedCopies(d), func(c pastCopy) bool { return h.markLossSince(d, c, reported) })
+	_ = slices.ContainsFunc(h.baselineCopies(d), func(c pastCopy) bool { return h.markLossSince(d, c, reported) })
 }
 
-// hasOpenLoss reports whether the earlier copy c is marked with a loss that the user had not accepted when copy d was
-// made.
-func hasOpenLoss(c pastCopy, d *state.BackupData) bool {
+// hasUnacceptedLoss reports whether the earlier copy c is marked with a loss that the user had not accepted when copy d
+// was made.
+func hasUnacceptedLoss(c pastCopy, d *state.BackupData) bool {
 	return c.LostSince != "" && c.backup.TakenAt.After(d.AcceptedAt)
 }
 
 // markLossSince marks copy d with what it has lost since the earlier copy c, replacing any previous marks, and reports
 // whether it has lost anything.
-func (h history) markLossSince(d *state.BackupData, c pastCopy, reported *state.BackupData) bool {
+func (h copyHistory) markLossSince(d *state.BackupData, c pastCopy, reported *state.BackupData) bool {
 	d.Suspect, d.ShrunkFrom, d.LostSince, d.LostTables = "", 0, c.backup.ID, slices.Clone(reported.LostTables)
 	for _, was := range c.Contents {
 		if now := d.ContentsLike(was); now != nil {
-			d.Suspect = cmp.Or(d.Suspect, h.lostRows(d, c, was, *now, reported))
+			d.Suspect = cmp.Or(d.Suspect, h.detectRowLoss(d, c, was, *now, reported))
 		} else if reported.HasLostRows() { // nothing shows that the rows are back
 			d.Suspect = cmp.Or(d.Suspect, reported.Suspect)
 		}
 	}
-	whole, isComparable := h.withNewlyNested(d, c.BackupData)
-	if isComparable && d.Suspect == "" && !hasOpenLoss(c, d) {
-		if d.Suspect = lostFiles(whole, c.BackupData, reported, true); d.Suspect != "" {
+	whole, isComparable := h.withNewlyNestedSizes(d, c.BackupData)
+	if isComparable && d.Suspect == "" && !hasUnacceptedLoss(c, d) {
+		if d.Suspect = detectFileLoss(whole, c.BackupData, reported, true); d.Suspect != "" {
 			d.ShrunkFrom = max(c.Bytes, 1)
 		}
 	}
@@ -121,36 +122,38 @@ func (h history) markLossSince(d *state.BackupData, c pastCopy, reported *state.
 	return d.Suspect != ""
 }
 
-// hasLost reports whether an amount has dropped from was to less than half, and by at least least. A loss that was
-// already reported lasts until four fifths are back.
-func hasLost(was, now, least int64, isReported bool) bool {
+// isSignificantLoss reports whether an amount has dropped from was to less than half, and by at least least. A loss
+// that was already reported lasts until four fifths are back.
+func isSignificantLoss(was, now, least int64, isReported bool) bool {
 	if isReported {
 		return now*5 < was*4 && was-now >= least/5
 	}
 	return now*2 < was && was-now >= least
 }
 
-// lostRows describes the loss if a database, or a table that used only to grow, is now almost empty, and adds such
+// detectRowLoss describes the loss if a database, or a table that used only to grow, is now almost empty, and adds such
 // tables to d.LostTables. The result is "" if neither happened.
-func (h history) lostRows(
+func (h copyHistory) detectRowLoss(
 	d *state.BackupData, good pastCopy, was, now state.Contents, reported *state.BackupData,
 ) (text string) {
 	isReported, isCache := reported.HasLostRows(), database.Named(now.Kind).IsCache
-	after, trends := now.Index(), h.trends(d, good, was)
+	after, trends := now.Index(), h.tableTrends(d, good, was)
 	var had int64
-	isDurable := func(t state.Table) bool { return !t.Transient && !t.Unknown && !trends[t.Mark].isDrained() }
+	isDurable := func(t state.Table) bool { return !t.Transient && !t.Unknown && !trends[t.Mark].behavesLikeQueue() }
 	for _, old := range lists.Filter(was.List(), isDurable) {
 		if t, _ := after(old.Mark); t.Unknown && isReported {
 			return reported.Suspect
 		}
 		had += old.Rows
 	}
-	list := lists.Filter(drops(was, now, isReported), func(o Drop) bool { return !trends[o.Was.Mark].isDrained() })
+	list := lists.Filter(dropsWithoutRenames(was, now, isReported), func(o Drop) bool {
+		return !trends[o.Was.Mark].behavesLikeQueue()
+	})
 	for _, o := range list {
 		isNearlyEmpty := o.Left*100 <= o.Was.Rows && !o.IsGone // the application may have written new rows since
 		isEmptied := isNearlyEmpty && !isCache && trends[o.Was.Mark].hasOnlyGrown(o.Was)
 		if isEmptied || slices.Contains(reported.LostTables, o.Was.Mark) {
-			d.LostTables, text = lists.AppendNew(d.LostTables, o.Was.Mark), cmp.Or(text, o.text(now))
+			d.LostTables, text = lists.AppendNew(d.LostTables, o.Was.Mark), cmp.Or(text, o.describe(now))
 		}
 	}
 	has, about, unit := had-rowsLost(list), "", "rows"
@@ -162,10 +165,10 @@ func (h history) lostRows(
 	}
 	intact := lists.Count(now.List(), func(t state.Table) bool {
 		hasDropped := func(o Drop) bool { return o.Was.Mark == t.Mark }
-		return t.Rows >= leastRowsLost && !t.Transient && !slices.ContainsFunc(list, hasDropped)
+		return t.Rows >= minRowsLost && !t.Transient && !slices.ContainsFunc(list, hasDropped)
 	})
 	isEmpty := has*100 <= had && intact < len(list) // otherwise only one large table was purged
-	if hasLost(had, has, leastRowsLost, isReported) && (isEmpty || isReported && text == "") {
+	if isSignificantLoss(had, has, minRowsLost, isReported) && (isEmpty || isReported && text == "") {
 		return fmt.Sprintf("has %d of %s%d %s left in %s", has, about, had, unit, now.Words())
 	}
 	return text
@@ -212,27 +215,27 @@ func mayBeRenamedTo(t state.Table, added state.Table) bool {
 	return added.LeastRows()*5 >= t.LeastRows()*4 && added.LeastRows() <= 2*t.LeastRows()
 }
 
-// trend summarises how a table's row count has changed across the earlier good copies.
-type trend struct {
+// tableTrend summarises how a table's row count has changed across the earlier good copies.
+type tableTrend struct {
 	halvings  int           // how often the table lost most of its rows
 	hasFallen bool          // the count has fallen by more than a tenth since the last accepted loss
 	wasEmpty  bool          // the table was empty or absent in some copy
 	filledFor time.Duration // how long the table has had rows without interruption
 }
 
-// isDrained reports whether the table behaves like a queue, because it has lost most of its rows repeatedly. A single
-// such loss may have been the removal of test data.
-func (t trend) isDrained() bool { return t.halvings > 1 }
+// behavesLikeQueue reports whether the table behaves like a queue, because it has lost most of its rows repeatedly. A
+// single such loss may have been the removal of test data.
+func (t tableTrend) behavesLikeQueue() bool { return t.halvings > 1 }
 
-func (t trend) hasOnlyGrown(table state.Table) bool {
-	isSteady := t.filledFor >= steadySpan && table.Rows >= leastSteadyRows
+func (t tableTrend) hasOnlyGrown(table state.Table) bool {
+	isSteady := t.filledFor >= minSteadyTableAge && table.Rows >= minSteadyTableRows
 	return !t.hasFallen && (isSteady || !t.wasEmpty && table.Rows >= largeTableRows)
 }
 
-// trends returns the trend of each table of a database up to the copy good, keyed by Table.Mark.
-func (h history) trends(d *state.BackupData, good pastCopy, contents state.Contents) map[string]trend {
-	trends, tables, later, successor := map[string]trend{}, contents.List(), contents.List(), contents
-	for _, c := range h.copies[d.ID()] {
+// tableTrends returns the trend of each table of a database up to the copy good, keyed by Table.Mark.
+func (h copyHistory) tableTrends(d *state.BackupData, good pastCopy, contents state.Contents) map[string]tableTrend {
+	trends, tables, later, successor := map[string]tableTrend{}, contents.List(), contents.List(), contents
+	for _, c := range h.goodBySource[d.ID()] {
 		earlier := c.ContentsLike(contents)
 		if earlier == nil || !c.backup.TakenAt.Before(good.backup.TakenAt) {
 			continue

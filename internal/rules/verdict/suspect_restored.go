@@ -20,7 +20,7 @@ func continuesRestoredCopy(d state.BackupData, earlier []state.Backup) bool {
 		asHome.Name, asHome.IsLeftBehind = d.Name, false
 		restored.Data = []state.BackupData{asHome}
 	}
-	if included := includedCopy(&restored, d); included != nil {
+	if included := copyWithinOuterDirectory(&restored, d); included != nil {
 		restored.Data = []state.BackupData{*included}
 	}
 	if restored.Problem != nil || !restored.Holds(d.ID()) { // the usual comparison has to decide
@@ -41,9 +41,9 @@ func restoredBackup(d state.BackupData, earlier []state.Backup) state.Backup {
 	return lists.Find(earlier, func(b state.Backup) bool { return b.ID == id })
 }
 
-// restoredCopies returns the quick backups and other blocks' backups, each reduced to the copies that were made right
+// postRestoreCopies returns the quick backups and other blocks' backups, each reduced to the copies that were made right
 // after a restore. The block's next backup is compared with these copies.
-func restoredCopies(block string, earlier []state.Backup) (list []state.Backup) {
+func postRestoreCopies(block string, earlier []state.Backup) (list []state.Backup) {
 	for _, b := range earlier {
 		if isOutside := b.Kind == state.KindQuick || b.Backup != block; !isOutside || b.Problem != nil {
 			continue

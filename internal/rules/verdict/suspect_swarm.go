@@ -6,10 +6,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// withSparedCopies prepares a backup for use as a baseline in loss detection, and reports whether it is usable as one.
+// asLossBaseline prepares a backup for use as a baseline in loss detection, and reports whether it is usable as one.
 // In a suspect backup, the copies that the suspicion does not affect still count, because a recovery may use them. All
 // other copies are marked as Missing.
-func withSparedCopies(b state.Backup) (state.Backup, bool) {
+func asLossBaseline(b state.Backup) (state.Backup, bool) {
 	if len(b.Suspect) == 0 {
 		return b, true
 	}

@@ -12,9 +12,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// vanished adds a flaw for each of a block's repositories from which backups have disappeared without requeen removing
-// them.
-func (j *judge) vanished(n *cluster.Need) {
+// checkVanishedBackups adds a flaw for each of a block's repositories from which backups have disappeared without
+// requeen removing them.
+func (j *judge) checkVanishedBackups(n *cluster.Need) {
 	for _, name := range n.Block.Places() {
 		r := j.Cluster.Observed.Repository(name)
 		if r == nil || len(r.Lost) == 0 {
@@ -40,9 +40,9 @@ func (j *judge) vanished(n *cluster.Need) {
 	}
 }
 
-// oldDamage adds a notice for each repository in which a block's earlier backups have damaged sources. That raises no
-// alarm, because nothing can repair them.
-func (j *judge) oldDamage(n *cluster.Need) {
+// noteDamagedOldBackups adds a notice for each repository in which a block's earlier backups have damaged sources. That
+// raises no alarm, because nothing can repair them.
+func (j *judge) noteDamagedOldBackups(n *cluster.Need) {
 	for _, r := range n.Places {
 		count := lists.Count(r.Backups, func(b state.Backup) bool {
 			isEarlier := n.Newest != nil && b.ID < n.Newest.ID

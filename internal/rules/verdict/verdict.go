@@ -49,7 +49,7 @@ type Application struct {
 	// Drills summarises the application's test restores. The field is absent if there have been none.
 	Drills Drills `json:"drills,omitzero"`
 
-	isTaken    bool // a backup block includes at least one part of the application
+	isIncluded bool // a backup block includes at least one part of the application
 	lacksCopy  bool // at least one part has no good copy
 	isDeployed bool // the application has a service or a container
 }
@@ -83,10 +83,10 @@ type Report struct {
 	Applications []Application // sorted by name
 	Flaws        []Flaw        // the most severe first
 
-	byBlock map[string][]string           // the names of the applications that each backup block includes
-	unread  map[string]bool               // the blocks whose repositories can't be read
-	newest  map[string]time.Time          // the time of each block's newest good backup
-	changes map[string][]state.DataChange // the unrepaired data changes in each block's newest good backup
+	applicationsByBlock map[string][]string           // the names of the applications that each backup block includes
+	unreadableBlocks    map[string]bool               // the blocks whose repositories can't be read
+	newestBackupTimes   map[string]time.Time          // the time of each block's newest good backup
+	changes             map[string][]state.DataChange // the unrepaired data changes in each block's newest good backup
 	backupsByID
 	editRemedy func(string) string // set by WithRemedies; may be nil
 }
@@ -95,10 +95,10 @@ type Report struct {
 // repositories.
 func Judge(in Input) Report {
 	j := &judge{
-		Input:        in,
-		applications: map[string]*Application{},
-		byBlock:      map[string][]string{},
-		backupsByID:  backupsByID{},
+		Input:               in,
+		applications:        map[string]*Application{},
+		applicationsByBlock: map[string][]string{},
+		backupsByID:         backupsByID{},
 	}
 	for _, r := range in.Cluster.Observed.Repositories {
 		for i, b := range r.Backups {
@@ -106,41 +106,41 @@ func Judge(in Input) Report {
 		}
 	}
 	protections := in.Cluster.Sources.Protections(in.Needs)
-	j.Needs = lists.Map(in.Needs, j.acrossRecoveries)
-	j.listApplications()
-	j.leftOut(protections)
+	j.Needs = lists.Map(in.Needs, j.withPreRecoveryBackup)
+	j.registerApplications()
+	j.recordExcludedSources(protections)
 	for _, n := range j.Needs {
-		j.block(n, protections)
+		j.checkBackupBlock(n, protections)
 	}
-	j.untaken(protections)
-	j.away()
-	j.drills()
-	return j.report()
+	j.noteUnprotectedSources(protections)
+	j.checkMisplacedServices()
+	j.checkDrills()
+	return j.buildReport()
 }
 
 type judge struct {
 	Input
 	backupsByID
-	applications map[string]*Application
-	byBlock      map[string][]string
-	flaws        []Flaw
+	applications        map[string]*Application
+	applicationsByBlock map[string][]string
+	flaws               []Flaw
 }
 
-func (j *judge) application(name string) *Application {
+func (j *judge) ensureApplication(name string) *Application {
 	if j.applications[name] == nil {
 		j.applications[name] = &Application{Name: name}
 	}
 	return j.applications[name]
 }
 
-// listApplications registers the applications of all observed services and standalone containers. If the swarm does not
-// answer, it does nothing, and applications are known only from backups.
-func (j *judge) listApplications() {
+// registerApplications registers the applications of all observed services and standalone containers. If the swarm does
+// not answer, it does nothing, and applications are known only from backups.
+func (j *judge) registerApplications() {
 	if !j.Cluster.Quorum.IsSwarmUsable() {
 		return
 	}
 	for _, a := range j.Cluster.Observed.Swarm.Applications {
-		out := j.application(cmp.Or(a.Stack, a.Name))
+		out := j.ensureApplication(cmp.Or(a.Stack, a.Name))
 		out.isDeployed = true
 		if a.Excluded {
 			out.LeftOut = append(out.LeftOut, "service."+a.Name)
@@ -154,32 +154,32 @@ func (j *judge) listApplications() {
 			if !c.IsStandalone() {
 				continue
 			}
-			out := j.application(c.Application())
+			out := j.ensureApplication(c.Application())
 			out.isDeployed = true
-			if !j.takesContainer(c, n.Declared.Name) {
+			if !j.includesContainer(c, n.Declared.Name) {
 				out.LeftOut = append(out.LeftOut, state.ContainerID(c.Name, n.Declared.Name))
 			}
 		}
 	}
 }
 
-// holds records for the named applications that the backup good has the last good copy of a source. good is nil if
-// there is no such copy, and source is "" for a part that is not listed as a source. If several blocks include the
-// source, the newest copy counts.
-func (j *judge) holds(names []string, source string, good *state.Backup) {
+// recordLastGoodCopy records for the named applications that the backup good has the last good copy of a source. good
+// is nil if there is no such copy, and source is "" for a part that is not listed as a source. If several blocks
+// include the source, the newest copy counts.
+func (j *judge) recordLastGoodCopy(names []string, source string, good *state.Backup) {
 	held := Copy{Source: source}
 	if good != nil {
 		held.BackupID, held.takenAt = good.ID, good.FirstRead()
 	}
 	for _, name := range names {
 		if good != nil && good.Source(source) != nil {
-			held.bytes = bytesOf(good.Source(source), name)
+			held.bytes = applicationBytes(good.Source(source), name)
 		}
-		a := j.application(name)
-		a.isTaken = true
+		a := j.ensureApplication(name)
+		a.isIncluded = true
 		switch known := lists.Pointer(a.Sources, func(c *Copy) bool { return c.Source == source }); {
 		case source == "":
-			a.count(held)
+			a.updateAsOf(held)
 		case known == nil:
 			a.Sources = append(a.Sources, held)
 		case held.takenAt.After(known.takenAt):
@@ -188,8 +188,9 @@ func (j *judge) holds(names []string, source string, good *state.Backup) {
 	}
 }
 
-// count lowers the application's AsOf to the time of a part's last good copy, or sets lacksCopy if the part has none.
-func (a *Application) count(held Copy) {
+// updateAsOf lowers the application's AsOf to the time of a part's last good copy, or sets lacksCopy if the part has
+// none.
+func (a *Application) updateAsOf(held Copy) {
 	if held.BackupID == "" {
 		a.lacksCopy = true
 	} else if a.AsOf.IsZero() || held.takenAt.Before(a.AsOf) {
@@ -197,20 +198,20 @@ func (a *Application) count(held Copy) {
 	}
 }
 
-func (j *judge) report() (r Report) {
+func (j *judge) buildReport() (r Report) {
 	for _, a := range j.applications {
 		for _, held := range a.Sources {
-			a.count(held)
+			a.updateAsOf(held)
 			a.Bytes += held.bytes
 		}
 	}
-	j.swarmObjects()
-	r.Flaws, r.byBlock, r.backupsByID = merged(j.flaws), j.byBlock, j.backupsByID
+	j.recordSwarmObjectCopies()
+	r.Flaws, r.applicationsByBlock, r.backupsByID = mergeFlaws(j.flaws), j.applicationsByBlock, j.backupsByID
 	r.changes = map[string][]state.DataChange{}
-	r.unread, r.newest = map[string]bool{}, map[string]time.Time{}
+	r.unreadableBlocks, r.newestBackupTimes = map[string]bool{}, map[string]time.Time{}
 	for _, n := range j.Needs {
-		if r.unread[n.Block.Name] = n.Repo == nil; n.Newest != nil {
-			r.newest[n.Block.Name], r.changes[n.Block.Name] = n.Newest.TakenAt, j.openChanges(n)
+		if r.unreadableBlocks[n.Block.Name] = n.Repo == nil; n.Newest != nil {
+			r.newestBackupTimes[n.Block.Name], r.changes[n.Block.Name] = n.Newest.TakenAt, j.unrepairedChanges(n)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(j.applications)) {
@@ -219,11 +220,11 @@ func (j *judge) report() (r Report) {
 		if a.lacksCopy {
 			a.AsOf = time.Time{}
 		}
-		own := merged(lists.Filter(j.flaws, func(f Flaw) bool { return slices.Contains(f.Applications, name) }))
+		own := mergeFlaws(lists.Filter(j.flaws, func(f Flaw) bool { return slices.Contains(f.Applications, name) }))
 		if len(own) > 0 {
 			f := own[0]
 			a.State, a.Code, a.Reason, a.Remedy, a.IsExpected = f.State, f.Code, f.Reason(), f.Remedy(), f.IsNotice
-		} else if !a.isTaken {
+		} else if !a.isIncluded {
 			a.State, a.Reason = LeftOut, "a label or exclude leaves it out"
 		}
 		r.Applications = append(r.Applications, a)

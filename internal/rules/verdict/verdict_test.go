@@ -260,7 +260,7 @@ func TestAStorageThatFillsUp(t *testing.T) {
 		has := func(kind verdict.Kind) bool {
 			return slices.ContainsFunc(r.Flaws, func(f verdict.Flaw) bool { return f.Kind == kind })
 		}
-		if has(verdict.Room) != c.isNamed || has(verdict.Retention) == c.hasKeep {
+		if has(verdict.LowSpace) != c.isNamed || has(verdict.NoRetention) == c.hasKeep {
 			t.Errorf("%+v: %+v", c, r.Flaws)
 		}
 		s.cfg.Backups[0].Keep = keep

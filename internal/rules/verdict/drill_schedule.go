@@ -11,11 +11,11 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// shortestDrill is the minimum time that must be left for a drill to be started.
-const shortestDrill = 15 * time.Second
+// minTimeToStartDrill is the minimum time that must be left for a drill to be started.
+const minTimeToStartDrill = 15 * time.Second
 
-// budgetDays is how many days' worth of the drill budget a single drill may use.
-const budgetDays = 7
+// maxBudgetDaysPerDrill is how many days' worth of the drill budget a single drill may use.
+const maxBudgetDaysPerDrill = 7
 
 // Turn describes the application that a schedule should drill next, and the limits of that drill.
 type Turn struct {
@@ -35,11 +35,11 @@ type Turn struct {
 func (r Report) NextTurn(
 	cfg *schema.Config, st *state.State, block string, now, end time.Time, hasChanged func(last state.Proof) bool,
 ) (_ Turn, found bool) {
-	all, budget := proofsIn(st, now), cfg.Backup(block).DrillBudget
+	all, budget := allDrillResults(st, now), cfg.Backup(block).DrillBudget
 	midnight := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, now.Location())
 	dayBytes := budget.Gigabytes * 1e9
 	timeLeft, bytesLeft, isFirst := budget.Time, dayBytes, true
-	for day := -4 * budgetDays; day <= 0; day++ {
+	for day := -4 * maxBudgetDaysPerDrill; day <= 0; day++ {
 		timeLeft, bytesLeft, isFirst = min(timeLeft, 0)+budget.Time, min(bytesLeft, 0)+dayBytes, true
 		for _, p := range all {
 			isOfDay := !p.At.Before(midnight.AddDate(0, 0, day)) && p.At.Before(midnight.AddDate(0, 0, day+1))
@@ -50,38 +50,38 @@ func (r Report) NextTurn(
 	}
 	waiting := lists.Filter(r.Applications, func(a Application) bool {
 		hasBackup := a.State == Protected || a.State == AtRisk
-		isInBackup := a.isDeployed && slices.Contains(r.byBlock[block], a.Name) && hasBackup
-		record := recordOf(all, a.Name)
-		isSettled := record.last.Result == state.Proved || record.isRepeated && record.alarm() == ""
-		isDue := !isSettled || record.last.At.Add(budget.Interval()).Before(midnight.Add(proofDay)) || hasChanged(record.last)
+		isInBackup := a.isDeployed && slices.Contains(r.applicationsByBlock[block], a.Name) && hasBackup
+		record := drillRecordOf(all, a.Name)
+		isSettled := record.last.Result == state.Proved || record.hasRepeatedResult && record.alarmReason() == ""
+		isDue := !isSettled || record.last.At.Add(budget.Interval()).Before(midnight.Add(oneDay)) || hasChanged(record.last)
 		isEligible := isInBackup && !isDrillExcluded(cfg, a.Name)
 		return isEligible && a.Drills.At.Before(midnight) && isDue
 	})
-	limit := min(budgetDays*budget.Time, end.Sub(now))
-	if len(waiting) == 0 || min(timeLeft, limit) < shortestDrill {
+	limit := min(maxBudgetDaysPerDrill*budget.Time, end.Sub(now))
+	if len(waiting) == 0 || min(timeLeft, limit) < minTimeToStartDrill {
 		return Turn{}, false
 	}
 	a := slices.MinFunc(waiting, func(a, b Application) int {
-		byWait := recordOf(all, a.Name).waitsSince().Compare(recordOf(all, b.Name).waitsSince())
+		byWait := drillRecordOf(all, a.Name).queuedSince().Compare(drillRecordOf(all, b.Name).queuedSince())
 		return cmp.Or(byWait, cmp.Compare(a.Bytes, b.Bytes))
 	})
 	t := Turn{
-		Application: a.Name, Bytes: a.Bytes, MostBytes: budgetDays * dayBytes, Limit: limit,
-		Postpones: !isFirst && limit < budgetDays*budget.Time,
+		Application: a.Name, Bytes: a.Bytes, MostBytes: maxBudgetDaysPerDrill * dayBytes, Limit: limit,
+		Postpones: !isFirst && limit < maxBudgetDaysPerDrill*budget.Time,
 		Timeout:   "it needs more than the " + words.Span(limit) + " that a week of time_per_day and the next backup leave",
 	}
-	if last := recordOf(all, a.Name).last; last.Result == state.Proved {
+	if last := drillRecordOf(all, a.Name).last; last.Result == state.Proved {
 		t.Proved = last.Fingerprint
 	}
 	// An application that exceeds the rest of today's budget goes first on another day.
 	return t, a.Bytes > t.MostBytes || min(a.Bytes, dayBytes) <= bytesLeft
 }
 
-// waitsSince returns the time by which applications are queued for drills, normally that of the last drill. A first
+// queuedSince returns the time by which applications are queued for drills, normally that of the last drill. A first
 // failure that is or may become an alarm gets the earliest time, so that its drill is repeated before all others.
-func (r drillRecord) waitsSince() time.Time {
+func (r drillRecord) queuedSince() time.Time {
 	isFirstFailure := len(r.failures) == 1 && r.last.Result == state.ProofFailed
-	if isFirstFailure && (r.last.Certain || r.proved.Result != "") {
+	if isFirstFailure && (r.last.Certain || r.lastPassed.Result != "") {
 		return time.Time{}.Add(-1)
 	}
 	return r.last.At

@@ -12,24 +12,25 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// away adds a flaw for each service that runs without its current data. A recovery would restore that data, but not the
-// service's newer writes.
-func (j *judge) away() {
+// checkMisplacedServices adds a flaw for each service that runs without its current data. A recovery would restore that
+// data, but not the service's newer writes.
+func (j *judge) checkMisplacedServices() {
 	for _, h := range j.Cluster.Homes.All() {
 		a := j.Cluster.Workloads.Application(h.Service)
 		if a == nil {
 			continue
 		}
 		keySuffix := "" // a second flaw of the same data gets an alert of its own
-		if cause := j.otherCopyCause(a, h); cause != "" {
+		if cause := j.describeUseOfOtherCopy(a, h); cause != "" {
 			keySuffix = " directory"
-			j.addAway(a, Flaw{
+			j.addMisplacedFlaw(a, Flaw{
 				Sources: []string{h.ID}, cause: cause, remedy: "To see both copies, and how to choose: requeen status",
 			})
 		}
 		for _, d := range h.Faulty {
-			if isReported := d.Fault == state.DirectoryReplaced && AreSuspect(j.flaws, []string{h.ID}); !isReported {
-				j.addAway(a, Flaw{Sources: []string{h.ID}, cause: a.Name + " " + cluster.FaultText(d.Fault, sourcesMark, d.Node),
+			if isReported := d.Fault == state.DirectoryReplaced && AreSourcesSuspect(j.flaws, []string{h.ID}); !isReported {
+				j.addMisplacedFlaw(a, Flaw{Sources: []string{h.ID},
+					cause:  a.Name + " " + cluster.FaultText(d.Fault, sourcesPlaceholder, d.Node),
 					remedy: "To see how it gets its data back: requeen status", keySuffix: keySuffix})
 				break
 			}
@@ -37,9 +38,9 @@ func (j *judge) away() {
 	}
 }
 
-// otherCopyCause returns a clause stating that a service uses, or has used, a copy of its data other than the
+// describeUseOfOtherCopy returns a clause stating that a service uses, or has used, a copy of its data other than the
 // authoritative one. The result is "" if the service has not, or is not running.
-func (j *judge) otherCopyCause(a *state.Application, h cluster.Home) string {
+func (j *judge) describeUseOfOtherCopy(a *state.Application, h cluster.Home) string {
 	names := func(hosts []state.HomeHost) string {
 		return words.Some(lists.Map(hosts, func(h state.HomeHost) string { return h.Name }))
 	}
@@ -51,23 +52,23 @@ func (j *judge) otherCopyCause(a *state.Application, h cluster.Home) string {
 	case !a.Ran():
 	case len(h.Away) == 1 && len(h.Hosts) > 0 && isCopiedByHand():
 		return fmt.Sprintf("%s runs on %s with a copy of %s, whose home is %s",
-			a.Name, names(h.Away), sourcesMark, names(h.Hosts))
+			a.Name, names(h.Away), sourcesPlaceholder, names(h.Hosts))
 	case len(h.Away) > 0:
-		return fmt.Sprintf("%s runs on %s without %s, which is on %s", a.Name, names(h.Away), sourcesMark, names(h.Hosts))
+		return fmt.Sprintf("%s runs on %s without %s, which is on %s", a.Name, names(h.Away), sourcesPlaceholder, names(h.Hosts))
 	case h.MayBeMirrored():
-		return a.Name + " " + cluster.MirrorText(sourcesMark, names(h.LeftHosts()))
+		return a.Name + " " + cluster.MirrorText(sourcesPlaceholder, names(h.LeftHosts()))
 	case len(h.Left) > 0:
 		return fmt.Sprintf("%s is back on %s, without the writes to %s that it has made on %s",
-			a.Name, cmp.Or(names(h.Hosts), "its share"), sourcesMark, names(h.LeftHosts()))
+			a.Name, cmp.Or(names(h.Hosts), "its share"), sourcesPlaceholder, names(h.LeftHosts()))
 	}
 	return ""
 }
 
-// addAway records f as a flaw of kind Away, once for each backup block that includes the service.
-func (j *judge) addAway(a *state.Application, f Flaw) {
+// addMisplacedFlaw records f as a flaw of kind Away, once for each backup block that includes the service.
+func (j *judge) addMisplacedFlaw(a *state.Application, f Flaw) {
 	application := cmp.Or(a.Stack, a.Name)
 	for _, n := range j.Needs {
-		if slices.Contains(j.byBlock[n.Block.Name], application) {
+		if slices.Contains(j.applicationsByBlock[n.Block.Name], application) {
 			f.Kind, f.State, f.Code = Away, AtRisk, diag.DataLeftBehind
 			f.Applications, f.Block = []string{application}, n.Block.Name
 			j.flaws = append(j.flaws, f)
@@ -75,8 +76,8 @@ func (j *judge) addAway(a *state.Application, f Flaw) {
 	}
 }
 
-// AreSuspect reports whether each of the given sources has a flaw of kind Suspect.
-func AreSuspect(flaws []Flaw, sources []string) bool {
+// AreSourcesSuspect reports whether each of the given sources has a flaw of kind Suspect.
+func AreSourcesSuspect(flaws []Flaw, sources []string) bool {
 	isUnreported := func(id string) bool {
 		return !slices.ContainsFunc(flaws, func(f Flaw) bool { return f.Kind == Suspect && slices.Contains(f.Sources, id) })
 	}

@@ -19,11 +19,11 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// withWayBack plans the recovery from a loss onto new hosts, and the restores for services that would start empty. It
+// planRecovery plans the recovery from a loss onto new hosts, and the restores for services that would start empty. It
 // returns the loss, completed with any obstacle that the planner found.
-func (s *survey) withWayBack(l scenario) document.Loss {
-	in := s.afterLoss(l)
-	l.follow(in, func(p *plan.Plan) bool {
+func (s *lossPredictor) planRecovery(l scenario) document.Loss {
+	in := s.planInputAfterLoss(l)
+	l.planAndRecordOutcome(in, func(p *plan.Plan) bool {
 		isLeftOut := func(name string) bool {
 			return !slices.ContainsFunc(p.Steps, func(step plan.Step) bool {
 				return step.Kind == plan.Join && step.Node == name
@@ -38,19 +38,19 @@ func (s *survey) withWayBack(l scenario) document.Loss {
 	}
 	for _, in.Restore = range slices.Sorted(maps.Keys(copies)) {
 		if in.Only = copies[in.Restore]; !l.Refused {
-			l.follow(in, func(p *plan.Plan) bool { return len(p.Steps) > 0 })
+			l.planAndRecordOutcome(in, func(p *plan.Plan) bool { return len(p.Steps) > 0 })
 		}
 	}
-	l.Obstacle = withoutInventedHosts(l.Obstacle, l.Nodes)
+	l.Obstacle = withoutSimulatedHostnames(l.Obstacle, l.Nodes)
 	return l.Loss
 }
 
 // newHostPrefix starts the hostnames of the simulated hosts that replace lost nodes.
 const newHostPrefix = "new-"
 
-// withoutInventedHosts returns a copy of u that does not mention simulated hostnames. The reason names the replaced
+// withoutSimulatedHostnames returns a copy of u that does not mention simulated hostnames. The reason names the replaced
 // node instead, and a remedy with such a hostname gives way to the code's general remedy.
-func withoutInventedHosts(u *plan.Unmet, nodes []string) *plan.Unmet {
+func withoutSimulatedHostnames(u *plan.Unmet, nodes []string) *plan.Unmet {
 	if u == nil {
 		return nil
 	}
@@ -64,9 +64,9 @@ func withoutInventedHosts(u *plan.Unmet, nodes []string) *plan.Unmet {
 	return &worded
 }
 
-// follow builds one plan of the recovery, and records in l its obstacle and the age of the data that it restores.
-// isPlanned reports whether the plan does its job; otherwise the recovery counts as refused.
-func (l *scenario) follow(in plan.Input, isPlanned func(*plan.Plan) bool) {
+// planAndRecordOutcome builds one plan of the recovery, and records in l its obstacle and the age of the data that it
+// restores. isPlanned reports whether the plan does its job; otherwise the recovery counts as refused.
+func (l *scenario) planAndRecordOutcome(in plan.Input, isPlanned func(*plan.Plan) bool) {
 	p, err := plan.Build(in)
 	if err != nil {
 		p = &plan.Plan{Unmet: []plan.Unmet{{Reason: err.Error()}}}
@@ -90,16 +90,16 @@ func (l *scenario) follow(in plan.Input, isPlanned func(*plan.Plan) bool) {
 	l.Obstacle = cmp.Or(l.Obstacle, failure)
 	for _, step := range p.Steps {
 		if step.Kind == plan.RestoreVolume && step.Origin != nil {
-			goesBack(&l.Loss, step.Origin.TakenAt)
+			lowerDataAsOf(&l.Loss, step.Origin.TakenAt)
 		}
 	}
 }
 
-// afterLoss returns the planner's input as it would be some time after a loss, once the lost nodes' blocks point to
-// new, empty hosts.
-func (s *survey) afterLoss(l scenario) plan.Input {
+// planInputAfterLoss returns the planner's input as it would be some time after a loss, once the lost nodes' blocks
+// point to new, empty hosts.
+func (s *lossPredictor) planInputAfterLoss(l scenario) plan.Input {
 	in, cfg := s.in, *s.in.Config
-	st := s.withoutRepositories(l.Nodes)
+	st := s.withoutRepositoriesOn(l.Nodes)
 	in.Config, in.State = &cfg, st
 	cfg.Nodes, st.Hosts = slices.Clone(cfg.Nodes), slices.Clone(st.Hosts)
 	cfg.Repositories = lists.Map(cfg.Repositories, func(r schema.Repository) schema.Repository {
@@ -113,12 +113,12 @@ func (s *survey) afterLoss(l scenario) plan.Input {
 	}
 	for i, entry := range s.in.State.Swarm.Nodes {
 		d := s.cluster.Membership.NodeByEntryID(entry.ID)
-		isLost := slices.Contains(l.ids, entry.ID)
+		isLost := slices.Contains(l.lostNodeIDs, entry.ID)
 		isDownInBrokenSwarm := entry.Down() && d != nil && l.Swarm != document.SwarmWorks
 		if !isLost && !isDownInBrokenSwarm {
 			continue
 		}
-		block := schema.Node{Name: s.nameOf(entry), Role: entry.Role}
+		block := schema.Node{Name: s.nodeName(entry), Role: entry.Role}
 		like := s.cluster.Quorum.PreferredManager()
 		if d != nil {
 			block = d.Declared
@@ -133,17 +133,17 @@ func (s *survey) afterLoss(l scenario) plan.Input {
 		block.Connection.None = false
 		cfg.Nodes = append(slices.DeleteFunc(cfg.Nodes, func(n schema.Node) bool { return n.Name == block.Name }), block)
 		st.Hosts = slices.DeleteFunc(st.Hosts, func(h state.Host) bool { return h.Name == block.Name })
-		st.Hosts = append(st.Hosts, emptyHost(block, cmp.Or(like, &cluster.Node{}).Host))
+		st.Hosts = append(st.Hosts, simulatedEmptyHost(block, cmp.Or(like, &cluster.Node{}).Host))
 	}
 	if st.Swarm = l.world.Swarm(); l.Swarm != document.SwarmWorks {
-		s.loseQuorum(st)
+		s.simulateLostQuorum(st)
 	}
 	return in
 }
 
-// emptyHost returns a simulated, freshly installed host for a node block. Its programs, settings, network shares and
-// disk size are copied from like.
-func emptyHost(block schema.Node, like state.Host) state.Host {
+// simulatedEmptyHost returns a simulated, freshly installed host for a node block. Its programs, settings, network
+// shares and disk size are copied from like.
+func simulatedEmptyHost(block schema.Node, like state.Host) state.Host {
 	h := state.Host{
 		Name: block.Name, Address: block.Address, Looked: state.Present,
 		MachineID: newHostPrefix + block.Name, Hostname: newHostPrefix + block.Name,
@@ -171,9 +171,9 @@ func emptyHost(block schema.Node, like state.Host) state.Host {
 	return h
 }
 
-// loseQuorum changes st into the observation of a swarm without a quorum: the swarm does not answer, and the surviving
-// managers have a Raft log with its current state.
-func (s *survey) loseQuorum(st *state.State) {
+// simulateLostQuorum changes st into the observation of a swarm without a quorum: the swarm does not answer, and the
+// surviving managers have a Raft log with its current state.
+func (s *lossPredictor) simulateLostQuorum(st *state.State) {
 	swarm := s.in.State.Swarm
 	store := &state.Store{
 		Nodes: map[string]state.StoreNode{}, NodeLabels: map[string]map[string]string{},

@@ -35,7 +35,7 @@ func Other(name, block, cause, remedy string) Flaw {
 // Unloaded returns the result of a backup run that could not load its configuration. The affected applications are then
 // known only from the History of earlier runs.
 func Unloaded(cluster, block, cause, remedy string, now time.Time) Night {
-	r := Report{unread: map[string]bool{block: true}}
+	r := Report{unreadableBlocks: map[string]bool{block: true}}
 	flaws := []Flaw{r.Failed(block, cause, remedy)}
 	return Night{Cluster: cluster, Block: block, Report: r, Flaws: flaws, Unjudged: true, Now: now}
 }
@@ -72,13 +72,14 @@ type Trouble struct {
 // A problem is reported again after about as long as it had lasted at its last notification, within these bounds. The
 // bounds are slightly less than whole days, because daily runs do not finish at the same time each day.
 const (
-	shortestSilence = 20 * time.Hour
-	longestSilence  = 13*24*time.Hour + shortestSilence
+	minReminderInterval = 20 * time.Hour
+	maxReminderInterval = 13*24*time.Hour + minReminderInterval
 )
 
-// isDue reports whether it is time to send a notification about the problem, for the first time or as a reminder.
-func (t Trouble) isDue(now time.Time) bool {
-	silence := min(t.ReportedAt.Sub(t.Since)+shortestSilence, longestSilence)
+// isNotificationDue reports whether it is time to send a notification about the problem, for the first time or as a
+// reminder.
+func (t Trouble) isNotificationDue(now time.Time) bool {
+	silence := min(t.ReportedAt.Sub(t.Since)+minReminderInterval, maxReminderInterval)
 	return now.Sub(t.ReportedAt) >= silence || now.Before(t.ReportedAt)
 }
 
@@ -91,21 +92,21 @@ type News struct {
 	IsDue bool
 	Ended []Trouble // the problems that were reported earlier and no longer exist
 	// After is the history to store for the next run, provided that the notification is delivered.
-	After History
-	fresh int // the number of flaws at the start of Flaws that have never been reported
+	After        History
+	newFlawCount int // the number of flaws at the start of Flaws that have never been reported
 }
 
 // News compares the run's result with the history of its backup block, and returns what has to be reported. The new
 // flaws come first in the result's Flaws.
 func (n Night) News(before History) News {
-	out := News{Night: n, After: History{Troubles: map[string]Trouble{}, Applications: n.Report.byBlock[n.Block]}}
+	out := News{Night: n, After: History{Troubles: map[string]Trouble{}, Applications: n.Report.applicationsByBlock[n.Block]}}
 	if out.After.LastGood = n.Report.AsOf(out.After.Applications); len(out.After.Applications) == 0 {
-		out.After.LastGood = n.Report.newest[n.Block]
+		out.After.LastGood = n.Report.newestBackupTimes[n.Block]
 	}
-	if n.Report.unread[n.Block] || n.Unjudged && len(out.After.Applications) == 0 {
+	if n.Report.unreadableBlocks[n.Block] || n.Unjudged && len(out.After.Applications) == 0 {
 		out.After.Applications = before.Applications
 	}
-	if n.Report.unread[n.Block] {
+	if n.Report.unreadableBlocks[n.Block] {
 		out.After.LastGood = before.LastGood
 	}
 	var fresh, known []Flaw
@@ -118,7 +119,7 @@ func (n Night) News(before History) News {
 			t := before.Troubles[key]
 			isNew = isNew || t.ReportedAt.IsZero()
 			isSilenced := f.Kind == Suspect && n.IsSkipped
-			if t.isDue(n.Now) && !isSilenced {
+			if t.isNotificationDue(n.Now) && !isSilenced {
 				out.IsDue = true
 			}
 			t.Text, t.Applications, t.Since = f.Reason(), f.Applications, cmp.Or(t.Since, n.Now)
@@ -130,7 +131,7 @@ func (n Night) News(before History) News {
 			known = append(known, f)
 		}
 	}
-	out.Flaws, out.fresh = append(fresh, known...), len(fresh)
+	out.Flaws, out.newFlawCount = append(fresh, known...), len(fresh)
 	for _, key := range slices.Sorted(maps.Keys(before.Troubles)) {
 		switch _, lasts := out.After.Troubles[key]; {
 		case lasts:
@@ -147,7 +148,7 @@ func (n Night) News(before History) News {
 	}
 	hasNoEntries := len(before.Applications)+len(before.Troubles)+len(before.Warned) == 0
 	if isFirstRunHere := before.LastGood.IsZero() && hasNoEntries; isFirstRunHere {
-		before.Warned = n.earlierChanges()
+		before.Warned = n.alreadyReportedChanges()
 	}
 	out.Warnings = lists.Filter(n.Warnings, func(w state.Problem) bool { return !slices.Contains(before.Warned, w.Text) })
 	out.After.Warned = slices.Concat(before.Warned, lists.Map(out.Warnings, func(w state.Problem) string { return w.Text }))
@@ -157,11 +158,11 @@ func (n Night) News(before History) News {
 	return out
 }
 
-// earlierChanges returns the texts of the data changes that were detected on earlier days, and that the runs of those
-// days have therefore already reported.
-func (n Night) earlierChanges() (texts []string) {
+// alreadyReportedChanges returns the texts of the data changes that were detected on earlier days, and that the runs of
+// those days have therefore already reported.
+func (n Night) alreadyReportedChanges() (texts []string) {
 	for _, c := range n.Report.DatedChanges(n.Block) {
-		if n.Report.newest[n.Block].Sub(c.At) > shortestSilence {
+		if n.Report.newestBackupTimes[n.Block].Sub(c.At) > minReminderInterval {
 			texts = append(texts, c.Text)
 		}
 	}
@@ -195,8 +196,8 @@ func (n News) Undelivered(before History) History {
 	return h
 }
 
-// protectedAgain returns the applications whose reported problems have ended and that are now protected.
-func (n News) protectedAgain() (names []string) {
+// applicationsProtectedAgain returns the applications whose reported problems have ended and that are now protected.
+func (n News) applicationsProtectedAgain() (names []string) {
 	for _, a := range n.Report.Applications {
 		wasAffected := func(t Trouble) bool { return slices.Contains(t.Applications, a.Name) }
 		if a.State == Protected && slices.ContainsFunc(n.Ended, wasAffected) {

@@ -24,7 +24,7 @@ func Merge(record *state.Owed, more state.Owed) state.Owed {
 		all.Reverted = append(slices.DeleteFunc(all.Reverted, isEarlier), next)
 	}
 	for i, d := range all.Debts {
-		all.Debts[i] = withoutFaultsOf(d, more.Restored)
+		all.Debts[i] = withoutRestoredFaults(d, more.Restored)
 	}
 	for _, next := range more.Debts {
 		old := lists.Pointer(all.Debts, func(d *state.Debt) bool { return d.Name == next.Name && d.Node == next.Node })
@@ -33,9 +33,9 @@ func Merge(record *state.Owed, more state.Owed) state.Owed {
 			all.Debts = append(all.Debts, next)
 		case next.Action == state.DebtRestored && next.Run != "" && next.Run != old.Run:
 			// faults of the data last until the restore is done
-			*old = joined(state.Debt{}.WithFaults(dataFaults(*old)...), next)
+			*old = mergePendingChecks(state.Debt{}.WithFaults(dataFaults(*old)...), next)
 		default:
-			*old = joined(*old, next)
+			*old = mergePendingChecks(*old, next)
 		}
 	}
 	slices.SortFunc(all.Debts, func(a, b state.Debt) int {
@@ -44,8 +44,9 @@ func Merge(record *state.Owed, more state.Owed) state.Owed {
 	return all
 }
 
-// joined combines two pending checks of the same service or container into one, with the stricter requirements of both.
-func joined(old, next state.Debt) state.Debt {
+// mergePendingChecks combines two pending checks of the same service or container into one, with the stricter
+// requirements of both.
+func mergePendingChecks(old, next state.Debt) state.Debt {
 	next.Run, next.Since = cmp.Or(next.Run, old.Run), cmp.Or(next.Since, old.Since)
 	next.Replicas = max(next.Replicas, old.Replicas)
 	next.AllPlaced = next.AllPlaced || old.AllPlaced
@@ -75,7 +76,7 @@ func Settle(record state.Owed, judged Expected, findings []Finding) state.Owed {
 	})}
 	for i, d := range left.Debts {
 		if hasTaskFault(d) && len(d.FaultRuns) == 0 {
-			left.Debts[i].FaultRuns = lists.Find(findings, func(f Finding) bool { return f.ID() == d.ID() }).runs
+			left.Debts[i].FaultRuns = lists.Find(findings, func(f Finding) bool { return f.ID() == d.ID() }).runningIDs
 		}
 	}
 	// Data stays in GivenUp only until its service has started, which gives the service a new data home.
@@ -83,11 +84,11 @@ func Settle(record state.Owed, judged Expected, findings []Finding) state.Owed {
 		return !slices.Contains(judged.GivenUp, given) || judged.ActiveRun != ""
 	})
 	isGivenUp := func(id string) bool { return state.NamedBy(record.GivenUp, id) }
-	for _, f := range lists.Filter(findings, isYetToStart) {
+	for _, f := range lists.Filter(findings, isAwaitingFirstStart) {
 		left.GivenUp = append(left.GivenUp, lists.Filter(judged.Data[f.Name], isGivenUp)...)
 	}
 	left.GivenUp = lists.Set(left.GivenUp)
 	return left
 }
 
-func isYetToStart(f Finding) bool { return f.Debt != nil && f.Running == 0 && f.State != Waits }
+func isAwaitingFirstStart(f Finding) bool { return f.Debt != nil && f.Running == 0 && f.State != Waits }

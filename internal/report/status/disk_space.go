@@ -1,0 +1,56 @@
+package status
+
+import (
+	"fmt"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// fullestDiskSpace returns the free and total bytes of whichever file system has less free space: the one with Docker's
+// data root, or the one on which backups are staged.
+func fullestDiskSpace(d state.SwarmDir) (free, total int64) {
+	if isDataRootSpaceKnown(d) && (d.TotalBytes == 0 || d.RootFreeBytes < d.FreeBytes) {
+		return d.RootFreeBytes, d.RootTotalBytes
+	}
+	return d.FreeBytes, d.TotalBytes
+}
+
+func isDataRootSpaceKnown(d state.SwarmDir) bool { return d.RootTotalBytes > 0 && d.RootFreeBytes >= 0 }
+
+// checkDiskSpace adds findings if a node is low on disk space or inodes in Docker's data root or, on a manager, where
+// backups are staged.
+func (j *judge) checkDiskSpace(n Node, h *state.Host) {
+	d, least := h.SwarmDir, j.in.Thresholds.DiskFree
+	addShortage := func(remedy, format string, args ...any) {
+		j.find(NeedsHand, diag.NoRoom, n.Name, n.Name+" has only "+fmt.Sprintf(format, args...), remedy)
+	}
+	inRoot := state.WithAsideAdvice("Free some space there: a full disk can damage Docker's state.", h.SetAsides) +
+		" To see what uses it: docker system df"
+	isRootLow := isDataRootSpaceKnown(d) && (d.RootFreeBytes < least || cluster.LacksRootBytes(d))
+	if isRootLow {
+		addShortage(inRoot, "%s of %s free in Docker's data root (limit %s).", words.RoundSize(d.RootFreeBytes),
+			words.RoundSize(d.RootTotalBytes), words.RoundSize(max(least, cluster.ExtraRoom)))
+	}
+	if cluster.LacksRootInodes(d) {
+		addShortage(inRoot, "%d of %d inodes free in Docker's data root.", d.RootFreeInodes, d.RootTotalInodes)
+	}
+	if n.Role != schema.RoleManager {
+		return
+	}
+	isOneDisk := isDataRootSpaceKnown(d) && d.RootTotalBytes == d.TotalBytes
+	if isOneDisk && (isRootLow || cluster.LacksRootInodes(d)) { // already reported above
+		return
+	}
+	forCopies := state.WithAsideAdvice("Free some space there. A full disk stops a manager.", h.SetAsides)
+	if isKnown := d.TotalBytes != 0 || d.FreeBytes != 0; isKnown && d.FreeBytes < least {
+		addShortage(forCopies, "%s of %s free (limit %s; a backup needs %s there).", words.RoundSize(d.FreeBytes),
+			words.RoundSize(d.TotalBytes), words.RoundSize(least), words.RoundSize(d.Bytes))
+	}
+	if cluster.LacksInodes(d) {
+		addShortage(forCopies, "%d inodes free where a backup is written first.", d.FreeInode)
+	}
+}
