@@ -7,7 +7,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// NeedsLogin reports whether the schedule of a backup, which may be nil, is to have its key accepted by a node.
+// NeedsLogin reports whether a node has to accept the SSH key of a backup block's schedule. b may be nil.
 func NeedsLogin(b *schema.Backup, n schema.Node) bool {
 	if b == nil || b.Schedule == nil || !b.Schedule.Authorize {
 		return false
@@ -15,12 +15,13 @@ func NeedsLogin(b *schema.Backup, n schema.Node) bool {
 	if n.Name == b.Schedule.On || n.Connection.None {
 		return false
 	}
-	mayBeThere := func(d schema.Data) bool { return d.Node == n.Name || d.Node == "" } // a dump is made wherever its service runs
+	// A dump has no fixed node: it is made wherever its service runs.
+	mayBeThere := func(d schema.Data) bool { return d.Node == n.Name || d.Node == "" }
 	return n.Role == schema.RoleManager || b.Applications != nil || slices.ContainsFunc(b.Data, mayBeThere)
 }
 
-// LoginLack returns why the runs of a schedule on the host on can't log in to node, or "" if they can.
-// Both hosts were observed.
+// LoginLack returns why the scheduled runs on the host on can't log in to node, or "" if they can. Both hosts must have
+// been observed.
 func LoginLack(cluster, backup string, on, node *state.Host) string {
 	key, grant := on.Access.Key(cluster, backup), node.Access.Grant(cluster, backup)
 	route := key.Route(node.Name)

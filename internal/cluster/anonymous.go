@@ -8,7 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// inAnonymousVolume matches a host's path in a volume that the engine has named.
+// inAnonymousVolume matches a host path inside an anonymous volume, and captures the volume's generated name.
 var inAnonymousVolume = regexp.MustCompile(`/volumes/([0-9a-f]{64})/_data(/|$)`)
 
 // AnonymousDatabase is a service's database in an anonymous volume. The engine deletes that volume when the
@@ -26,15 +26,17 @@ func (d *AnonymousDatabase) Reason() string {
 		return fmt.Sprintf("%s might lose a database if it were scaled to 0: it has the anonymous volume %s on %s, "+
 			"where the search for databases has failed", d.Service, d.Volume, d.Node)
 	}
-	return fmt.Sprintf("%s would lose its database if it were scaled to 0: the files are in the anonymous volume %s on %s", d.Service, d.Volume, d.Node)
+	return fmt.Sprintf("%s would lose its database if it were scaled to 0: the files are in the anonymous volume %s on %s",
+		d.Service, d.Volume, d.Node)
 }
 
-// Remedy returns the sentences that say how to go on.
+// Remedy returns what the operator has to do before the service can be scaled to 0.
 func (d *AnonymousDatabase) Remedy() string {
 	if d.IsUnconfirmed {
 		return "Make sure that " + d.Node + " answers, then plan again"
 	}
-	return fmt.Sprintf("Dump the database, mount a named volume at %s, and load the dump. If none of its data need a backup, give the service the label %s=false",
+	return fmt.Sprintf("Dump the database, mount a named volume at %s, and load the dump. "+
+		"If none of its data need a backup, give the service the label %s=false",
 		d.Server.Directory, state.BackupLabel)
 }
 
@@ -49,12 +51,15 @@ func (w *Workloads) AnonymousDatabaseOf(service string) *AnonymousDatabase {
 			continue
 		}
 		for _, server := range h.Storage.Databases {
-			runsServer := func(task state.LocalContainer) bool { return task.ID == server.Container && task.Service == service }
+			runsServer := func(task state.LocalContainer) bool {
+				return task.ID == server.Container && task.Service == service
+			}
 			if server.IsCache() || !slices.ContainsFunc(h.Storage.Containers, runsServer) {
 				continue
 			}
 			for _, path := range server.Paths {
-				if match := inAnonymousVolume.FindStringSubmatch(path); match != nil && !w.durability.isDisposableAnonymousVolume(h.Storage, match[1]) {
+				match := inAnonymousVolume.FindStringSubmatch(path)
+				if match != nil && !w.durability.isDisposableAnonymousVolume(h.Storage, match[1]) {
 					return &AnonymousDatabase{Service: service, Node: h.Name, Volume: match[1], Server: server}
 				}
 			}
@@ -63,7 +68,8 @@ func (w *Workloads) AnonymousDatabaseOf(service string) *AnonymousDatabase {
 	return nil
 }
 
-// isDisposableAnonymousVolume is IsDisposable for the engine's name of a task's anonymous volume.
+// isDisposableAnonymousVolume reports whether a task's anonymous volume, given by its generated name, holds only
+// disposable data.
 func (dur *DurabilityRules) isDisposableAnonymousVolume(storage *state.Storage, volume string) bool {
 	for _, task := range storage.Containers {
 		for _, m := range task.Mounts {
@@ -75,7 +81,8 @@ func (dur *DurabilityRules) isDisposableAnonymousVolume(storage *state.Storage, 
 	return false
 }
 
-// AnonymousVolume returns the engine's name of the anonymous volume that a running task on the node has, "" for none.
+// AnonymousVolume returns the generated name of the anonymous volume that a service's task has on the node, or "" if
+// there is none.
 func (n *Node) AnonymousVolume(v state.ServiceVolume) string {
 	if n.Host.Storage == nil {
 		return ""

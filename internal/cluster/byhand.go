@@ -83,10 +83,12 @@ func (q *Quorum) ManualRemedy() string {
 	if q.Condition.Name == Foreign && q.membership.Identity.old != "" {
 		return q.membership.Identity.Problem.Remedy
 	}
-	if bare := lists.Filter(q.membership.Nodes, func(n *Node) bool { return LacksDocker(&n.Host) }); q.Condition.Name == Unknown && slices.ContainsFunc(bare, (*Node).IsManager) {
+	bare := lists.Filter(q.membership.Nodes, func(n *Node) bool { return LacksDocker(&n.Host) })
+	if q.Condition.Name == Unknown && slices.ContainsFunc(bare, (*Node).IsManager) {
 		return fmt.Sprintf("Install Docker on %s, and don't run docker swarm init. Then plan again.", Names(bare))
 	}
-	if hidden := lists.Filter(q.membership.Managers(), (*Node).jumpHostFails); q.Condition.Name == Unknown && len(hidden) > 0 {
+	hidden := lists.Filter(q.membership.Managers(), (*Node).jumpHostFails)
+	if q.Condition.Name == Unknown && len(hidden) > 0 {
 		return fmt.Sprintf("%s may be running. Fix the jump host, then plan again. If it is gone for good: requeen explain %s", Names(hidden), diag.JumpHostFails)
 	}
 	if alive := q.membership.assumedDeadThatAnswer(); q.Condition.Name == Unknown && len(alive) > 0 {
@@ -129,7 +131,8 @@ func (q *Quorum) foreignManagerRemedy() string {
 	if elsewhere == nil || !holds {
 		return ""
 	}
-	return " If somebody typed docker swarm init there by mistake: " + strings.ToLower(MoveAsideRemedy(elsewhere)[:1]) + MoveAsideRemedy(elsewhere)[1:]
+	return " If somebody typed docker swarm init there by mistake: " + strings.ToLower(MoveAsideRemedy(elsewhere)[:1]) +
+		MoveAsideRemedy(elsewhere)[1:]
 }
 
 // forkRemedy returns the choices for a swarm whose backups show a newer epoch. Only an operator knows whether that
@@ -138,7 +141,8 @@ func (q *Quorum) forkRemedy() string {
 	var where []string
 	lines := q.recoveries.backupsOfLaterEpochs()
 	for _, newer := range lines {
-		where = append(where, fmt.Sprintf("%s/%s in repository %q", q.Declared.Cluster.Name, newer.Backup.ID, newer.Repository))
+		where = append(where, fmt.Sprintf("%s/%s in repository %q", q.Declared.Cluster.Name, newer.Backup.ID,
+			newer.Repository))
 	}
 	if q.recoveries.wasSwarmCreatedAfter(lines) {
 		return fmt.Sprintf("To keep the new swarm: move the old one's backups out of the repository (%s), then plan again. To restore the old swarm and keep the current application data: requeen plan -only=swarm -restore=latest", words.Some(where))

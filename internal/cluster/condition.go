@@ -45,7 +45,8 @@ func ConditionOf(cfg *schema.Config, st *state.State) Condition {
 
 func (q *Quorum) findCondition() Condition {
 	for _, try := range []func() (ConditionName, string){
-		q.checkForeign, q.checkForked, q.checkSplit, q.checkHealthyOrDegraded, q.checkStalled, q.checkUnknown, q.checkWithoutQuorum,
+		q.checkForeign, q.checkForked, q.checkSplit, q.checkHealthyOrDegraded, q.checkStalled, q.checkUnknown,
+		q.checkWithoutQuorum,
 	} {
 		if name, reason := try(); name != "" {
 			return Condition{Name: name, Reason: words.Sentence(reason)}
@@ -59,14 +60,17 @@ func (q *Quorum) checkForeign() (ConditionName, string) {
 		return Foreign, p.Reason
 	}
 	if q.membership.Identity.Replaces != "" {
-		return Foreign, fmt.Sprintf("the hosts are in swarm %s%s, but the backups are from swarm %s", q.membership.Identity.Replaces, BegunWords(q.Observed), q.membership.Identity.ID)
+		return Foreign, fmt.Sprintf("the hosts are in swarm %s%s, but the backups are from swarm %s",
+			q.membership.Identity.Replaces, BegunWords(q.Observed), q.membership.Identity.ID)
 	}
 	if s := q.Observed.Swarm; s != nil && q.membership.Identity.ID != "" && s.ID != q.membership.Identity.ID {
-		return Foreign, fmt.Sprintf("The running swarm (seen from %s) is %s, not %s", cmp.Or(s.SeenFrom, "a host"), s.ID, q.membership.Identity.ID)
+		return Foreign, fmt.Sprintf("The running swarm (seen from %s) is %s, not %s", cmp.Or(s.SeenFrom, "a host"), s.ID,
+			q.membership.Identity.ID)
 	}
 	for _, n := range q.membership.Managers() { // a worker elsewhere says nothing of the swarm
 		if n.State.State == NodeForeign {
-			return Foreign, fmt.Sprintf("%s belongs to the swarm %s, not to %s", n.Declared.Name, q.membership.foreignSwarmID(n), q.membership.Identity.ID)
+			return Foreign, fmt.Sprintf("%s belongs to the swarm %s, not to %s", n.Declared.Name,
+				q.membership.foreignSwarmID(n), q.membership.Identity.ID)
 		}
 	}
 	return "", ""
@@ -249,13 +253,15 @@ func (q *Quorum) checkWithoutQuorum() (ConditionName, string) {
 // IsAssumedDead reports whether a manager can't be reached and assume_dead names it. A host that shows another host key
 // than before is alive (safety rule 4). For a node without a connection, the configuration alone decides.
 func IsAssumedDead(cfg *schema.Config, n *Node) bool {
-	return (outOfReach(n) || n.Declared.Connection.None && n.Host.Looked == state.Unknown) && slices.Contains(RecoveryRules(cfg).AssumeDead, n.Declared.Name)
+	return (outOfReach(n) || n.Declared.Connection.None && n.Host.Looked == state.Unknown) &&
+		slices.Contains(RecoveryRules(cfg).AssumeDead, n.Declared.Name)
 }
 
 // assumedDeadThatAnswer returns the names of the managers in assume_dead at whose addresses an SSH server answers.
 func (ms *Membership) assumedDeadThatAnswer() (names []string) {
 	for _, n := range ms.Managers() {
-		if n.Host.Looked == state.Absent && n.Host.Answers && slices.Contains(RecoveryRules(ms.Declared).AssumeDead, n.Declared.Name) {
+		if n.Host.Looked == state.Absent && n.Host.Answers &&
+			slices.Contains(RecoveryRules(ms.Declared).AssumeDead, n.Declared.Name) {
 			names = append(names, n.Declared.Name)
 		}
 	}

@@ -8,8 +8,9 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// StandaloneContainersOf returns the containers outside the swarm that a backup block takes. Those of its newest backup
-// stay listed, as missing, while their node can't be checked or an interrupted restore is still to start them.
+// StandaloneContainersOf returns the containers outside the swarm that a backup block backs up. The containers in the
+// block's newest backup stay listed, as missing, while their node can't be checked or an interrupted restore has yet to
+// start them.
 func (ss *Sources) StandaloneContainersOf(block schema.Backup) (list []state.BackupContainer) {
 	if block.Applications == nil {
 		return nil
@@ -22,21 +23,33 @@ func (ss *Sources) StandaloneContainersOf(block schema.Backup) (list []state.Bac
 		for i := range n.Host.Storage.Containers {
 			o := &n.Host.Storage.Containers[i]
 			isSettled := !isContainerBeingRestored(ss.Observed, state.ContainerID(o.Name, n.Declared.Name))
-			if o.IsStandalone() && !o.Excluded && isSettled && applications.TakesContainer(block.Applications, o.Name, n.Declared.Name) {
-				list = append(list, state.BackupContainer{Name: o.Name, Node: n.Declared.Name, NodeID: n.NodeID(), Machine: state.MachineMark(n.Host.MachineID),
-					Origin: o.Origin, Application: o.Application(), Image: imageReference(o, n, newest), Mounts: o.Mounts, Running: o.Running || o.Restarting, Restarting: o.Restarting, Unhealthy: o.Unhealthy, Guest: o.GuestOf != "", Ports: o.Ports})
+			if !o.IsStandalone() || o.Excluded || !isSettled {
+				continue
+			}
+			if applications.TakesContainer(block.Applications, o.Name, n.Declared.Name) {
+				list = append(list, state.BackupContainer{
+					Name: o.Name, Node: n.Declared.Name, NodeID: n.NodeID(), Machine: state.MachineMark(n.Host.MachineID),
+					Origin: o.Origin, Application: o.Application(), Image: imageReference(o, n, newest), Mounts: o.Mounts,
+					Running: o.Running || o.Restarting, Restarting: o.Restarting, Unhealthy: o.Unhealthy,
+					Guest: o.GuestOf != "", Ports: o.Ports,
+				})
 			}
 		}
 	}
-	list = slices.DeleteFunc(list, func(o state.BackupContainer) bool { return !state.Includes(block.Included(), o.Application) })
+	list = slices.DeleteFunc(list, func(o state.BackupContainer) bool {
+		return !state.Includes(block.Included(), o.Application)
+	})
 	if newest == nil {
 		return list
 	}
 	for _, held := range newest.Containers {
 		n := ss.membership.Successor(held.Node, held.NodeID)
-		isUnchecked := n != nil && (n.Doubt != nil || n.Host.Storage == nil || n.Fresh())
-		isListed := slices.ContainsFunc(list, func(o state.BackupContainer) bool { return o.ID() == held.ID() })
-		if !isListed && (isUnchecked || isContainerBeingRestored(ss.Observed, held.ID())) && applications.TakesContainer(block.Applications, held.Name, held.Node) {
+		isUnchecked := n != nil && n.mayHideData()
+		if slices.ContainsFunc(list, func(o state.BackupContainer) bool { return o.ID() == held.ID() }) {
+			continue
+		}
+		staysListed := isUnchecked || isContainerBeingRestored(ss.Observed, held.ID())
+		if staysListed && applications.TakesContainer(block.Applications, held.Name, held.Node) {
 			held.Missing = true
 			list = append(list, held)
 		}
@@ -44,23 +57,32 @@ func (ss *Sources) StandaloneContainersOf(block schema.Backup) (list []state.Bac
 	return list
 }
 
-// imageReference returns the reference under which backups have a container's image. An engine that has lost the
-// image shows only its ID. newest may be nil.
+// mayHideData reports whether the observation of a node is no proof that something in its last backup was removed: the
+// node can't be identified, its storage was not observed, or its host is in no swarm.
+func (n *Node) mayHideData() bool {
+	return n.Doubt != nil || n.Host.Storage == nil || n.Fresh()
+}
+
+// imageReference returns the reference under which backups store a container's image. It falls back to the reference in
+// the newest backup, because an engine that has lost the image shows only its ID. newest may be nil.
 func imageReference(o *state.LocalContainer, n *Node, newest *state.Backup) string {
 	if newest == nil || n.Host.Storage.Resolve(o.ImageID) != nil {
 		return o.Image
 	}
-	if held := newest.Container(state.ContainerID(o.Name, n.Declared.Name)); held != nil && held.Origin == o.Origin && n.Host.Storage.Resolve(held.Image) == nil {
+	held := newest.Container(state.ContainerID(o.Name, n.Declared.Name))
+	if held != nil && held.Origin == o.Origin && n.Host.Storage.Resolve(held.Image) == nil {
 		return held.Image
 	}
 	return o.Image
 }
 
 func isContainerBeingRestored(st *state.State, container string) bool {
-	return IsRestorePending(st, container) || slices.ContainsFunc(PendingRestores(st), func(r *PendingRestore) bool { return slices.Contains(r.Stopped, container) })
+	return IsRestorePending(st, container) || slices.ContainsFunc(PendingRestores(st), func(r *PendingRestore) bool {
+		return slices.Contains(r.Stopped, container)
+	})
 }
 
-// ContainerPresence reports whether the node that a backup's container belongs on has one of its name.
+// ContainerPresence reports whether a backed-up container exists, by its name, on the node where it now belongs.
 func (loc *Locator) ContainerPresence(held state.BackupContainer) state.Presence {
 	switch n := loc.membership.Successor(held.Node, held.NodeID); {
 	case n == nil:

@@ -78,7 +78,8 @@ func (due *DueBackups) coverageOf(n *Need, now time.Time) []Coverage {
 // NewestSoundBackup returns the newest sound backup of a block that has something, or nil.
 func (due *DueBackups) NewestSoundBackup(n *Need, now time.Time, has func(*state.Backup) bool) *state.Backup {
 	m := due.MeasureFor(n.Block.Name, now)
-	if best := due.history.Selector(n.Places, now).WithPartial().Likeliest(func(b *state.Backup) bool { return has(b) && m.Sound(b) }); best != nil {
+	selector := due.history.Selector(n.Places, now).WithPartial()
+	if best := selector.Likeliest(func(b *state.Backup) bool { return has(b) && m.Sound(b) }); best != nil {
 		return best.Backup
 	}
 	return nil
@@ -110,7 +111,8 @@ func (ss *Sources) describeMisplacedService(d *Source) string {
 		case slices.Contains(s.RunsOn, n.NodeID()):
 			return ""
 		}
-		text = fmt.Sprintf("Service %s runs on %s, with its own volume %s there, and not on %s", name, ss.membership.DescribeEntries(s.RunsOn), d.Volume, d.Node)
+		text = fmt.Sprintf("Service %s runs on %s, with its own volume %s there, and not on %s", name,
+			ss.membership.DescribeEntries(s.RunsOn), d.Volume, d.Node)
 	}
 	return text
 }
@@ -123,7 +125,8 @@ func (due *DueBackups) MarkDueForData(n *Need, now time.Time) {
 	for _, s := range n.Coverage {
 		d := n.Newest.Source(s.ID())
 		switch {
-		case (due.homes.HasNewDirectory(s.Source, n.Newest) || due.homes.IsNewlyAccepted(s.Source)) && due.sources.ReadObstacle(s.Source).Code == "":
+		case (due.homes.HasNewDirectory(s.Source, n.Newest) || due.homes.IsNewlyAccepted(s.Source)) &&
+			due.sources.ReadObstacle(s.Source).Code == "":
 			lacks = append(lacks, s.ID())
 		case d != nil && (!d.Missing || !d.Skipped || !s.Late && !d.Found):
 		case s.IsOptional && due.sources.ReadObstacle(s.Source).Code != "":

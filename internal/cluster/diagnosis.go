@@ -12,81 +12,88 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Repair is what makes an engine come up whose last attempt has failed.
+// Repair is the action that lets a Docker engine start after its last attempt has failed.
 type Repair int
 
-// The repairs.
+// These are the repairs.
 const (
 	NoRepair     Repair = iota // no attempt has failed
 	StartAgain                 // something has changed since, so another attempt may succeed
-	SetAsideFile               // a database is damaged, and the engine makes a new one
-	ReplaceLog                 // the raft log is of no use: the other managers, or a backup, have the state
+	SetAsideFile               // a database file is damaged, and the engine recreates it once it is moved aside
+	ReplaceLog                 // the raft log is unusable; the other managers or a backup have the state
 	FixByHand                  // requeen has no repair, and does not try again
 )
 
-// Origin is where a failure comes from. It decides which recovery removes it.
+// Origin is the part of a host or swarm that causes an engine's failure. It decides which recovery strategy fixes the
+// failure.
 type Origin int
 
-// The origins.
+// These are the origins.
 const (
-	OfHost      Origin = iota // anything outside the swarm directory, and what is not known
+	OfHost      Origin = iota // anything outside the swarm directory, or an unknown cause
 	OfDirectory               // the swarm directory, which a forced cluster and a restore replace
 	OfObjects                 // the swarm's objects, which only a restore replaces
 )
 
-// Diagnosis is why an engine's last attempt to come up has failed. It is zero where none has.
+// Diagnosis describes why a Docker engine's last attempt to start has failed. It is zero if no attempt has failed.
 type Diagnosis struct {
-	Words   string // the engine's own
-	Crashed bool   // its process ended; otherwise it runs, and gave up its swarm
+	Words   string // the engine's error message
+	Crashed bool   // the engine's process ended; otherwise it still runs, but without its swarm
 	Repair  Repair
 	Origin  Origin
-	// Of SetAsideFile: the path, what is in it, and what is lost without it; "" where nothing is.
+	// File, Holds and Loss are set for SetAsideFile: the damaged file's path, a description of its content, and of what
+	// is lost without it. Loss is "" if nothing is lost.
 	File, Holds, Loss string
 }
 
-// knownCause is a row of the table. It applies if the engine's words have one of says, or its stack
-// one of frames, and the host shows the evidence.
+// knownCause describes a known reason why an engine fails to start. It applies if the error message contains one of
+// says or the stack trace one of frames, and evidence confirms it.
 type knownCause struct {
 	says, frames []string
-	evidence     func(h *state.Host, words string) bool // nil: none is needed
+	evidence     func(h *state.Host, words string) bool // nil if no evidence is needed
 	repair       Repair
 	origin       Origin
-	// Of SetAsideFile; file is below the data root.
+	// file, holds and loss are set for SetAsideFile, as in Diagnosis. file is relative to Docker's data root.
 	file, holds, loss string
 }
 
-// knownCauses are the failures of engines 20.10 to 29. The first row that applies counts.
+// knownCauses lists the known start failures of Docker 20.10 to 29. The first entry that applies is used.
 var knownCauses = []knownCause{
 	// A host can come up with a wrong clock, before it has its address, or with a full disk.
-	{says: []string{"not valid before", "not valid after"}, evidence: clockIsRight, repair: StartAgain, origin: OfDirectory},
+	{says: []string{"not valid before", "not valid after"}, evidence: clockIsRight,
+		repair: StartAgain, origin: OfDirectory},
 	{says: []string{"cannot assign requested address"}, evidence: hasAddress, repair: StartAgain},
 	{says: []string{"WAL error cannot be repaired"}, evidence: canRepairLog, repair: StartAgain, origin: OfDirectory},
 
-	// Swarmkit says the first two of a damaged log, and etcd the others of one that ends too early.
-	{says: []string{"irreparable WAL error", "WAL error cannot be repaired", "is out of range [lastIndex(", "Was the raft log corrupted"},
-		repair: ReplaceLog, origin: OfDirectory},
+	// Swarmkit reports the first two for a damaged log, and etcd the others for a log that ends too early.
+	{says: []string{
+		"irreparable WAL error", "WAL error cannot be repaired", "is out of range [lastIndex(", "Was the raft log corrupted",
+	}, repair: ReplaceLog, origin: OfDirectory},
 	{says: []string{"state.commit "}, evidence: isOutOfRange, repair: ReplaceLog, origin: OfDirectory},
 
 	{says: []string{"no space left on device"}, evidence: hasRoom, repair: StartAgain},
 	{says: []string{"no space left on device"}, repair: FixByHand},
 
 	// Bolt names no file when it panics. The swarm's agent calls the other parts, so it comes last.
-	{says: []string{"local-kv.db", "network controller"}, frames: []string{"/libnetwork"}, evidence: isOfDatabase, repair: SetAsideFile,
-		file: "network/files/local-kv.db", holds: "the host's own networks",
-		loss: "Networks that were made on this host with docker network create or Compose are lost, and their containers don't start until both are made again. The swarm's networks come back"},
-	{says: []string{"volume store metadata"}, frames: []string{"/volume/service."}, evidence: isOfDatabase, repair: SetAsideFile,
-		file: "volumes/metadata.db", holds: "the labels and options of volumes",
+	{says: []string{"local-kv.db", "network controller"}, frames: []string{"/libnetwork"}, evidence: isOfDatabase,
+		repair: SetAsideFile, file: "network/files/local-kv.db", holds: "the host's own networks",
+		loss: "Networks that were made on this host with docker network create or Compose are lost, " +
+			"and their containers don't start until both are made again. The swarm's networks come back"},
+	{says: []string{"volume store metadata"}, frames: []string{"/volume/service."}, evidence: isOfDatabase,
+		repair: SetAsideFile, file: "volumes/metadata.db", holds: "the labels and options of volumes",
 		loss: "Volumes lose their labels, and docker volume inspect shows no options any more. Their data stays"},
-	{says: []string{"buildkit"}, frames: []string{"/builder-next", "moby/buildkit/"}, evidence: isOfDatabase, repair: SetAsideFile,
-		file: "buildkit", holds: "the build cache",
+	{says: []string{"buildkit"}, frames: []string{"/builder-next", "moby/buildkit/"}, evidence: isOfDatabase,
+		repair: SetAsideFile, file: "buildkit", holds: "the build cache",
 		loss: "The build cache and the history of builds are lost. Images stay"},
-	{frames: []string{"swarmkit/node.", "swarmkit/v2/node.", "swarmkit/agent.", "swarmkit/v2/agent."}, evidence: isOfDatabase,
-		repair: SetAsideFile, origin: OfDirectory, file: tasksFile, holds: tasksHeld},
+	{frames: []string{"swarmkit/node.", "swarmkit/v2/node.", "swarmkit/agent.", "swarmkit/v2/agent."},
+		evidence: isOfDatabase, repair: SetAsideFile, origin: OfDirectory, file: tasksFile, holds: tasksHeld},
 	{says: boltRefusals, evidence: gaveUp, repair: SetAsideFile, origin: OfDirectory, file: tasksFile, holds: tasksHeld},
 
 	{says: []string{"live-restore"}, repair: FixByHand},
-	{frames: []string{"/manager/orchestrator", "/manager/scheduler", "/manager/allocator"}, repair: FixByHand, origin: OfObjects},
-	{says: []string{"cluster component", "swarm component"}, frames: []string{"/swarmkit/", "/daemon/cluster", "/raft"}, repair: FixByHand, origin: OfDirectory},
+	{frames: []string{"/manager/orchestrator", "/manager/scheduler", "/manager/allocator"},
+		repair: FixByHand, origin: OfObjects},
+	{says: []string{"cluster component", "swarm component"}, frames: []string{"/swarmkit/", "/daemon/cluster", "/raft"},
+		repair: FixByHand, origin: OfDirectory},
 }
 
 const (
@@ -107,13 +114,14 @@ func clockIsRight(h *state.Host, _ string) bool {
 	return h.Engine.Failed() && h.ClockSkew.Abs() <= MaxSkew
 }
 
-// hasAddress reports whether requeen has just reached the host at the address that the engine missed.
+// hasAddress reports whether requeen has just reached the host at the address that the engine could not bind to.
 func hasAddress(h *state.Host, words string) bool {
-	return h.Engine.Failed() && strings.Contains(words, net.JoinHostPort(h.Address, "")) && strings.HasSuffix(h.Target, "@"+h.Address)
+	namesAddress := strings.Contains(words, net.JoinHostPort(h.Address, ""))
+	return h.Engine.Failed() && namesAddress && strings.HasSuffix(h.Target, "@"+h.Address)
 }
 
-// canRepairLog reports whether there is room for the copy that an engine makes before it takes the torn
-// end off its raft log.
+// canRepairLog reports whether the raft log only has an incomplete last entry, and the disk has space for the copy that
+// the engine makes before it truncates the log.
 func canRepairLog(h *state.Host, _ string) bool {
 	log := h.SwarmDir.Raft
 	isOnlyTorn := log != nil && log.Torn && log.Damage == nil
@@ -138,24 +146,28 @@ func isOfDatabase(h *state.Host, words string) bool {
 	return len(stack) > 0 && strings.Contains(stack[0], "bbolt")
 }
 
-// Diagnose matches the last failed attempt of a host's engine against the known causes.
+// Diagnose returns why the last start of a host's Docker engine has failed, and how to repair it. It returns the zero
+// value if no start has failed.
 func Diagnose(h *state.Host) Diagnosis {
 	d, stack := Diagnosis{Repair: FixByHand}, ""
 	switch e := h.Engine; {
 	case h.Looked != state.Present:
 		return Diagnosis{}
 	case e.Locked() && hasAny(h.Service.LastWords, "failed to start containerd", "failed to dial"):
-		return Diagnosis{} // it has reached containerd since
+		return Diagnosis{} // the engine has reached containerd since
 	case e.Failed():
 		d.Words = cmp.Or(inPlain(e.SwarmError), "no reason given")
 	case h.Service.LastWords != "" && (!h.Service.Runs() || e.Locked()):
-		d.Words, d.Crashed, stack = h.Service.LastWords, true, strings.Join(h.Service.Stack, "\n")
+		d.Words, d.Crashed = h.Service.LastWords, true
+		stack = strings.Join(h.Service.Stack, "\n")
 	default:
 		return Diagnosis{}
 	}
-	if at := slices.IndexFunc(knownCauses, func(k knownCause) bool {
-		return (hasAny(d.Words, k.says...) || hasAny(stack, k.frames...)) && (k.evidence == nil || k.evidence(h, d.Words))
-	}); at >= 0 {
+	applies := func(k knownCause) bool {
+		matches := hasAny(d.Words, k.says...) || hasAny(stack, k.frames...)
+		return matches && (k.evidence == nil || k.evidence(h, d.Words))
+	}
+	if at := slices.IndexFunc(knownCauses, applies); at >= 0 {
 		k := knownCauses[at]
 		d.Repair, d.Origin, d.Holds, d.Loss = k.repair, k.origin, k.holds, k.loss
 		if k.repair == SetAsideFile {
@@ -169,21 +181,22 @@ func Diagnose(h *state.Host) Diagnosis {
 	return d
 }
 
-// suspect returns the path of a database, "" where somebody has moved or replaced it since the failure.
+// suspect returns the full path of one of the engine's database files, or "" if somebody has moved or replaced the file
+// since the failure.
 func suspect(h *state.Host, file string) string {
 	return lists.Find(h.Service.Databases, func(path string) bool { return strings.HasSuffix(path, "/"+file) })
 }
 
-// Diagnosis is that of the node's engine.
+// Diagnosis returns why the last start of the node's Docker engine has failed, or the zero value.
 func (n *Node) Diagnosis() Diagnosis { return Diagnose(&n.Host) }
 
-// Lasts reports whether another attempt would fail in the same way.
+// Lasts reports whether another attempt to start the engine would fail in the same way.
 func (d Diagnosis) Lasts() bool { return d.Repair != NoRepair && d.Repair != StartAgain }
 
 // NeedsHand reports whether the engine has crashed for a cause that no step repairs.
 func (d Diagnosis) NeedsHand() bool { return d.Crashed && d.Repair == FixByHand }
 
-// Text is the diagnosis in sentences.
+// Text returns the engine's error, and the damaged file if there is one, as complete sentences.
 func (d Diagnosis) Text() string {
 	text := fmt.Sprintf("Docker crashed with this error: %q.", d.Words)
 	if !d.Crashed {
@@ -195,17 +208,20 @@ func (d Diagnosis) Text() string {
 	return text
 }
 
-// Remedy says what to do by hand on the host. A start by hand also ends a diagnosis that is out of date.
+// Remedy returns the commands that repair and start the engine on its host. A manual start also clears a diagnosis that
+// is out of date.
 func (d Diagnosis) Remedy(s state.Service) string {
 	unit := s.Name()
 	start := fmt.Sprintf("systemctl reset-failed %s; systemctl start %s", unit, unit)
 	switch {
 	case d.Repair == SetAsideFile:
 		file := words.Argument(d.File)
-		return strings.TrimSpace(words.Sentence(d.Loss) + fmt.Sprintf(" To set it aside, type there: systemctl stop %s; mv -T --backup=numbered %s %s; %s",
-			strings.TrimSpace(unit+" "+s.Socket), file, words.Argument(d.File+".damaged"), start))
+		return strings.TrimSpace(words.Sentence(d.Loss) +
+			fmt.Sprintf(" To set it aside, type there: systemctl stop %s; mv -T --backup=numbered %s %s; %s",
+				strings.TrimSpace(unit+" "+s.Socket), file, words.Argument(d.File+".damaged"), start))
 	case s.Runs():
 		start = "systemctl restart " + unit
 	}
-	return fmt.Sprintf("Fix the cause (journalctl -u %s shows more). Then, or if it is fixed already, type there: %s", s.Typed(), start)
+	return fmt.Sprintf("Fix the cause (journalctl -u %s shows more). Then, or if it is fixed already, type there: %s",
+		s.Typed(), start)
 }

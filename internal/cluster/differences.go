@@ -85,16 +85,19 @@ func (dr *Drift) nodeDifferences(n *Node) []Unmet {
 	}
 	if want, have := dr.WantedAndActualLabels(n); want != nil {
 		if text, flags := labelDifferences(want, have); text != "" {
-			add(GoalLabels(n), fmt.Sprintf("%s: %s.", n.Declared.Name, text), "docker node update "+flags+" "+dr.membership.NodeArgument(m))
+			add(GoalLabels(n), fmt.Sprintf("%s: %s.", n.Declared.Name, text),
+				"docker node update "+flags+" "+dr.membership.NodeArgument(m))
 			if dr.HasOnlyAddedLabels(n) {
 				added := &list[len(list)-1]
-				added.Remedy = LabelAdvice(n) + "\nTo remove them instead, on a manager: docker node update " + flags + " " + dr.membership.NodeArgument(m)
+				added.Remedy = LabelAdvice(n) + "\nTo remove them instead, on a manager: docker node update " + flags + " " +
+					dr.membership.NodeArgument(m)
 			}
 		}
 	}
 	list = append(list, dr.addressDifferences(n)...)
 	for _, old := range dr.membership.OldEntries(n) {
-		add(GoalRemoved(dr.membership, old), fmt.Sprintf("%s is in the swarm as node %s, but its old entry %s is still listed.", n.Declared.Name, m.ID, old.ID),
+		add(GoalRemoved(dr.membership, old), fmt.Sprintf("%s is in the swarm as node %s, "+
+			"but its old entry %s is still listed.", n.Declared.Name, m.ID, old.ID),
 			"docker node rm --force "+old.ID)
 	}
 	return list

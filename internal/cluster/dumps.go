@@ -9,7 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// dumpObstacle is why a service can't be asked for a dump.
+// dumpObstacle returns why a source's database service can't be dumped now, or the zero value.
 func (ss *Sources) dumpObstacle(d *Source) Obstacle {
 	name := d.Dump.Service
 	unusable := func(text string) Obstacle { return Obstacle{Code: diag.DataUnusable, Text: text} }
@@ -25,13 +25,14 @@ func (ss *Sources) dumpObstacle(d *Source) Obstacle {
 	case a.OnlyNode() == "":
 		return unusable(name + " has no running task")
 	case n == nil || n.Declared.Connection.None:
-		return unusable(fmt.Sprintf("%s runs on %s, which needs a node block with a connection", name, ss.membership.DescribeEntries([]string{a.OnlyNode()})))
+		return unusable(fmt.Sprintf("%s runs on %s, which needs a node block with a connection",
+			name, ss.membership.DescribeEntries([]string{a.OnlyNode()})))
 	}
 	return Obstacle{}
 }
 
-// PossibleDatabaseMounts returns the mounts in which a service may keep a database. It has none if that is known to lie
-// elsewhere.
+// PossibleDatabaseMounts returns the mounts in which a service may keep a database. It returns nil if the database is
+// known to be outside the service's named volumes and bind mounts.
 func (ss *Sources) PossibleDatabaseMounts(service string) []state.DataMount {
 	a := ss.workloads.Application(service)
 	isHomeless := slices.ContainsFunc(ss.DatabasesInNoSource(), func(db state.Database) bool { return db.Name == service })
@@ -49,7 +50,7 @@ func (loc *Locator) DumpedFilesPresence(held state.BackupData) state.Presence {
 	own, mounts := loc.membership.Successor(held.Node, held.NodeID), held.Dump.Mounts
 	isSameMachine := own != nil && held.Machine == state.MachineMark(own.Host.MachineID)
 	isLacking := func(m state.DataMount) bool { return !m.Shared && (!isSameMachine || !own.mayHave(m, held)) }
-	mayRunOn := len(mounts) == 0 && isSameMachine && !own.Fresh() // in a container that has its data
+	mayRunOn := len(mounts) == 0 && isSameMachine && !own.Fresh() // the data may be in a container that still runs
 	switch {
 	case own != nil && own.Host.Looked != state.Present, mayRunOn && !loc.quorum.IsSwarmUsable():
 		return state.Unknown
@@ -64,8 +65,8 @@ func (loc *Locator) DumpedFilesPresence(held state.BackupData) state.Presence {
 	return state.Absent
 }
 
-// mayHave reports whether a node has the source of a mount. Where it was not asked, the machine of the backup may,
-// and any that has run tasks.
+// mayHave reports whether the node may have the volume or path of a mount. If that was not observed, it is true for the
+// machine that made the backup, and for any node that may have run tasks.
 func (n *Node) mayHave(m state.DataMount, held state.BackupData) bool {
 	switch s := n.Host.Storage; {
 	case m.Shared:

@@ -14,7 +14,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// DurabilityRules decides which volumes and directories applications can't do without.
+// DurabilityRules decides which volumes and directories are durable, which means that their loss matters, and which are
+// disposable.
 type DurabilityRules struct {
 	Declared *schema.Config
 	Observed *state.State
@@ -28,11 +29,12 @@ func newDurabilityRules(cfg *schema.Config, st *state.State) *DurabilityRules {
 	return dur
 }
 
-// IsDisposable reports whether applications can do without a source. See DurabilityRules.Of.
+// IsDisposable reports whether the source with an ID holds only data whose loss does not matter, such as logs or a
+// cache. See DurabilityRules.Of.
 func (dur *DurabilityRules) IsDisposable(id string) bool { return dur.Of(id).IsDisposable() }
 
-// Of decides whether the loss of a volume or directory matters. The answer is the same on all nodes, and needs no
-// working swarm. Disposable data are backed up, but have no home and raise no alarm.
+// Of returns whether the loss of a volume or directory matters. The result is the same on all nodes, and needs no
+// working swarm. Disposable data is backed up, but has no data home and raises no alarm.
 func (dur *DurabilityRules) Of(id string) state.Durability {
 	place := PlaceNamed(id)
 	if place.Volume == "" && place.Path == "" {
@@ -63,7 +65,8 @@ func (dur *DurabilityRules) Of(id string) state.Durability {
 	return state.LogOrCache
 }
 
-// matches reports whether a pattern names the place, a directory around it, or the anonymous volume that it replaces.
+// matches reports whether a pattern names the source, a directory that contains it, or the anonymous volume that it
+// replaces.
 func (s *Source) matches(patterns []string) bool {
 	id := s.Kind + "." + state.SourceName(cmp.Or(s.Volume, s.Path), "")
 	return state.NamedBy(patterns, id) || slices.ContainsFunc(patterns, func(pattern string) bool {
@@ -72,11 +75,13 @@ func (s *Source) matches(patterns []string) bool {
 	})
 }
 
-// storeWord matches the names of volumes, paths and images whose "logs" are the data, or are needed to open the data.
+// storeWord matches the names of volumes, paths and images of data stores whose "logs" are the data, or are needed to
+// open the data.
 var storeWord = regexp.MustCompile(`(?i)(^|[^a-z])(wal|redo|commit|transaction|txn?|raft|bin|audit|events?|` +
 	`kafka|redpanda|zookeeper|bookkeeper|pulsar|loki|victoria|mssql)([^a-z]|$)`)
 
-// isNamedAfterStore recognises such a place before a backup has seen its files.
+// isNamedAfterStore reports whether a volume or path that is named like a log or cache belongs to a data store, judging
+// by its name or its service's image. This works before any backup has seen its files.
 func (dur *DurabilityRules) isNamedAfterStore(place *Source) bool {
 	isStore := func(a state.Application) bool {
 		tag, _ := state.SplitImage(a.Image)
@@ -87,7 +92,10 @@ func (dur *DurabilityRules) isNamedAfterStore(place *Source) bool {
 	if !state.IsLogOrCacheName(subject) {
 		return false
 	}
-	return storeWord.MatchString(subject) || dur.Observed.Swarm != nil && slices.ContainsFunc(dur.Observed.Swarm.Applications, isStore)
+	if storeWord.MatchString(subject) {
+		return true
+	}
+	return dur.Observed.Swarm != nil && slices.ContainsFunc(dur.Observed.Swarm.Applications, isStore)
 }
 
 // enclosesDurableMount reports whether an application has durable data below a directory, as on a disk at /mnt/cache.
@@ -98,22 +106,28 @@ func (dur *DurabilityRules) enclosesDurableMount(dir string) bool {
 	})
 }
 
-// IsDisposableCopy is IsDisposable for a source of a backup. A directory that was durable then stays so unless it is
-// declared otherwise: it may enclose the data of services that can't be seen now.
+// IsDisposableCopy reports whether a source in a backup is disposable. A directory that was durable at the time of the
+// backup stays so unless it is declared otherwise, because it may contain the data of services that can't be seen now.
 func (dur *DurabilityRules) IsDisposableCopy(held state.BackupData) bool {
 	now := dur.Of(held.ID())
-	return now == state.DeclaredDisposable || now.IsDisposable() && (held.Durability.IsDisposable() || held.Kind == state.DataVolume)
+	if now == state.DeclaredDisposable {
+		return true
+	}
+	return now.IsDisposable() && (held.Durability.IsDisposable() || held.Kind == state.DataVolume)
 }
 
-// HasOnlyDisposableVolumes reports whether a service mounts data, and can start on any node without them.
+// HasOnlyDisposableVolumes reports whether a service mounts data, and all of it is in disposable volumes, so that the
+// service can start on any node.
 func (dur *DurabilityRules) HasOnlyDisposableVolumes(a *state.Application) bool {
-	mounts := lists.Filter(a.Mounts, func(m state.DataMount) bool { return MayHoldData(m) || applications.IsData(m.Directory(), "") })
+	mounts := lists.Filter(a.Mounts, func(m state.DataMount) bool {
+		return MayHoldData(m) || applications.IsData(m.Directory(), "")
+	})
 	return len(mounts) > 0 && !slices.ContainsFunc(mounts, func(m state.DataMount) bool {
 		return m.Directory() != "" || !dur.IsDisposable(state.DataVolume+"."+state.SourceName(m.Source, ""))
 	})
 }
 
-// UncoveredVolumes returns the IDs of the durable anonymous volumes that no backup can take.
+// UncoveredVolumes returns the IDs of the durable anonymous volumes that can't be backed up.
 func (ss *Sources) UncoveredVolumes() []string {
 	return slices.DeleteFunc(ss.Inventory().Uncovered(), ss.durability.IsDisposable)
 }

@@ -62,7 +62,8 @@ func (ms *Membership) EntriesBeforeRecovery(n *Node) []*state.SwarmNode {
 		}
 	}
 	for _, m := range ms.UnmatchedEntriesAt(n.Declared.Address) {
-		if n.IsManager() && n.Fresh() && m.Role == n.Declared.Role && m.Lost() && !ms.index.rivals[m.ID] && !slices.Contains(list, m) {
+		if n.IsManager() && n.Fresh() && m.Role == n.Declared.Role && m.Lost() && !ms.index.rivals[m.ID] &&
+			!slices.Contains(list, m) {
 			list = append(list, m)
 		}
 	}
@@ -99,7 +100,8 @@ func (dr *Drift) DeadNodeDifference(n *Node) Unmet {
 	return Unmet{Code: diag.NodeDiffers, About: GoalRemoved(dr.membership, n.Entry), Node: n.Declared.Name,
 		Reason: fmt.Sprintf("%s has been down for at least %s, longer than cluster.remove_down_after (%s), and its host can't be reached.",
 			n.Declared.Name, words.Span(dr.minimumDowntime(n.Entry)), words.Span(dr.Declared.Cluster.RemoveDownAfter)),
-		Remedy: OnManager("docker node demote " + dr.membership.NodeArgument(n.Entry) + "; docker node rm --force " + dr.membership.NodeArgument(n.Entry))}
+		Remedy: OnManager("docker node demote " + dr.membership.NodeArgument(n.Entry) + "; docker node rm --force " +
+			dr.membership.NodeArgument(n.Entry))}
 }
 
 // IsFormerEntry reports whether a node had an entry under another ID: the entry is down, and has the node's role and
@@ -114,7 +116,9 @@ func (ms *Membership) IsFormerEntry(n *Node, m *state.SwarmNode) bool {
 		return true
 	}
 	// A manager without a manager's status was left by a recovery, and may have moved since.
-	return n.IsManager() && !slices.ContainsFunc(ms.Nodes, func(o *Node) bool { return o != n && o.Host.Hostname == m.Hostname })
+	return n.IsManager() && !slices.ContainsFunc(ms.Nodes, func(o *Node) bool {
+		return o != n && o.Host.Hostname == m.Hostname
+	})
 }
 
 // EntriesLeftByRecovery returns the IDs of the former entries that a recovery has left in the running swarm, for each

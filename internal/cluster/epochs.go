@@ -13,7 +13,8 @@ import (
 func (rec *Recoveries) Lineage() lineage.Lineage { return rec.lineageWithTrials().WithoutTrials() }
 
 func (rec *Recoveries) lineageWithTrials() lineage.Lineage {
-	l := lineage.New(LineageInput(rec.Declared, rec.membership.Identity.ID, rec.history.ObservedRepositories(), time.Time{}))
+	l := lineage.New(LineageInput(rec.Declared, rec.membership.Identity.ID, rec.history.ObservedRepositories(),
+		time.Time{}))
 	for _, n := range rec.membership.Nodes {
 		if r := n.Host.SwarmDir.Raft; Opened(r) {
 			l.Show(r.Epoch, r.ParentEpoch, n.Declared.Name, true)
@@ -150,7 +151,8 @@ func (rec *Recoveries) backupsOfLaterEpochs() (list []lineage.Candidate) {
 		for i := range r.Backups {
 			b := &r.Backups[i]
 			isLater := b.Problem == nil && b.SwarmID == rec.membership.Identity.ID && b.Epoch != "" && b.Epoch != live
-			if isLater && !rec.ranElsewhere(l, b.Epoch) && (b.ParentEpoch == live || slices.Contains(l.Ancestors(b.ParentEpoch), live)) {
+			if isLater && !rec.ranElsewhere(l, b.Epoch) &&
+				(b.ParentEpoch == live || slices.Contains(l.Ancestors(b.ParentEpoch), live)) {
 				list = append(list, lineage.Candidate{Backup: b, Repository: r.Name})
 			}
 		}

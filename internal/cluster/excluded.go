@@ -5,8 +5,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// ExcludedPathsOf returns the bind mounts that a backup block leaves out on purpose. Those of its newest backup stay
-// listed while their node can't be checked.
+// ExcludedPathsOf returns the bind mounts that a backup block excludes on purpose. The paths that its newest backup
+// excluded stay listed while their node can't be checked.
 func (ss *Sources) ExcludedPathsOf(block schema.Backup) (list []state.ExcludedPath) {
 	if block.Applications == nil {
 		return nil
@@ -18,7 +18,7 @@ func (ss *Sources) ExcludedPathsOf(block schema.Backup) (list []state.ExcludedPa
 	}
 	if newest := ss.history.newestOfBlock(block.Name); newest != nil {
 		for _, e := range newest.Excluded {
-			if n := ss.membership.Successor(e.Node, e.NodeID); n != nil && (n.Doubt != nil || n.Host.Storage == nil || n.Fresh()) {
+			if n := ss.membership.Successor(e.Node, e.NodeID); n != nil && n.mayHideData() {
 				list = append(list, e)
 			}
 		}

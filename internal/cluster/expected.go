@@ -7,8 +7,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// WithExpectedSwarm returns the cluster with a swarm that is forecast and not observed. That swarm counts as healthy.
-// newIDs has the node IDs of the hosts that join it, by their names. recoveredAt is zero unless a recovery makes it.
+// WithExpectedSwarm returns a cluster in which a forecast swarm replaces the observed one, and counts as healthy.
+// newIDs maps the names of the hosts that will join to their node IDs. recoveredAt is the time of the recovery that
+// will create the swarm, or zero.
 func (c *Cluster) WithExpectedSwarm(swarm *state.Swarm, newIDs map[string]string, recoveredAt time.Time) *Cluster {
 	st := *c.Observed
 	st.Swarm, st.Hosts = swarm, slices.Clone(st.Hosts)

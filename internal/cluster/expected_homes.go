@@ -8,14 +8,16 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// LiveNodeNames returns the names of the nodes on which a backup's volume or directory is live, if no plan restores it.
-// Without a record of its home, that is its place in the backup, or the node to which a later restore has brought it.
+// LiveNodeNames returns the names of the nodes that hold the current data of a backup's volume or directory, if no plan
+// restores it. Without a recorded data home, that is the node of place, or the node to which a later restore has
+// brought the data.
 func (dh *DataHomes) LiveNodeNames(b *state.Backup, held state.BackupData, place *Source) []string {
 	id := held.Kind + "." + state.SourceName(cmp.Or(place.Volume, place.Path), "")
 	hosts, _ := dh.hostsOf(id)
 	homes := lists.Map(hosts, dh.membership.NodeOfHost)
 	switch {
-	case slices.Contains(homes, nil), slices.Contains(homes, dh.membership.Node(place.Node)): // a lost home's successor is the place
+	case slices.Contains(homes, nil), slices.Contains(homes, dh.membership.Node(place.Node)):
+		// If a home is lost, place names its successor.
 		return []string{place.Node}
 	case len(homes) > 0:
 		return lists.Map(homes, func(n *Node) string { return n.Declared.Name })

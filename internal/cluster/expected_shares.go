@@ -7,18 +7,21 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// WouldLackShare reports whether a task on the node would get a local directory in place of the share of a home.
-// restored are the nodes that get the data from a backup first.
+// WouldLackShare reports whether a task on the node would get a local directory instead of the network share that holds
+// the service's data. restored are the nodes that get the data from a backup first.
 func (dh *DataHomes) WouldLackShare(h Home, n *Node, restored []*Node) bool {
 	if n == nil || !h.IsShare() || dh.workloads.Application(h.Service) == nil {
 		return false
 	}
 	hasShare := func(other *Node) bool { return other.shareOf(h.ID) != "" }
-	if isChosenByRestore := slices.Contains(restored, n) && !slices.ContainsFunc(restored, hasShare); isChosenByRestore {
+	isChosenByRestore := slices.Contains(restored, n) && !slices.ContainsFunc(restored, hasShare)
+	if isChosenByRestore {
 		return false
 	}
 	f := &homeFinder{DataHomes: dh, recorded: Homes{h}}
-	expected, _ := f.home(serviceData{service: dh.workloads.Application(h.Service), id: h.ID, assigned: []state.HomeHost{hostOf(n)}})
+	expected, _ := f.home(serviceData{
+		service: dh.workloads.Application(h.Service), id: h.ID, assigned: []state.HomeHost{hostOf(n)},
+	})
 	isOnNode := func(d state.HomeDirectory) bool { return d.Node == n.Declared.Name }
 	return lists.Find(expected.Faulty, isOnNode).Fault == state.DirectoryNotMounted
 }

@@ -9,21 +9,23 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// FormerNames returns the IDs and hostnames that the declared hosts have had in the swarm, by the record of homes, by
-// all backups and by their old entries. Unlike FormerNodes it does not go by the names of node blocks, which may have
-// passed to other hosts since.
+// FormerNames returns the node IDs and hostnames that the declared hosts have had in the swarm, according to the
+// recorded data homes, all backups and the old entries in the node list. Unlike FormerNodes, it ignores the names of
+// node blocks, which may have passed to other hosts since.
 func (ms *Membership) FormerNames() (list []Former) {
 	seen := map[[2]string]bool{}
 	add := func(id, hostname string, n *Node) {
 		if key := [2]string{id, hostname}; n != nil && id != "" && !seen[key] {
-			seen[key], list = true, append(list, Former{state.BackupNode{Name: n.Declared.Name, NodeID: id, Hostname: hostname}, n})
+			seen[key] = true
+			list = append(list, Former{state.BackupNode{Name: n.Declared.Name, NodeID: id, Hostname: hostname}, n})
 		}
 	}
 	for _, h := range recordedHosts(ms.Observed) {
 		add(h.NodeID, h.Hostname, ms.nodeWithSameHost(h))
 	}
 	for _, n := range ms.Nodes {
-		if !slices.ContainsFunc(ms.index.lost, func(m *state.SwarmNode) bool { return SameAddress(n.Declared.Address, m) }) {
+		hasNodeAddress := func(m *state.SwarmNode) bool { return SameAddress(n.Declared.Address, m) }
+		if !slices.ContainsFunc(ms.index.lost, hasNodeAddress) {
 			continue
 		}
 		for _, old := range ms.OldEntries(n) {
@@ -35,22 +37,28 @@ func (ms *Membership) FormerNames() (list []Former) {
 	return list
 }
 
-// RejoinedAs returns the declared node whose host had a node ID, and is in the swarm under another one. It is nil for none.
+// RejoinedAs returns the declared node whose host once had the given node ID, and is now in the swarm under another
+// one. It returns nil if there is none.
 func (ms *Membership) RejoinedAs(nodeID string) *Node {
 	for _, h := range lists.Filter(recordedHosts(ms.Observed), func(h state.HomeHost) bool { return h.NodeID == nodeID }) {
-		if n := ms.nodeWithSameHost(h); n != nil && n.Entry != nil && n.Entry.ID != nodeID && n.Entry.Ready() {
+		n := ms.nodeWithSameHost(h)
+		if n == nil || n.Entry == nil {
+			continue
+		}
+		if n.Entry.ID != nodeID && n.Entry.Ready() {
 			return n
 		}
 	}
 	return nil
 }
 
-// recordedHosts returns each description of a host that the swarm's record or a backup has.
+// recordedHosts returns each distinct description of a host in the swarm's recorded data homes and in the backups.
 func recordedHosts(st *state.State) (hosts []state.HomeHost) {
 	seen := map[state.HomeHost]bool{}
 	add := func(h state.HomeHost) {
 		if !seen[h] {
-			seen[h], hosts = true, append(hosts, h)
+			seen[h] = true
+			hosts = append(hosts, h)
 		}
 	}
 	for _, home := range cmp.Or(st.Swarm, &state.Swarm{}).Homes {
@@ -61,15 +69,17 @@ func recordedHosts(st *state.State) (hosts []state.HomeHost) {
 	for _, r := range st.Repositories {
 		for i := range r.Backups {
 			for _, n := range r.Backups[i].Nodes {
-				add(state.HomeHost{Name: n.Name, NodeID: n.NodeID, Hostname: n.Hostname, Machine: n.Setup.Machine, Address: n.Setup.Address})
+				add(state.HomeHost{
+					Name: n.Name, NodeID: n.NodeID, Hostname: n.Hostname, Machine: n.Setup.Machine, Address: n.Setup.Address,
+				})
 			}
 		}
 	}
 	return hosts
 }
 
-// nodeWithSameHost returns the declared node that has a host's node ID, or else its machine and its address. It is nil
-// for none.
+// nodeWithSameHost returns the declared node that has a recorded host's node ID, or else its machine ID and address. It
+// returns nil if there is none.
 func (ms *Membership) nodeWithSameHost(h state.HomeHost) *Node {
 	return cmp.Or(ms.NodeByEntryID(h.NodeID), lists.Find(ms.Nodes, func(n *Node) bool {
 		return h.Machine != "" && h.Machine == state.MachineMark(n.Host.MachineID) && h.Address == n.Declared.Address
@@ -80,7 +90,8 @@ func (ms *Membership) nodeWithSameHost(h state.HomeHost) *Node {
 // either.
 func (ms *Membership) IsHostnameAmbiguous(f Former, formers []Former) bool {
 	isSame := func(hostname string) bool { return strings.EqualFold(hostname, f.Hostname) }
-	return slices.ContainsFunc(formers, func(o Former) bool { return o.Successor != f.Successor && isSame(o.Hostname) }) ||
+	wasUsedByOther := func(o Former) bool { return o.Successor != f.Successor && isSame(o.Hostname) }
+	return slices.ContainsFunc(formers, wasUsedByOther) ||
 		slices.ContainsFunc(ms.Observed.Swarm.Nodes, func(n state.SwarmNode) bool {
 			owner := ms.NodeByEntryID(n.ID)
 			return isSame(n.Hostname) && owner != f.Successor && (owner != nil || !n.Lost())

@@ -31,11 +31,12 @@ func newBackupHistory(cfg *schema.Config, st *state.State, swarmID string) *Back
 	return bh
 }
 
-// NewestSince returns the newest usable backup on the swarm's branch that was taken after a time and fits, or nil. It
-// may be of any block, and may be a quick one.
+// NewestSince returns the newest usable backup in the swarm's history that was taken after since and that fits accepts,
+// or nil. It may belong to any backup block, and may be a quick backup.
 func (bh *BackupHistory) NewestSince(since, now time.Time, fits func(*state.Backup) bool) *state.Backup {
 	selector := bh.Selector(bh.ObservedRepositories(), now).WithPartial()
-	if found := selector.Likeliest(func(b *state.Backup) bool { return b.TakenAt.After(since) && fits(b) }); found != nil {
+	found := selector.Likeliest(func(b *state.Backup) bool { return b.TakenAt.After(since) && fits(b) })
+	if found != nil {
 		return found.Backup
 	}
 	return nil
@@ -92,8 +93,9 @@ func (bh *BackupHistory) UsedRepositories() []*state.Repository {
 	return list
 }
 
-// Selector returns the selector of "latest" among the backups in some repositories. A swarm that was begun after a
-// backup of it is not the live one: a manager started without its log, and what the swarm was is in the backups alone.
+// Selector returns the selector that resolves "latest" among the backups in the repositories. It ignores a running
+// swarm that was created after one of its own backups: a manager has then started without its raft log, and only the
+// backups have the swarm's earlier state.
 func (bh *BackupHistory) Selector(repositories []*state.Repository, now time.Time) lineage.Selector {
 	live := bh.Observed.Swarm
 	isBefore := func(b state.Backup) bool {
@@ -120,7 +122,7 @@ func (bh *BackupHistory) Manifests() []state.Backup {
 	return list
 }
 
-// NewestBackup returns the newest backup of the swarm's branch that has something, nil for none.
+// NewestBackup returns the newest usable backup in the swarm's history that has accepts, or nil.
 func (bh *BackupHistory) NewestBackup(has func(*state.Backup) bool) *state.Backup {
 	if found := bh.newestSelector().Likeliest(has); found != nil {
 		return found.Backup
@@ -128,13 +130,17 @@ func (bh *BackupHistory) NewestBackup(has func(*state.Backup) bool) *state.Backu
 	return nil
 }
 
-// NewestCopy returns the newest copy that counts of some data, or of a directory around them. It is nil for none.
+// NewestCopy returns the newest backed-up copy that counts accepts of the volume or directory with an ID, or of a
+// directory that contains it. It returns nil if there is none.
 func (bh *BackupHistory) NewestCopy(id string, counts func(*state.BackupData) bool) *BackupCopy {
 	place := PlaceNamed(id)
 	find := func(b *state.Backup) *state.BackupData {
 		return lists.Pointer(b.Data, func(d *state.BackupData) bool {
+			if d.Kind != place.Kind || d.Missing {
+				return false
+			}
 			isOmitted := slices.ContainsFunc(d.NestedPaths(), place.liesIn)
-			return d.Kind == place.Kind && !d.Missing && place.liesIn(volumeOrPathOf(bh.Declared, d)) && !isOmitted && counts(d)
+			return place.liesIn(volumeOrPathOf(bh.Declared, d)) && !isOmitted && counts(d)
 		})
 	}
 	if b := bh.NewestBackup(func(b *state.Backup) bool { return find(b) != nil }); b != nil {
@@ -143,13 +149,14 @@ func (bh *BackupHistory) NewestCopy(id string, counts func(*state.BackupData) bo
 	return nil
 }
 
-// hasSuspectCopy reports whether the newest copy of some data is suspect.
+// hasSuspectCopy reports whether the newest backed-up copy of a volume or directory is suspect.
 func (bh *BackupHistory) hasSuspectCopy(id string) bool {
 	newest := bh.NewestCopy(id, func(held *state.BackupData) bool { return !held.IsLeftBehind })
 	return newest != nil && newest.Held.IsSuspect()
 }
 
-// isBackedUpBefore reports whether the newest good copy of a source is from before a time, which may be zero.
+// isBackedUpBefore reports whether the newest good backup of a source was taken before a time. It is false for the zero
+// time.
 func (bh *BackupHistory) isBackedUpBefore(d *Source, at time.Time) bool {
 	if at.IsZero() {
 		return false
@@ -160,12 +167,15 @@ func (bh *BackupHistory) isBackedUpBefore(d *Source, at time.Time) bool {
 
 func (bh *BackupHistory) newestGoodBackup(d *Source) *state.Backup {
 	return bh.NewestBackup(func(b *state.Backup) bool {
-		return b.Backup == d.Block && b.Kind != state.KindQuick && b.Holds(d.ID()) && !b.Source(d.ID()).IsSuspect()
+		if b.Backup != d.Block || b.Kind == state.KindQuick {
+			return false
+		}
+		return b.Holds(d.ID()) && !b.Source(d.ID()).IsSuspect()
 	})
 }
 
-// unlistedRepository returns the repository of a backup block with data whose backups could not be listed, neither
-// there nor in a copy. It returns "" if there is none.
+// unlistedRepository returns the repository of a backup block that backs up data, if none of the block's repositories
+// could be listed. It returns "" if there is no such block.
 func (bh *BackupHistory) unlistedRepository() string {
 	isListed := func(name string) bool {
 		r := bh.Observed.Repository(name)
@@ -179,7 +189,7 @@ func (bh *BackupHistory) unlistedRepository() string {
 	return ""
 }
 
-// lastCopy returns a source as the newest backups list it. It is empty where they do not.
+// lastCopy returns the entry that the newest backups have for a source on a node, or the zero value.
 func (bh *BackupHistory) lastCopy(id, node string) state.BackupData {
 	for _, held := range applications.NewestData(bh.Declared.Cluster.Name, bh.Observed.OwnRepositories()) {
 		if held.ID() == id && held.Node == node {

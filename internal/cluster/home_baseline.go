@@ -12,12 +12,14 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// leastBytesMissing is the size from which a directory that has most file names can still lack most data.
+// leastBytesMissing is the number of bytes that a directory must have lost before its size alone counts as a sign of
+// lost data.
 const leastBytesMissing = 1 << 20
 
 func isGoodCopy(held *state.BackupData) bool { return !held.IsSuspect() && !held.IsLeftBehind }
 
-// bornAt returns the birth time of a node's directory by this machine's clock, or the zero time.
+// bornAt returns when a volume or directory was created on the node, by this machine's clock, or the zero time if that
+// is unknown.
 func (n *Node) bornAt(id string) time.Time {
 	if d := n.Host.Storage.Directory(id); d != nil && !d.Identity.BornAt.IsZero() {
 		return d.Identity.BornAt.Add(-n.Host.ClockSkew)
@@ -25,29 +27,31 @@ func (n *Node) bornAt(id string) time.Time {
 	return time.Time{}
 }
 
-// BaselineCopy returns the copy whose files a node's directory for some data must have, or nil. A backup of that very
-// directory proves nothing, so a copy from before the directory's birth comes first, unless a person has accepted the
-// loss.
+// BaselineCopy returns the backed-up copy whose files the node's volume or directory is expected to have, or nil. A
+// backup of that very directory proves nothing, so a copy from before the directory was created is preferred, unless an
+// operator has accepted the loss.
 func (bh *BackupHistory) BaselineCopy(id string, n *Node) *BackupCopy {
 	bornAt := n.bornAt(id)
 	isOfNode := func(held *state.BackupData) bool { return held.Node == n.Declared.Name || held.Shared }
 	isOnlyCopy := func(held *state.BackupData) bool { return !strings.Contains(held.Name, "@") }
 	for _, fits := range []func(*state.BackupData) bool{isOfNode, isOnlyCopy} {
 		earlier := bh.NewestCopy(id, func(held *state.BackupData) bool {
-			return isGoodCopy(held) && fits(held) && (held.TakenAt.Before(bornAt) || !held.AcceptedAt.Before(bornAt))
+			isBaseline := held.TakenAt.Before(bornAt) || !held.AcceptedAt.Before(bornAt)
+			return isGoodCopy(held) && fits(held) && isBaseline
 		})
 		if earlier != nil {
 			return earlier
 		}
-		if newest := bh.NewestCopy(id, func(held *state.BackupData) bool { return isGoodCopy(held) && fits(held) }); newest != nil {
+		newest := bh.NewestCopy(id, func(held *state.BackupData) bool { return isGoodCopy(held) && fits(held) })
+		if newest != nil {
 			return newest
 		}
 	}
 	return nil
 }
 
-// hasBackedUpFiles reports whether a directory has most of the files that a backup has of some data. With no copy there
-// is nothing to lack. files is nil if the directory was not listed.
+// hasBackedUpFiles reports whether a directory has most of the files in a backed-up copy. It returns Present if no such
+// copy exists. files is nil if the directory was not listed.
 func (bh *BackupHistory) hasBackedUpFiles(id string, files *state.DirectoryFiles, baseline *BackupCopy) state.Presence {
 	isUnread := func(r state.Repository) bool { return r.Looked != state.Present }
 	if baseline == nil && (len(bh.Observed.Repositories) == 0 || slices.ContainsFunc(bh.Observed.Repositories, isUnread)) {
@@ -74,7 +78,8 @@ func (bh *BackupHistory) hasBackedUpFiles(id string, files *state.DirectoryFiles
 	return state.Present
 }
 
-// contentOfCopy returns what a copy holds of some data, which may be a directory inside it. The copy may be nil.
+// contentOfCopy returns the files and database instances that a backed-up copy has of the data with an ID, which may be
+// a directory inside the copy. held may be nil.
 func contentOfCopy(cfg *schema.Config, id string, held *BackupCopy) (state.Lasting, []state.Instance) {
 	if held == nil {
 		return state.Lasting{}, nil
@@ -90,8 +95,8 @@ func contentOfCopy(cfg *schema.Config, id string, held *BackupCopy) (state.Lasti
 	return *measured, instances
 }
 
-// IsCopiedByHand reports whether a node's directory for some data looks like a copy that somebody has made of their
-// home's, after the last write there.
+// IsCopiedByHand reports whether the volume or directory on n looks like a manual copy of the one on its data home,
+// made after the last write to the home.
 func (bh *BackupHistory) IsCopiedByHand(id string, home, n *Node) bool {
 	if home == nil || n == nil || home.Host.Storage == nil {
 		return false
@@ -107,7 +112,8 @@ func (bh *BackupHistory) IsCopiedByHand(id string, home, n *Node) bool {
 	return isCurrent && bh.hasBackedUpFiles(id, here.Files, bh.NewestCopy(id, isGoodCopy)) == state.Present
 }
 
-// mayBeCopiedByHand is IsCopiedByHand, but also reports true if the backups or the home could not be compared.
+// mayBeCopiedByHand is like IsCopiedByHand, but may also report true if the backups or the data home could not be
+// compared.
 func (bh *BackupHistory) mayBeCopiedByHand(id string, home, n *Node) bool {
 	switch {
 	case n == nil:
@@ -121,7 +127,8 @@ func (bh *BackupHistory) mayBeCopiedByHand(id string, home, n *Node) bool {
 	return bh.IsCopiedByHand(id, home, n)
 }
 
-// compare relates the directory of a node to the backups. A restore may have brought it another node's copy.
+// compare compares a node's volume or directory with the backups. isRestored is true after a restore, which may have
+// brought the node another node's copy.
 func (f *homeFinder) compare(d serviceData, n *Node, isRestored bool) binding.Comparison {
 	files, baseline := &state.DirectoryFiles{}, f.history.BaselineCopy(d.id, n)
 	if directory := n.Host.Storage.Directory(d.id); directory != nil {
@@ -129,24 +136,30 @@ func (f *homeFinder) compare(d serviceData, n *Node, isRestored bool) binding.Co
 	} else if n.Content(PlaceNamed(d.id)) != ContentMissing {
 		return binding.Comparison{}
 	}
-	c := binding.Comparison{HasFiles: f.history.hasBackedUpFiles(d.id, files, baseline), WasUnsaved: backsUpFilesOf(f.Declared, d.service),
-		AreBackupsUnlisted: f.history.unlistedRepository() != "" && f.history.NewestCopy(d.id, isGoodCopy) == nil}
-	if isOfFormerDirectory := baseline != nil && baseline.Held.TakenAt.Before(n.bornAt(d.id)); isOfFormerDirectory {
+	c := binding.Comparison{
+		HasFiles:           f.history.hasBackedUpFiles(d.id, files, baseline),
+		WasUnsaved:         backsUpFilesOf(f.Declared, d.service),
+		AreBackupsUnlisted: f.history.unlistedRepository() != "" && f.history.NewestCopy(d.id, isGoodCopy) == nil,
+	}
+	isOfFormerDirectory := baseline != nil && baseline.Held.TakenAt.Before(n.bornAt(d.id))
+	if isOfFormerDirectory {
 		c.WasUnsaved = baseline.Held.Empty()
 	}
 	isLocal := func(held *state.BackupData) bool { return isGoodCopy(held) && !held.Shared }
-	c.HasFilesOfHome = n.shareOf(d.id) != "" && f.history.hasBackedUpFiles(d.id, files, f.history.NewestCopy(d.id, isLocal)) == state.Present
+	c.HasFilesOfHome = n.shareOf(d.id) != "" &&
+		f.history.hasBackedUpFiles(d.id, files, f.history.NewestCopy(d.id, isLocal)) == state.Present
 	isOfNode := func(held *state.BackupData) bool { return isGoodCopy(held) && held.Node == n.Declared.Name }
 	if newest := f.history.NewestCopy(d.id, isOfNode); newest != nil {
-		c.BackedUpAt, c.IsBackedUp = newest.Held.TakenAt, f.history.hasBackedUpFiles(d.id, files, newest) == state.Present
+		c.BackedUpAt = newest.Held.TakenAt
+		c.IsBackedUp = f.history.hasBackedUpFiles(d.id, files, newest) == state.Present
 	} else if isRestored && baseline != nil {
 		c.BackedUpAt = baseline.Held.TakenAt
 	}
 	return c
 }
 
-// haveNeverHeld reports whether the copies of some hosts are empty, and no backup shows that they had files. That has to
-// hold for all data of the same tasks, since they stay together.
+// haveNeverHeld reports whether the copies on the hosts are empty, and no backup shows that they ever had files. This
+// must hold for all volumes and directories of the same tasks, since they stay on one node together.
 func (f *homeFinder) haveNeverHeld(d serviceData, hosts []state.HomeHost) bool {
 	hasFiles := func(held *state.BackupData) bool { return !held.Empty() && !held.IsLeftBehind }
 	all := f.dataOf(d.service)
@@ -156,6 +169,9 @@ func (f *homeFinder) haveNeverHeld(d serviceData, hosts []state.HomeHost) bool {
 			n := f.membership.NodeOfHost(host)
 			return n == nil || !cmp.Or(n.Host.Storage.Copy(o.id), &state.LocalCopy{}).IsEmpty
 		}
-		return slices.Equal(o.assigned, own.assigned) && (slices.ContainsFunc(hosts, mayHaveFiles) || f.history.NewestCopy(o.id, hasFiles) != nil)
+		if !slices.Equal(o.assigned, own.assigned) {
+			return false
+		}
+		return slices.ContainsFunc(hosts, mayHaveFiles) || f.history.NewestCopy(o.id, hasFiles) != nil
 	})
 }

@@ -10,14 +10,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// OldCopy is a copy of a service's data under their live name, on a node that is not their home.
+// OldCopy is a copy of a service's volume or directory that has the same name or path as the current data, but is on a
+// node other than the data home.
 type OldCopy struct {
 	Home
 	Node *Node
 }
 
-// OldCopies returns the copies that nothing uses, of data whose services are all at home. Such a copy may still have
-// the newest writes. Shared storage is never a copy.
+// OldCopies returns the unused copies of volumes and directories whose services all run on their data homes. Such a
+// copy may still have the newest writes. Shared storage is never an old copy.
 func (loc *Locator) OldCopies() (list []OldCopy) {
 	for _, h := range loc.homes.All() {
 		homes, away := loc.homes.hostsOf(h.ID)
@@ -27,7 +28,10 @@ func (loc *Locator) OldCopies() (list []OldCopy) {
 		place := PlaceNamed(h.ID)
 		for _, n := range loc.membership.Nodes {
 			isListed := slices.ContainsFunc(list, func(o OldCopy) bool { return o.ID == h.ID && o.Node == n })
-			if !isListed && n.hasOwnFiles(h.ID) && !loc.membership.isOneOfHosts(n, slices.Concat(homes, h.Spares)) && !loc.isPlaceInUse(n, place) {
+			if isListed || !n.hasOwnFiles(h.ID) {
+				continue
+			}
+			if !loc.membership.isOneOfHosts(n, slices.Concat(homes, h.Spares)) && !loc.isPlaceInUse(n, place) {
 				list = append(list, OldCopy{Home: h, Node: n})
 			}
 		}
@@ -38,10 +42,14 @@ func (loc *Locator) OldCopies() (list []OldCopy) {
 // hasOwnFiles reports whether the node is seen to have files in a volume or directory on its own disks.
 func (n *Node) hasOwnFiles(id string) bool {
 	place := PlaceNamed(id)
-	return n.Host.Storage != nil && n.Content(place) == ContentData && !n.HasNoCopy(id) && IsOnOwnDisk(n.Host.Storage, place)
+	if n.Host.Storage == nil || n.Content(place) != ContentData {
+		return false
+	}
+	return !n.HasNoCopy(id) && IsOnOwnDisk(n.Host.Storage, place)
 }
 
-// copiesAtHomeIn returns the services' volumes and directories that lie in a source, and whose home is its node.
+// copiesAtHomeIn returns the services' volumes and directories that are inside a source, and whose data home is the
+// source's node.
 func (dh *DataHomes) copiesAtHomeIn(d *Source) (list []state.MovedCopy) {
 	n := dh.membership.Node(d.Node)
 	if n == nil || n.Host.Storage == nil {
@@ -51,7 +59,10 @@ func (dh *DataHomes) copiesAtHomeIn(d *Source) (list []state.MovedCopy) {
 		place := PlaceNamed(h.ID)
 		isInSource := place.liesIn(d.Volume) || place.liesIn(d.Path)
 		isFile := cmp.Or(n.Host.Storage.Path(place.Path), &state.LocalPath{}).Kind == state.PathFile
-		if isInSource && !isFile && dh.workloads.Application(h.Service) != nil && dh.membership.isOneOfHosts(n, h.Hosts) {
+		if !isInSource || isFile {
+			continue
+		}
+		if dh.workloads.Application(h.Service) != nil && dh.membership.isOneOfHosts(n, h.Hosts) {
 			list = append(list, state.MovedCopy{Source: h.ID, Node: d.Node})
 		}
 	}
@@ -68,44 +79,53 @@ func (mr *MoveResolver) ReasonToKeepOldCopy(m *state.Move, old state.MovedCopy) 
 	case from == nil || from.Host.Storage == nil:
 		return "its host can't be checked"
 	case from.HasNoCopy(old.Source):
-		return "it is empty, missing, or an anonymous volume" // an observation omits those that nothing mounts
+		return "it is empty, missing, or an anonymous volume" // an observation omits anonymous volumes that nothing mounts
 	case to == nil || !mr.membership.isOneOfHosts(to, homes) || !to.hasOwnFiles(old.Source):
 		return "the data were not seen on the new node"
-	case !slices.ContainsFunc(mr.locator.OldCopies(), func(o OldCopy) bool { return o.ID == old.Source && o.Node == from }):
+	case !slices.ContainsFunc(mr.locator.OldCopies(), func(o OldCopy) bool {
+		return o.ID == old.Source && o.Node == from
+	}):
 		return "a service, a container or a declared source may still need it"
 	}
 	return ""
 }
 
-// isPlaceInUse reports whether a place of a node has files of something else: of a container that runs or is outside
-// the swarm, of a service that is at home there, or of a declared source.
+// isPlaceInUse reports whether a volume or directory on a node overlaps with files that are still needed: those of a
+// running or standalone container, of a service whose data home is the node, or of a declared source.
 func (loc *Locator) isPlaceInUse(n *Node, place *Source) bool {
 	overlaps := func(volume, path string) bool {
 		isAround := path != "" && place.liesIn(path) && applications.IsData(path, "")
 		return place.Volume != "" && place.Volume == volume || place.encloses(path) || isAround
 	}
 	isMounted := slices.ContainsFunc(n.Host.Storage.Containers, func(o state.LocalContainer) bool {
-		return (o.Running || o.IsStandalone()) && slices.ContainsFunc(o.Mounts, func(m state.DataMount) bool { return overlaps(m.Source, m.Directory()) })
+		isOverlapping := func(m state.DataMount) bool { return overlaps(m.Source, m.Directory()) }
+		return (o.Running || o.IsStandalone()) && slices.ContainsFunc(o.Mounts, isOverlapping)
 	})
 	isOtherHome := slices.ContainsFunc(loc.homes.All(), func(h Home) bool {
-		return overlaps(PlaceNamed(h.ID).Volume, PlaceNamed(h.ID).Path) && slices.ContainsFunc(slices.Concat(h.Hosts, h.Spares), func(host state.HomeHost) bool { return loc.membership.NodeOfHost(host) == n })
+		other := PlaceNamed(h.ID)
+		return overlaps(other.Volume, other.Path) && loc.membership.isOneOfHosts(n, slices.Concat(h.Hosts, h.Spares))
 	})
-	return isMounted || isOtherHome || slices.ContainsFunc(loc.sources.All, func(d *Source) bool { return !d.Found && d.Node == n.Declared.Name && overlaps(d.Volume, d.Path) })
+	isDeclared := func(d *Source) bool { return !d.Found && d.Node == n.Declared.Name && overlaps(d.Volume, d.Path) }
+	return isMounted || isOtherHome || slices.ContainsFunc(loc.sources.All, isDeclared)
 }
 
-// forInventory returns the homes as an inventory needs them.
+// forInventory converts the data homes of the existing services to the input of package applications.
 func (dh *DataHomes) forInventory() (list []applications.Home) {
 	for _, h := range lists.Filter(dh.All(), func(h Home) bool { return dh.workloads.Application(h.Service) != nil }) {
 		place := PlaceNamed(h.ID)
 		for _, host := range slices.Concat(h.Hosts, h.Spares) {
-			list = append(list, applications.Home{Service: h.Service, Kind: place.Kind, Subject: state.SourceSubject(place.Name), Node: host.Name,
-				IsGone: dh.membership.NodeOfHost(host) == nil && (dh.membership.isHostGone(host) || dh.membership.Node(host.Name) != nil)})
+			isGone := dh.membership.NodeOfHost(host) == nil &&
+				(dh.membership.isHostGone(host) || dh.membership.Node(host.Name) != nil)
+			list = append(list, applications.Home{
+				Service: h.Service, Kind: place.Kind, Subject: state.SourceSubject(place.Name), Node: host.Name, IsGone: isGone,
+			})
 		}
 	}
 	return list
 }
 
-// IsNewlyAccepted reports whether a person has accepted a source in place of the copy that the newest backup has of it.
+// IsNewlyAccepted reports whether an operator has accepted a source's current data in place of the copy that the newest
+// backup has.
 func (dh *DataHomes) IsNewlyAccepted(d *Source) bool {
 	if slices.ContainsFunc(dh.ofSource(d), func(h Home) bool { return dh.history.isBackedUpBefore(d, h.AcceptedAt) }) {
 		return true
@@ -115,29 +135,36 @@ func (dh *DataHomes) IsNewlyAccepted(d *Source) bool {
 		if !h.IsAccepted {
 			return false
 		}
-		isHere := slices.ContainsFunc(h.Hosts, func(host state.HomeHost) bool { return dh.membership.NodeOfHost(host) == n })
+		isHere := dh.membership.isOneOfHosts(n, h.Hosts)
 		if place := PlaceNamed(h.ID); !isHere || !place.liesIn(d.Volume) && !place.liesIn(d.Path) {
 			return false
 		}
 		newest := dh.history.newestGoodBackup(d)
-		return newest != nil && !newest.Source(d.ID()).SamePlace(&state.BackupData{Node: n.Declared.Name, NodeID: n.NodeID(), Machine: state.MachineMark(n.Host.MachineID)})
+		here := &state.BackupData{Node: n.Declared.Name, NodeID: n.NodeID(), Machine: state.MachineMark(n.Host.MachineID)}
+		return newest != nil && !newest.Source(d.ID()).SamePlace(here)
 	})
 }
 
-// IsLeftBehind reports whether a source is a copy of a service's data on a node that is not their home.
+// IsLeftBehind reports whether a source is an old copy of a service's data, on a node that is not the data home.
 func (s *Source) IsLeftBehind() bool { return s.origin.IsLeftBehind }
 
-// describeMovedHome says that a declared source is an old copy, since the home of its service is another node. It is ""
-// otherwise.
+// describeMovedHome returns a sentence if a declared source is an old copy, because its service's data has moved to
+// another node. It returns "" otherwise.
 func (dh *DataHomes) describeMovedHome(d *Source) string {
-	id, n := d.Kind+"."+state.SourceName(cmp.Or(d.Volume, d.Path), ""), dh.membership.Node(d.Node)
+	id := d.Kind + "." + state.SourceName(cmp.Or(d.Volume, d.Path), "")
+	n := dh.membership.Node(d.Node)
 	if d.Found || len(d.Containers) > 0 {
 		return ""
 	}
 	for _, h := range dh.All() {
-		hasMoved := h.ID == id && (h.IsAccepted || slices.ContainsFunc(h.Others, func(host state.HomeHost) bool { return dh.membership.NodeOfHost(host) == n }))
-		if homes, away := dh.hostsOf(h.ID); hasMoved && len(homes) == 1 && len(away) == 0 && dh.membership.NodeOfHost(homes[0]) != nil && dh.membership.NodeOfHost(homes[0]) != n {
-			return fmt.Sprintf("The data of %s are on %s now, but the block of %s still says node = %q", h.Service, homes[0].Name, d.ID(), d.Node)
+		hasMoved := h.ID == id && (h.IsAccepted || dh.membership.isOneOfHosts(n, h.Others))
+		homes, away := dh.hostsOf(h.ID)
+		if !hasMoved || len(homes) != 1 || len(away) != 0 {
+			continue
+		}
+		if home := dh.membership.NodeOfHost(homes[0]); home != nil && home != n {
+			return fmt.Sprintf("The data of %s are on %s now, but the block of %s still says node = %q",
+				h.Service, homes[0].Name, d.ID(), d.Node)
 		}
 	}
 	return ""

@@ -17,32 +17,34 @@ type serviceData struct {
 	service           *state.Application
 	id                string
 	assigned, running []state.HomeHost
-	lastNodeIDs       []string // of its tasks that have no living node
-	isPerNode         bool     // each node has a copy of its own, unless the data are on a share
+	lastNodeIDs       []string // the last nodes of the tasks that have no working node now
+	isPerNode         bool     // each node has its own copy, unless the data is on a share
 }
 
-// PlaceNamed returns the place of some data by their ID, on no node.
+// PlaceNamed returns a Source for an ID such as volume.pgdata. It has the volume or path that the ID names, but no
+// node.
 func PlaceNamed(id string) *Source {
 	kind, name, _ := strings.Cut(id, ".")
 	return foundAt(kind, name, state.SourceSubject(name), "")
 }
 
-// isMountedBy reports whether a mount of a service is the very volume or directory.
+// isMountedBy reports whether a service mounts exactly this volume or directory.
 func (s *Source) isMountedBy(a *state.Application) bool {
 	return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
 		return m.Kind() == s.Kind && state.SourceMatches(m.Source, cmp.Or(s.Volume, s.Path))
 	})
 }
 
-// MayHoldData reports whether a service may have something of its own to lose in a mount. A path that is only read
-// has nothing: the swarm starts no task on a node that lacks it.
+// MayHoldData reports whether a mount may hold node-local data that a service could lose. A read-only bind mount does
+// not, because the swarm starts no task on a node that lacks the path.
 func MayHoldData(m state.DataMount) bool {
 	isOfHost := m.Directory() != "" && !applications.IsData(m.Directory(), "")
 	isOnlyRead := m.Type == state.MountBind && m.ReadOnly
 	return !m.Shared && !isOfHost && !isOnlyRead
 }
 
-// dataOf returns the data of a service that may have a home. Disposable data have none, nor have those of a job.
+// dataOf returns a service's volumes and directories that may have a data home. Disposable data and the data of a job
+// have none.
 func (f *homeFinder) dataOf(a *state.Application) (list []serviceData) {
 	if a.IsJob() {
 		return nil
@@ -79,7 +81,8 @@ func hasFinishedWith(st *state.State, a *state.Application, id string) bool {
 	})
 }
 
-// subjectsOf returns the volumes or paths of a mount. One for each slot also has those of slots without a task.
+// subjectsOf returns the volume names or paths that a mount refers to. For a template with one volume per slot, it
+// includes the volumes of slots that have no task.
 func (f *homeFinder) subjectsOf(a *state.Application, m state.DataMount) (subjects []string) {
 	switch {
 	case !state.IsTemplate(m.Source):
@@ -87,12 +90,15 @@ func (f *homeFinder) subjectsOf(a *state.Application, m state.DataMount) (subjec
 	case a.Mode == state.ModeGlobal || state.IsTemplate(state.FillTask(m.Source, state.PlannedTask{Slot: 1}, "")):
 		return nil
 	}
-	subjects = lists.Map(a.Tasks, func(t state.PlannedTask) string { return state.FillTask(m.Source, state.PlannedTask{Slot: t.Slot}, "") })
+	subjects = lists.Map(a.Tasks, func(t state.PlannedTask) string {
+		return state.FillTask(m.Source, state.PlannedTask{Slot: t.Slot}, "")
+	})
 	for _, h := range f.recorded.OfService(a.Name) {
 		subjects = append(subjects, state.SourceSubject(PlaceNamed(h.ID).Name))
 	}
 	for _, n := range f.membership.Nodes {
-		subjects = append(subjects, lists.Map(cmp.Or(n.Host.Storage, &state.Storage{}).Volumes, func(v state.LocalVolume) string { return v.Name })...)
+		volumes := cmp.Or(n.Host.Storage, &state.Storage{}).Volumes
+		subjects = append(subjects, lists.Map(volumes, func(v state.LocalVolume) string { return v.Name })...)
 	}
 	return lists.Set(lists.Filter(subjects, func(subject string) bool { return state.SourceMatches(m.Source, subject) }))
 }
@@ -105,24 +111,27 @@ func (f *homeFinder) addTask(d *serviceData, t state.PlannedTask) {
 		return
 	}
 	host := f.hostWithID(t.NodeID)
-	if d.assigned = lists.AppendNew(d.assigned, host); t.Running {
+	d.assigned = lists.AppendNew(d.assigned, host)
+	if t.Running {
 		d.running = lists.AppendNew(d.running, host)
 	}
 }
 
-// isShared reports whether a node is seen to have no files of its own in some data. n may be nil.
+// isShared reports whether a node is seen to keep a volume or directory somewhere other than on its own disks. n may be
+// nil.
 func (f *homeFinder) isShared(d serviceData, n *Node) bool {
 	return n != nil && n.Host.Storage != nil && !IsOnOwnDisk(n.Host.Storage, PlaceNamed(d.id))
 }
 
-// isExcluded reports whether a host's copy of some data is left out of the backups on purpose.
+// isExcluded reports whether a host's copy of a volume or directory is excluded from the backups on purpose.
 func (f *homeFinder) isExcluded(d serviceData, host state.HomeHost) bool {
 	place := PlaceNamed(d.id)
 	place.Node = host.Name
 	return IsExcludedFromBackups(f.Declared, d.service, place, cmp.Or(f.membership.NodeOfHost(host), &Node{}).Host.Storage)
 }
 
-// backsUpFilesOf reports whether a backup block finds the files of a service, and no block dumps its database instead.
+// backsUpFilesOf reports whether an applications block backs up the files of a service, and no block dumps its database
+// instead.
 func backsUpFilesOf(cfg *schema.Config, a *state.Application) bool {
 	finds := func(b schema.Backup) bool {
 		return b.Applications != nil && state.Includes(b.Included(), cmp.Or(a.Stack, a.Name))
@@ -131,7 +140,8 @@ func backsUpFilesOf(cfg *schema.Config, a *state.Application) bool {
 	return slices.ContainsFunc(cfg.Backups, finds) && !slices.ContainsFunc(declaredData(cfg), isDump)
 }
 
-// IsOnOwnDisk reports whether a place may have files that no other node sees.
+// IsOnOwnDisk reports whether a volume or directory may have files that only this host sees. It is false for shared
+// storage, tmpfs and special files.
 func IsOnOwnDisk(storage *state.Storage, place *Source) bool {
 	path := storage.Path(place.Path)
 	if v := storage.Volume(place.Volume); v != nil {
@@ -143,16 +153,19 @@ func IsOnOwnDisk(storage *state.Storage, place *Source) bool {
 	return path == nil || path.Server == "" && path.Kind != state.PathSpecial
 }
 
-// IsExcludedFromBackups reports whether the configuration or a label leaves a service's place out of the backups on
-// purpose. The files of a database that is dumped in their place are still its data. storage is that of the place's
-// node, or nil.
+// IsExcludedFromBackups reports whether the configuration or a label excludes a service's volume or directory from the
+// backups on purpose. The files of a database that is dumped instead don't count as excluded. storage is that of
+// place's node, or nil.
 func IsExcludedFromBackups(cfg *schema.Config, a *state.Application, place *Source, storage *state.Storage) bool {
 	subject := cmp.Or(place.Volume, place.Path)
-	source := applications.Source{Kind: place.Kind, Name: state.SourceName(subject, ""), Subject: subject, Node: place.Node, Labelled: a.Excluded}
+	source := applications.Source{
+		Kind: place.Kind, Name: state.SourceName(subject, ""), Subject: subject, Node: place.Node, Labelled: a.Excluded,
+	}
 	if storage != nil && storage.Volume(subject) != nil {
 		source.Labelled = source.Labelled || storage.Volume(subject).Excluded
 	}
-	isExcluded, rules := source.Labelled, applications.Find(applications.Input{Config: cfg})
+	isExcluded := source.Labelled
+	rules := applications.Find(applications.Input{Config: cfg})
 	for _, b := range cfg.Backups {
 		isLeftOut := b.Applications != nil && rules.IsLeftOut(source, b.Applications)
 		isDumped := slices.ContainsFunc(b.Data, func(d schema.Data) bool { return d.Dump != nil && d.Dump.Service == a.Name })

@@ -18,12 +18,13 @@ type BackupCopy struct {
 	Held   *state.BackupData
 }
 
-// liesIn reports whether the place is a volume or a directory, or lies in that directory.
+// liesIn reports whether the source is the volume or directory that subject names, or is below that directory.
 func (s *Source) liesIn(subject string) bool {
 	return subject != "" && (s.Volume == subject || s.Path != "" && state.Within(s.Path, subject))
 }
 
-// volumeOrPathOf returns the volume's name or the path of a backup's source. Only its block has that of a declared one.
+// volumeOrPathOf returns the volume name or the path of a source in a backup. For a declared source it comes from the
+// configuration, and is "" if the block no longer exists.
 func volumeOrPathOf(cfg *schema.Config, d *state.BackupData) string {
 	if d.Found {
 		return state.SourceSubject(d.Name)
@@ -39,7 +40,8 @@ func declaredData(cfg *schema.Config) (list []schema.Data) {
 	return list
 }
 
-// recordOf returns the record of some data, or nil. A service that has taken the place of a removed one has that one's.
+// recordOf returns the recorded data home of a service's volume or directory, or nil. A service that uses the data of a
+// removed service inherits its record.
 func (f *homeFinder) recordOf(d serviceData) *Home {
 	isOfRemoved := func(o *Home) bool { return o.ID == d.id && f.workloads.Application(o.Service) == nil }
 	if own := f.recorded.Of(d.service.Name, d.id); own != nil {
@@ -48,7 +50,8 @@ func (f *homeFinder) recordOf(d serviceData) *Home {
 	return lists.Pointer(f.recorded, isOfRemoved)
 }
 
-// origin returns where some data without a record are. The backups count before a pending check, and that before the tasks.
+// origin returns the location of data that has no recorded home. It relies on the backups first, then on a pending
+// check, and last on the tasks.
 func (f *homeFinder) origin(d serviceData, restores []binding.Restore) *binding.Origin {
 	origin, hosts := &binding.Origin{}, f.hostsOfPendingCheck(d.service.Name, d.id)
 	for _, r := range restores {
@@ -58,14 +61,16 @@ func (f *homeFinder) origin(d serviceData, restores []binding.Restore) *binding.
 		node := lists.Find(held.Backup.Nodes, func(n state.BackupNode) bool { return n.NodeID == held.Held.NodeID })
 		hosts = []state.HomeHost{{Name: held.Held.Node, NodeID: held.Held.NodeID, Machine: held.Held.Machine,
 			Hostname: node.Hostname, Address: node.Setup.Address}}
-		origin.Since, origin.RecoveredAsOf = held.Backup.TakenAt.UTC().Format(state.IDTime), f.recoveredAsOf(d)
+		origin.Since = held.Backup.TakenAt.UTC().Format(state.IDTime)
+		origin.RecoveredAsOf = f.recoveredAsOf(d)
 	} else if len(hosts) == 0 {
 		hosts = f.holders(d)
 	}
 	for _, host := range hosts {
 		origin.Copies = append(origin.Copies, binding.Copy{Host: host})
 	}
-	if newest := f.history.NewestCopy(d.id, isGoodCopy); newest != nil && newest.Held.Layout != nil && newest.Held.Layout.Server != "" {
+	newest := f.history.NewestCopy(d.id, isGoodCopy)
+	if newest != nil && newest.Held.Layout != nil && newest.Held.Layout.Server != "" {
 		share := state.DirectoryIdentity{Share: newest.Held.Layout.Server}
 		for _, name := range newest.Held.Layout.Nodes {
 			origin.Copies = append(origin.Copies, binding.Copy{Host: state.HomeHost{Name: name}, Directory: share})
@@ -74,7 +79,8 @@ func (f *homeFinder) origin(d serviceData, restores []binding.Restore) *binding.
 	return origin
 }
 
-// holders returns the hosts of a service's tasks, once those that run are seen to have the data.
+// holders returns the hosts of a service's tasks. It returns nil unless the hosts of all running tasks are seen to have
+// the data.
 func (f *homeFinder) holders(d serviceData) []state.HomeHost {
 	isUnconfirmed := func(host state.HomeHost) bool {
 		n := f.membership.NodeOfHost(host)
@@ -89,7 +95,8 @@ func (f *homeFinder) holders(d serviceData) []state.HomeHost {
 	return slices.Concat(d.assigned, lists.Map(d.lastNodeIDs, f.hostWithID))
 }
 
-// recoveredAsOf returns the value of binding.Origin.RecoveredAsOf.
+// recoveredAsOf returns the time of the last backup of the data before a recovery that has yet to check the service, or
+// the zero time.
 func (f *homeFinder) recoveredAsOf(d serviceData) time.Time {
 	swarm := f.Observed.Swarm
 	isOfService := func(check state.Debt) bool { return check.Name == d.service.Name }
@@ -100,48 +107,66 @@ func (f *homeFinder) recoveredAsOf(d serviceData) time.Time {
 	return cmp.Or(before, &state.Backup{}).TakenAt.UTC()
 }
 
-// backedUpHome returns the newest good copy of the data of a service that has one copy, nil for none.
+// backedUpHome returns the backed-up copy that shows where the data home of a service with a single copy is, or nil if
+// the backups don't show that.
 func (f *homeFinder) backedUpHome(d serviceData) *BackupCopy {
 	application := cmp.Or(d.service.Stack, d.service.Name)
-	held := f.history.NewestCopy(d.id, func(o *state.BackupData) bool { return o.NodeID != "" && !o.IsSuspect() && !o.IsLeftBehind })
-	if held == nil || len(d.assigned)+min(len(d.assigned), len(d.lastNodeIDs)) > 1 || d.service.Mode == state.ModeGlobal {
+	held := f.history.NewestCopy(d.id, func(o *state.BackupData) bool {
+		return o.NodeID != "" && !o.IsSuspect() && !o.IsLeftBehind
+	})
+	hasSeveralCopies := len(d.assigned)+min(len(d.assigned), len(d.lastNodeIDs)) > 1
+	if held == nil || hasSeveralCopies || d.service.Mode == state.ModeGlobal {
 		return nil
 	}
 	if plain := held.Backup.Source(held.Held.Kind + "." + strings.Split(held.Held.Name, "@")[0]); plain != held.Held {
-		if plain == nil || plain.Missing || !plain.IsSuspect() { // else the service ran away from the good copy
+		// If the copy with the plain name is suspect, the service had moved away from the good copy.
+		if plain == nil || plain.Missing || !plain.IsSuspect() {
 			return nil
 		}
-		held = f.history.NewestCopy(d.id, func(o *state.BackupData) bool { return o.ID() == plain.ID() && o.NodeID != "" && !o.IsSuspect() })
+		held = f.history.NewestCopy(d.id, func(o *state.BackupData) bool {
+			return o.ID() == plain.ID() && o.NodeID != "" && !o.IsSuspect()
+		})
 	}
 	if held == nil {
 		return nil
 	}
-	isOfOthers := held.Held.Application != "" && held.Held.Application != application && !slices.Contains(held.Held.OtherApplications, application)
+	data := held.Held
+	isOfOthers := data.Application != "" && data.Application != application &&
+		!slices.Contains(data.OtherApplications, application)
 	isUsedThere := slices.ContainsFunc(f.Observed.Swarm.Applications, func(o state.Application) bool {
-		isThere := slices.ContainsFunc(o.Tasks, func(t state.PlannedTask) bool { return t.NodeID == held.Held.NodeID && t.Running })
-		return o.Name != d.service.Name && isThere && len(d.running) > 0 && (o.MountsVolume(PlaceNamed(d.id).Volume) || o.UsesPath(PlaceNamed(d.id).Path))
+		isThere := slices.ContainsFunc(o.Tasks, func(t state.PlannedTask) bool { return t.NodeID == data.NodeID && t.Running })
+		if o.Name == d.service.Name || !isThere || len(d.running) == 0 {
+			return false
+		}
+		return o.MountsVolume(PlaceNamed(d.id).Volume) || o.UsesPath(PlaceNamed(d.id).Path)
 	})
-	wasCarried := len(d.running) == 1 && f.Observed.Swarm.Move.HasCarried(held.Held.ID(), held.Held.Node, d.running[0].Name)
-	if held.Held.Shared || held.Held.Empty() && len(d.running) > 0 || isOfOthers || isUsedThere || wasCarried {
+	wasCarried := len(d.running) == 1 && f.Observed.Swarm.Move.HasCarried(data.ID(), data.Node, d.running[0].Name)
+	switch {
+	case data.Shared, data.Empty() && len(d.running) > 0, isOfOthers, isUsedThere, wasCarried:
 		return nil
 	}
 	return held
 }
 
-// idleHolders returns the hosts with the data of a service that has no task: those that ran it last, or the only one with the volume.
+// idleHolders returns the hosts that hold the data of a service without tasks: the hosts that ran it last, or else the
+// only host that has the volume.
 func (f *homeFinder) idleHolders(d serviceData) []state.HomeHost {
 	place := PlaceNamed(d.id)
 	holders := lists.Filter(f.membership.Nodes, func(n *Node) bool {
 		return n.Host.Storage != nil && n.Content(place) == ContentData && !n.HasNoCopy(d.id)
 	})
-	if last := lists.Filter(holders, func(n *Node) bool { return slices.Contains(d.lastNodeIDs, n.NodeID()) }); len(d.lastNodeIDs) > 0 {
+	if len(d.lastNodeIDs) > 0 {
+		last := lists.Filter(holders, func(n *Node) bool { return slices.Contains(d.lastNodeIDs, n.NodeID()) })
 		if len(last) < len(d.lastNodeIDs) {
 			return nil
 		}
 		return lists.Map(last, hostOf)
 	}
 	isUnchecked := func(n *Node) bool { return n.Host.Storage == nil }
-	if len(holders) != 1 || place.Path != "" || d.service.IsToRun() || slices.ContainsFunc(f.membership.Nodes, isUnchecked) {
+	if len(holders) != 1 || place.Path != "" {
+		return nil
+	}
+	if d.service.IsToRun() || slices.ContainsFunc(f.membership.Nodes, isUnchecked) {
 		return nil
 	}
 	return lists.Map(holders, hostOf)

@@ -8,12 +8,16 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// hostOf returns a declared node as a home records it.
+// hostOf describes a declared node in the form in which the record of a data home stores it.
 func hostOf(n *Node) state.HomeHost {
-	return state.HomeHost{Name: n.Declared.Name, NodeID: n.NodeID(), Hostname: n.Host.Hostname, Machine: state.MachineMark(n.Host.MachineID), Address: n.Declared.Address}
+	return state.HomeHost{
+		Name: n.Declared.Name, NodeID: n.NodeID(), Hostname: n.Host.Hostname,
+		Machine: state.MachineMark(n.Host.MachineID), Address: n.Declared.Address,
+	}
 }
 
-// hostWithID returns the host of an entry of the swarm. Where that was not observed, the record has the rest.
+// hostWithID describes the host with a node ID. If the host was not observed, the details come from the recorded data
+// homes and the swarm's node list.
 func (f *homeFinder) hostWithID(id string) state.HomeHost {
 	if n := f.membership.NodeByEntryID(id); n != nil && n.Host.IsNode(id) {
 		return hostOf(n)
@@ -35,7 +39,8 @@ func (f *homeFinder) hostWithID(id string) state.HomeHost {
 	return host
 }
 
-// current returns a recorded host of some data as it is now. One that is not found stays as it was.
+// current returns the up-to-date description of a recorded host of the data with an ID. It returns host unchanged if
+// the host can't be found.
 func (f *homeFinder) current(id string, host state.HomeHost) state.HomeHost {
 	if n := lists.Find(f.membership.Nodes, func(n *Node) bool { return n.Host.IsNode(host.NodeID) }); n != nil {
 		return hostOf(n)
@@ -51,7 +56,7 @@ func (f *homeFinder) current(id string, host state.HomeHost) state.HomeHost {
 	return host
 }
 
-// hostList has the hosts that matter to some data, each only once.
+// hostList collects the hosts that are relevant to one volume or directory, each only once.
 type hostList struct {
 	*homeFinder
 	id   string
@@ -63,7 +68,8 @@ type listedHost struct {
 	node *Node // nil if the host is not declared
 }
 
-// add lists a recorded host, and returns it as the list has it. The host of a share is known only by its name.
+// add adds a recorded host to the list, and returns the description that the list has for it. For a network share, the
+// record has only the host's name.
 func (l *hostList) add(host state.HomeHost) state.HomeHost {
 	if n := l.membership.Node(host.Name); n != nil && host == (state.HomeHost{Name: host.Name}) {
 		return l.addNode(n)
@@ -84,12 +90,17 @@ func (l *hostList) addListed(h listedHost) state.HomeHost {
 	return h.HomeHost
 }
 
-// sameMachine returns the declared node that is a host under another node ID, or under none. Hosts from one template share
-// their machine ID, so the address has to be the same. The block's name serves only where no other host has that ID.
+// sameMachine returns the declared node that is the recorded host under another node ID or under none, or nil. Hosts
+// from one template share their machine ID, so the address has to match too. The node block's name is enough only if no
+// other host has that machine ID.
 func (f *homeFinder) sameMachine(host state.HomeHost) *Node {
-	alike := lists.Filter(f.membership.Nodes, func(n *Node) bool { return host.Machine != "" && state.MachineMark(n.Host.MachineID) == host.Machine })
+	alike := lists.Filter(f.membership.Nodes, func(n *Node) bool {
+		return host.Machine != "" && state.MachineMark(n.Host.MachineID) == host.Machine
+	})
 	hasTwin := len(alike) > 1 || slices.ContainsFunc(f.recorded, func(h Home) bool {
-		return slices.ContainsFunc(h.Hosts, func(o state.HomeHost) bool { return o.Machine == host.Machine && o.Name != host.Name })
+		return slices.ContainsFunc(h.Hosts, func(o state.HomeHost) bool {
+			return o.Machine == host.Machine && o.Name != host.Name
+		})
 	})
 	return lists.Find(alike, func(n *Node) bool {
 		hasAddress := host.Address != "" && Canonical(n.Declared.Address) == Canonical(host.Address)
@@ -97,7 +108,8 @@ func (f *homeFinder) sameMachine(host state.HomeHost) *Node {
 	})
 }
 
-// NodeOfHost returns the declared node that a host of Homes is, nil for none. Its host may be out of reach.
+// NodeOfHost returns the declared node that corresponds to a host in a data home, or nil. The node's host may be
+// unreachable.
 func (ms *Membership) NodeOfHost(host state.HomeHost) *Node {
 	n := ms.Node(host.Name)
 	switch {
@@ -106,14 +118,15 @@ func (ms *Membership) NodeOfHost(host state.HomeHost) *Node {
 	case n.Host.IsNode(host.NodeID), n.Host.Looked != state.Present && n.Entry != nil && n.Entry.ID == host.NodeID:
 		return n
 	}
-	isOutOfSwarm := n.Host.Looked == state.Present && n.NodeID() == "" && state.MachineMark(n.Host.MachineID) == host.Machine
-	if isOutOfSwarm && n.Declared.Address == host.Address {
+	isOutOfSwarm := n.Host.Looked == state.Present && n.NodeID() == ""
+	isSameMachine := state.MachineMark(n.Host.MachineID) == host.Machine
+	if isOutOfSwarm && isSameMachine && n.Declared.Address == host.Address {
 		return n
 	}
 	return nil
 }
 
-// isHostGone reports whether a host is no longer declared, and is no working node of the swarm.
+// isHostGone reports whether a host is neither declared nor a working node of the swarm.
 func (ms *Membership) isHostGone(host state.HomeHost) bool {
 	entry := ms.EntryByID(host.NodeID)
 	return ms.NodeOfHost(host) == nil && (entry == nil || entry.Down())
@@ -124,7 +137,7 @@ func (n *Node) HasNoCopy(id string) bool {
 	return n.Content(PlaceNamed(id)).IsVacant() || cmp.Or(n.Host.Storage.Copy(id), &state.LocalCopy{}).IsEmpty
 }
 
-// shareOf returns the share on which the node has some data, or "". n may be nil.
+// shareOf returns the network share on which the node keeps a volume or directory, or "". n may be nil.
 func (n *Node) shareOf(id string) string {
 	if n == nil {
 		return ""

@@ -11,7 +11,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// restoresOf returns the finished restores that have filled the place of some data, the oldest first. It lists their hosts.
+// restoresOf returns the finished restores that have filled a service's volume or directory, oldest first. It adds
+// their hosts to hosts.
 func (f *homeFinder) restoresOf(d serviceData, hosts *hostList) (list []binding.Restore) {
 	place, ownKey := PlaceNamed(d.id), state.SourceKey(d.id)
 	for _, n := range f.membership.Nodes {
@@ -19,14 +20,18 @@ func (f *homeFinder) restoresOf(d serviceData, hosts *hostList) (list []binding.
 			id, key, _ := strings.Cut(r.ID, ".")
 			isInPlace, isAround := liesAt(n, r, place)
 			isOfFiles := key == ownKey || strings.HasPrefix(key, place.Kind) && (isInPlace || isAround)
-			if r.Phase != state.RestoreDone || r.IsPartial || !isOfFiles && !f.isDumpOf(d, n, key) {
+			if r.Phase != state.RestoreDone || r.IsPartial {
+				continue
+			}
+			if !isOfFiles && !f.isDumpOf(d, n, key) {
 				continue
 			}
 			restore := binding.Restore{ID: id, Host: hosts.addNode(n), IsOfHome: key == ownKey,
 				Replaces:         append([]string{n.Declared.Name}, n.Declared.Replaces...),
 				IsUnfinished:     f.isStillToRestore(place, id),
 				IsBeforeRecovery: !r.IsDoneSince(f.lastRecoveryAt())}
-			isFile := cmp.Or(cmp.Or(n.Host.Storage, &state.Storage{}).Path(place.Path), &state.LocalPath{}).Kind == state.PathFile
+			storage := cmp.Or(n.Host.Storage, &state.Storage{})
+			isFile := cmp.Or(storage.Path(place.Path), &state.LocalPath{}).Kind == state.PathFile
 			if isInPlace && !isFile {
 				restore.Directory = r.Directory
 			}
@@ -42,7 +47,8 @@ func (f *homeFinder) restoresOf(d serviceData, hosts *hostList) (list []binding.
 	return list
 }
 
-// isStillToRestore reports whether a restore, or an earlier one, has yet to fill a place on some host.
+// isStillToRestore reports whether the restore with an ID, or an earlier one, has yet to fill the volume or directory
+// on some host.
 func (f *homeFinder) isStillToRestore(place *Source, restoreID string) bool {
 	return slices.ContainsFunc(f.Observed.Swarm.Restores, func(r state.RestoreRecord) bool {
 		return r.ID <= restoreID && slices.ContainsFunc(r.Sources, func(source string) bool {
@@ -52,8 +58,8 @@ func (f *homeFinder) isStillToRestore(place *Source, restoreID string) bool {
 	})
 }
 
-// isDumpOf reports whether a source that a node has restored is the dump of the database in some data. They are
-// the service's only data, or its server is seen to run on them.
+// isDumpOf reports whether the restored source with a key is a dump of the database in d. That is so if d is the
+// service's only volume or directory, or if the database server is seen to keep its files in d.
 func (f *homeFinder) isDumpOf(d serviceData, n *Node, key string) bool {
 	isDump := func(o schema.Data) bool {
 		return o.Dump != nil && o.Dump.Service == d.service.Name && state.SourceKey(o.ID()) == key
@@ -65,12 +71,18 @@ func (f *homeFinder) isDumpOf(d serviceData, n *Node, key string) bool {
 	v := cmp.Or(storage.Volume(place.Volume), &state.LocalVolume{})
 	directory := cmp.Or(v.Device, v.Mountpoint, cmp.Or(storage.Path(place.Path), &state.LocalPath{}).Real, place.Path)
 	servers := lists.Filter(storage.Databases, func(db state.LocalDatabase) bool {
-		return slices.ContainsFunc(storage.Containers, func(c state.LocalContainer) bool { return c.ID == db.Container && c.Service == d.service.Name })
+		return slices.ContainsFunc(storage.Containers, func(c state.LocalContainer) bool {
+			return c.ID == db.Container && c.Service == d.service.Name
+		})
 	})
-	return len(servers) == 0 && len(f.dataOf(d.service)) == 1 || directory != "" && slices.ContainsFunc(servers, func(db state.LocalDatabase) bool { return db.In(directory) != "" })
+	if len(servers) == 0 {
+		return len(f.dataOf(d.service)) == 1
+	}
+	return directory != "" && slices.ContainsFunc(servers, func(db state.LocalDatabase) bool { return db.In(directory) != "" })
 }
 
-// liesAt reports whether the directory of a restore is a place itself, or lies around it.
+// liesAt reports whether the directory that a restore has filled is the given volume or directory, and whether it
+// contains that directory.
 func liesAt(n *Node, r state.HostRestore, place *Source) (isPlace, isAround bool) {
 	storage := cmp.Or(n.Host.Storage, &state.Storage{})
 	if place.Volume != "" {
@@ -78,5 +90,6 @@ func liesAt(n *Node, r state.HostRestore, place *Source) (isPlace, isAround bool
 		return strings.HasSuffix(r.Place, "/"+place.Volume+"/_data") || v.Device != "" && v.Device == r.Place, false
 	}
 	paths := []string{place.Path, cmp.Or(storage.Path(place.Path), &state.LocalPath{}).Real}
-	return slices.Contains(paths, r.Place), slices.ContainsFunc(paths, func(path string) bool { return state.Within(path, r.Place) })
+	isRestored := func(path string) bool { return state.Within(path, r.Place) }
+	return slices.Contains(paths, r.Place), slices.ContainsFunc(paths, isRestored)
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// IsReportedAsReplaced reports whether the directory of some data was replaced, and a backup has reported the loss.
+// IsReportedAsReplaced reports whether the only copy of a volume or directory was replaced by another directory, and a
+// suspect backup has already reported the loss.
 func (dh *DataHomes) IsReportedAsReplaced(id string) bool {
 	isReplaced := func(d state.HomeDirectory) bool { return d.Fault.IsOtherDirectory() }
 	homes := lists.Filter(dh.All(), func(h Home) bool { return h.ID == id })
@@ -19,7 +20,8 @@ func (dh *DataHomes) IsReportedAsReplaced(id string) bool {
 	return len(homes) > 0 && !slices.ContainsFunc(homes, isOtherCase) && dh.history.hasSuspectCopy(id)
 }
 
-// ofSource returns the homes of the data that a source holds on its node, or of which it is a dump.
+// ofSource returns the data homes of the volume or directory that a source reads on its node. For a dump, it returns
+// all homes of the dumped service.
 func (dh *DataHomes) ofSource(d *Source) Homes {
 	if d.Dump != nil {
 		return dh.All().OfService(d.Dump.Service)
@@ -31,8 +33,8 @@ func (dh *DataHomes) ofSource(d *Source) Homes {
 	})
 }
 
-// readsDirectory reports whether a source reads a home's directory. A share that has replaced the directory is the same
-// on every node.
+// readsDirectory reports whether a source reads a data home's directory. That includes a source on another node if a
+// network share that both nodes mount has replaced the directory.
 func (dh *DataHomes) readsDirectory(d *Source, id string, directory state.HomeDirectory) bool {
 	if directory.Node == d.Node {
 		return true
@@ -59,14 +61,17 @@ func (dh *DataHomes) WasRedeployedWithNewData(d *Source) bool {
 	return slices.ContainsFunc(dh.ofSource(d), func(h Home) bool { return dh.history.isBackedUpBefore(d, h.RenewedAt) })
 }
 
-// HasNewDirectory reports whether a source's data are rightly in another directory than a backup has read.
+// HasNewDirectory reports whether a source's data is legitimately in another directory than the one that the newest
+// backup read: a wrong directory was repaired, or the service was redeployed with new data.
 func (dh *DataHomes) HasNewDirectory(d *Source, newest *state.Backup) bool {
 	held := newest.Source(d.ID())
-	isRepaired := held != nil && held.IsOtherDirectory && dh.quorum.IsSwarmUsable() && dh.DirectoryFault(d) == ""
+	wasWrongDirectory := held != nil && held.IsOtherDirectory
+	isRepaired := wasWrongDirectory && dh.quorum.IsSwarmUsable() && dh.DirectoryFault(d) == ""
 	return isRepaired || dh.WasRedeployedWithNewData(d)
 }
 
-// FaultText describes a fault of some data on some nodes, as a clause whose subject is their service.
+// FaultText describes what is wrong with a volume or directory on some nodes. The result completes a sentence that
+// starts with the service's name.
 func FaultText(fault state.DirectoryFault, data, nodes string) string {
 	switch fault {
 	case state.DirectoryNotMounted:
@@ -85,7 +90,8 @@ func FaultText(fault state.DirectoryFault, data, nodes string) string {
 	return "lacks most of the backed-up files of " + data + ": the directory on " + nodes + " was replaced or created again"
 }
 
-// MirrorText describes a change of some data on some nodes that are not their home, as a clause whose subject is their service.
+// MirrorText describes unexplained changes to copies on nodes that are not the data home. The result completes a
+// sentence that starts with the service's name.
 func MirrorText(data, nodes string) string {
 	return "may lack writes to " + data + ": files on " + nodes + " were changed, by the service or by another program"
 }

@@ -30,24 +30,26 @@ type DataHomes struct {
 	resolved *Homes
 }
 
-// Home is the binding of a service's volume or directory in an observation: its stored form, and its verdict.
+// Home is the data home of one volume or directory of a service: the record of which nodes hold its current data, and
+// the verdict on whether the service uses that data.
 type Home struct {
 	state.DataHome
 	binding.Verdict
 }
 
-// Homes are sorted by service and ID.
+// Homes is a list of data homes, sorted by service and ID.
 type Homes []Home
 
-// Of returns the home of a service's data, nil for none.
+// Of returns the home of a service's volume or directory, or nil.
 func (all Homes) Of(service, id string) *Home {
-	if at, found := slices.BinarySearchFunc(all, Home{DataHome: state.DataHome{Service: service, ID: id}}, byServiceAndID); found {
+	wanted := Home{DataHome: state.DataHome{Service: service, ID: id}}
+	if at, found := slices.BinarySearchFunc(all, wanted, byServiceAndID); found {
 		return &all[at]
 	}
 	return nil
 }
 
-// OfService returns the homes of all data of a service.
+// OfService returns the homes of all volumes and directories of a service.
 func (all Homes) OfService(service string) (homes Homes) {
 	for i := range all { // by index, because a Home is large
 		if all[i].Service == service {
@@ -57,7 +59,7 @@ func (all Homes) OfService(service string) (homes Homes) {
 	return homes
 }
 
-// Record returns the homes as the swarm's label has them.
+// Record returns the homes in the form in which the state record stores them.
 func (all Homes) Record() []state.DataHome {
 	return lists.Map(all, func(h Home) state.DataHome { return h.DataHome })
 }
@@ -66,8 +68,8 @@ func byServiceAndID(a, b Home) int {
 	return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.ID, b.ID))
 }
 
-// All returns where the data of the services are live: the swarm's record, with the restores and approvals since it was
-// written, and a first record for data that have none. It is empty unless the swarm answers.
+// All returns the data homes of all services. It updates the recorded homes with the restores and approvals since they
+// were written, and adds a first home for data that has none. It is empty unless the swarm answers.
 func (dh *DataHomes) All() Homes {
 	if dh.resolved == nil {
 		dh.resolved = new(dh.resolveAll())
@@ -116,10 +118,11 @@ func (f *homeFinder) awaitsService(h Home, others Homes) bool {
 	return slices.ContainsFunc(h.Hosts, isKept) && !slices.ContainsFunc(others, func(o Home) bool { return o.ID == h.ID })
 }
 
-// homeOfRemoved returns the home of a removed service's data. Nothing happens to them while no service uses them.
+// homeOfRemoved returns the data home of a removed service. No events apply to it while no service uses the data.
 func (f *homeFinder) homeOfRemoved(record state.DataHome) Home {
 	hosts := &hostList{homeFinder: f, id: record.ID}
-	b, o := binding.FromRecord(record).WithHosts(hosts.add), binding.Observation{Service: binding.Service{IsRemoved: true}}
+	b := binding.FromRecord(record).WithHosts(hosts.add)
+	o := binding.Observation{Service: binding.Service{IsRemoved: true}}
 	for _, h := range hosts.list {
 		o.Nodes = append(o.Nodes, binding.Node{Host: h.HomeHost, IsDeclared: h.node != nil})
 	}
@@ -127,7 +130,7 @@ func (f *homeFinder) homeOfRemoved(record state.DataHome) Home {
 	return Home{b.Record(verdict), verdict}
 }
 
-// home returns the home of some data, and reports whether they have one.
+// home returns the data home of a service's volume or directory, and reports whether it has one.
 func (f *homeFinder) home(d serviceData) (h Home, hasHome bool) {
 	b, o := f.observe(d)
 	for _, event := range binding.Events(b, o) {
@@ -142,15 +145,20 @@ func (f *homeFinder) home(d serviceData) (h Home, hasHome bool) {
 		return f.isShared(d, f.membership.NodeOfHost(host)) && f.membership.NodeOfHost(host).shareOf(d.id) == ""
 	})
 	isUnplaced := o.Origin != nil && len(b.Copies) == 0
-	return h, !isUnplaced && !d.isPerNode && !isOnUnidentifiedStorage && !f.areExcluded(d, h.Hosts)
+	if isUnplaced || d.isPerNode || isOnUnidentifiedStorage {
+		return h, false
+	}
+	return h, !f.areExcluded(d, h.Hosts)
 }
 
-// areExcluded reports whether there are hosts, and all their copies of some data are left out of the backups on purpose.
+// areExcluded reports whether hosts is not empty, and the copies on all of them are excluded from the backups on
+// purpose.
 func (f *homeFinder) areExcluded(d serviceData, hosts []state.HomeHost) bool {
 	return len(hosts) > 0 && !slices.ContainsFunc(hosts, func(host state.HomeHost) bool { return !f.isExcluded(d, host) })
 }
 
-// hostsOf returns the homes and the other hosts of all services that use some data. Removed services don't count.
+// hostsOf returns the homes of a volume or directory, and the other hosts on which its services have tasks. It ignores
+// removed services.
 func (dh *DataHomes) hostsOf(id string) (homes, away []state.HomeHost) {
 	for _, h := range dh.All() {
 		if h.ID == id && dh.workloads.Application(h.Service) != nil {
@@ -160,7 +168,8 @@ func (dh *DataHomes) hostsOf(id string) (homes, away []state.HomeHost) {
 	return homes, away
 }
 
-// MisplacedOn returns the one node on which the services of some data run in place of their one home, nil for none.
+// MisplacedOn returns the node on which the services of a volume or directory run instead of on its data home. It
+// returns nil unless there is exactly one home and one such node, and no task runs on the home.
 func (dh *DataHomes) MisplacedOn(id string) *Node {
 	homes, away := dh.hostsOf(id)
 	if len(homes) != 1 || len(away) != 1 {
@@ -168,7 +177,11 @@ func (dh *DataHomes) MisplacedOn(id string) *Node {
 	}
 	isAtHome := func(h Home) bool {
 		isThere := func(t state.PlannedTask) bool { return t.NodeID != "" && t.NodeID == homes[0].NodeID && t.Running }
-		return h.ID == id && dh.workloads.Application(h.Service) != nil && slices.ContainsFunc(dh.workloads.Application(h.Service).Tasks, isThere)
+		if h.ID != id {
+			return false
+		}
+		a := dh.workloads.Application(h.Service)
+		return a != nil && slices.ContainsFunc(a.Tasks, isThere)
 	}
 	if slices.ContainsFunc(dh.All(), isAtHome) {
 		return nil
@@ -176,7 +189,8 @@ func (dh *DataHomes) MisplacedOn(id string) *Node {
 	return dh.membership.NodeOfHost(away[0])
 }
 
-// misplacedNodeOfCopy is MisplacedOn for the data of which a backup's source is the home's copy.
+// misplacedNodeOfCopy returns the node on which the services of a backed-up source run instead of on its data home, or
+// to which an unfinished restore brings it. It returns nil if there is none, or if the source is not the home's copy.
 func (dh *DataHomes) misplacedNodeOfCopy(held state.BackupData) *Node {
 	id := homeID(held.ID())
 	away := cmp.Or(dh.MisplacedOn(id), dh.restoreTarget(held))
@@ -189,15 +203,16 @@ func (dh *DataHomes) misplacedNodeOfCopy(held state.BackupData) *Node {
 	return away
 }
 
-// restoreTarget returns the node to which an unfinished restore brings data with one home, or nil. Their service is on
-// no node now, because the restore has scaled it to 0.
+// restoreTarget returns the node to which an unfinished restore brings a source that has one data home, or nil. The
+// service is on no node at that time, because the restore has scaled it to 0.
 func (dh *DataHomes) restoreTarget(held state.BackupData) *Node {
 	if homes, _ := dh.hostsOf(homeID(held.ID())); len(homes) != 1 {
 		return nil
 	}
 	for _, r := range PendingRestores(dh.Observed) {
 		for _, n := range dh.membership.Nodes {
-			isTarget := r.Targets[held.ID()] == n.Declared.Name || n.Host.Restore(r.ID, held.ID()) != nil // by an older release
+			// An older release records no targets, so only the host's own record shows the restore.
+			isTarget := r.Targets[held.ID()] == n.Declared.Name || n.Host.Restore(r.ID, held.ID()) != nil
 			if isTarget && n.Host.Looked == state.Present {
 				return n
 			}
@@ -206,14 +221,14 @@ func (dh *DataHomes) restoreTarget(held state.BackupData) *Node {
 	return nil
 }
 
-// homeID returns the ID of the data of which a source is one node's copy.
+// homeID returns a source's ID without the suffix that names a node. Data homes are recorded under that ID.
 func homeID(source string) string {
 	kind, name, _ := strings.Cut(source, ".")
 	return kind + "." + state.SourceName(state.SourceSubject(name), "")
 }
 
-// IsOldCopy reports whether a backup's source is a copy that its services had left behind. Older releases have not marked
-// those: a further copy of data that have one home is one.
+// IsOldCopy reports whether a source in a backup is a copy that its services no longer used. Older releases did not
+// mark such copies, so an additional copy of data with a single home also counts.
 func (dh *DataHomes) IsOldCopy(b *state.Backup, held state.BackupData) bool {
 	if held.IsLeftBehind || !b.IsLeftOver(held) || len(held.Containers) > 0 {
 		return held.IsLeftBehind
@@ -221,7 +236,11 @@ func (dh *DataHomes) IsOldCopy(b *state.Backup, held state.BackupData) bool {
 	id := held.Kind + "." + state.SourceName(held.Subject(), "")
 	homes, _ := dh.hostsOf(id)
 	hasNoHome := func(a state.Application) bool {
-		return !a.IsJob() && !a.Finished && PlaceNamed(id).isMountedBy(&a) && dh.All().Of(a.Name, id) == nil
+		if a.IsJob() || a.Finished {
+			return false
+		}
+		return PlaceNamed(id).isMountedBy(&a) && dh.All().Of(a.Name, id) == nil
 	}
-	return len(homes) == 1 && cmp.Or(b.Source(id), &state.BackupData{}).Found && !slices.ContainsFunc(dh.Observed.Swarm.Applications, hasNoHome)
+	return len(homes) == 1 && cmp.Or(b.Source(id), &state.BackupData{}).Found &&
+		!slices.ContainsFunc(dh.Observed.Swarm.Applications, hasNoHome)
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// TaskImages returns the images that the tasks of services run, where a service names only a tag and the image has a
-// digest. An image without a digest can only come back from the backup, which then records its ID.
+// TaskImages returns the digests of the images that tasks run, for services that name only a tag. It leaves out an
+// image without a digest, which can only be restored from the backup, where its ID is recorded.
 func (w *Workloads) TaskImages() (list []state.TaskImage) {
 	for _, n := range w.membership.Nodes {
 		if n.Host.Storage == nil {
@@ -20,19 +20,22 @@ func (w *Workloads) TaskImages() (list []state.TaskImage) {
 				continue
 			}
 			prefix := state.ImageRepository(state.LocalTag(a.ImageIn(task))) + "@"
-			digest := strings.TrimPrefix(lists.Find(image.Digests, func(d string) bool { return strings.HasPrefix(d, prefix) }), prefix)
+			repoDigest := lists.Find(image.Digests, func(d string) bool { return strings.HasPrefix(d, prefix) })
+			digest := strings.TrimPrefix(repoDigest, prefix)
 			if n.Host.Engine.ContainerdImages {
 				digest = image.ID
 			}
 			if digest != "" {
-				list = lists.AppendNew(list, state.TaskImage{Service: a.Name, Reference: a.ImageIn(task), ID: image.ID, Digest: digest})
+				list = lists.AppendNew(list,
+					state.TaskImage{Service: a.Name, Reference: a.ImageIn(task), ID: image.ID, Digest: digest})
 			}
 		}
 	}
 	return list
 }
 
-// runsTag reports whether a task runs and was made from a tag. An engine shows an ID in place of a tag that has moved.
+// runsTag reports whether a task is running, and was created from a tag that is not pinned to a digest. The engine
+// shows an image ID in place of a tag that has moved to another image.
 func runsTag(task state.LocalContainer, reference string) bool {
 	isSameTag := state.IsImageID(task.Image) || state.LocalTag(task.Image) == state.LocalTag(reference)
 	return task.Running && !state.IsPinned(reference) && isSameTag

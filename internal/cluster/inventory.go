@@ -8,10 +8,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Inventory returns what the applications use. It is empty unless the swarm answers.
+// Inventory returns the volumes, directories and images that the applications use. It is empty unless the swarm
+// answers.
 func (ss *Sources) Inventory() *applications.Inventory {
 	if ss.inventory == nil {
-		in := applications.Input{Config: ss.Declared, Nodes: ss.inventoryNodes(), Listed: applications.Listed(ss.Declared.Cluster.Name, ss.Observed.OwnRepositories())}
+		in := applications.Input{
+			Config: ss.Declared,
+			Nodes:  ss.inventoryNodes(),
+			Listed: applications.Listed(ss.Declared.Cluster.Name, ss.Observed.OwnRepositories()),
+		}
 		if ss.quorum.IsSwarmUsable() {
 			in.Swarm, in.Homes = ss.Observed.Swarm, ss.homes.forInventory()
 		}
@@ -20,10 +25,13 @@ func (ss *Sources) Inventory() *applications.Inventory {
 	return ss.inventory
 }
 
-// inventoryNodes returns the declared nodes, and the others of the swarm that are not down.
+// inventoryNodes returns the declared nodes, and the swarm's undeclared nodes that are not down.
 func (ss *Sources) inventoryNodes() (list []applications.Node) {
 	for _, n := range ss.membership.Nodes {
-		out := applications.Node{Name: n.Declared.Name, Hostname: n.Host.Hostname, Address: n.Declared.Address, Connected: !n.Declared.Connection.None}
+		out := applications.Node{
+			Name: n.Declared.Name, Hostname: n.Host.Hostname, Address: n.Declared.Address,
+			Connected: !n.Declared.Connection.None,
+		}
 		if n.Doubt == nil {
 			out.Host = &n.Host
 		}
@@ -36,32 +44,36 @@ func (ss *Sources) inventoryNodes() (list []applications.Node) {
 		return list
 	}
 	for i := range ss.Observed.Swarm.Nodes {
-		if m := &ss.Observed.Swarm.Nodes[i]; ss.membership.NodeByEntryID(m.ID) == nil && !m.Down() && !ss.membership.isIncomingEntry(m) {
-			list = append(list, applications.Node{Name: ss.membership.DescribeEntry(m, nil), ID: m.ID, Hostname: m.Hostname, Address: placeOf(m)})
+		m := &ss.Observed.Swarm.Nodes[i]
+		if ss.membership.NodeByEntryID(m.ID) == nil && !m.Down() && !ss.membership.isIncomingEntry(m) {
+			list = append(list, applications.Node{
+				Name: ss.membership.DescribeEntry(m, nil), ID: m.ID, Hostname: m.Hostname, Address: placeOf(m),
+			})
 		}
 	}
 	return list
 }
 
-// Protection is how a source that applications use is backed up.
+// Protection describes whether and how a source that applications use is backed up.
 type Protection struct {
 	applications.Source
-	// Block is a backup block that takes it, and As its ID there; both are empty where none does.
+	// Block is a backup block that backs up the source, and As is the source's ID in that block. Both are empty if no
+	// block does.
 	Block, As string
-	// LeftOut reports that no block takes it, and that this is meant: by a label, by exclude or images, or
-	// because a registry has it.
+	// LeftOut reports that no block backs up the source on purpose: because of a label, the attributes exclude or
+	// images, or because a registry has the image.
 	LeftOut bool
-	// Newest is the newest sound backup of Block that holds it, nil where none does.
+	// Newest is the newest usable backup of Block that holds the source, or nil.
 	Newest *state.Backup
-	// IsHeld reports that a sound backup holds it, also under an earlier name.
+	// IsHeld reports that a usable backup holds the source, possibly under an earlier name.
 	IsHeld bool
 }
 
-// IsUnprotected reports whether no block takes the source, and nobody has said that it is to be so.
+// IsUnprotected reports whether no block backs up the source, and it is not excluded on purpose.
 func (p Protection) IsUnprotected() bool { return p.Block == "" && !p.LeftOut }
 
-// Protections returns how each source of the inventory is backed up, in its order. needs are those of
-// all blocks.
+// Protections returns how each source of the inventory is backed up, in the inventory's order. needs must include all
+// backup blocks.
 func (ss *Sources) Protections(needs []*Need) (list []Protection) {
 	inventory := ss.Inventory()
 	for _, s := range inventory.Sources {
@@ -74,10 +86,12 @@ func (ss *Sources) Protections(needs []*Need) (list []Protection) {
 			}
 			p.Block, p.As = n.Block.Name, id
 			if at := slices.IndexFunc(n.Coverage, func(o Coverage) bool { return o.ID() == id }); at >= 0 {
-				p.Newest, p.IsHeld = n.Coverage[at].Newest, p.IsHeld || n.Coverage[at].Last != nil
+				p.Newest = n.Coverage[at].Newest
+				p.IsHeld = p.IsHeld || n.Coverage[at].Last != nil
 			}
 		}
-		if p.LeftOut = p.LeftOut && p.Block == ""; p.Newest != nil && p.As == s.ID() {
+		p.LeftOut = p.LeftOut && p.Block == ""
+		if p.Newest != nil && p.As == s.ID() {
 			p.Bytes = cmp.Or(p.Bytes, p.Newest.Source(p.As).Bytes)
 		}
 		list = append(list, p)
@@ -85,7 +99,7 @@ func (ss *Sources) Protections(needs []*Need) (list []Protection) {
 	return list
 }
 
-// idInBlock returns the ID under which a block takes a source, "" where it does not.
+// idInBlock returns the ID under which a backup block backs up a source, or "" if it does not.
 func (ss *Sources) idInBlock(n *Need, s applications.Source) string {
 	block := n.Block
 	if d := s.DeclaredIn(block); d != nil {

@@ -25,8 +25,8 @@ func (dr *Drift) WithNeededLabels(n *Node, actual map[string]string, services []
 	return labels
 }
 
-// WantedLabels is WithNeededLabels for the swarm that answers. The actual labels are those of the node's entry, of its
-// old entries, and of the given predecessors.
+// WantedLabels returns a node's declared labels, and the undeclared ones that a service of the running swarm needs. It
+// looks for those on the node's entry, its old entries and the given predecessors.
 func (dr *Drift) WantedLabels(n *Node, predecessors ...*state.SwarmNode) map[string]string {
 	if n.Declared.Labels == nil || dr.Observed.Swarm == nil {
 		return maps.Clone(n.Declared.Labels)
@@ -52,7 +52,8 @@ func (dr *Drift) labelUsers(n *Node, actual map[string]string, services []state.
 		for _, text := range constraints {
 			constraint := placement.Parse(text)
 			key := constraint.Label()
-			asksForLabel := constraint.IsEqual && slices.Contains(undeclared, key) && strings.EqualFold(actual[key], constraint.Value)
+			asksForLabel := constraint.IsEqual && slices.Contains(undeclared, key) &&
+				strings.EqualFold(actual[key], constraint.Value)
 			if asksForLabel && !dr.anyDeclaredNodeFits(constraints) {
 				users[key] = lists.AppendNew(users[key], a.Name)
 			}
@@ -61,7 +62,8 @@ func (dr *Drift) labelUsers(n *Node, actual map[string]string, services []state.
 	return users
 }
 
-// undeclaredKeys returns the sorted keys of the labels that a node's block does not list, if that block has labels.
+// undeclaredKeys returns the sorted keys of the actual labels that a node's block does not list. It returns nothing if
+// the block does not set labels.
 func undeclaredKeys(n *Node, actual map[string]string) []string {
 	return lists.Filter(SortedKeys(Unmarked(actual)), func(key string) bool {
 		_, isDeclared := n.Declared.Labels[key]
@@ -85,7 +87,7 @@ func (dr *Drift) anyDeclaredNodeFits(constraints []string) bool {
 }
 
 // KeptLabelDifferences returns a difference for each node with undeclared labels that services need. No plan removes
-// those.
+// such labels.
 func (dr *Drift) KeptLabelDifferences() (list []Unmet) {
 	if !dr.quorum.IsSwarmUsable() {
 		return nil
@@ -105,7 +107,7 @@ func (dr *Drift) KeptLabelDifferences() (list []Unmet) {
 	return list
 }
 
-// HasOnlyAddedLabels reports whether a node has all the labels that it is to have, and undeclared ones besides.
+// HasOnlyAddedLabels reports whether a node's labels differ from the wanted ones only by additional, undeclared labels.
 func (dr *Drift) HasOnlyAddedLabels(n *Node) bool {
 	want, have := dr.WantedAndActualLabels(n)
 	all := Unmarked(have)
@@ -113,7 +115,7 @@ func (dr *Drift) HasOnlyAddedLabels(n *Node) bool {
 	return len(undeclaredKeys(n, have)) > 0 && maps.Equal(all, have)
 }
 
-// plainKey matches the keys that HCL takes without quotes, apart from its keywords.
+// plainKey matches the object keys that HCL accepts without quotes, unless they are keywords.
 var plainKey = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 // LabelAdvice returns a sentence with the HCL line that declares a node's undeclared labels, or "" if it has none.
@@ -136,7 +138,8 @@ func (dr *Drift) NeededLabelAdvice(n *Node, constraints []string) string {
 	lacksLabel := false
 	for _, constraint := range lists.Map(state.OwnConstraints(constraints), placement.Parse) {
 		if key := constraint.Label(); key != "" && constraint.IsEqual && labels[key] == "" {
-			labels[key], lacksLabel = constraint.Value, true
+			labels[key] = constraint.Value
+			lacksLabel = true
 		}
 	}
 	if !lacksLabel {
@@ -157,5 +160,6 @@ func labelsAdvice(n *Node, labels map[string]string) string {
 		return fmt.Sprintf("%s = %q", key, value)
 	})
 	line := strings.NewReplacer("${", "$${", "%{", "%%{").Replace(strings.Join(items, ", "))
-	return fmt.Sprintf("To declare the labels, write into the block of %s: labels = { %s }", n.Declared.Name, diag.Hide(line))
+	return fmt.Sprintf("To declare the labels, write into the block of %s: labels = { %s }",
+		n.Declared.Name, diag.Hide(line))
 }

@@ -85,7 +85,8 @@ func (rl *RaftLogs) RolledBackManagers() (list []*Node) {
 func (rl *RaftLogs) ManagerWithLostCommits() (out, by *Node) {
 	by = rl.FurthestManager()
 	for _, n := range rl.membership.Managers() {
-		if log := n.Host.SwarmDir.Raft; HasUsableLog(n) && Opened(log) && log.Commit > by.Host.SwarmDir.Raft.Index && log.Epoch == by.Host.SwarmDir.Raft.Epoch && rl.IsMember(n) {
+		if log := n.Host.SwarmDir.Raft; HasUsableLog(n) && Opened(log) && log.Commit > by.Host.SwarmDir.Raft.Index &&
+			log.Epoch == by.Host.SwarmDir.Raft.Epoch && rl.IsMember(n) {
 			return n, by
 		}
 	}
@@ -244,7 +245,8 @@ func (rl *RaftLogs) markActingManagers() {
 	}
 	for _, n := range rl.membership.Nodes {
 		d := n.Host.SwarmDir
-		n.acting = !n.IsManager() && n.Host.Looked == state.Present && d.HasRaft && d.Role == schema.RoleManager && (rl.membership.Identity.ID == "" || d.ClusterID == rl.membership.Identity.ID)
+		n.acting = !n.IsManager() && n.Host.Looked == state.Present && d.HasRaft && d.Role == schema.RoleManager &&
+			(rl.membership.Identity.ID == "" || d.ClusterID == rl.membership.Identity.ID)
 	}
 	members := rl.members()
 	if len(members) == 0 {
@@ -260,7 +262,8 @@ func (rl *RaftLogs) markActingManagers() {
 func (rl *RaftLogs) AreAllLost() bool {
 	for _, n := range rl.membership.Managers() {
 		running := n.Host.Engine.InSwarm() // on files that are gone
-		if gone := n.State.State == NodeEmpty || n.State.State == NodeDamaged && !running; !gone && !IsAssumedDead(rl.Declared, n) {
+		gone := n.State.State == NodeEmpty || n.State.State == NodeDamaged && !running
+		if !gone && !IsAssumedDead(rl.Declared, n) {
 			return false
 		}
 	}

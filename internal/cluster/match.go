@@ -101,7 +101,8 @@ func SameAddress(address string, m *state.SwarmNode) bool {
 
 // markUnplannableNodes marks the nodes on which nothing may be planned.
 func (ms *Membership) markUnplannableNodes() {
-	machines, ids := ms.groupNodesBy((*Node).machineID, oneMachine), ms.groupNodesBy((*Node).NodeID, func(_, _ *Node) bool { return true })
+	machines := ms.groupNodesBy((*Node).machineID, oneMachine)
+	ids := ms.groupNodesBy((*Node).NodeID, func(_, _ *Node) bool { return true })
 	for _, n := range ms.Nodes {
 		machine, clone := machines.of(n, n.machineID()), ids.of(n, n.NodeID())
 		switch {
@@ -112,7 +113,8 @@ func (ms *Membership) markUnplannableNodes() {
 			n.Doubt = cloneDoubt(n, clone)
 		case ms.Identity.ID != "" && ms.foreignSwarmID(n) != "":
 			n.Doubt = &Unmet{Code: diag.WrongCluster, About: Goal{Value: "reach the node " + n.Declared.Name}, Node: n.Declared.Name,
-				Reason: fmt.Sprintf("%s (%s) belongs to the swarm %s, not to %s. Nothing is planned for it.", n.Declared.Name, n.Declared.Address, ms.foreignSwarmID(n), ms.Identity.ID),
+				Reason: fmt.Sprintf("%s (%s) belongs to the swarm %s, not to %s. Nothing is planned for it.", n.Declared.Name,
+					n.Declared.Address, ms.foreignSwarmID(n), ms.Identity.ID),
 				Remedy: diag.Remedy(diag.WrongCluster)}
 			// It was away when the others were brought back, or somebody typed docker swarm init on it.
 			if ms.Observed.Swarm != nil && (ms.Observed.Swarm.Epoch != "" || ms.Identity.declared) {
@@ -250,7 +252,8 @@ type index struct {
 // buildIndex fills the index, once the nodes are matched to their entries.
 func (ms *Membership) buildIndex() {
 	x := index{names: map[string]*Node{}, owners: map[string]*Node{}, entries: map[string]*state.SwarmNode{}, hostnames: map[string]int{},
-		unmatched: map[string][]*state.SwarmNode{}, moving: map[string][]*state.SwarmNode{}, byAddress: map[string][]*state.SwarmNode{}, places: map[string]bool{}, rivals: map[string]bool{}}
+		unmatched: map[string][]*state.SwarmNode{}, moving: map[string][]*state.SwarmNode{},
+		byAddress: map[string][]*state.SwarmNode{}, places: map[string]bool{}, rivals: map[string]bool{}}
 	for _, n := range ms.Nodes {
 		if x.names[n.Declared.Name] == nil {
 			x.names[n.Declared.Name] = n

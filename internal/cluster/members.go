@@ -23,16 +23,19 @@ func (dr *Drift) notJoinedDifferences(n *Node) []Unmet {
 	case h.Looked != state.Present:
 		return dr.unobservedNodeDifferences(n)
 	case n.NodeID() != "" && n.ClusterID() == dr.membership.Identity.ID:
-		return []Unmet{rejoinDifference(n, fmt.Sprintf("%s has the state of node %s, which the swarm no longer lists.", n.Declared.Name, n.NodeID()))}
+		return []Unmet{rejoinDifference(n, fmt.Sprintf("%s has the state of node %s, which the swarm no longer lists.",
+			n.Declared.Name, n.NodeID()))}
 	case n.NodeID() != "":
 		return nil
 	case h.SwarmDir.Presence == state.Present && !h.SwarmDir.Bare() && !n.UsesLog():
-		return []Unmet{rejoinDifference(n, fmt.Sprintf("%s's engine is in no swarm, and %s has the remains of one (%s missing).", n.Declared.Name, h.SwarmDir.Path, Missing(n)))}
+		return []Unmet{rejoinDifference(n, fmt.Sprintf("%s's engine is in no swarm, "+
+			"and %s has the remains of one (%s missing).", n.Declared.Name, h.SwarmDir.Path, Missing(n)))}
 	case h.Engine.Answered == state.Present && !h.Engine.Swarmless():
 		return nil
 	case h.SwarmDir.Presence == state.Absent || h.SwarmDir.Bare():
 		return []Unmet{dr.firstJoinDifference(n)}
-	case h.SwarmDir.Problem != nil && len(dr.membership.unclaimedEntries()) == 0, h.SwarmDir.Problem != nil && h.Engine.Swarmless():
+	case h.SwarmDir.Problem != nil && len(dr.membership.unclaimedEntries()) == 0,
+		h.SwarmDir.Problem != nil && h.Engine.Swarmless():
 		reason := n.Declared.Name + " is not in the swarm, and its swarm directory can't be read: " + words.Sentence(h.SwarmDir.Problem.Text)
 		return []Unmet{notInSwarmDifference(n, reason, cmp.Or(h.SwarmDir.Problem.Remedy, diag.Remedy(diag.DiskUnread)))}
 	}
@@ -50,9 +53,11 @@ func (dr *Drift) firstJoinDifference(n *Node) Unmet {
 		reason = "The host of " + n.Declared.Name + " is there, but is in no swarm: its old swarm state is gone."
 	}
 	if n.Host.Engine.Answered != state.Present {
-		return notInSwarmDifference(n, reason, fmt.Sprintf("Start the engine of %s. The next plan then joins it.", n.Declared.Name))
+		return notInSwarmDifference(n, reason, fmt.Sprintf("Start the engine of %s. The next plan then joins it.",
+			n.Declared.Name))
 	}
-	return notInSwarmDifference(n, reason, fmt.Sprintf("docker swarm join-token %s, typed on a manager, prints the command for %s. Add to that: --advertise-addr %s",
+	return notInSwarmDifference(n, reason, fmt.Sprintf("docker swarm join-token %s, typed on a manager, "+
+		"prints the command for %s. Add to that: --advertise-addr %s",
 		n.Declared.Role, n.Declared.Name, n.Declared.Address))
 }
 

@@ -21,7 +21,7 @@ type Membership struct {
 	Nodes    []*Node // the declared nodes, sorted by name
 
 	index    index
-	redirect map[string]string // see RedirectSuccessors
+	redirect map[string]string // old node names to new ones; see RedirectSuccessors
 }
 
 // newMembership matches the declared nodes. It does not set their State, which also depends on the raft logs.
@@ -88,8 +88,9 @@ func (ms *Membership) EntryByID(id string) *state.SwarmNode { return ms.index.en
 // DescribeEntry returns the name of an entry for use in a sentence. n is the declared node that has or had the entry,
 // or nil.
 func (ms *Membership) DescribeEntry(m *state.SwarmNode, n *Node) string {
+	isUniqueHostname := m.Hostname != "" && ms.index.hostnames[strings.ToLower(m.Hostname)] == 1
 	switch {
-	case n == nil && m.Hostname != "" && ms.Node(m.Hostname) == nil && ms.index.hostnames[strings.ToLower(m.Hostname)] == 1:
+	case n == nil && isUniqueHostname && ms.Node(m.Hostname) == nil:
 		return m.Hostname
 	case n == nil:
 		return strings.TrimSpace(m.Hostname + " (node " + m.ID[:min(8, len(m.ID))] + ")")
@@ -102,7 +103,7 @@ func (ms *Membership) DescribeEntry(m *state.SwarmNode, n *Node) string {
 // NodeByEntryID returns the declared node that was matched to the entry with a node ID, or nil.
 func (ms *Membership) NodeByEntryID(id string) *Node { return ms.index.owners[id] }
 
-// Workers returns the declared nodes that Managers does not return.
+// Workers returns the declared nodes that are not managers; see Managers.
 func (ms *Membership) Workers() []*Node {
 	return lists.Filter(ms.Nodes, func(n *Node) bool { return !n.IsManager() })
 }

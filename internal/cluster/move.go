@@ -29,24 +29,27 @@ type MoveResolver struct {
 	locator    *Locator
 }
 
-// Move is a declared move as the cluster stands now.
+// Move is a declared move of applications to other nodes, resolved against the current observation.
 type Move struct {
 	state.Move
-	// Behind names the data and containers that the new side does not get.
+	// Behind names the data and containers that are not transferred to the target nodes.
 	Behind []string
 	// Vanishing are the IDs of the anonymous volumes of services with several tasks, which no backup holds.
 	Vanishing []string
-	// Users are the applications that are stopped, or whose data move.
+	// Users are the applications that the move stops, or whose data it transfers.
 	Users []string
 }
 
-// MoveBlock returns the backup block that carries the data of a move, or nil.
+// MoveBlock returns the backup block that transfers the data of a move, or nil. It is a block that backs up all
+// applications, preferably an incremental one.
 func MoveBlock(cfg *schema.Config) *schema.Backup {
-	return cmp.Or(lists.Pointer(cfg.Backups, func(b *schema.Backup) bool { return b.TakesAllApplications() && b.Incremental }),
+	return cmp.Or(
+		lists.Pointer(cfg.Backups, func(b *schema.Backup) bool { return b.TakesAllApplications() && b.Incremental }),
 		lists.Pointer(cfg.Backups, func(b *schema.Backup) bool { return b.TakesAllApplications() }))
 }
 
-// UnmetForBlockingMove returns why nothing is planned for a swarm that is in a cut-over or was left by one, or nil.
+// UnmetForBlockingMove returns why nothing can be planned for a swarm whose cut-over is unfinished, or whose
+// applications have moved to another swarm. It returns nil otherwise.
 func UnmetForBlockingMove(st *state.State) *Unmet {
 	if st.Swarm == nil {
 		return nil
@@ -56,23 +59,27 @@ func UnmetForBlockingMove(st *state.State) *Unmet {
 	switch {
 	case m.IsOpen():
 		return &Unmet{Code: diag.MoveUnfinished, About: goal, Remedy: diag.Remedy(diag.MoveUnfinished),
-			Reason: fmt.Sprintf("The cut-over from %s to %s is at work, or was interrupted (%s). The applications may be stopped, and no backup is made.", words.Some(m.Origins()), words.Some(m.Targets()), m.Phase)}
+			Reason: fmt.Sprintf("The cut-over from %s to %s is at work, or was interrupted (%s). "+
+				"The applications may be stopped, and no backup is made.",
+				words.Some(m.Origins()), words.Some(m.Targets()), m.Phase)}
 	case m.HasLeft():
 		return &Unmet{Code: diag.MoveUnfinished, About: goal,
 			Reason: fmt.Sprintf("This swarm has moved to %s. Its applications stay stopped here.", words.Some(m.Targets())),
-			Remedy: "Use the configuration that declares the new nodes. To return here, with the old and the new nodes declared: requeen abandon -move"}
+			Remedy: "Use the configuration that declares the new nodes. " +
+				"To return here, with the old and the new nodes declared: requeen abandon -move"}
 	}
 	return nil
 }
 
-// isIncomingEntry reports whether an entry of the swarm is that of an incoming node, which an unfinished cut-over has
-// joined.
+// isIncomingEntry reports whether an entry in the swarm's node list belongs to a target node that an unfinished
+// cut-over has joined to the swarm.
 func (ms *Membership) isIncomingEntry(m *state.SwarmNode) bool {
 	isIt := func(n schema.Node) bool { return Canonical(n.Address) == Canonical(placeOf(m)) }
 	return ms.Observed.Swarm != nil && ms.Observed.Swarm.Move.IsOpen() && slices.ContainsFunc(ms.Declared.Incoming, isIt)
 }
 
-// DeclaredMove returns what is to move, or nil. Nodes are replaced first. Then one node after the other takes its applications.
+// DeclaredMove returns the next move that the configuration declares, or nil. Replacements of nodes come first. After
+// them, each node with a takes attribute gets a move of its own.
 func (mr *MoveResolver) DeclaredMove() *Move {
 	if !mr.quorum.IsSwarmUsable() || !mr.Declared.DeclaresMove() {
 		return nil
@@ -80,7 +87,8 @@ func (mr *MoveResolver) DeclaredMove() *Move {
 	m := &Move{Move: state.Move{Epoch: mr.Observed.Swarm.Epoch, Whole: mr.Declared.MovesWholeSwarm()}}
 	successors := mr.Declared.Successors()
 	for _, n := range mr.membership.Nodes {
-		if isDown := n.Entry != nil && n.Entry.Down(); len(successors) == 0 && !isDown { // its takes may be of a finished move
+		// The takes attribute of a node that is down may be left over from a finished move.
+		if isDown := n.Entry != nil && n.Entry.Down(); len(successors) == 0 && !isDown {
 			m.Applications, successors = mr.applicationsTakenBy(n)
 		}
 	}
@@ -104,13 +112,14 @@ func (mr *MoveResolver) DeclaredMove() *Move {
 	return m
 }
 
-// applicationsTakenBy returns the applications that a node takes and that run elsewhere, and its name by those of their
-// nodes.
+// applicationsTakenBy returns the applications in the target's takes attribute that run on other nodes. successors maps
+// the names of those nodes to the target's name.
 func (mr *MoveResolver) applicationsTakenBy(target *Node) (names []string, successors map[string]string) {
 	successors = map[string]string{}
 	add := func(application string, n *Node) {
 		if n != nil && n != target && slices.Contains(target.Declared.Takes, application) {
-			names, successors[n.Declared.Name] = lists.AppendNew(names, application), target.Declared.Name
+			names = lists.AppendNew(names, application)
+			successors[n.Declared.Name] = target.Declared.Name
 		}
 	}
 	for _, a := range mr.Observed.Swarm.Applications {
@@ -144,35 +153,45 @@ func standalone(n *Node) []state.LocalContainer {
 	return lists.Filter(n.Host.Storage.Containers, func(o state.LocalContainer) bool { return o.IsStandalone() })
 }
 
-// concerns reports whether the move takes one of the applications or services from the old nodes.
+// concerns reports whether the move includes one of the applications or services.
 func (m *Move) concerns(applications ...string) bool {
-	return len(m.Applications) == 0 || slices.ContainsFunc(applications, func(name string) bool { return slices.Contains(m.Applications, name) })
+	isNamed := func(name string) bool { return slices.Contains(m.Applications, name) }
+	return len(m.Applications) == 0 || slices.ContainsFunc(applications, isNamed)
 }
 
-// Stops reports whether a service loses its tasks for the move.
+// Stops reports whether the move scales a service to 0.
 func (m *Move) Stops(service string) bool {
 	return slices.ContainsFunc(m.Services, func(s state.MovedService) bool { return s.Name == service && s.Scale != "" })
 }
 
-// addMovedServices stops the services that have data or all their tasks on the old nodes.
+// addMovedServices adds the services that the move has to stop, because they have data or all their tasks on the old
+// nodes, and those whose constraints name an old node.
 func (mr *MoveResolver) addMovedServices(m *Move) {
 	for _, a := range mr.Observed.Swarm.Applications {
 		application := cmp.Or(a.Stack, a.Name)
 		staysEverywhere := len(m.Applications) > 0 && a.Mode == state.ModeGlobal
-		if !m.concerns(application, a.Name) || a.IsJob() || a.HasEnded() || staysEverywhere {
+		switch {
+		case !m.concerns(application, a.Name), a.IsJob(), a.HasEnded(), staysEverywhere:
 			continue
 		}
-		s := state.MovedService{Name: a.Name, Ran: a.Ran() || a.IsToRun() && len(m.Applications) > 0 && a.IsUnplaced(), Constraints: state.OwnConstraints(a.Constraints), Image: a.Image, Anonymous: map[string]string{}}
+		awaitsNewNode := a.IsToRun() && len(m.Applications) > 0 && a.IsUnplaced()
+		s := state.MovedService{
+			Name: a.Name, Ran: a.Ran() || awaitsNewNode, Constraints: state.OwnConstraints(a.Constraints),
+			Image: a.Image, Anonymous: map[string]string{},
+		}
 		nodes := lists.Set(lists.Map(a.Tasks, state.PlannedTask.LastNodeID))
 		left := lists.Filter(m.Nodes, func(n state.MovedNode) bool { return slices.Contains(nodes, n.ID) })
 		data := lists.Filter(mr.sources.OfBlock(m.Block), func(d *Source) bool {
 			isLeft := slices.ContainsFunc(left, func(n state.MovedNode) bool { return n.Name == d.Node })
-			return isLeft && !d.IsLeftBehind() && d.Image == nil && !d.Shared && slices.Contains(d.Services, a.Name)
+			isLocalData := !d.IsLeftBehind() && d.Image == nil && !d.Shared
+			return isLeft && isLocalData && slices.Contains(d.Services, a.Name)
 		})
 		isAllThere := len(left) > 0 && len(left) == len(nodes) && a.Mode == state.ModeReplicated
 		mustStop := m.Whole || isAllThere || len(data) > 0 || len(m.Applications) > 0
 		if a.IsToRun() && mustStop {
-			if s.Scale, m.Users = state.ScaleValue(a.Replicas), append(m.Users, application); a.Mode == state.ModeGlobal {
+			s.Scale = state.ScaleValue(a.Replicas)
+			m.Users = append(m.Users, application)
+			if a.Mode == state.ModeGlobal {
 				s.Scale = state.ScaleGlobal
 			}
 		}
@@ -194,13 +213,14 @@ func (mr *MoveResolver) addMovedServices(m *Move) {
 		for _, name := range m.Targets() {
 			elsewhere[name] = state.SwarmNode{ID: "another", Hostname: "another"}
 		}
-		if namesOldNode := !slices.Equal(placement.AfterMove(&m.Move, &state.State{}, s.Constraints, elsewhere), s.Constraints); s.Scale != "" || namesOldNode {
+		namesOldNode := !slices.Equal(placement.AfterMove(&m.Move, &state.State{}, s.Constraints, elsewhere), s.Constraints)
+		if s.Scale != "" || namesOldNode {
 			m.Services = append(m.Services, s)
 		}
 	}
 }
 
-// CanRead reports whether the last backup can read a source, once the services are stopped.
+// CanRead reports whether the move's final backup can read a source after the services are stopped.
 func (m *Move) CanRead(d *Source) bool {
 	needsTask := d.Dump != nil || d.IsAnonymous && m.Successors()[d.Node] == ""
 	return !needsTask || !slices.ContainsFunc(d.Services, m.Stops)
@@ -209,15 +229,16 @@ func (m *Move) CanRead(d *Source) bool {
 func (mr *MoveResolver) addMovedSources(m *Move) {
 	successors := m.Successors()
 	for _, d := range mr.MovableSources(m) {
-		isOnShare := d.Shared && !m.Whole // every node of the swarm has it
+		isOnShare := d.Shared && !m.Whole // every node of the swarm can read it
 		isLeaving := successors[d.Node] != "" && m.concerns(slices.Concat(d.Applications, d.Services)...)
 		switch {
-		case !isLeaving || d.IsLeftBehind() || d.Image != nil || d.Dump != nil || isOnShare:
+		case !isLeaving, d.IsLeftBehind(), d.Image != nil, d.Dump != nil, isOnShare:
 		case mr.sources.ReadObstacle(d).Code != "":
 			m.Behind = append(m.Behind, d.ID())
 		default:
-			m.Sources, m.Users = append(m.Sources, d.ID()), append(m.Users, d.Applications...)
-			if !m.Whole { // the old swarm of a whole move keeps its data, for a return
+			m.Sources = append(m.Sources, d.ID())
+			m.Users = append(m.Users, d.Applications...)
+			if !m.Whole { // after a move of the whole swarm, the old one keeps its data for a rollback
 				m.OldCopies = lists.AppendNew(m.OldCopies, mr.homes.copiesAtHomeIn(d)...)
 			}
 			if d.Found && d.origin.ID() != d.ID() {
@@ -232,29 +253,34 @@ func (mr *MoveResolver) addMovedSources(m *Move) {
 	if patterns := mr.Declared.Backup(m.Block).Applications.ExcludeFiles; len(patterns) > 0 {
 		m.Behind = append(m.Behind, "the files "+words.List(patterns))
 	}
-	for _, d := range mr.sources.All { // that only other blocks declare
+	for _, d := range mr.sources.All { // the sources that only other blocks declare
 		isSame := func(o *Source) bool { return o.Node == d.Node && o.Volume == d.Volume && o.Path == d.Path }
 		isLeaving := successors[d.Node] != "" && m.concerns(slices.Concat(d.Applications, d.Services)...)
-		if isLeaving && !d.Found && d.Dump == nil && !slices.ContainsFunc(mr.sources.OfBlock(m.Block), isSame) {
+		isDeclaredPath := !d.Found && d.Dump == nil
+		if isLeaving && isDeclaredPath && !slices.ContainsFunc(mr.sources.OfBlock(m.Block), isSame) {
 			m.Behind = append(m.Behind, d.ID())
 		}
 	}
 	need := &Need{Block: *mr.Declared.Backup(m.Block), Sources: mr.sources.OfBlock(m.Block)}
 	for _, s := range mr.sources.Inventory().Sources {
-		isMeant := successors[s.Node] != "" && !s.IsLeftBehind && s.Kind != state.DataImage && !s.Shared && m.concerns(slices.Concat(mr.workloads.ApplicationsOf(s), s.Services)...)
+		isLocalData := !s.IsLeftBehind && s.Kind != state.DataImage && !s.Shared
+		isMeant := successors[s.Node] != "" && isLocalData &&
+			m.concerns(slices.Concat(mr.workloads.ApplicationsOf(s), s.Services)...)
 		if isMeant && mr.sources.idInBlock(need, s) == "" {
 			m.Behind = append(m.Behind, s.ID())
 		}
 	}
 	for _, id := range mr.sources.UncoveredVolumes() {
-		if v, isOfService := (state.BackupData{Kind: state.DataVolume, Name: id[len(state.DataVolume)+1:], Anonymous: id}).ServiceVolume(); !isOfService || m.Stops(v.Service) {
+		volume := state.BackupData{Kind: state.DataVolume, Name: id[len(state.DataVolume)+1:], Anonymous: id}
+		if v, isOfService := volume.ServiceVolume(); !isOfService || m.Stops(v.Service) {
 			m.Vanishing = append(m.Vanishing, id)
 		}
 	}
 }
 
-// addMovedContainers stops the containers that backups hold, and the others that use moved data. The rest keeps
-// running: requeen may reach the host or the repository through one of them.
+// addMovedContainers adds the standalone containers that the move has to stop: those that are backed up, and those that
+// write to moved data. The others keep running, because requeen may reach the host or the repository through one of
+// them.
 func (mr *MoveResolver) addMovedContainers(m *Move, block schema.Backup) {
 	held := mr.sources.StandaloneContainersOf(block)
 	for _, n := range m.Nodes {
@@ -268,15 +294,17 @@ func (mr *MoveResolver) addMovedContainers(m *Move, block schema.Backup) {
 				m.Behind = append(m.Behind, id)
 			}
 			if isHeld || mr.WritesToMovedData(m, n.Name, o) {
-				m.Containers = append(m.Containers, state.MovedContainer{Name: o.Name, Node: n.Name, Running: o.Running || o.Restarting,
-					IsSteady: o.Running && !o.Restarting, Unhealthy: o.Unhealthy, IsHeld: isHeld})
+				m.Containers = append(m.Containers, state.MovedContainer{
+					Name: o.Name, Node: n.Name, Running: o.Running || o.Restarting,
+					IsSteady: o.Running && !o.Restarting, Unhealthy: o.Unhealthy, IsHeld: isHeld,
+				})
 				m.Users = append(m.Users, o.Application())
 			}
 		}
 	}
 }
 
-// WritesToMovedData reports whether a container of a node may write to data that move.
+// WritesToMovedData reports whether a container on a node has a writable mount of data that the move transfers.
 func (mr *MoveResolver) WritesToMovedData(m *Move, node string, o state.LocalContainer) bool {
 	return slices.ContainsFunc(mr.MovableSources(m), func(d *Source) bool {
 		writes := func(mount state.DataMount) bool {

@@ -8,19 +8,21 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// MovableSources returns the sources of a move's block. Of a found directory that applications share with others,
-// they take only their own paths along.
+// MovableSources returns the sources of the move's backup block. If the moved applications share a discovered directory
+// with others, their own paths inside it are returned instead of the directory.
 func (mr *MoveResolver) MovableSources(m *Move) (list []*Source) {
 	taken := lists.Map(m.Applications, mr.workloads.ApplicationOf) // a single service takes the paths of its stack
 	for _, d := range mr.sources.OfBlock(m.Block) {
 		isWhole := slices.ContainsFunc(taken, func(name string) bool { return mr.workloads.mountsWholeDirectory(name, d) })
-		if len(m.Applications) == 0 || len(d.Owned) == 0 || !d.Found || isWhole || mr.sources.ReadObstacle(d).Code != "" {
+		isDivisible := len(m.Applications) > 0 && len(d.Owned) > 0 && d.Found
+		if !isDivisible || isWhole || mr.sources.ReadObstacle(d).Code != "" {
 			list = append(list, d)
 			continue
 		}
 		outer := state.BackupData{Kind: d.Kind, Name: d.Name, Path: d.Path}
 		isMoved := func(o state.OwnedPath) bool {
-			return slices.ContainsFunc(taken, func(name string) bool { return slices.Contains(o.Applications, name) }) && mr.storesFilesAt(d, path.Join(d.Path, o.Path))
+			isOwner := func(name string) bool { return slices.Contains(o.Applications, name) }
+			return slices.ContainsFunc(taken, isOwner) && mr.storesFilesAt(d, path.Join(d.Path, o.Path))
 		}
 		for _, o := range state.Outermost(lists.Filter(d.Owned, isMoved)) {
 			inner, held := *d, outer.Inner(o)
@@ -31,11 +33,15 @@ func (mr *MoveResolver) MovableSources(m *Move) (list []*Source) {
 	return list
 }
 
-// storesFilesAt reports whether the copy of a directory has files in use at a path or below it.
+// storesFilesAt reports whether the backup of the directory d includes files that an application uses at dir or below
+// it.
 func (mr *MoveResolver) storesFilesAt(d *Source, dir string) bool {
 	block := mr.Declared.Backup(d.Block)
 	for _, s := range mr.sources.Inventory().Sources {
-		if d.origin.Holds(s) && state.Within(s.Subject, dir) && s.DeclaredIn(*block) == nil && !mr.sources.Inventory().IsLeftOut(s, block.Applications) {
+		if !d.origin.Holds(s) || !state.Within(s.Subject, dir) {
+			continue
+		}
+		if s.DeclaredIn(*block) == nil && !mr.sources.Inventory().IsLeftOut(s, block.Applications) {
 			return true
 		}
 	}

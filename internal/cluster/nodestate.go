@@ -171,7 +171,8 @@ func classifyAnsweringEngine(st *state.State, n *Node) (NodeStateName, string) {
 	case "error":
 		if IsCertificateInvalid(st, n, 0) && (n.Entry == nil || !n.Entry.Reachable() && (n.IsManager() || !n.Entry.Ready())) {
 			name, reason := byDisk(n, NodeOrphaned, NodeUnknown)
-			return name, fmt.Sprintf("Docker reports an error: its node certificate %s; %s", DescribeCertificateFault(st, n), reason)
+			return name, fmt.Sprintf("Docker reports an error: its node certificate %s; %s", DescribeCertificateFault(st, n),
+				reason)
 		}
 		// An engine can be stuck at this word while its manager works.
 		if m := n.Entry; m != nil && (m.Reachable() || !m.Votes() && m.Ready()) {

@@ -40,10 +40,11 @@ func (ss *Sources) ReadObstacle(d *Source) Obstacle {
 	if d.Found {
 		return foundSourceObstacle(ss.Observed, d)
 	}
-	if ss.Observed.Swarm != nil && d.usesServices() && (n.Entry == nil || !n.Entry.Ready()) && !ss.quorum.isBroughtBackByPlan(n) {
-		// A task on a node that is gone never says that it has ended, so a service would
-		// be waited for in vain.
-		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("the swarm does not see %s as ready, so it is not known whether its services have stopped; the next plan makes the backup once it is ready", d.Node)}
+	isNotReady := func() bool { return (n.Entry == nil || !n.Entry.Ready()) && !ss.quorum.isBroughtBackByPlan(n) }
+	if ss.Observed.Swarm != nil && d.usesServices() && isNotReady() {
+		// A task on a node that is gone never reports that it has ended, so the wait for its service would never end.
+		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("the swarm does not see %s as ready, so it is not known "+
+			"whether its services have stopped; the next plan makes the backup once it is ready", d.Node)}
 	}
 	if o := ss.serviceObstacle(d); o.Code != "" {
 		return o
@@ -51,7 +52,7 @@ func (ss *Sources) ReadObstacle(d *Source) Obstacle {
 	return volumeObstacle(n, d)
 }
 
-// ResticLack is why restic can't store an incremental source whose host has answered.
+// ResticLack returns why restic can't store an incremental source whose host was observed, or the zero value.
 func (ss *Sources) ResticLack(d *Source) state.ResticLack {
 	if n := ss.membership.Node(d.Node); d.Incremental && n != nil && n.Host.Looked == state.Present {
 		return ss.Observed.Restic.LackOn(&n.Host)
@@ -69,31 +70,42 @@ func (ss *Sources) serviceObstacle(d *Source) Obstacle {
 			return Obstacle{Code: diag.DataUnusable, Text: db.Reason() + ". " + db.Remedy()}
 		}
 		for _, h := range lists.Filter(ss.Observed.Hosts, func(h state.Host) bool { return h.Storage != nil }) {
-			if o := lists.Find(h.Storage.Containers, func(o state.LocalContainer) bool { return o.Service == name && o.SQLiteLog != "" }); o.SQLiteLog != "" {
-				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s has a SQLite file mounted alone, so quiesce would lose the writes in %s of the container %s on %s. %s",
+			hasLoneLog := func(o state.LocalContainer) bool { return o.Service == name && o.SQLiteLog != "" }
+			if o := lists.Find(h.Storage.Containers, hasLoneLog); o.SQLiteLog != "" {
+				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s has a SQLite file mounted alone, "+
+					"so quiesce would lose the writes in %s of the container %s on %s. %s",
 					name, o.SQLiteLog, o.Name, h.Name, state.LoneSQLiteRemedy)}
 			}
-			if slices.ContainsFunc(h.Storage.Containers, func(o state.LocalContainer) bool { return o.Service == name && o.IsSQLiteLogUnknown }) {
-				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s has a file mounted alone, and the search for its SQLite log on %s has failed, "+
+			mayHaveLoneLog := func(o state.LocalContainer) bool { return o.Service == name && o.IsSQLiteLogUnknown }
+			if slices.ContainsFunc(h.Storage.Containers, mayHaveLoneLog) {
+				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s has a file mounted alone, "+
+					"and the search for its SQLite log on %s has failed, "+
 					"so quiesce might lose writes. The next plan searches again", name, h.Name)}
 			}
 		}
 		switch s := sw.Service(name); {
 		case s == nil:
-			return Obstacle{Code: diag.NoSuchService, Text: fmt.Sprintf("the swarm has no service %q, which quiesce lists", name)}
+			return Obstacle{Code: diag.NoSuchService,
+				Text: fmt.Sprintf("the swarm has no service %q, which quiesce lists", name)}
 		case s.Waits != "":
-			return Obstacle{Code: diag.DataUnusable, Text: name + " still waits for data that an interrupted restore is to bring back; a backup now would hold the wrong data"}
+			return Obstacle{Code: diag.DataUnusable, Text: name + " still waits for data that an interrupted restore is " +
+				"to bring back; a backup now would hold the wrong data"}
 		case s.Job():
-			return Obstacle{Code: diag.NoSuchService, Text: fmt.Sprintf("%s is a job, which can't be stopped and started again", name)}
+			return Obstacle{Code: diag.NoSuchService,
+				Text: fmt.Sprintf("%s is a job, which can't be stopped and started again", name)}
 		case ss.membership.EntryByID(LoneNode(s)) != nil:
 			if n := ss.membership.EntryByID(s.RunsOn[0]); !n.TakesTasks() && !n.Down() {
-				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s could not start again on %s, which has its volume and takes no new tasks. The next plan backs it up once %[2]s takes tasks again. To see to that now, type on a manager: docker node update --availability active %s", name, n.Hostname, ss.membership.NodeArgument(n))}
+				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s could not start again on %s, "+
+					"which has its volume and takes no new tasks. The next plan backs it up once %[2]s takes tasks again. "+
+					"To see to that now, type on a manager: docker node update --availability active %s",
+					name, n.Hostname, ss.membership.NodeArgument(n))}
 			}
 		}
 	}
 	for _, command := range []*schema.Command{d.Before, d.After} {
 		if command != nil && command.Service != "" && sw.Service(command.Service) == nil {
-			return Obstacle{Code: diag.NoSuchService, Text: fmt.Sprintf("the swarm has no service %q, in which a command should run", command.Service)}
+			return Obstacle{Code: diag.NoSuchService,
+				Text: fmt.Sprintf("the swarm has no service %q, in which a command should run", command.Service)}
 		}
 	}
 	return Obstacle{}
@@ -108,14 +120,15 @@ func volumeObstacle(n *Node, d *Source) Obstacle {
 	case v.Looked == state.Absent:
 		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s has no volume %q", d.Node, d.Volume)}
 	case v.Problem != nil:
-		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("the engine of %s does not show the volume %s: %s", d.Node, d.Volume, words.Clause(v.Problem.Text))}
+		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("the engine of %s does not show the volume %s: %s",
+			d.Node, d.Volume, words.Clause(v.Problem.Text))}
 	}
 	return Obstacle{}
 }
 
 const pendingText = "an interrupted restore is still to bring it back; a backup now would hold the wrong data"
 
-// foundSourceObstacle is why a found source on a host that answers can't be read.
+// foundSourceObstacle returns why a discovered source on an observed host can't be read, or the zero value.
 func foundSourceObstacle(st *state.State, s *Source) Obstacle {
 	switch {
 	case s.origin.Unreadable != "":

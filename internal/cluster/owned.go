@@ -7,21 +7,29 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// OwnedPathsIn returns the paths that applications own now inside a directory.
+// OwnedPathsIn returns the paths inside a directory source that belong to particular applications now.
 func (w *Workloads) OwnedPathsIn(s *Source) []state.OwnedPath {
 	n := w.membership.Node(s.Node)
-	if s.Kind != state.DataDirectory || s.File || n == nil || w.Observed.Swarm == nil {
+	if s.Kind != state.DataDirectory || s.File {
 		return nil
 	}
-	return applications.Owners{Services: w.Observed.Swarm.Applications, Containers: standalone(n), NodeID: n.NodeID(), Hostname: n.Host.Hostname}.OwnedIn(s.Path)
+	if n == nil || w.Observed.Swarm == nil {
+		return nil
+	}
+	owners := applications.Owners{
+		Services: w.Observed.Swarm.Applications, Containers: standalone(n), NodeID: n.NodeID(), Hostname: n.Host.Hostname,
+	}
+	return owners.OwnedIn(s.Path)
 }
 
 // hasFilesOf reports whether a source has data of an application that the patterns name.
 func (s *Source) hasFilesOf(patterns []string) bool {
-	return state.Includes(patterns, s.Applications...) || slices.ContainsFunc(s.Owned, func(o state.OwnedPath) bool { return o.IsNamedBy(patterns) })
+	isNamed := func(o state.OwnedPath) bool { return o.IsNamedBy(patterns) }
+	return state.Includes(patterns, s.Applications...) || slices.ContainsFunc(s.Owned, isNamed)
 }
 
-// hasPendingPath reports whether an interrupted restore is still to bring back an owned path of a directory.
+// hasPendingPath reports whether an interrupted restore has yet to restore an application's path inside a directory
+// source.
 func hasPendingPath(st *state.State, s *Source) bool {
 	outer := state.BackupData{Name: s.Name, Path: s.Path}
 	return slices.ContainsFunc(s.Owned, func(o state.OwnedPath) bool { return IsRestorePending(st, outer.InnerID(o.Path)) })

@@ -10,7 +10,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Only returns the patterns of the applications that the block's next backup holds, nil for all.
+// Only returns the patterns of the applications that the block's next backup is limited to, or nil for all
+// applications.
 func (n *Need) Only() []string {
 	if len(n.Quick) > 0 {
 		return n.Quick
@@ -18,16 +19,20 @@ func (n *Need) Only() []string {
 	return n.Block.Included()
 }
 
-// MakeQuick limits a backup to some applications. It then stops no manager, is neither drilled nor copied, and deletes nothing.
+// MakeQuick turns the needed backup into a quick backup of some applications. Such a backup stops no manager, is
+// neither drilled nor copied, and deletes nothing.
 func (n *Need) MakeQuick(only []string) {
-	n.Quick, n.Reason = only, "you asked for a quick one of "+words.List(only)
+	n.Quick = only
+	n.Reason = "you asked for a quick one of " + words.List(only)
 	n.Sources = lists.Filter(n.Sources, func(s *Source) bool { return s.hasFilesOf(only) })
 	n.Coverage = lists.Filter(n.Coverage, func(s Coverage) bool { return slices.Contains(n.Sources, s.Source) })
-	n.Block.Consistency, n.Block.Keep, n.Block.Drill, n.Block.Copies, n.Unlooked = schema.ConsistencyLive, nil, nil, nil, nil
+	n.Block.Consistency = schema.ConsistencyLive
+	n.Block.Keep, n.Block.Drill, n.Block.Copies = nil, nil, nil
+	n.Unlooked = nil
 }
 
-// ApplicationNames returns the stacks, the Compose projects, the services and containers on their own, and the
-// applications whose sources are still listed, sorted.
+// ApplicationNames returns the sorted names of all stacks, Compose projects, standalone services and containers, and of
+// removed applications whose sources are still listed.
 func (ss *Sources) ApplicationNames() (names []string) {
 	if ss.Observed.Swarm != nil {
 		names = lists.Map(ss.Observed.Swarm.Applications, func(a state.Application) string { return cmp.Or(a.Stack, a.Name) })
@@ -48,10 +53,11 @@ func (ss *Sources) ApplicationNames() (names []string) {
 	return lists.Set(names)
 }
 
-// UnmatchedPatterns returns the patterns that name none of the included applications. It is empty where the applications
-// were not observed.
+// UnmatchedPatterns returns the patterns that match none of the included applications. It returns nil if the
+// applications were not observed.
 func (ss *Sources) UnmatchedPatterns(patterns, included []string) []string {
-	if len(patterns) == 0 || !ss.quorum.IsSwarmUsable() || !slices.ContainsFunc(ss.membership.Nodes, func(n *Node) bool { return n.Host.Storage != nil }) {
+	hasStorage := func(n *Node) bool { return n.Host.Storage != nil }
+	if len(patterns) == 0 || !ss.quorum.IsSwarmUsable() || !slices.ContainsFunc(ss.membership.Nodes, hasStorage) {
 		return nil
 	}
 	names := lists.Filter(ss.ApplicationNames(), func(name string) bool { return state.Includes(included, name) })

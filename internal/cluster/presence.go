@@ -12,7 +12,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Locator finds where the data in a backup belong now, and which hosts still have copies of them.
+// Locator finds the nodes on which the data in a backup belongs now, and the hosts that still have copies of it.
 type Locator struct {
 	membership *Membership
 	quorum     *Quorum
@@ -21,9 +21,11 @@ type Locator struct {
 	sources    *Sources
 }
 
-// PlaceOf returns a source of a backup where it belongs now, as a copy; ok is false where that is not known.
-// A block that has its name wins: that of its own backup block, else that of another. A found source belongs where
-// its services run in place of its home, else at that home, else on the successor of the node that it was read on.
+// PlaceOf returns a new Source that describes where a backed-up source belongs now. ok is false if that is not known.
+//
+// A block that declares a source of the same name decides, preferably one in the backup's own backup block. A
+// discovered source belongs on the node where its services run instead of on its data home, else on that home, else on
+// the successor of the node that it was read on.
 func (loc *Locator) PlaceOf(b *state.Backup, held state.BackupData) (place *Source, ok bool) {
 	if _, into := state.SplitRenamed(held.Name); into != "" {
 		return loc.renamedPlace(held, into), true
@@ -47,19 +49,25 @@ func (loc *Locator) PlaceOf(b *state.Backup, held state.BackupData) (place *Sour
 		return &Source{}, false
 	}
 	node, subject := "", held.Subject()
-	if away := loc.homes.misplacedNodeOfCopy(held); away != nil && loc.membership.redirect == nil {
+	away := loc.homes.misplacedNodeOfCopy(held)
+	isRedirected := loc.membership.redirect != nil
+	isFoundReadable := found != nil && found.origin.Unreadable == ""
+	former := loc.membership.Successor(held.Node, held.NodeID)
+	switch {
+	case away != nil && !isRedirected:
 		node = away.Declared.Name
-	} else if found != nil && loc.membership.redirect == nil && found.origin.Unreadable == "" && !loc.holdsCopyFor(b, held, found.Node) {
-		if node = found.Node; found.IsAnonymous { // its container may have been made anew, with another volume
+	case isFoundReadable && !isRedirected && !loc.holdsCopyFor(b, held, found.Node):
+		node = found.Node
+		if found.IsAnonymous { // its container may have been recreated, with another volume
 			subject = found.Volume
 		}
-	} else if n := loc.membership.Successor(held.Node, held.NodeID); n != nil {
-		node = n.Declared.Name
-	} else if found != nil && loc.membership.Successor(found.Node, "") != nil { // its host was replaced twice since the backup
+	case former != nil:
+		node = former.Declared.Name
+	case found != nil && loc.membership.Successor(found.Node, "") != nil: // its host was replaced twice since the backup
 		node = loc.membership.Successor(found.Node, "").Declared.Name
 	}
 	place = foundAt(held.Kind, held.Name, subject, node)
-	if former := loc.membership.Successor(held.Node, held.NodeID); former != nil && !suitsRestored(b, place, loc.membership.Node(node)) {
+	if former != nil && !suitsRestored(b, place, loc.membership.Node(node)) {
 		place.Node = former.Declared.Name
 	}
 	place.IsInner = held.Inside != nil || held.OuterPath() != ""
@@ -69,8 +77,8 @@ func (loc *Locator) PlaceOf(b *state.Backup, held state.BackupData) (place *Sour
 	return place, node != ""
 }
 
-// suitsRestored reports whether a service of some data can run on a node, once the swarm of a backup is restored.
-// Only such a restore opens the backup. n may be nil.
+// suitsRestored reports whether a service that mounts place may run on n once the backup's swarm state is restored. It
+// is true if the backup was not opened, which only such a restore does. n may be nil.
 func suitsRestored(b *state.Backup, place *Source, n *Node) bool {
 	if n == nil || n.Entry == nil {
 		return true
@@ -85,8 +93,8 @@ func suitsRestored(b *state.Backup, place *Source, n *Node) bool {
 	})
 }
 
-// Presence reports whether the hosts still have a source of a backup. It is Unknown where the host that it
-// belongs on was not observed.
+// Presence reports whether a backed-up source still exists on the hosts. It returns Unknown if the host on which the
+// source belongs was not observed.
 func (loc *Locator) Presence(b *state.Backup, held state.BackupData) state.Presence {
 	if held.Image != nil {
 		return loc.imagePresence(held.Image.Reference)
@@ -100,11 +108,11 @@ func (loc *Locator) Presence(b *state.Backup, held state.BackupData) state.Prese
 	switch {
 	case d.Replaces != nil && loc.workloads.Application(d.Replaces.Service) == nil:
 		return state.Absent
-	case d.Replaces != nil: // each of its tasks has a volume at that path
+	case d.Replaces != nil: // each task of the service has a volume at that path
 		return state.Present
 	case len(loc.NodesHolding(b, held)) > 0:
 		return state.Present
-	case !placed && held.Found: // its node is gone
+	case !placed && held.Found: // the source's node is gone
 		return state.Absent
 	case !placed || loc.membership.Node(d.Node) == nil:
 		return state.Unknown
@@ -112,8 +120,8 @@ func (loc *Locator) Presence(b *state.Backup, held state.BackupData) state.Prese
 	return loc.membership.Node(d.Node).Has(d, held)
 }
 
-// NodesHolding returns the nodes that have a source of a backup: its own, or else those to which a found volume may
-// have moved.
+// NodesHolding returns the nodes that still have a backed-up source: the node on which it belongs, or else all nodes to
+// which a discovered volume may have moved.
 func (loc *Locator) NodesHolding(b *state.Backup, held state.BackupData) (list []*Node) {
 	d, _ := loc.PlaceOf(b, held)
 	if n := loc.membership.Node(d.Node); n != nil && n.Has(d, held) == state.Present {
@@ -122,13 +130,16 @@ func (loc *Locator) NodesHolding(b *state.Backup, held state.BackupData) (list [
 	if !d.Found || d.Kind != schema.DataVolume || b.HoldsPerNode(held) {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(loc.membership.Nodes), func(n *Node) bool { return n.Has(d, held) != state.Present })
+	return slices.DeleteFunc(slices.Clone(loc.membership.Nodes), func(n *Node) bool {
+		return n.Has(d, held) != state.Present
+	})
 }
 
-// Content is what a node has in the place of a volume or a path.
+// Content classifies what a node has at a volume or path: nothing, an empty directory, a special file or data.
 type Content int
 
-// The contents of a place. Engines do not report what is in a volume, so only one that awaits its data is ContentEmpty.
+// These are the kinds of content. Docker does not report what is in a volume, so a volume is ContentEmpty only if an
+// interrupted restore has created it and not filled it yet.
 const (
 	ContentUnknown Content = iota
 	ContentMissing
@@ -137,14 +148,19 @@ const (
 	ContentData
 )
 
-// IsVacant reports whether a place is known to have nothing that a restore would replace.
+// IsVacant reports whether the volume or path is known to be missing or empty, so that a restore would replace nothing.
 func (c Content) IsVacant() bool { return c == ContentMissing || c == ContentEmpty }
 
-var pathContents = map[string]Content{state.PathMissing: ContentMissing, state.PathEmpty: ContentEmpty, state.PathSpecial: ContentSpecial,
-	state.PathDirectory: ContentData, state.PathFile: ContentData}
+var pathContents = map[string]Content{
+	state.PathMissing:   ContentMissing,
+	state.PathEmpty:     ContentEmpty,
+	state.PathSpecial:   ContentSpecial,
+	state.PathDirectory: ContentData,
+	state.PathFile:      ContentData,
+}
 
-// Content returns what the node has in the place of a source. Every judgement of whether data are still there
-// starts from it.
+// Content returns what the node has at a source's volume or path. Every check of whether data still exists is based on
+// it.
 func (n *Node) Content(s *Source) Content {
 	storage, v := n.Host.Storage, n.Host.Volume(s.Volume)
 	wasAsked := s.Kind == state.DataVolume && v != nil && v.Looked != state.Unknown
@@ -167,7 +183,8 @@ func (n *Node) Content(s *Source) Content {
 	return ContentData
 }
 
-// awaitsData reports whether an interrupted restore has made a volume, which no container has mounted since.
+// awaitsData reports whether an interrupted restore has created a volume without filling it, and no container has
+// mounted the volume since.
 func (n *Node) awaitsData(s *Source) bool {
 	storage := n.Host.Storage
 	if s.Kind != state.DataVolume || storage == nil || storage.Volume(s.Volume) == nil {
@@ -178,15 +195,20 @@ func (n *Node) awaitsData(s *Source) bool {
 	}
 	records := n.RestoresOf(s.ID())
 	isFinished := func(r state.HostRestore) bool { return !r.WasEmpty || r.Phase == state.RestoreDone }
-	return len(records) > 0 && !isFinished(slices.MaxFunc(records, byID)) && !slices.ContainsFunc(storage.Containers, mounts)
+	if len(records) == 0 || isFinished(slices.MaxFunc(records, byID)) {
+		return false
+	}
+	return !slices.ContainsFunc(storage.Containers, mounts)
 }
 
-// byID orders the records of one source by time, with which their IDs begin.
+// byID orders the restores of one source by time. Their IDs begin with a timestamp.
 func byID(a, b state.HostRestore) int { return strings.Compare(a.ID, b.ID) }
 
 // RestoresOf returns the records that the node's host has of the restores of a source.
 func (n *Node) RestoresOf(source string) []state.HostRestore {
-	return lists.Filter(n.Host.DataRestores, func(r state.HostRestore) bool { return strings.HasSuffix(r.ID, "."+state.SourceKey(source)) })
+	return lists.Filter(n.Host.DataRestores, func(r state.HostRestore) bool {
+		return strings.HasSuffix(r.ID, "."+state.SourceKey(source))
+	})
 }
 
 // RestoresSince returns the restores of a source that the node has begun and finished since a time. n may be nil.
@@ -197,8 +219,8 @@ func (n *Node) RestoresSince(source string, since time.Time) []state.HostRestore
 	return lists.Filter(n.RestoresOf(source), func(r state.HostRestore) bool { return r.IsDoneSince(since) })
 }
 
-// Has reports whether a node has a volume or a path. An empty directory counts only where the backup's
-// copy is empty too.
+// Has reports whether the node has a source's volume or path. An empty directory counts only if the backed-up copy is
+// empty too.
 func (n *Node) Has(s *Source, held state.BackupData) state.Presence {
 	switch content := n.Content(s); {
 	case content == ContentUnknown:

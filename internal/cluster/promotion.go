@@ -8,22 +8,26 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// isUnreached reports whether an engine repeats the answer of a leader that can't connect to it.
+// isUnreached reports whether an engine's error shows that the swarm's leader can't connect to it.
 func isUnreached(e state.Engine) bool {
 	return strings.Contains(e.SwarmError, "could not connect to prospective new cluster member")
 }
 
-// AwaitsVote reports whether the node was promoted, has a manager's certificate, and has not been let into the
-// raft. Its engine asks again and again. It is ready while it asks, and has an error only between two tries.
+// AwaitsVote reports whether the node was promoted and has a manager's certificate, but has not been admitted to the
+// raft cluster yet. Its engine keeps retrying. It is ready during an attempt, and reports an error only between two
+// attempts.
 func (n *Node) AwaitsVote() bool {
 	d, e := n.Host.SwarmDir, n.Host.Engine
 	isPromoted := n.Entry != nil && n.Entry.Role == state.RoleManager && !n.Entry.Votes()
 	lacksOnlyLog := d.Role == state.RoleManager && !d.HasRaft && d.Remembers()
 	asks := e.InSwarm() || isUnreached(e)
-	return isPromoted && lacksOnlyLog && asks && n.FencedBy() == ""
+	if !isPromoted || !lacksOnlyLog {
+		return false
+	}
+	return asks && n.FencedBy() == ""
 }
 
-// whyNoVote is the cause, as far as the engine of a node that awaits its vote shows it.
+// whyNoVote returns a clause on why a promoted node has not become a voting manager, as far as its engine shows that.
 func whyNoVote(n *Node) string {
 	cause := "the leader can't connect to its port " + n.Host.SwarmDir.Port()
 	if isUnreached(n.Host.Engine) {
@@ -32,11 +36,12 @@ func whyNoVote(n *Node) string {
 	return "it was promoted, and has no vote yet. If that lasts, " + cause
 }
 
-// closedPortDifference says what to do about a node that awaits its vote.
+// closedPortDifference returns the unmet goal of a promoted node that the leader can't connect to.
 func (dr *Drift) closedPortDifference(n *Node) Unmet {
 	name := n.Declared.Name
 	return Unmet{Code: diag.PortClosed, About: Goal{Aspect: Back, Subject: name}, Node: name, Because: n.Cause(OwnState),
 		Reason: fmt.Sprintf("%s takes no part in the swarm: %s.", name, whyNoVote(n)),
-		Remedy: fmt.Sprintf("Open TCP port %s on %s for the other managers, and it becomes one by itself. Or let the next plan join it anew. For that, on %[2]s: docker swarm leave --force. %s",
+		Remedy: fmt.Sprintf("Open TCP port %s on %s for the other managers, and it becomes one by itself. "+
+			"Or let the next plan join it anew. For that, on %[2]s: docker swarm leave --force. %s",
 			n.Host.SwarmDir.Port(), name, OnManager("docker node rm --force "+dr.membership.NodeArgument(n.Entry)))}
 }

@@ -69,20 +69,23 @@ func (q *Quorum) IsCertainlyLost() bool {
 	certain, voters := 0, 0
 	for _, n := range q.membership.Managers() {
 		switch s := n.State.State; {
-		case s == NodeEmpty, s == NodeDamaged, s == NodeStopped, s == NodeOrphaned, s == NodeLocked && IsCertificateInvalid(q.Observed, n, 0):
+		case s == NodeEmpty, s == NodeDamaged, s == NodeStopped, s == NodeOrphaned,
+			s == NodeLocked && IsCertificateInvalid(q.Observed, n, 0):
 			certain++
 			if q.logs.IsMember(n) {
 				voters++
 			}
 		}
 	}
-	return q.logs.MemberCount()-voters < q.logs.QuorumSize() || certain == len(q.membership.Managers()) || q.recoveries.NewestInterrupted() != ""
+	return q.logs.MemberCount()-voters < q.logs.QuorumSize() || certain == len(q.membership.Managers()) ||
+		q.recoveries.NewestInterrupted() != ""
 }
 
 // IsSwarmUsable reports whether a manager of this cluster answers, the swarm has one leader, and no backup shows a
 // later epoch. Only then may a manager be stopped.
 func (q *Quorum) IsSwarmUsable() bool {
-	if q.Observed.Swarm == nil || q.membership.Identity.Problem != nil || q.membership.Identity.ID == "" || q.Observed.Swarm.ID != q.membership.Identity.ID {
+	if q.Observed.Swarm == nil || q.membership.Identity.Problem != nil || q.membership.Identity.ID == "" ||
+		q.Observed.Swarm.ID != q.membership.Identity.ID {
 		return false
 	}
 	switch q.Condition.Name {

@@ -9,7 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// ToRecord returns the homes that the state record should have after this observation.
+// ToRecord returns the data homes to write to the state record after this observation.
 func (dh *DataHomes) ToRecord() []state.DataHome {
 	swarm := dh.Observed.Swarm
 	mayReturn := swarm.Move.IsOpen() && !swarm.Move.IsDecided() && swarm.Move.Phase != state.MoveReturning
@@ -19,7 +19,8 @@ func (dh *DataHomes) ToRecord() []state.DataHome {
 	return slices.DeleteFunc(dh.All().Record(), dh.isUnconfirmed)
 }
 
-// isUnconfirmed reports whether a home is a first one, and its only backups may be in a repository that can't be listed.
+// isUnconfirmed reports whether a data home is not recorded yet, and the only backups that could confirm it may be in a
+// repository that can't be listed.
 func (dh *DataHomes) isUnconfirmed(h state.DataHome) bool {
 	if dh.history.unlistedRepository() == "" {
 		return false
@@ -33,7 +34,7 @@ func (dh *DataHomes) isUnconfirmed(h state.DataHome) bool {
 	return !isApproved && !isRecorded && dh.history.NewestCopy(h.ID, isAnyCopy) == nil
 }
 
-// RecordProblem returns why the state record can't tell whether the services have their data, or nil.
+// RecordProblem returns why the state record can't show whether the services run on their current data, or nil.
 func (dh *DataHomes) RecordProblem() *Unmet {
 	if !dh.quorum.IsSwarmUsable() {
 		return nil
@@ -44,7 +45,8 @@ func (dh *DataHomes) RecordProblem() *Unmet {
 	return dh.UnconfirmedProblem()
 }
 
-// UnconfirmedProblem returns the problem of the first homes that ToRecord leaves out, or nil.
+// UnconfirmedProblem returns an unmet goal if new data homes can't be recorded because a repository can't be listed, or
+// nil.
 func (dh *DataHomes) UnconfirmedProblem() *Unmet {
 	ids := lists.Map(lists.Filter(dh.All().Record(), dh.isUnconfirmed), func(h state.DataHome) string { return h.ID })
 	if len(ids) == 0 {
@@ -58,10 +60,11 @@ func (dh *DataHomes) UnconfirmedProblem() *Unmet {
 
 const goalReadRecord = "read the state record"
 
-// IsUnusableRecord reports whether the goal is unmet because the state record is unreadable or newer.
+// IsUnusableRecord reports whether the goal is unmet because the state record is unreadable, or was written by a newer
+// release.
 func (u Unmet) IsUnusableRecord() bool { return u.About == Goal{Value: goalReadRecord} }
 
-// UnusableRecord returns the problem of a record that is unreadable or newer.
+// UnusableRecord returns the unmet goal for a state record that is unreadable, or was written by a newer release.
 func UnusableRecord(info state.RecordInfo) *Unmet {
 	remedy := "To keep what can be read, and rebuild the rest from the backups and the running services"
 	if info.CopyFrom != "" {

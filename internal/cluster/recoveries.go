@@ -94,7 +94,8 @@ func reasonAgainstAbandoning(ms *Membership, q *Quorum, l LeftRecovery) string {
 				return fmt.Sprintf("It has already started the engine of %s again", n.Declared.Name)
 			case r.ID == l.ID && !r.Untouched():
 				return fmt.Sprintf("It has already moved the swarm state of %s aside", n.Declared.Name)
-			case r.ID != l.ID && mayBeSuperseded(ms, q, l, r.ID) && (r.Aside != "" || r.Phase == state.RecoverySwapped || r.Phase == state.RecoveryLifted):
+			case r.ID != l.ID && mayBeSuperseded(ms, q, l, r.ID) &&
+				(r.Aside != "" || r.Phase == state.RecoverySwapped || r.Phase == state.RecoveryLifted):
 				return fmt.Sprintf("Recovery %s may have come after it, and %s may have the state from before", r.ID, words.List(l.Held))
 			}
 		}
@@ -240,7 +241,8 @@ func (rec *Recoveries) Interrupted() map[string]bool {
 // hasCreatedCluster reports whether anything besides a recovery's own records shows that its cluster was created: a
 // backup of it, or a log that one of its managers has written.
 func (rec *Recoveries) hasCreatedCluster(epoch string) bool {
-	return slices.ContainsFunc(rec.history.Manifests(), func(b state.Backup) bool { return b.Epoch == epoch && b.Kind == state.KindRegular }) ||
+	isOfEpoch := func(b state.Backup) bool { return b.Epoch == epoch && b.Kind == state.KindRegular }
+	return slices.ContainsFunc(rec.history.Manifests(), isOfEpoch) ||
 		slices.ContainsFunc(rec.membership.Nodes, func(n *Node) bool {
 			of, known := n.Epoch()
 			return known && of == epoch && (n.Host.SwarmDir.HasStateFile || len(n.Host.SwarmDir.Raft.Members) > 1)

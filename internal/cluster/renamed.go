@@ -8,25 +8,29 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// renamedPlace returns the place NEW of a source OLD=NEW. Its node is the one that NEW names, else the one on which
-// NEW is declared or used, else that of OLD.
+// renamedPlace returns the target of a source that is restored under another name, as OLD=NEW. Its node is the one that
+// NEW names, else the one on which NEW is declared or used, else that of OLD.
 func (loc *Locator) renamedPlace(held state.BackupData, into string) *Source {
 	_, node, _ := strings.Cut(into, "@")
 	subject := state.SourceSubject(into)
 	place := foundAt(held.Kind, held.Name, subject, cmp.Or(node, loc.onlyNodeWithVolume(subject), held.Node))
 	place.IsInner = held.Inside != nil
 	for _, s := range loc.sources.All {
-		isNamed := s.Name == into || cmp.Or(s.Volume, s.Path) == subject && (s.Node == node || node == "" && !s.Found)
+		isOnNode := s.Node == node || node == "" && !s.Found
+		isNamed := s.Name == into || cmp.Or(s.Volume, s.Path) == subject && isOnNode
 		if s.Kind == held.Kind && isNamed {
-			place.Node, place.Volume, place.Path, place.Shared, place.Quiesce = s.Node, s.Volume, s.Path, s.Shared, s.Quiesce
+			place.Node, place.Volume, place.Path = s.Node, s.Volume, s.Path
+			place.Shared, place.Quiesce = s.Shared, s.Quiesce
 		}
 	}
 	return place
 }
 
-// onlyNodeWithVolume returns the only node that has a volume, or "".
+// onlyNodeWithVolume returns the name of the node that has a volume, or "" unless exactly one node has it.
 func (loc *Locator) onlyNodeWithVolume(name string) string {
-	nodes := lists.Filter(loc.membership.Nodes, func(n *Node) bool { return n.Host.Storage != nil && n.Host.Storage.Volume(name) != nil })
+	nodes := lists.Filter(loc.membership.Nodes, func(n *Node) bool {
+		return n.Host.Storage != nil && n.Host.Storage.Volume(name) != nil
+	})
 	if len(nodes) != 1 {
 		return ""
 	}

@@ -102,5 +102,7 @@ func IsRestorePending(st *state.State, source string) bool {
 		_, into := state.SplitRenamed(id)
 		return id == source || kind+"."+into == source
 	}
-	return slices.ContainsFunc(PendingRestores(st), func(r *PendingRestore) bool { return slices.ContainsFunc(r.Sources, fills) && !r.Ending })
+	return slices.ContainsFunc(PendingRestores(st), func(r *PendingRestore) bool {
+		return slices.ContainsFunc(r.Sources, fills) && !r.Ending
+	})
 }

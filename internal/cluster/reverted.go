@@ -25,14 +25,16 @@ func (bh *BackupHistory) RecoveryBackupOf(part string, now time.Time) *state.Bac
 	return found.Backup
 }
 
-// HasBackupSinceRestore reports whether a backup is known to hold the restored state of a part.
+// HasBackupSinceRestore reports whether a backup is known to hold a source or application as it is since it was
+// restored to an older state.
 func (bh *BackupHistory) HasBackupSinceRestore(part state.RevertedPart, now time.Time) bool {
 	b := bh.RecoveryBackupOf(part.ID, now)
 	return b != nil && b.TakenAt.After(part.OutdatedAt)
 }
 
-// RevertedParts returns the parts in the swarm's record whose restore a recovery would undo. It leaves out those that
-// no backup takes any more, and those whose restore is unfinished.
+// RevertedParts returns the sources and applications that were restored to an older state and not backed up since, so
+// that a recovery would undo the restore. It leaves out those that are no longer backed up, and those whose restore is
+// unfinished.
 func (ss *Sources) RevertedParts(now time.Time) []state.RevertedPart {
 	if ss.Observed.Swarm == nil || ss.Observed.Swarm.Owed == nil {
 		return nil
@@ -42,7 +44,7 @@ func (ss *Sources) RevertedParts(now time.Time) []state.RevertedPart {
 	})
 }
 
-// HasPart reports whether a part, as -only names it, is one of the cluster's sources or applications.
+// HasPart reports whether part, written as for the flag -only, names one of the cluster's sources or applications.
 func (ss *Sources) HasPart(part string) bool {
 	return slices.ContainsFunc(ss.All, func(s *Source) bool { return s.ID() == part }) ||
 		slices.Contains(state.ApplicationParts(ss.ApplicationNames()), part)

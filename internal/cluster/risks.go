@@ -2,17 +2,17 @@ package cluster
 
 import "github.com/requeen/requeen/internal/state"
 
-// LacksRootBytes reports whether Docker's data root has too little room for the next files of a raft log.
+// LacksRootBytes reports whether Docker's data root has too little free space for the next files of a raft log.
 func LacksRootBytes(d state.SwarmDir) bool {
 	return d.RootTotalBytes > 0 && d.RootFreeBytes >= 0 && d.RootFreeBytes < ExtraRoom
 }
 
-// LacksRootInodes reports whether hardly any file can be created in Docker's data root.
+// LacksRootInodes reports whether Docker's data root has almost no free inodes.
 func LacksRootInodes(d state.SwarmDir) bool {
 	return d.RootTotalInodes > 0 && d.RootFreeInodes < freeInodes
 }
 
-// LacksInodes reports whether hardly any file can be created where copies are made.
+// LacksInodes reports whether the file system on which the swarm directory is copied has almost no free inodes.
 func LacksInodes(d state.SwarmDir) bool {
 	return d.TotalBytes > 0 && d.FreeInode >= 0 && d.FreeInode < freeInodes
 }

@@ -6,15 +6,17 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// recentBackups is from how many backups the size of the next one is estimated.
+// recentBackups is the number of recent backups from which the size of the next one is estimated.
 const recentBackups = 7
 
-// UsualSize returns the median of what a block's recent backups have added to a repository, or 0 where that is not
-// known. The first incremental backup says nothing of later ones.
+// UsualSize returns the median number of bytes that the block's recent backups have added to a repository, or 0 if that
+// is not known. It ignores the oldest incremental backup, whose size does not predict that of later ones.
 func (n *Need) UsualSize(r *state.Repository) int64 {
 	var sizes []int64
 	for i := range r.Backups {
-		if b := &r.Backups[i]; b.Backup == n.Block.Name && b.Kind != state.KindQuick && b.Problem == nil && len(sizes) <= recentBackups {
+		b := &r.Backups[i]
+		counts := b.Backup == n.Block.Name && b.Kind != state.KindQuick && b.Problem == nil
+		if counts && len(sizes) <= recentBackups {
 			sizes = append(sizes, b.Added())
 		}
 	}
@@ -28,12 +30,13 @@ func (n *Need) UsualSize(r *state.Repository) int64 {
 	return sizes[(len(sizes)-1)/2]
 }
 
-// hasRoomIn reports whether a repository may have room for the block's next backup. One that had none for the last
-// backup that it got has none until it has taken a copy: a bucket does not report its quota.
+// hasRoomIn reports whether a repository may have enough free space for the block's next backup. A repository that was
+// full during its last backup counts as full until it has accepted a copy, because a bucket does not report its quota.
 func (n *Need) hasRoomIn(r *state.Repository) bool {
 	var newest state.Backup
 	for _, b := range r.Backups {
-		if b.Backup == n.Block.Name && b.Kind == state.KindRegular && b.Problem == nil && b.TakenAt.After(newest.TakenAt) {
+		counts := b.Backup == n.Block.Name && b.Kind == state.KindRegular && b.Problem == nil
+		if counts && b.TakenAt.After(newest.TakenAt) {
 			newest = b
 		}
 	}

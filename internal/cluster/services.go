@@ -8,7 +8,9 @@ import (
 
 // ServicesLeftStopped returns the services that a run has left without tasks, and that wait for no data.
 func ServicesLeftStopped(st *state.State) []string {
-	return servicesMatching(st, func(s state.ServiceScale) bool { return s.Scale != "" && !s.ScaledBack || s.FormerScale != "" })
+	return servicesMatching(st, func(s state.ServiceScale) bool {
+		return s.Scale != "" && !s.ScaledBack || s.FormerScale != ""
+	})
 }
 
 // ServicesWithStopTraces returns the services that have their tasks again, but whose specs still show that a run had
@@ -25,7 +27,9 @@ func (w *Workloads) ServicesWithStopTraces() []string {
 // isPinnedToUnavailableNode reports whether a service is constrained to a node that takes no tasks, or that the swarm
 // does not have.
 func isPinnedToUnavailableNode(st *state.State, s *state.ServiceScale) bool {
-	return s.Home != "" && !slices.ContainsFunc(st.Swarm.Nodes, func(n state.SwarmNode) bool { return s.Home.Is(&n) && n.Ready() && n.TakesTasks() })
+	return s.Home != "" && !slices.ContainsFunc(st.Swarm.Nodes, func(n state.SwarmNode) bool {
+		return s.Home.Is(&n) && n.Ready() && n.TakesTasks()
+	})
 }
 
 func servicesMatching(st *state.State, are func(state.ServiceScale) bool) []string {

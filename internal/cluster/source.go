@@ -12,7 +12,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Sources resolves what the backup blocks take, and decides whether each source can be read now.
+// Sources resolves the volumes, directories, images and dumps that the backup blocks back up, and decides whether each
+// can be read now.
 type Sources struct {
 	Declared *schema.Config
 	Observed *state.State
@@ -29,61 +30,66 @@ type Sources struct {
 	inventory *applications.Inventory
 }
 
-// Source is a volume, a directory, an image or a dump that a backup block takes. Join resolves each one once, from
-// what was found and what is declared. document.DataSource and the schema.Data of a plan.Freshness are views of it.
+// Source is a volume, a directory, an image or a dump that a backup block backs up. Join resolves each one once, from
+// what was discovered and what is declared. document.DataSource and the schema.Data of a plan.Freshness are derived
+// from it.
 type Source struct {
 	Kind, Name string
 	Block      string // the name of the backup block
-	Found      bool   // an applications block has found it, and no block declares it
+	Found      bool   // an applications block has discovered the source, and no block declares it
 
-	// Where it is. Node of a dump runs its service now.
+	// Node, Volume and Path locate the source. For a dump, Node is the node that runs its service now.
 	Node, Volume, Path string
 	Image              *state.BackupImage
 	Dump               *schema.Dump
-	// File, Shared and Bytes are set of a found source, as in applications.Source.
+	// File, Shared and Bytes are set only for a discovered source, as in applications.Source.
 	File, Shared bool
 	Bytes        int64
 	Layout       *state.Layout
-	IsAnonymous  bool // the volume has no name of its own
-	IsInner      bool // it is restored while the users of the directory around it keep running
-	// Replaces is set of the named volume to which a service's anonymous one is restored.
+	IsAnonymous  bool // the source is an anonymous volume
+	IsInner      bool // the source is inside a directory whose other users keep running during its restore
+	// Replaces is the anonymous volume of a service that is restored to this named volume. It is nil otherwise.
 	Replaces *state.ServiceVolume
 
-	// Whose it is. A backup block without an applications block knows of no users.
+	// Users and Owned describe whose data the source holds. They are empty if the backup block has no applications
+	// block.
 	Users
 	Owned []state.OwnedPath
 
-	// How it is made consistent.
+	// Consistency is how the source is kept consistent while it is read.
 	Consistency string // state.DataLive, DataPaused, DataQuiesced or DataCommands
-	// IsAutomatic reports that requeen chooses the way by its users: the methods of its databases, and Pause.
+	// IsAutomatic reports that requeen chooses how to keep the source consistent: by the method of each database in it,
+	// and by pausing its users.
 	IsAutomatic   bool
-	Pause         time.Duration // the longest one, 0 for none
+	Pause         time.Duration // the longest time for which users may be paused; 0 for no pause
 	Quiesce       []string
 	Before, After *schema.Command
 
-	// How it is stored.
+	// Incremental and Direct are the backup block's settings for storing the source.
 	Incremental, Direct bool
 	Exclude             []string
 	Timeout             time.Duration
-	IsOptional          bool // the backup is made without it if it can't be read
+	IsOptional          bool // the backup is made without the source if the source can't be read
 
-	// Shrinking is what is declared as logs and caches in it.
+	// Shrinking describes the files in the source that are declared as logs or caches, and so may shrink.
 	Shrinking  applications.Shrinking
 	Durability state.Durability
 
-	origin applications.Source // of a found source
+	origin applications.Source // the inventory's entry for a discovered source
 }
 
-// ID returns the name by which plans and flags call the source, such as volume.pgdata.
+// ID returns the name by which plans and flags refer to the source, such as volume.pgdata.
 func (s *Source) ID() string { return s.Kind + "." + s.Name }
 
 // CopyIn returns the copy that a backup holds of the source, also under an earlier name, or nil.
 func (s *Source) CopyIn(b *state.Backup) *state.BackupData {
 	mayBeRenamed := s.Found && s.Kind != state.DataImage // another image may have had its tag
-	return b.CopyOf(state.BackupData{Kind: s.Kind, Name: s.Name, Node: s.Node, Found: mayBeRenamed, IsLeftBehind: s.IsLeftBehind()})
+	return b.CopyOf(state.BackupData{
+		Kind: s.Kind, Name: s.Name, Node: s.Node, Found: mayBeRenamed, IsLeftBehind: s.IsLeftBehind(),
+	})
 }
 
-// OfBlock returns the sources of a backup block: those that it declares, in their order, then those that it finds.
+// OfBlock returns the sources of a backup block: the declared ones in their order, then the discovered ones.
 func (ss *Sources) OfBlock(block string) []*Source {
 	return lists.Filter(ss.All, func(s *Source) bool { return s.Block == block })
 }
@@ -110,7 +116,8 @@ func (ss *Sources) resolveAll() {
 	}
 }
 
-// foundAt returns a found source with its place alone. subject is the volume's name, or the path.
+// foundAt returns a discovered source of which only the name and the location are set. subject is the volume's name or
+// the path.
 func foundAt(kind, name, subject, node string) *Source {
 	s := &Source{Kind: kind, Name: name, Node: node, Found: true}
 	switch kind {
@@ -127,7 +134,9 @@ func (ss *Sources) foundSource(b *schema.Backup, found applications.Source) *Sou
 	s.origin, s.File, s.Shared, s.Bytes = found, found.File, found.Shared, found.Bytes
 	s.Layout = found.Layout()
 	s.IsAnonymous = found.Owner != ""
-	s.Exclude, s.Timeout, s.IsOptional = found.ExcludeFiles, b.Applications.Timeout, true
+	s.Exclude = found.ExcludeFiles
+	s.Timeout = b.Applications.Timeout
+	s.IsOptional = true
 	s.Users = Users{Services: found.Services, Containers: found.Containers, Databases: found.Databases}
 	if s.Kind == state.DataImage {
 		s.Image = &state.BackupImage{Reference: found.Subject, ID: found.ImageID}
@@ -136,12 +145,15 @@ func (ss *Sources) foundSource(b *schema.Backup, found applications.Source) *Sou
 	return s
 }
 
-// declaredSource returns the source of a volume, directory or database block. It is treated as a found one,
-// except for what the block says.
+// declaredSource returns the source of a volume, directory or database block. Settings that the block omits are those
+// of a discovered source.
 func (ss *Sources) declaredSource(b *schema.Backup, d schema.Data) *Source {
-	s := &Source{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Dump: d.Dump, Quiesce: d.Quiesce, Before: d.Before, After: d.After,
+	s := &Source{
+		Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Dump: d.Dump,
+		Quiesce: d.Quiesce, Before: d.Before, After: d.After,
 		Exclude: d.Exclude, Timeout: d.Timeout, IsOptional: d.OnError == schema.OnErrorContinue,
-		Shrinking: applications.Shrinking{IsWhole: d.MayShrink, Files: d.MayShrinkFiles}}
+		Shrinking: applications.Shrinking{IsWhole: d.MayShrink, Files: d.MayShrinkFiles},
+	}
 	if d.Dump != nil {
 		if n := cmp.Or(ss.workloads.nodeOfOnlyTask(d.Dump.Service), ss.quorum.PreferredManager()); n != nil {
 			s.Node = n.Declared.Name
@@ -154,11 +166,13 @@ func (ss *Sources) declaredSource(b *schema.Backup, d schema.Data) *Source {
 	return s
 }
 
-// applyDefaults completes a source by its backup block and its users.
+// applyDefaults sets the fields of a source that follow from its backup block and its users.
 func (ss *Sources) applyDefaults(s *Source, b *schema.Backup) {
 	s.Block, s.Incremental, s.Direct = b.Name, b.Incremental, b.Direct
-	s.Applications, s.Consistency = ss.workloads.applicationsOfSource(s), state.DataLive
-	if applications.MayBeDivided(state.BackupData{Kind: s.Kind, Path: s.Path, Found: s.Found, OtherApplications: s.Applications[min(1, len(s.Applications)):]}) {
+	s.Applications = ss.workloads.applicationsOfSource(s)
+	s.Consistency = state.DataLive
+	others := s.Applications[min(1, len(s.Applications)):]
+	if applications.MayBeDivided(state.BackupData{Kind: s.Kind, Path: s.Path, Found: s.Found, OtherApplications: others}) {
 		s.Owned = slices.DeleteFunc(ss.workloads.OwnedPathsIn(s), func(o state.OwnedPath) bool {
 			return state.WithinAny(path.Join(s.Path, o.Path), s.origin.NestedPaths())
 		})
@@ -178,13 +192,15 @@ func (ss *Sources) applyDefaults(s *Source, b *schema.Backup) {
 	}
 }
 
-// resolveShrinking completes Shrinking by the applications block and by labels.
+// resolveShrinking adds to s.Shrinking the files that the applications block and labels allow to shrink.
 func (ss *Sources) resolveShrinking(s *Source, b *schema.Backup) {
 	if b.Applications == nil || s.Kind != state.DataVolume && s.Kind != state.DataDirectory {
 		return
 	}
-	more := ss.Inventory().ShrinkingOf(schema.Data{Kind: s.Kind, Name: s.Name, Node: s.Node, Volume: s.Volume, Path: s.Path}, b.Applications)
-	s.Shrinking.IsWhole, s.Shrinking.Files = s.Shrinking.IsWhole || more.IsWhole, slices.Concat(s.Shrinking.Files, more.Files)
+	data := schema.Data{Kind: s.Kind, Name: s.Name, Node: s.Node, Volume: s.Volume, Path: s.Path}
+	more := ss.Inventory().ShrinkingOf(data, b.Applications)
+	s.Shrinking.IsWhole = s.Shrinking.IsWhole || more.IsWhole
+	s.Shrinking.Files = slices.Concat(s.Shrinking.Files, more.Files)
 }
 
 // usesServices reports whether services are stopped for the source, or run a command for it.

@@ -10,10 +10,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// storeIndex is what hosts and backups show about the content of volumes and directories. Its keys are names of
-// volumes, SERVICE:PATH of anonymous volumes, and paths. The inventory can't provide this, since it depends on the homes.
+// storeIndex records which volumes and directories hold a database or another data store, according to the hosts and
+// the backups. Its keys are volume names, SERVICE:PATH for anonymous volumes, and paths. The inventory can't provide
+// this, since it depends on the data homes.
 type storeIndex struct {
-	// durable have, or once had, the files of a database or another store.
+	// durable is the set of volumes and paths that have, or once had, the files of a database or another data store.
 	durable map[string]bool
 	// cacheVolumes are the volumes of Redis services that declare no mount, also under the name that a restore gives them.
 	cacheVolumes map[string]bool
@@ -46,7 +47,7 @@ func (dur *DurabilityRules) indexStores() *storeIndex {
 	return index
 }
 
-// includes reports whether a store has files in a place.
+// includes reports whether a data store has files in a volume or directory.
 func (x *storeIndex) includes(place *Source) bool {
 	for subject := range x.durable {
 		if subject == place.Volume || place.Path != "" && state.Within(subject, place.Path) {
@@ -81,7 +82,8 @@ func (x *storeIndex) addServer(storage *state.Storage, container state.LocalCont
 	for _, m := range container.Mounts {
 		volume := cmp.Or(storage.Volume(m.Source), &state.LocalVolume{})
 		dir := cmp.Or(volume.Device, volume.Mountpoint, cmp.Or(storage.Path(m.Source), &state.LocalPath{}).Real, m.Source)
-		if !server.Spread && server.In(dir) == "" { // any mount of a spread server may have its write-ahead log
+		// a server with files in several mounts may have its write-ahead log in any of them
+		if !server.Spread && server.In(dir) == "" {
 			continue
 		}
 		x.durable[m.Source] = true
@@ -106,7 +108,8 @@ func (x *storeIndex) addCopy(d *state.BackupData) {
 	hasCache := slices.ContainsFunc(d.Databases, isCache)
 	hasDatabase := len(d.Instances) > 0 || lists.Count(d.Databases, isCache) < len(d.Databases)
 	// Earlier releases recorded a database's files only by withholding MayShrink.
-	hadDatabaseFiles := d.Durability == state.Durable && d.Lasting != nil && !d.MayShrink && state.IsLogOrCacheName(subject)
+	hadDatabaseFiles := d.Durability == state.Durable && d.Lasting != nil &&
+		!d.MayShrink && state.IsLogOrCacheName(subject)
 	v, isOfService := d.ServiceVolume()
 	switch {
 	case d.Durability == state.DurableStore, hasDatabase, hadDatabaseFiles:

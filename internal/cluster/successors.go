@@ -9,8 +9,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Successor returns the declared node that stands for a node of a backup's time: the one whose host still
-// has its ID, else the one that replaces it, else the one of its name. It is nil where there is none.
+// Successor returns the declared node that corresponds to a node named in a backup, or nil. That is the node whose host
+// still has the ID, else the node that replaces it, else the node with the same name.
 func (ms *Membership) Successor(name, nodeID string) *Node {
 	if target := ms.redirect[name]; target != "" {
 		return ms.Node(target)
@@ -26,14 +26,14 @@ func (ms *Membership) Successor(name, nodeID string) *Node {
 	return ms.Node(name)
 }
 
-// Former is a node of a backup's time.
+// Former is a node as it was at the time of a backup, with the declared node that corresponds to it now.
 type Former struct {
 	state.BackupNode
 	Successor *Node
 }
 
-// FormerNodes returns the nodes of a backup's time that have a successor. store is what the backup holds, nil
-// where it was not opened. A node of which the manifest has no name goes by its hostname.
+// FormerNodes returns the nodes in a backup that have a successor among the declared nodes. store is the backup's swarm
+// state, or nil if the backup was not opened. A node that the manifest does not name is identified by its hostname.
 func (ms *Membership) FormerNodes(b *state.Backup, store *state.Store) (list []Former) {
 	for _, n := range nodesOfBackup(b, store) {
 		if successor := ms.Successor(n.Name, n.NodeID); successor != nil {
@@ -43,8 +43,9 @@ func (ms *Membership) FormerNodes(b *state.Backup, store *state.Store) (list []F
 	return list
 }
 
-// FormerNodesOfSwarm is FormerNodes for the restore of a whole swarm, which brings removed nodes back. A block need not
-// list its predecessor for ever: if only one node lacks a successor, the newer node with all its data takes its place.
+// FormerNodesOfSwarm is like FormerNodes, for the restore of a whole swarm, which brings removed nodes back. A node
+// block need not list its predecessor forever: if only one node lacks a successor, the newer node that holds all its
+// data takes its place.
 func (loc *Locator) FormerNodesOfSwarm(b *state.Backup, store *state.Store) []Former {
 	list := loc.membership.FormerNodes(b, store)
 	lacksSuccessor := func(n state.BackupNode) bool { return loc.membership.Successor(n.Name, n.NodeID) == nil }
@@ -59,7 +60,7 @@ func (loc *Locator) FormerNodesOfSwarm(b *state.Backup, store *state.Store) []Fo
 	return append(list, Former{orphans[0], holder})
 }
 
-// nodesOfBackup returns each node that a backup or its store lists, once. store may be nil.
+// nodesOfBackup returns each node that a backup's manifest or swarm state lists, once. store may be nil.
 func nodesOfBackup(b *state.Backup, store *state.Store) (list []state.BackupNode) {
 	var entries map[string]state.StoreNode
 	if store != nil {
@@ -74,7 +75,8 @@ func nodesOfBackup(b *state.Backup, store *state.Store) (list []state.BackupNode
 	}
 	seen := map[string]bool{"": true}
 	for _, n := range known {
-		if n.Hostname = cmp.Or(n.Hostname, entries[n.NodeID].Hostname); !seen[n.NodeID] {
+		n.Hostname = cmp.Or(n.Hostname, entries[n.NodeID].Hostname)
+		if !seen[n.NodeID] {
 			seen[n.NodeID] = true
 			list = append(list, n)
 		}
@@ -82,7 +84,8 @@ func nodesOfBackup(b *state.Backup, store *state.Store) (list []state.BackupNode
 	return list
 }
 
-// holderOfAllData returns the node on which all data belong now that a backup has from a node's own disk, or nil.
+// holderOfAllData returns the node that now holds all the data that a backup read from the local disks of the node with
+// an ID. It returns nil if there is no single such node.
 func (loc *Locator) holderOfAllData(b *state.Backup, nodeID string) *Node {
 	var holders []*Node
 	for _, held := range b.Data {
@@ -100,22 +103,27 @@ func (loc *Locator) holderOfAllData(b *state.Backup, nodeID string) *Node {
 	return holders[0]
 }
 
-// holdsCopyFor reports whether a backup has another live copy of a source, which belongs on a node.
+// holdsCopyFor reports whether a backup has another copy of the same volume or directory that is in use and belongs on
+// the named node.
 func (loc *Locator) holdsCopyFor(b *state.Backup, held state.BackupData, node string) bool {
 	return slices.ContainsFunc(b.Data, func(o state.BackupData) bool {
 		isCopy := o.Kind == held.Kind && o.Name != held.Name && state.SourceSubject(o.Name) == state.SourceSubject(held.Name)
-		return isCopy && !o.Missing && !loc.homes.IsOldCopy(b, o) && loc.membership.Successor(o.Node, o.NodeID) == loc.membership.Node(node)
+		if !isCopy || o.Missing || loc.homes.IsOldCopy(b, o) {
+			return false
+		}
+		return loc.membership.Successor(o.Node, o.NodeID) == loc.membership.Node(node)
 	})
 }
 
-// wasRecordedAs reports whether a lost entry was recorded under a name that a node has or replaces.
+// wasRecordedAs reports whether a data home or a backup records the lost node with an ID under a name that n has or
+// replaces.
 func (ms *Membership) wasRecordedAs(n *Node, nodeID string) bool {
 	isOfNode := func(name string) bool { return ms.Successor(name, nodeID) == n }
 	return slices.ContainsFunc(ms.index.recordedNames[nodeID], isOfNode)
 }
 
-// recordedNames returns the names under which the data's homes and the backups of applications list some entries, by
-// their IDs. Only a home knows a node that has joined since the last backup.
+// recordedNames maps the ID of each entry to the node names under which the data homes and the backups of applications
+// list it. A node that joined after the last backup appears only in the data homes.
 func (ms *Membership) recordedNames(entries []*state.SwarmNode) map[string][]string {
 	names := map[string][]string{}
 	for _, m := range entries {
@@ -128,7 +136,8 @@ func (ms *Membership) recordedNames(entries []*state.SwarmNode) map[string][]str
 	}
 	for _, r := range ms.Observed.Repositories {
 		for i := range r.Backups {
-			if block := ms.Declared.Backup(r.Backups[i].Backup); len(entries) == 0 || block == nil || block.Applications == nil {
+			block := ms.Declared.Backup(r.Backups[i].Backup)
+			if len(entries) == 0 || block == nil || block.Applications == nil {
 				continue
 			}
 			for _, listed := range r.Backups[i].Nodes {

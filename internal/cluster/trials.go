@@ -10,7 +10,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// isOwnAddress reports whether an address is that of a manager of the swarm that answers, or of a declared node.
+// isOwnAddress reports whether an address belongs to a manager of the running swarm, or to a declared node that is not
+// the target of a move.
 func (rec *Recoveries) isOwnAddress(address string) bool {
 	isDeclared := func(n schema.Node) bool {
 		return !rec.Declared.IsIncoming(n.Name) && Canonical(n.Address) == Canonical(address)
@@ -19,7 +20,7 @@ func (rec *Recoveries) isOwnAddress(address string) bool {
 	return slices.ContainsFunc(rec.Declared.Nodes, isDeclared) || slices.ContainsFunc(rec.Observed.Swarm.Nodes, isManager)
 }
 
-// ranElsewhere reports whether only backups show an epoch, and on other hosts than those of the swarm that answers.
+// ranElsewhere reports whether an epoch is known only from backups, and ran on other hosts than the running swarm does.
 func (rec *Recoveries) ranElsewhere(l lineage.Lineage, epoch string) bool {
 	return l.IsElsewhere(epoch, rec.isOwnAddress)
 }
@@ -33,16 +34,21 @@ func (c *Cluster) NewestBackupBySwarmCopy() (newest *state.Backup) {
 	l, live := c.Recoveries.lineageWithTrials(), c.Observed.Swarm.Epoch
 	for _, b := range c.History.Manifests() {
 		isSince := b.TakenAt.After(l[live].Last) && b.TakenAt.After(lineage.BegunAt(live))
-		if isSince && b.Epoch != live && c.Recoveries.ranElsewhere(l, b.Epoch) && (newest == nil || b.TakenAt.After(newest.TakenAt)) {
+		isOfCopy := isSince && b.Epoch != live && c.Recoveries.ranElsewhere(l, b.Epoch)
+		if isOfCopy && (newest == nil || b.TakenAt.After(newest.TakenAt)) {
 			newest = &b
 		}
 	}
 	return newest
 }
 
-// BesideOldManagers returns the ways to other hosts while managers that are not declared still run at some addresses.
+// BesideOldManagers returns advice on how to move to new hosts, or test a recovery on them, while undeclared managers
+// still run at the addresses.
 func BesideOldManagers(addresses []string) string {
-	routes := lists.Map(addresses, func(address string) string { return "ip route add unreachable " + state.HostOf(address) })
-	return "To move from a server that still runs, declare its node too, name it in replaces of the new one, and use requeen apply -cut-over. " +
+	routes := lists.Map(addresses, func(address string) string {
+		return "ip route add unreachable " + state.HostOf(address)
+	})
+	return "To move from a server that still runs, declare its node too, name it in replaces of the new one, " +
+		"and use requeen apply -cut-over. " +
 		"For a trial beside it, first type on each new host: " + strings.Join(routes, "; ")
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// unobservedNodeDifferences returns the goal of a declared node that matches no entry of the swarm, and whose host was
-// not observed.
+// unobservedNodeDifferences returns the unmet goal of a declared node that matches no entry in the swarm's node list,
+// and whose host was not observed.
 func (dr *Drift) unobservedNodeDifferences(n *Node) []Unmet {
 	name := n.Declared.Name
 	candidates := lists.Filter(dr.membership.unclaimedEntries(), func(m *state.SwarmNode) bool { return !m.Down() })
@@ -21,23 +21,27 @@ func (dr *Drift) unobservedNodeDifferences(n *Node) []Unmet {
 	case dr.wasRemovedAsDead(n):
 		return nil
 	case n.Declared.Connection.None && len(candidates) == 0:
-		return []Unmet{notInSwarmDifference(n, name+" is not in the swarm, and has no connection through which requeen could join it.",
-			"Give it a connection, or remove its node block. To join it yourself, see on a manager: docker swarm join-token "+n.Declared.Role)}
-	case n.Host.Problem == nil: // nobody has tried to reach it
+		return []Unmet{notInSwarmDifference(n,
+			name+" is not in the swarm, and has no connection through which requeen could join it.",
+			"Give it a connection, or remove its node block. "+
+				"To join it yourself, see on a manager: docker swarm join-token "+n.Declared.Role)}
+	case n.Host.Problem == nil: // no connection to the host was attempted
 		return nil
 	}
 	reason := name + " is not in the swarm, and its host can't be checked: "
 	if len(candidates) > 0 { // one of them may be this node, under another address and hostname
 		reason = "The swarm has no node with the address or the name of " + name + ", and its host can't be checked: "
 	}
-	remedy := fmt.Sprintf("If %s is gone for good, remove its node block. Otherwise it joins once SSH works. %s", name, n.ReachRemedy())
+	remedy := fmt.Sprintf("If %s is gone for good, remove its node block. Otherwise it joins once SSH works. %s",
+		name, n.ReachRemedy())
 	u := notInSwarmDifference(n, reason+words.Sentence(n.Host.Problem.Text), remedy)
 	u.Because = n.Cause(HostProblem)
 	return []Unmet{u}
 }
 
-// wasRemovedAsDead reports whether a node is out of the swarm as remove_down_after demands: a backup shows that it had
-// joined, and its host still does not answer. With another address, its block declares a new host that has to join.
+// wasRemovedAsDead reports whether a node was rightly removed from the swarm because of remove_down_after: a backup
+// shows that it had joined, and its host still does not answer. If its address has changed, the block declares a new
+// host that has to join.
 func (dr *Drift) wasRemovedAsDead(n *Node) bool {
 	if dr.Declared.Cluster.RemoveDownAfter == 0 || !outOfReach(n) {
 		return false
@@ -55,13 +59,14 @@ func (dr *Drift) wasRemovedAsDead(n *Node) bool {
 	return newest != nil && (newest.Address == "" || newest.Address == n.Declared.Address)
 }
 
-// ReachRemedy returns what to do about a host that can't be checked.
+// ReachRemedy returns the remedy for a node whose host can't be checked.
 func (n *Node) ReachRemedy() string {
 	problem := cmp.Or(n.Host.Problem, &state.Problem{})
 	remedy := cmp.Or(problem.Remedy, diag.Remedy(cmp.Or(problem.Code, diag.HostUnreachable)))
 	if problem.Code != diag.HostKeyUnknown {
 		return remedy
 	}
-	return "Its host key is not in known_hosts. " + strings.TrimSpace(remedy) + "\nCI trusts only the known_hosts beside the " +
-		"configuration. Accept the key on your own machine, and commit what this writes: requeen init -ci=FORGE"
+	return "Its host key is not in known_hosts. " + strings.TrimSpace(remedy) +
+		"\nCI trusts only the known_hosts beside the configuration. " +
+		"Accept the key on your own machine, and commit what this writes: requeen init -ci=FORGE"
 }

@@ -30,8 +30,8 @@ func (w *Workloads) DatabaseLostByStop(service string) *AnonymousDatabase {
 	return nil
 }
 
-// DatabasesInNoSource returns the databases whose files lie in no source. On a host where the search for databases has
-// failed, the findings of the newest backups still count.
+// DatabasesInNoSource returns the databases whose files are in no volume or directory that could be backed up. For a
+// host where the search for databases has failed, it uses the findings of the newest backups.
 func (ss *Sources) DatabasesInNoSource() []state.Database {
 	list := slices.Clone(ss.Inventory().Homeless)
 	for _, h := range lists.Filter(ss.Observed.Hosts, hasUnknownDatabases) {
@@ -46,7 +46,8 @@ func (ss *Sources) DatabasesInNoSource() []state.Database {
 
 func hasUnknownDatabases(h state.Host) bool { return h.Storage != nil && h.Storage.AreDatabasesUnknown }
 
-// unsearchedContainers returns the running containers of a service, or of a name, if the host's databases are unknown.
+// unsearchedContainers returns the running containers of a service, or with a name, if the search for databases has
+// failed on the host. It returns nil otherwise.
 func unsearchedContainers(h state.Host, name string) []state.LocalContainer {
 	if !hasUnknownDatabases(h) {
 		return nil

@@ -8,8 +8,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// NodesWithUnrecordedCopies returns the nodes with a copy of some data that their recorded home does not account for.
-// Copies are measured only while a swarm answers, so until then nobody knows whether the service has written to them.
+// NodesWithUnrecordedCopies returns the nodes with a copy of a volume or directory that its recorded data home does not
+// account for. Copies are measured only while a swarm answers, so until then it is unknown whether the service has
+// written to them.
 func (dh *DataHomes) NodesWithUnrecordedCopies(h state.DataHome) []*Node {
 	return lists.Filter(dh.membership.Nodes, func(n *Node) bool {
 		if slices.ContainsFunc(slices.Concat(h.Hosts, h.Spares), n.isRecordedAs) {
@@ -29,7 +30,8 @@ func (dh *DataHomes) NodesWithUnrecordedCopies(h state.DataHome) []*Node {
 	})
 }
 
-// HomeInBackup returns the home of some data as a backup has it. Without an ID, that is the newest backup with them.
+// HomeInBackup returns the data home of a service's volume or directory according to the backup with the ID backup. If
+// backup is "", it uses the newest backup that holds the data.
 func (bh *BackupHistory) HomeInBackup(service, id, backup string) state.DataHome {
 	home := state.DataHome{Service: service, ID: id}
 	isInUse := func(d state.BackupData) bool { return !d.IsLeftBehind && !d.Shared && homeID(d.ID()) == id }
@@ -48,10 +50,11 @@ func (bh *BackupHistory) HomeInBackup(service, id, backup string) state.DataHome
 // isRecordedAs reports whether the node is a recorded host, and has not been reinstalled since.
 func (n *Node) isRecordedAs(host state.HomeHost) bool {
 	isSameMachine := host.Machine == "" || host.Machine == state.MachineMark(n.Host.MachineID)
-	return n.Host.IsNode(host.NodeID) || isSameMachine && (host.Name == n.Declared.Name || host.Address == n.Declared.Address)
+	hasNameOrAddress := host.Name == n.Declared.Name || host.Address == n.Declared.Address
+	return n.Host.IsNode(host.NodeID) || isSameMachine && hasNameOrAddress
 }
 
-// hasBackedUpOldCopy reports whether a backup has found the node's copy of some data unused.
+// hasBackedUpOldCopy reports whether a backup has marked the node's copy of a volume or directory as no longer used.
 func (bh *BackupHistory) hasBackedUpOldCopy(id string, n *Node) bool {
 	isOldCopy := func(d state.BackupData) bool {
 		return d.IsLeftBehind && d.Node == n.Declared.Name && homeID(d.ID()) == id
@@ -59,8 +62,8 @@ func (bh *BackupHistory) hasBackedUpOldCopy(id string, n *Node) bool {
 	return bh.NewestBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, isOldCopy) }) != nil
 }
 
-// MayHaveCurrentCopy reports whether a host that answers may still have the current copy of some data. It needs no
-// swarm.
+// MayHaveCurrentCopy reports whether a reachable host may still have the current copy of a volume or directory. It
+// works without a running swarm.
 func (dh *DataHomes) MayHaveCurrentCopy(h state.DataHome) bool {
 	place := PlaceNamed(h.ID)
 	return slices.ContainsFunc(binding.FromRecord(h).Copies, func(home binding.Copy) bool {

@@ -6,8 +6,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// StartFirstWarnings returns a warning for each database whose service starts a second server on the same files
-// during an update. SQLite is made for several processes.
+// StartFirstWarnings returns a warning for each database whose service has the update order start-first, and so starts
+// a second server on the same files. SQLite is exempt, because it is designed for several processes.
 func (ss *Sources) StartFirstWarnings() (list []state.Problem) {
 	if ss.Observed.Swarm == nil {
 		return nil
@@ -17,8 +17,10 @@ func (ss *Sources) StartFirstWarnings() (list []state.Problem) {
 			sharesFiles := db.Kind != state.SQLite && s.Owner == "" // a new task gets a new anonymous volume
 			if a := ss.workloads.Application(db.Name); a != nil && a.StartsFirst && sharesFiles {
 				list = lists.AppendNew(list, state.Problem{Code: diag.DatabaseStartsFirst,
-					Text:   "A deployment can ruin " + db.Words() + ". Its update order is start-first, so two servers write to the same files.",
-					Remedy: "Set stop-first in the panel or stack file, and now: docker service update --update-order stop-first " + a.Name})
+					Text: "A deployment can ruin " + db.Words() +
+						". Its update order is start-first, so two servers write to the same files.",
+					Remedy: "Set stop-first in the panel or stack file, and now: " +
+						"docker service update --update-order stop-first " + a.Name})
 			}
 		}
 	}

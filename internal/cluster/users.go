@@ -16,12 +16,13 @@ import (
 type Users struct {
 	Services, Containers []string // sorted; the containers are outside the swarm
 	Databases            []state.Database
-	// Applications are those of the services and containers. The source's own comes first, and the rest is sorted.
+	// Applications are the applications of the services and containers. The one that owns the source comes first, and
+	// the rest are sorted.
 	Applications []string
 }
 
-// declaredUsers returns the users of all found sources that a volume or directory block takes over, or
-// the service of a dump.
+// declaredUsers returns the users of all discovered sources that a volume or directory block covers. For a dump, it
+// returns the dumped service.
 func (ss *Sources) declaredUsers(d schema.Data) (u Users) {
 	if d.Dump != nil {
 		return Users{Services: []string{d.Dump.Service}}
@@ -32,7 +33,8 @@ func (ss *Sources) declaredUsers(d schema.Data) (u Users) {
 		if s.DeclaredIn(alone) == nil {
 			continue
 		}
-		u.Services, u.Containers = lists.AppendNew(u.Services, s.Services...), lists.AppendNew(u.Containers, s.Containers...)
+		u.Services = lists.AppendNew(u.Services, s.Services...)
+		u.Containers = lists.AppendNew(u.Containers, s.Containers...)
 		if s.Node == d.Node { // a share's database may run on another node
 			databases = append(databases, s.Databases...)
 		}
@@ -50,19 +52,22 @@ func (ss *Sources) declaredUsers(d schema.Data) (u Users) {
 	return u
 }
 
-// WritersOf returns the running containers of a node that mount a volume, or else a path, and may write to it.
+// WritersOf returns the running containers on a node that have a writable mount of the volume, or of the path if volume
+// is "".
 func WritersOf(st *state.State, node, volume, path string) []state.LocalContainer {
 	isWritten := func(m state.DataMount) bool { return !m.ReadOnly && m.Source == cmp.Or(volume, path) }
 	for _, h := range st.Hosts {
 		if h.Name == node && h.Storage != nil {
-			return lists.Filter(h.Storage.Containers, func(o state.LocalContainer) bool { return o.Running && slices.ContainsFunc(o.Mounts, isWritten) })
+			return lists.Filter(h.Storage.Containers, func(o state.LocalContainer) bool {
+				return o.Running && slices.ContainsFunc(o.Mounts, isWritten)
+			})
 		}
 	}
 	return nil
 }
 
-// applicationsOfSource returns Users.Applications. A volume belongs to the stack or the project after which it is
-// named, and a directory to the application that mounts all of it.
+// applicationsOfSource returns the applications that use a source, with its owner first. A volume belongs to the stack
+// or project after which it is named, and a directory to the application that mounts all of it.
 func (w *Workloads) applicationsOfSource(d *Source) (names []string) {
 	for _, service := range d.Services {
 		names = append(names, cmp.Or(stackOf(w.Observed, service), service))
@@ -70,7 +75,7 @@ func (w *Workloads) applicationsOfSource(d *Source) (names []string) {
 	for _, name := range d.Containers {
 		if container := w.containerNamed(name, d.Node); container != nil {
 			names = append(names, container.Application())
-		} else { // it was removed, and its source is still listed
+		} else { // the container was removed, and its source is still listed
 			names = append(names, cmp.Or(w.history.lastCopy(d.ID(), d.Node).Application, name))
 		}
 	}
@@ -100,7 +105,8 @@ func (w *Workloads) ApplicationOf(user string) string {
 	return cmp.Or(stackOf(w.Observed, user), user)
 }
 
-// UnprotectedDatabases returns the databases whose files lie in no source, and of which no block makes a dump.
+// UnprotectedDatabases returns the databases that no backup holds, because their files are in no source and no block
+// dumps them.
 func (ss *Sources) UnprotectedDatabases() []state.Database {
 	return lists.Filter(ss.DatabasesInNoSource(), func(db state.Database) bool {
 		return !slices.ContainsFunc(ss.All, func(d *Source) bool { return d.Dump != nil && d.Dump.Service == db.Name })
@@ -117,18 +123,21 @@ func stackOf(st *state.State, service string) string {
 	return ""
 }
 
-// containerNamed returns a node's container of that name, or else another node's, as for a share. It is nil for none.
+// containerNamed returns the container with a name on a node, or else on any other node, since a network share has
+// users elsewhere. It returns nil if there is none.
 func (w *Workloads) containerNamed(name, node string) (found *state.LocalContainer) {
 	for _, n := range w.membership.Nodes {
 		if n.Host.Storage == nil || found != nil && n.Declared.Name != node {
 			continue
 		}
-		found = cmp.Or(lists.Pointer(n.Host.Storage.Containers, func(o *state.LocalContainer) bool { return o.Name == name }), found)
+		hasName := func(o *state.LocalContainer) bool { return o.Name == name }
+		found = cmp.Or(lists.Pointer(n.Host.Storage.Containers, hasName), found)
 	}
 	return found
 }
 
-// CrashingUsers returns the services and containers of a source that are to run, and have ended with an error.
+// CrashingUsers returns the services and containers that use a source and should be running, but have exited with an
+// error.
 func (w *Workloads) CrashingUsers(d *Source) []string {
 	services := lists.Filter(d.Services, func(name string) bool { return health.Service(w.Observed, name).HasCrashed })
 	return slices.Concat(services, lists.Filter(d.Containers, func(name string) bool {
@@ -137,10 +146,15 @@ func (w *Workloads) CrashingUsers(d *Source) []string {
 	}))
 }
 
-// IsSourceUnused reports whether a found source is taken only for containers that no longer exist.
+// IsSourceUnused reports whether a discovered source is backed up only for containers that no longer exist.
 func (w *Workloads) IsSourceUnused(d *Source) bool {
 	n := w.membership.Node(d.Node)
-	isChecked := n != nil && n.Host.Storage != nil
-	hasUser := len(d.Services) > 0 || slices.ContainsFunc(d.Containers, func(name string) bool { return w.containerNamed(name, d.Node) != nil })
-	return isChecked && !hasUser && d.Found && len(d.Containers) > 0
+	if n == nil || n.Host.Storage == nil {
+		return false
+	}
+	exists := func(name string) bool { return w.containerNamed(name, d.Node) != nil }
+	if len(d.Services) > 0 || slices.ContainsFunc(d.Containers, exists) {
+		return false
+	}
+	return d.Found && len(d.Containers) > 0
 }

@@ -51,7 +51,8 @@ func (q *Quorum) findVoters() []*Voter {
 		for i := range q.Observed.Swarm.Nodes {
 			m := &q.Observed.Swarm.Nodes[i]
 			if n := q.membership.NodeByEntryID(m.ID); IsVoter(m) && (n == nil || !n.AwaitsVote()) {
-				list = append(list, &Voter{ID: m.ID, Node: q.membership.NodeByEntryID(m.ID), Entry: m, Up: m.Reachable(), Leader: m.Leader})
+				list = append(list, &Voter{ID: m.ID, Node: q.membership.NodeByEntryID(m.ID), Entry: m, Up: m.Reachable(),
+					Leader: m.Leader})
 			}
 		}
 	}
@@ -112,7 +113,9 @@ func (q *Quorum) VoterOf(n *Node) *Voter {
 
 // VotersByLabel returns the voters, sorted by their labels.
 func (q *Quorum) VotersByLabel() []*Voter {
-	return slices.SortedStableFunc(slices.Values(q.Voters), func(a, b *Voter) int { return cmp.Compare(a.Label(), b.Label()) })
+	return slices.SortedStableFunc(slices.Values(q.Voters), func(a, b *Voter) int {
+		return cmp.Compare(a.Label(), b.Label())
+	})
 }
 
 // Leader is the voter that leads, nil where none or more than one does.
@@ -162,7 +165,8 @@ func Labels(list []*Voter) []string {
 // AwaitsRebalance reports whether a node has joined in an earlier run that was to rebalance services onto it, and did
 // not get that far.
 func AwaitsRebalance(cfg *schema.Config, n *Node) bool {
-	return len(cfg.Cluster.Rebalance) > 0 && n.Entry.Labels[state.RebalanceLabel] != "" && cmp.Or(n.Declared.Availability, n.Entry.Availability) == schema.AvailabilityActive
+	return len(cfg.Cluster.Rebalance) > 0 && n.Entry.Labels[state.RebalanceLabel] != "" &&
+		cmp.Or(n.Declared.Availability, n.Entry.Availability) == schema.AvailabilityActive
 }
 
 // MarkBroughtBack marks a manager as up, for the steps that are planned afterwards.

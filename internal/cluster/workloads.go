@@ -12,7 +12,7 @@ type Workloads struct {
 	quorum     *Quorum
 }
 
-// Application returns a service of the swarm that answers, nil where there is none.
+// Application returns the service with a name, or nil if it does not exist or the swarm is not usable.
 func (w *Workloads) Application(name string) *state.Application {
 	if !w.quorum.IsSwarmUsable() {
 		return nil
@@ -20,7 +20,7 @@ func (w *Workloads) Application(name string) *state.Application {
 	return w.Observed.Swarm.Application(name)
 }
 
-// nodeOfOnlyTask returns the declared node that runs the only task of a service, nil where there is none.
+// nodeOfOnlyTask returns the declared node that runs the only task of a service, or nil.
 func (w *Workloads) nodeOfOnlyTask(service string) *Node {
 	if id := w.Application(service).OnlyNode(); id != "" {
 		return w.membership.NodeByEntryID(id)

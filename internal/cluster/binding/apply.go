@@ -7,35 +7,36 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Kind names an event.
+// Kind is the type of an Event.
 type Kind string
 
-// The events of one copy.
+// These events change the role of the copy on one host.
 const (
-	Claimed    Kind = "claimed"     // the first home, that of a further replica, or a host that reaches the share
-	ScaledDown Kind = "scaled down" // the service has fewer replicas than homes, and none here
-	Restored   Kind = "restored"    // a restore has filled the directory
-	Accepted   Kind = "accepted"    // a person has approved the directory that the service uses
+	// Claimed makes a host a home: the first one, that of an additional replica, or one that mounts the share.
+	Claimed    Kind = "claimed"
+	ScaledDown Kind = "scaled down" // the service has fewer replicas than homes, and none on this host
+	Restored   Kind = "restored"    // a restore has filled the host's directory
+	Accepted   Kind = "accepted"    // an operator has approved the directory that the service uses
 	Redeployed Kind = "redeployed"  // the service was removed with its data, and deployed again with this directory
 	Superseded Kind = "superseded"  // another copy takes the place of this home
-	GivenUp    Kind = "given up"    // a person has approved that the service runs without this home
-	Found      Kind = "found"       // the host has the home's directory, or a new one with the same files
-	Lost       Kind = "lost"        // the host has a directory with other files, or none
-	Used       Kind = "used"        // a task runs on a copy that is no home
-	UsedCopy   Kind = "used copy"   // the same, and its files may have been copied from the home
-	Written    Kind = "written"     // the service has written there, and no run has seen it
-	Changed    Kind = "changed"     // something has written there
-	Abandoned  Kind = "abandoned"   // the service has left, and nobody has chosen that
-	SentBack   Kind = "sent back"   // a person has sent the service home from there
+	GivenUp    Kind = "given up"    // an operator has approved that the service runs without this home
+	Found      Kind = "found"       // the host has the recorded directory, or a new one with the same files
+	Lost       Kind = "lost"        // the home's directory is missing, or has other files
+	Used       Kind = "used"        // a task runs on a copy that is not a home
+	UsedCopy   Kind = "used copy"   // like Used, but the files may have been copied from the home by hand
+	Written    Kind = "written"     // the service has written to the copy between two observations
+	Changed    Kind = "changed"     // an unknown program has written to the copy
+	Abandoned  Kind = "abandoned"   // the service has left the copy without an operator's decision
+	SentBack   Kind = "sent back"   // an operator has moved the service from this copy back to its home
 	Dismissed  Kind = "dismissed"   // an approval or a restore has chosen another copy
 	Gone       Kind = "gone"        // the copy or its host no longer exists
 )
 
-// The events of the whole binding.
+// These events change the binding as a whole.
 const (
-	Reviewed  Kind = "reviewed"  // the writes up to Event.At are known
-	Confirmed Kind = "confirmed" // the service that was created at Event.At has the home's directories
-	Followed  Kind = "followed"  // the restores up to Event.Restore are known
+	Reviewed  Kind = "reviewed"  // all writes up to Event.At are accounted for
+	Confirmed Kind = "confirmed" // the service created at Event.At was seen with the recorded directories
+	Followed  Kind = "followed"  // all restores up to Event.Restore are accounted for
 	Surveyed  Kind = "surveyed"  // the hosts were first searched for copies that another program keeps
 	Mirrored  Kind = "mirrored"  // another program keeps copies of the directory
 )
@@ -44,19 +45,19 @@ const (
 type Event struct {
 	Kind      Kind
 	Host      state.HomeHost
-	Directory state.DirectoryIdentity // of an event that leads to Home, if it is known
-	Fault     state.DirectoryFault    // of Lost
+	Directory state.DirectoryIdentity // the directory of a host that becomes a home, if it is known
+	Fault     state.DirectoryFault    // set only for Lost
 	At        time.Time
 	Restore   string
 }
 
-// transition leads from some roles to one. Without any roles in from, it leads there from all.
+// transition changes a copy with one of the roles in from to the role to. If from is nil, it applies to every role.
 type transition struct {
 	from []Role
 	to   Role
 }
 
-// transitions has the new role of a copy. The event does not affect a copy whose role it does not list.
+// transitions lists the role changes that each event causes. An event does not affect a copy whose role is not listed.
 var transitions = map[Kind][]transition{
 	Claimed:    {{nil, Home}},
 	Restored:   {{nil, Home}},
@@ -67,14 +68,18 @@ var transitions = map[Kind][]transition{
 	GivenUp:    {{[]Role{Home, Missing}, Retired}},
 	Found:      {{[]Role{Home, Missing}, Home}},
 	Lost:       {{[]Role{Home, Missing}, Missing}},
-	Used:       {{[]Role{None, Spare, Retired, Visited}, Visited}, {[]Role{Moved}, Moved}, {[]Role{Unexplained}, Diverged}},
-	UsedCopy:   {{[]Role{None, Spare, Retired, Visited, Moved, Unexplained}, Moved}},
-	Written:    {{[]Role{None, Retired, Unexplained}, Diverged}},
-	Changed:    {{[]Role{None, Retired}, Unexplained}},
-	Abandoned:  {{[]Role{Visited, Moved}, Diverged}},
-	SentBack:   {{[]Role{None, Visited, Moved, Diverged}, Retired}},
-	Dismissed:  {{[]Role{Visited, Moved, Diverged, Unexplained}, Retired}},
-	Gone:       {{[]Role{Spare, Visited, Moved, Diverged, Unexplained, Retired}, None}},
+	Used: {
+		{[]Role{None, Spare, Retired, Visited}, Visited},
+		{[]Role{Moved}, Moved},
+		{[]Role{Unexplained}, Diverged},
+	},
+	UsedCopy:  {{[]Role{None, Spare, Retired, Visited, Moved, Unexplained}, Moved}},
+	Written:   {{[]Role{None, Retired, Unexplained}, Diverged}},
+	Changed:   {{[]Role{None, Retired}, Unexplained}},
+	Abandoned: {{[]Role{Visited, Moved}, Diverged}},
+	SentBack:  {{[]Role{None, Visited, Moved, Diverged}, Retired}},
+	Dismissed: {{[]Role{Visited, Moved, Diverged, Unexplained}, Retired}},
+	Gone:      {{[]Role{Spare, Visited, Moved, Diverged, Unexplained, Retired}, None}},
 }
 
 // Apply returns the binding after an event.
@@ -108,7 +113,7 @@ func (b Binding) Apply(e Event) Binding {
 	return b
 }
 
-// after returns the copy in a new role.
+// after returns the copy with the new role that the event gives it, and with the fields that this role keeps.
 func (c Copy) after(e Event, role Role) Copy {
 	switch role {
 	case Home:
@@ -119,7 +124,7 @@ func (c Copy) after(e Event, role Role) Copy {
 	return Copy{Host: c.Host, Role: role}
 }
 
-// with returns the binding with another state of one host's copy.
+// with returns the binding with c in place of the copy on the same host. A copy with the role None is removed.
 func (b Binding) with(c Copy) Binding {
 	b.Copies = slices.Clone(b.Copies)
 	if at := slices.Index(hostsOf(b.Copies), c.Host); at >= 0 {

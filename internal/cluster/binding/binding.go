@@ -8,63 +8,65 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Role is what a copy is to its service.
+// Role describes how one host's copy of a volume or directory relates to the service's current data.
 type Role string
 
-// The roles. Visited, Moved, Diverged and Unexplained are conflicts: such a copy may have writes that the home lacks.
+// These are the roles of a copy. Visited, Moved, Diverged and Unexplained are conflicts: such a copy may have writes
+// that the home lacks.
 const (
 	None        Role = ""            // no copy is known on the host
-	Home        Role = "home"        // has the current data
+	Home        Role = "home"        // the copy holds the current data
 	Missing     Role = "missing"     // the host should have the current data, but has another directory or none
-	Spare       Role = "spare"       // was the home of a replica that the service no longer has
-	Visited     Role = "visited"     // the service was last seen there; a constraint that excludes the host ends this
-	Moved       Role = "moved"       // like Visited, but somebody may have copied the data there; no constraint ends this
-	Diverged    Role = "diverged"    // has writes of the service, which left it without anybody's choice
-	Unexplained Role = "unexplained" // has changed, by the service or by another program
-	Retired     Role = "retired"     // a person has given up its writes
+	Spare       Role = "spare"       // the copy was the home of a replica that the service no longer has
+	Visited     Role = "visited"     // the service last ran on this copy; a constraint that excludes the host ends this
+	Moved       Role = "moved"       // like Visited, but the data may have been copied by hand; no constraint ends this
+	Diverged    Role = "diverged"    // the service wrote to the copy, and left it without an operator's decision
+	Unexplained Role = "unexplained" // the service or another program has changed the copy
+	Retired     Role = "retired"     // an operator has given up the writes to the copy
 )
 
 // IsHome reports whether the service's tasks belong on the copy's host.
 func (r Role) IsHome() bool { return r == Home || r == Missing }
 
-// IsConflict reports whether a person has to choose between the copy and the home.
+// IsConflict reports whether an operator has to choose between a copy with this role and the home.
 func (r Role) IsConflict() bool { return r.wasLastUsed() || r == Diverged || r == Unexplained }
 
 func (r Role) wasLastUsed() bool { return r == Visited || r == Moved }
 
-// Copy is the directory that one host has for the data. Hosts that reach the same share have the same Directory.
+// Copy is one host's directory for a service's data. Hosts that mount the same share have the same Directory.
 type Copy struct {
 	Host state.HomeHost
 	Role Role
-	// Directory is that of a home or a spare. It is zero until the host has identified it.
+	// Directory identifies the directory of a home or a spare. It is zero until the host has reported its identity.
 	Directory state.DirectoryIdentity
-	// Fault says why a copy is Missing. For a Home it is the last verdict, which holds while the host is not observed.
+	// Fault is the reason why a copy is Missing. For a Home it is the last verdict, which holds while the host is not
+	// observed.
 	Fault state.DirectoryFault
 }
 
-// Cause says why the data of a binding need not resemble their earlier backups.
+// Cause is the reason why the data of a binding may differ from earlier backups without raising an alarm.
 type Cause string
 
-// The causes. A binding has none at first, and after a restore.
+// These are the causes. A binding has none at first, and none after a restore.
 const (
 	ByApproval     Cause = "approval"
 	ByRedeployment Cause = "redeployment"
 )
 
-// Binding is what is known of the copies of one service's volume or directory.
+// Binding records which hosts have a copy of one service's volume or directory, and the role of each copy.
 type Binding struct {
 	Service, ID string
 	Copies      []Copy // at most one for each host
-	// Since is in the form of a restore's ID. Only a restore with a later ID is an event.
+	// Since has the form of a restore's ID. Only restores with a later ID still change the binding.
 	Since string
 	Cause Cause
 	// BeganAt is when the Cause took effect. It is zero if a backup already had the new data.
 	BeganAt time.Time
-	// ReviewedAt is the time up to which writes to other copies are known, or were given up.
+	// ReviewedAt is the time up to which writes to copies other than the homes are accounted for, or were given up.
 	ReviewedAt time.Time
 	// ServiceCreatedAt identifies the service that was last seen with the home's directories.
 	ServiceCreatedAt time.Time
-	// DefinedAt is Service.DefinedAt as of the last time at which the service was seen away from its home.
+	// DefinedAt is the value that Service.DefinedAt had when the service was last seen on a host that is not its home.
 	DefinedAt time.Time
 	Writers   state.DirectoryWriters
 }
@@ -74,7 +76,8 @@ func (b Binding) IsShare() bool {
 	return slices.ContainsFunc(b.Copies, func(c Copy) bool { return c.Directory.Share != "" })
 }
 
-// WithHosts returns the binding with its hosts as they are now. Of two copies that are on one host now, the first counts.
+// WithHosts returns the binding with each host replaced by the result of current. If two copies are then on the same
+// host, it keeps the first.
 func (b Binding) WithHosts(current func(state.HomeHost) state.HomeHost) Binding {
 	copies := b.Copies
 	b.Copies = nil
@@ -86,7 +89,7 @@ func (b Binding) WithHosts(current func(state.HomeHost) state.HomeHost) Binding 
 	return b
 }
 
-// CopyOn returns the copy of a host, whose role may be None.
+// CopyOn returns the copy on a host. Its role is None if the binding has no copy on that host.
 func (b Binding) CopyOn(host state.HomeHost) Copy {
 	c := lists.Find(b.Copies, func(c Copy) bool { return c.Host == host })
 	c.Host = host

@@ -4,10 +4,10 @@
 //
 //   - Events derives the events from an Observation. It holds all heuristics.
 //   - Binding.Apply applies one event by a table. It has no clock and no observation.
-//   - Binding.Verdict says what is wrong, and where the service should start.
+//   - Binding.Verdict reports what is wrong, and where the service should start.
 //
 // Restoring the swarm state or a service's definition never changes which copy is current. FromRecord and
 // Binding.Record convert between a binding and state.DataHome, which is its stored form.
 //
-// It must not read backups, hosts or the configuration. Package cluster turns those into an Observation.
+// The package must not read backups, hosts or the configuration. Package cluster turns those into an Observation.
 package binding

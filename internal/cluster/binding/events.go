@@ -15,10 +15,12 @@ const shutdownTime = 2 * time.Minute
 // unavailable there is no event.
 func Events(b Binding, o Observation) []Event {
 	d := &deriver{b: b, Observation: o}
-	if d.chooseFirstHome(); o.Origin != nil && len(d.b.Copies) == 0 {
+	d.chooseFirstHome()
+	if o.Origin != nil && len(d.b.Copies) == 0 {
 		return nil
 	}
-	d.first, d.isRedeployed = len(d.events), d.hasNewService()
+	d.first = len(d.events)
+	d.isRedeployed = d.hasNewService()
 	d.findWrites()
 	d.followRestores()
 	d.followShare()
@@ -39,18 +41,19 @@ func Events(b Binding, o Observation) []Event {
 	return d.events
 }
 
-// deriver collects events. Each rule sees the binding after the events of the rules before it.
+// deriver derives events from an observation. Each of its rules sees the binding after the events of earlier rules.
 type deriver struct {
 	Observation
 	b      Binding
 	events []Event
-	first  int // the number of events that have made the first binding
+	first  int // the number of events that created the first binding
 	// isRedeployed reports that the service was removed and created again, while no alarm was open.
 	isRedeployed bool
 }
 
 func (d *deriver) emit(e Event) {
-	d.b, d.events = d.b.Apply(e), append(d.events, e)
+	d.b = d.b.Apply(e)
+	d.events = append(d.events, e)
 }
 
 func (d *deriver) emitFor(kind Kind, copies []Copy) {
@@ -63,24 +66,25 @@ func (d *deriver) hasEmitted(kinds ...Kind) bool {
 	return slices.ContainsFunc(d.events[d.first:], func(e Event) bool { return slices.Contains(kinds, e.Kind) })
 }
 
-// away returns the nodes of some kind that are no home.
+// away returns the matching nodes that are not homes of the data.
 func (d *deriver) away(matches func(Node) bool) []Node {
 	return lists.Filter(d.Nodes, func(n Node) bool { return matches(n) && !d.b.CopyOn(n.Host).Role.IsHome() })
 }
 
-// unusedHomes returns the homes without a task.
+// unusedHomes returns the homes that have no task of the service.
 func (d *deriver) unusedHomes() []Copy {
 	return lists.Filter(d.b.homes(), func(c Copy) bool { return !d.node(c.Host).IsAssigned })
 }
 
-// claim makes homes of some hosts. checkDirectories then identifies their directories, or compares those of spares.
+// claim makes the nodes homes. checkDirectories later records their directories, or compares those of former spares.
 func (d *deriver) claim(nodes []Node) {
 	for _, n := range nodes {
 		d.emit(Event{Kind: Claimed, Host: n.Host, Directory: d.b.CopyOn(n.Host).Directory})
 	}
 }
 
-// chooseFirstHome makes the first binding. If the backups and the tasks disagree, the service is away, and a person decides.
+// chooseFirstHome creates the binding of data that has none yet. If the backups and the tasks disagree, the service
+// counts as misplaced, and an operator decides.
 func (d *deriver) chooseFirstHome() {
 	if d.Origin == nil {
 		return
@@ -93,10 +97,10 @@ func (d *deriver) chooseFirstHome() {
 	d.followShare()
 }
 
-// followRestores makes a home of each host that has got the data from a backup.
+// followRestores makes a home of each host on which a new restore has brought the data back from a backup.
 func (d *deriver) followRestores() {
 	restores := lists.Filter(d.Restores, d.isNew)
-	if d.IsMoveReturning { // its restores don't count, including those on a host that is switched off
+	if d.IsMoveReturning { // the move's restores don't count, including those on a host that is switched off
 		ids := lists.Map(restores, func(r Restore) string { return r.ID })
 		d.emit(Event{Kind: Followed, Restore: slices.Max(append(ids, d.b.Since, d.At.UTC().Format(state.IDTime)))})
 		return
@@ -118,7 +122,7 @@ func (d *deriver) followRestores() {
 
 func (d *deriver) isNew(r Restore) bool { return r.ID > d.b.Since }
 
-// hasFilledShare reports whether the host of a restore has the data on a share, or had when it was last observed.
+// hasFilledShare reports whether the host of a restore has the data on a share, or did when it was last observed.
 func (d *deriver) hasFilledShare(r Restore) bool { return d.lastSeenDirectory(r.Host).Share != "" }
 
 func (d *deriver) lastSeenDirectory(host state.HomeHost) state.DirectoryIdentity {
@@ -131,12 +135,14 @@ func (d *deriver) lastSeenDirectory(host state.HomeHost) state.DirectoryIdentity
 func (d *deriver) followRestore(r Restore) {
 	n, own, homes := d.node(r.Host), d.b.CopyOn(r.Host), d.b.homes()
 	isOnlyHomeReplaced := len(homes) == 1 && (r.IsOfHome || n.IsAssigned)
-	replaced := lists.Filter(homes, func(c Copy) bool { return isOnlyHomeReplaced || slices.Contains(r.Replaces, c.Host.Name) })
+	replaced := lists.Filter(homes, func(c Copy) bool {
+		return isOnlyHomeReplaced || slices.Contains(r.Replaces, c.Host.Name)
+	})
 	switch {
 	case own.Role.IsHome(), len(homes) == 0, d.b.IsShare():
 	case len(replaced) > 0:
 		d.emitFor(Superseded, replaced)
-	default: // it has brought a further copy
+	default: // the restore has only created an additional copy
 		return
 	}
 	directory := r.Directory
@@ -152,8 +158,8 @@ func (d *deriver) followRestore(r Restore) {
 	d.emit(Event{Kind: Restored, Host: r.Host, Directory: directory})
 }
 
-// followShare makes a home of each host that reaches the share or has a task, once the data are known to be on a
-// share. A local home only gives way to a share that has its files.
+// followShare makes a home of each host that mounts the share or has a task, once the data is known to be on a network
+// share. A share replaces a home on a local disk only if it has that home's files.
 func (d *deriver) followShare() {
 	reaching := lists.Filter(d.Nodes, func(n Node) bool {
 		recorded := d.b.CopyOn(n.Host).Directory
@@ -175,7 +181,7 @@ func (d *deriver) followShare() {
 	d.emitFor(Superseded, lists.Filter(d.unusedHomes(), func(c Copy) bool { return !d.node(c.Host).IsDeclared }))
 }
 
-// leaveShare ends the use of a share, once an approval or a restore has given all tasks local directories.
+// leaveShare retires the homes on a network share once an approval or a restore has given all tasks local directories.
 func (d *deriver) leaveShare() {
 	mayNeedShare := func(n Node) bool { return n.IsAssigned && (n.isOnShare() || d.b.CopyOn(n.Host).Role != Home) }
 	isChosen := d.hasEmitted(Accepted, Restored) && slices.ContainsFunc(d.Nodes, isRunning)
@@ -184,7 +190,8 @@ func (d *deriver) leaveShare() {
 	}
 }
 
-// followScaling makes the hosts of running tasks homes where that loses nothing.
+// followScaling makes homes of the hosts of new tasks if that loses no data, and makes spares of the homes of removed
+// replicas.
 func (d *deriver) followScaling() {
 	if d.b.IsShare() {
 		return
@@ -208,7 +215,8 @@ func (d *deriver) followScaling() {
 
 func (d *deriver) hasCopyPerReplica() bool { return len(d.b.homes()) > 1 || d.Service.IsGlobal }
 
-// followApproval makes homes of the directories that the service uses, and gives up all other writes.
+// followApproval applies an approval of RQ188: it makes homes of the directories that the service uses, and gives up
+// the writes to all other copies.
 func (d *deriver) followApproval() {
 	if !d.IsApproved {
 		return
@@ -249,7 +257,8 @@ func (d *deriver) accept(n Node) {
 	d.emit(e)
 }
 
-// review notes that all writes so far are known, if no conflict is open and the binding has changed.
+// review emits Reviewed, which marks all writes so far as accounted for. After the first time, it does so only if the
+// binding has changed and no conflict is open.
 func (d *deriver) review() {
 	hasChanged := d.hasEmitted(Claimed, ScaledDown, Restored, Redeployed, Followed, SentBack) || d.IsApproved || d.IsMoving
 	if !d.b.ReviewedAt.IsZero() && (!hasChanged || len(d.b.conflicts()) > 0) {

@@ -13,7 +13,8 @@ import (
 // and a short failover can look the same. The first such change is a conflict, and its approval marks the directory as
 // mirrored. From then on only a container of the service that is newer than the review counts as proof.
 func (d *deriver) findWrites() {
-	isFirstLook := !d.IsVolume && d.b.Writers == "" && slices.ContainsFunc(d.Nodes, func(n Node) bool { return n.Directory != nil })
+	hasDirectory := func(n Node) bool { return n.Directory != nil }
+	isFirstLook := !d.IsVolume && d.b.Writers == "" && slices.ContainsFunc(d.Nodes, hasDirectory)
 	if isFirstLook {
 		d.emit(Event{Kind: Surveyed})
 	}
@@ -22,7 +23,8 @@ func (d *deriver) findWrites() {
 	for _, n := range d.away(d.isUnattended) {
 		role := d.b.CopyOn(n.Host).Role
 		isChanged := !d.b.ReviewedAt.IsZero() && n.ChangedAt.After(d.b.ReviewedAt)
-		isUnknownCopy, isMirrorsChange := !isChanged && role == None, isChanged && !isRecovered
+		isUnknownCopy := !isChanged && role == None
+		isMirrorsChange := isChanged && !isRecovered
 		isOfOtherProgram := n.HasOwnFiles && !n.HasRun && (isUnknownCopy || isMirrorsChange)
 		switch {
 		case role == Spare, role.wasLastUsed(), role == Diverged:
@@ -43,11 +45,13 @@ func (d *deriver) isUnattended(n Node) bool {
 	return !n.IsAssigned && !n.IsUsedByOthers && !isRestored && !d.IsMoving && !d.b.IsShare()
 }
 
-// findVisits finds the tasks that run on a copy that is no home, and the copies that the service has left by chance.
+// findVisits emits events for tasks that run on a copy that is not a home, and for copies that the service has left
+// without an operator's decision.
 func (d *deriver) findVisits() {
 	away := d.away(isAssigned)
 	hasGoneOn := len(away) > 0 || slices.ContainsFunc(d.Nodes, func(n Node) bool { return n.IsSentBackFrom })
-	// The constraints with which a service or a swarm comes back, perhaps from a backup, are nobody's choice of a copy.
+	// A recreated service or a recovered swarm may get its constraints from a backup. That is not an operator's choice
+	// of a copy.
 	isRedefined := d.Service.DefinedAt.After(d.b.DefinedAt)
 	for _, c := range d.b.copiesThat(Role.wasLastUsed) {
 		n := d.node(c.Host)
@@ -68,7 +72,8 @@ func (d *deriver) findVisits() {
 	}
 }
 
-// forgetGoneCopies drops the copies that nobody can choose any more. A spare may be empty.
+// forgetGoneCopies drops the copies that are empty or whose host is no longer declared. It keeps homes, copies with a
+// task, and empty spares.
 func (d *deriver) forgetGoneCopies() {
 	d.emitFor(Gone, lists.Filter(d.b.Copies, func(c Copy) bool {
 		n := d.node(c.Host)
@@ -77,11 +82,12 @@ func (d *deriver) forgetGoneCopies() {
 	}))
 }
 
-// followSendingBack ends the conflicts, if a person has sent the service home from each of their hosts.
+// followSendingBack ends the conflicts if an operator has moved the service from each conflicting copy back to its
+// home.
 func (d *deriver) followSendingBack() {
 	isOpen := func(c Copy) bool {
 		n := d.node(c.Host)
-		isExcluded := !n.IsAllowed || len(d.b.homes()) != 1 // no constraint ties each replica to its own home
+		isExcluded := !n.IsAllowed || len(d.b.homes()) != 1 // no constraint can keep each replica on its own home
 		return c.Role == Unexplained || !n.IsSentBackFrom && (c.Role != Visited || !isExcluded)
 	}
 	if len(d.away(isAssigned)) > 0 || slices.ContainsFunc(d.b.conflicts(), isOpen) {

@@ -9,7 +9,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// A deployment's script may fill a directory just before it creates the service, or the first task creates the directory.
+// A directory counts as created with its service if it was created within these times before and after the service. A
+// deployment's script may fill it just before, or the first task creates it.
 const (
 	preparationTime = 30 * time.Second
 	firstStartTime  = 30 * time.Minute // includes pulling the image
@@ -35,10 +36,12 @@ func (d *deriver) checkDirectories() {
 	}
 }
 
-// isBesideTasks reports whether a host only needs the data once it gets a task, since they are on a share.
+// isBesideTasks reports whether the data is on a network share and the host has no task, so that it does not need the
+// data yet.
 func (d *deriver) isBesideTasks(n Node) bool { return d.b.IsShare() && !n.IsAssigned }
 
-// checkDirectory returns the event of a home's directory, which has no kind if nothing is known to have happened.
+// checkDirectory compares a home's directory with the recorded one, and returns the resulting event. The event's Kind
+// is "" if nothing is known to have happened.
 func (d *deriver) checkDirectory(c Copy, n Node) Event {
 	now, wasShare := n.identity(), c.Directory.Share != ""
 	switch {
@@ -60,7 +63,7 @@ func (d *deriver) checkDirectory(c Copy, n Node) Event {
 	return d.checkOtherDirectory(c, n)
 }
 
-// lostIf returns Lost, or else Found for a copy that was Missing.
+// lostIf returns Lost if isLost is true. Otherwise it returns Found for a Missing copy, and no event for any other.
 func lostIf(c Copy, isLost bool, fault state.DirectoryFault) Event {
 	switch {
 	case isLost:
@@ -71,7 +74,8 @@ func lostIf(c Copy, isLost bool, fault state.DirectoryFault) Event {
 	return Event{}
 }
 
-// checkOtherDirectory judges a directory that is not the recorded one by its files.
+// checkOtherDirectory returns the event for a home whose directory is not the recorded one: Found if it has the
+// expected files, Lost if it lacks them, and no event if that is unknown.
 func (d *deriver) checkOtherDirectory(c Copy, n Node) Event {
 	hasFiles, fault := n.HasFiles, state.DirectoryReplaced
 	switch {
@@ -97,8 +101,8 @@ func (d *deriver) isFirstDirectory(c Copy, n Node) bool {
 	return c.Role == Home && c.Directory.IsZero() && (!isNewerThanBackup || isBackupGivenUp)
 }
 
-// hasUnsavedFiles judges a volume that has replaced one of which no backup has a file. New files show that the service
-// writes there. A later backup has only those files, so it does not end the alarm.
+// hasUnsavedFiles returns Absent if a recreated volume may have lost files that no backup contains. New files in the
+// volume show that the service writes to it. A later backup has only those files, so it does not end the alarm.
 func (d *deriver) hasUnsavedFiles(c Copy, n Node) state.Presence {
 	files := cmp.Or(n.Directory.Files, &state.DirectoryFiles{})
 	switch {
@@ -113,7 +117,8 @@ func (d *deriver) hasUnsavedFiles(c Copy, n Node) state.Presence {
 	return state.Present
 }
 
-// hasNewService reports whether the service is newer than the last sight of its data, with no alarm open.
+// hasNewService reports whether the service was created after its data was last confirmed or backed up, and no alarm
+// about the data is open.
 func (d *deriver) hasNewService() bool {
 	since := cmp.Or(d.b.ServiceCreatedAt, d.BackedUpAt)
 	hasOpenAlarm := d.HasReportedLoss || d.b.has(Missing) || len(d.b.conflicts()) > 0
@@ -129,7 +134,10 @@ func (d *deriver) isBornWithService(n Node) bool {
 
 // hasNewData reports whether the service's deployment has given a home another directory, without the former files.
 func (d *deriver) hasNewData(c Copy, n Node) bool {
-	if !d.isBornWithService(n) || n.identity().Equal(c.Directory) || d.isFirstDirectory(c, n) || d.b.IsShare() {
+	if !d.isBornWithService(n) || n.identity().Equal(c.Directory) {
+		return false
+	}
+	if d.isFirstDirectory(c, n) || d.b.IsShare() {
 		return false
 	}
 	isNewVolume := d.IsVolume && n.Directory.Files != nil && !n.Directory.Files.IsCopied
@@ -144,7 +152,10 @@ func (d *deriver) followRedeployment() {
 	}
 	mayHaveData := func(c Copy) bool { return !d.node(c.Host).IsAbsent }
 	hasMoved := len(deployedOn) > 0 && lists.Count(deployedOn, d.isBornWithService) == len(deployedOn)
-	if !hasMoved || len(unused) == 0 || slices.ContainsFunc(unused, mayHaveData) || !d.isRedeployed {
+	if !hasMoved || !d.isRedeployed {
+		return
+	}
+	if len(unused) == 0 || slices.ContainsFunc(unused, mayHaveData) {
 		return
 	}
 	d.emitFor(Superseded, unused)

@@ -23,7 +23,8 @@ func (b Binding) Record(v Verdict) state.DataHome {
 		h.DefinedAt = b.DefinedAt
 	}
 	if !b.IsShare() {
-		h.Hosts, h.Spares = b.Homes(), hostsOf(b.copiesThat(func(r Role) bool { return r == Spare }))
+		h.Hosts = b.Homes()
+		h.Spares = hostsOf(b.copiesThat(func(r Role) bool { return r == Spare }))
 	}
 	for _, role := range []Role{Visited, Moved, Diverged, Unexplained, Retired} { // the copy that was last used is first
 		h.Others = append(h.Others, hostsOf(b.copiesThat(func(r Role) bool { return r == role }))...)
@@ -43,7 +44,8 @@ func (b Binding) Record(v Verdict) state.DataHome {
 	return h
 }
 
-// FromRecord returns the binding that any release has stored. The hosts of a share have only their names.
+// FromRecord converts a stored record, written by any release, to a binding. For a network share, the record has only
+// the names of the hosts.
 func FromRecord(h state.DataHome) Binding {
 	b := Binding{Service: h.Service, ID: h.ID, Since: h.Since, ReviewedAt: h.ReviewedAt,
 		ServiceCreatedAt: h.ServiceCreatedAt, DefinedAt: h.DefinedAt, Writers: h.Writers}
@@ -72,7 +74,7 @@ func FromRecord(h state.DataHome) Binding {
 		others.Copies = copiesByFlags(h)
 	}
 	b.Copies = append(b.Copies, others.Copies...)
-	if b.DefinedAt.IsZero() { // an older release has seen the service away after both times
+	if b.DefinedAt.IsZero() { // an older release saw the misplaced service after both times
 		b.DefinedAt = slices.MaxFunc([]time.Time{h.ReviewedAt, h.ServiceCreatedAt}, time.Time.Compare)
 	}
 	return b
@@ -93,10 +95,13 @@ func (b Binding) agreesWithFlags(h state.DataHome) bool {
 		return len(b.conflicts()) == 0
 	}
 	isFirstInConflict := len(b.Copies) > 0 && b.Copies[0].Role.IsConflict()
-	return isFirstInConflict && h.HasUnseenWrites == b.has(Diverged, Unexplained) && h.IsMovedByHand == b.has(Moved)
+	return isFirstInConflict &&
+		h.HasUnseenWrites == b.has(Diverged, Unexplained) &&
+		h.IsMovedByHand == b.has(Moved)
 }
 
-// copiesByFlags returns the other copies as an older release has left them. That lists the one last used first.
+// copiesByFlags derives the roles of the copies that are not homes from the flags that an older release has stored.
+// Such a release lists the copy that was last used first.
 func copiesByFlags(h state.DataHome) (copies []Copy) {
 	for i, host := range h.Others {
 		role := Visited

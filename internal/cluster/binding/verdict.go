@@ -8,21 +8,22 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Verdict says whether a service has its data. It has them if Away, Left and Faulty are empty.
+// Verdict describes whether a service runs on its current data. It does if Away, Left and Faulty are all empty.
 type Verdict struct {
-	// Away are the hosts that have a task of the service, and are no home.
+	// Away are the hosts that have a task of the service, but are not a home of its data.
 	Away []state.HomeHost
-	// Left are the conflicts that have no task: copies that may have writes which the service lacks.
+	// Left are the conflicting copies that have no task. They may have writes that the service's current copy lacks.
 	Left []Copy
 	// Faulty are the homes whose directory is not the service's data, or could not be checked.
 	Faulty []state.HomeDirectory
-	// StartOn are the hosts on which a new task should start. It is empty for a share, which any host may reach.
+	// StartOn are the hosts on which a new task should start. It is empty for a share, which any host may mount.
 	StartOn []state.HomeHost
-	// StartsAway reports that those are no homes: the service stays on the copy that it last used until a person chooses.
+	// StartsAway reports that the hosts in StartOn are not homes: the service stays on the copy that it last used until
+	// an operator chooses one.
 	StartsAway bool
 }
 
-// NeedsApproval reports whether sending the service home would leave a conflict open.
+// NeedsApproval reports whether a conflict would stay open if the service were moved back to its home.
 func (v Verdict) NeedsApproval() bool {
 	return slices.ContainsFunc(v.Left, func(c Copy) bool { return !c.Role.wasLastUsed() })
 }
@@ -32,10 +33,11 @@ func (v Verdict) MayBeMirrored() bool {
 	return len(v.Left) > 0 && !slices.ContainsFunc(v.Left, func(c Copy) bool { return c.Role != Unexplained })
 }
 
-// LeftHosts returns the hosts of Left.
+// LeftHosts returns the hosts of the conflicting copies that have no task.
 func (v Verdict) LeftHosts() []state.HomeHost { return hostsOf(v.Left) }
 
-// Verdict judges a binding to which the events of the observation have been applied.
+// Verdict returns what is wrong with the service's data, and where the service should start. The events of the
+// observation must have been applied to the binding.
 func (b Binding) Verdict(o Observation) (v Verdict) {
 	homes := b.homes()
 	for _, n := range o.Nodes {
@@ -49,10 +51,12 @@ func (b Binding) Verdict(o Observation) (v Verdict) {
 			v.Faulty = append(v.Faulty, state.HomeDirectory{Node: c.Host.Name, Identity: c.Directory, Fault: fault})
 		}
 	}
-	if v.StartOn = v.Away; !o.Service.HasPlacedTask && !o.Service.IsRemoved && !v.NeedsApproval() {
+	v.StartOn = v.Away
+	if !o.Service.HasPlacedTask && !o.Service.IsRemoved && !v.NeedsApproval() {
 		v.StartOn = v.LeftHosts()
 	}
-	if v.StartsAway = len(v.StartOn) > 0; !v.StartsAway && !b.IsShare() {
+	v.StartsAway = len(v.StartOn) > 0
+	if !v.StartsAway && !b.IsShare() {
 		v.StartOn = hostsOf(homes)
 	}
 	return v

@@ -1,4 +1,6 @@
-// Package lineage knows how a swarm's epochs follow each other, and which backup "latest" means.
-// Every recovery opens an epoch. A branch is an epoch with those that it continues: an ordinary
-// history has one, and a trial restore that writes to the same repository adds another.
+// Package lineage reconstructs a swarm's history of recoveries from its backups, and decides which backup "latest"
+// means.
+//
+// An epoch is the period between two recoveries. A branch is an epoch together with the epochs that it continues. An
+// ordinary history has one branch, and a trial restore on other hosts that writes to the same repository adds another.
 package lineage

@@ -19,13 +19,16 @@ type Candidate struct {
 	Repository string
 }
 
-// Want reports whether a backup holds what a command needs.
+// Want is a predicate that reports whether a backup holds what a command needs.
 type Want func(*state.Backup) bool
 
-// Grades are the conditions for a copy of a data source, the best first: good, not empty, any.
-var Grades = []func(b *state.Backup, source string) bool{(*state.Backup).HoldsWhole, (*state.Backup).HoldsAny, (*state.Backup).Holds}
+// Grades are the tests for a backup's copy of a data source, from the strictest to the weakest: the copy is good, is
+// not empty, or exists.
+var Grades = []func(b *state.Backup, source string) bool{
+	(*state.Backup).HoldsWhole, (*state.Backup).HoldsAny, (*state.Backup).Holds,
+}
 
-// Fault returns why a backup is only used when it is named by its ID, or "".
+// Fault returns why a backup can't be chosen as "latest" and has to be named by its ID, or "" if it can be chosen.
 func Fault(b *state.Backup, now time.Time) string {
 	switch {
 	case b.Problem != nil:
@@ -40,33 +43,37 @@ func Fault(b *state.Backup, now time.Time) string {
 	return ""
 }
 
-// isSalvageable reports whether the only doubt about a backup is damage that a restore may get past. An incremental
-// backup loses single files at most, and a plan opens its swarm before it relies on that.
+// isSalvageable reports whether a backup is suspect only for damage that a restore may work around. An incremental
+// backup loses single files at most, and a plan reads its swarm state before it relies on that.
 func isSalvageable(b *state.Backup) bool {
 	return len(b.Suspect) == 1 && b.StoredDamaged() && slices.ContainsFunc(b.Stored, state.StoredObject.InRestic)
 }
 
 // Selector decides which backup "latest" means, for every command.
 type Selector struct {
-	WithSafety bool // safety copies serve, too: for a recovery that has nothing else left
-	// WithDamaged lets backups serve whose only fault is a mark of damage: for a recovery that has no other.
+	// WithSafety also accepts safety copies. It is for a recovery that has no other backup.
+	WithSafety bool
+	// WithDamaged also accepts backups whose only fault is that they are marked as damaged. It is for a recovery that
+	// has no other backup.
 	WithDamaged bool
-	// Partial accepts the backups of some applications that serve, too. Without it none does.
+	// Partial selects which backups of only some applications are accepted. If it is nil, none is.
 	Partial Want
-	// AfterRestore limits which of the backups that have followed a restore serve. Without it all do.
+	// AfterRestore selects which of the backups that were made right after a restore are accepted. If it is nil, all
+	// are.
 	AfterRestore Want
-	// Before leaves out the backups from this time on, unless it is zero.
+	// Before excludes the backups that were taken at or after this time, unless it is zero.
 	Before time.Time
 
 	now      time.Time
 	epochs   Lineage
 	backups  []Candidate
-	position map[string]string // by epoch
-	branches []map[string]bool // those that nothing has replaced, the likeliest first
-	live     map[string]bool   // the branch of the swarm that answers, or nil
+	position map[string]string // the sort key of each epoch, by the epoch's name
+	branches []map[string]bool // the branches that no later epoch has replaced, the likeliest first
+	live     map[string]bool   // the epochs on the branch of the running swarm, or nil
 }
 
-// NewSelector returns the selector for a swarm's backups. live is nil where no swarm answers, or none was asked.
+// NewSelector returns the selector for a swarm's backups. live is the running swarm, or nil if none answers or none was
+// queried.
 func NewSelector(in Input, live *state.Swarm) Selector {
 	l := New(in)
 	s := Selector{now: in.Now, epochs: l, position: map[string]string{}}
@@ -78,12 +85,13 @@ func NewSelector(in Input, live *state.Swarm) Selector {
 		}
 	}
 	for name := range l {
-		s.position[name] = "@" + l.position(name) // above the epochs that only imports have
+		s.position[name] = "@" + l.position(name) // "@" sorts after the epochs that only imported backups have
 	}
 	names := slices.SortedFunc(maps.Keys(l), func(a, b string) int { return cmp.Compare(s.position[b], s.position[a]) })
 	for _, declared := range []bool{true, false} {
 		for _, name := range names {
-			if l[name].declared == declared && !l.some(func(later string) bool { return l.replaces(later, name) }) {
+			isReplaced := func(later string) bool { return l.replaces(later, name) }
+			if l[name].declared == declared && !l.some(isReplaced) {
 				s.branches = append(s.branches, l.branch(name))
 			}
 		}
@@ -97,7 +105,8 @@ func NewSelector(in Input, live *state.Swarm) Selector {
 	return s
 }
 
-// In returns the selector for a swarm that is in an epoch, as the one that made a certain backup was.
+// In returns a selector that treats the given epoch as that of the running swarm, for example the epoch of a certain
+// backup.
 func (s Selector) In(epoch, parent string) Selector {
 	l := maps.Clone(s.epochs)
 	l.Show(epoch, parent, "", false)
@@ -105,7 +114,8 @@ func (s Selector) In(epoch, parent string) Selector {
 	return s
 }
 
-// owns reports whether a backup is of the swarm. Where its manifest can't be read, its place in the repository counts.
+// owns reports whether a backup belongs to the swarm. A backup whose manifest can't be read does, because it is stored
+// under the cluster's name.
 func (in Input) owns(b *state.Backup) bool {
 	if b.SwarmID == "" && b.Problem != nil {
 		return true
@@ -113,19 +123,22 @@ func (in Input) owns(b *state.Backup) bool {
 	return b.Cluster == in.Cluster && (in.SwarmID == "" || b.SwarmID == in.SwarmID)
 }
 
-// Choice is the answer to "latest".
+// Choice is the result of resolving "latest".
 type Choice struct {
-	Latest *Candidate // nil where no backup serves, or the answer is ambiguous
-	// Others are the best backups of other branches. Without Latest they are what the operator chooses from.
+	// Latest is nil if no backup is usable, or if the choice is ambiguous.
+	Latest *Candidate
+	// Others are the best backups of other branches. If Latest is nil, the operator has to choose one of them.
 	Others []Candidate
-	Newer  []Candidate // the backups that were passed over, newest first; all of them where there is no Latest
-	Unread *Candidate  // one of Newer whose manifest no storage returns now: it may be the latest
+	// Newer are the newer backups that were passed over, newest first. If Latest is nil, it lists all backups.
+	Newer []Candidate
+	// Unread is a backup in Newer whose manifest can't be read from any repository now, so it may be the latest.
+	Unread *Candidate
 }
 
-// IsAmbiguous reports whether the operator has to name a backup.
+// IsAmbiguous reports whether several branches have backups, so that the operator has to name one.
 func (c Choice) IsAmbiguous() bool { return c.Latest == nil && len(c.Others) > 0 }
 
-// Ambiguity says why the operator has to name a backup, and which there are.
+// Ambiguity returns a clause that explains why the operator has to name a backup, and lists the candidates.
 func (c Choice) Ambiguity() string {
 	var list []string
 	for _, o := range c.Others {
@@ -135,12 +148,13 @@ func (c Choice) Ambiguity() string {
 	if len(list) == 1 {
 		which = "only one branch has a backup that serves: "
 	}
-	return "the backups are from more than one branch of the swarm, as after a trial on other machines, and " + which + words.List(list)
+	return "the backups are from more than one branch of the swarm, as after a trial on other machines, and " +
+		which + words.List(list)
 }
 
-// Select returns the newest usable backup that the first want accepts, else the second, and so on.
-// The live swarm decides between branches. But it never overrules an answer that the backups give by
-// themselves, since a command that asks no host has given that answer: then the choice is ambiguous.
+// Select returns the newest usable backup that the first want accepts, else the second, and so on. The running swarm
+// decides between branches. It never overrules a result that the backups give by themselves, because a command that
+// queries no host has given that result. The choice is ambiguous in that case.
 func (s Selector) Select(wants ...Want) Choice {
 	var c Choice
 	var answers []*Candidate
@@ -159,7 +173,8 @@ func (s Selector) Select(wants ...Want) Choice {
 			c.Others = append(c.Others, *a)
 		}
 	}
-	if c.Latest != nil && len(c.Others) == 0 { // a clock's error, or two swarms that ran side by side: worth a word, but no refusal
+	// A wrong clock, or two swarms that ran side by side, are worth mentioning, but are no reason to refuse.
+	if c.Latest != nil && len(c.Others) == 0 {
 		if other := s.best(s.beside(c.Latest.Backup), wants); other != nil {
 			c.Others = append(c.Others, *other)
 		}
@@ -176,8 +191,8 @@ func (s Selector) Select(wants ...Want) Choice {
 	return c
 }
 
-// Likeliest is Select on the live swarm's branch, else on the likeliest one. It serves to report and to
-// advise, and never refuses.
+// Likeliest returns the newest usable backup on the running swarm's branch, or else on the likeliest branch, or nil.
+// Unlike Select it is never ambiguous, so it is meant for reports and advice.
 func (s Selector) Likeliest(wants ...Want) *Candidate {
 	if s.live != nil {
 		return s.best(s.on(s.live), wants)
@@ -185,7 +200,8 @@ func (s Selector) Likeliest(wants ...Want) *Candidate {
 	return s.best(s.on(s.branches[0]), wants)
 }
 
-// WithPartial returns the selector for single sources, which may come from a backup of some applications.
+// WithPartial returns a selector that also accepts backups of only some applications. It is for choosing single
+// sources.
 func (s Selector) WithPartial() Selector {
 	s.Partial = func(*state.Backup) bool { return true }
 	return s
@@ -195,7 +211,7 @@ func (s Selector) admits(b *state.Backup) bool {
 	switch {
 	case b.Kind == state.KindSafety && !s.WithSafety:
 		return false
-	case b.IsUndo(): // it holds what somebody has rolled back
+	case b.IsUndo(): // it holds the state that somebody has rolled back
 		return false
 	case b.AfterRestore != nil && s.AfterRestore != nil && !s.AfterRestore(b):
 		return false
@@ -215,19 +231,24 @@ func (s Selector) isUsable(b *state.Backup) bool {
 
 func (s Selector) isUnread(c Candidate) bool {
 	isUnread := func(b *state.Backup) bool { return b.Problem != nil && b.Problem.Code == diag.BackupUnread }
-	return isUnread(c.Backup) && !slices.ContainsFunc(s.backups, func(o Candidate) bool { return o.Backup.ID == c.Backup.ID && o.Backup.Problem == nil })
+	return isUnread(c.Backup) && !slices.ContainsFunc(s.backups, func(o Candidate) bool {
+		return o.Backup.ID == c.Backup.ID && o.Backup.Problem == nil
+	})
 }
 
-// on accepts the backups of a branch. An import of an unknown epoch is on every branch.
+// on returns a predicate that accepts the backups of a branch. An imported backup of an unknown epoch is on every
+// branch.
 func (s Selector) on(branch map[string]bool) Want {
 	return func(b *state.Backup) bool { return branch[b.Epoch] || s.position[b.Epoch] == "" }
 }
 
-// beside accepts the backups that an earlier epoch made after that of another backup had begun.
+// beside returns a predicate that accepts the regular backups that an earlier epoch made after the epoch of other had
+// begun.
 func (s Selector) beside(other *state.Backup) Want {
 	since := BegunAt(other.Epoch).Add(MaxSkew)
 	return func(b *state.Backup) bool {
-		return b.Kind == state.KindRegular && s.position[b.Epoch] < s.position[other.Epoch] && b.TakenAt.After(since)
+		isOfEarlierEpoch := s.position[b.Epoch] < s.position[other.Epoch]
+		return b.Kind == state.KindRegular && isOfEarlierEpoch && b.TakenAt.After(since)
 	}
 }
 
@@ -236,7 +257,10 @@ func (s Selector) best(among Want, wants []Want) (best *Candidate) {
 		for i, c := range s.backups {
 			b := c.Backup
 			isBetter := among(b) && (best == nil || s.compare(b, best.Backup) > 0)
-			if isBetter && s.admits(b) && s.isUsable(b) && want(b) {
+			if !isBetter || !s.admits(b) {
+				continue
+			}
+			if s.isUsable(b) && want(b) {
 				best = &s.backups[i]
 			}
 		}
@@ -247,10 +271,11 @@ func (s Selector) best(among Want, wants []Want) (best *Candidate) {
 	return best
 }
 
-// compare orders backups by epoch, then by time. Only the log of a safety copy shows how new its state is:
-// the manager may have been off for long when it was saved.
+// compare orders backups by epoch, then by time. Safety copies are ordered by their raft logs, because the manager may
+// have been off for a long time when its state was saved.
 func (s Selector) compare(a, b *state.Backup) int {
-	byLog, x, y := 0, &a.Raft, &b.Raft
+	byLog := 0
+	x, y := &a.Raft, &b.Raft
 	haveLogs := a.Epoch == b.Epoch && x.Index > 0 && y.Index > 0
 	if haveLogs && (a.Kind == state.KindSafety || b.Kind == state.KindSafety) {
 		byLog = cmp.Or(cmp.Compare(x.Term, y.Term), cmp.Compare(x.Index, y.Index))

@@ -10,49 +10,52 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// How far clocks may differ: those of the hosts (safety rule 25), and those of two operators.
+// MaxSkew is how far the clocks of hosts may differ (safety rule 25), and ClocksApart how far those of two operators
+// may.
 const (
 	MaxSkew     = 5 * time.Minute
 	ClocksApart = 24 * time.Hour
 )
 
-// BegunAt parses the planning time from the ID of a recovery, which names its epoch. It is zero for the first epoch.
+// BegunAt returns the time at which an epoch's recovery was planned, which it parses from the epoch's name. It returns
+// the zero time for the first epoch.
 func BegunAt(id string) time.Time {
 	stamp, _, _ := strings.Cut(id, "-")
 	at, _ := time.Parse(state.IDTime, stamp)
 	return at
 }
 
-// Input is what repositories and the configuration show of a swarm. It needs no host.
+// Input holds what the repositories and the configuration show of a swarm. It can be built without querying a host.
 type Input struct {
 	Cluster, SwarmID string
-	Repositories     []*state.Repository       // of several copies of a backup, the first is taken
-	IsDeclared       func(address string) bool // nil without a configuration
-	Now              time.Time                 // if set, backups dated later don't show that an epoch went on
+	Repositories     []*state.Repository       // if several hold the same backup, the first is used
+	IsDeclared       func(address string) bool // reports whether a node block has the address; may be nil
+	Now              time.Time                 // if set, backups dated later don't extend an epoch
 }
 
-// Epoch is the life of a swarm between two recoveries.
+// Epoch describes the period of a swarm between two recoveries.
 type Epoch struct {
-	Where   string    // the host that shows it, else a backup
-	Holders []string  // the managers whose logs are in it
-	Shown   bool      // a host is in it
-	Last    time.Time // of its newest backup, safety copies apart
+	Where   string    // the name of a host that is in the epoch, or else "backup ID"
+	Holders []string  // the managers whose raft logs belong to the epoch
+	Shown   bool      // an observed host is in the epoch
+	Last    time.Time // the time of the epoch's newest backup, not counting safety copies
 
 	parent   string
-	hosts    []string // the addresses of its managers
-	declared bool     // one of them is in the configuration
+	hosts    []string // the addresses of the epoch's managers
+	declared bool     // the configuration declares one of the epoch's hosts
 }
 
 // Lineage holds the known epochs by their names. The first epoch has the name "".
 type Lineage map[string]Epoch
 
-// New reads the epochs from the backups. Imported ones may come from a trial, and show none.
+// New builds the lineage from the backups. It ignores imported backups, because they may come from a trial.
 func New(in Input) Lineage {
 	l := Lineage{}
 	for _, r := range in.Repositories {
 		for i := range r.Backups {
 			b := &r.Backups[i]
-			if isOurs := b.SwarmID == in.SwarmID && b.Cluster == in.Cluster; isOurs && b.Problem == nil && b.Kind != state.KindImported {
+			isOurs := b.SwarmID == in.SwarmID && b.Cluster == in.Cluster
+			if isOurs && b.Problem == nil && b.Kind != state.KindImported {
 				l[b.Epoch] = l[b.Epoch].with(b, in)
 			}
 		}
@@ -82,7 +85,7 @@ func (e Epoch) with(b *state.Backup, in Input) Epoch {
 	return e
 }
 
-// Show records that a declared host is in an epoch. holds says that its log was read.
+// Show records that a declared host is in an epoch. holds is true if the host's raft log was read.
 func (l Lineage) Show(name, parent, host string, holds bool) {
 	e := l[name]
 	if !e.Shown {
@@ -91,11 +94,12 @@ func (l Lineage) Show(name, parent, host string, holds bool) {
 	if holds {
 		e.Holders = append(e.Holders, host)
 	}
-	e.Shown, e.declared, e.parent = true, true, cmp.Or(parent, e.parent)
+	e.Shown, e.declared = true, true
+	e.parent = cmp.Or(parent, e.parent)
 	l[name] = e
 }
 
-// Ancestors returns the epochs that one is known to come from, its parent first.
+// Ancestors returns the epochs from which the named epoch is known to descend, its parent first.
 func (l Lineage) Ancestors(name string) (list []string) {
 	for e, known := l[name]; known && name != "" && !slices.Contains(list, e.parent); e, known = l[name] {
 		name = e.parent
@@ -104,8 +108,9 @@ func (l Lineage) Ancestors(name string) (list []string) {
 	return list
 }
 
-// Newest returns the epochs whose logs may survive: those that no other one follows. One that a host shows
-// follows the first, also where nothing shows those between; of one that only backups show, a person has to decide.
+// Newest returns the epochs that no other epoch follows. Only their raft logs may survive a recovery. An epoch in which
+// a host is observed follows the first epoch even if the epochs between them are unknown. If only backups show such an
+// epoch, an operator has to decide.
 func (l Lineage) Newest() []string {
 	followed := map[string]bool{}
 	for name, e := range l {
@@ -115,7 +120,8 @@ func (l Lineage) Newest() []string {
 		}
 	}
 	ends := slices.DeleteFunc(slices.Sorted(maps.Keys(l)), func(name string) bool { return followed[name] })
-	// After two restores in a row, no host is in the older epoch, it has no backup since, and the later one has gone on.
+	// After two restores in a row, drop the older epoch if no host is in it, it has no backup since the later one
+	// began, and the later one has continued.
 	return slices.DeleteFunc(slices.Clone(ends), func(name string) bool {
 		return !l[name].Shown && slices.ContainsFunc(ends, func(later string) bool {
 			since := BegunAt(later).Add(ClocksApart)
@@ -125,12 +131,13 @@ func (l Lineage) Newest() []string {
 	})
 }
 
-// Outlived reports whether no host is in an epoch, and another one made backups long after its last.
+// Outlived reports whether no host is in the epoch name, and the epoch by made backups long after the last one of name.
 func (l Lineage) Outlived(name, by string) bool {
 	return !l[name].Shown && l[by].Last.After(l[name].Last.Add(ClocksApart))
 }
 
-// position sorts epochs by age. Their names begin with a time, but no clock puts one before its ancestors.
+// position returns a key that sorts epochs by age. An epoch's name begins with a time, but the key sorts it after its
+// ancestors even if a clock was wrong.
 func (l Lineage) position(name string) string {
 	at := name
 	for i, ancestor := range l.Ancestors(name) {
@@ -142,10 +149,12 @@ func (l Lineage) position(name string) string {
 // apart reports whether backups show that two epochs had no manager's address in common.
 func (l Lineage) apart(a, b string) bool {
 	x, y := l[a].hosts, l[b].hosts
-	return len(x) > 0 && len(y) > 0 && !slices.ContainsFunc(x, func(host string) bool { return slices.Contains(y, host) })
+	isInBoth := func(host string) bool { return slices.Contains(y, host) }
+	return len(x) > 0 && len(y) > 0 && !slices.ContainsFunc(x, isInBoth)
 }
 
-// ranElsewhere reports whether a later epoch ran on undeclared hosts, away from the earlier one: as a trial does.
+// ranElsewhere reports whether a later epoch ran only on undeclared hosts that the earlier epoch did not use, as a
+// trial restore does.
 func (l Lineage) ranElsewhere(later, earlier string) bool {
 	return !l[later].declared && l.apart(later, earlier)
 }
@@ -156,12 +165,13 @@ func (l Lineage) replaces(later, earlier string) bool {
 	if l.position(later) <= l.position(earlier) {
 		return false
 	}
-	elsewhere, margin := l.ranElsewhere(later, earlier), MaxSkew
+	elsewhere := l.ranElsewhere(later, earlier)
+	margin := MaxSkew
 	if elsewhere && l[earlier].declared {
 		return false
 	}
 	if !elsewhere && slices.Contains(l.Ancestors(later), earlier) {
-		margin = ClocksApart // all else is as after a recovery, so a short overlap is a clock's error
+		margin = ClocksApart // this looks like an ordinary recovery, so a short overlap is due to a wrong clock
 	}
 	return !l[earlier].Last.After(BegunAt(later).Add(margin)) || l.Outlived(earlier, later)
 }
@@ -171,13 +181,17 @@ func (l Lineage) some(is func(name string) bool) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(l)), is)
 }
 
-// branch returns an epoch with its ancestors, and with the epochs that it replaced unless they look like trials:
-// those ran away from the declared hosts, or beside one of the ancestors.
+// branch returns the set of the epoch tip, its ancestors, and the epochs that it replaced. It leaves out replaced
+// epochs that look like trials, because they ran on undeclared hosts or at the same time as an ancestor.
 func (l Lineage) branch(tip string) map[string]bool {
 	on, line := map[string]bool{}, append(l.Ancestors(tip), tip, "")
 	for name := range l {
-		ranAway := l.some(func(other string) bool { return other < name && l[other].declared && l.ranElsewhere(name, other) })
-		ranBeside := slices.ContainsFunc(line, func(a string) bool { return l.position(a) < l.position(name) && !l.replaces(name, a) })
+		ranAway := l.some(func(other string) bool {
+			return other < name && l[other].declared && l.ranElsewhere(name, other)
+		})
+		ranBeside := slices.ContainsFunc(line, func(a string) bool {
+			return l.position(a) < l.position(name) && !l.replaces(name, a)
+		})
 		on[name] = l.replaces(tip, name) && !ranAway && !ranBeside
 	}
 	for _, name := range line {
@@ -186,14 +200,15 @@ func (l Lineage) branch(tip string) map[string]bool {
 	return on
 }
 
-// MayDescend reports whether an epoch may come from another one. Backups show its ancestors only so far back.
+// MayDescend reports whether the epoch name may descend from the epoch from. That includes any epoch older than the
+// oldest known ancestor, since the backups reach back only so far.
 func (l Lineage) MayDescend(name, from string) bool {
 	line := append([]string{name}, l.Ancestors(name)...)
 	return slices.Contains(line, from) || from < line[len(line)-1]
 }
 
-// Precedes reports whether a backup is of an epoch or of its past. It needs no configuration, and
-// so leaves out what ran on other hosts, unless that is an ancestor.
+// Precedes reports whether a backup belongs to the named epoch or to its history. It needs no configuration, so it
+// excludes the epochs that ran on other hosts, unless they are ancestors.
 func (l Lineage) Precedes(b *state.Backup, name string) bool {
 	if b.Epoch == name {
 		return true

@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// ForSources returns the selector for single sources. They may come from a backup of some applications, or from one whose
-// swarm state is suspect. It presents the latter as a sound backup that has nothing but its good copies.
+// ForSources returns a selector for single sources, which may come from a backup of only some applications, or from one
+// whose swarm state is suspect. It presents the latter as a usable backup that contains only its good copies.
 func (s Selector) ForSources() Selector {
 	all := s.WithPartial()
 	s = all
@@ -19,7 +19,9 @@ func (s Selector) ForSources() Selector {
 		}
 		reduced := *c.Backup
 		reduced.Suspect, reduced.Containers = nil, nil
-		reduced.Data = lists.Filter(c.Backup.Data, func(d state.BackupData) bool { return all.isGoodDespiteDoubt(c.Backup, d) })
+		reduced.Data = lists.Filter(c.Backup.Data, func(d state.BackupData) bool {
+			return all.isGoodDespiteDoubt(c.Backup, d)
+		})
 		if len(reduced.Data) > 0 {
 			s.backups[i].Backup = &reduced
 		}
@@ -27,10 +29,14 @@ func (s Selector) ForSources() Selector {
 	return s
 }
 
-// isGoodDespiteDoubt reports whether a copy in a suspect backup continues the last copy in a sound one. An emptied swarm
-// may have started its services again from nothing, so the copy must have files, no flaw, and be from the same machine.
+// isGoodDespiteDoubt reports whether a source's copy in a suspect backup continues its last copy in a usable backup. An
+// emptied swarm may have started its services again without data, so the copy must have files, have no flaw, and come
+// from the same machine.
 func (s Selector) isGoodDespiteDoubt(b *state.Backup, d state.BackupData) bool {
-	if d.Kind == state.DataImage || d.IsLeftBehind || !b.DoubtSpares(d.ID()) || !b.HoldsWhole(d.ID()) {
+	if d.Kind == state.DataImage || d.IsLeftBehind {
+		return false
+	}
+	if !b.DoubtSpares(d.ID()) || !b.HoldsWhole(d.ID()) {
 		return false
 	}
 	last := s.In(b.Epoch, b.ParentEpoch).Likeliest(func(o *state.Backup) bool {
@@ -39,7 +45,8 @@ func (s Selector) isGoodDespiteDoubt(b *state.Backup, d state.BackupData) bool {
 	return last == nil || d.Shared || d.SamePlace(last.Backup.Source(d.ID()))
 }
 
-// Later returns the backups that follow one on the swarm's branch, the newest first. They may be partial or unusable.
+// Later returns the backups on the swarm's branch that are newer than the given one, newest first. They may be partial
+// or unusable.
 func (s Selector) Later(than *state.Backup) []Candidate {
 	branch := s.live
 	if branch == nil {
@@ -48,7 +55,10 @@ func (s Selector) Later(than *state.Backup) []Candidate {
 	s = s.WithPartial()
 	s.AfterRestore = nil
 	later := lists.Filter(s.backups, func(c Candidate) bool {
-		return s.admits(c.Backup) && s.on(branch)(c.Backup) && c.Backup.TakenAt.After(than.TakenAt) && s.compare(c.Backup, than) > 0
+		if !s.admits(c.Backup) || !s.on(branch)(c.Backup) {
+			return false
+		}
+		return c.Backup.TakenAt.After(than.TakenAt) && s.compare(c.Backup, than) > 0
 	})
 	slices.SortStableFunc(later, func(a, b Candidate) int { return s.compare(b.Backup, a.Backup) })
 	return later

@@ -8,21 +8,26 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// A trial is a recovery on other hosts, beside a swarm that goes on. Nothing but the managers' addresses tells it
-// from a real recovery, so each of two such swarms leaves the other alone.
+// A trial is a recovery on other hosts while the original swarm keeps running. Only the managers' addresses distinguish
+// it from a real recovery, so each of the two swarms leaves the other alone.
 
-// IsElsewhere reports whether backups show that an epoch's managers had none of some addresses, and no host is in it.
+// IsElsewhere reports whether no observed host is in an epoch, and its backups show only managers at addresses that
+// isHere rejects.
 func (l Lineage) IsElsewhere(name string, isHere func(address string) bool) bool {
 	return !l[name].Shown && len(l[name].hosts) > 0 && !slices.ContainsFunc(l[name].hosts, isHere)
 }
 
-// WithoutTrials returns the lineage without the epochs on undeclared hosts after whose beginning a declared one made backups.
+// WithoutTrials returns the lineage without the epochs of trial restores. Such an epoch ran on undeclared hosts, while
+// an earlier epoch on declared hosts kept making backups.
 func (l Lineage) WithoutTrials() Lineage {
 	own := maps.Clone(l)
 	for name := range l {
 		isAncestor := l.some(func(o string) bool { return l[o].declared && slices.Contains(l.Ancestors(o), name) })
 		wasOutrun := l.some(func(o string) bool {
-			return o < name && l[o].declared && l.ranElsewhere(name, o) && l[o].Last.After(BegunAt(name).Add(MaxSkew))
+			if o >= name || !l[o].declared {
+				return false
+			}
+			return l.ranElsewhere(name, o) && l[o].Last.After(BegunAt(name).Add(MaxSkew))
 		})
 		if wasOutrun && !isAncestor {
 			delete(own, name)
@@ -31,14 +36,20 @@ func (l Lineage) WithoutTrials() Lineage {
 	return own
 }
 
-// MayBelongToAnother reports whether an epoch ran away from the hosts of another, while a swarm that has made a backup
-// since a time may still run there or on further hosts.
+// MayBelongToAnother reports whether the epoch name may belong to another swarm that still runs. That is so if it
+// shares no manager with the epoch own, and some such epoch has made a backup after since and was not replaced.
 func (l Lineage) MayBelongToAnother(name, own string, since time.Time) bool {
-	return l.apart(name, own) && l.some(func(o string) bool { return l.apart(o, own) && l[o].Last.After(since) && l.MayRun(o) })
+	return l.apart(name, own) && l.some(func(o string) bool {
+		return l.apart(o, own) && l[o].Last.After(since) && l.MayRun(o)
+	})
 }
 
-// PastOf returns the backups of a list that a new one continues: all but those of a swarm that runs beside its own on other hosts.
+// PastOf returns the backups in list that the new backup b continues. It leaves out the backups of a swarm that runs on
+// other hosts at the same time.
 func PastOf(b state.Backup, list []state.Backup) []state.Backup {
-	l := New(Input{Cluster: b.Cluster, SwarmID: b.SwarmID, Repositories: []*state.Repository{{Backups: list}, {Backups: []state.Backup{b}}}})
-	return slices.DeleteFunc(slices.Clone(list), func(o state.Backup) bool { return l.apart(o.Epoch, b.Epoch) && !l.Precedes(&o, b.Epoch) })
+	repositories := []*state.Repository{{Backups: list}, {Backups: []state.Backup{b}}}
+	l := New(Input{Cluster: b.Cluster, SwarmID: b.SwarmID, Repositories: repositories})
+	return slices.DeleteFunc(slices.Clone(list), func(o state.Backup) bool {
+		return l.apart(o.Epoch, b.Epoch) && !l.Precedes(&o, b.Epoch)
+	})
 }
