@@ -5,48 +5,49 @@
 // markup or a control sequence.
 package layout
 
-// Document is a list of blocks with an empty line between them. Empty blocks are skipped.
+// Document is a list of blocks, which are rendered with an empty line between them. Empty blocks are skipped.
 type Document []Block
 
-// Block is a part of a document. Only this package has implementations.
+// Block is a part of a document, such as a paragraph or a table. Only this package implements it.
 type Block interface {
 	isEmpty() bool
 }
 
-// Tone is the emphasis of a text. It never carries meaning alone, since a log has no colours.
+// Tone is the emphasis of a text, which is rendered as a colour. It never carries meaning alone, since a log has no
+// colours.
 type Tone int
 
-// The tones.
+// These are the tones.
 const (
 	Normal Tone = iota
 	Good
 	Warning
 	Danger
-	Critical // a loss or an approval; it is the last to be cut from a long comment
+	Critical // a loss or an approval; it is the last to be dropped from a pull request's comment
 	Muted
 )
 
-// Section is blocks without empty lines between them. With a title they are indented below "Title:".
+// Section groups blocks without empty lines between them. If it has a title, they are indented below "Title:".
 type Section struct {
 	Title  string
 	Tone   Tone
 	Blocks []Block
-	// IsFolded makes Markdown and HTML show the blocks after a click.
+	// IsFolded makes Markdown and HTML hide the blocks until the reader clicks the title.
 	IsFolded bool
 }
 
-// Paragraph is wrapped text, after "Label: " if it has a label. A newline starts a new line. A command that the text
-// offers, or a line that starts with "$ ", stands unbroken on its own line.
+// Paragraph is wrapped text, preceded by "Label: " if it has a label. A newline starts a new line. A command that the
+// text recommends, or a line that starts with "$ ", is printed unbroken on a line of its own.
 type Paragraph struct {
 	Label string
 	Text  string
-	Tone  Tone // of the label, or of the text if there is no label
+	Tone  Tone // applies to the label, or to the text if there is no label
 }
 
 // Code is a command or a piece of configuration. It is indented and never wrapped.
 type Code string
 
-// Table is rows with aligned columns. The last column wraps. Columns without any text are dropped.
+// Table is a list of rows with aligned columns. The last column wraps. Columns without any text are dropped.
 type Table struct {
 	Header []string // optional
 	Rows   []Row
@@ -59,10 +60,10 @@ type Row struct {
 	Details []Block // indented below the row
 }
 
-// Action is the symbol in front of a change.
+// Action is the symbol in front of a change in a diff.
 type Action string
 
-// The actions.
+// These are the actions.
 const (
 	Add    Action = "+"
 	Remove Action = "-"
@@ -73,7 +74,7 @@ const (
 // Diff is a list of changes.
 type Diff []Change
 
-// Change is `~ subject  note`, with its attributes below it.
+// Change is one entry of a diff. It is rendered as `~ subject note`, with its attributes below.
 type Change struct {
 	Action     Action
 	Subject    string
@@ -81,26 +82,27 @@ type Change struct {
 	Attributes []Attribute
 }
 
-// Attribute is `name = old -> new`, or `name = new` if Old is empty.
+// Attribute is a changed setting in a diff. It is rendered as `name = old -> new`, or as `name = new` if Old is empty.
 type Attribute struct{ Name, Old, New string }
 
-// Diagnostic is "Label: summary [code]", with its body indented below.
+// Diagnostic is an error or a warning. It is rendered as "Label: summary [code]", with its body indented below.
 type Diagnostic struct {
-	Label   string // Error, Warning, Problem
+	Label   string // such as Error, Warning or Problem
 	Tone    Tone
 	Summary string
 	Code    string
 	Body    []Block
 }
 
-// Figure is a picture, which text omits. It is the only block with markup: the caller must have escaped its texts.
+// Figure is a picture, which the text renderer omits. It is the only block that contains markup, so the caller must
+// escape the texts in that markup.
 type Figure struct {
-	Caption string // is escaped like any other text
+	Caption string // plain text, which the renderer escapes
 	SVG     string // for HTML
 	Mermaid string // for Markdown
 }
 
-// Lines returns a section without a title.
+// Lines groups blocks into a section without a title, so that no empty lines separate them.
 func Lines(blocks ...Block) Section { return Section{Blocks: blocks} }
 
 func (s Section) isEmpty() bool    { return len(nonEmpty(s.Blocks)) == 0 }

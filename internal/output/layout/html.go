@@ -16,7 +16,8 @@ var toneClasses = map[Tone]string{Good: "good", Warning: "warning", Danger: "dan
 
 // HTML renders the document as one page that loads nothing and runs no script.
 func (d Document) HTML(title string) string {
-	w, sum := &htmlWriter{}, sha256.Sum256([]byte(pageStyle))
+	w := &htmlWriter{}
+	sum := sha256.Sum256([]byte(pageStyle))
 	w.put(`<!DOCTYPE html>
 <html lang="en">
 <head>
@@ -32,10 +33,11 @@ func (d Document) HTML(title string) string {
 	return w.String()
 }
 
-// htmlWriter stands in for html/template, which makes the linker keep every method: a quarter of the binary.
+// htmlWriter builds an HTML page. It replaces html/template, which would make the linker keep every method of the
+// program: a quarter of the binary's size.
 type htmlWriter struct{ strings.Builder }
 
-// put writes markup, in which each {} stands for the next text, escaped.
+// put writes markup, and replaces each {} in it with the next of texts, escaped.
 func (w *htmlWriter) put(markup string, texts ...string) {
 	for _, text := range texts {
 		before, after, _ := strings.Cut(markup, "{}")
@@ -113,7 +115,8 @@ func (w *htmlWriter) table(t Table) {
 		writeRow(`<th scope="col">{}</th>`, Row{Cells: t.Header})
 	}
 	for _, row := range t.Rows {
-		if writeRow("<td>{}</td>", row); len(nonEmpty(row.Details)) > 0 {
+		writeRow("<td>{}</td>", row)
+		if len(nonEmpty(row.Details)) > 0 {
 			w.put(`<tr><td class="details" colspan="{}">`, strconv.Itoa(len(row.Cells)))
 			w.blocks(row.Details, "</td></tr>\n")
 		}

@@ -8,11 +8,11 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// maxProse is the size in bytes at which a paragraph is cut.
+// maxProse is the size in bytes at which a paragraph is truncated.
 const maxProse = 6000
 
-// Markdown renders the document in at most limit bytes, and reports whether anything was left out or shortened.
-// It keeps critical ones first, and then warnings and changes.
+// Markdown renders the document in at most limit bytes, and reports whether anything was left out or shortened. It
+// prefers to keep critical blocks, and then warnings and changes.
 func (d Document) Markdown(limit int) (text string, isCut bool) {
 	w, root := &markdownWriter{}, &fragment{}
 	w.blocks(root, Normal, d)
@@ -37,7 +37,8 @@ func (d Document) Markdown(limit int) (text string, isCut bool) {
 // MarkdownCode returns a name as inline code.
 func MarkdownCode(name string) string { return code(name) }
 
-// fragment is a piece of Markdown around its children. It is written if one of its leaves is.
+// fragment is a node in the tree of a Markdown document: markup that opens and closes around its children. It is
+// written only if one of its leaves is kept.
 type fragment struct {
 	opening, closing string
 	parent           *fragment
@@ -52,7 +53,7 @@ func (f *fragment) add(opening, closing string) *fragment {
 	return child
 }
 
-// addFence adds a code block that none of the texts can end.
+// addFence adds a code block whose fence is long enough that none of the texts can close it.
 func (f *fragment) addFence(language string, texts ...string) *fragment {
 	fence := "```"
 	for all := strings.Join(texts, "\n"); strings.Contains(all, fence); {
@@ -83,11 +84,12 @@ func (w *markdownWriter) prose(text string) string {
 
 func (w *markdownWriter) leaf(parent *fragment, tone Tone, text string) *fragment {
 	f := parent.add(text, "")
-	f.priority, w.leaves = priorities[tone], append(w.leaves, f)
+	f.priority = priorities[tone]
+	w.leaves = append(w.leaves, f)
 	return f
 }
 
-// blocks adds blocks to a fragment. tone is that of the block around them.
+// blocks adds blocks to a fragment. tone is the tone of the enclosing block.
 func (w *markdownWriter) blocks(parent *fragment, tone Tone, blocks []Block) {
 	for _, block := range nonEmpty(blocks) {
 		switch b := block.(type) {
@@ -129,7 +131,7 @@ func (w *markdownWriter) blocks(parent *fragment, tone Tone, blocks []Block) {
 	}
 }
 
-// paragraph adds a paragraph. A critical one is an alert.
+// paragraph adds a paragraph to a fragment. A critical paragraph becomes a GitHub alert.
 func (w *markdownWriter) paragraph(parent *fragment, tone Tone, p Paragraph) {
 	for i, s := range p.segments() {
 		if s.isCommand {

@@ -12,24 +12,25 @@ const MaxWidth = 100
 
 const (
 	indentStep = "  "
-	// minWrapWidth is the narrowest column in which text wraps. With less room it continues on the next line.
+	// minWrapWidth is the narrowest column in which text wraps. In a narrower column, the text continues on the next
+	// line.
 	minWrapWidth = 20
-	// maxAlignedWidth is the widest cell that makes the other rows of its column wider.
+	// maxAlignedWidth is the width up to which a cell widens its column for the other rows.
 	maxAlignedWidth = 40
 	// maxColumnLines is how many lines a text may fill in its column. A longer one uses the whole width.
 	maxColumnLines = 3
 )
 
-// The ANSI styles.
+// bold is the ANSI code for bold text.
 const bold = "1"
 
 var toneStyles = map[Tone]string{Good: "32", Warning: "33", Danger: "31", Critical: "31", Muted: "2"}
 
-// TextOptions describes a terminal. The zero value is right for a log.
+// TextOptions describes the terminal for which text is rendered. The zero value is right for a log.
 type TextOptions struct {
 	Width int // 0 and anything above MaxWidth mean MaxWidth
 	Color bool
-	// IsUnwrapped ignores the width.
+	// IsUnwrapped turns off line wrapping, whatever Width is.
 	IsUnwrapped bool
 }
 
@@ -103,10 +104,12 @@ func label(indent, text string, tone Tone) styled {
 	return styled{indent + Plain(text) + ": ", cmp.Or(toneStyles[tone], bold)}
 }
 
-// flow writes head, which must be plain, and wraps body after it. Further lines start with indent.
+// flow writes head, which must have no control characters, and then body, wrapped. Continuation lines start with
+// indent.
 func (w *textWriter) flow(head, body styled, indent string) {
 	parts := segments(body.text)
-	prefix, room := w.paint(head.style, head.text), w.Width-columns(head.text)
+	prefix := w.paint(head.style, head.text)
+	room := w.Width - columns(head.text)
 	startsWithProse := len(parts) > 0 && !parts[0].isCommand
 	isFirstWordTooLong := startsWithProse && columns(wrap(parts[0].text, room, room)[0]) > room
 	hasMoreRoomBelow := columns(head.text) > len(indent)
@@ -129,7 +132,8 @@ func (w *textWriter) flow(head, body styled, indent string) {
 	}
 }
 
-// column is flow with further lines aligned below the start of body, if they have enough room there.
+// column writes head and then body, with the continuation lines aligned below the start of body. If that column is too
+// narrow, or body has a command, they are only indented.
 func (w *textWriter) column(head, body styled, indent string) {
 	room := w.Width - columns(head.text)
 	hasLongWord := slices.ContainsFunc(fields(body.text), func(word string) bool { return columns(word) > room })
@@ -162,7 +166,8 @@ func (o TextOptions) rows(indent string, t Table) (texts []string) {
 		}
 	}
 	for n, row := range rows {
-		w, style := &textWriter{TextOptions: o}, toneStyles[row.Tone]
+		w := &textWriter{TextOptions: o}
+		style := toneStyles[row.Tone]
 		if n == 0 && t.Header != nil {
 			style = bold
 		}
@@ -184,7 +189,7 @@ func (o TextOptions) rows(indent string, t Table) (texts []string) {
 	return texts
 }
 
-// changes returns the text of each change.
+// changes returns the rendered text of each change in a diff.
 func (o TextOptions) changes(indent string, d Diff) (texts []string) {
 	subjects := 0
 	for _, c := range d {
@@ -201,7 +206,8 @@ func (o TextOptions) changes(indent string, d Diff) (texts []string) {
 			head += pad(subject, subjects) + "  "
 		}
 		w.column(styled{head, toneStyles[c.Action.tone()]}, styled{text: note}, indent)
-		names, inner := 0, indent+indentStep+indentStep
+		names := 0
+		inner := indent + indentStep + indentStep
 		for _, a := range c.Attributes {
 			names = widen(names, a.Name)
 		}

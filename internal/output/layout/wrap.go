@@ -14,7 +14,7 @@ type segment struct {
 	isCommand bool
 }
 
-// segments splits a text at its newlines and around the commands that it offers.
+// segments splits a text at its newlines and around the commands that it recommends.
 func segments(text string) (list []segment) {
 	for line := range strings.SplitSeq(text, "\n") {
 		if command, isMarked := strings.CutPrefix(line, "$ "); isMarked {
@@ -34,7 +34,8 @@ func segments(text string) (list []segment) {
 	return list
 }
 
-// segments returns those of the text. With a label the first one is prose, perhaps empty.
+// segments splits the paragraph's text into prose and commands. If the paragraph has a label, the first segment is
+// prose, and may be empty.
 func (p Paragraph) segments() []segment {
 	list := segments(p.Text)
 	if p.Label != "" && len(list) > 0 && list[0].isCommand {
@@ -43,7 +44,7 @@ func (p Paragraph) segments() []segment {
 	return list
 }
 
-// Commands returns the commands that a text offers.
+// Commands returns the commands that a text recommends to the reader.
 func Commands(text string) (commands []string) {
 	for _, s := range segments(text) {
 		if s.isCommand {
@@ -53,8 +54,8 @@ func Commands(text string) (commands []string) {
 	return commands
 }
 
-// fields splits prose where a line may end. That is never inside a command or an assignment, or before a flag. Nor is
-// it before a program's name, since that line would look like a command.
+// fields splits prose at the places where a line may break. It never splits inside a command or an assignment, or
+// before a flag. Nor does it split before a program's name, since the next line would look like a command.
 func fields(text string) (list []string) {
 	isBinding := func(word string) bool { return word == "requeen" || word == "docker" || word == "=" }
 	previous := ""
@@ -80,7 +81,7 @@ func wordsAndCommands(text string) []string {
 	return slices.Concat(strings.Fields(text[:start]), []string{text[start:end] + punctuation}, wordsAndCommands(rest))
 }
 
-// wrap breaks prose into lines. The first line has first columns, and the others have rest.
+// wrap breaks prose into lines. first is the width of the first line, and rest is that of the others.
 func wrap(text string, first, rest int) (lines []string) {
 	if columns(text) <= first {
 		return []string{text}

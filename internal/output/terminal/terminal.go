@@ -1,5 +1,5 @@
-// Package terminal is the standard streams of a command: screens for people, JSON lines for programs,
-// questions, interrupts and the exit status.
+// Package terminal manages a command's standard streams: text for people, JSON lines for programs, confirmation
+// prompts, interrupts and the exit status.
 package terminal
 
 import (
@@ -26,20 +26,20 @@ import (
 	"github.com/requeen/requeen/internal/output/view"
 )
 
-// Terminal is where a command asks and reports.
+// Terminal holds the standard streams of a command, and the flags that affect its prompts and output.
 type Terminal struct {
 	In       io.Reader
 	Out, Err io.Writer
-	NoInput  bool // questions fail and are not asked
-	Compact  bool // warnings and hazards take a line each
+	NoInput  bool // a prompt fails instead of asking
+	Compact  bool // each warning is shortened to one line
 	Verbose  bool // a plan and a run list each step
-	// Reasons is the command that shows the very plan that is shown, with the reason for each backup;
-	// "" where none would, since it would plan anew, and otherwise.
+	// Reasons is the command that shows the same plan again, with the reason why each backup is kept or deleted. It is
+	// "" if no command would, because it would make a new and different plan.
 	Reasons string
 }
 
-// ScreenOf finds out what a stream can show: colours and lines that are
-// written over only on a terminal, and colours not where NO_COLOR is set.
+// ScreenOf returns a screen for a stream. Colours and lines that update in place are used only on a terminal, and
+// colours only if NO_COLOR is not set.
 func ScreenOf(w io.Writer) view.Screen {
 	s := view.Screen{Out: w}
 	f, ok := w.(*os.File)
@@ -55,7 +55,7 @@ func ScreenOf(w io.Writer) view.Screen {
 	return s
 }
 
-// Screen is a stream's screen with what the command's flags say of it.
+// Screen returns a screen for a stream, configured by the command's flags.
 func (t *Terminal) Screen(w io.Writer) view.Screen {
 	s := ScreenOf(w)
 	s.Compact, s.Verbose, s.Reasons = t.Compact, t.Verbose, t.Reasons
@@ -67,13 +67,13 @@ func (t *Terminal) Noticef(format string, args ...any) {
 	ScreenOf(t.Err).Prose(fmt.Sprintf(format, args...))
 }
 
-// IsTerminal tells whether a person can be asked.
+// IsTerminal reports whether r reads from a terminal, so that a person can answer a prompt.
 func IsTerminal(r io.Reader) bool {
 	f, ok := r.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-// CannotAsk returns why nobody can be asked, or "" if somebody can.
+// CannotAsk returns why the command can't prompt the user, or "" if it can.
 func (t *Terminal) CannotAsk() string {
 	switch {
 	case t.NoInput:
@@ -86,8 +86,8 @@ func (t *Terminal) CannotAsk() string {
 	return ""
 }
 
-// Confirm asks a question, and returns an error unless answer is typed. no is printed after any other answer,
-// and flag agrees without the question.
+// Confirm prints a question, and returns an error unless the user types answer. no is printed after any other reply.
+// flag is the command-line flag that skips the question.
 func (t *Terminal) Confirm(question, answer, no, flag string) error {
 	if why := t.CannotAsk(); why != "" {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "requeen can't ask for your approval here",
@@ -102,18 +102,18 @@ func (t *Terminal) Confirm(question, answer, no, flag string) error {
 	return nil
 }
 
-// Interruptible returns a context that ends with the first interrupt.
+// Interruptible returns a context that is cancelled by the first SIGINT or SIGTERM.
 func Interruptible(ctx context.Context) (context.Context, context.CancelFunc) {
 	return signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 }
 
-// ExitStatus ends the command with a status after everything was said.
+// ExitStatus is an error that ends the command with an exit status and prints nothing, because the command has already
+// reported the outcome.
 type ExitStatus int
 
 func (e ExitStatus) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
-// Explain makes diagnostics of an error, so that every failure is shown in one
-// form.
+// Explain converts an error to diagnostics, so that every failure is shown in the same form.
 func Explain(err error) diag.Diagnostics {
 	if errors.Is(err, context.Canceled) {
 		return diag.Diagnostics{{Severity: diag.Error, Summary: "Interrupted", Detail: "Nothing was changed."}}
@@ -121,6 +121,7 @@ func Explain(err error) diag.Diagnostics {
 	return diag.From(err)
 }
 
+// WriteLines writes each value as one line of JSON.
 func WriteLines(w io.Writer, lines ...any) error {
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
@@ -132,8 +133,8 @@ func WriteLines(w io.Writer, lines ...any) error {
 	return nil
 }
 
-// WriteReviewed is writeLines of what a plan says and a run tells: pipelines keep it, and a command or a label
-// of the configuration may hold a key.
+// WriteReviewed is like WriteLines, but hides secrets. It is for the output of plans and runs, which pipelines keep,
+// and in which a command or a label from the configuration may contain a key.
 func WriteReviewed(w io.Writer, lines ...any) error {
 	var text bytes.Buffer
 	if err := WriteLines(&text, lines...); err != nil {
@@ -143,8 +144,8 @@ func WriteReviewed(w io.Writer, lines ...any) error {
 	return err
 }
 
-// ShownText is a value for people: as it is, or where a screen would not show that
-// as it is, quoted or in base64.
+// ShownText returns a value in a form that a terminal can display: unchanged if it is printable, quoted if it has
+// special characters, and in base64 if it is not UTF-8.
 func ShownText(text string) string {
 	switch {
 	case !utf8.ValidString(text):
@@ -155,8 +156,8 @@ func ShownText(text string) string {
 	return text
 }
 
-// WideScreen has the terminal's whole width, for a table is read better
-// unbroken. COLUMNS says the width where there is no terminal.
+// WideScreen returns a screen with the terminal's full width, since a table is easier to read without wrapping. If out
+// is not a terminal, the width comes from COLUMNS.
 func WideScreen(out io.Writer) view.Screen {
 	s := ScreenOf(out)
 	if f, ok := out.(*os.File); ok {

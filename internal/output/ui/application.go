@@ -12,18 +12,20 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// application returns the verdict on an application, or just its name.
+// application returns the status report's verdict on an application. Only Name is set if the report has none.
 func (p *page) application(name string) verdict.Application {
 	a := lists.Find(p.protection(), func(a verdict.Application) bool { return a.Name == name })
 	a.Name = name
 	return a
 }
 
-// dataOf returns an application's sources in a backup. A manifest names no application of a declared source.
+// dataOf returns an application's sources in a backup. It also uses the verdict's sources, because a manifest does not
+// name the application of a declared source.
 func dataOf(a verdict.Application, b *state.Backup) []state.BackupData {
 	return lists.Filter(b.Data, func(d state.BackupData) bool {
 		isInUse := slices.ContainsFunc(a.Sources, func(c verdict.Copy) bool { return c.Source == d.ID() })
-		return isInUse || d.Application == a.Name || d.ID() == a.Name || slices.Contains(d.OtherApplications, a.Name)
+		isNamedInManifest := d.Application == a.Name || slices.Contains(d.OtherApplications, a.Name)
+		return isInUse || isNamedInManifest || d.ID() == a.Name
 	})
 }
 
@@ -31,39 +33,48 @@ func hasFiles(d state.BackupData) bool {
 	return !d.Missing && (d.Kind == state.DataVolume || d.Kind == state.DataDirectory)
 }
 
-// applicationPage shows an application in the backup of an ID, or for "" in the newest that has a good copy of it.
+// applicationPage returns the page of an application in the backup with an ID. If id is "", it uses the newest backup
+// with a good copy of the application.
 func (p *page) applicationPage(name, id string) string {
-	a, all := p.application(name), lists.Filter(p.backups(), func(b *state.Backup) bool { return !isDamaged(b) })
+	a := p.application(name)
+	all := lists.Filter(p.backups(), func(b *state.Backup) bool { return !isDamaged(b) })
 	backups := lists.Filter(all, func(b *state.Backup) bool { return len(dataOf(a, b)) > 0 })
-	if len(backups) == 0 && a.State == verdict.Protected { // it has no data
+	if len(backups) == 0 && a.State == verdict.Protected { // the application has no data
 		backups = lists.Filter(all, func(b *state.Backup) bool { return state.Includes(b.Only, name) })
 	}
 	p.begin(name, false)
-	if p.put("<h1>{} ", name); a.State != "" {
+	p.put("<h1>{} ", name)
+	if a.State != "" {
 		p.verdictBadge(a)
 	}
-	if p.put("</h1>"); a.Reason != "" {
-		p.put(`<p class="note warn">{} <span class="soft">{}</span></p>`, words.Sentence(words.Capital(a.Reason)), a.Remedy)
+	p.put("</h1>")
+	if a.Reason != "" {
+		p.put(`<p class="note warn">{} <span class="soft">{}</span></p>`,
+			words.Sentence(words.Capital(a.Reason)), a.Remedy)
 	}
 	if a.Drills.Result != "" {
 		p.put(`<p class="soft">{}</p>`, words.Sentence(words.Capital(p.drillText(a.Drills))))
 	}
-	if p.warnOfUnassigned(); len(backups) == 0 {
+	p.warnOfUnassigned()
+	if len(backups) == 0 {
 		p.put(`<p class="note">No backup that can be read holds it.</p>`)
 		return p.end()
 	}
 	b := cmp.Or(lists.Find(backups, func(b *state.Backup) bool { return b.ID == id }),
 		lists.Find(backups, func(b *state.Backup) bool { return doubtAbout(a, b) == "" }), backups[0])
-	p.put(`<div class="forms"><form action="application"><input type="hidden" name="name" value="{}"><label>Time <select name="backup">`, name)
+	p.put(`<div class="forms"><form action="application"><input type="hidden" name="name" value="{}">`+
+		`<label>Time <select name="backup">`, name)
 	for _, o := range backups {
-		if p.put(`<option value="{}"`, o.ID); o == b {
+		p.put(`<option value="{}"`, o.ID)
+		if o == b {
 			p.put(" selected")
 		}
 		p.put(">{}</option>", p.when(o.Taken())+" · "+o.ID[strings.LastIndex(o.ID, "-")+1:]+doubtAbout(a, o))
 	}
 	p.put(`</select></label><button>Show</button></form>`)
 	p.searchForm(name, "")
-	if p.put("</div>"); b.Source(name) == nil {
+	p.put("</div>")
+	if b.Source(name) == nil {
 		p.command("Roll the whole application back to this time", "apply", "-restore="+b.ID, "-only=application."+name)
 	}
 	for _, d := range dataOf(a, b) {
@@ -72,7 +83,7 @@ func (p *page) applicationPage(name, id string) string {
 	return p.end()
 }
 
-// doubtAbout returns a remark on a backup that is not the best choice for an application, or "".
+// doubtAbout returns a remark in parentheses if a backup is not a good choice for an application, or "".
 func doubtAbout(a verdict.Application, b *state.Backup) string {
 	switch {
 	case b.IsUndo():
@@ -84,7 +95,9 @@ func doubtAbout(a verdict.Application, b *state.Backup) string {
 }
 
 func (p *page) searchForm(application, text string) {
-	p.put(`<form action="search" role="search"><input type="hidden" name="name" value="{}"><label>File <input type="search" name="text" value="{}" placeholder="part of a name" required></label><button>Search</button></form>`,
+	p.put(`<form action="search" role="search"><input type="hidden" name="name" value="{}">`+
+		`<label>File <input type="search" name="text" value="{}" placeholder="part of a name" required></label>`+
+		`<button>Search</button></form>`,
 		application, text)
 }
 
@@ -94,7 +107,8 @@ func (p *page) source(b *state.Backup, d state.BackupData) {
 	if d.File {
 		kind, open = "file", "Open"
 	}
-	p.put(`<section class="card source"><h2>{} <span class="soft">{} on {}</span></h2>`, state.SourceSubject(d.Name), kind, d.Node)
+	p.put(`<section class="card source"><h2>{} <span class="soft">{} on {}</span></h2>`,
+		state.SourceSubject(d.Name), kind, d.Node)
 	if d.Missing {
 		p.put(`<p class="note bad">This backup was made without it.</p></section>`)
 		return
@@ -113,8 +127,10 @@ func (p *page) source(b *state.Backup, d state.BackupData) {
 	for _, db := range d.Databases {
 		p.dumpButton(b, d.ID()+":"+db.Kind+":"+db.Name, db.Words())
 	}
-	if p.put("</div>"); len(d.Databases) > 0 {
-		p.put(`<small>To dump a server, requeen starts a temporary copy of it on {}. The live database is not touched.</small>`, d.Node)
+	p.put("</div>")
+	if len(d.Databases) > 0 {
+		p.put(`<small>To dump a server, requeen starts a temporary copy of it on {}. `+
+			`The live database is not touched.</small>`, d.Node)
 	}
 	purpose := "Restore only this"
 	if len(d.OtherApplications) > 0 {
@@ -124,20 +140,22 @@ func (p *page) source(b *state.Backup, d state.BackupData) {
 	p.put("</section>\n")
 }
 
-// restoreSource writes the command for one source.
+// restoreSource writes the command that restores one source from a backup.
 func (p *page) restoreSource(purpose string, b *state.Backup, id string) {
 	p.command(purpose, b.RestoreArguments(id)...)
 }
 
-// warnOfUnassigned says that an application may have more data than a page shows.
+// warnOfUnassigned warns that the page may omit declared sources, which can't be assigned to applications until the
+// hosts have been checked.
 func (p *page) warnOfUnassigned() {
 	isDeclared := func(b schema.Backup) bool { return len(b.Data) > 0 }
 	if p.Report == nil && slices.ContainsFunc(p.Config.Backups, isDeclared) {
-		p.put(`<p class="note warn">The hosts are not checked, so data that the configuration declares by name are missing here. <a href=".">The overview</a> lists them.</p>`)
+		p.put(`<p class="note warn">The hosts are not checked, so data that the configuration declares by name ` +
+			`are missing here. <a href=".">The overview</a> lists them.</p>`)
 	}
 }
 
-// doubt warns of a copy that may not be the one that a person wants.
+// doubt writes a warning if a backed-up copy is suspect, and one for each flawed database in it.
 func (p *page) doubt(d *state.BackupData) {
 	if d.IsDoubtful() {
 		p.put(`<p class="note warn">This copy is in doubt: {}</p>`, words.Sentence(d.Doubt()))
@@ -149,5 +167,6 @@ func (p *page) doubt(d *state.BackupData) {
 }
 
 func (p *page) dumpButton(b *state.Backup, database, title string) {
-	p.put(`<form method="post" action="{}"><button>Download a dump of {}</button></form>`, link("dump", "backup", b.ID, "database", database), title)
+	p.put(`<form method="post" action="{}"><button>Download a dump of {}</button></form>`,
+		link("dump", "backup", b.ID, "database", database), title)
 }

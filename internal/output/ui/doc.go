@@ -1,3 +1,5 @@
-// Package ui is the page of requeen ui, and the overview as one file. It reads through [Store] alone, and writes every
-// name as text. It uses no html/template, for which the linker would keep every method of the program.
+// Package ui implements the read-only web interface of "requeen ui", and its overview as a single HTML file.
+//
+// It reads only through [Store], and escapes every name. It does not use html/template, which would make the linker
+// keep every method of the program.
 package ui

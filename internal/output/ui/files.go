@@ -15,25 +15,28 @@ import (
 // pageSize is how many files or versions a page shows.
 const pageSize = 200
 
-// trail writes the heading of a place, with a link to each directory above it.
+// trail writes the heading for a path in a backup, with a link to each parent directory.
 func (p *page) trail(at Place, d *state.BackupData) {
 	owner := cmp.Or(d.Application, d.ID())
-	p.put(`<p class="soft"><a href="{}">{}</a>, {}</p><h1 class="trail">`, link("application", "name", owner, "backup", at.Backup), owner, p.whenTaken(at.Backup))
+	p.put(`<p class="soft"><a href="{}">{}</a>, {}</p><h1 class="trail">`,
+		link("application", "name", owner, "backup", at.Backup), owner, p.whenTaken(at.Backup))
 	above, name := Place{Backup: at.Backup, Source: at.Source}, state.SourceSubject(d.Name)
-	if d.File { // its name is that of the source
+	if d.File { // the source is a single file, and has its name
 		at.Path = ""
 	}
 	for part := range strings.FieldsFuncSeq(at.Path, func(r rune) bool { return r == '/' }) {
 		p.put(`<a href="{}">{}</a> / `, above.link("files"), name)
 		above.Path, name = path.Join(above.Path, part), part
 	}
-	if p.put("{}</h1>", name); nightOf(p.backup(at.Backup)) == nightFailed {
+	p.put("{}</h1>", name)
+	if nightOf(p.backup(at.Backup)) == nightFailed {
 		p.put(`<p class="note warn">This backup is suspect, or was not verified.</p>`)
 	}
 	p.doubt(d)
 }
 
-// putBack writes the command that restores a place. A database's files are restored only together.
+// putBack writes the command that restores a path. For a path with a database's files, the command restores the whole
+// source, since those files are only usable together.
 func (p *page) putBack(at Place, d *state.BackupData) {
 	isInServer := func(db state.Database) bool {
 		dir, own := path.Join("/", db.Directory), "/"+at.Path
@@ -46,15 +49,18 @@ func (p *page) putBack(at Place, d *state.BackupData) {
 	p.command("Put it back", "apply", "-restore="+at.Backup, "-only="+at.Source, "-files="+at.Path)
 }
 
-// filesPage shows one page of a directory, counted from 1. Directories come first.
+// filesPage returns one page of a directory's listing, with directories first. number counts from 1.
 func (p *page) filesPage(at Place, d *state.BackupData, files []File, number int) string {
-	files = slices.Concat(lists.Filter(files, func(f File) bool { return f.IsDirectory }), lists.Filter(files, func(f File) bool { return !f.IsDirectory }))
+	files = slices.Concat(
+		lists.Filter(files, func(f File) bool { return f.IsDirectory }),
+		lists.Filter(files, func(f File) bool { return !f.IsDirectory }))
 	pages := max(1, (len(files)+pageSize-1)/pageSize)
 	number = min(max(number, 1), pages)
 	p.begin(cmp.Or(at.Path, at.Source), false)
 	p.trail(at, d)
 	p.putBack(at, d)
-	p.put(`<div class="actions"><span>{}</span><a class="button" href="{}">Download this folder</a></div>`, words.Count(len(files), "entry", "entries"), at.link("folder"))
+	p.put(`<div class="actions"><span>{}</span><a class="button" href="{}">Download this folder</a></div>`,
+		words.Count(len(files), "entry", "entries"), at.link("folder"))
 	p.table("Name", "Changed?", "Size#")
 	for _, f := range files[(number-1)*pageSize : min(len(files), number*pageSize)] {
 		inner := Place{at.Backup, at.Source, path.Join(at.Path, f.Name)}
@@ -85,7 +91,8 @@ func (p *page) pager(at Place, number, pages int) {
 			p.put(`<a class="button" href="{}&amp;page={}">{}</a>`, at.link("files"), strconv.Itoa(n), title)
 		}
 	}
-	p.put(`<nav class="actions" aria-label="Pages of this folder"><span>Page {} of {}</span>`, strconv.Itoa(number), strconv.Itoa(pages))
+	p.put(`<nav class="actions" aria-label="Pages of this folder"><span>Page {} of {}</span>`,
+		strconv.Itoa(number), strconv.Itoa(pages))
 	to("First", 1)
 	to("Previous", number-1)
 	to("Next", number+1)
@@ -93,35 +100,40 @@ func (p *page) pager(at Place, number, pages int) {
 	p.put("</nav>")
 }
 
-// filePage shows one file. Its versions have a page of their own, because they are searched in all backups.
+// filePage returns the page of one file. Its versions have a page of their own, because finding them means searching
+// all backups.
 func (p *page) filePage(at Place, d *state.BackupData, f File, neighbours []File) string {
 	p.begin(f.Name, false)
 	p.trail(at, d)
 	isLog := func(o File) bool { return o.Size > 0 && (o.Name == f.Name+"-wal" || o.Name == f.Name+"-journal") }
 	if slices.ContainsFunc(neighbours, isLog) {
-		p.put(`<p class="note warn">This database is not complete without the log beside it. <a href="{}">Download the whole folder</a>.</p>`, Place{at.Backup, at.Source, path.Dir(at.Path)}.link("folder"))
+		p.put(`<p class="note warn">This database is not complete without the log beside it. `+
+			`<a href="{}">Download the whole folder</a>.</p>`, Place{at.Backup, at.Source, path.Dir(at.Path)}.link("folder"))
 	}
-	p.put(`<div class="actions"><span>{}, changed {}</span><a class="button main" href="{}">Download</a><a class="button" href="{}">All versions</a></div>`,
+	p.put(`<div class="actions"><span>{}, changed {}</span><a class="button main" href="{}">Download</a>`+
+		`<a class="button" href="{}">All versions</a></div>`,
 		words.Size(f.Size), p.when(f.Modified), at.link("download"), at.link("versions"))
 	p.putBack(at, d)
 	return p.end()
 }
 
-// absentPage shows a place that its backup lacks.
+// absentPage returns the page for a path that the backup does not contain.
 func (p *page) absentPage(at Place, d *state.BackupData) string {
 	p.begin(at.Path, false)
 	p.trail(at, d)
-	p.put(`<p class="note">This backup does not have it. <a href="{}">Search the other backups</a>.</p>`, at.link("versions"))
+	p.put(`<p class="note">This backup does not have it. <a href="{}">Search the other backups</a>.</p>`,
+		at.link("versions"))
 	return p.end()
 }
 
-// versions writes the answer to a query, the newest version of each file first.
+// versions writes the results of a search, with the newest version of each file first.
 func (p *page) versions(found Found, err error) {
 	if err != nil {
 		p.failure(err)
 	}
 	if len(found.Unsearched) > 0 {
-		p.put(`<p class="note">Not searched, since they are stored as streams: {}. You can browse them.</p>`, words.Few(found.Unsearched, 5))
+		p.put(`<p class="note">Not searched, since they are stored as streams: {}. You can browse them.</p>`,
+			words.Few(found.Unsearched, 5))
 	}
 	list := found.Versions
 	if len(list) == 0 {
@@ -140,7 +152,8 @@ func (p *page) versions(found Found, err error) {
 		if v.IsDirectory {
 			to, size, changed = "files", "folder", ""
 		}
-		p.put(`<tr><td><a href="{}">{}</a><small>{}</small></td><td class="wide">{}</td><td>{}<small>in {} since {}</small></td><td class="number">{}</td></tr>`+"\n", v.link(to), v.Path, v.Source,
+		p.put(`<tr><td><a href="{}">{}</a><small>{}</small></td><td class="wide">{}</td>`+
+			`<td>{}<small>in {} since {}</small></td><td class="number">{}</td></tr>`+"\n", v.link(to), v.Path, v.Source,
 			changed, p.whenTaken(v.Backup), words.Count(v.Backups, "backup", "backups"), p.whenTaken(v.First), size)
 	}
 	p.endTable()

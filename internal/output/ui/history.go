@@ -16,12 +16,16 @@ import (
 func (p *page) history(block schema.Backup) {
 	p.put("<h2>Nights of “{}”</h2>", block.Name)
 	isUnread := func(name string) bool {
-		return slices.ContainsFunc(p.Repositories, func(r state.Repository) bool { return r.Name == name && r.Looked != state.Present })
+		return slices.ContainsFunc(p.Repositories, func(r state.Repository) bool {
+			return r.Name == name && r.Looked != state.Present
+		})
 	}
 	if unread := lists.Filter(block.Places(), isUnread); len(unread) > 0 {
 		p.put(`<p class="note warn">The repository {} can't be read, so its backups are not shown.</p>`, words.List(unread))
 	}
-	backups := lists.Filter(p.backups(), func(b *state.Backup) bool { return b.Backup == block.Name && b.Kind == state.KindRegular })
+	backups := lists.Filter(p.backups(), func(b *state.Backup) bool {
+		return b.Backup == block.Name && b.Kind == state.KindRegular
+	})
 	if len(backups) == 0 {
 		p.put(`<p class="soft">No backup was found.</p>`)
 		return
@@ -31,7 +35,9 @@ func (p *page) history(block schema.Backup) {
 	p.put(`<div class="plots">`)
 	p.plot("Size of the data", backups, dataSize, words.Size)
 	p.plot("Added to the repository", backups, (*state.Backup).Added, words.Size)
-	p.plot("Duration", backups, func(b *state.Backup) int64 { return int64(b.Duration()) }, func(n int64) string { return words.Span(time.Duration(n)) })
+	p.plot("Duration", backups,
+		func(b *state.Backup) int64 { return int64(b.Duration()) },
+		func(n int64) string { return words.Span(time.Duration(n)) })
 	p.put("</div>\n")
 }
 
@@ -42,7 +48,7 @@ func dataSize(b *state.Backup) (n int64) {
 	return n
 }
 
-// calendar writes the last twelve months, but none before the first backup.
+// calendar writes a calendar of the last twelve months, without the months before the first backup.
 func (p *page) calendar(nights map[string]night, first time.Time) {
 	p.put(`<div class="card months">`)
 	for back := 11; back >= 0; back-- {
@@ -63,23 +69,29 @@ func (p *page) month(nights map[string]night, first time.Time) {
 	for range (int(first.Weekday()) + 6) % 7 {
 		p.put("<i></i>")
 	}
-	for at := first; at.Month() == first.Month() && at.Format(time.DateOnly) <= p.Now.Format(time.DateOnly); at = at.AddDate(0, 0, 1) {
+	today := p.Now.Format(time.DateOnly)
+	for at := first; at.Month() == first.Month() && at.Format(time.DateOnly) <= today; at = at.AddDate(0, 0, 1) {
 		n := nights[at.Format(time.DateOnly)]
-		p.put(`<i class="day {}" role="img" title="{}">{}</i>`, n.class(), at.Format("2 Jan 2006: ")+n.word(), strconv.Itoa(at.Day()))
+		p.put(`<i class="day {}" role="img" title="{}">{}</i>`,
+			n.class(), at.Format("2 Jan 2006: ")+n.word(), strconv.Itoa(at.Day()))
 	}
 	p.put("</section>\n")
 }
 
-// plot writes a bar for each backup, the oldest first.
+// plot writes a bar chart with one bar for each backup, oldest first.
 func (p *page) plot(title string, backups []*state.Backup, value func(*state.Backup) int64, inWords func(int64) string) {
 	const height, fewestBars = 100, 30
 	values := lists.Map(backups, value)
 	most := max(1, slices.Max(values))
-	p.put(`<figure class="card"><figcaption><span class="soft">{}</span><b>{}</b></figcaption><svg viewBox="{}" preserveAspectRatio="none" role="img" aria-label="{}">`,
-		title, inWords(values[len(values)-1]), fmt.Sprintf("%d 0 %d %d", min(0, len(values)-fewestBars), max(fewestBars, len(values)), height), title+" of each backup")
+	viewBox := fmt.Sprintf("%d 0 %d %d", min(0, len(values)-fewestBars), max(fewestBars, len(values)), height)
+	p.put(`<figure class="card"><figcaption><span class="soft">{}</span><b>{}</b></figcaption>`+
+		`<svg viewBox="{}" preserveAspectRatio="none" role="img" aria-label="{}">`,
+		title, inWords(values[len(values)-1]), viewBox, title+" of each backup")
 	for i, v := range values {
 		bar := max(1, int(float64(v)/float64(most)*height))
-		p.put(`<rect x="{}" y="{}" width="0.85" height="{}"><title>{}</title></rect>`, strconv.Itoa(i), strconv.Itoa(height-bar), strconv.Itoa(bar), p.when(backups[i].Taken())+": "+inWords(v))
+		p.put(`<rect x="{}" y="{}" width="0.85" height="{}"><title>{}</title></rect>`,
+			strconv.Itoa(i), strconv.Itoa(height-bar), strconv.Itoa(bar), p.when(backups[i].Taken())+": "+inWords(v))
 	}
-	p.put(`</svg><small>since {}; at most {}</small></figure>`, backups[0].Taken().In(p.Now.Location()).Format("2 Jan 2006"), inWords(most))
+	p.put(`</svg><small>since {}; at most {}</small></figure>`,
+		backups[0].Taken().In(p.Now.Location()).Format("2 Jan 2006"), inWords(most))
 }

@@ -23,24 +23,27 @@ var (
 	script string
 )
 
-// policy allows the page's own style and script, and no request to another site.
+// policy returns the Content-Security-Policy, which allows the page's own style and script, and no request to another
+// site.
 func policy() string {
 	hash := func(text string) string {
 		sum := sha256.Sum256([]byte(text))
 		return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 	}
-	return "default-src 'none'; img-src data:; style-src " + hash(style) + "; script-src " + hash(script) + "; base-uri 'none'; form-action 'self'"
+	return "default-src 'none'; img-src data:; style-src " + hash(style) + "; script-src " + hash(script) +
+		"; base-uri 'none'; form-action 'self'"
 }
 
-// page is a document that is being written.
+// page builds one HTML page from an overview of the cluster.
 type page struct {
 	Overview
 	text strings.Builder
-	// isPublic leaves out links, paths, addresses and whatever may name them.
+	// isPublic is set for the page that anybody may read. It leaves out links, paths, addresses, and any text that may
+	// contain them.
 	isPublic bool
 }
 
-// put writes markup, in which each {} stands for the next text, escaped.
+// put writes markup, and replaces each {} in it with the next of texts, escaped.
 func (p *page) put(markup string, texts ...string) {
 	for _, text := range texts {
 		before, after, _ := strings.Cut(markup, "{}")
@@ -50,7 +53,7 @@ func (p *page) put(markup string, texts ...string) {
 	p.text.WriteString(markup)
 }
 
-// visible replaces the characters that hide or reorder others.
+// visible replaces control characters, and those that reorder text, with U+FFFD.
 func visible(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
@@ -69,7 +72,8 @@ func (p *page) begin(title string, reloads bool) {
 	}
 	p.put("<style>" + style + `</style></head><body><header><b>requeen</b>`)
 	if !p.isPublic {
-		p.put(`<nav aria-label="Pages"><a href=".">{}</a><a href="sheet">If everything is lost</a></nav>`, p.Config.Cluster.Name)
+		p.put(`<nav aria-label="Pages"><a href=".">{}</a><a href="sheet">If everything is lost</a></nav>`,
+			p.Config.Cluster.Name)
 	}
 	p.put("</header>\n<main>")
 }
@@ -79,7 +83,7 @@ func (p *page) end() string {
 	return p.text.String()
 }
 
-// command writes what to type, unless a name in it can't be typed.
+// command writes a requeen command with the arguments. If an argument has control characters, it writes a note instead.
 func (p *page) command(purpose string, arguments ...string) {
 	line := p.Program
 	for _, a := range arguments {
@@ -92,7 +96,8 @@ func (p *page) command(purpose string, arguments ...string) {
 	p.line(purpose, line)
 }
 
-// line writes each word in a box of its own, since browsers break a line at any hyphen.
+// line writes a command line with a button that copies it. Each word gets an element of its own, since browsers break a
+// line at any hyphen.
 func (p *page) line(purpose, line string) {
 	p.put(`<div class="command"><span>{}</span><code>`, purpose)
 	for i, word := range strings.Split(line, " ") {
@@ -104,7 +109,8 @@ func (p *page) line(purpose, line string) {
 	p.put(`</code><button type="button" class="copy">Copy</button></div>`)
 }
 
-// table begins a table, which endTable ends. A heading that ends with # is of numbers, one with ? is hidden on phones.
+// table begins a table, which endTable ends. A heading that ends with # marks a column of numbers, and one that ends
+// with ? a column that is hidden on phones.
 func (p *page) table(headings ...string) {
 	p.put(`<div class="card"><table><thead><tr>`)
 	for _, h := range headings {
@@ -118,7 +124,8 @@ func (p *page) endTable() { p.put("</tbody></table></div>\n") }
 
 func (p *page) failure(err error) {
 	for _, d := range diag.From(err) {
-		p.put(`<p class="note bad" role="alert"><b>{}</b> {} {}</p>`, words.Sentence(words.Capital(d.Summary)), d.Detail, words.Capital(d.Remedy))
+		p.put(`<p class="note bad" role="alert"><b>{}</b> {} {}</p>`,
+			words.Sentence(words.Capital(d.Summary)), d.Detail, words.Capital(d.Remedy))
 	}
 }
 
@@ -133,7 +140,7 @@ func (p *page) whenTaken(id string) string {
 	return p.when(cmp.Or(p.backup(id), &state.Backup{ID: id}).Taken())
 }
 
-// link returns a relative address. The parameters are names and values in turn.
+// link returns the relative URL of a page. parameters alternates the names and values of the query.
 func link(name string, parameters ...string) string {
 	query := url.Values{}
 	for i := 1; i < len(parameters); i += 2 {

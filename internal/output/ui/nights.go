@@ -9,13 +9,13 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// night is how the backups of one day stand. A later constant is a better one.
+// night is the status of one day's backups in the calendar. A greater value is better.
 type night int
 
 const (
-	nightEmpty   night = iota // none was due, or retention has removed it
-	nightFailed               // one was due, and there is no usable one
-	nightPartial              // data are missing or in doubt
+	nightEmpty   night = iota // no backup was due, or retention has removed it
+	nightFailed               // a backup was due, and there is no usable one
+	nightPartial              // some data is missing or suspect
 	nightGood
 )
 
@@ -35,8 +35,9 @@ func nightOf(b *state.Backup) night {
 	return nightGood
 }
 
-// nightsOf returns the best backup of each day, by time.DateOnly. A past day without one has failed if the block is
-// made daily, and retention would have kept it. The oldest backup comes first.
+// nightsOf returns the status of each day's best backup, keyed by the date in the format time.DateOnly. A past day
+// without a backup counts as failed if the block is scheduled daily, and retention would have kept the backup. backups
+// must be sorted oldest first.
 func nightsOf(block schema.Backup, backups []*state.Backup, now time.Time) map[string]night {
 	nights := map[string]night{}
 	for _, b := range backups {

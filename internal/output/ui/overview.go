@@ -15,7 +15,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Public returns the overview as one file for any web server. It names no file, path, address or repository.
+// Public returns the overview as one HTML file that any web server can publish. It names no file, path, address or
+// repository.
 func Public(o Overview) string { return (&page{Overview: o, isPublic: true}).overview() }
 
 func (p *page) overview() string {
@@ -41,20 +42,23 @@ func (p *page) headline() {
 		}
 		return
 	}
-	class := map[status.Verdict]string{status.Fine: "good", status.Unsure: "warn", status.Attention: "bad"}[p.Report.Verdict]
+	classes := map[status.Verdict]string{status.Fine: "good", status.Unsure: "warn", status.Attention: "bad"}
+	class := classes[p.Report.Verdict]
 	problems, _ := p.Report.Items(false)
 	text, isClear := p.Report.Headline(problems)
 	if !isClear && p.Report.Verdict == status.Fine {
 		class = "warn"
 	}
 	protected := lists.Filter(p.Report.Protection, func(a verdict.Application) bool { return a.State == verdict.Protected })
-	p.put(`<h1>{} <span class="badge {}">{}</span></h1><p class="soft">{} of {} protected. The swarm is {}. Checked {}.</p>`, name, class, text, strconv.Itoa(len(protected)),
-		words.Count(len(p.Report.Protection), "application", "applications"), string(p.Report.Condition.Name), p.when(p.Report.ObservedAt)+p.Now.Format(" MST"))
+	p.put(`<h1>{} <span class="badge {}">{}</span></h1>`+
+		`<p class="soft">{} of {} protected. The swarm is {}. Checked {}.</p>`,
+		name, class, text, strconv.Itoa(len(protected)), words.Count(len(p.Report.Protection), "application", "applications"),
+		string(p.Report.Condition.Name), p.when(p.Report.ObservedAt)+p.Now.Format(" MST"))
 	if drills := p.Report.DrillSummary(); drills != "" && !p.isPublic {
 		p.put(`<p class="soft">{}</p>`, drills)
 	}
 	for _, r := range p.Report.Repositories {
-		if r.Safety != nil && !p.isPublic { // strangers are not to learn that a break-in would pay
+		if r.Safety != nil && !p.isPublic { // the public must not learn whether an intruder could delete the backups
 			p.put(`<p class="soft">{}</p>`, status.SafetyLine(r.Name, *r.Safety, ""))
 		}
 	}
@@ -62,7 +66,8 @@ func (p *page) headline() {
 	for _, b := range p.Config.Backups {
 		goodFor = max(goodFor, b.MaxAge)
 	}
-	p.put(`<p class="note bad" role="alert" hidden data-stale="{}">This page is out of date. Backups may have stopped since.</p>`,
+	p.put(`<p class="note bad" role="alert" hidden data-stale="{}">`+
+		`This page is out of date. Backups may have stopped since.</p>`,
 		p.Report.ObservedAt.Add(goodFor+2*time.Hour).Format(time.RFC3339))
 }
 
@@ -78,7 +83,8 @@ func (p *page) findings() {
 		if p.isPublic {
 			f.Text, f.Remedy = titleOf(f.Code)+".", "For details: requeen status"
 		}
-		p.put(`<div class="note {}">{}`, map[status.Severity]string{status.NeedsHand: "bad", status.CannotTell: "warn"}[f.Severity], f.Text)
+		class := map[status.Severity]string{status.NeedsHand: "bad", status.CannotTell: "warn"}[f.Severity]
+		p.put(`<div class="note {}">{}`, class, f.Text)
 		purpose, command, rest := words.CutCommand(f.Remedy)
 		for ; command != ""; purpose, command, rest = words.CutCommand(rest) {
 			if arguments, isOwn := strings.CutPrefix(command, "requeen "); isOwn && !p.isPublic {
@@ -103,8 +109,8 @@ func (p *page) protection() []verdict.Application {
 }
 
 func (p *page) verdictBadge(a verdict.Application) {
-	class := map[verdict.State]string{verdict.Protected: "good", verdict.AtRisk: "warn", verdict.NotProtected: "bad"}[a.State]
-	p.put(`<span class="badge {}">{}</span>`, class, strings.ReplaceAll(string(a.State), "-", " "))
+	classes := map[verdict.State]string{verdict.Protected: "good", verdict.AtRisk: "warn", verdict.NotProtected: "bad"}
+	p.put(`<span class="badge {}">{}</span>`, classes[a.State], strings.ReplaceAll(string(a.State), "-", " "))
 }
 
 func (p *page) applications() {
@@ -141,14 +147,15 @@ func (p *page) applicationRow(a verdict.Application) {
 	default:
 		p.put("<tr><td>{}</td><td>", a.Name)
 	}
-	if p.verdictBadge(a); a.Reason != "" && !p.isPublic {
+	p.verdictBadge(a)
+	if a.Reason != "" && !p.isPublic {
 		p.put(`<small>{}</small>`, a.Reason)
 	}
 	if a.Drills.Result != "" {
 		p.put(`<small>{}</small>`, p.drillText(a.Drills))
 	}
 	age := "none"
-	if !a.AsOf.IsZero() && p.isPublic { // the file is read later
+	if !a.AsOf.IsZero() && p.isPublic { // the file is read later, so an age would be wrong
 		age = p.when(a.AsOf)
 	} else if !a.AsOf.IsZero() {
 		age = words.ShortSpan(p.Now.Sub(a.AsOf)) + " ago"
@@ -156,7 +163,8 @@ func (p *page) applicationRow(a verdict.Application) {
 	p.put(`</td><td>{}</td><td class="number">{}</td></tr>`+"\n", age, words.Size(a.Bytes))
 }
 
-// drillText returns what an application's drills have shown. The public file has dates, and no reason.
+// drillText describes the results of an application's drills. The public page gives dates instead of ages, and omits
+// the reason.
 func (p *page) drillText(d verdict.Drills) string {
 	if p.isPublic {
 		return d.Text(p.when)
@@ -164,7 +172,8 @@ func (p *page) drillText(d verdict.Drills) string {
 	return strings.TrimSuffix(d.Text(verdict.Ago(p.Now))+": "+d.Reason, ": ")
 }
 
-// ownersIn returns the applications with data in the backups, and the sources that belong to none.
+// ownersIn returns the names of the applications with data in the backups, and the IDs of the sources that belong to no
+// application.
 func ownersIn(backups []*state.Backup) (names []string) {
 	for _, b := range backups {
 		for _, d := range b.Data {
@@ -193,7 +202,8 @@ func (p *page) nodes() {
 		if p.isPublic {
 			n.EngineVersion = "–"
 		}
-		p.put(`<tr><td>{}</td><td>{}</td><td><span class="badge {}">{}</span></td><td class="wide">{}</td><td class="number">{}</td></tr>`+"\n",
+		p.put(`<tr><td>{}</td><td>{}</td><td><span class="badge {}">{}</span></td>`+
+			`<td class="wide">{}</td><td class="number">{}</td></tr>`+"\n",
 			n.Name, n.Role, class, string(n.State), n.EngineVersion, free)
 	}
 	p.endTable()

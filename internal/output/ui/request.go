@@ -16,7 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// request is one that has shown the token.
+// request is an HTTP request that has presented the server's token.
 type request struct {
 	*http.Request
 	store Store
@@ -51,7 +51,7 @@ func (r *request) serve(name string) {
 func (r *request) show(code int, document string) {
 	r.w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	r.w.WriteHeader(code)
-	_, _ = io.WriteString(r.w, document) // the browser has gone
+	_, _ = io.WriteString(r.w, document) // a write fails only if the browser has disconnected
 }
 
 func (r *request) fail(code int, err error) {
@@ -132,7 +132,8 @@ func (r *request) search() {
 	r.show(http.StatusOK, p.end())
 }
 
-// dump takes only POST, since a browser may follow a link unasked, and a dump starts a server.
+// dump sends a dump of a backed-up database. It accepts only POST, since a browser may prefetch a link, and a dump
+// starts a database server.
 func (r *request) dump() {
 	if r.Method != http.MethodPost {
 		r.fail(http.StatusMethodNotAllowed, fmt.Errorf("a dump is not made for %s. Use its button", r.Method))
@@ -143,7 +144,8 @@ func (r *request) dump() {
 	r.download(name, func(to io.Writer) error { return r.store.WriteDump(r.Context(), backup, database, to) })
 }
 
-// attachment sends its header with the first byte, so that an earlier failure gets a page.
+// attachment is a writer for a download. It sets the HTTP headers with the first write, so that an earlier failure can
+// still be shown as an error page.
 type attachment struct {
 	w        http.ResponseWriter
 	name     string
@@ -154,12 +156,14 @@ func (a *attachment) Write(p []byte) (int, error) {
 	if !a.hasBegun {
 		a.hasBegun = true
 		a.w.Header().Set("Content-Type", "application/octet-stream")
-		a.w.Header().Set("Content-Disposition", cmp.Or(mime.FormatMediaType("attachment", map[string]string{"filename": visible(a.name)}), "attachment"))
+		disposition := mime.FormatMediaType("attachment", map[string]string{"filename": visible(a.name)})
+		a.w.Header().Set("Content-Disposition", cmp.Or(disposition, "attachment"))
 	}
 	return a.w.Write(p)
 }
 
-// heldBytes is how much of a download waits. A dump writes its first lines before it can fail.
+// heldBytes is how much of a download is buffered before it starts, because a dump writes its first lines before it can
+// fail.
 const heldBytes = 64 << 10
 
 func (r *request) download(name string, write func(io.Writer) error) {
@@ -167,10 +171,10 @@ func (r *request) download(name string, write func(io.Writer) error) {
 	held := bufio.NewWriterSize(to, heldBytes)
 	switch err := write(held); {
 	case err == nil:
-		_, _ = to.Write(nil) // an empty file has its header too
-		_ = held.Flush()     // the browser has gone
+		_, _ = to.Write(nil) // an empty file needs the headers too
+		_ = held.Flush()     // a write fails only if the browser has disconnected
 	case to.hasBegun:
-		panic(http.ErrAbortHandler) // the browser must not take a part for the whole
+		panic(http.ErrAbortHandler) // the browser must not take a partial download for a complete one
 	default:
 		r.fail(http.StatusBadGateway, err)
 	}

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 )
 
-// Server serves the page below a random path, and only under the names of the loopback interface.
+// Server serves the web interface below a secret, random path, and only to requests for a loopback host name.
 type Server struct {
 	store  Store
 	token  string
@@ -24,14 +24,16 @@ func NewServer(store Store) *Server { return &Server{store: store, token: rand.T
 // Path returns the path of the overview. It is a secret.
 func (s *Server) Path() string { return "/" + s.token + "/" }
 
-// Ticket returns a path that leads to the overview once. It may stand on a command line, which other users can read.
+// Ticket returns a single-use path that redirects to the overview. It is safe to put on a command line, which other
+// users can read.
 func (s *Server) Ticket() string {
 	ticket := rand.Text()
 	s.ticket.Store(&ticket)
 	return "/" + ticket
 }
 
-// IsLoopback reports whether a host, with a port or without, is this machine whatever DNS says.
+// IsLoopback reports whether a host, with or without a port, is "localhost" or a loopback address. It does not consult
+// DNS.
 func IsLoopback(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
@@ -45,8 +47,13 @@ func isSame(secret, given string) bool {
 }
 
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	for name, value := range map[string]string{"Content-Security-Policy": policy() + "; frame-ancestors 'none'", "X-Content-Type-Options": "nosniff",
-		"Referrer-Policy": "no-referrer", "Cache-Control": "no-store", "Cross-Origin-Resource-Policy": "same-origin"} {
+	for name, value := range map[string]string{
+		"Content-Security-Policy":      policy() + "; frame-ancestors 'none'",
+		"X-Content-Type-Options":       "nosniff",
+		"Referrer-Policy":              "no-referrer",
+		"Cache-Control":                "no-store",
+		"Cross-Origin-Resource-Policy": "same-origin",
+	} {
 		w.Header().Set(name, value)
 	}
 	token, name, hasSlash := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")

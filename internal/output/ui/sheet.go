@@ -9,7 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// logins say where a storage's credentials come from, by the scheme of its URL.
+// logins describes the credentials that a repository needs, by the scheme of its URL.
 var logins = map[string]string{
 	"file":   "that disk or share, mounted at the same path",
 	"sftp":   "an ssh key that the server accepts",
@@ -18,11 +18,14 @@ var logins = map[string]string{
 	"azblob": "AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN, or an az login",
 }
 
-// sheet is the page to print for the day on which all is lost. It names keys and variables, and shows none of their values.
+// sheet returns a printable page with the instructions for recovering from a total loss. It names keys and variables,
+// but shows none of their values.
 func (p *page) sheet() string {
 	cfg := p.Config
 	p.begin("If everything is lost", false)
-	p.put(`<h1>If everything of {} is lost</h1><p class="soft">As of {}. It holds no secret. Keep a copy where it outlasts the servers. <button type="button" class="print">Print</button></p>`, cfg.Cluster.Name, p.when(p.Now))
+	p.put(`<h1>If everything of {} is lost</h1><p class="soft">As of {}. It holds no secret. `+
+		`Keep a copy where it outlasts the servers. <button type="button" class="print">Print</button></p>`,
+		cfg.Cluster.Name, p.when(p.Now))
 	p.put("<h2>What you need</h2>")
 	p.table("What", "Which", "Where it is kept?")
 	need := func(what, which string) {
@@ -30,17 +33,19 @@ func (p *page) sheet() string {
 	}
 	var gets []string
 	for _, r := range cfg.Repositories {
-		url := r.URL // which never carries a password
+		url := r.URL // a repository's URL never contains a password
 		scheme, _, _ := strings.Cut(url, ":")
 		need("Repository "+r.Name, url)
 		need("Access to it", cmp.Or(logins[scheme], "its credentials"))
 		get := "requeen backup get -config -out " + words.Argument(cfg.Cluster.Name) + " -url " + words.Argument(url)
 		if !r.Plaintext {
-			need("The identity file. Without it no backup opens", cmp.Or(r.Identity, "a file")+", the private key of "+strings.Join(r.Recipients, " or "))
+			need("The identity file. Without it no backup opens",
+				cmp.Or(r.Identity, "a file")+", the private key of "+strings.Join(r.Recipients, " or "))
 			get += " -identity IDENTITY_FILE"
 		}
 		if len(r.VerifyKeys) > 0 {
-			need("The signing key, for new backups", cmp.Or(r.SignKeyFile, "the private key of "+strings.Join(r.VerifyKeys, " or ")))
+			need("The signing key, for new backups",
+				cmp.Or(r.SignKeyFile, "the private key of "+strings.Join(r.VerifyKeys, " or ")))
 		}
 		gets = append(gets, get)
 	}
@@ -65,10 +70,14 @@ func (p *page) sheetSteps(gets []string) {
 	var hosts string
 	var names []string
 	for _, n := range p.Config.Nodes {
-		hosts, names = hosts+" -host "+n.Name+"=ssh://root@NEW_ADDRESS", append(names, n.Name+" ("+n.Role+", now "+n.Address+")")
+		hosts += " -host " + n.Name + "=ssh://root@NEW_ADDRESS"
+		names = append(names, n.Name+" ("+n.Role+", now "+n.Address+")")
 	}
-	p.put(`<h2>What to do</h2><ol><li><p>Get new hosts with Docker and ssh for {}. Don't run <code>docker swarm init</code> there, and install no panel.</p></li>
-<li><p>Install requeen and restic on a Linux machine that reaches them. Set the environment variables and <code>-var</code> values that your configuration uses, if any.</p></li><li>`, words.List(names))
+	p.put(`<h2>What to do</h2><ol><li><p>Get new hosts with Docker and ssh for {}. `+
+		`Don't run <code>docker swarm init</code> there, and install no panel.</p></li>
+<li><p>Install requeen and restic on a Linux machine that reaches them. `+
+		`Set the environment variables and <code>-var</code> values that your configuration uses, if any.</p></li><li>`,
+		words.List(names))
 	for i, get := range gets {
 		p.line([]string{"Get the configuration from the backup", "Or from this repository"}[min(i, 1)], get+hosts)
 	}

@@ -14,37 +14,39 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// ErrNoFolder reports that a backup lacks a directory.
+// ErrNoFolder is returned if a backup does not contain the requested directory.
 var ErrNoFolder = errors.New("the backup has no such folder")
 
 // Store reads the cluster and its backups. Several requests may call it at once.
 type Store interface {
-	// Overview returns the last observation. With mayRenew it begins another where that is old.
+	// Overview returns the last observation of the cluster. If mayRenew is true and that observation is old, it starts
+	// a new one.
 	Overview(ctx context.Context, mayRenew bool) Overview
 	// List returns the content of a directory, which the caller must not change, or ErrNoFolder.
 	List(ctx context.Context, dir Place) ([]File, error)
-	// Find returns the versions of the files that a query accepts, also where some backups fail.
+	// Find returns the versions of the files that match a query. If some backups can't be searched, it returns the
+	// other results with the error.
 	Find(ctx context.Context, q Query) (Found, error)
 	// WriteFile writes a file's content, and WriteFolder a directory as a tar archive.
 	WriteFile(ctx context.Context, file Place, to io.Writer) error
 	WriteFolder(ctx context.Context, dir Place, to io.Writer) error
 	// Contents returns the databases of a source with the names of their tables.
 	Contents(ctx context.Context, source Place) ([]state.Contents, error)
-	// WriteDump writes a database of a backup as requeen backup dump does.
+	// WriteDump writes a dump of a backed-up database, as "requeen backup dump" does.
 	WriteDump(ctx context.Context, backup, database string, to io.Writer) error
 }
 
-// Overview is the cluster at one time.
+// Overview is a snapshot of the cluster's configuration, repositories and status, from which the pages are built.
 type Overview struct {
 	Config       *schema.Config
 	Repositories []state.Repository
-	Report       *status.Report // nil while the hosts are checked, and where that has failed
-	Failure      error          // of that check
-	Now          time.Time      // in the zone of the reader
+	Report       *status.Report // nil while the hosts are being checked, or if the check has failed
+	Failure      error          // why the check of the hosts has failed
+	Now          time.Time      // in the reader's time zone
 	Program      string         // the beginning of each command, such as requeen -chdir=prod
 }
 
-// Place is a path in a source of a backup. The path "" is the top.
+// Place identifies a path inside one source of a backup. The path "" is the source's root.
 type Place struct{ Backup, Source, Path string }
 
 // File is an entry of a directory.
@@ -52,32 +54,33 @@ type File struct {
 	Name        string
 	IsDirectory bool
 	IsSpecial   bool   // a link or a device
-	Target      string // of a link
+	Target      string // the target of a symbolic link
 	Size        int64
 	Modified    time.Time
 }
 
-// Query asks for the names that contain Text, or for one Path.
+// Query is a search of the backups for the file names that contain Text, or for one exact Path.
 type Query struct {
-	Sources    []string // their IDs
+	Sources    []string // the IDs of the sources to search
 	Text, Path string
 }
 
-// Found is the answer to a query.
+// Found is the result of a Query.
 type Found struct {
 	Versions   []Version
-	Unsearched []string // the sources that are stored as streams
+	Unsearched []string // the sources that can't be searched, because they are stored as streams
 }
 
-// Version is a file with one size and time. Its name is its path, and its place is in the last backup that holds it.
+// Version is one version of a file, identified by its size and modification time. Name is the file's path, and Place is
+// in the last backup that holds the version.
 type Version struct {
 	File
 	Place
-	First   string // the ID of the first such backup
+	First   string // the ID of the first backup that holds the version
 	Backups int
 }
 
-// backups returns each backup once, the newest first, in a whole copy where there is one.
+// backups returns each backup once, newest first. It prefers an undamaged copy if several repositories hold the backup.
 func (o Overview) backups() []*state.Backup {
 	byID := map[string]*state.Backup{}
 	for _, r := range o.Repositories {

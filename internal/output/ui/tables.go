@@ -2,7 +2,7 @@ package ui
 
 import "net/http"
 
-// tables shows the tables of a source in one backup, the largest first.
+// tables serves the page with the database tables of a source in one backup, largest first.
 func (r *request) tables() {
 	p, at := r.page, Place{Backup: r.value("backup"), Source: r.value("source")}
 	contents, err := r.store.Contents(r.Context(), at)

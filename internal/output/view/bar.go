@@ -14,13 +14,14 @@ import (
 const (
 	// rateWindow is the time over which the rate is averaged.
 	rateWindow = 30 * time.Second
-	// leastForecast is for how long bytes must have moved before a time left is shown.
+	// leastForecast is how long a transfer must have run before its remaining time is shown.
 	leastForecast = 3 * time.Second
-	// leastCount is the least count that is data. A smaller one only shows that a host is at work.
+	// leastCount is the smallest byte count that is shown as transferred data. A smaller count only signals that a host
+	// is working.
 	leastCount = 1 << 10
 )
 
-// pace is the recent counts of the bytes that a run has moved.
+// pace holds recent samples of the number of bytes that a run has transferred, from which its rate is computed.
 type pace []paceSample
 
 type paceSample struct {
@@ -28,7 +29,7 @@ type paceSample struct {
 	moved int64
 }
 
-// add forgets the counts that are too old, and those of earlier work.
+// add records a sample. It drops the samples that are older than rateWindow, or that belong to an earlier transfer.
 func (p *pace) add(at time.Time, moved int64) {
 	if n := len(*p); n > 0 && moved < (*p)[n-1].moved {
 		*p = nil
@@ -51,7 +52,8 @@ func (p *pace) rate() (perSecond float64, over time.Duration) {
 	return float64(last.moved-first.moved) / over.Seconds(), over
 }
 
-// overallWords returns "450.0 MiB of about 1.0 GiB, 20.0 MiB/s, 29 s left", or what is known of it.
+// overallWords returns a text such as "450.0 MiB of about 1.0 GiB, 20.0 MiB/s, 29 s left", without the parts that are
+// not known.
 func overallWords(o *ports.Overall, p *pace) string {
 	text := words.Size(0)
 	if o.Bytes >= leastCount {
@@ -72,7 +74,8 @@ func overallWords(o *ports.Overall, p *pace) string {
 	return text
 }
 
-// withCurrent adds what is being transferred to a line, as far as the screen has room. A width of 0 has no limit.
+// withCurrent appends the names of the items being transferred to a line, as far as they fit in width. A width of 0
+// means no limit.
 func withCurrent(line string, o *ports.Overall, width int) string {
 	for most := min(2, len(o.Current)); most > 0; most-- {
 		if longer := line + ": " + words.Few(o.Current, most); width == 0 || utf8.RuneCountInString(longer) < width {
@@ -94,12 +97,12 @@ func timeLeft(seconds float64, isUpperBound bool) string {
 	return text
 }
 
-// share returns how many of some cells are done. There has to be a total.
+// share returns how many cells of a progress bar are filled. o.Total must not be 0.
 func share(o *ports.Overall, cells int) int {
 	return int(min(o.Bytes, o.Total) * int64(cells) / o.Total)
 }
 
-// bar returns "[####------]", wider on a wide screen.
+// bar returns a progress bar such as "[####------]", which is wider on a wide screen.
 func bar(o *ports.Overall, screenWidth int) string {
 	cells := 10
 	if screenWidth >= 120 {

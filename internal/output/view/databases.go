@@ -6,7 +6,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// databaseStatus says how a database was copied and drilled.
+// databaseStatus returns a line on how a database was backed up, and when a drill last tested it.
 func databaseStatus(r *status.Report, d status.Database) string {
 	db := state.Database{Kind: d.Kind, Name: d.Name, Method: d.Method}
 	drill := "not yet " + drillVerb(d.Kind) + " in a drill"
@@ -18,7 +18,7 @@ func databaseStatus(r *status.Report, d status.Database) string {
 	return plain(db.Words() + ": copied " + db.MethodWords() + ", " + drill)
 }
 
-// drillVerb returns what a drill has done with a kind of database.
+// drillVerb returns the participle for how a drill tests a kind of database: "checked" or "started".
 func drillVerb(kind string) string {
 	if kind == state.SQLite {
 		return "checked"
@@ -26,7 +26,7 @@ func drillVerb(kind string) string {
 	return "started"
 }
 
-// DrilledDatabase returns what came of a database in a drill.
+// DrilledDatabase returns a clause with the result of a drill for one database.
 func DrilledDatabase(db state.DrillDatabase) string {
 	switch {
 	case db.Untried != "":

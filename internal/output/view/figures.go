@@ -8,15 +8,15 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// mostDrawn is how many steps are drawn at most: a page with more pictures is too
-// large to be looked at.
+// mostDrawn is the largest number of steps that get diagrams. A page with more would be too large to read.
 const mostDrawn = 150
 
-// drawnSteps are the pictures of steps, by the step's place: before and after; none
-// where nothing that is drawn changes.
+// drawnSteps returns the "Before" and "After" diagrams of each step, by the step's number. A step that changes nothing
+// in the diagram has none.
 func drawnSteps(p *plan.Plan) map[int][]layout.Block {
 	figures := map[int][]layout.Block{}
-	few, changes := len(p.Steps) <= mostDrawn, 0
+	few := len(p.Steps) <= mostDrawn
+	changes := 0
 	last := drawing{}
 	for _, f := range frames(p, func(_ int, news bool) bool {
 		if news {
@@ -36,7 +36,7 @@ func drawnSteps(p *plan.Plan) map[int][]layout.Block {
 	return figures
 }
 
-// actedOn are the names, as the picture has them, of the nodes that a step is about.
+// actedOn returns the set of nodes that a step acts on, by their names in the diagram.
 func actedOn(s plan.Step) map[string]bool {
 	acted := map[string]bool{s.Node: true}
 	if s.Node == "" && s.Entry != "" { // an entry that no node block declares
@@ -48,7 +48,8 @@ func actedOn(s plan.Step) map[string]bool {
 	return acted
 }
 
-// overview are the cluster before, where the fewest managers may fail, and at the end.
+// overview returns diagrams of the cluster before the plan, at the step where the fewest managers may fail, and at the
+// end. It returns nil if the steps change nothing in the diagram.
 func overview(p *plan.Plan) []layout.Figure {
 	thin := thinnest(p)
 	var list []layout.Figure

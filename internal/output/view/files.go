@@ -7,25 +7,26 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// Version is a file with one size and time, or a directory.
+// Version is a backed-up directory, or one version of a file, identified by its size and modification time.
 type Version struct {
 	Source, Path   string
 	IsDirectory    bool
-	IsSource       bool  // the source is this one file
+	IsSource       bool  // the whole source is this one file
 	Size, Modified int64 // bytes, and seconds since 1970
 }
 
-// FoundFile is a version with the backups that hold it.
+// FoundFile is a version of a file that a search has found, with the backups that hold it.
 type FoundFile struct {
 	Version
-	First, Last string // their IDs
+	First, Last string // the IDs of the first and the last of those backups
 	Backups     int
 }
 
-// mostVersions is how many versions a search shows, unless all are asked for.
+// mostVersions is how many versions of files a search shows without the flag -all.
 const mostVersions = 40
 
-// FoundFiles writes the versions of each file, and the command that puts the last one back. apply begins that command.
+// FoundFiles writes the versions of each file, and the command that restores the last one. apply is the beginning of
+// that command.
 func (s Screen) FoundFiles(list []FoundFile, all bool, apply string) {
 	if len(list) == 0 {
 		return
@@ -55,7 +56,7 @@ func (s Screen) FoundFiles(list []FoundFile, all bool, apply string) {
 	s.Offer(putBack(shown[len(shown)-1], apply))
 }
 
-// putBack returns what to type to put a version back. The command has the last line to itself.
+// putBack returns a text that ends with the command that restores a version of a file, on a line of its own.
 func putBack(f FoundFile, apply string) string {
 	command := apply + " -restore=" + f.Last + " -only=" + words.Argument(plain(f.Source))
 	switch {

@@ -12,7 +12,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// outcomeWords go with a count: for one, and for several.
+// outcomeWords holds the phrase that follows a count of services for each outcome, in the singular and the plural.
 var outcomeWords = map[document.Outcome][2]string{
 	document.WithoutData: {"lacks its data", "lack their data"},
 	document.NoNode:      {"has no node", "have no node"},
@@ -27,7 +27,8 @@ var outcomeWords = map[document.Outcome][2]string{
 	document.Starts:      {"starts", "start"},
 }
 
-// forecastsOf returns the plan's forecast. That of a recovery which an older release has planned is in Services.
+// forecastsOf returns what the plan expects to happen to each service. For a recovery that an older release has
+// planned, it converts Plan.Services.
 func forecastsOf(p *plan.Plan) []plan.Forecast {
 	if len(p.Applications) > 0 {
 		return p.Applications
@@ -35,15 +36,20 @@ func forecastsOf(p *plan.Plan) []plan.Forecast {
 	var troubles, others []plan.Forecast
 	for _, s := range p.Services {
 		if len(s.Problems) > 0 {
-			troubles = append(troubles, plan.Forecast{Name: s.Name, Application: s.Name, Outcome: document.MayNotRun, Text: "may not run: " + strings.Join(s.Problems, "; ") + "."})
+			troubles = append(troubles, plan.Forecast{
+				Name: s.Name, Application: s.Name, Outcome: document.MayNotRun,
+				Text: "may not run: " + strings.Join(s.Problems, "; ") + ".",
+			})
 		} else if s.Ran {
-			others = append(others, plan.Forecast{Name: s.Name, Application: s.Name, Outcome: document.Starts, Text: "runs afterwards."})
+			others = append(others,
+				plan.Forecast{Name: s.Name, Application: s.Name, Outcome: document.Starts, Text: "runs afterwards."})
 		}
 	}
 	return append(troubles, others...)
 }
 
-// forecastCounts counts the services and containers by outcome, "" where the plan has no forecast.
+// forecastCounts returns the number of services and containers with each outcome as a phrase, or "" if the plan has no
+// forecast.
 func forecastCounts(p *plan.Plan) string {
 	var parts []string
 	isShort := func(f plan.Forecast) bool {
@@ -72,20 +78,25 @@ func hasTrouble(p *plan.Plan) bool {
 	return slices.ContainsFunc(forecastsOf(p), func(f plan.Forecast) bool { return f.Outcome.IsTrouble() })
 }
 
-// impact returns what the plan does to applications, to the quorum, and to the cost of losing a host.
+// impact returns the section on how the plan affects the applications, the quorum, and the consequences of losing a
+// host.
 func (v planView) impact() layout.Block {
 	return titled("Impact", slices.Concat(v.forecast(), v.quorum(), v.unfenced(), lossDiff(v.IfLost, v.PlannedAt)),
 		layout.Paragraph{Label: "Traffic", Text: v.traffic})
 }
 
-// forecast returns every service that is in trouble afterwards, and the first of the other outcomes.
+// forecast returns a diff with every service that will have a problem after the plan, and the first few services with
+// other outcomes.
 func (v planView) forecast() (diff layout.Diff) {
 	room, omitted := mostRows, 0
 	if v.isCompact {
 		room = 0
 	}
-	news := lists.Filter(forecastsOf(v.Plan), func(f plan.Forecast) bool { return f.Refused || !v.isCurrentProblem(f.Name+" "+f.Text, f.Remedy) })
-	for _, group := range words.Alike(news, func(f plan.Forecast) string { return fmt.Sprint(f.Text, f.Remedy, f.Unjudged, f.Refused) }) {
+	news := lists.Filter(forecastsOf(v.Plan), func(f plan.Forecast) bool {
+		return f.Refused || !v.isCurrentProblem(f.Name+" "+f.Text, f.Remedy)
+	})
+	key := func(f plan.Forecast) string { return fmt.Sprint(f.Text, f.Remedy, f.Unjudged, f.Refused) }
+	for _, group := range words.Alike(news, key) {
 		f, action, most := group[0], layout.Update, mostRows
 		switch {
 		case f.Outcome.IsTrouble():
@@ -118,12 +129,14 @@ func (v planView) forecast() (diff layout.Diff) {
 		diff = append(diff, changeOf(action, words.Few(subjects, most), text))
 	}
 	if omitted > 0 {
-		diff = append(diff, changeOf(layout.Update, "", words.Count(omitted, "more service", "more services")+" (to see all: -verbose)"))
+		diff = append(diff,
+			changeOf(layout.Update, "", words.Count(omitted, "more service", "more services")+" (to see all: -verbose)"))
 	}
 	return diff
 }
 
-// quorum returns the lowest margin during the plan and the one at its end, if steps change it.
+// quorum returns a diff with how many managers may fail at the plan's weakest point and at its end. It returns nil if
+// no step changes nodes, or if there is only one manager.
 func (v planView) quorum() layout.Diff {
 	changesNodes := slices.ContainsFunc(v.Steps, func(s plan.Step) bool { return !s.Kind.Unseen() })
 	hasSeveral := slices.ContainsFunc(v.Steps, func(s plan.Step) bool { return s.Margin.Managers > 1 })

@@ -15,23 +15,28 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// mostLosses is the number of rows above which nodes share one even if their applications differ.
+// mostLosses is the number of rows in the table of simulated host losses above which nodes share a row even if their
+// applications differ.
 const mostLosses = 12
 
 var lossHead = []string{"IF LOST", "SWARM", "APPLICATIONS", "DATA LOSS", "RECOVERY"}
 
-// LossRows returns the cells of each group of equal losses, and a note for each obstacle.
+// LossRows returns the table of what would happen if hosts were lost, with one row for each group of equal results, and
+// a note for each obstacle to the recovery.
 func LossRows(list []document.Loss, now time.Time, isAll bool) (rows [][]string, notes []string) {
 	cells := func(group ...document.Loss) []string {
 		l := group[0]
-		return []string{lostWords(group), strings.ReplaceAll(string(l.Swarm), "_", " "), sufferers(group), lostDataWords(group, now), wayWords(l)}
+		swarm := strings.ReplaceAll(string(l.Swarm), "_", " ")
+		return []string{lostWords(group), swarm, sufferers(group), lostDataWords(group, now), wayWords(l)}
 	}
 	groups := words.Alike(list, func(l document.Loss) string {
-		return fmt.Sprint(l.Kind, l.Change, cells(l)[1:], l.Unsaved, lists.Map(l.Applications, func(f plan.Forecast) string { return f.Name }))
+		names := lists.Map(l.Applications, func(f plan.Forecast) string { return f.Name })
+		return fmt.Sprint(l.Kind, l.Change, cells(l)[1:], l.Unsaved, names)
 	})
 	if len(groups) > mostLosses && !isAll {
 		groups = words.Alike(list, func(l document.Loss) string {
-			return fmt.Sprint(l.Kind, l.Change, l.Swarm, wayWords(l), l.DataAsOf.IsZero(), l.IntervalSeconds, len(l.Unsaved) > 0, len(l.Unchecked) > 0,
+			return fmt.Sprint(l.Kind, l.Change, l.Swarm, wayWords(l), l.DataAsOf.IsZero(), l.IntervalSeconds,
+				len(l.Unsaved) > 0, len(l.Unchecked) > 0,
 				lists.Set(lists.Map(l.Applications, func(f plan.Forecast) document.Outcome { return f.Outcome })))
 		})
 	}
@@ -66,7 +71,8 @@ func lostWords(group []document.Loss) string {
 	return text
 }
 
-// sufferers names the applications by what happens to them, and the services of one whose services differ.
+// sufferers describes what the loss of hosts would do to each application. If the services of an application fare
+// differently, it names them instead.
 func sufferers(group []document.Loss) string {
 	var all []plan.Forecast
 	for _, l := range group {
@@ -79,13 +85,14 @@ func sufferers(group []document.Loss) string {
 	for _, alike := range words.Alike(all, func(f plan.Forecast) string { return lossVerbs(f)[0] }) {
 		verbs := lossVerbs(alike[0])
 		names := lists.Set(lists.Map(alike, func(f plan.Forecast) string {
-			if differs := func(o plan.Forecast) bool { return o.Application == f.Application && lossVerbs(o) != verbs }; slices.ContainsFunc(all, differs) {
+			differs := func(o plan.Forecast) bool { return o.Application == f.Application && lossVerbs(o) != verbs }
+			if slices.ContainsFunc(all, differs) {
 				return f.Name
 			}
 			return f.Application
 		}))
 		text := words.Some(names) + " " + words.Plural(len(names), verbs[0], verbs[1])
-		if len(alike) < len(names)*len(group) { // each node has others
+		if len(alike) < len(names)*len(group) { // the nodes affect different applications
 			text = "some of " + text
 		} else if alike[0].Outcome == document.WithoutData && len(alike) == 1 && len(alike[0].After) == 1 {
 			text += " on " + alike[0].After[0]
@@ -95,7 +102,7 @@ func sufferers(group []document.Loss) string {
 	return cmp.Or(strings.Join(parts, "; "), "run on")
 }
 
-// lossVerbs returns what a loss does to a service, in the singular and the plural.
+// lossVerbs returns the phrase for what the loss of a host does to a service, in the singular and the plural.
 func lossVerbs(f plan.Forecast) [2]string {
 	switch {
 	case f.Members != nil:
@@ -110,8 +117,13 @@ func lossVerbs(f plan.Forecast) [2]string {
 	case f.Outcome == document.MayNotRun && f.Replicas != nil && f.Replicas.Least > 0:
 		return [2]string{"may keep only " + keptReplicas(f), "may keep only " + keptReplicas(f)}
 	}
-	return map[document.Outcome][2]string{document.WithoutData: {"starts empty", "start empty"}, document.NoNode: {"stops", "stop"}, document.Stops: {"loses tasks", "lose tasks"},
-		document.Waits: {"stays down", "stay down"}, document.MayNotRun: {"may stop", "may stop"}}[f.Outcome]
+	return map[document.Outcome][2]string{
+		document.WithoutData: {"starts empty", "start empty"},
+		document.NoNode:      {"stops", "stop"},
+		document.Stops:       {"loses tasks", "lose tasks"},
+		document.Waits:       {"stays down", "stay down"},
+		document.MayNotRun:   {"may stop", "may stop"},
+	}[f.Outcome]
 }
 
 func keptReplicas(f plan.Forecast) string {
@@ -144,6 +156,7 @@ func lostDataWords(group []document.Loss, now time.Time) string {
 
 func wayWords(l document.Loss) string {
 	text := words.Plural(len(l.Nodes), "a new host", "new hosts")
+	lacksData := func(f plan.Forecast) bool { return f.Outcome == document.WithoutData }
 	switch {
 	case l.Refused && l.Obstacle.Code == diag.NotAllowed:
 		return "refused by recovery.allow"
@@ -153,7 +166,7 @@ func wayWords(l document.Loss) string {
 		text += ", restore"
 	case l.Swarm == document.SwarmNoQuorum:
 		text += ", force_new_cluster"
-	case slices.ContainsFunc(l.Applications, func(f plan.Forecast) bool { return f.Outcome == document.WithoutData }) && !l.DataAsOf.IsZero():
+	case slices.ContainsFunc(l.Applications, lacksData) && !l.DataAsOf.IsZero():
 		text += ", then -restore"
 	}
 	if l.Obstacle != nil {
@@ -162,7 +175,8 @@ func wayWords(l document.Loss) string {
 	return text
 }
 
-// Losses writes what each loss would cost. Each clause of a cell has its own line. It writes nothing for none.
+// Losses writes the table of what would happen if hosts were lost, with each clause of a cell on its own line. It
+// writes nothing for an empty list.
 func (s Screen) Losses(list []document.Loss, now time.Time) {
 	rows, notes := LossRows(list, now, s.All)
 	if len(rows) == 0 {
@@ -186,7 +200,8 @@ func alerts(texts []string) layout.Diff {
 	return lists.Map(texts, func(text string) layout.Change { return changeOf(layout.Alert, "", text) })
 }
 
-// lossDiff returns the losses that a plan makes worse, and the names of those that it makes better.
+// lossDiff returns a diff with the host losses whose consequences a plan makes worse, and the names of those whose
+// consequences it reduces.
 func lossDiff(list []document.Loss, now time.Time) (diff layout.Diff) {
 	byChange := map[string][]document.Loss{}
 	for _, l := range list {

@@ -12,8 +12,11 @@ import (
 // isPartOfJoin reports whether a step of a recovery joins a host under a new node ID, or replaces its old entry.
 func isPartOfJoin(p *plan.Plan, step plan.Step) bool {
 	isTakenOver := func(s plan.Step) bool { return s.Kind == plan.UpdateNode && s.Entry == step.Entry }
-	replacesEntry := step.Entry != "" && (step.Kind == plan.UpdateNode || step.Kind == plan.RemoveNode && slices.ContainsFunc(p.Steps, isTakenOver))
-	return step.OfRecovery() && (replacesEntry || step.Kind == plan.Join && step.Join != nil && !step.Join.Keep)
+	isUpdate := step.Kind == plan.UpdateNode
+	isReplacedEntry := step.Kind == plan.RemoveNode && slices.ContainsFunc(p.Steps, isTakenOver)
+	replacesEntry := step.Entry != "" && (isUpdate || isReplacedEntry)
+	joinsUnderNewID := step.Kind == plan.Join && step.Join != nil && !step.Join.Keep
+	return step.OfRecovery() && (replacesEntry || joinsUnderNewID)
 }
 
 // manyJoins returns the steps by which hosts join a recovered swarm under new node IDs, or nil if they are few.
@@ -25,7 +28,8 @@ func manyJoins(p *plan.Plan) []plan.Step {
 	return joins
 }
 
-// countedAfterFew shortens a long list of names.
+// countedAfterFew returns a short list of names unchanged. For a long list, it returns the first few names and a count
+// of the others.
 func countedAfterFew(names []string) []string {
 	if len(names) <= mostRows {
 		return names
@@ -33,10 +37,11 @@ func countedAfterFew(names []string) []string {
 	return append(names[:fewSteps:fewSteps], fmt.Sprintf("%d more (-verbose)", len(names)-fewSteps))
 }
 
-// lostAddress returns the address of the undeclared manager that a hazard of a restore is about, or "".
+// lostAddress returns the address of the undeclared old manager that a restore's hazard warns about, or "".
 func lostAddress(p *plan.Plan, h plan.Hazard) string {
 	if h.Code != diag.ManagerUnfenced || p.Recovery == nil || p.Recovery.Rung != plan.RungRestore {
 		return ""
 	}
-	return lists.Find(p.Recovery.Unfenced, func(u plan.Unfenced) bool { return u.Node == "" && names(h.Text, u.Address) }).Address
+	isNamed := func(u plan.Unfenced) bool { return u.Node == "" && names(h.Text, u.Address) }
+	return lists.Find(p.Recovery.Unfenced, isNamed).Address
 }

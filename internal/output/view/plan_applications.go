@@ -11,7 +11,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// How many applications have a row in a short plan, and how many others are named below the table.
+// mostApplications is how many applications get a table row in a short plan, and mostNames how many others are named
+// below the table.
 const mostApplications, mostNames = 5, 30
 
 // plannedSource is a source that a plan reads or restores.
@@ -22,7 +23,8 @@ type plannedSource struct {
 	isUnmeasured      bool
 }
 
-// foundSources returns the found sources that a step reads. Many are listed by application.
+// foundSources returns a table of the discovered sources that a step backs up. If there are many, it groups them by
+// application.
 func (v planView) foundSources(step plan.Step) layout.Block {
 	if step.Kind != plan.ArchiveData || step.Data == nil {
 		return nil
@@ -30,11 +32,16 @@ func (v planView) foundSources(step plan.Step) layout.Block {
 	found := lists.Filter(step.Data.Sources, func(d plan.DataSource) bool { return d.Found && d.LeftOut == "" })
 	if len(found) > mostApplications+1 && !v.isVerbose {
 		return largestApplications(lists.Map(found, func(d plan.DataSource) plannedSource {
-			return plannedSource{application: cmp.Or(d.Application, d.ID()), kind: d.Kind, nodes: []string{d.Node}, bytes: d.Bytes, isUnmeasured: d.Bytes == 0}
+			return plannedSource{
+				application: cmp.Or(d.Application, d.ID()), kind: d.Kind, nodes: []string{d.Node},
+				bytes: d.Bytes, isUnmeasured: d.Bytes == 0,
+			}
 		}))
 	}
 	return sourceList(lists.Map(found, func(d plan.DataSource) plan.UnprotectedSource {
-		return plan.UnprotectedSource{Source: d.ID(), Node: d.Node, Bytes: d.Bytes, Services: d.Services, Containers: d.Containers}
+		return plan.UnprotectedSource{
+			Source: d.ID(), Node: d.Node, Bytes: d.Bytes, Services: d.Services, Containers: d.Containers,
+		}
 	}))
 }
 
@@ -72,13 +79,15 @@ func largestApplications(sources []plannedSource) layout.Block {
 	return table
 }
 
-// kindCounts returns "3 volumes and 1 image".
+// kindCounts counts sources by kind, as in "3 volumes and 1 image".
 func kindCounts(sources []plannedSource) string {
 	var parts []string
 	for _, kind := range []struct{ name, many string }{
-		{state.DataVolume, "volumes"}, {state.DataDirectory, "directories"}, {state.DataDatabase, "databases"}, {state.DataImage, "images"},
+		{state.DataVolume, "volumes"}, {state.DataDirectory, "directories"},
+		{state.DataDatabase, "databases"}, {state.DataImage, "images"},
 	} {
-		parts = append(parts, countIfAny(lists.Count(sources, func(source plannedSource) bool { return source.kind == kind.name }), kind.name, kind.many)...)
+		n := lists.Count(sources, func(source plannedSource) bool { return source.kind == kind.name })
+		parts = append(parts, countIfAny(n, kind.name, kind.many)...)
 	}
 	return words.List(parts)
 }

@@ -24,8 +24,8 @@ func approvalsOf(p *plan.Plan) (approvals []string) {
 	return lists.Set(approvals)
 }
 
-// approvalNeeded tells whether a plan runs only where this hazard was approved: it is
-// destructive, or its step is.
+// approvalNeeded reports whether a hazard must be approved before the plan runs, because the hazard or its step is
+// destructive.
 func approvalNeeded(p *plan.Plan, h plan.Hazard) bool {
 	if row, _ := diag.Lookup(h.Code); row.Class == diag.Destructive {
 		return true
@@ -33,7 +33,7 @@ func approvalNeeded(p *plan.Plan, h plan.Hazard) bool {
 	return slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.ID == h.Step && s.Risk == plan.Destructive })
 }
 
-// Stake says in a clause why a plan needs its approvals.
+// Stake returns a sentence, without its full stop, on why a plan needs the approvals.
 func Stake(p *plan.Plan, approvals []string) string {
 	if isOntoEmptyHosts(p, approvals) {
 		return "This plan restores a backup onto hosts that are in no swarm"
@@ -44,18 +44,25 @@ func Stake(p *plan.Plan, approvals []string) string {
 	return "This plan destroys something"
 }
 
-// isOntoEmptyHosts reports whether a plan needs its approvals only to restore a backup where it replaces nothing.
+// isOntoEmptyHosts reports whether a plan needs approvals only because it restores a backup, onto hosts on which it
+// replaces nothing.
 func isOntoEmptyHosts(p *plan.Plan, approvals []string) bool {
 	isInSwarm := func(h plan.HostPrint) bool { return h.NodeID != "" || h.ClusterID != "" }
 	replacesData := func(s plan.Step) bool { return s.Kind != plan.Restore && s.Risk == plan.Destructive }
 	isLoss := func(code string) bool {
-		return code != diag.StateGoesBack && code != diag.ManagerUnfenced && code != diag.ConstraintDropped && code != diag.OlderCopyUsed
+		switch code {
+		case diag.StateGoesBack, diag.ManagerUnfenced, diag.ConstraintDropped, diag.OlderCopyUsed:
+			return false
+		}
+		return true
 	}
-	goesBackOnly := slices.Contains(approvals, diag.StateGoesBack) && !slices.ContainsFunc(approvals, isLoss)
-	return goesBackOnly && !slices.ContainsFunc(p.Fingerprint.Hosts, isInSwarm) && !slices.ContainsFunc(p.Steps, replacesData)
+	if !slices.Contains(approvals, diag.StateGoesBack) || slices.ContainsFunc(approvals, isLoss) {
+		return false
+	}
+	return !slices.ContainsFunc(p.Fingerprint.Hosts, isInSwarm) && !slices.ContainsFunc(p.Steps, replacesData)
 }
 
-// stepHazards are the codes of the hazards of a step.
+// stepHazards returns the codes of the hazards of the step with an ID.
 func stepHazards(p *plan.Plan, id int) []string {
 	var codes []string
 	for _, h := range p.Hazards {

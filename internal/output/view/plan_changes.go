@@ -22,27 +22,30 @@ func changeOf(action layout.Action, subject, note string, attributes ...layout.A
 
 func attribute(name, value string) layout.Attribute { return layout.Attribute{Name: name, New: value} }
 
-// blockName returns `node "w1"`.
+// blockName returns a kind with a quoted name, such as `node "w1"`.
 func blockName(kind, name string) string { return kind + " " + strconv.Quote(name) }
 
-// changes returns the diff. What is restored has a section for each backup.
+// changes returns the plan's diff. Restored items get a section for each backup that they come from.
 func (v planView) changes() layout.Document {
 	diff := slices.Concat(protectionDiff(v.Plan, false), v.swarmChanges(), v.nodeChanges())
 	for _, step := range v.Steps {
 		diff = append(diff, stepChanges(step)...)
 	}
-	less := layout.Section{Title: "Less protection", Tone: layout.Danger, Blocks: []layout.Block{protectionDiff(v.Plan, true)}}
+	less := layout.Section{
+		Title: "Less protection", Tone: layout.Danger, Blocks: []layout.Block{protectionDiff(v.Plan, true)},
+	}
 	return append(layout.Document{less, titled("Changes", diff, v.accessChanges())}, v.restores()...)
 }
 
-// swarmChanges returns what a recovery, a creation or a move does as a whole.
+// swarmChanges returns the diff entries for the swarm as a whole: its creation, its recovery or a move.
 func (v planView) swarmChanges() (diff layout.Diff) {
 	swarm := blockName("swarm", v.Cluster)
 	switch r := cmp.Or(v.Recovery, &plan.Recovery{}); {
 	case v.Creates():
 		diff = append(diff, changeOf(layout.Add, swarm, "created on "+v.Steps[0].Node))
 	case r.Rung == plan.RungForce:
-		diff = append(diff, changeOf(layout.Update, swarm, fmt.Sprintf("rebuilt from the state of %s (%s)", r.Node, r.Address)))
+		note := fmt.Sprintf("rebuilt from the state of %s (%s)", r.Node, r.Address)
+		diff = append(diff, changeOf(layout.Update, swarm, note))
 	case r.Rung == plan.RungRestore:
 		note := fmt.Sprintf("restored on %s (%s) from backup %s in %q", r.Node, r.Address, r.Backup, r.Repository)
 		diff = append(diff, changeOf(layout.Update, swarm, note))
@@ -62,7 +65,7 @@ func (v planView) swarmChanges() (diff layout.Diff) {
 	return diff
 }
 
-// stepChanges returns what a step changes, apart from nodes, ssh keys and restored parts.
+// stepChanges returns the diff entries of a step, except those for nodes, SSH keys and restored items.
 func stepChanges(step plan.Step) (diff layout.Diff) {
 	add := func(action layout.Action, subject, note string, attributes ...layout.Attribute) {
 		diff = append(diff, changeOf(action, subject, note, attributes...))
@@ -80,9 +83,11 @@ func stepChanges(step plan.Step) (diff layout.Diff) {
 	case step.Prune != nil:
 		return deletedBackups(step)
 	case step.Settings != nil:
-		add(layout.Update, "swarm settings", "", settingAttributes(cmp.Or(step.OldSettings, &document.SwarmChange{}), step.Settings)...)
+		old := cmp.Or(step.OldSettings, &document.SwarmChange{})
+		add(layout.Update, "swarm settings", "", settingAttributes(old, step.Settings)...)
 	case step.Kind == plan.PutSchedule && step.Schedule != nil:
-		add(layout.Add, blockName("schedule", step.Schedule.Backup), "installed or updated on "+step.Node, scheduleAttributes(step.Schedule)...)
+		add(layout.Add, blockName("schedule", step.Schedule.Backup), "installed or updated on "+step.Node,
+			scheduleAttributes(step.Schedule)...)
 	case step.Kind == plan.TakeSchedule && step.Schedule != nil:
 		add(layout.Remove, blockName("schedule", step.Schedule.Backup), "removed from "+step.Node)
 	case step.Adapt != nil:
@@ -119,7 +124,7 @@ func scheduleAttributes(s *document.Schedule) []layout.Attribute {
 	return []layout.Attribute{when, attribute("values copied to the host", strings.Join(values, ", "))}
 }
 
-// accessChanges returns the logins that schedules get or lose.
+// accessChanges returns the diff entries for the SSH logins that schedules get or lose.
 func (v planView) accessChanges() (diff layout.Diff) {
 	steps := lists.Filter(v.Steps, func(s plan.Step) bool {
 		return s.Schedule != nil && s.Schedule.Access != nil && s.Schedule.Access.On != s.Node
@@ -130,7 +135,8 @@ func (v planView) accessChanges() (diff layout.Diff) {
 		s, action := group[0].Schedule, layout.Remove
 		note := fmt.Sprintf("of schedule %q to %s", s.Backup, words.List(lists.Map(group, onNode)))
 		if group[0].Kind == plan.Authorize {
-			action, note = layout.Add, fmt.Sprintf("%s, as %s, only from %s (%s)", note, s.Access.User, s.Access.On, s.Access.From)
+			action = layout.Add
+			note = fmt.Sprintf("%s, as %s, only from %s (%s)", note, s.Access.User, s.Access.On, s.Access.From)
 		}
 		diff = append(diff, changeOf(action, "ssh login", note))
 	}
@@ -149,7 +155,8 @@ func settingAttributes(old, next *document.SwarmChange) []layout.Attribute {
 		setting("dispatcher_heartbeat", old.DispatcherHeartbeat, next.DispatcherHeartbeat))
 }
 
-// setting returns the attribute of a setting that changes. The plan of an earlier release has no old value.
+// setting returns the diff attribute of a swarm setting, or nil if next is nil. old is nil in the plan of an earlier
+// release.
 func setting[T bool | int | uint64 | ~int64](name string, old, next *T) []layout.Attribute {
 	if next == nil {
 		return nil

@@ -15,14 +15,15 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// message is a hazard or an unmet goal.
+// message holds the texts of a hazard or an unmet goal, so that similar ones can be merged.
 type message struct {
 	code, goal, text, remedy, hcl string
-	subject                       string   // the source, node or address that it is about
+	subject                       string   // the source, node or address that the message is about
 	aliases                       []string // other names of the subject in the texts
 }
 
-// generic returns a text without the names of the subject.
+// generic returns a text with the names of the message's subject replaced by a placeholder, so that it can be compared
+// with the texts about other subjects.
 func (m message) generic(text string) string {
 	for _, name := range append([]string{m.subject}, m.aliases...) {
 		text = words.AnyNode(text, name)
@@ -32,8 +33,8 @@ func (m message) generic(text string) string {
 
 var sourceName = regexp.MustCompile(`\b(?:volume|directory|image|database|container)\.\S*[^\s.,;:)'"]`)
 
-// messageBody returns the texts of messages with one remedy, and that remedy. A text that holds for several subjects
-// appears once, and each subject keeps its own commands.
+// messageBody returns the texts of a group of messages that share a remedy, and that remedy. A text that applies to
+// several subjects appears once, and each subject keeps its own commands.
 func messageBody(group []message, namesAll bool) (texts []string, remedy layout.Block) {
 	for _, alike := range words.Alike(group, func(m message) string { return m.generic(m.text) }) {
 		others := words.Others(alike, func(m message) string { return m.subject })
@@ -44,7 +45,8 @@ func messageBody(group []message, namesAll bool) (texts []string, remedy layout.
 	}
 	var commands, hcl []string
 	for _, m := range group {
-		commands, hcl = lists.AppendNew(commands, layout.Commands(m.remedy)...), lists.AppendNew(hcl, m.hcl)
+		commands = lists.AppendNew(commands, layout.Commands(m.remedy)...)
+		hcl = lists.AppendNew(hcl, m.hcl)
 	}
 	text := group[0].remedy
 	if more := commands[len(lists.Set(layout.Commands(text))):]; len(more) > 0 {
@@ -62,7 +64,7 @@ func (v planView) unmet() layout.Document {
 	}), v.isVerbose)
 }
 
-// unmetGoals returns a diagnostic for each problem that keeps the plan from a goal.
+// unmetGoals returns a diagnostic for each problem that keeps the plan from reaching a goal.
 func unmetGoals(list []plan.Unmet, isVerbose bool) (diagnostics layout.Document) {
 	messages := lists.Map(list, func(u plan.Unmet) message {
 		m := message{code: u.Code, goal: goalOf(u), text: u.Reason, remedy: u.Remedy, hcl: u.HCL}
@@ -71,7 +73,8 @@ func unmetGoals(list []plan.Unmet, isVerbose bool) (diagnostics layout.Document)
 		}
 		return m
 	})
-	for _, group := range words.Alike(messages, func(m message) string { return m.code + m.generic(m.goal) + "\n" + m.generic(m.remedy) }) {
+	key := func(m message) string { return m.code + m.generic(m.goal) + "\n" + m.generic(m.remedy) }
+	for _, group := range words.Alike(messages, key) {
 		texts, remedy := messageBody(group, true)
 		summary := cmp.Or(group[0].goal, title(group[0].code), "a goal")
 		if others := words.Others(group, func(m message) string { return m.subject }); len(others) > 0 && len(texts) > 1 {
@@ -83,14 +86,15 @@ func unmetGoals(list []plan.Unmet, isVerbose bool) (diagnostics layout.Document)
 	return diagnostics
 }
 
-// isDecision reports whether a hazard needs an approval, or offers a choice for which no run waits.
+// isDecision reports whether a hazard asks the operator to decide: it needs an approval, or it offers a choice that
+// does not block the run.
 func (v planView) isDecision(h plan.Hazard) bool {
 	return approvalNeeded(v.Plan, h) || h.Code == diag.DataShrunk
 }
 
 func (v planView) warnings() layout.Document {
 	list := v.hazards(func(h plan.Hazard) bool {
-		isStandingAdvice := h.Code == diag.ContainersPaused || h.Code == diag.IdentityOnNode // init and status give it
+		isStandingAdvice := h.Code == diag.ContainersPaused || h.Code == diag.IdentityOnNode // init and status show it
 		return !v.isDecision(h) && (!isStandingAdvice || v.isVerbose || v.isReview)
 	})
 	if v.isCompact {
@@ -101,7 +105,7 @@ func (v planView) warnings() layout.Document {
 
 func (v planView) decisions() layout.Document { return v.hazards(v.isDecision) }
 
-// hazards returns one diagnostic for all selected hazards with the same code and remedy.
+// hazards returns the diagnostics of the selected hazards. Hazards with the same code and remedy share one.
 func (v planView) hazards(isSelected func(plan.Hazard) bool) (diagnostics layout.Document) {
 	key := func(h plan.Hazard) string {
 		m := v.message(h)
@@ -115,7 +119,8 @@ func (v planView) hazards(isSelected func(plan.Hazard) bool) (diagnostics layout
 		}
 		d := layout.Diagnostic{Label: "Warning", Tone: layout.Warning, Summary: cmp.Or(title(code), "see below"), Code: code}
 		first, rest, _ := strings.Cut(texts[0], ". ")
-		isHeadline := len(texts) == 1 && first != "" && len(first) <= maxHeadline && len(layout.Commands(first)) == 0
+		isShortProse := first != "" && len(first) <= maxHeadline && len(layout.Commands(first)) == 0
+		isHeadline := len(texts) == 1 && isShortProse
 		if needsApproval {
 			d.Label, d.Tone = "Needs approval", layout.Critical
 		} else if isHeadline && !v.isCompact && !v.isVerbose {
@@ -129,17 +134,18 @@ func (v planView) hazards(isSelected func(plan.Hazard) bool) (diagnostics layout
 	return diagnostics
 }
 
-// coversAllReplaced reports whether hazards approve exactly the sources that the diff lists as replaced.
+// coversAllReplaced reports whether a group of hazards is about exactly the sources that the diff lists as replaced.
 func (v planView) coversAllReplaced(group []plan.Hazard) bool {
 	replaced := lists.Filter(v.Steps, func(s plan.Step) bool { return isSourceStep(s) && s.Risk == plan.Destructive })
 	approves := func(h plan.Hazard, s plan.Step) bool { return h.Code == diag.DataReplaced && h.Step == s.ID }
-	return !v.isReview && slices.EqualFunc(group, replaced, approves) // a comment may cut the diff
+	return !v.isReview && slices.EqualFunc(group, replaced, approves) // a pull request's comment may truncate the diff
 }
 
-// maxHeadline is the longest first sentence that heads a warning in place of its code's title.
+// maxHeadline is the greatest length at which a warning's first sentence replaces its code's title as the headline.
 const maxHeadline = 2 * layout.MaxWidth
 
-// requestedLosses are the purpose of a restore. Their usual remedy only says to approve them.
+// requestedLosses are the codes of the hazards that any requested restore has. Their default remedy only says to
+// approve them, so it is not shown.
 var requestedLosses = []string{diag.DataReplaced, diag.ImageReplaced, diag.ServiceReplaced, diag.StateGoesBack}
 
 func (v planView) message(h plan.Hazard) message {
@@ -155,7 +161,8 @@ func (v planView) message(h plan.Hazard) message {
 	case h.Code == diag.BackupsRemoved && step.Prune != nil:
 		m.text, _, _ = strings.Cut(h.Text, ": ") // the diff has the IDs
 	case isSourceStep(step):
-		m.subject, m.aliases = sourceID(step), []string{blockName("volume", step.DataRestore.Volume), step.DataRestore.Path,
+		m.subject = sourceID(step)
+		m.aliases = []string{blockName("volume", step.DataRestore.Volume), step.DataRestore.Path,
 			"the anonymous volume " + state.SourceSubject(step.DataRestore.Name)}
 	case address != "":
 		m.subject, m.aliases = address, []string{state.HostOf(address)}
@@ -165,7 +172,7 @@ func (v planView) message(h plan.Hazard) message {
 	return m
 }
 
-// title is a code's title; a code that this program does not know has none.
+// title returns the title of an RQ code, or "" for an unknown code.
 func title(code string) string {
 	row, _ := diag.Lookup(code)
 	return row.Title

@@ -7,7 +7,7 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// InterruptedRun is a run that apply finishes or closes before it plans.
+// InterruptedRun describes an interrupted run that apply finishes or closes before it makes a new plan.
 type InterruptedRun struct {
 	Plan          *plan.Plan
 	Continues     bool

@@ -18,7 +18,8 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// nodeChanges returns one change for all steps on a node entry. Many nodes with the same change share it.
+// nodeChanges returns one diff entry for each node that the steps change. If many nodes have the same change, they
+// share an entry.
 func (v planView) nodeChanges() (diff layout.Diff) {
 	var all []layout.Change
 	byEntry := words.Alike(v.Steps, func(s plan.Step) string {
@@ -33,7 +34,8 @@ func (v planView) nodeChanges() (diff layout.Diff) {
 			all = append(all, c)
 		}
 	}
-	for _, group := range words.Alike(all, func(c layout.Change) string { return fmt.Sprintln(c.Action, c.Note, c.Attributes) }) {
+	key := func(c layout.Change) string { return fmt.Sprintln(c.Action, c.Note, c.Attributes) }
+	for _, group := range words.Alike(all, key) {
 		if len(group) <= fewSteps || v.isVerbose {
 			for _, c := range group {
 				diff = append(diff, changeOf(c.Action, blockName("node", c.Subject), c.Note, c.Attributes...))
@@ -49,12 +51,13 @@ func (v planView) nodeChanges() (diff layout.Diff) {
 	return diff
 }
 
-// nodeChange sums up the steps on one node. Its subject is the node's name.
+// nodeChange combines the steps on one node into a diff entry whose subject is the node's name.
 func nodeChange(steps []plan.Step) layout.Change {
 	c := changeOf(layout.Update, onNode(steps[0]), "")
 	set := func(attributes ...layout.Attribute) {
 		for _, a := range attributes {
-			if earlier := lists.Pointer(c.Attributes, func(e *layout.Attribute) bool { return e.Name == a.Name }); earlier != nil {
+			earlier := lists.Pointer(c.Attributes, func(e *layout.Attribute) bool { return e.Name == a.Name })
+			if earlier != nil {
 				earlier.New = a.New
 			} else {
 				c.Attributes = append(c.Attributes, a)
@@ -91,11 +94,14 @@ func nodeChange(steps []plan.Step) layout.Change {
 			set(nodeAttributes(step.OldNode, step.Change)...)
 		}
 	}
-	c.Attributes = lists.Filter(c.Attributes, func(a layout.Attribute) bool { return c.Action != layout.Add || a.New != "{}" })
+	c.Attributes = lists.Filter(c.Attributes, func(a layout.Attribute) bool {
+		return c.Action != layout.Add || a.New != "{}"
+	})
 	return c
 }
 
-// nodeAttributes returns what differs in a node. old is nil for a new node, and in the plan of an earlier release.
+// nodeAttributes returns the diff attributes for a node's availability and labels. old is nil for a new node, and in
+// the plan of an earlier release.
 func nodeAttributes(old, next *document.NodeChange) (list []layout.Attribute) {
 	before := cmp.Or(old, &document.NodeChange{})
 	if next.Availability != "" {
@@ -131,17 +137,19 @@ func nodeAttributes(old, next *document.NodeChange) (list []layout.Attribute) {
 	return list
 }
 
-// withMaskedLabels returns a copy of a step that may be shown.
+// withMaskedLabels returns a copy of a step in which the values of sensitive labels are masked.
 func withMaskedLabels(step plan.Step) plan.Step {
 	for _, field := range []**document.NodeChange{&step.Change, &step.OldNode} {
 		if *field != nil {
 			change := **field
-			change.Labels, *field = sensitive.Labels(change.Labels), &change
+			change.Labels = sensitive.Labels(change.Labels)
+			*field = &change
 		}
 	}
 	if step.Join != nil {
 		join := *step.Join
-		join.Labels, step.Join = sensitive.Labels(join.Labels), &join
+		join.Labels = sensitive.Labels(join.Labels)
+		step.Join = &join
 	}
 	return step
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// restores returns the diff of what comes from each backup.
+// restores returns a section for each backup that the plan restores from, with a diff of the restored items.
 func (v planView) restores() (sections layout.Document) {
 	backupOf := func(s plan.Step) string {
 		if s.Objects != nil {
@@ -29,7 +29,8 @@ func (v planView) restores() (sections layout.Document) {
 		var diff layout.Diff
 		isHarmless := func(s plan.Step) bool { return isSourceStep(s) && s.Risk != plan.Destructive }
 		if harmless := lists.Filter(steps, isHarmless); len(harmless) > mostRows && !v.isVerbose {
-			diff, steps = lists.Map(words.Alike(harmless, restoreCondition), manySources), slices.DeleteFunc(steps, isHarmless)
+			diff = lists.Map(words.Alike(harmless, restoreCondition), manySources)
+			steps = slices.DeleteFunc(steps, isHarmless)
 		}
 		for _, step := range steps {
 			diff = append(diff, restoredParts(step)...)
@@ -43,22 +44,25 @@ func restoredSource(step plan.Step) plannedSource {
 	return plannedSource{application: cmp.Or(step.Origin.Application, sourceID(step)), kind: step.DataRestore.Kind}
 }
 
-// restoreCondition returns a clause if a step keeps the data that it finds in its place.
+// restoreCondition returns a clause to append if a restore step keeps any data that is already at its target, or "".
 func restoreCondition(step plan.Step) string {
-	if r := step.DataRestore; step.Kind == plan.RestoreVolume && !r.Replace && !r.Gone && step.Risk != plan.Destructive {
+	r := step.DataRestore
+	isHarmlessRestore := step.Kind == plan.RestoreVolume && step.Risk != plan.Destructive
+	if isHarmlessRestore && !r.Replace && !r.Gone {
 		return ", unless data are already there"
 	}
 	return ""
 }
 
-// manySources sums up steps that restore sources and replace nothing.
+// manySources combines steps that restore sources without replacing anything into one diff entry.
 func manySources(steps []plan.Step) layout.Change {
 	sources := lists.Map(steps, restoredSource)
 	applications := lists.Set(lists.Map(sources, func(s plannedSource) string { return s.application }))
 	var size int64
 	var moves []string
 	for _, step := range steps {
-		if size += step.DataRestore.Bytes; step.Origin.Node != "" {
+		size += step.DataRestore.Bytes
+		if step.Origin.Node != "" {
 			moves = lists.AppendNew(moves, "from "+step.Origin.Node+" to "+step.Node)
 		}
 	}
@@ -69,7 +73,7 @@ func manySources(steps []plan.Step) layout.Change {
 	return changeOf(layout.Add, kindCounts(sources), note)
 }
 
-// restoredParts returns the data, containers or objects that a step restores.
+// restoredParts returns the diff entries for the data, containers or swarm objects that a step restores.
 func restoredParts(step plan.Step) (diff layout.Diff) {
 	action, where := layout.Add, "on "+words.Some(append([]string{step.Node}, step.With...))
 	if step.Risk == plan.Destructive {
@@ -100,7 +104,8 @@ func restoredParts(step plan.Step) (diff layout.Diff) {
 		return layout.Diff{changeOf(action, sourceID(step), words.List(words.Quoted(r.Paths))+" "+where)}
 	case step.Kind == plan.RestoreContainers:
 		containers := lists.Map(step.Containers, func(c document.ContainerWork) string { return c.Name })
-		return layout.Diff{changeOf(action, words.Plural(len(containers), "container", "containers"), words.List(containers)+" "+where)}
+		subject := words.Plural(len(containers), "container", "containers")
+		return layout.Diff{changeOf(action, subject, words.List(containers)+" "+where)}
 	}
 	return diff
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// protectionNews says in a clause that the protection changes, or returns "".
+// protectionNews returns a clause if the configuration changes how well the data is protected, or "".
 func protectionNews(p *plan.Plan) string {
 	switch {
 	case p.LessensProtection():
@@ -21,12 +21,15 @@ func protectionNews(p *plan.Plan) string {
 	return ""
 }
 
-// protectionDiff returns the changes that take protection away, or all others.
+// protectionDiff returns the changes of backup settings that reduce protection if isLess is true, and all other such
+// changes if it is false.
 func protectionDiff(p *plan.Plan, isLess bool) (diff layout.Diff) {
 	changes := lists.Filter(p.Protection, func(c plan.ProtectionChange) bool { return c.Less == isLess })
 	for _, block := range words.Alike(changes, func(c plan.ProtectionChange) string { return c.Backup }) {
-		for some := range slices.Chunk(block, mostNames) { // a comment keeps or omits a change as a whole
-			diff = append(diff, changeOf(layout.Update, blockName("backup", some[0].Backup), "", lists.Map(some, protectionAttribute)...))
+		// A pull request's comment keeps or omits a change as a whole, so no change may be very long.
+		for some := range slices.Chunk(block, mostNames) {
+			attributes := lists.Map(some, protectionAttribute)
+			diff = append(diff, changeOf(layout.Update, blockName("backup", some[0].Backup), "", attributes...))
 		}
 	}
 	return diff

@@ -11,7 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/rules/outcome"
 )
 
-// expectedResult returns the line Result. It is empty for a success that nothing in the plan casts doubt on.
+// expectedResult returns the "Result" line, which predicts whether apply will succeed. Its text is empty if apply
+// should succeed and the plan shows no problem.
 func (v planView) expectedResult() layout.Paragraph {
 	result := v.ExpectedResult()
 	line := layout.Paragraph{Label: "Result", Text: resultSentence(result)}
@@ -29,11 +30,13 @@ func resultSentence(result outcome.Result) string {
 	open := result.DependsOn()
 	switch {
 	case result.Fails() && len(open) > 0:
-		return "apply will fail, unless " + workloadNames(open) + words.Plural(len(open), " comes up by itself.", " come up by themselves.")
+		return "apply will fail, unless " + workloadNames(open) +
+			words.Plural(len(open), " comes up by itself.", " come up by themselves.")
 	case result.Fails():
 		return "apply will fail, because " + strings.Join(failureClauses(result), ", and ") + "."
 	case len(open) > 0:
-		return "apply will succeed only if " + workloadNames(open) + words.Plural(len(open), " starts with its data.", " start with their data.")
+		return "apply will succeed only if " + workloadNames(open) +
+			words.Plural(len(open), " starts with its data.", " start with their data.")
 	case result.HasFollowUps:
 		return "apply will succeed if all goes as planned, and leaves the goals that are not reached for later."
 	}

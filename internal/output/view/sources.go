@@ -13,13 +13,13 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// mostRows is how many sources or services a table has, unless all are asked for.
+// mostRows is how many sources or services a table lists, unless a flag asks for all.
 const mostRows = 10
 
 var sourceHead = []string{"SOURCE", "NODE", "SIZE", "USED BY"}
 
-// largest returns at most so many sources, the largest ones, in the list's order, and a clause about
-// the others. The clause is empty where none is left out.
+// largest returns up to most sources, the largest in their original order, and a clause such as "and 3 more". It returns the
+// whole list and "" if that would omit at most one.
 func largest(list []plan.UnprotectedSource, most int) (shown []plan.UnprotectedSource, rest string) {
 	return largestBy(list, most, func(s plan.UnprotectedSource) int64 { return s.Bytes })
 }
@@ -39,7 +39,7 @@ func largestBy[T any](list []T, most int, size func(T) int64) (shown []T, rest s
 	return shown, fmt.Sprintf("and %d more", len(list)-most)
 }
 
-// sourceRows returns the cells under sourceHead.
+// sourceRows returns a table row for each source, with the columns of sourceHead.
 func sourceRows(list []plan.UnprotectedSource) (rows [][]string) {
 	for _, s := range list {
 		size := "-"
@@ -55,7 +55,7 @@ func sourceRows(list []plan.UnprotectedSource) (rows [][]string) {
 	return rows
 }
 
-// someOf lists a few names in a cell, and counts the others.
+// someOf lists up to three names for a table cell. Of more names, it lists two and counts the others.
 func someOf(names []string) string {
 	if len(names) > 3 {
 		return words.Few(names, 2)
@@ -63,14 +63,15 @@ func someOf(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// more writes the clause about the rows that a table leaves out, if there are any.
+// more writes rest, which counts the rows that a table omits, with the flag that shows them. It writes nothing if rest
+// is "".
 func (s Screen) more(indent, rest, toSeeAll string) {
 	if rest != "" {
 		s.printf("%s%s (to see all: %s)\n", indent, rest, toSeeAll)
 	}
 }
 
-// sourcesWords counts sources, with their size as far as it is known.
+// sourcesWords returns the number of sources with their total size, as far as that is known.
 func sourcesWords(list []plan.UnprotectedSource) string {
 	text := words.Count(len(list), "source", "sources")
 	switch bytes := status.SizeOf(list); {
@@ -83,8 +84,8 @@ func sourcesWords(list []plan.UnprotectedSource) string {
 	}
 }
 
-// FirstSources writes what the first backup of a new configuration will take; a is nil where that is
-// not known.
+// FirstSources writes the sources that the first backup of a new configuration will contain. a is nil if they are not
+// known.
 func (s Screen) FirstSources(a *status.Applications) {
 	if a == nil {
 		s.paragraph("", "What the applications use could not be checked. requeen plan tries again.\n")
@@ -102,13 +103,15 @@ func (s Screen) FirstSources(a *status.Applications) {
 			s.paragraph("  ", fmt.Sprintf("and %d more. To see all: requeen status -all", rest))
 		}
 		if bytes := status.SizeOf(images); bytes > 0 {
-			s.paragraph("", fmt.Sprintf("The images take up to %s, once. A recovery needs no registry for them.", words.Size(bytes)))
+			s.paragraph("", fmt.Sprintf("The images take up to %s, once. A recovery needs no registry for them.",
+				words.Size(bytes)))
 		}
 	case len(a.NotChecked) == 0:
 		s.paragraph("", "The applications use no volume, bind mount or local image. Backups take those that come later.")
 	}
 	if len(a.NotChecked) > 0 {
-		s.paragraph("", fmt.Sprintf("Not checked: %s. Data there are in no backup until requeen can reach the host.", words.Few(a.NotChecked, 8)))
+		s.paragraph("", fmt.Sprintf("Not checked: %s. Data there are in no backup until requeen can reach the host.",
+			words.Few(a.NotChecked, 8)))
 	}
 	s.printf("\n")
 }

@@ -13,10 +13,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// fewApplications is how many applications status lists if none needs attention.
+// fewApplications is how many applications "requeen status" lists if none needs attention.
 const fewApplications = 5
 
-// statusApplications lists the applications, the gravest first.
+// statusApplications returns the table of applications for "requeen status", with the worst state first.
 func statusApplications(r *status.Report, all bool) layout.Block {
 	list := slices.Clone(r.Protection)
 	slices.SortStableFunc(list, func(a, b verdict.Application) int { return applicationRank(a) - applicationRank(b) })
@@ -31,7 +31,8 @@ func statusApplications(r *status.Report, all bool) layout.Block {
 	}
 	summary := ""
 	if all {
-		table.Header, summary = append(table.Header, "SIZE"), r.DrillSummary()
+		table.Header = append(table.Header, "SIZE")
+		summary = r.DrillSummary()
 	} else if rest := list[shown:]; len(rest) > 0 {
 		summary = fmt.Sprintf("and %d more: %s", len(rest), stateCounts(rest))
 	}
@@ -61,7 +62,8 @@ func applicationRow(r *status.Report, a verdict.Application, all bool) layout.Ro
 	if a.Bytes > 0 {
 		size = words.Size(a.Bytes)
 	}
-	row.Cells, row.Details = append(row.Cells, size), []layout.Block{layout.Paragraph{Text: a.Reason}}
+	row.Cells = append(row.Cells, size)
+	row.Details = []layout.Block{layout.Paragraph{Text: a.Reason}}
 	if a.Drills.Result != "" {
 		text := strings.TrimSuffix(a.Drills.Text(verdict.Ago(r.ObservedAt))+": "+a.Drills.Reason, ": ")
 		row.Details = append(row.Details, sentence("drill of %s: %s", a.Name, text))

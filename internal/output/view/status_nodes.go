@@ -15,10 +15,11 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// manyNodes is the size of a swarm above which its healthy workers are only counted.
+// manyNodes is the number of nodes above which healthy workers are counted instead of listed.
 const manyNodes = 12
 
-// statusNodes lists the nodes if one of them has a problem.
+// statusNodes returns the table of nodes for "requeen status". It returns nil if no node has a problem, unless all is
+// true.
 func statusNodes(r *status.Report, all bool) layout.Block {
 	isOfNode := func(f status.Finding) bool {
 		return f.Node != "" && f.Severity != status.Note && f.Code != diag.DataShrunk
@@ -28,7 +29,9 @@ func statusNodes(r *status.Report, all bool) layout.Block {
 	if !all && !hasProblem {
 		return nil
 	}
-	table := layout.Table{Header: []string{"", "NODE", "ROLE", "STATE", "TASKS", "ENGINE", "CERT", "DISK FREE", "CLOCK SKEW"}}
+	table := layout.Table{
+		Header: []string{"", "NODE", "ROLE", "STATE", "TASKS", "ENGINE", "CERT", "DISK FREE", "CLOCK SKEW"},
+	}
 	for _, n := range r.Nodes {
 		isHealthyWorker := n.Fine && !n.Unseen() && n.Role == schema.RoleWorker
 		if all || !isHealthyWorker || len(r.Nodes) <= manyNodes {
@@ -52,7 +55,7 @@ func statusNodeRow(r *status.Report, n status.Node, all bool) (row layout.Row) {
 	if n.Leader {
 		role = "leader"
 	}
-	if r.Leader != "" { // only a leader lists them
+	if r.Leader != "" { // only a swarm with a leader lists tasks
 		tasks = fmt.Sprint(n.RunningTasks)
 	}
 	if n.CertificateExpiry.After(r.ObservedAt) {

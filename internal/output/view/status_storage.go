@@ -12,14 +12,14 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// statusStorage describes each backup block and each repository.
+// statusStorage returns a paragraph for each backup block and each repository, for "requeen status".
 func statusStorage(r *status.Report, all bool) layout.Block {
 	var blocks []layout.Block
 	for _, b := range r.Backups {
 		text := strings.Join(append([]string{keptWords(r, b)}, backupDetails(r, b, all)...), "\n")
 		blocks = append(blocks, layout.Paragraph{Label: fmt.Sprintf("Backup %q", b.Name), Text: text})
 	}
-	showsAdvice := all || r.Verdict != status.Attention // it waits until the problems are solved
+	showsAdvice := all || r.Verdict != status.Attention // advice waits until the problems are solved
 	for _, repository := range r.Repositories {
 		text := usageWords(repository)
 		if showsAdvice && repository.Downloads.Runs > 0 {
@@ -68,11 +68,13 @@ func keptWords(r *status.Report, b status.Backup) string {
 	return text
 }
 
-// backupDetails returns the lines below a backup block. Without all, those are only missing copies and drills.
+// backupDetails returns the lines of detail below a backup block. Unless all is true, it reports only missing copies
+// and databases that no drill could test.
 func backupDetails(r *status.Report, b status.Backup, all bool) (details []string) {
 	if all && b.NewestID != "" {
-		text := fmt.Sprintf("newest: %s, %s, uploaded to %q %s", b.NewestID, words.Size(b.Bytes), b.Repository, since(r, b.UploadedAt))
-		if details = append(details, text); !b.InClear {
+		details = append(details, fmt.Sprintf("newest: %s, %s, uploaded to %q %s",
+			b.NewestID, words.Size(b.Bytes), b.Repository, since(r, b.UploadedAt)))
+		if !b.InClear {
 			details = append(details, "test-decrypted: "+since(r, b.OpenedAt))
 		}
 	}

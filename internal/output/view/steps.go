@@ -11,7 +11,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// fewSteps is how many steps of one sort a short plan still lists singly.
+// fewSteps is how many similar steps a short plan still lists one by one.
 const fewSteps = 3
 
 var phaseTitles = map[document.Purpose]string{
@@ -25,7 +25,7 @@ var phaseTitles = map[document.Purpose]string{
 	document.ForMove:     "Move",
 }
 
-// phase is a sequence of steps with one purpose.
+// phase is a sequence of consecutive steps with the same purpose.
 type phase struct {
 	title string
 	steps []plan.Step
@@ -47,15 +47,15 @@ func phasesOf(steps []plan.Step) (list []phase) {
 	return list
 }
 
-// isSourceStep reports whether a short plan can count a step under its application. A dump always has an entry of
-// its own, because a command reads it.
+// isSourceStep reports whether a step restores a source that a short plan may count under its application. A dump does
+// not count: it always has an entry of its own, because a command reads it.
 func isSourceStep(step plan.Step) bool {
 	return step.Origin != nil && step.DataRestore != nil && step.DataRestore.Dump == nil
 }
 
 func sourceID(step plan.Step) string { return step.DataRestore.Kind + "." + step.DataRestore.Name }
 
-// onNodes are the node or nodes of a step, as they are called.
+// onNodes returns the names of all nodes that a step acts on.
 func onNodes(s plan.Step) string {
 	names := append([]string{onNode(s)}, s.With...)
 	if len(names) < 5 { // in a column, a list without an "and"
@@ -64,14 +64,13 @@ func onNodes(s plan.Step) string {
 	return words.Some(names)
 }
 
-// onNode is what a step is on.
+// onNode returns the name of the node or repository that a step acts on, or "-".
 func onNode(s plan.Step) string { return cmp.Or(s.Where(), "-") }
 
-// The widths that the columns of kinds and nodes have at least.
+// leastKind and leastNode are the minimum widths of the columns for a step's kind and node.
 const leastKind, leastNode = 8, 6
 
-// StepWidths are how wide the kinds and the nodes of a plan's steps are, each at
-// least as wide as those of a plan of backups.
+// StepWidths returns the widths of the columns for the kinds and the nodes of a plan's steps.
 func StepWidths(p *plan.Plan) (kinds, nodes int) {
 	kinds, nodes = leastKind, leastNode
 	for _, step := range p.Steps {
@@ -80,17 +79,17 @@ func StepWidths(p *plan.Plan) (kinds, nodes int) {
 	return kinds, nodes
 }
 
-// Margin says in words how the quorum stands.
+// Margin describes the state of the quorum, as in "3 of 3 managers up, quorum 2, 1 to spare".
 func Margin(m plan.Margin) string {
 	return fmt.Sprintf("%d of %s up, quorum %d, %s", m.Up, words.Count(m.Managers, "manager", "managers"), m.Quorum, spare(m))
 }
 
-// marginShort is Margin in the fewest words.
+// marginShort describes the state of the quorum briefly, as in "3 of 3 up, 1 to spare".
 func marginShort(m plan.Margin) string {
 	return fmt.Sprintf("%d of %d up, %s", m.Up, m.Managers, spare(m))
 }
 
-// spare says how many more managers may fail.
+// spare returns a phrase for how many more managers may fail before the quorum is lost.
 func spare(m plan.Margin) string {
 	switch {
 	case m.Spare < 0:

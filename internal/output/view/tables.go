@@ -11,7 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Tables writes a line for each database of a backup, and its largest tables where their names are known.
+// Tables writes a line for each database in a backup, followed by its largest tables if their names are known.
 func (s Screen) Tables(b state.Backup) {
 	const mostTables = 5
 	for _, d := range b.Data {
@@ -21,7 +21,8 @@ func (s Screen) Tables(b state.Backup) {
 			if !s.All && len(shown) > mostTables {
 				shown, rest = shown[:mostTables], fmt.Sprintf("and %d more", len(shown)-mostTables)
 			}
-			s.table("    ", nil, lists.Map(shown, func(t state.Table) []string { return []string{plain(t.Name), t.RowsWords()} }))
+			rows := lists.Map(shown, func(t state.Table) []string { return []string{plain(t.Name), t.RowsWords()} })
+			s.table("    ", nil, rows)
 			s.more("    ", rest, "-all")
 		}
 		for _, db := range d.Databases {
@@ -32,31 +33,32 @@ func (s Screen) Tables(b state.Backup) {
 	}
 }
 
-// RowSpan is a table in consecutive backups that count the same rows.
+// RowSpan is a run of consecutive backups in which a database table has the same row count.
 type RowSpan struct {
 	state.Table
 	IsGone      bool
-	IsRenamed   bool   // it is gone without a loss, as an old partition is too
-	First, Last string // their IDs
+	IsRenamed   bool   // the table was renamed, or has expired like an old partition, so nothing is lost
+	First, Last string // the IDs of the first and the last backup
 	Backups     int
 }
 
-// TableHistory is one table in all backups, the oldest first.
+// TableHistory holds the row counts of one database table in all backups, oldest first.
 type TableHistory struct {
 	Source   string
-	Database state.Contents // at its last count
+	Database state.Contents // the database as it was when last counted
 	Spans    []RowSpan
-	HasAlarm bool // the newest copy is suspect for it
+	HasAlarm bool // the newest backup of the source is suspect because of this table
 }
 
-// Loss returns the spans around the table's largest certain loss of rows. A loss whose rows are back gives way to any
-// later one. before is nil where there is none.
+// Loss returns the spans before and after the table's largest certain loss of rows, and whether the rows have come
+// back. If they have, any later loss is returned instead. before is nil if there was no loss.
 func (h *TableHistory) Loss() (before, after *RowSpan, isBack bool) {
 	known := lists.Filter(h.Spans, func(s RowSpan) bool { return !s.Unknown && !s.IsRenamed })
 	for i := 1; i < len(known); i++ {
 		was, now := &known[i-1], &known[i]
 		hasFallen := now.IsExact() && now.Rows < was.LeastRows() || verdict.RowsLeftOf(now.Table, was.Table) < was.Rows
-		if isLargest := before == nil || isBack || was.Rows-now.Rows >= before.Rows-after.Rows; hasFallen && isLargest {
+		isLargest := before == nil || isBack || was.Rows-now.Rows >= before.Rows-after.Rows
+		if hasFallen && isLargest {
 			before, after = was, now
 		}
 		if before != nil {
@@ -80,24 +82,27 @@ func (r RowSpan) cells() []string {
 	return []string{rows, "in " + strconv.Itoa(r.Backups) + " backups, " + r.First + " to " + r.Last}
 }
 
-// TableHistory writes a table's latest counts, and those around its loss.
+// TableHistory writes a table's latest row counts, and the counts before and after its largest loss of rows.
 func (s Screen) TableHistory(h *TableHistory) {
 	s.printf("%s  %s in %s\n", s.paint(bold, plain(h.Spans[0].Name)), plain(h.Database.Words()), plain(h.Source))
 	before, after, isBack := h.Loss()
 	var rows [][]string
 	for i, span := range h.Spans {
-		if isAtLoss := before != nil && (span == *before || span == *after); isAtLoss || s.All || i >= len(h.Spans)-mostRows {
+		isAtLoss := before != nil && (span == *before || span == *after)
+		if isAtLoss || s.All || i >= len(h.Spans)-mostRows {
 			rows = append(rows, span.cells())
 		}
 	}
-	if s.table("  ", nil, rows); len(rows) < len(h.Spans) {
+	s.table("  ", nil, rows)
+	if len(rows) < len(h.Spans) {
 		s.more("  ", words.Count(len(h.Spans)-len(rows), "older count is", "older counts are")+" not shown", "-all")
 	}
 	if before == nil {
 		s.printf("  No count shows a loss.\n\n")
 		return
 	}
-	s.printf("  It lost rows between %s and %s.", words.Time(state.Backup{ID: before.Last}.Taken()), words.Time(state.Backup{ID: after.First}.Taken()))
+	s.printf("  It lost rows between %s and %s.",
+		words.Time(state.Backup{ID: before.Last}.Taken()), words.Time(state.Backup{ID: after.First}.Taken()))
 	if isBack {
 		s.printf(" It has about as many again.")
 	} else if h.HasAlarm {
@@ -106,8 +111,9 @@ func (s Screen) TableHistory(h *TableHistory) {
 	s.printf("\n\n")
 }
 
-// RestoreBeforeLoss writes the command that restores a table's source from a backup. dir is that of -chdir.
+// RestoreBeforeLoss writes the command that restores a table's source from a backup. dir is the value of -chdir.
 func (s Screen) RestoreBeforeLoss(h *TableHistory, b state.Backup, dir, asOfFlag string) {
-	s.paragraph("", plain("To restore all of "+h.Source+" as it was before "+h.Spans[0].Name+" lost its rows, without the writes since:"))
+	s.paragraph("", plain("To restore all of "+h.Source+" as it was before "+h.Spans[0].Name+
+		" lost its rows, without the writes since:"))
 	s.Offer(plain(Typed(dir, strings.Join(lists.Map(b.RestoreArguments(h.Source), words.Argument), " ")+asOfFlag)))
 }

@@ -23,7 +23,7 @@ func (s Screen) Tasks(hazards []document.Hazard, dir string) {
 	s.taskList("Left to do:", document.Tasks(hazards, document.TaskMissing, document.TaskRequired), dir)
 }
 
-// taskList writes hazards with the same task as one entry.
+// taskList writes a list of tasks under a heading. Hazards with the same remedy share one entry.
 func (s Screen) taskList(heading string, hazards []document.Hazard, dir string) {
 	if len(hazards) > 0 {
 		s.printf("\n%s\n", s.paint(bold, heading))

@@ -13,7 +13,8 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Ways returns the remedy of a trouble, and how to give it up on purpose.
+// Ways returns the remedies for a problem of a service or container as one text, including how to accept the problem on
+// purpose.
 func Ways(t document.Trouble) (text string) {
 	for _, way := range ways(t) {
 		if text != "" {
@@ -25,11 +26,12 @@ func Ways(t document.Trouble) (text string) {
 }
 
 func ways(t document.Trouble) []string {
-	return lists.Filter([]string{t.Remedy, t.IfDisposable, health.GivingUp(health.State(t.State), t.GiveUp)}, func(way string) bool { return way != "" })
+	remedies := []string{t.Remedy, t.IfDisposable, health.GivingUp(health.State(t.State), t.GiveUp)}
+	return lists.Filter(remedies, func(way string) bool { return way != "" })
 }
 
-// troubleDiff returns one entry for all troubles that differ only in their names. A short list has only the first of
-// those that fail no apply. dir is the value of -chdir.
+// troubleDiff returns a diff of the problems of services and containers. Problems that differ only in their names share
+// an entry. If isShort is true, it lists only the first few of those that fail no apply. dir is the value of -chdir.
 func troubleDiff(troubles []document.Trouble, dir string, isShort bool) (diff layout.Diff) {
 	withDir := strings.NewReplacer(": requeen ", ": "+Typed(dir, ""), "; requeen ", "; "+Typed(dir, ""))
 	groups := words.Alike(troubles, func(t document.Trouble) string { return fmt.Sprint(t.Text, t.Fails, ways(t)) })
@@ -43,23 +45,27 @@ func troubleDiff(troubles []document.Trouble, dir string, isShort bool) (diff la
 		if len(group) > 1 {
 			text = "each one " + text
 		}
-		subjects := lists.Map(group, func(t document.Trouble) string { return health.Finding{Name: t.Name, Node: t.Node}.Subject() })
+		subjects := lists.Map(group, func(t document.Trouble) string {
+			return health.Finding{Name: t.Name, Node: t.Node}.Subject()
+		})
 		remedy := diag.Hide(withDir.Replace(strings.Join(ways(group[0]), "\n")))
 		diff = append(diff, changeOf(action, words.Few(subjects, mostRows), text+"\n"+remedy))
 	}
 	return diff
 }
 
-// FailingTroubles writes the troubles for which an apply fails. dir is the value of -chdir.
+// FailingTroubles writes the problems of services and containers that make an apply fail. dir is the value of -chdir.
 func (s Screen) FailingTroubles(troubles []document.Trouble, dir string) {
 	if len(troubles) > 0 {
 		s.printf("\n")
-		s.writeDocument(layout.Section{Title: "Not as planned", Tone: layout.Danger, Blocks: []layout.Block{troubleDiff(troubles, dir, false)}})
+		s.writeDocument(layout.Section{
+			Title: "Not as planned", Tone: layout.Danger, Blocks: []layout.Block{troubleDiff(troubles, dir, false)},
+		})
 		s.printf("\n")
 	}
 }
 
-// isCurrentProblem reports whether the plan's current problems already have a sentence and its remedy.
+// isCurrentProblem reports whether the plan's list of current problems already shows a sentence with its remedy.
 func (v planView) isCurrentProblem(sentence, remedy string) bool {
 	return slices.ContainsFunc(v.Troubles, func(t document.Trouble) bool {
 		return t.Fails && sentence == t.Name+" "+t.Text && strings.Contains(Ways(t), words.Clause(remedy))

@@ -22,7 +22,8 @@ func stateCounts(applications []verdict.Application) string {
 	return strings.Join(counts, ", ")
 }
 
-// Verdict ends a run: how many applications stand how, and each flaw with its remedy. dir is the value of -chdir.
+// Verdict writes the summary at the end of a run: the number of applications in each state of protection, and each flaw
+// with its remedy. dir is the value of -chdir.
 func (s Screen) Verdict(applications []verdict.Application, flaws []verdict.Flaw, dir string) {
 	if len(applications) > 0 {
 		s.printf("\n%s\n", s.paint(bold, "Applications: "+stateCounts(applications)+"."))
