@@ -11,15 +11,21 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// newestCopy returns the newest live copy of a place that was read on a node. For "" it is the only live copy. It is nil for none.
+// newestCopy returns the newest backup of a volume or directory that was read on the given node while it was in use.
+// An empty nodeID matches any node, provided that the backup holds the data of only one node. It returns nil if no
+// backup matches.
 func (w *World) newestCopy(p place, nodeID string) *cluster.BackupCopy {
 	return w.cluster.History.NewestCopy(p.id(), func(d *state.BackupData) bool {
-		return !d.IsLeftBehind && (d.NodeID == nodeID || nodeID == "" && d.NodeID != "" && !strings.Contains(d.Name, "@"))
+		if d.IsLeftBehind {
+			return false
+		}
+		isOnlyCopy := d.NodeID != "" && !strings.Contains(d.Name, "@")
+		return d.NodeID == nodeID || nodeID == "" && isOnlyCopy
 	})
 }
 
-// copyToRestore returns the copy by which a service gets a place of its home back, or nil. Once the home is lost, the
-// last good copy comes before a newer suspect one, as it does for -restore=latest.
+// copyToRestore returns the backup from which to restore the data that the home node had in p, or nil if there is none.
+// If that node is lost, the last good backup is preferred to a newer suspect one, as with -restore=latest.
 func (w *World) copyToRestore(p place, home *Node) *cluster.BackupCopy {
 	readOn := home.ID
 	if strings.HasPrefix(readOn, emptiedID) {
@@ -35,9 +41,10 @@ func (w *World) copyToRestore(p place, home *Node) *cluster.BackupCopy {
 	return cmp.Or(w.cluster.History.NewestCopy(p.id(), isGood), newest)
 }
 
-// deserted returns, in a recovery, the newest copy of a place if its service was away from it then. It is nil otherwise.
+// deserted returns the newest backup of a volume or directory if its service was running on another node when that
+// backup was made. It returns nil otherwise, and always outside a recovery.
 func (w *World) deserted(p place) *cluster.BackupCopy {
-	if w.isSpared == nil {
+	if !w.isRecovery() {
 		return nil
 	}
 	if c := w.newestCopy(p, ""); c != nil && c.Held.AwayOn != "" {
@@ -46,31 +53,40 @@ func (w *World) deserted(p place) *cluster.BackupCopy {
 	return nil
 }
 
-// formerCopy returns the newest copy of a place whose home has got it by a restore, or has another ID since. It is nil for none.
+// formerCopy returns the newest backup of a volume or directory whose recorded home node is not the node that was
+// backed up. That happens after a restore onto the home node, or after its node ID has changed. It returns nil if home
+// is not the only recorded home, if no backup matches, and during a recovery.
 func (w *World) formerCopy(p place, home *Node) *cluster.BackupCopy {
 	isHome := func(h cluster.Home) bool {
 		return h.ID == p.id() && len(h.Hosts) == 1 && h.Hosts[0].NodeID == home.ID && !h.IsAccepted
 	}
-	if w.isSpared != nil || !slices.ContainsFunc(w.cluster.Homes.All(), isHome) {
+	if w.isRecovery() || !slices.ContainsFunc(w.cluster.Homes.All(), isHome) {
 		return nil
 	}
 	return w.newestCopy(p, "")
 }
 
-// nameAsBackedUp gives a node without a block the name that its block had. replaces goes by that name.
+// nameAsBackedUp renames an undeclared node to the name that its node block had in the newest backup. The replaces
+// attribute refers to the node by that name.
 func (w *World) nameAsBackedUp(n *Node) {
-	isIt := func(o state.BackupNode) bool { return o.NodeID == n.ID }
 	if n.Declared != nil {
 		return
 	}
-	if b := w.cluster.History.NewestBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Nodes, isIt) }); b != nil {
-		w.former(lists.Find(b.Nodes, isIt))
+	isSameNode := func(o state.BackupNode) bool { return o.NodeID == n.ID }
+	listsNode := func(b *state.Backup) bool { return slices.ContainsFunc(b.Nodes, isSameNode) }
+	if b := w.cluster.History.NewestBackup(listsNode); b != nil {
+		w.former(lists.Find(b.Nodes, isSameNode))
 	}
 }
 
-// isOn reports whether a node's host is the machine on which the copy was read, or has got it by a restore since.
+// isOn reports whether a node's host has the backed-up data: either the backup was read on that machine, or the data
+// has been restored to it since the backup.
 func isOn(c *cluster.BackupCopy, n *cluster.Node) bool {
+	if c.Held.Machine != "" && c.Held.Machine == state.MachineMark(n.Host.MachineID) {
+		return true
+	}
+	// The ID of a restore begins with its time.
 	since := c.Backup.TakenAt.UTC().Truncate(time.Second).Format(state.IDTime)
-	isRestored := func(r state.HostRestore) bool { return r.Phase == state.RestoreDone && r.ID >= since } // its ID begins with its time
-	return c.Held.Machine != "" && c.Held.Machine == state.MachineMark(n.Host.MachineID) || slices.ContainsFunc(n.RestoresOf(c.Held.ID()), isRestored)
+	isRestored := func(r state.HostRestore) bool { return r.Phase == state.RestoreDone && r.ID >= since }
+	return slices.ContainsFunc(n.RestoresOf(c.Held.ID()), isRestored)
 }

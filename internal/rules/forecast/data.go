@@ -11,16 +11,21 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// place is a volume or a path on a node's own disk, in which a task has data.
+// place is a volume or a directory on a node's own disk in which a task keeps data.
 type place struct {
-	kind, subject string
-	// isVolatile reports that the files go with the task's container: they are in an anonymous volume, or in none.
+	// kind is the kind of source, such as state.DataVolume.
+	kind string
+	// subject is the volume's name or the directory's path. For a database in no volume, it is the service's name.
+	subject string
+	// isVolatile is set if the files are lost with the task's container, because they are in an anonymous volume or
+	// in no volume.
 	isVolatile bool
 }
 
-// id returns the name by which flags call the place.
+// id returns the source ID that flags such as -only use for the location, for example "volume.pg".
 func (p place) id() string { return p.kind + "." + state.SourceName(p.subject, "") }
 
+// placeNamed returns the location that a source ID such as "volume.pg" refers to.
 func placeNamed(id string) place {
 	kind, name, _ := strings.Cut(id, ".")
 	return place{kind: kind, subject: state.SourceSubject(name)}
@@ -33,45 +38,60 @@ func (p place) source() *cluster.Source {
 	return &cluster.Source{Kind: p.kind, Path: p.subject}
 }
 
-// liesIn reports whether the place is a volume or a directory, or lies in that directory.
+// liesIn reports whether the location is the given volume or directory, or is inside the given directory.
 func (p place) liesIn(kind, subject string) bool {
-	return p.kind == kind && (p.subject == subject || kind == state.DataDirectory && subject != "" && state.Within(p.subject, subject))
+	if p.kind != kind {
+		return false
+	}
+	if p.subject == subject {
+		return true
+	}
+	return kind == state.DataDirectory && subject != "" && state.Within(p.subject, subject)
 }
 
-// taskData are the data of a task.
+// taskData records which volumes and directories hold a task's data, and on which node they are.
 type taskData struct {
-	home   *Node // has them; nil where there are none
+	// home is the node that holds the data, or nil if the task has no data.
+	home   *Node
 	places []place
 }
 
-// restored is a volume or a directory that a step restores.
+// restored is a plan step that restores a volume, a directory or a database dump on a node.
 type restored struct {
-	node string // its name in the configuration
+	// node is the target node's name in the configuration.
+	node string
 	step document.Step
 }
 
-// holds reports whether the step brings the data that a place had on a node. The copy of another node is not those.
+// holds reports whether the step restores the data that the home node had in p. A volume or directory of the same name
+// that was backed up on another node does not count.
 func (r restored) holds(p place, home *Node) bool {
 	_, from, isOneOfSeveral := strings.Cut(r.step.DataRestore.Name, "@")
-	isOfHome := !isOneOfSeveral || from == home.Name || home.Declared != nil && slices.Contains(home.Declared.Declared.Replaces, from)
+	isOfReplacedNode := home.Declared != nil && slices.Contains(home.Declared.Declared.Replaces, from)
+	isOfHome := !isOneOfSeveral || from == home.Name || isOfReplacedNode
 	return isOfHome && p.liesIn(r.step.DataRestore.Kind, cmp.Or(r.step.DataRestore.Volume, r.step.DataRestore.Path))
 }
 
-// isVolumeInUse reports whether it is the volume that a backup names without a node: the only one, or the one in use.
+// isVolumeInUse reports whether the step restores a volume whose name in the backup has no "@node" suffix. That is the
+// only copy of the volume, or the copy that was in use.
 func (r restored) isVolumeInUse() bool {
 	return r.step.DataRestore.Kind == state.DataVolume && !strings.Contains(r.step.DataRestore.Name, "@")
 }
 
-// dataOf returns where the data of a task are: on the node that runs it, else on that to which it is tied, else at
-// their home. Data without a record are on the node that ran it last, else on that from which the newest backup has them.
+// dataOf returns the data of a task and the node that holds it, and caches the result in the task. That node is the one
+// that runs the task, or else the one to which requeen has constrained the service, or else the recorded home of the
+// data. If no home is recorded, it is the node that last ran the task, or else the node on which the newest backup read
+// the data.
 func (s *service) dataOf(t *task) *taskData {
 	if t.data != nil {
 		return t.data
 	}
-	if t.data = (&taskData{}); s.IsJob() {
+	t.data = &taskData{}
+	if s.IsJob() {
 		return t.data
 	}
-	home, isRecorded := cmp.Or(s.homeBeforeRestore(), t.was, s.tiedNode()), false
+	home := cmp.Or(s.homeBeforeRestore(), t.was, s.tiedNode())
+	isRecorded := false
 	if home == nil {
 		home, isRecorded = s.recordedHome(t)
 	}
@@ -96,7 +116,8 @@ func (s *service) dataOf(t *task) *taskData {
 	return t.data
 }
 
-// tiedNode returns the node to which the service was tied before the changes, nil for none.
+// tiedNode returns the node to which requeen's placement constraint kept the service before the simulated changes, or
+// nil if there is no such node.
 func (s *service) tiedNode() *Node {
 	tie := state.HomeIn(s.Constraints)
 	if tie.Block() != "" {
@@ -105,16 +126,16 @@ func (s *service) tiedNode() *Node {
 	if tie != "" && !tie.Comes() {
 		return s.world.former(state.BackupNode{NodeID: string(tie), Hostname: state.HostnameIn(s.Constraints)})
 	}
-	// A host that has joined with the hostname of a lost one may not have got its data.
+	// A host that has joined with the hostname of a lost host may not have that host's data.
 	named := lists.Filter(s.world.nodes, func(n *Node) bool { return tie != "" && !n.isNew && tie.Is(&n.SwarmNode) })
 	return cmp.Or(lists.Find(named, (*Node).IsLost), lists.Find(named, (*Node).TakesTasks))
 }
 
-// places returns the mounts in which a task on a node has something to lose.
+// places returns the volumes and directories in which the task in a slot has data that it could lose on node n.
 func (s *service) places(slot int, n *Node) (list []place) {
 	for _, m := range s.Mounts {
 		p := place{kind: m.Kind(), subject: state.FillTask(m.Source, state.PlannedTask{Slot: slot, NodeID: n.ID}, n.Hostname)}
-		isSpared := s.world.isSpared != nil && s.world.isSpared(m)
+		isSpared := s.world.isRecovery() && s.world.isSpared(m)
 		if !cluster.MayHoldData(m) || isSpared || state.IsTemplate(p.subject) {
 			continue
 		}
@@ -130,7 +151,8 @@ func (s *service) places(slot int, n *Node) (list []place) {
 	return list
 }
 
-// volatilePlaces returns the databases in no named volume, and the anonymous volumes of which a backup has lasting files.
+// volatilePlaces returns the service's data on node n that is lost with its container: databases that are in no named
+// volume, and anonymous volumes in which a backup has found lasting files.
 func (s *service) volatilePlaces(n *Node) (list []place) {
 	if n.storage() == nil || s.Excluded {
 		return nil
@@ -142,19 +164,22 @@ func (s *service) volatilePlaces(n *Node) (list []place) {
 			continue
 		}
 		p := place{state.DataVolume, state.ServiceVolume{Service: s.Name, Target: target}.String(), true}
-		held, db := s.world.newestCopy(p, n.ID), c.Workloads.AnonymousDatabaseOf(s.Name)
+		held := s.world.newestCopy(p, n.ID)
+		db := c.Workloads.AnonymousDatabaseOf(s.Name)
 		hasFiles := held != nil && held.Held.Lasting != nil && held.Held.Lasting.Files > 0
-		if (hasFiles || db != nil && db.Volume == source.Subject) && !source.Labelled && !s.excludes(p, n) {
+		holdsDatabase := db != nil && db.Volume == source.Subject
+		if (hasFiles || holdsDatabase) && !source.Labelled && !s.excludes(p, n) {
 			list = append(list, p)
 		}
 	}
-	if slices.ContainsFunc(c.Sources.DatabasesInNoSource(), func(db state.Database) bool { return db.Name == s.Name }) && len(list) == 0 {
+	isOwnDatabase := func(db state.Database) bool { return db.Name == s.Name }
+	if slices.ContainsFunc(c.Sources.DatabasesInNoSource(), isOwnDatabase) && len(list) == 0 {
 		list = append(list, place{state.DatabasePart, s.Name, true})
 	}
 	return list
 }
 
-// holdsData reports whether a place may have files of one node alone.
+// holdsData reports whether a volume or directory may be on the node's own disk, as opposed to shared storage.
 func (w *World) holdsData(p place, n *Node) bool {
 	storage := n.storage()
 	if storage == nil {
@@ -164,14 +189,14 @@ func (w *World) holdsData(p place, n *Node) bool {
 	return cluster.IsOnOwnDisk(storage, p.source())
 }
 
-// excludes reports whether a place of a node is left out of the backups on purpose.
+// excludes reports whether a volume or directory on a node is deliberately excluded from backups.
 func (s *service) excludes(p place, n *Node) bool {
 	source := p.source()
 	source.Node = n.Name
 	return cluster.IsExcludedFromBackups(s.world.cluster.Declared, s.Application, source, n.storage())
 }
 
-// lacking returns the places of a task whose data a node does not have.
+// lacking returns the volumes and directories whose data the task would not have if it started on node n.
 func (s *service) lacking(t *task, n *Node) []place {
 	d := s.dataOf(t)
 	if s.isFed {
@@ -180,7 +205,7 @@ func (s *service) lacking(t *task, n *Node) []place {
 	return lists.Filter(d.places, func(p place) bool { return p.isVolatile || !s.world.has(n, p, d.home) })
 }
 
-// has reports whether a node has the data that a place had on another one, or gets them from a step.
+// has reports whether node n has the data that the home node had in p, or gets that data from a restore step.
 func (w *World) has(n *Node, p place, home *Node) bool {
 	d := n.Declared
 	switch {
@@ -188,7 +213,7 @@ func (w *World) has(n *Node, p place, home *Node) bool {
 		return true
 	case d == nil:
 		return false
-	case d == home.Declared && !home.isLost: // it has left and joined again
+	case d == home.Declared && !home.isLost: // The host has left the swarm and joined it again.
 		return true
 	case slices.ContainsFunc(w.restored, func(r restored) bool { return r.node == d.Declared.Name && r.holds(p, home) }):
 		return true
@@ -200,10 +225,12 @@ func (w *World) has(n *Node, p place, home *Node) bool {
 	if c := w.newestCopy(p, home.ID); c != nil {
 		return isOn(c, d)
 	}
-	return w.Successor(home) == d && (!d.Fresh() || d.Content(p.source()) == cluster.ContentData) // no backup has anything better
+	// No backup has this data, so whatever the successor holds is the best copy.
+	return w.Successor(home) == d && (!d.Fresh() || d.Content(p.source()) == cluster.ContentData)
 }
 
-// Predecessors returns the living nodes without a block, by the declared nodes that take their places.
+// Predecessors maps declared nodes to the undeclared nodes that they replace and that are still running. Undeclared
+// nodes without a successor are listed under the nil key.
 func (w *World) Predecessors() map[*cluster.Node][]*Node {
 	predecessors := map[*cluster.Node][]*Node{}
 	for _, old := range w.nodes {
@@ -216,7 +243,8 @@ func (w *World) Predecessors() map[*cluster.Node][]*Node {
 	return predecessors
 }
 
-// Holdings returns the IDs of the data that a node had before the changes.
+// Holdings returns the source IDs of the data that a node held before the simulated changes, except for disposable
+// data.
 func (w *World) Holdings(n *Node) (ids []string) {
 	for _, s := range w.services {
 		for _, t := range s.tasks {
@@ -233,13 +261,15 @@ func (w *World) Holdings(n *Node) (ids []string) {
 	isThere := func(d state.BackupData) bool {
 		return d.NodeID == n.ID && !d.IsLeftBehind && d.Image == nil && d.Dump == nil && !d.Shared && !d.Missing
 	}
-	if b := w.cluster.History.NewestBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, isThere) }); b != nil {
+	hasDataOfNode := func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, isThere) }
+	if b := w.cluster.History.NewestBackup(hasDataOfNode); b != nil {
 		ids = append(ids, lists.Map(lists.Filter(b.Data, isThere), state.BackupData.ID)...)
 	}
 	return slices.DeleteFunc(lists.Set(ids), w.cluster.Durability.IsDisposable)
 }
 
-// Successor returns the declared node that stands for one which has left or is lost, nil for none.
+// Successor returns the declared node that replaces a node which has left the swarm or is lost, or nil if there is
+// none.
 func (w *World) Successor(old *Node) *cluster.Node {
 	c := w.cluster
 	heir := c.Membership.Successor(old.Name, old.ID)
@@ -248,28 +278,42 @@ func (w *World) Successor(old *Node) *cluster.Node {
 			return slices.ContainsFunc(c.Membership.OldEntries(n), func(e *state.SwarmNode) bool { return e.ID == old.ID })
 		})
 	}
-	if heir == nil || heir == old.Declared && old.isLost || old.isLost && heir.Host.Looked != state.Present {
+	if heir == nil {
+		return nil
+	}
+	if old.isLost && (heir == old.Declared || heir.Host.Looked != state.Present) {
 		return nil
 	}
 	return heir
 }
 
+// uses reports whether the service mounts the volume or directory.
 func (s *service) uses(p place) bool {
-	return p.kind == state.DataVolume && s.MountsVolume(p.subject) || p.kind == state.DataDirectory && s.UsesPath(p.subject)
+	switch p.kind {
+	case state.DataVolume:
+		return s.MountsVolume(p.subject)
+	case state.DataDirectory:
+		return s.UsesPath(p.subject)
+	}
+	return false
 }
 
+// application returns the name of the service's stack, or the service's own name if it is in no stack.
 func (s *service) application() string { return cmp.Or(s.Stack, s.Name) }
 
-// lack returns what a node is seen to lack for any task of the service, "" for nothing: an image that no registry
-// has, or a path. The swarm tries such a node, and then the others.
+// lack returns what node n is known to be missing for the service's tasks to start: the path of a bind mount, or
+// lacksImage for an image that no registry may have. It returns "" if nothing is known to be missing. Swarm still tries
+// such a node before it moves on to the others.
 func (s *service) lack(n *Node) string {
 	storage := n.storage()
-	if storage == nil || s.world.isSpared != nil || s.world.loadsImages[n.Name] {
+	if storage == nil || s.world.isRecovery() || s.world.loadsImages[n.Name] {
 		return ""
 	}
 	for _, m := range s.Mounts {
 		isRestored := slices.ContainsFunc(s.world.restored, func(r restored) bool { return r.node == n.Name })
-		if path := storage.Path(m.Source); m.Type == state.MountBind && path != nil && path.Kind == state.PathMissing && !isRestored {
+		path := storage.Path(m.Source)
+		isMissing := path != nil && path.Kind == state.PathMissing
+		if m.Type == state.MountBind && isMissing && !isRestored {
 			return m.Source
 		}
 	}
@@ -279,16 +323,18 @@ func (s *service) lack(n *Node) string {
 	return ""
 }
 
+// lacksImage is the result of lack for a node that does not have the service's image.
 const lacksImage = "its image"
 
-// mayPull reports whether a node lacks only the service's image, and a registry may have that.
+// mayPull reports whether the node is missing only the service's image, and may be able to pull it from a registry.
 func (s *service) mayPull(n *Node) bool {
 	isLocal, _ := s.imageOrigin()
 	return !isLocal && s.lack(n) == lacksImage
 }
 
-// imageOrigin reports whether no registry can have the service's image: a node has it, and has neither pulled nor pushed it.
-// containerd's store does not show that, because each of its images has a digest.
+// imageOrigin reports whether the service's image exists only on nodes, and in no registry. isLocal is true if a node
+// has the image without having pulled or pushed it. mayBeLocal is true if that can't be determined, because
+// containerd's image store gives every image a digest.
 func (s *service) imageOrigin() (isLocal, mayBeLocal bool) {
 	if s.Image == "" || state.IsPinned(s.Image) || s.world.cluster.Observed.Registries[s.Image].Has == state.Present {
 		return false, false
@@ -299,7 +345,8 @@ func (s *service) imageOrigin() (isLocal, mayBeLocal bool) {
 			continue
 		}
 		if image := t.was.storage().Resolve(s.Image); image != nil {
-			isLocal, mayBeLocal = isLocal || len(image.Digests) == 0, mayBeLocal || t.was.Declared.Host.Engine.ContainerdImages
+			isLocal = isLocal || len(image.Digests) == 0
+			mayBeLocal = mayBeLocal || t.was.Declared.Host.Engine.ContainerdImages
 		}
 	}
 	return isLocal, mayBeLocal

@@ -12,11 +12,13 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// faultOrder has the faults in the order in which to repair them: nothing can be restored to a share that is not mounted.
+// faultOrder lists the faults of data directories in the order in which they have to be repaired. For example, nothing
+// can be restored to a share that is not mounted.
 var faultOrder = []state.DirectoryFault{state.DirectoryNotMounted, state.DirectoryMountedLate, state.DirectoryRemoved,
 	state.DirectoryReplaced, state.DirectoryRecreated, state.DirectoryUnlisted, state.DirectoryMountsUnknown}
 
-// wrongDirectories describes a service that is on the right nodes, and has other directories there than its data.
+// wrongDirectories returns a finding for a service that runs on the right nodes, but whose directories there do not
+// hold its data, for example because a share is not mounted. isWrong is false if no directory has such a fault.
 func (s *service) wrongDirectories() (stray health.Stray, isWrong bool) {
 	c := s.world.cluster
 	for _, fault := range faultOrder {
@@ -24,7 +26,8 @@ func (s *service) wrongDirectories() (stray health.Stray, isWrong bool) {
 		var baselines []baseline
 		for _, h := range s.homes() {
 			for _, d := range lists.Filter(h.Faulty, func(d state.HomeDirectory) bool { return d.Fault == fault }) {
-				stray.Data, nodes = lists.AppendNew(stray.Data, h.ID), lists.AppendNew(nodes, d.Node)
+				stray.Data = lists.AppendNew(stray.Data, h.ID)
+				nodes = lists.AppendNew(nodes, d.Node)
 				baselines = append(baselines, baseline{h.ID, c.History.BaselineCopy(h.ID, c.Membership.Node(d.Node))})
 			}
 		}
@@ -55,7 +58,8 @@ func (s *service) wrongDirectories() (stray health.Stray, isWrong bool) {
 	return stray, false
 }
 
-// mountedLateOn returns the IDs of the data that were mounted after the service's tasks on some nodes had started.
+// mountedLateOn returns the source IDs of the service's data that was mounted on one of the named nodes only after the
+// service's task had started there.
 func (s *service) mountedLateOn(nodes []string) (ids []string) {
 	isLate := func(d state.HomeDirectory) bool {
 		return d.Fault == state.DirectoryMountedLate && slices.Contains(nodes, d.Node)
@@ -68,13 +72,15 @@ func (s *service) mountedLateOn(nodes []string) (ids []string) {
 	return ids
 }
 
-// baseline is the copy whose files some data lack. The copy is nil if the repository can't be read.
+// baseline pairs a volume or directory that has lost its files with the backup that still has them.
 type baseline struct {
-	id   string
+	id string
+	// copy is the backup of the source, or nil if the repository can't be read.
 	copy *cluster.BackupCopy
 }
 
-// restoreRemedy returns the restore of those data that are in the same backup as the first.
+// restoreRemedy returns a remedy with the command that restores the lost data. The command covers only the sources
+// that are in the same backup as the first one.
 func restoreRemedy(baselines []baseline) string {
 	if baselines = lists.Filter(baselines, func(b baseline) bool { return b.copy != nil }); len(baselines) == 0 {
 		return "To see which backups have the data: requeen backup list"
@@ -95,11 +101,15 @@ func restoreRemedy(baselines []baseline) string {
 	return remedy + strings.Join(lists.Map(backup.RestoreArguments(strings.Join(parts, ",")), words.Argument), " ")
 }
 
-// isMovedByHand reports whether a service that is away has a current copy of all its data.
+// isMovedByHand reports whether a service that runs outside its home node has a current copy of all its data there,
+// which means that somebody has moved the data manually.
 func (r *Result) isMovedByHand() bool {
 	isCopied := func(id string) bool {
 		return r.service.world.cluster.History.IsCopiedByHand(id, r.Homes[0].Declared, r.Strays[0].Declared)
 	}
 	isAway := slices.ContainsFunc(r.service.homes(), func(h cluster.Home) bool { return len(h.Away) > 0 })
-	return len(r.Homes) == 1 && len(r.Strays) == 1 && !r.Homes[0].isLost && isAway && lists.Count(r.Data, isCopied) == len(r.Data)
+	if len(r.Homes) != 1 || len(r.Strays) != 1 || r.Homes[0].isLost {
+		return false
+	}
+	return isAway && lists.Count(r.Data, isCopied) == len(r.Data)
 }

@@ -1,9 +1,11 @@
-// Package forecast works out where each service and container runs before and after some changes of a swarm, and with
-// which data.
+// Package forecast predicts on which nodes each service and container runs after a swarm is changed, and whether it
+// still has its data there.
 //
-// A World begins with an observation (Observed), or with the services that a recovery brings back (Recovered). Follow
-// plays a plan's steps through it, and Restart the stop of an engine. The swarm chooses among the nodes that fit, so a task is
-// followed to all of them: if one lacks the task's data, the service is parted from them.
+// A World starts from an observation (Observed), or from the services that a recovery brings back (Recovered). Follow
+// simulates the steps of a plan in it, and Restart simulates the restart of an engine. Swarm's scheduler may choose any
+// node that fits a task, so the simulation tracks all such nodes. If one of them lacks the task's data, the forecast is
+// that the service may start without its data.
 //
-// The package is pure. It decides nothing: the planner ties services and refuses changes by its results.
+// The package does no I/O and makes no decisions. The planner uses its results to refuse changes, and to tie services,
+// which means to add a placement constraint that keeps a service on the node with its data.
 package forecast

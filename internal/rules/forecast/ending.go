@@ -14,26 +14,32 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Definitions returns a service as a backup defines it, or nil if that is not known.
+// Definitions looks up the definition of the named service in a backup. It returns nil if the definition is not known.
 type Definitions func(backup, name string) *state.Application
 
-// Ending checks the services of a recovery or a restore as the end of the run will: it builds the swarm that the steps
-// lead to, and finds the homes of the data in it. That reveals what Results can't, such as a restored definition that
-// fits no node, or an open choice between two copies. It returns the plan's forecasts with those problems.
+// Ending returns the plan's forecasts, extended by the problems that the health check at the end of a recovery or
+// restore will find. It builds the swarm that the steps lead to, and runs that check on it. This reveals problems that
+// Results can't, such as a restored service that fits no node, or two conflicting copies of its data.
 func (w *World) Ending(p *document.Plan, definitionIn Definitions) []document.Forecast {
 	list, homes := slices.Clone(p.Applications), w.recordedHomes(p)
 	for i, f := range list {
 		isHome := func(node string) bool { return hasHomeOn(homes, f.Name, node) }
-		if f.Outcome == document.WithoutData && w.isSpared != nil && slices.ContainsFunc(f.After, isHome) {
-			list[i].MayKeepData = true // the forecast of a recovery goes by the backup, and the record may be newer
+		if f.Outcome == document.WithoutData && w.isRecovery() && slices.ContainsFunc(f.After, isHome) {
+			// The forecast of a recovery is based on the backup, but the state record may be newer.
+			list[i].MayKeepData = true
 		}
 		if f.Outcome == document.Waits && w.isHeldByBackup(f.Name) {
 			list[i].Outcome = document.NoNode
 		}
 	}
-	for _, s := range p.Services { // a recovery lists no service that it leaves untouched
-		if s.Ran && !slices.ContainsFunc(list, func(f document.Forecast) bool { return f.Name == s.Name }) && w.service(s.Name) != nil {
-			list = append(list, document.Forecast{Name: s.Name, Application: w.service(s.Name).application(), Text: "is in the recovered swarm."})
+	for _, s := range p.Services { // The forecasts of a recovery omit the services that it leaves untouched.
+		isListed := slices.ContainsFunc(list, func(f document.Forecast) bool { return f.Name == s.Name })
+		if s.Ran && !isListed && w.service(s.Name) != nil {
+			list = append(list, document.Forecast{
+				Name:        s.Name,
+				Application: w.service(s.Name).application(),
+				Text:        "is in the recovered swarm.",
+			})
 		}
 	}
 	ends := map[string]*ending{}
@@ -53,12 +59,14 @@ func (w *World) Ending(p *document.Plan, definitionIn Definitions) []document.Fo
 	return Sorted(slices.DeleteFunc(list, func(f document.Forecast) bool { return f.Outcome == "" }))
 }
 
-// withProblem adds to a forecast what is wrong with its service in the end, if anything is.
+// withProblem returns the forecast, extended by the problem that its service has after the plan, if it has one. sure is
+// the data that the service lacks in the best case, and possible is the data that it lacks in the worst case.
 func (w *World) withProblem(f document.Forecast, e *ending, sure, possible stray) document.Forecast {
 	nodes := words.Some(names(e.nodes))
 	switch areUnseen, areLost := w.unseenNodes(e); {
 	case len(e.nodes) == 0:
-		f.Outcome, f.After, f.Text = document.NoNode, nil, f.Text+" It is down afterwards, because "+e.withoutNode()+"."
+		f.Outcome, f.After = document.NoNode, nil
+		f.Text += " It is down afterwards, because " + e.withoutNode() + "."
 	case areLost:
 		f.Outcome, f.After = document.NoNode, nil
 		f.Text = "is down afterwards, because it can only run on " + nodes + ", which the swarm has lost."
@@ -73,13 +81,15 @@ func (w *World) withProblem(f document.Forecast, e *ending, sure, possible stray
 	return f
 }
 
-// ending is a service after the steps.
+// ending is the predicted state of a service after all steps of a plan.
 type ending struct {
 	service state.Application
-	nodes   []*Node // may run its tasks
+	// nodes lists the nodes that may run the service's tasks.
+	nodes []*Node
 }
 
-// endingOf returns nil if the forecast is a problem already, or leaves nothing to check.
+// endingOf returns the predicted state of the forecast's service after the plan. It returns nil if the forecast
+// already reports a problem, or if there is nothing to check, as for a container or a global service.
 func (w *World) endingOf(f document.Forecast, p *document.Plan, definitionIn Definitions) *ending {
 	s := w.service(f.Name)
 	if s == nil || f.Container || f.Outcome.IsTrouble() || f.Outcome == document.Stops {
@@ -97,7 +107,8 @@ func (w *World) endingOf(f document.Forecast, p *document.Plan, definitionIn Def
 	return e
 }
 
-// restoredEnding returns a service with the definition that a step takes from a backup, or nil if that is not known.
+// restoredEnding returns the predicted state of a service whose definition the plan restores from a backup. It returns
+// nil if that definition is not known, or is not that of a replicated service which should run.
 func (w *World) restoredEnding(s *service, p *document.Plan, definitionIn Definitions) *ending {
 	var e *ending
 	var home state.Home
@@ -105,8 +116,10 @@ func (w *World) restoredEnding(s *service, p *document.Plan, definitionIn Defini
 		if step.Objects != nil && step.Kind != document.AwaitServices && step.Objects.Kind == "service" {
 			o := lists.Find(step.Objects.Objects, func(o document.ObjectBack) bool { return cmp.Or(o.As, o.Name) == s.Name })
 			if a := definitionIn(step.Objects.Backup, o.Name); a != nil {
-				e, home = &ending{service: *a}, state.Home(o.Home)
-				if e.service.Constraints = state.OwnConstraints(a.Constraints); o.Constraints != nil {
+				e = &ending{service: *a}
+				home = state.Home(o.Home)
+				e.service.Constraints = state.OwnConstraints(a.Constraints)
+				if o.Constraints != nil {
 					e.service.Constraints = state.OwnConstraints(o.Constraints)
 				}
 			}
@@ -121,19 +134,20 @@ func (w *World) restoredEnding(s *service, p *document.Plan, definitionIn Defini
 		return nil
 	}
 	e.service.Name, e.service.CreatedAt = s.Name, s.CreatedAt
-	if s.CreatedAt.IsZero() { // the step creates it
+	if s.CreatedAt.IsZero() { // The plan creates the service.
 		e.service.CreatedAt = p.PlannedAt
 	}
 	restored := &service{Application: &e.service, world: w, own: e.service.Constraints, tie: home}
-	mayRunOn := func(n *Node) bool { // a paused node keeps a task that the update does not replace
+	mayRunOn := func(n *Node) bool { // A paused node keeps a task that the update does not replace.
 		return restored.isWantedOn(n) || slices.Contains(s.nodes(), n) && restored.fits(n)
 	}
 	e.nodes = lists.Filter(w.nodes, mayRunOn)
 	return e
 }
 
-// unseenNodes reports whether the service can only run on nodes of a backup that requeen has no way to, and whether the
-// living swarm has lost them all.
+// unseenNodes checks whether the service depends on nodes that are unavailable. areUnseen is true if it can run only on
+// nodes that are neither declared nor up. areLost is true if, in addition, the swarm is usable, which proves that those
+// nodes are lost.
 func (w *World) unseenNodes(e *ending) (areUnseen, areLost bool) {
 	isKnown := func(n *Node) bool {
 		entry := w.cluster.Membership.EntryByID(n.ID)
@@ -144,16 +158,18 @@ func (w *World) unseenNodes(e *ending) (areUnseen, areLost bool) {
 	return areUnseen, areUnseen && w.cluster.Quorum.IsSwarmUsable()
 }
 
-// isHeldByBackup reports whether a recovered service waits for a node that only the backup has as drained.
+// isHeldByBackup reports whether a recovered service waits for a node that is declared as active, and is drained only
+// because it was drained in the backup.
 func (w *World) isHeldByBackup(name string) bool {
 	s := w.service(name)
-	if s == nil || w.isSpared == nil {
+	if s == nil || !w.isRecovery() {
 		return false
 	}
 	n := s.result().Keeper
 	return n != nil && !n.Down() && n.Declared != nil && n.Declared.Declared.Availability == schema.AvailabilityActive
 }
 
+// withoutNode returns a clause that explains why no node can run the service.
 func (e *ending) withoutNode() string {
 	if len(e.service.Constraints) == 0 {
 		return "the node with its data takes no tasks"
@@ -161,20 +177,24 @@ func (e *ending) withoutNode() string {
 	return "no node that takes tasks has its data and fulfils " + words.List(e.service.Constraints)
 }
 
-// stray is a service that lacks some of its data, or of its writes to them.
+// stray describes the data, or the writes to it, that a service lacks on the node where it runs.
 type stray struct {
-	text string // without its subject
+	// text describes the problem in a sentence that omits the service as its subject.
+	text string
+	// data lists the IDs of the affected sources.
 	data []string
 }
 
-// straysAfter returns the services that lack their data afterwards, by name. isLucky places each task at a home where
-// the swarm may choose one, and ignores the copies that were not measured. Otherwise it assumes the worst.
+// straysAfter returns, by service name, the data that services lack after the plan. If isLucky is true, it assumes the
+// best case: Swarm places each task with its data if it can, and copies that were not measured do not differ. Otherwise
+// it assumes the worst case.
 func (w *World) straysAfter(p *document.Plan, ends map[string]*ending, homes []state.DataHome, isLucky bool) map[string]stray {
 	swarm := *cmp.Or(w.cluster.Observed.Swarm, &state.Swarm{ID: cmp.Or(p.SwarmID, w.cluster.Membership.Identity.ID, "expected")})
 	swarm.Homes, swarm.Nodes, swarm.Owed = homes, nil, &state.Owed{GivenUp: p.GivenUp}
 	newIDs := map[string]string{}
 	for _, n := range lists.Filter(w.nodes, func(n *Node) bool { return !n.isGone }) {
-		if swarm.Nodes = append(swarm.Nodes, n.SwarmNode); n.isNew {
+		swarm.Nodes = append(swarm.Nodes, n.SwarmNode)
+		if n.isNew {
 			newIDs[n.Name] = n.ID
 		}
 	}
@@ -190,7 +210,7 @@ func (w *World) straysAfter(p *document.Plan, ends map[string]*ending, homes []s
 	after := w.cluster.WithExpectedSwarm(&swarm, newIDs, recoveredAt)
 	found, strays := Expected(after).Strays, map[string]stray{}
 	for name, e := range ends {
-		// The observation does not show the data that the steps bring.
+		// The observation does not include the data that the plan restores.
 		s := &service{Application: &e.service, world: w}
 		if f, isStray := found[name]; isStray && f.Fault == "" && len(s.restores()) == 0 {
 			strays[name] = stray{f.Text, f.Data}
@@ -209,13 +229,15 @@ func (w *World) straysAfter(p *document.Plan, ends map[string]*ending, homes []s
 	return strays
 }
 
+// hasHomeOn reports whether the named node is recorded as holding any of the service's current data.
 func hasHomeOn(homes []state.DataHome, service, node string) bool {
 	return slices.ContainsFunc(homes, func(h state.DataHome) bool {
 		return h.Service == service && slices.ContainsFunc(h.Hosts, func(o state.HomeHost) bool { return o.Name == node })
 	})
 }
 
-// placed returns the service with running tasks on its nodes.
+// placed returns the service's definition with a running task for each replica. prefersHome selects whether the tasks
+// go to the nodes that hold the service's data or to the other nodes, if there is a choice.
 func (w *World) placed(e *ending, homes []state.DataHome, prefersHome bool) state.Application {
 	nodes := lists.Filter(e.nodes, func(n *Node) bool { return hasHomeOn(homes, e.service.Name, n.Name) == prefersHome })
 	if len(nodes) == 0 {

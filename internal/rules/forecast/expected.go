@@ -10,9 +10,16 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Expected returns what the configuration, the backups and the swarm's own record say about the services of an observation.
+// Expected returns what the health check compares the observed services with: the declared nodes, the nodes that hold
+// each service's data, and the services that run without their data. It is derived from the configuration, the backups
+// and the swarm's state record.
 func Expected(c *cluster.Cluster) health.Expected {
-	expected := health.Expected{Nodes: map[string]health.Node{}, Strays: map[string]health.Stray{}, Homes: map[string][]*state.SwarmNode{}, Data: map[string][]string{}}
+	expected := health.Expected{
+		Nodes:  map[string]health.Node{},
+		Strays: map[string]health.Stray{},
+		Homes:  map[string][]*state.SwarmNode{},
+		Data:   map[string][]string{},
+	}
 	swarm := c.Observed.Swarm
 	if swarm == nil {
 		return expected
@@ -48,15 +55,20 @@ func Expected(c *cluster.Cluster) health.Expected {
 		hasOtherCopy := r.isAway()
 		isAtHome := !slices.ContainsFunc(s.homes(), func(h cluster.Home) bool { return len(h.Away) > 0 })
 		switch stray, isWrong := s.wrongDirectories(); {
-		case isWrong && isAtHome && hasOtherCopy: // one approval accepts both, so the alarm names both
+		case isWrong && isAtHome && hasOtherCopy: // One approval accepts both problems, so the finding names both.
 			stray.Text, stray.Copies = stray.Text+" The service "+r.Text, r.copies()
 			expected.Strays[s.Name] = stray
 		case hasOtherCopy:
 			if isWrong {
 				r.Text += " It also " + stray.Text
 			}
-			expected.Strays[s.Name] = health.Stray{Text: r.Text, Copies: r.copies(), Remedy: strings.Join(r.ways, "\n"), Data: r.Data,
-				IsMovedByHand: r.isMovedByHand()}
+			expected.Strays[s.Name] = health.Stray{
+				Text:          r.Text,
+				Copies:        r.copies(),
+				Remedy:        strings.Join(r.ways, "\n"),
+				Data:          r.Data,
+				IsMovedByHand: r.isMovedByHand(),
+			}
 		case isWrong:
 			expected.Strays[s.Name] = stray
 		}

@@ -16,10 +16,11 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// emptiedID begins the ID of a home that has no node ID.
+// emptiedID is the prefix of the placeholder ID for a data home that has no node ID, because the data was removed from
+// that node.
 const emptiedID = "(emptied) "
 
-// nodesAt returns the nodes that some hosts are in the swarm, or were. A host that has not joined yet is none.
+// nodesAt returns the current or former swarm nodes of the given hosts. It skips hosts that have not joined yet.
 func (w *World) nodesAt(hosts []state.HomeHost) (list []*Node) {
 	for _, h := range lists.Filter(hosts, func(h state.HomeHost) bool { return h.NodeID != "" }) {
 		list = append(list, w.former(state.BackupNode{Name: h.Name, NodeID: h.NodeID, Hostname: h.Hostname}))
@@ -27,18 +28,20 @@ func (w *World) nodesAt(hosts []state.HomeHost) (list []*Node) {
 	return list
 }
 
-// homes returns the recorded homes of a service's data. A recovery has none: its swarm does not answer yet.
+// homes returns the records of which nodes hold the service's current data. It returns nil in a recovery, because the
+// recovered swarm does not exist yet.
 func (s *service) homes() cluster.Homes {
-	if s.world.isSpared != nil {
+	if s.world.isRecovery() {
 		return nil
 	}
 	return s.world.cluster.Homes.All().OfService(s.Name)
 }
 
-// homeBeforeRestore returns the one node that has a service's data in the living swarm which a restore replaces, or
-// nil. The backup's tasks may be from before the data came there.
+// homeBeforeRestore returns the node that holds all of a single-replica service's data in the running swarm that a
+// restore is about to replace, or nil if there is no such node. The backup's tasks may predate the data's move to that
+// node.
 func (s *service) homeBeforeRestore() (home *Node) {
-	if s.world.isSpared == nil || len(s.tasks) != 1 {
+	if !s.world.isRecovery() || len(s.tasks) != 1 {
 		return nil
 	}
 	for _, h := range s.world.cluster.Homes.All().OfService(s.Name) {
@@ -57,8 +60,9 @@ func (s *service) homeBeforeRestore() (home *Node) {
 	return home
 }
 
-// recordedHome returns the home of a task that runs nowhere, and reports whether its data have a record. Of several homes,
-// a task gets the one that ran it last, or else one that no other task has.
+// recordedHome returns the node that is recorded as holding the data of a task that is not running. isRecorded is false
+// if there is no record. If several nodes are recorded, it returns the one that last ran the task, or else one that no
+// other task uses.
 func (s *service) recordedHome(t *task) (home *Node, isRecorded bool) {
 	for _, p := range s.places(t.slot, &Node{}) {
 		if c := s.world.deserted(p); c != nil {
@@ -69,7 +73,7 @@ func (s *service) recordedHome(t *task) (home *Node, isRecorded bool) {
 			continue
 		}
 		if slices.ContainsFunc(h.Hosts, func(host state.HomeHost) bool { return host.NodeID == "" }) {
-			// The data were restored on a host that has yet to join, which stands in for the node of their backup.
+			// The data was restored on a host that has not joined yet. That host replaces the node that was backed up.
 			if c := s.world.newestCopy(p, ""); c != nil && len(h.Hosts) == 1 && c.Held.Node == h.Hosts[0].Name {
 				return s.world.former(state.BackupNode{Name: c.Held.Node, NodeID: c.Held.NodeID}), true
 			}
@@ -77,7 +81,9 @@ func (s *service) recordedHome(t *task) (home *Node, isRecorded bool) {
 		}
 		nodes := s.world.nodesAt(h.Hosts)
 		isFree := func(n *Node) bool {
-			return !slices.ContainsFunc(s.tasks, func(o *task) bool { return o != t && (o.was == n || o.data != nil && o.data.home == n) })
+			return !slices.ContainsFunc(s.tasks, func(o *task) bool {
+				return o != t && (o.was == n || o.data != nil && o.data.home == n)
+			})
 		}
 		if len(nodes) == 1 {
 			return nodes[0], true
@@ -87,7 +93,8 @@ func (s *service) recordedHome(t *task) (home *Node, isRecorded bool) {
 	return nil, false
 }
 
-// isAway reports whether the service runs away from the home of its data, and makes that the result.
+// isAway reports whether the service runs on another node than the one that holds its current data, or has left writes
+// on another node. If so, it fills in the result with that problem and its remedies.
 func (r *Result) isAway() bool {
 	s, w := r.service, r.service.world
 	for _, h := range s.homes() {
@@ -96,10 +103,12 @@ func (r *Result) isAway() bool {
 			continue
 		}
 		hosts := lists.Filter(h.Hosts, func(host state.HomeHost) bool {
-			return len(h.Hosts) == 1 || !slices.ContainsFunc(s.Tasks, func(t state.PlannedTask) bool { return t.NodeID == host.NodeID })
+			runsOnHost := func(t state.PlannedTask) bool { return t.NodeID == host.NodeID }
+			return len(h.Hosts) == 1 || !slices.ContainsFunc(s.Tasks, runsOnHost)
 		})
 		for _, host := range hosts {
-			home := w.former(state.BackupNode{Name: host.Name, NodeID: cmp.Or(host.NodeID, emptiedID+host.Name), Hostname: host.Hostname})
+			nodeID := cmp.Or(host.NodeID, emptiedID+host.Name)
+			home := w.former(state.BackupNode{Name: host.Name, NodeID: nodeID, Hostname: host.Hostname})
 			r.about([]*task{{data: &taskData{home, []place{placeNamed(h.ID)}}}})
 		}
 		r.Strays = lists.AppendNew(r.Strays, stays...)
@@ -114,7 +123,8 @@ func (r *Result) isAway() bool {
 		r.Text = fmt.Sprintf("can't start on %s, which also lacks %s.", words.Some(names(r.Strays)), r.whereData())
 	}
 	if r.isMovedByHand() {
-		r.Text = fmt.Sprintf("runs on %s with a copy of %s, whose home is %s.", r.Strays[0].Name, words.Some(r.Data), r.Homes[0].Name)
+		r.Text = fmt.Sprintf("runs on %s with a copy of %s, whose home is %s.",
+			r.Strays[0].Name, words.Some(r.Data), r.Homes[0].Name)
 	}
 	if left := s.leftWritesOn(); len(left) > 0 {
 		r.Text += " It has also written on " + words.Some(left) + "."
@@ -123,7 +133,8 @@ func (r *Result) isAway() bool {
 	return true
 }
 
-// leftWritesOn returns the names of further hosts with writes of a service that is away from its home.
+// leftWritesOn returns the names of the other hosts on which the service has written data while it ran outside the node
+// with its current data.
 func (s *service) leftWritesOn() (hosts []string) {
 	for _, h := range s.homes() {
 		for _, c := range h.Left {
@@ -133,23 +144,27 @@ func (s *service) leftWritesOn() (hosts []string) {
 	return hosts
 }
 
-// offer notes the choices for a service without its data. Its remedy is the first, with the restore that follows a wait in vain.
+// offer stores the remedies for a service that runs without its data, and sets Remedy to the first one. If the node
+// with the data is lost, Remedy has all of them, because waiting for that node may not help.
 func (r *Result) offer(ways ...string) {
-	if r.ways = ways; !r.Homes[0].isLost {
+	r.ways = ways
+	if !r.Homes[0].isLost {
 		ways = ways[:min(1, len(ways))]
 	}
 	r.Remedy = strings.Join(ways, ". ")
 }
 
-// hasReturned reports whether the swarm has brought the service back to its home before anybody has decided, and makes that
-// the result. Its writes on the other nodes may be the ones that count.
+// hasReturned reports whether Swarm has moved the service back to the node with its data while its writes on other
+// nodes still await the operator's decision. Those writes may be the ones to keep. If so, it fills in the result with
+// that problem and its remedies.
 func (r *Result) hasReturned() bool {
 	s, w := r.service, r.service.world
 	homes := lists.Filter(s.homes(), func(h cluster.Home) bool { return len(h.Left) > 0 && len(h.Away) == 0 })
 	for _, h := range homes {
 		isHome := func(n *Node) bool { return h.IsShare() || slices.Contains(w.nodesAt(h.Hosts), n) }
 		if here := lists.Filter(s.nodesBefore(), isHome); len(here) > 0 {
-			r.Data, r.Strays = append(r.Data, h.ID), lists.AppendNew(r.Strays, here...)
+			r.Data = append(r.Data, h.ID)
+			r.Strays = lists.AppendNew(r.Strays, here...)
 			r.Homes = lists.AppendNew(r.Homes, w.nodesAt(h.LeftHosts())...)
 		}
 	}
@@ -159,7 +174,8 @@ func (r *Result) hasReturned() bool {
 	}
 	st, others := w.cluster.Observed, words.Some(names(r.Homes))
 	r.Outcome, r.IsChanged, r.HasData = document.WithoutData, false, true
-	r.Text = fmt.Sprintf("is back on %s, without the writes to %s that it has made on %s.", r.Strays[0].Name, words.Some(r.Data), others)
+	r.Text = fmt.Sprintf("is back on %s, without the writes to %s that it has made on %s.",
+		r.Strays[0].Name, words.Some(r.Data), others)
 	if lists.Count(homes, cluster.Home.MayBeMirrored) == len(homes) {
 		r.Text = cluster.MirrorText(words.Some(r.Data), others) + "."
 		r.offer("If another program, such as rsync, puts them there, run the approval below once. Later copies then raise no " +
@@ -170,20 +186,22 @@ func (r *Result) hasReturned() bool {
 		r.offer("requeen deletes neither copy. Take what you need from the copy on " + others + ".")
 		return true
 	}
-	if len(lists.Set(names(s.nodesBefore()))) > 1 { // a tie to one node would take the other replicas from their data
+	if len(lists.Set(names(s.nodesBefore()))) > 1 {
+		// A constraint to one node would separate the other replicas from their data.
 		return true
 	}
-	r.offer(health.WayToStay(st, s.Application, &r.Strays[0].SwarmNode, "on "+others), health.WayToOtherCopy(st, s.Application, &r.Homes[0].SwarmNode, r.Homes[0].Name))
+	r.offer(health.WayToStay(st, s.Application, &r.Strays[0].SwarmNode, "on "+others),
+		health.WayToOtherCopy(st, s.Application, &r.Homes[0].SwarmNode, r.Homes[0].Name))
 	return true
 }
 
-// copies returns sentences on the copies of a service that is away, as far as they were measured. Plans don't have them,
-// since they change with each write.
+// copies returns one sentence about each measured copy of the service's data, on its home nodes and on the nodes where
+// it runs instead. Plans omit these sentences, because every write changes them.
 func (r *Result) copies() string {
 	var each []string
 	for _, id := range r.Data {
 		subject := "The copy"
-		if len(r.Data) > 1 { // one of them may be empty
+		if len(r.Data) > 1 { // One of the sources may be empty while another is not.
 			subject += " of " + id
 		}
 		for _, n := range slices.Concat(r.Homes, r.Strays) {
@@ -196,31 +214,37 @@ func (r *Result) copies() string {
 	return strings.Join(each, " ")
 }
 
-// choices returns the ways by which a service that is away and its data come together again, the safest first.
+// choices returns the remedies that bring a misplaced service and its data together again, the safest one first.
 func (r *Result) choices() (ways []string) {
 	s, c := r.service, r.service.world.cluster
 	home, here := r.Homes[0], words.Some(names(r.Strays))
 	mayBeThere := func(id string) bool { return home.Declared == nil || !home.Declared.HasNoCopy(id) }
 	canBeBrought := !slices.ContainsFunc(r.Data, func(id string) bool {
-		return c.Homes.MisplacedOn(id) == nil || !slices.ContainsFunc(c.Sources.All, func(d *cluster.Source) bool { return d.Found && d.ID() == id })
+		isFoundSource := func(d *cluster.Source) bool { return d.Found && d.ID() == id }
+		return c.Homes.MisplacedOn(id) == nil || !slices.ContainsFunc(c.Sources.All, isFoundSource)
 	})
-	hasOneHome := len(lists.Set(lists.Map(s.homeVolumes(), func(v state.NodeVolume) string { return v.Node }))) == 1 || len(s.tasks) == 1 && len(r.Homes) == 1
-	isAtHomeToo := slices.ContainsFunc(s.nodesBefore(), func(n *Node) bool { return n == home })
+	homeNodeIDs := lists.Set(lists.Map(s.homeVolumes(), func(v state.NodeVolume) string { return v.Node }))
+	hasOneHome := len(homeNodeIDs) == 1 || len(s.tasks) == 1 && len(r.Homes) == 1
+	isAtHomeToo := slices.Contains(s.nodesBefore(), home)
 	wouldLeaveOtherData := len(s.tasks) == 1 && slices.ContainsFunc(s.homes(), func(h cluster.Home) bool {
 		return len(h.Away) == 0 && len(h.StartOn) == 1 && h.StartOn[0].NodeID == r.Strays[0].ID
 	})
+	isTemplate := func(m state.DataMount) bool { return state.IsTemplate(m.Source) }
 	switch {
-	case slices.ContainsFunc(r.Homes, (*Node).IsLost) || len(r.Homes) == 1 && !slices.ContainsFunc(r.Data, mayBeThere):
-		if mayBootLate := home.isLost && home.Declared != nil && s.world.Successor(home) == nil && !home.Declared.Fresh(); mayBootLate {
-			ways = append(ways, fmt.Sprintf("Wait for %s if it is only late: its data are newer than any backup. Then see how to send the service back: requeen status", home.Name))
+	case slices.ContainsFunc(r.Homes, (*Node).IsLost), len(r.Homes) == 1 && !slices.ContainsFunc(r.Data, mayBeThere):
+		mayBootLate := home.isLost && home.Declared != nil && s.world.Successor(home) == nil && !home.Declared.Fresh()
+		if mayBootLate {
+			ways = append(ways, fmt.Sprintf("Wait for %s if it is only late: its data are newer than any backup. "+
+				"Then see how to send the service back: requeen status", home.Name))
 		}
 		if r.Backup != "" {
-			ways = append(ways, fmt.Sprintf("To restore the data where it runs now: requeen plan -restore=%s -only=%s", r.Backup, words.Argument(strings.Join(r.Copies, ","))))
+			ways = append(ways, fmt.Sprintf("To restore the data where it runs now: requeen plan -restore=%s -only=%s",
+				r.Backup, words.Argument(strings.Join(r.Copies, ","))))
 		}
 		return ways
 	case wouldLeaveOtherData && canBeBrought:
 		return []string{r.wayToBring()}
-	case isAtHomeToo && hasOneHome && !slices.ContainsFunc(s.Mounts, func(m state.DataMount) bool { return state.IsTemplate(m.Source) }):
+	case isAtHomeToo && hasOneHome && !slices.ContainsFunc(s.Mounts, isTemplate):
 		return []string{health.WayToOneReplica(c.Observed, s.Application, &home.SwarmNode, "on "+here)}
 	case !hasOneHome:
 		return []string{health.WayToHomes(c.Observed, s.Application, s.homeVolumes())}
@@ -235,8 +259,8 @@ func (r *Result) choices() (ways []string) {
 	return ways
 }
 
-// wayToBring returns the next command that brings the data to a service that is away. The restore is printed only once a
-// backup has the last writes at their home.
+// wayToBring returns the remedy that copies a misplaced service's data to the node where the service now runs. It
+// recommends the restore only if a backup has the last writes on the home node. Otherwise it recommends a backup first.
 func (r *Result) wayToBring() string {
 	w, home := r.service.world, r.Homes[0]
 	isBackedUp := func(id string) bool {
@@ -248,10 +272,11 @@ func (r *Result) wayToBring() string {
 	if lists.Count(r.Data, isBackedUp) < len(r.Data) {
 		return bring + ", back them up first. That run prints the restore: requeen apply -backup"
 	}
-	return bring + fmt.Sprintf(", which sets its newer writes aside: requeen apply -restore=%s -only=%s", r.Backup, words.Argument(strings.Join(r.Data, ",")))
+	return bring + fmt.Sprintf(", which sets its newer writes aside: requeen apply -restore=%s -only=%s",
+		r.Backup, words.Argument(strings.Join(r.Data, ",")))
 }
 
-// homeVolumes returns the volumes of a service with the IDs of the nodes that are their homes.
+// homeVolumes returns the service's volumes and directories, each with the ID of a node that holds its current data.
 func (s *service) homeVolumes() (list []state.NodeVolume) {
 	for _, h := range s.homes() {
 		for _, host := range h.Hosts {
@@ -261,13 +286,13 @@ func (s *service) homeVolumes() (list []state.NodeVolume) {
 	return list
 }
 
-// idle is the result for a service that is to have no task. It has one only if the changes take the home of its data away.
+// idle fills in the result for a service that is to have no task. It sets an outcome only if the changes remove the
+// node with the service's data, or make that node violate the service's constraints.
 func (r *Result) idle() {
 	s := r.service
 	for _, h := range s.homes() {
 		for _, n := range s.world.nodesAt(h.Hosts) {
-			didFit := !n.isLost && len(placement.Unfulfilled(s.world.cluster.Membership.EntryByID(n.ID), s.own)) == 0
-			if isLeft := !n.isLost && n.isGone && !s.world.hasRejoined(n) || didFit && !n.isGone && len(s.unfulfilled(n)) > 0; isLeft {
+			if s.losesNode(n) {
 				r.about([]*task{{data: &taskData{n, []place{placeNamed(h.ID)}}}})
 			}
 		}
@@ -278,14 +303,30 @@ func (r *Result) idle() {
 	}
 }
 
-// Untied is a service that the swarm may start on a node without its data.
-type Untied struct {
-	Service string
-	Data    []string // their IDs
-	Homes   []*Node
+// losesNode reports whether the simulated changes permanently keep the service from a node that is not lost: they
+// remove the node, or make it violate constraints that it satisfied before.
+func (s *service) losesNode(n *Node) bool {
+	if n.isLost {
+		return false
+	}
+	didFit := len(placement.Unfulfilled(s.world.cluster.Membership.EntryByID(n.ID), s.own)) == 0
+	if n.isGone {
+		return !s.world.hasRejoined(n)
+	}
+	return didFit && len(s.unfulfilled(n)) > 0
 }
 
-// UntiedServices returns the services that can leave their data, and have not.
+// Untied is a service that Swarm may start on a node without its data, because no constraint prevents that.
+type Untied struct {
+	Service string
+	// Data lists the source IDs of the service's data.
+	Data []string
+	// Homes lists the nodes that hold the data.
+	Homes []*Node
+}
+
+// UntiedServices returns the replicated services that still run with their data, but that Swarm could move to a node
+// without it.
 func (w *World) UntiedServices() (list []Untied) {
 	for _, s := range w.services {
 		if s.Finished {
@@ -293,7 +334,8 @@ func (w *World) UntiedServices() (list []Untied) {
 		}
 		u := Untied{Service: s.Name}
 		for _, h := range lists.Filter(s.homes(), func(h cluster.Home) bool { return !h.IsShare() }) {
-			u.Data, u.Homes = append(u.Data, h.ID), lists.AppendNew(u.Homes, w.nodesAt(h.Hosts)...)
+			u.Data = append(u.Data, h.ID)
+			u.Homes = lists.AppendNew(u.Homes, w.nodesAt(h.Hosts)...)
 		}
 		isAway := slices.ContainsFunc(s.homes(), func(h cluster.Home) bool { return len(h.Away)+len(h.Left) > 0 })
 		isOtherTaker := func(n *Node) bool {
@@ -302,14 +344,17 @@ func (w *World) UntiedServices() (list []Untied) {
 			}
 			return s.filters().Unsuited(n.filtered()) == nil && !strings.HasPrefix(s.lack(n), "/")
 		}
-		if len(u.Homes) > 0 && s.Mode == state.ModeReplicated && s.tie == "" && !isAway && !slices.ContainsFunc(u.Homes, (*Node).IsLost) && slices.ContainsFunc(w.nodes, isOtherTaker) {
+		if len(u.Homes) == 0 || s.Mode != state.ModeReplicated || s.tie != "" {
+			continue
+		}
+		if !isAway && !slices.ContainsFunc(u.Homes, (*Node).IsLost) && slices.ContainsFunc(w.nodes, isOtherTaker) {
 			list = append(list, u)
 		}
 	}
 	return list
 }
 
-// hasOldCopy reports whether a node is seen to have files under the name of some data.
+// hasOldCopy reports whether the node was observed to have files in the volume or directory with the given source ID.
 func (n *Node) hasOldCopy(id string) bool {
 	return n.storage() != nil && n.Declared.Content(cluster.PlaceNamed(id)) == cluster.ContentData && !n.Declared.HasNoCopy(id)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Lose lets nodes die at once, and returns the results of the services and containers that suffer from it. A swarm
-// without a quorum starts no task.
+// Lose simulates that the nodes with the given IDs fail at the same time, and returns the results for the affected
+// services and containers. If hasQuorum is false, the swarm starts no new tasks.
 func (w *World) Lose(ids []string, hasQuorum bool) (list []Result) {
 	w.forcesNone = true
 	isLostNow := func(n *Node) bool { return slices.Contains(ids, n.ID) }
@@ -28,7 +28,7 @@ func (w *World) Lose(ids []string, hasQuorum bool) (list []Result) {
 	}
 	for _, s := range lists.Filter(w.services, func(s *service) bool { return s.isRestarted && !s.isIdle }) {
 		r := s.result()
-		r.Strays = lists.Filter(r.Strays, func(n *Node) bool { return s.lack(n) == "" || s.mayPull(n) })
+		r.Strays = lists.Filter(r.Strays, s.mayHavePrerequisites)
 		switch runs := slices.ContainsFunc(s.plannedTasks(), func(t state.PlannedTask) bool { return t.Running }); {
 		case r.Outcome == document.MayNotRun:
 			r.Text = r.standing() + "."
@@ -48,7 +48,8 @@ func (w *World) Lose(ids []string, hasQuorum bool) (list []Result) {
 	}
 	for _, s := range lists.Filter(w.services, func(s *service) bool { return !s.isRestarted && len(s.nodes()) == 0 }) {
 		r := s.result()
-		if isDown := r.Outcome == document.Waits || r.Outcome == document.NoNode; isDown && slices.ContainsFunc(r.Homes, isLostNow) {
+		isDown := r.Outcome == document.Waits || r.Outcome == document.NoNode
+		if isDown && slices.ContainsFunc(r.Homes, isLostNow) {
 			r.Outcome, r.Text = document.Waits, "stays down."
 			list = append(list, r)
 		}
@@ -60,7 +61,8 @@ func (w *World) Lose(ids []string, hasQuorum bool) (list []Result) {
 	return list
 }
 
-// startsWithoutData says with what a service starts on the nodes that lack its data.
+// startsWithoutData sets Text and OldCopies to show whether the service starts empty or with outdated files on the
+// nodes that lack its current data.
 func (r *Result) startsWithoutData() {
 	r.OldCopies = names(lists.Filter(r.Strays, func(n *Node) bool { return slices.ContainsFunc(r.Data, n.hasOldCopy) }))
 	how := "empty"
@@ -72,7 +74,7 @@ func (r *Result) startsWithoutData() {
 	r.Text = "starts " + how + " on " + oneOf(names(r.Strays)) + "."
 }
 
-// Swarm returns the swarm as it may be observed after the changes so far.
+// Swarm returns one possible observation of the swarm after the changes that were simulated so far.
 func (w *World) Swarm() *state.Swarm {
 	swarm := *w.cluster.Observed.Swarm
 	swarm.Nodes, swarm.Lock = nil, nil
@@ -96,8 +98,14 @@ func (w *World) Swarm() *state.Swarm {
 		swarm.Nodes = append(swarm.Nodes, entry)
 	}
 	swarm.Applications = lists.Map(swarm.Applications, func(a state.Application) state.Application {
-		if s := w.service(a.Name); s != nil && !s.isIdle && !s.IsJob() && (s.isRestarted || s.changedAt > 0) {
-			if a.Tasks, a.Constraints = s.plannedTasks(), s.own; !a.Ran() { // a tie goes once the service runs
+		s := w.service(a.Name)
+		if s == nil || s.isIdle || s.IsJob() {
+			return a
+		}
+		if s.isRestarted || s.changedAt > 0 {
+			a.Tasks = s.plannedTasks()
+			a.Constraints = s.own
+			if !a.Ran() { // requeen removes its constraint only when the service runs.
 				a.Constraints = state.WithHome(s.own, s.tie)
 			}
 		}
@@ -106,7 +114,8 @@ func (w *World) Swarm() *state.Swarm {
 	return &swarm
 }
 
-// observedID returns the node's ID. That of a new node differs from the one that a later forecast gives its successor.
+// observedID returns the ID that the node has in a simulated observation. A new node gets a placeholder, which differs
+// from the placeholder that a later forecast gives to the node's successor.
 func (n *Node) observedID() string {
 	if n.isNew {
 		return "joined-" + n.Name
@@ -114,13 +123,14 @@ func (n *Node) observedID() string {
 	return n.ID
 }
 
-// plannedTasks puts each task on one of the nodes that may run it, if possible on one with its data.
+// plannedTasks returns the service's tasks as an observation would list them. It assigns each task to one of the nodes
+// that may run it, preferably to one with its data.
 func (s *service) plannedTasks() (list []state.PlannedTask) {
 	for _, n := range nodesOf(s.nodeTasks) {
 		list = append(list, state.PlannedTask{NodeID: n.observedID(), Running: true})
 	}
 	for i, t := range s.tasks {
-		able := lists.Filter(sorted(t.on), func(n *Node) bool { return n == t.was || s.lack(n) == "" || s.mayPull(n) })
+		able := lists.Filter(sorted(t.on), func(n *Node) bool { return n == t.was || s.mayHavePrerequisites(n) })
 		if withData := lists.Filter(able, func(n *Node) bool { return !slices.Contains(t.strays, n) }); len(withData) > 0 {
 			able = withData
 		}
@@ -132,3 +142,6 @@ func (s *service) plannedTasks() (list []state.PlannedTask) {
 	}
 	return list
 }
+
+// mayHavePrerequisites reports whether a node has the service's bind paths, and has or may pull its image.
+func (s *service) mayHavePrerequisites(n *Node) bool { return s.lack(n) == "" || s.mayPull(n) }

@@ -13,11 +13,13 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Move returns the forecast of a cut-over. arriving are the hosts of the incoming nodes.
+// Move returns the forecasts for the services and containers that the cut-over of a move affects. arriving lists the
+// observed hosts that are to join the swarm.
 func Move(c *cluster.Cluster, m *state.Move, arriving []state.Host) (list []document.Forecast) {
 	w, successors := Observed(c), m.Successors()
 	add := func(f document.Forecast, isUser func(*cluster.Source) bool) {
-		f.Outcome, f.After = document.Moves, lists.Set(lists.Map(f.Before, func(name string) string { return cmp.Or(successors[name], name) }))
+		f.Outcome = document.Moves
+		f.After = lists.Set(lists.Map(f.Before, func(name string) string { return cmp.Or(successors[name], name) }))
 		if len(m.Applications) > 0 {
 			f.After = m.Targets()
 		}
@@ -28,7 +30,8 @@ func Move(c *cluster.Cluster, m *state.Move, arriving []state.Host) (list []docu
 		}
 		f.Text = "is down for the cut-over, and then runs on " + words.Some(f.After) + "."
 		if len(f.Data) > 0 {
-			f.Text = fmt.Sprintf("is down for the cut-over, and then runs on %s with all of %s.", words.Some(f.After), words.Some(f.Data))
+			f.Text = fmt.Sprintf("is down for the cut-over, and then runs on %s with all of %s.",
+				words.Some(f.After), words.Some(f.Data))
 		}
 		list = append(list, f)
 	}
@@ -40,7 +43,12 @@ func Move(c *cluster.Cluster, m *state.Move, arriving []state.Host) (list []docu
 		}
 	}
 	for _, o := range lists.Filter(m.Containers, func(o state.MovedContainer) bool { return o.Running }) {
-		f := document.Forecast{Name: o.Name, Application: c.Workloads.ApplicationOf(o.Name), Container: true, Before: []string{o.Node}}
+		f := document.Forecast{
+			Name:        o.Name,
+			Application: c.Workloads.ApplicationOf(o.Name),
+			Container:   true,
+			Before:      []string{o.Node},
+		}
 		if o.IsHeld {
 			add(f, func(d *cluster.Source) bool { return d.Node == o.Node && slices.Contains(d.Containers, o.Name) })
 			continue
@@ -56,22 +64,29 @@ func Move(c *cluster.Cluster, m *state.Move, arriving []state.Host) (list []docu
 	return Sorted(list)
 }
 
-// replaceNodes lets new hosts take the places of nodes, with the labels of those unless they declare their own.
+// replaceNodes simulates that new hosts replace the moved nodes. A new node inherits the old node's labels unless it
+// declares its own.
 func (w *World) replaceNodes(moved []state.MovedNode, arriving []state.Host) {
 	adaptation := &document.Adaptation{}
 	var arrived, leaving []*Node
 	for _, m := range moved {
-		old, declared := w.byID[m.ID], lists.Pointer(w.cluster.Declared.Incoming, func(n *schema.Node) bool { return n.Name == m.To })
+		old := w.byID[m.ID]
+		declared := lists.Pointer(w.cluster.Declared.Incoming, func(n *schema.Node) bool { return n.Name == m.To })
 		if old == nil || declared == nil {
 			continue
 		}
 		host := lists.Find(arriving, func(h state.Host) bool { return h.Name == m.To })
 		n := w.addJoined(m.To, cmp.Or(host.Hostname, m.To), declared.Role, host.Engine.Description)
-		if n.Labels, n.Availability = old.Labels, cmp.Or(declared.Availability, m.Availability); declared.Labels != nil {
-			n.Labels = w.cluster.Drift.WithNeededLabels(&cluster.Node{Declared: *declared}, old.Labels, w.cluster.Observed.Swarm.Applications)
+		n.Labels = old.Labels
+		n.Availability = cmp.Or(declared.Availability, m.Availability)
+		if declared.Labels != nil {
+			n.Labels = w.cluster.Drift.WithNeededLabels(&cluster.Node{Declared: *declared}, old.Labels,
+				w.cluster.Observed.Swarm.Applications)
 		}
-		arrived, leaving = append(arrived, n), append(leaving, old)
-		adaptation.Successors = append(adaptation.Successors, document.Successor{Node: m.To, FormerID: m.ID, FormerHostname: m.Hostname})
+		arrived = append(arrived, n)
+		leaving = append(leaving, old)
+		adaptation.Successors = append(adaptation.Successors,
+			document.Successor{Node: m.To, FormerID: m.ID, FormerHostname: m.Hostname})
 	}
 	for _, old := range leaving {
 		old.isGone = true

@@ -15,46 +15,56 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Result is the forecast for one service, with the facts that the planner decides by.
+// Result is the forecast for one service, together with the facts on which the planner bases its decisions.
 type Result struct {
-	document.Forecast // its Outcome is "" if the service is untouched
-	Service           *state.Application
-	// IsChanged reports that the changes lead to the outcome. A trouble may have been there before.
+	// Forecast is the part that a plan shows. Its Outcome is "" if the service is unaffected.
+	document.Forecast
+	Service *state.Application
+	// IsChanged is set if the simulated changes cause the outcome, and unset for a problem that existed before.
 	IsChanged bool
-	// Step is the ID of the step that leads to it, or 0.
+	// Step is the ID of the plan step that causes the outcome, or 0 if no step does.
 	Step int
-	// Homes have the data that the service lacks or waits for, and Strays may start it without them.
-	Homes, Strays []*Node
-	// Keeper has all its data in the end, and is a node to which it can be tied. It is nil for none.
+	// Homes lists the nodes that hold the data which the service lacks or waits for.
+	Homes []*Node
+	// Strays lists the nodes on which the service may start without its data.
+	Strays []*Node
+	// Keeper is a node that has all of the service's data after the changes, and to which the service can be
+	// constrained. It is nil if there is no such node.
 	Keeper *Node
-	// Backup is the ID of the newest backup with those data, "" for none.
+	// Backup is the ID of the newest backup that has the affected data, or "" if no backup has it.
 	Backup string
-	// Copies are their IDs in that backup.
+	// Copies lists the source IDs under which the backup stores the affected data.
 	Copies []string
-	// HasData reports that a service in trouble has something to lose, also where Data does not know its node.
+	// HasData is set if a service with a problem has data to lose, even if Data is empty because the node with that
+	// data is not known.
 	HasData bool
-	// IsLeftBehind reports that the changes take it for good from a living node with its data, and give it no other.
+	// IsLeftBehind is set if the changes permanently take the service from a running node that holds its data, and
+	// no other node gets that data.
 	IsLeftBehind bool
-	// IsVolatile reports that some of them end with its container.
+	// IsVolatile is set if some of the affected data is deleted together with the service's container.
 	IsVolatile bool
-	// LosesWrites reports that the changes may end a task whose writes are only in its container.
+	// LosesWrites is set if the changes may end a task whose writes exist only in its container.
 	LosesWrites bool
-	Tie         state.Home // its tie in the end
+	// Tie identifies the node to which requeen constrains the service after the changes, or is "" for none.
+	Tie state.Home
 
 	service *service
-	ways    []string // all choices of a service without its data
+	// ways lists all remedies for a service that runs without its data.
+	ways []string
 }
 
-// Unfulfilled returns the owner's constraints that keep the service from a node.
+// Unfulfilled returns the service's own placement constraints that node n does not satisfy.
 func (r Result) Unfulfilled(n *Node) []string { return r.service.unfulfilled(n) }
 
-// Takes returns the names by which takes moves the service: its own, or the applications of all that share its data.
+// Takes returns the names to write into a node's takes attribute in order to move the service. That is the service's
+// own name or, if other services share its data, the application names of all those services.
 func (r Result) Takes() []string {
 	s := r.service
 	sharers := lists.Filter(s.world.services, func(o *service) bool {
 		return o != s && slices.ContainsFunc(s.tasks, func(t *task) bool {
 			d := s.dataOf(t)
-			return slices.ContainsFunc(d.places, o.uses) && slices.ContainsFunc(o.tasks, func(ot *task) bool { return o.dataOf(ot).home == d.home })
+			hasSameHome := func(other *task) bool { return o.dataOf(other).home == d.home }
+			return slices.ContainsFunc(d.places, o.uses) && slices.ContainsFunc(o.tasks, hasSameHome)
 		})
 	})
 	if len(sharers) == 0 {
@@ -66,32 +76,42 @@ func (r Result) Takes() []string {
 // IsRestored reports whether a step restores any of the service's data.
 func (r Result) IsRestored() bool { return len(r.service.restores()) > 0 }
 
-// IsGivenUp reports whether the data are in no backup, and the configuration has a successor for their lost node.
+// IsGivenUp reports whether the service's data can't be recovered: no backup has it, and every node that held it is
+// lost and has a successor in the configuration.
 func (r Result) IsGivenUp() bool {
-	return r.Backup == "" && !slices.ContainsFunc(r.Homes, func(n *Node) bool { return !n.isLost || r.service.world.Successor(n) == nil })
+	mayReturn := func(n *Node) bool { return !n.isLost || r.service.world.Successor(n) == nil }
+	return r.Backup == "" && !slices.ContainsFunc(r.Homes, mayReturn)
 }
 
-// Results returns the forecast for each service that is to have tasks or would lose its data, sorted by name.
+// Results returns the forecast for each service, sorted by name. It includes jobs and services without tasks only if
+// they have an outcome.
 func (w *World) Results() []Result {
-	return lists.Filter(lists.Map(w.services, (*service).result), func(r Result) bool { return !r.service.isIdle && !r.Service.IsJob() || r.Outcome != "" })
+	return lists.Filter(lists.Map(w.services, (*service).result), func(r Result) bool {
+		return !r.service.isIdle && !r.Service.IsJob() || r.Outcome != ""
+	})
 }
 
-// Changes returns the forecasts of the services and containers that the changes affect.
+// Changes returns the results for the services that the simulated changes affect.
 func (w *World) Changes() []Result {
 	return lists.Filter(w.Results(), func(r Result) bool { return r.IsChanged })
 }
 
-// Containers returns the forecasts of the containers outside the swarm that the changes affect.
+// Containers returns the forecasts for the standalone containers that the simulated changes affect.
 func (w *World) Containers() []document.Forecast { return w.containers }
 
-// Sorted orders forecasts by outcome, the worst first, and then by name.
+// Sorted sorts forecasts in place and returns them: the worst outcome first, and then by application and name.
 func Sorted(list []document.Forecast) []document.Forecast {
 	slices.SortStableFunc(list, func(a, b document.Forecast) int {
-		return cmp.Or(slices.Index(document.Outcomes, a.Outcome)-slices.Index(document.Outcomes, b.Outcome), cmp.Compare(a.Application, b.Application), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(
+			slices.Index(document.Outcomes, a.Outcome)-slices.Index(document.Outcomes, b.Outcome),
+			cmp.Compare(a.Application, b.Application),
+			cmp.Compare(a.Name, b.Name),
+		)
 	})
 	return list
 }
 
+// result compares the service before and after the simulated changes, and returns its forecast.
 func (s *service) result() Result {
 	before, after, replicas := s.nodesBefore(), s.nodes(), s.replicas()
 	r := Result{Service: s.Application, Step: s.changedAt, Tie: s.tie, service: s,
@@ -101,8 +121,10 @@ func (s *service) result() Result {
 		r.job()
 		return r
 	case s.isIdle && s.definedBy == "":
-		if r.idle(); r.Outcome == "" && len(after) > 0 {
-			r.Outcome, r.IsChanged, r.Text = document.Starts, true, fmt.Sprintf("has finished, and runs once on %s.", words.Some(r.After))
+		r.idle()
+		if r.Outcome == "" && len(after) > 0 {
+			r.Outcome, r.IsChanged = document.Starts, true
+			r.Text = fmt.Sprintf("has finished, and runs once on %s.", words.Some(r.After))
 		}
 		return r
 	}
@@ -126,7 +148,7 @@ func (s *service) result() Result {
 		r.down(replicas)
 	case len(restores) > 0:
 		r.restored(restores)
-	case r.isAway(), r.lacksReplicas(replicas):
+	case r.isAway(), r.lacksReplicas(replicas): // Each of these fills in the result if it returns true.
 	case r.IsChanged:
 		r.placed(before, after, replicas)
 	}
@@ -142,7 +164,8 @@ func (s *service) result() Result {
 	if r.IsChanged && s.IsBetweenRuns() && r.Outcome != "" && r.Outcome != document.Stops && !r.Outcome.IsTrouble() {
 		r.Text += " Its task may run again before its restart delay is over."
 	}
-	if r.IsForced = s.isForced && r.Outcome != ""; r.IsForced {
+	r.IsForced = s.isForced && r.Outcome != ""
+	if r.IsForced {
 		cause := "If its restart policy starts no next task"
 		if slices.ContainsFunc(s.Tasks, state.PlannedTask.IsSlowToReplace) {
 			cause = "If its restart policy starts no next task at once"
@@ -158,12 +181,14 @@ func (s *service) result() Result {
 	return r
 }
 
-// leavesForGood is IsLeftBehind. The data of a global service that selects no nodes are each node's own, and end with it.
+// leavesForGood reports whether the changes permanently take the service from a running node that holds its data. It
+// returns false for a global service that selects no nodes, because each node's data is then meant to end with that
+// node.
 func (r *Result) leavesForGood() bool {
 	s := r.service
 	isOfEachNode := s.Mode == state.ModeGlobal && !placement.SelectsNodes(s.own) && len(r.After) > 0
 	isParted := r.Outcome == document.WithoutData && r.IsChanged
-	if isParted || r.Keeper != nil || isOfEachNode || s.world.isSpared != nil {
+	if isParted || r.Keeper != nil || isOfEachNode || s.world.isRecovery() {
 		return false
 	}
 	losesNode := r.Outcome.IsTrouble() || r.Outcome == document.Stops
@@ -172,29 +197,40 @@ func (r *Result) leavesForGood() bool {
 			return false
 		}
 		didFit := len(placement.Unfulfilled(s.world.cluster.Membership.EntryByID(n.ID), s.own)) == 0
-		return n.isGone && !s.world.hasRejoined(n) || didFit && len(s.unfulfilled(n)) > 0 || r.IsVolatile && r.IsChanged
+		isRemoved := n.isGone && !s.world.hasRejoined(n)
+		noLongerFits := didFit && len(s.unfulfilled(n)) > 0
+		return isRemoved || noLongerFits || r.IsVolatile && r.IsChanged
 	})
 }
 
-// FitsElsewhere reports whether a node without the service's data fulfils its constraints, even if that node takes no tasks now.
+// FitsElsewhere reports whether a node other than Keeper satisfies the constraints of a replicated service, even if
+// that node currently accepts no tasks.
 func (r Result) FitsElsewhere() bool {
 	s := r.service
-	return s.Mode == state.ModeReplicated && slices.ContainsFunc(s.world.nodes, func(n *Node) bool { return n != r.Keeper && !n.isGone && s.fits(n) })
+	isOtherFit := func(n *Node) bool { return n != r.Keeper && !n.isGone && s.fits(n) }
+	return s.Mode == state.ModeReplicated && slices.ContainsFunc(s.world.nodes, isOtherFit)
 }
 
-// about notes the data of some tasks, and where they are.
+// about adds the data of the given tasks to the result: its source IDs, the nodes that hold it, its newest backup, and
+// the node to which the service can be constrained.
 func (r *Result) about(tasks []*task) {
 	s := r.service
 	for _, t := range tasks {
 		d := s.dataOf(t)
-		r.HasData = r.HasData || len(d.places) > 0 || d.home == nil && len(s.places(t.slot, cmp.Or(t.last, &Node{}))) > 0
+		if !r.HasData {
+			r.HasData = len(d.places) > 0 || d.home == nil && len(s.places(t.slot, cmp.Or(t.last, &Node{}))) > 0
+		}
 		for _, p := range d.places {
-			if len(t.strays) > 0 && !slices.ContainsFunc(t.strays, func(n *Node) bool { return slices.Contains(s.lacking(t, n), p) }) {
+			isLackingOn := func(n *Node) bool { return slices.Contains(s.lacking(t, n), p) }
+			if len(t.strays) > 0 && !slices.ContainsFunc(t.strays, isLackingOn) {
 				continue
 			}
-			r.Data, r.Homes, r.IsVolatile = lists.AppendNew(r.Data, p.id()), lists.AppendNew(r.Homes, d.home), r.IsVolatile || p.isVolatile
+			r.Data = lists.AppendNew(r.Data, p.id())
+			r.Homes = lists.AppendNew(r.Homes, d.home)
+			r.IsVolatile = r.IsVolatile || p.isVolatile
 			if c := s.world.copyToRestore(p, d.home); c != nil {
-				r.Backup, r.Copies = max(r.Backup, c.Backup.ID), lists.AppendNew(r.Copies, c.Held.ID())
+				r.Backup = max(r.Backup, c.Backup.ID)
+				r.Copies = lists.AppendNew(r.Copies, c.Held.ID())
 			}
 		}
 	}
@@ -207,7 +243,7 @@ func (r *Result) about(tasks []*task) {
 	}
 }
 
-// whereData returns a clause on the data that a result is about: "volume.pg, which is on w1".
+// whereData returns a phrase that names the affected data and its location, such as "volume.pg, which is on w1".
 func (r *Result) whereData() string {
 	verb := words.Plural(len(r.Data), "is", "are")
 	hasLostName := func(n *Node) bool { return n.Declared == nil && r.service.world.cluster.Membership.Node(n.Name) != nil }
@@ -216,40 +252,44 @@ func (r *Result) whereData() string {
 	case r.IsVolatile:
 		return words.Some(r.Data) + ", which " + words.Plural(len(r.Data), "ends", "end") + " with its container"
 	case len(r.Homes) == 1 && strings.HasPrefix(r.Homes[0].ID, emptiedID):
-		return fmt.Sprintf("%s, which %s removed from %s", words.Some(r.Data), words.Plural(len(r.Data), "was", "were"), r.Homes[0].Name)
+		return fmt.Sprintf("%s, which %s removed from %s",
+			words.Some(r.Data), words.Plural(len(r.Data), "was", "were"), r.Homes[0].Name)
 	case len(r.Homes) == 1 && !r.Homes[0].isLost && hasLostName(r.Homes[0]):
 		return fmt.Sprintf("%s, which %s on the old host of %s", words.Some(r.Data), verb, r.Homes[0].Name)
 	case !slices.ContainsFunc(r.Homes, isAway):
 		return fmt.Sprintf("%s, which %s on %s", words.Some(r.Data), verb, words.Some(names(r.Homes)))
 	case r.Backup == "":
-		return fmt.Sprintf("%s, which %s on the lost node %s and in no backup", words.Some(r.Data), verb, words.Some(names(r.Homes)))
+		return fmt.Sprintf("%s, which %s on the lost node %s and in no backup",
+			words.Some(r.Data), verb, words.Some(names(r.Homes)))
 	}
-	return fmt.Sprintf("%s, which %s on the lost node %s and in backup %s", words.Some(r.Data), verb, words.Some(names(r.Homes)), r.Backup)
+	return fmt.Sprintf("%s, which %s on the lost node %s and in backup %s",
+		words.Some(r.Data), verb, words.Some(names(r.Homes)), r.Backup)
 }
 
-// parted is the result for a service that may start without its data.
+// parted fills in the result for a service whose given tasks may start on nodes without their data.
 func (r *Result) parted(tasks []*task) {
 	r.about(tasks)
 	strays := map[*Node]bool{}
 	r.Step = tasks[0].partedAt
 	for _, t := range tasks {
 		for _, n := range t.strays {
-			strays[n], r.Step = true, min(r.Step, t.partedAt)
+			strays[n] = true
+			r.Step = min(r.Step, t.partedAt)
 		}
 	}
 	r.Outcome, r.IsChanged, r.Strays = document.WithoutData, true, sorted(strays)
 	// A recovered swarm replaces the tasks of its backup that no longer run.
-	mayReturn := r.service.world.isSpared != nil && r.Keeper != nil && r.service.isWantedOn(r.Keeper)
+	mayReturn := r.service.world.isRecovery() && r.Keeper != nil && r.service.isWantedOn(r.Keeper)
 	r.MayKeepData = mayReturn || !slices.ContainsFunc(tasks, (*task).hasOnlyStrays)
 	r.Text = fmt.Sprintf("may start on %s without %s.", oneOf(names(r.Strays)), r.whereData())
 }
 
-// hasOnlyStrays reports whether every node that may run the task in the end lacks its data.
+// hasOnlyStrays reports whether the task has candidate nodes, and all of them lack its data.
 func (t *task) hasOnlyStrays() bool {
 	return len(t.on) > 0 && !slices.ContainsFunc(sorted(t.on), func(n *Node) bool { return !slices.Contains(t.strays, n) })
 }
 
-// down is the result for a service that no node can run.
+// down fills in the result for a service that has no task on any node after the changes.
 func (r *Result) down(tasks []*task) {
 	s := r.service
 	r.about(tasks)
@@ -264,23 +304,33 @@ func (r *Result) down(tasks []*task) {
 	hasLivingKeeper := r.Keeper != nil && !r.Keeper.Down()
 	isDownByPolicy := isGivenUp && (r.IsChanged || !isStuck && hasLivingKeeper)
 	switch {
-	case isDownByPolicy, isStuck && ended != nil: // the other tasks are pending
-		r.Text, r.Remedy = fmt.Sprintf("is down, because %s.", policyWords(cmp.Or(ended, wanted[0]))), s.wayToRun(wanted)
-	case isGivenUp && isStuck: // it keeps its homes as at 0 replicas
-		idle := Result{Forecast: document.Forecast{Name: r.Name, Application: r.Application}, Service: r.Service, Step: r.Step, Tie: r.Tie, service: s}
+	case isDownByPolicy, isStuck && ended != nil: // In the second case, the other tasks are pending.
+		r.Text = fmt.Sprintf("is down, because %s.", policyWords(cmp.Or(ended, wanted[0])))
+		r.Remedy = s.wayToRun(wanted)
+	case isGivenUp && isStuck: // The service keeps its data homes, as if it had 0 replicas.
+		idle := Result{
+			Forecast: document.Forecast{Name: r.Name, Application: r.Application},
+			Service:  r.Service,
+			Step:     r.Step,
+			Tie:      r.Tie,
+			service:  s,
+		}
 		r.Outcome, r.Text = "", ""
-		if idle.idle(); idle.Outcome != "" || !slices.ContainsFunc(r.Homes, (*Node).IsLost) {
+		idle.idle()
+		if idle.Outcome != "" || !slices.ContainsFunc(r.Homes, (*Node).IsLost) {
 			*r = idle
 		}
-	case isStuck: // it is between two tasks, or lacks something that is not known here
+	case isStuck: // The service is between two tasks, or lacks something that the simulation does not model.
 		r.Outcome, r.Text = "", ""
-	case r.Keeper != nil && s.isWantedOn(r.Keeper): // a filter refuses it there
+	case r.Keeper != nil && s.isWantedOn(r.Keeper): // A scheduler filter rejects the node with the data.
 		r.Text += " It needs " + r.whereData() + "."
 	case hasLivingKeeper:
 		r.Outcome = document.Waits
 		r.Text = fmt.Sprintf("is down until %s is active again, because it needs %s there.", r.Keeper.Name, words.Some(r.Data))
-		if slices.ContainsFunc(s.homes(), func(h cluster.Home) bool { return slices.Contains(s.world.nodesAt(h.Away), r.Keeper) }) {
-			r.Text = fmt.Sprintf("is down until %s is active again, because its latest writes to %s are there.", r.Keeper.Name, words.Some(r.Data))
+		wroteOnKeeper := func(h cluster.Home) bool { return slices.Contains(s.world.nodesAt(h.Away), r.Keeper) }
+		if slices.ContainsFunc(s.homes(), wroteOnKeeper) {
+			r.Text = fmt.Sprintf("is down until %s is active again, because its latest writes to %s are there.",
+				r.Keeper.Name, words.Some(r.Data))
 		}
 	case len(r.Data) > 0 && (r.Keeper != nil || s.tie != ""):
 		r.Outcome, r.Text = document.Waits, fmt.Sprintf("is down, because it needs %s.", r.whereData())
@@ -289,31 +339,34 @@ func (r *Result) down(tasks []*task) {
 	}
 }
 
-// restored is the result for a service that gets data from a backup.
+// restored fills in the result for a service that gets data from a backup through the given steps.
 func (r *Result) restored(list []restored) {
 	r.Outcome, r.IsChanged, r.Data = document.Restored, true, sourceIDs(list)
 	step, when := list[0].step, ""
 	if step.Origin != nil {
 		when = " as of " + words.Time(step.Origin.TakenAt)
 	}
-	if len(r.After) == 0 { // the plan makes the service
+	if len(r.After) == 0 { // The plan creates the service.
 		r.After = lists.Set(lists.Map(list, func(o restored) string { return o.node }))
 	}
-	r.Text = fmt.Sprintf("runs on %s with %s%s. Later writes are lost.", r.service.onNodes(r.After), words.Some(r.Data), when)
+	r.Text = fmt.Sprintf("runs on %s with %s%s. Later writes are lost.",
+		r.service.onNodes(r.After), words.Some(r.Data), when)
 	if occupied := lists.Filter(list, restored.mayKeepPlace); len(occupied) > 0 {
-		r.Text += fmt.Sprintf(" If %s holds data already, it runs with those instead.", strings.Join(sourceIDs(occupied), " or "))
+		r.Text += fmt.Sprintf(" If %s holds data already, it runs with those instead.",
+			strings.Join(sourceIDs(occupied), " or "))
 	}
 	if step.Kind == document.RestoreFiles {
 		r.Text = fmt.Sprintf("keeps running, and gets files of %s back%s.", words.Some(r.Data), when)
 	}
 }
 
-// mayKeepPlace reports whether a step restores only into an empty place, and the place is not known to be empty.
+// mayKeepPlace reports whether the step may leave the existing data in place, because it restores only into an empty
+// target and the target is not known to be empty.
 func (o restored) mayKeepPlace() bool {
 	return o.step.Kind == document.RestoreVolume && !o.step.DataRestore.Replace && !o.step.DataRestore.Gone
 }
 
-// placed is the result for a service that runs afterwards, with all its data.
+// placed fills in the result for a service that starts, restarts or moves, and runs with all its data afterwards.
 func (r *Result) placed(before, after []*Node, replicas []*task) {
 	s := r.service
 	left := lists.Filter(r.Before, func(name string) bool { return !slices.Contains(r.After, name) })
@@ -344,7 +397,8 @@ func (r *Result) placed(before, after []*Node, replicas []*task) {
 	}
 }
 
-// onNodes names the nodes on which the service runs: all for a global one, and otherwise those among which the swarm chooses.
+// onNodes formats the names of the nodes that run the service: as a list if it runs on all of them, and as alternatives
+// if the scheduler chooses among them.
 func (s *service) onNodes(list []string) string {
 	if s.Mode == state.ModeGlobal || len(s.tasks) > 1 && !slices.ContainsFunc(s.tasks, func(t *task) bool { return t.isLoose }) {
 		return words.Some(list)
@@ -352,7 +406,8 @@ func (s *service) onNodes(list []string) string {
 	return oneOf(list)
 }
 
-// oneOf names alternatives: "m1, m2 or w1".
+// oneOf formats node names as alternatives, such as "m1, m2 or w1". It only counts the nodes if there are more than
+// four.
 func oneOf(list []string) string {
 	const most = 4
 	switch last := len(list) - 1; {
@@ -364,31 +419,46 @@ func oneOf(list []string) string {
 	return fmt.Sprintf("one of %d nodes", len(list))
 }
 
+// names returns the sorted, distinct names of the nodes.
 func names(nodes []*Node) []string {
 	return lists.Set(lists.Map(nodes, func(n *Node) string { return n.Name }))
 }
 
+// sourceIDs returns the sorted, distinct IDs of the sources that the steps restore.
 func sourceIDs(list []restored) []string {
-	return lists.Set(lists.Map(list, func(r restored) string { return r.step.DataRestore.Kind + "." + r.step.DataRestore.Name }))
+	return lists.Set(lists.Map(list, func(r restored) string {
+		return r.step.DataRestore.Kind + "." + r.step.DataRestore.Name
+	}))
 }
 
-// LostContainers returns the containers that ran on lost nodes at the newest backup, as long as the swarm lists those nodes.
+// LostContainers returns a result for each standalone container that, according to the newest full backup, ran on a
+// node that is now lost. It ignores nodes that the swarm no longer lists.
 func (w *World) LostContainers() (list []Result) {
 	b := cmp.Or(w.cluster.History.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() }), &state.Backup{})
 	for _, c := range b.Containers {
 		home := w.byID[c.NodeID]
-		if home == nil || !home.isLost || home.isGone && home.Status == "" || !c.Running {
+		if home == nil || !home.isLost || !c.Running {
+			continue
+		}
+		if isUnlisted := home.isGone && home.Status == ""; isUnlisted {
 			continue
 		}
 		w.nameAsBackedUp(home)
-		list = append(list, Result{Homes: []*Node{home}, Backup: b.ID, service: &service{world: w},
-			Forecast: document.Forecast{Name: c.Name, Application: c.Application, Container: true, Outcome: document.NoNode, Data: []string{c.ID()},
-				Text: fmt.Sprintf("has no node. It was on the lost node %s, and is in backup %s.", home.Name, b.ID)}})
+		f := document.Forecast{
+			Name:        c.Name,
+			Application: c.Application,
+			Container:   true,
+			Outcome:     document.NoNode,
+			Data:        []string{c.ID()},
+			Text:        fmt.Sprintf("has no node. It was on the lost node %s, and is in backup %s.", home.Name, b.ID),
+		}
+		list = append(list, Result{Forecast: f, Homes: []*Node{home}, Backup: b.ID, service: &service{world: w}})
 	}
 	return list
 }
 
-// IsOrphaned reports whether a backup has the data, and the configuration has neither their lost node nor a successor.
+// IsOrphaned reports whether the service has a problem because its data was on a lost node that is neither declared nor
+// replaced by a declared node, although a backup has that data.
 func (r Result) IsOrphaned() bool {
 	isOrphan := func(n *Node) bool { return n.isLost && n.Declared == nil && r.service.world.Successor(n) == nil }
 	return r.Outcome.IsTrouble() && r.Backup != "" && slices.ContainsFunc(r.Homes, isOrphan)

@@ -11,7 +11,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// RecordProblem returns why the swarm that a recovery makes can't use its state record, or nil.
+// RecordProblem returns an unmet goal if the recovered swarm could not use requeen's state record, and nil otherwise.
 func (w *World) RecordProblem(p *document.Plan) *cluster.Unmet {
 	if _, info := w.recoveredRecord(p); info.IsUnusable() {
 		return cluster.UnusableRecord(info)
@@ -19,7 +19,8 @@ func (w *World) RecordProblem(p *document.Plan) *cluster.Unmet {
 	return nil
 }
 
-// recordedHomes returns the homes with which the swarm starts.
+// recordedHomes returns the records of which nodes hold each service's data: those of the observed swarm if it is
+// usable, and otherwise those that the recovered swarm will have.
 func (w *World) recordedHomes(p *document.Plan) []state.DataHome {
 	if !w.cluster.Quorum.IsSwarmUsable() {
 		homes, _ := w.recoveredRecord(p)
@@ -28,7 +29,8 @@ func (w *World) recordedHomes(p *document.Plan) []state.DataHome {
 	return w.cluster.Homes.All().Record()
 }
 
-// DataAtHome returns the IDs of the data that a home may still have when a recovery begins. w may be nil.
+// DataAtHome returns the source IDs of the data whose current copy may still be on its node when a recovery begins. It
+// returns nil if w is nil.
 func (w *World) DataAtHome(p *document.Plan) []string {
 	if w == nil {
 		return nil
@@ -47,12 +49,15 @@ func (w *World) DataAtHome(p *document.Plan) []string {
 	return lists.Map(lists.Filter(homes, w.cluster.Homes.MayHaveCurrentCopy), func(h state.DataHome) string { return h.ID })
 }
 
+// recoveredRecord returns the data homes and the status of the state record that the swarm will have after the plan's
+// recovery.
 func (w *World) recoveredRecord(p *document.Plan) ([]state.DataHome, state.RecordInfo) {
 	st := w.cluster.Observed
 	return statemgr.AfterRecovery(st.Hosts, cmp.Or(p.SwarmID, w.cluster.Membership.Identity.ID), restoredLabels(st, p.Recovery))
 }
 
-// restoredLabels returns the record's labels in the backup that a recovery restores, or nil if none was decrypted.
+// restoredLabels returns the labels that hold the state record in the backup which a recovery restores. It returns nil
+// if the recovery restores no backup, or if the backup has not been decrypted.
 func restoredLabels(st *state.State, r *document.Recovery) map[string]string {
 	if r == nil || r.Rung != document.RungRestore || st.Repository(r.Repository) == nil {
 		return nil
@@ -61,15 +66,15 @@ func restoredLabels(st *state.State, r *document.Recovery) map[string]string {
 	return cmp.Or(b.Opening.Content(), &state.Store{}).RecordLabels
 }
 
-// unmeasuredCopies returns the hosts whose copies of some data decide the check after a recovery, and can't be measured
-// before it. A copy that a step replaces is none.
+// unmeasuredCopies returns the names of the hosts whose copies of a source affect the health check after a recovery,
+// but can't be measured beforehand. It omits copies that the plan overwrites.
 func (w *World) unmeasuredCopies(s *service, id string, homes []state.DataHome) (hosts []string) {
 	if w.cluster.Quorum.IsSwarmUsable() {
 		return nil
 	}
 	restores := s.restoresOf(id)
 	home := lists.Find(homes, func(h state.DataHome) bool { return h.Service == s.Name && h.ID == id })
-	if home.ID == "" { // the first backup is older than the first record
+	if home.ID == "" { // The backup predates the first record of this data's home.
 		backup := ""
 		if len(restores) > 0 {
 			backup = restores[0].step.DataRestore.Backup
@@ -88,7 +93,7 @@ func (w *World) unmeasuredCopies(s *service, id string, homes []state.DataHome) 
 	return hosts
 }
 
-// restoresOf returns the restored sources that hold some data of the service.
+// restoresOf returns the service's restore steps that include the volume or directory with the given source ID.
 func (s *service) restoresOf(id string) []restored {
 	return lists.Filter(s.restores(), func(r restored) bool {
 		d := r.step.DataRestore

@@ -13,41 +13,45 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// wanted returns the tasks that are to run now.
+// wanted returns the tasks that should be running at this point of the simulation.
 func (s *service) wanted() []*task {
 	return lists.Filter(s.all(), func(t *task) bool {
 		return !t.isComplete && (s.Mode != state.ModeGlobal || len(t.on) > 0 || s.isWantedOn(t.node))
 	})
 }
 
-// count returns how many of some tasks run now.
+// count returns the minimum and maximum number of the given tasks that run at this point of the simulation.
 func (s *service) count(tasks []*task) document.Replicas {
-	count, isBroken := document.Replicas{Wanted: len(tasks)}, s.hasBrokenRelease()
+	count := document.Replicas{Wanted: len(tasks)}
+	isBroken := s.hasBrokenRelease()
 	var loose []*task
 	for _, t := range lists.Filter(tasks, func(t *task) bool { return len(t.on) > 0 }) {
 		switch {
 		case t.isLoose && t.node == nil:
 			loose = append(loose, t)
 		case t.isLoose:
-			count.Least, count.Most = count.Least+s.leastRunning([]*task{t}), count.Most+s.mostRunning([]*task{t})
+			count.Least += s.leastRunning([]*task{t})
+			count.Most += s.mostRunning([]*task{t})
 		case isBroken && !t.isOutdated:
 			count.Most++
 		default:
-			count.Least, count.Most = count.Least+1, count.Most+1
+			count.Least++
+			count.Most++
 		}
 	}
-	count.Least, count.Most = count.Least+s.leastRunning(loose), count.Most+s.mostRunning(loose)
+	count.Least += s.leastRunning(loose)
+	count.Most += s.mostRunning(loose)
 	return count
 }
 
-// mostRunning returns how many of some loose tasks may run.
+// mostRunning returns how many of the given rescheduled tasks run in the best case.
 func (s *service) mostRunning(loose []*task) int {
 	return s.mostPlaced(lists.Filter(loose, func(t *task) bool {
-		return slices.ContainsFunc(sorted(t.on), func(n *Node) bool { return n == t.was || s.lack(n) == "" || s.mayPull(n) })
+		return slices.ContainsFunc(sorted(t.on), func(n *Node) bool { return n == t.was || s.mayHavePrerequisites(n) })
 	}))
 }
 
-// leastRunning returns how many of some loose tasks are sure to run.
+// leastRunning returns how many of the given rescheduled tasks run in the worst case.
 func (s *service) leastRunning(loose []*task) int {
 	if len(loose) == 0 || s.hasBrokenRelease() {
 		return 0
@@ -60,8 +64,8 @@ func (s *service) leastRunning(loose []*task) int {
 	return s.leastPlaced(lists.Filter(loose, func(t *task) bool { return !t.isUnsure }), able)
 }
 
-// isOwed reports whether it is a trouble if a task does not run. More replicas than nodes are often on purpose, so one that
-// has not run counts only if it has data.
+// isOwed reports whether it counts as a problem if the task does not run. Services often have more replicas than nodes
+// on purpose, so a task that was not running before counts only if it has data.
 func (s *service) isOwed(t *task) bool {
 	if t.was != nil || t.isNew {
 		return true
@@ -70,11 +74,13 @@ func (s *service) isOwed(t *task) bool {
 	return t.node == nil && fitsNone && t.last != nil && s.dataOf(t).home != nil
 }
 
-// lacksReplicas reports whether the service has, or may have, fewer replicas than it is owed, and makes that the result.
+// lacksReplicas reports whether the service has, or may have, fewer running replicas than it should. If so, it fills in
+// the result with that problem and its remedy.
 func (r *Result) lacksReplicas(replicas []*task) bool {
 	s := r.service
 	wanted := s.wanted()
-	count, owed := s.count(wanted), max(lists.Count(wanted, s.isOwed), 1)
+	count := s.count(wanted)
+	owed := max(lists.Count(wanted, s.isOwed), 1)
 	isChanged := r.IsChanged || slices.ContainsFunc(wanted, func(t *task) bool { return t.isNew && s.changedAt > 0 })
 	if isChanged && (count.Least < count.Wanted || s.isForced) {
 		r.Replicas = &count
@@ -88,7 +94,8 @@ func (r *Result) lacksReplicas(replicas []*task) bool {
 	if count.Most >= owed {
 		r.Outcome = document.MayNotRun
 	}
-	if r.Text = fmt.Sprintf("%s, because %s.", r.standing(), s.cause(wanted)); count.Most == 0 {
+	r.Text = fmt.Sprintf("%s, because %s.", r.standing(), s.cause(wanted))
+	if count.Most == 0 {
 		r.After = nil
 	}
 	if len(r.Data) > 0 && r.Outcome == document.NoNode {
@@ -101,7 +108,7 @@ func (r *Result) lacksReplicas(replicas []*task) bool {
 	return true
 }
 
-// standing says in a clause without its subject how many replicas run.
+// standing returns a phrase about how many replicas run, such as "has 1 of 3 replicas".
 func (r *Result) standing() string {
 	switch c := r.Replicas; {
 	case c.Most == 0:
@@ -115,7 +122,7 @@ func (r *Result) standing() string {
 	}
 }
 
-// cause says in a clause why some of a service's tasks do not run, or may not.
+// cause returns a clause that explains why some of the given tasks do not run, or may not run.
 func (s *service) cause(tasks []*task) string {
 	loose := lists.Filter(tasks, func(t *task) bool { return t.isLoose })
 	nodes := nodesOf(loose)
@@ -127,7 +134,8 @@ func (s *service) cause(tasks []*task) string {
 		return "its next task gets the release at which its update has paused"
 	case isBroken:
 		return "its last starts have failed"
-	case slices.ContainsFunc(loose, func(t *task) bool { return isLast(t) && (t.was != nil || t.isNew) }), len(loose) > 0 && lists.Count(loose, isLast) == len(loose):
+	case slices.ContainsFunc(loose, func(t *task) bool { return isLast(t) && (t.was != nil || t.isNew) }),
+		len(loose) > 0 && lists.Count(loose, isLast) == len(loose):
 		return policyWords(lists.Find(loose, isLast))
 	case len(unable) > 0 && s.mayPull(unable[0]):
 		return s.lackWords(unable) + ", and no registry is known to have it"
@@ -140,6 +148,7 @@ func (s *service) cause(tasks []*task) string {
 	return s.withoutNode(loose)
 }
 
+// policyWords returns a clause that explains why Swarm starts no replacement for the task.
 func policyWords(t *task) string {
 	if t.limit.Condition == "" && t.limit.MaxAttempts == 0 {
 		return "the swarm may have forgotten its pending task"
@@ -150,11 +159,13 @@ func policyWords(t *task) string {
 	return "its " + words.Count(t.limit.MaxAttempts, "restart attempt is", "restart attempts are") + " used up"
 }
 
+// lackWords returns a clause that names the image or bind path which the nodes are missing for the service.
 func (s *service) lackWords(nodes []*Node) string {
 	return fmt.Sprintf("%s %s %s", words.Some(names(nodes)), words.Plural(len(nodes), "lacks", "lack"), s.lack(nodes[0]))
 }
 
-// withoutNode says why no node is left for some loose tasks, in the words of the swarm's filters where those decide.
+// withoutNode returns a clause that explains why no node can run the given tasks. If the scheduler's filters reject the
+// nodes, the clause quotes the scheduler's own reasons.
 func (s *service) withoutNode(loose []*task) string {
 	var refusals []placement.Refusal
 	counts := map[placement.Refusal]int{}
@@ -164,7 +175,7 @@ func (s *service) withoutNode(loose []*task) string {
 			continue
 		}
 		refusal, load := s.refusal(n), s.sureLoad(n)
-		for _, t := range loose { // the node may be full only once it has some of them
+		for _, t := range loose { // The node may become full only after it has taken some of these tasks.
 			load = load.Plus(holder{s, t}.loadFor(s))
 			refusal = cmp.Or(refusal, s.filters().Crowded(n.filtered(), load))
 		}
@@ -175,19 +186,23 @@ func (s *service) withoutNode(loose []*task) string {
 	}
 	switch {
 	case len(refusals) > 0:
-		return "the swarm finds no suitable node (" + strings.Join(lists.Map(refusals, func(f placement.Refusal) string { return f.Explain(counts[f]) }), "; ") + ")"
+		reasons := lists.Map(refusals, func(f placement.Refusal) string { return f.Explain(counts[f]) })
+		return "the swarm finds no suitable node (" + strings.Join(reasons, "; ") + ")"
 	case len(s.own) > 0:
 		return "no node that takes tasks fulfils " + words.List(s.own)
 	}
 	return "no node takes tasks"
 }
 
-// wayToRun returns how a service gets the replicas that its spec or its restart policy keeps from running, "" for other causes.
+// wayToRun returns the remedy for tasks that do not run because of the restart policy or a paused update. It returns ""
+// for any other cause.
 func (s *service) wayToRun(tasks []*task) string {
-	hasEnded := !s.isForced && s.Update == "" && slices.ContainsFunc(tasks, func(t *task) bool { return t.isGivenUp || t.isUnsure })
+	mayBeLast := func(t *task) bool { return t.isGivenUp || t.isUnsure }
+	hasEnded := !s.isForced && s.Update == "" && slices.ContainsFunc(tasks, mayBeLast)
 	switch {
-	case hasEnded && len(s.homes()) > 0: // new tasks could start on any node that fits
-		return "To start it again afterwards, tie it to the nodes with its data, and then on a manager: docker service update --force " + s.Name
+	case hasEnded && len(s.homes()) > 0: // New tasks could start on any node that fits.
+		return "To start it again afterwards, tie it to the nodes with its data, " +
+			"and then on a manager: docker service update --force " + s.Name
 	case s.hasBrokenRelease() && s.Update == "paused":
 		return "To return to the former release first, on a manager: docker service rollback " + s.Name
 	case hasEnded:
@@ -196,7 +211,7 @@ func (s *service) wayToRun(tasks []*task) string {
 	return ""
 }
 
-// job is the result for a job. It has one only if the changes end or start a task.
+// job fills in the result for a Swarm job. It sets an outcome only if the changes end or start one of the job's tasks.
 func (r *Result) job() {
 	s := r.service
 	moved := lists.Filter(s.tasks, func(t *task) bool { return t.isLoose && (t.was != nil || len(t.on) > 0) })

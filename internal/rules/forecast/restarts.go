@@ -11,28 +11,34 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// provingTime is how much longer than its failed starts a task has to run until its release counts as working.
+// provingTime is how much longer than its failed predecessors a task must run before its service spec counts as
+// working.
 const provingTime = time.Minute
 
-// restarts are the facts by which the swarm decides whether a task gets a next one.
+// restarts holds the facts that determine whether Swarm replaces a task when it ends.
 type restarts struct {
-	limit      state.RestartLimit
-	isOutdated bool // it has a former spec, and the next one gets the service's
-	isComplete bool // it is a job's, and has done its work
-	isGivenUp  bool // the swarm makes no next task
-	isUnsure   bool // the swarm may have made none
-	isSlow     bool // the next one waits out a long restart delay
-	// mayHaveMoved reports that requeen may have replaced it, so that it has a node only if one fits now.
+	limit state.RestartLimit
+	// isOutdated is set if the task runs an earlier spec, so that its replacement gets the service's current spec.
+	isOutdated bool
+	// isComplete is set if the task belongs to a job and has completed.
+	isComplete bool
+	// isGivenUp is set if the task has ended and Swarm creates no replacement.
+	isGivenUp bool
+	// isUnsure is set if it is not known whether Swarm has created a replacement.
+	isUnsure bool
+	// isSlow is set if the task's replacement starts only after a long restart delay.
+	isSlow bool
+	// mayHaveMoved is set if a forced update may have replaced the task, which then runs only if a node still fits.
 	mayHaveMoved bool
 }
 
-// evict ends a task that its node can't keep.
+// evict ends a task that can no longer run on node n, and applies the service's restart policy.
 func (s *service) evict(t *task, n *Node) {
 	t.last = n
 	switch isSure := !t.limit.MayBeFewer || t.limit.Condition == "none"; {
-	case s.Mode == state.ModeGlobal: // the policy is asked only when the node takes tasks again
+	case s.Mode == state.ModeGlobal: // Swarm applies the restart policy only when the node accepts tasks again.
 		s.vacate(t)
-	case s.IsJob() && n.Down() && !n.isGone: // the swarm waits a day for that node
+	case s.IsJob() && n.Down() && !n.isGone: // Swarm waits a day for the node to return.
 		s.vacate(t)
 		t.isGivenUp = true
 	default:
@@ -40,7 +46,8 @@ func (s *service) evict(t *task, n *Node) {
 	}
 }
 
-// restartOn ends the tasks of a node, as a stop of its engine does. A program may end with any status then.
+// restartOn ends the service's tasks on node n, as stopping its Docker engine does. A task may exit with any status in
+// that case.
 func (s *service) restartOn(n *Node) {
 	for _, t := range s.all() {
 		if t.on[n] && !t.isComplete {
@@ -52,17 +59,20 @@ func (s *service) restartOn(n *Node) {
 	}
 }
 
-// forceIfSlow lets requeen end the long restart delay after a task that it has stopped on a node.
+// forceIfSlow schedules a forced update if a task that requeen has stopped on node n would otherwise wait for a long
+// restart delay.
 func (s *service) forceIfSlow(t *task, n *Node) {
-	// A recovery does not count the data that need no restore, and the other tasks could leave those.
+	// A recovery ignores data that needs no restore, and a forced update could move the other tasks away from it.
 	isElsewhere := func(o *task) bool { return !o.isLoose && o.was != n }
-	mayPartData := s.world.isSpared != nil && applications.HasWritableMounts(s.Application) && slices.ContainsFunc(s.all(), isElsewhere)
+	mayPartData := s.world.isRecovery() && applications.HasWritableMounts(s.Application) &&
+		slices.ContainsFunc(s.all(), isElsewhere)
 	if t.isSlow && s.isForceable(n) && !mayPartData {
 		s.isForced, s.awaitsForce = true, true
 	}
 }
 
-// forceSlowNodeTasks is forceIfSlow for a global service in a recovery. A new host may take over an old node's task.
+// forceSlowNodeTasks schedules a forced update of a global service if the recovery may end a task that has a long
+// restart delay. This includes the task of an old node that a new host replaces.
 func (s *service) forceSlowNodeTasks(steps []document.Step) {
 	for _, p := range lists.Filter(s.Tasks, state.PlannedTask.IsSlowToReplace) {
 		n := s.world.byID[p.NodeID]
@@ -73,10 +83,12 @@ func (s *service) forceSlowNodeTasks(steps []document.Step) {
 	}
 }
 
-// end follows the restart policy for a task that has ended.
+// end ends a task and applies the restart policy. mayBeLast means that the policy may allow no replacement, and isSure
+// means that this is certain.
 func (s *service) end(t *task, mayBeLast, isSure bool) {
 	wasUnsure := t.isUnsure
-	if t.limit.Attempts++; mayBeLast && isSure && s.Mode != "replicated-job" { // such a job fills the slot at its next event
+	t.limit.Attempts++
+	if mayBeLast && isSure && s.Mode != "replicated-job" { // A replicated job refills the slot at its next event.
 		s.vacate(t)
 		t.isGivenUp = true
 	} else {
@@ -86,23 +98,27 @@ func (s *service) end(t *task, mayBeLast, isSure bool) {
 	if mayBeLast && s.isForceable(t.last) {
 		s.isForced, s.awaitsForce = true, true
 	}
-	if s.isJobDue = s.Mode == "global-job"; s.isJobDue {
+	s.isJobDue = s.Mode == "global-job"
+	if s.isJobDue {
 		for _, n := range s.world.nodes {
 			s.reconcileJob(n)
 		}
 	}
 }
 
-// isForceable reports whether requeen may replace all tasks of the service for the sake of one that has ended on
-// a node. That would resume an unfinished update, run completed replicas again, and could part the other tasks from
-// their data.
+// isForceable reports whether requeen may force an update of the whole service in order to replace a task that has
+// ended on one node. It may not if the update would resume an unfinished update, run completed replicas again, or
+// possibly separate the other tasks from their data.
 func (s *service) isForceable(endedOn *Node) bool {
+	if s.IsJob() || s.Update != "" || s.Completed != 0 || s.world.forcesNone {
+		return false
+	}
 	hasDataElsewhere := func(t *task) bool { return !t.isLoose && t.was != endedOn && len(s.dataOf(t).places) > 0 }
-	return !s.IsJob() && s.Update == "" && s.Completed == 0 && !s.world.forcesNone && !slices.ContainsFunc(s.all(), hasDataElsewhere)
+	return !slices.ContainsFunc(s.all(), hasDataElsewhere)
 }
 
-// reconcileJob lets a global job run on a node that has no task of it, and leave a drained one. The swarm does so only
-// when another task has ended.
+// reconcileJob simulates Swarm's reconciliation of a global job with node n: the job starts there if the node has no
+// task yet, and leaves the node if it is drained. Swarm reconciles a job only after one of its tasks has ended.
 func (s *service) reconcileJob(n *Node) {
 	t := s.taskOn(n)
 	if t != nil && t.on[n] && !t.isComplete && n.Drained() {
@@ -120,8 +136,9 @@ func (s *service) reconcileJob(n *Node) {
 	s.offer(t, n)
 }
 
-// force replaces all tasks of the service, as docker service update --force does. Unless that is sure to happen, each
-// task may also stay where it is. The update stalls at the first task that its node refuses.
+// force simulates "docker service update --force", which replaces all tasks of the service. If isSure is false, the
+// update may not happen, so each task may also stay on its node. An update stalls at the first task whose node rejects
+// it.
 func (s *service) force(isSure bool) {
 	wanted := s.wanted()
 	isStuck := func(t *task) bool { return !t.isGivenUp && len(t.on) == 0 || s.filters().Competes() }
@@ -133,20 +150,25 @@ func (s *service) force(isSure bool) {
 			t.isUnsure = mayBeLeft && mayStall
 		} else if len(t.on) > 0 || t.isGivenUp {
 			s.loosen(t)
-			t.isUnsure, t.isGivenUp, t.mayHaveMoved = t.isGivenUp || mayBeLeft && mayStall, false, true
+			t.isUnsure = t.isGivenUp || mayBeLeft && mayStall
+			t.isGivenUp = false
+			t.mayHaveMoved = true
 			s.place(t)
 		}
 	}
 }
 
-// forceIfRestored lets requeen start a service that the swarm has given up with its lost node, once its data are back.
+// forceIfRestored schedules a forced update of a service whose data the plan restores, if Swarm stopped restarting the
+// service when its node was lost.
 func (s *service) forceIfRestored() {
-	if t := lists.Find(s.tasks, func(t *task) bool { return t.isGivenUp }); t != nil && len(s.restores()) > 0 && s.isForceable(t.last) {
+	t := lists.Find(s.tasks, func(t *task) bool { return t.isGivenUp })
+	if t != nil && len(s.restores()) > 0 && s.isForceable(t.last) {
 		s.isForced, s.awaitsForce, s.changedAt = true, true, s.world.step
 	}
 }
 
-// forceGivenUp follows requeen's restart of the services that the swarm has given up after a step.
+// forceGivenUp simulates the scheduled forced updates, with which requeen starts the services that Swarm has stopped
+// restarting.
 func (w *World) forceGivenUp() {
 	step := w.step
 	for _, s := range w.services {
@@ -159,16 +181,21 @@ func (w *World) forceGivenUp() {
 	w.step = step
 }
 
-// isUpdating reports whether the swarm is still to replace some tasks, whatever the changes are.
+// isUpdating reports whether the service has an update in progress, which replaces tasks regardless of the plan.
 func (s *service) isUpdating() bool {
-	return s.Update != "" && !s.IsUpdatePaused() && slices.ContainsFunc(s.Tasks, func(t state.PlannedTask) bool { return t.Outdated })
+	isOutdated := func(t state.PlannedTask) bool { return t.Outdated }
+	return s.Update != "" && !s.IsUpdatePaused() && slices.ContainsFunc(s.Tasks, isOutdated)
 }
 
-// hasBrokenRelease reports whether tasks of the service's spec have failed, and none has stayed up.
+// hasBrokenRelease reports whether the service's current spec appears not to work: its update is paused or its tasks
+// have failed repeatedly, and none of its tasks has stayed up.
 func (s *service) hasBrokenRelease() bool {
 	hasFailed := func(t state.PlannedTask) bool { return !t.Outdated && t.Crashes >= health.FailedStarts }
 	hasStayedUp := func(t state.PlannedTask) bool {
-		return !t.Outdated && t.Running && (t.Crashes == 0 || s.world.cluster.Observed.ObservedAt.After(t.OutlastsAt.Add(provingTime)))
+		if t.Outdated || !t.Running {
+			return false
+		}
+		return t.Crashes == 0 || s.world.cluster.Observed.ObservedAt.After(t.OutlastsAt.Add(provingTime))
 	}
 	return (s.IsUpdatePaused() || slices.ContainsFunc(s.Tasks, hasFailed)) && !slices.ContainsFunc(s.Tasks, hasStayedUp)
 }

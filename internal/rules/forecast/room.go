@@ -11,12 +11,13 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// holder is a task that takes room from the tasks of other services.
+// holder is a task that uses node capacity, such as reserved resources or host ports, which other tasks may need.
 type holder struct {
 	service *service
 	task    *task
 }
 
+// filters returns the requirements that the scheduler's filters check for a new task of the service.
 func (s *service) filters() *placement.Task {
 	if s.next == nil {
 		s.next = placement.TaskOf(s.Application)
@@ -24,6 +25,7 @@ func (s *service) filters() *placement.Task {
 	return s.next
 }
 
+// filtered returns the properties of the node that the scheduler's filters check.
 func (n *Node) filtered() *placement.Node {
 	if n.described == nil {
 		n.described = placement.NodeOf(n.Description)
@@ -31,12 +33,12 @@ func (n *Node) filtered() *placement.Node {
 	return n.described
 }
 
-// takesRoom reports whether the service's tasks can keep others from a node.
+// takesRoom reports whether the service's tasks can use up a node's capacity, and so keep other tasks from that node.
 func (s *service) takesRoom() bool {
 	return s.Reserves || len(s.HostPorts) > 0 || s.MaxPerNode > 0 || s.Update != ""
 }
 
-// addHolders lists the running tasks of a service with their nodes.
+// addHolders registers a service whose tasks use node capacity, and adds each of its running tasks to that task's node.
 func (w *World) addHolders(s *service) {
 	if !s.takesRoom() {
 		return
@@ -49,10 +51,12 @@ func (w *World) addHolders(s *service) {
 	}
 }
 
-// enforceReservations follows the swarm's check of a changed node. It also counts the tasks that take no room, because they
-// are pending for that node or have completed. Then it ends tasks at random until the others fit.
+// enforceReservations simulates how Swarm enforces resource reservations after a node has changed. Swarm also counts
+// tasks that use no resources because they are pending for the node or have completed. If the total exceeds the node's
+// resources, it ends tasks at random until the rest fit.
 func (w *World) enforceReservations(n *Node) {
-	if isActive := n.Availability == "" || n.Availability == schema.AvailabilityActive; !isActive || n.isGone || n.Description == nil {
+	isActive := n.Availability == "" || n.Availability == schema.AvailabilityActive
+	if !isActive || n.isGone || n.Description == nil {
 		return
 	}
 	counted := lists.Filter(n.holders, func(h holder) bool { return !h.task.isLoose })
@@ -66,16 +70,19 @@ func (w *World) enforceReservations(n *Node) {
 	for _, h := range counted {
 		free = free.Plus(h.task.reserved, -1)
 	}
-	isOverbooked := min(free.NanoCPUs, free.MemoryBytes) < 0 || slices.ContainsFunc(slices.Collect(maps.Values(free.Generic)), func(count int64) bool { return count < 0 })
+	isNegative := func(count int64) bool { return count < 0 }
+	isOverbooked := min(free.NanoCPUs, free.MemoryBytes) < 0 ||
+		slices.ContainsFunc(slices.Collect(maps.Values(free.Generic)), isNegative)
 	if !isMiscounted || !isOverbooked {
 		return
 	}
-	for _, h := range lists.Filter(counted, func(h holder) bool { return !h.task.reserved.IsZero() && (!h.task.isLoose || h.service.IsJob()) }) {
+	mayBeEnded := func(h holder) bool { return !h.task.reserved.IsZero() && (!h.task.isLoose || h.service.IsJob()) }
+	for _, h := range lists.Filter(counted, mayBeEnded) {
 		h.service.end(h.task, h.task.limit.IsReached() || h.task.isComplete, false)
 	}
 }
 
-// loosen gives up the room that a task holds.
+// loosen marks a task as needing a node, and releases the capacity that it used on its original node.
 func (s *service) loosen(t *task) {
 	if !t.isLoose && t.was != nil && s.takesRoom() {
 		s.world.vacancies = lists.AppendNew(s.world.vacancies, t.was)
@@ -83,7 +90,8 @@ func (s *service) loosen(t *task) {
 	t.isLoose = true
 }
 
-// offerVacancies lets the nodes that tasks have left have those that lacked room.
+// offerVacancies offers the nodes on which capacity was released to the tasks that had been rejected for lack of
+// capacity.
 func (w *World) offerVacancies() {
 	for _, s := range w.competitors {
 		for _, t := range s.all() {
@@ -97,7 +105,7 @@ func (w *World) offerVacancies() {
 	w.vacancies = nil
 }
 
-// loadFor returns the room that a task takes from those of a service.
+// loadFor returns how much of a node's capacity the task makes unavailable to the tasks of service s.
 func (h holder) loadFor(s *service) placement.Load {
 	load := placement.Load{Reserved: h.service.Demands.Reserved, HostPorts: h.service.HostPorts}
 	if !h.task.isLoose {
@@ -109,7 +117,7 @@ func (h holder) loadFor(s *service) placement.Load {
 	return load
 }
 
-// sureLoad returns the room that is taken by the tasks which are sure to stay on a node.
+// sureLoad returns the capacity of node n that is used by the tasks which are certain to stay on it.
 func (s *service) sureLoad(n *Node) (load placement.Load) {
 	for _, h := range n.holders {
 		if !h.task.isLoose && !h.task.isComplete {
@@ -119,7 +127,7 @@ func (s *service) sureLoad(n *Node) (load placement.Load) {
 	return load
 }
 
-// refusal returns the filter that is sure to keep a task from a node.
+// refusal returns the scheduler filter that is certain to reject node n for a task of the service, or nil if none is.
 func (s *service) refusal(n *Node) placement.Refusal {
 	if r := s.filters().Unsuited(n.filtered()); r != nil || !s.filters().Competes() {
 		return r
@@ -127,7 +135,8 @@ func (s *service) refusal(n *Node) placement.Refusal {
 	return s.filters().Crowded(n.filtered(), s.sureLoad(n))
 }
 
-// mostPlaced returns how many of some loose tasks have room on their nodes if they come first.
+// mostPlaced returns how many of the given tasks fit on their candidate nodes if the scheduler places them before all
+// other rescheduled tasks.
 func (s *service) mostPlaced(tasks []*task) (count int) {
 	if !s.filters().Competes() {
 		return len(tasks)
@@ -140,8 +149,8 @@ func (s *service) mostPlaced(tasks []*task) (count int) {
 	return count
 }
 
-// leastPlaced returns how many of some loose tasks have room on some nodes in whatever order the swarm places all that are
-// loose. A task is sure of a node if it takes more rivals to fill all nodes than there are.
+// leastPlaced returns how many of the given tasks fit on the nodes, in whatever order the scheduler places the
+// rescheduled tasks. A task is certain to fit if there are too few competing tasks to fill all of the nodes.
 func (s *service) leastPlaced(tasks []*task, nodes []*Node) (count int) {
 	if len(nodes) == 0 {
 		return 0
@@ -160,12 +169,14 @@ func (s *service) leastPlaced(tasks []*task, nodes []*Node) (count int) {
 		if needed <= len(rivals) {
 			break
 		}
-		count, rivals = count+1, append(rivals, holder{s, t})
+		count++
+		rivals = append(rivals, holder{s, t})
 	}
 	return count
 }
 
-// rivals returns the loose tasks of other services that may take room which the service needs on some nodes.
+// rivals returns the rescheduled tasks of other services that may use capacity which this service needs on the given
+// nodes.
 func (s *service) rivals(nodes []*Node) (list []holder) {
 	measures := s.filters().Measures()
 	for _, o := range s.world.competitors {
@@ -184,9 +195,11 @@ func (s *service) rivals(nodes []*Node) (list []holder) {
 	return list
 }
 
-// rivalsToFill returns the fewest rivals that leave a node no room for the service, and more than there are if all don't.
+// rivalsToFill returns the smallest number of competing tasks that can leave node n without capacity for the service.
+// It returns len(rivals)+1 if all of them together can't.
 func (s *service) rivalsToFill(n *Node, rivals []holder) int {
-	loads := lists.Map(lists.Filter(rivals, func(h holder) bool { return h.task.on[n] }), func(h holder) placement.Load { return h.loadFor(s) })
+	onNode := lists.Filter(rivals, func(h holder) bool { return h.task.on[n] })
+	loads := lists.Map(onNode, func(h holder) placement.Load { return h.loadFor(s) })
 	fewest, sure := len(rivals)+1, s.sureLoad(n)
 	for _, measure := range s.filters().Measures() {
 		slices.SortStableFunc(loads, func(a, b placement.Load) int { return cmp.Compare(measure(b), measure(a)) })
@@ -201,6 +214,7 @@ func (s *service) rivalsToFill(n *Node, rivals []holder) int {
 	return fewest
 }
 
+// nodesOf returns the nodes that may be running any of the tasks, sorted by name.
 func nodesOf(tasks []*task) []*Node {
 	all := map[*Node]bool{}
 	for _, t := range tasks {

@@ -10,7 +10,8 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// WithMissingShares returns the forecasts, with a problem for each service that starts on a node without its share.
+// WithMissingShares returns the forecasts in sorted order, and adds a problem to each service that would start on a
+// node where its network share is not mounted.
 func (w *World) WithMissingShares(forecasts []document.Forecast) []document.Forecast {
 	return Sorted(lists.Map(forecasts, w.withMissingShare))
 }
@@ -29,7 +30,8 @@ func (w *World) withMissingShare(f document.Forecast) document.Forecast {
 		for _, n := range takers {
 			startsThere := isRestored || !slices.Contains(f.Before, n.Name)
 			if startsThere && w.cluster.Homes.WouldLackShare(h, n.Declared, filled) {
-				data, lacking = lists.AppendNew(data, h.ID), lists.AppendNew(lacking, n)
+				data = lists.AppendNew(data, h.ID)
+				lacking = lists.AppendNew(lacking, n)
 			}
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Follow makes the changes of a plan's steps, in their order.
+// Follow simulates the steps of a plan in order. It changes w and returns it.
 func (w *World) Follow(steps []document.Step) *World {
 	w.noteDumps(steps)
 	for _, s := range steps {
@@ -26,7 +26,7 @@ func (w *World) Follow(steps []document.Step) *World {
 	return w
 }
 
-// noteDumps marks the services whose data come from a dump. Their servers start empty for that.
+// noteDumps marks the services into which the steps load a database dump. Such a service is meant to start empty.
 func (w *World) noteDumps(steps []document.Step) {
 	for _, step := range steps {
 		if r := step.DataRestore; r != nil && r.Dump != nil && w.service(r.Dump.Service) != nil {
@@ -35,7 +35,7 @@ func (w *World) noteDumps(steps []document.Step) {
 	}
 }
 
-// followNode follows a step that changes a node.
+// followNode simulates the effect of a plan step on a node, if it has one.
 func (w *World) followNode(s document.Step) {
 	n := w.byID[s.Entry]
 	if isOnHost := s.Entry == "" || s.Join != nil; isOnHost {
@@ -63,7 +63,7 @@ func (w *World) followNode(s document.Step) {
 	w.changed(n)
 }
 
-// join returns the node that a host becomes. n is its entry so far, or nil.
+// join simulates a join step, and returns the resulting node. n is the host's existing node, or nil.
 func (w *World) join(s document.Step, n *Node) *Node {
 	if n != nil && s.Join != nil && s.Join.Keep {
 		n.Status = "ready"
@@ -77,14 +77,26 @@ func (w *World) join(s document.Step, n *Node) *Node {
 	return n
 }
 
-// addJoined adds a node with a new ID.
+// addJoined adds a node that has just joined the swarm, with a placeholder for its new node ID, and returns it.
 func (w *World) addJoined(name, hostname, role string, described *state.NodeDescription) *Node {
-	w.joined[name] = w.add(&Node{Name: name, Declared: w.cluster.Membership.Node(name), isNew: true, comingHome: w.cluster.Observed.ComingHome(name, hostname),
-		SwarmNode: state.SwarmNode{ID: "(new ID of " + name + ")", Hostname: hostname, Role: role, Status: "ready", Description: described}})
+	w.joined[name] = w.add(&Node{
+		Name:       name,
+		Declared:   w.cluster.Membership.Node(name),
+		isNew:      true,
+		comingHome: w.cluster.Observed.ComingHome(name, hostname),
+		SwarmNode: state.SwarmNode{
+			ID:          "(new ID of " + name + ")",
+			Hostname:    hostname,
+			Role:        role,
+			Status:      "ready",
+			Description: described,
+		},
+	})
 	return w.joined[name]
 }
 
-// update gives a node the labels and the availability of a step. A recovery takes those that are not declared from the old entry.
+// update sets a node's labels and availability as a step does. In a recovery, the values that are not declared come
+// from the host's old node entry.
 func (w *World) update(s document.Step, n *Node) {
 	change := cmp.Or(s.Change, &document.NodeChange{})
 	if old := w.byID[s.Entry]; s.Join != nil {
@@ -93,29 +105,41 @@ func (w *World) update(s document.Step, n *Node) {
 			n.Labels, n.Availability = old.Labels, old.Availability
 		}
 	}
-	if n.Availability = cmp.Or(change.Availability, n.Availability); change.Labels != nil {
+	n.Availability = cmp.Or(change.Availability, n.Availability)
+	if change.Labels != nil {
 		n.Labels = change.Labels
 	}
 }
 
-// leave takes a node out of the swarm. The containers of a living host without a block stay there.
+// leave removes a node from the simulated swarm. If the node is undeclared and its host is still running, leave adds a
+// forecast for each standalone container that stays on that host.
 func (w *World) leave(s document.Step, n *Node) {
 	staysAlive := s.Kind.Effect() == document.EntryRemoved && n.Declared == nil && !n.isLost
-	if n.isGone = true; !staysAlive {
+	n.isGone = true
+	if !staysAlive {
 		return
 	}
 	w.nameAsBackedUp(n)
 	b := w.cluster.History.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() && len(b.Containers) > 0 })
 	for _, c := range cmp.Or(b, &state.Backup{}).Containers {
 		if c.NodeID == n.ID && c.Running {
-			w.addContainer(document.Forecast{Name: c.Name, Application: c.Application, Outcome: document.Unmanaged, Before: []string{n.Name}, After: []string{n.Name},
-				Text:   fmt.Sprintf("stays on %s, which leaves the swarm. It loses the swarm's networks, and later backups lack it.", n.Name),
-				Remedy: fmt.Sprintf("To take it along, keep the block of %s, and write takes = [%q] into another node's.", n.Name, c.Application)})
+			w.addContainer(document.Forecast{
+				Name:        c.Name,
+				Application: c.Application,
+				Outcome:     document.Unmanaged,
+				Before:      []string{n.Name},
+				After:       []string{n.Name},
+				Text: fmt.Sprintf("stays on %s, which leaves the swarm. "+
+					"It loses the swarm's networks, and later backups lack it.", n.Name),
+				Remedy: fmt.Sprintf("To take it along, keep the block of %s, "+
+					"and write takes = [%q] into another node's.", n.Name, c.Application),
+			})
 		}
 	}
 }
 
-// Restart ends all tasks and containers of a node, as a stop of its engine does.
+// Restart simulates a restart of the Docker engine on a node, which ends all its tasks and containers. It changes w and
+// returns it.
 func (w *World) Restart(nodeID string) *World {
 	if n := w.byID[nodeID]; n != nil {
 		w.restart(n)
@@ -131,13 +155,19 @@ func (w *World) restart(n *Node) {
 	w.offerVacancies()
 	for _, c := range cmp.Or(n.storage(), &state.Storage{}).Containers {
 		if c.IsStandalone() && c.Running {
-			w.addContainer(document.Forecast{Name: c.Name, Application: c.Application(), Outcome: document.Restarts, Before: []string{n.Name}, After: []string{n.Name},
-				Text: "restarts on " + n.Name + "."})
+			w.addContainer(document.Forecast{
+				Name:        c.Name,
+				Application: c.Application(),
+				Outcome:     document.Restarts,
+				Before:      []string{n.Name},
+				After:       []string{n.Name},
+				Text:        "restarts on " + n.Name + ".",
+			})
 		}
 	}
 }
 
-// followServices follows a step that changes services.
+// followServices simulates the effect of a plan step on services, if it has one.
 func (w *World) followServices(step document.Step) {
 	each := func(names []string, change func(*service)) {
 		for _, name := range names {
@@ -162,7 +192,7 @@ func (w *World) followServices(step document.Step) {
 	case effect == document.ServicesStart && step.RestoresData():
 		each(step.DataRestore.Services, (*service).followData)
 	case step.GivesScaleBack():
-		each(step.Data.Services, func(s *service) { s.tie = "" }) // once its tasks run
+		each(step.Data.Services, func(s *service) { s.tie = "" }) // The constraint is removed once the tasks run.
 	case step.Adapt != nil:
 		w.adapt(step.Adapt)
 		each(step.Adapt.Stopped, func(s *service) { s.isStopped = true })
@@ -177,17 +207,25 @@ func (w *World) followServices(step document.Step) {
 	}
 }
 
+// successions returns the old and new identity of each node that an adaptation replaces. It skips successors that are
+// not in the swarm.
 func (w *World) successions(a *document.Adaptation) (successions []state.Succession) {
 	for _, s := range a.Successors {
 		if n := w.named(s.Node); n != nil {
-			successions = append(successions, state.Succession{FormerID: s.FormerID, ID: n.ID, FormerHostname: s.FormerHostname, Hostname: n.Hostname,
-				IsHostnameShared: w.cluster.Observed.IsHostnameShared(n.Hostname)})
+			successions = append(successions, state.Succession{
+				FormerID:         s.FormerID,
+				ID:               n.ID,
+				FormerHostname:   s.FormerHostname,
+				Hostname:         n.Hostname,
+				IsHostnameShared: w.cluster.Observed.IsHostnameShared(n.Hostname),
+			})
 		}
 	}
 	return successions
 }
 
-// adapt points the constraints that name lost nodes to their successors.
+// adapt rewrites the placement constraints that name replaced nodes so that they name their successors, and reschedules
+// the affected tasks.
 func (w *World) adapt(a *document.Adaptation) {
 	successions := w.successions(a)
 	for _, s := range w.services {
@@ -205,7 +243,7 @@ func (w *World) adapt(a *document.Adaptation) {
 	}
 }
 
-// followRestore notes the data and images that a step brings to a node.
+// followRestore records the data or the image that a plan step restores on a node.
 func (w *World) followRestore(s document.Step) {
 	switch s.Kind.Effect() {
 	case document.DataArrive:
@@ -217,8 +255,9 @@ func (w *World) followRestore(s document.Step) {
 	}
 }
 
-// followData starts the tasks of a service on the one node that has got its data, as the end of a restore does.
-// It reports nothing about the data that the service had before: the restore's own approval is about those.
+// followData restarts the service's tasks on the node that has received its data, as the end of a restore does. It does
+// nothing unless there is exactly one such node. It does not report the loss of the data that the service had before,
+// because the restore has its own approval for that.
 func (s *service) followData() {
 	files := lists.Filter(s.restores(), func(r restored) bool { return r.step.DataRestore.Dump == nil })
 	isDurable := func(r restored) bool {
@@ -227,7 +266,7 @@ func (s *service) followData() {
 	if slices.ContainsFunc(files, isDurable) {
 		files = lists.Filter(files, isDurable)
 	}
-	if slices.ContainsFunc(files, restored.isVolumeInUse) { // it wins over the copies that were left behind
+	if slices.ContainsFunc(files, restored.isVolumeInUse) { // The copy that was in use takes precedence over unused copies.
 		files = lists.Filter(files, func(r restored) bool { return r.isVolumeInUse() || r.step.DataRestore.Kind != state.DataVolume })
 	}
 	homes := lists.Filter(s.world.nodes, func(n *Node) bool {
@@ -241,16 +280,16 @@ func (s *service) followData() {
 		if d := s.dataOf(t); d.home != nil {
 			d.places = lists.Filter(d.places, func(p place) bool { return !p.isVolatile })
 		}
-		// The service was stopped, so it has not started on a node before that got the data.
+		// The service was stopped, so it can't have started on a node before that node received the data.
 		t.strays = lists.Filter(t.strays, func(n *Node) bool { return len(s.lacking(t, n)) > 0 })
 		s.replace(t)
 	}
-	if homes[0].TakesTasks() { // the tie ends only once a task runs
+	if homes[0].TakesTasks() { // The constraint is removed only once a task runs.
 		s.tie = ""
 	}
 }
 
-// restores returns the restored sources that the service mounts or is fed with.
+// restores returns the plan steps that restore data which the service mounts, or that load a dump into it.
 func (s *service) restores() []restored {
 	return lists.Filter(s.world.restored, func(r restored) bool {
 		d := r.step.DataRestore
@@ -261,7 +300,7 @@ func (s *service) restores() []restored {
 		if len(d.Nested) > 0 && !s.mountsRestoredFiles(d) {
 			return false
 		}
-		if d.Inside != nil { // a file manager that mounts the directory around it is not restored
+		if d.Inside != nil { // A service that mounts a parent directory, such as a file manager, does not count.
 			return slices.Contains(d.Services, s.Name)
 		}
 		if d.Outer != "" && d.Path != "" {
@@ -273,24 +312,27 @@ func (s *service) restores() []restored {
 	})
 }
 
-// mountsRestoredFiles reports whether the service uses more of a restored directory than its nested sources.
+// mountsRestoredFiles reports whether the service mounts any part of a restored directory other than the separate
+// sources that are nested in it.
 func (s *service) mountsRestoredFiles(d *document.DataRestore) bool {
 	others := lists.Filter(s.Mounts, func(m state.DataMount) bool { return !state.WithinAny(m.Directory(), d.Nested) })
 	return (&state.Application{Mounts: others}).UsesPath(d.Path)
 }
 
-// followContainers follows a step on containers outside the swarm.
+// followContainers adds a forecast for each standalone container that a plan step stops or starts.
 func (w *World) followContainers(s document.Step) {
 	d := w.cluster.Membership.Node(s.Node)
 	for _, c := range s.Containers {
 		f := document.Forecast{Name: c.Name, Application: c.Name, Outcome: document.Restored, After: []string{s.Node}}
 		var mounts []state.DataMount
 		if now := cmp.Or(d.Host.Storage, &state.Storage{}).Container(c.Name); now != nil {
-			if f.Application, mounts = now.Application(), now.Mounts; now.Running {
+			f.Application, mounts = now.Application(), now.Mounts
+			if now.Running {
 				f.Before = []string{s.Node}
 			}
 		}
-		if b := w.cluster.History.NewestBackup(func(b *state.Backup) bool { return b.ID == c.Backup && b.Container(c.Source) != nil }); b != nil {
+		hasContainer := func(b *state.Backup) bool { return b.ID == c.Backup && b.Container(c.Source) != nil }
+		if b := w.cluster.History.NewestBackup(hasContainer); b != nil {
 			f.Application, mounts = b.Container(c.Source).Application, b.Container(c.Source).Mounts
 		}
 		switch {
@@ -309,7 +351,8 @@ func (w *World) followContainers(s document.Step) {
 	}
 }
 
-// addContainer notes the outcome for a container. That of a later step replaces it.
+// addContainer records the forecast for a standalone container, and replaces any earlier forecast for the same
+// container.
 func (w *World) addContainer(f document.Forecast) {
 	f.Container = true
 	isSame := func(o document.Forecast) bool {
@@ -318,8 +361,8 @@ func (w *World) addContainer(f document.Forecast) {
 	w.containers = append(slices.DeleteFunc(w.containers, isSame), f)
 }
 
-// hasLostContainer reports whether the host of a recovered task is seen not to run it any more, as after a deployment
-// or a reboot since the backup. The swarm then replaces the task, on any node that fits.
+// hasLostContainer reports whether the task's host was observed not to run its container any more, for example after a
+// deployment or a reboot since the backup. The recovered swarm then replaces the task on any node that fits.
 func (t *task) hasLostContainer() bool {
 	if t.runningID == "" || t.was == nil || t.was.Declared == nil || t.was.Declared.Host.ContainersLooked != state.Present {
 		return false
@@ -329,7 +372,8 @@ func (t *task) hasLostContainer() bool {
 	})
 }
 
-// recover starts the services of a recovered swarm. Those on hosts whose engines keep running stay there.
+// recover simulates how the services start in a recovered swarm. Tasks stay in place on hosts whose engines keep
+// running.
 func (w *World) recover(steps []document.Step, ties []document.Tie) {
 	w.noteDumps(steps)
 	for _, s := range steps {
@@ -362,14 +406,16 @@ func (w *World) recover(steps []document.Step, ties []document.Tie) {
 	w.forceGivenUp()
 }
 
-// getsLocalTag reports whether a step gives the service a loaded image under another name, which replaces its tasks.
+// getsLocalTag reports whether a step points the service at a restored image under another name, which replaces its
+// tasks.
 func (s *service) getsLocalTag(steps []document.Step) bool {
 	return slices.ContainsFunc(steps, func(step document.Step) bool {
 		return step.Adapt != nil && slices.Contains(step.Adapt.Images, s.Image)
 	})
 }
 
-// needsNewContainer reports whether the container of a task does not outlast the steps of a recovery.
+// needsNewContainer reports whether the task's container is gone after the steps of a recovery, because a step stops
+// its engine or because it is already gone.
 func (t *task) needsNewContainer(steps []document.Step) bool {
 	isRestarted := func(step document.Step) bool {
 		return step.Kind.HoldsEngine() && t.was != nil && step.Node == t.was.Name

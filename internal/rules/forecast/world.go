@@ -10,55 +10,74 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// World is a swarm with its services and their data, as they are after the changes so far.
+// World is a simulated swarm with its services and their data. It reflects the changes that were simulated so far.
 type World struct {
-	cluster    *cluster.Cluster
-	nodes      []*Node          // in the order in which they became known
-	byID       map[string]*Node // also those that are gone
-	joined     map[string]*Node // the nodes that steps add, by their names in the configuration
-	services   []*service
+	cluster *cluster.Cluster
+	// nodes lists the nodes in the order in which they were added to the simulation.
+	nodes []*Node
+	// byID indexes all known nodes by node ID, including those that are no longer in the swarm.
+	byID map[string]*Node
+	// joined indexes the nodes that the simulated steps have added by their names in the configuration.
+	joined map[string]*Node
+	// services is sorted by name.
+	services []*service
+	// containers holds the forecasts for the standalone containers that the changes affect.
 	containers []document.Forecast
 	restored   []restored
-	// loadsImages has the names of the nodes that get images from a backup.
+	// loadsImages is the set of the names of the nodes that get images from a backup.
 	loadsImages map[string]bool
-	step        int // the ID of the step that is being followed
-	// competitors are the services whose tasks take room, and vacancies the nodes that such tasks have left in this step.
+	// step is the ID of the plan step that is being simulated.
+	step int
+	// competitors lists the services whose tasks use up node capacity, such as reserved resources or host ports.
 	competitors []*service
-	vacancies   []*Node
-	// forcesNone reports that requeen starts no service again that the swarm gives up: after a loss, and in a cut-over.
-	forcesNone         bool
+	// vacancies lists the nodes on which tasks have released capacity during the current step.
+	vacancies []*Node
+	// forcesNone is set if requeen does not force an update of a service that Swarm has stopped restarting. That is
+	// the case after a simulated node failure, and during a cut-over.
+	forcesNone bool
+	// isOlderObservation is set if the observation has no node descriptions, because an older release made it.
 	isOlderObservation bool
-	// isSpared reports whether a recovery has a reason not to restore a mount. It is nil outside of recoveries.
+	// isSpared reports whether the recovery deliberately does not restore a mount. It is nil unless the World
+	// simulates a recovery.
 	isSpared func(m state.DataMount) bool
 }
 
-// Node is a node of the swarm, or one that was.
+// Node is a current or former node of the simulated swarm.
 type Node struct {
 	state.SwarmNode
-	Name     string        // in the configuration, or else its hostname
-	Declared *cluster.Node // nil where no node block declares it
-	// HasUnknownLabels reports that no constraint on labels keeps a service from it.
+	// Name is the node's name in the configuration, or its hostname if it has no such name.
+	Name string
+	// Declared is the node in the configuration, or nil if no node block declares it.
+	Declared *cluster.Node
+	// HasUnknownLabels is set if the node's labels are not known. The node is then assumed to satisfy every label
+	// constraint.
 	HasUnknownLabels bool
 
-	isGone bool // it is not in the swarm
-	isLost bool // it was down or gone before any change
-	isNew  bool // it has another ID than any before
+	// isGone is set if the node is not a member of the swarm at this point of the simulation.
+	isGone bool
+	// isLost is set if the node was already down or out of the swarm before the simulated changes.
+	isLost bool
+	// isNew is set if the node joins during the simulation, and therefore gets a new node ID.
+	isNew bool
 
-	comingHome state.Home // of a new node
-	holders    []holder   // ran on it before the changes
-	described  *placement.Node
+	// comingHome identifies a new node in a placement constraint while its node ID is not known yet.
+	comingHome state.Home
+	// holders lists the tasks that used the node's capacity before the simulated changes.
+	holders []holder
+	// described caches the result of filtered.
+	described *placement.Node
 }
 
-// IsLost reports whether the node was down or out of the swarm before any change.
+// IsLost reports whether the node was already down or out of the swarm before the simulated changes.
 func (n *Node) IsLost() bool { return n.isLost }
 
-// IsGone reports whether the node is out of the swarm now.
+// IsGone reports whether the node is out of the swarm at this point of the simulation.
 func (n *Node) IsGone() bool { return n.isGone }
 
-// TakesTasks reports whether the swarm starts tasks on the node.
+// TakesTasks reports whether Swarm schedules new tasks on the node.
 func (n *Node) TakesTasks() bool { return !n.isGone && n.SwarmNode.TakesTasks() }
 
-// Home returns the value by which a service is tied to the node.
+// Home returns the value that identifies the node in the placement constraint which keeps a service on it.
 func (n *Node) Home() state.Home {
 	if n.isNew {
 		return n.comingHome
@@ -66,7 +85,7 @@ func (n *Node) Home() state.Home {
 	return state.Home(n.ID)
 }
 
-// storage returns the volumes, paths and images of the node's host, nil where they were not observed.
+// storage returns the volumes, paths and images on the node's host, or nil if they were not observed.
 func (n *Node) storage() *state.Storage {
 	if n.Declared == nil {
 		return nil
@@ -74,7 +93,7 @@ func (n *Node) storage() *state.Storage {
 	return n.Declared.Host.Storage
 }
 
-// Observed returns the world of the swarm that answers. It has no services where none does.
+// Observed returns a World that starts from the observed swarm. If the swarm is not usable, the World is empty.
 func Observed(c *cluster.Cluster) *World {
 	w := newWorld(c)
 	if !c.Quorum.IsSwarmUsable() {
@@ -96,34 +115,38 @@ func Observed(c *cluster.Cluster) *World {
 	return w
 }
 
-// Recovery is the swarm that a recovery makes.
+// Recovery describes the swarm that a planned recovery creates.
 type Recovery struct {
-	// Nodes take tasks in it. Formers are the nodes of the state that is brought back.
-	Nodes    []Node
+	// Nodes lists the nodes of the recovered swarm.
+	Nodes []Node
+	// Formers lists the nodes that are recorded in the swarm state which the recovery brings back.
 	Formers  []state.BackupNode
 	Services []state.Application
-	// Constraints returns the placement constraints that a service has once it is adapted to the nodes.
+	// Constraints returns a service's placement constraints after they have been adapted to the recovered nodes.
 	Constraints func(a *state.Application) []string
-	// IsSpared reports whether a mount needs no restore, as that of a cache does.
+	// IsSpared reports whether a mount needs no restore, for example because it holds a cache.
 	IsSpared func(m state.DataMount) bool
-	// Steps are those of the plan. Ties are written into the state.
+	// Steps lists the steps of the recovery plan.
 	Steps []document.Step
-	Ties  []document.Tie
+	// Ties lists the placement constraints that the recovery adds to keep services on the nodes with their data.
+	Ties []document.Tie
 }
 
-// Recovered returns the world at the end of a recovery.
+// Recovered returns the World as it is at the end of a recovery.
 func Recovered(c *cluster.Cluster, r Recovery) *World {
 	w := newWorld(c)
 	w.isSpared = r.IsSpared
 	var arriving []*Node
 	for _, n := range r.Nodes {
 		keepsDisk := n.Declared == nil || n.Declared.Host.IsNode(n.ID)
-		if n.Name = n.Hostname; n.Declared != nil {
-			n.Name, n.Description = n.Declared.Declared.Name, cmp.Or(n.Description, n.Declared.Host.Engine.Description)
+		n.Name = n.Hostname
+		if n.Declared != nil {
+			n.Name = n.Declared.Declared.Name
+			n.Description = cmp.Or(n.Description, n.Declared.Host.Engine.Description)
 		}
 		if keepsDisk {
 			w.add(&n)
-		} else { // it may have the ID of a node whose disk is lost
+		} else { // The host may take over the ID of a node whose disk is lost.
 			n.isNew, n.comingHome = true, c.Observed.ComingHome(n.Name, n.Hostname)
 			arriving = append(arriving, &n)
 		}
@@ -144,16 +167,26 @@ func newWorld(c *cluster.Cluster) *World {
 	return &World{cluster: c, byID: map[string]*Node{}, joined: map[string]*Node{}, loadsImages: map[string]bool{}}
 }
 
+// isRecovery reports whether the World simulates a recovered swarm instead of the observed one.
+func (w *World) isRecovery() bool { return w.isSpared != nil }
+
 func (w *World) add(n *Node) *Node {
-	w.nodes, w.byID[n.ID] = append(w.nodes, n), n
+	w.nodes = append(w.nodes, n)
+	w.byID[n.ID] = n
 	return n
 }
 
-// former returns the node that a backup or a task names. A lost node takes the name that the backup has for it.
+// former returns the node that a backup or a task refers to, and registers it as a lost node if its ID is unknown. A
+// node without a node block takes the name that the backup recorded.
 func (w *World) former(was state.BackupNode) *Node {
 	n := w.byID[was.NodeID]
 	if n == nil {
-		n = &Node{SwarmNode: state.SwarmNode{ID: was.NodeID, Hostname: was.Hostname}, Name: cmp.Or(was.Hostname, was.NodeID), isGone: true, isLost: true}
+		n = &Node{
+			SwarmNode: state.SwarmNode{ID: was.NodeID, Hostname: was.Hostname},
+			Name:      cmp.Or(was.Hostname, was.NodeID),
+			isGone:    true,
+			isLost:    true,
+		}
 		w.byID[n.ID] = n
 	}
 	if n.Declared == nil {
@@ -162,7 +195,7 @@ func (w *World) former(was state.BackupNode) *Node {
 	return n
 }
 
-// named returns the node that a node block stands for now, nil where the swarm has none.
+// named returns the swarm node that currently corresponds to the named node block, or nil if there is none.
 func (w *World) named(name string) *Node {
 	if n := w.joined[name]; n != nil {
 		return n
@@ -173,15 +206,15 @@ func (w *World) named(name string) *Node {
 	return nil
 }
 
-// hasRejoined reports whether a node's host is in the swarm again, under another ID.
+// hasRejoined reports whether the node's host has joined the swarm again under another node ID.
 func (w *World) hasRejoined(n *Node) bool { return n.Declared != nil && w.joined[n.Name] != nil }
 
-// Nodes returns the nodes that take tasks now.
+// Nodes returns the nodes that accept tasks at this point of the simulation.
 func (w *World) Nodes() []*Node {
 	return slices.DeleteFunc(slices.Clone(w.nodes), func(n *Node) bool { return !n.TakesTasks() })
 }
 
-// changed lets every service answer a change of one node.
+// changed reschedules the tasks of every service after a node has changed.
 func (w *World) changed(n *Node) {
 	for _, s := range w.services {
 		s.answer(n)
@@ -190,9 +223,12 @@ func (w *World) changed(n *Node) {
 	w.offerVacancies()
 }
 
+// service returns the service with the given name, or nil if the simulation does not include it.
 func (w *World) service(name string) *service {
-	if at, found := slices.BinarySearchFunc(w.services, name, func(s *service, name string) int { return cmp.Compare(s.Name, name) }); found {
+	if at, found := slices.BinarySearchFunc(w.services, name, compareServiceName); found {
 		return w.services[at]
 	}
 	return nil
 }
+
+func compareServiceName(s *service, name string) int { return cmp.Compare(s.Name, name) }

@@ -11,54 +11,56 @@ import (
 	"github.com/requeen/requeen/internal/rules/health"
 )
 
-// Facts describe the end of an apply, as forecast or as observed.
+// Facts describes the state at the end of an apply, either as forecast or as observed.
 type Facts struct {
-	// HasFailedRun is set if the run of the steps has returned an error.
+	// HasFailedRun is set if running the plan's steps returned an error.
 	HasFailedRun bool
-	// Unmet are the goals that the plan does not reach.
+	// Unmet lists the goals that the plan does not reach.
 	Unmet []cluster.Unmet
 	// IsUnverified is set if the swarm does not answer afterwards, or if its state record can't be used.
 	IsUnverified bool
-	// Omitted are the sources that the run's backups lack.
+	// Omitted lists the sources that are missing from the backups which the run made.
 	Omitted []Source
-	// Unrestored are sentences on the parts that a restore does not bring back.
+	// Unrestored holds a sentence for each part that a restore does not bring back.
 	Unrestored []string
-	Workloads  []Workload
+	// Workloads lists the services and containers that have a problem.
+	Workloads []Workload
 }
 
-// Source is a volume, directory, image or database that a backup lacks.
+// Source is a volume, directory, image or database that is missing from a backup.
 type Source struct {
 	ID string
-	// IsFound is set if an applications block has found it. A source with its own block is omitted only if that block allows it.
+	// IsFound is set if an applications block discovered the source. It is unset for a source with its own block, which
+	// is omitted only if that block allows it.
 	IsFound      bool
 	IsDisposable bool
-	LacksSpace   bool // in the repository
+	LacksSpace   bool // LacksSpace is set if the source was omitted because the repository is too full.
 }
 
-// FailsRun reports whether a backup without the source is a failure.
+// FailsRun reports whether omitting the source from a backup makes the apply fail.
 func (s Source) FailsRun() bool { return s.IsFound && (!s.IsDisposable || s.LacksSpace) }
 
-// Workload is a service, or a container outside the swarm, that is not as it should be.
+// Workload is a service or a standalone container that has a problem at the end of an apply.
 type Workload struct {
 	Name       string
 	Blame      health.Blame
 	Likelihood Likelihood
 }
 
-// Likelihood says how sure a forecast is. All that was observed is certain.
+// Likelihood is the confidence in a forecast problem. An observed problem is always Certain.
 type Likelihood int
 
-// The likelihoods.
+// These are the values of Likelihood.
 const (
 	Certain  Likelihood = iota
-	Likely              // unless the workload recovers by itself
-	Possible            // it depends on the scheduler, a registry or the workload's own start
+	Likely              // The problem occurs unless the workload recovers by itself.
+	Possible            // The problem depends on the scheduler, a registry or the workload's own start.
 )
 
-// Kind is a kind of cause for a failure.
+// Kind classifies the reasons why an apply fails.
 type Kind int
 
-// The kinds. An apply reports the first one that applies as its error.
+// These are the values of Kind, in order of precedence. An apply reports the first one that applies as its error.
 const (
 	None Kind = iota
 	FailedRun
@@ -69,22 +71,22 @@ const (
 	FailingWorkload
 )
 
-// Cause is one reason for a failure.
+// Cause is one reason why an apply fails, or may fail.
 type Cause struct {
 	Kind       Kind
-	Subject    string // the goal, source, part or workload
+	Subject    string // Subject names the goal, source, part or workload that is affected.
 	Likelihood Likelihood
 }
 
 // Result is the outcome of an apply. The zero value is a success.
 type Result struct {
-	// Causes are ordered by their kinds.
+	// Causes lists the reasons why the apply fails or may fail, ordered by kind.
 	Causes []Cause
 	// HasFollowUps is set if a recovery or a restore leaves goals to the next apply.
 	HasFollowUps bool
 }
 
-// Decide returns the outcome of an apply.
+// Decide returns whether an apply with the given facts fails, and all the reasons why.
 func Decide(facts Facts) Result {
 	result := Result{HasFollowUps: slices.ContainsFunc(facts.Unmet, func(u cluster.Unmet) bool { return u.IsFollowUp })}
 	add := func(kind Kind, subject string, likelihood Likelihood) {
@@ -113,15 +115,15 @@ func Decide(facts Facts) Result {
 	return result
 }
 
-// OpenGoals returns the unmet goals that fail an apply by themselves. Whether a service has its data, and whether the
-// state record is usable, is judged after the steps.
+// OpenGoals returns the unmet goals that are enough to make an apply fail. It omits follow-up goals, and the goals that
+// are checked again after the steps: that a service has its data, and that the state record is usable.
 func OpenGoals(unmet []cluster.Unmet) []cluster.Unmet {
 	return lists.Filter(unmet, func(u cluster.Unmet) bool {
 		return u.Code != diag.DataLeftBehind && u.Code != diag.RecordUnusable && !u.IsFollowUp
 	})
 }
 
-// Fails reports whether the apply exits 1, or is expected to.
+// Fails reports whether the apply exits with status 1, or is expected to.
 func (r Result) Fails() bool { return r.Main() != None }
 
 // Main returns the kind of the first cause that fails the apply, or None.
@@ -129,7 +131,8 @@ func (r Result) Main() Kind {
 	return lists.Find(r.Causes, func(c Cause) bool { return c.Likelihood != Possible }).Kind
 }
 
-// Subjects returns the subjects of the causes of one kind that fail the apply.
+// Subjects returns the names of the goals, sources, parts or workloads that make the apply fail for the given kind of
+// cause.
 func (r Result) Subjects(kind Kind) (subjects []string) {
 	for _, c := range r.Causes {
 		if c.Kind == kind && c.Likelihood != Possible {
@@ -139,7 +142,8 @@ func (r Result) Subjects(kind Kind) (subjects []string) {
 	return subjects
 }
 
-// DependsOn returns the workloads that can still reverse the result. It returns none if the result is certain.
+// DependsOn returns the names of the workloads whose behaviour decides whether the apply succeeds. It returns nil if
+// the result is certain.
 func (r Result) DependsOn() (names []string) {
 	if slices.ContainsFunc(r.Causes, func(c Cause) bool { return c.Likelihood == Certain }) {
 		return nil

@@ -5,11 +5,13 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// interruptionsOf returns what the backups of a plan stop or run, each as a clause.
+// interruptionsOf returns a clause for each service or engine that the plan's backups stop, and for each source whose
+// commands they run.
 func interruptionsOf(p *document.Plan) (clauses []string) {
 	for _, s := range lists.Filter(p.Steps, isRoutine) {
 		if s.Kind == document.Stop {
-			clauses = append(clauses, stops("Docker on a manager")) // which one depends on the current leader
+			// The choice of the manager depends on the current leader.
+			clauses = append(clauses, stops("Docker on a manager"))
 		}
 		if s.Kind != document.Quiesce || s.Data == nil {
 			continue
@@ -22,10 +24,11 @@ func interruptionsOf(p *document.Plan) (clauses []string) {
 	return lists.Set(append(clauses, lists.Map(p.BackupStops, stops)...))
 }
 
+// stops returns the clause for an interruption that stops the named service or engine.
 func stops(name string) string { return "stops " + name + " for a backup" }
 
-// FollowingInterruptions returns those interruptions of a new plan that the run of a saved one would cause. Its steps
-// are fixed, but the backups that follow them are planned when they start.
+// FollowingInterruptions returns the interruptions of the current plan that applying the saved plan would also cause.
+// The saved plan's steps are fixed, but the backups that follow them are planned only when they start.
 func FollowingInterruptions(saved, current *document.Plan) []string {
 	if len(saved.FollowingBackups()) == 0 {
 		return nil
@@ -33,12 +36,13 @@ func FollowingInterruptions(saved, current *document.Plan) []string {
 	return lists.Map(current.BackupStops, stops)
 }
 
-// InterruptionDigests identifies each of the interruptions.
+// InterruptionDigests returns a short hash for each of the interruptions.
 func (e Effects) InterruptionDigests() []string {
 	const length = 8
 	return lists.Map(e.Interruptions, func(clause string) string { return hash(clause)[:length] })
 }
 
+// deletionsOf returns the backups that the steps prune, each as REPOSITORY/ID.
 func deletionsOf(steps ...document.Step) (backups []string) {
 	for _, s := range steps {
 		if s.Prune == nil {
@@ -51,12 +55,12 @@ func deletionsOf(steps ...document.Step) (backups []string) {
 	return lists.Set(backups)
 }
 
-// CoversDeletions reports whether the effects list each backup that a step deletes.
+// CoversDeletions reports whether every backup that a step deletes is among the approved deletions.
 func (e Effects) CoversDeletions(s document.Step) bool {
 	return len(without(deletionsOf(s), e.Deletions)) == 0
 }
 
-// DeletionsDigest identifies the deletions. It is empty if there are none.
+// DeletionsDigest returns a short hash of the list of deleted backups, or "" if there are none.
 func (e Effects) DeletionsDigest() string {
 	const length = 12
 	if len(e.Deletions) == 0 {

@@ -10,25 +10,30 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Change is one thing that a plan changes.
+// Change is one change that a plan makes, in a form that can be compared between plans.
 type Change struct {
-	// ID is a digest of everything that decides what the change does.
-	ID   string `json:"id"`
+	// ID is a hash of everything that determines what the change does.
+	ID string `json:"id"`
+	// Text describes the change in a few words.
 	Text string `json:"text"`
-	// IsDeclared reports that the change only reaches a declared state, so it may have been made in the meantime.
+	// IsDeclared is set if the change only brings the cluster to its declared state. A later plan may omit such a
+	// change because it has been made in the meantime.
 	IsDeclared bool `json:"is_declared,omitempty"`
 }
 
+// idLength is the number of hexadecimal digits in the ID of a Change.
 const idLength = 32
 
 func newChange[T any](text string, details T, isDeclared bool) Change {
 	return Change{ID: hash(text + hash(details))[:idLength], Text: text, IsDeclared: isDeclared}
 }
 
-// auxiliaryKinds only wait, or prepare or end the work of other steps.
+// auxiliaryKinds lists the kinds of steps that only wait, or that prepare or clean up after other steps.
 var auxiliaryKinds = []document.Kind{document.Await, document.AwaitServices, document.Resume, document.LoadImage,
 	document.Retain, document.CleanUp}
 
+// isRoutine reports whether a step only makes or maintains backups, or supports other steps. Such a step is not a
+// change that needs a review.
 func isRoutine(s document.Step) bool {
 	return s.Purpose() == document.ForBackup || s.Purpose() == document.ForKeeping || slices.Contains(auxiliaryKinds, s.Kind)
 }
@@ -38,8 +43,8 @@ func HasOnlyRoutineSteps(p *document.Plan) bool {
 	return lists.Count(p.Steps, isRoutine) == len(p.Steps)
 }
 
-// AppliesConfiguration reports whether a plan's configuration is in force afterwards. It is not if the plan only
-// restores the parts, or makes the backups, that its flags ask for.
+// AppliesConfiguration reports whether applying the plan puts its configuration into effect. It returns false for a
+// plan that only restores the parts, or makes the backups, that its flags request.
 func AppliesConfiguration(p *document.Plan) bool {
 	isOnlyBackup := p.Request != nil && p.Request.Backup && HasOnlyRoutineSteps(p) && len(p.Protection) == 0
 	return len(p.Asked) == 0 && !isOnlyBackup
@@ -51,7 +56,8 @@ func changeOf(s document.Step) Change {
 	return newChange(describe(details), details, isDeclared)
 }
 
-// DroppedSteps returns the IDs of the declared steps of a saved plan that a new plan neither has nor postpones.
+// DroppedSteps returns the IDs of the saved plan's steps that are no longer needed. These are steps towards the
+// declared state that the current plan neither contains nor postpones.
 func DroppedSteps(saved, current *document.Plan) (ids []int) {
 	changes := changesOf(current)
 	for _, s := range saved.Steps {
@@ -63,6 +69,7 @@ func DroppedSteps(saved, current *document.Plan) (ids []int) {
 	return ids
 }
 
+// recoveryText is the Text of the Change that represents a recovery as a whole.
 const recoveryText = "recover the swarm"
 
 func changesOf(p *document.Plan) (changes []Change) {
@@ -87,8 +94,8 @@ func changesOf(p *document.Plan) (changes []Change) {
 	return changes
 }
 
-// stable returns a step without the fields that differ between two plans with the same effects. So a new field counts
-// unless it is cleared here.
+// stable returns a copy of a step without the fields that may differ between two plans with the same effects. A field
+// that is added to Step is therefore compared unless it is cleared here.
 func stable(s document.Step) document.Step {
 	isThroughAnyManager := s.Kind.IsOnSwarm() && s.Entry == "" || s.Objects != nil ||
 		s.Kind == document.Quiesce || s.Kind == document.Adapt
@@ -101,15 +108,22 @@ func stable(s document.Step) document.Step {
 	if s.DataRestore != nil {
 		d := *s.DataRestore
 		d.ID, d.ObjectSHA256, s.DataRestore = "", "", &d
-		d.Bytes, d.Files = 0, 0 // they follow from the backup, and a plan from an observation can't count those of -files
+		// The counts follow from the backup, and a plan from a saved observation can't compute them for -files.
+		d.Bytes, d.Files = 0, 0
 	}
-	if d := s.Schedule; d != nil { // the rest depends on the machine that plans
-		s.Schedule = &document.Schedule{Backup: d.Backup, At: d.At, TimeZone: d.TimeZone, EverySeconds: d.EverySeconds, Access: d.Access}
+	if d := s.Schedule; d != nil { // The other fields depend on the machine that makes the plan.
+		s.Schedule = &document.Schedule{
+			Backup:       d.Backup,
+			At:           d.At,
+			TimeZone:     d.TimeZone,
+			EverySeconds: d.EverySeconds,
+			Access:       d.Access,
+		}
 	}
 	if s.Objects != nil {
 		objects := *s.Objects
 		objects.Objects = lists.Map(objects.Objects, func(o document.ObjectBack) document.ObjectBack {
-			o.Version = 0 // a backup that stops the service changes it; Replaces identifies the spec
+			o.Version = 0 // A backup that stops the service changes the version. Replaces identifies the spec.
 			return o
 		})
 		s.Objects = &objects
@@ -117,7 +131,8 @@ func stable(s document.Step) document.Step {
 	return s
 }
 
-// describe names a step and what it is about.
+// describe returns a short description of a step: its kind, the services, containers or data that it affects, and its
+// node.
 func describe(s document.Step) string {
 	subjects := append([]string{s.Service}, lists.Map(s.Containers, func(c document.ContainerWork) string { return c.Name })...)
 	switch {

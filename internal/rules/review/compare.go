@@ -12,14 +12,16 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Compare returns a sentence for each effect of a new plan that the approval of a reviewed one does not cover.
+// Compare returns a sentence for each effect of the new plan that the approval of the reviewed plan does not cover. An
+// empty result means that the approval is still valid.
 func Compare(reviewed, now Effects) (differences []string) {
 	for _, impact := range now.Impacts {
 		if !slices.ContainsFunc(reviewed.Impacts, impact.isCoveredBy) && impact.Outcome != document.Starts {
 			differences = append(differences, impact.String()+", which the reviewed plan did not show.")
 		}
 	}
-	for _, clause := range append(without(now.Losses, reviewed.Losses), without(now.Interruptions, reviewed.Interruptions)...) {
+	newLosses := without(now.Losses, reviewed.Losses)
+	for _, clause := range append(newLosses, without(now.Interruptions, reviewed.Interruptions)...) {
 		differences = append(differences, "The plan now "+clause+".")
 	}
 	for _, code := range without(now.Approvals, reviewed.Approvals) {
@@ -35,7 +37,7 @@ func Compare(reviewed, now Effects) (differences []string) {
 			differences = append(differences, "Newly planned: "+change.Text+".")
 		}
 	}
-	// A declared change is dropped because it has been made, unless a new obstacle may have kept it out of the plan.
+	// A declared change that is missing is assumed to have been made, unless a new unmet goal may explain its absence.
 	obstacles := without(now.Unmet, reviewed.Unmet)
 	dropped = lists.Filter(dropped, func(c Change) bool { return !c.IsDeclared || len(obstacles) > 0 })
 	if texts := lists.Map(dropped, func(c Change) string { return c.Text }); len(texts) > 0 {
@@ -47,7 +49,8 @@ func Compare(reviewed, now Effects) (differences []string) {
 	return differences
 }
 
-// NewObstacles returns the cause and the remedy for each goal that a new plan does not reach, unlike a reviewed one.
+// NewObstacles returns the reason and the remedy for each unmet goal of the new plan that the reviewed plan did not
+// have.
 func NewObstacles(reviewed Effects, now *document.Plan) (texts []string) {
 	for _, u := range now.Unmet {
 		if !slices.Contains(reviewed.Unmet, goalWithCode(u)) {
@@ -59,11 +62,12 @@ func NewObstacles(reviewed Effects, now *document.Plan) (texts []string) {
 
 func goalWithCode(u cluster.Unmet) string { return u.Goal + " (" + u.Code + ")" }
 
+// without returns the items of list that are not in others.
 func without[T comparable](list, others []T) []T {
 	return lists.Filter(list, func(item T) bool { return !slices.Contains(others, item) })
 }
 
-// isCoveredBy reports whether the service fares no worse than in a reviewed impact.
+// isCoveredBy reports whether the reviewed impact concerns the same service, and is at least as severe as i.
 func (i Impact) isCoveredBy(reviewed Impact) bool {
 	lacksMore := !reviewed.IsDown && (i.IsDown || i.Missing > reviewed.Missing)
 	switch {
@@ -75,6 +79,7 @@ func (i Impact) isCoveredBy(reviewed Impact) bool {
 	return i.Outcome == reviewed.Outcome && len(without(i.Data, reviewed.Data)) == 0
 }
 
+// outcomeTexts maps each outcome to the phrase that follows the service's name in a message.
 var outcomeTexts = map[document.Outcome]string{
 	document.WithoutData: "would run without its data",
 	document.NoNode:      "would have no node",
@@ -88,7 +93,7 @@ var outcomeTexts = map[document.Outcome]string{
 	document.Restarts:    "would restart",
 }
 
-// String returns the impact as a clause.
+// String returns the impact as a clause, such as "db would restart".
 func (i Impact) String() string {
 	text := i.Name + " " + outcomeTexts[i.Outcome]
 	if len(i.Data) > 0 {
@@ -100,17 +105,20 @@ func (i Impact) String() string {
 	return text
 }
 
-// Includes reports whether the effects still have each change of a reviewed plan.
+// Includes reports whether e contains every change of the reviewed plan.
 func (e Effects) Includes(reviewed Effects) bool {
 	return len(without(reviewed.Changes, e.Changes)) == 0
 }
 
-// Continued returns the effects of going on with a plan that has been begun. Once its own steps have changed what a new
-// plan says, only troubles, impacts on other services, and further lost data or services can count as new.
+// Continued returns the effects to compare with the reviewed ones when a partly applied plan is resumed. The completed
+// steps have changed what a new plan contains, so only problems, impacts on other services, and further losses of data
+// or services can count as new.
 func Continued(reviewed, now Effects) Effects {
 	isNew := func(i Impact) bool {
 		return i.Outcome.IsTrouble() || !slices.ContainsFunc(reviewed.Impacts, func(o Impact) bool { return o.Name == i.Name })
 	}
-	now.Changes, now.Approvals, now.Impacts = reviewed.Changes, nil, lists.Filter(now.Impacts, isNew)
+	now.Changes = reviewed.Changes
+	now.Approvals = nil
+	now.Impacts = lists.Filter(now.Impacts, isNew)
 	return now
 }

@@ -1,7 +1,7 @@
 // Package review decides whether the approval of one plan covers another plan of the same request.
 //
-// An approval covers effects: what changes, what happens to each service, and what is given up. It does not cover the
-// IDs, times and sizes in a plan, or due backups that stop nothing. The package is pure.
+// An approval covers a plan's effects: what changes, what happens to each service, and what is lost. It does not cover
+// the IDs, times and sizes in a plan, or due backups that stop nothing. The package does no I/O.
 package review
 
 import (
@@ -19,24 +19,25 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Effects are what a reviewer approves. They contain no secrets.
+// Effects summarises what a plan does, and is what a reviewer approves. It contains no secrets.
 type Effects struct {
 	// Backup is the ID of the first backup from which the plan restores anything.
 	Backup string `json:"backup,omitempty"`
-	// BackupsAsOf is when that backup was chosen. Backups that were stored later do not count for the same request.
+	// BackupsAsOf is the time at which the backup to restore was chosen. When the same request is planned again,
+	// backups that were stored later are ignored.
 	BackupsAsOf time.Time `json:"backups_as_of,omitzero"`
 	Changes     []Change  `json:"changes,omitempty"`
 	Impacts     []Impact  `json:"impacts,omitempty"`
-	// Approvals are the codes of its destructive hazards.
+	// Approvals lists the RQ codes of the plan's destructive hazards, each of which needs an approval.
 	Approvals []string `json:"approvals,omitempty"`
-	// Losses are what the plan destroys or gives up, each as a clause.
+	// Losses holds a clause for each source or service that the plan destroys or gives up.
 	Losses []string `json:"losses,omitempty"`
-	// Interruptions are what its backups stop or run, each as a clause.
+	// Interruptions holds a clause for everything that the plan's backups stop or run.
 	Interruptions []string `json:"interruptions,omitempty"`
-	// Deletions are the backups that it prunes, as REPOSITORY/ID. They change with the time alone, so Compare and Digest
-	// ignore them, and a run omits a prune that they do not cover.
+	// Deletions lists the backups that the plan prunes, as REPOSITORY/ID. The list changes as time passes, so Compare
+	// and Digest ignore it. Instead, a run skips a prune that would delete a backup which is not listed.
 	Deletions []string `json:"deletions,omitempty"`
-	// Unmet are the goals that the plan does not reach.
+	// Unmet lists the goals that the plan does not reach, each with its RQ code.
 	Unmet []string `json:"unmet,omitempty"`
 }
 
@@ -44,10 +45,12 @@ type Effects struct {
 type Impact struct {
 	Name    string           `json:"name"`
 	Outcome document.Outcome `json:"outcome"`
-	Data    []string         `json:"data,omitempty"`
-	// IsDown reports that no replica runs afterwards, and Missing is the most replicas that it may lack otherwise.
-	IsDown  bool `json:"is_down,omitempty"`
-	Missing int  `json:"missing,omitempty"`
+	// Data lists the IDs of the affected volumes and directories.
+	Data []string `json:"data,omitempty"`
+	// IsDown is set if no replica runs after the plan.
+	IsDown bool `json:"is_down,omitempty"`
+	// Missing is the largest number of replicas that may not be running after the plan.
+	Missing int `json:"missing,omitempty"`
 }
 
 // Of returns the effects of a plan.
@@ -61,7 +64,12 @@ func Of(p *document.Plan) Effects {
 		if staysInTrouble(p, f) || len(e.Changes) == 0 {
 			continue
 		}
-		impact := Impact{Name: f.Name, Outcome: f.Outcome, Data: lists.Set(f.Data), IsDown: f.Outcome.IsTrouble() && len(f.After) == 0}
+		impact := Impact{
+			Name:    f.Name,
+			Outcome: f.Outcome,
+			Data:    lists.Set(f.Data),
+			IsDown:  f.Outcome.IsTrouble() && len(f.After) == 0,
+		}
 		if f.Replicas != nil {
 			impact.Missing = f.Replicas.Wanted - f.Replicas.Least
 		}
@@ -76,10 +84,13 @@ func Of(p *document.Plan) Effects {
 // staysInTrouble reports whether a forecast only repeats a problem that the service has without the plan.
 func staysInTrouble(p *document.Plan, f document.Forecast) bool {
 	trouble := lists.Find(p.Troubles, func(t document.Trouble) bool { return t.Name == f.Name })
-	losesNode := trouble.State == string(health.Crashes) && len(f.After) == 0 // between two tasks, Before is empty too
+	// A crashing service that is between two tasks has an empty Before as well, so Before can't show this change.
+	losesNode := trouble.State == string(health.Crashes) && len(f.After) == 0
 	return trouble.Name != "" && f.Outcome.IsTrouble() && slices.Equal(f.Before, f.After) && !losesNode
 }
 
+// restoredBackup returns the ID of the first backup from which the plan restores anything, or "" if it restores
+// nothing.
 func restoredBackup(p *document.Plan) string {
 	ids := []string{cmp.Or(p.Recovery, &document.Recovery{}).Backup, cmp.Or(p.Rollback, &document.Rollback{}).Backup}
 	for _, s := range p.Steps {
@@ -89,6 +100,7 @@ func restoredBackup(p *document.Plan) string {
 	return cmp.Or(ids...)
 }
 
+// approvalsOf returns the RQ codes of the plan's destructive hazards, except for those of routine steps.
 func approvalsOf(p *document.Plan) (codes []string) {
 	for _, h := range p.Hazards {
 		step := lists.Find(p.Steps, func(s document.Step) bool { return s.ID == h.Step })
@@ -100,6 +112,8 @@ func approvalsOf(p *document.Plan) (codes []string) {
 	return lists.Set(codes)
 }
 
+// lossesOf returns a clause for each source that the plan gives up, and for each service that it removes or may not
+// bring back.
 func lossesOf(p *document.Plan) (losses []string) {
 	for _, id := range slices.Concat(p.GivenUp, cmp.Or(p.Move, &document.Move{}).Losses) {
 		losses = append(losses, "gives up "+id)
@@ -118,14 +132,15 @@ func lossesOf(p *document.Plan) (losses []string) {
 // IsEmpty reports whether the plan does nothing but routine backups.
 func (e Effects) IsEmpty() bool { return len(e.Changes)+len(e.Approvals)+len(e.Losses) == 0 }
 
-// Digest identifies the effects. It stays the same when an unchanged cluster is planned again.
+// Digest returns a hash of the effects, which stays the same when an unchanged cluster is planned again.
 func (e Effects) Digest() string {
 	e.BackupsAsOf, e.Unmet, e.Deletions = time.Time{}, nil, nil
 	e.Changes = slices.SortedFunc(slices.Values(e.Changes), func(a, b Change) int { return strings.Compare(a.ID, b.ID) })
 	return "sha256:" + hash(e)
 }
 
+// hash returns the SHA-256 of the value's JSON encoding, in hexadecimal.
 func hash[T any](value T) string {
-	text, _ := json.Marshal(value) // strings, numbers and times never fail
+	text, _ := json.Marshal(value) // Encoding strings, numbers and times never fails.
 	return fmt.Sprintf("%x", sha256.Sum256(text))
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// CompareRemainder returns a sentence for each effect of a new plan that the approval of an interrupted one does not
-// cover. done lists the IDs of the steps that have ended. The new plan may lack or repeat those, but it may not replace
-// anything a second time, or on another machine.
+// CompareRemainder returns a sentence for each effect of the current plan that the approval of an interrupted plan does
+// not cover. done lists the IDs of the interrupted plan's completed steps. The current plan may omit or repeat those
+// steps, but it may not overwrite anything a second time, or act on a different machine.
 func CompareRemainder(interrupted *document.Plan, done []int, current *document.Plan) []string {
 	reviewed, now := Of(interrupted), Of(current)
 	for _, s := range interrupted.Steps {
@@ -22,7 +22,7 @@ func CompareRemainder(interrupted *document.Plan, done []int, current *document.
 	hasCluster := slices.ContainsFunc(interrupted.Steps, func(s document.Step) bool {
 		return s.Kind == document.Init && slices.Contains(done, s.ID)
 	})
-	if hasCluster && !current.Recovery.MakesCluster() { // the remaining steps stand for the rest of the recovery
+	if hasCluster && !current.Recovery.MakesCluster() { // The remaining steps represent the rest of the recovery.
 		isOther := func(c Change) bool { return c.Text != recoveryText }
 		reviewed.Changes, now.Changes = lists.Filter(reviewed.Changes, isOther), lists.Filter(now.Changes, isOther)
 	}

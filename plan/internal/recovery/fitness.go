@@ -21,9 +21,9 @@ import (
 
 // This file decides whether a backup can be restored, and onto which manager.
 
-// restorable is the manager that a backup is restored onto, nil where the
-// configuration does not allow it or the backup does not fit there, which it says.
-// why is what the restore would serve.
+// restorable returns the manager onto which to restore a backup. If the configuration forbids restores, or the backup
+// can't be restored there, it adds unmet goals and returns nil. why is the reason for the restore, and begins the
+// message if restores are forbidden.
 func (p *restoring) restorable(c *lineage.Candidate, why string) *cluster.Node {
 	if !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowRestore) {
 		p.forbidden(schema.AllowRestore, why)
@@ -41,31 +41,37 @@ func (p *restoring) restorable(c *lineage.Candidate, why string) *cluster.Node {
 		if _, u := p.data.Places.WithSwarm(c); u != nil {
 			lacks = append(lacks, *u)
 		}
-		if p.Plan.Move == nil { // a move has compared the hosts before its stop
-			lacks = append(lacks, p.data.Places.CompareSuccessors(c.Backup, c.Backup.Opening.Applications(), p.Cluster.Membership.Nodes)...)
+		if p.Plan.Move == nil { // A move has already compared the hosts before it stopped the applications.
+			lacks = append(lacks,
+				p.data.Places.CompareSuccessors(c.Backup, c.Backup.Opening.Applications(), p.Cluster.Membership.Nodes)...)
 		}
 	}
 	for _, lack := range lacks {
 		p.Unmet(lack)
 	}
 	if len(lacks) > 0 {
-		p.Plan.Opens = nil // there is no swarm to compare a newer backup with
+		p.Plan.Opens = nil // There is no swarm with which a newer backup could be compared.
 		return nil
 	}
 	return target
 }
 
-// keyLacks returns the keys and the rights that the restore of a backup needs, and that this machine lacks.
+// keyLacks returns an unmet goal for each credential that this machine lacks to restore a backup: the identity that
+// decrypts it, write access to lock its repository, and the swarm's unlock key.
 func (p *restoring) keyLacks(c *lineage.Candidate) (lacks []cluster.Unmet) {
 	b, key := c.Backup, p.Cluster.Declared.Cluster.UnlockKey
 	if why := p.finder.IdentityLack(c); why != "" {
-		lacks = append(lacks, cluster.Unmet{Code: diag.BackupUnfit, About: cluster.Goal{Value: "decrypt backup " + b.ID}, Reason: why,
-			Remedy: fmt.Sprintf("Put a readable copy of the identity there, or correct identity in repository %q. Then plan again.", c.Repository)})
+		lacks = append(lacks, cluster.Unmet{Code: diag.BackupUnfit, About: cluster.Goal{Value: "decrypt backup " + b.ID},
+			Reason: why,
+			Remedy: fmt.Sprintf("Put a readable copy of the identity there, or correct identity in repository %q. "+
+				"Then plan again.", c.Repository)})
 	}
 	if why := p.In.Here.CannotStore[c.Repository]; why != "" && !p.In.NoLock {
-		lacks = append(lacks, cluster.Unmet{Code: diag.RepositoryUnusable, About: cluster.Goal{Value: fmt.Sprintf("lock repository %q", c.Repository)},
+		lacks = append(lacks, cluster.Unmet{Code: diag.RepositoryUnusable,
+			About:  cluster.Goal{Value: fmt.Sprintf("lock repository %q", c.Repository)},
 			Reason: words.Sentence(fmt.Sprintf("This machine can read repository %q, but %s", c.Repository, why)),
-			Remedy: "Use a login that may write there, then plan again. To restore without a lock, and without a new backup: requeen apply -lock=false"})
+			Remedy: "Use a login that may write there, then plan again. " +
+				"To restore without a lock, and without a new backup: requeen apply -lock=false"})
 	}
 	if p.In.Here.Known && b.Autolocked && !b.KeyEscrowed() && draft.IsMissing(key) {
 		lacks = append(lacks, cluster.Unmet{Code: diag.NoUnlockKey, About: cluster.Goal{Value: "unlock backup " + b.ID},
@@ -75,11 +81,11 @@ func (p *restoring) keyLacks(c *lineage.Candidate) (lacks []cluster.Unmet) {
 	return lacks
 }
 
-// programLacks returns the stored images that no host can run, and the hosts whose engines can't be reached for
-// want of requeen's program.
+// programLacks returns unmet goals for the new hosts whose engines can't be reached without requeen's helper program,
+// and for the backup's images whose platform no host can run.
 func (p *restoring) programLacks(c *lineage.Candidate) (lacks []cluster.Unmet) {
 	for _, n := range p.Cluster.Membership.Nodes {
-		if n.Doubt == nil && n.Fresh() && p.hosts.IsUnrelayed(n) { // the planner finds the others by their steps
+		if n.Doubt == nil && n.Fresh() && p.hosts.IsUnrelayed(n) { // The other hosts are checked when they get a step.
 			lacks = append(lacks, p.hosts.HelperUnmet(cluster.Goal{Value: "reach the engine of " + n.Declared.Name}, n))
 		}
 	}
@@ -95,35 +101,47 @@ func (p *restoring) programLacks(c *lineage.Candidate) (lacks []cluster.Unmet) {
 	ids := lists.Set(lists.Map(foreign, state.BackupData.ID))
 	platforms := lists.Set(lists.Map(foreign, func(d state.BackupData) string { return d.Image.Platform }))
 	systems := lists.Set(lists.Map(p.Cluster.Membership.Nodes, func(n *cluster.Node) string { return n.Host.System }))
-	return append(lacks, cluster.Unmet{Code: diag.OtherArchitecture, About: cluster.Goal{Value: "run the images of backup " + c.Backup.ID},
-		Reason: fmt.Sprintf("%s %s for %s, but the hosts are %s.", words.Few(ids, 8), words.Plural(len(ids), "is", "are"), words.List(platforms), words.List(systems)),
-		Remedy: "Use hosts of the old architecture. Or leave the stored images out, and build those that no registry has on the new hosts: requeen apply" + selection.Flags("exclude", ids)})
-}
-
-// olderSystems are the 32-bit systems whose programs a host runs, too.
-var olderSystems = map[string]string{"linux/amd64": "linux/386", "linux/arm64": "linux/arm"}
-
-// canRun reports whether a declared host may run an image of a platform. What is not known may, and so may
-// a host that is not new: it may have run the image in an emulator.
-func (p *restoring) canRun(platform string) bool {
-	return platform == "" || slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
-		system := n.Host.System
-		return system == "" || !n.Fresh() || strings.HasPrefix(platform+"/", system+"/") || strings.HasPrefix(platform+"/", olderSystems[system]+"/")
+	return append(lacks, cluster.Unmet{
+		Code:  diag.OtherArchitecture,
+		About: cluster.Goal{Value: "run the images of backup " + c.Backup.ID},
+		Reason: fmt.Sprintf("%s %s for %s, but the hosts are %s.",
+			words.Few(ids, 8), words.Plural(len(ids), "is", "are"), words.List(platforms), words.List(systems)),
+		Remedy: "Use hosts of the old architecture. Or leave the stored images out, " +
+			"and build those that no registry has on the new hosts: requeen apply" + selection.Flags("exclude", ids),
 	})
 }
 
-// restoreTarget is restore_onto, else the reachable declared host that the backup
-// was taken on or that replaces it.
+// olderSystems maps a 64-bit platform to the 32-bit platform whose images it can also run.
+var olderSystems = map[string]string{"linux/amd64": "linux/386", "linux/arm64": "linux/arm"}
+
+// canRun reports whether any declared host may be able to run an image of the given platform. It assumes so if either
+// platform is unknown, or if the host is not new, because that host may have run the image in an emulator.
+func (p *restoring) canRun(platform string) bool {
+	return platform == "" || slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
+		system := n.Host.System
+		if system == "" || !n.Fresh() {
+			return true
+		}
+		return strings.HasPrefix(platform+"/", system+"/") || strings.HasPrefix(platform+"/", olderSystems[system]+"/")
+	})
+}
+
+// restoreTarget returns the manager onto which to restore a backup, or an unmet goal if there is none. That is the node
+// named by -onto or restore_onto, or else the reachable manager on which the backup was taken or which replaces that
+// manager.
 func (p *restoring) restoreTarget(c *lineage.Candidate) (*cluster.Node, *cluster.Unmet) {
 	goal := cluster.RestoreGoal(c.Backup.ID)
 	if name := cmp.Or(p.In.Onto, cluster.RecoveryRules(p.Cluster.Declared).RestoreOnto); name != "" {
 		if n := p.Cluster.Membership.Node(name); n != nil && n.IsManager() && n.Fenceable() {
 			return n, nil
 		}
-		return nil, &cluster.Unmet{Code: diag.BackupUnfit, About: goal, Node: name, Reason: fmt.Sprintf("It can't be restored onto %s, because that is not a declared manager that can be reached.", name),
+		return nil, &cluster.Unmet{Code: diag.BackupUnfit, About: goal, Node: name,
+			Reason: fmt.Sprintf("It can't be restored onto %s, "+
+				"because that is not a declared manager that can be reached.", name),
 			Remedy: "Bring its host back, then plan again." + p.otherManager(c)}
 	}
-	for _, is := range []func(*cluster.Node) bool{ // a name may have gone to another machine since
+	// The name is tried last, because it may have been given to another machine since the backup.
+	for _, is := range []func(*cluster.Node) bool{
 		func(n *cluster.Node) bool { return c.Backup.NodeID != "" && n.NodeID() == c.Backup.NodeID },
 		func(n *cluster.Node) bool { return slices.Contains(n.Declared.Replaces, c.Backup.Node) },
 		func(n *cluster.Node) bool { return cluster.SameHost(c.Backup.Address, n.Declared.Address) },
@@ -137,16 +155,20 @@ func (p *restoring) restoreTarget(c *lineage.Candidate) (*cluster.Node, *cluster
 	}
 	if names := p.undeclaredHolders(c.Backup); slices.Contains(names, c.Backup.Node) {
 		return nil, &cluster.Unmet{Code: diag.BackupUnfit, About: goal,
-			Reason: fmt.Sprintf("Backup %s holds data of %s, which the configuration does not have any more.", c.Backup.ID, words.Few(names, selection.MostParts)),
-			Remedy: fmt.Sprintf("Say which node takes the place of %s, with a line such as this in its node block, then plan again: replaces = [%q]", words.Plural(len(names), "that one", "each"), c.Backup.Node)}
+			Reason: fmt.Sprintf("Backup %s holds data of %s, which the configuration does not have any more.",
+				c.Backup.ID, words.Few(names, selection.MostParts)),
+			Remedy: fmt.Sprintf("Say which node takes the place of %s, with a line such as this in its node block, "+
+				"then plan again: replaces = [%q]", words.Plural(len(names), "that one", "each"), c.Backup.Node)}
 	}
 	return nil, &cluster.Unmet{Code: diag.BackupUnfit, About: goal,
 		Reason: fmt.Sprintf("Backup %s was made on %s, which is not a manager that can be reached.", c.Backup.ID, c.Backup.Node),
 		Remedy: cmp.Or(strings.TrimSpace(p.otherManager(c)),
-			"Make the host of a manager reachable, then plan again. If it was replaced, correct its address and connection in the configuration first.")}
+			"Make the host of a manager reachable, then plan again. "+
+				"If it was replaced, correct its address and connection in the configuration first.")}
 }
 
-// undeclaredHolders returns the nodes without a successor on which a backup with found data was read.
+// undeclaredHolders returns the names of the nodes on which a backup of discovered application data was read, and which
+// have no successor in the configuration.
 func (p *restoring) undeclaredHolders(b *state.Backup) (names []string) {
 	for _, held := range b.Data {
 		if held.Found && p.Cluster.Membership.Successor(b.Node, b.NodeID) == nil {
@@ -159,7 +181,8 @@ func (p *restoring) undeclaredHolders(b *state.Backup) (names []string) {
 	return names
 }
 
-// otherManager says how a backup is restored on a manager that can be reached, "" where none can.
+// otherManager returns a remedy that restores the backup on another reachable manager, or "" if no manager is
+// reachable.
 func (p *restoring) otherManager(c *lineage.Candidate) string {
 	var names []string
 	for _, n := range p.Cluster.Membership.Managers() {
@@ -171,14 +194,15 @@ func (p *restoring) otherManager(c *lineage.Candidate) string {
 		return ""
 	}
 	or := "Or"
-	if p.In.Restore == "" && len(c.Backup.Data) > 0 { // what is asked for takes the place of data that are there
+	if p.In.Restore == "" && len(c.Backup.Data) > 0 { // An explicit -restore also overwrites existing data.
 		or = "Or, if the backup may replace current data, too"
 	}
-	return fmt.Sprintf(" To restore it on another manager (%s), set restore_onto = %q in the recovery block, then plan again. %s: %s",
+	return fmt.Sprintf(" To restore it on another manager (%s), set restore_onto = %q in the recovery block, "+
+		"then plan again. %s: %s",
 		strings.Join(names, " or "), names[0], or, p.finder.Command(c.Backup.ID, names[0]))
 }
 
-// unfit says why a backup can't be restored onto a host.
+// unfit returns an unmet goal for the first reason why a backup can't be restored onto host n, or nil if there is none.
 func (p *restoring) unfit(c *lineage.Candidate, n *cluster.Node) *cluster.Unmet {
 	b, h := c.Backup, n.Host
 	goal := cluster.Goal{Aspect: cluster.Restored, Subject: b.ID, Value: " onto " + n.Declared.Name}
@@ -199,68 +223,83 @@ func (p *restoring) unfit(c *lineage.Candidate, n *cluster.Node) *cluster.Unmet 
 	free, known := h.SwarmDir.RootRoom()
 	switch {
 	case repo != nil && !repo.Plaintext && repo.Identity == "":
-		return &cluster.Unmet{Code: diag.BackupUnfit, About: goal, Node: n.Declared.Name, Reason: p.finder.Unreadable(c), Remedy: latest.ProvideIdentity}
+		return &cluster.Unmet{Code: diag.BackupUnfit, About: goal, Node: n.Declared.Name,
+			Reason: p.finder.Unreadable(c), Remedy: latest.ProvideIdentity}
 	case b.Opening != nil && b.Opening.Damaged:
-		return refuse(diag.BackupUnfit, "Backup %s is damaged and can't be restored: %s", b.ID, words.Clause(b.Opening.Problem.Text))
+		return refuse(diag.BackupUnfit, "Backup %s is damaged and can't be restored: %s",
+			b.ID, words.Clause(b.Opening.Problem.Text))
 	case b.Opening != nil && b.Opening.Problem != nil && b.Opening.Problem.Code != "":
 		return refuse(b.Opening.Problem.Code, "Backup %s can't be opened: %s", b.ID, words.Clause(b.Opening.Problem.Text))
 	case p.otherKey(b):
-		return refuse(diag.NoUnlockKey, "Backup %s needs the unlock key from its time (fingerprint %s), but cluster.unlock_key is another one (%s)", b.ID, b.KeySHA256, p.In.Here.UnlockKey)
+		return refuse(diag.NoUnlockKey, "Backup %s needs the unlock key from its time (fingerprint %s), "+
+			"but cluster.unlock_key is another one (%s)", b.ID, b.KeySHA256, p.In.Here.UnlockKey)
 	case b.Autolocked && !b.KeyEscrowed() && !p.Cluster.Declared.Cluster.UnlockKey.Set():
-		return refuse(diag.NoUnlockKey, "Backup %s is from an auto-locked swarm, and cluster.unlock_key is not set. It must give the key from the backup's time (fingerprint %s)", b.ID, b.KeySHA256)
+		return refuse(diag.NoUnlockKey, "Backup %s is from an auto-locked swarm, and cluster.unlock_key is not set. "+
+			"It must give the key from the backup's time (fingerprint %s)", b.ID, b.KeySHA256)
 	case state.NewerEngine(b.EngineVersion, h.Engine.Version):
-		u := refuse(diag.BackupUnfit, "Backup %s was made with engine %s, but %s has the older engine %s, which may not be able to read it", b.ID, b.EngineVersion, n.Declared.Name, h.Engine.Version)
-		u.Remedy = fmt.Sprintf("Install Docker %s or newer on %s, then plan again. Or choose a manager that has it: requeen plan -restore=%s -onto=NODE", state.EngineRelease(b.EngineVersion), n.Declared.Name, b.ID)
+		u := refuse(diag.BackupUnfit,
+			"Backup %s was made with engine %s, but %s has the older engine %s, which may not be able to read it",
+			b.ID, b.EngineVersion, n.Declared.Name, h.Engine.Version)
+		u.Remedy = fmt.Sprintf("Install Docker %s or newer on %s, then plan again. "+
+			"Or choose a manager that has it: requeen plan -restore=%s -onto=NODE",
+			state.EngineRelease(b.EngineVersion), n.Declared.Name, b.ID)
 		return u
 	case known && free < clearBytes(b)+cluster.ExtraRoom:
-		return refuse(diag.NoRoom, "%s has %s free, but the restored state needs %s", n.Declared.Name, words.DecimalSize(free), words.DecimalSize(clearBytes(b)+cluster.ExtraRoom))
+		return refuse(diag.NoRoom, "%s has %s free, but the restored state needs %s",
+			n.Declared.Name, words.DecimalSize(free), words.DecimalSize(clearBytes(b)+cluster.ExtraRoom))
 	case h.SwarmDir.TotalBytes > 0 && h.SwarmDir.FreeBytes < notesRoom:
-		return refuse(diag.NoRoom, "%s has %s free where requeen keeps its notes of a recovery, and needs %s", n.Declared.Name, words.DecimalSize(h.SwarmDir.FreeBytes), words.DecimalSize(notesRoom))
+		return refuse(diag.NoRoom, "%s has %s free where requeen keeps its notes of a recovery, and needs %s",
+			n.Declared.Name, words.DecimalSize(h.SwarmDir.FreeBytes), words.DecimalSize(notesRoom))
 	case h.HasLiveRestore():
-		return refuse(diag.LiveRestore, "%s's engine has live-restore turned on, and then it does not start in swarm mode", n.Declared.Name)
+		return refuse(diag.LiveRestore,
+			"%s's engine has live-restore turned on, and then it does not start in swarm mode", n.Declared.Name)
 	case h.ClockSkew > cluster.MaxSkew || h.ClockSkew < -cluster.MaxSkew:
 		return refuse(diag.ClockSkew, "%s's clock is wrong by %s", n.Declared.Name, words.Span(h.ClockSkew))
 	}
 	return nil
 }
 
-// heldFor refuses a host that a former recovery holds whose cluster was made and is gone: no
-// later one can do anything there, and nothing lets it go.
+// heldFor returns an unmet goal if an earlier recovery keeps the host's engine from starting, although the cluster that
+// this recovery created is gone. No later recovery can use such a host, and no step releases it. It returns nil
+// otherwise.
 func (p *restoring) heldFor(n *cluster.Node, goal cluster.Goal) *cluster.Unmet {
 	id := n.FencedBy()
 	if id == "" || p.Cluster.Recoveries.Interrupted()[id] {
 		return nil
 	}
 	aside := ""
-	if d := n.Host.SwarmDir; d.HasRaft { // which would start
+	if d := n.Host.SwarmDir; d.HasRaft { // The engine would start with this old state, so it is moved aside first.
 		aside = fmt.Sprintf("mv -T %s %s && ", words.Argument(d.Path), words.Argument(n.AsidePath()))
 	}
 	return &cluster.Unmet{Code: diag.LeftoverStuck, About: goal, Node: n.Declared.Name,
-		Reason: fmt.Sprintf("Recovery %s keeps the engine of %s from starting, and the cluster that it made is gone.", id, n.Declared.Name),
-		Remedy: fmt.Sprintf("Let the engine start again, then plan again. On %s: %srm %s", n.Declared.Name, aside, strings.Join(n.Host.Service.Holds, " "))}
+		Reason: fmt.Sprintf("Recovery %s keeps the engine of %s from starting, and the cluster that it made is gone.",
+			id, n.Declared.Name),
+		Remedy: fmt.Sprintf("Let the engine start again, then plan again. On %s: %srm %s",
+			n.Declared.Name, aside, strings.Join(n.Host.Service.Holds, " "))}
 }
 
-// compression is how many times larger a swarm directory is than its backup at
-// rest: 35 times was measured for 2,000 services and 500 secrets.
+// compression is an upper estimate of how many times larger a swarm directory is than its stored backup. A factor of 35
+// was measured for 2,000 services and 500 secrets.
 const compression = 40
 
-// notesRoom is what a recovery needs for its notes, in a place that may be on another disk than the engine's.
+// notesRoom is the free space in bytes that a recovery needs for its own records on a host. They may be on another disk
+// than the engine's data.
 const notesRoom = 1_000_000
 
-// clearBytes is what a restored directory takes at most, in bytes. The host's own
-// check, before anything is stopped, goes by the true size.
+// clearBytes returns an upper estimate of the size in bytes of a backup's swarm directory once it is restored. The host
+// checks the true size before anything is stopped.
 func clearBytes(b *state.Backup) int64 {
 	var sum int64
 	for _, o := range b.Stored {
-		if strings.HasPrefix(o.Name, "swarm.tar") { // the data beside it have places of their own
+		if strings.HasPrefix(o.Name, "swarm.tar") { // Application data is restored to other locations.
 			sum += o.Size
 		}
 	}
 	return compression * sum
 }
 
-// otherKey tells whether the unlock key at hand is not the one of a backup's time: a
-// fingerprint is enough to know, before anything is fetched.
+// otherKey reports whether the configured unlock key differs from the key that the backup needs. It compares
+// fingerprints, so that nothing has to be downloaded.
 func (p *restoring) otherKey(b *state.Backup) bool {
 	have := p.In.Here.UnlockKey
 	return b.Autolocked && !b.KeyEscrowed() && have != "" && b.KeySHA256 != "" && have != b.KeySHA256

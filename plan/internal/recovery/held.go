@@ -12,17 +12,21 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// letsGo is the recovery that holds a host and can let it go as it is, "" where there is none: it has changed nothing
-// there, or somebody has joined the host to the cluster that it made.
+// letsGo returns the ID of the recovery that keeps a host's engine from starting, if the engine can safely be released
+// with the state that it has. That is the case if the recovery has not changed that state, or if somebody has joined
+// the host to the cluster that the recovery created. It returns "" otherwise.
 func (p *ladder) letsGo(n *cluster.Node) string {
-	if id := onlyHeld(n); id != "" || !joinedWhileHeld(n) || p.Cluster.Recoveries.HoldsSupersededStateFunc()(n) || p.ruleOutNewer(n) != "" {
+	if id := onlyHeld(n); id != "" {
 		return id
+	}
+	if !joinedWhileHeld(n) || p.Cluster.Recoveries.HoldsSupersededStateFunc()(n) || p.ruleOutNewer(n) != "" {
+		return ""
 	}
 	return n.FencedBy()
 }
 
-// onlyHeld is the recovery that holds a host and has changed nothing of its state,
-// "" where there is none: the host can be let go as it is.
+// onlyHeld returns the ID of the recovery that keeps a host's engine from starting but has not changed its swarm state,
+// so that the engine can simply be released. It returns "" if there is no such recovery.
 func onlyHeld(n *cluster.Node) string {
 	held := ""
 	for _, r := range n.Host.Recoveries {
@@ -37,16 +41,18 @@ func onlyHeld(n *cluster.Node) string {
 	return held
 }
 
-// joinedWhileHeld tells whether a fenced host has state of the cluster that was made by the recovery which holds it.
-// That was not there when the host was fenced: its engine was in no swarm and ran on, and somebody has joined it.
+// joinedWhileHeld reports whether a fenced host has the state of the cluster that the fencing recovery created. The
+// host can't have had that state when it was fenced, so its engine kept running outside any swarm, and somebody has
+// joined it manually.
 func joinedWhileHeld(n *cluster.Node) bool {
 	id := n.FencedBy()
 	epoch, known := n.Epoch()
 	return known && epoch == id && n.Phase(id) == state.RecoveryFenced
 }
 
-// ruleOutNewer says what to do before it is known that no later recovery has made a newer cluster than the one that
-// a held host is in, "" where that is known. The newer one would rest on it that the host stays down.
+// ruleOutNewer returns what the operator must do to rule out that a later recovery has created a newer cluster than the
+// one that a fenced host belongs to. It returns "" if that is already ruled out. Such a newer cluster would rely on the
+// host staying down.
 func (p *ladder) ruleOutNewer(held *cluster.Node) string {
 	for _, m := range held.Host.SwarmDir.Raft.Members {
 		if p.Cluster.Membership.RaftMemberName(m) == m.Addr {
@@ -67,8 +73,9 @@ func (p *ladder) ruleOutNewer(held *cluster.Node) string {
 	return ""
 }
 
-// mostHeld is the recovery that holds the most managers which can start as they are, the
-// newest of several: a plan lets go what one recovery holds, and the quorum may be there.
+// mostHeld returns the ID of the recovery that blocks the largest number of managers which could otherwise start, or ""
+// if there is none. The newest recovery wins a tie. A plan can release only the managers of one recovery, and these are
+// the most likely to form a quorum.
 func (p *ladder) mostHeld() string {
 	most, held := "", map[string]int{}
 	for _, n := range p.Cluster.Membership.Managers() {
@@ -84,11 +91,13 @@ func (p *ladder) mostHeld() string {
 	return most
 }
 
-// stays says why a manager stays held, unless that was said.
+// stays adds an unmet goal that explains why a manager's engine remains blocked from starting, unless the plan already
+// has one for that manager.
 func (p *ladder) stays(n *cluster.Node, reason, remedy string) {
 	said := func(u cluster.Unmet) bool { return u.Code == diag.LeftoverStuck && u.Node == n.Declared.Name }
 	if !slices.ContainsFunc(p.Plan.Unmet, said) {
-		p.Unmet(cluster.Unmet{Code: diag.LeftoverStuck, About: goalManager(n), Node: n.Declared.Name, Reason: reason, Remedy: remedy})
+		p.Unmet(cluster.Unmet{Code: diag.LeftoverStuck, About: goalManager(n), Node: n.Declared.Name,
+			Reason: reason, Remedy: remedy})
 	}
 }
 
@@ -96,7 +105,8 @@ func goalManager(n *cluster.Node) cluster.Goal {
 	return cluster.GoalManager(n.Declared.Name)
 }
 
-// ofSeveralEpochs tells whether managers hold state of more than one.
+// ofSeveralEpochs reports whether the managers' states come from more than one epoch, which is the period between two
+// recoveries.
 func ofSeveralEpochs(list []*cluster.Node) bool {
 	seen := map[string]bool{}
 	for _, n := range list {
@@ -107,9 +117,12 @@ func ofSeveralEpochs(list []*cluster.Node) bool {
 	return len(seen) > 1
 }
 
-// HoldsOneOfTwo tells whether a host holds one of several versions of the swarm. Those of one alone may be a quorum, as
-// where each of two managers was made a new cluster while the other one was out of reach. A version that only
-// backups show counts while no swarm answers, unless it has long made none: its hosts may be out of reach, and alive.
+// HoldsOneOfTwo reports whether the swarm's history has forked, and a host holds one of the competing versions. The
+// managers of a single version may be a quorum, for example if each of two managers was forced into a new cluster while
+// the other was unreachable.
+//
+// A version that exists only in backups counts while no swarm answers, because its hosts may be running but
+// unreachable. It no longer counts once it has made no backup for a long time.
 func (p *ladder) HoldsOneOfTwo() bool {
 	l, cut := p.Cluster.Recoveries.Lineage(), p.Cluster.Recoveries.Interrupted()
 	var held, others []string
@@ -128,13 +141,15 @@ func (p *ladder) HoldsOneOfTwo() bool {
 	return slices.ContainsFunc(others, func(epoch string) bool { return !l.Outlived(epoch, held[0]) })
 }
 
-// hostShowsNewest reports whether a host is in one of the newest epochs. Otherwise only backups have them.
+// hostShowsNewest reports whether any host is in one of the swarm's newest epochs. If not, those epochs are known only
+// from backups.
 func (p *ladder) hostShowsNewest() bool {
 	l := p.Cluster.Recoveries.Lineage()
 	return slices.ContainsFunc(l.Newest(), func(epoch string) bool { return l[epoch].Shown })
 }
 
-// chooseVersion leaves it to a person which version of the swarm lives on, and tells whether there are several.
+// chooseVersion reports whether the swarm's history has forked into several versions. If so, it adds an unmet goal that
+// asks the operator to choose one.
 func (p *ladder) chooseVersion() bool {
 	l := p.Cluster.Recoveries.Lineage()
 	var seen []string
@@ -151,24 +166,28 @@ func (p *ladder) chooseVersion() bool {
 		return false
 	}
 	reason := "There are two versions of the swarm, and nothing shows that one came from the other: "
-	remedy := "Decide which one to keep. Keep the engines of the other stopped, move its swarm directories aside, and move its backups out of the repository. Then plan again."
+	remedy := "Decide which one to keep. Keep the engines of the other stopped, move its swarm directories aside, " +
+		"and move its backups out of the repository. Then plan again."
 	if len(seen) > 2 {
 		reason = fmt.Sprintf("There are %d versions of the swarm, and nothing shows that one came from another: ", len(seen))
-		remedy = "Decide which one to keep. Keep the engines of all others stopped, move their swarm directories aside, and move their backups out of the repository. Then plan again."
+		remedy = "Decide which one to keep. Keep the engines of all others stopped, move their swarm directories aside, " +
+			"and move their backups out of the repository. Then plan again."
 	}
 	if !p.hostShowsNewest() {
 		remedy += " If none of them runs anywhere: requeen plan -restore=latest"
 	}
-	p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(), Reason: words.Sentence(reason + strings.Join(seen, "; ")), Remedy: remedy})
+	p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(),
+		Reason: words.Sentence(reason + strings.Join(seen, "; ")), Remedy: remedy})
 	return true
 }
 
-// ofNewestEpoch leaves the survivors that are of the newest epoch that anything
-// shows, and says so of the others. It is false where the history was split, so
-// that nobody but a person can choose.
+// ofNewestEpoch returns the surviving managers whose state is from the newest known epoch, and adds a hazard for each
+// of the others. The second result is false if the swarm's history has forked, so that the operator has to choose a
+// version.
 func (p *ladder) ofNewestEpoch(list []*cluster.Node) ([]*cluster.Node, bool) {
-	if isGoneEverywhere := len(list)+len(p.Cluster.Membership.UnobservedManagers()) == 0; isGoneEverywhere && !p.hostShowsNewest() {
-		return nil, true // no version can be alive, so the choice is that of the latest backup
+	isGoneEverywhere := len(list)+len(p.Cluster.Membership.UnobservedManagers()) == 0
+	if isGoneEverywhere && !p.hostShowsNewest() {
+		return nil, true // No version can still be running, so the latest backup decides.
 	}
 	if p.chooseVersion() {
 		return nil, false
@@ -183,9 +202,11 @@ func (p *ladder) ofNewestEpoch(list []*cluster.Node) ([]*cluster.Node, bool) {
 			continue
 		}
 		h := document.Hazard{Code: diag.SurvivorBehind, Node: n.Declared.Name, Remedy: diag.Remedy(diag.SurvivorBehind),
-			Text: fmt.Sprintf("%s has only old state, from %s, and can't be used: %s is from %s.", n.Declared.Name, cluster.EpochName(epoch), l[newest[0]].Where, cluster.EpochName(newest[0]))}
+			Text: fmt.Sprintf("%s has only old state, from %s, and can't be used: %s is from %s.",
+				n.Declared.Name, cluster.EpochName(epoch), l[newest[0]].Where, cluster.EpochName(newest[0]))}
 		if !l[newest[0]].Shown {
-			h.Remedy = "Approve this if the swarm was really recovered then. If that recovery was only a trial on other machines, move its backups out of the repository, then plan again."
+			h.Remedy = "Approve this if the swarm was really recovered then. If that recovery was only a trial " +
+				"on other machines, move its backups out of the repository, then plan again."
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, h)
 	}

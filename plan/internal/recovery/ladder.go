@@ -21,10 +21,10 @@ import (
 	"github.com/requeen/requeen/plan/internal/restore"
 )
 
-// ladder is what the rungs of a recovery share.
+// ladder holds the state and the helpers that all recovery strategies share.
 type ladder struct {
 	*draft.Draft
-	// BringsApplications reports that the recovery goes on until the services run.
+	// BringsApplications is set if the recovery also restores the applications, and waits until the services run.
 	BringsApplications bool
 
 	finder   *latest.Finder
@@ -41,13 +41,17 @@ type ladder struct {
 }
 
 type (
-	starting   struct{ *ladder } // starts and unlocks the managers that there are
-	forcing    struct{ *ladder } // prepares a new cluster from a survivor
-	growing    struct{ *ladder } // joins nodes to a swarm that answers
-	containers struct{ *ladder } // finds out what a new cluster does to the containers that run
+	// starting plans a recovery that starts and unlocks the existing managers.
+	starting struct{ *ladder }
+	// forcing plans a recovery that creates a new cluster from the state of a surviving manager.
+	forcing struct{ *ladder }
+	// growing plans that nodes join a working swarm again.
+	growing struct{ *ladder }
+	// containers determines what a new cluster does to the containers that are running.
+	containers struct{ *ladder }
 )
 
-// How long the steps of a recovery may take, their waits included.
+// These timeouts limit the steps of a recovery, including their waits.
 const (
 	holdTimeout    = 180 * time.Second
 	saveTimeout    = 1800 * time.Second
@@ -57,57 +61,76 @@ const (
 	checkTimeout   = 300 * time.Second
 )
 
-// begin opens the plan's recovery. Its ID is made of what the plan is made of,
-// so that equal inputs give equal plans.
+// begin creates the plan's recovery with the given strategy, and returns it. The recovery's ID is derived from the
+// plan's inputs, so that equal inputs give equal plans. If the plan continues an interrupted recovery, it reuses that
+// ID.
 func (p *ladder) begin(rung document.Rung, node string) *document.Recovery {
 	sum := sha256.Sum256([]byte(p.Plan.Cluster + "\x00" + p.Plan.SwarmID + "\x00" + p.Plan.ConfigSHA256 + "\x00" +
 		string(rung) + "\x00" + node + "\x00" + p.Plan.PlannedAt.Format(time.RFC3339Nano)))
 	r := &document.Recovery{Rung: rung, Node: node,
 		ID: p.Plan.PlannedAt.Format(state.IDTime) + "-" + hex.EncodeToString(sum[:3])}
-	if id := p.Cluster.Recoveries.NewestInterrupted(); rung.MakesCluster() && id != "" && p.Cluster.Recoveries.HasEvidenceOfInterruption(id) {
-		r.ID = id // what it has done on the hosts is gone on with, not done twice
+	id := p.Cluster.Recoveries.NewestInterrupted()
+	if rung.MakesCluster() && id != "" && p.Cluster.Recoveries.HasEvidenceOfInterruption(id) {
+		r.ID = id // The interrupted recovery's work on the hosts is continued instead of being repeated.
 	}
 	if n := p.Cluster.Membership.Node(node); n != nil && p.Cluster.Recoveries.Interrupted()[n.FencedBy()] {
-		r.ID = n.FencedBy() // only the one that holds the host can do anything there
+		r.ID = n.FencedBy() // Only the recovery that has fenced a host can change that host.
 	}
 	p.Plan.Recovery, p.Sim.Rung = r, rung
 	return r
 }
 
-// forbidden says that a rung would serve and is not allowed.
+// forbidden adds an unmet goal for a recovery strategy that would work, but that recovery { allow } does not permit.
+// word is the missing value of allow, and what describes what the strategy would achieve.
 func (p *ladder) forbidden(word, what string) {
 	p.Unmet(cluster.Unmet{Code: diag.NotAllowed, About: p.GoalLeader(),
 		Reason: words.Sentence(fmt.Sprintf("%s, but recovery { allow } does not permit %q", what, word)),
 		Remedy: fmt.Sprintf("To permit it, add %q to recovery { allow }. Then plan again.", word)})
 }
 
-// step appends a step of the recovery.
-func (p *ladder) step(n *cluster.Node, kind document.Kind, risk document.Risk, timeout time.Duration, format string, args ...any) *document.Step {
-	id := p.Add(n, document.Step{Kind: kind, Recovery: p.Plan.Recovery.ID, Risk: risk, TimeoutSeconds: draft.Seconds(timeout),
-		Reason: words.Sentence(fmt.Sprintf(format, args...))})
+// step appends a step of the recovery on node n, and returns a pointer to it. format and args give its description.
+func (p *ladder) step(
+	n *cluster.Node, kind document.Kind, risk document.Risk, timeout time.Duration, format string, args ...any,
+) *document.Step {
+	id := p.Add(n, document.Step{
+		Kind:           kind,
+		Recovery:       p.Plan.Recovery.ID,
+		Risk:           risk,
+		TimeoutSeconds: draft.Seconds(timeout),
+		Reason:         words.Sentence(fmt.Sprintf(format, args...)),
+	})
 	return &p.Plan.Steps[id-1]
 }
 
-// unplaced says so where it is not known where a manager's engine keeps its data, or the disk that
-// belongs there is not mounted, and tells whether that is so. Its log may be the furthest that there
-// is, and to fence it in another place would leave that log to start again.
+// unplaced adds an unmet goal for each manager whose Docker data root is unknown or on a disk that is not mounted, and
+// reports whether there is one. Such a manager may have the newest raft log. Fencing it in the wrong directory would
+// leave that log able to start again.
 func (p *Planner) unplaced(goal cluster.Goal) bool {
 	found := false
 	for _, n := range p.Cluster.Membership.Managers() {
 		h := n.Host
 		d := h.SwarmDir
-		if h.Looked != state.Present || h.Engine.Answered == state.Present && n.State.State != cluster.NodeInactive || d.Presence != state.Unknown || d.Problem == nil || d.Problem.Code != diag.DiskUnread {
+		isEngineActive := h.Engine.Answered == state.Present && n.State.State != cluster.NodeInactive
+		isDiskUnread := d.Presence == state.Unknown && d.Problem != nil && d.Problem.Code == diag.DiskUnread
+		if h.Looked != state.Present || isEngineActive || !isDiskUnread {
 			continue
 		}
 		found = true
-		p.Unmet(cluster.Unmet{Code: diag.DataRootUnknown, About: goal, Node: n.Declared.Name, Because: n.Cause(cluster.DiskProblem),
-			Reason: words.Sentence(n.Declared.Name + " may still have the complete state, so nothing is replaced: " + d.Problem.Text), Remedy: cmp.Or(d.Problem.Remedy, diag.Remedy(diag.DataRootUnknown))})
+		p.Unmet(cluster.Unmet{
+			Code:    diag.DataRootUnknown,
+			About:   goal,
+			Node:    n.Declared.Name,
+			Because: n.Cause(cluster.DiskProblem),
+			Reason: words.Sentence(n.Declared.Name + " may still have the complete state, so nothing is replaced: " +
+				d.Problem.Text),
+			Remedy: cmp.Or(d.Problem.Remedy, diag.Remedy(diag.DataRootUnknown)),
+		})
 	}
 	return found
 }
 
-// managedElsewhere says so where the declared managers are workers of a swarm, and tells whether they
-// are. To restore a backup would make a second swarm beside the one that its other managers lead.
+// managedElsewhere adds an unmet goal if declared managers are actually workers of a swarm, and reports whether they
+// are. Restoring a backup would then create a second swarm next to the one that other managers lead.
 func (p *Planner) managedElsewhere() bool {
 	list := p.Cluster.Membership.ManagersSeenAsWorkers()
 	if len(list) == 0 {
@@ -118,31 +141,39 @@ func (p *Planner) managedElsewhere() bool {
 		remedy += " Or make " + cluster.Names(away) + " reachable."
 	}
 	p.Unmet(cluster.Unmet{Code: diag.UndeclaredManager, About: p.GoalLeader(),
-		Reason: fmt.Sprintf("%s %s of a swarm, so it may be running with other managers. A restore would make a second swarm.", cluster.Names(list), words.Plural(len(list), "is a worker", "are workers")),
+		Reason: fmt.Sprintf("%s %s of a swarm, so it may be running with other managers. A restore would make a second swarm.",
+			cluster.Names(list), words.Plural(len(list), "is a worker", "are workers")),
 		Remedy: remedy + " If all its managers are lost for good: requeen plan -restore=latest"})
 	return true
 }
 
-// patience is for how long no leader must have been seen before a quorum is
-// called lost where the disks don't tell (safety rule 27).
+// patience is how long the swarm must have been seen without a leader before its quorum counts as lost, unless the
+// managers' disks already prove that (safety rule 27).
 const patience = 120 * time.Second
 
-// lostForGood tells whether the quorum can be called lost: at once where that is certain,
-// else after patience. Where it can't yet, it says until when to wait.
+// lostForGood reports whether the quorum counts as permanently lost: at once if that is certain, and otherwise after
+// patience has elapsed. If it returns false, it has added an unmet goal that explains what to check or how long to
+// wait.
 func (p *Planner) lostForGood() bool {
 	if stall := p.Cluster.Observed.Stall; stall != nil && len(stall.Behind) >= p.Cluster.RaftLogs.QuorumSize() {
 		p.Unmet(cluster.Unmet{Code: diag.Stalled, About: p.GoalLeader(), Node: stall.Leader,
-			Reason: fmt.Sprintf("The log of %s does not get to %s. They are a quorum without it, so no new cluster is needed.", stall.Leader, words.List(stall.Behind)),
-			Remedy: fmt.Sprintf("Check the network of %s, such as its MTU. Or stop Docker there, so that the others elect a leader.", stall.Leader)})
+			Reason: fmt.Sprintf("The log of %s does not get to %s. They are a quorum without it, so no new cluster is needed.",
+				stall.Leader, words.List(stall.Behind)),
+			Remedy: fmt.Sprintf("Check the network of %s, such as its MTU. "+
+				"Or stop Docker there, so that the others elect a leader.", stall.Leader)})
 		return false
 	}
 	if p.Cluster.Quorum.Condition.Name == cluster.Stalled {
 		return !p.waits(fmt.Sprintf("So far %s, but it may still be on its way", p.gone()))
 	}
-	return p.Cluster.Quorum.IsCertainlyLost() || !p.waits(fmt.Sprintf("No leader answers, and electing a new one can take two minutes (%s)", p.gone()))
+	if p.Cluster.Quorum.IsCertainlyLost() {
+		return true
+	}
+	return !p.waits(fmt.Sprintf("No leader answers, and electing a new one can take two minutes (%s)", p.gone()))
 }
 
-// waits tells whether it is too early to judge, and says until when.
+// waits reports whether it is too early to consider the swarm lost. If so, it records in the plan how long to wait, and
+// adds an unmet goal that begins with why.
 func (p *Planner) waits(why string) bool {
 	since := p.Cluster.Observed.FirstLookedAt
 	if since.IsZero() {
@@ -158,8 +189,8 @@ func (p *Planner) waits(why string) bool {
 	return true
 }
 
-// silent waits for engines that run and give no answer: for some time after a
-// quorum was lost an engine answers nobody.
+// silent makes the plan wait if a manager's engine runs but does not answer. An engine does not answer for some time
+// after the quorum is lost.
 func (p *Planner) silent() {
 	for _, n := range p.Cluster.Membership.Managers() {
 		if n.Host.Looked == state.Present && n.Host.Service.Runs() && n.Host.Engine.Answered != state.Present {
@@ -169,8 +200,8 @@ func (p *Planner) silent() {
 	}
 }
 
-// closedLog says so where a manager has a raft log that could not be read, and tells
-// whether one has: it may reach further than every backup (safety rule 4).
+// closedLog adds an unmet goal for each manager whose raft log could not be read, and reports whether there is one.
+// Such a log may be newer than every backup (safety rule 4).
 func (p *Planner) closedLog() bool {
 	found := false
 	for _, n := range p.Cluster.Membership.Managers() {
@@ -179,32 +210,41 @@ func (p *Planner) closedLog() bool {
 		}
 		found = true
 		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(), Node: n.Declared.Name, Because: n.Cause(cluster.LogProblem),
-			Reason: words.Sentence(fmt.Sprintf("%s has a swarm state that can't be read, and that may be newer than every backup. So no backup is restored over it: %s", n.Declared.Name, words.Clause(n.Host.SwarmDir.RaftProblem.Text))),
-			Remedy: "Fix what the message names, then plan again. If that is impossible, restore a backup, which moves that state aside: requeen plan -restore=latest"})
+			Reason: words.Sentence(fmt.Sprintf("%s has a swarm state that can't be read, and that may be newer than every backup. "+
+				"So no backup is restored over it: %s", n.Declared.Name, words.Clause(n.Host.SwarmDir.RaftProblem.Text))),
+			Remedy: "Fix what the message names, then plan again. " +
+				"If that is impossible, restore a backup, which moves that state aside: requeen plan -restore=latest"})
 	}
 	return found
 }
 
-// halfMade is a recovery that has replaced a swarm directory and is not at its end:
-// its cluster is not made yet, or it still holds managers that are to join. The
-// name is that of a manager that waits for it.
+// halfMade returns the ID of an unfinished recovery that has already replaced a swarm directory, and the name of a
+// manager that waits for it. Either the recovery has not created its cluster yet, or it still blocks managers that have
+// to join. Both results are "" if there is no such recovery.
 func halfMade(c *cluster.Cluster) (id, name string) {
 	for _, n := range c.Membership.Managers() {
 		if n.CutInSwap() {
 			return n.FencedBy(), n.Declared.Name
 		}
-		if c.Recoveries.HasSwappedDirectory(n) && !n.Host.SwarmDir.HasStateFile && n.Host.SwarmDir.Presence == state.Present && cluster.Missing(n) == "" {
+		d := n.Host.SwarmDir
+		if c.Recoveries.HasSwappedDirectory(n) && !d.HasStateFile && d.Presence == state.Present && cluster.Missing(n) == "" {
 			return c.Recoveries.NewestInterrupted(), n.Declared.Name
 		}
-		if held := n.FencedBy(); held != "" && held != c.Recoveries.NewestInterrupted() && (c.Quorum.IsSwarmUsable() || c.RaftLogs.FurthestManager() != nil) {
-			return held, n.Declared.Name // else no cluster is left that it could join
+		held := n.FencedBy()
+		if held == "" || held == c.Recoveries.NewestInterrupted() {
+			continue
+		}
+		// The manager waits for its recovery only if a cluster is left that it could join.
+		if c.Quorum.IsSwarmUsable() || c.RaftLogs.FurthestManager() != nil {
+			return held, n.Declared.Name
 		}
 	}
 	return "", ""
 }
 
-// restoreCut says so where a recovery was cut once the raft state of managers was set aside, and
-// no log is left in its place: which backup it was for, only the operator knows.
+// restoreCut adds an unmet goal if a recovery was interrupted after it had set the managers' raft state aside, so that
+// no manager has a log. It reports whether that is the case. Only the operator knows which backup that recovery was
+// meant to restore.
 func (p *Planner) restoreCut() bool {
 	id := p.Cluster.Recoveries.NewestInterrupted()
 	for _, n := range p.Cluster.Membership.Managers() {
@@ -213,11 +253,15 @@ func (p *Planner) restoreCut() bool {
 		}
 		u := cluster.Unmet{Code: diag.LeftoverStuck, About: p.GoalLeader(), Node: n.Declared.Name}
 		if away := p.Cluster.Membership.UnobservedManagers(); len(away) > 0 {
-			u.Reason = words.Sentence(fmt.Sprintf("Recovery %s has moved the swarm state of %s aside. Its new cluster may be running on %s, which can't be checked", id, n.Declared.Name, cluster.Names(away)))
-			u.Remedy = fmt.Sprintf("Don't restore anything until you know. Make %s reachable, or name managers that are gone for good in recovery { assume_dead }. Then plan again.", cluster.Names(away))
+			u.Reason = words.Sentence(fmt.Sprintf("Recovery %s has moved the swarm state of %s aside. "+
+				"Its new cluster may be running on %s, which can't be checked", id, n.Declared.Name, cluster.Names(away)))
+			u.Remedy = fmt.Sprintf("Don't restore anything until you know. Make %s reachable, "+
+				"or name managers that are gone for good in recovery { assume_dead }. Then plan again.", cluster.Names(away))
 		} else {
-			u.Reason = fmt.Sprintf("Recovery %s was interrupted after it had moved the swarm state of %s aside, and before it had made a new cluster.", id, n.Declared.Name)
-			u.Remedy = "The old state is still on the hosts: requeen status lists it. If you had used -restore, plan with the same -restore again to finish it. Otherwise: " + p.restoreNewest()
+			u.Reason = fmt.Sprintf("Recovery %s was interrupted after it had moved the swarm state of %s aside, "+
+				"and before it had made a new cluster.", id, n.Declared.Name)
+			u.Remedy = "The old state is still on the hosts: requeen status lists it. " +
+				"If you had used -restore, plan with the same -restore again to finish it. Otherwise: " + p.restoreNewest()
 		}
 		p.Unmet(u)
 		return true
@@ -225,8 +269,8 @@ func (p *Planner) restoreCut() bool {
 	return false
 }
 
-// restoreNewest is what to type for the newest state that a repository holds: the copy of a
-// survivor that a cut recovery has stored, where that is newer than every backup.
+// restoreNewest returns the command that restores the newest swarm state in the repositories. That is the safety copy
+// which an interrupted recovery has stored if it is newer than every backup, and otherwise the latest backup.
 func (p *ladder) restoreNewest() string {
 	if c, _ := p.finder.NewestBackup(true); c != nil && c.Backup.Kind == state.KindSafety {
 		return fmt.Sprintf("requeen plan -restore=%s (the state of %s at %s)", c.Backup.ID, c.Backup.Node, words.Time(c.Backup.TakenAt))
@@ -234,26 +278,29 @@ func (p *ladder) restoreNewest() string {
 	return "requeen plan -restore=latest"
 }
 
-// LeftHazards tells of prepared directories that nothing will use, and of engines that may
-// start again instead of what the plan does to them. While a lock is held a run may be about
-// to use one.
+// LeftHazards adds warnings about what interrupted recoveries have left behind: prepared swarm directories that nothing
+// will use, and blocked engines that could be released instead of recovered. It adds none while a repository is locked,
+// because another run may be about to use them.
 func (p *Planner) LeftHazards() {
 	if slices.ContainsFunc(p.Cluster.Observed.Repositories, func(r state.Repository) bool { return r.Lock != nil }) {
 		return
 	}
 	for _, l := range cluster.FindLeftRecoveries(p.Cluster.Membership, p.Cluster.Quorum) {
 		if l.Idle() && len(l.Staged) > 0 {
-			p.Hazard(diag.RecoveryLeft, 0, l.Staged[0], "Recovery %s was interrupted before it replaced anything. The state that it prepared, with all secrets unencrypted, is still on %s", l.ID, strings.Join(l.Staged, ", "))
+			p.Hazard(diag.RecoveryLeft, 0, l.Staged[0], "Recovery %s was interrupted before it replaced anything. "+
+				"The state that it prepared, with all secrets unencrypted, is still on %s", l.ID, strings.Join(l.Staged, ", "))
 		}
 		if r := p.Plan.Recovery; len(l.Held) > 0 && l.Ends() && (r == nil || r.MakesCluster()) {
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.RecoveryLeft, Node: l.Held[0], Remedy: "To give it up and let the engine start again: requeen abandon",
-				Text: fmt.Sprintf("Recovery %s was interrupted before it replaced anything. It still keeps the engine of %s from starting.", l.ID, words.List(l.Held))})
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.RecoveryLeft, Node: l.Held[0],
+				Remedy: "To give it up and let the engine start again: requeen abandon",
+				Text: fmt.Sprintf("Recovery %s was interrupted before it replaced anything. "+
+					"It still keeps the engine of %s from starting.", l.ID, words.List(l.Held))})
 		}
 	}
 }
 
-// checkedFrom is the manager that the commands are told of: the one out of which
-// the cluster is made, else the last that comes back; nil where nothing does.
+// checkedFrom returns the manager that is passed to the recovery.verify commands: the one from which the new cluster is
+// created, or else the last one that the recovery brings back. It returns nil if the plan has no recovery steps.
 func (p *Planner) checkedFrom() *cluster.Node {
 	r := p.Plan.Recovery
 	if r == nil {
@@ -272,14 +319,17 @@ func (p *Planner) checkedFrom() *cluster.Node {
 	return last
 }
 
-// OtherSwarmHazard reports a copy of the swarm on other hosts that has made a backup since the swarm's own last one.
+// OtherSwarmHazard adds a warning if a copy of this swarm on other hosts has made a backup that is newer than the
+// swarm's own last backup.
 func (p *Planner) OtherSwarmHazard() {
 	if b := p.Cluster.NewestBackupBySwarmCopy(); b != nil && p.In.Restore == "" {
-		p.Hazard(diag.OtherSwarmStores, 0, "", "Another copy of this swarm has made backup %s on %s, as after a trial. It does not count for this one", b.ID, cmp.Or(b.Address, b.Node))
+		p.Hazard(diag.OtherSwarmStores, 0, "", "Another copy of this swarm has made backup %s on %s, as after a trial. "+
+			"It does not count for this one", b.ID, cmp.Or(b.Address, b.Node))
 	}
 }
 
-// Summary says out of what the swarm is brought back, and names the steps where these are few kinds.
+// Summary returns the part of the plan's summary that describes the recovery: its source, its steps, and the resulting
+// quorum. It returns "" if the plan has no recovery.
 func (p *Planner) Summary() string {
 	r := p.Plan.Recovery
 	if r == nil {
@@ -298,8 +348,10 @@ func (p *Planner) Summary() string {
 	}
 	list, in := strings.Join(parts, ", "), ", in "+words.Count(steps, "step", "steps")
 	what := map[document.Rung]string{
-		document.RungStart: "1 recovery, with the existing managers: " + list, document.RungForce: "1 recovery, from the state of " + r.Node + in,
-		document.RungRestore: "1 recovery, from backup " + r.Backup + in, document.RungGrow: "nodes come back: " + list,
+		document.RungStart:   "1 recovery, with the existing managers: " + list,
+		document.RungForce:   "1 recovery, from the state of " + r.Node + in,
+		document.RungRestore: "1 recovery, from backup " + r.Backup + in,
+		document.RungGrow:    "nodes come back: " + list,
 	}[r.Rung]
 	m := p.Plan.Steps[len(p.Plan.Steps)-1].Margin
 	return fmt.Sprintf("%s; then %d of %s, quorum %d", what, m.Up, words.Count(m.Managers, "manager", "managers"), m.Quorum)

@@ -14,24 +14,41 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// replaceEntry plans what becomes of the entry that a host had under another ID:
-// its labels and availability go to the new one, then it is removed. The host is
-// back under the new ID, so nothing is lost with it.
+// replaceEntry adds the steps for a host that has joined under a new node ID: the labels and availability of its old
+// node entry are copied to the new one, and the old entry is removed. The removal is safe, because the host is back.
 func (p *ladder) replaceEntry(n *cluster.Node, old string) {
 	p.takeEntry(n, old)
-	p.Add(n, document.Step{Kind: document.RemoveNode, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Entry: old,
-		Reason: fmt.Sprintf("Removes the old entry %s of %s, which is back under a new node ID.", old, n.Declared.Name)})
+	p.Add(n, document.Step{
+		Kind:           document.RemoveNode,
+		Recovery:       p.Plan.Recovery.ID,
+		Risk:           document.Safe,
+		TimeoutSeconds: draft.Seconds(hosts.NodeTimeout),
+		Entry:          old,
+		Reason:         fmt.Sprintf("Removes the old entry %s of %s, which is back under a new node ID.", old, n.Declared.Name),
+	})
 }
 
-// takeEntry gives a node's new entry what its old one had.
+// takeEntry adds a step that gives a node's new entry the declared labels and availability, or else those of the old
+// entry with the given ID.
 func (p *ladder) takeEntry(n *cluster.Node, old string) {
-	p.Add(n, document.Step{Kind: document.UpdateNode, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Entry: old,
-		Join:   &document.JoinAs{Role: n.Declared.Role, Labels: p.wantedLabels(n, old), Availability: n.Declared.Availability},
-		Reason: fmt.Sprintf("%s has a new node ID. Gives it the declared labels and availability, or else those of its old entry %s.", n.Declared.Name, old)})
+	p.Add(n, document.Step{
+		Kind:           document.UpdateNode,
+		Recovery:       p.Plan.Recovery.ID,
+		Risk:           document.Safe,
+		TimeoutSeconds: draft.Seconds(hosts.NodeTimeout),
+		Entry:          old,
+		Join: &document.JoinAs{
+			Role:         n.Declared.Role,
+			Labels:       p.wantedLabels(n, old),
+			Availability: n.Declared.Availability,
+		},
+		Reason: fmt.Sprintf("%s has a new node ID. Gives it the declared labels and availability, "+
+			"or else those of its old entry %s.", n.Declared.Name, old),
+	})
 }
 
-// wantedLabels returns the declared labels of a node, with those of the entry of an ID that services need. It returns nil
-// if the node's block leaves the labels as they are.
+// wantedLabels returns a node's declared labels, plus the labels of the node entry with the given ID that services
+// depend on. It returns nil if the node's block declares no labels.
 func (p *ladder) wantedLabels(n *cluster.Node, id string) map[string]string {
 	if store := p.takeover.content; store != nil {
 		return p.Cluster.Drift.WithNeededLabels(n, store.NodeLabels[id], store.Applications)
@@ -39,8 +56,8 @@ func (p *ladder) wantedLabels(n *cluster.Node, id string) map[string]string {
 	return p.Cluster.Drift.WantedLabels(n, p.Cluster.Membership.EntryByID(id))
 }
 
-// oldEntry is the node ID that a survivor's log has at a host's address, "" where
-// none fits. A prepared log names one member, and lists the managers that there were.
+// oldEntry returns the node ID that the survivors' raft logs record for the address of node n, or "" if they record
+// none. A log that a recovery has prepared has only one member, so its list of former managers is searched as well.
 func oldEntry(n *cluster.Node, survivors []*cluster.Node) string {
 	for _, s := range survivors {
 		for _, m := range s.Host.SwarmDir.Raft.Members {
@@ -60,8 +77,9 @@ func oldEntry(n *cluster.Node, survivors []*cluster.Node) string {
 	return ""
 }
 
-// completeNodes plans the nodes that applications need after a new cluster is made of a store, which may be nil.
-// It returns the resulting swarm.
+// completeNodes adds the steps that join new workers and replace lost nodes in a new cluster, so that the applications
+// can run. store is the swarm state from which the cluster is created, and may be nil. It returns the resulting nodes
+// and services.
 func (p *takeover) completeNodes(b *state.Backup, store *state.Store) *data.Target {
 	p.BringsApplications = true
 	p.joinNewWorkers()
@@ -69,7 +87,7 @@ func (p *takeover) completeNodes(b *state.Backup, store *state.Store) *data.Targ
 	return p.recoveredTarget(b, store)
 }
 
-// joinNewWorkers plans that the declared workers join that are in no swarm.
+// joinNewWorkers adds the steps that join every declared worker that is not in a swarm yet.
 func (p *takeover) joinNewWorkers() {
 	for _, n := range p.Cluster.Membership.Workers() {
 		if isNewWorker(n) && !p.hosts.Joins(n.Declared.Name) {
@@ -85,48 +103,80 @@ func isNewWorker(n *cluster.Node) bool {
 }
 
 func (p *ladder) joinNewWorker(n *cluster.Node) {
-	p.step(n, document.Fence, document.Safe, holdTimeout, "%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all", n.Declared.Name)
-	p.Add(n, document.Step{Kind: document.Join, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.JoinTimeout), Join: &document.JoinAs{Role: schema.RoleWorker},
-		Reason: fmt.Sprintf("%s joins at %s as a new worker.", n.Declared.Name, cmp.Or(p.Plan.Recovery.Address, "a manager"))})
+	p.step(n, document.Fence, document.Safe, holdTimeout,
+		"%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all", n.Declared.Name)
+	p.Add(n, document.Step{
+		Kind:           document.Join,
+		Recovery:       p.Plan.Recovery.ID,
+		Risk:           document.Safe,
+		TimeoutSeconds: draft.Seconds(hosts.JoinTimeout),
+		Join:           &document.JoinAs{Role: schema.RoleWorker},
+		Reason: fmt.Sprintf("%s joins at %s as a new worker.",
+			n.Declared.Name, cmp.Or(p.Plan.Recovery.Address, "a manager")),
+	})
 }
 
-// canJoin reports whether a host's clock and engine let it join. The next plan says why one can't.
+// canJoin reports whether a host's clock and engine settings allow it to join a swarm. If they don't, the next plan
+// reports the reason.
 func canJoin(n *cluster.Node) bool {
 	return n.Host.ClockSkew.Abs() <= cluster.MaxSkew && !n.Host.HasLiveRestore()
 }
 
-// replaceLostNodes gives each new node what its predecessor's entry had, and removes that entry: the swarm
-// would wait for it, and its tasks would seem to run.
+// replaceLostNodes adds the steps that give each new node the labels and availability of the lost node that it
+// replaces, and remove the lost node's entry. Otherwise the swarm would wait for the lost node, and its tasks would
+// appear to be running.
 func (p *takeover) replaceLostNodes(b *state.Backup, store *state.Store) {
 	has := func(kind document.Kind, is func(document.Step) bool) bool {
 		return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.Kind == kind && is(s) })
 	}
 	isNew := func(n *cluster.Node) bool {
-		return p.recoveredID(n, b) == data.NewID(n) && !has(document.UpdateNode, func(s document.Step) bool { return s.Node == n.Declared.Name })
+		isOnNode := func(s document.Step) bool { return s.Node == n.Declared.Name }
+		return p.recoveredID(n, b) == data.NewID(n) && !has(document.UpdateNode, isOnNode)
 	}
 	for _, f := range p.Cluster.Locator.FormerNodesOfSwarm(b, store) {
 		n := f.Successor
-		isKept := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(o *cluster.Node) bool { return p.recoveredID(o, b) == f.NodeID })
+		isKept := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(o *cluster.Node) bool {
+			return p.recoveredID(o, b) == f.NodeID
+		})
 		switch {
-		case isKept || p.recoveredID(n, b) == "" || !isListed(store, f.NodeID) || has(document.RemoveNode, func(s document.Step) bool { return s.Entry == f.NodeID }):
+		case isKept, p.recoveredID(n, b) == "", !isListed(store, f.NodeID):
+		case has(document.RemoveNode, func(s document.Step) bool { return s.Entry == f.NodeID }):
 		case isNew(n):
 			p.replaceEntry(n, f.NodeID)
 		default:
-			p.Add(n, document.Step{Kind: document.RemoveNode, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Entry: f.NodeID,
-				Reason: fmt.Sprintf("Removes the entry %s of the lost node %s, whose place %s takes.", f.NodeID, f.Name, n.Declared.Name)})
+			p.Add(n, document.Step{
+				Kind:           document.RemoveNode,
+				Recovery:       p.Plan.Recovery.ID,
+				Risk:           document.Safe,
+				TimeoutSeconds: draft.Seconds(hosts.NodeTimeout),
+				Entry:          f.NodeID,
+				Reason: fmt.Sprintf("Removes the entry %s of the lost node %s, whose place %s takes.",
+					f.NodeID, f.Name, n.Declared.Name),
+			})
 		}
 	}
 	for _, n := range p.Cluster.Membership.Nodes {
 		hasInheritedID := p.Plan.Move != nil && p.recoveredID(n, b) == b.NodeID
-		if declares := len(n.Declared.Labels) > 0 || n.Declared.Availability != ""; declares && (isNew(n) || hasInheritedID) {
-			p.Add(n, document.Step{Kind: document.UpdateNode, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout),
-				Join:   &document.JoinAs{Role: n.Declared.Role, Labels: p.wantedLabels(n, p.recoveredID(n, b)), Availability: n.Declared.Availability},
-				Reason: fmt.Sprintf("Gives %s its declared labels and availability.", n.Declared.Name)})
+		declares := len(n.Declared.Labels) > 0 || n.Declared.Availability != ""
+		if declares && (isNew(n) || hasInheritedID) {
+			p.Add(n, document.Step{
+				Kind:           document.UpdateNode,
+				Recovery:       p.Plan.Recovery.ID,
+				Risk:           document.Safe,
+				TimeoutSeconds: draft.Seconds(hosts.NodeTimeout),
+				Join: &document.JoinAs{
+					Role:         n.Declared.Role,
+					Labels:       p.wantedLabels(n, p.recoveredID(n, b)),
+					Availability: n.Declared.Availability,
+				},
+				Reason: fmt.Sprintf("Gives %s its declared labels and availability.", n.Declared.Name),
+			})
 		}
 	}
 }
 
-// isListed reports whether a store has a node, or is not known.
+// isListed reports whether the swarm state lists a node. It returns true if store is nil, which means that the state is
+// not known.
 func isListed(store *state.Store, nodeID string) bool {
 	if store == nil {
 		return true
@@ -135,7 +185,8 @@ func isListed(store *state.Store, nodeID string) bool {
 	return listed
 }
 
-// recoveredTarget returns the swarm that the steps so far make of a store, which may be nil.
+// recoveredTarget returns the nodes and services that the new cluster has after the steps planned so far. store is the
+// swarm state from which the cluster is created, or nil if it is not known.
 func (p *takeover) recoveredTarget(b *state.Backup, store *state.Store) *data.Target {
 	d := &data.Target{Known: store != nil, Formers: p.Cluster.Locator.FormerNodesOfSwarm(b, store)}
 	for _, n := range p.Cluster.Membership.Nodes {
@@ -165,8 +216,8 @@ func (p *takeover) recoveredTarget(b *state.Backup, store *state.Store) *data.Ta
 	return d
 }
 
-// recoveredAvailability returns the availability of a node in the new cluster. A node that keeps its entry stays
-// drained if the store has it so, until the next apply.
+// recoveredAvailability returns the availability of a node in the new cluster. A node that keeps its entry and is
+// inactive in the recovered state counts as drained until the next apply.
 func (p *takeover) recoveredAvailability(n *cluster.Node, id string, store *state.Store) string {
 	setsAvailability := func(s document.Step) bool {
 		return s.Kind == document.UpdateNode && s.Node == n.Declared.Name && n.Declared.Availability != ""
@@ -179,8 +230,8 @@ func (p *takeover) recoveredAvailability(n *cluster.Node, id string, store *stat
 	return declared
 }
 
-// recoveredLabels returns the labels of a node in the new cluster: the declared and the needed ones, or those of the
-// entry that it keeps or takes over.
+// recoveredLabels returns the labels of a node in the new cluster: its declared labels plus those that services depend
+// on, or else the labels of the node entry that it keeps or takes over. areKnown is false if they can't be determined.
 func (p *takeover) recoveredLabels(n *cluster.Node, b *state.Backup, store *state.Store) (labels map[string]string, areKnown bool) {
 	if store == nil {
 		return n.Declared.Labels, n.Declared.Labels != nil
@@ -198,7 +249,8 @@ func (p *takeover) recoveredLabels(n *cluster.Node, b *state.Backup, store *stat
 	return store.NodeLabels[id], isListed && store.NodeLabels != nil
 }
 
-// recoveredID returns the ID of a node in the new cluster, "" where it is not known to take part.
+// recoveredID returns the ID that a node has in the new cluster, which is a placeholder if it gets a new one. It
+// returns "" if the node is not known to become a member.
 func (p *takeover) recoveredID(n *cluster.Node, b *state.Backup) string {
 	r := p.Plan.Recovery
 	isTarget := n.Declared.Name == r.Node
@@ -211,7 +263,7 @@ func (p *takeover) recoveredID(n *cluster.Node, b *state.Backup) string {
 	return n.NodeID()
 }
 
-// joinsAsNew reports whether a step lets a node join without its certificates.
+// joinsAsNew reports whether the plan joins a node without its old certificates, so that it gets a new node ID.
 func (p *takeover) joinsAsNew(n *cluster.Node) bool {
 	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
 		return s.Kind == document.Join && s.Node == n.Declared.Name && !s.Join.Keep

@@ -2,7 +2,7 @@ package recovery
 
 import "slices"
 
-// A phase adds some steps of a new cluster. The steps run in the order of their phases.
+// A phase adds some of the steps that create a new cluster. The steps run in the order of their phases.
 type phase func()
 
 func run(phases []phase) {
@@ -11,7 +11,7 @@ func run(phases []phase) {
 	}
 }
 
-// phases makes a new cluster from a survivor.
+// phases returns the phases that create a new cluster from the state of a surviving manager.
 func (p *forcing) phases() []phase {
 	return slices.Concat([]phase{
 		p.takeover.retainVolumes,
@@ -21,7 +21,7 @@ func (p *forcing) phases() []phase {
 	}, p.takeover.replacing(), p.takeover.rejoining(), []phase{p.restoreApplications})
 }
 
-// remainingPhases continues a recovery whose prepared state is in place.
+// remainingPhases returns the phases that continue an interrupted recovery whose new swarm state is already in place.
 func (p *forcing) remainingPhases() []phase {
 	return slices.Concat([]phase{
 		p.takeover.retainVolumes,
@@ -30,7 +30,8 @@ func (p *forcing) remainingPhases() []phase {
 	}, p.takeover.rejoining())
 }
 
-// phases makes a new cluster from a backup. Nothing is stopped until the backup has been prepared.
+// phases returns the phases that create a new cluster from a backup. No engine is stopped until the new swarm state has
+// been built from the backup.
 func (p *restoring) phases() []phase {
 	return slices.Concat([]phase{
 		p.prepareFromBackup,
@@ -40,7 +41,7 @@ func (p *restoring) phases() []phase {
 	}, p.takeover.replacing(), p.takeover.rejoining(), []phase{p.restoreApplications})
 }
 
-// replacing puts the new cluster in the old one's place.
+// replacing returns the phases that stop the old managers and start the new cluster in their place.
 func (p *takeover) replacing() []phase {
 	return []phase{
 		p.fenceManagers,
@@ -50,7 +51,8 @@ func (p *takeover) replacing() []phase {
 	}
 }
 
-// rejoining brings the other nodes into the new cluster.
+// rejoining returns the phases that bring the other nodes into the new cluster, and rotate its join tokens and unlock
+// key.
 func (p *takeover) rejoining() []phase {
 	return []phase{
 		p.joinManagers,

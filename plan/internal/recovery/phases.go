@@ -15,13 +15,14 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Planner adds a recovery to a plan.
+// Planner adds the steps of a swarm recovery to a plan.
 type Planner struct {
 	*ladder
-	judged bool // the ladder said why the swarm is not brought back now
+	// judged is set if ClimbLadder has added an unmet goal, which explains why the swarm is not fully recovered now.
+	judged bool
 }
 
-// NewPlanner returns the Planner of a draft.
+// NewPlanner returns a Planner that adds its steps to d.
 func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks, restores *restore.Planner) *Planner {
 	l := &ladder{Draft: d, finder: finder, hosts: checks, restores: restores, data: restores.Data}
 	l.starting, l.forcing, l.restoring, l.growing = &starting{l}, &forcing{l}, &restoring{ladder: l}, &growing{l}
@@ -29,8 +30,9 @@ func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks, res
 	return &Planner{ladder: l}
 }
 
-// ClimbLadder takes the lowest rung of the ladder that brings a swarm back that has
-// no leader, and says why the lower ones do not.
+// ClimbLadder plans the recovery of a swarm that has no leader. It chooses the least invasive strategy that works:
+// starting the existing managers, forcing a new cluster from a survivor, or restoring a backup. If none can be used
+// now, it adds unmet goals that explain why.
 func (p *Planner) ClimbLadder() {
 	if p.Cluster.Quorum.IsSwarmUsable() || p.Mended() || p.IsBusy() {
 		return
@@ -42,17 +44,18 @@ func (p *Planner) ClimbLadder() {
 	}
 	switch p.Cluster.Quorum.Condition.Name {
 	case cluster.Foreign:
-		if p.Cluster.Membership.Identity.Problem == nil && p.Cluster.Membership.Identity.Replaces == "" && p.Cluster.Observed.Swarm == nil {
-			p.starting.rungStart() // the others may be a quorum; who is elsewhere could not be fenced
+		identity := p.Cluster.Membership.Identity
+		if identity.Problem == nil && identity.Replaces == "" && p.Cluster.Observed.Swarm == nil {
+			// The other managers may be a quorum. Only a start is possible, because a manager that is in another swarm
+			// can't be fenced.
+			p.starting.rungStart()
 		}
 		return
 	case cluster.Forked, cluster.Split:
 		return
 	case cluster.Unknown:
 		if !p.Cluster.Quorum.IsBlockedOnlyByUnreachableHosts() {
-			if !p.unplaced(p.GoalLeader()) && !p.restoreCut() && (!p.Cluster.RaftLogs.AreAllLost() || !p.closedLog()) {
-				p.silent()
-			}
+			p.reportUnknownCondition()
 			return
 		}
 	case cluster.AbsentAll:
@@ -74,7 +77,7 @@ func (p *Planner) ClimbLadder() {
 		p.Unmet(p.chooseState(out, by))
 		return
 	}
-	if len(list) == 0 || cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowRestore) && list[0].Host.SwarmDir.Raft.Damage != nil && p.backupBeyond(list[0].Host.SwarmDir.Raft) != nil {
+	if len(list) == 0 || p.prefersBackupTo(list[0]) {
 		if !p.closedLog() && !p.managedElsewhere() {
 			p.restoring.rungRestore()
 		}
@@ -83,8 +86,29 @@ func (p *Planner) ClimbLadder() {
 	p.forcing.rungForce(list)
 }
 
-// FinishStart plans the rest of a recovery that starts or unlocks the managers: the stopped workers start too, and
-// the run waits for the services.
+// reportUnknownCondition adds an unmet goal for the first known reason why the swarm's condition can't be determined.
+func (p *Planner) reportUnknownCondition() {
+	if p.unplaced(p.GoalLeader()) || p.restoreCut() {
+		return
+	}
+	if p.Cluster.RaftLogs.AreAllLost() && p.closedLog() {
+		return
+	}
+	p.silent()
+}
+
+// prefersBackupTo reports whether to restore a backup instead of using the best surviving manager. That is the case if
+// restores are allowed, the survivor's raft log is damaged, and a backup is newer than that log.
+func (p *Planner) prefersBackupTo(survivor *cluster.Node) bool {
+	if !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowRestore) {
+		return false
+	}
+	log := survivor.Host.SwarmDir.Raft
+	return log.Damage != nil && p.backupBeyond(log) != nil
+}
+
+// FinishStart completes a recovery that starts or unlocks the existing managers. It adds the steps that start the
+// stopped workers and wait for the services.
 func (p *Planner) FinishStart() {
 	if r := p.Plan.Recovery; r == nil || r.Rung != document.RungStart || p.Sim.Margin().Spare < 0 {
 		return
@@ -97,7 +121,8 @@ func (p *Planner) FinishStart() {
 	for _, n := range p.Cluster.Membership.Workers() {
 		switch {
 		case !n.Declared.Connection.None && (n.State.State == cluster.NodeUnknown || n.State.State == cluster.NodeDamaged):
-			p.Hazard(diag.ServiceWontRun, 0, n.Declared.Name, "%s is not started, so services that need it or its data may not run: %s", n.Declared.Name, n.State.Reason)
+			p.Hazard(diag.ServiceWontRun, 0, n.Declared.Name,
+				"%s is not started, so services that need it or its data may not run: %s", n.Declared.Name, n.State.Reason)
 		case isStoppedWorker(n) && isListed(store, n.NodeID()):
 			p.bringIn(n)
 		}
@@ -105,8 +130,8 @@ func (p *Planner) FinishStart() {
 	p.restores.AfterStart(through, store)
 }
 
-// RestoreAsked plans the restore that the operator asks for, which goes back in
-// time where the swarm is well.
+// RestoreAsked plans the restore of the swarm that the operator has requested with -restore. If the swarm is healthy,
+// this rolls it back to the time of the backup.
 func (p *Planner) RestoreAsked() {
 	if p.IsBusy() {
 		return
@@ -118,8 +143,11 @@ func (p *Planner) RestoreAsked() {
 			onto = p.In.Onto
 		}
 		p.Unmet(cluster.Unmet{Code: diag.LeftoverStuck, About: goal, Node: name,
-			Reason: fmt.Sprintf("Recovery %s was interrupted after it had replaced a manager's state, and %s waits for it. It must be finished before another one can start.", id, name),
-			Remedy: fmt.Sprintf("Finish it first: requeen apply, without -restore. Then plan this restore again. If Docker does not start on %[1]s any more, switch %[1]s off instead, and restore on another manager: %[2]s", name, p.finder.Command(p.In.Restore, onto))})
+			Reason: fmt.Sprintf("Recovery %s was interrupted after it had replaced a manager's state, and %s waits for it. "+
+				"It must be finished before another one can start.", id, name),
+			Remedy: fmt.Sprintf("Finish it first: requeen apply, without -restore. Then plan this restore again. "+
+				"If Docker does not start on %[1]s any more, switch %[1]s off instead, "+
+				"and restore on another manager: %[2]s", name, p.finder.Command(p.In.Restore, onto))})
 		return
 	}
 	if p.unplaced(goal) {
@@ -144,7 +172,8 @@ func (p *Planner) RestoreAsked() {
 	for _, v := range p.Cluster.Quorum.Voters {
 		if v.Up && (v.Node == nil || v.Node != target && !v.Node.Fenceable()) {
 			p.Unmet(cluster.Unmet{Code: diag.UndeclaredManager, About: goal,
-				Reason: fmt.Sprintf("Manager %s is up, and requeen can't stop it. After the restore there would be two swarms with the same ID.", v.Label()),
+				Reason: fmt.Sprintf("Manager %s is up, and requeen can't stop it. "+
+					"After the restore there would be two swarms with the same ID.", v.Label()),
 				Remedy: "Declare it with a connection, or demote and remove it. Then plan again."})
 			return
 		}
@@ -153,8 +182,8 @@ func (p *Planner) RestoreAsked() {
 	p.restoring.restoreSteps(c, target)
 }
 
-// ReportSwarmMadeAnew says so where the swarm that answers was begun after a backup of it was taken. So does a
-// manager start that has lost its raft log and kept its certificates: with the same ID, and empty.
+// ReportSwarmMadeAnew adds an unmet goal if the running swarm was created after one of its own backups was taken. That
+// happens when a manager loses its raft log but keeps its certificates: it then starts an empty swarm with the same ID.
 func (p *Planner) ReportSwarmMadeAnew() {
 	if !p.Cluster.Quorum.IsSwarmUsable() {
 		return
@@ -165,18 +194,24 @@ func (p *Planner) ReportSwarmMadeAnew() {
 		return
 	}
 	p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: cluster.Goal{Value: "the swarm holds what it held before"},
-		Reason: fmt.Sprintf("The swarm has the same ID as in backup %s, but it is a new one%s. That happens when a manager starts without its raft log.", c.Backup.ID, cluster.BegunWords(p.Cluster.Observed)),
-		Remedy: "To restore the old swarm and keep the current application data: requeen plan -only=swarm -restore=latest. To keep the new swarm instead, deploy everything again, then type: requeen apply -backup, and requeen plan -only=swarm -restore=ID with the ID of that new backup."})
+		Reason: fmt.Sprintf("The swarm has the same ID as in backup %s, but it is a new one%s. "+
+			"That happens when a manager starts without its raft log.", c.Backup.ID, cluster.BegunWords(p.Cluster.Observed)),
+		Remedy: "To restore the old swarm and keep the current application data: requeen plan -only=swarm -restore=latest. " +
+			"To keep the new swarm instead, deploy everything again, then type: requeen apply -backup, " +
+			"and requeen plan -only=swarm -restore=ID with the ID of that new backup."})
 }
 
-// StartAwayNodes plans that declared nodes which the swarm lists, and which take no part in
-// it, take part again: stopped engines are started, engines that forgot their swarm are
-// restarted, managers that wait for their key are unlocked. It comes before backups and
-// before the shape, since every manager more is one that may fail meanwhile. What a cut
-// run has stopped, and what a recovery holds, has steps of its own; an engine whose unit
-// is masked is not known to be stopped, and so stays as it is.
+// StartAwayNodes brings back the declared nodes that are members of a working swarm but are inactive. It adds steps
+// that start stopped engines, restart engines that have lost their swarm, and unlock locked managers.
+//
+// It runs before backups and node changes are planned, because each further manager lets the swarm tolerate one more
+// failure during those steps. Engines that an interrupted run has stopped, or that a recovery keeps from starting, are
+// handled by other steps. An engine whose systemd unit is masked is not known to be stopped, and is left alone.
 func (p *Planner) StartAwayNodes() {
-	if !p.Cluster.Quorum.IsSwarmUsable() || p.Sim.Margin().Spare < 0 || p.IsBusy() || p.Plan.Recovery != nil || p.In.Restore != "" {
+	if !p.Cluster.Quorum.IsSwarmUsable() || p.Sim.Margin().Spare < 0 {
+		return
+	}
+	if p.IsBusy() || p.Plan.Recovery != nil || p.In.Restore != "" {
 		return
 	}
 	planned := map[string]bool{}
@@ -192,35 +227,44 @@ func (p *Planner) StartAwayNodes() {
 	}
 }
 
-// PlanChecks plans the commands of recovery.verify, each a step of its own, so that a
-// run that one of them ended goes on with it. They come after everything that the
-// recovery changes, which is what they judge, and before the fresh backup: no
-// manager is stopped again in a swarm that does not serve.
+// PlanChecks adds a step for each command in recovery.verify, so that a run can resume at the command that failed. The
+// checks follow all changes of the recovery, because they verify those. They precede the first new backup, so that no
+// manager is stopped for a backup while the swarm is not working.
 func (p *Planner) PlanChecks() {
 	from := p.checkedFrom()
-	if from == nil || p.Sim.Margin().Spare < 0 { // who comes back then is yet to join: that plan has them
+	if from == nil || p.Sim.Margin().Spare < 0 {
+		// Without a quorum, more managers have to join first. The plan that joins them runs the checks.
 		return
 	}
 	for _, command := range cluster.RecoveryRules(p.Cluster.Declared).Verify {
-		s := p.step(from, document.Check, document.Safe, checkTimeout, "Runs your check on the machine that runs requeen. The recovery is done only if it succeeds: `%s`", command)
+		s := p.step(from, document.Check, document.Safe, checkTimeout,
+			"Runs your check on the machine that runs requeen. The recovery is done only if it succeeds: `%s`", command)
 		s.Command = command
 	}
 }
 
-// IsRefused reports whether the swarm needs a recovery, and the plan has said why it has none.
+// IsRefused reports whether the swarm needs a recovery, but the plan only has unmet goals that explain why there is
+// none.
 func (p *Planner) IsRefused() bool { return p.judged && p.Plan.Recovery == nil }
 
-// RejoinNodes brings declared nodes back into a swarm that answers.
+// RejoinNodes adds the steps that let declared nodes join a working swarm again, after a recovery has left them out.
 func (p *Planner) RejoinNodes() { p.growing.grow() }
 
-// BringsLeader reports whether the steps so far bring the swarm back.
+// BringsLeader reports whether the steps planned so far give the swarm a leader again.
 func (p *Planner) BringsLeader() bool { return p.Mended() || p.Plan.Recovery != nil }
 
-// ReportNoLeader says that the swarm is in trouble, unless the plan fixes that or the ladder has said why not.
+// ReportNoLeader adds an unmet goal if the swarm is not usable, unless the plan recovers it or already explains why it
+// can't.
 func (p *Planner) ReportNoLeader() {
 	if p.Cluster.Quorum.IsSwarmUsable() || p.BringsLeader() || p.judged {
 		return
 	}
-	p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(), Because: cluster.Cause{Of: cluster.ConditionReason}, Remedy: p.Cluster.Quorum.ManualRemedy(),
-		Reason: fmt.Sprintf("The cluster is %s: %s", p.Cluster.Quorum.Condition.Name, words.Sentence(p.Cluster.Quorum.Condition.Reason))})
+	condition := p.Cluster.Quorum.Condition
+	p.Unmet(cluster.Unmet{
+		Code:    diag.NotHealthy,
+		About:   p.GoalLeader(),
+		Because: cluster.Cause{Of: cluster.ConditionReason},
+		Remedy:  p.Cluster.Quorum.ManualRemedy(),
+		Reason:  fmt.Sprintf("The cluster is %s: %s", condition.Name, words.Sentence(condition.Reason)),
+	})
 }

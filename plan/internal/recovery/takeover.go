@@ -19,30 +19,39 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// takeover puts a new cluster in the old one's place. A rung sets its fields before it runs its phases.
+// takeover plans the steps that replace the old cluster with a new one. The force and restore strategies share it, and
+// set its fields before they run their phases.
 type takeover struct {
 	*ladder
-	target    *cluster.Node   // leads the new cluster
-	survivors []*cluster.Node // the first has the log that the new cluster is made of
-	content   *state.Store    // of the new cluster; nil where it could not be read
-	restored  *state.Store    // the content, where workers are to be compared with it
-	replaced  []string        // the services whose data are replaced
-	fenced    []*cluster.Node
+	// target is the manager that leads the new cluster.
+	target *cluster.Node
+	// survivors lists the managers with usable raft logs. The new cluster is created from the log of the first one.
+	survivors []*cluster.Node
+	// content is the swarm state of the new cluster, or nil if it could not be read.
+	content *state.Store
+	// restored is the swarm state of the new cluster if it may not list all current workers, and nil otherwise.
+	restored *state.Store
+	// replaced lists the names of the services whose data the recovery replaces.
+	replaced []string
+	// fenced lists the managers that the plan stops, and whose old state it sets aside.
+	fenced []*cluster.Node
 }
 
-// saveUnsigned says of what a held host holds that it is stored nowhere: unsigned
-// it would be no backup, and a recovery does not wait for a key that may be lost. The
-// set-aside on the host is the copy.
+// saveUnsigned adds a warning that no safety copy of a manager's state is stored, because it can't be signed. An
+// unsigned copy would not count as a backup, and a recovery must not wait for a key that may be lost. The directory
+// that is set aside on the host is then the only copy.
 func (p *takeover) saveUnsigned(n *cluster.Node, why string) {
-	p.Hazard(diag.NoSignKey, 0, n.Declared.Name, "No safety copy of %s's state is stored in repository %q, because it can't be signed: %s. The only copy stays on %s, moved aside", n.Declared.Name, p.Plan.Recovery.Repository, words.Clause(why), n.Declared.Name)
+	p.Hazard(diag.NoSignKey, 0, n.Declared.Name,
+		"No safety copy of %s's state is stored in repository %q, because it can't be signed: %s. "+
+			"The only copy stays on %s, moved aside",
+		n.Declared.Name, p.Plan.Recovery.Repository, words.Clause(why), n.Declared.Name)
 }
 
-// awaitTimeout is for how long workers are waited for: 13 s were measured at most.
+// awaitTimeout is how long a recovery waits for workers to reconnect. The longest measured time was 13 seconds.
 const awaitTimeout = 30 * time.Second
 
-// awaitWorkers plans the wait for workers that come back by themselves, since a
-// manager has the address that they know. Nothing is done to them: their tasks run
-// on.
+// awaitWorkers adds a step that waits for the workers which reconnect by themselves, because a manager keeps an address
+// that they know. Those workers are not changed, and their tasks keep running.
 func (p *takeover) awaitWorkers() {
 	if !p.anyAddressStays(p.survivors[0].Host.SwarmDir.Raft.Members) {
 		return
@@ -57,16 +66,17 @@ func (p *takeover) awaitWorkers() {
 	if len(list) == 0 {
 		return
 	}
-	s := p.step(list[0], document.Await, document.Safe, awaitTimeout, "%s by %s; %s containers keep running. Waits up to %s, then lists any node still missing",
-		cluster.Names(list)+" "+words.Plural(len(list), "reconnects", "reconnect"), words.Plural(len(list), "itself", "themselves"), words.Plural(len(list), "its", "their"), words.Span(awaitTimeout))
+	s := p.step(list[0], document.Await, document.Safe, awaitTimeout,
+		"%s by %s; %s containers keep running. Waits up to %s, then lists any node still missing",
+		cluster.Names(list)+" "+words.Plural(len(list), "reconnects", "reconnect"),
+		words.Plural(len(list), "itself", "themselves"), words.Plural(len(list), "its", "their"), words.Span(awaitTimeout))
 	for _, n := range list[1:] {
 		s.With = append(s.With, n.Declared.Name)
 	}
 }
 
-// rotateTokens makes the join tokens anew where a restore has brought old ones
-// back, which may have been revoked since (safety rule 14), or where it is asked
-// for.
+// rotateTokens adds a step that rotates the join tokens. By default it does so only after a restore, which brings back
+// tokens that may have been revoked since (safety rule 14). recovery.rotate_join_tokens overrides the default.
 func (p *takeover) rotateTokens() {
 	want := p.Plan.Recovery.Rung == document.RungRestore
 	if asked := cluster.RecoveryRules(p.Cluster.Declared).RotateJoinTokens; asked != nil {
@@ -75,25 +85,35 @@ func (p *takeover) rotateTokens() {
 	if !want {
 		return
 	}
-	p.step(p.target, document.RotateJoinTokens, document.Safe, hosts.NodeTimeout, "Replaces both join tokens, because others may know those from the backup's time. To print the new ones: docker swarm join-token")
+	p.step(p.target, document.RotateJoinTokens, document.Safe, hosts.NodeTimeout,
+		"Replaces both join tokens, because others may know those from the backup's time. "+
+			"To print the new ones: docker swarm join-token")
 }
 
-// saveStep stores what a held host holds, where a repository can be used. Where
-// none can, the set-aside on the host is the only copy, and the run has no lock
-// that others see.
+// saveStep adds a step that stores a safety copy of a stopped manager's state in a repository. If no repository can be
+// used, it adds a warning instead: the directory that is set aside on the host is then the only copy, and other runs
+// can't see this run's lock.
 func (p *takeover) saveStep(n *cluster.Node) {
 	r := p.Plan.Recovery
 	if p.In.AsOf != "" {
-		p.Hazard(diag.NoSharedLock, 0, n.Declared.Name, "The repositories are only read (-as-of), so no safety copy is stored. The only copy of %s's old state stays on it, moved aside", n.Declared.Name)
+		p.Hazard(diag.NoSharedLock, 0, n.Declared.Name,
+			"The repositories are only read (-as-of), so no safety copy is stored. "+
+				"The only copy of %s's old state stays on it, moved aside", n.Declared.Name)
 		return
 	}
 	if p.In.NoLock {
-		p.Hazard(diag.NoSharedLock, 0, n.Declared.Name, "No repository is locked (-lock=false), so no safety copy is stored. The only copy of %s's old state stays on it, moved aside, and only the locks on the hosts keep a second run out", n.Declared.Name)
+		p.Hazard(diag.NoSharedLock, 0, n.Declared.Name,
+			"No repository is locked (-lock=false), so no safety copy is stored. "+
+				"The only copy of %s's old state stays on it, moved aside, "+
+				"and only the locks on the hosts keep a second run out", n.Declared.Name)
 		return
 	}
 	if r.Repository == "" {
 		if len(p.Cluster.Declared.Repositories) > 0 {
-			p.Hazard(diag.NoSharedLock, 0, n.Declared.Name, "No repository can be used now, so no safety copy is stored. The only copy of %s's old state stays on it, moved aside, and only the locks on the hosts keep a second run out", n.Declared.Name)
+			p.Hazard(diag.NoSharedLock, 0, n.Declared.Name,
+				"No repository can be used now, so no safety copy is stored. "+
+					"The only copy of %s's old state stays on it, moved aside, "+
+					"and only the locks on the hosts keep a second run out", n.Declared.Name)
 		}
 		return
 	}
@@ -101,11 +121,13 @@ func (p *takeover) saveStep(n *cluster.Node) {
 		p.saveUnsigned(n, why)
 		return
 	}
-	s := p.step(n, document.Save, document.Safe, saveTimeout, "Stores a safety copy of %s's state in %q before anything is changed", n.Declared.Name, r.Repository)
+	s := p.step(n, document.Save, document.Safe, saveTimeout,
+		"Stores a safety copy of %s's state in %q before anything is changed", n.Declared.Name, r.Repository)
 	s.Repository = r.Repository
 }
 
-// declaredAddresses are those with which the new cluster is made.
+// declaredAddresses sets the advertise, listen and data path addresses with which the recovery creates the new cluster
+// on node n.
 func (p *takeover) declaredAddresses(r *document.Recovery, n *cluster.Node) {
 	r.Address = net.JoinHostPort(n.Declared.Address, "2377")
 	r.ListenAddr = cmp.Or(p.Cluster.Declared.Cluster.ListenAddr, cmp.Or(n.Host.SwarmDir.ListenAddr, cluster.DefaultListen))
@@ -115,22 +137,24 @@ func (p *takeover) declaredAddresses(r *document.Recovery, n *cluster.Node) {
 	}
 }
 
-// heldBefore tells whether a former recovery holds a manager, which was cut once it had made
-// its cluster. Only that one can let it go: it stays held, and comes back once this
-// recovery is over.
+// heldBefore reports whether an earlier recovery, which was interrupted after it had created its cluster, keeps a
+// manager's engine from starting. If so, it adds an unmet goal. Only that earlier recovery can release the manager, so
+// it can join only after the current recovery has finished.
 func (p *takeover) heldBefore(n *cluster.Node) bool {
 	id := n.FencedBy()
 	if id == "" || id == p.Plan.Recovery.ID {
 		return false
 	}
-	p.stays(n, fmt.Sprintf("The interrupted recovery %s keeps the engine of %s from starting, so it can't join with this plan.", id, n.Declared.Name),
+	p.stays(n, fmt.Sprintf("The interrupted recovery %s keeps the engine of %s from starting, "+
+		"so it can't join with this plan.", id, n.Declared.Name),
 		"Run requeen apply to bring the swarm back, then plan again.")
 	return true
 }
 
 const retainTimeout = 60 * time.Second
 
-// retainVolumes plans, before anything is stopped, that the anonymous volumes stay which the new cluster would remove.
+// retainVolumes adds steps that protect the anonymous volumes which the new cluster would delete together with their
+// containers. They run before any engine is stopped.
 func (p *takeover) retainVolumes() {
 	if p.content == nil {
 		return
@@ -141,14 +165,18 @@ func (p *takeover) retainVolumes() {
 	}
 	for _, n := range p.Cluster.Membership.Nodes {
 		if count := volumes[n.Declared.Name]; count > 0 {
-			p.step(n, document.Retain, document.Safe, retainTimeout, "Protects %s, which the new cluster would delete together with their containers. Running containers are not touched",
+			p.step(n, document.Retain, document.Safe, retainTimeout,
+				"Protects %s, which the new cluster would delete together with their containers. "+
+					"Running containers are not touched",
 				words.Count(count, "anonymous volume", "anonymous volumes"))
 		}
 	}
 }
 
+// swapState adds the destructive step that replaces the target manager's swarm directory, along with its hazards.
 func (p *takeover) swapState() {
-	swap := p.step(p.target, document.Restore, document.Destructive, restoreTimeout, "Puts the new swarm state in place on %s. The old state is moved aside, not deleted", p.target.Declared.Name)
+	swap := p.step(p.target, document.Restore, document.Destructive, restoreTimeout,
+		"Puts the new swarm state in place on %s. The old state is moved aside, not deleted", p.target.Declared.Name)
 	p.recoveryHazards(swap.ID, p.target, p.survivors)
 }
 
@@ -164,38 +192,48 @@ func (p *takeover) initCluster() {
 	p.step(p.target, document.Init, document.Safe, initTimeout, "%s", p.initWords(p.target))
 }
 
-// initWords say how the new cluster is made, with who might be alive after all.
+// initWords returns the description of the step that creates the new cluster. It names the managers that could not be
+// stopped, and may therefore still be running.
 func (p *takeover) initWords(target *cluster.Node) string {
 	text := fmt.Sprintf("Makes the new cluster at %s, led by %s", p.Plan.Recovery.Address, target.Declared.Name)
 	names := lists.Map(p.Plan.Recovery.Unfenced, func(u document.Unfenced) string { return cmp.Or(u.Node, u.Address) })
 	if len(names) == 0 {
 		return text
 	}
-	return text + fmt.Sprintf(". First checks again that %s, which could not be stopped, %s really down. If one answers, the recovery stops", words.List(names), words.Plural(len(names), "is", "are"))
+	return text + fmt.Sprintf(". First checks again that %s, which could not be stopped, %s really down. "+
+		"If one answers, the recovery stops", words.List(names), words.Plural(len(names), "is", "are"))
 }
 
-// fenceManagers plans the fencing of every other manager that can be reached.
+// fenceManagers adds the steps that stop every reachable manager except the target, and set its old state aside. The
+// leader is stopped last.
 func (p *takeover) fenceManagers() {
 	list := p.Cluster.Membership.Managers()
-	sort.SliceStable(list, func(i, j int) bool { return !p.Cluster.Quorum.IsLeader(list[i]) && p.Cluster.Quorum.IsLeader(list[j]) })
+	sort.SliceStable(list, func(i, j int) bool {
+		return !p.Cluster.Quorum.IsLeader(list[i]) && p.Cluster.Quorum.IsLeader(list[j])
+	})
 	for _, n := range list {
 		if n == p.target || !n.Fenceable() || p.heldBefore(n) {
 			continue
 		}
 		if p.Plan.Recovery.Asked && p.Cluster.Quorum.IsLeader(n) {
-			p.step(n, document.Hold, document.Interrupts, holdTimeout, "Stops the leader, %s, last of all, so that its state is complete", n.Declared.Name)
+			p.step(n, document.Hold, document.Interrupts, holdTimeout,
+				"Stops the leader, %s, last of all, so that its state is complete", n.Declared.Name)
 			p.saveStep(n)
 		}
 		if n.Fresh() {
-			p.step(n, document.Fence, document.Interrupts, holdTimeout, "%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all", n.Declared.Name)
+			p.step(n, document.Fence, document.Interrupts, holdTimeout,
+				"%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all",
+				n.Declared.Name)
 		} else {
-			p.step(n, document.Fence, document.Interrupts, holdTimeout, "Stops %s and moves its old state aside, so that it can't clash with the new cluster", n.Declared.Name)
+			p.step(n, document.Fence, document.Interrupts, holdTimeout,
+				"Stops %s and moves its old state aside, so that it can't clash with the new cluster", n.Declared.Name)
 		}
 		p.fenced = append(p.fenced, n)
 	}
 }
 
-// joinManagers plans that the fenced managers join again.
+// joinManagers adds the steps that join the fenced managers to the new cluster, and replace the old node entries of
+// those that get a new ID.
 func (p *takeover) joinManagers() {
 	target, survivors := p.target, p.survivors
 	for _, n := range p.fenced {
@@ -214,6 +252,7 @@ func (p *takeover) joinManagers() {
 	}
 }
 
+// reportLostManagers adds an unmet goal for each declared manager that the recovery could not reach.
 func (p *takeover) reportLostManagers() {
 	for _, u := range p.Plan.Recovery.Unfenced {
 		if n := p.Cluster.Membership.Node(u.Node); n != nil && n.IsManager() {
@@ -222,7 +261,9 @@ func (p *takeover) reportLostManagers() {
 	}
 }
 
-// staysOut plans that a manager of a stalled swarm does not join the new cluster, which could stall in the same way.
+// staysOut adds a step that starts a manager's engine outside any swarm, and an unmet goal for that manager. It is used
+// when the old swarm's log replication had stalled, because the new cluster could stall in the same way if the manager
+// joined.
 func (p *takeover) staysOut(n, target *cluster.Node) {
 	p.step(n, document.Start, document.Safe, hosts.StartTimeout, "Starts %s's engine, in no swarm", n.Declared.Name)
 	p.Unmet(cluster.Unmet{Code: diag.ManagerGone, About: goalManager(n), Node: n.Declared.Name,
@@ -230,14 +271,16 @@ func (p *takeover) staysOut(n, target *cluster.Node) {
 		Remedy: fmt.Sprintf("Fix the link between %s and %s. The next plan joins it.", target.Declared.Name, n.Declared.Name)})
 }
 
-// certified tells whether a host has certificates that are good still and of a root CA.
+// certified reports whether a host has a complete, valid node certificate that is not known to come from another root
+// CA than the one with the given digest.
 func (p *ladder) certified(n *cluster.Node, root string) bool {
 	d := n.Host.SwarmDir
-	return d.Presence == state.Present && d.NodeID != "" && d.HasKey && d.HasRootCA && !cluster.IsCertificateInvalid(p.Cluster.Observed, n, cluster.MaxSkew) && !otherRoot(n, root)
+	isComplete := d.Presence == state.Present && d.NodeID != "" && d.HasKey && d.HasRootCA
+	return isComplete && !cluster.IsCertificateInvalid(p.Cluster.Observed, n, cluster.MaxSkew) && !otherRoot(n, root)
 }
 
-// keeps tells whether a host joins with its certificates: it has them, they are
-// good and of the same root CA, and the log names its node ID as a manager's (safety
+// keeps reports whether a manager can join the new cluster with its old certificate, and so keep its node ID. The
+// certificate must be valid and from the same root CA, and a survivor's log must list the node ID as a manager (safety
 // rules 2, 12 and 13).
 func (p *takeover) keeps(n *cluster.Node, survivors []*cluster.Node) bool {
 	d := n.Host.SwarmDir
@@ -246,11 +289,13 @@ func (p *takeover) keeps(n *cluster.Node, survivors []*cluster.Node) bool {
 	}
 	return slices.ContainsFunc(survivors, func(s *cluster.Node) bool {
 		log := s.Host.SwarmDir.Raft
-		return slices.Contains(log.ManagerNodes, d.NodeID) || slices.ContainsFunc(log.Members, func(m state.Member) bool { return m.NodeID == d.NodeID })
+		isSameNode := func(m state.Member) bool { return m.NodeID == d.NodeID }
+		return slices.Contains(log.ManagerNodes, d.NodeID) || slices.ContainsFunc(log.Members, isSameNode)
 	})
 }
 
-// joinBack plans that a fenced host joins a cluster whose root CA has a digest.
+// joinBack adds a step that joins a fenced host as a manager. keep selects whether it uses its old certificate, and
+// root is the digest of the cluster's root CA.
 func (p *ladder) joinBack(n *cluster.Node, keep bool, root string) {
 	reason := "%s joins as a new manager, because it has no valid certificate of this cluster"
 	switch d := n.Host.SwarmDir; {
@@ -261,11 +306,18 @@ func (p *ladder) joinBack(n *cluster.Node, keep bool, root string) {
 	case d.Presence == state.Present && !d.Bare() && (d.NodeID == "" || !d.HasKey || !d.HasRootCA):
 		reason = "%s joins as a new manager, because its old certificate is incomplete"
 	}
-	p.Add(n, document.Step{Kind: document.Join, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.JoinTimeout),
-		Reason: words.Sentence(fmt.Sprintf(reason, n.Declared.Name)), Join: &document.JoinAs{Role: schema.RoleManager, Keep: keep}})
+	p.Add(n, document.Step{
+		Kind:           document.Join,
+		Recovery:       p.Plan.Recovery.ID,
+		Risk:           document.Safe,
+		TimeoutSeconds: draft.Seconds(hosts.JoinTimeout),
+		Reason:         words.Sentence(fmt.Sprintf(reason, n.Declared.Name)),
+		Join:           &document.JoinAs{Role: schema.RoleManager, Keep: keep},
+	})
 }
 
-// managerGone says what the swarm can still stand without a declared manager.
+// managerGone adds an unmet goal for a declared manager that is missing from the new cluster. The message includes how
+// many further manager failures the swarm can tolerate.
 func (p *takeover) managerGone(n *cluster.Node) {
 	m := p.Sim.Margin()
 	stands := "can't lose any"
@@ -275,18 +327,19 @@ func (p *takeover) managerGone(n *cluster.Node) {
 	p.Unmet(cluster.Unmet{Code: diag.ManagerGone, About: goalManager(n), Node: n.Declared.Name, Because: n.BrieflyBecause(),
 		Reason: words.Sentence(fmt.Sprintf("%s. After this plan the swarm has %s, and %s", n.Briefly(),
 			words.Count(m.Managers, "manager", "managers"), stands)),
-		Remedy: fmt.Sprintf("Bring %s back, or declare another node as manager in its place. The next plan joins it.", n.Declared.Name)})
+		Remedy: fmt.Sprintf("Bring %s back, or declare another node as manager in its place. The next plan joins it.",
+			n.Declared.Name)})
 }
 
-// rejoinWorkers plans the workers that would never find the new cluster: a worker
-// knows the addresses of the managers that there were, and asks no other. Where
-// one of them is a manager again the workers come back by themselves.
+// rejoinWorkers adds the steps that rejoin the workers which can't reconnect to the new cluster by themselves. A worker
+// only contacts the addresses of the old managers, so it needs help if none of those is a manager again.
 //
-// One whose root CA is another than the cluster's trusts no manager of it, whatever
-// its address (safety rule 13). One that a restored swarm does not list is refused (safety rule 12).
+// A worker with another root CA than the cluster's trusts none of its managers, whatever their addresses (safety rule
+// 13). A worker that the restored swarm does not list is rejected (safety rule 12).
 func (p *takeover) rejoinWorkers() {
 	log, restored := p.survivors[0].Host.SwarmDir.Raft, p.restored
-	stays, areNodesKnown := p.anyAddressStays(log.Members), restored != nil && len(restored.Nodes) > 0
+	stays := p.anyAddressStays(log.Members)
+	areNodesKnown := restored != nil && len(restored.Nodes) > 0
 	for _, n := range p.Cluster.Membership.Workers() {
 		d := n.Host.SwarmDir
 		if !n.Fenceable() || d.Presence != state.Present || d.NodeID == "" || !d.HasKey || !d.HasRootCA {
@@ -294,19 +347,29 @@ func (p *takeover) rejoinWorkers() {
 		}
 		switch {
 		case areNodesKnown && !isListed(restored, d.NodeID):
-			p.step(n, document.Fence, document.Interrupts, holdTimeout, "The new cluster does not know %s, and would refuse it. Stops its engine, which ends its containers, and moves its state aside without deleting it", n.Declared.Name)
+			p.step(n, document.Fence, document.Interrupts, holdTimeout,
+				"The new cluster does not know %s, and would refuse it. "+
+					"Stops its engine, which ends its containers, and moves its state aside without deleting it",
+				n.Declared.Name)
 			p.joinWorker(n, false)
 		case otherRoot(n, log.RootCASHA256):
-			p.step(n, document.Fence, document.Interrupts, holdTimeout, "%s's certificate is from another root CA, which the cluster does not trust. Stops its engine, which ends its containers, and moves its state aside without deleting it", n.Declared.Name)
+			p.step(n, document.Fence, document.Interrupts, holdTimeout,
+				"%s's certificate is from another root CA, which the cluster does not trust. "+
+					"Stops its engine, which ends its containers, and moves its state aside without deleting it",
+				n.Declared.Name)
 			p.joinWorker(n, false)
 			p.replaceEntry(n, d.NodeID)
 		case !stays:
-			p.step(n, document.Fence, document.Interrupts, holdTimeout, "%s can't find the new cluster by itself, because all manager addresses have changed. Stops its engine, which ends its containers, so that it can join again", n.Declared.Name)
+			p.step(n, document.Fence, document.Interrupts, holdTimeout,
+				"%s can't find the new cluster by itself, because all manager addresses have changed. "+
+					"Stops its engine, which ends its containers, so that it can join again", n.Declared.Name)
 			p.joinWorker(n, true)
 		}
 	}
 }
 
+// joinWorker adds a step that joins a host as a worker. keep selects whether it uses its old certificate, and so keeps
+// its node ID.
 func (p *ladder) joinWorker(n *cluster.Node, keep bool) {
 	at := ""
 	if a := p.Plan.Recovery.Address; a != "" {
@@ -316,12 +379,18 @@ func (p *ladder) joinWorker(n *cluster.Node, keep bool) {
 	if !keep {
 		reason = n.Declared.Name + " joins" + at + " as a new worker, because its old certificate is not valid in this cluster."
 	}
-	p.Add(n, document.Step{Kind: document.Join, Recovery: p.Plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.JoinTimeout),
-		Reason: reason, Join: &document.JoinAs{Role: schema.RoleWorker, Keep: keep}})
+	p.Add(n, document.Step{
+		Kind:           document.Join,
+		Recovery:       p.Plan.Recovery.ID,
+		Risk:           document.Safe,
+		TimeoutSeconds: draft.Seconds(hosts.JoinTimeout),
+		Reason:         reason,
+		Join:           &document.JoinAs{Role: schema.RoleWorker, Keep: keep},
+	})
 }
 
-// anyAddressStays tells whether a manager of the new cluster has the address of a
-// manager of the old one.
+// anyAddressStays reports whether the new cluster's leader, or a node that the plan joins, has the address of one of
+// the old cluster's raft members. It returns true if the old members are not known.
 func (p *takeover) anyAddressStays(members []state.Member) bool {
 	at := []string{p.Plan.Recovery.Address}
 	for _, s := range p.Plan.Steps {
@@ -334,10 +403,12 @@ func (p *takeover) anyAddressStays(members []state.Member) bool {
 	})
 }
 
-// rotateKey makes the unlock key anew where a restore has brought an old one back,
-// which others may know since (safety rule 14), or where a forced cluster asks for
-// it. Nobody but the engine can choose a key, so it is made only where there is a
-// place for it: a new key that nobody kept locks every manager out for good.
+// rotateKey adds a step that rotates the unlock key of an auto-locked swarm. By default it does so only after a
+// restore, which brings back a key that others may have learned since (safety rule 14). recovery.rotate_unlock_key
+// overrides the default.
+//
+// Only the engine can generate a key, and a key that nobody saved would lock out every manager for good. So if the new
+// key can't be saved anywhere, rotateKey adds a warning instead.
 func (p *takeover) rotateKey() {
 	r, target := p.Plan.Recovery, p.target
 	want := r.Rung == document.RungRestore
@@ -353,15 +424,20 @@ func (p *takeover) rotateKey() {
 	}
 	to, lacking := p.hosts.KeyTo()
 	if to == nil {
-		p.Hazard(diag.UnlockKeyKept, 0, target.Declared.Name, "The unlock key is not replaced, because %s. Anyone who has %s can still unlock the managers", lacking, old)
+		p.Hazard(diag.UnlockKeyKept, 0, target.Declared.Name,
+			"The unlock key is not replaced, because %s. Anyone who has %s can still unlock the managers", lacking, old)
 		return
 	}
-	s := p.step(target, document.RotateUnlockKey, document.Safe, hosts.KeyTimeout, "Replaces the unlock key, %s. The new key is not printed; it %s. After that, cluster.unlock_key must give the new key", why, hosts.KeyGoes(to))
+	s := p.step(target, document.RotateUnlockKey, document.Safe, hosts.KeyTimeout,
+		"Replaces the unlock key, %s. The new key is not printed; it %s. "+
+			"After that, cluster.unlock_key must give the new key", why, hosts.KeyGoes(to))
 	s.KeyTo = to
 }
 
-// autolockedBefore tells whether what a recovery is made of was of an auto-locked
-// swarm: a prepared directory, which a cut run has put in place, is not sealed.
+// autolockedBefore reports whether any survivor's raft log comes from an auto-locked swarm. The log has to be
+// consulted, because a directory that an interrupted recovery has put in place is not locked.
 func autolockedBefore(survivors []*cluster.Node) bool {
-	return slices.ContainsFunc(survivors, func(s *cluster.Node) bool { return s.Host.SwarmDir.Raft != nil && s.Host.SwarmDir.Raft.Autolock })
+	return slices.ContainsFunc(survivors, func(s *cluster.Node) bool {
+		return s.Host.SwarmDir.Raft != nil && s.Host.SwarmDir.Raft.Autolock
+	})
 }

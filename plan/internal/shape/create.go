@@ -15,7 +15,8 @@ import (
 	"github.com/requeen/requeen/plan/internal/newhost"
 )
 
-// ReportUnfitForCreation says all that is in the way of a new swarm. Above all, the cluster must never have had one.
+// ReportUnfitForCreation adds an unmet goal for everything that prevents -create from making a new swarm. Most
+// importantly, there must be no sign that the cluster has ever had a swarm.
 func (p *Planner) ReportUnfitForCreation() {
 	report := func(node string, u *cluster.Unmet) {
 		if u != nil {
@@ -24,7 +25,8 @@ func (p *Planner) ReportUnfitForCreation() {
 		}
 	}
 	if swarm := p.Cluster.Observed.Swarm; swarm != nil {
-		report("", notNew("The hosts are in a swarm that -create has not made for this cluster"+cluster.BegunWords(p.Cluster.Observed)+".",
+		report("", notNew(
+			"The hosts are in a swarm that -create has not made for this cluster"+cluster.BegunWords(p.Cluster.Observed)+".",
 			"Correct the addresses. Or, to continue with that swarm, leave out -create."))
 		return
 	}
@@ -32,7 +34,8 @@ func (p *Planner) ReportUnfitForCreation() {
 		if why := r.WhyNotEmpty(); r.Looked != state.Present {
 			report("", notNew(why+" "+words.Sentence(cluster.ProblemText(r.Problem)), "Make it readable, then plan again."))
 		} else if why != "" {
-			report("", notNew(why, "To start from nothing, give the cluster block another name. To recover the swarm, leave out -create."))
+			report("", notNew(why,
+				"To start from nothing, give the cluster block another name. To recover the swarm, leave out -create."))
 		}
 	}
 	for _, n := range slices.Concat(p.Cluster.Membership.Managers(), p.Cluster.Membership.Workers()) {
@@ -43,7 +46,8 @@ func (p *Planner) ReportUnfitForCreation() {
 		report(first.Declared.Name, &cluster.Unmet{Code: diag.HostUnfit, Reason: d.Reason, Remedy: d.Remedy})
 	}
 	if declared.ID != "" {
-		report("", notNew("cluster.id names the swarm "+declared.ID+", and a new swarm gets another ID.", "Remove id from the cluster block, then plan again."))
+		report("", notNew("cluster.id names the swarm "+declared.ID+", and a new swarm gets another ID.",
+			"Remove id from the cluster block, then plan again."))
 	}
 	if to, lacking := p.hosts.KeyTo(); declared.Autolock != nil && *declared.Autolock && to == nil {
 		report("", notNew("Auto-lock is declared, but the new unlock key would be saved nowhere, because "+lacking+".",
@@ -52,17 +56,20 @@ func (p *Planner) ReportUnfitForCreation() {
 	report("", tooFewTicks(p.Cluster.Declared, stateAfterInit()))
 }
 
+// notNew returns an unmet goal that refuses to create a swarm.
 func notNew(reason, remedy string) *cluster.Unmet {
 	return &cluster.Unmet{Code: diag.NotCreated, Reason: reason, Remedy: remedy}
 }
 
-// whyNotEmpty says why a host has, or may have, something of a swarm. It returns nil for an empty one.
+// whyNotEmpty returns an unmet goal if the host has swarm state, or may have some. It returns nil if the host is known
+// to be empty.
 func whyNotEmpty(n *cluster.Node) *cluster.Unmet {
 	name, h := n.Declared.Name, n.Host
 	const otherwise = "Leave out -create to continue with that swarm."
 	for _, aside := range h.SetAsides {
 		if aside.HasRaft {
-			return notNew(fmt.Sprintf("%s has the state of a swarm in %s.", name, aside.Path), "To create a new swarm anyway, move it elsewhere. Then plan again.")
+			return notNew(fmt.Sprintf("%s has the state of a swarm in %s.", name, aside.Path),
+				"To create a new swarm anyway, move it elsewhere. Then plan again.")
 		}
 	}
 	switch d := h.SwarmDir; {
@@ -71,9 +78,11 @@ func whyNotEmpty(n *cluster.Node) *cluster.Unmet {
 	case n.Fresh():
 		return nil
 	case h.Engine.InSwarm() || d.Presence == state.Present && !d.Bare():
-		return notNew(name+" has the state of a swarm.", fmt.Sprintf("%s If it is not needed, type on %s: docker swarm leave --force", otherwise, name))
+		return notNew(name+" has the state of a swarm.",
+			fmt.Sprintf("%s If it is not needed, type on %s: docker swarm leave --force", otherwise, name))
 	}
-	return notNew(words.Sentence(n.Briefly())+" So it is not known to be empty.", "Every declared host must answer, with Docker running. Fix that, then plan again.")
+	return notNew(words.Sentence(n.Briefly())+" So it is not known to be empty.",
+		"Every declared host must answer, with Docker running. Fix that, then plan again.")
 }
 
 // stateAfterInit returns an observation with the settings that a swarm has right after docker swarm init.
@@ -81,16 +90,19 @@ func stateAfterInit() *state.State {
 	return &state.State{Swarm: &state.Swarm{Settings: state.DefaultSwarmSettings()}}
 }
 
-// PlanCreation plans a new swarm on the first manager. The other steps are those that shape any swarm, so an
-// ordinary plan can continue after each of them.
+// PlanCreation adds the steps that create a swarm on the first manager and join the other hosts to it. All steps after
+// the first are ordinary node and settings changes, so an ordinary plan can continue after an interruption.
 func (p *Planner) PlanCreation() {
-	s, first, declared := p.newShaping(), p.Cluster.Membership.Managers()[0], p.Cluster.Declared.Cluster
+	s := p.newShaping()
+	first := p.Cluster.Membership.Managers()[0]
+	declared := p.Cluster.Declared.Cluster
 	pool := "Docker's default address pool"
 	if len(declared.DefaultAddrPool) > 0 {
 		pool = "the address pool " + words.List(declared.DefaultAddrPool)
 	}
 	s.on(first, document.Step{Kind: document.Init, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.JoinTimeout)},
-		"All hosts are empty, and no repository has a backup of this cluster. Creates a new swarm on %s, at %s, with %s", first.Declared.Name, first.Declared.Address, pool)
+		"All hosts are empty, and no repository has a backup of this cluster. Creates a new swarm on %s, at %s, with %s",
+		first.Declared.Name, first.Declared.Address, pool)
 	s.updateSwarm(p.Cluster.Declared, stateAfterInit(), first)
 	s.updateNewEntry(first, inherited(s.Cluster.Drift, first, nil))
 	for _, n := range p.hosts.EmptyHosts() {
@@ -100,10 +112,13 @@ func (p *Planner) PlanCreation() {
 	}
 }
 
-// CreationSummary counts the nodes of a new swarm. It returns "" for a plan that makes none.
+// CreationSummary returns the part of the plan's summary that counts the managers and workers of a new swarm. It
+// returns "" if the plan creates no swarm.
 func (p *Planner) CreationSummary() string {
 	if !p.Plan.Creates() {
 		return ""
 	}
-	return fmt.Sprintf("a new swarm of %s and %s", words.Count(len(p.Cluster.Membership.Managers()), "manager", "managers"), words.Count(len(p.Cluster.Membership.Workers()), "worker", "workers"))
+	return fmt.Sprintf("a new swarm of %s and %s",
+		words.Count(len(p.Cluster.Membership.Managers()), "manager", "managers"),
+		words.Count(len(p.Cluster.Membership.Workers()), "worker", "workers"))
 }

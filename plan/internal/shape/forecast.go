@@ -21,7 +21,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Forecast writes into the plan what its steps do to the applications. A recovery that makes a cluster has done so itself.
+// Forecast simulates the plan's steps, and records in the plan what they do to each service and container. It does
+// nothing for a stage of a move, or for a recovery that creates a new cluster, which makes its own forecast.
 func (p *Planner) Forecast() {
 	isStage := p.Plan.Move != nil && p.Plan.Move.Stage != ""
 	if isStage || p.Plan.Recovery.MakesCluster() || len(p.Plan.Steps) == 0 && !p.isShaped {
@@ -37,7 +38,8 @@ func (p *Planner) Forecast() {
 		isDormant := r.Outcome == document.NoNode && r.Service.Mode == state.ModeGlobal && len(r.Before)+len(r.Data) == 0
 		switch {
 		case isRefused:
-		case r.Outcome != "" && (r.IsChanged || changesNodes && !isDormant), r.Outcome == document.WithoutData && p.judgesPlacement():
+		case r.Outcome != "" && (r.IsChanged || changesNodes && !isDormant),
+			r.Outcome == document.WithoutData && p.judgesPlacement():
 			r.Remedy = cmp.Or(r.Remedy, p.otherWay(r))
 			list = append(list, r.Forecast)
 			p.raiseRisk(r)
@@ -55,27 +57,31 @@ func (p *Planner) Forecast() {
 	p.Plan.Applications = forecast.Sorted(list)
 }
 
-// raiseRisk marks the step that leaves a service without a node. One that parts it from its data needs an approval.
+// raiseRisk raises the risk of the step that causes a service's problem. If the step makes the service lose data or
+// writes, it becomes destructive and needs an approval.
 func (p *Planner) raiseRisk(r forecast.Result) {
 	if !r.IsChanged || !r.Outcome.IsTrouble() && !r.LosesWrites || r.Step == 0 {
 		return
 	}
 	step := &p.Plan.Steps[r.Step-1]
 	switch {
-	case !step.Shapes() && !step.OfRecovery(): // a restore has its own approvals
+	case !step.Shapes() && !step.OfRecovery(): // A restore has its own approvals.
 	case r.LosesWrites && r.Outcome != document.WithoutData:
 		step.Risk = document.Destructive
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Step: r.Step,
 			Text: r.Name + " " + r.Text, Remedy: "Save those files with docker cp, and then approve this code."})
 	case r.Outcome == document.WithoutData:
-		step.Risk, p.Plan.GivenUp = document.Destructive, append(p.Plan.GivenUp, r.Data...)
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Step: r.Step, Text: r.Name + " " + r.Text, Remedy: "If it is to start empty, approve this code."})
+		step.Risk = document.Destructive
+		p.Plan.GivenUp = append(p.Plan.GivenUp, r.Data...)
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Step: r.Step,
+			Text: r.Name + " " + r.Text, Remedy: "If it is to start empty, approve this code."})
 	case step.Risk == document.Safe:
 		step.Risk = document.Interrupts
 	}
 }
 
-// otherWay returns how a service that is down can run again, "" where its outcome says that.
+// otherWay returns a remedy for a service that is down because the node with its data is unavailable. It returns "" if
+// there is nothing to add to the service's forecast.
 func (p *Planner) otherWay(r forecast.Result) string {
 	switch {
 	case r.Outcome != document.Waits && r.Outcome != document.NoNode || len(r.Homes) == 0:
@@ -83,7 +89,8 @@ func (p *Planner) otherWay(r forecast.Result) string {
 	case r.Homes[0].IsLost():
 		return p.lostDataRemedy(r)
 	case r.Outcome == document.Waits && isMovable(r) && !slices.Contains(p.restraints.postponed, r.Homes[0].Name):
-		text := fmt.Sprintf("To move it with its data instead, write takes = [%s] into another node's block.", strings.Join(words.Quoted(r.Takes()), ", "))
+		text := fmt.Sprintf("To move it with its data instead, write takes = [%s] into another node's block.",
+			strings.Join(words.Quoted(r.Takes()), ", "))
 		if r.Tie != "" {
 			text += " A deployment takes requeen's constraint away, and the service then starts empty."
 		}
@@ -92,7 +99,7 @@ func (p *Planner) otherWay(r forecast.Result) string {
 	return ""
 }
 
-// lostDataRemedy says how a service gets the data back that were on a lost node.
+// lostDataRemedy returns the remedy for a service whose data was on a lost node.
 func (p *Planner) lostDataRemedy(r forecast.Result) string {
 	home := r.Homes[0]
 	heir := p.World.Successor(home)
@@ -100,8 +107,9 @@ func (p *Planner) lostDataRemedy(r forecast.Result) string {
 		!slices.ContainsFunc(r.Strays, func(n *forecast.Node) bool { return n.Declared == heir })
 	switch pins := placement.Pins(r.Service.Constraints); {
 	case heir == nil:
-		return fmt.Sprintf("Bring %s back. If it is gone for good, remove its block, and write replaces = [%[1]q] into the block of the node that takes its place.", home.Name)
-	case startsElsewhere && len(pins) > 0: // a restore on the heir would not reach the service
+		return fmt.Sprintf("Bring %s back. If it is gone for good, remove its block, "+
+			"and write replaces = [%[1]q] into the block of the node that takes its place.", home.Name)
+	case startsElsewhere && len(pins) > 0: // A restore on the successor would not reach the service.
 		return "To tie it to the node of its data, on a manager: " +
 			health.TieCommand(p.Cluster.Observed, r.Service, &home.SwarmNode)
 	case r.Outcome == document.NoNode && heir.Entry != nil && len(placement.Unfulfilled(heir.Entry, pins)) > 0:
@@ -113,10 +121,11 @@ func (p *Planner) lostDataRemedy(r forecast.Result) string {
 	case r.Backup == "":
 		return "To start it empty: " + withoutData(r)
 	}
-	return fmt.Sprintf("To restore the data on %s: requeen apply -restore=%s -only=%s", heir.Declared.Name, r.Backup, words.Argument(strings.Join(r.Copies, ",")))
+	return fmt.Sprintf("To restore the data on %s: requeen apply -restore=%s -only=%s",
+		heir.Declared.Name, r.Backup, words.Argument(strings.Join(r.Copies, ",")))
 }
 
-// withoutData returns the command that plans an empty start.
+// withoutData returns the "requeen plan -exclude" command that lets the given services start without their data.
 func withoutData(results ...forecast.Result) string {
 	var ids []string
 	for _, r := range results {
@@ -125,23 +134,32 @@ func withoutData(results ...forecast.Result) string {
 	return "requeen plan -exclude=" + words.Argument(strings.Join(ids, ","))
 }
 
-// staysDown adds an unmet goal for a service that requeen keeps for a node which is not declared to be drained, and for
-// one that does not start on the successor of its lost node.
+// staysDown adds an unmet goal for a service that remains down after the plan. That is the case if requeen has
+// constrained it to a node that is unavailable although the configuration does not say so, or if it does not start
+// after its lost node has been replaced or removed.
 func (p *Planner) staysDown(r forecast.Result) {
 	if r.Outcome != document.Waits && r.Outcome != document.NoNode {
 		return
 	}
-	isAsDeclared := r.Keeper != nil && !r.Keeper.Down() && r.Keeper.Declared != nil && r.Keeper.Declared.Declared.Availability != ""
-	isAsDeclared = isAsDeclared || r.Keeper != nil && slices.Contains(p.restraints.postponed, r.Keeper.Name)
+	isAsDeclared := p.isUnavailableOnPurpose(r.Keeper)
 	hasHeir := len(r.Homes) > 0 && r.Homes[0].IsLost() && p.World.Successor(r.Homes[0]) != nil
-	isExplained := slices.ContainsFunc(p.Plan.Unmet, func(u cluster.Unmet) bool { return u.Fails && u.About.Aspect == cluster.InSwarm })
+	isExplained := slices.ContainsFunc(p.Plan.Unmet, func(u cluster.Unmet) bool {
+		return u.Fails && u.About.Aspect == cluster.InSwarm
+	})
 	fails := hasHeir || r.IsOrphaned() && p.Shapes()
 	if isAsDeclared || r.Tie == "" && !fails || isExplained {
 		return
 	}
-	u := cluster.Unmet{Code: diag.ServiceWaits, About: cluster.Goal{Subject: r.Name, Value: "run " + r.Name}, Reason: r.Name + " " + r.Text, Remedy: p.otherWay(r), Fails: fails}
+	u := cluster.Unmet{
+		Code:   diag.ServiceWaits,
+		About:  cluster.Goal{Subject: r.Name, Value: "run " + r.Name},
+		Reason: r.Name + " " + r.Text,
+		Remedy: p.otherWay(r),
+		Fails:  fails,
+	}
 	if r.Keeper != nil && !r.Keeper.Down() {
-		u.Remedy = fmt.Sprintf("Let %s take tasks again. On a manager: docker node update --availability active %s", r.Keeper.Name, p.Cluster.Membership.NodeArgument(&r.Keeper.SwarmNode))
+		u.Remedy = fmt.Sprintf("Let %s take tasks again. On a manager: docker node update --availability active %s",
+			r.Keeper.Name, p.Cluster.Membership.NodeArgument(&r.Keeper.SwarmNode))
 		if r.Keeper.Declared != nil {
 			u.Remedy = health.Activation(r.Keeper.Name)
 		}
@@ -150,33 +168,55 @@ func (p *Planner) staysDown(r forecast.Result) {
 	p.Plan.Unmet = slices.Insert(p.Plan.Unmet, len(p.Plan.Unmet)-len(p.Differs), u.Worded())
 }
 
-// staysWithoutData adds an unmet goal for a service that runs without its data already.
+// isUnavailableOnPurpose reports whether a service may wait for node n without that being a problem: the node's changes
+// are postponed, or it is up and its block sets its availability. It returns false if n is nil.
+func (p *Planner) isUnavailableOnPurpose(n *forecast.Node) bool {
+	if n == nil {
+		return false
+	}
+	if slices.Contains(p.restraints.postponed, n.Name) {
+		return true
+	}
+	return !n.Down() && n.Declared != nil && n.Declared.Declared.Availability != ""
+}
+
+// staysWithoutData adds an unmet goal for a service that already runs without its data, and still does after the plan.
 func (p *Planner) staysWithoutData(r forecast.Result) {
 	if r.Outcome != document.WithoutData || r.IsChanged || p.isWaived(r) || p.Finding(r.Name).State != health.WithoutData {
 		return
 	}
-	u := cluster.Unmet{Code: diag.DataLeftBehind, About: cluster.Goal{Value: "run " + r.Name + " with its data"}, Reason: r.Name + " " + r.Text, Remedy: r.Remedy, Fails: true}
+	u := cluster.Unmet{
+		Code:   diag.DataLeftBehind,
+		About:  cluster.Goal{Value: "run " + r.Name + " with its data"},
+		Reason: r.Name + " " + r.Text,
+		Remedy: r.Remedy,
+		Fails:  true,
+	}
 	p.Plan.Unmet = slices.Insert(p.Plan.Unmet, len(p.Plan.Unmet)-len(p.Differs), u.Worded())
 }
 
-// Restraints keep the changes of nodes from parting a service from its data. Build finds them in the forecast of a
-// plan, and plans again with them.
+// Restraints holds the precautions that keep node changes from separating a service from its data. plan.Build derives
+// them from the forecast of a draft plan, and then plans again with them.
 type Restraints struct {
-	ties map[string]tie // by the name of the service
-	// postponed are the nodes that stay as they are until a declared move has taken their data away.
+	// ties maps the name of a service to the change of its placement constraint that must precede the node changes.
+	ties map[string]tie
+	// postponed lists the names of the nodes that stay unchanged until a declared move has taken their data away.
 	postponed []string
-	// refusals say why no node is changed at all, and refused is what the changes would have done.
+	// refusals lists the reasons why the plan changes no node at all.
 	refusals []cluster.Unmet
-	refused  []document.Forecast
+	// refused holds the forecasts of what the refused node changes would have done to the services.
+	refused []document.Forecast
 }
 
-// tie is a step that ties a service, or unties it.
+// tie is a planned change of the placement constraint with which requeen keeps a service on the node with its data.
 type tie struct {
+	// home identifies the node to which the service is constrained, or is "" to remove the constraint.
 	home   state.Home
 	reason string
 }
 
-// Restrain returns the restraints that the plan still needs, with those that it has. isNew reports whether there are more now.
+// Restrain returns the current restraints, plus any further ones that the plan's forecast shows to be needed. isNew is
+// true if there are further ones, in which case the plan has to be made again.
 func (p *Planner) Restrain() (next Restraints, isNew bool) {
 	next = Restraints{ties: maps.Clone(p.restraints.ties), postponed: slices.Clone(p.restraints.postponed)}
 	if !p.judgesPlacement() || p.World == nil || p.shapeWaits().Reason != "" {
@@ -189,7 +229,8 @@ func (p *Planner) Restrain() (next Restraints, isNew bool) {
 	awaitsReplaces := func(r forecast.Result) bool { return r.IsOrphaned() && !p.isWaived(r) && p.joiningHeir(r) != nil }
 	for _, r := range p.results {
 		_, wasTried := p.restraints.ties[r.Name]
-		canBeTied := !wasTried && r.Keeper != nil && !r.Keeper.Down() && !r.Service.NoPlacement && !r.Service.IsHalfUpdated()
+		canBeTied := !wasTried && r.Keeper != nil && !r.Keeper.Down() &&
+			!r.Service.NoPlacement && !r.Service.IsHalfUpdated()
 		isParted := r.Outcome == document.WithoutData && r.IsChanged
 		mayStrayLater := r.Outcome == document.Waits && r.IsChanged && r.FitsElsewhere()
 		switch {
@@ -201,14 +242,16 @@ func (p *Planner) Restrain() (next Restraints, isNew bool) {
 		case r.IsChanged && p.isTaken(r):
 			next.postponed = lists.AppendNew(next.postponed, r.Homes[0].Name)
 		case canBeTied && (isParted || mayStrayLater || r.Tie != "" && !r.Tie.Is(&r.Keeper.SwarmNode)):
-			next.ties[r.Name] = tie{r.Keeper.Home(), fmt.Sprintf("Ties %s to %s, so that it starts on no node without %s. The constraint goes once it runs there again.",
+			next.ties[r.Name] = tie{r.Keeper.Home(), fmt.Sprintf(
+				"Ties %s to %s, so that it starts on no node without %s. The constraint goes once it runs there again.",
 				r.Name, r.Keeper.Name, words.Some(r.Data))}
 		case isParted && !r.IsGivenUp(), r.IsLeftBehind, awaitsReplaces(r):
 			refused = append(refused, r)
 		}
 	}
 	refused = append(refused, lists.Filter(p.World.LostContainers(), awaitsReplaces)...)
-	if len(next.postponed) > len(p.restraints.postponed) { // the other restraints may be for the postponed changes
+	if len(next.postponed) > len(p.restraints.postponed) {
+		// The other restraints may be needed only for the changes that are now postponed.
 		return Restraints{postponed: next.postponed}, true
 	}
 	if next.refusals = p.refusals(refused); len(next.refusals) > 0 {
@@ -221,18 +264,27 @@ func (p *Planner) Restrain() (next Restraints, isNew bool) {
 	return next, len(next.ties) > len(p.restraints.ties)
 }
 
-// judgesPlacement reports whether the plan answers for where the services run. A partial one does so only if it changes a node.
+// judgesPlacement reports whether the plan is responsible for where the services run. A plan that is limited by -target
+// is responsible only if it changes a node, or refuses to.
 func (p *Planner) judgesPlacement() bool {
 	return p.isShaped && (!p.Partial() || p.Shapes() || p.IsRefused())
 }
 
-// isInOtherHands reports whether a run at work or an interrupted restore decides where a service starts.
+// isInOtherHands reports whether the plan leaves a service alone, and another active run or an interrupted restore
+// decides where it starts.
 func (p *Planner) isInOtherHands(r forecast.Result) bool {
 	s := p.Cluster.Observed.Swarm.Service(r.Name)
-	return !r.IsChanged && (cluster.ActiveLock(p.Cluster.Observed) != nil || s != nil && (s.Waits != "" || s.Scale != "" && !s.ScaledBack))
+	if r.IsChanged {
+		return false
+	}
+	if cluster.ActiveLock(p.Cluster.Observed) != nil {
+		return true
+	}
+	return s != nil && (s.Waits != "" || s.Scale != "" && !s.ScaledBack)
 }
 
-// isWaived reports whether a service has nothing to lose, or -exclude names all its data.
+// isWaived reports whether a service may start without its data, because it has none or because -exclude names all of
+// it.
 func (p *Planner) isWaived(r forecast.Result) bool {
 	if len(r.Data) == 0 {
 		return !r.HasData
@@ -240,13 +292,15 @@ func (p *Planner) isWaived(r forecast.Result) bool {
 	return p.excludesAll(r.Data, r.Homes[0].Name) || len(r.Copies) > 0 && p.excludesAll(r.Copies, r.Homes[0].Name)
 }
 
+// excludesAll reports whether -exclude names each of the source IDs, either alone or with the node as its suffix.
 func (p *Planner) excludesAll(ids []string, node string) bool {
 	return !slices.ContainsFunc(ids, func(id string) bool {
 		return !state.NamedBy(p.In.Exclude, id) && !state.NamedBy(p.In.Exclude, id+"@"+node)
 	})
 }
 
-// isTaken reports whether a declared move takes a service away from the node with its data, which is still to be changed.
+// isTaken reports whether another node's takes attribute declares a move of the service and its data. It returns false
+// if the changes of the node with the data are already postponed.
 func (p *Planner) isTaken(r forecast.Result) bool {
 	if !isMovable(r) || r.Homes[0].Declared == nil || slices.Contains(p.restraints.postponed, r.Homes[0].Name) {
 		return false
@@ -257,14 +311,15 @@ func (p *Planner) isTaken(r forecast.Result) bool {
 	})
 }
 
-// isMovable reports whether takes can move a service: all its data are on one living node.
+// isMovable reports whether the takes attribute can move a service. It can if the service is replicated, and its tasks
+// and all its data are on one node that is not lost.
 func isMovable(r forecast.Result) bool {
 	isOnOneNode := len(r.Homes) == 1 && !slices.ContainsFunc(r.Before, func(name string) bool { return name != r.Homes[0].Name })
 	return r.Service.Mode == state.ModeReplicated && isOnOneNode && !r.Homes[0].IsLost()
 }
 
-// WithPostponed returns a configuration that declares the postponed nodes as they are. They get their new labels at once,
-// since data may move to them as well.
+// WithPostponed returns a configuration in which the postponed nodes keep their observed role, availability, address
+// and labels. Newly declared labels are still added at once, because data may also move to those nodes.
 func (r Restraints) WithPostponed(cfg *schema.Config, st *state.State) *schema.Config {
 	if len(r.postponed) == 0 {
 		return cfg
@@ -272,7 +327,9 @@ func (r Restraints) WithPostponed(cfg *schema.Config, st *state.State) *schema.C
 	now, next := cluster.Join(cfg, st), *cfg
 	next.Nodes = lists.Map(cfg.Nodes, func(d schema.Node) schema.Node {
 		if n := now.Membership.Node(d.Name); slices.Contains(r.postponed, d.Name) {
-			d.Role, d.Availability, d.Address = n.Entry.Role, "", cmp.Or(n.OtherAddress(), d.Address)
+			d.Role = n.Entry.Role
+			d.Availability = ""
+			d.Address = cmp.Or(n.OtherAddress(), d.Address)
 			if d.Labels = maps.Clone(d.Labels); d.Labels != nil {
 				maps.Copy(d.Labels, cluster.Unmarked(n.Entry.Labels))
 			}
@@ -282,7 +339,8 @@ func (r Restraints) WithPostponed(cfg *schema.Config, st *state.State) *schema.C
 	return &next
 }
 
-// AnnouncePostponed says which nodes are changed only after the cut-over.
+// AnnouncePostponed adds a note to the plan that names the nodes whose changes wait for the cut-over. If the plan has
+// no move, the note becomes an unmet goal.
 func (p *Planner) AnnouncePostponed() {
 	if len(p.restraints.postponed) == 0 {
 		return
@@ -295,16 +353,23 @@ func (p *Planner) AnnouncePostponed() {
 	p.Unmet(refusalToPart("change "+words.Some(p.restraints.postponed), text, "To move them: requeen apply -cut-over"))
 }
 
-// tieServices plans the ties, before any node changes.
+// tieServices adds the steps that constrain services to the nodes with their data, or remove such constraints. They run
+// before any node is changed.
 func (s *shaping) tieServices() {
 	for _, name := range slices.Sorted(maps.Keys(s.restraints.ties)) {
 		if t, via := s.restraints.ties[name], s.Cluster.Quorum.PreferredManager(); via != nil {
-			s.on(via, document.Step{Kind: document.TieService, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Tie: &document.Tie{Service: name, Home: t.home}}, "%s", t.reason)
+			s.on(via, document.Step{
+				Kind:           document.TieService,
+				Risk:           document.Safe,
+				TimeoutSeconds: draft.Seconds(hosts.NodeTimeout),
+				Tie:            &document.Tie{Service: name, Home: t.home},
+			}, "%s", t.reason)
 		}
 	}
 }
 
-// awaitServices plans the wait for the services that the changes of nodes restart or start. They lose their ties then.
+// awaitServices adds a step that waits for the services which the node changes start or restart. That step also removes
+// the placement constraints that requeen has added to them.
 func (s *shaping) awaitServices() {
 	via := s.throughAtEnd()
 	if via == nil || !s.Shapes() {
@@ -313,7 +378,8 @@ func (s *shaping) awaitServices() {
 	var names []string
 	for _, r := range forecast.Observed(s.Cluster).Follow(s.Plan.Steps).Changes() {
 		isByShape := r.Step > 0 && s.Plan.Steps[r.Step-1].Shapes() && s.Plan.Steps[r.Step-1].Kind != document.Rebalance
-		keepsRunning := r.Service.Mode == state.ModeGlobal && slices.ContainsFunc(r.Before, func(name string) bool { return slices.Contains(r.After, name) })
+		keepsRunning := r.Service.Mode == state.ModeGlobal &&
+			slices.ContainsFunc(r.Before, func(name string) bool { return slices.Contains(r.After, name) })
 		isAwaited := slices.ContainsFunc(s.Plan.Steps, func(step document.Step) bool {
 			return step.Await != nil && slices.Contains(step.Await.Services, r.Name)
 		})
@@ -323,8 +389,13 @@ func (s *shaping) awaitServices() {
 			names = append(names, r.Name)
 		}
 	}
-	if limit := cmp.Or(cluster.RecoveryRules(s.Cluster.Declared).ServiceTimeout, schema.DefaultServiceTimeout); len(names) > 0 {
-		s.on(via, document.Step{Kind: document.AwaitServices, Risk: document.Safe, TimeoutSeconds: draft.Seconds(limit), Await: &document.ServiceWait{Services: names}},
-			"Waits up to %s for %s. The run fails if one does not run, and says why", words.Span(limit), words.Some(names))
+	limit := cmp.Or(cluster.RecoveryRules(s.Cluster.Declared).ServiceTimeout, schema.DefaultServiceTimeout)
+	if len(names) > 0 {
+		s.on(via, document.Step{
+			Kind:           document.AwaitServices,
+			Risk:           document.Safe,
+			TimeoutSeconds: draft.Seconds(limit),
+			Await:          &document.ServiceWait{Services: names},
+		}, "Waits up to %s for %s. The run fails if one does not run, and says why", words.Span(limit), words.Some(names))
 	}
 }

@@ -26,7 +26,7 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// Mover plans the cut-over of a move, and each of its stages.
+// Mover plans the cut-over that moves applications to other nodes, and each stage of that cut-over.
 type Mover struct {
 	*draft.Draft
 	finder   *latest.Finder
@@ -35,18 +35,29 @@ type Mover struct {
 	recovery *recovery.Planner
 	backups  *backup.Planner
 	shape    *Planner
-	ahead    *cluster.Move // whose backup is copied ahead after this plan, or nil
+	// ahead is the move whose targets get a copy of this plan's backup before the cut-over, or nil if there is none.
+	ahead *cluster.Move
 }
 
-// NewMover returns the Mover that works on the draft of p.
+// NewMover returns a Mover that adds its steps to the same draft as p.
 func NewMover(p *Planner, finder *latest.Finder, r *recovery.Planner, backups *backup.Planner) *Mover {
-	return &Mover{Draft: p.Draft, finder: finder, restores: p.restores, data: p.restores.Data, recovery: r, backups: backups, shape: p}
+	return &Mover{
+		Draft:    p.Draft,
+		finder:   finder,
+		restores: p.restores,
+		data:     p.restores.Data,
+		recovery: r,
+		backups:  backups,
+		shape:    p,
+	}
 }
 
-// moveTimeout stands in the steps of a cut-over. The steps of its stages have their own.
+// moveTimeout is the generous timeout of each step of a cut-over. Such a step runs a plan whose steps have their own
+// timeouts.
 const moveTimeout = 12 * time.Hour
 
-// FindAhead returns the move for which the plan makes a backup, or nil.
+// FindAhead returns and remembers the declared move whose data this run copies to the target nodes before the cut-over.
+// It returns nil if there is none.
 func (p *Mover) FindAhead() *cluster.Move {
 	if p.In.Move.Ahead && !p.Partial() && p.In.Restore == "" && !p.In.NoLock {
 		p.ahead = p.Cluster.Moves.DeclaredMove()
@@ -54,7 +65,8 @@ func (p *Mover) FindAhead() *cluster.Move {
 	return p.ahead
 }
 
-// AnnounceMove says that the plan's backup is copied ahead afterwards.
+// AnnounceMove adds a note to the plan that its backup is afterwards copied to the target nodes of a declared move. If
+// that is not possible, it adds an unmet goal.
 func (p *Mover) AnnounceMove() {
 	m := p.ahead
 	if m == nil {
@@ -67,14 +79,17 @@ func (p *Mover) AnnounceMove() {
 		return
 	}
 	to := words.Some(m.Targets())
-	text := fmt.Sprintf("Then the same apply copies the data and images of %s ahead to %s, and starts nothing there.", subjectOf(&m.Move), to)
+	text := fmt.Sprintf("Then the same apply copies the data and images of %s ahead to %s, and starts nothing there.",
+		subjectOf(&m.Move), to)
 	if !p.Cluster.Declared.Backup(m.Block).Incremental {
-		text = fmt.Sprintf("Then the same apply loads the images of %s on %s. Data are copied ahead only from a backup with incremental = true.", subjectOf(&m.Move), to)
+		text = fmt.Sprintf("Then the same apply loads the images of %s on %s. "+
+			"Data are copied ahead only from a backup with incremental = true.", subjectOf(&m.Move), to)
 	}
 	p.Plan.Move = &document.Move{From: m.Origins(), To: m.Targets(), Ahead: text + " To move: requeen apply -cut-over"}
 }
 
-// markAhead reports whether the plan makes a backup of a block, and has that store what a copy ahead needs.
+// markAhead marks the archive steps of the named backup block, so that they also store what is needed to copy the data
+// to a move's target nodes. It reports whether the plan makes a backup of that block.
 func (p *Mover) markAhead(block string) (isMade bool) {
 	for _, s := range p.Plan.Steps {
 		if s.Backup == block && s.Kind == document.ArchiveData {
@@ -85,7 +100,8 @@ func (p *Mover) markAhead(block string) (isMade bool) {
 	return isMade
 }
 
-// subjectOf names what moves.
+// subjectOf returns the names of the applications that a move takes or, if it takes none by name, of the nodes that it
+// replaces.
 func subjectOf(m *state.Move) string {
 	return cmp.Or(words.Some(m.Applications), words.Some(m.Origins()))
 }
@@ -94,7 +110,8 @@ func (p *Mover) refuseMove(m *cluster.Move, reason, remedy string) {
 	p.Unmet(cluster.Unmet{Code: diag.MoveUnfit, About: moveGoal(m), Reason: words.Sentence(reason), Remedy: remedy})
 }
 
-// refuseWithoutIdentity refuses a move whose backup could not be decrypted here, and reports whether it did.
+// refuseWithoutIdentity adds an unmet goal if this machine has no identity that can decrypt the move's backup, and
+// reports whether it added one.
 func (p *Mover) refuseWithoutIdentity(m *cluster.Move) bool {
 	block := p.Cluster.Declared.Backup(m.Block)
 	if block == nil {
@@ -102,8 +119,13 @@ func (p *Mover) refuseWithoutIdentity(m *cluster.Move) bool {
 	}
 	why := p.finder.MissingIdentity(block.Repository)
 	if why != "" {
-		p.Unmet(cluster.Unmet{Code: diag.BackupUnfit, About: moveGoal(m), Reason: why + " The data move through a backup, which has to be decrypted.",
-			Remedy: latest.ProvideIdentity, Fails: true})
+		p.Unmet(cluster.Unmet{
+			Code:   diag.BackupUnfit,
+			About:  moveGoal(m),
+			Reason: why + " The data move through a backup, which has to be decrypted.",
+			Remedy: latest.ProvideIdentity,
+			Fails:  true,
+		})
 	}
 	return why != ""
 }
@@ -112,7 +134,7 @@ func moveGoal(m *cluster.Move) cluster.Goal {
 	return cluster.Goal{Value: "move " + subjectOf(&m.Move) + " to " + words.Some(m.Targets())}
 }
 
-// CutOver plans a cut-over, or the rest of an interrupted one.
+// CutOver plans the cut-over of the declared move, or the remaining steps of an interrupted cut-over.
 func (p *Mover) CutOver() {
 	goal := cluster.Goal{Value: "cut over to the new side"}
 	if swarm := p.Cluster.Observed.Swarm; swarm != nil && swarm.Move.IsOpen() {
@@ -124,13 +146,18 @@ func (p *Mover) CutOver() {
 	case inTheWay != nil:
 		p.Unmet(*inTheWay)
 	case !p.Cluster.Quorum.IsSwarmUsable() && p.Cluster.Declared.DeclaresMove():
-		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "A move needs the old swarm. " + p.Cluster.Quorum.Condition.Reason,
+		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal,
+			Reason: "A move needs the old swarm. " + p.Cluster.Quorum.Condition.Reason,
 			Remedy: "Bring it back first. If the old hosts are lost, remove their blocks and recover: requeen apply"})
 	case m == nil:
-		p.Unmet(cluster.Unmet{Code: diag.MoveUnfit, About: goal, Reason: "Nothing is to move: no node replaces one that still runs, and every application is on the node that takes it." + p.unknownTaken(),
-			Remedy: `Write replaces = ["OLD"] into the block of the new node, or takes = ["APPLICATION"]. If the move is done, remove the block of the old node.`})
+		p.Unmet(cluster.Unmet{Code: diag.MoveUnfit, About: goal,
+			Reason: "Nothing is to move: no node replaces one that still runs, " +
+				"and every application is on the node that takes it." + p.unknownTaken(),
+			Remedy: `Write replaces = ["OLD"] into the block of the new node, or takes = ["APPLICATION"]. ` +
+				`If the move is done, remove the block of the old node.`})
 	default:
-		if p.checkMove(m); len(p.Plan.Unmet) == 0 {
+		p.checkMove(m)
+		if len(p.Plan.Unmet) == 0 {
 			p.cutOverSteps(&m.Move, state.MoveStopping)
 			p.moveHazards(m)
 			p.warnOfAdaptations(m)
@@ -138,48 +165,62 @@ func (p *Mover) CutOver() {
 	}
 }
 
-// unknownTaken returns a sentence about the names in takes that no application has, or "".
+// unknownTaken returns a sentence about the names in a takes attribute that match no application, or "" if all names
+// match.
 func (p *Mover) unknownTaken() string {
 	known := p.Cluster.Sources.ApplicationNames()
 	for _, n := range p.Cluster.Declared.Nodes {
 		if unknown := lists.Filter(n.Takes, func(name string) bool {
 			return !slices.Contains(known, name) && p.Cluster.Workloads.Application(name) == nil
 		}); len(unknown) > 0 {
-			return fmt.Sprintf(" There is no application %s, only %s.", words.List(unknown), words.Few(known, selection.MostApplications))
+			return fmt.Sprintf(" There is no application %s, only %s.",
+				words.List(unknown), words.Few(known, selection.MostApplications))
 		}
 	}
 	return ""
 }
 
+// continueCutOver plans the rest of an interrupted cut-over. If it was interrupted while stopping the old nodes or
+// returning to them, the applications are started there and the cut-over begins again.
 func (p *Mover) continueCutOver(m *state.Move) {
 	from := m.Phase
 	if from == state.MoveStopping || from == state.MoveReturning {
 		from = state.MoveStopping
-		p.moveStep(document.GoBack, m.Origins(), document.Interrupts, "A cut-over was interrupted. Starts the applications on %s again, so that it can begin anew", words.Some(m.Origins()))
+		p.moveStep(document.GoBack, m.Origins(), document.Interrupts,
+			"A cut-over was interrupted. Starts the applications on %s again, so that it can begin anew",
+			words.Some(m.Origins()))
 	}
 	switch next := words.Some(m.Targets()); {
 	case from == state.MoveStopping && m.HasStarted:
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.MoveLoses, Text: "What was written on " + next + " since the cut-over does not come back, and is moved aside there.",
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.MoveLoses,
+			Text:   "What was written on " + next + " since the cut-over does not come back, and is moved aside there.",
 			Remedy: "Copy what you need from the volumes there, then approve this code."})
 	case from == state.MoveStarting && m.LacksData:
-		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.MoveLoses, Text: "The last run has reported data that " + next + " did not get. This plan does not bring them.",
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.MoveLoses,
+			Text:   "The last run has reported data that " + next + " did not get. This plan does not bring them.",
 			Remedy: "If you can do without them, approve this code. To return to the old side: requeen abandon"})
 	}
 	p.cutOverSteps(m, from)
 	p.Plan.Move.Continues = m.ID
 }
 
+// cutOverSteps adds the steps of a cut-over, starting at the given phase, and the forecast for the applications.
 func (p *Mover) cutOverSteps(m *state.Move, from state.MovePhase) {
 	old, next := words.Some(m.Origins()), words.Some(m.Targets())
 	p.Plan.Move = &document.Move{From: m.Origins(), To: m.Targets()}
-	p.Plan.Expires, p.Plan.Applications = p.Plan.PlannedAt.Add(document.Expiry), forecast.Move(p.Cluster, m, p.In.Move.Arriving)
-	joins, starts, retires := "", fmt.Sprintf("Restores what has changed on %s, and starts the applications there", next), "Makes a backup"
+	p.Plan.Expires = p.Plan.PlannedAt.Add(document.Expiry)
+	p.Plan.Applications = forecast.Move(p.Cluster, m, p.In.Move.Arriving)
+	joins := ""
+	starts := fmt.Sprintf("Restores what has changed on %s, and starts the applications there", next)
+	retires := "Makes a backup"
 	notices := map[document.Kind]string{}
 	switch {
 	case m.Whole:
 		starts = fmt.Sprintf("Recovers the swarm on %s, and transfers only what has changed since the copy", next)
-		retires = fmt.Sprintf("Removes the schedule from %s. Makes the first backup of %s, and installs the schedule there. The data on %[1]s stay as they are", old, next)
-		notices[document.StartNew], notices[document.RetireOld] = "Recovers the swarm on "+next+". ", retires+"."
+		retires = fmt.Sprintf("Removes the schedule from %s. Makes the first backup of %s, "+
+			"and installs the schedule there. The data on %[1]s stay as they are", old, next)
+		notices[document.StartNew] = "Recovers the swarm on " + next + ". "
+		notices[document.RetireOld] = retires + "."
 	case m.ReplacesNodes():
 		joins = fmt.Sprintf("Lets %s join the swarm without tasks. ", next)
 		retires = fmt.Sprintf("Takes %s out of the swarm. Makes a backup, and moves the schedule if it was there", old)
@@ -187,8 +228,11 @@ func (p *Mover) cutOverSteps(m *state.Move, from state.MovePhase) {
 		notices[document.RetireOld] = "Takes " + old + " out of the swarm, and moves any schedule from there."
 	}
 	if from == state.MoveStopping {
-		p.moveStep(document.CatchUp, m.Targets(), document.Safe, "Makes a backup, copies what has changed to %s, and checks that it can be restored there. The applications run on", next)
-		p.moveStep(document.StopOld, m.Origins(), document.Interrupts, "%sStops %s, so that none starts again by itself. Then backs up their last writes", joins, stoppedWords(m))
+		p.moveStep(document.CatchUp, m.Targets(), document.Safe,
+			"Makes a backup, copies what has changed to %s, and checks that it can be restored there. "+
+				"The applications run on", next)
+		p.moveStep(document.StopOld, m.Origins(), document.Interrupts,
+			"%sStops %s, so that none starts again by itself. Then backs up their last writes", joins, stoppedWords(m))
 	}
 	if from != state.MoveRetiring {
 		failure := "If one does not run, the old side starts again"
@@ -210,7 +254,8 @@ func (p *Mover) cutOverSteps(m *state.Move, from state.MovePhase) {
 	}
 }
 
-// setAsideStep adds the step that renames the old copies. It names every copy, however many there are.
+// setAsideStep adds the step that renames the copies of the moved data on the old nodes. The step's description lists
+// every copy, however many there are.
 func (p *Mover) setAsideStep(copies []state.MovedCopy) {
 	if len(copies) == 0 {
 		return
@@ -222,25 +267,36 @@ func (p *Mover) setAsideStep(copies []state.MovedCopy) {
 		words.List(lists.Map(copies, state.MovedCopy.String)))
 }
 
+// stoppedWords returns a phrase that counts and names the services and containers which a cut-over stops.
 func stoppedWords(m *state.Move) string {
 	names := lists.Map(m.Stopped(), func(s state.MovedService) string { return s.Name })
 	text := words.Count(len(names), "service", "services")
 	if len(m.Containers) > 0 {
 		text += " and " + words.Count(len(m.Containers), "container", "containers")
 	}
-	if names = append(names, lists.Map(m.Containers, func(c state.MovedContainer) string { return c.Name })...); len(names) > 0 {
+	names = append(names, lists.Map(m.Containers, func(c state.MovedContainer) string { return c.Name })...)
+	if len(names) > 0 {
 		text += " (" + words.Few(names, 8) + ")"
 	}
 	return text
 }
 
-// moveStep adds a step of a cut-over. Its nodes may be incoming ones, which the simulation does not know.
+// moveStep appends a step of a cut-over. It bypasses the quorum simulation, which does not know the nodes that have
+// yet to join.
 func (p *Mover) moveStep(kind document.Kind, nodes []string, risk document.Risk, format string, args ...any) {
-	p.Plan.Steps = append(p.Plan.Steps, document.Step{ID: len(p.Plan.Steps) + 1, Kind: kind, Node: nodes[0], With: slices.Clip(nodes[1:]), Risk: risk, Margin: p.Was,
-		TimeoutSeconds: draft.Seconds(moveTimeout), Reason: words.Sentence(fmt.Sprintf(format, args...))})
+	p.Plan.Steps = append(p.Plan.Steps, document.Step{
+		ID:             len(p.Plan.Steps) + 1,
+		Kind:           kind,
+		Node:           nodes[0],
+		With:           slices.Clip(nodes[1:]),
+		Risk:           risk,
+		Margin:         p.Was,
+		TimeoutSeconds: draft.Seconds(moveTimeout),
+		Reason:         words.Sentence(fmt.Sprintf(format, args...)),
+	})
 }
 
-// CutOverSummary is the plan of a cut-over in one line.
+// CutOverSummary returns the one-line summary of a cut-over plan.
 func (p *Mover) CutOverSummary() string {
 	if m := p.Plan.Move; m != nil {
 		return fmt.Sprintf("cut over from %s to %s; the applications are down meanwhile", words.Some(m.From), words.Some(m.To))
@@ -253,37 +309,48 @@ const (
 	addMoveBlock = "Add these lines to a backup block: incremental = true, applications {}"
 )
 
-// checkMove refuses a move that would lose writes, or that the new side can't take.
+// checkMove adds an unmet goal for each reason why a move would lose writes, or why the target nodes can't take the
+// applications.
 func (p *Mover) checkMove(m *cluster.Move) {
 	if m.Block == "" {
 		p.refuseMove(m, noMoveBlock, addMoveBlock)
 		return
 	}
-	if resting := cluster.ServicesLeftStopped(p.Cluster.Observed); len(resting)+len(cluster.PendingRestores(p.Cluster.Observed)) > 0 {
+	resting := cluster.ServicesLeftStopped(p.Cluster.Observed)
+	if len(resting)+len(cluster.PendingRestores(p.Cluster.Observed)) > 0 {
 		p.refuseMove(m, "A backup or a restore is at work, or was interrupted.", "Wait for it, or finish it: requeen apply")
 	}
 	p.refuseWithoutIdentity(m)
 	p.checkOrigins(m)
-	if p.checkTargets(m); len(p.Plan.Unmet) == 0 {
+	p.checkTargets(m)
+	if len(p.Plan.Unmet) == 0 {
 		p.compareTargets(m)
 	}
 	for _, s := range m.Stopped() {
-		if db := p.Cluster.Workloads.DatabaseLostByStop(s.Name); db != nil && !slices.Contains(slices.Collect(maps.Values(s.Anonymous)), db.Volume) {
+		db := p.Cluster.Workloads.DatabaseLostByStop(s.Name)
+		if db != nil && !slices.Contains(slices.Collect(maps.Values(s.Anonymous)), db.Volume) {
 			p.refuseMove(m, "The service "+db.Reason(), db.Remedy()+".")
 		}
 	}
 	for _, db := range p.Cluster.Sources.DatabasesInNoSource() {
 		if slices.Contains(m.Users, p.Cluster.Workloads.ApplicationOf(db.Name)) {
-			p.refuseMove(m, fmt.Sprintf("The database of %s lies in no volume, and would be lost with its container", db.Name), "Dump the database, mount a named volume for its files, and load the dump.")
+			p.refuseMove(m,
+				fmt.Sprintf("The database of %s lies in no volume, and would be lost with its container", db.Name),
+				"Dump the database, mount a named volume for its files, and load the dump.")
 		}
 	}
 	for _, id := range m.StoredSources() {
 		if p.Cluster.History.HadSQLiteLogInContainer(m.Block, id) {
-			p.refuseMove(m, "The SQLite file "+id+" is mounted alone, so its latest writes are in a container that does not move", state.LoneSQLiteRemedy+".")
+			p.refuseMove(m,
+				"The SQLite file "+id+" is mounted alone, so its latest writes are in a container that does not move",
+				state.LoneSQLiteRemedy+".")
 		}
 	}
 	for _, r := range forecast.Observed(p.Cluster).Results() {
-		if r.Outcome == document.WithoutData && (m.Stops(r.Name) || slices.Contains(m.Origins(), r.Homes[0].Name) && len(m.Applications) == 0) {
+		if r.Outcome != document.WithoutData {
+			continue
+		}
+		if m.Stops(r.Name) || slices.Contains(m.Origins(), r.Homes[0].Name) && len(m.Applications) == 0 {
 			p.refuseMove(m, r.Name+" "+r.Text+" Decide first which copy is to count.", "To see the choices: requeen status")
 		}
 	}
@@ -292,17 +359,23 @@ func (p *Mover) checkMove(m *cluster.Move) {
 	}
 }
 
+// checkOrigins adds an unmet goal if a move's source node can't be inspected, if a container there would keep writing
+// to the moved data, or if a move of the whole swarm would leave an undeclared node behind.
 func (p *Mover) checkOrigins(m *cluster.Move) {
 	for _, name := range m.Origins() {
 		n := p.Cluster.Membership.Node(name)
 		if n.Doubt != nil || n.Entry == nil || n.Host.Storage == nil {
-			p.refuseMove(m, name+" can't be checked, or is not in the swarm", fmt.Sprintf("Bring it back. If it is lost, remove its block. To see what is wrong with %s: requeen status", name))
+			p.refuseMove(m, name+" can't be checked, or is not in the swarm", fmt.Sprintf(
+				"Bring it back. If it is lost, remove its block. To see what is wrong with %s: requeen status", name))
 			continue
 		}
 		for _, o := range n.Host.Storage.Containers {
-			isStopped := m.Stops(o.Service) || slices.ContainsFunc(m.Containers, func(c state.MovedContainer) bool { return c.Name == o.Name && c.Node == name })
+			isSameContainer := func(c state.MovedContainer) bool { return c.Name == o.Name && c.Node == name }
+			isStopped := m.Stops(o.Service) || slices.ContainsFunc(m.Containers, isSameContainer)
 			if o.Running && !isStopped && p.Cluster.Moves.WritesToMovedData(m, name, o) {
-				p.refuseMove(m, fmt.Sprintf("%s on %s writes to data that move, and the move would not stop it", cmp.Or(o.Service, o.Name), name),
+				p.refuseMove(m,
+					fmt.Sprintf("%s on %s writes to data that move, and the move would not stop it",
+						cmp.Or(o.Service, o.Name), name),
 					"Wait until it ends, or stop it. If it belongs to another application, move that one too.")
 			}
 		}
@@ -312,16 +385,21 @@ func (p *Mover) checkOrigins(m *cluster.Move) {
 	}
 	for _, e := range p.Cluster.Drift.UndeclaredEntries() {
 		if !e.Down() {
-			p.refuseMove(m, fmt.Sprintf("The node %s is not in the configuration, so its data would stay behind", e.Hostname), "Declare it, and name it in replaces of a new node.")
+			p.refuseMove(m,
+				fmt.Sprintf("The node %s is not in the configuration, so its data would stay behind", e.Hostname),
+				"Declare it, and name it in replaces of a new node.")
 		}
 	}
 }
 
+// checkTargets adds an unmet goal for each target of a move that is neither an active node of the swarm nor an empty,
+// reachable host.
 func (p *Mover) checkTargets(m *cluster.Move) {
 	for _, name := range m.Targets() {
 		if n := p.Cluster.Membership.Node(name); n != nil {
 			if n.Doubt != nil || n.Entry == nil || !n.Entry.TakesTasks() || n.Host.Storage == nil {
-				p.refuseMove(m, name+" is not in the swarm, takes no tasks, or can't be checked", "Let it join first: requeen apply")
+				p.refuseMove(m, name+" is not in the swarm, takes no tasks, or can't be checked",
+					"Let it join first: requeen apply")
 			}
 			continue
 		}
@@ -331,12 +409,15 @@ func (p *Mover) checkTargets(m *cluster.Move) {
 		case h.Problem != nil:
 			p.refuseMove(m, name+": "+h.Problem.Text, cmp.Or(h.Problem.Remedy, "Make the host reachable."))
 		case !h.Fresh():
-			p.refuseMove(m, name+" is in a swarm, or its Docker does not answer", fmt.Sprintf("A new host needs Docker and nothing else. If the swarm on %s is not needed, type there: docker swarm leave --force", name))
+			p.refuseMove(m, name+" is in a swarm, or its Docker does not answer",
+				fmt.Sprintf("A new host needs Docker and nothing else. "+
+					"If the swarm on %s is not needed, type there: docker swarm leave --force", name))
 		}
 	}
 }
 
-// compareTargets compares each new host with the one whose applications it gets.
+// compareTargets compares each target host of a move with the host whose applications it gets, and reports the
+// differences that matter as hazards or unmet goals.
 func (p *Mover) compareTargets(m *cluster.Move) {
 	containers := p.Cluster.Sources.StandaloneContainersOf(*p.Cluster.Declared.Backup(m.Block))
 	for _, moved := range m.Nodes {
@@ -344,12 +425,23 @@ func (p *Mover) compareTargets(m *cluster.Move) {
 		if n := p.Cluster.Membership.Node(moved.To); n != nil {
 			h = &n.Host
 		}
-		s := newhost.Succession{Cluster: p.Cluster.Declared.Cluster, Host: h,
-			Old:      state.BackupNode{Name: moved.Name, NodeID: moved.ID, Setup: p.Cluster.Membership.Node(moved.Name).Host.Setup()},
-			Services: lists.Filter(p.Cluster.Observed.Swarm.Applications, func(a state.Application) bool { return m.ReplacesNodes() || m.Whole || m.Stops(a.Name) }),
+		s := newhost.Succession{
+			Cluster: p.Cluster.Declared.Cluster,
+			Host:    h,
+			Old: state.BackupNode{
+				Name:   moved.Name,
+				NodeID: moved.ID,
+				Setup:  p.Cluster.Membership.Node(moved.Name).Host.Setup(),
+			},
+			Services: lists.Filter(p.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
+				return m.ReplacesNodes() || m.Whole || m.Stops(a.Name)
+			}),
 			Containers: lists.Filter(containers, func(c state.BackupContainer) bool {
-				return slices.ContainsFunc(m.Containers, func(o state.MovedContainer) bool { return o.Name == c.Name && o.Node == c.Node })
-			})}
+				return slices.ContainsFunc(m.Containers, func(o state.MovedContainer) bool {
+					return o.Name == c.Name && o.Node == c.Node
+				})
+			}),
+		}
 		for _, d := range p.Cluster.Moves.MovableSources(m) {
 			if d.Node != moved.Name || !slices.Contains(m.Sources, d.ID()) {
 				continue
@@ -366,7 +458,8 @@ func (p *Mover) compareTargets(m *cluster.Move) {
 	}
 }
 
-// checkTaken refuses applications that would not find their place on the node that takes them.
+// checkTaken adds an unmet goal for each reason why the applications in a takes attribute can't move to that node, such
+// as an unsatisfied constraint, a name conflict, or data that they share with other applications.
 func (p *Mover) checkTaken(m *cluster.Move) {
 	target := p.Cluster.Membership.Node(m.Targets()[0])
 	if target.Entry == nil {
@@ -374,9 +467,11 @@ func (p *Mover) checkTaken(m *cluster.Move) {
 	}
 	name := target.Declared.Name
 	for _, s := range m.Services {
-		placed := placement.AfterMove(&m.Move, p.Cluster.Observed, s.Constraints, map[string]state.SwarmNode{name: *target.Entry})
+		entries := map[string]state.SwarmNode{name: *target.Entry}
+		placed := placement.AfterMove(&m.Move, p.Cluster.Observed, s.Constraints, entries)
 		if unfulfilled := placement.Unfulfilled(target.Entry, placed); len(unfulfilled) > 0 {
-			p.refuseMove(m, fmt.Sprintf("%s does not fulfil %s of the service %s", name, words.List(unfulfilled), s.Name), "Give the node that label or role, or remove the constraint.")
+			p.refuseMove(m, fmt.Sprintf("%s does not fulfil %s of the service %s", name, words.List(unfulfilled), s.Name),
+				"Give the node that label or role, or remove the constraint.")
 		}
 	}
 	for _, c := range m.Containers {
@@ -386,8 +481,11 @@ func (p *Mover) checkTaken(m *cluster.Move) {
 	}
 	for _, d := range p.Cluster.Moves.MovableSources(m) {
 		others := lists.Filter(d.Applications, func(application string) bool {
-			users := lists.Filter(d.Services, func(name string) bool { return p.Cluster.Workloads.ApplicationOf(name) == application })
-			areAllTaken := len(users) > 0 && !slices.ContainsFunc(users, func(name string) bool { return !slices.Contains(m.Applications, name) })
+			users := lists.Filter(d.Services, func(name string) bool {
+				return p.Cluster.Workloads.ApplicationOf(name) == application
+			})
+			stays := func(name string) bool { return !slices.Contains(m.Applications, name) }
+			areAllTaken := len(users) > 0 && !slices.ContainsFunc(users, stays)
 			return !slices.Contains(m.Applications, application) && !areAllTaken
 		})
 		switch {
@@ -395,28 +493,34 @@ func (p *Mover) checkTaken(m *cluster.Move) {
 		case len(others) > 0:
 			p.refuseMove(m, fmt.Sprintf("%s also belongs to %s", d.ID(), words.List(others)), "Name them in takes too.")
 		case !d.Found:
-			p.refuseMove(m, fmt.Sprintf("The block of %s names the node %s, where later backups would read old data", d.ID(), d.Node), "Remove that block for the move, and declare it again with the new node.")
+			p.refuseMove(m,
+				fmt.Sprintf("The block of %s names the node %s, where later backups would read old data", d.ID(), d.Node),
+				"Remove that block for the move, and declare it again with the new node.")
 		case len(cluster.WritersOf(p.Cluster.Observed, name, d.Volume, d.Path)) > 0:
-			p.refuseMove(m, fmt.Sprintf("%s has other data in the place of %s, which are in use", name, d.ID()), "Stop the containers that use them, or choose another node.")
+			p.refuseMove(m, fmt.Sprintf("%s has other data in the place of %s, which are in use", name, d.ID()),
+				"Stop the containers that use them, or choose another node.")
 		}
 	}
 }
 
-// moveHazards names what the new side does not get. Each needs an approval.
+// moveHazards adds hazards for the data that a move does not bring to the target nodes. Each hazard needs an approval.
 func (p *Mover) moveHazards(m *cluster.Move) {
 	p.Plan.Move.Losses = slices.Concat(m.Behind, m.Vanishing)
 	if len(m.Behind) > 0 {
-		p.Hazard(diag.NotMoved, 0, "", "Backup %q does not hold %s. That stays on %s", m.Block, words.Few(m.Behind, 20), words.Some(m.Origins()))
+		p.Hazard(diag.NotMoved, 0, "", "Backup %q does not hold %s. That stays on %s",
+			m.Block, words.Few(m.Behind, 20), words.Some(m.Origins()))
 	}
 	if len(m.Vanishing) > 0 {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NotMoved,
-			Text:   fmt.Sprintf("A service with several tasks gets new anonymous volumes, as in a deployment. These start empty, on either side: %s.", words.Few(m.Vanishing, 20)),
+			Text: fmt.Sprintf("A service with several tasks gets new anonymous volumes, as in a deployment. "+
+				"These start empty, on either side: %s.", words.Few(m.Vanishing, 20)),
 			Remedy: "If the files matter, mount a named volume at that path first. Otherwise approve this code."})
 	}
 }
 
-// warnOfAdaptations names the services that get a named volume, and those that name a node whose ID does not move.
-// Only the manager from which a new swarm is made keeps its ID.
+// warnOfAdaptations adds a warning for each service whose definition the move changes: its anonymous volume becomes a
+// named one, or its constraints name a node ID that changes. Only the manager from which a new swarm is created keeps
+// its node ID.
 func (p *Mover) warnOfAdaptations(m *cluster.Move) {
 	for _, s := range m.Services {
 		for _, target := range slices.Sorted(maps.Keys(s.Anonymous)) {
@@ -426,7 +530,8 @@ func (p *Mover) warnOfAdaptations(m *cluster.Move) {
 	for _, n := range m.Nodes {
 		verb := "does not get"
 		if m.Whole && p.Cluster.Membership.Node(n.Name).IsManager() {
-			if verb = "may not get"; len(p.Cluster.Membership.Managers()) == 1 {
+			verb = "may not get"
+			if len(p.Cluster.Membership.Managers()) == 1 {
 				continue
 			}
 		}
@@ -438,8 +543,10 @@ func (p *Mover) warnOfAdaptations(m *cluster.Move) {
 		}
 		if len(pinned) > 0 {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ServiceAdapted,
-				Text:   fmt.Sprintf("%s %s the node ID of %s. requeen changes the constraints that name it, in %s.", n.To, verb, n.Name, words.Few(pinned, 8)),
-				Remedy: "A panel or a stack file keeps the old ID, so its next deployment would go wrong. Enter the new ID there. The cut-over prints it at its end."})
+				Text: fmt.Sprintf("%s %s the node ID of %s. requeen changes the constraints that name it, in %s.",
+					n.To, verb, n.Name, words.Few(pinned, 8)),
+				Remedy: "A panel or a stack file keeps the old ID, so its next deployment would go wrong. " +
+					"Enter the new ID there. The cut-over prints it at its end."})
 		}
 	}
 }

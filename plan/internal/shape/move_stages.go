@@ -22,12 +22,14 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// staging plans a stage of a move with the steps of backups, recoveries and restores.
+// staging plans one stage of a move, using the steps of the backup, recovery and restore planners.
 type staging struct {
 	*Mover
 	move *state.Move
 }
 
+// MoveStage plans the stage of a move that the input requests, such as the last backup or the restore on the target
+// nodes.
 func (p *Mover) MoveStage() {
 	s := staging{p, p.In.Move.Record}
 	stage := p.In.Move.Stage
@@ -52,7 +54,12 @@ func (p *Mover) MoveStage() {
 	case document.StageStart:
 		s.start()
 	case document.StageReturn:
-		s.data.Await(data.Restore{ID: s.move.ID, From: &lineage.Candidate{Backup: &state.Backup{ID: cmp.Or(s.move.Backup, s.move.ID)}}, Through: p.Cluster.Quorum.PreferredManager(), Wait: s.wait(nil)})
+		s.data.Await(data.Restore{
+			ID:      s.move.ID,
+			From:    &lineage.Candidate{Backup: &state.Backup{ID: cmp.Or(s.move.Backup, s.move.ID)}},
+			Through: p.Cluster.Quorum.PreferredManager(),
+			Wait:    s.wait(nil),
+		})
 	case document.StageRetire:
 		s.expel(s.move.Origins())
 	case document.StageExpel:
@@ -60,14 +67,21 @@ func (p *Mover) MoveStage() {
 	}
 }
 
+// refuse adds an unmet goal that explains why the move can't continue.
 func (s staging) refuse(code, reason, remedy string) {
-	s.Unmet(cluster.Unmet{Code: code, About: cluster.Goal{Value: "move " + subjectOf(s.move) + " to " + words.Some(s.move.Targets())}, Reason: words.Sentence(reason), Remedy: remedy})
+	s.Unmet(cluster.Unmet{
+		Code:   code,
+		About:  cluster.Goal{Value: "move " + subjectOf(s.move) + " to " + words.Some(s.move.Targets())},
+		Reason: words.Sentence(reason),
+		Remedy: remedy,
+	})
 }
 
-// backUp makes a backup that stops no manager. The last one copies the swarm before the applications are stopped, so
-// that a recovery sees them run.
+// backUp plans the backup for a move, which stops no manager. isLast selects the final backup of the cut-over. That
+// backup copies the swarm's state before the applications are stopped, so that a recovery from it starts them.
 func (s staging) backUp(isLast bool) {
-	n := lists.Find(s.Cluster.DueBackups.Needs(s.In.Now, func(string) bool { return true }), func(n *cluster.Need) bool { return n.Block.Name == s.move.Block })
+	needs := s.Cluster.DueBackups.Needs(s.In.Now, func(string) bool { return true })
+	n := lists.Find(needs, func(n *cluster.Need) bool { return n.Block.Name == s.move.Block })
 	m := s.Cluster.Moves.DeclaredMove()
 	switch {
 	case n == nil || m == nil || isLast && !isSameMove(&m.Move, s.move):
@@ -77,11 +91,14 @@ func (s staging) backUp(isLast bool) {
 		s.Unmet(cluster.UnmetForUnusableRepository(s.Cluster.Observed, n))
 		return
 	}
-	n.Block.Consistency, n.Block.Drill, n.Reason = schema.ConsistencyLive, nil, backup.NeededByMove
+	n.Block.Consistency = schema.ConsistencyLive
+	n.Block.Drill = nil
+	n.Reason = backup.NeededByMove
 	if isLast {
 		s.limitToLast(n, m)
 	}
-	if s.backups.MayStore(n); n.Unmet {
+	s.backups.MayStore(n)
+	if n.Unmet {
 		return
 	}
 	s.backups.Backup(n)
@@ -95,16 +112,19 @@ func (s staging) backUp(isLast bool) {
 	}
 }
 
-// isSameMove reports whether two records stop the same things, and move the same data.
+// isSameMove reports whether two moves stop the same services and containers, and move the same data.
 func isSameMove(a, b *state.Move) bool {
 	isSameService := func(x, y state.MovedService) bool {
 		return x.Name == y.Name && x.Scale == y.Scale && maps.Equal(x.Anonymous, y.Anonymous)
 	}
 	isSameContainer := func(x, y state.MovedContainer) bool { return x.Name == y.Name && x.Node == y.Node }
-	return slices.Equal(a.Sources, b.Sources) && slices.EqualFunc(a.Stopped(), b.Stopped(), isSameService) && slices.EqualFunc(a.Containers, b.Containers, isSameContainer)
+	return slices.Equal(a.Sources, b.Sources) &&
+		slices.EqualFunc(a.Stopped(), b.Stopped(), isSameService) &&
+		slices.EqualFunc(a.Containers, b.Containers, isSameContainer)
 }
 
-// limitToLast leaves out what needs a running service, and runs no command: the applications are stopped.
+// limitToLast restricts the final backup of a cut-over to the sources that can be read while the applications are
+// stopped, and removes their backup commands.
 func (s staging) limitToLast(n *cluster.Need, m *cluster.Move) {
 	if !m.Whole && len(m.Users) > 0 {
 		n.MakeQuick(lists.Map(m.Users, func(name string) string { return selection.ApplicationPrefix + name }))
@@ -127,9 +147,11 @@ func (s staging) limitToLast(n *cluster.Need, m *cluster.Move) {
 	n.Sources = sources
 }
 
-// source returns the backup that the new side gets: the last one, or before the cut-over the newest.
+// source returns the backup to restore on the target nodes: the cut-over's final backup if it exists, and otherwise the
+// newest full one. If that backup is not usable, source adds an unmet goal and returns nil.
 func (s staging) source() *lineage.Candidate {
-	c, why := s.finder.NewestUsable(func(b *state.Backup) bool { return b.Backup == s.move.Block && !b.IsPartial() }), "there is no backup to copy"
+	c := s.finder.NewestUsable(func(b *state.Backup) bool { return b.Backup == s.move.Block && !b.IsPartial() })
+	why := "there is no backup to copy"
 	if s.move.Backup != "" {
 		c, why = s.finder.BackupNamed(s.move.Backup)
 	}
@@ -144,7 +166,8 @@ func (s staging) source() *lineage.Candidate {
 	return c
 }
 
-// redirected returns a restore of the moved data and images onto the new nodes. Its From is nil where there can be none.
+// redirected returns the restore of the moved data and images onto the target nodes. If that restore is not possible,
+// it adds an unmet goal and returns a restore whose From is nil.
 func (s staging) redirected() data.Restore {
 	c := s.source()
 	if c == nil {
@@ -158,8 +181,10 @@ func (s staging) redirected() data.Restore {
 	}
 	s.Cluster.Membership.RedirectSuccessors(s.move.Successors())
 	c, unread := s.restores.Inner.WithInner(c, s.move.Inner)
-	if lacking := slices.DeleteFunc(slices.Clone(s.move.Inner), c.Backup.Holds); unread == nil && len(lacking) > 0 && s.move.Backup != "" {
-		s.refuse(diag.MoveUnfit, words.Some(lacking)+" can't be restored apart from "+words.Some(s.move.Divided), "Move all applications that use that directory.")
+	lacking := slices.DeleteFunc(slices.Clone(s.move.Inner), c.Backup.Holds)
+	if unread == nil && len(lacking) > 0 && s.move.Backup != "" {
+		s.refuse(diag.MoveUnfit, words.Some(lacking)+" can't be restored apart from "+words.Some(s.move.Divided),
+			"Move all applications that use that directory.")
 		return data.Restore{}
 	}
 	list, u := s.data.Places.Restorable(c, func(id string) bool {
@@ -170,7 +195,14 @@ func (s staging) redirected() data.Restore {
 		s.Unmet(*u)
 		return data.Restore{}
 	}
-	r := data.Restore{ID: s.data.NewRestoreID(c), From: c, List: list, To: s.destination(), Replace: true, Through: s.Cluster.Quorum.PreferredManager()}
+	r := data.Restore{
+		ID:      s.data.NewRestoreID(c),
+		From:    c,
+		List:    list,
+		To:      s.destination(),
+		Replace: true,
+		Through: s.Cluster.Quorum.PreferredManager(),
+	}
 	s.chooseImages(c, r.To)
 	if u := s.data.Images.GoneImages(cluster.Goal{}); u != nil {
 		s.refuse(u.Code, u.Reason, u.Remedy)
@@ -178,44 +210,54 @@ func (s staging) redirected() data.Restore {
 	}
 	r.Images = s.data.Images.ImageLoads(c.Backup, r.To, func(id string) bool {
 		reference := c.Backup.Source(id).Image.Reference
-		return len(data.UsersOfImage(r.To, reference)) > 0 || slices.ContainsFunc(c.Backup.Containers, func(o state.BackupContainer) bool { return o.Image == reference && s.moves(o) })
+		usesImage := func(o state.BackupContainer) bool { return o.Image == reference && s.moves(o) }
+		return len(data.UsersOfImage(r.To, reference)) > 0 || slices.ContainsFunc(c.Backup.Containers, usesImage)
 	}, true)
 	return r
 }
 
-// chooseImages decides on the images of the services that the move stops. The copy ahead has to bring them all.
+// chooseImages decides where the target nodes get the images of the services that the move stops. During the copy
+// before the cut-over, the image of every service that was running must be available.
 func (s staging) chooseImages(c *lineage.Candidate, to *data.Target) {
 	var names, required []string
 	for _, o := range s.move.Stopped() {
-		if names = append(names, o.Name); o.Ran && s.In.Move.Stage == document.StageAhead {
+		names = append(names, o.Name)
+		if o.Ran && s.In.Move.Stage == document.StageAhead {
 			required = append(required, o.Name)
 		}
 	}
 	s.data.Images.ChooseImages(c, to, names, required)
 }
 
+// refuseTarget adds an unmet goal that explains why a target node can't be used. n is nil if the node is no longer
+// declared.
 func (s staging) refuseTarget(n *cluster.Node) {
 	switch {
 	case n == nil:
-		s.refuse(diag.MoveUnfit, "The configuration does not declare the new nodes any more", "Declare them again, or give the move up: requeen abandon")
+		s.refuse(diag.MoveUnfit, "The configuration does not declare the new nodes any more",
+			"Declare them again, or give the move up: requeen abandon")
 	case n.Doubt != nil:
 		s.Unmet(*n.Doubt)
 	case n.Host.Problem != nil:
-		s.refuse(cmp.Or(n.Host.Problem.Code, diag.HostUnreachable), n.Declared.Name+": "+n.Host.Problem.Text, n.Host.Problem.Remedy)
+		s.refuse(cmp.Or(n.Host.Problem.Code, diag.HostUnreachable), n.Declared.Name+": "+n.Host.Problem.Text,
+			n.Host.Problem.Remedy)
 	default:
-		s.refuse(diag.EngineUnanswered, "Docker does not answer on "+n.Declared.Name, "Install and start it there. If that host is in another swarm, let it leave.")
+		s.refuse(diag.EngineUnanswered, "Docker does not answer on "+n.Declared.Name,
+			"Install and start it there. If that host is in another swarm, let it leave.")
 	}
 }
 
+// targets returns the target nodes of the move. An element is nil if that node is no longer declared.
 func (s staging) targets() []*cluster.Node {
 	return lists.Map(s.move.Targets(), s.Cluster.Membership.Node)
 }
 
+// moves reports whether the move includes the given standalone container.
 func (s staging) moves(held state.BackupContainer) bool {
 	return slices.ContainsFunc(s.move.Containers, func(c state.MovedContainer) bool { return c.Name == held.Name && c.Node == held.Node })
 }
 
-// predecessors returns the entries of the nodes that a new one replaces.
+// predecessors returns the swarm's node entries of the nodes that n replaces in the move.
 func (s staging) predecessors(n *cluster.Node) (entries []*state.SwarmNode) {
 	for _, old := range s.move.Nodes {
 		if e := s.Cluster.Membership.EntryByID(old.ID); e != nil && old.To == n.Declared.Name {
@@ -225,17 +267,23 @@ func (s staging) predecessors(n *cluster.Node) (entries []*state.SwarmNode) {
 	return entries
 }
 
-// destination returns the swarm as it is after the move, with the services that leave the old nodes.
+// destination returns the nodes that accept tasks after the move, together with the services that move to them.
 func (s staging) destination() *data.Target {
 	d, entries := &data.Target{Known: true, Arriving: s.targets()}, map[string]state.SwarmNode{}
 	for _, n := range s.Cluster.Membership.Nodes {
 		isTarget := slices.Contains(s.move.Targets(), n.Declared.Name)
-		entry := state.SwarmNode{ID: data.NewID(n), Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: inherited(s.Cluster.Drift, n, s.predecessors(n)).Labels}
+		entry := state.SwarmNode{
+			ID:       data.NewID(n),
+			Hostname: n.Host.Hostname,
+			Role:     n.Declared.Role,
+			Labels:   inherited(s.Cluster.Drift, n, s.predecessors(n)).Labels,
+		}
 		if n.Entry != nil {
 			entry = *n.Entry
 		}
 		if stays := s.move.Successors()[n.Declared.Name] == "" && entry.TakesTasks(); isTarget || stays {
-			d.Nodes, entries[n.Declared.Name] = append(d.Nodes, data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: true}), entry
+			d.Nodes = append(d.Nodes, data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: true})
+			entries[n.Declared.Name] = entry
 		}
 	}
 	for _, a := range s.Cluster.Observed.Swarm.Applications {
@@ -244,35 +292,43 @@ func (s staging) destination() *data.Target {
 		}
 		isListed := slices.ContainsFunc(s.move.Services, func(o state.MovedService) bool { return o.Name == a.Name })
 		if s.move.Whole || isListed || s.move.ReplacesNodes() && slices.ContainsFunc(a.Tasks, isLeaving) {
-			a.Constraints, a.Tasks = placement.AfterMove(s.move, s.Cluster.Observed, state.OwnConstraints(a.Constraints), entries), nil
+			a.Constraints = placement.AfterMove(s.move, s.Cluster.Observed, state.OwnConstraints(a.Constraints), entries)
+			a.Tasks = nil
 			d.Services = append(d.Services, a)
 		}
 	}
 	return d
 }
 
+// copyAhead plans the copy of the moved data and images to the target nodes, while the applications still run on the
+// old nodes.
 func (s staging) copyAhead() {
 	r := s.redirected()
 	if r.From == nil {
 		return
 	}
 	for _, load := range r.Images {
-		load.Fills = len(s.move.Applications) > 0 // other applications of that node may use the tag
+		load.Fills = len(s.move.Applications) > 0 // Other applications on that node may use the same tag.
 		s.data.LoadImageStep(r, load)
 	}
 	for _, n := range s.targets() {
 		work := document.AheadWork{Pulls: s.pulls(n, r.From.Backup)}
 		for _, d := range r.List {
 			if d.Node == n && d.Held.Inside == nil {
-				work.Copies = append(work.Copies, document.DataRestore{Kind: d.Held.Kind, Name: d.Held.Name, Volume: d.Place.Volume, Path: d.Place.Path})
+				work.Copies = append(work.Copies,
+					document.DataRestore{Kind: d.Held.Kind, Name: d.Held.Name, Volume: d.Place.Volume, Path: d.Place.Path})
 			}
 		}
-		id := s.data.Step(n, document.CopyAhead, document.Safe, moveTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID}, "Brings the copies on %s to the state of backup %s", n.Declared.Name, r.From.Backup.ID)
-		s.Plan.Steps[id-1].Repository, s.Plan.Steps[id-1].Ahead = r.From.Repository, &work
+		id := s.data.Step(n, document.CopyAhead, document.Safe, moveTimeout,
+			document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
+			"Brings the copies on %s to the state of backup %s", n.Declared.Name, r.From.Backup.ID)
+		s.Plan.Steps[id-1].Repository = r.From.Repository
+		s.Plan.Steps[id-1].Ahead = &work
 	}
 }
 
-// pulls returns the digests of the images that run on a node's predecessors, and that only registries have.
+// pulls returns the digests of the images that target node n has to pull from a registry: the moved containers run
+// them, but neither n nor the backup has them.
 func (s staging) pulls(n *cluster.Node, b *state.Backup) (digests []string) {
 	for _, old := range s.move.Nodes {
 		from := s.Cluster.Membership.Node(old.Name)
@@ -280,10 +336,15 @@ func (s staging) pulls(n *cluster.Node, b *state.Backup) (digests []string) {
 			continue
 		}
 		for _, c := range from.Host.Storage.Containers {
-			isMoved := len(s.move.Applications) == 0 || slices.Contains(s.move.Applications, c.Application()) || slices.Contains(s.move.Applications, c.Service)
+			isMoved := len(s.move.Applications) == 0 ||
+				slices.Contains(s.move.Applications, c.Application()) ||
+				slices.Contains(s.move.Applications, c.Service)
 			isHeld := slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.ID == c.ImageID })
+			if !c.Running || !isMoved || isHeld {
+				continue
+			}
 			image := from.Host.Storage.Resolve(c.ImageID)
-			if c.Running && isMoved && !isHeld && image != nil && len(image.Digests) > 0 && n.Host.Storage.Resolve(image.Digests[0]) == nil {
+			if image != nil && len(image.Digests) > 0 && n.Host.Storage.Resolve(image.Digests[0]) == nil {
 				digests = lists.AppendNew(digests, image.Digests[0])
 			}
 		}
@@ -291,6 +352,8 @@ func (s staging) pulls(n *cluster.Node, b *state.Backup) (digests []string) {
 	return digests
 }
 
+// join plans that the target hosts join the swarm as paused nodes, so that they get no task before they have their
+// data.
 func (s staging) join() {
 	shape := &shaping{Planner: s.shape, left: map[string]bool{}}
 	for _, n := range s.targets() {
@@ -305,7 +368,8 @@ func (s staging) join() {
 	}
 }
 
-// restore puts the data into their places on nodes of the living swarm.
+// restore plans the restore of the moved data on target nodes that are in the running swarm, and the matching changes
+// to the stopped services.
 func (s staging) restore() {
 	r := s.redirected()
 	if r.From == nil {
@@ -317,7 +381,8 @@ func (s staging) restore() {
 	}
 }
 
-// recoverSwarm restores the backup that is asked for. Without one it continues that recovery.
+// recoverSwarm plans the recovery of the whole swarm on the target hosts from the requested backup. If no backup is
+// requested, it continues an interrupted recovery.
 func (s staging) recoverSwarm() {
 	if s.In.Restore != "" {
 		s.recovery.RestoreAsked()
@@ -329,7 +394,8 @@ func (s staging) recoverSwarm() {
 	s.recovery.PlanChecks()
 }
 
-// start makes the containers on the new nodes of a living swarm, and waits for all.
+// start plans that the moved standalone containers are created on the target nodes, and then waits for all moved
+// services and containers.
 func (s staging) start() {
 	c := s.source()
 	if c == nil {
@@ -346,11 +412,14 @@ func (s staging) start() {
 		}
 		s.data.Define(r)
 	}
-	r.Containers, r.Wait = nil, s.wait(s.move.Successors()) // the record knows which ran steadily
+	// The move's record, not the backup, lists the containers that ran steadily and have to be waited for.
+	r.Containers = nil
+	r.Wait = s.wait(s.move.Successors())
 	s.data.Await(r)
 }
 
-// wait returns what has to run on the nodes that successors name, or for nil on the old ones.
+// wait returns the services, volumes and containers that a stage has to wait for. successors maps each old node to its
+// target node. If it is nil, they are expected on the old nodes.
 func (s staging) wait(successors map[string]string) (wait document.ServiceWait) {
 	for _, o := range s.move.Services {
 		if o.Ran {
@@ -362,13 +431,14 @@ func (s staging) wait(successors map[string]string) (wait document.ServiceWait) 
 	}
 	for _, c := range s.move.Containers {
 		if c.IsSteady && (c.IsHeld || successors == nil) {
-			wait.Containers = append(wait.Containers, document.ContainerAt{Name: c.Name, Node: cmp.Or(successors[c.Node], c.Node), Unhealthy: c.Unhealthy})
+			wait.Containers = append(wait.Containers,
+				document.ContainerAt{Name: c.Name, Node: cmp.Or(successors[c.Node], c.Node), Unhealthy: c.Unhealthy})
 		}
 	}
 	return wait
 }
 
-// expel takes nodes out of the swarm, the leader last.
+// expel plans the removal of the named nodes from the swarm, with the leader last.
 func (s staging) expel(names []string) {
 	shape := &shaping{Planner: s.shape, left: map[string]bool{}}
 	var list []*cluster.Node
@@ -378,7 +448,7 @@ func (s staging) expel(names []string) {
 			continue
 		}
 		if old := lists.Find(s.move.Nodes, func(o state.MovedNode) bool { return o.Name == name }); n.Entry == nil && n.Fresh() {
-			n.Entry = s.Cluster.Membership.EntryByID(old.ID) // it has left already
+			n.Entry = s.Cluster.Membership.EntryByID(old.ID) // The host has already left the swarm.
 		}
 		if n.Entry != nil && n.Entry.Leader {
 			list = append(list, n)
@@ -392,11 +462,17 @@ func (s staging) expel(names []string) {
 				s.refuse(u.Code, u.Reason, u.Remedy)
 				return
 			}
-			shape.at(n.Entry, n, document.Step{Kind: document.Demote, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(roleTimeout)}, "%s", shape.demoted(n.Entry))
+			shape.at(n.Entry, n,
+				document.Step{Kind: document.Demote, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(roleTimeout)},
+				"%s", shape.demoted(n.Entry))
 		}
 		if n.Host.Engine.Active() {
-			shape.at(n.Entry, n, document.Step{Kind: document.Leave, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(leaveTimeout)}, "%s leaves the swarm", n.Declared.Name)
+			shape.at(n.Entry, n,
+				document.Step{Kind: document.Leave, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(leaveTimeout)},
+				"%s leaves the swarm", n.Declared.Name)
 		}
-		shape.at(n.Entry, n, document.Step{Kind: document.RemoveNode, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout)}, "Removes the entry of %s", n.Declared.Name)
+		shape.at(n.Entry, n,
+			document.Step{Kind: document.RemoveNode, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout)},
+			"Removes the entry of %s", n.Declared.Name)
 	}
 }

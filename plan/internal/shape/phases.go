@@ -18,37 +18,42 @@ import (
 	"github.com/requeen/requeen/plan/internal/restore"
 )
 
-// Planner adds the changes of nodes and settings to a plan.
+// Planner adds the steps that change a swarm's nodes and settings to a plan.
 type Planner struct {
 	*draft.Draft
-	Differs []cluster.Unmet // the last of the plan's unmet goals
+	// Differs lists the differences between the swarm and the configuration that the plan does not resolve. They are
+	// also the last elements of the plan's unmet goals.
+	Differs []cluster.Unmet
 
 	hosts      *hosts.Checks
 	restores   *restore.Planner
 	restraints Restraints
-	isShaped   bool // the plan compares the swarm's shape with the configuration
-	// results are the services of World.
+	// isShaped is set once PlanShape has run, which means that this plan compares the swarm's nodes and settings
+	// with the configuration.
+	isShaped bool
+	// results holds the forecast for each service after the plan's steps.
 	results []forecast.Result
 }
 
-// NewPlanner returns the Planner of a draft, with the restraints that earlier drafts have shown to be needed.
+// NewPlanner returns a Planner that adds its steps to d. restraints holds the precautions that earlier drafts of the
+// same plan have shown to be needed.
 func NewPlanner(d *draft.Draft, checks *hosts.Checks, restores *restore.Planner, restraints Restraints) *Planner {
 	return &Planner{Draft: d, hosts: checks, restores: restores, restraints: restraints}
 }
 
-// IsRefused reports whether no node is changed, because a service would lose its data.
+// IsRefused reports whether the plan refuses all node changes, because they would make a service lose its data.
 func (p *Planner) IsRefused() bool { return len(p.restraints.refusals) > 0 }
 
-// FindRefill finds out which data the empty hosts get, if they may join in this plan.
+// FindRefill determines which data has to be restored on empty hosts before they join. It does nothing if this plan
+// can't change nodes.
 func (p *Planner) FindRefill() {
 	if p.shapeWaits().Reason == "" {
 		p.restores.Refill.PlanRefill()
 	}
 }
 
-// How long steps on the cluster's shape may take, their waits included. Tasks that are
-// drained end by their own grace, and a service that is updated with force goes by its
-// own pace.
+// These timeouts limit the steps that change nodes, including their waits. Drained tasks stop within their own grace
+// period, and a forced update follows the service's own update settings.
 const (
 	roleTimeout      = 120 * time.Second
 	leaveTimeout     = 120 * time.Second
@@ -56,26 +61,38 @@ const (
 	rebalanceTimeout = 1800 * time.Second
 )
 
-// shaping turns what the swarm has otherwise than it is declared into steps, in an
-// order that keeps a quorum at each of them.
+// shaping turns the differences between the swarm and the configuration into steps, in an order that keeps a quorum
+// after every step.
 type shaping struct {
 	*Planner
-	reached map[cluster.Goal]bool          // the goals of the differences that steps reach
-	refused map[cluster.Goal]cluster.Unmet // by goal: why no step reaches it, in place of the difference
-	drops   []*drop
-	moves   []*cluster.Node // managers that leave and join again at their declared address
-	left    map[string]bool
-	news    []newcomer // nodes over which services are to be spread
+	// reached is the set of goals that the planned steps reach.
+	reached map[cluster.Goal]bool
+	// refused maps a goal to the reason why no step reaches it. The plan reports that reason instead of the difference.
+	refused map[cluster.Goal]cluster.Unmet
+	// drops lists the node entries that are to be demoted or removed.
+	drops []*drop
+	// moves lists the managers that leave the swarm and join it again in order to change to their declared address.
+	moves []*cluster.Node
+	// left is the set of the names of the nodes that join in this plan, so that their observed node IDs do not apply.
+	left map[string]bool
+	// news lists the newly joined nodes over which services are to be rebalanced.
+	news []newcomer
 }
 
 func (p *Planner) newShaping() *shaping {
-	return &shaping{Planner: p, reached: map[cluster.Goal]bool{}, refused: map[cluster.Goal]cluster.Unmet{}, left: map[string]bool{}}
+	return &shaping{
+		Planner: p,
+		reached: map[cluster.Goal]bool{},
+		refused: map[cluster.Goal]cluster.Unmet{},
+		left:    map[string]bool{},
+	}
 }
 
-// PlanShape plans the steps that bring the swarm to its declared shape, and names what
-// none of them reaches. Backups that are due come before: what was is then kept
-// somewhere, should a change turn out to be a mistake; and a backup's manager is
-// chosen among those that were looked at, which no host that joins has been.
+// PlanShape adds the steps that bring the swarm's nodes and settings in line with the configuration, and an unmet goal
+// for each difference that remains.
+//
+// Due backups must be planned before it, for two reasons. The previous state is then saved in case a change turns out
+// to be a mistake. And the manager for a backup is chosen among the observed managers, which excludes joining hosts.
 func (p *Planner) PlanShape() {
 	s := p.newShaping()
 	wait := p.shapeWaits()
@@ -111,10 +128,9 @@ func (p *Planner) PlanShape() {
 	}
 }
 
-// steps are the steps in their order. What is dead goes first, since that only helps
-// the quorum; new managers come before old ones go; a move is made with the most
-// managers that there are; the leader is the last to be demoted, and nothing is spread
-// over nodes that are yet to come.
+// steps adds all changes of nodes and settings in a safe order. Dead managers are demoted first, because that can only
+// help the quorum. New managers join before old ones leave. A manager changes its address while the swarm has the most
+// managers. The leader is demoted last, and services are rebalanced only after all new nodes have joined.
 func (s *shaping) steps() {
 	s.findDrops()
 	s.findMoves()
@@ -132,7 +148,8 @@ func (s *shaping) steps() {
 	s.awaitServices()
 }
 
-// shapeWaits says why the shape is not changed by this plan, with what comes before it.
+// shapeWaits returns the reason why this plan can't change nodes or settings, with what to do first. The result's
+// Reason is "" if the plan can change them.
 func (p *Planner) shapeWaits() cluster.Unmet {
 	switch {
 	case p.IsRefused():
@@ -140,22 +157,34 @@ func (p *Planner) shapeWaits() cluster.Unmet {
 	case p.Plan.Recovery != nil || p.In.Restore != "":
 		return cluster.Unmet{Reason: "This is changed after the recovery.", Remedy: "Run requeen apply, then plan again."}
 	case p.IsBusy():
-		return cluster.Unmet{Reason: "Nothing is changed while another run is at work on " + words.List(p.Busy) + ".", Remedy: diag.Remedy(diag.RunInProgress)}
+		return cluster.Unmet{
+			Reason: "Nothing is changed while another run is at work on " + words.List(p.Busy) + ".",
+			Remedy: diag.Remedy(diag.RunInProgress),
+		}
 	case p.Sim.Margin().Spare < 0:
-		return cluster.Unmet{Reason: "Nothing is changed until a quorum of managers can be reached.", Remedy: "Bring the missing managers back first, then plan again."}
+		return cluster.Unmet{
+			Reason: "Nothing is changed until a quorum of managers can be reached.",
+			Remedy: "Bring the missing managers back first, then plan again.",
+		}
 	case p.In.NoLock && len(p.Cluster.Declared.Repositories) > 0:
-		return cluster.Unmet{Reason: "This change needs a lock, which -lock=false does not take: without it, two runs could demote two managers.", Remedy: diag.Remedy(diag.LockNeeded)}
+		return cluster.Unmet{
+			Reason: "This change needs a lock, which -lock=false does not take: " +
+				"without it, two runs could demote two managers.",
+			Remedy: diag.Remedy(diag.LockNeeded),
+		}
 	}
 	return cluster.Unmet{}
 }
 
-// isReportedAsGone reports whether the recovery has already said why a manager does not join.
+// isReportedAsGone reports whether u is about a manager that has not joined, and the recovery has already added an
+// unmet goal for that manager.
 func (p *Planner) isReportedAsGone(u cluster.Unmet) bool {
 	isGone := func(o cluster.Unmet) bool { return o.About == cluster.GoalManager(u.Node) }
 	return u.About == cluster.GoalJoined(u.Node) && slices.ContainsFunc(p.Plan.Unmet, isGone)
 }
 
-// byRecovery tells whether steps of the recovery reach a difference.
+// byRecovery reports whether the plan's recovery already resolves a difference, by joining the node or by removing its
+// entry.
 func (p *Planner) byRecovery(u cluster.Unmet) bool {
 	if p.Plan.Recovery == nil {
 		return false
@@ -164,14 +193,15 @@ func (p *Planner) byRecovery(u cluster.Unmet) bool {
 		return true
 	}
 	for _, s := range p.Plan.Steps {
-		if m := p.Cluster.Membership.EntryByID(s.Entry); m != nil && s.Kind == document.RemoveNode && u.About == cluster.GoalRemoved(p.Cluster.Membership, m) {
+		m := p.Cluster.Membership.EntryByID(s.Entry)
+		if m != nil && s.Kind == document.RemoveNode && u.About == cluster.GoalRemoved(p.Cluster.Membership, m) {
 			return true
 		}
 	}
 	return false
 }
 
-// on appends a step on a declared node.
+// on appends a step that runs on a declared node. format and args give the step's description.
 func (s *shaping) on(n *cluster.Node, step document.Step, format string, args ...any) {
 	step.Node, step.Reason = n.Declared.Name, words.Sentence(fmt.Sprintf(format, args...))
 	if step.Kind != document.Join && !s.left[n.Declared.Name] {
@@ -180,7 +210,8 @@ func (s *shaping) on(n *cluster.Node, step document.Step, format string, args ..
 	s.Append(step)
 }
 
-// at appends a step on an entry, whose node is nil where no node block declares it.
+// at appends a step that changes the swarm's node entry m. n is the corresponding declared node, or nil if no node
+// block declares it.
 func (s *shaping) at(m *state.SwarmNode, n *cluster.Node, step document.Step, format string, args ...any) {
 	step.Entry = m.ID
 	if step.Change != nil {
@@ -194,14 +225,14 @@ func (s *shaping) at(m *state.SwarmNode, n *cluster.Node, step document.Step, fo
 	s.Append(step)
 }
 
-// refuse keeps a difference unmet, with the reason.
+// refuse records why no step reaches a goal, so that the plan reports that reason.
 func (s *shaping) refuse(goal cluster.Goal, node string, u cluster.Unmet) {
 	u.About, u.Node = goal, node
 	s.refused[goal] = u
 }
 
-// Summary names the steps on the cluster's shape, alike ones together. What gives
-// a host that joins its labels is part of its join.
+// Summary returns the part of the plan's summary that lists the changes of nodes and settings, or "" if there are none.
+// It groups consecutive steps of the same kind, and counts the labelling of a joining host as part of its join.
 func (p *Planner) Summary() string {
 	var parts, names []string
 	does, seen := "", map[string]bool{}

@@ -20,6 +20,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
+// These are parts of the remedies for a refused node change.
 const (
 	writeBlocks = "write the node blocks below in place of those with the same names"
 	moveOrder   = "To copy the data while the services run: requeen apply. " +
@@ -27,12 +28,14 @@ const (
 		"To finish the change: requeen apply."
 )
 
+// refusalToPart returns an unmet goal that refuses a change because it would separate services from their data.
 func refusalToPart(goal, reason, remedy string) cluster.Unmet {
 	return cluster.Unmet{Code: diag.DataStayBehind, About: cluster.Goal{Value: goal}, Reason: reason, Remedy: remedy, Fails: true}
 }
 
-// refusals returns why no node is changed: services would be parted from their data, or a new host would take the
-// place of a node that lives and has data. Each names the node blocks that take the data along.
+// refusals returns the reasons why the plan must change no node: the given services would be separated from their data,
+// or a new host would replace a node that is still running and has data. Where possible, a reason includes the node
+// blocks that would move the data along.
 func (p *Planner) refusals(parted []forecast.Result) (list []cluster.Unmet) {
 	living, lost := &blockEdits{Planner: p}, &blockEdits{Planner: p}
 	joining := p.joining()
@@ -44,7 +47,8 @@ func (p *Planner) refusals(parted []forecast.Result) (list []cluster.Unmet) {
 		for _, old := range predecessors[n] {
 			if data := p.World.Holdings(old); !p.excludesAll(data, old.Name) {
 				living.replace(old, n)
-				living.reasons = append(living.reasons, fmt.Sprintf("%s is a new host, but the node whose place it takes is still running at %s, with %s.",
+				living.reasons = append(living.reasons, fmt.Sprintf(
+					"%s is a new host, but the node whose place it takes is still running at %s, with %s.",
 					n.Declared.Name, addressOf(old), words.Some(data)))
 				living.results = append(living.results, forecast.Result{Forecast: document.Forecast{Data: data}})
 			}
@@ -59,18 +63,25 @@ func (p *Planner) refusals(parted []forecast.Result) (list []cluster.Unmet) {
 			isEdited = living.move(r, home)
 		}
 		if !isEdited {
-			list = append(list, refusalToPart("keep "+r.Name+" with its data", r.Name+" "+r.Text, p.withoutEdit(r, home)+" "+waysWithoutData(r)))
+			list = append(list, refusalToPart("keep "+r.Name+" with its data", r.Name+" "+r.Text,
+				p.withoutEdit(r, home)+" "+waysWithoutData(r)))
 			continue
 		}
-		edits.reasons, edits.results = append(edits.reasons, r.Name+" "+r.Text), append(edits.results, r)
+		edits.reasons = append(edits.reasons, r.Name+" "+r.Text)
+		edits.results = append(edits.results, r)
 	}
 	if cluster.MoveBlock(p.Cluster.Declared) == nil {
 		living.also = append(living.also, noMoveBlock+" "+addMoveBlock+".")
 	}
-	return slices.Concat(living.refusal("To move the data, "+writeBlocks+".", moveOrder), lost.refusal("To restore the data on the successor, "+writeBlocks+".", ""), list)
+	return slices.Concat(
+		living.refusal("To move the data, "+writeBlocks+".", moveOrder),
+		lost.refusal("To restore the data on the successor, "+writeBlocks+".", ""),
+		list,
+	)
 }
 
-// waysWithoutData says how a change goes ahead although services lose their data: always, or this once.
+// waysWithoutData returns the remedies that let a change proceed although services lose their data: to mark the data as
+// disposable for all runs, or to exclude it from this run.
 func waysWithoutData(results ...forecast.Result) string {
 	once := "To go on without the data: " + withoutData(results...)
 	ids := slices.Concat(lists.Map(results, func(r forecast.Result) []string { return r.Data })...)
@@ -80,12 +91,15 @@ func waysWithoutData(results ...forecast.Result) string {
 	return once
 }
 
-// joining returns the new hosts that the plan lets join.
+// joining returns the empty hosts that are able to join the swarm in this plan.
 func (p *Planner) joining() []*cluster.Node {
-	return lists.Filter(p.hosts.EmptyHosts(), func(n *cluster.Node) bool { return hosts.Unjoinable(p.Cluster.Membership, n) == nil })
+	return lists.Filter(p.hosts.EmptyHosts(), func(n *cluster.Node) bool {
+		return hosts.Unjoinable(p.Cluster.Membership, n) == nil
+	})
 }
 
-// joiningHeir returns a new host that can run a service of a lost node, nil for none. One with that node's role comes first.
+// joiningHeir returns a joining host that could run the service of a lost node, or nil if there is none. It prefers a
+// host that replaces no node yet, and among those a host with the lost node's role.
 func (p *Planner) joiningHeir(r forecast.Result) *cluster.Node {
 	able := lists.Filter(p.joining(), func(n *cluster.Node) bool {
 		_, fits := missingLabels(r, n)
@@ -93,10 +107,15 @@ func (p *Planner) joiningHeir(r forecast.Result) *cluster.Node {
 	})
 	hasRole := func(n *cluster.Node) bool { return n.Declared.Role == r.Homes[0].Role }
 	isFree := func(n *cluster.Node) bool { return len(n.Declared.Replaces) == 0 }
-	return cmp.Or(lists.Find(lists.Filter(able, hasRole), isFree), lists.Find(able, isFree), lists.Find(able, func(*cluster.Node) bool { return true }))
+	return cmp.Or(
+		lists.Find(lists.Filter(able, hasRole), isFree),
+		lists.Find(able, isFree),
+		lists.Find(able, func(*cluster.Node) bool { return true }),
+	)
 }
 
-// withoutEdit says what helps a service whose data no edit of node blocks takes along.
+// withoutEdit returns the remedy for a service that would lose its data, when requeen can't suggest node blocks that
+// move the data along.
 func (p *Planner) withoutEdit(r forecast.Result, home *forecast.Node) string {
 	switch {
 	case r.Remedy != "":
@@ -104,45 +123,58 @@ func (p *Planner) withoutEdit(r forecast.Result, home *forecast.Node) string {
 	case home.IsLost():
 		return words.Sentence(p.lostDataRemedy(r))
 	case r.Service.IsHalfUpdated():
-		return "The swarm has paused its update, and a constraint by requeen would resume that. Deploy a release that works, or return to the former one: docker service rollback " + r.Name + "."
+		return "The swarm has paused its update, and a constraint by requeen would resume that. " +
+			"Deploy a release that works, or return to the former one: docker service rollback " + r.Name + "."
 	case r.Keeper != nil && r.Service.NoPlacement:
-		return fmt.Sprintf("Its spec has no placement, so requeen can't keep it for that node. Give it the constraint %s where it is deployed from.", p.Cluster.Observed.Tie(&r.Keeper.SwarmNode))
+		return fmt.Sprintf("Its spec has no placement, so requeen can't keep it for that node. "+
+			"Give it the constraint %s where it is deployed from.", p.Cluster.Observed.Tie(&r.Keeper.SwarmNode))
 	case slices.Contains(p.Cluster.Declared.Cluster.Rebalance, r.Name):
 		return "Take it out of cluster.rebalance."
 	case home.Declared != nil && !home.Declared.Entry.TakesTasks() && !r.IsLeftBehind:
-		return fmt.Sprintf(`Let %s take tasks first: give it availability = "active", and run requeen apply -target=%[1]s. Then apply the rest.`, home.Name)
+		return fmt.Sprintf(`Let %s take tasks first: give it availability = "active", `+
+			`and run requeen apply -target=%[1]s. Then apply the rest.`, home.Name)
 	case home.Drained() && !home.IsGone() && len(r.Strays) > 0:
-		return fmt.Sprintf(`To let it wait for %s, give %s availability = "pause" meanwhile.`, home.Name, words.List(lists.Map(r.Strays, func(n *forecast.Node) string { return n.Name })))
+		return fmt.Sprintf(`To let it wait for %s, give %s availability = "pause" meanwhile.`,
+			home.Name, words.List(lists.Map(r.Strays, func(n *forecast.Node) string { return n.Name })))
 	}
-	return fmt.Sprintf("To move all of %s to a new host, keep its block as it was, and write replaces = [%[1]q] into the new host's.", home.Name)
+	return fmt.Sprintf("To move all of %s to a new host, keep its block as it was, "+
+		"and write replaces = [%[1]q] into the new host's.", home.Name)
 }
 
-// blockEdits are node blocks as they have to be so that data follow their services.
+// blockEdits collects the edits to node blocks that requeen suggests so that data moves together with its services.
 type blockEdits struct {
 	*Planner
-	blocks  []*schema.Node
-	targets map[*forecast.Node]*cluster.Node // the nodes that get the data of others
+	// blocks holds the node blocks with the suggested edits applied.
+	blocks []*schema.Node
+	// targets maps an old node to the new host that is suggested as its replacement.
+	targets map[*forecast.Node]*cluster.Node
+	// reasons holds a sentence for each problem that the edits solve.
 	reasons []string
-	also    []string // what else has to be edited
+	// also holds instructions for further edits that the suggested blocks can't show, such as removing a block.
+	also []string
+	// results holds the forecasts of the services that the edits help.
 	results []forecast.Result
 }
 
-// refusal returns the edits as one unmet goal, or nothing where there are none.
+// refusal returns one unmet goal that suggests all the edited node blocks, or nil if there are no edits. Its remedy
+// begins with how, and continues with then after the further edits.
 func (e *blockEdits) refusal(how, then string) []cluster.Unmet {
 	if len(e.results) == 0 {
 		return nil
 	}
 	remedy := slices.Concat([]string{how}, e.also, []string{then, waysWithoutData(e.results...)})
-	u := refusalToPart("keep the services with their data", strings.Join(e.reasons, " ")+" No node is changed.", strings.Join(strings.Fields(strings.Join(remedy, " ")), " "))
+	u := refusalToPart("keep the services with their data", strings.Join(e.reasons, " ")+" No node is changed.",
+		strings.Join(strings.Fields(strings.Join(remedy, " ")), " "))
 	for _, b := range e.blocks {
-		text, _ := schema.NodeSource(*b, "") // of a checked configuration and of node labels, which are UTF-8
+		// This can't fail, because the values come from a validated configuration and from node labels, which are UTF-8.
+		text, _ := schema.NodeSource(*b, "")
 		u.HCL += "\n" + strings.TrimSpace(diag.Hide(string(text))) + "\n"
 	}
 	u.HCL = strings.TrimSpace(u.HCL)
 	return []cluster.Unmet{u}
 }
 
-// block returns the edited block of a node, at first a copy of its declaration.
+// block returns the suggested block for a node, which the caller may edit. The first call for a node copies n.
 func (e *blockEdits) block(n schema.Node) *schema.Node {
 	if b := lists.Find(e.blocks, func(b *schema.Node) bool { return b.Name == n.Name }); b != nil {
 		return b
@@ -152,7 +184,8 @@ func (e *blockEdits) block(n schema.Node) *schema.Node {
 	return &n
 }
 
-// succeed names a lost node in the block of one that would start its service, and reports whether that brings the data.
+// succeed suggests a successor for the lost node that held a service's data, by adding the lost node to that
+// successor's replaces attribute. It returns false if no node is suitable, or if the lost node already has a successor.
 func (e *blockEdits) succeed(r forecast.Result, home *forecast.Node) bool {
 	heir := e.joiningHeir(r)
 	if stray := lists.Find(r.Strays, func(n *forecast.Node) bool { return n.Declared != nil }); heir == nil && stray != nil {
@@ -161,18 +194,20 @@ func (e *blockEdits) succeed(r forecast.Result, home *forecast.Node) bool {
 	if heir == nil || e.World.Successor(home) != nil {
 		return false
 	}
-	if !slices.ContainsFunc(e.blocks, func(b *schema.Node) bool { return slices.Contains(b.Replaces, home.Name) }) {
+	replacesHome := func(b *schema.Node) bool { return slices.Contains(b.Replaces, home.Name) }
+	if !slices.ContainsFunc(e.blocks, replacesHome) {
 		b := e.block(heir.Declared)
 		b.Replaces = append(b.Replaces, home.Name)
 	}
-	e.addLabels(r, e.Cluster.Membership.Node(lists.Find(e.blocks, func(b *schema.Node) bool { return slices.Contains(b.Replaces, home.Name) }).Name))
+	e.addLabels(r, e.Cluster.Membership.Node(lists.Find(e.blocks, replacesHome).Name))
 	if e.Cluster.Membership.Node(home.Name) != nil {
 		e.also = lists.AppendNew(e.also, fmt.Sprintf("Remove the block of %s, unless it comes back.", home.Name))
 	}
 	return true
 }
 
-// move declares the move of a service's data away from a living node, and reports whether there is one.
+// move suggests the replaces or takes attribute that moves a service's data away from a node that is still running. It
+// returns false if no such move is possible.
 func (e *blockEdits) move(r forecast.Result, home *forecast.Node) bool {
 	if home.Declared == nil && e.targets[home] == nil {
 		e.replace(home, e.newHostFor(r, home))
@@ -202,7 +237,8 @@ func (e *blockEdits) move(r forecast.Result, home *forecast.Node) bool {
 	return true
 }
 
-// newHostFor returns a host that joins in this plan and can replace a node, or nil.
+// newHostFor returns a host that joins in this plan and is suitable to replace the old node for a service, or nil if
+// there is none.
 func (e *blockEdits) newHostFor(r forecast.Result, old *forecast.Node) *cluster.Node {
 	role := e.Cluster.Membership.EntryByID(old.ID).Role
 	return lists.Find(e.joining(), func(n *cluster.Node) bool {
@@ -212,14 +248,16 @@ func (e *blockEdits) newHostFor(r forecast.Result, old *forecast.Node) *cluster.
 	})
 }
 
-// replace declares a living node again, and a new host as its replacement. n may be nil.
+// replace suggests that a running, undeclared node is declared again, and that the new host n is declared as its
+// replacement. It does nothing if n is nil.
 func (e *blockEdits) replace(old *forecast.Node, n *cluster.Node) {
 	if n == nil {
 		return
 	}
 	next := n.Declared
-	if next.Name == old.Name { // two blocks need two names
-		if next.Name = n.Host.Hostname; next.Name == old.Name || e.Cluster.Membership.Node(next.Name) != nil || !schema.IsName(next.Name) {
+	if next.Name == old.Name { // The two blocks need different names.
+		next.Name = n.Host.Hostname
+		if next.Name == old.Name || e.Cluster.Membership.Node(next.Name) != nil || !schema.IsName(next.Name) {
 			next.Name = old.Name + "-new"
 		}
 	}
@@ -232,10 +270,17 @@ func (e *blockEdits) replace(old *forecast.Node, n *cluster.Node) {
 	e.targets[old] = n
 }
 
-// formerBlock returns the block of a node that has none any more. It is reached as another node is.
+// formerBlock builds a node block for a swarm node that is no longer declared. It copies the connection settings from
+// the node like.
 func (e *blockEdits) formerBlock(old *forecast.Node, like *cluster.Node) schema.Node {
 	entry := e.Cluster.Membership.EntryByID(old.ID)
-	b := schema.Node{Name: old.Name, Address: addressOf(old), Role: entry.Role, Connection: like.Declared.Connection, Engine: schema.Engine{DownMax: schema.DefaultDownMax}}
+	b := schema.Node{
+		Name:       old.Name,
+		Address:    addressOf(old),
+		Role:       entry.Role,
+		Connection: like.Declared.Connection,
+		Engine:     schema.Engine{DownMax: schema.DefaultDownMax},
+	}
 	if b.Connection.Local || b.Connection.None {
 		b.Connection = schema.Connection{}
 	} else {
@@ -246,7 +291,8 @@ func (e *blockEdits) formerBlock(old *forecast.Node, like *cluster.Node) schema.
 
 func addressOf(n *forecast.Node) string { return state.HostOf(cmp.Or(n.ManagerAddr, n.Addr)) }
 
-// takerOf returns the declared node that is best for a service: one that needs no further label, and has got others of its node.
+// takerOf returns the declared node that is best suited to take a service from its home node, or nil if none fits. It
+// prefers a node that keeps its role, needs no further labels, and is already suggested to take other services.
 func (e *blockEdits) takerOf(r forecast.Result, home *forecast.Node) (best *cluster.Node) {
 	least := 0
 	for _, n := range e.World.Nodes() {
@@ -261,7 +307,8 @@ func (e *blockEdits) takerOf(r forecast.Result, home *forecast.Node) (best *clus
 		if n.Role != e.Cluster.Membership.EntryByID(home.ID).Role {
 			cost++
 		}
-		if hasOtherRole := n.Declared.Entry != nil && n.Declared.Entry.Role != n.Role; hasOtherRole { // its change may wait for a move, too
+		if hasOtherRole := n.Declared.Entry != nil && n.Declared.Entry.Role != n.Role; hasOtherRole {
+			// The change of this node's role may also have to wait for a move.
 			cost += 8
 		}
 		if fits && (best == nil || cost < least || cost == least && n.Name < best.Declared.Name) {
@@ -271,11 +318,12 @@ func (e *blockEdits) takerOf(r forecast.Result, home *forecast.Node) (best *clus
 	return best
 }
 
-// missingLabels returns the labels that a node needs for a service. fits is false if labels are not all that it lacks.
-// A move rewrites the constraints that name a node.
+// missingLabels returns the labels that a node needs in order to satisfy a service's constraints. fits is false if
+// adding labels is not enough. Constraints that name a node are ignored, because a move rewrites them.
 func missingLabels(r forecast.Result, n *cluster.Node) (labels map[string]string, fits bool) {
 	labels = map[string]string{}
-	for _, text := range r.Unfulfilled(&forecast.Node{SwarmNode: state.SwarmNode{Role: n.Declared.Role, Labels: labelsOf(n), Description: n.Host.Engine.Description}}) {
+	entry := state.SwarmNode{Role: n.Declared.Role, Labels: labelsOf(n), Description: n.Host.Engine.Description}
+	for _, text := range r.Unfulfilled(&forecast.Node{SwarmNode: entry}) {
 		switch c := placement.Parse(text); {
 		case c.NamesNode():
 		case c.Label() != "" && c.IsEqual:
@@ -287,14 +335,14 @@ func missingLabels(r forecast.Result, n *cluster.Node) (labels map[string]string
 	return labels, true
 }
 
-// addLabels gives the edited block of a node the labels that a service needs.
+// addLabels adds the labels that a service needs to the suggested block of node n.
 func (e *blockEdits) addLabels(r forecast.Result, n *cluster.Node) {
 	b := lists.Find(e.blocks, func(b *schema.Node) bool { return b.Address == n.Declared.Address })
 	if missing, _ := missingLabels(r, n); len(missing) > 0 {
 		labels := sensitive.Labels(cluster.Unmarked(labelsOf(n)))
 		for key, value := range labels {
 			if value == sensitive.Mask {
-				labels[key] = "VALUE" // for the user to fill in
+				labels[key] = "VALUE" // The user has to fill in the secret value.
 			}
 		}
 		maps.Copy(labels, b.Labels)
@@ -303,7 +351,7 @@ func (e *blockEdits) addLabels(r forecast.Result, n *cluster.Node) {
 	}
 }
 
-// labelsOf returns the labels that a node is to have.
+// labelsOf returns the node's declared labels, or its current labels if its block declares none.
 func labelsOf(n *cluster.Node) map[string]string {
 	if n.Declared.Labels == nil && n.Entry != nil {
 		return n.Entry.Labels
