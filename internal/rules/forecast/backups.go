@@ -11,11 +11,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// newestCopy returns the newest backup of a volume or directory that was read on the given node while it was in use.
-// An empty nodeID matches any node, provided that the backup holds the data of only one node. It returns nil if no
+// newestBackupOf returns the newest backup of a volume or directory that was read on the given node while it was in
+// use. An empty nodeID matches any node, provided that the backup holds the data of only one node. It returns nil if no
 // backup matches.
-func (w *World) newestCopy(p place, nodeID string) *cluster.BackupCopy {
-	return w.cluster.History.NewestCopy(p.id(), func(d *state.BackupData) bool {
+func (w *World) newestBackupOf(p dataLocation, nodeID string) *cluster.BackupCopy {
+	return w.cluster.History.NewestCopy(p.sourceID(), func(d *state.BackupData) bool {
 		if d.IsLeftBehind {
 			return false
 		}
@@ -24,64 +24,64 @@ func (w *World) newestCopy(p place, nodeID string) *cluster.BackupCopy {
 	})
 }
 
-// copyToRestore returns the backup from which to restore the data that the home node had in p, or nil if there is none.
-// If that node is lost, the last good backup is preferred to a newer suspect one, as with -restore=latest.
-func (w *World) copyToRestore(p place, home *Node) *cluster.BackupCopy {
+// backupToRestore returns the backup from which to restore the data that the home node had in p, or nil if there is
+// none. If that node is lost, the last good backup is preferred to a newer suspect one, as with -restore=latest.
+func (w *World) backupToRestore(p dataLocation, home *Node) *cluster.BackupCopy {
 	readOn := home.ID
-	if strings.HasPrefix(readOn, emptiedID) {
+	if strings.HasPrefix(readOn, emptiedHomeIDPrefix) {
 		readOn = ""
 	}
-	newest := cmp.Or(w.newestCopy(p, readOn), w.formerCopy(p, home))
+	newest := cmp.Or(w.newestBackupOf(p, readOn), w.backupFromPreviousHome(p, home))
 	if newest == nil || !home.isLost || !newest.Held.IsSuspect() {
 		return newest
 	}
 	isGood := func(d *state.BackupData) bool {
 		return !d.IsSuspect() && !d.IsLeftBehind && d.ID() == newest.Held.ID()
 	}
-	return cmp.Or(w.cluster.History.NewestCopy(p.id(), isGood), newest)
+	return cmp.Or(w.cluster.History.NewestCopy(p.sourceID(), isGood), newest)
 }
 
-// deserted returns the newest backup of a volume or directory if its service was running on another node when that
-// backup was made. It returns nil otherwise, and always outside a recovery.
-func (w *World) deserted(p place) *cluster.BackupCopy {
+// backupMadeWhileMisplaced returns the newest backup of a volume or directory if its service was running on another
+// node when that backup was made. It returns nil otherwise, and always outside a recovery.
+func (w *World) backupMadeWhileMisplaced(p dataLocation) *cluster.BackupCopy {
 	if !w.isRecovery() {
 		return nil
 	}
-	if c := w.newestCopy(p, ""); c != nil && c.Held.AwayOn != "" {
+	if c := w.newestBackupOf(p, ""); c != nil && c.Held.AwayOn != "" {
 		return c
 	}
 	return nil
 }
 
-// formerCopy returns the newest backup of a volume or directory whose recorded home node is not the node that was
-// backed up. That happens after a restore onto the home node, or after its node ID has changed. It returns nil if home
-// is not the only recorded home, if no backup matches, and during a recovery.
-func (w *World) formerCopy(p place, home *Node) *cluster.BackupCopy {
+// backupFromPreviousHome returns the newest backup of a volume or directory whose recorded home node is not the node
+// that was backed up. That happens after a restore onto the home node, or after its node ID has changed. It returns nil
+// if home is not the only recorded home, if no backup matches, and during a recovery.
+func (w *World) backupFromPreviousHome(p dataLocation, home *Node) *cluster.BackupCopy {
 	isHome := func(h cluster.Home) bool {
-		return h.ID == p.id() && len(h.Hosts) == 1 && h.Hosts[0].NodeID == home.ID && !h.IsAccepted
+		return h.ID == p.sourceID() && len(h.Hosts) == 1 && h.Hosts[0].NodeID == home.ID && !h.IsAccepted
 	}
 	if w.isRecovery() || !slices.ContainsFunc(w.cluster.Homes.All(), isHome) {
 		return nil
 	}
-	return w.newestCopy(p, "")
+	return w.newestBackupOf(p, "")
 }
 
-// nameAsBackedUp renames an undeclared node to the name that its node block had in the newest backup. The replaces
+// adoptNameFromBackup renames an undeclared node to the name that its node block had in the newest backup. The replaces
 // attribute refers to the node by that name.
-func (w *World) nameAsBackedUp(n *Node) {
+func (w *World) adoptNameFromBackup(n *Node) {
 	if n.Declared != nil {
 		return
 	}
 	isSameNode := func(o state.BackupNode) bool { return o.NodeID == n.ID }
 	listsNode := func(b *state.Backup) bool { return slices.ContainsFunc(b.Nodes, isSameNode) }
 	if b := w.cluster.History.NewestBackup(listsNode); b != nil {
-		w.former(lists.Find(b.Nodes, isSameNode))
+		w.findOrAddFormerNode(lists.Find(b.Nodes, isSameNode))
 	}
 }
 
-// isOn reports whether a node's host has the backed-up data: either the backup was read on that machine, or the data
-// has been restored to it since the backup.
-func isOn(c *cluster.BackupCopy, n *cluster.Node) bool {
+// hostHasBackedUpData reports whether a node's host has the backed-up data: either the backup was read on that machine,
+// or the data has been restored to it since the backup.
+func hostHasBackedUpData(c *cluster.BackupCopy, n *cluster.Node) bool {
 	if c.Held.Machine != "" && c.Held.Machine == state.MachineMark(n.Host.MachineID) {
 		return true
 	}

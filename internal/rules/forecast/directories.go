@@ -12,23 +12,23 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// faultOrder lists the faults of data directories in the order in which they have to be repaired. For example, nothing
-// can be restored to a share that is not mounted.
-var faultOrder = []state.DirectoryFault{state.DirectoryNotMounted, state.DirectoryMountedLate, state.DirectoryRemoved,
+// faultRepairOrder lists the faults of data directories in the order in which they have to be repaired. For example,
+// nothing can be restored to a share that is not mounted.
+var faultRepairOrder = []state.DirectoryFault{state.DirectoryNotMounted, state.DirectoryMountedLate, state.DirectoryRemoved,
 	state.DirectoryReplaced, state.DirectoryRecreated, state.DirectoryUnlisted, state.DirectoryMountsUnknown}
 
-// wrongDirectories returns a finding for a service that runs on the right nodes, but whose directories there do not
+// findDirectoryFault returns a finding for a service that runs on the right nodes, but whose directories there do not
 // hold its data, for example because a share is not mounted. isWrong is false if no directory has such a fault.
-func (s *service) wrongDirectories() (stray health.Stray, isWrong bool) {
+func (s *service) findDirectoryFault() (stray health.Stray, isWrong bool) {
 	c := s.world.cluster
-	for _, fault := range faultOrder {
+	for _, fault := range faultRepairOrder {
 		var nodes []string
-		var baselines []baseline
-		for _, h := range s.homes() {
+		var baselines []lostSourceBackup
+		for _, h := range s.dataHomes() {
 			for _, d := range lists.Filter(h.Faulty, func(d state.HomeDirectory) bool { return d.Fault == fault }) {
 				stray.Data = lists.AppendNew(stray.Data, h.ID)
 				nodes = lists.AppendNew(nodes, d.Node)
-				baselines = append(baselines, baseline{h.ID, c.History.BaselineCopy(h.ID, c.Membership.Node(d.Node))})
+				baselines = append(baselines, lostSourceBackup{h.ID, c.History.BaselineCopy(h.ID, c.Membership.Node(d.Node))})
 			}
 		}
 		if len(nodes) == 0 {
@@ -58,13 +58,13 @@ func (s *service) wrongDirectories() (stray health.Stray, isWrong bool) {
 	return stray, false
 }
 
-// mountedLateOn returns the source IDs of the service's data that was mounted on one of the named nodes only after the
-// service's task had started there.
-func (s *service) mountedLateOn(nodes []string) (ids []string) {
+// dataMountedAfterStart returns the source IDs of the service's data that was mounted on one of the named nodes only
+// after the service's task had started there.
+func (s *service) dataMountedAfterStart(nodes []string) (ids []string) {
 	isLate := func(d state.HomeDirectory) bool {
 		return d.Fault == state.DirectoryMountedLate && slices.Contains(nodes, d.Node)
 	}
-	for _, h := range s.homes() {
+	for _, h := range s.dataHomes() {
 		if slices.ContainsFunc(h.Faulty, isLate) {
 			ids = append(ids, h.ID)
 		}
@@ -72,30 +72,32 @@ func (s *service) mountedLateOn(nodes []string) (ids []string) {
 	return ids
 }
 
-// baseline pairs a volume or directory that has lost its files with the backup that still has them.
-type baseline struct {
-	id string
+// lostSourceBackup pairs a volume or directory that has lost its files with the backup that still has them.
+type lostSourceBackup struct {
+	sourceID string
 	// copy is the backup of the source, or nil if the repository can't be read.
 	copy *cluster.BackupCopy
 }
 
 // restoreRemedy returns a remedy with the command that restores the lost data. The command covers only the sources
 // that are in the same backup as the first one.
-func restoreRemedy(baselines []baseline) string {
-	if baselines = lists.Filter(baselines, func(b baseline) bool { return b.copy != nil }); len(baselines) == 0 {
+func restoreRemedy(baselines []lostSourceBackup) string {
+	if baselines = lists.Filter(baselines, func(b lostSourceBackup) bool { return b.copy != nil }); len(baselines) == 0 {
 		return "To see which backups have the data: requeen backup list"
 	}
 	backup := baselines[0].copy.Backup
 	var parts []string
-	for _, b := range lists.Filter(baselines, func(b baseline) bool { return b.copy.Backup.ID == backup.ID }) {
-		if isInner := b.copy.Held.Found && state.SourceSubject(b.copy.Held.Name) != placeNamed(b.id).subject; isInner {
-			parts = lists.AppendNew(parts, b.id)
+	for _, b := range lists.Filter(baselines, func(b lostSourceBackup) bool { return b.copy.Backup.ID == backup.ID }) {
+		isInner := b.copy.Held.Found && state.SourceSubject(b.copy.Held.Name) != locationFromSourceID(b.sourceID).nameOrPath
+		if isInner {
+			parts = lists.AppendNew(parts, b.sourceID)
 		} else {
 			parts = lists.AppendNew(parts, b.copy.Held.ID())
 		}
 	}
 	remedy := "To restore the data, which sets any newer files aside: requeen "
-	if slices.ContainsFunc(baselines, func(b baseline) bool { return placeNamed(b.id).kind == state.DataDirectory }) {
+	isDirectory := func(b lostSourceBackup) bool { return locationFromSourceID(b.sourceID).kind == state.DataDirectory }
+	if slices.ContainsFunc(baselines, isDirectory) {
 		remedy = "If a disk is not mounted there, mount it and restart the task. " + remedy
 	}
 	return remedy + strings.Join(lists.Map(backup.RestoreArguments(strings.Join(parts, ",")), words.Argument), " ")
@@ -107,7 +109,7 @@ func (r *Result) isMovedByHand() bool {
 	isCopied := func(id string) bool {
 		return r.service.world.cluster.History.IsCopiedByHand(id, r.Homes[0].Declared, r.Strays[0].Declared)
 	}
-	isAway := slices.ContainsFunc(r.service.homes(), func(h cluster.Home) bool { return len(h.Away) > 0 })
+	isAway := slices.ContainsFunc(r.service.dataHomes(), func(h cluster.Home) bool { return len(h.Away) > 0 })
 	if len(r.Homes) != 1 || len(r.Strays) != 1 || r.Homes[0].isLost {
 		return false
 	}

@@ -52,11 +52,11 @@ func Expected(c *cluster.Cluster) health.Expected {
 	}
 	for _, s := range Observed(c).services {
 		r := Result{Service: s.Application, service: s}
-		hasOtherCopy := r.isAway()
-		isAtHome := !slices.ContainsFunc(s.homes(), func(h cluster.Home) bool { return len(h.Away) > 0 })
-		switch stray, isWrong := s.wrongDirectories(); {
+		hasOtherCopy := r.detectMisplacement()
+		isAtHome := !slices.ContainsFunc(s.dataHomes(), func(h cluster.Home) bool { return len(h.Away) > 0 })
+		switch stray, isWrong := s.findDirectoryFault(); {
 		case isWrong && isAtHome && hasOtherCopy: // One approval accepts both problems, so the finding names both.
-			stray.Text, stray.Copies = stray.Text+" The service "+r.Text, r.copies()
+			stray.Text, stray.Copies = stray.Text+" The service "+r.Text, r.describeDataCopies()
 			expected.Strays[s.Name] = stray
 		case hasOtherCopy:
 			if isWrong {
@@ -64,8 +64,8 @@ func Expected(c *cluster.Cluster) health.Expected {
 			}
 			expected.Strays[s.Name] = health.Stray{
 				Text:          r.Text,
-				Copies:        r.copies(),
-				Remedy:        strings.Join(r.ways, "\n"),
+				Copies:        r.describeDataCopies(),
+				Remedy:        strings.Join(r.remedies, "\n"),
 				Data:          r.Data,
 				IsMovedByHand: r.isMovedByHand(),
 			}

@@ -16,21 +16,21 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// emptiedID is the prefix of the placeholder ID for a data home that has no node ID, because the data was removed from
-// that node.
-const emptiedID = "(emptied) "
+// emptiedHomeIDPrefix is the prefix of the placeholder ID for a data home that has no node ID, because the data was
+// removed from that node.
+const emptiedHomeIDPrefix = "(emptied) "
 
-// nodesAt returns the current or former swarm nodes of the given hosts. It skips hosts that have not joined yet.
-func (w *World) nodesAt(hosts []state.HomeHost) (list []*Node) {
+// nodesOfHosts returns the current or former swarm nodes of the given hosts. It skips hosts that have not joined yet.
+func (w *World) nodesOfHosts(hosts []state.HomeHost) (list []*Node) {
 	for _, h := range lists.Filter(hosts, func(h state.HomeHost) bool { return h.NodeID != "" }) {
-		list = append(list, w.former(state.BackupNode{Name: h.Name, NodeID: h.NodeID, Hostname: h.Hostname}))
+		list = append(list, w.findOrAddFormerNode(state.BackupNode{Name: h.Name, NodeID: h.NodeID, Hostname: h.Hostname}))
 	}
 	return list
 }
 
-// homes returns the records of which nodes hold the service's current data. It returns nil in a recovery, because the
-// recovered swarm does not exist yet.
-func (s *service) homes() cluster.Homes {
+// dataHomes returns the records of which nodes hold the service's current data. It returns nil in a recovery, because
+// the recovered swarm does not exist yet.
+func (s *service) dataHomes() cluster.Homes {
 	if s.world.isRecovery() {
 		return nil
 	}
@@ -51,7 +51,7 @@ func (s *service) homeBeforeRestore() (home *Node) {
 		// The restored swarm does not know the ID of a host that has joined since the backup.
 		declared := s.world.cluster.Membership.NodeOfHost(h.Hosts[0])
 		isHost := func(n *Node) bool { return declared != nil && n.Declared == declared && !n.isLost }
-		n := cmp.Or(s.world.byID[h.Hosts[0].NodeID], lists.Find(s.world.nodes, isHost))
+		n := cmp.Or(s.world.nodesByID[h.Hosts[0].NodeID], lists.Find(s.world.nodes, isHost))
 		if n == nil || n.isLost || home != nil && home != n {
 			return nil
 		}
@@ -64,41 +64,41 @@ func (s *service) homeBeforeRestore() (home *Node) {
 // if there is no record. If several nodes are recorded, it returns the one that last ran the task, or else one that no
 // other task uses.
 func (s *service) recordedHome(t *task) (home *Node, isRecorded bool) {
-	for _, p := range s.places(t.slot, &Node{}) {
-		if c := s.world.deserted(p); c != nil {
-			return s.world.former(state.BackupNode{Name: c.Held.Node, NodeID: c.Held.NodeID}), true
+	for _, p := range s.dataLocations(t.slot, &Node{}) {
+		if c := s.world.backupMadeWhileMisplaced(p); c != nil {
+			return s.world.findOrAddFormerNode(state.BackupNode{Name: c.Held.Node, NodeID: c.Held.NodeID}), true
 		}
-		h := s.homes().Of(s.Name, p.id())
+		h := s.dataHomes().Of(s.Name, p.sourceID())
 		if h == nil || h.IsShare() {
 			continue
 		}
 		if slices.ContainsFunc(h.Hosts, func(host state.HomeHost) bool { return host.NodeID == "" }) {
 			// The data was restored on a host that has not joined yet. That host replaces the node that was backed up.
-			if c := s.world.newestCopy(p, ""); c != nil && len(h.Hosts) == 1 && c.Held.Node == h.Hosts[0].Name {
-				return s.world.former(state.BackupNode{Name: c.Held.Node, NodeID: c.Held.NodeID}), true
+			if c := s.world.newestBackupOf(p, ""); c != nil && len(h.Hosts) == 1 && c.Held.Node == h.Hosts[0].Name {
+				return s.world.findOrAddFormerNode(state.BackupNode{Name: c.Held.Node, NodeID: c.Held.NodeID}), true
 			}
 			continue
 		}
-		nodes := s.world.nodesAt(h.Hosts)
+		nodes := s.world.nodesOfHosts(h.Hosts)
 		isFree := func(n *Node) bool {
 			return !slices.ContainsFunc(s.tasks, func(o *task) bool {
-				return o != t && (o.was == n || o.data != nil && o.data.home == n)
+				return o != t && (o.originalNode == n || o.cachedData != nil && o.cachedData.homeNode == n)
 			})
 		}
 		if len(nodes) == 1 {
 			return nodes[0], true
 		}
-		return cmp.Or(lists.Find(nodes, func(n *Node) bool { return n == t.last }), lists.Find(nodes, isFree)), true
+		return cmp.Or(lists.Find(nodes, func(n *Node) bool { return n == t.lastNode }), lists.Find(nodes, isFree)), true
 	}
 	return nil, false
 }
 
-// isAway reports whether the service runs on another node than the one that holds its current data, or has left writes
-// on another node. If so, it fills in the result with that problem and its remedies.
-func (r *Result) isAway() bool {
+// detectMisplacement reports whether the service runs on another node than the one that holds its current data, or has
+// left writes on another node. If so, it fills in the result with that problem and its remedies.
+func (r *Result) detectMisplacement() bool {
 	s, w := r.service, r.service.world
-	for _, h := range s.homes() {
-		stays := lists.Filter(w.nodesAt(h.Away), func(n *Node) bool { return slices.Contains(s.nodes(), n) })
+	for _, h := range s.dataHomes() {
+		stays := lists.Filter(w.nodesOfHosts(h.Away), func(n *Node) bool { return slices.Contains(s.currentNodes(), n) })
 		if len(stays) == 0 {
 			continue
 		}
@@ -107,36 +107,36 @@ func (r *Result) isAway() bool {
 			return len(h.Hosts) == 1 || !slices.ContainsFunc(s.Tasks, runsOnHost)
 		})
 		for _, host := range hosts {
-			nodeID := cmp.Or(host.NodeID, emptiedID+host.Name)
-			home := w.former(state.BackupNode{Name: host.Name, NodeID: nodeID, Hostname: host.Hostname})
-			r.about([]*task{{data: &taskData{home, []place{placeNamed(h.ID)}}}})
+			nodeID := cmp.Or(host.NodeID, emptiedHomeIDPrefix+host.Name)
+			home := w.findOrAddFormerNode(state.BackupNode{Name: host.Name, NodeID: nodeID, Hostname: host.Hostname})
+			r.addAffectedData([]*task{{cachedData: &taskData{home, []dataLocation{locationFromSourceID(h.ID)}}}})
 		}
 		r.Strays = lists.AppendNew(r.Strays, stays...)
 	}
 	if len(r.Homes) == 0 {
 		r.Strays = nil
-		return r.hasReturned()
+		return r.detectWritesOnOtherNodes()
 	}
 	r.Outcome, r.IsChanged, r.Keeper = document.WithoutData, false, nil
-	r.Text = fmt.Sprintf("runs on %s without %s.", words.Some(names(r.Strays)), r.whereData())
+	r.Text = fmt.Sprintf("runs on %s without %s.", words.Some(nodeNames(r.Strays)), r.describeDataLocation())
 	if s.IsRefused() && !s.Ran() {
-		r.Text = fmt.Sprintf("can't start on %s, which also lacks %s.", words.Some(names(r.Strays)), r.whereData())
+		r.Text = fmt.Sprintf("can't start on %s, which also lacks %s.", words.Some(nodeNames(r.Strays)), r.describeDataLocation())
 	}
 	if r.isMovedByHand() {
 		r.Text = fmt.Sprintf("runs on %s with a copy of %s, whose home is %s.",
 			r.Strays[0].Name, words.Some(r.Data), r.Homes[0].Name)
 	}
-	if left := s.leftWritesOn(); len(left) > 0 {
+	if left := s.otherHostsWithWrites(); len(left) > 0 {
 		r.Text += " It has also written on " + words.Some(left) + "."
 	}
-	r.offer(r.choices()...)
+	r.setRemedies(r.misplacementRemedies()...)
 	return true
 }
 
-// leftWritesOn returns the names of the other hosts on which the service has written data while it ran outside the node
-// with its current data.
-func (s *service) leftWritesOn() (hosts []string) {
-	for _, h := range s.homes() {
+// otherHostsWithWrites returns the names of the other hosts on which the service has written data while it ran outside
+// the node with its current data.
+func (s *service) otherHostsWithWrites() (hosts []string) {
+	for _, h := range s.dataHomes() {
 		for _, c := range h.Left {
 			hosts = lists.AppendNew(hosts, c.Host.Name)
 		}
@@ -144,60 +144,60 @@ func (s *service) leftWritesOn() (hosts []string) {
 	return hosts
 }
 
-// offer stores the remedies for a service that runs without its data, and sets Remedy to the first one. If the node
-// with the data is lost, Remedy has all of them, because waiting for that node may not help.
-func (r *Result) offer(ways ...string) {
-	r.ways = ways
+// setRemedies stores the remedies for a service that runs without its data, and sets Remedy to the first one. If the
+// node with the data is lost, Remedy has all of them, because waiting for that node may not help.
+func (r *Result) setRemedies(remedies ...string) {
+	r.remedies = remedies
 	if !r.Homes[0].isLost {
-		ways = ways[:min(1, len(ways))]
+		remedies = remedies[:min(1, len(remedies))]
 	}
-	r.Remedy = strings.Join(ways, ". ")
+	r.Remedy = strings.Join(remedies, ". ")
 }
 
-// hasReturned reports whether Swarm has moved the service back to the node with its data while its writes on other
-// nodes still await the operator's decision. Those writes may be the ones to keep. If so, it fills in the result with
-// that problem and its remedies.
-func (r *Result) hasReturned() bool {
+// detectWritesOnOtherNodes reports whether Swarm has moved the service back to the node with its data while its writes
+// on other nodes still await the operator's decision. Those writes may be the ones to keep. If so, it fills in the
+// result with that problem and its remedies.
+func (r *Result) detectWritesOnOtherNodes() bool {
 	s, w := r.service, r.service.world
-	homes := lists.Filter(s.homes(), func(h cluster.Home) bool { return len(h.Left) > 0 && len(h.Away) == 0 })
+	homes := lists.Filter(s.dataHomes(), func(h cluster.Home) bool { return len(h.Left) > 0 && len(h.Away) == 0 })
 	for _, h := range homes {
-		isHome := func(n *Node) bool { return h.IsShare() || slices.Contains(w.nodesAt(h.Hosts), n) }
-		if here := lists.Filter(s.nodesBefore(), isHome); len(here) > 0 {
+		isHome := func(n *Node) bool { return h.IsShare() || slices.Contains(w.nodesOfHosts(h.Hosts), n) }
+		if here := lists.Filter(s.originalNodes(), isHome); len(here) > 0 {
 			r.Data = append(r.Data, h.ID)
 			r.Strays = lists.AppendNew(r.Strays, here...)
-			r.Homes = lists.AppendNew(r.Homes, w.nodesAt(h.LeftHosts())...)
+			r.Homes = lists.AppendNew(r.Homes, w.nodesOfHosts(h.LeftHosts())...)
 		}
 	}
 	if len(r.Homes) == 0 {
 		r.Data, r.Strays = nil, nil
 		return false
 	}
-	st, others := w.cluster.Observed, words.Some(names(r.Homes))
+	st, others := w.cluster.Observed, words.Some(nodeNames(r.Homes))
 	r.Outcome, r.IsChanged, r.HasData = document.WithoutData, false, true
 	r.Text = fmt.Sprintf("is back on %s, without the writes to %s that it has made on %s.",
 		r.Strays[0].Name, words.Some(r.Data), others)
 	if lists.Count(homes, cluster.Home.MayBeMirrored) == len(homes) {
 		r.Text = cluster.MirrorText(words.Some(r.Data), others) + "."
-		r.offer("If another program, such as rsync, puts them there, run the approval below once. Later copies then raise no " +
-			"alarm. Otherwise take what you need from " + others + " first.")
+		r.setRemedies("If another program, such as rsync, puts them there, run the approval below once. " +
+			"Later copies then raise no alarm. Otherwise take what you need from " + others + " first.")
 		return true
 	}
 	if slices.ContainsFunc(homes, cluster.Home.NeedsApproval) {
-		r.offer("requeen deletes neither copy. Take what you need from the copy on " + others + ".")
+		r.setRemedies("requeen deletes neither copy. Take what you need from the copy on " + others + ".")
 		return true
 	}
-	if len(lists.Set(names(s.nodesBefore()))) > 1 {
+	if len(lists.Set(nodeNames(s.originalNodes()))) > 1 {
 		// A constraint to one node would separate the other replicas from their data.
 		return true
 	}
-	r.offer(health.WayToStay(st, s.Application, &r.Strays[0].SwarmNode, "on "+others),
+	r.setRemedies(health.WayToStay(st, s.Application, &r.Strays[0].SwarmNode, "on "+others),
 		health.WayToOtherCopy(st, s.Application, &r.Homes[0].SwarmNode, r.Homes[0].Name))
 	return true
 }
 
-// copies returns one sentence about each measured copy of the service's data, on its home nodes and on the nodes where
-// it runs instead. Plans omit these sentences, because every write changes them.
-func (r *Result) copies() string {
+// describeDataCopies returns one sentence about each measured copy of the service's data, on its home nodes and on the
+// nodes where it runs instead. Plans omit these sentences, because every write changes them.
+func (r *Result) describeDataCopies() string {
 	var each []string
 	for _, id := range r.Data {
 		subject := "The copy"
@@ -205,7 +205,7 @@ func (r *Result) copies() string {
 			subject += " of " + id
 		}
 		for _, n := range slices.Concat(r.Homes, r.Strays) {
-			c := cmp.Or(n.storage().Copy(id), &state.LocalCopy{})
+			c := cmp.Or(n.observedStorage().Copy(id), &state.LocalCopy{})
 			if isMeasured := c.IsEmpty || !c.ChangedAt.IsZero(); isMeasured && !n.isLost {
 				each = append(each, subject+" on "+n.Name+" "+c.Words()+".")
 			}
@@ -214,10 +214,11 @@ func (r *Result) copies() string {
 	return strings.Join(each, " ")
 }
 
-// choices returns the remedies that bring a misplaced service and its data together again, the safest one first.
-func (r *Result) choices() (ways []string) {
+// misplacementRemedies returns the remedies that bring a misplaced service and its data together again, the safest one
+// first.
+func (r *Result) misplacementRemedies() (remedies []string) {
 	s, c := r.service, r.service.world.cluster
-	home, here := r.Homes[0], words.Some(names(r.Strays))
+	home, here := r.Homes[0], words.Some(nodeNames(r.Strays))
 	mayBeThere := func(id string) bool { return home.Declared == nil || !home.Declared.HasNoCopy(id) }
 	canBeBrought := !slices.ContainsFunc(r.Data, func(id string) bool {
 		isFoundSource := func(d *cluster.Source) bool { return d.Found && d.ID() == id }
@@ -225,8 +226,8 @@ func (r *Result) choices() (ways []string) {
 	})
 	homeNodeIDs := lists.Set(lists.Map(s.homeVolumes(), func(v state.NodeVolume) string { return v.Node }))
 	hasOneHome := len(homeNodeIDs) == 1 || len(s.tasks) == 1 && len(r.Homes) == 1
-	isAtHomeToo := slices.Contains(s.nodesBefore(), home)
-	wouldLeaveOtherData := len(s.tasks) == 1 && slices.ContainsFunc(s.homes(), func(h cluster.Home) bool {
+	isAtHomeToo := slices.Contains(s.originalNodes(), home)
+	wouldLeaveOtherData := len(s.tasks) == 1 && slices.ContainsFunc(s.dataHomes(), func(h cluster.Home) bool {
 		return len(h.Away) == 0 && len(h.StartOn) == 1 && h.StartOn[0].NodeID == r.Strays[0].ID
 	})
 	isTemplate := func(m state.DataMount) bool { return state.IsTemplate(m.Source) }
@@ -234,41 +235,42 @@ func (r *Result) choices() (ways []string) {
 	case slices.ContainsFunc(r.Homes, (*Node).IsLost), len(r.Homes) == 1 && !slices.ContainsFunc(r.Data, mayBeThere):
 		mayBootLate := home.isLost && home.Declared != nil && s.world.Successor(home) == nil && !home.Declared.Fresh()
 		if mayBootLate {
-			ways = append(ways, fmt.Sprintf("Wait for %s if it is only late: its data are newer than any backup. "+
+			remedies = append(remedies, fmt.Sprintf("Wait for %s if it is only late: its data are newer than any backup. "+
 				"Then see how to send the service back: requeen status", home.Name))
 		}
 		if r.Backup != "" {
-			ways = append(ways, fmt.Sprintf("To restore the data where it runs now: requeen plan -restore=%s -only=%s",
+			remedies = append(remedies, fmt.Sprintf("To restore the data where it runs now: requeen plan -restore=%s -only=%s",
 				r.Backup, words.Argument(strings.Join(r.Copies, ","))))
 		}
-		return ways
+		return remedies
 	case wouldLeaveOtherData && canBeBrought:
-		return []string{r.wayToBring()}
+		return []string{r.moveDataRemedy()}
 	case isAtHomeToo && hasOneHome && !slices.ContainsFunc(s.Mounts, isTemplate):
 		return []string{health.WayToOneReplica(c.Observed, s.Application, &home.SwarmNode, "on "+here)}
 	case !hasOneHome:
 		return []string{health.WayToHomes(c.Observed, s.Application, s.homeVolumes())}
 	}
-	ways = []string{health.WayBack(c.Observed, s.Application, &home.SwarmNode, "on "+here)}
+	remedies = []string{health.WayBack(c.Observed, s.Application, &home.SwarmNode, "on "+here)}
 	if home.Declared != nil && home.Declared.Declared.Availability == schema.AvailabilityDrain {
-		ways[0] = fmt.Sprintf(`%s is drained: first write availability = "active" into its block, and apply. `, home.Name) + ways[0]
+		remedies[0] = fmt.Sprintf(`%s is drained: first write availability = "active" into its block, and apply. `,
+			home.Name) + remedies[0]
 	}
 	if canBeBrought {
-		ways = append(ways, r.wayToBring())
+		remedies = append(remedies, r.moveDataRemedy())
 	}
-	return ways
+	return remedies
 }
 
-// wayToBring returns the remedy that copies a misplaced service's data to the node where the service now runs. It
+// moveDataRemedy returns the remedy that copies a misplaced service's data to the node where the service now runs. It
 // recommends the restore only if a backup has the last writes on the home node. Otherwise it recommends a backup first.
-func (r *Result) wayToBring() string {
+func (r *Result) moveDataRemedy() string {
 	w, home := r.service.world, r.Homes[0]
 	isBackedUp := func(id string) bool {
-		c := w.newestCopy(placeNamed(id), home.ID)
-		changedAt := cmp.Or(home.storage().Copy(id), &state.LocalCopy{}).ChangedAt
+		c := w.newestBackupOf(locationFromSourceID(id), home.ID)
+		changedAt := cmp.Or(home.observedStorage().Copy(id), &state.LocalCopy{}).ChangedAt
 		return c != nil && c.Backup.ID == r.Backup && c.Held.AwayOn != "" && !changedAt.After(c.Backup.TakenAt)
 	}
-	bring := "To bring its data to " + words.Some(names(r.Strays))
+	bring := "To bring its data to " + words.Some(nodeNames(r.Strays))
 	if lists.Count(r.Data, isBackedUp) < len(r.Data) {
 		return bring + ", back them up first. That run prints the restore: requeen apply -backup"
 	}
@@ -278,42 +280,42 @@ func (r *Result) wayToBring() string {
 
 // homeVolumes returns the service's volumes and directories, each with the ID of a node that holds its current data.
 func (s *service) homeVolumes() (list []state.NodeVolume) {
-	for _, h := range s.homes() {
+	for _, h := range s.dataHomes() {
 		for _, host := range h.Hosts {
-			list = append(list, state.NodeVolume{Volume: placeNamed(h.ID).subject, Node: host.NodeID})
+			list = append(list, state.NodeVolume{Volume: locationFromSourceID(h.ID).nameOrPath, Node: host.NodeID})
 		}
 	}
 	return list
 }
 
-// idle fills in the result for a service that is to have no task. It sets an outcome only if the changes remove the
-// node with the service's data, or make that node violate the service's constraints.
-func (r *Result) idle() {
+// setIdleOutcome fills in the result for a service that is to have no task. It sets an outcome only if the changes
+// remove the node with the service's data, or make that node violate the service's constraints.
+func (r *Result) setIdleOutcome() {
 	s := r.service
-	for _, h := range s.homes() {
-		for _, n := range s.world.nodesAt(h.Hosts) {
-			if s.losesNode(n) {
-				r.about([]*task{{data: &taskData{n, []place{placeNamed(h.ID)}}}})
+	for _, h := range s.dataHomes() {
+		for _, n := range s.world.nodesOfHosts(h.Hosts) {
+			if s.permanentlyLosesNode(n) {
+				r.addAffectedData([]*task{{cachedData: &taskData{n, []dataLocation{locationFromSourceID(h.ID)}}}})
 			}
 		}
 	}
 	if len(r.Homes) > 0 {
 		r.Outcome, r.IsChanged, r.IsLeftBehind, r.Keeper = document.NoNode, true, true, nil
-		r.Text = fmt.Sprintf("does not run now, and would start without %s.", r.whereData())
+		r.Text = fmt.Sprintf("does not run now, and would start without %s.", r.describeDataLocation())
 	}
 }
 
-// losesNode reports whether the simulated changes permanently keep the service from a node that is not lost: they
-// remove the node, or make it violate constraints that it satisfied before.
-func (s *service) losesNode(n *Node) bool {
+// permanentlyLosesNode reports whether the simulated changes permanently keep the service from a node that is not lost:
+// they remove the node, or make it violate constraints that it satisfied before.
+func (s *service) permanentlyLosesNode(n *Node) bool {
 	if n.isLost {
 		return false
 	}
-	didFit := len(placement.Unfulfilled(s.world.cluster.Membership.EntryByID(n.ID), s.own)) == 0
+	didFit := len(placement.Unfulfilled(s.world.cluster.Membership.EntryByID(n.ID), s.userConstraints)) == 0
 	if n.isGone {
 		return !s.world.hasRejoined(n)
 	}
-	return didFit && len(s.unfulfilled(n)) > 0
+	return didFit && len(s.unsatisfiedConstraints(n)) > 0
 }
 
 // Untied is a service that Swarm may start on a node without its data, because no constraint prevents that.
@@ -333,18 +335,20 @@ func (w *World) UntiedServices() (list []Untied) {
 			continue
 		}
 		u := Untied{Service: s.Name}
-		for _, h := range lists.Filter(s.homes(), func(h cluster.Home) bool { return !h.IsShare() }) {
+		for _, h := range lists.Filter(s.dataHomes(), func(h cluster.Home) bool { return !h.IsShare() }) {
 			u.Data = append(u.Data, h.ID)
-			u.Homes = lists.AppendNew(u.Homes, w.nodesAt(h.Hosts)...)
+			u.Homes = lists.AppendNew(u.Homes, w.nodesOfHosts(h.Hosts)...)
 		}
-		isAway := slices.ContainsFunc(s.homes(), func(h cluster.Home) bool { return len(h.Away)+len(h.Left) > 0 })
+		isAway := slices.ContainsFunc(s.dataHomes(), func(h cluster.Home) bool { return len(h.Away)+len(h.Left) > 0 })
 		isOtherTaker := func(n *Node) bool {
-			if slices.Contains(u.Homes, n) || n.isLost || len(s.unfulfilled(n)) > 0 || slices.ContainsFunc(s.own, n.isUnjudged) {
+			if slices.Contains(u.Homes, n) || n.isLost || len(s.unsatisfiedConstraints(n)) > 0 ||
+				slices.ContainsFunc(s.userConstraints, n.cannotEvaluate) {
 				return false
 			}
-			return s.filters().Unsuited(n.filtered()) == nil && !strings.HasPrefix(s.lack(n), "/")
+			return s.schedulingRequirements().Unsuited(n.filterProperties()) == nil &&
+				!strings.HasPrefix(s.missingPrerequisite(n), "/")
 		}
-		if len(u.Homes) == 0 || s.Mode != state.ModeReplicated || s.tie != "" {
+		if len(u.Homes) == 0 || s.Mode != state.ModeReplicated || s.tiedTo != "" {
 			continue
 		}
 		if !isAway && !slices.ContainsFunc(u.Homes, (*Node).IsLost) && slices.ContainsFunc(w.nodes, isOtherTaker) {
@@ -354,7 +358,8 @@ func (w *World) UntiedServices() (list []Untied) {
 	return list
 }
 
-// hasOldCopy reports whether the node was observed to have files in the volume or directory with the given source ID.
-func (n *Node) hasOldCopy(id string) bool {
-	return n.storage() != nil && n.Declared.Content(cluster.PlaceNamed(id)) == cluster.ContentData && !n.Declared.HasNoCopy(id)
+// hasFilesIn reports whether the node was observed to have files in the volume or directory with the given source ID.
+func (n *Node) hasFilesIn(id string) bool {
+	return n.observedStorage() != nil && n.Declared.Content(cluster.PlaceNamed(id)) == cluster.ContentData &&
+		!n.Declared.HasNoCopy(id)
 }

@@ -13,7 +13,7 @@ import (
 // Lose simulates that the nodes with the given IDs fail at the same time, and returns the results for the affected
 // services and containers. If hasQuorum is false, the swarm starts no new tasks.
 func (w *World) Lose(ids []string, hasQuorum bool) (list []Result) {
-	w.forcesNone = true
+	w.skipsForcedUpdates = true
 	isLostNow := func(n *Node) bool { return slices.Contains(ids, n.ID) }
 	for _, n := range w.nodes {
 		if isLostNow(n) {
@@ -23,21 +23,21 @@ func (w *World) Lose(ids []string, hasQuorum bool) (list []Result) {
 		}
 	}
 	for _, id := range ids {
-		w.changed(w.byID[id])
-		w.restart(w.byID[id])
+		w.rescheduleAfterNodeChange(w.nodesByID[id])
+		w.simulateEngineRestart(w.nodesByID[id])
 	}
 	for _, s := range lists.Filter(w.services, func(s *service) bool { return s.isRestarted && !s.isIdle }) {
-		r := s.result()
+		r := s.forecastResult()
 		r.Strays = lists.Filter(r.Strays, s.mayHavePrerequisites)
-		switch runs := slices.ContainsFunc(s.plannedTasks(), func(t state.PlannedTask) bool { return t.Running }); {
+		switch runs := slices.ContainsFunc(s.simulatedTasks(), func(t state.PlannedTask) bool { return t.Running }); {
 		case r.Outcome == document.MayNotRun:
-			r.Text = r.standing() + "."
+			r.Text = r.describeReplicaCount() + "."
 		case !runs, s.IsJob() && r.Outcome == document.Stops, r.Replicas != nil && r.Replicas.Most == 0:
 			r.Outcome, r.After, r.Text = document.NoNode, nil, "stops."
 		case r.Outcome == document.WithoutData && len(r.Strays) > 0:
-			r.startsWithoutData()
+			r.describeStartWithoutData()
 		case r.Outcome == document.NoNode && r.Replicas != nil:
-			r.Outcome, r.Text = document.Stops, r.standing()+"."
+			r.Outcome, r.Text = document.Stops, r.describeReplicaCount()+"."
 		case r.Outcome.IsTrouble(), r.Outcome == document.Stops && len(r.Data) > 0:
 			r.Outcome, r.Text = document.Stops, "loses tasks."
 		default:
@@ -46,32 +46,32 @@ func (w *World) Lose(ids []string, hasQuorum bool) (list []Result) {
 		r.Remedy = ""
 		list = append(list, r)
 	}
-	for _, s := range lists.Filter(w.services, func(s *service) bool { return !s.isRestarted && len(s.nodes()) == 0 }) {
-		r := s.result()
+	for _, s := range lists.Filter(w.services, func(s *service) bool { return !s.isRestarted && len(s.currentNodes()) == 0 }) {
+		r := s.forecastResult()
 		isDown := r.Outcome == document.Waits || r.Outcome == document.NoNode
 		if isDown && slices.ContainsFunc(r.Homes, isLostNow) {
 			r.Outcome, r.Text = document.Waits, "stays down."
 			list = append(list, r)
 		}
 	}
-	for _, f := range w.containers {
+	for _, f := range w.containerForecasts {
 		f.Outcome, f.After, f.Text = document.NoNode, nil, "stops."
 		list = append(list, Result{Forecast: f})
 	}
 	return list
 }
 
-// startsWithoutData sets Text and OldCopies to show whether the service starts empty or with outdated files on the
-// nodes that lack its current data.
-func (r *Result) startsWithoutData() {
-	r.OldCopies = names(lists.Filter(r.Strays, func(n *Node) bool { return slices.ContainsFunc(r.Data, n.hasOldCopy) }))
+// describeStartWithoutData sets Text and OldCopies to show whether the service starts empty or with outdated files on
+// the nodes that lack its current data.
+func (r *Result) describeStartWithoutData() {
+	r.OldCopies = nodeNames(lists.Filter(r.Strays, func(n *Node) bool { return slices.ContainsFunc(r.Data, n.hasFilesIn) }))
 	how := "empty"
 	if len(r.OldCopies) == len(r.Strays) {
 		how = "on old data"
 	} else if len(r.OldCopies) > 0 {
 		how = "empty or on old data"
 	}
-	r.Text = "starts " + how + " on " + oneOf(names(r.Strays)) + "."
+	r.Text = "starts " + how + " on " + formatAlternatives(nodeNames(r.Strays)) + "."
 }
 
 // Swarm returns one possible observation of the swarm after the changes that were simulated so far.
@@ -80,7 +80,7 @@ func (w *World) Swarm() *state.Swarm {
 	swarm.Nodes, swarm.Lock = nil, nil
 	for _, n := range lists.Filter(w.nodes, func(n *Node) bool { return !n.isGone }) {
 		entry := n.SwarmNode
-		entry.ID, entry.Leader = n.observedID(), false
+		entry.ID, entry.Leader = n.idInSimulatedSwarm(), false
 		if n.isNew {
 			entry.Addr = n.Declared.Declared.Address
 		}
@@ -98,15 +98,15 @@ func (w *World) Swarm() *state.Swarm {
 		swarm.Nodes = append(swarm.Nodes, entry)
 	}
 	swarm.Applications = lists.Map(swarm.Applications, func(a state.Application) state.Application {
-		s := w.service(a.Name)
+		s := w.serviceByName(a.Name)
 		if s == nil || s.isIdle || s.IsJob() {
 			return a
 		}
-		if s.isRestarted || s.changedAt > 0 {
-			a.Tasks = s.plannedTasks()
-			a.Constraints = s.own
+		if s.isRestarted || s.lastChangeStepID > 0 {
+			a.Tasks = s.simulatedTasks()
+			a.Constraints = s.userConstraints
 			if !a.Ran() { // requeen removes its constraint only when the service runs.
-				a.Constraints = state.WithHome(s.own, s.tie)
+				a.Constraints = state.WithHome(s.userConstraints, s.tiedTo)
 			}
 		}
 		return a
@@ -114,29 +114,33 @@ func (w *World) Swarm() *state.Swarm {
 	return &swarm
 }
 
-// observedID returns the ID that the node has in a simulated observation. A new node gets a placeholder, which differs
-// from the placeholder that a later forecast gives to the node's successor.
-func (n *Node) observedID() string {
+// idInSimulatedSwarm returns the ID that the node has in a simulated observation. A new node gets a placeholder, which
+// differs from the placeholder that a later forecast gives to the node's successor.
+func (n *Node) idInSimulatedSwarm() string {
 	if n.isNew {
 		return "joined-" + n.Name
 	}
 	return n.ID
 }
 
-// plannedTasks returns the service's tasks as an observation would list them. It assigns each task to one of the nodes
-// that may run it, preferably to one with its data.
-func (s *service) plannedTasks() (list []state.PlannedTask) {
-	for _, n := range nodesOf(s.nodeTasks) {
-		list = append(list, state.PlannedTask{NodeID: n.observedID(), Running: true})
+// simulatedTasks returns the service's tasks as an observation would list them. It assigns each task to one of the
+// nodes that may run it, preferably to one with its data.
+func (s *service) simulatedTasks() (list []state.PlannedTask) {
+	for _, n := range candidateNodesOf(s.globalTasks) {
+		list = append(list, state.PlannedTask{NodeID: n.idInSimulatedSwarm(), Running: true})
 	}
 	for i, t := range s.tasks {
-		able := lists.Filter(sorted(t.on), func(n *Node) bool { return n == t.was || s.mayHavePrerequisites(n) })
-		if withData := lists.Filter(able, func(n *Node) bool { return !slices.Contains(t.strays, n) }); len(withData) > 0 {
+		able := lists.Filter(sortedNodes(t.candidateNodes), func(n *Node) bool {
+			return n == t.originalNode || s.mayHavePrerequisites(n)
+		})
+		withData := lists.Filter(able, func(n *Node) bool { return !slices.Contains(t.nodesWithoutData, n) })
+		if len(withData) > 0 {
 			able = withData
 		}
-		planned := state.PlannedTask{Slot: t.slot, FormerNodeID: cmp.Or(t.last, &Node{}).ID}
+		planned := state.PlannedTask{Slot: t.slot, FormerNodeID: cmp.Or(t.lastNode, &Node{}).ID}
 		if len(able) > 0 {
-			planned = state.PlannedTask{Slot: t.slot, NodeID: able[i%len(able)].observedID(), Running: true, Restart: t.limit}
+			planned = state.PlannedTask{Slot: t.slot, NodeID: able[i%len(able)].idInSimulatedSwarm(), Running: true,
+				Restart: t.limit}
 		}
 		list = append(list, planned)
 	}
@@ -144,4 +148,6 @@ func (s *service) plannedTasks() (list []state.PlannedTask) {
 }
 
 // mayHavePrerequisites reports whether a node has the service's bind paths, and has or may pull its image.
-func (s *service) mayHavePrerequisites(n *Node) bool { return s.lack(n) == "" || s.mayPull(n) }
+func (s *service) mayHavePrerequisites(n *Node) bool {
+	return s.missingPrerequisite(n) == "" || s.mayPullMissingImage(n)
+}

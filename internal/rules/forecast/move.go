@@ -36,8 +36,8 @@ func Move(c *cluster.Cluster, m *state.Move, arriving []state.Host) (list []docu
 		list = append(list, f)
 	}
 	for _, moved := range m.Stopped() {
-		if s := w.service(moved.Name); s != nil {
-			add(document.Forecast{Name: s.Name, Application: s.application(), Before: names(s.nodesBefore())},
+		if s := w.serviceByName(moved.Name); s != nil {
+			add(document.Forecast{Name: s.Name, Application: s.applicationName(), Before: nodeNames(s.originalNodes())},
 				func(d *cluster.Source) bool { return slices.Contains(d.Services, s.Name) })
 			w.services = slices.DeleteFunc(w.services, func(o *service) bool { return o == s })
 		}
@@ -57,7 +57,7 @@ func Move(c *cluster.Cluster, m *state.Move, arriving []state.Host) (list []docu
 		list = append(list, f)
 	}
 	if len(m.Applications) == 0 && !m.Whole {
-		w.forcesNone = true
+		w.skipsForcedUpdates = true
 		w.replaceNodes(m.Nodes, arriving)
 		list = append(list, lists.Map(w.Changes(), func(r Result) document.Forecast { return r.Forecast })...)
 	}
@@ -70,13 +70,13 @@ func (w *World) replaceNodes(moved []state.MovedNode, arriving []state.Host) {
 	adaptation := &document.Adaptation{}
 	var arrived, leaving []*Node
 	for _, m := range moved {
-		old := w.byID[m.ID]
+		old := w.nodesByID[m.ID]
 		declared := lists.Pointer(w.cluster.Declared.Incoming, func(n *schema.Node) bool { return n.Name == m.To })
 		if old == nil || declared == nil {
 			continue
 		}
 		host := lists.Find(arriving, func(h state.Host) bool { return h.Name == m.To })
-		n := w.addJoined(m.To, cmp.Or(host.Hostname, m.To), declared.Role, host.Engine.Description)
+		n := w.addJoinedNode(m.To, cmp.Or(host.Hostname, m.To), declared.Role, host.Engine.Description)
 		n.Labels = old.Labels
 		n.Availability = cmp.Or(declared.Availability, m.Availability)
 		if declared.Labels != nil {
@@ -91,8 +91,8 @@ func (w *World) replaceNodes(moved []state.MovedNode, arriving []state.Host) {
 	for _, old := range leaving {
 		old.isGone = true
 	}
-	w.adapt(adaptation)
+	w.rewriteConstraints(adaptation)
 	for _, n := range slices.Concat(leaving, arrived) {
-		w.changed(n)
+		w.rescheduleAfterNodeChange(n)
 	}
 }

@@ -49,12 +49,12 @@ type Result struct {
 	Tie state.Home
 
 	service *service
-	// ways lists all remedies for a service that runs without its data.
-	ways []string
+	// remedies lists all remedies for a service that runs without its data.
+	remedies []string
 }
 
 // Unfulfilled returns the service's own placement constraints that node n does not satisfy.
-func (r Result) Unfulfilled(n *Node) []string { return r.service.unfulfilled(n) }
+func (r Result) Unfulfilled(n *Node) []string { return r.service.unsatisfiedConstraints(n) }
 
 // Takes returns the names to write into a node's takes attribute in order to move the service. That is the service's
 // own name or, if other services share its data, the application names of all those services.
@@ -63,18 +63,18 @@ func (r Result) Takes() []string {
 	sharers := lists.Filter(s.world.services, func(o *service) bool {
 		return o != s && slices.ContainsFunc(s.tasks, func(t *task) bool {
 			d := s.dataOf(t)
-			hasSameHome := func(other *task) bool { return o.dataOf(other).home == d.home }
-			return slices.ContainsFunc(d.places, o.uses) && slices.ContainsFunc(o.tasks, hasSameHome)
+			hasSameHome := func(other *task) bool { return o.dataOf(other).homeNode == d.homeNode }
+			return slices.ContainsFunc(d.locations, o.mountsLocation) && slices.ContainsFunc(o.tasks, hasSameHome)
 		})
 	})
 	if len(sharers) == 0 {
 		return []string{r.Name}
 	}
-	return lists.Set(lists.Map(append(sharers, s), (*service).application))
+	return lists.Set(lists.Map(append(sharers, s), (*service).applicationName))
 }
 
 // IsRestored reports whether a step restores any of the service's data.
-func (r Result) IsRestored() bool { return len(r.service.restores()) > 0 }
+func (r Result) IsRestored() bool { return len(r.service.ownRestoreSteps()) > 0 }
 
 // IsGivenUp reports whether the service's data can't be recovered: no backup has it, and every node that held it is
 // lost and has a successor in the configuration.
@@ -86,7 +86,7 @@ func (r Result) IsGivenUp() bool {
 // Results returns the forecast for each service, sorted by name. It includes jobs and services without tasks only if
 // they have an outcome.
 func (w *World) Results() []Result {
-	return lists.Filter(lists.Map(w.services, (*service).result), func(r Result) bool {
+	return lists.Filter(lists.Map(w.services, (*service).forecastResult), func(r Result) bool {
 		return !r.service.isIdle && !r.Service.IsJob() || r.Outcome != ""
 	})
 }
@@ -97,7 +97,7 @@ func (w *World) Changes() []Result {
 }
 
 // Containers returns the forecasts for the standalone containers that the simulated changes affect.
-func (w *World) Containers() []document.Forecast { return w.containers }
+func (w *World) Containers() []document.Forecast { return w.containerForecasts }
 
 // Sorted sorts forecasts in place and returns them: the worst outcome first, and then by application and name.
 func Sorted(list []document.Forecast) []document.Forecast {
@@ -111,17 +111,18 @@ func Sorted(list []document.Forecast) []document.Forecast {
 	return list
 }
 
-// result compares the service before and after the simulated changes, and returns its forecast.
-func (s *service) result() Result {
-	before, after, replicas := s.nodesBefore(), s.nodes(), s.replicas()
-	r := Result{Service: s.Application, Step: s.changedAt, Tie: s.tie, service: s,
-		Forecast: document.Forecast{Name: s.Name, Application: s.application(), Before: names(before), After: names(after)}}
+// forecastResult compares the service before and after the simulated changes, and returns its forecast.
+func (s *service) forecastResult() Result {
+	before, after, replicas := s.originalNodes(), s.currentNodes(), s.tasksForDataCheck()
+	r := Result{Service: s.Application, Step: s.lastChangeStepID, Tie: s.tiedTo, service: s,
+		Forecast: document.Forecast{Name: s.Name, Application: s.applicationName(), Before: nodeNames(before),
+			After: nodeNames(after)}}
 	switch {
-	case s.IsJob() && s.definedBy == "":
-		r.job()
+	case s.IsJob() && s.definitionBackupID == "":
+		r.setJobOutcome()
 		return r
-	case s.isIdle && s.definedBy == "":
-		r.idle()
+	case s.isIdle && s.definitionBackupID == "":
+		r.setIdleOutcome()
 		if r.Outcome == "" && len(after) > 0 {
 			r.Outcome, r.IsChanged = document.Starts, true
 			r.Text = fmt.Sprintf("has finished, and runs once on %s.", words.Some(r.After))
@@ -129,31 +130,31 @@ func (s *service) result() Result {
 		return r
 	}
 	r.IsChanged = s.isRestarted || !slices.Equal(before, after)
-	mountedLate := s.mountedLateOn(r.Before)
+	mountedLate := s.dataMountedAfterStart(r.Before)
 	r.LosesWrites = s.isRestarted && len(mountedLate) > 0
-	parted := lists.Filter(replicas, func(t *task) bool { return len(t.strays) > 0 })
-	restores := lists.Filter(s.restores(), func(o restored) bool {
+	parted := lists.Filter(replicas, func(t *task) bool { return len(t.nodesWithoutData) > 0 })
+	restores := lists.Filter(s.ownRestoreSteps(), func(o restoreStep) bool {
 		d := o.step.DataRestore
-		mayBeKept := o.mayKeepPlace() && len(before) > 0
-		return !mayBeKept && (d.Dump != nil || slices.Contains(r.After, o.node) || slices.Contains(d.Services, s.Name))
+		mayBeKept := o.mayKeepExistingData() && len(before) > 0
+		return !mayBeKept && (d.Dump != nil || slices.Contains(r.After, o.nodeName) || slices.Contains(d.Services, s.Name))
 	})
 	switch {
-	case s.isStopped:
+	case s.isScaledToZero:
 		r.Outcome, r.After, r.IsChanged, r.Text = document.Stops, nil, true, "is scaled to 0."
 	case len(parted) > 0:
-		r.parted(parted)
-	case s.definedBy != "" && len(restores) == 0:
-		r.Outcome, r.IsChanged, r.Text = document.Restored, true, "starts as it was in backup "+s.definedBy+"."
-	case len(after) == 0 && s.definedBy == "":
-		r.down(replicas)
+		r.setWithoutDataOutcome(parted)
+	case s.definitionBackupID != "" && len(restores) == 0:
+		r.Outcome, r.IsChanged, r.Text = document.Restored, true, "starts as it was in backup "+s.definitionBackupID+"."
+	case len(after) == 0 && s.definitionBackupID == "":
+		r.setDownOutcome(replicas)
 	case len(restores) > 0:
-		r.restored(restores)
-	case r.isAway(), r.lacksReplicas(replicas): // Each of these fills in the result if it returns true.
+		r.setRestoredOutcome(restores)
+	case r.detectMisplacement(), r.detectMissingReplicas(replicas): // Each of these fills in the result if it returns true.
 	case r.IsChanged:
-		r.placed(before, after, replicas)
+		r.setRescheduledOutcome(before, after, replicas)
 	}
 	if gained := lists.Filter(after, func(n *Node) bool { return !slices.Contains(before, n) }); len(gained) > 0 {
-		r.Unjudged = s.unjudged(gained)
+		r.Unjudged = s.unevaluatedRules(gained)
 	}
 	if r.LosesWrites && r.Outcome != "" {
 		r.Text += " It loses what it has written to " + words.Some(mountedLate) + ", which was mounted after its start."
@@ -164,7 +165,7 @@ func (s *service) result() Result {
 	if r.IsChanged && s.IsBetweenRuns() && r.Outcome != "" && r.Outcome != document.Stops && !r.Outcome.IsTrouble() {
 		r.Text += " Its task may run again before its restart delay is over."
 	}
-	r.IsForced = s.isForced && r.Outcome != ""
+	r.IsForced = s.mayGetForcedUpdate && r.Outcome != ""
 	if r.IsForced {
 		cause := "If its restart policy starts no next task"
 		if slices.ContainsFunc(s.Tasks, state.PlannedTask.IsSlowToReplace) {
@@ -175,18 +176,18 @@ func (s *service) result() Result {
 			r.Text += " The service has data, so each old task stops first, despite start-first."
 		}
 	}
-	if r.IsLeftBehind = r.leavesForGood(); r.IsLeftBehind {
+	if r.IsLeftBehind = r.permanentlyLeavesData(); r.IsLeftBehind {
 		r.IsChanged = true
 	}
 	return r
 }
 
-// leavesForGood reports whether the changes permanently take the service from a running node that holds its data. It
-// returns false for a global service that selects no nodes, because each node's data is then meant to end with that
-// node.
-func (r *Result) leavesForGood() bool {
+// permanentlyLeavesData reports whether the changes permanently take the service from a running node that holds its
+// data. It returns false for a global service that selects no nodes, because each node's data is then meant to end with
+// that node.
+func (r *Result) permanentlyLeavesData() bool {
 	s := r.service
-	isOfEachNode := s.Mode == state.ModeGlobal && !placement.SelectsNodes(s.own) && len(r.After) > 0
+	isOfEachNode := s.Mode == state.ModeGlobal && !placement.SelectsNodes(s.userConstraints) && len(r.After) > 0
 	isParted := r.Outcome == document.WithoutData && r.IsChanged
 	if isParted || r.Keeper != nil || isOfEachNode || s.world.isRecovery() {
 		return false
@@ -196,9 +197,9 @@ func (r *Result) leavesForGood() bool {
 		if n.isLost {
 			return false
 		}
-		didFit := len(placement.Unfulfilled(s.world.cluster.Membership.EntryByID(n.ID), s.own)) == 0
+		didFit := len(placement.Unfulfilled(s.world.cluster.Membership.EntryByID(n.ID), s.userConstraints)) == 0
 		isRemoved := n.isGone && !s.world.hasRejoined(n)
-		noLongerFits := didFit && len(s.unfulfilled(n)) > 0
+		noLongerFits := didFit && len(s.unsatisfiedConstraints(n)) > 0
 		return isRemoved || noLongerFits || r.IsVolatile && r.IsChanged
 	})
 }
@@ -207,28 +208,28 @@ func (r *Result) leavesForGood() bool {
 // that node currently accepts no tasks.
 func (r Result) FitsElsewhere() bool {
 	s := r.service
-	isOtherFit := func(n *Node) bool { return n != r.Keeper && !n.isGone && s.fits(n) }
+	isOtherFit := func(n *Node) bool { return n != r.Keeper && !n.isGone && s.satisfiesConstraints(n) }
 	return s.Mode == state.ModeReplicated && slices.ContainsFunc(s.world.nodes, isOtherFit)
 }
 
-// about adds the data of the given tasks to the result: its source IDs, the nodes that hold it, its newest backup, and
-// the node to which the service can be constrained.
-func (r *Result) about(tasks []*task) {
+// addAffectedData adds the data of the given tasks to the result: its source IDs, the nodes that hold it, its newest
+// backup, and the node to which the service can be constrained.
+func (r *Result) addAffectedData(tasks []*task) {
 	s := r.service
 	for _, t := range tasks {
 		d := s.dataOf(t)
 		if !r.HasData {
-			r.HasData = len(d.places) > 0 || d.home == nil && len(s.places(t.slot, cmp.Or(t.last, &Node{}))) > 0
+			r.HasData = len(d.locations) > 0 || d.homeNode == nil && len(s.dataLocations(t.slot, cmp.Or(t.lastNode, &Node{}))) > 0
 		}
-		for _, p := range d.places {
-			isLackingOn := func(n *Node) bool { return slices.Contains(s.lacking(t, n), p) }
-			if len(t.strays) > 0 && !slices.ContainsFunc(t.strays, isLackingOn) {
+		for _, p := range d.locations {
+			isLackingOn := func(n *Node) bool { return slices.Contains(s.dataMissingOn(t, n), p) }
+			if len(t.nodesWithoutData) > 0 && !slices.ContainsFunc(t.nodesWithoutData, isLackingOn) {
 				continue
 			}
-			r.Data = lists.AppendNew(r.Data, p.id())
-			r.Homes = lists.AppendNew(r.Homes, d.home)
-			r.IsVolatile = r.IsVolatile || p.isVolatile
-			if c := s.world.copyToRestore(p, d.home); c != nil {
+			r.Data = lists.AppendNew(r.Data, p.sourceID())
+			r.Homes = lists.AppendNew(r.Homes, d.homeNode)
+			r.IsVolatile = r.IsVolatile || p.endsWithContainer
+			if c := s.world.backupToRestore(p, d.homeNode); c != nil {
 				r.Backup = max(r.Backup, c.Backup.ID)
 				r.Copies = lists.AppendNew(r.Copies, c.Held.ID())
 			}
@@ -236,77 +237,80 @@ func (r *Result) about(tasks []*task) {
 	}
 	if len(r.Data) > 0 && s.Mode != state.ModeGlobal {
 		keepers := lists.Filter(s.world.nodes, func(n *Node) bool {
-			hasAll := !slices.ContainsFunc(s.tasks, func(t *task) bool { return len(s.lacking(t, n)) > 0 })
-			return !n.isGone && hasAll && len(s.unfulfilled(n)) == 0
+			hasAll := !slices.ContainsFunc(s.tasks, func(t *task) bool { return len(s.dataMissingOn(t, n)) > 0 })
+			return !n.isGone && hasAll && len(s.unsatisfiedConstraints(n)) == 0
 		})
 		r.Keeper = cmp.Or(lists.Find(keepers, func(n *Node) bool { return !n.Down() }), lists.Find(keepers, (*Node).IsLost))
 	}
 }
 
-// whereData returns a phrase that names the affected data and its location, such as "volume.pg, which is on w1".
-func (r *Result) whereData() string {
+// describeDataLocation returns a phrase that names the affected data and its location, such as "volume.pg, which is on
+// w1".
+func (r *Result) describeDataLocation() string {
 	verb := words.Plural(len(r.Data), "is", "are")
 	hasLostName := func(n *Node) bool { return n.Declared == nil && r.service.world.cluster.Membership.Node(n.Name) != nil }
 	isAway := func(n *Node) bool { return n.isLost && r.service.world.cluster.Membership.RejoinedAs(n.ID) == nil }
 	switch {
 	case r.IsVolatile:
 		return words.Some(r.Data) + ", which " + words.Plural(len(r.Data), "ends", "end") + " with its container"
-	case len(r.Homes) == 1 && strings.HasPrefix(r.Homes[0].ID, emptiedID):
+	case len(r.Homes) == 1 && strings.HasPrefix(r.Homes[0].ID, emptiedHomeIDPrefix):
 		return fmt.Sprintf("%s, which %s removed from %s",
 			words.Some(r.Data), words.Plural(len(r.Data), "was", "were"), r.Homes[0].Name)
 	case len(r.Homes) == 1 && !r.Homes[0].isLost && hasLostName(r.Homes[0]):
 		return fmt.Sprintf("%s, which %s on the old host of %s", words.Some(r.Data), verb, r.Homes[0].Name)
 	case !slices.ContainsFunc(r.Homes, isAway):
-		return fmt.Sprintf("%s, which %s on %s", words.Some(r.Data), verb, words.Some(names(r.Homes)))
+		return fmt.Sprintf("%s, which %s on %s", words.Some(r.Data), verb, words.Some(nodeNames(r.Homes)))
 	case r.Backup == "":
 		return fmt.Sprintf("%s, which %s on the lost node %s and in no backup",
-			words.Some(r.Data), verb, words.Some(names(r.Homes)))
+			words.Some(r.Data), verb, words.Some(nodeNames(r.Homes)))
 	}
 	return fmt.Sprintf("%s, which %s on the lost node %s and in backup %s",
-		words.Some(r.Data), verb, words.Some(names(r.Homes)), r.Backup)
+		words.Some(r.Data), verb, words.Some(nodeNames(r.Homes)), r.Backup)
 }
 
-// parted fills in the result for a service whose given tasks may start on nodes without their data.
-func (r *Result) parted(tasks []*task) {
-	r.about(tasks)
+// setWithoutDataOutcome fills in the result for a service whose given tasks may start on nodes without their data.
+func (r *Result) setWithoutDataOutcome(tasks []*task) {
+	r.addAffectedData(tasks)
 	strays := map[*Node]bool{}
-	r.Step = tasks[0].partedAt
+	r.Step = tasks[0].dataLossStepID
 	for _, t := range tasks {
-		for _, n := range t.strays {
+		for _, n := range t.nodesWithoutData {
 			strays[n] = true
-			r.Step = min(r.Step, t.partedAt)
+			r.Step = min(r.Step, t.dataLossStepID)
 		}
 	}
-	r.Outcome, r.IsChanged, r.Strays = document.WithoutData, true, sorted(strays)
+	r.Outcome, r.IsChanged, r.Strays = document.WithoutData, true, sortedNodes(strays)
 	// A recovered swarm replaces the tasks of its backup that no longer run.
-	mayReturn := r.service.world.isRecovery() && r.Keeper != nil && r.service.isWantedOn(r.Keeper)
-	r.MayKeepData = mayReturn || !slices.ContainsFunc(tasks, (*task).hasOnlyStrays)
-	r.Text = fmt.Sprintf("may start on %s without %s.", oneOf(names(r.Strays)), r.whereData())
+	mayReturn := r.service.world.isRecovery() && r.Keeper != nil && r.service.isEligibleNode(r.Keeper)
+	r.MayKeepData = mayReturn || !slices.ContainsFunc(tasks, (*task).lacksDataOnAllCandidates)
+	r.Text = fmt.Sprintf("may start on %s without %s.", formatAlternatives(nodeNames(r.Strays)), r.describeDataLocation())
 }
 
-// hasOnlyStrays reports whether the task has candidate nodes, and all of them lack its data.
-func (t *task) hasOnlyStrays() bool {
-	return len(t.on) > 0 && !slices.ContainsFunc(sorted(t.on), func(n *Node) bool { return !slices.Contains(t.strays, n) })
+// lacksDataOnAllCandidates reports whether the task has candidate nodes, and all of them lack its data.
+func (t *task) lacksDataOnAllCandidates() bool {
+	return len(t.candidateNodes) > 0 && !slices.ContainsFunc(sortedNodes(t.candidateNodes), func(n *Node) bool {
+		return !slices.Contains(t.nodesWithoutData, n)
+	})
 }
 
-// down fills in the result for a service that has no task on any node after the changes.
-func (r *Result) down(tasks []*task) {
+// setDownOutcome fills in the result for a service that has no task on any node after the changes.
+func (r *Result) setDownOutcome(tasks []*task) {
 	s := r.service
-	r.about(tasks)
-	wanted := s.wanted()
-	r.Outcome, r.Text = document.NoNode, fmt.Sprintf("has no node, because %s.", s.withoutNode(wanted))
+	r.addAffectedData(tasks)
+	wanted := s.desiredTasks()
+	r.Outcome, r.Text = document.NoNode, fmt.Sprintf("has no node, because %s.", s.explainNoNode(wanted))
 	if s.Mode == state.ModeGlobal {
-		r.Keeper = lists.Find(r.Homes, func(n *Node) bool { return !n.isGone && s.fits(n) && !r.IsVolatile })
+		r.Keeper = lists.Find(r.Homes, func(n *Node) bool { return !n.isGone && s.satisfiesConstraints(n) && !r.IsVolatile })
 	}
 	isStuck := slices.ContainsFunc(s.world.nodes, func(n *Node) bool { return s.mayStart(&task{}, n) })
-	isGivenUp := len(wanted) > 0 && !slices.ContainsFunc(wanted, func(t *task) bool { return !t.isGivenUp })
-	ended := lists.Find(wanted, func(t *task) bool { return t.isGivenUp && t.was != nil })
+	isGivenUp := len(wanted) > 0 && !slices.ContainsFunc(wanted, func(t *task) bool { return !t.getsNoReplacement })
+	ended := lists.Find(wanted, func(t *task) bool { return t.getsNoReplacement && t.originalNode != nil })
 	hasLivingKeeper := r.Keeper != nil && !r.Keeper.Down()
 	isDownByPolicy := isGivenUp && (r.IsChanged || !isStuck && hasLivingKeeper)
 	switch {
 	case isDownByPolicy, isStuck && ended != nil: // In the second case, the other tasks are pending.
-		r.Text = fmt.Sprintf("is down, because %s.", policyWords(cmp.Or(ended, wanted[0])))
-		r.Remedy = s.wayToRun(wanted)
+		r.Text = fmt.Sprintf("is down, because %s.", explainNoRestart(cmp.Or(ended, wanted[0])))
+		r.Remedy = s.restartRemedy(wanted)
 	case isGivenUp && isStuck: // The service keeps its data homes, as if it had 0 replicas.
 		idle := Result{
 			Forecast: document.Forecast{Name: r.Name, Application: r.Application},
@@ -316,99 +320,105 @@ func (r *Result) down(tasks []*task) {
 			service:  s,
 		}
 		r.Outcome, r.Text = "", ""
-		idle.idle()
+		idle.setIdleOutcome()
 		if idle.Outcome != "" || !slices.ContainsFunc(r.Homes, (*Node).IsLost) {
 			*r = idle
 		}
 	case isStuck: // The service is between two tasks, or lacks something that the simulation does not model.
 		r.Outcome, r.Text = "", ""
-	case r.Keeper != nil && s.isWantedOn(r.Keeper): // A scheduler filter rejects the node with the data.
-		r.Text += " It needs " + r.whereData() + "."
+	case r.Keeper != nil && s.isEligibleNode(r.Keeper): // A scheduler filter rejects the node with the data.
+		r.Text += " It needs " + r.describeDataLocation() + "."
 	case hasLivingKeeper:
 		r.Outcome = document.Waits
 		r.Text = fmt.Sprintf("is down until %s is active again, because it needs %s there.", r.Keeper.Name, words.Some(r.Data))
-		wroteOnKeeper := func(h cluster.Home) bool { return slices.Contains(s.world.nodesAt(h.Away), r.Keeper) }
-		if slices.ContainsFunc(s.homes(), wroteOnKeeper) {
+		wroteOnKeeper := func(h cluster.Home) bool { return slices.Contains(s.world.nodesOfHosts(h.Away), r.Keeper) }
+		if slices.ContainsFunc(s.dataHomes(), wroteOnKeeper) {
 			r.Text = fmt.Sprintf("is down until %s is active again, because its latest writes to %s are there.",
 				r.Keeper.Name, words.Some(r.Data))
 		}
-	case len(r.Data) > 0 && (r.Keeper != nil || s.tie != ""):
-		r.Outcome, r.Text = document.Waits, fmt.Sprintf("is down, because it needs %s.", r.whereData())
+	case len(r.Data) > 0 && (r.Keeper != nil || s.tiedTo != ""):
+		r.Outcome, r.Text = document.Waits, fmt.Sprintf("is down, because it needs %s.", r.describeDataLocation())
 	case len(r.Data) > 0:
-		r.Text += " It needs " + r.whereData() + "."
+		r.Text += " It needs " + r.describeDataLocation() + "."
 	}
 }
 
-// restored fills in the result for a service that gets data from a backup through the given steps.
-func (r *Result) restored(list []restored) {
-	r.Outcome, r.IsChanged, r.Data = document.Restored, true, sourceIDs(list)
+// setRestoredOutcome fills in the result for a service that gets data from a backup through the given steps.
+func (r *Result) setRestoredOutcome(list []restoreStep) {
+	r.Outcome, r.IsChanged, r.Data = document.Restored, true, restoredSourceIDs(list)
 	step, when := list[0].step, ""
 	if step.Origin != nil {
 		when = " as of " + words.Time(step.Origin.TakenAt)
 	}
 	if len(r.After) == 0 { // The plan creates the service.
-		r.After = lists.Set(lists.Map(list, func(o restored) string { return o.node }))
+		r.After = lists.Set(lists.Map(list, func(o restoreStep) string { return o.nodeName }))
 	}
 	r.Text = fmt.Sprintf("runs on %s with %s%s. Later writes are lost.",
-		r.service.onNodes(r.After), words.Some(r.Data), when)
-	if occupied := lists.Filter(list, restored.mayKeepPlace); len(occupied) > 0 {
+		r.service.formatNodeNames(r.After), words.Some(r.Data), when)
+	if occupied := lists.Filter(list, restoreStep.mayKeepExistingData); len(occupied) > 0 {
 		r.Text += fmt.Sprintf(" If %s holds data already, it runs with those instead.",
-			strings.Join(sourceIDs(occupied), " or "))
+			strings.Join(restoredSourceIDs(occupied), " or "))
 	}
 	if step.Kind == document.RestoreFiles {
 		r.Text = fmt.Sprintf("keeps running, and gets files of %s back%s.", words.Some(r.Data), when)
 	}
 }
 
-// mayKeepPlace reports whether the step may leave the existing data in place, because it restores only into an empty
-// target and the target is not known to be empty.
-func (o restored) mayKeepPlace() bool {
+// mayKeepExistingData reports whether the step may leave the existing data in place, because it restores only into an
+// empty target and the target is not known to be empty.
+func (o restoreStep) mayKeepExistingData() bool {
 	return o.step.Kind == document.RestoreVolume && !o.step.DataRestore.Replace && !o.step.DataRestore.Gone
 }
 
-// placed fills in the result for a service that starts, restarts or moves, and runs with all its data afterwards.
-func (r *Result) placed(before, after []*Node, replicas []*task) {
+// setRescheduledOutcome fills in the result for a service that starts, restarts or moves, and runs with all its data
+// afterwards.
+func (r *Result) setRescheduledOutcome(before, after []*Node, replicas []*task) {
 	s := r.service
 	left := lists.Filter(r.Before, func(name string) bool { return !slices.Contains(r.After, name) })
 	gained := lists.Filter(after, func(n *Node) bool { return !slices.Contains(before, n) })
 	switch {
 	case len(left) > 0 && s.Mode == state.ModeGlobal:
-		r.about(lists.Filter(replicas, func(t *task) bool { return len(t.on) == 0 && t.was != nil }))
+		r.addAffectedData(lists.Filter(replicas, func(t *task) bool {
+			return len(t.candidateNodes) == 0 && t.originalNode != nil
+		}))
 		r.Outcome, r.Text = document.Stops, fmt.Sprintf("stops on %s, and runs on %s.", words.Some(left), words.Some(r.After))
 		if len(r.Data) > 0 {
 			r.Text += fmt.Sprintf(" It leaves %s there.", words.Some(r.Data))
 		}
 	case len(left) > 0:
-		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("leaves %s, and restarts on %s", words.Some(left), s.onNodes(r.After))
+		r.Outcome, r.Text = document.Restarts,
+			fmt.Sprintf("leaves %s, and restarts on %s", words.Some(left), s.formatNodeNames(r.After))
 		if !r.LosesWrites {
 			r.Text += " with nothing to lose"
 		}
 		r.Text += "."
 	case s.isRestarted && len(before) > 0:
-		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("restarts on %s.", s.onNodes(r.After))
+		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("restarts on %s.", s.formatNodeNames(r.After))
 	default:
-		r.Outcome, r.Text = document.Starts, fmt.Sprintf("starts on %s.", s.onNodes(names(gained)))
+		r.Outcome, r.Text = document.Starts, fmt.Sprintf("starts on %s.", s.formatNodeNames(nodeNames(gained)))
 	}
 	if c := r.Replicas; c != nil && c.Least < c.Wanted {
-		r.Text += " It " + r.standing() + "."
+		r.Text += " It " + r.describeReplicaCount() + "."
 	}
-	if unable := lists.Filter(gained, func(n *Node) bool { return s.lack(n) != "" && !s.mayPull(n) }); len(unable) > 0 {
-		r.Text += " But " + s.lackWords(unable) + "."
+	unable := lists.Filter(gained, func(n *Node) bool { return !s.mayHavePrerequisites(n) })
+	if len(unable) > 0 {
+		r.Text += " But " + s.describeMissingPrerequisite(unable) + "."
 	}
 }
 
-// onNodes formats the names of the nodes that run the service: as a list if it runs on all of them, and as alternatives
-// if the scheduler chooses among them.
-func (s *service) onNodes(list []string) string {
-	if s.Mode == state.ModeGlobal || len(s.tasks) > 1 && !slices.ContainsFunc(s.tasks, func(t *task) bool { return t.isLoose }) {
+// formatNodeNames formats the names of the nodes that run the service: as a list if it runs on all of them, and as
+// alternatives if the scheduler chooses among them.
+func (s *service) formatNodeNames(list []string) string {
+	isRescheduled := func(t *task) bool { return t.isRescheduled }
+	if s.Mode == state.ModeGlobal || len(s.tasks) > 1 && !slices.ContainsFunc(s.tasks, isRescheduled) {
 		return words.Some(list)
 	}
-	return oneOf(list)
+	return formatAlternatives(list)
 }
 
-// oneOf formats node names as alternatives, such as "m1, m2 or w1". It only counts the nodes if there are more than
-// four.
-func oneOf(list []string) string {
+// formatAlternatives formats node names as alternatives, such as "m1, m2 or w1". It only counts the nodes if there are
+// more than four.
+func formatAlternatives(list []string) string {
 	const most = 4
 	switch last := len(list) - 1; {
 	case last < 1:
@@ -419,14 +429,14 @@ func oneOf(list []string) string {
 	return fmt.Sprintf("one of %d nodes", len(list))
 }
 
-// names returns the sorted, distinct names of the nodes.
-func names(nodes []*Node) []string {
+// nodeNames returns the sorted, distinct names of the nodes.
+func nodeNames(nodes []*Node) []string {
 	return lists.Set(lists.Map(nodes, func(n *Node) string { return n.Name }))
 }
 
-// sourceIDs returns the sorted, distinct IDs of the sources that the steps restore.
-func sourceIDs(list []restored) []string {
-	return lists.Set(lists.Map(list, func(r restored) string {
+// restoredSourceIDs returns the sorted, distinct IDs of the sources that the steps restore.
+func restoredSourceIDs(list []restoreStep) []string {
+	return lists.Set(lists.Map(list, func(r restoreStep) string {
 		return r.step.DataRestore.Kind + "." + r.step.DataRestore.Name
 	}))
 }
@@ -436,14 +446,14 @@ func sourceIDs(list []restored) []string {
 func (w *World) LostContainers() (list []Result) {
 	b := cmp.Or(w.cluster.History.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() }), &state.Backup{})
 	for _, c := range b.Containers {
-		home := w.byID[c.NodeID]
+		home := w.nodesByID[c.NodeID]
 		if home == nil || !home.isLost || !c.Running {
 			continue
 		}
 		if isUnlisted := home.isGone && home.Status == ""; isUnlisted {
 			continue
 		}
-		w.nameAsBackedUp(home)
+		w.adoptNameFromBackup(home)
 		f := document.Forecast{
 			Name:        c.Name,
 			Application: c.Application,

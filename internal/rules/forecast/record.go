@@ -39,9 +39,10 @@ func (w *World) DataAtHome(p *document.Plan) []string {
 	recorded := lists.Map(homes, func(h state.DataHome) string { return h.ID })
 	for _, s := range w.services {
 		for _, d := range lists.Map(s.tasks, s.dataOf) {
-			for _, id := range lists.Map(d.places, place.id) {
-				if !d.home.isLost && !slices.Contains(recorded, id) {
-					homes = append(homes, state.DataHome{ID: id, Hosts: []state.HomeHost{{Name: d.home.Name, NodeID: d.home.ID}}})
+			for _, id := range lists.Map(d.locations, dataLocation.sourceID) {
+				if !d.homeNode.isLost && !slices.Contains(recorded, id) {
+					homes = append(homes,
+						state.DataHome{ID: id, Hosts: []state.HomeHost{{Name: d.homeNode.Name, NodeID: d.homeNode.ID}}})
 				}
 			}
 		}
@@ -53,12 +54,13 @@ func (w *World) DataAtHome(p *document.Plan) []string {
 // recovery.
 func (w *World) recoveredRecord(p *document.Plan) ([]state.DataHome, state.RecordInfo) {
 	st := w.cluster.Observed
-	return statemgr.AfterRecovery(st.Hosts, cmp.Or(p.SwarmID, w.cluster.Membership.Identity.ID), restoredLabels(st, p.Recovery))
+	return statemgr.AfterRecovery(st.Hosts, cmp.Or(p.SwarmID, w.cluster.Membership.Identity.ID),
+		recordLabelsInBackup(st, p.Recovery))
 }
 
-// restoredLabels returns the labels that hold the state record in the backup which a recovery restores. It returns nil
-// if the recovery restores no backup, or if the backup has not been decrypted.
-func restoredLabels(st *state.State, r *document.Recovery) map[string]string {
+// recordLabelsInBackup returns the labels that hold the state record in the backup which a recovery restores. It
+// returns nil if the recovery restores no backup, or if the backup has not been decrypted.
+func recordLabelsInBackup(st *state.State, r *document.Recovery) map[string]string {
 	if r == nil || r.Rung != document.RungRestore || st.Repository(r.Repository) == nil {
 		return nil
 	}
@@ -66,13 +68,13 @@ func restoredLabels(st *state.State, r *document.Recovery) map[string]string {
 	return cmp.Or(b.Opening.Content(), &state.Store{}).RecordLabels
 }
 
-// unmeasuredCopies returns the names of the hosts whose copies of a source affect the health check after a recovery,
-// but can't be measured beforehand. It omits copies that the plan overwrites.
-func (w *World) unmeasuredCopies(s *service, id string, homes []state.DataHome) (hosts []string) {
+// hostsWithUnmeasuredCopies returns the names of the hosts whose copies of a source affect the health check after a
+// recovery, but can't be measured beforehand. It omits copies that the plan overwrites.
+func (w *World) hostsWithUnmeasuredCopies(s *service, id string, homes []state.DataHome) (hosts []string) {
 	if w.cluster.Quorum.IsSwarmUsable() {
 		return nil
 	}
-	restores := s.restoresOf(id)
+	restores := s.restoreStepsFor(id)
 	home := lists.Find(homes, func(h state.DataHome) bool { return h.Service == s.Name && h.ID == id })
 	if home.ID == "" { // The backup predates the first record of this data's home.
 		backup := ""
@@ -85,7 +87,7 @@ func (w *World) unmeasuredCopies(s *service, id string, homes []state.DataHome) 
 		return nil
 	}
 	for _, n := range w.cluster.Homes.NodesWithUnrecordedCopies(home) {
-		replacesCopy := func(r restored) bool { return r.node == n.Declared.Name && !r.mayKeepPlace() }
+		replacesCopy := func(r restoreStep) bool { return r.nodeName == n.Declared.Name && !r.mayKeepExistingData() }
 		if !slices.ContainsFunc(restores, replacesCopy) {
 			hosts = append(hosts, n.Declared.Name)
 		}
@@ -93,10 +95,10 @@ func (w *World) unmeasuredCopies(s *service, id string, homes []state.DataHome) 
 	return hosts
 }
 
-// restoresOf returns the service's restore steps that include the volume or directory with the given source ID.
-func (s *service) restoresOf(id string) []restored {
-	return lists.Filter(s.restores(), func(r restored) bool {
+// restoreStepsFor returns the service's restore steps that include the volume or directory with the given source ID.
+func (s *service) restoreStepsFor(id string) []restoreStep {
+	return lists.Filter(s.ownRestoreSteps(), func(r restoreStep) bool {
 		d := r.step.DataRestore
-		return placeNamed(id).liesIn(d.Kind, cmp.Or(d.Volume, d.Path))
+		return locationFromSourceID(id).isWithin(d.Kind, cmp.Or(d.Volume, d.Path))
 	})
 }

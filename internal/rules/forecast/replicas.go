@@ -13,25 +13,26 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// wanted returns the tasks that should be running at this point of the simulation.
-func (s *service) wanted() []*task {
-	return lists.Filter(s.all(), func(t *task) bool {
-		return !t.isComplete && (s.Mode != state.ModeGlobal || len(t.on) > 0 || s.isWantedOn(t.node))
+// desiredTasks returns the tasks that should be running at this point of the simulation.
+func (s *service) desiredTasks() []*task {
+	return lists.Filter(s.allTasks(), func(t *task) bool {
+		return !t.isComplete && (s.Mode != state.ModeGlobal || len(t.candidateNodes) > 0 || s.isEligibleNode(t.fixedNode))
 	})
 }
 
-// count returns the minimum and maximum number of the given tasks that run at this point of the simulation.
-func (s *service) count(tasks []*task) document.Replicas {
+// countRunningReplicas returns the minimum and maximum number of the given tasks that run at this point of the
+// simulation.
+func (s *service) countRunningReplicas(tasks []*task) document.Replicas {
 	count := document.Replicas{Wanted: len(tasks)}
-	isBroken := s.hasBrokenRelease()
+	isBroken := s.hasFailingSpec()
 	var loose []*task
-	for _, t := range lists.Filter(tasks, func(t *task) bool { return len(t.on) > 0 }) {
+	for _, t := range lists.Filter(tasks, func(t *task) bool { return len(t.candidateNodes) > 0 }) {
 		switch {
-		case t.isLoose && t.node == nil:
+		case t.isRescheduled && t.fixedNode == nil:
 			loose = append(loose, t)
-		case t.isLoose:
-			count.Least += s.leastRunning([]*task{t})
-			count.Most += s.mostRunning([]*task{t})
+		case t.isRescheduled:
+			count.Least += s.minRunningTasks([]*task{t})
+			count.Most += s.maxRunningTasks([]*task{t})
 		case isBroken && !t.isOutdated:
 			count.Most++
 		default:
@@ -39,77 +40,86 @@ func (s *service) count(tasks []*task) document.Replicas {
 			count.Most++
 		}
 	}
-	count.Least += s.leastRunning(loose)
-	count.Most += s.mostRunning(loose)
+	count.Least += s.minRunningTasks(loose)
+	count.Most += s.maxRunningTasks(loose)
 	return count
 }
 
-// mostRunning returns how many of the given rescheduled tasks run in the best case.
-func (s *service) mostRunning(loose []*task) int {
-	return s.mostPlaced(lists.Filter(loose, func(t *task) bool {
-		return slices.ContainsFunc(sorted(t.on), func(n *Node) bool { return n == t.was || s.mayHavePrerequisites(n) })
+// maxRunningTasks returns how many of the given rescheduled tasks run in the best case.
+func (s *service) maxRunningTasks(loose []*task) int {
+	return s.maxTasksThatFit(lists.Filter(loose, func(t *task) bool {
+		return slices.ContainsFunc(sortedNodes(t.candidateNodes), func(n *Node) bool {
+			return n == t.originalNode || s.mayHavePrerequisites(n)
+		})
 	}))
 }
 
-// leastRunning returns how many of the given rescheduled tasks run in the worst case.
-func (s *service) leastRunning(loose []*task) int {
-	if len(loose) == 0 || s.hasBrokenRelease() {
+// minRunningTasks returns how many of the given rescheduled tasks run in the worst case.
+func (s *service) minRunningTasks(loose []*task) int {
+	if len(loose) == 0 || s.hasFailingSpec() {
 		return 0
 	}
-	before := s.nodesBefore()
-	able := lists.Filter(nodesOf(loose), func(n *Node) bool { return slices.Contains(before, n) || s.lack(n) == "" })
-	if s.filters().Competes() || slices.ContainsFunc(loose, func(t *task) bool { return t.mayHaveMoved }) {
-		able = lists.Filter(able, func(n *Node) bool { return s.isWantedOn(n) && s.refusal(n) == nil })
+	before := s.originalNodes()
+	able := lists.Filter(candidateNodesOf(loose), func(n *Node) bool {
+		return slices.Contains(before, n) || s.missingPrerequisite(n) == ""
+	})
+	if s.schedulingRequirements().Competes() || slices.ContainsFunc(loose, func(t *task) bool { return t.mayHaveMoved }) {
+		able = lists.Filter(able, func(n *Node) bool { return s.isEligibleNode(n) && s.rejectingFilter(n) == nil })
 	}
-	return s.leastPlaced(lists.Filter(loose, func(t *task) bool { return !t.isUnsure }), able)
+	return s.minTasksThatFit(lists.Filter(loose, func(t *task) bool { return !t.mayGetNoReplacement }), able)
 }
 
-// isOwed reports whether it counts as a problem if the task does not run. Services often have more replicas than nodes
-// on purpose, so a task that was not running before counts only if it has data.
-func (s *service) isOwed(t *task) bool {
-	if t.was != nil || t.isNew {
+// isExpectedToRun reports whether it counts as a problem if the task does not run. Services often have more replicas
+// than nodes on purpose, so a task that was not running before counts only if it has data.
+func (s *service) isExpectedToRun(t *task) bool {
+	if t.originalNode != nil || t.isOnNewlyEligibleNode {
 		return true
 	}
-	fitsNone := len(t.on) == 0 && !slices.ContainsFunc(s.world.nodes, func(n *Node) bool { return s.mayStart(t, n) })
-	return t.node == nil && fitsNone && t.last != nil && s.dataOf(t).home != nil
+	fitsNone := len(t.candidateNodes) == 0 && !slices.ContainsFunc(s.world.nodes, func(n *Node) bool { return s.mayStart(t, n) })
+	return t.fixedNode == nil && fitsNone && t.lastNode != nil && s.dataOf(t).homeNode != nil
 }
 
-// lacksReplicas reports whether the service has, or may have, fewer running replicas than it should. If so, it fills in
-// the result with that problem and its remedy.
-func (r *Result) lacksReplicas(replicas []*task) bool {
+// detectMissingReplicas reports whether the service has, or may have, fewer running replicas than it should. If so, it
+// fills in the result with that problem and its remedy.
+func (r *Result) detectMissingReplicas(replicas []*task) bool {
 	s := r.service
-	wanted := s.wanted()
-	count := s.count(wanted)
-	owed := max(lists.Count(wanted, s.isOwed), 1)
-	isChanged := r.IsChanged || slices.ContainsFunc(wanted, func(t *task) bool { return t.isNew && s.changedAt > 0 })
-	if isChanged && (count.Least < count.Wanted || s.isForced) {
+	wanted := s.desiredTasks()
+	count := s.countRunningReplicas(wanted)
+	expected := max(lists.Count(wanted, s.isExpectedToRun), 1)
+	isChanged := r.IsChanged || slices.ContainsFunc(wanted, func(t *task) bool {
+		return t.isOnNewlyEligibleNode && s.lastChangeStepID > 0
+	})
+	if isChanged && (count.Least < count.Wanted || s.mayGetForcedUpdate) {
 		r.Replicas = &count
 	}
-	if count.Most >= owed && (count.Least >= owed || !isChanged) {
+	if count.Most >= expected && (count.Least >= expected || !isChanged) {
 		return false
 	}
-	isMoved := func(t *task) bool { return t.isLoose && s.isOwed(t) || t.node == nil && len(t.on) == 0 && t.was != nil }
-	r.about(lists.Filter(replicas, func(t *task) bool { return isMoved(t) || count.Least == 0 }))
+	isMoved := func(t *task) bool {
+		return t.isRescheduled && s.isExpectedToRun(t) ||
+			t.fixedNode == nil && len(t.candidateNodes) == 0 && t.originalNode != nil
+	}
+	r.addAffectedData(lists.Filter(replicas, func(t *task) bool { return isMoved(t) || count.Least == 0 }))
 	r.Outcome, r.IsChanged, r.Replicas = document.NoNode, isChanged, &count
-	if count.Most >= owed {
+	if count.Most >= expected {
 		r.Outcome = document.MayNotRun
 	}
-	r.Text = fmt.Sprintf("%s, because %s.", r.standing(), s.cause(wanted))
+	r.Text = fmt.Sprintf("%s, because %s.", r.describeReplicaCount(), s.explainMissingReplicas(wanted))
 	if count.Most == 0 {
 		r.After = nil
 	}
 	if len(r.Data) > 0 && r.Outcome == document.NoNode {
-		r.Text += " It needs " + r.whereData() + "."
+		r.Text += " It needs " + r.describeDataLocation() + "."
 	}
-	if s.hasBrokenRelease() && s.Ran() && s.isRestarted {
+	if s.hasFailingSpec() && s.Ran() && s.isRestarted {
 		r.Text += " If it loses a replica that runs now, the apply fails."
 	}
-	r.Remedy = s.wayToRun(wanted)
+	r.Remedy = s.restartRemedy(wanted)
 	return true
 }
 
-// standing returns a phrase about how many replicas run, such as "has 1 of 3 replicas".
-func (r *Result) standing() string {
+// describeReplicaCount returns a phrase about how many replicas run, such as "has 1 of 3 replicas".
+func (r *Result) describeReplicaCount() string {
 	switch c := r.Replicas; {
 	case c.Most == 0:
 		return "is down"
@@ -122,34 +132,34 @@ func (r *Result) standing() string {
 	}
 }
 
-// cause returns a clause that explains why some of the given tasks do not run, or may not run.
-func (s *service) cause(tasks []*task) string {
-	loose := lists.Filter(tasks, func(t *task) bool { return t.isLoose })
-	nodes := nodesOf(loose)
-	unable := lists.Filter(nodes, func(n *Node) bool { return s.lack(n) != "" })
-	isBroken := s.hasBrokenRelease() && (len(nodes) > 0 || len(loose) == 0)
-	isLast := func(t *task) bool { return t.isGivenUp || t.isUnsure }
+// explainMissingReplicas returns a clause that explains why some of the given tasks do not run, or may not run.
+func (s *service) explainMissingReplicas(tasks []*task) string {
+	loose := lists.Filter(tasks, func(t *task) bool { return t.isRescheduled })
+	nodes := candidateNodesOf(loose)
+	unable := lists.Filter(nodes, func(n *Node) bool { return s.missingPrerequisite(n) != "" })
+	isBroken := s.hasFailingSpec() && (len(nodes) > 0 || len(loose) == 0)
+	isLast := func(t *task) bool { return t.getsNoReplacement || t.mayGetNoReplacement }
+	endsExpectedTask := func(t *task) bool { return isLast(t) && (t.originalNode != nil || t.isOnNewlyEligibleNode) }
 	switch {
 	case isBroken && s.IsUpdatePaused():
 		return "its next task gets the release at which its update has paused"
 	case isBroken:
 		return "its last starts have failed"
-	case slices.ContainsFunc(loose, func(t *task) bool { return isLast(t) && (t.was != nil || t.isNew) }),
-		len(loose) > 0 && lists.Count(loose, isLast) == len(loose):
-		return policyWords(lists.Find(loose, isLast))
-	case len(unable) > 0 && s.mayPull(unable[0]):
-		return s.lackWords(unable) + ", and no registry is known to have it"
+	case slices.ContainsFunc(loose, endsExpectedTask), len(loose) > 0 && lists.Count(loose, isLast) == len(loose):
+		return explainNoRestart(lists.Find(loose, isLast))
+	case len(unable) > 0 && s.mayPullMissingImage(unable[0]):
+		return s.describeMissingPrerequisite(unable) + ", and no registry is known to have it"
 	case len(unable) > 0:
-		return s.lackWords(unable)
-	case len(s.rivals(nodes)) > 0 && s.leastRunning(loose) < s.mostRunning(loose):
-		rivals := lists.Set(lists.Map(s.rivals(nodes), func(h holder) string { return h.service.Name }))
-		return fmt.Sprintf("%s may take the room on %s first", words.Few(rivals, 3), words.Some(names(nodes)))
+		return s.describeMissingPrerequisite(unable)
+	case len(s.competingTasks(nodes)) > 0 && s.minRunningTasks(loose) < s.maxRunningTasks(loose):
+		rivals := lists.Set(lists.Map(s.competingTasks(nodes), func(h capacityUser) string { return h.service.Name }))
+		return fmt.Sprintf("%s may take the room on %s first", words.Few(rivals, 3), words.Some(nodeNames(nodes)))
 	}
-	return s.withoutNode(loose)
+	return s.explainNoNode(loose)
 }
 
-// policyWords returns a clause that explains why Swarm starts no replacement for the task.
-func policyWords(t *task) string {
+// explainNoRestart returns a clause that explains why Swarm starts no replacement for the task.
+func explainNoRestart(t *task) string {
 	if t.limit.Condition == "" && t.limit.MaxAttempts == 0 {
 		return "the swarm may have forgotten its pending task"
 	}
@@ -159,25 +169,29 @@ func policyWords(t *task) string {
 	return "its " + words.Count(t.limit.MaxAttempts, "restart attempt is", "restart attempts are") + " used up"
 }
 
-// lackWords returns a clause that names the image or bind path which the nodes are missing for the service.
-func (s *service) lackWords(nodes []*Node) string {
-	return fmt.Sprintf("%s %s %s", words.Some(names(nodes)), words.Plural(len(nodes), "lacks", "lack"), s.lack(nodes[0]))
+// describeMissingPrerequisite returns a clause that names the image or bind path which the nodes are missing for the
+// service.
+func (s *service) describeMissingPrerequisite(nodes []*Node) string {
+	return fmt.Sprintf("%s %s %s", words.Some(nodeNames(nodes)), words.Plural(len(nodes), "lacks", "lack"),
+		s.missingPrerequisite(nodes[0]))
 }
 
-// withoutNode returns a clause that explains why no node can run the given tasks. If the scheduler's filters reject the
-// nodes, the clause quotes the scheduler's own reasons.
-func (s *service) withoutNode(loose []*task) string {
+// explainNoNode returns a clause that explains why no node can run the given tasks. If the scheduler's filters reject
+// the nodes, the clause quotes the scheduler's own reasons.
+func (s *service) explainNoNode(loose []*task) string {
 	var refusals []placement.Refusal
 	counts := map[placement.Refusal]int{}
 	for _, n := range s.world.nodes {
-		isAsked := len(loose) == 0 || slices.ContainsFunc(loose, func(t *task) bool { return t.node == nil || t.node == n })
-		if !isAsked || !s.isWantedOn(n) {
+		isAsked := len(loose) == 0 || slices.ContainsFunc(loose, func(t *task) bool {
+			return t.fixedNode == nil || t.fixedNode == n
+		})
+		if !isAsked || !s.isEligibleNode(n) {
 			continue
 		}
-		refusal, load := s.refusal(n), s.sureLoad(n)
+		refusal, load := s.rejectingFilter(n), s.certainLoadOn(n)
 		for _, t := range loose { // The node may become full only after it has taken some of these tasks.
-			load = load.Plus(holder{s, t}.loadFor(s))
-			refusal = cmp.Or(refusal, s.filters().Crowded(n.filtered(), load))
+			load = load.Plus(capacityUser{s, t}.loadFor(s))
+			refusal = cmp.Or(refusal, s.schedulingRequirements().Crowded(n.filterProperties(), load))
 		}
 		if refusal != nil {
 			refusals = lists.AppendNew(refusals, refusal)
@@ -188,22 +202,22 @@ func (s *service) withoutNode(loose []*task) string {
 	case len(refusals) > 0:
 		reasons := lists.Map(refusals, func(f placement.Refusal) string { return f.Explain(counts[f]) })
 		return "the swarm finds no suitable node (" + strings.Join(reasons, "; ") + ")"
-	case len(s.own) > 0:
-		return "no node that takes tasks fulfils " + words.List(s.own)
+	case len(s.userConstraints) > 0:
+		return "no node that takes tasks fulfils " + words.List(s.userConstraints)
 	}
 	return "no node takes tasks"
 }
 
-// wayToRun returns the remedy for tasks that do not run because of the restart policy or a paused update. It returns ""
-// for any other cause.
-func (s *service) wayToRun(tasks []*task) string {
-	mayBeLast := func(t *task) bool { return t.isGivenUp || t.isUnsure }
-	hasEnded := !s.isForced && s.Update == "" && slices.ContainsFunc(tasks, mayBeLast)
+// restartRemedy returns the remedy for tasks that do not run because of the restart policy or a paused update. It
+// returns "" for any other cause.
+func (s *service) restartRemedy(tasks []*task) string {
+	mayBeLast := func(t *task) bool { return t.getsNoReplacement || t.mayGetNoReplacement }
+	hasEnded := !s.mayGetForcedUpdate && s.Update == "" && slices.ContainsFunc(tasks, mayBeLast)
 	switch {
-	case hasEnded && len(s.homes()) > 0: // New tasks could start on any node that fits.
+	case hasEnded && len(s.dataHomes()) > 0: // New tasks could start on any node that fits.
 		return "To start it again afterwards, tie it to the nodes with its data, " +
 			"and then on a manager: docker service update --force " + s.Name
-	case s.hasBrokenRelease() && s.Update == "paused":
+	case s.hasFailingSpec() && s.Update == "paused":
 		return "To return to the former release first, on a manager: docker service rollback " + s.Name
 	case hasEnded:
 		return "To start it again afterwards, on a manager: docker service update --force " + s.Name
@@ -211,20 +225,23 @@ func (s *service) wayToRun(tasks []*task) string {
 	return ""
 }
 
-// job fills in the result for a Swarm job. It sets an outcome only if the changes end or start one of the job's tasks.
-func (r *Result) job() {
+// setJobOutcome fills in the result for a Swarm job. It sets an outcome only if the changes end or start one of the
+// job's tasks.
+func (r *Result) setJobOutcome() {
 	s := r.service
-	moved := lists.Filter(s.tasks, func(t *task) bool { return t.isLoose && (t.was != nil || len(t.on) > 0) })
-	nodes := names(lists.Filter(nodesOf(moved), func(n *Node) bool { return !n.Drained() }))
-	switch count := s.count(moved); {
+	moved := lists.Filter(s.tasks, func(t *task) bool {
+		return t.isRescheduled && (t.originalNode != nil || len(t.candidateNodes) > 0)
+	})
+	nodes := nodeNames(lists.Filter(candidateNodesOf(moved), func(n *Node) bool { return !n.Drained() }))
+	switch count := s.countRunningReplicas(moved); {
 	case len(moved) == 0:
 		return
 	case count.Most == 0 || len(nodes) == 0:
 		r.Outcome, r.Text = document.Stops, "is a job. Its task ends, and the swarm starts no other."
 	case count.Least < count.Wanted:
-		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("is a job, and may run anew on %s.", oneOf(nodes))
+		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("is a job, and may run anew on %s.", formatAlternatives(nodes))
 	default:
-		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("is a job, and runs anew on %s.", oneOf(nodes))
+		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("is a job, and runs anew on %s.", formatAlternatives(nodes))
 	}
 	r.IsChanged = true
 }

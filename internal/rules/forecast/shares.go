@@ -17,16 +17,18 @@ func (w *World) WithMissingShares(forecasts []document.Forecast) []document.Fore
 }
 
 func (w *World) withMissingShare(f document.Forecast) document.Forecast {
-	s := w.service(f.Name)
-	if s == nil || f.Container || f.Refused || f.Outcome.IsTrouble() || s.definedBy != "" {
+	s := w.serviceByName(f.Name)
+	if s == nil || f.Container || f.Refused || f.Outcome.IsTrouble() || s.definitionBackupID != "" {
 		return f
 	}
 	var data []string
 	var lacking []*Node
-	takers := lists.Filter(s.nodes(), func(n *Node) bool { return s.lack(n) == "" || s.mayPull(n) })
+	takers := lists.Filter(s.currentNodes(), s.mayHavePrerequisites)
 	isRestored := f.Outcome == document.Restored
-	for _, h := range s.homes() {
-		filled := lists.Map(s.restoresOf(h.ID), func(r restored) *cluster.Node { return w.cluster.Membership.Node(r.node) })
+	for _, h := range s.dataHomes() {
+		filled := lists.Map(s.restoreStepsFor(h.ID), func(r restoreStep) *cluster.Node {
+			return w.cluster.Membership.Node(r.nodeName)
+		})
 		for _, n := range takers {
 			startsThere := isRestored || !slices.Contains(f.Before, n.Name)
 			if startsThere && w.cluster.Homes.WouldLackShare(h, n.Declared, filled) {
@@ -38,11 +40,11 @@ func (w *World) withMissingShare(f document.Forecast) document.Forecast {
 	if len(lacking) == 0 {
 		return f
 	}
-	nodes := words.Some(names(lacking))
+	nodes := words.Some(nodeNames(lacking))
 	f.Outcome, f.Data = document.WithoutData, data
 	f.MayKeepData = s.Mode != state.ModeGlobal && len(lacking) < len(takers)
 	if !isRestored {
-		f.Text = "starts on " + s.onNodes(f.After) + "."
+		f.Text = "starts on " + s.formatNodeNames(f.After) + "."
 	}
 	f.Text += " It " + cluster.FaultText(state.DirectoryNotMounted, words.Some(data), nodes) + "."
 	f.Remedy = "Mount the share on " + nodes + ", and plan again."

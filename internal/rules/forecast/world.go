@@ -15,31 +15,32 @@ type World struct {
 	cluster *cluster.Cluster
 	// nodes lists the nodes in the order in which they were added to the simulation.
 	nodes []*Node
-	// byID indexes all known nodes by node ID, including those that are no longer in the swarm.
-	byID map[string]*Node
-	// joined indexes the nodes that the simulated steps have added by their names in the configuration.
-	joined map[string]*Node
+	// nodesByID indexes all known nodes by node ID, including those that are no longer in the swarm.
+	nodesByID map[string]*Node
+	// joinedNodesByName indexes the nodes that the simulated steps have added by their names in the configuration.
+	joinedNodesByName map[string]*Node
 	// services is sorted by name.
 	services []*service
-	// containers holds the forecasts for the standalone containers that the changes affect.
-	containers []document.Forecast
-	restored   []restored
-	// loadsImages is the set of the names of the nodes that get images from a backup.
-	loadsImages map[string]bool
-	// step is the ID of the plan step that is being simulated.
-	step int
-	// competitors lists the services whose tasks use up node capacity, such as reserved resources or host ports.
-	competitors []*service
-	// vacancies lists the nodes on which tasks have released capacity during the current step.
-	vacancies []*Node
-	// forcesNone is set if requeen does not force an update of a service that Swarm has stopped restarting. That is
-	// the case after a simulated node failure, and during a cut-over.
-	forcesNone bool
-	// isOlderObservation is set if the observation has no node descriptions, because an older release made it.
-	isOlderObservation bool
-	// isSpared reports whether the recovery deliberately does not restore a mount. It is nil unless the World
+	// containerForecasts holds the forecasts for the standalone containers that the changes affect.
+	containerForecasts []document.Forecast
+	restoreSteps       []restoreStep
+	// getsImagesFromBackup is the set of the names of the nodes that get images from a backup.
+	getsImagesFromBackup map[string]bool
+	// currentStepID is the ID of the plan step that is being simulated.
+	currentStepID int
+	// servicesUsingCapacity lists the services whose tasks use up node capacity, such as reserved resources or host
+	// ports.
+	servicesUsingCapacity []*service
+	// nodesWithFreedCapacity lists the nodes on which tasks have released capacity during the current step.
+	nodesWithFreedCapacity []*Node
+	// skipsForcedUpdates is set if requeen does not force an update of a service that Swarm has stopped restarting.
+	// That is the case after a simulated node failure, and during a cut-over.
+	skipsForcedUpdates bool
+	// lacksNodeDescriptions is set if the observation has no node descriptions, because an older release made it.
+	lacksNodeDescriptions bool
+	// needsNoRestore reports whether the recovery deliberately does not restore a mount. It is nil unless the World
 	// simulates a recovery.
-	isSpared func(m state.DataMount) bool
+	needsNoRestore func(m state.DataMount) bool
 }
 
 // Node is a current or former node of the simulated swarm.
@@ -60,12 +61,12 @@ type Node struct {
 	// isNew is set if the node joins during the simulation, and therefore gets a new node ID.
 	isNew bool
 
-	// comingHome identifies a new node in a placement constraint while its node ID is not known yet.
-	comingHome state.Home
-	// holders lists the tasks that used the node's capacity before the simulated changes.
-	holders []holder
-	// described caches the result of filtered.
-	described *placement.Node
+	// homeBeforeJoin identifies a new node in a placement constraint while its node ID is not known yet.
+	homeBeforeJoin state.Home
+	// capacityUsers lists the tasks that used the node's capacity before the simulated changes.
+	capacityUsers []capacityUser
+	// cachedFilterProperties caches the result of filtered.
+	cachedFilterProperties *placement.Node
 }
 
 // IsLost reports whether the node was already down or out of the swarm before the simulated changes.
@@ -80,13 +81,13 @@ func (n *Node) TakesTasks() bool { return !n.isGone && n.SwarmNode.TakesTasks() 
 // Home returns the value that identifies the node in the placement constraint which keeps a service on it.
 func (n *Node) Home() state.Home {
 	if n.isNew {
-		return n.comingHome
+		return n.homeBeforeJoin
 	}
 	return state.Home(n.ID)
 }
 
-// storage returns the volumes, paths and images on the node's host, or nil if they were not observed.
-func (n *Node) storage() *state.Storage {
+// observedStorage returns the volumes, paths and images on the node's host, or nil if they were not observed.
+func (n *Node) observedStorage() *state.Storage {
 	if n.Declared == nil {
 		return nil
 	}
@@ -100,13 +101,13 @@ func Observed(c *cluster.Cluster) *World {
 		return w
 	}
 	swarm := c.Observed.Swarm
-	w.isOlderObservation = !slices.ContainsFunc(swarm.Nodes, func(n state.SwarmNode) bool { return n.Description != nil })
+	w.lacksNodeDescriptions = !slices.ContainsFunc(swarm.Nodes, func(n state.SwarmNode) bool { return n.Description != nil })
 	for _, entry := range swarm.Nodes {
 		n := &Node{SwarmNode: entry, Declared: c.Membership.NodeByEntryID(entry.ID), isLost: entry.Down()}
 		if n.Name = cmp.Or(entry.Hostname, entry.ID); n.Declared != nil {
 			n.Name = n.Declared.Declared.Name
 		}
-		w.add(n)
+		w.addNode(n)
 	}
 	for i := range swarm.Applications {
 		a := &swarm.Applications[i]
@@ -135,7 +136,7 @@ type Recovery struct {
 // Recovered returns the World as it is at the end of a recovery.
 func Recovered(c *cluster.Cluster, r Recovery) *World {
 	w := newWorld(c)
-	w.isSpared = r.IsSpared
+	w.needsNoRestore = r.IsSpared
 	var arriving []*Node
 	for _, n := range r.Nodes {
 		keepsDisk := n.Declared == nil || n.Declared.Host.IsNode(n.ID)
@@ -145,41 +146,46 @@ func Recovered(c *cluster.Cluster, r Recovery) *World {
 			n.Description = cmp.Or(n.Description, n.Declared.Host.Engine.Description)
 		}
 		if keepsDisk {
-			w.add(&n)
+			w.addNode(&n)
 		} else { // The host may take over the ID of a node whose disk is lost.
-			n.isNew, n.comingHome = true, c.Observed.ComingHome(n.Name, n.Hostname)
+			n.isNew, n.homeBeforeJoin = true, c.Observed.ComingHome(n.Name, n.Hostname)
 			arriving = append(arriving, &n)
 		}
 	}
 	for _, f := range r.Formers {
-		w.former(f)
+		w.findOrAddFormerNode(f)
 	}
 	for i := range r.Services {
 		a := &r.Services[i]
 		w.addService(a, r.Constraints(a), nil)
 	}
 	w.nodes = append(w.nodes, arriving...)
-	w.recover(r.Steps, r.Ties)
+	w.simulateRecovery(r.Steps, r.Ties)
 	return w
 }
 
 func newWorld(c *cluster.Cluster) *World {
-	return &World{cluster: c, byID: map[string]*Node{}, joined: map[string]*Node{}, loadsImages: map[string]bool{}}
+	return &World{
+		cluster:              c,
+		nodesByID:            map[string]*Node{},
+		joinedNodesByName:    map[string]*Node{},
+		getsImagesFromBackup: map[string]bool{},
+	}
 }
 
 // isRecovery reports whether the World simulates a recovered swarm instead of the observed one.
-func (w *World) isRecovery() bool { return w.isSpared != nil }
+func (w *World) isRecovery() bool { return w.needsNoRestore != nil }
 
-func (w *World) add(n *Node) *Node {
+func (w *World) addNode(n *Node) *Node {
 	w.nodes = append(w.nodes, n)
-	w.byID[n.ID] = n
+	w.nodesByID[n.ID] = n
 	return n
 }
 
-// former returns the node that a backup or a task refers to, and registers it as a lost node if its ID is unknown. A
-// node without a node block takes the name that the backup recorded.
-func (w *World) former(was state.BackupNode) *Node {
-	n := w.byID[was.NodeID]
+// findOrAddFormerNode returns the node that a backup or a task refers to, and registers it as a lost node if its ID is
+// unknown. A node without a node block takes the name that the backup recorded.
+func (w *World) findOrAddFormerNode(was state.BackupNode) *Node {
+	n := w.nodesByID[was.NodeID]
 	if n == nil {
 		n = &Node{
 			SwarmNode: state.SwarmNode{ID: was.NodeID, Hostname: was.Hostname},
@@ -187,7 +193,7 @@ func (w *World) former(was state.BackupNode) *Node {
 			isGone:    true,
 			isLost:    true,
 		}
-		w.byID[n.ID] = n
+		w.nodesByID[n.ID] = n
 	}
 	if n.Declared == nil {
 		n.Name = cmp.Or(was.Name, n.Name)
@@ -195,36 +201,39 @@ func (w *World) former(was state.BackupNode) *Node {
 	return n
 }
 
-// named returns the swarm node that currently corresponds to the named node block, or nil if there is none.
-func (w *World) named(name string) *Node {
-	if n := w.joined[name]; n != nil {
+// nodeByDeclaredName returns the swarm node that currently corresponds to the named node block, or nil if there is
+// none.
+func (w *World) nodeByDeclaredName(name string) *Node {
+	if n := w.joinedNodesByName[name]; n != nil {
 		return n
 	}
 	if d := w.cluster.Membership.Node(name); d != nil && d.Entry != nil {
-		return w.byID[d.Entry.ID]
+		return w.nodesByID[d.Entry.ID]
 	}
 	return nil
 }
 
 // hasRejoined reports whether the node's host has joined the swarm again under another node ID.
-func (w *World) hasRejoined(n *Node) bool { return n.Declared != nil && w.joined[n.Name] != nil }
+func (w *World) hasRejoined(n *Node) bool {
+	return n.Declared != nil && w.joinedNodesByName[n.Name] != nil
+}
 
 // Nodes returns the nodes that accept tasks at this point of the simulation.
 func (w *World) Nodes() []*Node {
 	return slices.DeleteFunc(slices.Clone(w.nodes), func(n *Node) bool { return !n.TakesTasks() })
 }
 
-// changed reschedules the tasks of every service after a node has changed.
-func (w *World) changed(n *Node) {
+// rescheduleAfterNodeChange reschedules the tasks of every service after a node has changed.
+func (w *World) rescheduleAfterNodeChange(n *Node) {
 	for _, s := range w.services {
-		s.answer(n)
+		s.reconcileWithNode(n)
 	}
 	w.enforceReservations(n)
-	w.offerVacancies()
+	w.scheduleOnFreedCapacity()
 }
 
-// service returns the service with the given name, or nil if the simulation does not include it.
-func (w *World) service(name string) *service {
+// serviceByName returns the service with the given name, or nil if the simulation does not include it.
+func (w *World) serviceByName(name string) *service {
 	if at, found := slices.BinarySearchFunc(w.services, name, compareServiceName); found {
 		return w.services[at]
 	}

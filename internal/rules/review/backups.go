@@ -8,24 +8,24 @@ import (
 // interruptionsOf returns a clause for each service or engine that the plan's backups stop, and for each source whose
 // commands they run.
 func interruptionsOf(p *document.Plan) (clauses []string) {
-	for _, s := range lists.Filter(p.Steps, isRoutine) {
+	for _, s := range lists.Filter(p.Steps, isRoutineStep) {
 		if s.Kind == document.Stop {
 			// The choice of the manager depends on the current leader.
-			clauses = append(clauses, stops("Docker on a manager"))
+			clauses = append(clauses, backupStopClause("Docker on a manager"))
 		}
 		if s.Kind != document.Quiesce || s.Data == nil {
 			continue
 		}
-		clauses = append(clauses, lists.Map(s.Data.Services, stops)...)
+		clauses = append(clauses, lists.Map(s.Data.Services, backupStopClause)...)
 		for _, c := range s.Data.Commands {
 			clauses = append(clauses, "runs the backup commands of "+c.Source)
 		}
 	}
-	return lists.Set(append(clauses, lists.Map(p.BackupStops, stops)...))
+	return lists.Set(append(clauses, lists.Map(p.BackupStops, backupStopClause)...))
 }
 
-// stops returns the clause for an interruption that stops the named service or engine.
-func stops(name string) string { return "stops " + name + " for a backup" }
+// backupStopClause returns the clause for an interruption that stops the named service or engine.
+func backupStopClause(name string) string { return "stops " + name + " for a backup" }
 
 // FollowingInterruptions returns the interruptions of the current plan that applying the saved plan would also cause.
 // The saved plan's steps are fixed, but the backups that follow them are planned only when they start.
@@ -33,17 +33,17 @@ func FollowingInterruptions(saved, current *document.Plan) []string {
 	if len(saved.FollowingBackups()) == 0 {
 		return nil
 	}
-	return lists.Map(current.BackupStops, stops)
+	return lists.Map(current.BackupStops, backupStopClause)
 }
 
 // InterruptionDigests returns a short hash for each of the interruptions.
 func (e Effects) InterruptionDigests() []string {
 	const length = 8
-	return lists.Map(e.Interruptions, func(clause string) string { return hash(clause)[:length] })
+	return lists.Map(e.Interruptions, func(clause string) string { return jsonSHA256(clause)[:length] })
 }
 
-// deletionsOf returns the backups that the steps prune, each as REPOSITORY/ID.
-func deletionsOf(steps ...document.Step) (backups []string) {
+// prunedBackups returns the backups that the steps prune, each as REPOSITORY/ID.
+func prunedBackups(steps ...document.Step) (backups []string) {
 	for _, s := range steps {
 		if s.Prune == nil {
 			continue
@@ -57,7 +57,7 @@ func deletionsOf(steps ...document.Step) (backups []string) {
 
 // CoversDeletions reports whether every backup that a step deletes is among the approved deletions.
 func (e Effects) CoversDeletions(s document.Step) bool {
-	return len(without(deletionsOf(s), e.Deletions)) == 0
+	return len(without(prunedBackups(s), e.Deletions)) == 0
 }
 
 // DeletionsDigest returns a short hash of the list of deleted backups, or "" if there are none.
@@ -66,5 +66,5 @@ func (e Effects) DeletionsDigest() string {
 	if len(e.Deletions) == 0 {
 		return ""
 	}
-	return hash(e.Deletions)[:length]
+	return jsonSHA256(e.Deletions)[:length]
 }

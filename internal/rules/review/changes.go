@@ -21,26 +21,26 @@ type Change struct {
 	IsDeclared bool `json:"is_declared,omitempty"`
 }
 
-// idLength is the number of hexadecimal digits in the ID of a Change.
-const idLength = 32
+// changeIDLength is the number of hexadecimal digits in the ID of a Change.
+const changeIDLength = 32
 
 func newChange[T any](text string, details T, isDeclared bool) Change {
-	return Change{ID: hash(text + hash(details))[:idLength], Text: text, IsDeclared: isDeclared}
+	return Change{ID: jsonSHA256(text + jsonSHA256(details))[:changeIDLength], Text: text, IsDeclared: isDeclared}
 }
 
-// auxiliaryKinds lists the kinds of steps that only wait, or that prepare or clean up after other steps.
-var auxiliaryKinds = []document.Kind{document.Await, document.AwaitServices, document.Resume, document.LoadImage,
+// auxiliaryStepKinds lists the kinds of steps that only wait, or that prepare or clean up after other steps.
+var auxiliaryStepKinds = []document.Kind{document.Await, document.AwaitServices, document.Resume, document.LoadImage,
 	document.Retain, document.CleanUp}
 
-// isRoutine reports whether a step only makes or maintains backups, or supports other steps. Such a step is not a
+// isRoutineStep reports whether a step only makes or maintains backups, or supports other steps. Such a step is not a
 // change that needs a review.
-func isRoutine(s document.Step) bool {
-	return s.Purpose() == document.ForBackup || s.Purpose() == document.ForKeeping || slices.Contains(auxiliaryKinds, s.Kind)
+func isRoutineStep(s document.Step) bool {
+	return s.Purpose() == document.ForBackup || s.Purpose() == document.ForKeeping || slices.Contains(auxiliaryStepKinds, s.Kind)
 }
 
 // HasOnlyRoutineSteps reports whether a plan's steps do nothing that a scheduled backup would not do.
 func HasOnlyRoutineSteps(p *document.Plan) bool {
-	return lists.Count(p.Steps, isRoutine) == len(p.Steps)
+	return lists.Count(p.Steps, isRoutineStep) == len(p.Steps)
 }
 
 // AppliesConfiguration reports whether applying the plan puts its configuration into effect. It returns false for a
@@ -52,8 +52,8 @@ func AppliesConfiguration(p *document.Plan) bool {
 
 func changeOf(s document.Step) Change {
 	isDeclared := s.Schedules() || s.Shapes() && s.Tie == nil && s.Kind != document.Rebalance
-	details := stable(s)
-	return newChange(describe(details), details, isDeclared)
+	details := withoutVolatileFields(s)
+	return newChange(describeStep(details), details, isDeclared)
 }
 
 // DroppedSteps returns the IDs of the saved plan's steps that are no longer needed. These are steps towards the
@@ -62,19 +62,19 @@ func DroppedSteps(saved, current *document.Plan) (ids []int) {
 	changes := changesOf(current)
 	for _, s := range saved.Steps {
 		isPostponed := s.Schedules() && len(current.LaterSchedules) > 0
-		if c := changeOf(s); c.IsDeclared && !isRoutine(s) && !isPostponed && !slices.Contains(changes, c) {
+		if c := changeOf(s); c.IsDeclared && !isRoutineStep(s) && !isPostponed && !slices.Contains(changes, c) {
 			ids = append(ids, s.ID)
 		}
 	}
 	return ids
 }
 
-// recoveryText is the Text of the Change that represents a recovery as a whole.
-const recoveryText = "recover the swarm"
+// recoveryChangeText is the Text of the Change that represents a recovery as a whole.
+const recoveryChangeText = "recover the swarm"
 
 func changesOf(p *document.Plan) (changes []Change) {
 	for _, s := range p.Steps {
-		if !isRoutine(s) {
+		if !isRoutineStep(s) {
 			changes = append(changes, changeOf(s))
 		}
 	}
@@ -82,7 +82,7 @@ func changesOf(p *document.Plan) (changes []Change) {
 		changes = append(changes, newChange("set "+c.Setting+" of backup "+c.Backup, c.New, true))
 	}
 	if p.Recovery != nil {
-		changes = append(changes, newChange(recoveryText, []string{string(p.Recovery.Rung), p.Recovery.Backup}, false))
+		changes = append(changes, newChange(recoveryChangeText, []string{string(p.Recovery.Rung), p.Recovery.Backup}, false))
 	}
 	if p.Move != nil {
 		text := "move from " + words.List(p.Move.From) + " to " + words.List(p.Move.To)
@@ -94,9 +94,9 @@ func changesOf(p *document.Plan) (changes []Change) {
 	return changes
 }
 
-// stable returns a copy of a step without the fields that may differ between two plans with the same effects. A field
-// that is added to Step is therefore compared unless it is cleared here.
-func stable(s document.Step) document.Step {
+// withoutVolatileFields returns a copy of a step without the fields that may differ between two plans with the same
+// effects. A field that is added to Step is therefore compared unless it is cleared here.
+func withoutVolatileFields(s document.Step) document.Step {
 	isThroughAnyManager := s.Kind.IsOnSwarm() && s.Entry == "" || s.Objects != nil ||
 		s.Kind == document.Quiesce || s.Kind == document.Adapt
 	if isThroughAnyManager {
@@ -131,9 +131,9 @@ func stable(s document.Step) document.Step {
 	return s
 }
 
-// describe returns a short description of a step: its kind, the services, containers or data that it affects, and its
-// node.
-func describe(s document.Step) string {
+// describeStep returns a short description of a step: its kind, the services, containers or data that it affects, and
+// its node.
+func describeStep(s document.Step) string {
 	subjects := append([]string{s.Service}, lists.Map(s.Containers, func(c document.ContainerWork) string { return c.Name })...)
 	switch {
 	case s.Tie != nil:

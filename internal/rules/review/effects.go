@@ -55,13 +55,14 @@ type Impact struct {
 
 // Of returns the effects of a plan.
 func Of(p *document.Plan) Effects {
-	e := Effects{Backup: restoredBackup(p), Changes: changesOf(p), Approvals: approvalsOf(p), Losses: lossesOf(p)}
-	e.Interruptions, e.Deletions = interruptionsOf(p), deletionsOf(p.Steps...)
+	e := Effects{Backup: firstRestoredBackupID(p), Changes: changesOf(p), Approvals: requiredApprovalCodes(p),
+		Losses: lossesOf(p)}
+	e.Interruptions, e.Deletions = interruptionsOf(p), prunedBackups(p.Steps...)
 	if e.Backup != "" {
 		e.BackupsAsOf = cmp.Or(cmp.Or(p.Request, &document.Request{}).BackupsAsOf, p.PlannedAt)
 	}
 	for _, f := range p.Applications {
-		if staysInTrouble(p, f) || len(e.Changes) == 0 {
+		if repeatsExistingProblem(p, f) || len(e.Changes) == 0 {
 			continue
 		}
 		impact := Impact{
@@ -81,31 +82,32 @@ func Of(p *document.Plan) Effects {
 	return e
 }
 
-// staysInTrouble reports whether a forecast only repeats a problem that the service has without the plan.
-func staysInTrouble(p *document.Plan, f document.Forecast) bool {
+// repeatsExistingProblem reports whether a forecast only repeats a problem that the service has without the plan.
+func repeatsExistingProblem(p *document.Plan, f document.Forecast) bool {
 	trouble := lists.Find(p.Troubles, func(t document.Trouble) bool { return t.Name == f.Name })
 	// A crashing service that is between two tasks has an empty Before as well, so Before can't show this change.
 	losesNode := trouble.State == string(health.Crashes) && len(f.After) == 0
 	return trouble.Name != "" && f.Outcome.IsTrouble() && slices.Equal(f.Before, f.After) && !losesNode
 }
 
-// restoredBackup returns the ID of the first backup from which the plan restores anything, or "" if it restores
+// firstRestoredBackupID returns the ID of the first backup from which the plan restores anything, or "" if it restores
 // nothing.
-func restoredBackup(p *document.Plan) string {
+func firstRestoredBackupID(p *document.Plan) string {
 	ids := []string{cmp.Or(p.Recovery, &document.Recovery{}).Backup, cmp.Or(p.Rollback, &document.Rollback{}).Backup}
 	for _, s := range p.Steps {
-		ids = append(ids, cmp.Or(s.DataRestore, &document.DataRestore{}).Backup, cmp.Or(s.Objects, &document.ObjectsBack{}).Backup)
+		ids = append(ids, cmp.Or(s.DataRestore, &document.DataRestore{}).Backup,
+			cmp.Or(s.Objects, &document.ObjectsBack{}).Backup)
 		ids = append(ids, lists.Map(s.Containers, func(c document.ContainerWork) string { return c.Backup })...)
 	}
 	return cmp.Or(ids...)
 }
 
-// approvalsOf returns the RQ codes of the plan's destructive hazards, except for those of routine steps.
-func approvalsOf(p *document.Plan) (codes []string) {
+// requiredApprovalCodes returns the RQ codes of the plan's destructive hazards, except for those of routine steps.
+func requiredApprovalCodes(p *document.Plan) (codes []string) {
 	for _, h := range p.Hazards {
 		step := lists.Find(p.Steps, func(s document.Step) bool { return s.ID == h.Step })
 		row, _ := diag.Lookup(h.Code)
-		if isOfRoutine := step.ID != 0 && isRoutine(step); row.Class == diag.Destructive && !isOfRoutine {
+		if isOfRoutine := step.ID != 0 && isRoutineStep(step); row.Class == diag.Destructive && !isOfRoutine {
 			codes = append(codes, h.Code)
 		}
 	}
@@ -136,11 +138,11 @@ func (e Effects) IsEmpty() bool { return len(e.Changes)+len(e.Approvals)+len(e.L
 func (e Effects) Digest() string {
 	e.BackupsAsOf, e.Unmet, e.Deletions = time.Time{}, nil, nil
 	e.Changes = slices.SortedFunc(slices.Values(e.Changes), func(a, b Change) int { return strings.Compare(a.ID, b.ID) })
-	return "sha256:" + hash(e)
+	return "sha256:" + jsonSHA256(e)
 }
 
-// hash returns the SHA-256 of the value's JSON encoding, in hexadecimal.
-func hash[T any](value T) string {
+// jsonSHA256 returns the SHA-256 of the value's JSON encoding, in hexadecimal.
+func jsonSHA256[T any](value T) string {
 	text, _ := json.Marshal(value) // Encoding strings, numbers and times never fails.
 	return fmt.Sprintf("%x", sha256.Sum256(text))
 }

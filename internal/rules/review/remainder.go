@@ -23,7 +23,7 @@ func CompareRemainder(interrupted *document.Plan, done []int, current *document.
 		return s.Kind == document.Init && slices.Contains(done, s.ID)
 	})
 	if hasCluster && !current.Recovery.MakesCluster() { // The remaining steps represent the rest of the recovery.
-		isOther := func(c Change) bool { return c.Text != recoveryText }
+		isOther := func(c Change) bool { return c.Text != recoveryChangeText }
 		reviewed.Changes, now.Changes = lists.Filter(reviewed.Changes, isOther), lists.Filter(now.Changes, isOther)
 	}
 	differences := Compare(reviewed, now)

@@ -48,7 +48,7 @@ func needsHand(n *cluster.Node) bool { return n.Diagnosis().NeedsHand() && n.Fen
 func hasDamagedFile(n *cluster.Node) bool { return n.Diagnosis().Repair == cluster.SetAsideFile }
 
 // setAsideFiles adds to a start step the damaged databases that keep its engines from starting.
-func (p *ladder) setAsideFiles(id int, list ...*cluster.Node) {
+func (p *strategyBase) setAsideFiles(id int, list ...*cluster.Node) {
 	s := &p.Plan.Steps[id-1]
 	for _, n := range list {
 		d, name := n.Diagnosis(), n.Declared.Name

@@ -17,13 +17,13 @@ import (
 )
 
 // rungForce makes a new cluster out of the best survivor.
-func (p *forcing) rungForce(list []*cluster.Node) {
+func (p *forceStrategy) rungForce(list []*cluster.Node) {
 	best := list[0]
 	if p.heldSurvivor(best) {
 		return
 	}
 	if !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowForceNewCluster) && !p.Cluster.Recoveries.HasSwappedDirectory(best) {
-		p.forbidden(schema.AllowForceNewCluster, fmt.Sprintf("The quorum can't come back (%s). A new cluster could be made from the state of %s", p.gone(), best.Declared.Name))
+		p.reportNotAllowed(schema.AllowForceNewCluster, fmt.Sprintf("The quorum can't come back (%s). A new cluster could be made from the state of %s", p.gone(), best.Declared.Name))
 		return
 	}
 	if best.Host.SwarmDir.Locked && !cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed) {
@@ -35,7 +35,7 @@ func (p *forcing) rungForce(list []*cluster.Node) {
 		return
 	}
 	log := best.Host.SwarmDir.Raft
-	r := p.begin(document.RungForce, best.Declared.Name)
+	r := p.beginRecovery(document.RungForce, best.Declared.Name)
 	// A prepared directory, which a cut run has put in place, is of an auto-locked swarm and
 	// not sealed: forced without auto-lock, the swarm would lose it. One is sealed still from which
 	// auto-lock was taken in the last moment.
@@ -44,7 +44,7 @@ func (p *forcing) rungForce(list []*cluster.Node) {
 	if log.Epoch == r.ID { // prepared already, by the run that was cut
 		r.ParentEpoch = log.ParentEpoch
 	}
-	p.takeover.declaredAddresses(r, best)
+	p.takeover.setClusterAddresses(r, best)
 	p.compared(list)
 	p.takeover.evidence(r, log.RaftID)
 	r.Unfenced = p.takeover.unfenced(best, log.Members)
@@ -52,24 +52,24 @@ func (p *forcing) rungForce(list []*cluster.Node) {
 		r.Repository = p.safetyRepository()
 	}
 	r.Expires = p.Plan.PlannedAt.Add(document.Expiry)
-	p.takeover = &takeover{ladder: p.ladder, target: best, survivors: list, content: best.Host.SwarmDir.Store}
+	p.takeover = &takeover{strategyBase: p.strategyBase, newLeader: best, survivors: list, newSwarmState: best.Host.SwarmDir.Store}
 	if phase := best.Phase(r.ID); phase == state.RecoverySwapped || phase == state.RecoveryLifted {
-		p.takeover.restored = p.takeover.content
-		run(p.remainingPhases())
+		p.takeover.stateForWorkerCheck = p.takeover.newSwarmState
+		runPhases(p.remainingPhases())
 	} else {
-		run(p.phases())
+		runPhases(p.phases())
 	}
-	p.containers.running(p.takeover.content, nil)
+	p.containers.running(p.takeover.newSwarmState, nil)
 	p.reportWaitingServices()
 }
 
 // reportWaitingServices names the services that an interrupted restore keeps stopped. Only a plan that sees the swarm
 // can continue that restore.
-func (p *forcing) reportWaitingServices() {
-	if p.takeover.content == nil {
+func (p *forceStrategy) reportWaitingServices() {
+	if p.takeover.newSwarmState == nil {
 		return
 	}
-	for _, s := range p.takeover.content.Services {
+	for _, s := range p.takeover.newSwarmState.Services {
 		if s.AwaitsRestore {
 			p.Plan.Troubles = append(p.Plan.Troubles, document.Trouble{Name: s.Name, State: string(health.Stopped),
 				Code: diag.ServicesDown, Fails: true, Text: "is down: it waits for a restore that is not finished.",
@@ -78,43 +78,43 @@ func (p *forcing) reportWaitingServices() {
 	}
 }
 
-func (p *forcing) holdSurvivor() {
-	best := p.takeover.target
-	s := p.step(best, document.Hold, document.Interrupts, holdTimeout, "The quorum can't come back (%s). %s has the newest state that is left (%s). Stops its engine until the new cluster is made",
+func (p *forceStrategy) holdSurvivor() {
+	best := p.takeover.newLeader
+	s := p.addRecoveryStep(best, document.Hold, document.Interrupts, holdTimeout, "The quorum can't come back (%s). %s has the newest state that is left (%s). Stops its engine until the new cluster is made",
 		p.gone(), best.Declared.Name, position(best.Host.SwarmDir.Raft))
 	p.hosts.OthersEnd(s.ID, best)
 }
 
-func (p *forcing) saveSurvivor() { p.takeover.saveStep(p.takeover.target) }
+func (p *forceStrategy) saveSurvivor() { p.takeover.addSafetyCopyStep(p.takeover.newLeader) }
 
-func (p *forcing) prepareFromSurvivor() {
-	best := p.takeover.target
-	p.step(best, document.Prepare, document.Safe, prepareTimeout, "Builds a new swarm state with %s as the only manager, at %s. The current state is not touched yet%s",
+func (p *forceStrategy) prepareFromSurvivor() {
+	best := p.takeover.newLeader
+	p.addRecoveryStep(best, document.Prepare, document.Safe, prepareTimeout, "Builds a new swarm state with %s as the only manager, at %s. The current state is not touched yet%s",
 		best.Declared.Name, p.Plan.Recovery.Address, p.prepareWords(best))
 }
 
 // startAndInit makes the cluster of a recovery that was interrupted after the prepared directory had taken its place.
-func (p *forcing) startAndInit() {
-	id, target := p.Plan.Recovery.ID, p.takeover.target
+func (p *forceStrategy) startAndInit() {
+	id, target := p.Plan.Recovery.ID, p.takeover.newLeader
 	if target.Phase(id) == state.RecoverySwapped || target.State.State == cluster.NodeStopped {
-		p.step(target, document.Start, document.Safe, hosts.StartTimeout, "Continues recovery %s, which was interrupted. Starts %s's engine on its new swarm state", id, target.Declared.Name)
+		p.addRecoveryStep(target, document.Start, document.Safe, hosts.StartTimeout, "Continues recovery %s, which was interrupted. Starts %s's engine on its new swarm state", id, target.Declared.Name)
 	}
-	s := p.step(target, document.Init, document.Destructive, initTimeout, "%s", p.takeover.initWords(target))
+	s := p.addRecoveryStep(target, document.Init, document.Destructive, initTimeout, "%s", p.takeover.describeClusterInit(target))
 	p.Hazard(diag.StateReplaced, s.ID, target.Declared.Name, "Recovery %s was interrupted on %s. This plan makes its new cluster now", id, target.Declared.Name)
 	p.takeover.unfencedHazards(s.ID)
 }
 
 // endSwap ends the exchange of two directories in which a recovery was cut, and tells whether there is one.
 // Until then it can't be seen what the manager holds, so that the next plan goes on.
-func (p *forcing) endSwap() bool {
+func (p *forceStrategy) endSwap() bool {
 	for _, n := range p.Cluster.Membership.Managers() {
 		if n.Doubt != nil || !n.CutInSwap() || !p.Cluster.Recoveries.Interrupted()[n.FencedBy()] {
 			continue
 		}
-		r, name := p.begin(document.RungForce, n.Declared.Name), n.Declared.Name
-		p.takeover.declaredAddresses(r, n)
+		r, name := p.beginRecovery(document.RungForce, n.Declared.Name), n.Declared.Name
+		p.takeover.setClusterAddresses(r, n)
 		r.Expires = p.Plan.PlannedAt.Add(document.Expiry)
-		s := p.step(n, document.Restore, document.Destructive, restoreTimeout, "Recovery %s was interrupted while it put the new swarm state in place on %s. Finishes that now. The old state is moved aside, not deleted", r.ID, name)
+		s := p.addRecoveryStep(n, document.Restore, document.Destructive, restoreTimeout, "Recovery %s was interrupted while it put the new swarm state in place on %s. Finishes that now. The old state is moved aside, not deleted", r.ID, name)
 		p.Hazard(diag.StateReplaced, s.ID, name, "Recovery %s was interrupted on %s. This plan puts its new swarm state in place there now", r.ID, name)
 		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(), Node: name,
 			Reason: fmt.Sprintf("The state of %s can be read only after this plan has put it in place.", name),
@@ -127,7 +127,7 @@ func (p *forcing) endSwap() bool {
 // safetyRepository is where the survivor's copy goes: the first usable one that a
 // backup block names, rather one for which it can be signed; empty where there is none, and then the set-aside is the
 // only copy.
-func (p *forcing) safetyRepository() string {
+func (p *forceStrategy) safetyRepository() string {
 	first := ""
 	for _, r := range p.Cluster.History.UsedRepositories() {
 		if p.CannotSign(r.Name) == "" {
@@ -139,7 +139,7 @@ func (p *forcing) safetyRepository() string {
 }
 
 // prepareWords say what else is done to a survivor's state, as a further sentence; "" where nothing is.
-func (p *forcing) prepareWords(n *cluster.Node) string {
+func (p *forceStrategy) prepareWords(n *cluster.Node) string {
 	log, parts := n.Host.SwarmDir.Raft, []string{}
 	if log.Index > log.Commit {
 		parts = append(parts, "keeps the last "+words.Count(int(log.Index-log.Commit), "change", "changes")+", though not marked as committed")
@@ -187,31 +187,31 @@ func position(r *state.RaftReport) string {
 // heldSurvivor tells whether the manager with the newest state is held by a former recovery that has made its cluster,
 // or may have made it out of sight: no later one can do anything there, and to go on with that one could make a second
 // cluster of its epoch.
-func (p *forcing) heldSurvivor(n *cluster.Node) bool {
+func (p *forceStrategy) heldSurvivor(n *cluster.Node) bool {
 	id := n.FencedBy()
 	if id == "" || p.Cluster.Recoveries.Interrupted()[id] && (n.Phase(id) != state.RecoveryFenced || p.Cluster.Recoveries.HasEvidenceOfInterruption(id)) {
 		return false
 	}
 	remedy := fmt.Sprintf("Let its engine start again, then plan again. On %s: rm %s", n.Declared.Name, strings.Join(n.Host.Service.Holds, " "))
-	if first := p.ruleOutNewer(n); first != "" {
+	if first := p.remedyToRuleOutNewerCluster(n); first != "" {
 		remedy = words.Capital(first) + ". Then plan again."
 	}
-	p.stays(n, fmt.Sprintf("%s has the newest state that is left, but the interrupted recovery %s keeps its engine from starting.", n.Declared.Name, id), remedy)
+	p.reportManagerStaysBlocked(n, fmt.Sprintf("%s has the newest state that is left, but the interrupted recovery %s keeps its engine from starting.", n.Declared.Name, id), remedy)
 	return true
 }
 
 // restoreApplications brings the applications back after a new cluster was made of a survivor.
-func (p *forcing) restoreApplications() {
-	survivor := p.takeover.target
+func (p *forceStrategy) restoreApplications() {
+	survivor := p.takeover.newLeader
 	if c := p.finder.FirstCopy(p.finder.NewestUsable(p.finder.ProtectsApplications)); c != nil {
-		p.restores.AfterForce(c, survivor, p.takeover.completeNodes(c.Backup, survivor.Host.SwarmDir.Store))
+		p.restores.AfterForce(c, survivor, p.takeover.addRemainingNodes(c.Backup, survivor.Host.SwarmDir.Store))
 	} else if store := survivor.Host.SwarmDir.Store; store != nil && len(store.Applications) > 0 {
-		p.restores.AwaitUnprotected(survivor, p.takeover.recoveredTarget(&state.Backup{}, store))
+		p.restores.AwaitUnprotected(survivor, p.takeover.recoveredSwarm(&state.Backup{}, store))
 	}
 }
 
 // compared puts the survivors into the plan with what choosing each would lose.
-func (p *forcing) compared(list []*cluster.Node) {
+func (p *forceStrategy) compared(list []*cluster.Node) {
 	best := list[0].Host.SwarmDir.Raft
 	for i, n := range list {
 		r := n.Host.SwarmDir.Raft
@@ -232,7 +232,7 @@ func (p *forcing) compared(list []*cluster.Node) {
 // notReadyToForce says what has to be mended on the survivor's host before its engine is
 // stopped, nil where nothing has (safety rule 25): what shows only then costs the
 // containers that run there.
-func (p *forcing) notReadyToForce(n *cluster.Node) *cluster.Unmet {
+func (p *forceStrategy) notReadyToForce(n *cluster.Node) *cluster.Unmet {
 	if u := cantStart(n, diag.NotHealthy, p.GoalLeader(), cluster.OfDirectory); u != nil && !p.Cluster.Recoveries.HasSwappedDirectory(n) {
 		return u
 	}
@@ -257,7 +257,7 @@ func (p *forcing) notReadyToForce(n *cluster.Node) *cluster.Unmet {
 
 // withoutCertificate says so where a survivor has lost its node certificate and requeen can't issue
 // another one, nil where it can: the CA is in the log.
-func (p *forcing) withoutCertificate(n *cluster.Node) *cluster.Unmet {
+func (p *forceStrategy) withoutCertificate(n *cluster.Node) *cluster.Unmet {
 	log, why := n.Host.SwarmDir.Raft, ""
 	switch {
 	case n.Host.SwarmDir.NodeID != "":
@@ -271,5 +271,5 @@ func (p *forcing) withoutCertificate(n *cluster.Node) *cluster.Unmet {
 	}
 	return &cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(), Node: n.Declared.Name,
 		Reason: fmt.Sprintf("%s has the swarm's state, but has lost its node certificate: %s.", n.Declared.Name, why),
-		Remedy: "If you have a copy of certificates/swarm-node.crt, put it back in " + n.Host.SwarmDir.Path + " there, then plan again. Otherwise restore a backup, which moves that state aside: " + p.restoreNewest()}
+		Remedy: "If you have a copy of certificates/swarm-node.crt, put it back in " + n.Host.SwarmDir.Path + " there, then plan again. Otherwise restore a backup, which moves that state aside: " + p.restoreNewestCommand()}
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // withoutCrashed leaves out the nodes whose engines fail for a cause that a join does not remove.
-func (p *growing) withoutCrashed(list []*cluster.Node) []*cluster.Node {
+func (p *rejoinStrategy) withoutCrashed(list []*cluster.Node) []*cluster.Node {
 	return slices.DeleteFunc(list, func(n *cluster.Node) bool {
 		u := cantStart(n, diag.NodeDiffers, goalBack(n), cluster.OfDirectory, cluster.OfObjects)
 		if u != nil && !cluster.IsUnexpectedlyInactive(p.Cluster.Declared, n) { // of which StartAwayNodes says it
@@ -31,7 +31,7 @@ func (p *growing) withoutCrashed(list []*cluster.Node) []*cluster.Node {
 // recovery fenced, managers that hold this cluster's certificates and are in no
 // swarm, and nodes that a recovered swarm refuses. Nodes that were never in it are
 // joined by hand so far.
-func (p *growing) grow() {
+func (p *rejoinStrategy) grow() {
 	if !p.Cluster.Quorum.IsSwarmUsable() || p.IsBusy() {
 		return
 	}
@@ -56,11 +56,11 @@ func (p *growing) grow() {
 		p.Busy = append(p.Busy, names...) // it may be the recovery itself that holds them
 		return
 	}
-	p.begin(document.RungGrow, "")
+	p.beginRecovery(document.RungGrow, "")
 	list = p.underOne(list)
 	for _, n := range p.Cluster.Membership.Nodes {
 		for _, old := range left[n] {
-			p.replaceEntry(n, old)
+			p.replaceOldNodeEntry(n, old)
 		}
 	}
 	for _, n := range list {
@@ -79,7 +79,7 @@ func (p *growing) grow() {
 // withoutJoins leaves those that are members of the swarm already, and says of the others that
 // they wait. A swarm answers, and too few managers are up to let anybody join: one whose promotion
 // has not come to its end counts as soon as it is a manager.
-func (p *growing) withoutJoins(list []*cluster.Node) []*cluster.Node {
+func (p *rejoinStrategy) withoutJoins(list []*cluster.Node) []*cluster.Node {
 	var missing []string
 	anew := ""
 	for _, v := range p.Cluster.Quorum.Voters {
@@ -105,7 +105,7 @@ func (p *growing) withoutJoins(list []*cluster.Node) []*cluster.Node {
 	})
 }
 
-func (p *growing) growManager(n *cluster.Node) {
+func (p *rejoinStrategy) growManager(n *cluster.Node) {
 	anew := p.joinsAnew(n)
 	if v := p.Cluster.Quorum.VoterOf(n); v != nil && !anew {
 		why := "Starts %s's engine again: an interrupted recovery had stopped it, and changed nothing of its state"
@@ -116,7 +116,7 @@ func (p *growing) growManager(n *cluster.Node) {
 		default:
 			why = "Allows %[1]s's engine to start again after a reboot. Someone joined %[1]s to the swarm while an interrupted recovery held it"
 		}
-		p.step(n, document.Start, document.Safe, hosts.StartTimeout, why, n.Declared.Name)
+		p.addRecoveryStep(n, document.Start, document.Safe, hosts.StartTimeout, why, n.Declared.Name)
 		return
 	}
 	if again := n.Phase(p.Plan.Recovery.ID) == state.RecoveryFenced; !again || n.Host.SwarmDir.HasRaft {
@@ -131,23 +131,23 @@ func (p *growing) growManager(n *cluster.Node) {
 		case p.stray(n):
 			why, risk = p.strayWords(n), document.Interrupts
 		}
-		p.step(n, document.Fence, risk, holdTimeout, why, n.Declared.Name)
+		p.addRecoveryStep(n, document.Fence, risk, holdTimeout, why, n.Declared.Name)
 	}
 	keep := p.listed(n)
-	p.joinBack(n, keep, p.Cluster.Observed.Swarm.RootCASHA256)
+	p.joinManager(n, keep, p.Cluster.Observed.Swarm.RootCASHA256)
 	if keep {
 		return
 	}
 	if anew {
-		p.replaceEntry(n, n.Entry.ID)
+		p.replaceOldNodeEntry(n, n.Entry.ID)
 		return
 	}
 	if old := p.strayEntry(n); old != "" {
-		p.replaceEntry(n, old)
+		p.replaceOldNodeEntry(n, old)
 	}
 	for _, m := range p.Cluster.Observed.Swarm.Nodes {
 		if p.Cluster.Membership.IsFormerEntry(n, &m) {
-			p.replaceEntry(n, m.ID)
+			p.replaceOldNodeEntry(n, m.ID)
 		}
 	}
 }
@@ -156,7 +156,7 @@ func (p *growing) growManager(n *cluster.Node) {
 // can't be started as they are, most often since their raft state is set aside. One
 // that joined under its old raft ID without its log would break the promise that
 // raft rests on.
-func (p *growing) fencedMembers() {
+func (p *rejoinStrategy) fencedMembers() {
 	for _, n := range p.Cluster.Membership.Managers() {
 		v, id := p.Cluster.Quorum.VoterOf(n), n.FencedBy()
 		if v == nil || id == "" || v.Up || p.returns(n) {
@@ -169,7 +169,7 @@ func (p *growing) fencedMembers() {
 }
 
 // returns tells whether a declared manager is out of the swarm and can join it.
-func (p *growing) returns(n *cluster.Node) bool {
+func (p *rejoinStrategy) returns(n *cluster.Node) bool {
 	h := n.Host
 	if n.Doubt != nil || !n.Fenceable() || len(n.Rivals) > 0 {
 		return false
@@ -181,7 +181,7 @@ func (p *growing) returns(n *cluster.Node) bool {
 		return true
 	}
 	if v := p.Cluster.Quorum.VoterOf(n); v != nil {
-		return p.openAtWork(n) || onlyHeld(n) != "" && h.SwarmDir.Complete() && h.SwarmDir.Remembers()
+		return p.openAtWork(n) || recoveryThatOnlyBlocks(n) != "" && h.SwarmDir.Complete() && h.SwarmDir.Remembers()
 	}
 	if n.FencedBy() != "" {
 		return true
@@ -212,7 +212,7 @@ func (p *growing) returns(n *cluster.Node) bool {
 // underOne names the recovery after the one that holds the hosts, or is to end on them, since
 // only it can let them go. What another one holds, or what it has let go before, comes with a
 // later plan.
-func (p *growing) underOne(list []*cluster.Node) []*cluster.Node {
+func (p *rejoinStrategy) underOne(list []*cluster.Node) []*cluster.Node {
 	of := func(n *cluster.Node) string {
 		if p.openAtWork(n) {
 			return fencedBy(n)
@@ -233,7 +233,7 @@ func (p *growing) underOne(list []*cluster.Node) []*cluster.Node {
 // openAtWork tells whether a recovery is not at its end on a manager that takes part in the swarm. It may hold it yet:
 // its engine was in no swarm and ran on, and somebody has joined it. After a reboot it would not start. Or somebody has
 // let it start by hand, as a plan says where its log can't be read.
-func (p *growing) openAtWork(n *cluster.Node) bool {
+func (p *rejoinStrategy) openAtWork(n *cluster.Node) bool {
 	v := p.Cluster.Quorum.VoterOf(n)
 	return v != nil && v.Up && n.Host.Engine.Active() && fencedBy(n) != ""
 }
@@ -265,9 +265,9 @@ func letGo(n *cluster.Node) bool {
 // listed tells whether the host's node ID is in the swarm in its role, so that its
 // certificates serve, which they don't once they have expired or where they are of
 // another root CA (safety rules 2, 12 and 13).
-func (p *growing) listed(n *cluster.Node) bool {
+func (p *rejoinStrategy) listed(n *cluster.Node) bool {
 	d := n.Host.SwarmDir
-	if !p.certified(n, p.Cluster.Observed.Swarm.RootCASHA256) {
+	if !p.hasValidCertificate(n, p.Cluster.Observed.Swarm.RootCASHA256) {
 		return false
 	}
 	for _, m := range p.Cluster.Observed.Swarm.Nodes {
@@ -296,7 +296,7 @@ func otherRoot(n *cluster.Node, root string) bool {
 // rule 12), or trusts another root CA, since that was changed after the backup
 // (safety rule 13). Where such hosts have a leader of their own, the cluster is
 // split, and nothing is planned.
-func (p *growing) stray(n *cluster.Node) bool {
+func (p *rejoinStrategy) stray(n *cluster.Node) bool {
 	d, swarm := n.Host.SwarmDir, p.Cluster.Observed.Swarm
 	if swarm.Epoch == "" || !n.Fenceable() || len(n.Rivals) > 0 || d.ClusterID == "" || d.ClusterID != p.Cluster.Membership.Identity.ID || d.NodeID == "" {
 		return false
@@ -309,7 +309,7 @@ func (p *growing) stray(n *cluster.Node) bool {
 
 // strayEntry is the entry of a stray that is of another root CA: it gets a new one.
 // While the root CA is being rotated there are two, and it is not said.
-func (p *growing) strayEntry(n *cluster.Node) string {
+func (p *rejoinStrategy) strayEntry(n *cluster.Node) string {
 	if n.Entry == nil || p.Cluster.Observed.Swarm.RootRotating || !otherRoot(n, p.Cluster.Observed.Swarm.RootCASHA256) {
 		return ""
 	}
@@ -317,7 +317,7 @@ func (p *growing) strayEntry(n *cluster.Node) string {
 }
 
 // strayWords say why a stray's engine is stopped; they take its name.
-func (p *growing) strayWords(n *cluster.Node) string {
+func (p *rejoinStrategy) strayWords(n *cluster.Node) string {
 	why := "The cluster no longer knows %s: it joined after the restored backup was made, or its entry was removed"
 	if otherRoot(n, p.Cluster.Observed.Swarm.RootCASHA256) {
 		why = "%s's certificate is from another root CA, which the cluster does not trust"
@@ -326,19 +326,19 @@ func (p *growing) strayWords(n *cluster.Node) string {
 }
 
 // growWorker plans that a worker without a place in the recovered swarm joins it.
-func (p *growing) growWorker(n *cluster.Node) {
+func (p *rejoinStrategy) growWorker(n *cluster.Node) {
 	if n.Phase(p.Plan.Recovery.ID) != state.RecoveryFenced {
-		p.step(n, document.Fence, document.Interrupts, holdTimeout, p.strayWords(n), n.Declared.Name)
+		p.addRecoveryStep(n, document.Fence, document.Interrupts, holdTimeout, p.strayWords(n), n.Declared.Name)
 	}
 	p.joinWorker(n, p.listed(n))
 	if old := p.strayEntry(n); old != "" {
-		p.replaceEntry(n, old)
+		p.replaceOldNodeEntry(n, old)
 	}
 }
 
 // unjoinedWorkers returns the new workers that an interrupted recovery was still to join. Images and
 // constraints are planned for the nodes of the swarm, so they join first.
-func (p *growing) unjoinedWorkers() []*cluster.Node {
+func (p *rejoinStrategy) unjoinedWorkers() []*cluster.Node {
 	if p.restores.UnfinishedFrom() == nil || p.restores.Refill.Refills() {
 		return nil
 	}
@@ -347,7 +347,7 @@ func (p *growing) unjoinedWorkers() []*cluster.Node {
 
 // withLostEntries adds the entries of lost workers whose successors are in the swarm, where a
 // recovery was interrupted before it removed them. Their hostnames may differ.
-func (p *growing) withLostEntries(left map[*cluster.Node][]string) map[*cluster.Node][]string {
+func (p *rejoinStrategy) withLostEntries(left map[*cluster.Node][]string) map[*cluster.Node][]string {
 	from := p.restores.UnfinishedFrom()
 	if from == nil || p.restores.Refill.ComesFirst() {
 		return left
@@ -378,14 +378,14 @@ func useless(n *cluster.Node) string {
 
 // joinsAnew tells whether a manager of the swarm that answers is down for good on the state
 // that it has, while the others hold all that it held.
-func (p *growing) joinsAnew(n *cluster.Node) bool {
+func (p *rejoinStrategy) joinsAnew(n *cluster.Node) bool {
 	v := p.Cluster.Quorum.VoterOf(n)
-	return v != nil && !v.Up && (useless(n) != "" && !p.full(v) || n.FencedBy() != "" && onlyHeld(n) == "")
+	return v != nil && !v.Up && (useless(n) != "" && !p.full(v) || n.FencedBy() != "" && recoveryThatOnlyBlocks(n) == "")
 }
 
 // full tells whether a manager's disk has no room for a raft log: an engine can't repair its own
 // there, and a join that fails erases the swarm directory.
-func (p *ladder) full(v *cluster.Voter) bool {
+func (p *strategyBase) full(v *cluster.Voter) bool {
 	d := v.Node.Host.SwarmDir
 	return (d.FreeBytes > 0 || d.TotalBytes > 0) && hosts.NoRoom(v).Code != ""
 }
@@ -404,7 +404,7 @@ func damagedWords(n *cluster.Node) (why string, risk document.Risk) {
 // deliverKey plans the delivery of a key that a recovery made anew before it was cut:
 // until then only the live managers know it. Under that recovery's own ID it is not
 // made anew once more.
-func (p *growing) deliverKey() {
+func (p *rejoinStrategy) deliverKey() {
 	cut := p.Cluster.Observed.Swarm.KeyUndelivered
 	v := p.Cluster.Quorum.Leader()
 	if cut == "" || v == nil || v.Node == nil {
@@ -418,7 +418,7 @@ func (p *growing) deliverKey() {
 		return
 	}
 	if p.Plan.Recovery == nil {
-		p.begin(document.RungGrow, "").ID = cut
+		p.beginRecovery(document.RungGrow, "").ID = cut
 	}
 	to, lacking := p.hosts.KeyTo()
 	if to == nil {
@@ -428,12 +428,12 @@ func (p *growing) deliverKey() {
 			Remedy: "Set recovery { unlock_key_to }, then apply. Until then, keep what this prints on a manager: docker swarm unlock-key"})
 		return
 	}
-	s := p.step(leader, document.RotateUnlockKey, document.Safe, hosts.KeyTimeout, "Saves the new unlock key. Recovery %s was interrupted before it did so, and only the running managers know the key. It %s", cut, hosts.KeyGoes(to))
+	s := p.addRecoveryStep(leader, document.RotateUnlockKey, document.Safe, hosts.KeyTimeout, "Saves the new unlock key. Recovery %s was interrupted before it did so, and only the running managers know the key. It %s", cut, hosts.KeyGoes(to))
 	s.KeyTo = to
 }
 
 // onlyWithSteps is the plan's recovery, nil where no step belongs to it.
-func (p *growing) onlyWithSteps() *document.Recovery {
+func (p *rejoinStrategy) onlyWithSteps() *document.Recovery {
 	for _, s := range p.Plan.Steps {
 		if s.OfRecovery() {
 			return p.Plan.Recovery

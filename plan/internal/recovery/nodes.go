@@ -14,10 +14,11 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// replaceEntry adds the steps for a host that has joined under a new node ID: the labels and availability of its old
-// node entry are copied to the new one, and the old entry is removed. The removal is safe, because the host is back.
-func (p *ladder) replaceEntry(n *cluster.Node, old string) {
-	p.takeEntry(n, old)
+// replaceOldNodeEntry adds the steps for a host that has joined under a new node ID: the labels and availability of its
+// old node entry are copied to the new one, and the old entry is removed. The removal is safe, because the host is
+// back.
+func (p *strategyBase) replaceOldNodeEntry(n *cluster.Node, old string) {
+	p.inheritNodeSettings(n, old)
 	p.Add(n, document.Step{
 		Kind:           document.RemoveNode,
 		Recovery:       p.Plan.Recovery.ID,
@@ -28,9 +29,9 @@ func (p *ladder) replaceEntry(n *cluster.Node, old string) {
 	})
 }
 
-// takeEntry adds a step that gives a node's new entry the declared labels and availability, or else those of the old
-// entry with the given ID.
-func (p *ladder) takeEntry(n *cluster.Node, old string) {
+// inheritNodeSettings adds a step that gives a node's new entry the declared labels and availability, or else those of
+// the old entry with the given ID.
+func (p *strategyBase) inheritNodeSettings(n *cluster.Node, old string) {
 	p.Add(n, document.Step{
 		Kind:           document.UpdateNode,
 		Recovery:       p.Plan.Recovery.ID,
@@ -49,16 +50,16 @@ func (p *ladder) takeEntry(n *cluster.Node, old string) {
 
 // wantedLabels returns a node's declared labels, plus the labels of the node entry with the given ID that services
 // depend on. It returns nil if the node's block declares no labels.
-func (p *ladder) wantedLabels(n *cluster.Node, id string) map[string]string {
-	if store := p.takeover.content; store != nil {
+func (p *strategyBase) wantedLabels(n *cluster.Node, id string) map[string]string {
+	if store := p.takeover.newSwarmState; store != nil {
 		return p.Cluster.Drift.WithNeededLabels(n, store.NodeLabels[id], store.Applications)
 	}
 	return p.Cluster.Drift.WantedLabels(n, p.Cluster.Membership.EntryByID(id))
 }
 
-// oldEntry returns the node ID that the survivors' raft logs record for the address of node n, or "" if they record
+// formerNodeID returns the node ID that the survivors' raft logs record for the address of node n, or "" if they record
 // none. A log that a recovery has prepared has only one member, so its list of former managers is searched as well.
-func oldEntry(n *cluster.Node, survivors []*cluster.Node) string {
+func formerNodeID(n *cluster.Node, survivors []*cluster.Node) string {
 	for _, s := range survivors {
 		for _, m := range s.Host.SwarmDir.Raft.Members {
 			if cluster.SameHost(m.Addr, n.Declared.Address) {
@@ -77,14 +78,14 @@ func oldEntry(n *cluster.Node, survivors []*cluster.Node) string {
 	return ""
 }
 
-// completeNodes adds the steps that join new workers and replace lost nodes in a new cluster, so that the applications
-// can run. store is the swarm state from which the cluster is created, and may be nil. It returns the resulting nodes
-// and services.
-func (p *takeover) completeNodes(b *state.Backup, store *state.Store) *data.Target {
+// addRemainingNodes adds the steps that join new workers and replace lost nodes in a new cluster, so that the
+// applications can run. store is the swarm state from which the cluster is created, and may be nil. It returns the
+// resulting nodes and services.
+func (p *takeover) addRemainingNodes(b *state.Backup, store *state.Store) *data.Target {
 	p.BringsApplications = true
 	p.joinNewWorkers()
 	p.replaceLostNodes(b, store)
-	return p.recoveredTarget(b, store)
+	return p.recoveredSwarm(b, store)
 }
 
 // joinNewWorkers adds the steps that join every declared worker that is not in a swarm yet.
@@ -102,8 +103,8 @@ func isNewWorker(n *cluster.Node) bool {
 	return isFree && canJoin(n)
 }
 
-func (p *ladder) joinNewWorker(n *cluster.Node) {
-	p.step(n, document.Fence, document.Safe, holdTimeout,
+func (p *strategyBase) joinNewWorker(n *cluster.Node) {
+	p.addRecoveryStep(n, document.Fence, document.Safe, holdTimeout,
 		"%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all", n.Declared.Name)
 	p.Add(n, document.Step{
 		Kind:           document.Join,
@@ -131,18 +132,18 @@ func (p *takeover) replaceLostNodes(b *state.Backup, store *state.Store) {
 	}
 	isNew := func(n *cluster.Node) bool {
 		isOnNode := func(s document.Step) bool { return s.Node == n.Declared.Name }
-		return p.recoveredID(n, b) == data.NewID(n) && !has(document.UpdateNode, isOnNode)
+		return p.nodeIDAfterRecovery(n, b) == data.NewID(n) && !has(document.UpdateNode, isOnNode)
 	}
 	for _, f := range p.Cluster.Locator.FormerNodesOfSwarm(b, store) {
 		n := f.Successor
 		isKept := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(o *cluster.Node) bool {
-			return p.recoveredID(o, b) == f.NodeID
+			return p.nodeIDAfterRecovery(o, b) == f.NodeID
 		})
 		switch {
-		case isKept, p.recoveredID(n, b) == "", !isListed(store, f.NodeID):
+		case isKept, p.nodeIDAfterRecovery(n, b) == "", !isNodeListedOrUnknown(store, f.NodeID):
 		case has(document.RemoveNode, func(s document.Step) bool { return s.Entry == f.NodeID }):
 		case isNew(n):
-			p.replaceEntry(n, f.NodeID)
+			p.replaceOldNodeEntry(n, f.NodeID)
 		default:
 			p.Add(n, document.Step{
 				Kind:           document.RemoveNode,
@@ -156,7 +157,7 @@ func (p *takeover) replaceLostNodes(b *state.Backup, store *state.Store) {
 		}
 	}
 	for _, n := range p.Cluster.Membership.Nodes {
-		hasInheritedID := p.Plan.Move != nil && p.recoveredID(n, b) == b.NodeID
+		hasInheritedID := p.Plan.Move != nil && p.nodeIDAfterRecovery(n, b) == b.NodeID
 		declares := len(n.Declared.Labels) > 0 || n.Declared.Availability != ""
 		if declares && (isNew(n) || hasInheritedID) {
 			p.Add(n, document.Step{
@@ -166,7 +167,7 @@ func (p *takeover) replaceLostNodes(b *state.Backup, store *state.Store) {
 				TimeoutSeconds: draft.Seconds(hosts.NodeTimeout),
 				Join: &document.JoinAs{
 					Role:         n.Declared.Role,
-					Labels:       p.wantedLabels(n, p.recoveredID(n, b)),
+					Labels:       p.wantedLabels(n, p.nodeIDAfterRecovery(n, b)),
 					Availability: n.Declared.Availability,
 				},
 				Reason: fmt.Sprintf("Gives %s its declared labels and availability.", n.Declared.Name),
@@ -175,9 +176,9 @@ func (p *takeover) replaceLostNodes(b *state.Backup, store *state.Store) {
 	}
 }
 
-// isListed reports whether the swarm state lists a node. It returns true if store is nil, which means that the state is
-// not known.
-func isListed(store *state.Store, nodeID string) bool {
+// isNodeListedOrUnknown reports whether the swarm state lists a node. It returns true if store is nil, which means that
+// the state is not known.
+func isNodeListedOrUnknown(store *state.Store, nodeID string) bool {
 	if store == nil {
 		return true
 	}
@@ -185,12 +186,12 @@ func isListed(store *state.Store, nodeID string) bool {
 	return listed
 }
 
-// recoveredTarget returns the nodes and services that the new cluster has after the steps planned so far. store is the
+// recoveredSwarm returns the nodes and services that the new cluster has after the steps planned so far. store is the
 // swarm state from which the cluster is created, or nil if it is not known.
-func (p *takeover) recoveredTarget(b *state.Backup, store *state.Store) *data.Target {
+func (p *takeover) recoveredSwarm(b *state.Backup, store *state.Store) *data.Target {
 	d := &data.Target{Known: store != nil, Formers: p.Cluster.Locator.FormerNodesOfSwarm(b, store)}
 	for _, n := range p.Cluster.Membership.Nodes {
-		id := p.recoveredID(n, b)
+		id := p.nodeIDAfterRecovery(n, b)
 		if id == "" {
 			continue
 		}
@@ -209,7 +210,7 @@ func (p *takeover) recoveredTarget(b *state.Backup, store *state.Store) *data.Ta
 		d.AddUnseen(store)
 	}
 	for _, f := range d.Formers {
-		if id := p.recoveredID(f.Successor, b); id != "" {
+		if id := p.nodeIDAfterRecovery(f.Successor, b); id != "" {
 			d.AddSuccessor(p.Cluster.Observed, f, id, f.Successor.Host.Hostname)
 		}
 	}
@@ -232,11 +233,13 @@ func (p *takeover) recoveredAvailability(n *cluster.Node, id string, store *stat
 
 // recoveredLabels returns the labels of a node in the new cluster: its declared labels plus those that services depend
 // on, or else the labels of the node entry that it keeps or takes over. areKnown is false if they can't be determined.
-func (p *takeover) recoveredLabels(n *cluster.Node, b *state.Backup, store *state.Store) (labels map[string]string, areKnown bool) {
+func (p *takeover) recoveredLabels(
+	n *cluster.Node, b *state.Backup, store *state.Store,
+) (labels map[string]string, areKnown bool) {
 	if store == nil {
 		return n.Declared.Labels, n.Declared.Labels != nil
 	}
-	id := p.recoveredID(n, b)
+	id := p.nodeIDAfterRecovery(n, b)
 	for _, s := range p.Plan.Steps {
 		if s.Kind == document.UpdateNode && s.Node == n.Declared.Name && s.Entry != "" {
 			id = s.Entry
@@ -249,13 +252,13 @@ func (p *takeover) recoveredLabels(n *cluster.Node, b *state.Backup, store *stat
 	return store.NodeLabels[id], isListed && store.NodeLabels != nil
 }
 
-// recoveredID returns the ID that a node has in the new cluster, which is a placeholder if it gets a new one. It
-// returns "" if the node is not known to become a member.
-func (p *takeover) recoveredID(n *cluster.Node, b *state.Backup) string {
+// nodeIDAfterRecovery returns the ID that a node has in the new cluster, which is a placeholder if it gets a new one.
+// It returns "" if the node is not known to become a member.
+func (p *takeover) nodeIDAfterRecovery(n *cluster.Node, b *state.Backup) string {
 	r := p.Plan.Recovery
 	isTarget := n.Declared.Name == r.Node
 	switch {
-	case isTarget && r.FreshIdentity, p.joinsAsNew(n):
+	case isTarget && r.FreshIdentity, p.joinsWithNewID(n):
 		return data.NewID(n)
 	case isTarget && r.Rung == document.RungRestore:
 		return b.NodeID
@@ -263,8 +266,8 @@ func (p *takeover) recoveredID(n *cluster.Node, b *state.Backup) string {
 	return n.NodeID()
 }
 
-// joinsAsNew reports whether the plan joins a node without its old certificates, so that it gets a new node ID.
-func (p *takeover) joinsAsNew(n *cluster.Node) bool {
+// joinsWithNewID reports whether the plan joins a node without its old certificates, so that it gets a new node ID.
+func (p *takeover) joinsWithNewID(n *cluster.Node) bool {
 	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
 		return s.Kind == document.Join && s.Node == n.Declared.Name && !s.Join.Keep
 	})

@@ -5,29 +5,29 @@ import "slices"
 // A phase adds some of the steps that create a new cluster. The steps run in the order of their phases.
 type phase func()
 
-func run(phases []phase) {
+func runPhases(phases []phase) {
 	for _, add := range phases {
 		add()
 	}
 }
 
 // phases returns the phases that create a new cluster from the state of a surviving manager.
-func (p *forcing) phases() []phase {
+func (p *forceStrategy) phases() []phase {
 	return slices.Concat([]phase{
-		p.takeover.retainVolumes,
+		p.takeover.protectAnonymousVolumes,
 		p.holdSurvivor,
 		p.saveSurvivor,
 		p.prepareFromSurvivor,
-	}, p.takeover.replacing(), p.takeover.rejoining(), []phase{p.restoreApplications})
+	}, p.takeover.replacementPhases(), p.takeover.rejoinPhases(), []phase{p.restoreApplications})
 }
 
 // remainingPhases returns the phases that continue an interrupted recovery whose new swarm state is already in place.
-func (p *forcing) remainingPhases() []phase {
+func (p *forceStrategy) remainingPhases() []phase {
 	return slices.Concat([]phase{
-		p.takeover.retainVolumes,
+		p.takeover.protectAnonymousVolumes,
 		p.takeover.fenceManagers,
 		p.startAndInit,
-	}, p.takeover.rejoining())
+	}, p.takeover.rejoinPhases())
 }
 
 // phases returns the phases that create a new cluster from a backup. No engine is stopped until the new swarm state has
@@ -35,29 +35,29 @@ func (p *forcing) remainingPhases() []phase {
 func (p *restoring) phases() []phase {
 	return slices.Concat([]phase{
 		p.prepareFromBackup,
-		p.takeover.retainVolumes,
+		p.takeover.protectAnonymousVolumes,
 		p.holdTarget,
 		p.saveLeader,
-	}, p.takeover.replacing(), p.takeover.rejoining(), []phase{p.restoreApplications})
+	}, p.takeover.replacementPhases(), p.takeover.rejoinPhases(), []phase{p.restoreApplications})
 }
 
-// replacing returns the phases that stop the old managers and start the new cluster in their place.
-func (p *takeover) replacing() []phase {
+// replacementPhases returns the phases that stop the old managers and start the new cluster in their place.
+func (p *takeover) replacementPhases() []phase {
 	return []phase{
 		p.fenceManagers,
-		p.swapState,
-		p.startTarget,
+		p.swapSwarmState,
+		p.startLeaderEngine,
 		p.initCluster,
 	}
 }
 
-// rejoining returns the phases that bring the other nodes into the new cluster, and rotate its join tokens and unlock
-// key.
-func (p *takeover) rejoining() []phase {
+// rejoinPhases returns the phases that bring the other nodes into the new cluster, and rotate its join tokens and
+// unlock key.
+func (p *takeover) rejoinPhases() []phase {
 	return []phase{
 		p.joinManagers,
-		p.rotateTokens,
-		p.rotateKey,
+		p.rotateJoinTokens,
+		p.rotateUnlockKey,
 		p.rejoinWorkers,
 		p.awaitWorkers,
 		p.reportLostManagers,

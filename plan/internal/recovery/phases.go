@@ -17,17 +17,21 @@ import (
 
 // Planner adds the steps of a swarm recovery to a plan.
 type Planner struct {
-	*ladder
-	// judged is set if ClimbLadder has added an unmet goal, which explains why the swarm is not fully recovered now.
-	judged bool
+	*strategyBase
+	// hasReportedObstacle is set if ClimbLadder has added an unmet goal, which explains why the swarm is not fully
+	// recovered now.
+	hasReportedObstacle bool
 }
 
 // NewPlanner returns a Planner that adds its steps to d.
 func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks, restores *restore.Planner) *Planner {
-	l := &ladder{Draft: d, finder: finder, hosts: checks, restores: restores, data: restores.Data}
-	l.starting, l.forcing, l.restoring, l.growing = &starting{l}, &forcing{l}, &restoring{ladder: l}, &growing{l}
-	l.takeover, l.containers = &takeover{ladder: l}, &containers{l}
-	return &Planner{ladder: l}
+	l := &strategyBase{Draft: d, finder: finder, hosts: checks, restores: restores, data: restores.Data}
+	l.starting = &startStrategy{l}
+	l.forcing = &forceStrategy{l}
+	l.restoring = &restoring{strategyBase: l}
+	l.growing = &rejoinStrategy{l}
+	l.takeover, l.containers = &takeover{strategyBase: l}, &containerImpact{l}
+	return &Planner{strategyBase: l}
 }
 
 // ClimbLadder plans the recovery of a swarm that has no leader. It chooses the least invasive strategy that works:
@@ -38,7 +42,7 @@ func (p *Planner) ClimbLadder() {
 		return
 	}
 	before := len(p.Plan.Unmet)
-	defer func() { p.judged = len(p.Plan.Unmet) > before }()
+	defer func() { p.hasReportedObstacle = len(p.Plan.Unmet) > before }()
 	if p.forcing.endSwap() {
 		return
 	}
@@ -59,17 +63,17 @@ func (p *Planner) ClimbLadder() {
 			return
 		}
 	case cluster.AbsentAll:
-		if len(p.Cluster.Membership.ManagersInState(cluster.NodeDamaged)) > 0 && p.restoreCut() {
+		if len(p.Cluster.Membership.ManagersInState(cluster.NodeDamaged)) > 0 && p.reportInterruptedRestore() {
 			return
 		}
 	}
 	if p.starting.rungStart() {
 		return
 	}
-	if p.unplaced(p.GoalLeader()) || !p.lostForGood() {
+	if p.reportUnknownDataRoots(p.GoalLeader()) || !p.confirmQuorumIsLost() {
 		return
 	}
-	list, one := p.ofNewestEpoch(p.Cluster.RaftLogs.ManagersWithUsableLogs())
+	list, one := p.survivorsOfNewestEpoch(p.Cluster.RaftLogs.ManagersWithUsableLogs())
 	if !one {
 		return
 	}
@@ -78,7 +82,7 @@ func (p *Planner) ClimbLadder() {
 		return
 	}
 	if len(list) == 0 || p.prefersBackupTo(list[0]) {
-		if !p.closedLog() && !p.managedElsewhere() {
+		if !p.reportUnreadableRaftLogs() && !p.reportManagersSeenAsWorkers() {
 			p.restoring.rungRestore()
 		}
 		return
@@ -88,13 +92,13 @@ func (p *Planner) ClimbLadder() {
 
 // reportUnknownCondition adds an unmet goal for the first known reason why the swarm's condition can't be determined.
 func (p *Planner) reportUnknownCondition() {
-	if p.unplaced(p.GoalLeader()) || p.restoreCut() {
+	if p.reportUnknownDataRoots(p.GoalLeader()) || p.reportInterruptedRestore() {
 		return
 	}
-	if p.Cluster.RaftLogs.AreAllLost() && p.closedLog() {
+	if p.Cluster.RaftLogs.AreAllLost() && p.reportUnreadableRaftLogs() {
 		return
 	}
-	p.silent()
+	p.waitForUnresponsiveEngines()
 }
 
 // prefersBackupTo reports whether to restore a backup instead of using the best surviving manager. That is the case if
@@ -117,13 +121,13 @@ func (p *Planner) FinishStart() {
 	if n := p.Cluster.RaftLogs.FurthestManager(); n != nil {
 		store = n.Host.SwarmDir.Store
 	}
-	through := p.checkedFrom()
+	through := p.managerForChecks()
 	for _, n := range p.Cluster.Membership.Workers() {
 		switch {
 		case !n.Declared.Connection.None && (n.State.State == cluster.NodeUnknown || n.State.State == cluster.NodeDamaged):
 			p.Hazard(diag.ServiceWontRun, 0, n.Declared.Name,
 				"%s is not started, so services that need it or its data may not run: %s", n.Declared.Name, n.State.Reason)
-		case isStoppedWorker(n) && isListed(store, n.NodeID()):
+		case isStoppedWorker(n) && isNodeListedOrUnknown(store, n.NodeID()):
 			p.bringIn(n)
 		}
 	}
@@ -137,7 +141,7 @@ func (p *Planner) RestoreAsked() {
 		return
 	}
 	goal := cluster.RestoreGoal(p.In.Restore)
-	if id, name := halfMade(p.Cluster); id != "" {
+	if id, name := findUnfinishedRecovery(p.Cluster); id != "" {
 		onto := "NODE"
 		if p.In.Onto != "" && p.In.Onto != name {
 			onto = p.In.Onto
@@ -150,7 +154,7 @@ func (p *Planner) RestoreAsked() {
 				"and restore on another manager: %[2]s", name, p.finder.Command(p.In.Restore, onto))})
 		return
 	}
-	if p.unplaced(goal) {
+	if p.reportUnknownDataRoots(goal) {
 		return
 	}
 	if p.In.Restore == "latest" && p.finder.RefusesClock(goal) {
@@ -165,7 +169,7 @@ func (p *Planner) RestoreAsked() {
 		return
 	}
 	c = p.restores.WithNewer(c)
-	target := p.restoring.restorable(c, "You asked to restore backup "+c.Backup.ID)
+	target := p.restoring.checkRestoreAndPickManager(c, "You asked to restore backup "+c.Backup.ID)
 	if target == nil {
 		return
 	}
@@ -220,7 +224,8 @@ func (p *Planner) StartAwayNodes() {
 	}
 	for _, list := range [][]*cluster.Node{p.Cluster.Membership.Managers(), p.Cluster.Membership.Workers()} {
 		for _, n := range list {
-			if p.WantsNode(n.Declared.Name) && !planned[n.Declared.Name] && cluster.IsUnexpectedlyInactive(p.Cluster.Declared, n) {
+			if p.WantsNode(n.Declared.Name) && !planned[n.Declared.Name] &&
+				cluster.IsUnexpectedlyInactive(p.Cluster.Declared, n) {
 				p.bringIn(n)
 			}
 		}
@@ -231,13 +236,13 @@ func (p *Planner) StartAwayNodes() {
 // checks follow all changes of the recovery, because they verify those. They precede the first new backup, so that no
 // manager is stopped for a backup while the swarm is not working.
 func (p *Planner) PlanChecks() {
-	from := p.checkedFrom()
+	from := p.managerForChecks()
 	if from == nil || p.Sim.Margin().Spare < 0 {
 		// Without a quorum, more managers have to join first. The plan that joins them runs the checks.
 		return
 	}
 	for _, command := range cluster.RecoveryRules(p.Cluster.Declared).Verify {
-		s := p.step(from, document.Check, document.Safe, checkTimeout,
+		s := p.addRecoveryStep(from, document.Check, document.Safe, checkTimeout,
 			"Runs your check on the machine that runs requeen. The recovery is done only if it succeeds: `%s`", command)
 		s.Command = command
 	}
@@ -245,7 +250,7 @@ func (p *Planner) PlanChecks() {
 
 // IsRefused reports whether the swarm needs a recovery, but the plan only has unmet goals that explain why there is
 // none.
-func (p *Planner) IsRefused() bool { return p.judged && p.Plan.Recovery == nil }
+func (p *Planner) IsRefused() bool { return p.hasReportedObstacle && p.Plan.Recovery == nil }
 
 // RejoinNodes adds the steps that let declared nodes join a working swarm again, after a recovery has left them out.
 func (p *Planner) RejoinNodes() { p.growing.grow() }
@@ -256,7 +261,7 @@ func (p *Planner) BringsLeader() bool { return p.Mended() || p.Plan.Recovery != 
 // ReportNoLeader adds an unmet goal if the swarm is not usable, unless the plan recovers it or already explains why it
 // can't.
 func (p *Planner) ReportNoLeader() {
-	if p.Cluster.Quorum.IsSwarmUsable() || p.BringsLeader() || p.judged {
+	if p.Cluster.Quorum.IsSwarmUsable() || p.BringsLeader() || p.hasReportedObstacle {
 		return
 	}
 	condition := p.Cluster.Quorum.Condition

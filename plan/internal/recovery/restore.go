@@ -17,7 +17,7 @@ import (
 
 // restoring prepares a new cluster from a backup.
 type restoring struct {
-	*ladder
+	*strategyBase
 	candidate *lineage.Candidate
 }
 
@@ -101,7 +101,7 @@ func (p *restoring) rungRestore() {
 		return
 	}
 	c = p.restores.WithNewer(c)
-	if target := p.restorable(c, fmt.Sprintf("No declared manager has the swarm's state (%s). Backup %s could be restored", p.gone(), c.Backup.ID)); target != nil {
+	if target := p.checkRestoreAndPickManager(c, fmt.Sprintf("No declared manager has the swarm's state (%s). Backup %s could be restored", p.gone(), c.Backup.ID)); target != nil {
 		p.restoreSteps(c, target)
 		p.warnOfOtherEpochs(c.Backup)
 	}
@@ -138,10 +138,10 @@ func (p *restoring) newestBackupOf(swarmID, epoch string) (newest *state.Backup)
 
 func (p *restoring) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 	b := c.Backup
-	r := p.begin(document.RungRestore, target.Declared.Name)
+	r := p.beginRecovery(document.RungRestore, target.Declared.Name)
 	r.Backup, r.Repository, r.ParentEpoch, r.Autolock = b.ID, c.Repository, b.Epoch, b.Autolocked
 	r.Asked = p.In.Restore != ""
-	p.takeover.declaredAddresses(r, target)
+	p.takeover.setClusterAddresses(r, target)
 	p.takeover.evidence(r, b.Raft.RaftID)
 	// The old host of a move stays in the old swarm, so it never comes back with that ID (safety rule 3).
 	isSameNode := target.Declared.Name == b.Node || p.Plan.Move != nil && slices.Contains(target.Declared.Replaces, b.Node)
@@ -151,13 +151,13 @@ func (p *restoring) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 	}
 	r.Expires = p.Plan.PlannedAt.Add(document.Expiry)
 	p.candidate = c
-	p.takeover = &takeover{ladder: p.ladder, target: target, survivors: p.backupMembers(b), content: b.Opening.Content(), restored: b.Opening.Content(),
-		replaced: p.data.Places.ReplacedServices(c)}
-	run(p.phases())
+	p.takeover = &takeover{strategyBase: p.strategyBase, newLeader: target, survivors: p.backupMembers(b), newSwarmState: b.Opening.Content(), stateForWorkerCheck: b.Opening.Content(),
+		servicesWithReplacedData: p.data.Places.ReplacedServices(c)}
+	runPhases(p.phases())
 }
 
 func (p *restoring) prepareFromBackup() {
-	c, b, target := p.candidate, p.candidate.Backup, p.takeover.target
+	c, b, target := p.candidate, p.candidate.Backup, p.takeover.newLeader
 	why := "No declared manager has the swarm's state (" + p.gone() + ")"
 	if p.Cluster.RaftLogs.FurthestManager() != nil {
 		why = "No declared manager has a state as new as a backup (" + p.gone() + ")"
@@ -165,7 +165,7 @@ func (p *restoring) prepareFromBackup() {
 	if p.In.Restore != "" {
 		why = "You asked for this restore"
 	}
-	s := p.step(target, document.Prepare, document.Safe, prepareTimeout, "%s. Builds a new swarm state from backup %s (%s old, made on %s), with %s as the only manager, at %s. Nothing is stopped until this has worked%s. %s",
+	s := p.addRecoveryStep(target, document.Prepare, document.Safe, prepareTimeout, "%s. Builds a new swarm state from backup %s (%s old, made on %s), with %s as the only manager, at %s. Nothing is stopped until this has worked%s. %s",
 		why, b.ID, words.Span(p.In.Now.Sub(b.TakenAt)), b.Node, target.Declared.Name, p.Plan.Recovery.Address, p.otherCopies(c), bootedWords(b, p.In.Now))
 	s.Notice = diag.Hide(words.Sentence(bootedWords(b, p.In.Now) + p.otherCopies(c)))
 	s.Repository = c.Repository
@@ -180,26 +180,26 @@ func (p *restoring) prepareFromBackup() {
 
 func (p *restoring) holdTarget() {
 	reason := "Stops %s's engine until the new cluster is made"
-	if p.takeover.target.Fresh() {
+	if p.takeover.newLeader.Fresh() {
 		reason = "%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all"
 	}
-	p.step(p.takeover.target, document.Hold, document.Interrupts, holdTimeout, reason, p.takeover.target.Declared.Name)
+	p.addRecoveryStep(p.takeover.newLeader, document.Hold, document.Interrupts, holdTimeout, reason, p.takeover.newLeader.Declared.Name)
 }
 
 // saveLeader stores the state of a swarm that answers before a restore replaces it.
 func (p *restoring) saveLeader() {
-	if p.Plan.Recovery.Asked && p.Cluster.Quorum.IsLeader(p.takeover.target) {
-		p.takeover.saveStep(p.takeover.target)
+	if p.Plan.Recovery.Asked && p.Cluster.Quorum.IsLeader(p.takeover.newLeader) {
+		p.takeover.addSafetyCopyStep(p.takeover.newLeader)
 	}
 }
 
 // restoreApplications names the restore's hazards, and brings images, data and containers back.
 func (p *restoring) restoreApplications() {
-	c, b, target := p.candidate, p.candidate.Backup, p.takeover.target
+	c, b, target := p.candidate, p.candidate.Backup, p.takeover.newLeader
 	p.restoreHazards(b, target)
 	p.data.Places.LackingData(c, target)
-	p.containers.running(b.Opening.Content(), p.takeover.replaced)
-	p.restores.AfterRestore(c, target, p.takeover.completeNodes(b, b.Opening.Content()))
+	p.containers.running(b.Opening.Content(), p.takeover.servicesWithReplacedData)
+	p.restores.AfterRestore(c, target, p.takeover.addRemainingNodes(b, b.Opening.Content()))
 }
 
 // hasNodeID tells whether a declared host holds a node ID.

@@ -18,8 +18,8 @@ import (
 
 // letGoBefore tells whether an engine has to be restarted that the recovery has let go already which holds the others:
 // it can't stop that one again, and the plan is its own.
-func (p *starting) letGoBefore(n *cluster.Node) bool {
-	return n.State.State == cluster.NodeOrphaned && n.Phase(p.mostHeld()) == state.RecoveryLifted
+func (p *startStrategy) letGoBefore(n *cluster.Node) bool {
+	return n.State.State == cluster.NodeOrphaned && n.Phase(p.recoveryBlockingMostManagers()) == state.RecoveryLifted
 }
 
 func restartFirst(n *cluster.Node) *cluster.Unmet {
@@ -31,10 +31,10 @@ func restartFirst(n *cluster.Node) *cluster.Unmet {
 // mayHaveJoined tells of managers that a former recovery holds with a complete state, where the quorum lacks so many:
 // somebody may have joined them by hand, and then they only have to start. Or somebody has put their old state back,
 // with which they must not.
-func (p *starting) mayHaveJoined(lack int) {
+func (p *startStrategy) mayHaveJoined(lack int) {
 	var list []*cluster.Node
 	for _, n := range p.Cluster.Membership.Managers() {
-		if len(n.Host.Service.Holds) > 0 && n.FencedBy() != "" && p.letsGo(n) == "" && starts(p.Cluster.Observed, n) && !p.Cluster.Recoveries.HoldsSupersededStateFunc()(n) {
+		if len(n.Host.Service.Holds) > 0 && n.FencedBy() != "" && p.releasingRecoveryID(n) == "" && starts(p.Cluster.Observed, n) && !p.Cluster.Recoveries.HoldsSupersededStateFunc()(n) {
 			list = append(list, n)
 		}
 	}
@@ -43,12 +43,12 @@ func (p *starting) mayHaveJoined(lack int) {
 	}
 	for _, n := range list {
 		id, name := n.FencedBy(), n.Declared.Name
-		if joinedWhileHeld(n) {
-			p.stays(n, fmt.Sprintf("Someone joined %s to the swarm by hand, and the interrupted recovery %s still keeps its engine from starting. It can start once it is certain that there is no newer cluster.", name, id),
-				words.Capital(p.ruleOutNewer(n))+". Then plan again.")
+		if wasJoinedWhileFenced(n) {
+			p.reportManagerStaysBlocked(n, fmt.Sprintf("Someone joined %s to the swarm by hand, and the interrupted recovery %s still keeps its engine from starting. It can start once it is certain that there is no newer cluster.", name, id),
+				words.Capital(p.remedyToRuleOutNewerCluster(n))+". Then plan again.")
 			continue
 		}
-		p.stays(n, fmt.Sprintf("The interrupted recovery %s keeps the engine of %s from starting, but the swarm state there is complete. If someone joined %s to the new cluster by hand, it only has to start.", id, name, name),
+		p.reportManagerStaysBlocked(n, fmt.Sprintf("The interrupted recovery %s keeps the engine of %s from starting, but the swarm state there is complete. If someone joined %s to the new cluster by hand, it only has to start.", id, name, name),
 			fmt.Sprintf("On %s: find %s/docker-state.json -newer %s. If that prints the file, and nobody copied it there, someone joined %s after that recovery. If not, the state is from before it, and may start only if the new cluster is gone for good. To let it start, type this on %[1]s, and then plan again: rm %[5]s",
 				name, words.Argument(n.Host.SwarmDir.Path), n.Host.Service.Holds[0], name, strings.Join(n.Host.Service.Holds, " ")))
 	}
@@ -58,7 +58,7 @@ func (p *starting) mayHaveJoined(lack int) {
 // forgot their swarm are restarted, locked managers are unlocked. It is true when
 // nothing higher is to be thought of: it is planned, or it would serve and is not
 // allowed, or only the unlock key is missing.
-func (p *starting) rungStart() bool {
+func (p *startStrategy) rungStart() bool {
 	var start, locked, up, coming, ill, old []*cluster.Node
 	leftBehind := p.Cluster.Recoveries.HoldsSupersededStateFunc()
 	for _, n := range p.Cluster.Membership.Managers() {
@@ -125,8 +125,8 @@ func (p *starting) rungStart() bool {
 	if len(start)+len(locked) == 0 || have < need {
 		return false // also where a quorum runs and elects no leader, for whom others wait
 	}
-	if list := slices.Concat(start, locked, up); ofSeveralEpochs(list) || p.HoldsOneOfTwo() {
-		_, one := p.ofNewestEpoch(list)
+	if list := slices.Concat(start, locked, up); spanSeveralEpochs(list) || p.HoldsOneOfTwo() {
+		_, one := p.survivorsOfNewestEpoch(list)
 		return !one // two swarms would come up
 	}
 	if out, by := p.Cluster.RaftLogs.ManagerWithLostCommits(); out != nil {
@@ -135,19 +135,19 @@ func (p *starting) rungStart() bool {
 	}
 	switch {
 	case len(start) > 0 && !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowStart):
-		p.forbidden(schema.AllowStart, fmt.Sprintf("Starting the engines of %s would bring the swarm back", cluster.Names(start)))
+		p.reportNotAllowed(schema.AllowStart, fmt.Sprintf("Starting the engines of %s would bring the swarm back", cluster.Names(start)))
 		return true
 	case len(locked) > 0 && !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowUnlock):
-		p.forbidden(schema.AllowUnlock, fmt.Sprintf("Unlocking %s would bring the swarm back", cluster.Names(locked)))
+		p.reportNotAllowed(schema.AllowUnlock, fmt.Sprintf("Unlocking %s would bring the swarm back", cluster.Names(locked)))
 		return true
 	case len(locked) > 0 && !cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed):
 		p.Unmet(*p.hosts.NoKey(p.GoalLeader(), locked[0]))
 		return true
 	}
 	p.startsLater(later)
-	r := p.begin(document.RungStart, "")
+	r := p.beginRecovery(document.RungStart, "")
 	for _, n := range start {
-		r.ID = cmp.Or(p.letsGo(n), r.ID) // only it can let the host go
+		r.ID = cmp.Or(p.releasingRecoveryID(n), r.ID) // only it can let the host go
 	}
 	if len(start) > 0 {
 		lost := ", and nothing is lost"
@@ -168,7 +168,7 @@ func (p *starting) rungStart() bool {
 
 // chooseState leaves it to a person which of two states lives on: the one that out has, or the one that the
 // others have gone on with.
-func (p *ladder) chooseState(out, by *cluster.Node) cluster.Unmet {
+func (p *strategyBase) chooseState(out, by *cluster.Node) cluster.Unmet {
 	name, other := out.Declared.Name, by.Declared.Name
 	var rest []string
 	for _, n := range p.Cluster.Membership.Managers() {
@@ -183,7 +183,7 @@ func (p *ladder) chooseState(out, by *cluster.Node) cluster.Unmet {
 }
 
 // startsLater says so of managers that wait until there is a leader.
-func (p *starting) startsLater(list []*cluster.Node) {
+func (p *startStrategy) startsLater(list []*cluster.Node) {
 	for _, n := range list {
 		p.Unmet(cluster.Unmet{Code: diag.NodeDiffers, About: goalBack(n), Node: n.Declared.Name,
 			Reason: fmt.Sprintf("%s's disk went back in time: its log ends at entry %d, and the swarm has written more since. It is started last, so that it can't help to elect a leader without the newer entries.", n.Declared.Name, n.Host.SwarmDir.Raft.Index),
@@ -193,9 +193,9 @@ func (p *starting) startsLater(list []*cluster.Node) {
 
 // leftQuorum leaves it to a person whether a quorum starts that was left, as backups alone
 // tell: the recovery may have been a trial elsewhere, and its backups may hold what came since.
-func (p *starting) leftQuorum(old []*cluster.Node) {
+func (p *startStrategy) leftQuorum(old []*cluster.Node) {
 	l := p.Cluster.Recoveries.Lineage()
-	if p.hostShowsNewest() && p.chooseVersion() {
+	if p.isNewestEpochOnAnyHost() && p.reportForkedHistory() {
 		return
 	}
 	var newer []string
@@ -226,7 +226,7 @@ func (p *starting) leftQuorum(old []*cluster.Node) {
 
 // readFirst says how the logs can be read that were not, "" where all were: they tell who took
 // part in the recovery.
-func (p *starting) readFirst() string {
+func (p *startStrategy) readFirst() string {
 	var unread []*cluster.Node
 	mend := ""
 	for _, n := range p.Cluster.Membership.Managers() {
@@ -249,7 +249,7 @@ func (p *starting) readFirst() string {
 
 // stillHeld says which managers can't be started as they are, since a cut recovery holds them
 // or their state is useless: they join once the swarm answers.
-func (p *starting) stillHeld(started []*cluster.Node) {
+func (p *startStrategy) stillHeld(started []*cluster.Node) {
 	for _, n := range p.Cluster.Membership.Managers() {
 		id := n.FencedBy()
 		switch {
@@ -280,8 +280,8 @@ func comesUp(n *cluster.Node) bool {
 // startable tells whether an engine can be started, or started again, on a
 // directory that is whole, with a certificate that is good. It remembers its swarm
 // only by docker-state.json.
-func (p *ladder) startable(n *cluster.Node) bool {
-	if len(n.Host.Service.Holds) > 0 && (p.letsGo(n) == "" || p.letsGo(n) != p.mostHeld()) {
+func (p *strategyBase) startable(n *cluster.Node) bool {
+	if len(n.Host.Service.Holds) > 0 && (p.releasingRecoveryID(n) == "" || p.releasingRecoveryID(n) != p.recoveryBlockingMostManagers()) {
 		return false
 	}
 	return starts(p.Cluster.Observed, n)
@@ -296,7 +296,7 @@ func starts(st *state.State, n *cluster.Node) bool {
 }
 
 // together is one step on several nodes side by side.
-func (p *starting) together(kind document.Kind, list []*cluster.Node, reason string) {
+func (p *startStrategy) together(kind document.Kind, list []*cluster.Node, reason string) {
 	timeout := hosts.StartTimeout
 	if kind == document.Unlock {
 		timeout = hosts.UnlockTimeout
@@ -314,7 +314,7 @@ func (p *starting) together(kind document.Kind, list []*cluster.Node, reason str
 }
 
 // gone says of the declared managers that rung 1 can't bring back why, alike ones together.
-func (p *ladder) gone() string {
+func (p *strategyBase) gone() string {
 	if stall := p.Cluster.Observed.Stall; stall != nil {
 		return fmt.Sprintf("the log of %s does not get to %s", stall.Leader, words.List(stall.Behind))
 	}
@@ -364,6 +364,6 @@ type fault struct {
 	one, many string
 }
 
-func (p *ladder) undecided(reason, fix string) {
+func (p *strategyBase) undecided(reason, fix string) {
 	p.Unmet(cluster.Unmet{Code: diag.Undecided, About: p.GoalLeader(), Reason: words.Sentence(reason), Remedy: fix})
 }

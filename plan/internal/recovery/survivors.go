@@ -61,7 +61,7 @@ func (p *takeover) behindBackup(step int, target *cluster.Node) {
 
 // backupBeyond is a backup of a log's epoch that reaches further than the log, nil where
 // there is none.
-func (p *ladder) backupBeyond(log *state.RaftReport) *lineage.Candidate {
+func (p *strategyBase) backupBeyond(log *state.RaftReport) *lineage.Candidate {
 	for _, r := range p.Cluster.Observed.Repositories {
 		for i := range r.Backups {
 			b := &r.Backups[i]

@@ -22,38 +22,40 @@ import (
 // takeover plans the steps that replace the old cluster with a new one. The force and restore strategies share it, and
 // set its fields before they run their phases.
 type takeover struct {
-	*ladder
-	// target is the manager that leads the new cluster.
-	target *cluster.Node
+	*strategyBase
+	// newLeader is the manager that leads the new cluster.
+	newLeader *cluster.Node
 	// survivors lists the managers with usable raft logs. The new cluster is created from the log of the first one.
 	survivors []*cluster.Node
-	// content is the swarm state of the new cluster, or nil if it could not be read.
-	content *state.Store
-	// restored is the swarm state of the new cluster if it may not list all current workers, and nil otherwise.
-	restored *state.Store
-	// replaced lists the names of the services whose data the recovery replaces.
-	replaced []string
-	// fenced lists the managers that the plan stops, and whose old state it sets aside.
-	fenced []*cluster.Node
+	// newSwarmState is the swarm state of the new cluster, or nil if it could not be read.
+	newSwarmState *state.Store
+	// stateForWorkerCheck is the swarm state of the new cluster if it may not list all current workers, and nil
+	// otherwise.
+	stateForWorkerCheck *state.Store
+	// servicesWithReplacedData lists the names of the services whose data the recovery replaces.
+	servicesWithReplacedData []string
+	// fencedManagers lists the managers that the plan stops, and whose old state it sets aside.
+	fencedManagers []*cluster.Node
 }
 
-// saveUnsigned adds a warning that no safety copy of a manager's state is stored, because it can't be signed. An
-// unsigned copy would not count as a backup, and a recovery must not wait for a key that may be lost. The directory
-// that is set aside on the host is then the only copy.
-func (p *takeover) saveUnsigned(n *cluster.Node, why string) {
+// warnOfUnsignedSafetyCopy adds a warning that no safety copy of a manager's state is stored, because it can't be
+// signed. An unsigned copy would not count as a backup, and a recovery must not wait for a key that may be lost. The
+// directory that is set aside on the host is then the only copy.
+func (p *takeover) warnOfUnsignedSafetyCopy(n *cluster.Node, why string) {
 	p.Hazard(diag.NoSignKey, 0, n.Declared.Name,
 		"No safety copy of %s's state is stored in repository %q, because it can't be signed: %s. "+
 			"The only copy stays on %s, moved aside",
 		n.Declared.Name, p.Plan.Recovery.Repository, words.Clause(why), n.Declared.Name)
 }
 
-// awaitTimeout is how long a recovery waits for workers to reconnect. The longest measured time was 13 seconds.
-const awaitTimeout = 30 * time.Second
+// workerReconnectTimeout is how long a recovery waits for workers to reconnect. The longest measured time was 13
+// seconds.
+const workerReconnectTimeout = 30 * time.Second
 
 // awaitWorkers adds a step that waits for the workers which reconnect by themselves, because a manager keeps an address
 // that they know. Those workers are not changed, and their tasks keep running.
 func (p *takeover) awaitWorkers() {
-	if !p.anyAddressStays(p.survivors[0].Host.SwarmDir.Raft.Members) {
+	if !p.keepsAnyManagerAddress(p.survivors[0].Host.SwarmDir.Raft.Members) {
 		return
 	}
 	joins := map[string]bool{}
@@ -66,18 +68,19 @@ func (p *takeover) awaitWorkers() {
 	if len(list) == 0 {
 		return
 	}
-	s := p.step(list[0], document.Await, document.Safe, awaitTimeout,
+	s := p.addRecoveryStep(list[0], document.Await, document.Safe, workerReconnectTimeout,
 		"%s by %s; %s containers keep running. Waits up to %s, then lists any node still missing",
 		cluster.Names(list)+" "+words.Plural(len(list), "reconnects", "reconnect"),
-		words.Plural(len(list), "itself", "themselves"), words.Plural(len(list), "its", "their"), words.Span(awaitTimeout))
+		words.Plural(len(list), "itself", "themselves"), words.Plural(len(list), "its", "their"),
+		words.Span(workerReconnectTimeout))
 	for _, n := range list[1:] {
 		s.With = append(s.With, n.Declared.Name)
 	}
 }
 
-// rotateTokens adds a step that rotates the join tokens. By default it does so only after a restore, which brings back
-// tokens that may have been revoked since (safety rule 14). recovery.rotate_join_tokens overrides the default.
-func (p *takeover) rotateTokens() {
+// rotateJoinTokens adds a step that rotates the join tokens. By default it does so only after a restore, which brings
+// back tokens that may have been revoked since (safety rule 14). recovery.rotate_join_tokens overrides the default.
+func (p *takeover) rotateJoinTokens() {
 	want := p.Plan.Recovery.Rung == document.RungRestore
 	if asked := cluster.RecoveryRules(p.Cluster.Declared).RotateJoinTokens; asked != nil {
 		want = *asked
@@ -85,15 +88,15 @@ func (p *takeover) rotateTokens() {
 	if !want {
 		return
 	}
-	p.step(p.target, document.RotateJoinTokens, document.Safe, hosts.NodeTimeout,
+	p.addRecoveryStep(p.newLeader, document.RotateJoinTokens, document.Safe, hosts.NodeTimeout,
 		"Replaces both join tokens, because others may know those from the backup's time. "+
 			"To print the new ones: docker swarm join-token")
 }
 
-// saveStep adds a step that stores a safety copy of a stopped manager's state in a repository. If no repository can be
-// used, it adds a warning instead: the directory that is set aside on the host is then the only copy, and other runs
-// can't see this run's lock.
-func (p *takeover) saveStep(n *cluster.Node) {
+// addSafetyCopyStep adds a step that stores a safety copy of a stopped manager's state in a repository. If no
+// repository can be used, it adds a warning instead: the directory that is set aside on the host is then the only copy,
+// and other runs can't see this run's lock.
+func (p *takeover) addSafetyCopyStep(n *cluster.Node) {
 	r := p.Plan.Recovery
 	if p.In.AsOf != "" {
 		p.Hazard(diag.NoSharedLock, 0, n.Declared.Name,
@@ -118,17 +121,17 @@ func (p *takeover) saveStep(n *cluster.Node) {
 		return
 	}
 	if why := p.CannotSign(r.Repository); why != "" {
-		p.saveUnsigned(n, why)
+		p.warnOfUnsignedSafetyCopy(n, why)
 		return
 	}
-	s := p.step(n, document.Save, document.Safe, saveTimeout,
+	s := p.addRecoveryStep(n, document.Save, document.Safe, saveTimeout,
 		"Stores a safety copy of %s's state in %q before anything is changed", n.Declared.Name, r.Repository)
 	s.Repository = r.Repository
 }
 
-// declaredAddresses sets the advertise, listen and data path addresses with which the recovery creates the new cluster
-// on node n.
-func (p *takeover) declaredAddresses(r *document.Recovery, n *cluster.Node) {
+// setClusterAddresses sets the advertise, listen and data path addresses with which the recovery creates the new
+// cluster on node n.
+func (p *takeover) setClusterAddresses(r *document.Recovery, n *cluster.Node) {
 	r.Address = net.JoinHostPort(n.Declared.Address, "2377")
 	r.ListenAddr = cmp.Or(p.Cluster.Declared.Cluster.ListenAddr, cmp.Or(n.Host.SwarmDir.ListenAddr, cluster.DefaultListen))
 	r.DataPathAddr = cmp.Or(p.Cluster.Declared.Cluster.DataPathAddr, n.Host.SwarmDir.DataPathAddr)
@@ -137,15 +140,15 @@ func (p *takeover) declaredAddresses(r *document.Recovery, n *cluster.Node) {
 	}
 }
 
-// heldBefore reports whether an earlier recovery, which was interrupted after it had created its cluster, keeps a
-// manager's engine from starting. If so, it adds an unmet goal. Only that earlier recovery can release the manager, so
-// it can join only after the current recovery has finished.
-func (p *takeover) heldBefore(n *cluster.Node) bool {
+// reportBlockedByEarlierRecovery reports whether an earlier recovery, which was interrupted after it had created its
+// cluster, keeps a manager's engine from starting. If so, it adds an unmet goal. Only that earlier recovery can release
+// the manager, so it can join only after the current recovery has finished.
+func (p *takeover) reportBlockedByEarlierRecovery(n *cluster.Node) bool {
 	id := n.FencedBy()
 	if id == "" || id == p.Plan.Recovery.ID {
 		return false
 	}
-	p.stays(n, fmt.Sprintf("The interrupted recovery %s keeps the engine of %s from starting, "+
+	p.reportManagerStaysBlocked(n, fmt.Sprintf("The interrupted recovery %s keeps the engine of %s from starting, "+
 		"so it can't join with this plan.", id, n.Declared.Name),
 		"Run requeen apply to bring the swarm back, then plan again.")
 	return true
@@ -153,19 +156,19 @@ func (p *takeover) heldBefore(n *cluster.Node) bool {
 
 const retainTimeout = 60 * time.Second
 
-// retainVolumes adds steps that protect the anonymous volumes which the new cluster would delete together with their
-// containers. They run before any engine is stopped.
-func (p *takeover) retainVolumes() {
-	if p.content == nil {
+// protectAnonymousVolumes adds steps that protect the anonymous volumes which the new cluster would delete together
+// with their containers. They run before any engine is stopped.
+func (p *takeover) protectAnonymousVolumes() {
+	if p.newSwarmState == nil {
 		return
 	}
 	volumes := map[string]int{}
-	for _, e := range p.containers.endings(p.content, p.replaced) {
+	for _, e := range p.containers.endings(p.newSwarmState, p.servicesWithReplacedData) {
 		volumes[e.Node] += len(e.AnonymousVolumes)
 	}
 	for _, n := range p.Cluster.Membership.Nodes {
 		if count := volumes[n.Declared.Name]; count > 0 {
-			p.step(n, document.Retain, document.Safe, retainTimeout,
+			p.addRecoveryStep(n, document.Retain, document.Safe, retainTimeout,
 				"Protects %s, which the new cluster would delete together with their containers. "+
 					"Running containers are not touched",
 				words.Count(count, "anonymous volume", "anonymous volumes"))
@@ -173,28 +176,28 @@ func (p *takeover) retainVolumes() {
 	}
 }
 
-// swapState adds the destructive step that replaces the target manager's swarm directory, along with its hazards.
-func (p *takeover) swapState() {
-	swap := p.step(p.target, document.Restore, document.Destructive, restoreTimeout,
-		"Puts the new swarm state in place on %s. The old state is moved aside, not deleted", p.target.Declared.Name)
-	p.recoveryHazards(swap.ID, p.target, p.survivors)
+// swapSwarmState adds the destructive step that replaces the target manager's swarm directory, along with its hazards.
+func (p *takeover) swapSwarmState() {
+	swap := p.addRecoveryStep(p.newLeader, document.Restore, document.Destructive, restoreTimeout,
+		"Puts the new swarm state in place on %s. The old state is moved aside, not deleted", p.newLeader.Declared.Name)
+	p.recoveryHazards(swap.ID, p.newLeader, p.survivors)
 }
 
-func (p *takeover) startTarget() {
+func (p *takeover) startLeaderEngine() {
 	reason := "Starts %s's engine, which is in no swarm yet"
-	if p.target.Fresh() {
+	if p.newLeader.Fresh() {
 		reason = "Allows %s's engine to start again, and starts it if it was stopped"
 	}
-	p.step(p.target, document.Start, document.Safe, hosts.StartTimeout, reason, p.target.Declared.Name)
+	p.addRecoveryStep(p.newLeader, document.Start, document.Safe, hosts.StartTimeout, reason, p.newLeader.Declared.Name)
 }
 
 func (p *takeover) initCluster() {
-	p.step(p.target, document.Init, document.Safe, initTimeout, "%s", p.initWords(p.target))
+	p.addRecoveryStep(p.newLeader, document.Init, document.Safe, initTimeout, "%s", p.describeClusterInit(p.newLeader))
 }
 
-// initWords returns the description of the step that creates the new cluster. It names the managers that could not be
-// stopped, and may therefore still be running.
-func (p *takeover) initWords(target *cluster.Node) string {
+// describeClusterInit returns the description of the step that creates the new cluster. It names the managers that
+// could not be stopped, and may therefore still be running.
+func (p *takeover) describeClusterInit(target *cluster.Node) string {
 	text := fmt.Sprintf("Makes the new cluster at %s, led by %s", p.Plan.Recovery.Address, target.Declared.Name)
 	names := lists.Map(p.Plan.Recovery.Unfenced, func(u document.Unfenced) string { return cmp.Or(u.Node, u.Address) })
 	if len(names) == 0 {
@@ -212,43 +215,43 @@ func (p *takeover) fenceManagers() {
 		return !p.Cluster.Quorum.IsLeader(list[i]) && p.Cluster.Quorum.IsLeader(list[j])
 	})
 	for _, n := range list {
-		if n == p.target || !n.Fenceable() || p.heldBefore(n) {
+		if n == p.newLeader || !n.Fenceable() || p.reportBlockedByEarlierRecovery(n) {
 			continue
 		}
 		if p.Plan.Recovery.Asked && p.Cluster.Quorum.IsLeader(n) {
-			p.step(n, document.Hold, document.Interrupts, holdTimeout,
+			p.addRecoveryStep(n, document.Hold, document.Interrupts, holdTimeout,
 				"Stops the leader, %s, last of all, so that its state is complete", n.Declared.Name)
-			p.saveStep(n)
+			p.addSafetyCopyStep(n)
 		}
 		if n.Fresh() {
-			p.step(n, document.Fence, document.Interrupts, holdTimeout,
+			p.addRecoveryStep(n, document.Fence, document.Interrupts, holdTimeout,
 				"%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all",
 				n.Declared.Name)
 		} else {
-			p.step(n, document.Fence, document.Interrupts, holdTimeout,
+			p.addRecoveryStep(n, document.Fence, document.Interrupts, holdTimeout,
 				"Stops %s and moves its old state aside, so that it can't clash with the new cluster", n.Declared.Name)
 		}
-		p.fenced = append(p.fenced, n)
+		p.fencedManagers = append(p.fencedManagers, n)
 	}
 }
 
 // joinManagers adds the steps that join the fenced managers to the new cluster, and replace the old node entries of
 // those that get a new ID.
 func (p *takeover) joinManagers() {
-	target, survivors := p.target, p.survivors
-	for _, n := range p.fenced {
+	target, survivors := p.newLeader, p.survivors
+	for _, n := range p.fencedManagers {
 		if p.Cluster.Quorum.Condition.Name == cluster.Stalled {
-			p.staysOut(n, target)
+			p.leaveManagerOutOfSwarm(n, target)
 			continue
 		}
-		keep := p.keeps(n, survivors)
-		p.joinBack(n, keep, survivors[0].Host.SwarmDir.Raft.RootCASHA256)
-		if old := oldEntry(n, survivors); old != "" && !keep {
-			p.replaceEntry(n, old)
+		keep := p.canKeepCertificate(n, survivors)
+		p.joinManager(n, keep, survivors[0].Host.SwarmDir.Raft.RootCASHA256)
+		if old := formerNodeID(n, survivors); old != "" && !keep {
+			p.replaceOldNodeEntry(n, old)
 		}
 	}
-	if old := oldEntry(target, survivors); old != "" && p.Plan.Recovery.FreshIdentity {
-		p.replaceEntry(target, old)
+	if old := formerNodeID(target, survivors); old != "" && p.Plan.Recovery.FreshIdentity {
+		p.replaceOldNodeEntry(target, old)
 	}
 }
 
@@ -256,35 +259,35 @@ func (p *takeover) joinManagers() {
 func (p *takeover) reportLostManagers() {
 	for _, u := range p.Plan.Recovery.Unfenced {
 		if n := p.Cluster.Membership.Node(u.Node); n != nil && n.IsManager() {
-			p.managerGone(n)
+			p.reportMissingManager(n)
 		}
 	}
 }
 
-// staysOut adds a step that starts a manager's engine outside any swarm, and an unmet goal for that manager. It is used
-// when the old swarm's log replication had stalled, because the new cluster could stall in the same way if the manager
-// joined.
-func (p *takeover) staysOut(n, target *cluster.Node) {
-	p.step(n, document.Start, document.Safe, hosts.StartTimeout, "Starts %s's engine, in no swarm", n.Declared.Name)
+// leaveManagerOutOfSwarm adds a step that starts a manager's engine outside any swarm, and an unmet goal for that
+// manager. It is used when the old swarm's log replication had stalled, because the new cluster could stall in the same
+// way if the manager joined.
+func (p *takeover) leaveManagerOutOfSwarm(n, target *cluster.Node) {
+	p.addRecoveryStep(n, document.Start, document.Safe, hosts.StartTimeout, "Starts %s's engine, in no swarm", n.Declared.Name)
 	p.Unmet(cluster.Unmet{Code: diag.ManagerGone, About: goalManager(n), Node: n.Declared.Name,
 		Reason: fmt.Sprintf("%s stays out of the swarm, so that the new cluster does not stall, too.", n.Declared.Name),
 		Remedy: fmt.Sprintf("Fix the link between %s and %s. The next plan joins it.", target.Declared.Name, n.Declared.Name)})
 }
 
-// certified reports whether a host has a complete, valid node certificate that is not known to come from another root
-// CA than the one with the given digest.
-func (p *ladder) certified(n *cluster.Node, root string) bool {
+// hasValidCertificate reports whether a host has a complete, valid node certificate that is not known to come from
+// another root CA than the one with the given digest.
+func (p *strategyBase) hasValidCertificate(n *cluster.Node, root string) bool {
 	d := n.Host.SwarmDir
 	isComplete := d.Presence == state.Present && d.NodeID != "" && d.HasKey && d.HasRootCA
 	return isComplete && !cluster.IsCertificateInvalid(p.Cluster.Observed, n, cluster.MaxSkew) && !otherRoot(n, root)
 }
 
-// keeps reports whether a manager can join the new cluster with its old certificate, and so keep its node ID. The
-// certificate must be valid and from the same root CA, and a survivor's log must list the node ID as a manager (safety
-// rules 2, 12 and 13).
-func (p *takeover) keeps(n *cluster.Node, survivors []*cluster.Node) bool {
+// canKeepCertificate reports whether a manager can join the new cluster with its old certificate, and so keep its node
+// ID. The certificate must be valid and from the same root CA, and a survivor's log must list the node ID as a manager
+// (safety rules 2, 12 and 13).
+func (p *takeover) canKeepCertificate(n *cluster.Node, survivors []*cluster.Node) bool {
 	d := n.Host.SwarmDir
-	if d.Role != schema.RoleManager || !p.certified(n, survivors[0].Host.SwarmDir.Raft.RootCASHA256) {
+	if d.Role != schema.RoleManager || !p.hasValidCertificate(n, survivors[0].Host.SwarmDir.Raft.RootCASHA256) {
 		return false
 	}
 	return slices.ContainsFunc(survivors, func(s *cluster.Node) bool {
@@ -294,15 +297,16 @@ func (p *takeover) keeps(n *cluster.Node, survivors []*cluster.Node) bool {
 	})
 }
 
-// joinBack adds a step that joins a fenced host as a manager. keep selects whether it uses its old certificate, and
+// joinManager adds a step that joins a fenced host as a manager. keep selects whether it uses its old certificate, and
 // root is the digest of the cluster's root CA.
-func (p *ladder) joinBack(n *cluster.Node, keep bool, root string) {
+func (p *strategyBase) joinManager(n *cluster.Node, keep bool, root string) {
 	reason := "%s joins as a new manager, because it has no valid certificate of this cluster"
 	switch d := n.Host.SwarmDir; {
 	case keep:
 		reason = "%s joins with its old certificate, and so keeps its node ID, labels and availability"
 	case otherRoot(n, root):
-		reason = "%s joins as a new manager, because its old certificate is from another root CA, which the cluster does not trust"
+		reason = "%s joins as a new manager, because its old certificate is from another root CA, " +
+			"which the cluster does not trust"
 	case d.Presence == state.Present && !d.Bare() && (d.NodeID == "" || !d.HasKey || !d.HasRootCA):
 		reason = "%s joins as a new manager, because its old certificate is incomplete"
 	}
@@ -316,9 +320,9 @@ func (p *ladder) joinBack(n *cluster.Node, keep bool, root string) {
 	})
 }
 
-// managerGone adds an unmet goal for a declared manager that is missing from the new cluster. The message includes how
-// many further manager failures the swarm can tolerate.
-func (p *takeover) managerGone(n *cluster.Node) {
+// reportMissingManager adds an unmet goal for a declared manager that is missing from the new cluster. The message
+// includes how many further manager failures the swarm can tolerate.
+func (p *takeover) reportMissingManager(n *cluster.Node) {
 	m := p.Sim.Margin()
 	stands := "can't lose any"
 	if m.Spare > 0 {
@@ -337,8 +341,8 @@ func (p *takeover) managerGone(n *cluster.Node) {
 // A worker with another root CA than the cluster's trusts none of its managers, whatever their addresses (safety rule
 // 13). A worker that the restored swarm does not list is rejected (safety rule 12).
 func (p *takeover) rejoinWorkers() {
-	log, restored := p.survivors[0].Host.SwarmDir.Raft, p.restored
-	stays := p.anyAddressStays(log.Members)
+	log, restored := p.survivors[0].Host.SwarmDir.Raft, p.stateForWorkerCheck
+	stays := p.keepsAnyManagerAddress(log.Members)
 	areNodesKnown := restored != nil && len(restored.Nodes) > 0
 	for _, n := range p.Cluster.Membership.Workers() {
 		d := n.Host.SwarmDir
@@ -346,21 +350,21 @@ func (p *takeover) rejoinWorkers() {
 			continue
 		}
 		switch {
-		case areNodesKnown && !isListed(restored, d.NodeID):
-			p.step(n, document.Fence, document.Interrupts, holdTimeout,
+		case areNodesKnown && !isNodeListedOrUnknown(restored, d.NodeID):
+			p.addRecoveryStep(n, document.Fence, document.Interrupts, holdTimeout,
 				"The new cluster does not know %s, and would refuse it. "+
 					"Stops its engine, which ends its containers, and moves its state aside without deleting it",
 				n.Declared.Name)
 			p.joinWorker(n, false)
 		case otherRoot(n, log.RootCASHA256):
-			p.step(n, document.Fence, document.Interrupts, holdTimeout,
+			p.addRecoveryStep(n, document.Fence, document.Interrupts, holdTimeout,
 				"%s's certificate is from another root CA, which the cluster does not trust. "+
 					"Stops its engine, which ends its containers, and moves its state aside without deleting it",
 				n.Declared.Name)
 			p.joinWorker(n, false)
-			p.replaceEntry(n, d.NodeID)
+			p.replaceOldNodeEntry(n, d.NodeID)
 		case !stays:
-			p.step(n, document.Fence, document.Interrupts, holdTimeout,
+			p.addRecoveryStep(n, document.Fence, document.Interrupts, holdTimeout,
 				"%s can't find the new cluster by itself, because all manager addresses have changed. "+
 					"Stops its engine, which ends its containers, so that it can join again", n.Declared.Name)
 			p.joinWorker(n, true)
@@ -370,7 +374,7 @@ func (p *takeover) rejoinWorkers() {
 
 // joinWorker adds a step that joins a host as a worker. keep selects whether it uses its old certificate, and so keeps
 // its node ID.
-func (p *ladder) joinWorker(n *cluster.Node, keep bool) {
+func (p *strategyBase) joinWorker(n *cluster.Node, keep bool) {
 	at := ""
 	if a := p.Plan.Recovery.Address; a != "" {
 		at = " at " + a
@@ -389,9 +393,9 @@ func (p *ladder) joinWorker(n *cluster.Node, keep bool) {
 	})
 }
 
-// anyAddressStays reports whether the new cluster's leader, or a node that the plan joins, has the address of one of
-// the old cluster's raft members. It returns true if the old members are not known.
-func (p *takeover) anyAddressStays(members []state.Member) bool {
+// keepsAnyManagerAddress reports whether the new cluster's leader, or a node that the plan joins, has the address of
+// one of the old cluster's raft members. It returns true if the old members are not known.
+func (p *takeover) keepsAnyManagerAddress(members []state.Member) bool {
 	at := []string{p.Plan.Recovery.Address}
 	for _, s := range p.Plan.Steps {
 		if s.Kind == document.Join {
@@ -403,19 +407,19 @@ func (p *takeover) anyAddressStays(members []state.Member) bool {
 	})
 }
 
-// rotateKey adds a step that rotates the unlock key of an auto-locked swarm. By default it does so only after a
+// rotateUnlockKey adds a step that rotates the unlock key of an auto-locked swarm. By default it does so only after a
 // restore, which brings back a key that others may have learned since (safety rule 14). recovery.rotate_unlock_key
 // overrides the default.
 //
 // Only the engine can generate a key, and a key that nobody saved would lock out every manager for good. So if the new
-// key can't be saved anywhere, rotateKey adds a warning instead.
-func (p *takeover) rotateKey() {
-	r, target := p.Plan.Recovery, p.target
+// key can't be saved anywhere, rotateUnlockKey adds a warning instead.
+func (p *takeover) rotateUnlockKey() {
+	r, target := p.Plan.Recovery, p.newLeader
 	want := r.Rung == document.RungRestore
 	if asked := cluster.RecoveryRules(p.Cluster.Declared).RotateUnlockKey; asked != nil {
 		want = *asked
 	}
-	if !want || !r.Autolock && !autolockedBefore(p.survivors) {
+	if !want || !r.Autolock && !wasAutolocked(p.survivors) {
 		return
 	}
 	old, why := "the old key", "as recovery { rotate_unlock_key } says"
@@ -428,15 +432,15 @@ func (p *takeover) rotateKey() {
 			"The unlock key is not replaced, because %s. Anyone who has %s can still unlock the managers", lacking, old)
 		return
 	}
-	s := p.step(target, document.RotateUnlockKey, document.Safe, hosts.KeyTimeout,
+	s := p.addRecoveryStep(target, document.RotateUnlockKey, document.Safe, hosts.KeyTimeout,
 		"Replaces the unlock key, %s. The new key is not printed; it %s. "+
 			"After that, cluster.unlock_key must give the new key", why, hosts.KeyGoes(to))
 	s.KeyTo = to
 }
 
-// autolockedBefore reports whether any survivor's raft log comes from an auto-locked swarm. The log has to be
+// wasAutolocked reports whether any survivor's raft log comes from an auto-locked swarm. The log has to be
 // consulted, because a directory that an interrupted recovery has put in place is not locked.
-func autolockedBefore(survivors []*cluster.Node) bool {
+func wasAutolocked(survivors []*cluster.Node) bool {
 	return slices.ContainsFunc(survivors, func(s *cluster.Node) bool {
 		return s.Host.SwarmDir.Raft != nil && s.Host.SwarmDir.Raft.Autolock
 	})

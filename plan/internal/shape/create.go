@@ -25,63 +25,64 @@ func (p *Planner) ReportUnfitForCreation() {
 		}
 	}
 	if swarm := p.Cluster.Observed.Swarm; swarm != nil {
-		report("", notNew(
+		report("", creationRefusal(
 			"The hosts are in a swarm that -create has not made for this cluster"+cluster.BegunWords(p.Cluster.Observed)+".",
 			"Correct the addresses. Or, to continue with that swarm, leave out -create."))
 		return
 	}
 	for _, r := range p.Cluster.Observed.Repositories {
 		if why := r.WhyNotEmpty(); r.Looked != state.Present {
-			report("", notNew(why+" "+words.Sentence(cluster.ProblemText(r.Problem)), "Make it readable, then plan again."))
+			report("", creationRefusal(why+" "+words.Sentence(cluster.ProblemText(r.Problem)),
+				"Make it readable, then plan again."))
 		} else if why != "" {
-			report("", notNew(why,
+			report("", creationRefusal(why,
 				"To start from nothing, give the cluster block another name. To recover the swarm, leave out -create."))
 		}
 	}
 	for _, n := range slices.Concat(p.Cluster.Membership.Managers(), p.Cluster.Membership.Workers()) {
-		report(n.Declared.Name, cmp.Or(whyNotEmpty(n), hosts.Unjoinable(p.Cluster.Membership, n)))
+		report(n.Declared.Name, cmp.Or(checkHostIsEmpty(n), hosts.Unjoinable(p.Cluster.Membership, n)))
 	}
 	declared, first := p.Cluster.Declared.Cluster, p.Cluster.Membership.Managers()[0]
 	if d := newhost.AmbiguousAddress(declared, &first.Host); d != nil {
 		report(first.Declared.Name, &cluster.Unmet{Code: diag.HostUnfit, Reason: d.Reason, Remedy: d.Remedy})
 	}
 	if declared.ID != "" {
-		report("", notNew("cluster.id names the swarm "+declared.ID+", and a new swarm gets another ID.",
+		report("", creationRefusal("cluster.id names the swarm "+declared.ID+", and a new swarm gets another ID.",
 			"Remove id from the cluster block, then plan again."))
 	}
 	if to, lacking := p.hosts.KeyTo(); declared.Autolock != nil && *declared.Autolock && to == nil {
-		report("", notNew("Auto-lock is declared, but the new unlock key would be saved nowhere, because "+lacking+".",
+		report("", creationRefusal("Auto-lock is declared, but the new unlock key would be saved nowhere, because "+lacking+".",
 			"Add recovery { unlock_key_to } with a command, or with a file if a repository has recipients. Then plan again."))
 	}
 	report("", tooFewTicks(p.Cluster.Declared, stateAfterInit()))
 }
 
-// notNew returns an unmet goal that refuses to create a swarm.
-func notNew(reason, remedy string) *cluster.Unmet {
+// creationRefusal returns an unmet goal that refuses to create a swarm.
+func creationRefusal(reason, remedy string) *cluster.Unmet {
 	return &cluster.Unmet{Code: diag.NotCreated, Reason: reason, Remedy: remedy}
 }
 
-// whyNotEmpty returns an unmet goal if the host has swarm state, or may have some. It returns nil if the host is known
-// to be empty.
-func whyNotEmpty(n *cluster.Node) *cluster.Unmet {
+// checkHostIsEmpty returns an unmet goal if the host has swarm state, or may have some. It returns nil if the host is
+// known to be empty.
+func checkHostIsEmpty(n *cluster.Node) *cluster.Unmet {
 	name, h := n.Declared.Name, n.Host
 	const otherwise = "Leave out -create to continue with that swarm."
 	for _, aside := range h.SetAsides {
 		if aside.HasRaft {
-			return notNew(fmt.Sprintf("%s has the state of a swarm in %s.", name, aside.Path),
+			return creationRefusal(fmt.Sprintf("%s has the state of a swarm in %s.", name, aside.Path),
 				"To create a new swarm anyway, move it elsewhere. Then plan again.")
 		}
 	}
 	switch d := h.SwarmDir; {
 	case n.FencedBy() != "":
-		return notNew(fmt.Sprintf("Recovery %s is not finished on %s.", n.FencedBy(), name), otherwise)
+		return creationRefusal(fmt.Sprintf("Recovery %s is not finished on %s.", n.FencedBy(), name), otherwise)
 	case n.Fresh():
 		return nil
 	case h.Engine.InSwarm() || d.Presence == state.Present && !d.Bare():
-		return notNew(name+" has the state of a swarm.",
+		return creationRefusal(name+" has the state of a swarm.",
 			fmt.Sprintf("%s If it is not needed, type on %s: docker swarm leave --force", otherwise, name))
 	}
-	return notNew(words.Sentence(n.Briefly())+" So it is not known to be empty.",
+	return creationRefusal(words.Sentence(n.Briefly())+" So it is not known to be empty.",
 		"Every declared host must answer, with Docker running. Fix that, then plan again.")
 }
 
@@ -93,14 +94,15 @@ func stateAfterInit() *state.State {
 // PlanCreation adds the steps that create a swarm on the first manager and join the other hosts to it. All steps after
 // the first are ordinary node and settings changes, so an ordinary plan can continue after an interruption.
 func (p *Planner) PlanCreation() {
-	s := p.newShaping()
+	s := p.newChangePlanner()
 	first := p.Cluster.Membership.Managers()[0]
 	declared := p.Cluster.Declared.Cluster
 	pool := "Docker's default address pool"
 	if len(declared.DefaultAddrPool) > 0 {
 		pool = "the address pool " + words.List(declared.DefaultAddrPool)
 	}
-	s.on(first, document.Step{Kind: document.Init, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.JoinTimeout)},
+	s.addStepOnNode(first, document.Step{Kind: document.Init, Risk: document.Safe,
+		TimeoutSeconds: draft.Seconds(hosts.JoinTimeout)},
 		"All hosts are empty, and no repository has a backup of this cluster. Creates a new swarm on %s, at %s, with %s",
 		first.Declared.Name, first.Declared.Address, pool)
 	s.updateSwarm(p.Cluster.Declared, stateAfterInit(), first)

@@ -25,41 +25,43 @@ import (
 // nothing for a stage of a move, or for a recovery that creates a new cluster, which makes its own forecast.
 func (p *Planner) Forecast() {
 	isStage := p.Plan.Move != nil && p.Plan.Move.Stage != ""
-	if isStage || p.Plan.Recovery.MakesCluster() || len(p.Plan.Steps) == 0 && !p.isShaped {
+	if isStage || p.Plan.Recovery.MakesCluster() || len(p.Plan.Steps) == 0 && !p.hasComparedShape {
 		return
 	}
 	p.World = forecast.Observed(p.Cluster).Follow(p.Plan.Steps)
-	p.results = p.World.Results()
+	p.serviceForecasts = p.World.Results()
 	changesNodes := p.Shapes() || p.Plan.Recovery != nil || p.IsRefused()
-	list := slices.Concat(p.restraints.refused, p.World.Containers())
-	for _, r := range p.results {
-		isRefused := slices.ContainsFunc(p.restraints.refused, func(f document.Forecast) bool { return f.Name == r.Name })
+	list := slices.Concat(p.restraints.refusedForecasts, p.World.Containers())
+	for _, r := range p.serviceForecasts {
+		isRefused := slices.ContainsFunc(p.restraints.refusedForecasts, func(f document.Forecast) bool {
+			return f.Name == r.Name
+		})
 		// A global service may be meant for nodes that the swarm does not have.
 		isDormant := r.Outcome == document.NoNode && r.Service.Mode == state.ModeGlobal && len(r.Before)+len(r.Data) == 0
 		switch {
 		case isRefused:
 		case r.Outcome != "" && (r.IsChanged || changesNodes && !isDormant),
-			r.Outcome == document.WithoutData && p.judgesPlacement():
-			r.Remedy = cmp.Or(r.Remedy, p.otherWay(r))
+			r.Outcome == document.WithoutData && p.isResponsibleForPlacement():
+			r.Remedy = cmp.Or(r.Remedy, p.downServiceRemedy(r))
 			list = append(list, r.Forecast)
-			p.raiseRisk(r)
+			p.raiseStepRisk(r)
 		case changesNodes:
 			p.Plan.Untouched++
 		}
-		if (r.Outcome.IsTrouble() || r.IsLeftBehind) && p.judgesPlacement() && p.isWaived(r) {
+		if (r.Outcome.IsTrouble() || r.IsLeftBehind) && p.isResponsibleForPlacement() && p.mayStartWithoutData(r) {
 			p.Plan.GivenUp = append(p.Plan.GivenUp, r.Data...)
 		}
-		if p.judgesPlacement() && !isRefused {
-			p.staysDown(r)
-			p.staysWithoutData(r)
+		if p.isResponsibleForPlacement() && !isRefused {
+			p.reportServiceStaysDown(r)
+			p.reportServiceWithoutData(r)
 		}
 	}
 	p.Plan.Applications = forecast.Sorted(list)
 }
 
-// raiseRisk raises the risk of the step that causes a service's problem. If the step makes the service lose data or
+// raiseStepRisk raises the risk of the step that causes a service's problem. If the step makes the service lose data or
 // writes, it becomes destructive and needs an approval.
-func (p *Planner) raiseRisk(r forecast.Result) {
+func (p *Planner) raiseStepRisk(r forecast.Result) {
 	if !r.IsChanged || !r.Outcome.IsTrouble() && !r.LosesWrites || r.Step == 0 {
 		return
 	}
@@ -80,15 +82,15 @@ func (p *Planner) raiseRisk(r forecast.Result) {
 	}
 }
 
-// otherWay returns a remedy for a service that is down because the node with its data is unavailable. It returns "" if
-// there is nothing to add to the service's forecast.
-func (p *Planner) otherWay(r forecast.Result) string {
+// downServiceRemedy returns a remedy for a service that is down because the node with its data is unavailable. It
+// returns "" if there is nothing to add to the service's forecast.
+func (p *Planner) downServiceRemedy(r forecast.Result) string {
 	switch {
 	case r.Outcome != document.Waits && r.Outcome != document.NoNode || len(r.Homes) == 0:
 		return ""
 	case r.Homes[0].IsLost():
 		return p.lostDataRemedy(r)
-	case r.Outcome == document.Waits && isMovable(r) && !slices.Contains(p.restraints.postponed, r.Homes[0].Name):
+	case r.Outcome == document.Waits && canMoveWithTakes(r) && !slices.Contains(p.restraints.postponedNodes, r.Homes[0].Name):
 		text := fmt.Sprintf("To move it with its data instead, write takes = [%s] into another node's block.",
 			strings.Join(words.Quoted(r.Takes()), ", "))
 		if r.Tie != "" {
@@ -119,14 +121,14 @@ func (p *Planner) lostDataRemedy(r forecast.Result) string {
 			heir.Declared.Name, home.Name)
 		return strings.TrimSpace(text + p.Cluster.Drift.NeededLabelAdvice(heir, r.Service.Constraints))
 	case r.Backup == "":
-		return "To start it empty: " + withoutData(r)
+		return "To start it empty: " + excludeDataCommand(r)
 	}
 	return fmt.Sprintf("To restore the data on %s: requeen apply -restore=%s -only=%s",
 		heir.Declared.Name, r.Backup, words.Argument(strings.Join(r.Copies, ",")))
 }
 
-// withoutData returns the "requeen plan -exclude" command that lets the given services start without their data.
-func withoutData(results ...forecast.Result) string {
+// excludeDataCommand returns the "requeen plan -exclude" command that lets the given services start without their data.
+func excludeDataCommand(results ...forecast.Result) string {
 	var ids []string
 	for _, r := range results {
 		ids = lists.AppendNew(ids, r.Data...)
@@ -134,10 +136,10 @@ func withoutData(results ...forecast.Result) string {
 	return "requeen plan -exclude=" + words.Argument(strings.Join(ids, ","))
 }
 
-// staysDown adds an unmet goal for a service that remains down after the plan. That is the case if requeen has
-// constrained it to a node that is unavailable although the configuration does not say so, or if it does not start
+// reportServiceStaysDown adds an unmet goal for a service that remains down after the plan. That is the case if requeen
+// has constrained it to a node that is unavailable although the configuration does not say so, or if it does not start
 // after its lost node has been replaced or removed.
-func (p *Planner) staysDown(r forecast.Result) {
+func (p *Planner) reportServiceStaysDown(r forecast.Result) {
 	if r.Outcome != document.Waits && r.Outcome != document.NoNode {
 		return
 	}
@@ -154,7 +156,7 @@ func (p *Planner) staysDown(r forecast.Result) {
 		Code:   diag.ServiceWaits,
 		About:  cluster.Goal{Subject: r.Name, Value: "run " + r.Name},
 		Reason: r.Name + " " + r.Text,
-		Remedy: p.otherWay(r),
+		Remedy: p.downServiceRemedy(r),
 		Fails:  fails,
 	}
 	if r.Keeper != nil && !r.Keeper.Down() {
@@ -174,15 +176,17 @@ func (p *Planner) isUnavailableOnPurpose(n *forecast.Node) bool {
 	if n == nil {
 		return false
 	}
-	if slices.Contains(p.restraints.postponed, n.Name) {
+	if slices.Contains(p.restraints.postponedNodes, n.Name) {
 		return true
 	}
 	return !n.Down() && n.Declared != nil && n.Declared.Declared.Availability != ""
 }
 
-// staysWithoutData adds an unmet goal for a service that already runs without its data, and still does after the plan.
-func (p *Planner) staysWithoutData(r forecast.Result) {
-	if r.Outcome != document.WithoutData || r.IsChanged || p.isWaived(r) || p.Finding(r.Name).State != health.WithoutData {
+// reportServiceWithoutData adds an unmet goal for a service that already runs without its data, and still does after
+// the plan.
+func (p *Planner) reportServiceWithoutData(r forecast.Result) {
+	if r.Outcome != document.WithoutData || r.IsChanged || p.mayStartWithoutData(r) ||
+		p.Finding(r.Name).State != health.WithoutData {
 		return
 	}
 	u := cluster.Unmet{
@@ -198,18 +202,20 @@ func (p *Planner) staysWithoutData(r forecast.Result) {
 // Restraints holds the precautions that keep node changes from separating a service from its data. plan.Build derives
 // them from the forecast of a draft plan, and then plans again with them.
 type Restraints struct {
-	// ties maps the name of a service to the change of its placement constraint that must precede the node changes.
-	ties map[string]tie
-	// postponed lists the names of the nodes that stay unchanged until a declared move has taken their data away.
-	postponed []string
+	// tiesByService maps the name of a service to the change of its placement constraint that must precede the node
+	// changes.
+	tiesByService map[string]constraintChange
+	// postponedNodes lists the names of the nodes that stay unchanged until a declared move has taken their data away.
+	postponedNodes []string
 	// refusals lists the reasons why the plan changes no node at all.
 	refusals []cluster.Unmet
-	// refused holds the forecasts of what the refused node changes would have done to the services.
-	refused []document.Forecast
+	// refusedForecasts holds the forecasts of what the refused node changes would have done to the services.
+	refusedForecasts []document.Forecast
 }
 
-// tie is a planned change of the placement constraint with which requeen keeps a service on the node with its data.
-type tie struct {
+// constraintChange is a planned change of the placement constraint with which requeen keeps a service on the node with
+// its data.
+type constraintChange struct {
 	// home identifies the node to which the service is constrained, or is "" to remove the constraint.
 	home   state.Home
 	reason string
@@ -218,31 +224,36 @@ type tie struct {
 // Restrain returns the current restraints, plus any further ones that the plan's forecast shows to be needed. isNew is
 // true if there are further ones, in which case the plan has to be made again.
 func (p *Planner) Restrain() (next Restraints, isNew bool) {
-	next = Restraints{ties: maps.Clone(p.restraints.ties), postponed: slices.Clone(p.restraints.postponed)}
-	if !p.judgesPlacement() || p.World == nil || p.shapeWaits().Reason != "" {
+	next = Restraints{tiesByService: maps.Clone(p.restraints.tiesByService),
+		postponedNodes: slices.Clone(p.restraints.postponedNodes)}
+	if !p.isResponsibleForPlacement() || p.World == nil || p.nodeChangeBlocker().Reason != "" {
 		return next, false
 	}
-	if next.ties == nil {
-		next.ties = map[string]tie{}
+	if next.tiesByService == nil {
+		next.tiesByService = map[string]constraintChange{}
 	}
 	var refused []forecast.Result
-	awaitsReplaces := func(r forecast.Result) bool { return r.IsOrphaned() && !p.isWaived(r) && p.joiningHeir(r) != nil }
-	for _, r := range p.results {
-		_, wasTried := p.restraints.ties[r.Name]
+	awaitsReplaces := func(r forecast.Result) bool {
+		return r.IsOrphaned() && !p.mayStartWithoutData(r) && p.findJoiningSuccessor(r) != nil
+	}
+	for _, r := range p.serviceForecasts {
+		_, wasTried := p.restraints.tiesByService[r.Name]
 		canBeTied := !wasTried && r.Keeper != nil && !r.Keeper.Down() &&
 			!r.Service.NoPlacement && !r.Service.IsHalfUpdated()
 		isParted := r.Outcome == document.WithoutData && r.IsChanged
 		mayStrayLater := r.Outcome == document.Waits && r.IsChanged && r.FitsElsewhere()
 		switch {
-		case !r.Outcome.IsTrouble() && !r.IsLeftBehind || p.isInOtherHands(r):
-		case p.isWaived(r):
+		case !r.Outcome.IsTrouble() && !r.IsLeftBehind || p.isManagedByAnotherRun(r):
+		case p.mayStartWithoutData(r):
 			if r.Tie != "" && !wasTried {
-				next.ties[r.Name] = tie{reason: fmt.Sprintf("Lets %s start on any node that its own constraints allow.", r.Name)}
+				next.tiesByService[r.Name] = constraintChange{
+					reason: fmt.Sprintf("Lets %s start on any node that its own constraints allow.", r.Name),
+				}
 			}
-		case r.IsChanged && p.isTaken(r):
-			next.postponed = lists.AppendNew(next.postponed, r.Homes[0].Name)
+		case r.IsChanged && p.hasDeclaredMove(r):
+			next.postponedNodes = lists.AppendNew(next.postponedNodes, r.Homes[0].Name)
 		case canBeTied && (isParted || mayStrayLater || r.Tie != "" && !r.Tie.Is(&r.Keeper.SwarmNode)):
-			next.ties[r.Name] = tie{r.Keeper.Home(), fmt.Sprintf(
+			next.tiesByService[r.Name] = constraintChange{r.Keeper.Home(), fmt.Sprintf(
 				"Ties %s to %s, so that it starts on no node without %s. The constraint goes once it runs there again.",
 				r.Name, r.Keeper.Name, words.Some(r.Data))}
 		case isParted && !r.IsGivenUp(), r.IsLeftBehind, awaitsReplaces(r):
@@ -250,29 +261,29 @@ func (p *Planner) Restrain() (next Restraints, isNew bool) {
 		}
 	}
 	refused = append(refused, lists.Filter(p.World.LostContainers(), awaitsReplaces)...)
-	if len(next.postponed) > len(p.restraints.postponed) {
+	if len(next.postponedNodes) > len(p.restraints.postponedNodes) {
 		// The other restraints may be needed only for the changes that are now postponed.
-		return Restraints{postponed: next.postponed}, true
+		return Restraints{postponedNodes: next.postponedNodes}, true
 	}
-	if next.refusals = p.refusals(refused); len(next.refusals) > 0 {
+	if next.refusals = p.nodeChangeRefusals(refused); len(next.refusals) > 0 {
 		for _, r := range refused {
 			r.Refused = true
-			next.refused = append(next.refused, r.Forecast)
+			next.refusedForecasts = append(next.refusedForecasts, r.Forecast)
 		}
 		return next, true
 	}
-	return next, len(next.ties) > len(p.restraints.ties)
+	return next, len(next.tiesByService) > len(p.restraints.tiesByService)
 }
 
-// judgesPlacement reports whether the plan is responsible for where the services run. A plan that is limited by -target
-// is responsible only if it changes a node, or refuses to.
-func (p *Planner) judgesPlacement() bool {
-	return p.isShaped && (!p.Partial() || p.Shapes() || p.IsRefused())
+// isResponsibleForPlacement reports whether the plan is responsible for where the services run. A plan that is limited
+// by -target is responsible only if it changes a node, or refuses to.
+func (p *Planner) isResponsibleForPlacement() bool {
+	return p.hasComparedShape && (!p.Partial() || p.Shapes() || p.IsRefused())
 }
 
-// isInOtherHands reports whether the plan leaves a service alone, and another active run or an interrupted restore
-// decides where it starts.
-func (p *Planner) isInOtherHands(r forecast.Result) bool {
+// isManagedByAnotherRun reports whether the plan leaves a service alone, and another active run or an interrupted
+// restore decides where it starts.
+func (p *Planner) isManagedByAnotherRun(r forecast.Result) bool {
 	s := p.Cluster.Observed.Swarm.Service(r.Name)
 	if r.IsChanged {
 		return false
@@ -283,9 +294,9 @@ func (p *Planner) isInOtherHands(r forecast.Result) bool {
 	return s != nil && (s.Waits != "" || s.Scale != "" && !s.ScaledBack)
 }
 
-// isWaived reports whether a service may start without its data, because it has none or because -exclude names all of
-// it.
-func (p *Planner) isWaived(r forecast.Result) bool {
+// mayStartWithoutData reports whether a service may start without its data, because it has none or because -exclude
+// names all of it.
+func (p *Planner) mayStartWithoutData(r forecast.Result) bool {
 	if len(r.Data) == 0 {
 		return !r.HasData
 	}
@@ -299,10 +310,10 @@ func (p *Planner) excludesAll(ids []string, node string) bool {
 	})
 }
 
-// isTaken reports whether another node's takes attribute declares a move of the service and its data. It returns false
-// if the changes of the node with the data are already postponed.
-func (p *Planner) isTaken(r forecast.Result) bool {
-	if !isMovable(r) || r.Homes[0].Declared == nil || slices.Contains(p.restraints.postponed, r.Homes[0].Name) {
+// hasDeclaredMove reports whether another node's takes attribute declares a move of the service and its data. It
+// returns false if the changes of the node with the data are already postponed.
+func (p *Planner) hasDeclaredMove(r forecast.Result) bool {
+	if !canMoveWithTakes(r) || r.Homes[0].Declared == nil || slices.Contains(p.restraints.postponedNodes, r.Homes[0].Name) {
 		return false
 	}
 	return slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
@@ -311,9 +322,9 @@ func (p *Planner) isTaken(r forecast.Result) bool {
 	})
 }
 
-// isMovable reports whether the takes attribute can move a service. It can if the service is replicated, and its tasks
-// and all its data are on one node that is not lost.
-func isMovable(r forecast.Result) bool {
+// canMoveWithTakes reports whether the takes attribute can move a service. It can if the service is replicated, and its
+// tasks and all its data are on one node that is not lost.
+func canMoveWithTakes(r forecast.Result) bool {
 	isOnOneNode := len(r.Homes) == 1 && !slices.ContainsFunc(r.Before, func(name string) bool { return name != r.Homes[0].Name })
 	return r.Service.Mode == state.ModeReplicated && isOnOneNode && !r.Homes[0].IsLost()
 }
@@ -321,12 +332,12 @@ func isMovable(r forecast.Result) bool {
 // WithPostponed returns a configuration in which the postponed nodes keep their observed role, availability, address
 // and labels. Newly declared labels are still added at once, because data may also move to those nodes.
 func (r Restraints) WithPostponed(cfg *schema.Config, st *state.State) *schema.Config {
-	if len(r.postponed) == 0 {
+	if len(r.postponedNodes) == 0 {
 		return cfg
 	}
 	now, next := cluster.Join(cfg, st), *cfg
 	next.Nodes = lists.Map(cfg.Nodes, func(d schema.Node) schema.Node {
-		if n := now.Membership.Node(d.Name); slices.Contains(r.postponed, d.Name) {
+		if n := now.Membership.Node(d.Name); slices.Contains(r.postponedNodes, d.Name) {
 			d.Role = n.Entry.Role
 			d.Availability = ""
 			d.Address = cmp.Or(n.OtherAddress(), d.Address)
@@ -342,23 +353,24 @@ func (r Restraints) WithPostponed(cfg *schema.Config, st *state.State) *schema.C
 // AnnouncePostponed adds a note to the plan that names the nodes whose changes wait for the cut-over. If the plan has
 // no move, the note becomes an unmet goal.
 func (p *Planner) AnnouncePostponed() {
-	if len(p.restraints.postponed) == 0 {
+	if len(p.restraints.postponedNodes) == 0 {
 		return
 	}
-	text := fmt.Sprintf("The changes of %s wait until the data there have moved.", words.Some(p.restraints.postponed))
+	text := fmt.Sprintf("The changes of %s wait until the data there have moved.", words.Some(p.restraints.postponedNodes))
 	if m := p.Plan.Move; m != nil {
 		m.Ahead = text + " " + m.Ahead
 		return
 	}
-	p.Unmet(refusalToPart("change "+words.Some(p.restraints.postponed), text, "To move them: requeen apply -cut-over"))
+	p.Unmet(dataSeparationRefusal("change "+words.Some(p.restraints.postponedNodes), text,
+		"To move them: requeen apply -cut-over"))
 }
 
-// tieServices adds the steps that constrain services to the nodes with their data, or remove such constraints. They run
-// before any node is changed.
-func (s *shaping) tieServices() {
-	for _, name := range slices.Sorted(maps.Keys(s.restraints.ties)) {
-		if t, via := s.restraints.ties[name], s.Cluster.Quorum.PreferredManager(); via != nil {
-			s.on(via, document.Step{
+// addConstraintSteps adds the steps that constrain services to the nodes with their data, or remove such constraints.
+// They run before any node is changed.
+func (s *changePlanner) addConstraintSteps() {
+	for _, name := range slices.Sorted(maps.Keys(s.restraints.tiesByService)) {
+		if t, via := s.restraints.tiesByService[name], s.Cluster.Quorum.PreferredManager(); via != nil {
+			s.addStepOnNode(via, document.Step{
 				Kind:           document.TieService,
 				Risk:           document.Safe,
 				TimeoutSeconds: draft.Seconds(hosts.NodeTimeout),
@@ -368,9 +380,9 @@ func (s *shaping) tieServices() {
 	}
 }
 
-// awaitServices adds a step that waits for the services which the node changes start or restart. That step also removes
-// the placement constraints that requeen has added to them.
-func (s *shaping) awaitServices() {
+// addServiceWaitStep adds a step that waits for the services which the node changes start or restart. That step also
+// removes the placement constraints that requeen has added to them.
+func (s *changePlanner) addServiceWaitStep() {
 	via := s.throughAtEnd()
 	if via == nil || !s.Shapes() {
 		return
@@ -391,7 +403,7 @@ func (s *shaping) awaitServices() {
 	}
 	limit := cmp.Or(cluster.RecoveryRules(s.Cluster.Declared).ServiceTimeout, schema.DefaultServiceTimeout)
 	if len(names) > 0 {
-		s.on(via, document.Step{
+		s.addStepOnNode(via, document.Step{
 			Kind:           document.AwaitServices,
 			Risk:           document.Safe,
 			TimeoutSeconds: draft.Seconds(limit),

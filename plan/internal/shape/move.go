@@ -35,8 +35,9 @@ type Mover struct {
 	recovery *recovery.Planner
 	backups  *backup.Planner
 	shape    *Planner
-	// ahead is the move whose targets get a copy of this plan's backup before the cut-over, or nil if there is none.
-	ahead *cluster.Move
+	// moveToCopyAhead is the move whose targets get a copy of this plan's backup before the cut-over, or nil if there
+	// is none.
+	moveToCopyAhead *cluster.Move
 }
 
 // NewMover returns a Mover that adds its steps to the same draft as p.
@@ -60,37 +61,37 @@ const moveTimeout = 12 * time.Hour
 // It returns nil if there is none.
 func (p *Mover) FindAhead() *cluster.Move {
 	if p.In.Move.Ahead && !p.Partial() && p.In.Restore == "" && !p.In.NoLock {
-		p.ahead = p.Cluster.Moves.DeclaredMove()
+		p.moveToCopyAhead = p.Cluster.Moves.DeclaredMove()
 	}
-	return p.ahead
+	return p.moveToCopyAhead
 }
 
 // AnnounceMove adds a note to the plan that its backup is afterwards copied to the target nodes of a declared move. If
 // that is not possible, it adds an unmet goal.
 func (p *Mover) AnnounceMove() {
-	m := p.ahead
+	m := p.moveToCopyAhead
 	if m == nil {
 		return
 	}
 	if m.Block == "" {
-		p.refuseMove(m, noMoveBlock, addMoveBlock)
+		p.refuseMove(m, noBackupBlockReason, addBackupBlockRemedy)
 	}
-	if p.refuseWithoutIdentity(m) || !p.markAhead(m.Block) {
+	if p.refuseWithoutIdentity(m) || !p.markBackupForCopyAhead(m.Block) {
 		return
 	}
 	to := words.Some(m.Targets())
 	text := fmt.Sprintf("Then the same apply copies the data and images of %s ahead to %s, and starts nothing there.",
-		subjectOf(&m.Move), to)
+		describeMoveSubject(&m.Move), to)
 	if !p.Cluster.Declared.Backup(m.Block).Incremental {
 		text = fmt.Sprintf("Then the same apply loads the images of %s on %s. "+
-			"Data are copied ahead only from a backup with incremental = true.", subjectOf(&m.Move), to)
+			"Data are copied ahead only from a backup with incremental = true.", describeMoveSubject(&m.Move), to)
 	}
 	p.Plan.Move = &document.Move{From: m.Origins(), To: m.Targets(), Ahead: text + " To move: requeen apply -cut-over"}
 }
 
-// markAhead marks the archive steps of the named backup block, so that they also store what is needed to copy the data
-// to a move's target nodes. It reports whether the plan makes a backup of that block.
-func (p *Mover) markAhead(block string) (isMade bool) {
+// markBackupForCopyAhead marks the archive steps of the named backup block, so that they also store what is needed to
+// copy the data to a move's target nodes. It reports whether the plan makes a backup of that block.
+func (p *Mover) markBackupForCopyAhead(block string) (isMade bool) {
 	for _, s := range p.Plan.Steps {
 		if s.Backup == block && s.Kind == document.ArchiveData {
 			s.Data.Ahead = true
@@ -100,9 +101,9 @@ func (p *Mover) markAhead(block string) (isMade bool) {
 	return isMade
 }
 
-// subjectOf returns the names of the applications that a move takes or, if it takes none by name, of the nodes that it
-// replaces.
-func subjectOf(m *state.Move) string {
+// describeMoveSubject returns the names of the applications that a move takes or, if it takes none by name, of the
+// nodes that it replaces.
+func describeMoveSubject(m *state.Move) string {
 	return cmp.Or(words.Some(m.Applications), words.Some(m.Origins()))
 }
 
@@ -131,7 +132,7 @@ func (p *Mover) refuseWithoutIdentity(m *cluster.Move) bool {
 }
 
 func moveGoal(m *cluster.Move) cluster.Goal {
-	return cluster.Goal{Value: "move " + subjectOf(&m.Move) + " to " + words.Some(m.Targets())}
+	return cluster.Goal{Value: "move " + describeMoveSubject(&m.Move) + " to " + words.Some(m.Targets())}
 }
 
 // CutOver plans the cut-over of the declared move, or the remaining steps of an interrupted cut-over.
@@ -152,22 +153,22 @@ func (p *Mover) CutOver() {
 	case m == nil:
 		p.Unmet(cluster.Unmet{Code: diag.MoveUnfit, About: goal,
 			Reason: "Nothing is to move: no node replaces one that still runs, " +
-				"and every application is on the node that takes it." + p.unknownTaken(),
+				"and every application is on the node that takes it." + p.describeUnknownTakes(),
 			Remedy: `Write replaces = ["OLD"] into the block of the new node, or takes = ["APPLICATION"]. ` +
 				`If the move is done, remove the block of the old node.`})
 	default:
 		p.checkMove(m)
 		if len(p.Plan.Unmet) == 0 {
-			p.cutOverSteps(&m.Move, state.MoveStopping)
-			p.moveHazards(m)
-			p.warnOfAdaptations(m)
+			p.addCutOverSteps(&m.Move, state.MoveStopping)
+			p.addUnmovedDataHazards(m)
+			p.warnOfServiceChanges(m)
 		}
 	}
 }
 
-// unknownTaken returns a sentence about the names in a takes attribute that match no application, or "" if all names
-// match.
-func (p *Mover) unknownTaken() string {
+// describeUnknownTakes returns a sentence about the names in a takes attribute that match no application, or "" if all
+// names match.
+func (p *Mover) describeUnknownTakes() string {
 	known := p.Cluster.Sources.ApplicationNames()
 	for _, n := range p.Cluster.Declared.Nodes {
 		if unknown := lists.Filter(n.Takes, func(name string) bool {
@@ -186,7 +187,7 @@ func (p *Mover) continueCutOver(m *state.Move) {
 	from := m.Phase
 	if from == state.MoveStopping || from == state.MoveReturning {
 		from = state.MoveStopping
-		p.moveStep(document.GoBack, m.Origins(), document.Interrupts,
+		p.addCutOverStep(document.GoBack, m.Origins(), document.Interrupts,
 			"A cut-over was interrupted. Starts the applications on %s again, so that it can begin anew",
 			words.Some(m.Origins()))
 	}
@@ -200,12 +201,12 @@ func (p *Mover) continueCutOver(m *state.Move) {
 			Text:   "The last run has reported data that " + next + " did not get. This plan does not bring them.",
 			Remedy: "If you can do without them, approve this code. To return to the old side: requeen abandon"})
 	}
-	p.cutOverSteps(m, from)
+	p.addCutOverSteps(m, from)
 	p.Plan.Move.Continues = m.ID
 }
 
-// cutOverSteps adds the steps of a cut-over, starting at the given phase, and the forecast for the applications.
-func (p *Mover) cutOverSteps(m *state.Move, from state.MovePhase) {
+// addCutOverSteps adds the steps of a cut-over, starting at the given phase, and the forecast for the applications.
+func (p *Mover) addCutOverSteps(m *state.Move, from state.MovePhase) {
 	old, next := words.Some(m.Origins()), words.Some(m.Targets())
 	p.Plan.Move = &document.Move{From: m.Origins(), To: m.Targets()}
 	p.Plan.Expires = p.Plan.PlannedAt.Add(document.Expiry)
@@ -228,11 +229,12 @@ func (p *Mover) cutOverSteps(m *state.Move, from state.MovePhase) {
 		notices[document.RetireOld] = "Takes " + old + " out of the swarm, and moves any schedule from there."
 	}
 	if from == state.MoveStopping {
-		p.moveStep(document.CatchUp, m.Targets(), document.Safe,
+		p.addCutOverStep(document.CatchUp, m.Targets(), document.Safe,
 			"Makes a backup, copies what has changed to %s, and checks that it can be restored there. "+
 				"The applications run on", next)
-		p.moveStep(document.StopOld, m.Origins(), document.Interrupts,
-			"%sStops %s, so that none starts again by itself. Then backs up their last writes", joins, stoppedWords(m))
+		p.addCutOverStep(document.StopOld, m.Origins(), document.Interrupts,
+			"%sStops %s, so that none starts again by itself. Then backs up their last writes", joins,
+			describeStoppedWorkloads(m))
 	}
 	if from != state.MoveRetiring {
 		failure := "If one does not run, the old side starts again"
@@ -245,30 +247,31 @@ func (p *Mover) cutOverSteps(m *state.Move, from state.MovePhase) {
 			starts += ". " + setsAside
 			notices[document.StartNew] += setsAside + "."
 		}
-		p.moveStep(document.StartNew, m.Targets(), document.Interrupts, "%s. Waits for all that ran before. %s", starts, failure)
+		p.addCutOverStep(document.StartNew, m.Targets(), document.Interrupts, "%s. Waits for all that ran before. %s",
+			starts, failure)
 	}
-	p.setAsideStep(m.OldCopies)
-	p.moveStep(document.RetireOld, m.Origins(), document.Safe, "%s", retires)
+	p.addSetAsideStep(m.OldCopies)
+	p.addCutOverStep(document.RetireOld, m.Origins(), document.Safe, "%s", retires)
 	for i, step := range p.Plan.Steps {
 		p.Plan.Steps[i].Notice += strings.TrimSpace(notices[step.Kind])
 	}
 }
 
-// setAsideStep adds the step that renames the copies of the moved data on the old nodes. The step's description lists
-// every copy, however many there are.
-func (p *Mover) setAsideStep(copies []state.MovedCopy) {
+// addSetAsideStep adds the step that renames the copies of the moved data on the old nodes. The step's description
+// lists every copy, however many there are.
+func (p *Mover) addSetAsideStep(copies []state.MovedCopy) {
 	if len(copies) == 0 {
 		return
 	}
 	p.Plan.Move.SetAside = lists.Map(copies, func(c state.MovedCopy) document.OldCopy { return document.OldCopy(c) })
 	nodes := lists.Set(lists.Map(copies, func(c state.MovedCopy) string { return c.Node }))
-	p.moveStep(document.SetAside, nodes, document.Safe,
+	p.addCutOverStep(document.SetAside, nodes, document.Safe,
 		"Sets aside %s, so that no task starts on outdated data. The files are renamed, not deleted",
 		words.List(lists.Map(copies, state.MovedCopy.String)))
 }
 
-// stoppedWords returns a phrase that counts and names the services and containers which a cut-over stops.
-func stoppedWords(m *state.Move) string {
+// describeStoppedWorkloads returns a phrase that counts and names the services and containers which a cut-over stops.
+func describeStoppedWorkloads(m *state.Move) string {
 	names := lists.Map(m.Stopped(), func(s state.MovedService) string { return s.Name })
 	text := words.Count(len(names), "service", "services")
 	if len(m.Containers) > 0 {
@@ -281,9 +284,9 @@ func stoppedWords(m *state.Move) string {
 	return text
 }
 
-// moveStep appends a step of a cut-over. It bypasses the quorum simulation, which does not know the nodes that have
-// yet to join.
-func (p *Mover) moveStep(kind document.Kind, nodes []string, risk document.Risk, format string, args ...any) {
+// addCutOverStep appends a step of a cut-over. It bypasses the quorum simulation, which does not know the nodes that
+// have yet to join.
+func (p *Mover) addCutOverStep(kind document.Kind, nodes []string, risk document.Risk, format string, args ...any) {
 	p.Plan.Steps = append(p.Plan.Steps, document.Step{
 		ID:             len(p.Plan.Steps) + 1,
 		Kind:           kind,
@@ -305,15 +308,15 @@ func (p *Mover) CutOverSummary() string {
 }
 
 const (
-	noMoveBlock  = "A move goes through a backup of all applications, and no block makes one."
-	addMoveBlock = "Add these lines to a backup block: incremental = true, applications {}"
+	noBackupBlockReason  = "A move goes through a backup of all applications, and no block makes one."
+	addBackupBlockRemedy = "Add these lines to a backup block: incremental = true, applications {}"
 )
 
 // checkMove adds an unmet goal for each reason why a move would lose writes, or why the target nodes can't take the
 // applications.
 func (p *Mover) checkMove(m *cluster.Move) {
 	if m.Block == "" {
-		p.refuseMove(m, noMoveBlock, addMoveBlock)
+		p.refuseMove(m, noBackupBlockReason, addBackupBlockRemedy)
 		return
 	}
 	resting := cluster.ServicesLeftStopped(p.Cluster.Observed)
@@ -321,10 +324,10 @@ func (p *Mover) checkMove(m *cluster.Move) {
 		p.refuseMove(m, "A backup or a restore is at work, or was interrupted.", "Wait for it, or finish it: requeen apply")
 	}
 	p.refuseWithoutIdentity(m)
-	p.checkOrigins(m)
-	p.checkTargets(m)
+	p.checkSourceNodes(m)
+	p.checkTargetNodes(m)
 	if len(p.Plan.Unmet) == 0 {
-		p.compareTargets(m)
+		p.compareTargetHosts(m)
 	}
 	for _, s := range m.Stopped() {
 		db := p.Cluster.Workloads.DatabaseLostByStop(s.Name)
@@ -355,13 +358,13 @@ func (p *Mover) checkMove(m *cluster.Move) {
 		}
 	}
 	if len(m.Applications) > 0 {
-		p.checkTaken(m)
+		p.checkTakenApplications(m)
 	}
 }
 
-// checkOrigins adds an unmet goal if a move's source node can't be inspected, if a container there would keep writing
-// to the moved data, or if a move of the whole swarm would leave an undeclared node behind.
-func (p *Mover) checkOrigins(m *cluster.Move) {
+// checkSourceNodes adds an unmet goal if a move's source node can't be inspected, if a container there would keep
+// writing to the moved data, or if a move of the whole swarm would leave an undeclared node behind.
+func (p *Mover) checkSourceNodes(m *cluster.Move) {
 	for _, name := range m.Origins() {
 		n := p.Cluster.Membership.Node(name)
 		if n.Doubt != nil || n.Entry == nil || n.Host.Storage == nil {
@@ -392,9 +395,9 @@ func (p *Mover) checkOrigins(m *cluster.Move) {
 	}
 }
 
-// checkTargets adds an unmet goal for each target of a move that is neither an active node of the swarm nor an empty,
-// reachable host.
-func (p *Mover) checkTargets(m *cluster.Move) {
+// checkTargetNodes adds an unmet goal for each target of a move that is neither an active node of the swarm nor an
+// empty, reachable host.
+func (p *Mover) checkTargetNodes(m *cluster.Move) {
 	for _, name := range m.Targets() {
 		if n := p.Cluster.Membership.Node(name); n != nil {
 			if n.Doubt != nil || n.Entry == nil || !n.Entry.TakesTasks() || n.Host.Storage == nil {
@@ -416,9 +419,9 @@ func (p *Mover) checkTargets(m *cluster.Move) {
 	}
 }
 
-// compareTargets compares each target host of a move with the host whose applications it gets, and reports the
+// compareTargetHosts compares each target host of a move with the host whose applications it gets, and reports the
 // differences that matter as hazards or unmet goals.
-func (p *Mover) compareTargets(m *cluster.Move) {
+func (p *Mover) compareTargetHosts(m *cluster.Move) {
 	containers := p.Cluster.Sources.StandaloneContainersOf(*p.Cluster.Declared.Backup(m.Block))
 	for _, moved := range m.Nodes {
 		h := lists.Pointer(p.In.Move.Arriving, func(h *state.Host) bool { return h.Name == moved.To })
@@ -458,9 +461,9 @@ func (p *Mover) compareTargets(m *cluster.Move) {
 	}
 }
 
-// checkTaken adds an unmet goal for each reason why the applications in a takes attribute can't move to that node, such
-// as an unsatisfied constraint, a name conflict, or data that they share with other applications.
-func (p *Mover) checkTaken(m *cluster.Move) {
+// checkTakenApplications adds an unmet goal for each reason why the applications in a takes attribute can't move to
+// that node, such as an unsatisfied constraint, a name conflict, or data that they share with other applications.
+func (p *Mover) checkTakenApplications(m *cluster.Move) {
 	target := p.Cluster.Membership.Node(m.Targets()[0])
 	if target.Entry == nil {
 		return
@@ -503,8 +506,9 @@ func (p *Mover) checkTaken(m *cluster.Move) {
 	}
 }
 
-// moveHazards adds hazards for the data that a move does not bring to the target nodes. Each hazard needs an approval.
-func (p *Mover) moveHazards(m *cluster.Move) {
+// addUnmovedDataHazards adds hazards for the data that a move does not bring to the target nodes. Each hazard needs an
+// approval.
+func (p *Mover) addUnmovedDataHazards(m *cluster.Move) {
 	p.Plan.Move.Losses = slices.Concat(m.Behind, m.Vanishing)
 	if len(m.Behind) > 0 {
 		p.Hazard(diag.NotMoved, 0, "", "Backup %q does not hold %s. That stays on %s",
@@ -518,10 +522,10 @@ func (p *Mover) moveHazards(m *cluster.Move) {
 	}
 }
 
-// warnOfAdaptations adds a warning for each service whose definition the move changes: its anonymous volume becomes a
-// named one, or its constraints name a node ID that changes. Only the manager from which a new swarm is created keeps
+// warnOfServiceChanges adds a warning for each service whose definition the move changes: its anonymous volume becomes
+// a named one, or its constraints name a node ID that changes. Only the manager from which a new swarm is created keeps
 // its node ID.
-func (p *Mover) warnOfAdaptations(m *cluster.Move) {
+func (p *Mover) warnOfServiceChanges(m *cluster.Move) {
 	for _, s := range m.Services {
 		for _, target := range slices.Sorted(maps.Keys(s.Anonymous)) {
 			p.Plan.Hazards = append(p.Plan.Hazards, data.VolumeHazard(state.ServiceVolume{Service: s.Name, Target: target}))

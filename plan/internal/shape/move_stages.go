@@ -22,8 +22,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// staging plans one stage of a move, using the steps of the backup, recovery and restore planners.
-type staging struct {
+// stagePlanner plans one stage of a move, using the steps of the backup, recovery and restore planners.
+type stagePlanner struct {
 	*Mover
 	move *state.Move
 }
@@ -31,11 +31,11 @@ type staging struct {
 // MoveStage plans the stage of a move that the input requests, such as the last backup or the restore on the target
 // nodes.
 func (p *Mover) MoveStage() {
-	s := staging{p, p.In.Move.Record}
+	s := stagePlanner{p, p.In.Move.Record}
 	stage := p.In.Move.Stage
 	p.Plan.Move = &document.Move{From: s.move.Origins(), To: s.move.Targets(), Stage: stage}
 	if stage == document.StageRestore && s.move.Whole {
-		s.recoverSwarm()
+		s.planSwarmRecovery()
 		return
 	}
 	if !p.Cluster.Quorum.IsSwarmUsable() || p.Cluster.Quorum.PreferredManager() == nil {
@@ -44,42 +44,42 @@ func (p *Mover) MoveStage() {
 	}
 	switch stage {
 	case document.StageBackup, document.StageLast:
-		s.backUp(stage == document.StageLast)
+		s.planBackup(stage == document.StageLast)
 	case document.StageAhead:
-		s.copyAhead()
+		s.planCopyAhead()
 	case document.StageJoin:
-		s.join()
+		s.planTargetJoins()
 	case document.StageRestore:
-		s.restore()
+		s.planDataRestore()
 	case document.StageStart:
-		s.start()
+		s.planStartOnTargets()
 	case document.StageReturn:
 		s.data.Await(data.Restore{
 			ID:      s.move.ID,
 			From:    &lineage.Candidate{Backup: &state.Backup{ID: cmp.Or(s.move.Backup, s.move.ID)}},
 			Through: p.Cluster.Quorum.PreferredManager(),
-			Wait:    s.wait(nil),
+			Wait:    s.workloadsToAwait(nil),
 		})
 	case document.StageRetire:
-		s.expel(s.move.Origins())
+		s.planNodeRemoval(s.move.Origins())
 	case document.StageExpel:
-		s.expel(s.move.Targets())
+		s.planNodeRemoval(s.move.Targets())
 	}
 }
 
 // refuse adds an unmet goal that explains why the move can't continue.
-func (s staging) refuse(code, reason, remedy string) {
+func (s stagePlanner) refuse(code, reason, remedy string) {
 	s.Unmet(cluster.Unmet{
 		Code:   code,
-		About:  cluster.Goal{Value: "move " + subjectOf(s.move) + " to " + words.Some(s.move.Targets())},
+		About:  cluster.Goal{Value: "move " + describeMoveSubject(s.move) + " to " + words.Some(s.move.Targets())},
 		Reason: words.Sentence(reason),
 		Remedy: remedy,
 	})
 }
 
-// backUp plans the backup for a move, which stops no manager. isLast selects the final backup of the cut-over. That
+// planBackup plans the backup for a move, which stops no manager. isLast selects the final backup of the cut-over. That
 // backup copies the swarm's state before the applications are stopped, so that a recovery from it starts them.
-func (s staging) backUp(isLast bool) {
+func (s stagePlanner) planBackup(isLast bool) {
 	needs := s.Cluster.DueBackups.Needs(s.In.Now, func(string) bool { return true })
 	n := lists.Find(needs, func(n *cluster.Need) bool { return n.Block.Name == s.move.Block })
 	m := s.Cluster.Moves.DeclaredMove()
@@ -95,7 +95,7 @@ func (s staging) backUp(isLast bool) {
 	n.Block.Drill = nil
 	n.Reason = backup.NeededByMove
 	if isLast {
-		s.limitToLast(n, m)
+		s.limitToFinalBackupSources(n, m)
 	}
 	s.backups.MayStore(n)
 	if n.Unmet {
@@ -103,7 +103,7 @@ func (s staging) backUp(isLast bool) {
 	}
 	s.backups.Backup(n)
 	if !isLast {
-		s.markAhead(n.Block.Name)
+		s.markBackupForCopyAhead(n.Block.Name)
 	} else if at := slices.IndexFunc(s.Plan.Steps, document.Step.BeginsBackup); at > 0 {
 		s.Plan.Steps = slices.Concat(s.Plan.Steps[at:at+1], s.Plan.Steps[:at], s.Plan.Steps[at+1:])
 		for i := range s.Plan.Steps {
@@ -123,9 +123,9 @@ func isSameMove(a, b *state.Move) bool {
 		slices.EqualFunc(a.Containers, b.Containers, isSameContainer)
 }
 
-// limitToLast restricts the final backup of a cut-over to the sources that can be read while the applications are
-// stopped, and removes their backup commands.
-func (s staging) limitToLast(n *cluster.Need, m *cluster.Move) {
+// limitToFinalBackupSources restricts the final backup of a cut-over to the sources that can be read while the
+// applications are stopped, and removes their backup commands.
+func (s stagePlanner) limitToFinalBackupSources(n *cluster.Need, m *cluster.Move) {
 	if !m.Whole && len(m.Users) > 0 {
 		n.MakeQuick(lists.Map(m.Users, func(name string) string { return selection.ApplicationPrefix + name }))
 	}
@@ -147,9 +147,9 @@ func (s staging) limitToLast(n *cluster.Need, m *cluster.Move) {
 	n.Sources = sources
 }
 
-// source returns the backup to restore on the target nodes: the cut-over's final backup if it exists, and otherwise the
-// newest full one. If that backup is not usable, source adds an unmet goal and returns nil.
-func (s staging) source() *lineage.Candidate {
+// backupToRestore returns the backup to restore on the target nodes: the cut-over's final backup if it exists, and
+// otherwise the newest full one. If that backup is not usable, source adds an unmet goal and returns nil.
+func (s stagePlanner) backupToRestore() *lineage.Candidate {
 	c := s.finder.NewestUsable(func(b *state.Backup) bool { return b.Backup == s.move.Block && !b.IsPartial() })
 	why := "there is no backup to copy"
 	if s.move.Backup != "" {
@@ -166,14 +166,14 @@ func (s staging) source() *lineage.Candidate {
 	return c
 }
 
-// redirected returns the restore of the moved data and images onto the target nodes. If that restore is not possible,
-// it adds an unmet goal and returns a restore whose From is nil.
-func (s staging) redirected() data.Restore {
-	c := s.source()
+// buildRestoreOnTargets returns the restore of the moved data and images onto the target nodes. If that restore is not
+// possible, it adds an unmet goal and returns a restore whose From is nil.
+func (s stagePlanner) buildRestoreOnTargets() data.Restore {
+	c := s.backupToRestore()
 	if c == nil {
 		return data.Restore{}
 	}
-	for _, n := range s.targets() {
+	for _, n := range s.targetNodes() {
 		if n == nil || n.Doubt != nil || n.Host.Storage == nil {
 			s.refuseTarget(n)
 			return data.Restore{}
@@ -199,7 +199,7 @@ func (s staging) redirected() data.Restore {
 		ID:      s.data.NewRestoreID(c),
 		From:    c,
 		List:    list,
-		To:      s.destination(),
+		To:      s.swarmAfterMove(),
 		Replace: true,
 		Through: s.Cluster.Quorum.PreferredManager(),
 	}
@@ -210,7 +210,7 @@ func (s staging) redirected() data.Restore {
 	}
 	r.Images = s.data.Images.ImageLoads(c.Backup, r.To, func(id string) bool {
 		reference := c.Backup.Source(id).Image.Reference
-		usesImage := func(o state.BackupContainer) bool { return o.Image == reference && s.moves(o) }
+		usesImage := func(o state.BackupContainer) bool { return o.Image == reference && s.movesContainer(o) }
 		return len(data.UsersOfImage(r.To, reference)) > 0 || slices.ContainsFunc(c.Backup.Containers, usesImage)
 	}, true)
 	return r
@@ -218,7 +218,7 @@ func (s staging) redirected() data.Restore {
 
 // chooseImages decides where the target nodes get the images of the services that the move stops. During the copy
 // before the cut-over, the image of every service that was running must be available.
-func (s staging) chooseImages(c *lineage.Candidate, to *data.Target) {
+func (s stagePlanner) chooseImages(c *lineage.Candidate, to *data.Target) {
 	var names, required []string
 	for _, o := range s.move.Stopped() {
 		names = append(names, o.Name)
@@ -231,7 +231,7 @@ func (s staging) chooseImages(c *lineage.Candidate, to *data.Target) {
 
 // refuseTarget adds an unmet goal that explains why a target node can't be used. n is nil if the node is no longer
 // declared.
-func (s staging) refuseTarget(n *cluster.Node) {
+func (s stagePlanner) refuseTarget(n *cluster.Node) {
 	switch {
 	case n == nil:
 		s.refuse(diag.MoveUnfit, "The configuration does not declare the new nodes any more",
@@ -247,18 +247,20 @@ func (s staging) refuseTarget(n *cluster.Node) {
 	}
 }
 
-// targets returns the target nodes of the move. An element is nil if that node is no longer declared.
-func (s staging) targets() []*cluster.Node {
+// targetNodes returns the target nodes of the move. An element is nil if that node is no longer declared.
+func (s stagePlanner) targetNodes() []*cluster.Node {
 	return lists.Map(s.move.Targets(), s.Cluster.Membership.Node)
 }
 
-// moves reports whether the move includes the given standalone container.
-func (s staging) moves(held state.BackupContainer) bool {
-	return slices.ContainsFunc(s.move.Containers, func(c state.MovedContainer) bool { return c.Name == held.Name && c.Node == held.Node })
+// movesContainer reports whether the move includes the given standalone container.
+func (s stagePlanner) movesContainer(held state.BackupContainer) bool {
+	return slices.ContainsFunc(s.move.Containers, func(c state.MovedContainer) bool {
+		return c.Name == held.Name && c.Node == held.Node
+	})
 }
 
-// predecessors returns the swarm's node entries of the nodes that n replaces in the move.
-func (s staging) predecessors(n *cluster.Node) (entries []*state.SwarmNode) {
+// replacedEntries returns the swarm's node entries of the nodes that n replaces in the move.
+func (s stagePlanner) replacedEntries(n *cluster.Node) (entries []*state.SwarmNode) {
 	for _, old := range s.move.Nodes {
 		if e := s.Cluster.Membership.EntryByID(old.ID); e != nil && old.To == n.Declared.Name {
 			entries = append(entries, e)
@@ -267,16 +269,16 @@ func (s staging) predecessors(n *cluster.Node) (entries []*state.SwarmNode) {
 	return entries
 }
 
-// destination returns the nodes that accept tasks after the move, together with the services that move to them.
-func (s staging) destination() *data.Target {
-	d, entries := &data.Target{Known: true, Arriving: s.targets()}, map[string]state.SwarmNode{}
+// swarmAfterMove returns the nodes that accept tasks after the move, together with the services that move to them.
+func (s stagePlanner) swarmAfterMove() *data.Target {
+	d, entries := &data.Target{Known: true, Arriving: s.targetNodes()}, map[string]state.SwarmNode{}
 	for _, n := range s.Cluster.Membership.Nodes {
 		isTarget := slices.Contains(s.move.Targets(), n.Declared.Name)
 		entry := state.SwarmNode{
 			ID:       data.NewID(n),
 			Hostname: n.Host.Hostname,
 			Role:     n.Declared.Role,
-			Labels:   inherited(s.Cluster.Drift, n, s.predecessors(n)).Labels,
+			Labels:   inherited(s.Cluster.Drift, n, s.replacedEntries(n)).Labels,
 		}
 		if n.Entry != nil {
 			entry = *n.Entry
@@ -300,10 +302,10 @@ func (s staging) destination() *data.Target {
 	return d
 }
 
-// copyAhead plans the copy of the moved data and images to the target nodes, while the applications still run on the
-// old nodes.
-func (s staging) copyAhead() {
-	r := s.redirected()
+// planCopyAhead plans the copy of the moved data and images to the target nodes, while the applications still run on
+// the old nodes.
+func (s stagePlanner) planCopyAhead() {
+	r := s.buildRestoreOnTargets()
 	if r.From == nil {
 		return
 	}
@@ -311,8 +313,8 @@ func (s staging) copyAhead() {
 		load.Fills = len(s.move.Applications) > 0 // Other applications on that node may use the same tag.
 		s.data.LoadImageStep(r, load)
 	}
-	for _, n := range s.targets() {
-		work := document.AheadWork{Pulls: s.pulls(n, r.From.Backup)}
+	for _, n := range s.targetNodes() {
+		work := document.AheadWork{Pulls: s.imagesToPull(n, r.From.Backup)}
 		for _, d := range r.List {
 			if d.Node == n && d.Held.Inside == nil {
 				work.Copies = append(work.Copies,
@@ -327,9 +329,9 @@ func (s staging) copyAhead() {
 	}
 }
 
-// pulls returns the digests of the images that target node n has to pull from a registry: the moved containers run
-// them, but neither n nor the backup has them.
-func (s staging) pulls(n *cluster.Node, b *state.Backup) (digests []string) {
+// imagesToPull returns the digests of the images that target node n has to pull from a registry: the moved containers
+// run them, but neither n nor the backup has them.
+func (s stagePlanner) imagesToPull(n *cluster.Node, b *state.Backup) (digests []string) {
 	for _, old := range s.move.Nodes {
 		from := s.Cluster.Membership.Node(old.Name)
 		if old.To != n.Declared.Name || from == nil || from.Host.Storage == nil {
@@ -339,7 +341,9 @@ func (s staging) pulls(n *cluster.Node, b *state.Backup) (digests []string) {
 			isMoved := len(s.move.Applications) == 0 ||
 				slices.Contains(s.move.Applications, c.Application()) ||
 				slices.Contains(s.move.Applications, c.Service)
-			isHeld := slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.ID == c.ImageID })
+			isHeld := slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
+				return d.Image != nil && d.Image.ID == c.ImageID
+			})
 			if !c.Running || !isMoved || isHeld {
 				continue
 			}
@@ -352,26 +356,26 @@ func (s staging) pulls(n *cluster.Node, b *state.Backup) (digests []string) {
 	return digests
 }
 
-// join plans that the target hosts join the swarm as paused nodes, so that they get no task before they have their
-// data.
-func (s staging) join() {
-	shape := &shaping{Planner: s.shape, left: map[string]bool{}}
-	for _, n := range s.targets() {
+// planTargetJoins plans that the target hosts join the swarm as paused nodes, so that they get no task before they have
+// their data.
+func (s stagePlanner) planTargetJoins() {
+	shape := &changePlanner{Planner: s.shape, getsNewNodeID: map[string]bool{}}
+	for _, n := range s.targetNodes() {
 		if n == nil || !n.Fresh() {
 			s.refuseTarget(n)
 		} else if u := hosts.Unjoinable(s.Cluster.Membership, n); u != nil {
 			s.refuse(u.Code, u.Reason, u.Remedy)
 		} else {
 			n.Declared.Availability = schema.AvailabilityPause
-			shape.join(n, "It takes no task before it has its data", s.predecessors(n))
+			shape.join(n, "It takes no task before it has its data", s.replacedEntries(n))
 		}
 	}
 }
 
-// restore plans the restore of the moved data on target nodes that are in the running swarm, and the matching changes
-// to the stopped services.
-func (s staging) restore() {
-	r := s.redirected()
+// planDataRestore plans the restore of the moved data on target nodes that are in the running swarm, and the matching
+// changes to the stopped services.
+func (s stagePlanner) planDataRestore() {
+	r := s.buildRestoreOnTargets()
 	if r.From == nil {
 		return
 	}
@@ -381,9 +385,9 @@ func (s staging) restore() {
 	}
 }
 
-// recoverSwarm plans the recovery of the whole swarm on the target hosts from the requested backup. If no backup is
-// requested, it continues an interrupted recovery.
-func (s staging) recoverSwarm() {
+// planSwarmRecovery plans the recovery of the whole swarm on the target hosts from the requested backup. If no backup
+// is requested, it continues an interrupted recovery.
+func (s stagePlanner) planSwarmRecovery() {
 	if s.In.Restore != "" {
 		s.recovery.RestoreAsked()
 	} else {
@@ -394,10 +398,10 @@ func (s staging) recoverSwarm() {
 	s.recovery.PlanChecks()
 }
 
-// start plans that the moved standalone containers are created on the target nodes, and then waits for all moved
-// services and containers.
-func (s staging) start() {
-	c := s.source()
+// planStartOnTargets plans that the moved standalone containers are created on the target nodes, and then waits for all
+// moved services and containers.
+func (s stagePlanner) planStartOnTargets() {
+	c := s.backupToRestore()
 	if c == nil {
 		return
 	}
@@ -405,7 +409,7 @@ func (s staging) start() {
 	r := data.Restore{ID: s.data.ContainersRestoreID(c), From: c, Through: s.Cluster.Quorum.PreferredManager()}
 	if !s.move.Whole {
 		s.Cluster.Membership.RedirectSuccessors(s.move.Successors())
-		for _, held := range lists.Filter(c.Backup.Containers, s.moves) {
+		for _, held := range lists.Filter(c.Backup.Containers, s.movesContainer) {
 			if n := s.Cluster.Membership.Successor(held.Node, held.NodeID); n != nil {
 				r.Containers = append(r.Containers, data.Container{Held: held, Node: n})
 			}
@@ -414,13 +418,13 @@ func (s staging) start() {
 	}
 	// The move's record, not the backup, lists the containers that ran steadily and have to be waited for.
 	r.Containers = nil
-	r.Wait = s.wait(s.move.Successors())
+	r.Wait = s.workloadsToAwait(s.move.Successors())
 	s.data.Await(r)
 }
 
-// wait returns the services, volumes and containers that a stage has to wait for. successors maps each old node to its
-// target node. If it is nil, they are expected on the old nodes.
-func (s staging) wait(successors map[string]string) (wait document.ServiceWait) {
+// workloadsToAwait returns the services, volumes and containers that a stage has to wait for. successors maps each old
+// node to its target node. If it is nil, they are expected on the old nodes.
+func (s stagePlanner) workloadsToAwait(successors map[string]string) (wait document.ServiceWait) {
 	for _, o := range s.move.Services {
 		if o.Ran {
 			wait.Services = append(wait.Services, o.Name)
@@ -438,9 +442,9 @@ func (s staging) wait(successors map[string]string) (wait document.ServiceWait) 
 	return wait
 }
 
-// expel plans the removal of the named nodes from the swarm, with the leader last.
-func (s staging) expel(names []string) {
-	shape := &shaping{Planner: s.shape, left: map[string]bool{}}
+// planNodeRemoval plans the removal of the named nodes from the swarm, with the leader last.
+func (s stagePlanner) planNodeRemoval(names []string) {
+	shape := &changePlanner{Planner: s.shape, getsNewNodeID: map[string]bool{}}
 	var list []*cluster.Node
 	for _, name := range names {
 		n := s.Cluster.Membership.Node(name)
@@ -462,16 +466,16 @@ func (s staging) expel(names []string) {
 				s.refuse(u.Code, u.Reason, u.Remedy)
 				return
 			}
-			shape.at(n.Entry, n,
+			shape.addStepOnEntry(n.Entry, n,
 				document.Step{Kind: document.Demote, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(roleTimeout)},
 				"%s", shape.demoted(n.Entry))
 		}
 		if n.Host.Engine.Active() {
-			shape.at(n.Entry, n,
+			shape.addStepOnEntry(n.Entry, n,
 				document.Step{Kind: document.Leave, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(leaveTimeout)},
 				"%s leaves the swarm", n.Declared.Name)
 		}
-		shape.at(n.Entry, n,
+		shape.addStepOnEntry(n.Entry, n,
 			document.Step{Kind: document.RemoveNode, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout)},
 			"Removes the entry of %s", n.Declared.Name)
 	}

@@ -27,7 +27,7 @@ func (s *succession) config(text string) string {
 	return text[:at] + "\n" + s.cluster + "\n" + text[at:]
 }
 
-// backUp records the old host in a backup whose volume was on a node, after an edit of both hosts.
+// planBackup records the old host in a backup whose volume was on a node, after an edit of both hosts.
 func (s *succession) backUp(st *state.State, node string, edit func(*succession)) state.Backup {
 	b := plantest.WithFound(st, time.Hour, "volume.pg "+node)
 	service := plantest.DbService()

@@ -20,39 +20,39 @@ import (
 )
 
 // joinHosts plans that the empty hosts join, once they have their data.
-func (s *shaping) joinHosts() {
+func (s *changePlanner) joinHosts() {
 	for _, n := range s.hosts.EmptyHosts() {
 		if u := cmp.Or(hosts.Unjoinable(s.Cluster.Membership, n), s.restores.Refill.RefillRefusal(n)); u != nil {
-			s.refuse(cluster.GoalJoined(n.Declared.Name), n.Declared.Name, *u)
+			s.refuseGoal(cluster.GoalJoined(n.Declared.Name), n.Declared.Name, *u)
 			continue
 		}
-		s.reached[cluster.GoalJoined(n.Declared.Name)] = true
+		s.reachedGoals[cluster.GoalJoined(n.Declared.Name)] = true
 		s.join(n, n.Declared.Name+" is not in the swarm yet", s.Cluster.Membership.OldEntries(n))
 	}
 }
 
 // join plans that a host joins in its role, at its declared address, and gets the
 // labels and the availability that are declared, else those of its entry from before.
-func (s *shaping) join(n *cluster.Node, why string, old []*state.SwarmNode) {
+func (s *changePlanner) join(n *cluster.Node, why string, old []*state.SwarmNode) {
 	change := inherited(s.Cluster.Drift, n, old)
 	name := n.Declared.Name
 	end := "as a worker"
 	if n.IsManager() {
 		end = "as a manager, and counts for the quorum from then on"
 	}
-	s.left[name] = true
+	s.getsNewNodeID[name] = true
 	joins := document.JoinAs{Role: n.Declared.Role, Labels: change.Labels, Availability: change.Availability}
-	s.on(n, document.Step{Kind: document.Join, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.JoinTimeout),
+	s.addStepOnNode(n, document.Step{Kind: document.Join, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.JoinTimeout),
 		Join: &joins},
 		"%s. It joins at %s %s", why, n.Declared.Address, end)
 	s.updateNewEntry(n, change)
 }
 
 // updateNewEntry plans the labels and the availability of a host that has just come into the swarm.
-func (s *shaping) updateNewEntry(n *cluster.Node, change document.NodeChange) {
+func (s *changePlanner) updateNewEntry(n *cluster.Node, change document.NodeChange) {
 	until := s.markNew(n, &change)
 	if what := changeWords(change); what != "" {
-		s.on(n, document.Step{Kind: document.UpdateNode, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Change: &change}, "Gives %s %s%s", n.Declared.Name, what, until)
+		s.addStepOnNode(n, document.Step{Kind: document.UpdateNode, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Change: &change}, "Gives %s %s%s", n.Declared.Name, what, until)
 	}
 }
 
@@ -133,7 +133,7 @@ func oldValues(m *state.SwarmNode, c *document.NodeChange) *document.NodeChange 
 
 // updateNodes plans labels and availability of the nodes that are in the swarm and
 // stay, and takes the tasks off workers that go.
-func (s *shaping) updateNodes() {
+func (s *changePlanner) updateNodes() {
 	isPaused := func(n *cluster.Node) bool { return n.Declared.Availability == schema.AvailabilityPause }
 	others := slices.DeleteFunc(slices.Clone(s.Cluster.Membership.Nodes), isPaused)
 	for _, n := range append(lists.Filter(s.Cluster.Membership.Nodes, isPaused), others...) { // a paused node is to get none of the tasks that end
@@ -144,7 +144,7 @@ func (s *shaping) updateNodes() {
 		s.findNew(n, &change)
 		s.update(n, change, goals)
 	}
-	for _, d := range s.drops {
+	for _, d := range s.demotionsAndRemovals {
 		if !cluster.IsVoter(d.entry) {
 			s.drain(d)
 		}
@@ -152,7 +152,7 @@ func (s *shaping) updateNodes() {
 }
 
 // update plans what a node's entry is to have.
-func (s *shaping) update(n *cluster.Node, change document.NodeChange, goals []cluster.Goal) {
+func (s *changePlanner) update(n *cluster.Node, change document.NodeChange, goals []cluster.Goal) {
 	what := changeWords(change)
 	if what == "" {
 		return
@@ -171,7 +171,7 @@ func (s *shaping) update(n *cluster.Node, change document.NodeChange, goals []cl
 		what += ". Tasks that need " + words.Plural(len(lost), "that label", "one of them") + " have to leave the node"
 	}
 	for _, goal := range goals {
-		s.reached[goal] = true
+		s.reachedGoals[goal] = true
 	}
 	why := "as declared"
 	if len(goals) == 0 {
@@ -181,7 +181,7 @@ func (s *shaping) update(n *cluster.Node, change document.NodeChange, goals []cl
 	if change.Availability == schema.AvailabilityDrain {
 		timeout = drainTimeout
 	}
-	s.at(n.Entry, n, document.Step{Kind: document.UpdateNode, Risk: risk, TimeoutSeconds: draft.Seconds(timeout), Change: &change}, "Changes %s %s: it %s", n.Declared.Name, why, what)
+	s.addStepOnEntry(n.Entry, n, document.Step{Kind: document.UpdateNode, Risk: risk, TimeoutSeconds: draft.Seconds(timeout), Change: &change}, "Changes %s %s: it %s", n.Declared.Name, why, what)
 }
 
 // nodeChange is what a node's entry is to have otherwise, with the goals that this
@@ -219,16 +219,16 @@ func nodeChange(c *cluster.Cluster, n *cluster.Node) (change document.NodeChange
 // engine keeps its address for as long as it is in a swarm, so each leaves and joins
 // again, under a new node ID. One that a cut plan has marked and demoted is a worker
 // by now, and moves on.
-func (s *shaping) findMoves() {
+func (s *changePlanner) findMoves() {
 	for _, n := range s.Cluster.Membership.Nodes {
 		if !s.WantsNode(n.Declared.Name) || !n.IsManager() || n.Entry == nil || n.Doubt != nil || s.Cluster.Drift.IsConsideredDead(n) || n.OtherAddress() == "" || cluster.RoleDifference(n) != "" && !isMarked(n) {
 			continue
 		}
 		if u := s.immovable(n); u != nil {
-			s.refuse(cluster.GoalAddress(n), n.Declared.Name, *u)
+			s.refuseGoal(cluster.GoalAddress(n), n.Declared.Name, *u)
 			continue
 		}
-		s.moves = append(s.moves, n)
+		s.managersChangingAddress = append(s.managersChangingAddress, n)
 	}
 }
 
@@ -238,12 +238,12 @@ func isMarked(n *cluster.Node) bool {
 }
 
 // moving tells whether a node leaves and joins again in this plan.
-func (s *shaping) moving(n *cluster.Node) bool {
-	return slices.Contains(s.moves, n)
+func (s *changePlanner) moving(n *cluster.Node) bool {
+	return slices.Contains(s.managersChangingAddress, n)
 }
 
 // immovable says why a manager keeps its address whatever the others do.
-func (s *shaping) immovable(n *cluster.Node) *cluster.Unmet {
+func (s *changePlanner) immovable(n *cluster.Node) *cluster.Unmet {
 	reason := fmt.Sprintf("%s has the address %s in the swarm, but is declared with %s.", n.Declared.Name, n.OtherAddress(), n.Declared.Address)
 	v := s.Cluster.Quorum.VoterOf(n)
 	switch {
@@ -270,7 +270,7 @@ func (s *shaping) immovable(n *cluster.Node) *cluster.Unmet {
 // move plans that one manager leaves and joins again at its declared address. Its old
 // entry is marked before, so that a plan that is made after a cut knows whose it is,
 // and goes once the new one has what it had.
-func (s *shaping) move(n *cluster.Node) {
+func (s *changePlanner) move(n *cluster.Node) {
 	goal := cluster.GoalAddress(n)
 	if u := s.undemotable(n.Entry, n, false); u != nil {
 		u.Reason = fmt.Sprintf("%s has the address %s in the swarm, but is declared with %s. To change that, it must leave and join again. %s", n.Declared.Name, n.OtherAddress(), n.Declared.Address, u.Reason)
@@ -278,36 +278,36 @@ func (s *shaping) move(n *cluster.Node) {
 			u.Remedy = fmt.Sprintf("If %s still leads to %s, declare another manager and let it join first. If it does not, no node can join, and the swarm must be rebuilt at %[3]s: requeen apply -backup, then requeen plan -only=swarm -restore=latest",
 				n.OtherAddress(), n.Declared.Name, n.Declared.Address)
 		}
-		s.refuse(goal, n.Declared.Name, *u)
+		s.refuseGoal(goal, n.Declared.Name, *u)
 		change, goals := nodeChange(s.Cluster, n)
 		s.findNew(n, &change)
 		s.update(n, change, goals)
 		return
 	}
-	s.reached[goal] = true
+	s.reachedGoals[goal] = true
 	for _, kept := range s.keptWithJoin(n) {
-		s.reached[kept] = true
+		s.reachedGoals[kept] = true
 	}
 	m, old := n.Entry, *n.Entry
 	old.Labels = cluster.Unmarked(m.Labels)
 	if marked := maps.Clone(old.Labels); !isMarked(n) {
 		marked[state.MovesLabel] = n.Declared.Name
-		s.at(m, n, document.Step{Kind: document.UpdateNode, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Change: &document.NodeChange{Labels: marked}},
+		s.addStepOnEntry(m, n, document.Step{Kind: document.UpdateNode, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Change: &document.NodeChange{Labels: marked}},
 			"%s has the address %s, but is declared with %s. To change that, it leaves and joins again. Marks it first (label %s), so that its labels survive an interruption", n.Declared.Name, n.OtherAddress(), n.Declared.Address, state.MovesLabel)
 	}
 	if cluster.IsVoter(m) {
-		s.at(m, n, document.Step{Kind: document.Demote, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(roleTimeout)}, "A manager can leave only as a worker. %s", s.demoted(m))
+		s.addStepOnEntry(m, n, document.Step{Kind: document.Demote, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(roleTimeout)}, "A manager can leave only as a worker. %s", s.demoted(m))
 	}
-	s.at(m, n, document.Step{Kind: document.Leave, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(leaveTimeout)},
+	s.addStepOnEntry(m, n, document.Step{Kind: document.Leave, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(leaveTimeout)},
 		"%s leaves the swarm. Its tasks end", n.Declared.Name)
 	s.join(n, fmt.Sprintf("%s has left", n.Declared.Name), []*state.SwarmNode{&old})
-	s.at(m, n, document.Step{Kind: document.RemoveNode, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout)},
+	s.addStepOnEntry(m, n, document.Step{Kind: document.RemoveNode, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout)},
 		"Removes the old entry of %s, which is back under a new node ID", n.Declared.Name)
 }
 
 // keptWithJoin are the goals that a node reaches by joining anew: what an engine fixes
 // then, and its labels and availability.
-func (s *shaping) keptWithJoin(n *cluster.Node) []cluster.Goal {
+func (s *changePlanner) keptWithJoin(n *cluster.Node) []cluster.Goal {
 	goals := []cluster.Goal{cluster.GoalRole(n), cluster.GoalLabels(n), cluster.GoalAvailability(n)}
 	if want := s.Cluster.Declared.Cluster.ListenAddr; want != "" {
 		goals = append(goals, cluster.GoalFixed(n, "listen_addr", want))
@@ -320,19 +320,19 @@ func (s *shaping) keptWithJoin(n *cluster.Node) []cluster.Goal {
 
 // replaceManagers plans the moves, then the demotions of those that are up, the
 // leader's own last.
-func (s *shaping) replaceManagers() {
+func (s *changePlanner) replaceManagers() {
 	leads := func(id string) bool { return s.Sim.Leads(id) }
 	var last []func()
-	for _, n := range s.moves {
+	for _, n := range s.managersChangingAddress {
 		if leads(n.Entry.ID) {
 			last = append(last, func() { s.move(n) })
 			continue
 		}
 		s.move(n)
 	}
-	for _, d := range s.drops {
+	for _, d := range s.demotionsAndRemovals {
 		switch {
-		case d.done || s.refused[d.goal].Code != "":
+		case d.done || s.refusedGoals[d.goal].Code != "":
 		case leads(d.entry.ID):
 			last = append(last, func() { s.demoteUp(d) })
 		default:
@@ -345,7 +345,7 @@ func (s *shaping) replaceManagers() {
 }
 
 // demoteUp demotes a manager that is up, and takes the tasks off it where it goes.
-func (s *shaping) demoteUp(d *drop) {
+func (s *changePlanner) demoteUp(d *drop) {
 	s.demote(d)
 	if d.done {
 		s.drain(d)
@@ -353,25 +353,25 @@ func (s *shaping) demoteUp(d *drop) {
 }
 
 // drain takes the tasks off a node that is up and goes.
-func (s *shaping) drain(d *drop) {
+func (s *changePlanner) drain(d *drop) {
 	if !d.remove || !d.entry.Ready() || d.entry.Availability == schema.AvailabilityDrain {
 		return
 	}
-	s.at(d.entry, d.node, document.Step{Kind: document.UpdateNode, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(drainTimeout), Change: &document.NodeChange{Availability: schema.AvailabilityDrain}},
+	s.addStepOnEntry(d.entry, d.node, document.Step{Kind: document.UpdateNode, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(drainTimeout), Change: &document.NodeChange{Availability: schema.AvailabilityDrain}},
 		"Ends all tasks of %s before it is removed", s.Cluster.Membership.DescribeEntry(d.entry, d.node))
 }
 
 // removeEntries takes entries out of the swarm's list that are no managers any more.
-func (s *shaping) removeEntries() {
-	for _, d := range s.drops {
+func (s *changePlanner) removeEntries() {
+	for _, d := range s.demotionsAndRemovals {
 		if !d.remove || !d.done {
 			continue
 		}
-		s.reached[d.goal] = true
+		s.reachedGoals[d.goal] = true
 		risk := document.Interrupts
 		if d.node != nil && (d.node.Entry == nil || d.node.Entry.ID != d.entry.ID) {
 			risk = document.Safe // the host is back under another ID
 		}
-		s.at(d.entry, d.node, document.Step{Kind: document.RemoveNode, Risk: risk, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout)}, "%s Removes it by force", d.why)
+		s.addStepOnEntry(d.entry, d.node, document.Step{Kind: document.RemoveNode, Risk: risk, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout)}, "%s Removes it by force", d.why)
 	}
 }

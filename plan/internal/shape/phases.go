@@ -28,11 +28,11 @@ type Planner struct {
 	hosts      *hosts.Checks
 	restores   *restore.Planner
 	restraints Restraints
-	// isShaped is set once PlanShape has run, which means that this plan compares the swarm's nodes and settings
-	// with the configuration.
-	isShaped bool
-	// results holds the forecast for each service after the plan's steps.
-	results []forecast.Result
+	// hasComparedShape is set once PlanShape has run, which means that this plan compares the swarm's nodes and
+	// settings with the configuration.
+	hasComparedShape bool
+	// serviceForecasts holds the forecast for each service after the plan's steps.
+	serviceForecasts []forecast.Result
 }
 
 // NewPlanner returns a Planner that adds its steps to d. restraints holds the precautions that earlier drafts of the
@@ -47,7 +47,7 @@ func (p *Planner) IsRefused() bool { return len(p.restraints.refusals) > 0 }
 // FindRefill determines which data has to be restored on empty hosts before they join. It does nothing if this plan
 // can't change nodes.
 func (p *Planner) FindRefill() {
-	if p.shapeWaits().Reason == "" {
+	if p.nodeChangeBlocker().Reason == "" {
 		p.restores.Refill.PlanRefill()
 	}
 }
@@ -61,30 +61,33 @@ const (
 	rebalanceTimeout = 1800 * time.Second
 )
 
-// shaping turns the differences between the swarm and the configuration into steps, in an order that keeps a quorum
-// after every step.
-type shaping struct {
+// changePlanner turns the differences between the swarm and the configuration into steps, in an order that keeps a
+// quorum after every step.
+type changePlanner struct {
 	*Planner
-	// reached is the set of goals that the planned steps reach.
-	reached map[cluster.Goal]bool
-	// refused maps a goal to the reason why no step reaches it. The plan reports that reason instead of the difference.
-	refused map[cluster.Goal]cluster.Unmet
-	// drops lists the node entries that are to be demoted or removed.
-	drops []*drop
-	// moves lists the managers that leave the swarm and join it again in order to change to their declared address.
-	moves []*cluster.Node
-	// left is the set of the names of the nodes that join in this plan, so that their observed node IDs do not apply.
-	left map[string]bool
-	// news lists the newly joined nodes over which services are to be rebalanced.
-	news []newcomer
+	// reachedGoals is the set of goals that the planned steps reach.
+	reachedGoals map[cluster.Goal]bool
+	// refusedGoals maps a goal to the reason why no step reaches it. The plan reports that reason instead of the
+	// difference.
+	refusedGoals map[cluster.Goal]cluster.Unmet
+	// demotionsAndRemovals lists the node entries that are to be demoted or removed.
+	demotionsAndRemovals []*drop
+	// managersChangingAddress lists the managers that leave the swarm and join it again in order to change to their
+	// declared address.
+	managersChangingAddress []*cluster.Node
+	// getsNewNodeID is the set of the names of the nodes that join in this plan, so that their observed node IDs do not
+	// apply.
+	getsNewNodeID map[string]bool
+	// nodesToRebalance lists the newly joined nodes over which services are to be rebalanced.
+	nodesToRebalance []newcomer
 }
 
-func (p *Planner) newShaping() *shaping {
-	return &shaping{
-		Planner: p,
-		reached: map[cluster.Goal]bool{},
-		refused: map[cluster.Goal]cluster.Unmet{},
-		left:    map[string]bool{},
+func (p *Planner) newChangePlanner() *changePlanner {
+	return &changePlanner{
+		Planner:       p,
+		reachedGoals:  map[cluster.Goal]bool{},
+		refusedGoals:  map[cluster.Goal]cluster.Unmet{},
+		getsNewNodeID: map[string]bool{},
 	}
 }
 
@@ -94,9 +97,9 @@ func (p *Planner) newShaping() *shaping {
 // Due backups must be planned before it, for two reasons. The previous state is then saved in case a change turns out
 // to be a mistake. And the manager for a backup is chosen among the observed managers, which excludes joining hosts.
 func (p *Planner) PlanShape() {
-	s := p.newShaping()
-	wait := p.shapeWaits()
-	p.isShaped = true
+	s := p.newChangePlanner()
+	wait := p.nodeChangeBlocker()
+	p.hasComparedShape = true
 	if refusals := p.restraints.refusals; len(refusals) > 0 {
 		for _, u := range refusals {
 			p.Unmet(u)
@@ -104,7 +107,7 @@ func (p *Planner) PlanShape() {
 		return
 	}
 	if wait.Reason == "" && p.Cluster.Quorum.IsSwarmUsable() {
-		s.steps()
+		s.addAllSteps()
 	}
 	for _, u := range p.Cluster.Drift.KeptLabelDifferences() {
 		if p.WantsNode(u.Node) {
@@ -115,8 +118,8 @@ func (p *Planner) PlanShape() {
 		if !p.WantsNode(u.Node) {
 			continue
 		}
-		switch r, refused := s.refused[u.About]; {
-		case s.reached[u.About] || p.byRecovery(u) || p.isReportedAsGone(u):
+		switch r, refused := s.refusedGoals[u.About]; {
+		case s.reachedGoals[u.About] || p.isResolvedByRecovery(u) || p.isMissingManagerReported(u):
 			continue
 		case refused:
 			u = r
@@ -128,16 +131,16 @@ func (p *Planner) PlanShape() {
 	}
 }
 
-// steps adds all changes of nodes and settings in a safe order. Dead managers are demoted first, because that can only
-// help the quorum. New managers join before old ones leave. A manager changes its address while the swarm has the most
-// managers. The leader is demoted last, and services are rebalanced only after all new nodes have joined.
-func (s *shaping) steps() {
+// addAllSteps adds all changes of nodes and settings in a safe order. Dead managers are demoted first, because that can
+// only help the quorum. New managers join before old ones leave. A manager changes its address while the swarm has the
+// most managers. The leader is demoted last, and services are rebalanced only after all new nodes have joined.
+func (s *changePlanner) addAllSteps() {
 	s.findDrops()
 	s.findMoves()
 	s.updateSwarm(s.Cluster.Declared, s.Cluster.Observed, s.Cluster.Quorum.PreferredManager())
 	s.demoteDead()
 	s.restores.Refill.FillSteps()
-	s.tieServices()
+	s.addConstraintSteps()
 	s.joinHosts()
 	s.promote()
 	s.updateNodes()
@@ -145,12 +148,12 @@ func (s *shaping) steps() {
 	s.removeEntries()
 	s.restores.Refill.StartSteps()
 	s.rebalance()
-	s.awaitServices()
+	s.addServiceWaitStep()
 }
 
-// shapeWaits returns the reason why this plan can't change nodes or settings, with what to do first. The result's
-// Reason is "" if the plan can change them.
-func (p *Planner) shapeWaits() cluster.Unmet {
+// nodeChangeBlocker returns the reason why this plan can't change nodes or settings, with what to do first. The
+// result's Reason is "" if the plan can change them.
+func (p *Planner) nodeChangeBlocker() cluster.Unmet {
 	switch {
 	case p.IsRefused():
 		return p.restraints.refusals[0]
@@ -176,16 +179,16 @@ func (p *Planner) shapeWaits() cluster.Unmet {
 	return cluster.Unmet{}
 }
 
-// isReportedAsGone reports whether u is about a manager that has not joined, and the recovery has already added an
-// unmet goal for that manager.
-func (p *Planner) isReportedAsGone(u cluster.Unmet) bool {
+// isMissingManagerReported reports whether u is about a manager that has not joined, and the recovery has already added
+// an unmet goal for that manager.
+func (p *Planner) isMissingManagerReported(u cluster.Unmet) bool {
 	isGone := func(o cluster.Unmet) bool { return o.About == cluster.GoalManager(u.Node) }
 	return u.About == cluster.GoalJoined(u.Node) && slices.ContainsFunc(p.Plan.Unmet, isGone)
 }
 
-// byRecovery reports whether the plan's recovery already resolves a difference, by joining the node or by removing its
-// entry.
-func (p *Planner) byRecovery(u cluster.Unmet) bool {
+// isResolvedByRecovery reports whether the plan's recovery already resolves a difference, by joining the node or by
+// removing its entry.
+func (p *Planner) isResolvedByRecovery(u cluster.Unmet) bool {
 	if p.Plan.Recovery == nil {
 		return false
 	}
@@ -201,34 +204,34 @@ func (p *Planner) byRecovery(u cluster.Unmet) bool {
 	return false
 }
 
-// on appends a step that runs on a declared node. format and args give the step's description.
-func (s *shaping) on(n *cluster.Node, step document.Step, format string, args ...any) {
+// addStepOnNode appends a step that runs on a declared node. format and args give the step's description.
+func (s *changePlanner) addStepOnNode(n *cluster.Node, step document.Step, format string, args ...any) {
 	step.Node, step.Reason = n.Declared.Name, words.Sentence(fmt.Sprintf(format, args...))
-	if step.Kind != document.Join && !s.left[n.Declared.Name] {
+	if step.Kind != document.Join && !s.getsNewNodeID[n.Declared.Name] {
 		step.NodeID = cmp.Or(n.NodeID(), n.State.NodeID)
 	}
 	s.Append(step)
 }
 
-// at appends a step that changes the swarm's node entry m. n is the corresponding declared node, or nil if no node
-// block declares it.
-func (s *shaping) at(m *state.SwarmNode, n *cluster.Node, step document.Step, format string, args ...any) {
+// addStepOnEntry appends a step that changes the swarm's node entry m. n is the corresponding declared node, or nil if
+// no node block declares it.
+func (s *changePlanner) addStepOnEntry(m *state.SwarmNode, n *cluster.Node, step document.Step, format string, args ...any) {
 	step.Entry = m.ID
 	if step.Change != nil {
 		step.OldNode = oldValues(m, step.Change)
 	}
 	if n != nil {
-		s.on(n, step, format, args...)
+		s.addStepOnNode(n, step, format, args...)
 		return
 	}
 	step.NodeID, step.Host, step.Reason = m.ID, m.Hostname, words.Sentence(fmt.Sprintf(format, args...))
 	s.Append(step)
 }
 
-// refuse records why no step reaches a goal, so that the plan reports that reason.
-func (s *shaping) refuse(goal cluster.Goal, node string, u cluster.Unmet) {
+// refuseGoal records why no step reaches a goal, so that the plan reports that reason.
+func (s *changePlanner) refuseGoal(goal cluster.Goal, node string, u cluster.Unmet) {
 	u.About, u.Node = goal, node
-	s.refused[goal] = u
+	s.refusedGoals[goal] = u
 }
 
 // Summary returns the part of the plan's summary that lists the changes of nodes and settings, or "" if there are none.

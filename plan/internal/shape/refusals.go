@@ -22,23 +22,23 @@ import (
 
 // These are parts of the remedies for a refused node change.
 const (
-	writeBlocks = "write the node blocks below in place of those with the same names"
-	moveOrder   = "To copy the data while the services run: requeen apply. " +
+	writeBlocksRemedy = "write the node blocks below in place of those with the same names"
+	moveProcedureText = "To copy the data while the services run: requeen apply. " +
 		"To switch over, once for each node that gets data: requeen apply -cut-over. " +
 		"To finish the change: requeen apply."
 )
 
-// refusalToPart returns an unmet goal that refuses a change because it would separate services from their data.
-func refusalToPart(goal, reason, remedy string) cluster.Unmet {
+// dataSeparationRefusal returns an unmet goal that refuses a change because it would separate services from their data.
+func dataSeparationRefusal(goal, reason, remedy string) cluster.Unmet {
 	return cluster.Unmet{Code: diag.DataStayBehind, About: cluster.Goal{Value: goal}, Reason: reason, Remedy: remedy, Fails: true}
 }
 
-// refusals returns the reasons why the plan must change no node: the given services would be separated from their data,
-// or a new host would replace a node that is still running and has data. Where possible, a reason includes the node
-// blocks that would move the data along.
-func (p *Planner) refusals(parted []forecast.Result) (list []cluster.Unmet) {
-	living, lost := &blockEdits{Planner: p}, &blockEdits{Planner: p}
-	joining := p.joining()
+// nodeChangeRefusals returns the reasons why the plan must change no node: the given services would be separated from
+// their data, or a new host would replace a node that is still running and has data. Where possible, a reason includes
+// the node blocks that would move the data along.
+func (p *Planner) nodeChangeRefusals(separated []forecast.Result) (list []cluster.Unmet) {
+	living, lost := &suggestedEdits{Planner: p}, &suggestedEdits{Planner: p}
+	joining := p.joiningHosts()
 	var predecessors map[*cluster.Node][]*forecast.Node
 	if len(joining) > 0 {
 		predecessors = p.World.Predecessors()
@@ -46,44 +46,45 @@ func (p *Planner) refusals(parted []forecast.Result) (list []cluster.Unmet) {
 	for _, n := range joining {
 		for _, old := range predecessors[n] {
 			if data := p.World.Holdings(old); !p.excludesAll(data, old.Name) {
-				living.replace(old, n)
+				living.suggestReplacement(old, n)
 				living.reasons = append(living.reasons, fmt.Sprintf(
 					"%s is a new host, but the node whose place it takes is still running at %s, with %s.",
 					n.Declared.Name, addressOf(old), words.Some(data)))
-				living.results = append(living.results, forecast.Result{Forecast: document.Forecast{Data: data}})
+				living.affectedServices = append(living.affectedServices,
+					forecast.Result{Forecast: document.Forecast{Data: data}})
 			}
 		}
 	}
-	for _, r := range parted {
+	for _, r := range separated {
 		home := cmp.Or(lists.Find(r.Homes, func(n *forecast.Node) bool { return !n.IsLost() }), r.Homes[0])
 		edits, isEdited := living, false
 		if home.IsLost() {
-			edits, isEdited = lost, lost.succeed(r, home)
+			edits, isEdited = lost, lost.suggestSuccessor(r, home)
 		} else if !r.Service.IsHalfUpdated() {
-			isEdited = living.move(r, home)
+			isEdited = living.suggestMove(r, home)
 		}
 		if !isEdited {
-			list = append(list, refusalToPart("keep "+r.Name+" with its data", r.Name+" "+r.Text,
-				p.withoutEdit(r, home)+" "+waysWithoutData(r)))
+			list = append(list, dataSeparationRefusal("keep "+r.Name+" with its data", r.Name+" "+r.Text,
+				p.manualRemedy(r, home)+" "+proceedWithoutDataRemedy(r)))
 			continue
 		}
 		edits.reasons = append(edits.reasons, r.Name+" "+r.Text)
-		edits.results = append(edits.results, r)
+		edits.affectedServices = append(edits.affectedServices, r)
 	}
 	if cluster.MoveBlock(p.Cluster.Declared) == nil {
-		living.also = append(living.also, noMoveBlock+" "+addMoveBlock+".")
+		living.furtherInstructions = append(living.furtherInstructions, noBackupBlockReason+" "+addBackupBlockRemedy+".")
 	}
 	return slices.Concat(
-		living.refusal("To move the data, "+writeBlocks+".", moveOrder),
-		lost.refusal("To restore the data on the successor, "+writeBlocks+".", ""),
+		living.unmetGoals("To move the data, "+writeBlocksRemedy+".", moveProcedureText),
+		lost.unmetGoals("To restore the data on the successor, "+writeBlocksRemedy+".", ""),
 		list,
 	)
 }
 
-// waysWithoutData returns the remedies that let a change proceed although services lose their data: to mark the data as
-// disposable for all runs, or to exclude it from this run.
-func waysWithoutData(results ...forecast.Result) string {
-	once := "To go on without the data: " + withoutData(results...)
+// proceedWithoutDataRemedy returns the remedies that let a change proceed although services lose their data: to mark
+// the data as disposable for all runs, or to exclude it from this run.
+func proceedWithoutDataRemedy(results ...forecast.Result) string {
+	once := "To go on without the data: " + excludeDataCommand(results...)
 	ids := slices.Concat(lists.Map(results, func(r forecast.Result) []string { return r.Data })...)
 	if always := state.DisposableAdvice(ids...); always != "" {
 		return always + ". " + once
@@ -91,17 +92,17 @@ func waysWithoutData(results ...forecast.Result) string {
 	return once
 }
 
-// joining returns the empty hosts that are able to join the swarm in this plan.
-func (p *Planner) joining() []*cluster.Node {
+// joiningHosts returns the empty hosts that are able to join the swarm in this plan.
+func (p *Planner) joiningHosts() []*cluster.Node {
 	return lists.Filter(p.hosts.EmptyHosts(), func(n *cluster.Node) bool {
 		return hosts.Unjoinable(p.Cluster.Membership, n) == nil
 	})
 }
 
-// joiningHeir returns a joining host that could run the service of a lost node, or nil if there is none. It prefers a
-// host that replaces no node yet, and among those a host with the lost node's role.
-func (p *Planner) joiningHeir(r forecast.Result) *cluster.Node {
-	able := lists.Filter(p.joining(), func(n *cluster.Node) bool {
+// findJoiningSuccessor returns a joining host that could run the service of a lost node, or nil if there is none. It
+// prefers a host that replaces no node yet, and among those a host with the lost node's role.
+func (p *Planner) findJoiningSuccessor(r forecast.Result) *cluster.Node {
+	able := lists.Filter(p.joiningHosts(), func(n *cluster.Node) bool {
 		_, fits := missingLabels(r, n)
 		return fits
 	})
@@ -114,9 +115,9 @@ func (p *Planner) joiningHeir(r forecast.Result) *cluster.Node {
 	)
 }
 
-// withoutEdit returns the remedy for a service that would lose its data, when requeen can't suggest node blocks that
+// manualRemedy returns the remedy for a service that would lose its data, when requeen can't suggest node blocks that
 // move the data along.
-func (p *Planner) withoutEdit(r forecast.Result, home *forecast.Node) string {
+func (p *Planner) manualRemedy(r forecast.Result, home *forecast.Node) string {
 	switch {
 	case r.Remedy != "":
 		return words.Sentence(r.Remedy)
@@ -141,32 +142,34 @@ func (p *Planner) withoutEdit(r forecast.Result, home *forecast.Node) string {
 		"and write replaces = [%[1]q] into the new host's.", home.Name)
 }
 
-// blockEdits collects the edits to node blocks that requeen suggests so that data moves together with its services.
-type blockEdits struct {
+// suggestedEdits collects the edits to node blocks that requeen suggests so that data moves together with its services.
+type suggestedEdits struct {
 	*Planner
 	// blocks holds the node blocks with the suggested edits applied.
 	blocks []*schema.Node
-	// targets maps an old node to the new host that is suggested as its replacement.
-	targets map[*forecast.Node]*cluster.Node
+	// replacements maps an old node to the new host that is suggested as its replacement.
+	replacements map[*forecast.Node]*cluster.Node
 	// reasons holds a sentence for each problem that the edits solve.
 	reasons []string
-	// also holds instructions for further edits that the suggested blocks can't show, such as removing a block.
-	also []string
-	// results holds the forecasts of the services that the edits help.
-	results []forecast.Result
+	// furtherInstructions holds instructions for further edits that the suggested blocks can't show, such as removing a
+	// block.
+	furtherInstructions []string
+	// affectedServices holds the forecasts of the services that the edits help.
+	affectedServices []forecast.Result
 }
 
-// refusal returns one unmet goal that suggests all the edited node blocks, or nil if there are no edits. Its remedy
+// unmetGoals returns one unmet goal that suggests all the edited node blocks, or nil if there are no edits. Its remedy
 // begins with how, and continues with then after the further edits.
-func (e *blockEdits) refusal(how, then string) []cluster.Unmet {
-	if len(e.results) == 0 {
+func (e *suggestedEdits) unmetGoals(how, then string) []cluster.Unmet {
+	if len(e.affectedServices) == 0 {
 		return nil
 	}
-	remedy := slices.Concat([]string{how}, e.also, []string{then, waysWithoutData(e.results...)})
-	u := refusalToPart("keep the services with their data", strings.Join(e.reasons, " ")+" No node is changed.",
+	remedy := slices.Concat([]string{how}, e.furtherInstructions, []string{then, proceedWithoutDataRemedy(e.affectedServices...)})
+	u := dataSeparationRefusal("keep the services with their data", strings.Join(e.reasons, " ")+" No node is changed.",
 		strings.Join(strings.Fields(strings.Join(remedy, " ")), " "))
 	for _, b := range e.blocks {
-		// This can't fail, because the values come from a validated configuration and from node labels, which are UTF-8.
+		// This can't fail, because the values come from a validated configuration and from node labels, which are
+		// UTF-8.
 		text, _ := schema.NodeSource(*b, "")
 		u.HCL += "\n" + strings.TrimSpace(diag.Hide(string(text))) + "\n"
 	}
@@ -174,8 +177,8 @@ func (e *blockEdits) refusal(how, then string) []cluster.Unmet {
 	return []cluster.Unmet{u}
 }
 
-// block returns the suggested block for a node, which the caller may edit. The first call for a node copies n.
-func (e *blockEdits) block(n schema.Node) *schema.Node {
+// editableBlock returns the suggested block for a node, which the caller may edit. The first call for a node copies n.
+func (e *suggestedEdits) editableBlock(n schema.Node) *schema.Node {
 	if b := lists.Find(e.blocks, func(b *schema.Node) bool { return b.Name == n.Name }); b != nil {
 		return b
 	}
@@ -184,10 +187,10 @@ func (e *blockEdits) block(n schema.Node) *schema.Node {
 	return &n
 }
 
-// succeed suggests a successor for the lost node that held a service's data, by adding the lost node to that
+// suggestSuccessor suggests a successor for the lost node that held a service's data, by adding the lost node to that
 // successor's replaces attribute. It returns false if no node is suitable, or if the lost node already has a successor.
-func (e *blockEdits) succeed(r forecast.Result, home *forecast.Node) bool {
-	heir := e.joiningHeir(r)
+func (e *suggestedEdits) suggestSuccessor(r forecast.Result, home *forecast.Node) bool {
+	heir := e.findJoiningSuccessor(r)
 	if stray := lists.Find(r.Strays, func(n *forecast.Node) bool { return n.Declared != nil }); heir == nil && stray != nil {
 		heir = stray.Declared
 	}
@@ -196,61 +199,63 @@ func (e *blockEdits) succeed(r forecast.Result, home *forecast.Node) bool {
 	}
 	replacesHome := func(b *schema.Node) bool { return slices.Contains(b.Replaces, home.Name) }
 	if !slices.ContainsFunc(e.blocks, replacesHome) {
-		b := e.block(heir.Declared)
+		b := e.editableBlock(heir.Declared)
 		b.Replaces = append(b.Replaces, home.Name)
 	}
-	e.addLabels(r, e.Cluster.Membership.Node(lists.Find(e.blocks, replacesHome).Name))
+	e.addRequiredLabels(r, e.Cluster.Membership.Node(lists.Find(e.blocks, replacesHome).Name))
 	if e.Cluster.Membership.Node(home.Name) != nil {
-		e.also = lists.AppendNew(e.also, fmt.Sprintf("Remove the block of %s, unless it comes back.", home.Name))
+		e.furtherInstructions = lists.AppendNew(e.furtherInstructions,
+			fmt.Sprintf("Remove the block of %s, unless it comes back.", home.Name))
 	}
 	return true
 }
 
-// move suggests the replaces or takes attribute that moves a service's data away from a node that is still running. It
-// returns false if no such move is possible.
-func (e *blockEdits) move(r forecast.Result, home *forecast.Node) bool {
-	if home.Declared == nil && e.targets[home] == nil {
-		e.replace(home, e.newHostFor(r, home))
+// suggestMove suggests the replaces or takes attribute that moves a service's data away from a node that is still
+// running. It returns false if no such move is possible.
+func (e *suggestedEdits) suggestMove(r forecast.Result, home *forecast.Node) bool {
+	if home.Declared == nil && e.replacements[home] == nil {
+		e.suggestReplacement(home, e.findReplacementHost(r, home))
 	}
-	if isReplaced := home.Declared == nil && e.targets[home] != nil && e.targets[home].Fresh(); isReplaced {
-		e.addLabels(r, e.targets[home])
+	if isReplaced := home.Declared == nil && e.replacements[home] != nil && e.replacements[home].Fresh(); isReplaced {
+		e.addRequiredLabels(r, e.replacements[home])
 		return true
 	}
-	target := e.takerOf(r, home)
-	if target == nil || !isMovable(r) || r.Keeper != nil {
+	target := e.bestTargetNode(r, home)
+	if target == nil || !canMoveWithTakes(r) || r.Keeper != nil {
 		return false
 	}
 	if home.Declared == nil {
-		e.block(e.formerBlock(home, target))
-		e.also = lists.AppendNew(e.also, fmt.Sprintf("Remove the block of %s again once its data have moved.", home.Name))
+		e.editableBlock(e.blockForUndeclaredNode(home, target))
+		e.furtherInstructions = lists.AppendNew(e.furtherInstructions,
+			fmt.Sprintf("Remove the block of %s again once its data have moved.", home.Name))
 	}
 	for _, n := range e.Cluster.Declared.Nodes {
 		isIt := func(name string) bool { return name == r.Name || name == r.Application }
 		if n.Name != target.Declared.Name && slices.ContainsFunc(n.Takes, isIt) {
-			b := e.block(n)
+			b := e.editableBlock(n)
 			b.Takes = slices.DeleteFunc(b.Takes, isIt)
 		}
 	}
-	b := e.block(target.Declared)
+	b := e.editableBlock(target.Declared)
 	b.Takes = lists.AppendNew(b.Takes, r.Takes()...)
-	e.addLabels(r, target)
+	e.addRequiredLabels(r, target)
 	return true
 }
 
-// newHostFor returns a host that joins in this plan and is suitable to replace the old node for a service, or nil if
-// there is none.
-func (e *blockEdits) newHostFor(r forecast.Result, old *forecast.Node) *cluster.Node {
+// findReplacementHost returns a host that joins in this plan and is suitable to replace the old node for a service, or
+// nil if there is none.
+func (e *suggestedEdits) findReplacementHost(r forecast.Result, old *forecast.Node) *cluster.Node {
 	role := e.Cluster.Membership.EntryByID(old.ID).Role
-	return lists.Find(e.joining(), func(n *cluster.Node) bool {
+	return lists.Find(e.joiningHosts(), func(n *cluster.Node) bool {
 		_, fits := missingLabels(r, n)
-		isFree := !slices.Contains(slices.Collect(maps.Values(e.targets)), n)
+		isFree := !slices.Contains(slices.Collect(maps.Values(e.replacements)), n)
 		return fits && isFree && (n.IsManager() || role == state.RoleWorker)
 	})
 }
 
-// replace suggests that a running, undeclared node is declared again, and that the new host n is declared as its
-// replacement. It does nothing if n is nil.
-func (e *blockEdits) replace(old *forecast.Node, n *cluster.Node) {
+// suggestReplacement suggests that a running, undeclared node is declared again, and that the new host n is declared as
+// its replacement. It does nothing if n is nil.
+func (e *suggestedEdits) suggestReplacement(old *forecast.Node, n *cluster.Node) {
 	if n == nil {
 		return
 	}
@@ -261,18 +266,18 @@ func (e *blockEdits) replace(old *forecast.Node, n *cluster.Node) {
 			next.Name = old.Name + "-new"
 		}
 	}
-	e.block(e.formerBlock(old, n))
-	b := e.block(next)
+	e.editableBlock(e.blockForUndeclaredNode(old, n))
+	b := e.editableBlock(next)
 	b.Replaces = lists.AppendNew(b.Replaces, old.Name)
-	if e.targets == nil {
-		e.targets = map[*forecast.Node]*cluster.Node{}
+	if e.replacements == nil {
+		e.replacements = map[*forecast.Node]*cluster.Node{}
 	}
-	e.targets[old] = n
+	e.replacements[old] = n
 }
 
-// formerBlock builds a node block for a swarm node that is no longer declared. It copies the connection settings from
-// the node like.
-func (e *blockEdits) formerBlock(old *forecast.Node, like *cluster.Node) schema.Node {
+// blockForUndeclaredNode builds a node block for a swarm node that is no longer declared. It copies the connection
+// settings from the node like.
+func (e *suggestedEdits) blockForUndeclaredNode(old *forecast.Node, like *cluster.Node) schema.Node {
 	entry := e.Cluster.Membership.EntryByID(old.ID)
 	b := schema.Node{
 		Name:       old.Name,
@@ -291,9 +296,10 @@ func (e *blockEdits) formerBlock(old *forecast.Node, like *cluster.Node) schema.
 
 func addressOf(n *forecast.Node) string { return state.HostOf(cmp.Or(n.ManagerAddr, n.Addr)) }
 
-// takerOf returns the declared node that is best suited to take a service from its home node, or nil if none fits. It
-// prefers a node that keeps its role, needs no further labels, and is already suggested to take other services.
-func (e *blockEdits) takerOf(r forecast.Result, home *forecast.Node) (best *cluster.Node) {
+// bestTargetNode returns the declared node that is best suited to take a service from its home node, or nil if none
+// fits. It prefers a node that keeps its role, needs no further labels, and is already suggested to take other
+// services.
+func (e *suggestedEdits) bestTargetNode(r forecast.Result, home *forecast.Node) (best *cluster.Node) {
 	least := 0
 	for _, n := range e.World.Nodes() {
 		if n == home || n.Declared == nil || n.Declared == home.Declared || n.Declared.Declared.Connection.None {
@@ -322,7 +328,7 @@ func (e *blockEdits) takerOf(r forecast.Result, home *forecast.Node) (best *clus
 // adding labels is not enough. Constraints that name a node are ignored, because a move rewrites them.
 func missingLabels(r forecast.Result, n *cluster.Node) (labels map[string]string, fits bool) {
 	labels = map[string]string{}
-	entry := state.SwarmNode{Role: n.Declared.Role, Labels: labelsOf(n), Description: n.Host.Engine.Description}
+	entry := state.SwarmNode{Role: n.Declared.Role, Labels: desiredLabels(n), Description: n.Host.Engine.Description}
 	for _, text := range r.Unfulfilled(&forecast.Node{SwarmNode: entry}) {
 		switch c := placement.Parse(text); {
 		case c.NamesNode():
@@ -335,11 +341,11 @@ func missingLabels(r forecast.Result, n *cluster.Node) (labels map[string]string
 	return labels, true
 }
 
-// addLabels adds the labels that a service needs to the suggested block of node n.
-func (e *blockEdits) addLabels(r forecast.Result, n *cluster.Node) {
+// addRequiredLabels adds the labels that a service needs to the suggested block of node n.
+func (e *suggestedEdits) addRequiredLabels(r forecast.Result, n *cluster.Node) {
 	b := lists.Find(e.blocks, func(b *schema.Node) bool { return b.Address == n.Declared.Address })
 	if missing, _ := missingLabels(r, n); len(missing) > 0 {
-		labels := sensitive.Labels(cluster.Unmarked(labelsOf(n)))
+		labels := sensitive.Labels(cluster.Unmarked(desiredLabels(n)))
 		for key, value := range labels {
 			if value == sensitive.Mask {
 				labels[key] = "VALUE" // The user has to fill in the secret value.
@@ -351,8 +357,8 @@ func (e *blockEdits) addLabels(r forecast.Result, n *cluster.Node) {
 	}
 }
 
-// labelsOf returns the node's declared labels, or its current labels if its block declares none.
-func labelsOf(n *cluster.Node) map[string]string {
+// desiredLabels returns the node's declared labels, or its current labels if its block declares none.
+func desiredLabels(n *cluster.Node) map[string]string {
 	if n.Declared.Labels == nil && n.Entry != nil {
 		return n.Entry.Labels
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // promote plans that workers become managers, one after the other.
-func (s *shaping) promote() {
+func (s *changePlanner) promote() {
 	for _, n := range s.Cluster.Membership.Nodes {
 		if !s.WantsNode(n.Declared.Name) || !n.IsManager() || n.Entry == nil || n.Doubt != nil || s.Cluster.Drift.IsConsideredDead(n) || s.moving(n) || cluster.RoleDifference(n) == "" {
 			continue
@@ -26,11 +26,11 @@ func (s *shaping) promote() {
 			continue // it is promoted already
 		}
 		if u := unpromotable(n); u != nil {
-			s.refuse(cluster.GoalRole(n), n.Declared.Name, *u)
+			s.refuseGoal(cluster.GoalRole(n), n.Declared.Name, *u)
 			continue
 		}
-		s.reached[cluster.GoalRole(n)] = true
-		s.at(n.Entry, n, document.Step{Kind: document.Promote, Risk: document.Safe, TimeoutSeconds: draft.Seconds(roleTimeout)},
+		s.reachedGoals[cluster.GoalRole(n)] = true
+		s.addStepOnEntry(n.Entry, n, document.Step{Kind: document.Promote, Risk: document.Safe, TimeoutSeconds: draft.Seconds(roleTimeout)},
 			"%s Promotes it. It then counts for the quorum", cluster.RoleDifference(n))
 	}
 }
@@ -66,14 +66,14 @@ type drop struct {
 
 // findDrops gathers what is declared otherwise than a manager, what is taken for dead,
 // what prune_nodes wants out, and what hosts had before they were wiped.
-func (s *shaping) findDrops() {
+func (s *changePlanner) findDrops() {
 	// What is not declared is removed before what is dead: with its entry gone a dead
 	// node could not be told apart from the rest any more.
 	for _, m := range s.Cluster.Drift.EntriesToPrune() {
 		if !s.WantsNode("") {
 			break
 		}
-		s.drops = append(s.drops, &drop{entry: m, goal: cluster.GoalRemoved(s.Cluster.Membership, m), remove: true,
+		s.demotionsAndRemovals = append(s.demotionsAndRemovals, &drop{entry: m, goal: cluster.GoalRemoved(s.Cluster.Membership, m), remove: true,
 			why: fmt.Sprintf("%s %s is not in the configuration, and cluster.prune_nodes is set. The swarm sees it as %s.", words.Capital(m.Role), s.Cluster.Membership.DescribeEntry(m, nil), cmp.Or(m.Status, "unknown"))})
 	}
 	for _, n := range s.Cluster.Membership.Nodes {
@@ -84,26 +84,26 @@ func (s *shaping) findDrops() {
 		case n.Doubt != nil || len(n.Rivals) > 0 || n.AwaitsVote():
 		case s.Cluster.Drift.IsConsideredDead(n):
 			u := s.Cluster.Drift.DeadNodeDifference(n)
-			s.drops = append(s.drops, &drop{entry: n.Entry, node: n, goal: u.About, why: u.Reason, remove: true})
+			s.demotionsAndRemovals = append(s.demotionsAndRemovals, &drop{entry: n.Entry, node: n, goal: u.About, why: u.Reason, remove: true})
 		case n.Entry != nil && n.Declared.Role == schema.RoleWorker && cluster.RoleDifference(n) != "":
-			s.drops = append(s.drops, &drop{entry: n.Entry, node: n, goal: cluster.GoalRole(n), why: cluster.RoleDifference(n)})
+			s.demotionsAndRemovals = append(s.demotionsAndRemovals, &drop{entry: n.Entry, node: n, goal: cluster.GoalRole(n), why: cluster.RoleDifference(n)})
 		}
 		for _, m := range s.Cluster.Membership.OldEntries(n) {
 			listed := func(d *drop) bool { return d.entry.ID == m.ID } // as another host's, whose address it has
 			joins := n.Fresh() && hosts.Unjoinable(s.Cluster.Membership, n) == nil && s.restores.Refill.RefillRefusal(n) == nil
-			if !slices.ContainsFunc(s.drops, listed) && (n.Entry != nil || joins) {
+			if !slices.ContainsFunc(s.demotionsAndRemovals, listed) && (n.Entry != nil || joins) {
 				why := fmt.Sprintf("%s no longer uses its old node entry %s.", n.Declared.Name, m.ID)
 				if len(n.Declared.Replaces) > 0 && m.Hostname != n.Host.Hostname {
 					why = fmt.Sprintf("%s takes the place of the lost host %s, whose node entry is %s.", n.Declared.Name, m.Hostname, m.ID)
 				}
-				s.drops = append(s.drops, &drop{entry: m, node: n, goal: cluster.GoalRemoved(s.Cluster.Membership, m), remove: true, why: why})
+				s.demotionsAndRemovals = append(s.demotionsAndRemovals, &drop{entry: m, node: n, goal: cluster.GoalRemoved(s.Cluster.Membership, m), remove: true, why: why})
 			}
 		}
 	}
-	for _, d := range s.drops {
+	for _, d := range s.demotionsAndRemovals {
 		d.done = !cluster.IsVoter(d.entry)
 		if d.done && !d.remove {
-			s.refuse(d.goal, d.node.Declared.Name, cluster.Unmet{Code: diag.NodeDiffers,
+			s.refuseGoal(d.goal, d.node.Declared.Name, cluster.Unmet{Code: diag.NodeDiffers,
 				Reason: d.why + " It has no vote, and the swarm demotes only a manager that has one.",
 				Remedy: cluster.OnManager("docker node rm --force "+s.Cluster.Membership.NodeArgument(d.entry)) + " (then plan again)"})
 		}
@@ -112,8 +112,8 @@ func (s *shaping) findDrops() {
 
 // demoteDead takes managers that are down out of the quorum, which makes it smaller
 // and loses none that is up.
-func (s *shaping) demoteDead() {
-	for _, d := range s.drops {
+func (s *changePlanner) demoteDead() {
+	for _, d := range s.demotionsAndRemovals {
 		if !d.done && !s.Sim.Up(d.entry.ID) {
 			s.demote(d)
 		}
@@ -121,25 +121,25 @@ func (s *shaping) demoteDead() {
 }
 
 // demote plans that an entry is no manager any more, or says why it stays one.
-func (s *shaping) demote(d *drop) {
+func (s *changePlanner) demote(d *drop) {
 	if u := s.undemotable(d.entry, d.node, true); u != nil {
 		u.Reason = d.why + " " + u.Reason
 		node := ""
 		if d.node != nil {
 			node = d.node.Declared.Name
 		}
-		s.refuse(d.goal, node, *u)
+		s.refuseGoal(d.goal, node, *u)
 		return
 	}
 	d.done = true
 	if !d.remove {
-		s.reached[d.goal] = true
+		s.reachedGoals[d.goal] = true
 	}
-	s.at(d.entry, d.node, document.Step{Kind: document.Demote, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(roleTimeout)}, "%s %s", d.why, s.demoted(d.entry))
+	s.addStepOnEntry(d.entry, d.node, document.Step{Kind: document.Demote, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(roleTimeout)}, "%s %s", d.why, s.demoted(d.entry))
 }
 
 // demoted says what the demotion of a manager is for the quorum.
-func (s *shaping) demoted(m *state.SwarmNode) string {
+func (s *changePlanner) demoted(m *state.SwarmNode) string {
 	switch {
 	case !s.Sim.Up(m.ID):
 		return "Demotes it: it is down, and without it the quorum needs fewer managers"
@@ -151,7 +151,7 @@ func (s *shaping) demoted(m *state.SwarmNode) string {
 
 // undemotable says why a manager stays one, nil where it need not. Only for a while,
 // as in a move, there may be fewer managers than are declared.
-func (s *shaping) undemotable(m *state.SwarmNode, n *cluster.Node, forGood bool) *cluster.Unmet {
+func (s *changePlanner) undemotable(m *state.SwarmNode, n *cluster.Node, forGood bool) *cluster.Unmet {
 	rest, name := s.Sim.Tally().Without(s.Sim.Up(m.ID)), s.Cluster.Membership.DescribeEntry(m, n)
 	switch {
 	case rest.Up == 0:
@@ -171,7 +171,7 @@ func (s *shaping) undemotable(m *state.SwarmNode, n *cluster.Node, forGood bool)
 
 // missing says which managers are to be brought back: those that are not up when the
 // plan comes here.
-func (s *shaping) missing() string {
+func (s *changePlanner) missing() string {
 	var list []string
 	for _, n := range s.Cluster.Membership.Managers() {
 		if id := s.Sim.ID(n.Declared.Name); !s.Sim.Up(id) {

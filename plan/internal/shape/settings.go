@@ -27,18 +27,18 @@ type newcomer struct {
 
 // markNew marks a node that joins and takes tasks, so that a plan that is made after a cut
 // knows that services are still to be spread over it.
-func (s *shaping) markNew(n *cluster.Node, change *document.NodeChange) (until string) {
+func (s *changePlanner) markNew(n *cluster.Node, change *document.NodeChange) (until string) {
 	if len(s.Cluster.Declared.Cluster.Rebalance) == 0 || change.Availability != "" || s.Plan.Creates() {
 		return ""
 	}
-	s.news = append(s.news, newcomer{n, true, cluster.Unmarked(change.Labels)})
+	s.nodesToRebalance = append(s.nodesToRebalance, newcomer{n, true, cluster.Unmarked(change.Labels)})
 	change.Labels = pending(change.Labels)
 	return ". The requeen label is removed once services are spread over " + n.Declared.Name
 }
 
 // findNew finds a node that an earlier plan has marked. The mark stays when its labels
 // change, and until its engine takes part.
-func (s *shaping) findNew(n *cluster.Node, change *document.NodeChange) {
+func (s *changePlanner) findNew(n *cluster.Node, change *document.NodeChange) {
 	if !cluster.AwaitsRebalance(s.Cluster.Declared, n) {
 		return
 	}
@@ -47,13 +47,13 @@ func (s *shaping) findNew(n *cluster.Node, change *document.NodeChange) {
 		labels, change.Labels = cluster.Unmarked(change.Labels), pending(change.Labels)
 	}
 	if n.IsReady() {
-		s.news = append(s.news, newcomer{n, false, labels})
+		s.nodesToRebalance = append(s.nodesToRebalance, newcomer{n, false, labels})
 	}
 }
 
 // throughAtEnd is the manager by which services are updated once the roles are changed:
 // the one by which the swarm is asked now, where it stays one.
-func (s *shaping) throughAtEnd() *cluster.Node {
+func (s *changePlanner) throughAtEnd() *cluster.Node {
 	stays := func(n *cluster.Node) bool {
 		id := s.Sim.ID(n.Declared.Name)
 		return s.Sim.Votes(id) && s.Sim.Up(id)
@@ -76,39 +76,39 @@ func pending(labels map[string]string) map[string]string {
 
 // rebalance spreads the named services anew where nodes have joined that take tasks, by
 // this plan or by one that was cut, and takes the marks off.
-func (s *shaping) rebalance() {
-	if len(s.news) == 0 || !s.WantsNode("") {
+func (s *changePlanner) rebalance() {
+	if len(s.nodesToRebalance) == 0 || !s.WantsNode("") {
 		return
 	}
 	via := s.throughAtEnd()
-	names := lists.Map(s.news, func(n newcomer) string { return n.node.Declared.Name })
+	names := lists.Map(s.nodesToRebalance, func(n newcomer) string { return n.node.Declared.Name })
 	for _, service := range s.Cluster.Declared.Cluster.Rebalance {
 		if via == nil {
 			break // no declared manager is left to ask
 		}
 		notice := s.StopFirstNotice(service, s.StartsFirst(service))
-		s.on(via, document.Step{Kind: document.Rebalance, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(rebalanceTimeout),
+		s.addStepOnNode(via, document.Step{Kind: document.Rebalance, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(rebalanceTimeout),
 			Service: service, Notice: strings.TrimSpace(notice)},
 			"Restarts the tasks of service %s by its own update rules, so that they are spread over %s, too. A swarm does not do that by itself.%s",
 			service, words.Some(names), notice)
 	}
-	for _, n := range s.news {
+	for _, n := range s.nodesToRebalance {
 		step := document.Step{Kind: document.UpdateNode, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.NodeTimeout), Change: &document.NodeChange{Labels: n.labels}}
 		const why = "The services are spread over %s. Removes the label that marked it as new (%s)"
 		if n.joins {
-			s.on(n.node, step, why, n.node.Declared.Name, state.RebalanceLabel)
+			s.addStepOnNode(n.node, step, why, n.node.Declared.Name, state.RebalanceLabel)
 		} else {
-			s.at(n.node.Entry, n.node, step, why, n.node.Declared.Name, state.RebalanceLabel)
+			s.addStepOnEntry(n.node.Entry, n.node, step, why, n.node.Declared.Name, state.RebalanceLabel)
 		}
 	}
 }
 
 // updateSwarm plans the swarm's settings and auto-lock in one step, first of all: a
 // manager that joins later is sealed from its first start.
-func (s *shaping) updateSwarm(cfg *schema.Config, st *state.State, via *cluster.Node) {
+func (s *changePlanner) updateSwarm(cfg *schema.Config, st *state.State, via *cluster.Node) {
 	c, parts, goals := swarmChange(cfg, st)
 	if u := tooFewTicks(cfg, st); u != nil {
-		s.refuse(cluster.GoalSettings, "", *u)
+		s.refuseGoal(cluster.GoalSettings, "", *u)
 		c, parts, goals = document.SwarmChange{Autolock: c.Autolock}, nil, nil
 		if on := c.Autolock; on != nil {
 			parts, goals = []string{"auto-lock " + words.OnOff(*on)}, []cluster.Goal{cluster.GoalAutolock(*on)}
@@ -119,7 +119,7 @@ func (s *shaping) updateSwarm(cfg *schema.Config, st *state.State, via *cluster.
 	}
 	if via == nil {
 		for _, goal := range goals {
-			s.refuse(goal, "", cluster.Unmet{Code: diag.SwarmDiffers,
+			s.refuseGoal(goal, "", cluster.Unmet{Code: diag.SwarmDiffers,
 				Reason: "The swarm's settings differ: " + words.Sentence(words.List(parts)) + " No manager can be reached to change them.",
 				Remedy: "Make the host of a manager reachable, then plan again."})
 		}
@@ -141,9 +141,9 @@ func (s *shaping) updateSwarm(cfg *schema.Config, st *state.State, via *cluster.
 		}
 	}
 	for _, goal := range goals {
-		s.reached[goal] = true
+		s.reachedGoals[goal] = true
 	}
-	s.on(via, step, "Changes the swarm's settings as declared: %s%s", words.List(parts), end)
+	s.addStepOnNode(via, step, "Changes the swarm's settings as declared: %s%s", words.List(parts), end)
 }
 
 // oldSettings returns a copy of the settings that a plan can change.

@@ -89,7 +89,7 @@ func (w *team) label(node, key string) {
 	w.set(node, fmt.Sprintf("labels = { %s = \"true\" }", key))
 }
 
-// backUp stores a fresh backup with all that the hosts have.
+// planBackup stores a fresh backup with all that the hosts have.
 func (w *team) backUp() {
 	var sources []string
 	for _, h := range w.st.Hosts {

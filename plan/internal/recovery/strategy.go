@@ -21,8 +21,8 @@ import (
 	"github.com/requeen/requeen/plan/internal/restore"
 )
 
-// ladder holds the state and the helpers that all recovery strategies share.
-type ladder struct {
+// strategyBase holds the state and the helpers that all recovery strategies share.
+type strategyBase struct {
 	*draft.Draft
 	// BringsApplications is set if the recovery also restores the applications, and waits until the services run.
 	BringsApplications bool
@@ -32,23 +32,23 @@ type ladder struct {
 	restores *restore.Planner
 	data     *data.Planner
 
-	starting   *starting
-	forcing    *forcing
+	starting   *startStrategy
+	forcing    *forceStrategy
 	restoring  *restoring
-	growing    *growing
+	growing    *rejoinStrategy
 	takeover   *takeover
-	containers *containers
+	containers *containerImpact
 }
 
 type (
-	// starting plans a recovery that starts and unlocks the existing managers.
-	starting struct{ *ladder }
-	// forcing plans a recovery that creates a new cluster from the state of a surviving manager.
-	forcing struct{ *ladder }
-	// growing plans that nodes join a working swarm again.
-	growing struct{ *ladder }
-	// containers determines what a new cluster does to the containers that are running.
-	containers struct{ *ladder }
+	// startStrategy plans a recovery that starts and unlocks the existing managers.
+	startStrategy struct{ *strategyBase }
+	// forceStrategy plans a recovery that creates a new cluster from the state of a surviving manager.
+	forceStrategy struct{ *strategyBase }
+	// rejoinStrategy plans that nodes join a working swarm again.
+	rejoinStrategy struct{ *strategyBase }
+	// containerImpact determines what a new cluster does to the containers that are running.
+	containerImpact struct{ *strategyBase }
 )
 
 // These timeouts limit the steps of a recovery, including their waits.
@@ -61,10 +61,10 @@ const (
 	checkTimeout   = 300 * time.Second
 )
 
-// begin creates the plan's recovery with the given strategy, and returns it. The recovery's ID is derived from the
-// plan's inputs, so that equal inputs give equal plans. If the plan continues an interrupted recovery, it reuses that
-// ID.
-func (p *ladder) begin(rung document.Rung, node string) *document.Recovery {
+// beginRecovery creates the plan's recovery with the given strategy, and returns it. The recovery's ID is derived from
+// the plan's inputs, so that equal inputs give equal plans. If the plan continues an interrupted recovery, it reuses
+// that ID.
+func (p *strategyBase) beginRecovery(rung document.Rung, node string) *document.Recovery {
 	sum := sha256.Sum256([]byte(p.Plan.Cluster + "\x00" + p.Plan.SwarmID + "\x00" + p.Plan.ConfigSHA256 + "\x00" +
 		string(rung) + "\x00" + node + "\x00" + p.Plan.PlannedAt.Format(time.RFC3339Nano)))
 	r := &document.Recovery{Rung: rung, Node: node,
@@ -80,16 +80,17 @@ func (p *ladder) begin(rung document.Rung, node string) *document.Recovery {
 	return r
 }
 
-// forbidden adds an unmet goal for a recovery strategy that would work, but that recovery { allow } does not permit.
-// word is the missing value of allow, and what describes what the strategy would achieve.
-func (p *ladder) forbidden(word, what string) {
+// reportNotAllowed adds an unmet goal for a recovery strategy that would work, but that recovery { allow } does not
+// permit. word is the missing value of allow, and what describes what the strategy would achieve.
+func (p *strategyBase) reportNotAllowed(permission, benefit string) {
 	p.Unmet(cluster.Unmet{Code: diag.NotAllowed, About: p.GoalLeader(),
-		Reason: words.Sentence(fmt.Sprintf("%s, but recovery { allow } does not permit %q", what, word)),
-		Remedy: fmt.Sprintf("To permit it, add %q to recovery { allow }. Then plan again.", word)})
+		Reason: words.Sentence(fmt.Sprintf("%s, but recovery { allow } does not permit %q", benefit, permission)),
+		Remedy: fmt.Sprintf("To permit it, add %q to recovery { allow }. Then plan again.", permission)})
 }
 
-// step appends a step of the recovery on node n, and returns a pointer to it. format and args give its description.
-func (p *ladder) step(
+// addRecoveryStep appends a step of the recovery on node n, and returns a pointer to it. format and args give its
+// description.
+func (p *strategyBase) addRecoveryStep(
 	n *cluster.Node, kind document.Kind, risk document.Risk, timeout time.Duration, format string, args ...any,
 ) *document.Step {
 	id := p.Add(n, document.Step{
@@ -102,10 +103,10 @@ func (p *ladder) step(
 	return &p.Plan.Steps[id-1]
 }
 
-// unplaced adds an unmet goal for each manager whose Docker data root is unknown or on a disk that is not mounted, and
-// reports whether there is one. Such a manager may have the newest raft log. Fencing it in the wrong directory would
-// leave that log able to start again.
-func (p *Planner) unplaced(goal cluster.Goal) bool {
+// reportUnknownDataRoots adds an unmet goal for each manager whose Docker data root is unknown or on a disk that is not
+// mounted, and reports whether there is one. Such a manager may have the newest raft log. Fencing it in the wrong
+// directory would leave that log able to start again.
+func (p *Planner) reportUnknownDataRoots(goal cluster.Goal) bool {
 	found := false
 	for _, n := range p.Cluster.Membership.Managers() {
 		h := n.Host
@@ -129,9 +130,9 @@ func (p *Planner) unplaced(goal cluster.Goal) bool {
 	return found
 }
 
-// managedElsewhere adds an unmet goal if declared managers are actually workers of a swarm, and reports whether they
-// are. Restoring a backup would then create a second swarm next to the one that other managers lead.
-func (p *Planner) managedElsewhere() bool {
+// reportManagersSeenAsWorkers adds an unmet goal if declared managers are actually workers of a swarm, and reports
+// whether they are. Restoring a backup would then create a second swarm next to the one that other managers lead.
+func (p *Planner) reportManagersSeenAsWorkers() bool {
 	list := p.Cluster.Membership.ManagersSeenAsWorkers()
 	if len(list) == 0 {
 		return false
@@ -147,14 +148,14 @@ func (p *Planner) managedElsewhere() bool {
 	return true
 }
 
-// patience is how long the swarm must have been seen without a leader before its quorum counts as lost, unless the
-// managers' disks already prove that (safety rule 27).
-const patience = 120 * time.Second
+// quorumLossGracePeriod is how long the swarm must have been seen without a leader before its quorum counts as lost,
+// unless the managers' disks already prove that (safety rule 27).
+const quorumLossGracePeriod = 120 * time.Second
 
-// lostForGood reports whether the quorum counts as permanently lost: at once if that is certain, and otherwise after
-// patience has elapsed. If it returns false, it has added an unmet goal that explains what to check or how long to
-// wait.
-func (p *Planner) lostForGood() bool {
+// confirmQuorumIsLost reports whether the quorum counts as permanently lost: at once if that is certain, and otherwise
+// after patience has elapsed. If it returns false, it has added an unmet goal that explains what to check or how long
+// to wait.
+func (p *Planner) confirmQuorumIsLost() bool {
 	if stall := p.Cluster.Observed.Stall; stall != nil && len(stall.Behind) >= p.Cluster.RaftLogs.QuorumSize() {
 		p.Unmet(cluster.Unmet{Code: diag.Stalled, About: p.GoalLeader(), Node: stall.Leader,
 			Reason: fmt.Sprintf("The log of %s does not get to %s. They are a quorum without it, so no new cluster is needed.",
@@ -164,22 +165,23 @@ func (p *Planner) lostForGood() bool {
 		return false
 	}
 	if p.Cluster.Quorum.Condition.Name == cluster.Stalled {
-		return !p.waits(fmt.Sprintf("So far %s, but it may still be on its way", p.gone()))
+		return !p.reportIfTooEarlyToDecide(fmt.Sprintf("So far %s, but it may still be on its way", p.gone()))
 	}
 	if p.Cluster.Quorum.IsCertainlyLost() {
 		return true
 	}
-	return !p.waits(fmt.Sprintf("No leader answers, and electing a new one can take two minutes (%s)", p.gone()))
+	return !p.reportIfTooEarlyToDecide(
+		fmt.Sprintf("No leader answers, and electing a new one can take two minutes (%s)", p.gone()))
 }
 
-// waits reports whether it is too early to consider the swarm lost. If so, it records in the plan how long to wait, and
-// adds an unmet goal that begins with why.
-func (p *Planner) waits(why string) bool {
+// reportIfTooEarlyToDecide reports whether it is too early to consider the swarm lost. If so, it records in the plan
+// how long to wait, and adds an unmet goal that begins with why.
+func (p *Planner) reportIfTooEarlyToDecide(why string) bool {
 	since := p.Cluster.Observed.FirstLookedAt
 	if since.IsZero() {
 		since = p.Cluster.Observed.ObservedAt
 	}
-	until := since.Add(patience)
+	until := since.Add(quorumLossGracePeriod)
 	if !p.In.Now.Before(until) {
 		return false
 	}
@@ -189,39 +191,42 @@ func (p *Planner) waits(why string) bool {
 	return true
 }
 
-// silent makes the plan wait if a manager's engine runs but does not answer. An engine does not answer for some time
-// after the quorum is lost.
-func (p *Planner) silent() {
+// waitForUnresponsiveEngines makes the plan wait if a manager's engine runs but does not answer. An engine does not
+// answer for some time after the quorum is lost.
+func (p *Planner) waitForUnresponsiveEngines() {
 	for _, n := range p.Cluster.Membership.Managers() {
 		if n.Host.Looked == state.Present && n.Host.Service.Runs() && n.Host.Engine.Answered != state.Present {
-			p.waits(fmt.Sprintf("An engine does not answer for some time after the quorum is lost (%s)", p.gone()))
+			p.reportIfTooEarlyToDecide(
+				fmt.Sprintf("An engine does not answer for some time after the quorum is lost (%s)", p.gone()))
 			return
 		}
 	}
 }
 
-// closedLog adds an unmet goal for each manager whose raft log could not be read, and reports whether there is one.
-// Such a log may be newer than every backup (safety rule 4).
-func (p *Planner) closedLog() bool {
+// reportUnreadableRaftLogs adds an unmet goal for each manager whose raft log could not be read, and reports whether
+// there is one. Such a log may be newer than every backup (safety rule 4).
+func (p *Planner) reportUnreadableRaftLogs() bool {
 	found := false
 	for _, n := range p.Cluster.Membership.Managers() {
 		if !cluster.HoldsUnread(n) {
 			continue
 		}
 		found = true
-		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(), Node: n.Declared.Name, Because: n.Cause(cluster.LogProblem),
-			Reason: words.Sentence(fmt.Sprintf("%s has a swarm state that can't be read, and that may be newer than every backup. "+
-				"So no backup is restored over it: %s", n.Declared.Name, words.Clause(n.Host.SwarmDir.RaftProblem.Text))),
+		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(), Node: n.Declared.Name,
+			Because: n.Cause(cluster.LogProblem),
+			Reason: words.Sentence(fmt.Sprintf("%s has a swarm state that can't be read, "+
+				"and that may be newer than every backup. So no backup is restored over it: %s", n.Declared.Name,
+				words.Clause(n.Host.SwarmDir.RaftProblem.Text))),
 			Remedy: "Fix what the message names, then plan again. " +
 				"If that is impossible, restore a backup, which moves that state aside: requeen plan -restore=latest"})
 	}
 	return found
 }
 
-// halfMade returns the ID of an unfinished recovery that has already replaced a swarm directory, and the name of a
-// manager that waits for it. Either the recovery has not created its cluster yet, or it still blocks managers that have
-// to join. Both results are "" if there is no such recovery.
-func halfMade(c *cluster.Cluster) (id, name string) {
+// findUnfinishedRecovery returns the ID of an unfinished recovery that has already replaced a swarm directory, and the
+// name of a manager that waits for it. Either the recovery has not created its cluster yet, or it still blocks managers
+// that have to join. Both results are "" if there is no such recovery.
+func findUnfinishedRecovery(c *cluster.Cluster) (id, name string) {
 	for _, n := range c.Membership.Managers() {
 		if n.CutInSwap() {
 			return n.FencedBy(), n.Declared.Name
@@ -242,10 +247,10 @@ func halfMade(c *cluster.Cluster) (id, name string) {
 	return "", ""
 }
 
-// restoreCut adds an unmet goal if a recovery was interrupted after it had set the managers' raft state aside, so that
-// no manager has a log. It reports whether that is the case. Only the operator knows which backup that recovery was
-// meant to restore.
-func (p *Planner) restoreCut() bool {
+// reportInterruptedRestore adds an unmet goal if a recovery was interrupted after it had set the managers' raft state
+// aside, so that no manager has a log. It reports whether that is the case. Only the operator knows which backup that
+// recovery was meant to restore.
+func (p *Planner) reportInterruptedRestore() bool {
 	id := p.Cluster.Recoveries.NewestInterrupted()
 	for _, n := range p.Cluster.Membership.Managers() {
 		if id == "" || n.Phase(id) != state.RecoveryFenced || p.Cluster.RaftLogs.FurthestManager() != nil {
@@ -261,7 +266,7 @@ func (p *Planner) restoreCut() bool {
 			u.Reason = fmt.Sprintf("Recovery %s was interrupted after it had moved the swarm state of %s aside, "+
 				"and before it had made a new cluster.", id, n.Declared.Name)
 			u.Remedy = "The old state is still on the hosts: requeen status lists it. " +
-				"If you had used -restore, plan with the same -restore again to finish it. Otherwise: " + p.restoreNewest()
+				"If you had used -restore, plan with the same -restore again to finish it. Otherwise: " + p.restoreNewestCommand()
 		}
 		p.Unmet(u)
 		return true
@@ -269,11 +274,12 @@ func (p *Planner) restoreCut() bool {
 	return false
 }
 
-// restoreNewest returns the command that restores the newest swarm state in the repositories. That is the safety copy
-// which an interrupted recovery has stored if it is newer than every backup, and otherwise the latest backup.
-func (p *ladder) restoreNewest() string {
+// restoreNewestCommand returns the command that restores the newest swarm state in the repositories. That is the safety
+// copy which an interrupted recovery has stored if it is newer than every backup, and otherwise the latest backup.
+func (p *strategyBase) restoreNewestCommand() string {
 	if c, _ := p.finder.NewestBackup(true); c != nil && c.Backup.Kind == state.KindSafety {
-		return fmt.Sprintf("requeen plan -restore=%s (the state of %s at %s)", c.Backup.ID, c.Backup.Node, words.Time(c.Backup.TakenAt))
+		return fmt.Sprintf("requeen plan -restore=%s (the state of %s at %s)", c.Backup.ID, c.Backup.Node,
+			words.Time(c.Backup.TakenAt))
 	}
 	return "requeen plan -restore=latest"
 }
@@ -299,9 +305,10 @@ func (p *Planner) LeftHazards() {
 	}
 }
 
-// checkedFrom returns the manager that is passed to the recovery.verify commands: the one from which the new cluster is
-// created, or else the last one that the recovery brings back. It returns nil if the plan has no recovery steps.
-func (p *Planner) checkedFrom() *cluster.Node {
+// managerForChecks returns the manager that is passed to the recovery.verify commands: the one from which the new
+// cluster is created, or else the last one that the recovery brings back. It returns nil if the plan has no recovery
+// steps.
+func (p *Planner) managerForChecks() *cluster.Node {
 	r := p.Plan.Recovery
 	if r == nil {
 		return nil

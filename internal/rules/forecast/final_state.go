@@ -28,95 +28,95 @@ func (w *World) Ending(p *document.Plan, definitionIn Definitions) []document.Fo
 			// The forecast of a recovery is based on the backup, but the state record may be newer.
 			list[i].MayKeepData = true
 		}
-		if f.Outcome == document.Waits && w.isHeldByBackup(f.Name) {
+		if f.Outcome == document.Waits && w.waitsForNodeDrainedInBackup(f.Name) {
 			list[i].Outcome = document.NoNode
 		}
 	}
 	for _, s := range p.Services { // The forecasts of a recovery omit the services that it leaves untouched.
 		isListed := slices.ContainsFunc(list, func(f document.Forecast) bool { return f.Name == s.Name })
-		if s.Ran && !isListed && w.service(s.Name) != nil {
+		if s.Ran && !isListed && w.serviceByName(s.Name) != nil {
 			list = append(list, document.Forecast{
 				Name:        s.Name,
-				Application: w.service(s.Name).application(),
+				Application: w.serviceByName(s.Name).applicationName(),
 				Text:        "is in the recovered swarm.",
 			})
 		}
 	}
-	ends := map[string]*ending{}
+	ends := map[string]*finalServiceState{}
 	for _, f := range list {
-		if e := w.endingOf(f, p, definitionIn); e != nil {
+		if e := w.finalStateOf(f, p, definitionIn); e != nil {
 			ends[f.Name] = e
 		}
 	}
 	if len(ends) > 0 {
-		best, worst := w.straysAfter(p, ends, homes, true), w.straysAfter(p, ends, homes, false)
+		best, worst := w.missingDataAfterPlan(p, ends, homes, true), w.missingDataAfterPlan(p, ends, homes, false)
 		for i, f := range list {
 			if e := ends[f.Name]; e != nil && !f.Container {
-				list[i] = w.withProblem(f, e, best[f.Name], worst[f.Name])
+				list[i] = w.addFinalProblem(f, e, best[f.Name], worst[f.Name])
 			}
 		}
 	}
 	return Sorted(slices.DeleteFunc(list, func(f document.Forecast) bool { return f.Outcome == "" }))
 }
 
-// withProblem returns the forecast, extended by the problem that its service has after the plan, if it has one. sure is
-// the data that the service lacks in the best case, and possible is the data that it lacks in the worst case.
-func (w *World) withProblem(f document.Forecast, e *ending, sure, possible stray) document.Forecast {
-	nodes := words.Some(names(e.nodes))
-	switch areUnseen, areLost := w.unseenNodes(e); {
-	case len(e.nodes) == 0:
+// addFinalProblem returns the forecast, extended by the problem that its service has after the plan, if it has one.
+// sure is the data that the service lacks in the best case, and possible is the data that it lacks in the worst case.
+func (w *World) addFinalProblem(f document.Forecast, e *finalServiceState, sure, possible missingData) document.Forecast {
+	nodes := words.Some(nodeNames(e.candidateNodes))
+	switch areUnseen, areLost := w.dependsOnUnavailableNodes(e); {
+	case len(e.candidateNodes) == 0:
 		f.Outcome, f.After = document.NoNode, nil
-		f.Text += " It is down afterwards, because " + e.withoutNode() + "."
+		f.Text += " It is down afterwards, because " + e.explainNoNode() + "."
 	case areLost:
 		f.Outcome, f.After = document.NoNode, nil
 		f.Text = "is down afterwards, because it can only run on " + nodes + ", which the swarm has lost."
 	case areUnseen:
 		f.Outcome, f.Text = document.MayNotRun, "may not run: it needs "+nodes+", which requeen can't reach or bring back."
-	case len(sure.data) > 0:
-		f.Outcome, f.Data, f.Text = document.WithoutData, sure.data, f.Text+" Afterwards it "+sure.text
-	case len(possible.data) > 0:
-		f.Outcome, f.Data, f.MayKeepData = document.WithoutData, possible.data, true
-		f.Text += " The check after the start may find that it " + possible.text
+	case len(sure.sourceIDs) > 0:
+		f.Outcome, f.Data, f.Text = document.WithoutData, sure.sourceIDs, f.Text+" Afterwards it "+sure.description
+	case len(possible.sourceIDs) > 0:
+		f.Outcome, f.Data, f.MayKeepData = document.WithoutData, possible.sourceIDs, true
+		f.Text += " The check after the start may find that it " + possible.description
 	}
 	return f
 }
 
-// ending is the predicted state of a service after all steps of a plan.
-type ending struct {
+// finalServiceState is the predicted state of a service after all steps of a plan.
+type finalServiceState struct {
 	service state.Application
-	// nodes lists the nodes that may run the service's tasks.
-	nodes []*Node
+	// candidateNodes lists the nodes that may run the service's tasks.
+	candidateNodes []*Node
 }
 
-// endingOf returns the predicted state of the forecast's service after the plan. It returns nil if the forecast
+// finalStateOf returns the predicted state of the forecast's service after the plan. It returns nil if the forecast
 // already reports a problem, or if there is nothing to check, as for a container or a global service.
-func (w *World) endingOf(f document.Forecast, p *document.Plan, definitionIn Definitions) *ending {
-	s := w.service(f.Name)
+func (w *World) finalStateOf(f document.Forecast, p *document.Plan, definitionIn Definitions) *finalServiceState {
+	s := w.serviceByName(f.Name)
 	if s == nil || f.Container || f.Outcome.IsTrouble() || f.Outcome == document.Stops {
 		return nil
 	}
-	e := &ending{service: *s.Application, nodes: s.nodes()}
-	e.service.Constraints = s.own
-	if s.definedBy != "" {
-		return w.restoredEnding(s, p, definitionIn)
+	e := &finalServiceState{service: *s.Application, candidateNodes: s.currentNodes()}
+	e.service.Constraints = s.userConstraints
+	if s.definitionBackupID != "" {
+		return w.finalStateFromBackup(s, p, definitionIn)
 	}
-	if s.Mode != state.ModeReplicated || len(e.nodes) == 0 {
+	if s.Mode != state.ModeReplicated || len(e.candidateNodes) == 0 {
 		return nil
 	}
 	e.service.Replicas = uint64(len(s.tasks))
 	return e
 }
 
-// restoredEnding returns the predicted state of a service whose definition the plan restores from a backup. It returns
-// nil if that definition is not known, or is not that of a replicated service which should run.
-func (w *World) restoredEnding(s *service, p *document.Plan, definitionIn Definitions) *ending {
-	var e *ending
+// finalStateFromBackup returns the predicted state of a service whose definition the plan restores from a backup. It
+// returns nil if that definition is not known, or is not that of a replicated service which should run.
+func (w *World) finalStateFromBackup(s *service, p *document.Plan, definitionIn Definitions) *finalServiceState {
+	var e *finalServiceState
 	var home state.Home
 	for _, step := range p.Steps {
 		if step.Objects != nil && step.Kind != document.AwaitServices && step.Objects.Kind == "service" {
 			o := lists.Find(step.Objects.Objects, func(o document.ObjectBack) bool { return cmp.Or(o.As, o.Name) == s.Name })
 			if a := definitionIn(step.Objects.Backup, o.Name); a != nil {
-				e = &ending{service: *a}
+				e = &finalServiceState{service: *a}
 				home = state.Home(o.Home)
 				e.service.Constraints = state.OwnConstraints(a.Constraints)
 				if o.Constraints != nil {
@@ -126,7 +126,7 @@ func (w *World) restoredEnding(s *service, p *document.Plan, definitionIn Defini
 		}
 		if step.Adapt != nil && e != nil {
 			dropped := lists.Find(step.Adapt.Dropped, func(d document.DroppedConstraints) bool { return d.Service == s.Name })
-			e.service.Constraints = lists.Filter(placement.WithSuccessors(e.service.Constraints, w.successions(step.Adapt)),
+			e.service.Constraints = lists.Filter(placement.WithSuccessors(e.service.Constraints, w.nodeReplacements(step.Adapt)),
 				func(c string) bool { return !slices.Contains(dropped.Constraints, c) })
 		}
 	}
@@ -137,58 +137,61 @@ func (w *World) restoredEnding(s *service, p *document.Plan, definitionIn Defini
 	if s.CreatedAt.IsZero() { // The plan creates the service.
 		e.service.CreatedAt = p.PlannedAt
 	}
-	restored := &service{Application: &e.service, world: w, own: e.service.Constraints, tie: home}
+	restored := &service{Application: &e.service, world: w, userConstraints: e.service.Constraints, tiedTo: home}
 	mayRunOn := func(n *Node) bool { // A paused node keeps a task that the update does not replace.
-		return restored.isWantedOn(n) || slices.Contains(s.nodes(), n) && restored.fits(n)
+		return restored.isEligibleNode(n) || slices.Contains(s.currentNodes(), n) && restored.satisfiesConstraints(n)
 	}
-	e.nodes = lists.Filter(w.nodes, mayRunOn)
+	e.candidateNodes = lists.Filter(w.nodes, mayRunOn)
 	return e
 }
 
-// unseenNodes checks whether the service depends on nodes that are unavailable. areUnseen is true if it can run only on
-// nodes that are neither declared nor up. areLost is true if, in addition, the swarm is usable, which proves that those
-// nodes are lost.
-func (w *World) unseenNodes(e *ending) (areUnseen, areLost bool) {
+// dependsOnUnavailableNodes checks whether the service depends on nodes that are unavailable. areUnseen is true if it
+// can run only on nodes that are neither declared nor up. areLost is true if, in addition, the swarm is usable, which
+// proves that those nodes are lost.
+func (w *World) dependsOnUnavailableNodes(e *finalServiceState) (areUnseen, areLost bool) {
 	isKnown := func(n *Node) bool {
 		entry := w.cluster.Membership.EntryByID(n.ID)
 		return n.Declared != nil || entry != nil && !entry.Down()
 	}
-	s := &service{Application: &e.service, world: w, own: e.service.Constraints}
-	areUnseen = !slices.ContainsFunc(lists.Filter(w.nodes, s.isWantedOn), isKnown) && !slices.ContainsFunc(e.nodes, isKnown)
+	s := &service{Application: &e.service, world: w, userConstraints: e.service.Constraints}
+	areUnseen = !slices.ContainsFunc(lists.Filter(w.nodes, s.isEligibleNode), isKnown) &&
+		!slices.ContainsFunc(e.candidateNodes, isKnown)
 	return areUnseen, areUnseen && w.cluster.Quorum.IsSwarmUsable()
 }
 
-// isHeldByBackup reports whether a recovered service waits for a node that is declared as active, and is drained only
-// because it was drained in the backup.
-func (w *World) isHeldByBackup(name string) bool {
-	s := w.service(name)
+// waitsForNodeDrainedInBackup reports whether a recovered service waits for a node that is declared as active, and is
+// drained only because it was drained in the backup.
+func (w *World) waitsForNodeDrainedInBackup(name string) bool {
+	s := w.serviceByName(name)
 	if s == nil || !w.isRecovery() {
 		return false
 	}
-	n := s.result().Keeper
+	n := s.forecastResult().Keeper
 	return n != nil && !n.Down() && n.Declared != nil && n.Declared.Declared.Availability == schema.AvailabilityActive
 }
 
-// withoutNode returns a clause that explains why no node can run the service.
-func (e *ending) withoutNode() string {
+// explainNoNode returns a clause that explains why no node can run the service.
+func (e *finalServiceState) explainNoNode() string {
 	if len(e.service.Constraints) == 0 {
 		return "the node with its data takes no tasks"
 	}
 	return "no node that takes tasks has its data and fulfils " + words.List(e.service.Constraints)
 }
 
-// stray describes the data, or the writes to it, that a service lacks on the node where it runs.
-type stray struct {
-	// text describes the problem in a sentence that omits the service as its subject.
-	text string
-	// data lists the IDs of the affected sources.
-	data []string
+// missingData describes the data, or the writes to it, that a service lacks on the node where it runs.
+type missingData struct {
+	// description describes the problem in a sentence that omits the service as its subject.
+	description string
+	// sourceIDs lists the IDs of the affected sources.
+	sourceIDs []string
 }
 
-// straysAfter returns, by service name, the data that services lack after the plan. If isLucky is true, it assumes the
-// best case: Swarm places each task with its data if it can, and copies that were not measured do not differ. Otherwise
-// it assumes the worst case.
-func (w *World) straysAfter(p *document.Plan, ends map[string]*ending, homes []state.DataHome, isLucky bool) map[string]stray {
+// missingDataAfterPlan returns, by service name, the data that services lack after the plan. If isLucky is true, it
+// assumes the best case: Swarm places each task with its data if it can, and copies that were not measured do not
+// differ. Otherwise it assumes the worst case.
+func (w *World) missingDataAfterPlan(
+	p *document.Plan, ends map[string]*finalServiceState, homes []state.DataHome, assumeBestCase bool,
+) map[string]missingData {
 	swarm := *cmp.Or(w.cluster.Observed.Swarm, &state.Swarm{ID: cmp.Or(p.SwarmID, w.cluster.Membership.Identity.ID, "expected")})
 	swarm.Homes, swarm.Nodes, swarm.Owed = homes, nil, &state.Owed{GivenUp: p.GivenUp}
 	newIDs := map[string]string{}
@@ -200,7 +203,7 @@ func (w *World) straysAfter(p *document.Plan, ends map[string]*ending, homes []s
 	}
 	swarm.Applications = lists.Filter(swarm.Applications, func(a state.Application) bool { return ends[a.Name] == nil })
 	for _, e := range ends {
-		swarm.Applications = append(swarm.Applications, w.placed(e, homes, isLucky))
+		swarm.Applications = append(swarm.Applications, w.withTasksPlaced(e, homes, assumeBestCase))
 	}
 	slices.SortFunc(swarm.Applications, func(a, b state.Application) int { return cmp.Compare(a.Name, b.Name) })
 	var recoveredAt time.Time
@@ -208,21 +211,21 @@ func (w *World) straysAfter(p *document.Plan, ends map[string]*ending, homes []s
 		recoveredAt = p.PlannedAt
 	}
 	after := w.cluster.WithExpectedSwarm(&swarm, newIDs, recoveredAt)
-	found, strays := Expected(after).Strays, map[string]stray{}
+	found, strays := Expected(after).Strays, map[string]missingData{}
 	for name, e := range ends {
 		// The observation does not include the data that the plan restores.
 		s := &service{Application: &e.service, world: w}
-		if f, isStray := found[name]; isStray && f.Fault == "" && len(s.restores()) == 0 {
-			strays[name] = stray{f.Text, f.Data}
+		if f, isStray := found[name]; isStray && f.Fault == "" && len(s.ownRestoreSteps()) == 0 {
+			strays[name] = missingData{f.Text, f.Data}
 			continue
 		}
-		if isLucky {
+		if assumeBestCase {
 			continue
 		}
 		for _, h := range after.Homes.All().OfService(name) {
-			if hosts := w.unmeasuredCopies(s, h.ID, homes); len(hosts) > 0 && !h.IsShare() {
+			if hosts := w.hostsWithUnmeasuredCopies(s, h.ID, homes); len(hosts) > 0 && !h.IsShare() {
 				text := fmt.Sprintf("lacks some of %s, since the copy on %s may differ from the backup.", h.ID, words.Some(hosts))
-				strays[name] = stray{text, append(strays[name].data, h.ID)}
+				strays[name] = missingData{text, append(strays[name].sourceIDs, h.ID)}
 			}
 		}
 	}
@@ -236,12 +239,12 @@ func hasHomeOn(homes []state.DataHome, service, node string) bool {
 	})
 }
 
-// placed returns the service's definition with a running task for each replica. prefersHome selects whether the tasks
-// go to the nodes that hold the service's data or to the other nodes, if there is a choice.
-func (w *World) placed(e *ending, homes []state.DataHome, prefersHome bool) state.Application {
-	nodes := lists.Filter(e.nodes, func(n *Node) bool { return hasHomeOn(homes, e.service.Name, n.Name) == prefersHome })
+// withTasksPlaced returns the service's definition with a running task for each replica. prefersHome selects whether
+// the tasks go to the nodes that hold the service's data or to the other nodes, if there is a choice.
+func (w *World) withTasksPlaced(e *finalServiceState, homes []state.DataHome, prefersHome bool) state.Application {
+	nodes := lists.Filter(e.candidateNodes, func(n *Node) bool { return hasHomeOn(homes, e.service.Name, n.Name) == prefersHome })
 	if len(nodes) == 0 {
-		nodes = e.nodes
+		nodes = e.candidateNodes
 	}
 	a := e.service
 	a.Tasks, a.EndedTasks, a.Update = nil, nil, ""

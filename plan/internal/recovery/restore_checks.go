@@ -21,18 +21,18 @@ import (
 
 // This file decides whether a backup can be restored, and onto which manager.
 
-// restorable returns the manager onto which to restore a backup. If the configuration forbids restores, or the backup
-// can't be restored there, it adds unmet goals and returns nil. why is the reason for the restore, and begins the
-// message if restores are forbidden.
-func (p *restoring) restorable(c *lineage.Candidate, why string) *cluster.Node {
+// checkRestoreAndPickManager returns the manager onto which to restore a backup. If the configuration forbids restores,
+// or the backup can't be restored there, it adds unmet goals and returns nil. why is the reason for the restore, and
+// begins the message if restores are forbidden.
+func (p *restoring) checkRestoreAndPickManager(c *lineage.Candidate, why string) *cluster.Node {
 	if !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowRestore) {
-		p.forbidden(schema.AllowRestore, why)
+		p.reportNotAllowed(schema.AllowRestore, why)
 		return nil
 	}
-	lacks := slices.Concat(p.keyLacks(c), p.programLacks(c))
+	lacks := slices.Concat(p.checkCredentials(c), p.checkHelperAndImagePlatforms(c))
 	target, u := p.restoreTarget(c)
 	if u == nil {
-		u = p.unfit(c, target)
+		u = p.checkHostForRestore(c, target)
 	}
 	if u != nil {
 		lacks = append(lacks, *u)
@@ -56,9 +56,9 @@ func (p *restoring) restorable(c *lineage.Candidate, why string) *cluster.Node {
 	return target
 }
 
-// keyLacks returns an unmet goal for each credential that this machine lacks to restore a backup: the identity that
-// decrypts it, write access to lock its repository, and the swarm's unlock key.
-func (p *restoring) keyLacks(c *lineage.Candidate) (lacks []cluster.Unmet) {
+// checkCredentials returns an unmet goal for each credential that this machine lacks to restore a backup: the identity
+// that decrypts it, write access to lock its repository, and the swarm's unlock key.
+func (p *restoring) checkCredentials(c *lineage.Candidate) (lacks []cluster.Unmet) {
 	b, key := c.Backup, p.Cluster.Declared.Cluster.UnlockKey
 	if why := p.finder.IdentityLack(c); why != "" {
 		lacks = append(lacks, cluster.Unmet{Code: diag.BackupUnfit, About: cluster.Goal{Value: "decrypt backup " + b.ID},
@@ -81,9 +81,9 @@ func (p *restoring) keyLacks(c *lineage.Candidate) (lacks []cluster.Unmet) {
 	return lacks
 }
 
-// programLacks returns unmet goals for the new hosts whose engines can't be reached without requeen's helper program,
-// and for the backup's images whose platform no host can run.
-func (p *restoring) programLacks(c *lineage.Candidate) (lacks []cluster.Unmet) {
+// checkHelperAndImagePlatforms returns unmet goals for the new hosts whose engines can't be reached without requeen's
+// helper program, and for the backup's images whose platform no host can run.
+func (p *restoring) checkHelperAndImagePlatforms(c *lineage.Candidate) (lacks []cluster.Unmet) {
 	for _, n := range p.Cluster.Membership.Nodes {
 		if n.Doubt == nil && n.Fresh() && p.hosts.IsUnrelayed(n) { // The other hosts are checked when they get a step.
 			lacks = append(lacks, p.hosts.HelperUnmet(cluster.Goal{Value: "reach the engine of " + n.Declared.Name}, n))
@@ -92,7 +92,7 @@ func (p *restoring) programLacks(c *lineage.Candidate) (lacks []cluster.Unmet) {
 	images := lists.Filter(c.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && !d.Missing })
 	foreign := lists.Filter(images, func(d state.BackupData) bool {
 		return p.WantsPart(d.ID()) && !slices.ContainsFunc(images, func(variant state.BackupData) bool {
-			return variant.Image.Reference == d.Image.Reference && p.canRun(variant.Image.Platform)
+			return variant.Image.Reference == d.Image.Reference && p.anyHostMayRunPlatform(variant.Image.Platform)
 		})
 	})
 	if len(foreign) == 0 {
@@ -111,18 +111,19 @@ func (p *restoring) programLacks(c *lineage.Candidate) (lacks []cluster.Unmet) {
 	})
 }
 
-// olderSystems maps a 64-bit platform to the 32-bit platform whose images it can also run.
-var olderSystems = map[string]string{"linux/amd64": "linux/386", "linux/arm64": "linux/arm"}
+// compatible32BitPlatforms maps a 64-bit platform to the 32-bit platform whose images it can also run.
+var compatible32BitPlatforms = map[string]string{"linux/amd64": "linux/386", "linux/arm64": "linux/arm"}
 
-// canRun reports whether any declared host may be able to run an image of the given platform. It assumes so if either
-// platform is unknown, or if the host is not new, because that host may have run the image in an emulator.
-func (p *restoring) canRun(platform string) bool {
+// anyHostMayRunPlatform reports whether any declared host may be able to run an image of the given platform. It assumes
+// so if either platform is unknown, or if the host is not new, because that host may have run the image in an emulator.
+func (p *restoring) anyHostMayRunPlatform(platform string) bool {
 	return platform == "" || slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
 		system := n.Host.System
 		if system == "" || !n.Fresh() {
 			return true
 		}
-		return strings.HasPrefix(platform+"/", system+"/") || strings.HasPrefix(platform+"/", olderSystems[system]+"/")
+		return strings.HasPrefix(platform+"/", system+"/") ||
+			strings.HasPrefix(platform+"/", compatible32BitPlatforms[system]+"/")
 	})
 }
 
@@ -138,7 +139,7 @@ func (p *restoring) restoreTarget(c *lineage.Candidate) (*cluster.Node, *cluster
 		return nil, &cluster.Unmet{Code: diag.BackupUnfit, About: goal, Node: name,
 			Reason: fmt.Sprintf("It can't be restored onto %s, "+
 				"because that is not a declared manager that can be reached.", name),
-			Remedy: "Bring its host back, then plan again." + p.otherManager(c)}
+			Remedy: "Bring its host back, then plan again." + p.otherManagerRemedy(c)}
 	}
 	// The name is tried last, because it may have been given to another machine since the backup.
 	for _, is := range []func(*cluster.Node) bool{
@@ -153,7 +154,7 @@ func (p *restoring) restoreTarget(c *lineage.Candidate) (*cluster.Node, *cluster
 			}
 		}
 	}
-	if names := p.undeclaredHolders(c.Backup); slices.Contains(names, c.Backup.Node) {
+	if names := p.nodesWithoutSuccessor(c.Backup); slices.Contains(names, c.Backup.Node) {
 		return nil, &cluster.Unmet{Code: diag.BackupUnfit, About: goal,
 			Reason: fmt.Sprintf("Backup %s holds data of %s, which the configuration does not have any more.",
 				c.Backup.ID, words.Few(names, selection.MostParts)),
@@ -162,14 +163,14 @@ func (p *restoring) restoreTarget(c *lineage.Candidate) (*cluster.Node, *cluster
 	}
 	return nil, &cluster.Unmet{Code: diag.BackupUnfit, About: goal,
 		Reason: fmt.Sprintf("Backup %s was made on %s, which is not a manager that can be reached.", c.Backup.ID, c.Backup.Node),
-		Remedy: cmp.Or(strings.TrimSpace(p.otherManager(c)),
+		Remedy: cmp.Or(strings.TrimSpace(p.otherManagerRemedy(c)),
 			"Make the host of a manager reachable, then plan again. "+
 				"If it was replaced, correct its address and connection in the configuration first.")}
 }
 
-// undeclaredHolders returns the names of the nodes on which a backup of discovered application data was read, and which
-// have no successor in the configuration.
-func (p *restoring) undeclaredHolders(b *state.Backup) (names []string) {
+// nodesWithoutSuccessor returns the names of the nodes on which a backup of discovered application data was read, and
+// which have no successor in the configuration.
+func (p *restoring) nodesWithoutSuccessor(b *state.Backup) (names []string) {
 	for _, held := range b.Data {
 		if held.Found && p.Cluster.Membership.Successor(b.Node, b.NodeID) == nil {
 			names = lists.AppendNew(names, b.Node)
@@ -181,9 +182,9 @@ func (p *restoring) undeclaredHolders(b *state.Backup) (names []string) {
 	return names
 }
 
-// otherManager returns a remedy that restores the backup on another reachable manager, or "" if no manager is
+// otherManagerRemedy returns a remedy that restores the backup on another reachable manager, or "" if no manager is
 // reachable.
-func (p *restoring) otherManager(c *lineage.Candidate) string {
+func (p *restoring) otherManagerRemedy(c *lineage.Candidate) string {
 	var names []string
 	for _, n := range p.Cluster.Membership.Managers() {
 		if n.Fenceable() {
@@ -202,15 +203,16 @@ func (p *restoring) otherManager(c *lineage.Candidate) string {
 		strings.Join(names, " or "), names[0], or, p.finder.Command(c.Backup.ID, names[0]))
 }
 
-// unfit returns an unmet goal for the first reason why a backup can't be restored onto host n, or nil if there is none.
-func (p *restoring) unfit(c *lineage.Candidate, n *cluster.Node) *cluster.Unmet {
+// checkHostForRestore returns an unmet goal for the first reason why a backup can't be restored onto host n, or nil if
+// there is none.
+func (p *restoring) checkHostForRestore(c *lineage.Candidate, n *cluster.Node) *cluster.Unmet {
 	b, h := c.Backup, n.Host
 	goal := cluster.Goal{Aspect: cluster.Restored, Subject: b.ID, Value: " onto " + n.Declared.Name}
 	refuse := func(code, format string, args ...any) *cluster.Unmet {
 		return &cluster.Unmet{Code: code, About: goal, Node: n.Declared.Name,
 			Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedyThere(code)}
 	}
-	if u := p.heldFor(n, goal); u != nil {
+	if u := p.checkNotBlockedByOldRecovery(n, goal); u != nil {
 		return u
 	}
 	if u := cantStart(n, diag.BackupUnfit, goal, cluster.OfDirectory, cluster.OfObjects); u != nil {
@@ -230,7 +232,7 @@ func (p *restoring) unfit(c *lineage.Candidate, n *cluster.Node) *cluster.Unmet 
 			b.ID, words.Clause(b.Opening.Problem.Text))
 	case b.Opening != nil && b.Opening.Problem != nil && b.Opening.Problem.Code != "":
 		return refuse(b.Opening.Problem.Code, "Backup %s can't be opened: %s", b.ID, words.Clause(b.Opening.Problem.Text))
-	case p.otherKey(b):
+	case p.hasWrongUnlockKey(b):
 		return refuse(diag.NoUnlockKey, "Backup %s needs the unlock key from its time (fingerprint %s), "+
 			"but cluster.unlock_key is another one (%s)", b.ID, b.KeySHA256, p.In.Here.UnlockKey)
 	case b.Autolocked && !b.KeyEscrowed() && !p.Cluster.Declared.Cluster.UnlockKey.Set():
@@ -244,12 +246,12 @@ func (p *restoring) unfit(c *lineage.Candidate, n *cluster.Node) *cluster.Unmet 
 			"Or choose a manager that has it: requeen plan -restore=%s -onto=NODE",
 			state.EngineRelease(b.EngineVersion), n.Declared.Name, b.ID)
 		return u
-	case known && free < clearBytes(b)+cluster.ExtraRoom:
+	case known && free < estimateRestoredBytes(b)+cluster.ExtraRoom:
 		return refuse(diag.NoRoom, "%s has %s free, but the restored state needs %s",
-			n.Declared.Name, words.DecimalSize(free), words.DecimalSize(clearBytes(b)+cluster.ExtraRoom))
-	case h.SwarmDir.TotalBytes > 0 && h.SwarmDir.FreeBytes < notesRoom:
+			n.Declared.Name, words.DecimalSize(free), words.DecimalSize(estimateRestoredBytes(b)+cluster.ExtraRoom))
+	case h.SwarmDir.TotalBytes > 0 && h.SwarmDir.FreeBytes < recoveryRecordBytes:
 		return refuse(diag.NoRoom, "%s has %s free where requeen keeps its notes of a recovery, and needs %s",
-			n.Declared.Name, words.DecimalSize(h.SwarmDir.FreeBytes), words.DecimalSize(notesRoom))
+			n.Declared.Name, words.DecimalSize(h.SwarmDir.FreeBytes), words.DecimalSize(recoveryRecordBytes))
 	case h.HasLiveRestore():
 		return refuse(diag.LiveRestore,
 			"%s's engine has live-restore turned on, and then it does not start in swarm mode", n.Declared.Name)
@@ -259,10 +261,10 @@ func (p *restoring) unfit(c *lineage.Candidate, n *cluster.Node) *cluster.Unmet 
 	return nil
 }
 
-// heldFor returns an unmet goal if an earlier recovery keeps the host's engine from starting, although the cluster that
-// this recovery created is gone. No later recovery can use such a host, and no step releases it. It returns nil
-// otherwise.
-func (p *restoring) heldFor(n *cluster.Node, goal cluster.Goal) *cluster.Unmet {
+// checkNotBlockedByOldRecovery returns an unmet goal if an earlier recovery keeps the host's engine from starting,
+// although the cluster that this recovery created is gone. No later recovery can use such a host, and no step releases
+// it. It returns nil otherwise.
+func (p *restoring) checkNotBlockedByOldRecovery(n *cluster.Node, goal cluster.Goal) *cluster.Unmet {
 	id := n.FencedBy()
 	if id == "" || p.Cluster.Recoveries.Interrupted()[id] {
 		return nil
@@ -278,29 +280,29 @@ func (p *restoring) heldFor(n *cluster.Node, goal cluster.Goal) *cluster.Unmet {
 			n.Declared.Name, aside, strings.Join(n.Host.Service.Holds, " "))}
 }
 
-// compression is an upper estimate of how many times larger a swarm directory is than its stored backup. A factor of 35
-// was measured for 2,000 services and 500 secrets.
-const compression = 40
+// swarmDirCompressionRatio is an upper estimate of how many times larger a swarm directory is than its stored backup. A
+// factor of 35 was measured for 2,000 services and 500 secrets.
+const swarmDirCompressionRatio = 40
 
-// notesRoom is the free space in bytes that a recovery needs for its own records on a host. They may be on another disk
-// than the engine's data.
-const notesRoom = 1_000_000
+// recoveryRecordBytes is the free space in bytes that a recovery needs for its own records on a host. They may be on
+// another disk than the engine's data.
+const recoveryRecordBytes = 1_000_000
 
-// clearBytes returns an upper estimate of the size in bytes of a backup's swarm directory once it is restored. The host
-// checks the true size before anything is stopped.
-func clearBytes(b *state.Backup) int64 {
+// estimateRestoredBytes returns an upper estimate of the size in bytes of a backup's swarm directory once it is
+// restored. The host checks the true size before anything is stopped.
+func estimateRestoredBytes(b *state.Backup) int64 {
 	var sum int64
 	for _, o := range b.Stored {
 		if strings.HasPrefix(o.Name, "swarm.tar") { // Application data is restored to other locations.
 			sum += o.Size
 		}
 	}
-	return compression * sum
+	return swarmDirCompressionRatio * sum
 }
 
-// otherKey reports whether the configured unlock key differs from the key that the backup needs. It compares
+// hasWrongUnlockKey reports whether the configured unlock key differs from the key that the backup needs. It compares
 // fingerprints, so that nothing has to be downloaded.
-func (p *restoring) otherKey(b *state.Backup) bool {
+func (p *restoring) hasWrongUnlockKey(b *state.Backup) bool {
 	have := p.In.Here.UnlockKey
 	return b.Autolocked && !b.KeyEscrowed() && have != "" && b.KeySHA256 != "" && have != b.KeySHA256
 }

@@ -12,22 +12,22 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// letsGo returns the ID of the recovery that keeps a host's engine from starting, if the engine can safely be released
-// with the state that it has. That is the case if the recovery has not changed that state, or if somebody has joined
-// the host to the cluster that the recovery created. It returns "" otherwise.
-func (p *ladder) letsGo(n *cluster.Node) string {
-	if id := onlyHeld(n); id != "" {
+// releasingRecoveryID returns the ID of the recovery that keeps a host's engine from starting, if the engine can safely
+// be released with the state that it has. That is the case if the recovery has not changed that state, or if somebody
+// has joined the host to the cluster that the recovery created. It returns "" otherwise.
+func (p *strategyBase) releasingRecoveryID(n *cluster.Node) string {
+	if id := recoveryThatOnlyBlocks(n); id != "" {
 		return id
 	}
-	if !joinedWhileHeld(n) || p.Cluster.Recoveries.HoldsSupersededStateFunc()(n) || p.ruleOutNewer(n) != "" {
+	if !wasJoinedWhileFenced(n) || p.Cluster.Recoveries.HoldsSupersededStateFunc()(n) || p.remedyToRuleOutNewerCluster(n) != "" {
 		return ""
 	}
 	return n.FencedBy()
 }
 
-// onlyHeld returns the ID of the recovery that keeps a host's engine from starting but has not changed its swarm state,
-// so that the engine can simply be released. It returns "" if there is no such recovery.
-func onlyHeld(n *cluster.Node) string {
+// recoveryThatOnlyBlocks returns the ID of the recovery that keeps a host's engine from starting but has not changed
+// its swarm state, so that the engine can simply be released. It returns "" if there is no such recovery.
+func recoveryThatOnlyBlocks(n *cluster.Node) string {
 	held := ""
 	for _, r := range n.Host.Recoveries {
 		switch {
@@ -41,19 +41,19 @@ func onlyHeld(n *cluster.Node) string {
 	return held
 }
 
-// joinedWhileHeld reports whether a fenced host has the state of the cluster that the fencing recovery created. The
-// host can't have had that state when it was fenced, so its engine kept running outside any swarm, and somebody has
+// wasJoinedWhileFenced reports whether a fenced host has the state of the cluster that the fencing recovery created.
+// The host can't have had that state when it was fenced, so its engine kept running outside any swarm, and somebody has
 // joined it manually.
-func joinedWhileHeld(n *cluster.Node) bool {
+func wasJoinedWhileFenced(n *cluster.Node) bool {
 	id := n.FencedBy()
 	epoch, known := n.Epoch()
 	return known && epoch == id && n.Phase(id) == state.RecoveryFenced
 }
 
-// ruleOutNewer returns what the operator must do to rule out that a later recovery has created a newer cluster than the
-// one that a fenced host belongs to. It returns "" if that is already ruled out. Such a newer cluster would rely on the
-// host staying down.
-func (p *ladder) ruleOutNewer(held *cluster.Node) string {
+// remedyToRuleOutNewerCluster returns what the operator must do to rule out that a later recovery has created a newer
+// cluster than the one that a fenced host belongs to. It returns "" if that is already ruled out. Such a newer cluster
+// would rely on the host staying down.
+func (p *strategyBase) remedyToRuleOutNewerCluster(held *cluster.Node) string {
 	for _, m := range held.Host.SwarmDir.Raft.Members {
 		if p.Cluster.Membership.RaftMemberName(m) == m.Addr {
 			return "declare the manager at " + m.Addr + " in a node block"
@@ -73,13 +73,13 @@ func (p *ladder) ruleOutNewer(held *cluster.Node) string {
 	return ""
 }
 
-// mostHeld returns the ID of the recovery that blocks the largest number of managers which could otherwise start, or ""
-// if there is none. The newest recovery wins a tie. A plan can release only the managers of one recovery, and these are
-// the most likely to form a quorum.
-func (p *ladder) mostHeld() string {
+// recoveryBlockingMostManagers returns the ID of the recovery that blocks the largest number of managers which could
+// otherwise start, or "" if there is none. The newest recovery wins a tie. A plan can release only the managers of one
+// recovery, and these are the most likely to form a quorum.
+func (p *strategyBase) recoveryBlockingMostManagers() string {
 	most, held := "", map[string]int{}
 	for _, n := range p.Cluster.Membership.Managers() {
-		if id := p.letsGo(n); id != "" && starts(p.Cluster.Observed, n) {
+		if id := p.releasingRecoveryID(n); id != "" && starts(p.Cluster.Observed, n) {
 			held[id]++
 		}
 	}
@@ -91,9 +91,9 @@ func (p *ladder) mostHeld() string {
 	return most
 }
 
-// stays adds an unmet goal that explains why a manager's engine remains blocked from starting, unless the plan already
-// has one for that manager.
-func (p *ladder) stays(n *cluster.Node, reason, remedy string) {
+// reportManagerStaysBlocked adds an unmet goal that explains why a manager's engine remains blocked from starting,
+// unless the plan already has one for that manager.
+func (p *strategyBase) reportManagerStaysBlocked(n *cluster.Node, reason, remedy string) {
 	said := func(u cluster.Unmet) bool { return u.Code == diag.LeftoverStuck && u.Node == n.Declared.Name }
 	if !slices.ContainsFunc(p.Plan.Unmet, said) {
 		p.Unmet(cluster.Unmet{Code: diag.LeftoverStuck, About: goalManager(n), Node: n.Declared.Name,
@@ -105,9 +105,9 @@ func goalManager(n *cluster.Node) cluster.Goal {
 	return cluster.GoalManager(n.Declared.Name)
 }
 
-// ofSeveralEpochs reports whether the managers' states come from more than one epoch, which is the period between two
+// spanSeveralEpochs reports whether the managers' states come from more than one epoch, which is the period between two
 // recoveries.
-func ofSeveralEpochs(list []*cluster.Node) bool {
+func spanSeveralEpochs(list []*cluster.Node) bool {
 	seen := map[string]bool{}
 	for _, n := range list {
 		if epoch, known := n.Epoch(); known {
@@ -123,7 +123,7 @@ func ofSeveralEpochs(list []*cluster.Node) bool {
 //
 // A version that exists only in backups counts while no swarm answers, because its hosts may be running but
 // unreachable. It no longer counts once it has made no backup for a long time.
-func (p *ladder) HoldsOneOfTwo() bool {
+func (p *strategyBase) HoldsOneOfTwo() bool {
 	l, cut := p.Cluster.Recoveries.Lineage(), p.Cluster.Recoveries.Interrupted()
 	var held, others []string
 	for _, epoch := range l.Newest() {
@@ -141,16 +141,16 @@ func (p *ladder) HoldsOneOfTwo() bool {
 	return slices.ContainsFunc(others, func(epoch string) bool { return !l.Outlived(epoch, held[0]) })
 }
 
-// hostShowsNewest reports whether any host is in one of the swarm's newest epochs. If not, those epochs are known only
-// from backups.
-func (p *ladder) hostShowsNewest() bool {
+// isNewestEpochOnAnyHost reports whether any host is in one of the swarm's newest epochs. If not, those epochs are
+// known only from backups.
+func (p *strategyBase) isNewestEpochOnAnyHost() bool {
 	l := p.Cluster.Recoveries.Lineage()
 	return slices.ContainsFunc(l.Newest(), func(epoch string) bool { return l[epoch].Shown })
 }
 
-// chooseVersion reports whether the swarm's history has forked into several versions. If so, it adds an unmet goal that
-// asks the operator to choose one.
-func (p *ladder) chooseVersion() bool {
+// reportForkedHistory reports whether the swarm's history has forked into several versions. If so, it adds an unmet
+// goal that asks the operator to choose one.
+func (p *strategyBase) reportForkedHistory() bool {
 	l := p.Cluster.Recoveries.Lineage()
 	var seen []string
 	for _, epoch := range l.Newest() {
@@ -173,7 +173,7 @@ func (p *ladder) chooseVersion() bool {
 		remedy = "Decide which one to keep. Keep the engines of all others stopped, move their swarm directories aside, " +
 			"and move their backups out of the repository. Then plan again."
 	}
-	if !p.hostShowsNewest() {
+	if !p.isNewestEpochOnAnyHost() {
 		remedy += " If none of them runs anywhere: requeen plan -restore=latest"
 	}
 	p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(),
@@ -181,15 +181,15 @@ func (p *ladder) chooseVersion() bool {
 	return true
 }
 
-// ofNewestEpoch returns the surviving managers whose state is from the newest known epoch, and adds a hazard for each
-// of the others. The second result is false if the swarm's history has forked, so that the operator has to choose a
-// version.
-func (p *ladder) ofNewestEpoch(list []*cluster.Node) ([]*cluster.Node, bool) {
+// survivorsOfNewestEpoch returns the surviving managers whose state is from the newest known epoch, and adds a hazard
+// for each of the others. The second result is false if the swarm's history has forked, so that the operator has to
+// choose a version.
+func (p *strategyBase) survivorsOfNewestEpoch(list []*cluster.Node) ([]*cluster.Node, bool) {
 	isGoneEverywhere := len(list)+len(p.Cluster.Membership.UnobservedManagers()) == 0
-	if isGoneEverywhere && !p.hostShowsNewest() {
+	if isGoneEverywhere && !p.isNewestEpochOnAnyHost() {
 		return nil, true // No version can still be running, so the latest backup decides.
 	}
-	if p.chooseVersion() {
+	if p.reportForkedHistory() {
 		return nil, false
 	}
 	l := p.Cluster.Recoveries.Lineage()
