@@ -8,8 +8,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// inAnonymousVolume matches a host path inside an anonymous volume, and captures the volume's generated name.
-var inAnonymousVolume = regexp.MustCompile(`/volumes/([0-9a-f]{64})/_data(/|$)`)
+// anonymousVolumePath matches a host path inside an anonymous volume, and captures the volume's generated name.
+var anonymousVolumePath = regexp.MustCompile(`/volumes/([0-9a-f]{64})/_data(/|$)`)
 
 // AnonymousDatabase is a service's database in an anonymous volume. The engine deletes that volume when the
 // service is scaled to 0, and the next task starts with an empty one.
@@ -58,7 +58,7 @@ func (w *Workloads) AnonymousDatabaseOf(service string) *AnonymousDatabase {
 				continue
 			}
 			for _, path := range server.Paths {
-				match := inAnonymousVolume.FindStringSubmatch(path)
+				match := anonymousVolumePath.FindStringSubmatch(path)
 				if match != nil && !w.durability.isDisposableAnonymousVolume(h.Storage, match[1]) {
 					return &AnonymousDatabase{Service: service, Node: h.Name, Volume: match[1], Server: server}
 				}

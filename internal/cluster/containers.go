@@ -44,7 +44,7 @@ func (ss *Sources) StandaloneContainersOf(block schema.Backup) (list []state.Bac
 	}
 	for _, held := range newest.Containers {
 		n := ss.membership.Successor(held.Node, held.NodeID)
-		isUnchecked := n != nil && n.mayHideData()
+		isUnchecked := n != nil && n.mayHaveUnobservedData()
 		if slices.ContainsFunc(list, func(o state.BackupContainer) bool { return o.ID() == held.ID() }) {
 			continue
 		}
@@ -57,9 +57,9 @@ func (ss *Sources) StandaloneContainersOf(block schema.Backup) (list []state.Bac
 	return list
 }
 
-// mayHideData reports whether the observation of a node is no proof that something in its last backup was removed: the
-// node can't be identified, its storage was not observed, or its host is in no swarm.
-func (n *Node) mayHideData() bool {
+// mayHaveUnobservedData reports whether the observation of a node is no proof that something in its last backup was
+// removed: the node can't be identified, its storage was not observed, or its host is in no swarm.
+func (n *Node) mayHaveUnobservedData() bool {
 	return n.Doubt != nil || n.Host.Storage == nil || n.Fresh()
 }
 

@@ -41,82 +41,90 @@ type Diagnosis struct {
 	Crashed bool   // the engine's process ended; otherwise it still runs, but without its swarm
 	Repair  Repair
 	Origin  Origin
-	// File, Holds and Loss are set for SetAsideFile: the damaged file's path, a description of its content, and of what
-	// is lost without it. Loss is "" if nothing is lost.
+	// These fields are set for SetAsideFile: the damaged file's path, a description of its content, and of what
+	// is lost without it, which is "" if nothing is lost.
 	File, Holds, Loss string
 }
 
 // knownCause describes a known reason why an engine fails to start. It applies if the error message contains one of
-// says or the stack trace one of frames, and evidence confirms it.
+// errorPhrases or the stack trace one of stackFrames, and isConfirmed finds evidence for it on the host.
 type knownCause struct {
-	says, frames []string
-	evidence     func(h *state.Host, words string) bool // nil if no evidence is needed
-	repair       Repair
-	origin       Origin
-	// file, holds and loss are set for SetAsideFile, as in Diagnosis. file is relative to Docker's data root.
-	file, holds, loss string
+	errorPhrases, stackFrames []string
+	isConfirmed               func(h *state.Host, words string) bool // nil if no evidence is needed
+	repair                    Repair
+	origin                    Origin
+	// These fields are set for SetAsideFile, as in Diagnosis. file is relative to the data root of Docker.
+	file, fileContent, lostWithFile string
 }
 
 // knownCauses lists the known start failures of Docker 20.10 to 29. The first entry that applies is used.
 var knownCauses = []knownCause{
 	// A host can come up with a wrong clock, before it has its address, or with a full disk.
-	{says: []string{"not valid before", "not valid after"}, evidence: clockIsRight,
+	{errorPhrases: []string{"not valid before", "not valid after"}, isConfirmed: isClockCorrectNow,
 		repair: StartAgain, origin: OfDirectory},
-	{says: []string{"cannot assign requested address"}, evidence: hasAddress, repair: StartAgain},
-	{says: []string{"WAL error cannot be repaired"}, evidence: canRepairLog, repair: StartAgain, origin: OfDirectory},
+	{errorPhrases: []string{"cannot assign requested address"}, isConfirmed: hasListenAddressNow, repair: StartAgain},
+	{errorPhrases: []string{"WAL error cannot be repaired"}, isConfirmed: canRepairLog, repair: StartAgain,
+		origin: OfDirectory},
 
 	// Swarmkit reports the first two for a damaged log, and etcd the others for a log that ends too early.
-	{says: []string{
+	{errorPhrases: []string{
 		"irreparable WAL error", "WAL error cannot be repaired", "is out of range [lastIndex(", "Was the raft log corrupted",
 	}, repair: ReplaceLog, origin: OfDirectory},
-	{says: []string{"state.commit "}, evidence: isOutOfRange, repair: ReplaceLog, origin: OfDirectory},
+	{errorPhrases: []string{"state.commit "}, isConfirmed: isIndexOutOfRangeError, repair: ReplaceLog, origin: OfDirectory},
 
-	{says: []string{"no space left on device"}, evidence: hasRoom, repair: StartAgain},
-	{says: []string{"no space left on device"}, repair: FixByHand},
+	{errorPhrases: []string{"no space left on device"}, isConfirmed: hasFreeSpaceNow, repair: StartAgain},
+	{errorPhrases: []string{"no space left on device"}, repair: FixByHand},
 
 	// Bolt names no file when it panics. The swarm's agent calls the other parts, so it comes last.
-	{says: []string{"local-kv.db", "network controller"}, frames: []string{"/libnetwork"}, evidence: isOfDatabase,
-		repair: SetAsideFile, file: "network/files/local-kv.db", holds: "the host's own networks",
-		loss: "Networks that were made on this host with docker network create or Compose are lost, " +
+	{errorPhrases: []string{"local-kv.db", "network controller"}, stackFrames: []string{"/libnetwork"},
+		isConfirmed: isBoltCorruption,
+		repair:      SetAsideFile, file: "network/files/local-kv.db", fileContent: "the host's own networks",
+		lostWithFile: "Networks that were made on this host with docker network create or Compose are lost, " +
 			"and their containers don't start until both are made again. The swarm's networks come back"},
-	{says: []string{"volume store metadata"}, frames: []string{"/volume/service."}, evidence: isOfDatabase,
-		repair: SetAsideFile, file: "volumes/metadata.db", holds: "the labels and options of volumes",
-		loss: "Volumes lose their labels, and docker volume inspect shows no options any more. Their data stays"},
-	{says: []string{"buildkit"}, frames: []string{"/builder-next", "moby/buildkit/"}, evidence: isOfDatabase,
-		repair: SetAsideFile, file: "buildkit", holds: "the build cache",
-		loss: "The build cache and the history of builds are lost. Images stay"},
-	{frames: []string{"swarmkit/node.", "swarmkit/v2/node.", "swarmkit/agent.", "swarmkit/v2/agent."},
-		evidence: isOfDatabase, repair: SetAsideFile, origin: OfDirectory, file: tasksFile, holds: tasksHeld},
-	{says: boltRefusals, evidence: gaveUp, repair: SetAsideFile, origin: OfDirectory, file: tasksFile, holds: tasksHeld},
+	{errorPhrases: []string{"volume store metadata"}, stackFrames: []string{"/volume/service."},
+		isConfirmed: isBoltCorruption,
+		repair:      SetAsideFile, file: "volumes/metadata.db", fileContent: "the labels and options of volumes",
+		lostWithFile: "Volumes lose their labels, and docker volume inspect shows no options any more. Their data stays"},
+	{errorPhrases: []string{"buildkit"}, stackFrames: []string{"/builder-next", "moby/buildkit/"},
+		isConfirmed: isBoltCorruption,
+		repair:      SetAsideFile, file: "buildkit", fileContent: "the build cache",
+		lostWithFile: "The build cache and the history of builds are lost. Images stay"},
+	{stackFrames: []string{"swarmkit/node.", "swarmkit/v2/node.", "swarmkit/agent.", "swarmkit/v2/agent."},
+		isConfirmed: isBoltCorruption, repair: SetAsideFile, origin: OfDirectory, file: tasksFile,
+		fileContent: tasksFileContent},
+	{errorPhrases: boltCorruptionErrors, isConfirmed: hasEngineFailed, repair: SetAsideFile, origin: OfDirectory,
+		file: tasksFile, fileContent: tasksFileContent},
 
-	{says: []string{"live-restore"}, repair: FixByHand},
-	{frames: []string{"/manager/orchestrator", "/manager/scheduler", "/manager/allocator"},
+	{errorPhrases: []string{"live-restore"}, repair: FixByHand},
+	{stackFrames: []string{"/manager/orchestrator", "/manager/scheduler", "/manager/allocator"},
 		repair: FixByHand, origin: OfObjects},
-	{says: []string{"cluster component", "swarm component"}, frames: []string{"/swarmkit/", "/daemon/cluster", "/raft"},
-		repair: FixByHand, origin: OfDirectory},
+	{errorPhrases: []string{"cluster component", "swarm component"},
+		stackFrames: []string{"/swarmkit/", "/daemon/cluster", "/raft"},
+		repair:      FixByHand, origin: OfDirectory},
 }
 
 const (
-	tasksFile = "swarm/worker/tasks.db"
-	tasksHeld = "the node's copy of its tasks, which the managers send again"
+	tasksFile        = "swarm/worker/tasks.db"
+	tasksFileContent = "the node's copy of its tasks, which the managers send again"
 )
 
-// boltRefusals are bolt's errors for a file whose first pages are damaged.
-var boltRefusals = []string{"invalid database", "checksum error", "file size too small"}
+// boltCorruptionErrors are bolt's errors for a file whose first pages are damaged.
+var boltCorruptionErrors = []string{"invalid database", "checksum error", "file size too small"}
 
-func gaveUp(h *state.Host, _ string) bool { return h.Engine.Failed() }
+func hasEngineFailed(h *state.Host, _ string) bool { return h.Engine.Failed() }
 
-func hasAny(text string, parts ...string) bool {
+func containsAny(text string, parts ...string) bool {
 	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(text, part) })
 }
 
-func clockIsRight(h *state.Host, _ string) bool {
+func isClockCorrectNow(h *state.Host, _ string) bool {
 	return h.Engine.Failed() && h.ClockSkew.Abs() <= MaxSkew
 }
 
-// hasAddress reports whether requeen has just reached the host at the address that the engine could not bind to.
-func hasAddress(h *state.Host, words string) bool {
-	namesAddress := strings.Contains(words, net.JoinHostPort(h.Address, ""))
+// hasListenAddressNow reports whether requeen has just reached the host at the address that the engine could not bind
+// to.
+func hasListenAddressNow(h *state.Host, message string) bool {
+	namesAddress := strings.Contains(message, net.JoinHostPort(h.Address, ""))
 	return h.Engine.Failed() && namesAddress && strings.HasSuffix(h.Target, "@"+h.Address)
 }
 
@@ -128,18 +136,18 @@ func canRepairLog(h *state.Host, _ string) bool {
 	return h.Engine.Failed() && isOnlyTorn && (&Node{Host: *h}).LacksRoom().Code == ""
 }
 
-func hasRoom(h *state.Host, _ string) bool {
+func hasFreeSpaceNow(h *state.Host, _ string) bool {
 	return h.SwarmDir.RootTotalBytes > 0 && !LacksRootBytes(h.SwarmDir) && !LacksRootInodes(h.SwarmDir)
 }
 
-func isOutOfRange(_ *state.Host, words string) bool {
-	return strings.Contains(words, " is out of range [")
+func isIndexOutOfRangeError(_ *state.Host, message string) bool {
+	return strings.Contains(message, " is out of range [")
 }
 
-// isOfDatabase reports whether bolt has refused a file's content, or has crashed on it. A file that is
+// isBoltCorruption reports whether bolt has refused a file's content, or has crashed on it. A file that is
 // locked, or on a full disk, is not damaged.
-func isOfDatabase(h *state.Host, words string) bool {
-	if hasAny(words, boltRefusals...) {
+func isBoltCorruption(h *state.Host, message string) bool {
+	if containsAny(message, boltCorruptionErrors...) {
 		return true
 	}
 	stack := h.Service.Stack
@@ -153,7 +161,7 @@ func Diagnose(h *state.Host) Diagnosis {
 	switch e := h.Engine; {
 	case h.Looked != state.Present:
 		return Diagnosis{}
-	case e.Locked() && hasAny(h.Service.LastWords, "failed to start containerd", "failed to dial"):
+	case e.Locked() && containsAny(h.Service.LastWords, "failed to start containerd", "failed to dial"):
 		return Diagnosis{} // the engine has reached containerd since
 	case e.Failed():
 		d.Words = cmp.Or(inPlain(e.SwarmError), "no reason given")
@@ -164,14 +172,14 @@ func Diagnose(h *state.Host) Diagnosis {
 		return Diagnosis{}
 	}
 	applies := func(k knownCause) bool {
-		matches := hasAny(d.Words, k.says...) || hasAny(stack, k.frames...)
-		return matches && (k.evidence == nil || k.evidence(h, d.Words))
+		matches := containsAny(d.Words, k.errorPhrases...) || containsAny(stack, k.stackFrames...)
+		return matches && (k.isConfirmed == nil || k.isConfirmed(h, d.Words))
 	}
 	if at := slices.IndexFunc(knownCauses, applies); at >= 0 {
 		k := knownCauses[at]
-		d.Repair, d.Origin, d.Holds, d.Loss = k.repair, k.origin, k.holds, k.loss
+		d.Repair, d.Origin, d.Holds, d.Loss = k.repair, k.origin, k.fileContent, k.lostWithFile
 		if k.repair == SetAsideFile {
-			d.File = suspect(h, k.file)
+			d.File = engineDatabasePath(h, k.file)
 		}
 	}
 	isReplaced := d.Repair == SetAsideFile && d.File == ""
@@ -181,9 +189,9 @@ func Diagnose(h *state.Host) Diagnosis {
 	return d
 }
 
-// suspect returns the full path of one of the engine's database files, or "" if somebody has moved or replaced the file
-// since the failure.
-func suspect(h *state.Host, file string) string {
+// engineDatabasePath returns the full path of one of the engine's database files, or "" if somebody has moved or
+// replaced the file since the failure.
+func engineDatabasePath(h *state.Host, file string) string {
 	return lists.Find(h.Service.Databases, func(path string) bool { return strings.HasSuffix(path, "/"+file) })
 }
 

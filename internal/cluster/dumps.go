@@ -19,7 +19,7 @@ func (ss *Sources) dumpObstacle(d *Source) Obstacle {
 	case a == nil:
 		return Obstacle{Code: diag.NoSuchService, Text: fmt.Sprintf("the swarm has no service %q, which %s names", name, d.ID())}
 	case IsRestorePending(ss.Observed, d.ID()):
-		return unusable(pendingText)
+		return unusable(pendingRestoreText)
 	case len(a.Tasks) > 1:
 		return unusable(fmt.Sprintf("%s has %d tasks, and a dump needs a service with one", name, len(a.Tasks)))
 	case a.OnlyNode() == "":
@@ -49,7 +49,7 @@ func (ss *Sources) PossibleDatabaseMounts(service string) []state.DataMount {
 func (loc *Locator) DumpedFilesPresence(held state.BackupData) state.Presence {
 	own, mounts := loc.membership.Successor(held.Node, held.NodeID), held.Dump.Mounts
 	isSameMachine := own != nil && held.Machine == state.MachineMark(own.Host.MachineID)
-	isLacking := func(m state.DataMount) bool { return !m.Shared && (!isSameMachine || !own.mayHave(m, held)) }
+	isLacking := func(m state.DataMount) bool { return !m.Shared && (!isSameMachine || !own.mayHaveMountSource(m, held)) }
 	mayRunOn := len(mounts) == 0 && isSameMachine && !own.Fresh() // the data may be in a container that still runs
 	switch {
 	case own != nil && own.Host.Looked != state.Present, mayRunOn && !loc.quorum.IsSwarmUsable():
@@ -58,16 +58,16 @@ func (loc *Locator) DumpedFilesPresence(held state.BackupData) state.Presence {
 		return state.Present
 	}
 	for _, n := range loc.membership.Nodes {
-		if slices.ContainsFunc(mounts, func(m state.DataMount) bool { return n.mayHave(m, held) }) {
+		if slices.ContainsFunc(mounts, func(m state.DataMount) bool { return n.mayHaveMountSource(m, held) }) {
 			return state.Unknown
 		}
 	}
 	return state.Absent
 }
 
-// mayHave reports whether the node may have the volume or path of a mount. If that was not observed, it is true for the
-// machine that made the backup, and for any node that may have run tasks.
-func (n *Node) mayHave(m state.DataMount, held state.BackupData) bool {
+// mayHaveMountSource reports whether the node may have the volume or path of a mount. If that was not observed, it is
+// true for the machine that made the backup, and for any node that may have run tasks.
+func (n *Node) mayHaveMountSource(m state.DataMount, held state.BackupData) bool {
 	switch s := n.Host.Storage; {
 	case m.Shared:
 		return true

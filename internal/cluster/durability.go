@@ -20,7 +20,7 @@ type DurabilityRules struct {
 	Declared *schema.Config
 	Observed *state.State
 
-	stores func() *storeIndex // builds the index on first use
+	stores func() *dataStoreIndex // builds the index on first use
 }
 
 func newDurabilityRules(cfg *schema.Config, st *state.State) *DurabilityRules {
@@ -47,7 +47,7 @@ func (dur *DurabilityRules) Of(id string) state.Durability {
 		place.Volume, place.Path = block.Volume, block.Path
 	}
 	isNamedBy := func(patterns []string) bool {
-		return place.matches(patterns) || block.Kind != "" && state.NamedBy(patterns, block.ID())
+		return place.matchesAnyPattern(patterns) || block.Kind != "" && state.NamedBy(patterns, block.ID())
 	}
 	subject := cmp.Or(place.Volume, place.Path)
 	switch {
@@ -57,7 +57,7 @@ func (dur *DurabilityRules) Of(id string) state.Durability {
 		return state.DeclaredDisposable
 	case block.Kind != "", !state.IsLogOrCacheName(subject) && !dur.stores().cacheVolumes[subject]:
 		return state.Durable
-	case dur.stores().includes(place), dur.isNamedAfterStore(place):
+	case dur.stores().hasStoreIn(place), dur.isNamedLikeDataStore(place):
 		return state.DurableStore
 	case dur.enclosesDurableMount(place.Path):
 		return state.Durable
@@ -65,34 +65,34 @@ func (dur *DurabilityRules) Of(id string) state.Durability {
 	return state.LogOrCache
 }
 
-// matches reports whether a pattern names the source, a directory that contains it, or the anonymous volume that it
-// replaces.
-func (s *Source) matches(patterns []string) bool {
+// matchesAnyPattern reports whether a pattern names the source, a directory that contains it, or the anonymous volume
+// that it replaces.
+func (s *Source) matchesAnyPattern(patterns []string) bool {
 	id := s.Kind + "." + state.SourceName(cmp.Or(s.Volume, s.Path), "")
 	return state.NamedBy(patterns, id) || slices.ContainsFunc(patterns, func(pattern string) bool {
 		named := PlaceNamed(pattern)
-		return s.liesIn(named.Path) || strings.Contains(named.Volume, ":") && state.FileName(named.Volume) == s.Volume
+		return s.isWithin(named.Path) || strings.Contains(named.Volume, ":") && state.FileName(named.Volume) == s.Volume
 	})
 }
 
-// storeWord matches the names of volumes, paths and images of data stores whose "logs" are the data, or are needed to
-// open the data.
-var storeWord = regexp.MustCompile(`(?i)(^|[^a-z])(wal|redo|commit|transaction|txn?|raft|bin|audit|events?|` +
+// dataStoreNamePattern matches the names of volumes, paths and images of data stores whose "logs" are the data, or are
+// needed to open the data.
+var dataStoreNamePattern = regexp.MustCompile(`(?i)(^|[^a-z])(wal|redo|commit|transaction|txn?|raft|bin|audit|events?|` +
 	`kafka|redpanda|zookeeper|bookkeeper|pulsar|loki|victoria|mssql)([^a-z]|$)`)
 
-// isNamedAfterStore reports whether a volume or path that is named like a log or cache belongs to a data store, judging
-// by its name or its service's image. This works before any backup has seen its files.
-func (dur *DurabilityRules) isNamedAfterStore(place *Source) bool {
+// isNamedLikeDataStore reports whether a volume or path that is named like a log or cache belongs to a data store,
+// judging by its name or its service's image. This works before any backup has seen its files.
+func (dur *DurabilityRules) isNamedLikeDataStore(place *Source) bool {
 	isStore := func(a state.Application) bool {
 		tag, _ := state.SplitImage(a.Image)
 		isUser := place.isMountedBy(&a) || strings.HasPrefix(place.Volume, a.Name+":")
-		return isUser && storeWord.MatchString(path.Base(state.ImageRepository(tag)))
+		return isUser && dataStoreNamePattern.MatchString(path.Base(state.ImageRepository(tag)))
 	}
 	subject := cmp.Or(place.Volume, place.Path)
 	if !state.IsLogOrCacheName(subject) {
 		return false
 	}
-	if storeWord.MatchString(subject) {
+	if dataStoreNamePattern.MatchString(subject) {
 		return true
 	}
 	return dur.Observed.Swarm != nil && slices.ContainsFunc(dur.Observed.Swarm.Applications, isStore)

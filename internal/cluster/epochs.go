@@ -17,10 +17,10 @@ func (rec *Recoveries) lineageWithTrials() lineage.Lineage {
 		time.Time{}))
 	for _, n := range rec.membership.Nodes {
 		if r := n.Host.SwarmDir.Raft; Opened(r) {
-			l.Show(r.Epoch, r.ParentEpoch, n.Declared.Name, true)
+			l.AddObservedHost(r.Epoch, r.ParentEpoch, n.Declared.Name, true)
 		}
 		if a := n.Host.Account; a != nil {
-			l.Show(a.Epoch, a.ParentEpoch, n.Declared.Name, false)
+			l.AddObservedHost(a.Epoch, a.ParentEpoch, n.Declared.Name, false)
 		}
 	}
 	return l
@@ -151,7 +151,7 @@ func (rec *Recoveries) backupsOfLaterEpochs() (list []lineage.Candidate) {
 		for i := range r.Backups {
 			b := &r.Backups[i]
 			isLater := b.Problem == nil && b.SwarmID == rec.membership.Identity.ID && b.Epoch != "" && b.Epoch != live
-			if isLater && !rec.ranElsewhere(l, b.Epoch) &&
+			if isLater && !rec.ranOnOtherHosts(l, b.Epoch) &&
 				(b.ParentEpoch == live || slices.Contains(l.Ancestors(b.ParentEpoch), live)) {
 				list = append(list, lineage.Candidate{Backup: b, Repository: r.Name})
 			}

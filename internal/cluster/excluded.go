@@ -18,7 +18,7 @@ func (ss *Sources) ExcludedPathsOf(block schema.Backup) (list []state.ExcludedPa
 	}
 	if newest := ss.history.newestOfBlock(block.Name); newest != nil {
 		for _, e := range newest.Excluded {
-			if n := ss.membership.Successor(e.Node, e.NodeID); n != nil && n.mayHideData() {
+			if n := ss.membership.Successor(e.Node, e.NodeID); n != nil && n.mayHaveUnobservedData() {
 				list = append(list, e)
 			}
 		}

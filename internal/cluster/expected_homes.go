@@ -13,7 +13,7 @@ import (
 // brought the data.
 func (dh *DataHomes) LiveNodeNames(b *state.Backup, held state.BackupData, place *Source) []string {
 	id := held.Kind + "." + state.SourceName(cmp.Or(place.Volume, place.Path), "")
-	hosts, _ := dh.hostsOf(id)
+	hosts, _ := dh.homeAndMisplacedHosts(id)
 	homes := lists.Map(hosts, dh.membership.NodeOfHost)
 	switch {
 	case slices.Contains(homes, nil), slices.Contains(homes, dh.membership.Node(place.Node)):
@@ -36,7 +36,7 @@ func (f *homeFinder) hostsOfPendingCheck(service, id string) (hosts []state.Home
 	debts := cmp.Or(f.Observed.Swarm.Owed, &state.Owed{}).Debts
 	for _, v := range lists.Find(debts, func(d state.Debt) bool { return d.Name == service && d.Node == "" }).Volumes {
 		if n := f.membership.Node(v.Node); n != nil && v.Volume == PlaceNamed(id).Volume {
-			hosts = lists.AppendNew(hosts, hostOf(n))
+			hosts = lists.AppendNew(hosts, homeHostOf(n))
 		}
 	}
 	return hosts

@@ -13,14 +13,14 @@ func (dh *DataHomes) WouldLackShare(h Home, n *Node, restored []*Node) bool {
 	if n == nil || !h.IsShare() || dh.workloads.Application(h.Service) == nil {
 		return false
 	}
-	hasShare := func(other *Node) bool { return other.shareOf(h.ID) != "" }
+	hasShare := func(other *Node) bool { return other.networkShareOf(h.ID) != "" }
 	isChosenByRestore := slices.Contains(restored, n) && !slices.ContainsFunc(restored, hasShare)
 	if isChosenByRestore {
 		return false
 	}
 	f := &homeFinder{DataHomes: dh, recorded: Homes{h}}
-	expected, _ := f.home(serviceData{
-		service: dh.workloads.Application(h.Service), id: h.ID, assigned: []state.HomeHost{hostOf(n)},
+	expected, _ := f.resolveHome(serviceData{
+		service: dh.workloads.Application(h.Service), id: h.ID, assignedHosts: []state.HomeHost{homeHostOf(n)},
 	})
 	isOnNode := func(d state.HomeDirectory) bool { return d.Node == n.Declared.Name }
 	return lists.Find(expected.Faulty, isOnNode).Fault == state.DirectoryNotMounted

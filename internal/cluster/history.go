@@ -139,8 +139,8 @@ func (bh *BackupHistory) NewestCopy(id string, counts func(*state.BackupData) bo
 			if d.Kind != place.Kind || d.Missing {
 				return false
 			}
-			isOmitted := slices.ContainsFunc(d.NestedPaths(), place.liesIn)
-			return place.liesIn(volumeOrPathOf(bh.Declared, d)) && !isOmitted && counts(d)
+			isOmitted := slices.ContainsFunc(d.NestedPaths(), place.isWithin)
+			return place.isWithin(volumeOrPathOf(bh.Declared, d)) && !isOmitted && counts(d)
 		})
 	}
 	if b := bh.NewestBackup(func(b *state.Backup) bool { return find(b) != nil }); b != nil {
@@ -189,8 +189,8 @@ func (bh *BackupHistory) unlistedRepository() string {
 	return ""
 }
 
-// lastCopy returns the entry that the newest backups have for a source on a node, or the zero value.
-func (bh *BackupHistory) lastCopy(id, node string) state.BackupData {
+// newestBackupEntry returns the entry that the newest backups have for a source on a node, or the zero value.
+func (bh *BackupHistory) newestBackupEntry(id, node string) state.BackupData {
 	for _, held := range applications.NewestData(bh.Declared.Cluster.Name, bh.Observed.OwnRepositories()) {
 		if held.ID() == id && held.Node == node {
 			return held

@@ -12,15 +12,15 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// leastBytesMissing is the number of bytes that a directory must have lost before its size alone counts as a sign of
+// minLostBytes is the number of bytes that a directory must have lost before its size alone counts as a sign of
 // lost data.
-const leastBytesMissing = 1 << 20
+const minLostBytes = 1 << 20
 
 func isGoodCopy(held *state.BackupData) bool { return !held.IsSuspect() && !held.IsLeftBehind }
 
-// bornAt returns when a volume or directory was created on the node, by this machine's clock, or the zero time if that
-// is unknown.
-func (n *Node) bornAt(id string) time.Time {
+// directoryCreatedAt returns when a volume or directory was created on the node, by this machine's clock, or the zero
+// time if that is unknown.
+func (n *Node) directoryCreatedAt(id string) time.Time {
 	if d := n.Host.Storage.Directory(id); d != nil && !d.Identity.BornAt.IsZero() {
 		return d.Identity.BornAt.Add(-n.Host.ClockSkew)
 	}
@@ -31,7 +31,7 @@ func (n *Node) bornAt(id string) time.Time {
 // backup of that very directory proves nothing, so a copy from before the directory was created is preferred, unless an
 // operator has accepted the loss.
 func (bh *BackupHistory) BaselineCopy(id string, n *Node) *BackupCopy {
-	bornAt := n.bornAt(id)
+	bornAt := n.directoryCreatedAt(id)
 	isOfNode := func(held *state.BackupData) bool { return held.Node == n.Declared.Name || held.Shared }
 	isOnlyCopy := func(held *state.BackupData) bool { return !strings.Contains(held.Name, "@") }
 	for _, fits := range []func(*state.BackupData) bool{isOfNode, isOnlyCopy} {
@@ -71,7 +71,7 @@ func (bh *BackupHistory) hasBackedUpFiles(id string, files *state.DirectoryFiles
 	isBackedUp := func(i state.Instance) bool { return slices.Contains(files.Instances, i.Mark) }
 	hasOtherDatabase := len(instances) > 0 && len(files.Instances) > 0 && !slices.ContainsFunc(instances, isBackedUp)
 	lacksFiles := files.Count*2 < was.Files || files.Sample.Lacking(was.Sample)*2 > was.Sample.Len()
-	lacksBytes := files.Bytes*2 < was.Bytes && was.Bytes-files.Bytes >= leastBytesMissing
+	lacksBytes := files.Bytes*2 < was.Bytes && was.Bytes-files.Bytes >= minLostBytes
 	if hasOtherDatabase || lacksFiles || lacksBytes {
 		return state.Absent
 	}
@@ -107,7 +107,8 @@ func (bh *BackupHistory) IsCopiedByHand(id string, home, n *Node) bool {
 	}
 	isCurrent := home.HasNoCopy(id)
 	if left != nil && !left.ChangedAt.IsZero() {
-		isCurrent = here.Files.Bytes >= left.Bytes && !left.ChangedAt.Add(-home.Host.ClockSkew).After(n.bornAt(id))
+		isCurrent = here.Files.Bytes >= left.Bytes &&
+			!left.ChangedAt.Add(-home.Host.ClockSkew).After(n.directoryCreatedAt(id))
 	}
 	return isCurrent && bh.hasBackedUpFiles(id, here.Files, bh.NewestCopy(id, isGoodCopy)) == state.Present
 }
@@ -127,9 +128,9 @@ func (bh *BackupHistory) mayBeCopiedByHand(id string, home, n *Node) bool {
 	return bh.IsCopiedByHand(id, home, n)
 }
 
-// compare compares a node's volume or directory with the backups. isRestored is true after a restore, which may have
-// brought the node another node's copy.
-func (f *homeFinder) compare(d serviceData, n *Node, isRestored bool) binding.Comparison {
+// compareWithBackups compares a node's volume or directory with the backups. isRestored is true after a restore, which
+// may have brought the node another node's copy.
+func (f *homeFinder) compareWithBackups(d serviceData, n *Node, isRestored bool) binding.Comparison {
 	files, baseline := &state.DirectoryFiles{}, f.history.BaselineCopy(d.id, n)
 	if directory := n.Host.Storage.Directory(d.id); directory != nil {
 		files = directory.Files
@@ -137,16 +138,16 @@ func (f *homeFinder) compare(d serviceData, n *Node, isRestored bool) binding.Co
 		return binding.Comparison{}
 	}
 	c := binding.Comparison{
-		HasFiles:           f.history.hasBackedUpFiles(d.id, files, baseline),
-		WasUnsaved:         backsUpFilesOf(f.Declared, d.service),
+		BackedUpFiles:      f.history.hasBackedUpFiles(d.id, files, baseline),
+		HadNoBackedUpFiles: backsUpFilesOf(f.Declared, d.service),
 		AreBackupsUnlisted: f.history.unlistedRepository() != "" && f.history.NewestCopy(d.id, isGoodCopy) == nil,
 	}
-	isOfFormerDirectory := baseline != nil && baseline.Held.TakenAt.Before(n.bornAt(d.id))
+	isOfFormerDirectory := baseline != nil && baseline.Held.TakenAt.Before(n.directoryCreatedAt(d.id))
 	if isOfFormerDirectory {
-		c.WasUnsaved = baseline.Held.Empty()
+		c.HadNoBackedUpFiles = baseline.Held.Empty()
 	}
 	isLocal := func(held *state.BackupData) bool { return isGoodCopy(held) && !held.Shared }
-	c.HasFilesOfHome = n.shareOf(d.id) != "" &&
+	c.HasFilesOfHome = n.networkShareOf(d.id) != "" &&
 		f.history.hasBackedUpFiles(d.id, files, f.history.NewestCopy(d.id, isLocal)) == state.Present
 	isOfNode := func(held *state.BackupData) bool { return isGoodCopy(held) && held.Node == n.Declared.Name }
 	if newest := f.history.NewestCopy(d.id, isOfNode); newest != nil {
@@ -158,9 +159,9 @@ func (f *homeFinder) compare(d serviceData, n *Node, isRestored bool) binding.Co
 	return c
 }
 
-// haveNeverHeld reports whether the copies on the hosts are empty, and no backup shows that they ever had files. This
-// must hold for all volumes and directories of the same tasks, since they stay on one node together.
-func (f *homeFinder) haveNeverHeld(d serviceData, hosts []state.HomeHost) bool {
+// haveNeverHadFiles reports whether the copies on the hosts are empty, and no backup shows that they ever had files.
+// This must hold for all volumes and directories of the same tasks, since they stay on one node together.
+func (f *homeFinder) haveNeverHadFiles(d serviceData, hosts []state.HomeHost) bool {
 	hasFiles := func(held *state.BackupData) bool { return !held.Empty() && !held.IsLeftBehind }
 	all := f.dataOf(d.service)
 	own := lists.Find(all, func(o serviceData) bool { return o.id == d.id })
@@ -169,7 +170,7 @@ func (f *homeFinder) haveNeverHeld(d serviceData, hosts []state.HomeHost) bool {
 			n := f.membership.NodeOfHost(host)
 			return n == nil || !cmp.Or(n.Host.Storage.Copy(o.id), &state.LocalCopy{}).IsEmpty
 		}
-		if !slices.Equal(o.assigned, own.assigned) {
+		if !slices.Equal(o.assignedHosts, own.assignedHosts) {
 			return false
 		}
 		return slices.ContainsFunc(hosts, mayHaveFiles) || f.history.NewestCopy(o.id, hasFiles) != nil

@@ -21,14 +21,14 @@ type OldCopy struct {
 // copy may still have the newest writes. Shared storage is never an old copy.
 func (loc *Locator) OldCopies() (list []OldCopy) {
 	for _, h := range loc.homes.All() {
-		homes, away := loc.homes.hostsOf(h.ID)
-		if len(homes) == 0 || len(away)+len(h.Left) > 0 {
+		homes, misplaced := loc.homes.homeAndMisplacedHosts(h.ID)
+		if len(homes) == 0 || len(misplaced)+len(h.Left) > 0 {
 			continue
 		}
 		place := PlaceNamed(h.ID)
 		for _, n := range loc.membership.Nodes {
 			isListed := slices.ContainsFunc(list, func(o OldCopy) bool { return o.ID == h.ID && o.Node == n })
-			if isListed || !n.hasOwnFiles(h.ID) {
+			if isListed || !n.hasLocalFiles(h.ID) {
 				continue
 			}
 			if !loc.membership.isOneOfHosts(n, slices.Concat(homes, h.Spares)) && !loc.isPlaceInUse(n, place) {
@@ -39,8 +39,8 @@ func (loc *Locator) OldCopies() (list []OldCopy) {
 	return list
 }
 
-// hasOwnFiles reports whether the node is seen to have files in a volume or directory on its own disks.
-func (n *Node) hasOwnFiles(id string) bool {
+// hasLocalFiles reports whether the node is seen to have files in a volume or directory on its own disks.
+func (n *Node) hasLocalFiles(id string) bool {
 	place := PlaceNamed(id)
 	if n.Host.Storage == nil || n.Content(place) != ContentData {
 		return false
@@ -48,16 +48,16 @@ func (n *Node) hasOwnFiles(id string) bool {
 	return !n.HasNoCopy(id) && IsOnOwnDisk(n.Host.Storage, place)
 }
 
-// copiesAtHomeIn returns the services' volumes and directories that are inside a source, and whose data home is the
+// currentCopiesIn returns the services' volumes and directories that are inside a source, and whose data home is the
 // source's node.
-func (dh *DataHomes) copiesAtHomeIn(d *Source) (list []state.MovedCopy) {
+func (dh *DataHomes) currentCopiesIn(d *Source) (list []state.MovedCopy) {
 	n := dh.membership.Node(d.Node)
 	if n == nil || n.Host.Storage == nil {
 		return nil
 	}
 	for _, h := range dh.All() {
 		place := PlaceNamed(h.ID)
-		isInSource := place.liesIn(d.Volume) || place.liesIn(d.Path)
+		isInSource := place.isWithin(d.Volume) || place.isWithin(d.Path)
 		isFile := cmp.Or(n.Host.Storage.Path(place.Path), &state.LocalPath{}).Kind == state.PathFile
 		if !isInSource || isFile {
 			continue
@@ -72,7 +72,7 @@ func (dh *DataHomes) copiesAtHomeIn(d *Source) (list []state.MovedCopy) {
 // ReasonToKeepOldCopy returns, as a clause, why a move must not set aside a copy that its plan names, or "" if it may.
 func (mr *MoveResolver) ReasonToKeepOldCopy(m *state.Move, old state.MovedCopy) string {
 	from, to := mr.membership.Node(old.Node), mr.membership.Node(m.Successors()[old.Node])
-	homes, _ := mr.homes.hostsOf(old.Source)
+	homes, _ := mr.homes.homeAndMisplacedHosts(old.Source)
 	switch {
 	case !slices.Contains(m.OldCopies, old):
 		return "it has not moved"
@@ -80,7 +80,7 @@ func (mr *MoveResolver) ReasonToKeepOldCopy(m *state.Move, old state.MovedCopy) 
 		return "its host can't be checked"
 	case from.HasNoCopy(old.Source):
 		return "it is empty, missing, or an anonymous volume" // an observation omits anonymous volumes that nothing mounts
-	case to == nil || !mr.membership.isOneOfHosts(to, homes) || !to.hasOwnFiles(old.Source):
+	case to == nil || !mr.membership.isOneOfHosts(to, homes) || !to.hasLocalFiles(old.Source):
 		return "the data were not seen on the new node"
 	case !slices.ContainsFunc(mr.locator.OldCopies(), func(o OldCopy) bool {
 		return o.ID == old.Source && o.Node == from
@@ -94,7 +94,7 @@ func (mr *MoveResolver) ReasonToKeepOldCopy(m *state.Move, old state.MovedCopy) 
 // running or standalone container, of a service whose data home is the node, or of a declared source.
 func (loc *Locator) isPlaceInUse(n *Node, place *Source) bool {
 	overlaps := func(volume, path string) bool {
-		isAround := path != "" && place.liesIn(path) && applications.IsData(path, "")
+		isAround := path != "" && place.isWithin(path) && applications.IsData(path, "")
 		return place.Volume != "" && place.Volume == volume || place.encloses(path) || isAround
 	}
 	isMounted := slices.ContainsFunc(n.Host.Storage.Containers, func(o state.LocalContainer) bool {
@@ -109,8 +109,8 @@ func (loc *Locator) isPlaceInUse(n *Node, place *Source) bool {
 	return isMounted || isOtherHome || slices.ContainsFunc(loc.sources.All, isDeclared)
 }
 
-// forInventory converts the data homes of the existing services to the input of package applications.
-func (dh *DataHomes) forInventory() (list []applications.Home) {
+// inventoryHomes converts the data homes of the existing services to the input of package applications.
+func (dh *DataHomes) inventoryHomes() (list []applications.Home) {
 	for _, h := range lists.Filter(dh.All(), func(h Home) bool { return dh.workloads.Application(h.Service) != nil }) {
 		place := PlaceNamed(h.ID)
 		for _, host := range slices.Concat(h.Hosts, h.Spares) {
@@ -127,16 +127,16 @@ func (dh *DataHomes) forInventory() (list []applications.Home) {
 // IsNewlyAccepted reports whether an operator has accepted a source's current data in place of the copy that the newest
 // backup has.
 func (dh *DataHomes) IsNewlyAccepted(d *Source) bool {
-	if slices.ContainsFunc(dh.ofSource(d), func(h Home) bool { return dh.history.isBackedUpBefore(d, h.AcceptedAt) }) {
+	if slices.ContainsFunc(dh.homesOfSource(d), func(h Home) bool { return dh.history.isBackedUpBefore(d, h.AcceptedAt) }) {
 		return true
 	}
 	n := dh.membership.Node(d.Node)
-	return n != nil && !d.origin.IsLeftBehind && slices.ContainsFunc(dh.All(), func(h Home) bool {
+	return n != nil && !d.inventoryEntry.IsLeftBehind && slices.ContainsFunc(dh.All(), func(h Home) bool {
 		if !h.IsAccepted {
 			return false
 		}
 		isHere := dh.membership.isOneOfHosts(n, h.Hosts)
-		if place := PlaceNamed(h.ID); !isHere || !place.liesIn(d.Volume) && !place.liesIn(d.Path) {
+		if place := PlaceNamed(h.ID); !isHere || !place.isWithin(d.Volume) && !place.isWithin(d.Path) {
 			return false
 		}
 		newest := dh.history.newestGoodBackup(d)
@@ -146,7 +146,7 @@ func (dh *DataHomes) IsNewlyAccepted(d *Source) bool {
 }
 
 // IsLeftBehind reports whether a source is an old copy of a service's data, on a node that is not the data home.
-func (s *Source) IsLeftBehind() bool { return s.origin.IsLeftBehind }
+func (s *Source) IsLeftBehind() bool { return s.inventoryEntry.IsLeftBehind }
 
 // describeMovedHome returns a sentence if a declared source is an old copy, because its service's data has moved to
 // another node. It returns "" otherwise.
@@ -158,8 +158,8 @@ func (dh *DataHomes) describeMovedHome(d *Source) string {
 	}
 	for _, h := range dh.All() {
 		hasMoved := h.ID == id && (h.IsAccepted || dh.membership.isOneOfHosts(n, h.Others))
-		homes, away := dh.hostsOf(h.ID)
-		if !hasMoved || len(homes) != 1 || len(away) != 0 {
+		homes, misplaced := dh.homeAndMisplacedHosts(h.ID)
+		if !hasMoved || len(homes) != 1 || len(misplaced) != 0 {
 			continue
 		}
 		if home := dh.membership.NodeOfHost(homes[0]); home != nil && home != n {

@@ -14,18 +14,18 @@ import (
 
 // serviceData is a volume or a directory of a service, with the hosts of the tasks that mount it.
 type serviceData struct {
-	service           *state.Application
-	id                string
-	assigned, running []state.HomeHost
-	lastNodeIDs       []string // the last nodes of the tasks that have no working node now
-	isPerNode         bool     // each node has its own copy, unless the data is on a share
+	service                     *state.Application
+	id                          string
+	assignedHosts, runningHosts []state.HomeHost
+	lastNodeIDs                 []string // the last nodes of the tasks that have no working node now
+	isPerNode                   bool     // each node has its own copy, unless the data is on a share
 }
 
 // PlaceNamed returns a Source for an ID such as volume.pgdata. It has the volume or path that the ID names, but no
 // node.
 func PlaceNamed(id string) *Source {
 	kind, name, _ := strings.Cut(id, ".")
-	return foundAt(kind, name, state.SourceSubject(name), "")
+	return newDiscoveredSource(kind, name, state.SourceSubject(name), "")
 }
 
 // isMountedBy reports whether a service mounts exactly this volume or directory.
@@ -50,9 +50,9 @@ func (f *homeFinder) dataOf(a *state.Application) (list []serviceData) {
 		return nil
 	}
 	for _, m := range lists.Filter(a.Mounts, MayHoldData) {
-		for _, subject := range f.subjectsOf(a, m) {
+		for _, subject := range f.volumesOrPathsOf(a, m) {
 			d := serviceData{service: a, id: m.Kind() + "." + state.SourceName(subject, "")}
-			if f.durability.IsDisposable(d.id) || hasFinishedWith(f.Observed, a, d.id) {
+			if f.durability.IsDisposable(d.id) || hasFinishedUsingData(f.Observed, a, d.id) {
 				continue
 			}
 			d.isPerNode = a.Mode == state.ModeGlobal && !placement.SelectsNodes(a.Constraints)
@@ -69,8 +69,9 @@ func (f *homeFinder) dataOf(a *state.Application) (list []serviceData) {
 	return list
 }
 
-// hasFinishedWith reports whether a service has finished its work on the data of another service, as a migration does.
-func hasFinishedWith(st *state.State, a *state.Application, id string) bool {
+// hasFinishedUsingData reports whether a service has finished its work on the data of another service, as a migration
+// does.
+func hasFinishedUsingData(st *state.State, a *state.Application, id string) bool {
 	isDone := func(o *state.Application) bool { // a recovery gives a finished service 0 replicas
 		isIdle := o.Mode == state.ModeReplicated && o.Replicas == 0 && o.RestartCondition != ""
 		isRecorded := func(h state.DataHome) bool { return h.Service == o.Name && h.ID == id }
@@ -81,9 +82,9 @@ func hasFinishedWith(st *state.State, a *state.Application, id string) bool {
 	})
 }
 
-// subjectsOf returns the volume names or paths that a mount refers to. For a template with one volume per slot, it
+// volumesOrPathsOf returns the volume names or paths that a mount refers to. For a template with one volume per slot, it
 // includes the volumes of slots that have no task.
-func (f *homeFinder) subjectsOf(a *state.Application, m state.DataMount) (subjects []string) {
+func (f *homeFinder) volumesOrPathsOf(a *state.Application, m state.DataMount) (subjects []string) {
 	switch {
 	case !state.IsTemplate(m.Source):
 		return []string{m.Source}
@@ -111,15 +112,15 @@ func (f *homeFinder) addTask(d *serviceData, t state.PlannedTask) {
 		return
 	}
 	host := f.hostWithID(t.NodeID)
-	d.assigned = lists.AppendNew(d.assigned, host)
+	d.assignedHosts = lists.AppendNew(d.assignedHosts, host)
 	if t.Running {
-		d.running = lists.AppendNew(d.running, host)
+		d.runningHosts = lists.AppendNew(d.runningHosts, host)
 	}
 }
 
-// isShared reports whether a node is seen to keep a volume or directory somewhere other than on its own disks. n may be
-// nil.
-func (f *homeFinder) isShared(d serviceData, n *Node) bool {
+// isOnSharedStorage reports whether a node is seen to keep a volume or directory somewhere other than on its own disks.
+// n may be nil.
+func (f *homeFinder) isOnSharedStorage(d serviceData, n *Node) bool {
 	return n != nil && n.Host.Storage != nil && !IsOnOwnDisk(n.Host.Storage, PlaceNamed(d.id))
 }
 

@@ -18,8 +18,8 @@ type BackupCopy struct {
 	Held   *state.BackupData
 }
 
-// liesIn reports whether the source is the volume or directory that subject names, or is below that directory.
-func (s *Source) liesIn(subject string) bool {
+// isWithin reports whether the source is the volume or directory that subject names, or is below that directory.
+func (s *Source) isWithin(subject string) bool {
 	return subject != "" && (s.Volume == subject || s.Path != "" && state.Within(s.Path, subject))
 }
 
@@ -40,9 +40,9 @@ func declaredData(cfg *schema.Config) (list []schema.Data) {
 	return list
 }
 
-// recordOf returns the recorded data home of a service's volume or directory, or nil. A service that uses the data of a
-// removed service inherits its record.
-func (f *homeFinder) recordOf(d serviceData) *Home {
+// recordedHomeOf returns the recorded data home of a service's volume or directory, or nil. A service that uses the
+// data of a removed service inherits its record.
+func (f *homeFinder) recordedHomeOf(d serviceData) *Home {
 	isOfRemoved := func(o *Home) bool { return o.ID == d.id && f.workloads.Application(o.Service) == nil }
 	if own := f.recorded.Of(d.service.Name, d.id); own != nil {
 		return own
@@ -50,21 +50,21 @@ func (f *homeFinder) recordOf(d serviceData) *Home {
 	return lists.Pointer(f.recorded, isOfRemoved)
 }
 
-// origin returns the location of data that has no recorded home. It relies on the backups first, then on a pending
-// check, and last on the tasks.
-func (f *homeFinder) origin(d serviceData, restores []binding.Restore) *binding.Origin {
+// initialLocation returns the location of data that has no recorded home. It relies on the backups first, then on a
+// pending check, and last on the tasks.
+func (f *homeFinder) initialLocation(d serviceData, restores []binding.Restore) *binding.Origin {
 	origin, hosts := &binding.Origin{}, f.hostsOfPendingCheck(d.service.Name, d.id)
 	for _, r := range restores {
-		origin.Since = r.ID
+		origin.LastRestoreID = r.ID
 	}
-	if held := f.backedUpHome(d); held != nil {
+	if held := f.backedUpCopyOfHome(d); held != nil {
 		node := lists.Find(held.Backup.Nodes, func(n state.BackupNode) bool { return n.NodeID == held.Held.NodeID })
 		hosts = []state.HomeHost{{Name: held.Held.Node, NodeID: held.Held.NodeID, Machine: held.Held.Machine,
 			Hostname: node.Hostname, Address: node.Setup.Address}}
-		origin.Since = held.Backup.TakenAt.UTC().Format(state.IDTime)
-		origin.RecoveredAsOf = f.recoveredAsOf(d)
+		origin.LastRestoreID = held.Backup.TakenAt.UTC().Format(state.IDTime)
+		origin.LastBackupBeforeRecovery = f.lastBackupBeforeRecovery(d)
 	} else if len(hosts) == 0 {
-		hosts = f.holders(d)
+		hosts = f.taskHostsWithData(d)
 	}
 	for _, host := range hosts {
 		origin.Copies = append(origin.Copies, binding.Copy{Host: host})
@@ -79,25 +79,25 @@ func (f *homeFinder) origin(d serviceData, restores []binding.Restore) *binding.
 	return origin
 }
 
-// holders returns the hosts of a service's tasks. It returns nil unless the hosts of all running tasks are seen to have
-// the data.
-func (f *homeFinder) holders(d serviceData) []state.HomeHost {
+// taskHostsWithData returns the hosts of a service's tasks. It returns nil unless the hosts of all running tasks are
+// seen to have the data.
+func (f *homeFinder) taskHostsWithData(d serviceData) []state.HomeHost {
 	isUnconfirmed := func(host state.HomeHost) bool {
 		n := f.membership.NodeOfHost(host)
 		return n == nil || n.Host.Storage == nil || n.Content(PlaceNamed(d.id)) == ContentMissing
 	}
 	switch {
-	case len(d.assigned) == 0:
-		return f.idleHolders(d)
-	case len(d.running) == 0, slices.ContainsFunc(d.running, isUnconfirmed):
+	case len(d.assignedHosts) == 0:
+		return f.hostsWithDataOfIdleService(d)
+	case len(d.runningHosts) == 0, slices.ContainsFunc(d.runningHosts, isUnconfirmed):
 		return nil
 	}
-	return slices.Concat(d.assigned, lists.Map(d.lastNodeIDs, f.hostWithID))
+	return slices.Concat(d.assignedHosts, lists.Map(d.lastNodeIDs, f.hostWithID))
 }
 
-// recoveredAsOf returns the time of the last backup of the data before a recovery that has yet to check the service, or
-// the zero time.
-func (f *homeFinder) recoveredAsOf(d serviceData) time.Time {
+// lastBackupBeforeRecovery returns the time of the last backup of the data before a recovery that has yet to check the
+// service, or the zero time.
+func (f *homeFinder) lastBackupBeforeRecovery(d serviceData) time.Time {
 	swarm := f.Observed.Swarm
 	isOfService := func(check state.Debt) bool { return check.Name == d.service.Name }
 	if swarm.Owed == nil || !slices.ContainsFunc(swarm.Owed.Debts, isOfService) {
@@ -107,14 +107,14 @@ func (f *homeFinder) recoveredAsOf(d serviceData) time.Time {
 	return cmp.Or(before, &state.Backup{}).TakenAt.UTC()
 }
 
-// backedUpHome returns the backed-up copy that shows where the data home of a service with a single copy is, or nil if
-// the backups don't show that.
-func (f *homeFinder) backedUpHome(d serviceData) *BackupCopy {
+// backedUpCopyOfHome returns the backed-up copy that shows where the data home of a service with a single copy is, or
+// nil if the backups don't show that.
+func (f *homeFinder) backedUpCopyOfHome(d serviceData) *BackupCopy {
 	application := cmp.Or(d.service.Stack, d.service.Name)
 	held := f.history.NewestCopy(d.id, func(o *state.BackupData) bool {
 		return o.NodeID != "" && !o.IsSuspect() && !o.IsLeftBehind
 	})
-	hasSeveralCopies := len(d.assigned)+min(len(d.assigned), len(d.lastNodeIDs)) > 1
+	hasSeveralCopies := len(d.assignedHosts)+min(len(d.assignedHosts), len(d.lastNodeIDs)) > 1
 	if held == nil || hasSeveralCopies || d.service.Mode == state.ModeGlobal {
 		return nil
 	}
@@ -135,22 +135,22 @@ func (f *homeFinder) backedUpHome(d serviceData) *BackupCopy {
 		!slices.Contains(data.OtherApplications, application)
 	isUsedThere := slices.ContainsFunc(f.Observed.Swarm.Applications, func(o state.Application) bool {
 		isThere := slices.ContainsFunc(o.Tasks, func(t state.PlannedTask) bool { return t.NodeID == data.NodeID && t.Running })
-		if o.Name == d.service.Name || !isThere || len(d.running) == 0 {
+		if o.Name == d.service.Name || !isThere || len(d.runningHosts) == 0 {
 			return false
 		}
 		return o.MountsVolume(PlaceNamed(d.id).Volume) || o.UsesPath(PlaceNamed(d.id).Path)
 	})
-	wasCarried := len(d.running) == 1 && f.Observed.Swarm.Move.HasCarried(data.ID(), data.Node, d.running[0].Name)
+	wasCarried := len(d.runningHosts) == 1 && f.Observed.Swarm.Move.HasCarried(data.ID(), data.Node, d.runningHosts[0].Name)
 	switch {
-	case data.Shared, data.Empty() && len(d.running) > 0, isOfOthers, isUsedThere, wasCarried:
+	case data.Shared, data.Empty() && len(d.runningHosts) > 0, isOfOthers, isUsedThere, wasCarried:
 		return nil
 	}
 	return held
 }
 
-// idleHolders returns the hosts that hold the data of a service without tasks: the hosts that ran it last, or else the
-// only host that has the volume.
-func (f *homeFinder) idleHolders(d serviceData) []state.HomeHost {
+// hostsWithDataOfIdleService returns the hosts that hold the data of a service without tasks: the hosts that ran it
+// last, or else the only host that has the volume.
+func (f *homeFinder) hostsWithDataOfIdleService(d serviceData) []state.HomeHost {
 	place := PlaceNamed(d.id)
 	holders := lists.Filter(f.membership.Nodes, func(n *Node) bool {
 		return n.Host.Storage != nil && n.Content(place) == ContentData && !n.HasNoCopy(d.id)
@@ -160,7 +160,7 @@ func (f *homeFinder) idleHolders(d serviceData) []state.HomeHost {
 		if len(last) < len(d.lastNodeIDs) {
 			return nil
 		}
-		return lists.Map(last, hostOf)
+		return lists.Map(last, homeHostOf)
 	}
 	isUnchecked := func(n *Node) bool { return n.Host.Storage == nil }
 	if len(holders) != 1 || place.Path != "" {
@@ -169,5 +169,5 @@ func (f *homeFinder) idleHolders(d serviceData) []state.HomeHost {
 	if d.service.IsToRun() || slices.ContainsFunc(f.membership.Nodes, isUnchecked) {
 		return nil
 	}
-	return lists.Map(holders, hostOf)
+	return lists.Map(holders, homeHostOf)
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// hostOf describes a declared node in the form in which the record of a data home stores it.
-func hostOf(n *Node) state.HomeHost {
+// homeHostOf describes a declared node in the form in which the record of a data home stores it.
+func homeHostOf(n *Node) state.HomeHost {
 	return state.HomeHost{
 		Name: n.Declared.Name, NodeID: n.NodeID(), Hostname: n.Host.Hostname,
 		Machine: state.MachineMark(n.Host.MachineID), Address: n.Declared.Address,
@@ -20,7 +20,7 @@ func hostOf(n *Node) state.HomeHost {
 // homes and the swarm's node list.
 func (f *homeFinder) hostWithID(id string) state.HomeHost {
 	if n := f.membership.NodeByEntryID(id); n != nil && n.Host.IsNode(id) {
-		return hostOf(n)
+		return homeHostOf(n)
 	}
 	host := state.HomeHost{NodeID: id}
 	for _, h := range f.recorded {
@@ -39,17 +39,17 @@ func (f *homeFinder) hostWithID(id string) state.HomeHost {
 	return host
 }
 
-// current returns the up-to-date description of a recorded host of the data with an ID. It returns host unchanged if
+// currentHost returns the up-to-date description of a recorded host of the data with an ID. It returns host unchanged if
 // the host can't be found.
-func (f *homeFinder) current(id string, host state.HomeHost) state.HomeHost {
+func (f *homeFinder) currentHost(id string, host state.HomeHost) state.HomeHost {
 	if n := lists.Find(f.membership.Nodes, func(n *Node) bool { return n.Host.IsNode(host.NodeID) }); n != nil {
-		return hostOf(n)
+		return homeHostOf(n)
 	}
 	if entry := f.membership.EntryByID(host.NodeID); entry != nil && !entry.Down() {
 		return f.hostWithID(entry.ID)
 	}
-	if n := f.sameMachine(host); n != nil && !n.Content(PlaceNamed(id)).IsVacant() {
-		now := hostOf(n)
+	if n := f.nodeOnSameMachine(host); n != nil && !n.Content(PlaceNamed(id)).IsVacant() {
+		now := homeHostOf(n)
 		now.NodeID = cmp.Or(now.NodeID, host.NodeID)
 		return now
 	}
@@ -74,11 +74,11 @@ func (l *hostList) add(host state.HomeHost) state.HomeHost {
 	if n := l.membership.Node(host.Name); n != nil && host == (state.HomeHost{Name: host.Name}) {
 		return l.addNode(n)
 	}
-	host = l.current(l.id, host)
+	host = l.currentHost(l.id, host)
 	return l.addListed(listedHost{host, l.membership.NodeOfHost(host)})
 }
 
-func (l *hostList) addNode(n *Node) state.HomeHost { return l.addListed(listedHost{hostOf(n), n}) }
+func (l *hostList) addNode(n *Node) state.HomeHost { return l.addListed(listedHost{homeHostOf(n), n}) }
 
 func (l *hostList) addListed(h listedHost) state.HomeHost {
 	for _, o := range l.list {
@@ -90,10 +90,10 @@ func (l *hostList) addListed(h listedHost) state.HomeHost {
 	return h.HomeHost
 }
 
-// sameMachine returns the declared node that is the recorded host under another node ID or under none, or nil. Hosts
-// from one template share their machine ID, so the address has to match too. The node block's name is enough only if no
-// other host has that machine ID.
-func (f *homeFinder) sameMachine(host state.HomeHost) *Node {
+// nodeOnSameMachine returns the declared node that is the recorded host under another node ID or under none, or nil.
+// Hosts from one template share their machine ID, so the address has to match too. The node block's name is enough only
+// if no other host has that machine ID.
+func (f *homeFinder) nodeOnSameMachine(host state.HomeHost) *Node {
 	alike := lists.Filter(f.membership.Nodes, func(n *Node) bool {
 		return host.Machine != "" && state.MachineMark(n.Host.MachineID) == host.Machine
 	})
@@ -137,8 +137,8 @@ func (n *Node) HasNoCopy(id string) bool {
 	return n.Content(PlaceNamed(id)).IsVacant() || cmp.Or(n.Host.Storage.Copy(id), &state.LocalCopy{}).IsEmpty
 }
 
-// shareOf returns the network share on which the node keeps a volume or directory, or "". n may be nil.
-func (n *Node) shareOf(id string) string {
+// networkShareOf returns the network share on which the node keeps a volume or directory, or "". n may be nil.
+func (n *Node) networkShareOf(id string) string {
 	if n == nil {
 		return ""
 	}

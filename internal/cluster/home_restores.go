@@ -18,7 +18,7 @@ func (f *homeFinder) restoresOf(d serviceData, hosts *hostList) (list []binding.
 	for _, n := range f.membership.Nodes {
 		for _, r := range n.Host.DataRestores {
 			id, key, _ := strings.Cut(r.ID, ".")
-			isInPlace, isAround := liesAt(n, r, place)
+			isInPlace, isAround := restoreCoversPlace(n, r, place)
 			isOfFiles := key == ownKey || strings.HasPrefix(key, place.Kind) && (isInPlace || isAround)
 			if r.Phase != state.RestoreDone || r.IsPartial {
 				continue
@@ -26,8 +26,8 @@ func (f *homeFinder) restoresOf(d serviceData, hosts *hostList) (list []binding.
 			if !isOfFiles && !f.isDumpOf(d, n, key) {
 				continue
 			}
-			restore := binding.Restore{ID: id, Host: hosts.addNode(n), IsOfHome: key == ownKey,
-				Replaces:         append([]string{n.Declared.Name}, n.Declared.Replaces...),
+			restore := binding.Restore{ID: id, Host: hosts.addNode(n), IsOfHomeCopy: key == ownKey,
+				ReplacedNodes:    append([]string{n.Declared.Name}, n.Declared.Replaces...),
 				IsUnfinished:     f.isStillToRestore(place, id),
 				IsBeforeRecovery: !r.IsDoneSince(f.lastRecoveryAt())}
 			storage := cmp.Or(n.Host.Storage, &state.Storage{})
@@ -37,7 +37,7 @@ func (f *homeFinder) restoresOf(d serviceData, hosts *hostList) (list []binding.
 			}
 			for _, h := range hosts.list {
 				if key == state.SourceKey(d.id+"@"+h.Name) {
-					restore.Replaces = append(restore.Replaces, h.Name)
+					restore.ReplacedNodes = append(restore.ReplacedNodes, h.Name)
 				}
 			}
 			list = append(list, restore)
@@ -53,7 +53,7 @@ func (f *homeFinder) isStillToRestore(place *Source, restoreID string) bool {
 	return slices.ContainsFunc(f.Observed.Swarm.Restores, func(r state.RestoreRecord) bool {
 		return r.ID <= restoreID && slices.ContainsFunc(r.Sources, func(source string) bool {
 			isDone := cmp.Or(HostRestoreOf(f.membership.Nodes, r.ID, source), &state.HostRestore{}).Phase == state.RestoreDone
-			return !isDone && place.liesIn(cmp.Or(PlaceNamed(source).Volume, PlaceNamed(source).Path))
+			return !isDone && place.isWithin(cmp.Or(PlaceNamed(source).Volume, PlaceNamed(source).Path))
 		})
 	})
 }
@@ -81,9 +81,9 @@ func (f *homeFinder) isDumpOf(d serviceData, n *Node, key string) bool {
 	return directory != "" && slices.ContainsFunc(servers, func(db state.LocalDatabase) bool { return db.In(directory) != "" })
 }
 
-// liesAt reports whether the directory that a restore has filled is the given volume or directory, and whether it
-// contains that directory.
-func liesAt(n *Node, r state.HostRestore, place *Source) (isPlace, isAround bool) {
+// restoreCoversPlace reports whether the directory that a restore has filled is the given volume or directory, and
+// whether it contains that directory.
+func restoreCoversPlace(n *Node, r state.HostRestore, place *Source) (isPlace, isAround bool) {
 	storage := cmp.Or(n.Host.Storage, &state.Storage{})
 	if place.Volume != "" {
 		v := cmp.Or(storage.Volume(place.Volume), &state.LocalVolume{})

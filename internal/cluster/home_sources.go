@@ -20,9 +20,9 @@ func (dh *DataHomes) IsReportedAsReplaced(id string) bool {
 	return len(homes) > 0 && !slices.ContainsFunc(homes, isOtherCase) && dh.history.hasSuspectCopy(id)
 }
 
-// ofSource returns the data homes of the volume or directory that a source reads on its node. For a dump, it returns
-// all homes of the dumped service.
-func (dh *DataHomes) ofSource(d *Source) Homes {
+// homesOfSource returns the data homes of the volume or directory that a source reads on its node. For a dump, it
+// returns all homes of the dumped service.
+func (dh *DataHomes) homesOfSource(d *Source) Homes {
 	if d.Dump != nil {
 		return dh.All().OfService(d.Dump.Service)
 	}
@@ -39,13 +39,13 @@ func (dh *DataHomes) readsDirectory(d *Source, id string, directory state.HomeDi
 	if directory.Node == d.Node {
 		return true
 	}
-	share := dh.membership.Node(directory.Node).shareOf(id)
-	return directory.Fault.IsOtherDirectory() && share != "" && share == dh.membership.Node(d.Node).shareOf(id)
+	share := dh.membership.Node(directory.Node).networkShareOf(id)
+	return directory.Fault.IsOtherDirectory() && share != "" && share == dh.membership.Node(d.Node).networkShareOf(id)
 }
 
 // DirectoryFault returns why the directory of a source is not its service's data, or "".
 func (dh *DataHomes) DirectoryFault(d *Source) state.DirectoryFault {
-	for _, h := range dh.ofSource(d) {
+	for _, h := range dh.homesOfSource(d) {
 		for _, faulty := range h.Faulty {
 			if d.Dump == nil && dh.readsDirectory(d, h.ID, faulty) {
 				return faulty.Fault
@@ -58,7 +58,9 @@ func (dh *DataHomes) DirectoryFault(d *Source) state.DirectoryFault {
 // WasRedeployedWithNewData reports whether a source's service was deployed again with new data since its newest good
 // copy.
 func (dh *DataHomes) WasRedeployedWithNewData(d *Source) bool {
-	return slices.ContainsFunc(dh.ofSource(d), func(h Home) bool { return dh.history.isBackedUpBefore(d, h.RenewedAt) })
+	return slices.ContainsFunc(dh.homesOfSource(d), func(h Home) bool {
+		return dh.history.isBackedUpBefore(d, h.RenewedAt)
+	})
 }
 
 // HasNewDirectory reports whether a source's data is legitimately in another directory than the one that the newest

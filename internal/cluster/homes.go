@@ -87,7 +87,7 @@ func (dh *DataHomes) resolveAll() (all Homes) {
 	for i := range dh.Observed.Swarm.Applications {
 		a := &dh.Observed.Swarm.Applications[i]
 		for _, d := range f.dataOf(a) {
-			if h, hasHome := f.home(d); hasHome {
+			if h, hasHome := f.resolveHome(d); hasHome {
 				all = append(all, h)
 			}
 		}
@@ -96,7 +96,7 @@ func (dh *DataHomes) resolveAll() (all Homes) {
 		if dh.workloads.Application(h.Service) != nil || dh.durability.IsDisposable(h.ID) {
 			continue
 		}
-		if h = f.homeOfRemoved(h.DataHome); f.awaitsService(h, all) {
+		if h = f.homeOfRemovedService(h.DataHome); f.hasUnclaimedData(h, all) {
 			all = append(all, h)
 		}
 	}
@@ -110,18 +110,18 @@ type homeFinder struct {
 	recorded Homes
 }
 
-// awaitsService reports whether the home of a removed service still has data that no other service has taken over.
-func (f *homeFinder) awaitsService(h Home, others Homes) bool {
+// hasUnclaimedData reports whether the home of a removed service still has data that no other service has taken over.
+func (f *homeFinder) hasUnclaimedData(h Home, others Homes) bool {
 	isKept := func(host state.HomeHost) bool {
 		return f.membership.NodeOfHost(host) != nil && !f.membership.NodeOfHost(host).Content(PlaceNamed(h.ID)).IsVacant()
 	}
 	return slices.ContainsFunc(h.Hosts, isKept) && !slices.ContainsFunc(others, func(o Home) bool { return o.ID == h.ID })
 }
 
-// homeOfRemoved returns the data home of a removed service. No events apply to it while no service uses the data.
-func (f *homeFinder) homeOfRemoved(record state.DataHome) Home {
+// homeOfRemovedService returns the data home of a removed service. No events apply to it while no service uses the data.
+func (f *homeFinder) homeOfRemovedService(record state.DataHome) Home {
 	hosts := &hostList{homeFinder: f, id: record.ID}
-	b := binding.FromRecord(record).WithHosts(hosts.add)
+	b := binding.FromRecord(record).WithCurrentHosts(hosts.add)
 	o := binding.Observation{Service: binding.Service{IsRemoved: true}}
 	for _, h := range hosts.list {
 		o.Nodes = append(o.Nodes, binding.Node{Host: h.HomeHost, IsDeclared: h.node != nil})
@@ -130,19 +130,20 @@ func (f *homeFinder) homeOfRemoved(record state.DataHome) Home {
 	return Home{b.Record(verdict), verdict}
 }
 
-// home returns the data home of a service's volume or directory, and reports whether it has one.
-func (f *homeFinder) home(d serviceData) (h Home, hasHome bool) {
-	b, o := f.observe(d)
-	for _, event := range binding.Events(b, o) {
+// resolveHome returns the data home of a service's volume or directory, and reports whether it has one.
+func (f *homeFinder) resolveHome(d serviceData) (h Home, hasHome bool) {
+	b, o := f.bindingAndObservation(d)
+	for _, event := range binding.DeriveEvents(b, o) {
 		b = b.Apply(event)
 	}
 	verdict := b.Verdict(o)
 	h = Home{b.Record(verdict), verdict}
 	if b.IsShare() {
-		return h, !f.areExcluded(d, d.assigned)
+		return h, !f.areExcluded(d, d.assignedHosts)
 	}
-	isOnUnidentifiedStorage := slices.ContainsFunc(slices.Concat(h.Hosts, d.assigned), func(host state.HomeHost) bool {
-		return f.isShared(d, f.membership.NodeOfHost(host)) && f.membership.NodeOfHost(host).shareOf(d.id) == ""
+	isOnUnidentifiedStorage := slices.ContainsFunc(slices.Concat(h.Hosts, d.assignedHosts), func(host state.HomeHost) bool {
+		return f.isOnSharedStorage(d, f.membership.NodeOfHost(host)) &&
+			f.membership.NodeOfHost(host).networkShareOf(d.id) == ""
 	})
 	isUnplaced := o.Origin != nil && len(b.Copies) == 0
 	if isUnplaced || d.isPerNode || isOnUnidentifiedStorage {
@@ -157,22 +158,22 @@ func (f *homeFinder) areExcluded(d serviceData, hosts []state.HomeHost) bool {
 	return len(hosts) > 0 && !slices.ContainsFunc(hosts, func(host state.HomeHost) bool { return !f.isExcluded(d, host) })
 }
 
-// hostsOf returns the homes of a volume or directory, and the other hosts on which its services have tasks. It ignores
-// removed services.
-func (dh *DataHomes) hostsOf(id string) (homes, away []state.HomeHost) {
+// homeAndMisplacedHosts returns the homes of a volume or directory, and the other hosts on which its services have
+// tasks. It ignores removed services.
+func (dh *DataHomes) homeAndMisplacedHosts(id string) (homes, misplaced []state.HomeHost) {
 	for _, h := range dh.All() {
 		if h.ID == id && dh.workloads.Application(h.Service) != nil {
-			homes, away = lists.AppendNew(homes, h.Hosts...), lists.AppendNew(away, h.Away...)
+			homes, misplaced = lists.AppendNew(homes, h.Hosts...), lists.AppendNew(misplaced, h.Away...)
 		}
 	}
-	return homes, away
+	return homes, misplaced
 }
 
 // MisplacedOn returns the node on which the services of a volume or directory run instead of on its data home. It
 // returns nil unless there is exactly one home and one such node, and no task runs on the home.
 func (dh *DataHomes) MisplacedOn(id string) *Node {
-	homes, away := dh.hostsOf(id)
-	if len(homes) != 1 || len(away) != 1 {
+	homes, misplaced := dh.homeAndMisplacedHosts(id)
+	if len(homes) != 1 || len(misplaced) != 1 {
 		return nil
 	}
 	isAtHome := func(h Home) bool {
@@ -186,27 +187,27 @@ func (dh *DataHomes) MisplacedOn(id string) *Node {
 	if slices.ContainsFunc(dh.All(), isAtHome) {
 		return nil
 	}
-	return dh.membership.NodeOfHost(away[0])
+	return dh.membership.NodeOfHost(misplaced[0])
 }
 
 // misplacedNodeOfCopy returns the node on which the services of a backed-up source run instead of on its data home, or
 // to which an unfinished restore brings it. It returns nil if there is none, or if the source is not the home's copy.
 func (dh *DataHomes) misplacedNodeOfCopy(held state.BackupData) *Node {
-	id := homeID(held.ID())
-	away := cmp.Or(dh.MisplacedOn(id), dh.restoreTarget(held))
-	if away == nil || held.ID() == id {
-		return away
+	id := dataIDOfSource(held.ID())
+	misplaced := cmp.Or(dh.MisplacedOn(id), dh.restoreTarget(held))
+	if misplaced == nil || held.ID() == id {
+		return misplaced
 	}
-	if homes, _ := dh.hostsOf(id); held.IsLeftBehind || held.Node != homes[0].Name {
+	if homes, _ := dh.homeAndMisplacedHosts(id); held.IsLeftBehind || held.Node != homes[0].Name {
 		return nil
 	}
-	return away
+	return misplaced
 }
 
 // restoreTarget returns the node to which an unfinished restore brings a source that has one data home, or nil. The
 // service is on no node at that time, because the restore has scaled it to 0.
 func (dh *DataHomes) restoreTarget(held state.BackupData) *Node {
-	if homes, _ := dh.hostsOf(homeID(held.ID())); len(homes) != 1 {
+	if homes, _ := dh.homeAndMisplacedHosts(dataIDOfSource(held.ID())); len(homes) != 1 {
 		return nil
 	}
 	for _, r := range PendingRestores(dh.Observed) {
@@ -221,8 +222,8 @@ func (dh *DataHomes) restoreTarget(held state.BackupData) *Node {
 	return nil
 }
 
-// homeID returns a source's ID without the suffix that names a node. Data homes are recorded under that ID.
-func homeID(source string) string {
+// dataIDOfSource returns a source's ID without the suffix that names a node. Data homes are recorded under that ID.
+func dataIDOfSource(source string) string {
 	kind, name, _ := strings.Cut(source, ".")
 	return kind + "." + state.SourceName(state.SourceSubject(name), "")
 }
@@ -234,7 +235,7 @@ func (dh *DataHomes) IsOldCopy(b *state.Backup, held state.BackupData) bool {
 		return held.IsLeftBehind
 	}
 	id := held.Kind + "." + state.SourceName(held.Subject(), "")
-	homes, _ := dh.hostsOf(id)
+	homes, _ := dh.homeAndMisplacedHosts(id)
 	hasNoHome := func(a state.Application) bool {
 		if a.IsJob() || a.Finished {
 			return false

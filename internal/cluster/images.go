@@ -16,7 +16,7 @@ func (w *Workloads) TaskImages() (list []state.TaskImage) {
 		}
 		for _, task := range n.Host.Storage.Containers {
 			a, image := w.Application(task.Service), n.Host.Storage.Resolve(task.ImageID)
-			if a == nil || image == nil || !runsTag(task, a.ImageIn(task)) {
+			if a == nil || image == nil || !runsUnpinnedTag(task, a.ImageIn(task)) {
 				continue
 			}
 			prefix := state.ImageRepository(state.LocalTag(a.ImageIn(task))) + "@"
@@ -34,9 +34,9 @@ func (w *Workloads) TaskImages() (list []state.TaskImage) {
 	return list
 }
 
-// runsTag reports whether a task is running, and was created from a tag that is not pinned to a digest. The engine
-// shows an image ID in place of a tag that has moved to another image.
-func runsTag(task state.LocalContainer, reference string) bool {
+// runsUnpinnedTag reports whether a task is running, and was created from a tag that is not pinned to a digest. The
+// engine shows an image ID in place of a tag that has moved to another image.
+func runsUnpinnedTag(task state.LocalContainer, reference string) bool {
 	isSameTag := state.IsImageID(task.Image) || state.LocalTag(task.Image) == state.LocalTag(reference)
 	return task.Running && !state.IsPinned(reference) && isSameTag
 }

@@ -18,7 +18,7 @@ func (ss *Sources) Inventory() *applications.Inventory {
 			Listed: applications.Listed(ss.Declared.Cluster.Name, ss.Observed.OwnRepositories()),
 		}
 		if ss.quorum.IsSwarmUsable() {
-			in.Swarm, in.Homes = ss.Observed.Swarm, ss.homes.forInventory()
+			in.Swarm, in.Homes = ss.Observed.Swarm, ss.homes.inventoryHomes()
 		}
 		ss.inventory = applications.Find(in)
 	}
@@ -109,7 +109,7 @@ func (ss *Sources) idInBlock(n *Need, s applications.Source) string {
 		return ""
 	}
 	for _, d := range n.Sources {
-		if d.origin.Holds(s) {
+		if d.inventoryEntry.Holds(s) {
 			return d.ID()
 		}
 	}

@@ -19,7 +19,7 @@ import (
 // services would have no node. It returns nil if the node's block leaves the labels as they are.
 func (dr *Drift) WithNeededLabels(n *Node, actual map[string]string, services []state.Application) map[string]string {
 	labels := maps.Clone(n.Declared.Labels)
-	for key := range dr.labelUsers(n, actual, services) {
+	for key := range dr.servicesNeedingLabels(n, actual, services) {
 		labels[key] = actual[key]
 	}
 	return labels
@@ -40,9 +40,10 @@ func (dr *Drift) WantedLabels(n *Node, predecessors ...*state.SwarmNode) map[str
 	return dr.WithNeededLabels(n, actual, dr.Observed.Swarm.Applications)
 }
 
-// labelUsers returns the names of the services that need undeclared labels of a node, by the labels' keys.
-func (dr *Drift) labelUsers(n *Node, actual map[string]string, services []state.Application) map[string][]string {
-	undeclared := undeclaredKeys(n, actual)
+// servicesNeedingLabels returns the names of the services that need undeclared labels of a node, by the labels' keys.
+func (dr *Drift) servicesNeedingLabels(n *Node, actual map[string]string,
+	services []state.Application) map[string][]string {
+	undeclared := undeclaredLabelKeys(n, actual)
 	if len(undeclared) == 0 {
 		return nil
 	}
@@ -62,9 +63,9 @@ func (dr *Drift) labelUsers(n *Node, actual map[string]string, services []state.
 	return users
 }
 
-// undeclaredKeys returns the sorted keys of the actual labels that a node's block does not list. It returns nothing if
-// the block does not set labels.
-func undeclaredKeys(n *Node, actual map[string]string) []string {
+// undeclaredLabelKeys returns the sorted keys of the actual labels that a node's block does not list. It returns
+// nothing if the block does not set labels.
+func undeclaredLabelKeys(n *Node, actual map[string]string) []string {
 	return lists.Filter(SortedKeys(Unmarked(actual)), func(key string) bool {
 		_, isDeclared := n.Declared.Labels[key]
 		return n.Declared.Labels != nil && !isDeclared
@@ -93,7 +94,7 @@ func (dr *Drift) KeptLabelDifferences() (list []Unmet) {
 		return nil
 	}
 	for _, n := range lists.Filter(dr.membership.Nodes, func(n *Node) bool { return n.Entry != nil && n.Doubt == nil }) {
-		users := dr.labelUsers(n, n.Entry.Labels, dr.Observed.Swarm.Applications)
+		users := dr.servicesNeedingLabels(n, n.Entry.Labels, dr.Observed.Swarm.Applications)
 		var reasons []string
 		for _, key := range slices.Sorted(maps.Keys(users)) {
 			reasons = append(reasons, fmt.Sprintf("The label %q of %s is not in the configuration. It stays, because %s %s it.",
@@ -112,20 +113,20 @@ func (dr *Drift) HasOnlyAddedLabels(n *Node) bool {
 	want, have := dr.WantedAndActualLabels(n)
 	all := Unmarked(have)
 	maps.Copy(all, want)
-	return len(undeclaredKeys(n, have)) > 0 && maps.Equal(all, have)
+	return len(undeclaredLabelKeys(n, have)) > 0 && maps.Equal(all, have)
 }
 
-// plainKey matches the object keys that HCL accepts without quotes, unless they are keywords.
-var plainKey = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+// unquotedHCLKey matches the object keys that HCL accepts without quotes, unless they are keywords.
+var unquotedHCLKey = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 // LabelAdvice returns a sentence with the HCL line that declares a node's undeclared labels, or "" if it has none.
 func LabelAdvice(n *Node) string {
-	if len(undeclaredKeys(n, n.Entry.Labels)) == 0 {
+	if len(undeclaredLabelKeys(n, n.Entry.Labels)) == 0 {
 		return ""
 	}
 	labels := Unmarked(n.Entry.Labels)
 	maps.Copy(labels, n.Declared.Labels)
-	return labelsAdvice(n, labels)
+	return labelsBlockAdvice(n, labels)
 }
 
 // NeededLabelAdvice returns a sentence with the HCL line that gives a node the labels which some constraints ask for,
@@ -145,16 +146,16 @@ func (dr *Drift) NeededLabelAdvice(n *Node, constraints []string) string {
 	if !lacksLabel {
 		return ""
 	}
-	return labelsAdvice(n, labels)
+	return labelsBlockAdvice(n, labels)
 }
 
-func labelsAdvice(n *Node, labels map[string]string) string {
+func labelsBlockAdvice(n *Node, labels map[string]string) string {
 	items := lists.Map(SortedKeys(labels), func(key string) string {
 		value := labels[key]
 		if sensitive.Label(key, value) == sensitive.Mask {
 			value = "VALUE"
 		}
-		if !plainKey.MatchString(key) || key == "for" {
+		if !unquotedHCLKey.MatchString(key) || key == "for" {
 			key = fmt.Sprintf("%q", key)
 		}
 		return fmt.Sprintf("%s = %q", key, value)

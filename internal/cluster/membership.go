@@ -20,8 +20,8 @@ type Membership struct {
 	Identity Identity
 	Nodes    []*Node // the declared nodes, sorted by name
 
-	index    index
-	redirect map[string]string // old node names to new ones; see RedirectSuccessors
+	index                index
+	redirectedSuccessors map[string]string // old node names to new ones; see RedirectSuccessors
 }
 
 // newMembership matches the declared nodes. It does not set their State, which also depends on the raft logs.

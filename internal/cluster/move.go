@@ -137,7 +137,7 @@ func (mr *MoveResolver) applicationsTakenBy(target *Node) (names []string, succe
 		}
 	}
 	for _, n := range mr.membership.Nodes {
-		for _, o := range standalone(n) {
+		for _, o := range standaloneContainers(n) {
 			if o.Running {
 				add(o.Application(), n)
 			}
@@ -146,15 +146,15 @@ func (mr *MoveResolver) applicationsTakenBy(target *Node) (names []string, succe
 	return names, successors
 }
 
-func standalone(n *Node) []state.LocalContainer {
+func standaloneContainers(n *Node) []state.LocalContainer {
 	if n.Host.Storage == nil {
 		return nil
 	}
 	return lists.Filter(n.Host.Storage.Containers, func(o state.LocalContainer) bool { return o.IsStandalone() })
 }
 
-// concerns reports whether the move includes one of the applications or services.
-func (m *Move) concerns(applications ...string) bool {
+// includesAny reports whether the move includes one of the applications or services.
+func (m *Move) includesAny(applications ...string) bool {
 	isNamed := func(name string) bool { return slices.Contains(m.Applications, name) }
 	return len(m.Applications) == 0 || slices.ContainsFunc(applications, isNamed)
 }
@@ -171,7 +171,7 @@ func (mr *MoveResolver) addMovedServices(m *Move) {
 		application := cmp.Or(a.Stack, a.Name)
 		staysEverywhere := len(m.Applications) > 0 && a.Mode == state.ModeGlobal
 		switch {
-		case !m.concerns(application, a.Name), a.IsJob(), a.HasEnded(), staysEverywhere:
+		case !m.includesAny(application, a.Name), a.IsJob(), a.HasEnded(), staysEverywhere:
 			continue
 		}
 		awaitsNewNode := a.IsToRun() && len(m.Applications) > 0 && a.IsUnplaced()
@@ -204,8 +204,8 @@ func (mr *MoveResolver) addMovedServices(m *Move) {
 			}
 		}
 		for _, d := range data {
-			target, isOwn := strings.CutPrefix(d.origin.Owner, a.Name+":")
-			if last := mr.history.lastCopy(d.ID(), d.Node); isOwn && (last.Kind == "" || !last.Empty()) {
+			target, isOwn := strings.CutPrefix(d.inventoryEntry.Owner, a.Name+":")
+			if last := mr.history.newestBackupEntry(d.ID(), d.Node); isOwn && (last.Kind == "" || !last.Empty()) {
 				s.Anonymous[target] = d.Volume
 			}
 		}
@@ -230,7 +230,7 @@ func (mr *MoveResolver) addMovedSources(m *Move) {
 	successors := m.Successors()
 	for _, d := range mr.MovableSources(m) {
 		isOnShare := d.Shared && !m.Whole // every node of the swarm can read it
-		isLeaving := successors[d.Node] != "" && m.concerns(slices.Concat(d.Applications, d.Services)...)
+		isLeaving := successors[d.Node] != "" && m.includesAny(slices.Concat(d.Applications, d.Services)...)
 		switch {
 		case !isLeaving, d.IsLeftBehind(), d.Image != nil, d.Dump != nil, isOnShare:
 		case mr.sources.ReadObstacle(d).Code != "":
@@ -239,10 +239,10 @@ func (mr *MoveResolver) addMovedSources(m *Move) {
 			m.Sources = append(m.Sources, d.ID())
 			m.Users = append(m.Users, d.Applications...)
 			if !m.Whole { // after a move of the whole swarm, the old one keeps its data for a rollback
-				m.OldCopies = lists.AppendNew(m.OldCopies, mr.homes.copiesAtHomeIn(d)...)
+				m.OldCopies = lists.AppendNew(m.OldCopies, mr.homes.currentCopiesIn(d)...)
 			}
-			if d.Found && d.origin.ID() != d.ID() {
-				m.Divided = lists.AppendNew(m.Divided, d.origin.ID())
+			if d.Found && d.inventoryEntry.ID() != d.ID() {
+				m.Divided = lists.AppendNew(m.Divided, d.inventoryEntry.ID())
 				m.Inner = append(m.Inner, d.ID())
 			}
 			if !d.Found && len(d.Exclude) > 0 {
@@ -255,7 +255,7 @@ func (mr *MoveResolver) addMovedSources(m *Move) {
 	}
 	for _, d := range mr.sources.All { // the sources that only other blocks declare
 		isSame := func(o *Source) bool { return o.Node == d.Node && o.Volume == d.Volume && o.Path == d.Path }
-		isLeaving := successors[d.Node] != "" && m.concerns(slices.Concat(d.Applications, d.Services)...)
+		isLeaving := successors[d.Node] != "" && m.includesAny(slices.Concat(d.Applications, d.Services)...)
 		isDeclaredPath := !d.Found && d.Dump == nil
 		if isLeaving && isDeclaredPath && !slices.ContainsFunc(mr.sources.OfBlock(m.Block), isSame) {
 			m.Behind = append(m.Behind, d.ID())
@@ -265,7 +265,7 @@ func (mr *MoveResolver) addMovedSources(m *Move) {
 	for _, s := range mr.sources.Inventory().Sources {
 		isLocalData := !s.IsLeftBehind && s.Kind != state.DataImage && !s.Shared
 		isMeant := successors[s.Node] != "" && isLocalData &&
-			m.concerns(slices.Concat(mr.workloads.ApplicationsOf(s), s.Services)...)
+			m.includesAny(slices.Concat(mr.workloads.ApplicationsOf(s), s.Services)...)
 		if isMeant && mr.sources.idInBlock(need, s) == "" {
 			m.Behind = append(m.Behind, s.ID())
 		}
@@ -284,8 +284,8 @@ func (mr *MoveResolver) addMovedSources(m *Move) {
 func (mr *MoveResolver) addMovedContainers(m *Move, block schema.Backup) {
 	held := mr.sources.StandaloneContainersOf(block)
 	for _, n := range m.Nodes {
-		for _, o := range standalone(mr.membership.Node(n.Name)) {
-			if !m.concerns(o.Application()) {
+		for _, o := range standaloneContainers(mr.membership.Node(n.Name)) {
+			if !m.includesAny(o.Application()) {
 				continue
 			}
 			id := state.ContainerID(o.Name, n.Name)

@@ -38,7 +38,7 @@ func (mr *MoveResolver) MovableSources(m *Move) (list []*Source) {
 func (mr *MoveResolver) storesFilesAt(d *Source, dir string) bool {
 	block := mr.Declared.Backup(d.Block)
 	for _, s := range mr.sources.Inventory().Sources {
-		if !d.origin.Holds(s) || !state.Within(s.Subject, dir) {
+		if !d.inventoryEntry.Holds(s) || !state.Within(s.Subject, dir) {
 			continue
 		}
 		if s.DeclaredIn(*block) == nil && !mr.sources.Inventory().IsLeftOut(s, block.Applications) {

@@ -87,7 +87,7 @@ func (ms *Membership) classifyNode(n *Node) (NodeStateName, string) {
 		return NodeForeign, "it belongs to the swarm " + other
 	}
 	if n.AwaitsVote() {
-		return NodeDamaged, whyNoVote(n)
+		return NodeDamaged, describeUnfinishedPromotion(n)
 	}
 	if why, of := damage(n); why != "" && n.Elsewhere == nil && (n.Entry == nil || !n.Entry.Reachable()) {
 		n.State.Because = n.Cause(of)

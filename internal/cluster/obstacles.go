@@ -38,7 +38,7 @@ func (ss *Sources) ReadObstacle(d *Source) Obstacle {
 		return Obstacle{Code: diag.ResticMissing, Text: lack.Words()}
 	}
 	if d.Found {
-		return foundSourceObstacle(ss.Observed, d)
+		return discoveredSourceObstacle(ss.Observed, d)
 	}
 	isNotReady := func() bool { return (n.Entry == nil || !n.Entry.Ready()) && !ss.quorum.isBroughtBackByPlan(n) }
 	if ss.Observed.Swarm != nil && d.usesServices() && isNotReady() {
@@ -126,15 +126,15 @@ func volumeObstacle(n *Node, d *Source) Obstacle {
 	return Obstacle{}
 }
 
-const pendingText = "an interrupted restore is still to bring it back; a backup now would hold the wrong data"
+const pendingRestoreText = "an interrupted restore is still to bring it back; a backup now would hold the wrong data"
 
-// foundSourceObstacle returns why a discovered source on an observed host can't be read, or the zero value.
-func foundSourceObstacle(st *state.State, s *Source) Obstacle {
+// discoveredSourceObstacle returns why a discovered source on an observed host can't be read, or the zero value.
+func discoveredSourceObstacle(st *state.State, s *Source) Obstacle {
 	switch {
-	case s.origin.Unreadable != "":
-		return Obstacle{Code: diag.DataUnusable, Text: s.origin.Unreadable}
-	case s.Image == nil && IsRestorePending(st, s.ID()), hasPendingPath(st, s):
-		return Obstacle{Code: diag.DataUnusable, Text: pendingText}
+	case s.inventoryEntry.Unreadable != "":
+		return Obstacle{Code: diag.DataUnusable, Text: s.inventoryEntry.Unreadable}
+	case s.Image == nil && IsRestorePending(st, s.ID()), hasPathAwaitingRestore(st, s):
+		return Obstacle{Code: diag.DataUnusable, Text: pendingRestoreText}
 	}
 	return Obstacle{}
 }

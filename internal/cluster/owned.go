@@ -17,20 +17,21 @@ func (w *Workloads) OwnedPathsIn(s *Source) []state.OwnedPath {
 		return nil
 	}
 	owners := applications.Owners{
-		Services: w.Observed.Swarm.Applications, Containers: standalone(n), NodeID: n.NodeID(), Hostname: n.Host.Hostname,
+		Services: w.Observed.Swarm.Applications, Containers: standaloneContainers(n), NodeID: n.NodeID(),
+		Hostname: n.Host.Hostname,
 	}
 	return owners.OwnedIn(s.Path)
 }
 
-// hasFilesOf reports whether a source has data of an application that the patterns name.
-func (s *Source) hasFilesOf(patterns []string) bool {
+// hasFilesOfApplications reports whether a source has data of an application that the patterns name.
+func (s *Source) hasFilesOfApplications(patterns []string) bool {
 	isNamed := func(o state.OwnedPath) bool { return o.IsNamedBy(patterns) }
 	return state.Includes(patterns, s.Applications...) || slices.ContainsFunc(s.Owned, isNamed)
 }
 
-// hasPendingPath reports whether an interrupted restore has yet to restore an application's path inside a directory
-// source.
-func hasPendingPath(st *state.State, s *Source) bool {
+// hasPathAwaitingRestore reports whether an interrupted restore has yet to restore an application's path inside a
+// directory source.
+func hasPathAwaitingRestore(st *state.State, s *Source) bool {
 	outer := state.BackupData{Name: s.Name, Path: s.Path}
 	return slices.ContainsFunc(s.Owned, func(o state.OwnedPath) bool { return IsRestorePending(st, outer.InnerID(o.Path)) })
 }

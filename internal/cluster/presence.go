@@ -28,7 +28,7 @@ type Locator struct {
 // the successor of the node that it was read on.
 func (loc *Locator) PlaceOf(b *state.Backup, held state.BackupData) (place *Source, ok bool) {
 	if _, into := state.SplitRenamed(held.Name); into != "" {
-		return loc.renamedPlace(held, into), true
+		return loc.renamedRestoreTarget(held, into), true
 	}
 	var declared, found *Source
 	for _, s := range loc.sources.All {
@@ -42,21 +42,21 @@ func (loc *Locator) PlaceOf(b *state.Backup, held state.BackupData) (place *Sour
 	}
 	if declared != nil {
 		own := *declared
-		own.Node = cmp.Or(loc.membership.redirect[own.Node], own.Node)
+		own.Node = cmp.Or(loc.membership.redirectedSuccessors[own.Node], own.Node)
 		return &own, true
 	}
 	if !held.Found {
 		return &Source{}, false
 	}
 	node, subject := "", held.Subject()
-	away := loc.homes.misplacedNodeOfCopy(held)
-	isRedirected := loc.membership.redirect != nil
-	isFoundReadable := found != nil && found.origin.Unreadable == ""
+	misplaced := loc.homes.misplacedNodeOfCopy(held)
+	isRedirected := loc.membership.redirectedSuccessors != nil
+	isFoundReadable := found != nil && found.inventoryEntry.Unreadable == ""
 	former := loc.membership.Successor(held.Node, held.NodeID)
 	switch {
-	case away != nil && !isRedirected:
-		node = away.Declared.Name
-	case isFoundReadable && !isRedirected && !loc.holdsCopyFor(b, held, found.Node):
+	case misplaced != nil && !isRedirected:
+		node = misplaced.Declared.Name
+	case isFoundReadable && !isRedirected && !loc.hasOtherCopyForNode(b, held, found.Node):
 		node = found.Node
 		if found.IsAnonymous { // its container may have been recreated, with another volume
 			subject = found.Volume
@@ -66,8 +66,8 @@ func (loc *Locator) PlaceOf(b *state.Backup, held state.BackupData) (place *Sour
 	case found != nil && loc.membership.Successor(found.Node, "") != nil: // its host was replaced twice since the backup
 		node = loc.membership.Successor(found.Node, "").Declared.Name
 	}
-	place = foundAt(held.Kind, held.Name, subject, node)
-	if former != nil && !suitsRestored(b, place, loc.membership.Node(node)) {
+	place = newDiscoveredSource(held.Kind, held.Name, subject, node)
+	if former != nil && !fitsRestoredConstraints(b, place, loc.membership.Node(node)) {
 		place.Node = former.Declared.Name
 	}
 	place.IsInner = held.Inside != nil || held.OuterPath() != ""
@@ -77,9 +77,9 @@ func (loc *Locator) PlaceOf(b *state.Backup, held state.BackupData) (place *Sour
 	return place, node != ""
 }
 
-// suitsRestored reports whether a service that mounts place may run on n once the backup's swarm state is restored. It
-// is true if the backup was not opened, which only such a restore does. n may be nil.
-func suitsRestored(b *state.Backup, place *Source, n *Node) bool {
+// fitsRestoredConstraints reports whether a service that mounts place may run on n once the backup's swarm state is
+// restored. It is true if the backup was not opened, which only such a restore does. n may be nil.
+func fitsRestoredConstraints(b *state.Backup, place *Source, n *Node) bool {
 	if n == nil || n.Entry == nil {
 		return true
 	}
@@ -167,7 +167,7 @@ func (n *Node) Content(s *Source) Content {
 	switch {
 	case wasAsked && v.Looked == state.Absent:
 		return ContentMissing
-	case n.awaitsData(s):
+	case n.isVolumeAwaitingRestore(s):
 		return ContentEmpty
 	case wasAsked:
 		return ContentData
@@ -183,9 +183,9 @@ func (n *Node) Content(s *Source) Content {
 	return ContentData
 }
 
-// awaitsData reports whether an interrupted restore has created a volume without filling it, and no container has
-// mounted the volume since.
-func (n *Node) awaitsData(s *Source) bool {
+// isVolumeAwaitingRestore reports whether an interrupted restore has created a volume without filling it, and no
+// container has mounted the volume since.
+func (n *Node) isVolumeAwaitingRestore(s *Source) bool {
 	storage := n.Host.Storage
 	if s.Kind != state.DataVolume || storage == nil || storage.Volume(s.Volume) == nil {
 		return false
@@ -195,14 +195,14 @@ func (n *Node) awaitsData(s *Source) bool {
 	}
 	records := n.RestoresOf(s.ID())
 	isFinished := func(r state.HostRestore) bool { return !r.WasEmpty || r.Phase == state.RestoreDone }
-	if len(records) == 0 || isFinished(slices.MaxFunc(records, byID)) {
+	if len(records) == 0 || isFinished(slices.MaxFunc(records, compareRestoresByID)) {
 		return false
 	}
 	return !slices.ContainsFunc(storage.Containers, mounts)
 }
 
-// byID orders the restores of one source by time. Their IDs begin with a timestamp.
-func byID(a, b state.HostRestore) int { return strings.Compare(a.ID, b.ID) }
+// compareRestoresByID orders the restores of one source by time. Their IDs begin with a timestamp.
+func compareRestoresByID(a, b state.HostRestore) int { return strings.Compare(a.ID, b.ID) }
 
 // RestoresOf returns the records that the node's host has of the restores of a source.
 func (n *Node) RestoresOf(source string) []state.HostRestore {

@@ -8,8 +8,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// isUnreached reports whether an engine's error shows that the swarm's leader can't connect to it.
-func isUnreached(e state.Engine) bool {
+// isUnreachableFromLeader reports whether an engine's error shows that the swarm's leader can't connect to it.
+func isUnreachableFromLeader(e state.Engine) bool {
 	return strings.Contains(e.SwarmError, "could not connect to prospective new cluster member")
 }
 
@@ -20,17 +20,18 @@ func (n *Node) AwaitsVote() bool {
 	d, e := n.Host.SwarmDir, n.Host.Engine
 	isPromoted := n.Entry != nil && n.Entry.Role == state.RoleManager && !n.Entry.Votes()
 	lacksOnlyLog := d.Role == state.RoleManager && !d.HasRaft && d.Remembers()
-	asks := e.InSwarm() || isUnreached(e)
+	asks := e.InSwarm() || isUnreachableFromLeader(e)
 	if !isPromoted || !lacksOnlyLog {
 		return false
 	}
 	return asks && n.FencedBy() == ""
 }
 
-// whyNoVote returns a clause on why a promoted node has not become a voting manager, as far as its engine shows that.
-func whyNoVote(n *Node) string {
+// describeUnfinishedPromotion returns a clause on why a promoted node has not become a voting manager, as far as its
+// engine shows that.
+func describeUnfinishedPromotion(n *Node) string {
 	cause := "the leader can't connect to its port " + n.Host.SwarmDir.Port()
-	if isUnreached(n.Host.Engine) {
+	if isUnreachableFromLeader(n.Host.Engine) {
 		return "it was promoted, but " + cause
 	}
 	return "it was promoted, and has no vote yet. If that lasts, " + cause
@@ -40,7 +41,7 @@ func whyNoVote(n *Node) string {
 func (dr *Drift) closedPortDifference(n *Node) Unmet {
 	name := n.Declared.Name
 	return Unmet{Code: diag.PortClosed, About: Goal{Aspect: Back, Subject: name}, Node: name, Because: n.Cause(OwnState),
-		Reason: fmt.Sprintf("%s takes no part in the swarm: %s.", name, whyNoVote(n)),
+		Reason: fmt.Sprintf("%s takes no part in the swarm: %s.", name, describeUnfinishedPromotion(n)),
 		Remedy: fmt.Sprintf("Open TCP port %s on %s for the other managers, and it becomes one by itself. "+
 			"Or let the next plan join it anew. For that, on %[2]s: docker swarm leave --force. %s",
 			n.Host.SwarmDir.Port(), name, OnManager("docker node rm --force "+dr.membership.NodeArgument(n.Entry)))}

@@ -8,12 +8,12 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// renamedPlace returns the target of a source that is restored under another name, as OLD=NEW. Its node is the one that
-// NEW names, else the one on which NEW is declared or used, else that of OLD.
-func (loc *Locator) renamedPlace(held state.BackupData, into string) *Source {
+// renamedRestoreTarget returns the target of a source that is restored under another name, as OLD=NEW. Its node is the
+// one that NEW names, else the one on which NEW is declared or used, else that of OLD.
+func (loc *Locator) renamedRestoreTarget(held state.BackupData, into string) *Source {
 	_, node, _ := strings.Cut(into, "@")
 	subject := state.SourceSubject(into)
-	place := foundAt(held.Kind, held.Name, subject, cmp.Or(node, loc.onlyNodeWithVolume(subject), held.Node))
+	place := newDiscoveredSource(held.Kind, held.Name, subject, cmp.Or(node, loc.onlyNodeWithVolume(subject), held.Node))
 	place.IsInner = held.Inside != nil
 	for _, s := range loc.sources.All {
 		isOnNode := s.Node == node || node == "" && !s.Found

@@ -75,7 +75,7 @@ type Source struct {
 	Shrinking  applications.Shrinking
 	Durability state.Durability
 
-	origin applications.Source // the inventory's entry for a discovered source
+	inventoryEntry applications.Source // the inventory's entry for a discovered source
 }
 
 // ID returns the name by which plans and flags refer to the source, such as volume.pgdata.
@@ -108,7 +108,7 @@ func (ss *Sources) resolveAll() {
 				if found.IsPruned {
 					found, isListed = found.TakenOver(ss.history.newestOfBlock(b.Name))
 				}
-				if s := ss.foundSource(b, found); isListed && s.hasFilesOf(b.Included()) {
+				if s := ss.discoveredSource(b, found); isListed && s.hasFilesOfApplications(b.Included()) {
 					ss.All = append(ss.All, s)
 				}
 			}
@@ -116,9 +116,9 @@ func (ss *Sources) resolveAll() {
 	}
 }
 
-// foundAt returns a discovered source of which only the name and the location are set. subject is the volume's name or
-// the path.
-func foundAt(kind, name, subject, node string) *Source {
+// newDiscoveredSource returns a discovered source of which only the name and the location are set. subject is the
+// volume's name or the path.
+func newDiscoveredSource(kind, name, subject, node string) *Source {
 	s := &Source{Kind: kind, Name: name, Node: node, Found: true}
 	switch kind {
 	case state.DataVolume:
@@ -129,9 +129,9 @@ func foundAt(kind, name, subject, node string) *Source {
 	return s
 }
 
-func (ss *Sources) foundSource(b *schema.Backup, found applications.Source) *Source {
-	s := foundAt(found.Kind, found.Name, found.Subject, found.Node)
-	s.origin, s.File, s.Shared, s.Bytes = found, found.File, found.Shared, found.Bytes
+func (ss *Sources) discoveredSource(b *schema.Backup, found applications.Source) *Source {
+	s := newDiscoveredSource(found.Kind, found.Name, found.Subject, found.Node)
+	s.inventoryEntry, s.File, s.Shared, s.Bytes = found, found.File, found.Shared, found.Bytes
 	s.Layout = found.Layout()
 	s.IsAnonymous = found.Owner != ""
 	s.Exclude = found.ExcludeFiles
@@ -174,7 +174,7 @@ func (ss *Sources) applyDefaults(s *Source, b *schema.Backup) {
 	others := s.Applications[min(1, len(s.Applications)):]
 	if applications.MayBeDivided(state.BackupData{Kind: s.Kind, Path: s.Path, Found: s.Found, OtherApplications: others}) {
 		s.Owned = slices.DeleteFunc(ss.workloads.OwnedPathsIn(s), func(o state.OwnedPath) bool {
-			return state.WithinAny(path.Join(s.Path, o.Path), s.origin.NestedPaths())
+			return state.WithinAny(path.Join(s.Path, o.Path), s.inventoryEntry.NestedPaths())
 		})
 	}
 	ss.resolveShrinking(s, b)

@@ -10,10 +10,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// storeIndex records which volumes and directories hold a database or another data store, according to the hosts and
+// dataStoreIndex records which volumes and directories hold a database or another data store, according to the hosts and
 // the backups. Its keys are volume names, SERVICE:PATH for anonymous volumes, and paths. The inventory can't provide
 // this, since it depends on the data homes.
-type storeIndex struct {
+type dataStoreIndex struct {
 	// durable is the set of volumes and paths that have, or once had, the files of a database or another data store.
 	durable map[string]bool
 	// cacheVolumes are the volumes of Redis services that declare no mount, also under the name that a restore gives them.
@@ -22,8 +22,8 @@ type storeIndex struct {
 	mountedPaths []string
 }
 
-func (dur *DurabilityRules) indexStores() *storeIndex {
-	index := &storeIndex{durable: map[string]bool{}, cacheVolumes: map[string]bool{}}
+func (dur *DurabilityRules) indexStores() *dataStoreIndex {
+	index := &dataStoreIndex{durable: map[string]bool{}, cacheVolumes: map[string]bool{}}
 	if dur.Observed.Swarm != nil {
 		for _, a := range dur.Observed.Swarm.Applications {
 			index.addMounts(a.Mounts)
@@ -38,7 +38,7 @@ func (dur *DurabilityRules) indexStores() *storeIndex {
 		for i := range r.Backups {
 			if b := &r.Backups[i]; b.Cluster == dur.Declared.Cluster.Name {
 				for k := range b.Data {
-					index.addCopy(&b.Data[k])
+					index.addBackedUpSource(&b.Data[k])
 				}
 			}
 		}
@@ -47,8 +47,8 @@ func (dur *DurabilityRules) indexStores() *storeIndex {
 	return index
 }
 
-// includes reports whether a data store has files in a volume or directory.
-func (x *storeIndex) includes(place *Source) bool {
+// hasStoreIn reports whether a data store has files in a volume or directory.
+func (x *dataStoreIndex) hasStoreIn(place *Source) bool {
 	for subject := range x.durable {
 		if subject == place.Volume || place.Path != "" && state.Within(subject, place.Path) {
 			return true
@@ -57,22 +57,23 @@ func (x *storeIndex) includes(place *Source) bool {
 	return false
 }
 
-func (x *storeIndex) addMounts(mounts []state.DataMount) {
+func (x *dataStoreIndex) addMounts(mounts []state.DataMount) {
 	x.mountedPaths = append(x.mountedPaths, lists.Map(mounts, state.DataMount.Directory)...)
 }
 
-func (x *storeIndex) addHost(storage *state.Storage) {
+func (x *dataStoreIndex) addHost(storage *state.Storage) {
 	for _, container := range storage.Containers {
 		x.addMounts(container.Mounts)
 		for _, server := range storage.Databases {
 			if server.Container == container.ID {
-				x.addServer(storage, container, server)
+				x.addDatabaseServer(storage, container, server)
 			}
 		}
 	}
 }
 
-func (x *storeIndex) addServer(storage *state.Storage, container state.LocalContainer, server state.LocalDatabase) {
+func (x *dataStoreIndex) addDatabaseServer(storage *state.Storage, container state.LocalContainer,
+	server state.LocalDatabase) {
 	if server.IsCache() {
 		if container.Service != "" {
 			x.addCacheVolume(state.ServiceVolume{Service: container.Service, Target: server.Directory})
@@ -93,11 +94,11 @@ func (x *storeIndex) addServer(storage *state.Storage, container state.LocalCont
 	}
 }
 
-func (x *storeIndex) addCacheVolume(v state.ServiceVolume) {
+func (x *dataStoreIndex) addCacheVolume(v state.ServiceVolume) {
 	x.cacheVolumes[v.String()], x.cacheVolumes[v.Named()] = true, true
 }
 
-func (x *storeIndex) addCopy(d *state.BackupData) {
+func (x *dataStoreIndex) addBackedUpSource(d *state.BackupData) {
 	if !d.Found || d.Image != nil {
 		return
 	}

@@ -12,7 +12,7 @@ import (
 // Successor returns the declared node that corresponds to a node named in a backup, or nil. That is the node whose host
 // still has the ID, else the node that replaces it, else the node with the same name.
 func (ms *Membership) Successor(name, nodeID string) *Node {
-	if target := ms.redirect[name]; target != "" {
+	if target := ms.redirectedSuccessors[name]; target != "" {
 		return ms.Node(target)
 	}
 	for _, is := range []func(*Node) bool{
@@ -103,9 +103,9 @@ func (loc *Locator) holderOfAllData(b *state.Backup, nodeID string) *Node {
 	return holders[0]
 }
 
-// holdsCopyFor reports whether a backup has another copy of the same volume or directory that is in use and belongs on
-// the named node.
-func (loc *Locator) holdsCopyFor(b *state.Backup, held state.BackupData, node string) bool {
+// hasOtherCopyForNode reports whether a backup has another copy of the same volume or directory that is in use and
+// belongs on the named node.
+func (loc *Locator) hasOtherCopyForNode(b *state.Backup, held state.BackupData, node string) bool {
 	return slices.ContainsFunc(b.Data, func(o state.BackupData) bool {
 		isCopy := o.Kind == held.Kind && o.Name != held.Name && state.SourceSubject(o.Name) == state.SourceSubject(held.Name)
 		if !isCopy || o.Missing || loc.homes.IsOldCopy(b, o) {
@@ -152,4 +152,6 @@ func (ms *Membership) recordedNames(entries []*state.SwarmNode) map[string][]str
 
 // RedirectSuccessors makes the data and containers of some nodes belong on other nodes, for all later calls. successors
 // maps the old nodes' names to the new ones.
-func (ms *Membership) RedirectSuccessors(successors map[string]string) { ms.redirect = successors }
+func (ms *Membership) RedirectSuccessors(successors map[string]string) {
+	ms.redirectedSuccessors = successors
+}

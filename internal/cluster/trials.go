@@ -20,9 +20,10 @@ func (rec *Recoveries) isOwnAddress(address string) bool {
 	return slices.ContainsFunc(rec.Declared.Nodes, isDeclared) || slices.ContainsFunc(rec.Observed.Swarm.Nodes, isManager)
 }
 
-// ranElsewhere reports whether an epoch is known only from backups, and ran on other hosts than the running swarm does.
-func (rec *Recoveries) ranElsewhere(l lineage.Lineage, epoch string) bool {
-	return l.IsElsewhere(epoch, rec.isOwnAddress)
+// ranOnOtherHosts reports whether an epoch is known only from backups, and ran on other hosts than the running swarm
+// does.
+func (rec *Recoveries) ranOnOtherHosts(l lineage.Lineage, epoch string) bool {
+	return l.RanOnOtherHosts(epoch, rec.isOwnAddress)
 }
 
 // NewestBackupBySwarmCopy returns the newest backup that a copy of the swarm on other hosts has made since the swarm's
@@ -34,7 +35,7 @@ func (c *Cluster) NewestBackupBySwarmCopy() (newest *state.Backup) {
 	l, live := c.Recoveries.lineageWithTrials(), c.Observed.Swarm.Epoch
 	for _, b := range c.History.Manifests() {
 		isSince := b.TakenAt.After(l[live].Last) && b.TakenAt.After(lineage.BegunAt(live))
-		isOfCopy := isSince && b.Epoch != live && c.Recoveries.ranElsewhere(l, b.Epoch)
+		isOfCopy := isSince && b.Epoch != live && c.Recoveries.ranOnOtherHosts(l, b.Epoch)
 		if isOfCopy && (newest == nil || b.TakenAt.After(newest.TakenAt)) {
 			newest = &b
 		}

@@ -26,7 +26,7 @@ func (dh *DataHomes) NodesWithUnrecordedCopies(h state.DataHome) []*Node {
 		if len(containers) > 0 {
 			return !n.HasNoCopy(h.ID)
 		}
-		return n.hasOwnFiles(h.ID) && !dh.history.hasBackedUpOldCopy(h.ID, n)
+		return n.hasLocalFiles(h.ID) && !dh.history.hasBackedUpOldCopy(h.ID, n)
 	})
 }
 
@@ -34,7 +34,7 @@ func (dh *DataHomes) NodesWithUnrecordedCopies(h state.DataHome) []*Node {
 // backup is "", it uses the newest backup that holds the data.
 func (bh *BackupHistory) HomeInBackup(service, id, backup string) state.DataHome {
 	home := state.DataHome{Service: service, ID: id}
-	isInUse := func(d state.BackupData) bool { return !d.IsLeftBehind && !d.Shared && homeID(d.ID()) == id }
+	isInUse := func(d state.BackupData) bool { return !d.IsLeftBehind && !d.Shared && dataIDOfSource(d.ID()) == id }
 	b := bh.NewestBackup(func(b *state.Backup) bool {
 		return (backup == "" || b.ID == backup) && slices.ContainsFunc(b.Data, isInUse)
 	})
@@ -57,7 +57,7 @@ func (n *Node) isRecordedAs(host state.HomeHost) bool {
 // hasBackedUpOldCopy reports whether a backup has marked the node's copy of a volume or directory as no longer used.
 func (bh *BackupHistory) hasBackedUpOldCopy(id string, n *Node) bool {
 	isOldCopy := func(d state.BackupData) bool {
-		return d.IsLeftBehind && d.Node == n.Declared.Name && homeID(d.ID()) == id
+		return d.IsLeftBehind && d.Node == n.Declared.Name && dataIDOfSource(d.ID()) == id
 	}
 	return bh.NewestBackup(func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, isOldCopy) }) != nil
 }

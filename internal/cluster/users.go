@@ -39,7 +39,7 @@ func (ss *Sources) declaredUsers(d schema.Data) (u Users) {
 			databases = append(databases, s.Databases...)
 		}
 	}
-	last := ss.history.lastCopy(d.ID(), d.Node)
+	last := ss.history.newestBackupEntry(d.ID(), d.Node)
 	databases = lists.Map(databases, func(db state.Database) state.Database { return db.Expected(last) })
 	for _, db := range last.Databases { // only a backup finds SQLite files
 		if db.Kind == state.SQLite {
@@ -76,7 +76,7 @@ func (w *Workloads) applicationsOfSource(d *Source) (names []string) {
 		if container := w.containerNamed(name, d.Node); container != nil {
 			names = append(names, container.Application())
 		} else { // the container was removed, and its source is still listed
-			names = append(names, cmp.Or(w.history.lastCopy(d.ID(), d.Node).Application, name))
+			names = append(names, cmp.Or(w.history.newestBackupEntry(d.ID(), d.Node).Application, name))
 		}
 	}
 	slices.Sort(names)
@@ -91,7 +91,7 @@ func (w *Workloads) applicationsOfSource(d *Source) (names []string) {
 
 // ApplicationsOf returns the applications that use a source of the inventory.
 func (w *Workloads) ApplicationsOf(s applications.Source) []string {
-	d := foundAt(s.Kind, s.Name, s.Subject, s.Node)
+	d := newDiscoveredSource(s.Kind, s.Name, s.Subject, s.Node)
 	d.Services, d.Containers = s.Services, s.Containers
 	return w.applicationsOfSource(d)
 }

@@ -12,33 +12,33 @@ type Kind string
 
 // These events change the role of the copy on one host.
 const (
-	// Claimed makes a host a home: the first one, that of an additional replica, or one that mounts the share.
-	Claimed    Kind = "claimed"
-	ScaledDown Kind = "scaled down" // the service has fewer replicas than homes, and none on this host
-	Restored   Kind = "restored"    // a restore has filled the host's directory
-	Accepted   Kind = "accepted"    // an operator has approved the directory that the service uses
-	Redeployed Kind = "redeployed"  // the service was removed with its data, and deployed again with this directory
-	Superseded Kind = "superseded"  // another copy takes the place of this home
-	GivenUp    Kind = "given up"    // an operator has approved that the service runs without this home
-	Found      Kind = "found"       // the host has the recorded directory, or a new one with the same files
-	Lost       Kind = "lost"        // the home's directory is missing, or has other files
-	Used       Kind = "used"        // a task runs on a copy that is not a home
-	UsedCopy   Kind = "used copy"   // like Used, but the files may have been copied from the home by hand
-	Written    Kind = "written"     // the service has written to the copy between two observations
-	Changed    Kind = "changed"     // an unknown program has written to the copy
-	Abandoned  Kind = "abandoned"   // the service has left the copy without an operator's decision
-	SentBack   Kind = "sent back"   // an operator has moved the service from this copy back to its home
-	Dismissed  Kind = "dismissed"   // an approval or a restore has chosen another copy
-	Gone       Kind = "gone"        // the copy or its host no longer exists
+	// ClaimedAsHome makes a host a home: the first one, that of an additional replica, or one that mounts the share.
+	ClaimedAsHome Kind = "claimed"
+	ScaledDown    Kind = "scaled down" // the service has fewer replicas than homes, and none on this host
+	Restored      Kind = "restored"    // a restore has filled the host's directory
+	Accepted      Kind = "accepted"    // an operator has approved the directory that the service uses
+	Redeployed    Kind = "redeployed"  // the service was removed with its data, and deployed again with this directory
+	Superseded    Kind = "superseded"  // another copy takes the place of this home
+	GivenUp       Kind = "given up"    // an operator has approved that the service runs without this home
+	Found         Kind = "found"       // the host has the recorded directory, or a new one with the same files
+	Lost          Kind = "lost"        // the home's directory is missing, or has other files
+	Used          Kind = "used"        // a task runs on a copy that is not a home
+	UsedCopy      Kind = "used copy"   // like Used, but the files may have been copied from the home by hand
+	Written       Kind = "written"     // the service has written to the copy between two observations
+	Changed       Kind = "changed"     // an unknown program has written to the copy
+	Abandoned     Kind = "abandoned"   // the service has left the copy without an operator's decision
+	SentBack      Kind = "sent back"   // an operator has moved the service from this copy back to its home
+	Dismissed     Kind = "dismissed"   // an approval or a restore has chosen another copy
+	Gone          Kind = "gone"        // the copy or its host no longer exists
 )
 
 // These events change the binding as a whole.
 const (
-	Reviewed  Kind = "reviewed"  // all writes up to Event.At are accounted for
-	Confirmed Kind = "confirmed" // the service created at Event.At was seen with the recorded directories
-	Followed  Kind = "followed"  // all restores up to Event.Restore are accounted for
-	Surveyed  Kind = "surveyed"  // the hosts were first searched for copies that another program keeps
-	Mirrored  Kind = "mirrored"  // another program keeps copies of the directory
+	WritesReviewed     Kind = "reviewed"  // all writes up to Event.At are accounted for
+	ServiceConfirmed   Kind = "confirmed" // the service created at Event.At was seen with the recorded directories
+	RestoresApplied    Kind = "followed"  // all restores up to Event.Restore are accounted for
+	SearchedForMirrors Kind = "surveyed"  // the hosts were first searched for copies that another program keeps
+	Mirrored           Kind = "mirrored"  // another program keeps copies of the directory
 )
 
 // Event is something that has happened to a copy or to a binding.
@@ -59,15 +59,15 @@ type transition struct {
 
 // transitions lists the role changes that each event causes. An event does not affect a copy whose role is not listed.
 var transitions = map[Kind][]transition{
-	Claimed:    {{nil, Home}},
-	Restored:   {{nil, Home}},
-	Accepted:   {{nil, Home}},
-	Redeployed: {{nil, Home}},
-	ScaledDown: {{[]Role{Home, Missing}, Spare}},
-	Superseded: {{[]Role{Home, Missing}, Retired}},
-	GivenUp:    {{[]Role{Home, Missing}, Retired}},
-	Found:      {{[]Role{Home, Missing}, Home}},
-	Lost:       {{[]Role{Home, Missing}, Missing}},
+	ClaimedAsHome: {{nil, Home}},
+	Restored:      {{nil, Home}},
+	Accepted:      {{nil, Home}},
+	Redeployed:    {{nil, Home}},
+	ScaledDown:    {{[]Role{Home, Missing}, Spare}},
+	Superseded:    {{[]Role{Home, Missing}, Retired}},
+	GivenUp:       {{[]Role{Home, Missing}, Retired}},
+	Found:         {{[]Role{Home, Missing}, Home}},
+	Lost:          {{[]Role{Home, Missing}, Missing}},
 	Used: {
 		{[]Role{None, Spare, Retired, Visited}, Visited},
 		{[]Role{Moved}, Moved},
@@ -87,25 +87,25 @@ func (b Binding) Apply(e Event) Binding {
 	c := b.CopyOn(e.Host)
 	for _, t := range transitions[e.Kind] {
 		if t.from == nil || slices.Contains(t.from, c.Role) {
-			b = b.with(c.after(e, t.to))
+			b = b.withCopy(c.withRole(e, t.to))
 		}
 	}
 	switch e.Kind {
 	case Restored:
-		b.Cause, b.BeganAt = "", time.Time{}
+		b.NewDataCause, b.NewDataSince = "", time.Time{}
 	case Accepted, GivenUp:
-		b.Cause, b.BeganAt = ByApproval, e.At
+		b.NewDataCause, b.NewDataSince = ByApproval, e.At
 	case Redeployed:
-		b.Cause, b.BeganAt = ByRedeployment, e.At
+		b.NewDataCause, b.NewDataSince = ByRedeployment, e.At
 	case Used, UsedCopy:
-		b.DefinedAt = e.At
-	case Reviewed:
-		b.ReviewedAt = e.At
-	case Confirmed:
+		b.ServiceDefinedAt = e.At
+	case WritesReviewed:
+		b.WritesReviewedAt = e.At
+	case ServiceConfirmed:
 		b.ServiceCreatedAt = e.At
-	case Followed:
-		b.Since = e.Restore
-	case Surveyed:
+	case RestoresApplied:
+		b.LastRestoreID = e.Restore
+	case SearchedForMirrors:
 		b.Writers = state.WrittenByService
 	case Mirrored:
 		b.Writers = state.WrittenBySeveral
@@ -113,8 +113,8 @@ func (b Binding) Apply(e Event) Binding {
 	return b
 }
 
-// after returns the copy with the new role that the event gives it, and with the fields that this role keeps.
-func (c Copy) after(e Event, role Role) Copy {
+// withRole returns the copy with the new role that the event gives it, and with the fields that this role keeps.
+func (c Copy) withRole(e Event, role Role) Copy {
 	switch role {
 	case Home:
 		return Copy{Host: c.Host, Role: role, Directory: e.Directory}
@@ -124,8 +124,8 @@ func (c Copy) after(e Event, role Role) Copy {
 	return Copy{Host: c.Host, Role: role}
 }
 
-// with returns the binding with c in place of the copy on the same host. A copy with the role None is removed.
-func (b Binding) with(c Copy) Binding {
+// withCopy returns the binding with c in place of the copy on the same host. A copy with the role None is removed.
+func (b Binding) withCopy(c Copy) Binding {
 	b.Copies = slices.Clone(b.Copies)
 	if at := slices.Index(hostsOf(b.Copies), c.Host); at >= 0 {
 		b.Copies[at] = c

@@ -61,7 +61,7 @@ func TestEveryPairOfRoleAndEvent(t *testing.T) {
 			if want == "." {
 				want = roles[i]
 			}
-			before := Binding{Copies: []Copy{bystander}}.with(Copy{Host: w1, Role: Role(roles[i])})
+			before := Binding{Copies: []Copy{bystander}}.withCopy(Copy{Host: w1, Role: Role(roles[i])})
 			after := before.Apply(Event{Kind: kind, Host: w1})
 			if got := after.CopyOn(w1).Role; got != Role(want) {
 				t.Errorf("%q makes a copy in the role %q %q, want %q", kind, roles[i], got, want)

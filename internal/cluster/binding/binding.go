@@ -29,9 +29,9 @@ const (
 func (r Role) IsHome() bool { return r == Home || r == Missing }
 
 // IsConflict reports whether an operator has to choose between a copy with this role and the home.
-func (r Role) IsConflict() bool { return r.wasLastUsed() || r == Diverged || r == Unexplained }
+func (r Role) IsConflict() bool { return r.isLastUsedCopy() || r == Diverged || r == Unexplained }
 
-func (r Role) wasLastUsed() bool { return r == Visited || r == Moved }
+func (r Role) isLastUsedCopy() bool { return r == Visited || r == Moved }
 
 // Copy is one host's directory for a service's data. Hosts that mount the same share have the same Directory.
 type Copy struct {
@@ -57,18 +57,19 @@ const (
 type Binding struct {
 	Service, ID string
 	Copies      []Copy // at most one for each host
-	// Since has the form of a restore's ID. Only restores with a later ID still change the binding.
-	Since string
-	Cause Cause
-	// BeganAt is when the Cause took effect. It is zero if a backup already had the new data.
-	BeganAt time.Time
-	// ReviewedAt is the time up to which writes to copies other than the homes are accounted for, or were given up.
-	ReviewedAt time.Time
+	// LastRestoreID has the form of a restore's ID. Only restores with a later ID still change the binding.
+	LastRestoreID string
+	NewDataCause  Cause
+	// NewDataSince is when the Cause took effect. It is zero if a backup already had the new data.
+	NewDataSince time.Time
+	// WritesReviewedAt is the time up to which writes to copies other than the homes are accounted for, or were given up.
+	WritesReviewedAt time.Time
 	// ServiceCreatedAt identifies the service that was last seen with the home's directories.
 	ServiceCreatedAt time.Time
-	// DefinedAt is the value that Service.DefinedAt had when the service was last seen on a host that is not its home.
-	DefinedAt time.Time
-	Writers   state.DirectoryWriters
+	// ServiceDefinedAt is the value that Service.DefinedAt had when the service was last seen on a host that is not its
+	// home.
+	ServiceDefinedAt time.Time
+	Writers          state.DirectoryWriters
 }
 
 // IsShare reports whether any host has the current data on a network share.
@@ -76,9 +77,9 @@ func (b Binding) IsShare() bool {
 	return slices.ContainsFunc(b.Copies, func(c Copy) bool { return c.Directory.Share != "" })
 }
 
-// WithHosts returns the binding with each host replaced by the result of current. If two copies are then on the same
-// host, it keeps the first.
-func (b Binding) WithHosts(current func(state.HomeHost) state.HomeHost) Binding {
+// WithCurrentHosts returns the binding with each host replaced by the result of current. If two copies are then on the
+// same host, it keeps the first.
+func (b Binding) WithCurrentHosts(current func(state.HomeHost) state.HomeHost) Binding {
 	copies := b.Copies
 	b.Copies = nil
 	for _, c := range copies {
@@ -96,17 +97,17 @@ func (b Binding) CopyOn(host state.HomeHost) Copy {
 	return c
 }
 
-func (b Binding) copiesThat(hasRole func(Role) bool) []Copy {
+func (b Binding) copiesWithRole(hasRole func(Role) bool) []Copy {
 	return lists.Filter(b.Copies, func(c Copy) bool { return hasRole(c.Role) })
 }
 
-// Homes returns the hosts on which the service's tasks belong.
-func (b Binding) Homes() []state.HomeHost { return hostsOf(b.homes()) }
+// HomeHosts returns the hosts on which the service's tasks belong.
+func (b Binding) HomeHosts() []state.HomeHost { return hostsOf(b.homeCopies()) }
 
-func (b Binding) homes() []Copy     { return b.copiesThat(Role.IsHome) }
-func (b Binding) conflicts() []Copy { return b.copiesThat(Role.IsConflict) }
+func (b Binding) homeCopies() []Copy        { return b.copiesWithRole(Role.IsHome) }
+func (b Binding) conflictingCopies() []Copy { return b.copiesWithRole(Role.IsConflict) }
 
-func (b Binding) has(roles ...Role) bool {
+func (b Binding) hasCopyWithRole(roles ...Role) bool {
 	return slices.ContainsFunc(b.Copies, func(c Copy) bool { return slices.Contains(roles, c.Role) })
 }
 

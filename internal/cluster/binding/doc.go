@@ -2,7 +2,7 @@
 //
 // A Binding gives each known copy one Role, and only an Event changes a role. Three functions do the work:
 //
-//   - Events derives the events from an Observation. It holds all heuristics.
+//   - DeriveEvents derives the events from an Observation. It holds all heuristics.
 //   - Binding.Apply applies one event by a table. It has no clock and no observation.
 //   - Binding.Verdict reports what is wrong, and where the service should start.
 //

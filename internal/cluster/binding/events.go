@@ -8,135 +8,139 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// shutdownTime is how long a task that is being stopped may go on writing.
-const shutdownTime = 2 * time.Minute
+// taskShutdownTime is how long a task that is being stopped may go on writing.
+const taskShutdownTime = 2 * time.Minute
 
-// Events returns what has happened since a binding was recorded, in the order in which to apply it. Where evidence is
-// unavailable there is no event.
-func Events(b Binding, o Observation) []Event {
-	d := &deriver{b: b, Observation: o}
+// DeriveEvents returns what has happened since a binding was recorded, in the order in which to apply it. Where
+// evidence is unavailable there is no event.
+func DeriveEvents(b Binding, o Observation) []Event {
+	d := &eventDeriver{b: b, Observation: o}
 	d.chooseFirstHome()
 	if o.Origin != nil && len(d.b.Copies) == 0 {
 		return nil
 	}
-	d.first = len(d.events)
-	d.isRedeployed = d.hasNewService()
-	d.findWrites()
-	d.followRestores()
-	d.followShare()
-	d.followRedeployment()
-	d.followScaling()
+	d.initialEventCount = len(d.events)
+	d.isRedeployed = d.wasServiceRecreated()
+	d.detectWritesToOtherCopies()
+	d.deriveRestoreEvents()
+	d.claimHostsOnShare()
+	d.deriveRedeploymentEvents()
+	d.deriveScalingEvents()
 	wasShare := d.b.IsShare()
 	d.checkDirectories()
-	d.followApproval()
+	d.deriveApprovalEvents()
 	if d.b.IsShare() && !wasShare { // a share has taken the place of a home's directory, so all tasks need it
-		d.followShare()
+		d.claimHostsOnShare()
 		d.checkDirectories()
 	}
-	d.leaveShare()
-	d.findVisits()
+	d.retireShareHomes()
+	d.detectUseOfOtherCopies()
 	d.forgetGoneCopies()
-	d.followSendingBack()
-	d.review()
+	d.resolveConflictsIfSentHome()
+	d.markWritesReviewed()
 	return d.events
 }
 
-// deriver derives events from an observation. Each of its rules sees the binding after the events of earlier rules.
-type deriver struct {
+// eventDeriver derives events from an observation. Each of its rules sees the binding after the events of earlier rules.
+type eventDeriver struct {
 	Observation
-	b      Binding
-	events []Event
-	first  int // the number of events that created the first binding
+	b                 Binding
+	events            []Event
+	initialEventCount int // the number of events that created the first binding
 	// isRedeployed reports that the service was removed and created again, while no alarm was open.
 	isRedeployed bool
 }
 
-func (d *deriver) emit(e Event) {
+func (d *eventDeriver) emit(e Event) {
 	d.b = d.b.Apply(e)
 	d.events = append(d.events, e)
 }
 
-func (d *deriver) emitFor(kind Kind, copies []Copy) {
+func (d *eventDeriver) emitFor(kind Kind, copies []Copy) {
 	for _, c := range copies {
 		d.emit(Event{Kind: kind, Host: c.Host})
 	}
 }
 
-func (d *deriver) hasEmitted(kinds ...Kind) bool {
-	return slices.ContainsFunc(d.events[d.first:], func(e Event) bool { return slices.Contains(kinds, e.Kind) })
+func (d *eventDeriver) hasEmitted(kinds ...Kind) bool {
+	return slices.ContainsFunc(d.events[d.initialEventCount:], func(e Event) bool { return slices.Contains(kinds, e.Kind) })
 }
 
-// away returns the matching nodes that are not homes of the data.
-func (d *deriver) away(matches func(Node) bool) []Node {
+// nonHomeNodes returns the matching nodes that are not homes of the data.
+func (d *eventDeriver) nonHomeNodes(matches func(Node) bool) []Node {
 	return lists.Filter(d.Nodes, func(n Node) bool { return matches(n) && !d.b.CopyOn(n.Host).Role.IsHome() })
 }
 
-// unusedHomes returns the homes that have no task of the service.
-func (d *deriver) unusedHomes() []Copy {
-	return lists.Filter(d.b.homes(), func(c Copy) bool { return !d.node(c.Host).IsAssigned })
+// homesWithoutTask returns the homes that have no task of the service.
+func (d *eventDeriver) homesWithoutTask() []Copy {
+	return lists.Filter(d.b.homeCopies(), func(c Copy) bool { return !d.node(c.Host).HasAssignedTask })
 }
 
-// claim makes the nodes homes. checkDirectories later records their directories, or compares those of former spares.
-func (d *deriver) claim(nodes []Node) {
+// claimAsHomes makes the nodes homes. checkDirectories later records their directories, or compares those of former
+// spares.
+func (d *eventDeriver) claimAsHomes(nodes []Node) {
 	for _, n := range nodes {
-		d.emit(Event{Kind: Claimed, Host: n.Host, Directory: d.b.CopyOn(n.Host).Directory})
+		d.emit(Event{Kind: ClaimedAsHome, Host: n.Host, Directory: d.b.CopyOn(n.Host).Directory})
 	}
 }
 
 // chooseFirstHome creates the binding of data that has none yet. If the backups and the tasks disagree, the service
 // counts as misplaced, and an operator decides.
-func (d *deriver) chooseFirstHome() {
+func (d *eventDeriver) chooseFirstHome() {
 	if d.Origin == nil {
 		return
 	}
 	for _, c := range d.Origin.Copies {
-		d.emit(Event{Kind: Claimed, Host: c.Host, Directory: c.Directory})
+		d.emit(Event{Kind: ClaimedAsHome, Host: c.Host, Directory: c.Directory})
 	}
-	d.emit(Event{Kind: Followed, Restore: d.Origin.Since})
-	d.emit(Event{Kind: Reviewed, At: d.Origin.RecoveredAsOf})
-	d.followShare()
+	d.emit(Event{Kind: RestoresApplied, Restore: d.Origin.LastRestoreID})
+	d.emit(Event{Kind: WritesReviewed, At: d.Origin.LastBackupBeforeRecovery})
+	d.claimHostsOnShare()
 }
 
-// followRestores makes a home of each host on which a new restore has brought the data back from a backup.
-func (d *deriver) followRestores() {
-	restores := lists.Filter(d.Restores, d.isNew)
+// deriveRestoreEvents makes a home of each host on which a new restore has brought the data back from a backup.
+func (d *eventDeriver) deriveRestoreEvents() {
+	restores := lists.Filter(d.Restores, d.isNewRestore)
 	if d.IsMoveReturning { // the move's restores don't count, including those on a host that is switched off
 		ids := lists.Map(restores, func(r Restore) string { return r.ID })
-		d.emit(Event{Kind: Followed, Restore: slices.Max(append(ids, d.b.Since, d.At.UTC().Format(state.IDTime)))})
+		d.emit(Event{Kind: RestoresApplied, Restore: slices.Max(append(ids, d.b.LastRestoreID,
+			d.At.UTC().Format(state.IDTime)))})
 		return
 	}
 	// A restore that has filled the share has not chosen a bare mount point in its place.
-	hasFilledShare := slices.ContainsFunc(restores, d.hasFilledShare)
+	hasFilledShare := slices.ContainsFunc(restores, d.wasRestoredToShare)
 	for _, r := range restores {
-		if d.hasFilledShare(r) == hasFilledShare || !d.b.IsShare() {
-			d.followRestore(r)
+		if d.wasRestoredToShare(r) == hasFilledShare || !d.b.IsShare() {
+			d.deriveRestoreEvent(r)
 		}
 		if !r.IsUnfinished {
-			d.emit(Event{Kind: Followed, Restore: r.ID})
+			d.emit(Event{Kind: RestoresApplied, Restore: r.ID})
 		}
 	}
-	if d.hasEmitted(Restored) && len(d.away(isRunning)) == 0 {
-		d.emitFor(Dismissed, d.b.conflicts())
+	if d.hasEmitted(Restored) && len(d.nonHomeNodes(isRunning)) == 0 {
+		d.emitFor(Dismissed, d.b.conflictingCopies())
 	}
 }
 
-func (d *deriver) isNew(r Restore) bool { return r.ID > d.b.Since }
+func (d *eventDeriver) isNewRestore(r Restore) bool { return r.ID > d.b.LastRestoreID }
 
-// hasFilledShare reports whether the host of a restore has the data on a share, or did when it was last observed.
-func (d *deriver) hasFilledShare(r Restore) bool { return d.lastSeenDirectory(r.Host).Share != "" }
+// wasRestoredToShare reports whether the host of a restore has the data on a share, or did when it was last observed.
+func (d *eventDeriver) wasRestoredToShare(r Restore) bool {
+	return d.lastSeenDirectory(r.Host).Share != ""
+}
 
-func (d *deriver) lastSeenDirectory(host state.HomeHost) state.DirectoryIdentity {
+func (d *eventDeriver) lastSeenDirectory(host state.HomeHost) state.DirectoryIdentity {
 	if n := d.node(host); n.Directory != nil {
-		return n.identity()
+		return n.directoryIdentity()
 	}
 	return d.b.CopyOn(host).Directory
 }
 
-func (d *deriver) followRestore(r Restore) {
-	n, own, homes := d.node(r.Host), d.b.CopyOn(r.Host), d.b.homes()
-	isOnlyHomeReplaced := len(homes) == 1 && (r.IsOfHome || n.IsAssigned)
+func (d *eventDeriver) deriveRestoreEvent(r Restore) {
+	n, own, homes := d.node(r.Host), d.b.CopyOn(r.Host), d.b.homeCopies()
+	isOnlyHomeReplaced := len(homes) == 1 && (r.IsOfHomeCopy || n.HasAssignedTask)
 	replaced := lists.Filter(homes, func(c Copy) bool {
-		return isOnlyHomeReplaced || slices.Contains(r.Replaces, c.Host.Name)
+		return isOnlyHomeReplaced || slices.Contains(r.ReplacedNodes, c.Host.Name)
 	})
 	switch {
 	case own.Role.IsHome(), len(homes) == 0, d.b.IsShare():
@@ -147,126 +151,130 @@ func (d *deriver) followRestore(r Restore) {
 	}
 	directory := r.Directory
 	switch {
-	case d.hasFilledShare(r):
+	case d.wasRestoredToShare(r):
 		directory = d.lastSeenDirectory(r.Host)
 	case !directory.IsZero():
 	case r.IsBeforeRecovery: // the directory may have been replaced since, so checkDirectories compares it
 		directory = own.Directory
 	default:
-		directory = n.identity()
+		directory = n.directoryIdentity()
 	}
 	d.emit(Event{Kind: Restored, Host: r.Host, Directory: directory})
 }
 
-// followShare makes a home of each host that mounts the share or has a task, once the data is known to be on a network
-// share. A share replaces a home on a local disk only if it has that home's files.
-func (d *deriver) followShare() {
+// claimHostsOnShare makes a home of each host that mounts the share or has a task, once the data is known to be on a
+// network share. A share replaces a home on a local disk only if it has that home's files.
+func (d *eventDeriver) claimHostsOnShare() {
 	reaching := lists.Filter(d.Nodes, func(n Node) bool {
 		recorded := d.b.CopyOn(n.Host).Directory
-		isHiddenByShare := d.isBesideTasks(n) && recorded.Share == ""
+		isHiddenByShare := d.isIdleHostOfShare(n) && recorded.Share == ""
 		return n.isOnShare() && (recorded.IsZero() || isHiddenByShare)
 	})
-	isIdentified := slices.ContainsFunc(d.b.homes(), func(c Copy) bool { return !c.Directory.IsZero() })
+	isIdentified := slices.ContainsFunc(d.b.homeCopies(), func(c Copy) bool { return !c.Directory.IsZero() })
 	hasData := func(n Node) bool {
-		isUsed := n.IsAssigned || d.b.CopyOn(n.Host).Role.IsHome()
+		isUsed := n.HasAssignedTask || d.b.CopyOn(n.Host).Role.IsHome()
 		return isUsed && (!isIdentified || n.HasFilesOfHome)
 	}
 	if !d.b.IsShare() && !slices.ContainsFunc(reaching, hasData) {
 		return
 	}
 	for _, n := range reaching {
-		d.emit(Event{Kind: Claimed, Host: n.Host, Directory: n.identity()})
+		d.emit(Event{Kind: ClaimedAsHome, Host: n.Host, Directory: n.directoryIdentity()})
 	}
-	d.claim(d.away(isAssigned))
-	d.emitFor(Superseded, lists.Filter(d.unusedHomes(), func(c Copy) bool { return !d.node(c.Host).IsDeclared }))
+	d.claimAsHomes(d.nonHomeNodes(isAssigned))
+	d.emitFor(Superseded, lists.Filter(d.homesWithoutTask(), func(c Copy) bool { return !d.node(c.Host).IsDeclared }))
 }
 
-// leaveShare retires the homes on a network share once an approval or a restore has given all tasks local directories.
-func (d *deriver) leaveShare() {
-	mayNeedShare := func(n Node) bool { return n.IsAssigned && (n.isOnShare() || d.b.CopyOn(n.Host).Role != Home) }
+// retireShareHomes retires the homes on a network share once an approval or a restore has given all tasks local
+// directories.
+func (d *eventDeriver) retireShareHomes() {
+	mayNeedShare := func(n Node) bool { return n.HasAssignedTask && (n.isOnShare() || d.b.CopyOn(n.Host).Role != Home) }
 	isChosen := d.hasEmitted(Accepted, Restored) && slices.ContainsFunc(d.Nodes, isRunning)
 	if d.b.IsShare() && isChosen && !slices.ContainsFunc(d.Nodes, mayNeedShare) {
-		d.emitFor(Superseded, d.unusedHomes())
+		d.emitFor(Superseded, d.homesWithoutTask())
 	}
 }
 
-// followScaling makes homes of the hosts of new tasks if that loses no data, and makes spares of the homes of removed
-// replicas.
-func (d *deriver) followScaling() {
+// deriveScalingEvents makes homes of the hosts of new tasks if that loses no data, and makes spares of the homes of
+// removed replicas.
+func (d *eventDeriver) deriveScalingEvents() {
 	if d.b.IsShare() {
 		return
 	}
-	away, homes, unused := d.away(isRunning), d.b.homes(), d.unusedHomes()
+	otherHosts, homes, unused := d.nonHomeNodes(isRunning), d.b.homeCopies(), d.homesWithoutTask()
 	isNoSpare := func(n Node) bool { return d.b.CopyOn(n.Host).Role != Spare }
-	isScaledUp := len(unused) == 0 && (d.hasCopyPerReplica() || !slices.ContainsFunc(away, isNoSpare))
+	isScaledUp := len(unused) == 0 && (d.hasCopyPerReplica() || !slices.ContainsFunc(otherHosts, isNoSpare))
 	replicas := d.Service.RunningReplicas
 	switch {
 	case len(homes) == 0, isScaledUp:
-		d.claim(away)
-	case len(away) > 0:
-		if len(unused) == len(homes) && away[0].IsHomeUnused {
+		d.claimAsHomes(otherHosts)
+	case len(otherHosts) > 0:
+		if len(unused) == len(homes) && otherHosts[0].IsHomeUnused {
 			d.emitFor(Superseded, unused)
-			d.claim(away)
+			d.claimAsHomes(otherHosts)
 		}
 	case d.Service.HasAllReplicas && 0 < replicas && replicas < len(homes):
 		d.emitFor(ScaledDown, unused)
 	}
 }
 
-func (d *deriver) hasCopyPerReplica() bool { return len(d.b.homes()) > 1 || d.Service.IsGlobal }
+func (d *eventDeriver) hasCopyPerReplica() bool {
+	return len(d.b.homeCopies()) > 1 || d.Service.IsGlobal
+}
 
-// followApproval applies an approval of RQ188: it makes homes of the directories that the service uses, and gives up
-// the writes to all other copies.
-func (d *deriver) followApproval() {
+// deriveApprovalEvents applies an approval of RQ188: it makes homes of the directories that the service uses, and gives
+// up the writes to all other copies.
+func (d *eventDeriver) deriveApprovalEvents() {
 	if !d.IsApproved {
 		return
 	}
-	chosen := d.away(isRunning)
+	chosen := d.nonHomeNodes(isRunning)
 	if !slices.ContainsFunc(d.Nodes, isRunning) { // a task that keeps crashing has a copy, too
-		chosen = d.away(func(n Node) bool { return n.IsAssigned && n.HasOwnFiles })
+		chosen = d.nonHomeNodes(func(n Node) bool { return n.HasAssignedTask && n.HasLocalFiles })
 	}
 	// A replica that does not run may still come back to its home.
 	areReplaced := len(chosen) > 0 && (d.Service.RunningReplicas > 0 || !d.hasCopyPerReplica())
-	for _, c := range d.b.homes() {
+	for _, c := range d.b.homeCopies() {
 		n := d.node(c.Host)
 		switch {
-		case d.isBesideTasks(n):
+		case d.isIdleHostOfShare(n):
 			if c.Role == Missing || c.Directory.Share == "" { // the approval is for the data that the tasks have
 				d.emit(Event{Kind: Superseded, Host: c.Host})
 			}
-		case c.Fault == state.DirectoryRemoved, !n.IsAssigned && (areReplaced || n.IsGone):
+		case c.Fault == state.DirectoryRemoved, !n.HasAssignedTask && (areReplaced || n.IsGone):
 			d.emit(Event{Kind: GivenUp, Host: c.Host, At: d.At.UTC()})
-		case n.Directory != nil && !n.identity().Equal(c.Directory):
-			d.accept(n)
+		case n.Directory != nil && !n.directoryIdentity().Equal(c.Directory):
+			d.acceptAsHome(n)
 		}
 	}
 	for _, n := range chosen {
-		d.accept(n)
+		d.acceptAsHome(n)
 	}
-	if d.b.has(Unexplained) {
+	if d.b.hasCopyWithRole(Unexplained) {
 		d.emit(Event{Kind: Mirrored})
 	}
-	d.emitFor(Dismissed, d.b.conflicts())
+	d.emitFor(Dismissed, d.b.conflictingCopies())
 }
 
-func (d *deriver) accept(n Node) {
-	e := Event{Kind: Accepted, Host: n.Host, Directory: n.identity()}
-	if n.HasFiles != state.Present && !n.IsBackedUp {
+func (d *eventDeriver) acceptAsHome(n Node) {
+	e := Event{Kind: Accepted, Host: n.Host, Directory: n.directoryIdentity()}
+	if n.BackedUpFiles != state.Present && !n.IsBackedUp {
 		e.At = d.At.UTC()
 	}
 	d.emit(e)
 }
 
-// review emits Reviewed, which marks all writes so far as accounted for. After the first time, it does so only if the
-// binding has changed and no conflict is open.
-func (d *deriver) review() {
-	hasChanged := d.hasEmitted(Claimed, ScaledDown, Restored, Redeployed, Followed, SentBack) || d.IsApproved || d.IsMoving
-	if !d.b.ReviewedAt.IsZero() && (!hasChanged || len(d.b.conflicts()) > 0) {
+// markWritesReviewed emits WritesReviewed, which marks all writes so far as known. After the first time, it does so
+// only if the binding has changed and no conflict is open.
+func (d *eventDeriver) markWritesReviewed() {
+	hasChanged := d.hasEmitted(ClaimedAsHome, ScaledDown, Restored, Redeployed, RestoresApplied, SentBack) ||
+		d.IsApproved || d.IsMoving
+	if !d.b.WritesReviewedAt.IsZero() && (!hasChanged || len(d.b.conflictingCopies()) > 0) {
 		return
 	}
 	at := d.At.UTC()
-	if len(d.away(func(n Node) bool { return n.HasRunningContainer })) > 0 {
-		at = at.Add(shutdownTime)
+	if len(d.nonHomeNodes(func(n Node) bool { return n.HasRunningContainer })) > 0 {
+		at = at.Add(taskShutdownTime)
 	}
-	d.emit(Event{Kind: Reviewed, At: at})
+	d.emit(Event{Kind: WritesReviewed, At: at})
 }

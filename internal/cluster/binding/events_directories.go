@@ -12,45 +12,45 @@ import (
 // A directory counts as created with its service if it was created within these times before and after the service. A
 // deployment's script may fill it just before, or the first task creates it.
 const (
-	preparationTime = 30 * time.Second
-	firstStartTime  = 30 * time.Minute // includes pulling the image
+	maxPreparationTime = 30 * time.Second
+	maxFirstStartTime  = 30 * time.Minute // includes pulling the image
 )
 
 // checkDirectories compares the directory that each home has now with the recorded one.
-func (d *deriver) checkDirectories() {
+func (d *eventDeriver) checkDirectories() {
 	areConfirmed := true
-	for _, c := range d.b.homes() {
+	for _, c := range d.b.homeCopies() {
 		n := d.node(c.Host)
 		e := d.checkDirectory(c, n)
-		if d.isRedeployed && d.hasNewData(c, n) {
-			e = Event{Kind: Redeployed, Directory: n.identity(), At: d.Service.CreatedAt}
+		if d.isRedeployed && d.wasRedeployedWithNewData(c, n) {
+			e = Event{Kind: Redeployed, Directory: n.directoryIdentity(), At: d.Service.CreatedAt}
 		}
 		if e.Host = c.Host; e.Kind != "" {
 			d.emit(e)
 		}
-		isRecorded := !n.identity().IsZero() && n.identity().Equal(d.b.CopyOn(c.Host).Directory)
-		areConfirmed = areConfirmed && (isRecorded || !n.IsDeclared || d.isBesideTasks(n))
+		isRecorded := !n.directoryIdentity().IsZero() && n.directoryIdentity().Equal(d.b.CopyOn(c.Host).Directory)
+		areConfirmed = areConfirmed && (isRecorded || !n.IsDeclared || d.isIdleHostOfShare(n))
 	}
 	if areConfirmed && !d.Service.CreatedAt.Equal(d.b.ServiceCreatedAt) {
-		d.emit(Event{Kind: Confirmed, At: d.Service.CreatedAt})
+		d.emit(Event{Kind: ServiceConfirmed, At: d.Service.CreatedAt})
 	}
 }
 
-// isBesideTasks reports whether the data is on a network share and the host has no task, so that it does not need the
-// data yet.
-func (d *deriver) isBesideTasks(n Node) bool { return d.b.IsShare() && !n.IsAssigned }
+// isIdleHostOfShare reports whether the data is on a network share and the host has no task, so that it does not need
+// the data yet.
+func (d *eventDeriver) isIdleHostOfShare(n Node) bool { return d.b.IsShare() && !n.HasAssignedTask }
 
 // checkDirectory compares a home's directory with the recorded one, and returns the resulting event. The event's Kind
 // is "" if nothing is known to have happened.
-func (d *deriver) checkDirectory(c Copy, n Node) Event {
-	now, wasShare := n.identity(), c.Directory.Share != ""
+func (d *eventDeriver) checkDirectory(c Copy, n Node) Event {
+	now, wasShare := n.directoryIdentity(), c.Directory.Share != ""
 	switch {
-	case d.isBesideTasks(n):
-		return lostIf(c, wasShare && n.HasOwnFiles && n.HasRun, state.DirectoryNotMounted)
-	case n.IsAbsent && d.b.IsShare(): // a task creates its volume, and a directory below a mounted share is no fault
-		return lostIf(c, wasShare && !d.IsVolume && n.IsOnOwnDisk, state.DirectoryNotMounted)
-	case n.IsAbsent: // otherwise a task is about to create the directory, or to fail
-		return lostIf(c, d.Service.IsResting && n.HasFiles == state.Absent, state.DirectoryRemoved)
+	case d.isIdleHostOfShare(n):
+		return lostOrFoundEvent(c, wasShare && n.HasLocalFiles && n.HasRunService, state.DirectoryNotMounted)
+	case n.IsDirectoryAbsent && d.b.IsShare(): // a task creates its volume, and a directory below a mounted share is no fault
+		return lostOrFoundEvent(c, wasShare && !d.IsVolume && n.IsOnOwnDisk, state.DirectoryNotMounted)
+	case n.IsDirectoryAbsent: // otherwise a task is about to create the directory, or to fail
+		return lostOrFoundEvent(c, d.Service.ExpectsNoTask && n.BackedUpFiles == state.Absent, state.DirectoryRemoved)
 	case n.Directory == nil:
 		return Event{}
 	case wasShare && !n.isOnShare(): // even with the backed-up files, since the mount may have hidden an older copy
@@ -58,13 +58,14 @@ func (d *deriver) checkDirectory(c Copy, n Node) Event {
 	case now.IsZero(): // missing files prove no loss, since the application may have deleted them
 		return Event{}
 	case now.Equal(c.Directory):
-		return lostIf(c, false, "")
+		return lostOrFoundEvent(c, false, "")
 	}
-	return d.checkOtherDirectory(c, n)
+	return d.checkReplacedDirectory(c, n)
 }
 
-// lostIf returns Lost if isLost is true. Otherwise it returns Found for a Missing copy, and no event for any other.
-func lostIf(c Copy, isLost bool, fault state.DirectoryFault) Event {
+// lostOrFoundEvent returns Lost if isLost is true. Otherwise it returns Found for a Missing copy, and no event for any
+// other.
+func lostOrFoundEvent(c Copy, isLost bool, fault state.DirectoryFault) Event {
 	switch {
 	case isLost:
 		return Event{Kind: Lost, Fault: fault}
@@ -74,10 +75,10 @@ func lostIf(c Copy, isLost bool, fault state.DirectoryFault) Event {
 	return Event{}
 }
 
-// checkOtherDirectory returns the event for a home whose directory is not the recorded one: Found if it has the
+// checkReplacedDirectory returns the event for a home whose directory is not the recorded one: Found if it has the
 // expected files, Lost if it lacks them, and no event if that is unknown.
-func (d *deriver) checkOtherDirectory(c Copy, n Node) Event {
-	hasFiles, fault := n.HasFiles, state.DirectoryReplaced
+func (d *eventDeriver) checkReplacedDirectory(c Copy, n Node) Event {
+	hasFiles, fault := n.BackedUpFiles, state.DirectoryReplaced
 	switch {
 	case d.b.IsShare() && !n.isOnShare(): // only the share's server has its files on a local disk
 		fault = state.DirectoryNotMounted
@@ -86,29 +87,29 @@ func (d *deriver) checkOtherDirectory(c Copy, n Node) Event {
 	case d.isFirstDirectory(c, n):
 		hasFiles = state.Present
 	case hasFiles == state.Present:
-		hasFiles, fault = d.hasUnsavedFiles(c, n), state.DirectoryRecreated
+		hasFiles, fault = d.filesInRecreatedVolume(c, n), state.DirectoryRecreated
 	}
 	return map[state.Presence]Event{
-		state.Present: {Kind: Found, Directory: n.identity()},
+		state.Present: {Kind: Found, Directory: n.directoryIdentity()},
 		state.Absent:  {Kind: Lost, Fault: fault},
 	}[hasFiles]
 }
 
 // isFirstDirectory reports whether a home has no recorded directory, and no backup shows that it had an earlier one.
-func (d *deriver) isFirstDirectory(c Copy, n Node) bool {
-	isNewerThanBackup := !n.BackedUpAt.IsZero() && n.BackedUpAt.Before(n.BornAt)
-	isBackupGivenUp := d.b.Cause == ByApproval || d.b.BeganAt.After(n.BackedUpAt)
+func (d *eventDeriver) isFirstDirectory(c Copy, n Node) bool {
+	isNewerThanBackup := !n.BackedUpAt.IsZero() && n.BackedUpAt.Before(n.DirectoryCreatedAt)
+	isBackupGivenUp := d.b.NewDataCause == ByApproval || d.b.NewDataSince.After(n.BackedUpAt)
 	return c.Role == Home && c.Directory.IsZero() && (!isNewerThanBackup || isBackupGivenUp)
 }
 
-// hasUnsavedFiles returns Absent if a recreated volume may have lost files that no backup contains. New files in the
-// volume show that the service writes to it. A later backup has only those files, so it does not end the alarm.
-func (d *deriver) hasUnsavedFiles(c Copy, n Node) state.Presence {
+// filesInRecreatedVolume returns Absent if a recreated volume may have lost files that no backup contains. New files in
+// the volume show that the service writes to it. A later backup has only those files, so it does not end the alarm.
+func (d *eventDeriver) filesInRecreatedVolume(c Copy, n Node) state.Presence {
 	files := cmp.Or(n.Directory.Files, &state.DirectoryFiles{})
 	switch {
 	case c.Fault == state.DirectoryRecreated:
 		return state.Absent
-	case !d.IsVolume, !n.WasUnsaved, c.Directory.IsZero(), n.BornAt.IsZero():
+	case !d.IsVolume, !n.HadNoBackedUpFiles, c.Directory.IsZero(), n.DirectoryCreatedAt.IsZero():
 	case n.Directory.IsUnlisted:
 		return state.Unknown
 	case files.Count > 0 && !files.IsCopied:
@@ -117,41 +118,44 @@ func (d *deriver) hasUnsavedFiles(c Copy, n Node) state.Presence {
 	return state.Present
 }
 
-// hasNewService reports whether the service was created after its data was last confirmed or backed up, and no alarm
-// about the data is open.
-func (d *deriver) hasNewService() bool {
+// wasServiceRecreated reports whether the service was created after its data was last confirmed or backed up, and no
+// alarm about the data is open.
+func (d *eventDeriver) wasServiceRecreated() bool {
 	since := cmp.Or(d.b.ServiceCreatedAt, d.BackedUpAt)
-	hasOpenAlarm := d.HasReportedLoss || d.b.has(Missing) || len(d.b.conflicts()) > 0
+	hasOpenAlarm := d.HasReportedLoss || d.b.hasCopyWithRole(Missing) || len(d.b.conflictingCopies()) > 0
 	return !since.IsZero() && d.Service.CreatedAt.After(since) && !hasOpenAlarm
 }
 
-// isBornWithService reports whether a directory is known to have been created with the service. An older one may have
-// replaced the data under the former service.
-func (d *deriver) isBornWithService(n Node) bool {
+// wasCreatedWithService reports whether a directory is known to have been created with the service. An older one may
+// have replaced the data under the former service.
+func (d *eventDeriver) wasCreatedWithService(n Node) bool {
 	at := d.Service.DeployedAt
-	return n.BornAt.After(at.Add(-preparationTime)) && n.BornAt.Before(at.Add(firstStartTime))
+	return n.DirectoryCreatedAt.After(at.Add(-maxPreparationTime)) && n.DirectoryCreatedAt.Before(at.Add(maxFirstStartTime))
 }
 
-// hasNewData reports whether the service's deployment has given a home another directory, without the former files.
-func (d *deriver) hasNewData(c Copy, n Node) bool {
-	if !d.isBornWithService(n) || n.identity().Equal(c.Directory) {
+// wasRedeployedWithNewData reports whether the service's deployment has given a home another directory, without the
+// former files.
+func (d *eventDeriver) wasRedeployedWithNewData(c Copy, n Node) bool {
+	if !d.wasCreatedWithService(n) || n.directoryIdentity().Equal(c.Directory) {
 		return false
 	}
 	if d.isFirstDirectory(c, n) || d.b.IsShare() {
 		return false
 	}
 	isNewVolume := d.IsVolume && n.Directory.Files != nil && !n.Directory.Files.IsCopied
-	return isNewVolume || n.Directory.IsUnlisted || n.HasFiles == state.Absent
+	return isNewVolume || n.Directory.IsUnlisted || n.BackedUpFiles == state.Absent
 }
 
-// followRedeployment gives a new home to a service that was removed with its data, and deployed again on other nodes.
-func (d *deriver) followRedeployment() {
-	deployedOn, unused := d.away(isRunning), d.unusedHomes()
-	if holders := lists.Filter(d.Nodes, d.isBornWithService); d.IsVolume && len(holders) == 1 {
-		deployedOn = lists.AppendNew(deployedOn, d.away(d.isBornWithService)...) // it may run nowhere, as after a crash
+// deriveRedeploymentEvents gives a new home to a service that was removed with its data, and deployed again on other
+// nodes.
+func (d *eventDeriver) deriveRedeploymentEvents() {
+	deployedOn, unused := d.nonHomeNodes(isRunning), d.homesWithoutTask()
+	if holders := lists.Filter(d.Nodes, d.wasCreatedWithService); d.IsVolume && len(holders) == 1 {
+		// The service may run nowhere, as after a crash.
+		deployedOn = lists.AppendNew(deployedOn, d.nonHomeNodes(d.wasCreatedWithService)...)
 	}
-	mayHaveData := func(c Copy) bool { return !d.node(c.Host).IsAbsent }
-	hasMoved := len(deployedOn) > 0 && lists.Count(deployedOn, d.isBornWithService) == len(deployedOn)
+	mayHaveData := func(c Copy) bool { return !d.node(c.Host).IsDirectoryAbsent }
+	hasMoved := len(deployedOn) > 0 && lists.Count(deployedOn, d.wasCreatedWithService) == len(deployedOn)
 	if !hasMoved || !d.isRedeployed {
 		return
 	}
@@ -160,6 +164,6 @@ func (d *deriver) followRedeployment() {
 	}
 	d.emitFor(Superseded, unused)
 	for _, n := range deployedOn {
-		d.emit(Event{Kind: Redeployed, Host: n.Host, Directory: n.identity(), At: d.Service.CreatedAt})
+		d.emit(Event{Kind: Redeployed, Host: n.Host, Directory: n.directoryIdentity(), At: d.Service.CreatedAt})
 	}
 }

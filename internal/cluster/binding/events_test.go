@@ -13,17 +13,17 @@ import (
 // The simulator's scripts cover whole histories. These tests have those that it can't make.
 
 func atHome() Binding {
-	return Binding{Copies: []Copy{{Host: w1, Role: Home, Directory: oldDirectory}}, ReviewedAt: noon.Add(-time.Hour), Writers: state.WrittenByService}
+	return Binding{Copies: []Copy{{Host: w1, Role: Home, Directory: oldDirectory}}, WritesReviewedAt: noon.Add(-time.Hour), Writers: state.WrittenByService}
 }
 
 func running(host state.HomeHost, directory state.DirectoryIdentity) Node {
-	return Node{Host: host, IsDeclared: true, IsAssigned: true, IsRunning: true, HasOwnFiles: true,
-		Directory: &state.LocalDirectory{Identity: directory}, BornAt: directory.BornAt}
+	return Node{Host: host, IsDeclared: true, HasAssignedTask: true, HasRunningTask: true, HasLocalFiles: true,
+		Directory: &state.LocalDirectory{Identity: directory}, DirectoryCreatedAt: directory.BornAt}
 }
 
 func after(b Binding, o Observation) Binding {
 	o.At = noon
-	for _, e := range Events(b, o) {
+	for _, e := range DeriveEvents(b, o) {
 		b = b.Apply(e)
 	}
 	return b
@@ -31,9 +31,9 @@ func after(b Binding, o Observation) Binding {
 
 func TestNothingChangesWithoutEvidence(t *testing.T) {
 	for _, role := range []Role{Spare, Moved, Diverged, Unexplained, Retired} {
-		b := atHome().Apply(Event{Kind: Lost, Host: w1, Fault: state.DirectoryReplaced}).with(Copy{Host: w2, Role: role})
-		o := Observation{Nodes: []Node{{Host: w1, IsDeclared: true}, {Host: w2, IsDeclared: true, IsMember: true}}}
-		if events := Events(b, o); len(events) > 0 {
+		b := atHome().Apply(Event{Kind: Lost, Host: w1, Fault: state.DirectoryReplaced}).withCopy(Copy{Host: w2, Role: role})
+		o := Observation{Nodes: []Node{{Host: w1, IsDeclared: true}, {Host: w2, IsDeclared: true, IsSwarmMember: true}}}
+		if events := DeriveEvents(b, o); len(events) > 0 {
 			t.Errorf("%s: hosts that were not observed cause %+v", role, events)
 		}
 		if v := b.Verdict(o); len(v.Faulty) != 1 || role.IsConflict() != (len(v.Left) == 1) {
@@ -56,7 +56,7 @@ func TestARestoreVouchesOnlyForTheDirectoryThatItHasFilled(t *testing.T) {
 		"none, and the swarm was recovered meanwhile": {Restore{IsBeforeRecovery: true}, newDirectory, Missing},
 	} {
 		n := running(w1, c.now)
-		n.HasFiles = state.Absent // as after a rollback to a much older backup
+		n.BackedUpFiles = state.Absent // as after a rollback to a much older backup
 		c.restore.ID, c.restore.Host = "20260105T115900Z-aaaaaa", w1
 		if got := after(atHome(), Observation{Nodes: []Node{n}, Restores: []Restore{c.restore}}).CopyOn(w1).Role; got != c.want {
 			t.Errorf("%s: the copy is %s, want %s", name, got, c.want)
@@ -73,9 +73,9 @@ func TestARestoreOnAnUnobservedHostKeepsItsShare(t *testing.T) {
 }
 
 func TestAnUpgradeRaisesNoAlarmForAMirror(t *testing.T) {
-	mirror := Node{Host: w2, IsDeclared: true, HasOwnFiles: true, ChangedAt: noon.Add(-time.Minute)}
+	mirror := Node{Host: w2, IsDeclared: true, HasLocalFiles: true, ChangedAt: noon.Add(-time.Minute)}
 	visited := mirror
-	visited.HasRun, visited.LastStartedAt = true, noon.Add(-2*time.Minute)
+	visited.HasRunService, visited.LastStartedAt = true, noon.Add(-2*time.Minute)
 	reviewed := visited
 	reviewed.LastStartedAt = noon.Add(-2 * time.Hour)
 	for name, c := range map[string]struct {
@@ -100,9 +100,9 @@ func TestAnUpgradeRaisesNoAlarmForAMirror(t *testing.T) {
 
 func TestEveryTaskNeedsAShareThatHasReplacedItsHome(t *testing.T) {
 	mounted := running(w1, state.DirectoryIdentity{Share: "nfs nas:/x"})
-	mounted.IsAssigned, mounted.IsRunning, mounted.HasFiles = false, false, state.Present
+	mounted.HasAssignedTask, mounted.HasRunningTask, mounted.BackedUpFiles = false, false, state.Present
 	bare := running(w2, newDirectory)
-	bare.HasFiles = state.Absent
+	bare.BackedUpFiles = state.Absent
 	o := Observation{Nodes: []Node{mounted, bare}}
 	want := Verdict{Faulty: []state.HomeDirectory{{Node: "w2", Fault: state.DirectoryNotMounted}}}
 	if diff := cmp.Diff(want, after(atHome(), o).Verdict(o), cmpopts.EquateEmpty()); diff != "" {
@@ -113,8 +113,8 @@ func TestEveryTaskNeedsAShareThatHasReplacedItsHome(t *testing.T) {
 func TestADirectoryThatAShareHasHiddenIsNoHome(t *testing.T) {
 	share := state.DirectoryIdentity{Share: "nfs nas:/x"}
 	idle := running(w1, share)
-	idle.IsAssigned, idle.IsRunning = false, false
-	b := atHome().with(Copy{Host: w2, Role: Home, Directory: share})
+	idle.HasAssignedTask, idle.HasRunningTask = false, false
+	b := atHome().withCopy(Copy{Host: w2, Role: Home, Directory: share})
 	b = after(b, Observation{Nodes: []Node{idle, running(w2, share)}})
 	b = after(b, Observation{Nodes: []Node{running(w1, oldDirectory)}})
 	if c := b.CopyOn(w1); c.Fault != state.DirectoryNotMounted {
@@ -123,20 +123,20 @@ func TestADirectoryThatAShareHasHiddenIsNoHome(t *testing.T) {
 }
 
 func TestLeavingTheSwarmEndsNoConflict(t *testing.T) {
-	b := atHome().with(Copy{Host: w2, Role: Visited})
-	o := Observation{Nodes: []Node{running(w1, oldDirectory), {Host: w2, IsDeclared: true, HasOwnFiles: true}}}
+	b := atHome().withCopy(Copy{Host: w2, Role: Visited})
+	o := Observation{Nodes: []Node{running(w1, oldDirectory), {Host: w2, IsDeclared: true, HasLocalFiles: true}}}
 	if role := after(b, o).CopyOn(w2).Role; role != Diverged {
 		t.Errorf("the copy is %q", role)
 	}
 }
 
 func TestOnlyAnApprovalMarksADirectoryAsMirrored(t *testing.T) {
-	nodes := []Node{running(w1, oldDirectory), {Host: w2, IsDeclared: true, HasOwnFiles: true}}
+	nodes := []Node{running(w1, oldDirectory), {Host: w2, IsDeclared: true, HasLocalFiles: true}}
 	for want, o := range map[state.DirectoryWriters]Observation{
 		state.WrittenBySeveral: {Nodes: nodes, IsApproved: true},
 		state.WrittenByService: {Nodes: nodes, Restores: []Restore{{ID: "1", Host: w1, Directory: oldDirectory}}},
 	} {
-		if b := after(atHome().with(Copy{Host: w2, Role: Unexplained}), o); b.Writers != want || b.CopyOn(w2).Role != Retired {
+		if b := after(atHome().withCopy(Copy{Host: w2, Role: Unexplained}), o); b.Writers != want || b.CopyOn(w2).Role != Retired {
 			t.Errorf("want the writers %q: %+v", want, b)
 		}
 	}
@@ -154,7 +154,7 @@ func TestOnlyAPersonsConstraintSendsAServiceHome(t *testing.T) {
 		"the constraint has come from an old spec": {noon, false, Diverged},
 	} {
 		b := atHome().Apply(Event{Kind: Used, Host: w2, At: seenAt})
-		other := Node{Host: w2, IsDeclared: true, IsMember: true, IsAllowed: c.isAllowed, HasOwnFiles: true}
+		other := Node{Host: w2, IsDeclared: true, IsSwarmMember: true, MeetsConstraints: c.isAllowed, HasLocalFiles: true}
 		o := Observation{Service: Service{DefinedAt: c.definedAt}, Nodes: []Node{running(w1, oldDirectory), other}}
 		if got := after(b, o).CopyOn(w2).Role; got != c.want {
 			t.Errorf("%s: the copy is %q, want %q", name, got, c.want)

@@ -39,9 +39,9 @@ type Service struct {
 	// DefinedAt is the later of the service's creation and the swarm's last recovery. Both replace its constraints.
 	DefinedAt time.Time
 	IsGlobal  bool
-	// IsResting reports that the swarm is not about to start a task: the service has 0 replicas, or is between two
+	// ExpectsNoTask reports that the swarm is not about to start a task: the service has 0 replicas, or is between two
 	// runs.
-	IsResting bool
+	ExpectsNoTask bool
 	// HasPlacedTask reports that a task of the service is assigned to a node.
 	HasPlacedTask bool
 	// RunningReplicas is the number of the service's tasks if all of them run, and otherwise 0.
@@ -56,32 +56,33 @@ type Node struct {
 	// IsDeclared reports that the host has a node block. IsGone reports that it has none, and is not a working node of
 	// the swarm.
 	IsDeclared, IsGone bool
-	// IsAssigned reports that the host has a task that mounts the data, and IsRunning that the task runs.
-	IsAssigned, IsRunning bool
+	// HasAssignedTask reports that the host has a task that mounts the data, and HasRunningTask that the task runs.
+	HasAssignedTask, HasRunningTask bool
 	// HasRunningContainer reports that a container of the service runs on the data. It is also true while a task is
 	// being stopped.
 	HasRunningContainer bool
-	// IsMember reports that the swarm lists the host, and IsAllowed that it fulfils the service's constraints.
-	IsMember, IsAllowed bool
+	// IsSwarmMember reports that the swarm lists the host, and MeetsConstraints that it fulfils the service's constraints.
+	IsSwarmMember, MeetsConstraints bool
 	// IsSentBackFrom reports that the service's state.SentBackLabel names the host: an operator has moved the service
 	// from this host back to its home.
 	IsSentBackFrom bool
 
-	// IsAbsent reports that the directory is seen not to exist, and HasNoCopy that it is absent, empty or on a share.
-	IsAbsent, HasNoCopy bool
-	// HasOwnFiles reports that the directory is seen to have files on the host's own disks.
-	HasOwnFiles bool
+	// IsDirectoryAbsent reports that the directory is seen not to exist, and HasNoCopy that it is absent, empty or on a
+	// share.
+	IsDirectoryAbsent, HasNoCopy bool
+	// HasLocalFiles reports that the directory is seen to have files on the host's own disks.
+	HasLocalFiles bool
 	// IsOnOwnDisk reports that a missing directory would be created on the host's own disks.
 	IsOnOwnDisk bool
-	// Directory is nil if none was observed. IsUnanswered reports that the host was asked about the directory and gave
-	// no answer.
-	Directory    *state.LocalDirectory
-	IsUnanswered bool
-	// BornAt is the directory's birth time, and ChangedAt its last write. They are zero if they are not known.
-	BornAt, ChangedAt time.Time
+	// Directory is nil if none was observed. IsDirectoryUnanswered reports that the host was asked about the directory
+	// and gave no answer.
+	Directory             *state.LocalDirectory
+	IsDirectoryUnanswered bool
+	// DirectoryCreatedAt is the directory's birth time, and ChangedAt its last write. They are zero if they are not known.
+	DirectoryCreatedAt, ChangedAt time.Time
 
-	// HasRun reports that a running or stopped container shows that the service has used the data on this host.
-	HasRun bool
+	// HasRunService reports that a running or stopped container shows that the service has used the data on this host.
+	HasRunService bool
 	// LastStartedAt is when the service's newest container on this copy was created. It is the time of the observation
 	// if that is not known.
 	LastStartedAt time.Time
@@ -99,22 +100,23 @@ type Node struct {
 
 // Comparison is the result of comparing a host's directory with the backups and with the home's directory.
 type Comparison struct {
-	// HasFiles reports whether the directory has most of the files that were backed up before it was created.
-	HasFiles state.Presence
+	// BackedUpFiles reports whether the directory has most of the files that were backed up before it was created.
+	BackedUpFiles state.Presence
 	// IsBackedUp reports that the directory has the files of the host's newest good backup, and BackedUpAt is the time
 	// of that backup.
 	IsBackedUp bool
 	BackedUpAt time.Time
 	// AreBackupsUnlisted reports that the only backups may be in a repository that can't be listed.
 	AreBackupsUnlisted bool
-	// WasUnsaved reports that the data should be backed up, but no backup had any of its files when the directory was
-	// created.
-	WasUnsaved bool
+	// HadNoBackedUpFiles reports that the data should be backed up, but no backup had any of its files when the
+	// directory was created.
+	HadNoBackedUpFiles bool
 	// HasFilesOfHome reports that the directory is on a share, and has most of the backed-up files of a home on a local
 	// disk.
 	HasFilesOfHome bool
-	// MayBeCurrent reports that somebody may have copied the directory from the home after the last write to the home.
-	MayBeCurrent bool
+	// MayBeCopiedFromHome reports that somebody may have copied the directory from the home after the last write to the
+	// home.
+	MayBeCopiedFromHome bool
 	// IsHomeUnused reports that all homes are empty, and that no backup shows that they ever had files.
 	IsHomeUnused bool
 }
@@ -125,11 +127,11 @@ type Restore struct {
 	Host state.HomeHost
 	// Directory identifies the directory that the restore has filled. It is zero if the host has not recorded that.
 	Directory state.DirectoryIdentity
-	// IsOfHome reports that the restored source is the home's copy, and not a copy whose name in the backup includes a
+	// IsOfHomeCopy reports that the restored source is the home's copy, and not a copy whose name in the backup includes a
 	// node.
-	IsOfHome bool
-	// Replaces are the names of the nodes whose copy was restored, or that the host has replaced.
-	Replaces []string
+	IsOfHomeCopy bool
+	// ReplacedNodes are the names of the nodes whose copy was restored, or that the host has replaced.
+	ReplacedNodes []string
 	// IsUnfinished reports that this restore or an earlier one has yet to bring the data to another host.
 	IsUnfinished bool
 	// IsBeforeRecovery reports that the swarm was recovered after the restore.
@@ -139,11 +141,11 @@ type Restore struct {
 // Origin is the location of data that has no binding yet, according to the backups, a pending check or the tasks.
 type Origin struct {
 	Copies []Copy // Directory is set only for a network share
-	// Since has the form of a restore's ID. Copies already reflects the restores up to that ID.
-	Since string
-	// RecoveredAsOf is the time of the last backup before a recovery that has yet to check the service, or zero. The
-	// service may have written to another copy between that backup and the loss of the swarm.
-	RecoveredAsOf time.Time
+	// LastRestoreID has the form of a restore's ID. Copies already reflects the restores up to that ID.
+	LastRestoreID string
+	// LastBackupBeforeRecovery is the time of the last backup before a recovery that has yet to check the service, or
+	// zero. The service may have written to another copy between that backup and the loss of the swarm.
+	LastBackupBeforeRecovery time.Time
 }
 
 // node returns the facts about a host. Only Host is set if the observation does not include the host.
@@ -153,15 +155,15 @@ func (o Observation) node(host state.HomeHost) Node {
 	return n
 }
 
-// identity returns the identity of the host's directory, or the zero value if it is not known.
-func (n Node) identity() state.DirectoryIdentity {
+// directoryIdentity returns the identity of the host's directory, or the zero value if it is not known.
+func (n Node) directoryIdentity() state.DirectoryIdentity {
 	if n.Directory == nil {
 		return state.DirectoryIdentity{}
 	}
 	return n.Directory.Identity
 }
 
-func (n Node) isOnShare() bool { return n.identity().Share != "" }
+func (n Node) isOnShare() bool { return n.directoryIdentity().Share != "" }
 
-func isAssigned(n Node) bool { return n.IsAssigned }
-func isRunning(n Node) bool  { return n.IsRunning }
+func isAssigned(n Node) bool { return n.HasAssignedTask }
+func isRunning(n Node) bool  { return n.HasRunningTask }

@@ -11,25 +11,26 @@ import (
 // Record returns the stored form of a binding, with the faults of its verdict. Older releases read and update all its
 // fields except Roles, DefinedAt and Writers.
 func (b Binding) Record(v Verdict) state.DataHome {
-	h := state.DataHome{Service: b.Service, ID: b.ID, Since: b.Since, ServiceCreatedAt: b.ServiceCreatedAt,
-		ReviewedAt: b.ReviewedAt, Writers: b.Writers, IsAccepted: b.Cause == ByApproval,
-		IsUndecided: len(b.conflicts()) > 0, IsMovedByHand: b.has(Moved), HasUnseenWrites: b.has(Diverged, Unexplained)}
+	h := state.DataHome{Service: b.Service, ID: b.ID, Since: b.LastRestoreID, ServiceCreatedAt: b.ServiceCreatedAt,
+		ReviewedAt: b.WritesReviewedAt, Writers: b.Writers, IsAccepted: b.NewDataCause == ByApproval,
+		IsUndecided: len(b.conflictingCopies()) > 0, IsMovedByHand: b.hasCopyWithRole(Moved),
+		HasUnseenWrites: b.hasCopyWithRole(Diverged, Unexplained)}
 	if h.IsAccepted {
-		h.AcceptedAt = b.BeganAt
+		h.AcceptedAt = b.NewDataSince
 	} else {
-		h.RenewedAt = b.BeganAt
+		h.RenewedAt = b.NewDataSince
 	}
-	if b.has(Visited, Moved) {
-		h.DefinedAt = b.DefinedAt
+	if b.hasCopyWithRole(Visited, Moved) {
+		h.DefinedAt = b.ServiceDefinedAt
 	}
 	if !b.IsShare() {
-		h.Hosts = b.Homes()
-		h.Spares = hostsOf(b.copiesThat(func(r Role) bool { return r == Spare }))
+		h.Hosts = b.HomeHosts()
+		h.Spares = hostsOf(b.copiesWithRole(func(r Role) bool { return r == Spare }))
 	}
 	for _, role := range []Role{Visited, Moved, Diverged, Unexplained, Retired} { // the copy that was last used is first
-		h.Others = append(h.Others, hostsOf(b.copiesThat(func(r Role) bool { return r == role }))...)
+		h.Others = append(h.Others, hostsOf(b.copiesWithRole(func(r Role) bool { return r == role }))...)
 	}
-	for _, c := range b.conflicts() {
+	for _, c := range b.conflictingCopies() {
 		h.Roles = append(h.Roles, state.HomeRole{Node: c.Host.Name, Role: string(c.Role)})
 	}
 	for _, c := range b.Copies {
@@ -47,13 +48,13 @@ func (b Binding) Record(v Verdict) state.DataHome {
 // FromRecord converts a stored record, written by any release, to a binding. For a network share, the record has only
 // the names of the hosts.
 func FromRecord(h state.DataHome) Binding {
-	b := Binding{Service: h.Service, ID: h.ID, Since: h.Since, ReviewedAt: h.ReviewedAt,
-		ServiceCreatedAt: h.ServiceCreatedAt, DefinedAt: h.DefinedAt, Writers: h.Writers}
+	b := Binding{Service: h.Service, ID: h.ID, LastRestoreID: h.Since, WritesReviewedAt: h.ReviewedAt,
+		ServiceCreatedAt: h.ServiceCreatedAt, ServiceDefinedAt: h.DefinedAt, Writers: h.Writers}
 	switch {
 	case h.RenewedAt.After(h.AcceptedAt):
-		b.Cause, b.BeganAt = ByRedeployment, h.RenewedAt
+		b.NewDataCause, b.NewDataSince = ByRedeployment, h.RenewedAt
 	case h.IsAccepted, !h.AcceptedAt.IsZero():
-		b.Cause, b.BeganAt = ByApproval, h.AcceptedAt
+		b.NewDataCause, b.NewDataSince = ByApproval, h.AcceptedAt
 	}
 	homes := h.Hosts
 	if len(homes)+len(h.Spares) == 0 {
@@ -70,12 +71,12 @@ func FromRecord(h state.DataHome) Binding {
 		b.Copies = append(b.Copies, c)
 	}
 	others := Binding{Copies: lists.Map(h.Others, func(host state.HomeHost) Copy { return storedCopy(h, host) })}
-	if !others.agreesWithFlags(h) {
-		others.Copies = copiesByFlags(h)
+	if !others.rolesAgreeWithStoredFlags(h) {
+		others.Copies = copiesFromStoredFlags(h)
 	}
 	b.Copies = append(b.Copies, others.Copies...)
-	if b.DefinedAt.IsZero() { // an older release saw the misplaced service after both times
-		b.DefinedAt = slices.MaxFunc([]time.Time{h.ReviewedAt, h.ServiceCreatedAt}, time.Time.Compare)
+	if b.ServiceDefinedAt.IsZero() { // an older release saw the misplaced service after both times
+		b.ServiceDefinedAt = slices.MaxFunc([]time.Time{h.ReviewedAt, h.ServiceCreatedAt}, time.Time.Compare)
 	}
 	return b
 }
@@ -88,21 +89,21 @@ func storedCopy(h state.DataHome, host state.HomeHost) Copy {
 	return Copy{Host: host, Role: role}
 }
 
-// agreesWithFlags reports whether the stored roles of the other copies still hold. An older release keeps the roles
-// when it changes the flags, and puts the copy that was last used first.
-func (b Binding) agreesWithFlags(h state.DataHome) bool {
+// rolesAgreeWithStoredFlags reports whether the stored roles of the other copies still hold. An older release keeps the
+// roles when it changes the flags, and puts the copy that was last used first.
+func (b Binding) rolesAgreeWithStoredFlags(h state.DataHome) bool {
 	if !h.IsUndecided && !h.HasUnseenWrites {
-		return len(b.conflicts()) == 0
+		return len(b.conflictingCopies()) == 0
 	}
 	isFirstInConflict := len(b.Copies) > 0 && b.Copies[0].Role.IsConflict()
 	return isFirstInConflict &&
-		h.HasUnseenWrites == b.has(Diverged, Unexplained) &&
-		h.IsMovedByHand == b.has(Moved)
+		h.HasUnseenWrites == b.hasCopyWithRole(Diverged, Unexplained) &&
+		h.IsMovedByHand == b.hasCopyWithRole(Moved)
 }
 
-// copiesByFlags derives the roles of the copies that are not homes from the flags that an older release has stored.
-// Such a release lists the copy that was last used first.
-func copiesByFlags(h state.DataHome) (copies []Copy) {
+// copiesFromStoredFlags derives the roles of the copies that are not homes from the flags that an older release has
+// stored. Such a release lists the copy that was last used first.
+func copiesFromStoredFlags(h state.DataHome) (copies []Copy) {
 	for i, host := range h.Others {
 		role := Visited
 		switch {

@@ -71,8 +71,8 @@ func TestRecordsOfOlderReleases(t *testing.T) {
 func TestABindingSurvivesItsRecord(t *testing.T) {
 	for _, role := range []Role{Spare, Visited, Moved, Diverged, Unexplained, Retired} {
 		for _, cause := range []Cause{ByApproval, ByRedeployment} {
-			b := Binding{Service: "db", ID: "directory./srv/db", Since: "20260105T100000Z", Cause: cause, BeganAt: noon,
-				ReviewedAt: noon, ServiceCreatedAt: noon.Add(-time.Hour), DefinedAt: noon, Writers: state.WrittenBySeveral,
+			b := Binding{Service: "db", ID: "directory./srv/db", LastRestoreID: "20260105T100000Z", NewDataCause: cause, NewDataSince: noon,
+				WritesReviewedAt: noon, ServiceCreatedAt: noon.Add(-time.Hour), ServiceDefinedAt: noon, Writers: state.WrittenBySeveral,
 				Copies: []Copy{{w1, Missing, oldDirectory, state.DirectoryRecreated}, {Host: w2, Role: role}, {Host: w3, Role: Retired}}}
 			if diff := cmp.Diff(b, FromRecord(b.Record(Verdict{}))); diff != "" {
 				t.Errorf("%s, %s: %s", role, cause, diff)

@@ -8,7 +8,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Verdict describes whether a service runs on its current data. It does if Away, Left and Faulty are all empty.
+// Verdict describes whether a service runs on its current data. It does if it lists no misplaced hosts, conflicting
+// copies or faulty directories.
 type Verdict struct {
 	// Away are the hosts that have a task of the service, but are not a home of its data.
 	Away []state.HomeHost
@@ -18,14 +19,14 @@ type Verdict struct {
 	Faulty []state.HomeDirectory
 	// StartOn are the hosts on which a new task should start. It is empty for a share, which any host may mount.
 	StartOn []state.HomeHost
-	// StartsAway reports that the hosts in StartOn are not homes: the service stays on the copy that it last used until
+	// StartsAway reports that the start hosts are not homes: the service stays on the copy that it last used until
 	// an operator chooses one.
 	StartsAway bool
 }
 
 // NeedsApproval reports whether a conflict would stay open if the service were moved back to its home.
 func (v Verdict) NeedsApproval() bool {
-	return slices.ContainsFunc(v.Left, func(c Copy) bool { return !c.Role.wasLastUsed() })
+	return slices.ContainsFunc(v.Left, func(c Copy) bool { return !c.Role.isLastUsedCopy() })
 }
 
 // MayBeMirrored reports whether the only conflicts are changes that another program may have made.
@@ -39,15 +40,15 @@ func (v Verdict) LeftHosts() []state.HomeHost { return hostsOf(v.Left) }
 // Verdict returns what is wrong with the service's data, and where the service should start. The events of the
 // observation must have been applied to the binding.
 func (b Binding) Verdict(o Observation) (v Verdict) {
-	homes := b.homes()
+	homes := b.homeCopies()
 	for _, n := range o.Nodes {
-		if n.IsAssigned && len(homes) > 0 && !b.CopyOn(n.Host).Role.IsHome() {
+		if n.HasAssignedTask && len(homes) > 0 && !b.CopyOn(n.Host).Role.IsHome() {
 			v.Away = append(v.Away, n.Host)
 		}
 	}
-	v.Left = lists.Filter(b.conflicts(), func(c Copy) bool { return !o.node(c.Host).IsAssigned })
+	v.Left = lists.Filter(b.conflictingCopies(), func(c Copy) bool { return !o.node(c.Host).HasAssignedTask })
 	for _, c := range homes {
-		if fault := b.faultOf(c, o.node(c.Host)); fault != "" {
+		if fault := b.homeDirectoryFault(c, o.node(c.Host)); fault != "" {
 			v.Faulty = append(v.Faulty, state.HomeDirectory{Node: c.Host.Name, Identity: c.Directory, Fault: fault})
 		}
 	}
@@ -62,17 +63,17 @@ func (b Binding) Verdict(o Observation) (v Verdict) {
 	return v
 }
 
-// faultOf returns what is wrong with the directory of a home, or "".
-func (b Binding) faultOf(c Copy, n Node) state.DirectoryFault {
-	isMissingOnly := n.IsAbsent || b.IsShare() && !n.IsAssigned
+// homeDirectoryFault returns what is wrong with the directory of a home, or "".
+func (b Binding) homeDirectoryFault(c Copy, n Node) state.DirectoryFault {
+	isMissingOnly := n.IsDirectoryAbsent || b.IsShare() && !n.HasAssignedTask
 	switch {
 	case !n.IsDeclared, isMissingOnly && c.Role == Home: // a lost host has an alarm of its own
 		return ""
-	case n.IsUnanswered && n.IsRunning && !c.Directory.IsZero():
+	case n.IsDirectoryUnanswered && n.HasRunningTask && !c.Directory.IsZero():
 		return cmp.Or(c.Fault, state.DirectoryMountsUnknown)
 	case n.Directory == nil, isMissingOnly, c.Fault == state.DirectoryReplaced, c.Fault == state.DirectoryRecreated:
 		return c.Fault
-	case isUnchecked(c, n):
+	case isDirectoryUnverified(c, n):
 		return state.DirectoryUnlisted
 	case c.Role == Missing:
 		return c.Fault
@@ -84,10 +85,11 @@ func (b Binding) faultOf(c Copy, n Node) state.DirectoryFault {
 	return ""
 }
 
-// isUnchecked reports whether neither the identity of a directory nor its files show that it is the recorded one.
-func isUnchecked(c Copy, n Node) bool {
-	if n.identity().Equal(c.Directory) {
+// isDirectoryUnverified reports whether neither the identity of a directory nor its files show that it is the recorded
+// one.
+func isDirectoryUnverified(c Copy, n Node) bool {
+	if n.directoryIdentity().Equal(c.Directory) {
 		return false
 	}
-	return n.Directory.IsUnlisted || n.identity().IsZero() && n.HasFiles != state.Present
+	return n.Directory.IsUnlisted || n.directoryIdentity().IsZero() && n.BackedUpFiles != state.Present
 }

@@ -64,40 +64,42 @@ type Selector struct {
 	// Before excludes the backups that were taken at or after this time, unless it is zero.
 	Before time.Time
 
-	now      time.Time
-	epochs   Lineage
-	backups  []Candidate
-	position map[string]string // the sort key of each epoch, by the epoch's name
-	branches []map[string]bool // the branches that no later epoch has replaced, the likeliest first
-	live     map[string]bool   // the epochs on the branch of the running swarm, or nil
+	now           time.Time
+	epochs        Lineage
+	backups       []Candidate
+	epochSortKeys map[string]string // the sort key of each epoch, by the epoch's name
+	branches      []map[string]bool // the branches that no later epoch has replaced, the likeliest first
+	liveBranch    map[string]bool   // the epochs on the branch of the running swarm, or nil
 }
 
 // NewSelector returns the selector for a swarm's backups. live is the running swarm, or nil if none answers or none was
 // queried.
 func NewSelector(in Input, live *state.Swarm) Selector {
 	l := New(in)
-	s := Selector{now: in.Now, epochs: l, position: map[string]string{}}
+	s := Selector{now: in.Now, epochs: l, epochSortKeys: map[string]string{}}
 	for _, r := range in.Repositories {
 		for i := range r.Backups {
-			if b := &r.Backups[i]; in.owns(b) {
+			if b := &r.Backups[i]; in.isBackupOfSwarm(b) {
 				s.backups = append(s.backups, Candidate{b, r.Name})
 			}
 		}
 	}
 	for name := range l {
-		s.position[name] = "@" + l.position(name) // "@" sorts after the epochs that only imported backups have
+		s.epochSortKeys[name] = "@" + l.sortKey(name) // "@" sorts after the epochs that only imported backups have
 	}
-	names := slices.SortedFunc(maps.Keys(l), func(a, b string) int { return cmp.Compare(s.position[b], s.position[a]) })
+	names := slices.SortedFunc(maps.Keys(l), func(a, b string) int {
+		return cmp.Compare(s.epochSortKeys[b], s.epochSortKeys[a])
+	})
 	for _, declared := range []bool{true, false} {
 		for _, name := range names {
 			isReplaced := func(later string) bool { return l.replaces(later, name) }
-			if l[name].declared == declared && !l.some(isReplaced) {
-				s.branches = append(s.branches, l.branch(name))
+			if l[name].hasDeclaredHost == declared && !l.anyEpoch(isReplaced) {
+				s.branches = append(s.branches, l.epochsOnBranch(name))
 			}
 		}
 	}
 	if len(s.branches) == 0 {
-		s.branches = append(s.branches, l.branch(""))
+		s.branches = append(s.branches, l.epochsOnBranch(""))
 	}
 	if live != nil {
 		return s.In(live.Epoch, live.ParentEpoch)
@@ -109,14 +111,14 @@ func NewSelector(in Input, live *state.Swarm) Selector {
 // backup.
 func (s Selector) In(epoch, parent string) Selector {
 	l := maps.Clone(s.epochs)
-	l.Show(epoch, parent, "", false)
-	s.live = l.branch(epoch)
+	l.AddObservedHost(epoch, parent, "", false)
+	s.liveBranch = l.epochsOnBranch(epoch)
 	return s
 }
 
-// owns reports whether a backup belongs to the swarm. A backup whose manifest can't be read does, because it is stored
-// under the cluster's name.
-func (in Input) owns(b *state.Backup) bool {
+// isBackupOfSwarm reports whether a backup belongs to the swarm. A backup whose manifest can't be read does, because it
+// is stored under the cluster's name.
+func (in Input) isBackupOfSwarm(b *state.Backup) bool {
 	if b.SwarmID == "" && b.Problem != nil {
 		return true
 	}
@@ -159,33 +161,33 @@ func (s Selector) Select(wants ...Want) Choice {
 	var c Choice
 	var answers []*Candidate
 	for _, branch := range s.branches {
-		answers = lists.AppendNew(answers, s.best(s.on(branch), wants))
+		answers = lists.AppendNew(answers, s.newestMatching(s.isOnBranchFunc(branch), wants))
 	}
 	isAgreed := len(answers) == 1
-	if s.live != nil {
-		answers = lists.AppendNew([]*Candidate{s.best(s.on(s.live), wants)}, answers...)
+	if s.liveBranch != nil {
+		answers = lists.AppendNew([]*Candidate{s.newestMatching(s.isOnBranchFunc(s.liveBranch), wants)}, answers...)
 	}
-	if liveDecides := s.live != nil && !isAgreed; liveDecides || len(answers) == 1 {
+	if liveDecides := s.liveBranch != nil && !isAgreed; liveDecides || len(answers) == 1 {
 		c.Latest = answers[0]
 	}
 	for _, a := range answers {
-		if a != nil && a != c.Latest && (c.Latest == nil || !s.live[a.Backup.Epoch]) {
+		if a != nil && a != c.Latest && (c.Latest == nil || !s.liveBranch[a.Backup.Epoch]) {
 			c.Others = append(c.Others, *a)
 		}
 	}
 	// A wrong clock, or two swarms that ran side by side, are worth mentioning, but are no reason to refuse.
 	if c.Latest != nil && len(c.Others) == 0 {
-		if other := s.best(s.beside(c.Latest.Backup), wants); other != nil {
+		if other := s.newestMatching(s.isOfConcurrentEpochFunc(c.Latest.Backup), wants); other != nil {
 			c.Others = append(c.Others, *other)
 		}
 	}
 	for _, o := range s.backups {
-		if s.admits(o.Backup) && (c.Latest == nil || o.Backup.TakenAt.After(c.Latest.Backup.TakenAt)) {
+		if s.isEligible(o.Backup) && (c.Latest == nil || o.Backup.TakenAt.After(c.Latest.Backup.TakenAt)) {
 			c.Newer = append(c.Newer, o)
 		}
 	}
 	slices.SortStableFunc(c.Newer, func(a, b Candidate) int { return b.Backup.TakenAt.Compare(a.Backup.TakenAt) })
-	if at := slices.IndexFunc(c.Newer, s.isUnread); at >= 0 {
+	if at := slices.IndexFunc(c.Newer, s.isManifestUnreadable); at >= 0 {
 		c.Unread = &c.Newer[at]
 	}
 	return c
@@ -194,10 +196,10 @@ func (s Selector) Select(wants ...Want) Choice {
 // Likeliest returns the newest usable backup on the running swarm's branch, or else on the likeliest branch, or nil.
 // Unlike Select it is never ambiguous, so it is meant for reports and advice.
 func (s Selector) Likeliest(wants ...Want) *Candidate {
-	if s.live != nil {
-		return s.best(s.on(s.live), wants)
+	if s.liveBranch != nil {
+		return s.newestMatching(s.isOnBranchFunc(s.liveBranch), wants)
 	}
-	return s.best(s.on(s.branches[0]), wants)
+	return s.newestMatching(s.isOnBranchFunc(s.branches[0]), wants)
 }
 
 // WithPartial returns a selector that also accepts backups of only some applications. It is for choosing single
@@ -207,7 +209,7 @@ func (s Selector) WithPartial() Selector {
 	return s
 }
 
-func (s Selector) admits(b *state.Backup) bool {
+func (s Selector) isEligible(b *state.Backup) bool {
 	switch {
 	case b.Kind == state.KindSafety && !s.WithSafety:
 		return false
@@ -229,35 +231,35 @@ func (s Selector) isUsable(b *state.Backup) bool {
 	return Fault(b, s.now) == ""
 }
 
-func (s Selector) isUnread(c Candidate) bool {
+func (s Selector) isManifestUnreadable(c Candidate) bool {
 	isUnread := func(b *state.Backup) bool { return b.Problem != nil && b.Problem.Code == diag.BackupUnread }
 	return isUnread(c.Backup) && !slices.ContainsFunc(s.backups, func(o Candidate) bool {
 		return o.Backup.ID == c.Backup.ID && o.Backup.Problem == nil
 	})
 }
 
-// on returns a predicate that accepts the backups of a branch. An imported backup of an unknown epoch is on every
-// branch.
-func (s Selector) on(branch map[string]bool) Want {
-	return func(b *state.Backup) bool { return branch[b.Epoch] || s.position[b.Epoch] == "" }
+// isOnBranchFunc returns a predicate that accepts the backups of a branch. An imported backup of an unknown epoch is on
+// every branch.
+func (s Selector) isOnBranchFunc(branch map[string]bool) Want {
+	return func(b *state.Backup) bool { return branch[b.Epoch] || s.epochSortKeys[b.Epoch] == "" }
 }
 
-// beside returns a predicate that accepts the regular backups that an earlier epoch made after the epoch of other had
-// begun.
-func (s Selector) beside(other *state.Backup) Want {
+// isOfConcurrentEpochFunc returns a predicate that accepts the regular backups that an earlier epoch made after the
+// epoch of other had begun.
+func (s Selector) isOfConcurrentEpochFunc(other *state.Backup) Want {
 	since := BegunAt(other.Epoch).Add(MaxSkew)
 	return func(b *state.Backup) bool {
-		isOfEarlierEpoch := s.position[b.Epoch] < s.position[other.Epoch]
+		isOfEarlierEpoch := s.epochSortKeys[b.Epoch] < s.epochSortKeys[other.Epoch]
 		return b.Kind == state.KindRegular && isOfEarlierEpoch && b.TakenAt.After(since)
 	}
 }
 
-func (s Selector) best(among Want, wants []Want) (best *Candidate) {
+func (s Selector) newestMatching(among Want, wants []Want) (best *Candidate) {
 	for _, want := range wants {
 		for i, c := range s.backups {
 			b := c.Backup
 			isBetter := among(b) && (best == nil || s.compare(b, best.Backup) > 0)
-			if !isBetter || !s.admits(b) {
+			if !isBetter || !s.isEligible(b) {
 				continue
 			}
 			if s.isUsable(b) && want(b) {
@@ -280,5 +282,5 @@ func (s Selector) compare(a, b *state.Backup) int {
 	if haveLogs && (a.Kind == state.KindSafety || b.Kind == state.KindSafety) {
 		byLog = cmp.Or(cmp.Compare(x.Term, y.Term), cmp.Compare(x.Index, y.Index))
 	}
-	return cmp.Or(cmp.Compare(s.position[a.Epoch], s.position[b.Epoch]), byLog, a.TakenAt.Compare(b.TakenAt))
+	return cmp.Or(cmp.Compare(s.epochSortKeys[a.Epoch], s.epochSortKeys[b.Epoch]), byLog, a.TakenAt.Compare(b.TakenAt))
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// MaxSkew is how far the clocks of hosts may differ (safety rule 25), and ClocksApart how far those of two operators
+// MaxSkew is how far the clocks of hosts may differ (safety rule 25), and MaxOperatorSkew how far those of two operators
 // may.
 const (
-	MaxSkew     = 5 * time.Minute
-	ClocksApart = 24 * time.Hour
+	MaxSkew         = 5 * time.Minute
+	MaxOperatorSkew = 24 * time.Hour
 )
 
 // BegunAt returns the time at which an epoch's recovery was planned, which it parses from the epoch's name. It returns
@@ -40,9 +40,9 @@ type Epoch struct {
 	Shown   bool      // an observed host is in the epoch
 	Last    time.Time // the time of the epoch's newest backup, not counting safety copies
 
-	parent   string
-	hosts    []string // the addresses of the epoch's managers
-	declared bool     // the configuration declares one of the epoch's hosts
+	parent           string
+	managerAddresses []string // the addresses of the epoch's managers
+	hasDeclaredHost  bool     // the configuration declares one of the epoch's hosts
 }
 
 // Lineage holds the known epochs by their names. The first epoch has the name "".
@@ -56,14 +56,14 @@ func New(in Input) Lineage {
 			b := &r.Backups[i]
 			isOurs := b.SwarmID == in.SwarmID && b.Cluster == in.Cluster
 			if isOurs && b.Problem == nil && b.Kind != state.KindImported {
-				l[b.Epoch] = l[b.Epoch].with(b, in)
+				l[b.Epoch] = l[b.Epoch].withBackup(b, in)
 			}
 		}
 	}
 	return l
 }
 
-func (e Epoch) with(b *state.Backup, in Input) Epoch {
+func (e Epoch) withBackup(b *state.Backup, in Input) Epoch {
 	if e.Where == "" {
 		e.Where = "backup " + b.ID
 	}
@@ -73,9 +73,9 @@ func (e Epoch) with(b *state.Backup, in Input) Epoch {
 		e.Last = b.TakenAt
 	}
 	add := func(address string) {
-		if address = state.HostOf(address); address != "" && !slices.Contains(e.hosts, address) {
-			e.hosts = append(e.hosts, address)
-			e.declared = e.declared || (in.IsDeclared != nil && in.IsDeclared(address))
+		if address = state.HostOf(address); address != "" && !slices.Contains(e.managerAddresses, address) {
+			e.managerAddresses = append(e.managerAddresses, address)
+			e.hasDeclaredHost = e.hasDeclaredHost || (in.IsDeclared != nil && in.IsDeclared(address))
 		}
 	}
 	add(b.Address)
@@ -85,8 +85,8 @@ func (e Epoch) with(b *state.Backup, in Input) Epoch {
 	return e
 }
 
-// Show records that a declared host is in an epoch. holds is true if the host's raft log was read.
-func (l Lineage) Show(name, parent, host string, holds bool) {
+// AddObservedHost records that a declared host is in an epoch. holds is true if the host's raft log was read.
+func (l Lineage) AddObservedHost(name, parent, host string, holds bool) {
 	e := l[name]
 	if !e.Shown {
 		e.Where = host
@@ -94,7 +94,7 @@ func (l Lineage) Show(name, parent, host string, holds bool) {
 	if holds {
 		e.Holders = append(e.Holders, host)
 	}
-	e.Shown, e.declared = true, true
+	e.Shown, e.hasDeclaredHost = true, true
 	e.parent = cmp.Or(parent, e.parent)
 	l[name] = e
 }
@@ -124,7 +124,7 @@ func (l Lineage) Newest() []string {
 	// began, and the later one has continued.
 	return slices.DeleteFunc(slices.Clone(ends), func(name string) bool {
 		return !l[name].Shown && slices.ContainsFunc(ends, func(later string) bool {
-			since := BegunAt(later).Add(ClocksApart)
+			since := BegunAt(later).Add(MaxOperatorSkew)
 			wentOn := l[later].Shown || l[later].Last.After(since)
 			return later > name && wentOn && !l[name].Last.After(since)
 		})
@@ -133,12 +133,12 @@ func (l Lineage) Newest() []string {
 
 // Outlived reports whether no host is in the epoch name, and the epoch by made backups long after the last one of name.
 func (l Lineage) Outlived(name, by string) bool {
-	return !l[name].Shown && l[by].Last.After(l[name].Last.Add(ClocksApart))
+	return !l[name].Shown && l[by].Last.After(l[name].Last.Add(MaxOperatorSkew))
 }
 
-// position returns a key that sorts epochs by age. An epoch's name begins with a time, but the key sorts it after its
+// sortKey returns a key that sorts epochs by age. An epoch's name begins with a time, but the key sorts it after its
 // ancestors even if a clock was wrong.
-func (l Lineage) position(name string) string {
+func (l Lineage) sortKey(name string) string {
 	at := name
 	for i, ancestor := range l.Ancestors(name) {
 		at = max(at, ancestor+strings.Repeat("+", i+1))
@@ -146,51 +146,51 @@ func (l Lineage) position(name string) string {
 	return at
 }
 
-// apart reports whether backups show that two epochs had no manager's address in common.
-func (l Lineage) apart(a, b string) bool {
-	x, y := l[a].hosts, l[b].hosts
+// haveNoCommonManager reports whether backups show that two epochs had no manager's address in common.
+func (l Lineage) haveNoCommonManager(a, b string) bool {
+	x, y := l[a].managerAddresses, l[b].managerAddresses
 	isInBoth := func(host string) bool { return slices.Contains(y, host) }
 	return len(x) > 0 && len(y) > 0 && !slices.ContainsFunc(x, isInBoth)
 }
 
-// ranElsewhere reports whether a later epoch ran only on undeclared hosts that the earlier epoch did not use, as a
-// trial restore does.
-func (l Lineage) ranElsewhere(later, earlier string) bool {
-	return !l[later].declared && l.apart(later, earlier)
+// ranOnUndeclaredHosts reports whether a later epoch ran only on undeclared hosts that the earlier epoch did not use,
+// as a trial restore does.
+func (l Lineage) ranOnUndeclaredHosts(later, earlier string) bool {
+	return !l[later].hasDeclaredHost && l.haveNoCommonManager(later, earlier)
 }
 
 // replaces reports whether a later epoch took the place of an earlier one, as a recovery does.
 // It did not if the earlier one went on making backups, or is the one that the configuration describes.
 func (l Lineage) replaces(later, earlier string) bool {
-	if l.position(later) <= l.position(earlier) {
+	if l.sortKey(later) <= l.sortKey(earlier) {
 		return false
 	}
-	elsewhere := l.ranElsewhere(later, earlier)
+	elsewhere := l.ranOnUndeclaredHosts(later, earlier)
 	margin := MaxSkew
-	if elsewhere && l[earlier].declared {
+	if elsewhere && l[earlier].hasDeclaredHost {
 		return false
 	}
 	if !elsewhere && slices.Contains(l.Ancestors(later), earlier) {
-		margin = ClocksApart // this looks like an ordinary recovery, so a short overlap is due to a wrong clock
+		margin = MaxOperatorSkew // this looks like an ordinary recovery, so a short overlap is due to a wrong clock
 	}
 	return !l[earlier].Last.After(BegunAt(later).Add(margin)) || l.Outlived(earlier, later)
 }
 
-// some reports whether the condition holds for any epoch.
-func (l Lineage) some(is func(name string) bool) bool {
+// anyEpoch reports whether the condition holds for any epoch.
+func (l Lineage) anyEpoch(is func(name string) bool) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(l)), is)
 }
 
-// branch returns the set of the epoch tip, its ancestors, and the epochs that it replaced. It leaves out replaced
-// epochs that look like trials, because they ran on undeclared hosts or at the same time as an ancestor.
-func (l Lineage) branch(tip string) map[string]bool {
+// epochsOnBranch returns the set of the epoch tip, its ancestors, and the epochs that it replaced. It leaves out
+// replaced epochs that look like trials, because they ran on undeclared hosts or at the same time as an ancestor.
+func (l Lineage) epochsOnBranch(tip string) map[string]bool {
 	on, line := map[string]bool{}, append(l.Ancestors(tip), tip, "")
 	for name := range l {
-		ranAway := l.some(func(other string) bool {
-			return other < name && l[other].declared && l.ranElsewhere(name, other)
+		ranAway := l.anyEpoch(func(other string) bool {
+			return other < name && l[other].hasDeclaredHost && l.ranOnUndeclaredHosts(name, other)
 		})
 		ranBeside := slices.ContainsFunc(line, func(a string) bool {
-			return l.position(a) < l.position(name) && !l.replaces(name, a)
+			return l.sortKey(a) < l.sortKey(name) && !l.replaces(name, a)
 		})
 		on[name] = l.replaces(tip, name) && !ranAway && !ranBeside
 	}
@@ -214,10 +214,10 @@ func (l Lineage) Precedes(b *state.Backup, name string) bool {
 		return true
 	}
 	isAncestor := b.Epoch == "" || slices.Contains(l.Ancestors(name), b.Epoch)
-	return b.TakenAt.Before(BegunAt(name)) && (isAncestor || !l.apart(name, b.Epoch))
+	return b.TakenAt.Before(BegunAt(name)) && (isAncestor || !l.haveNoCommonManager(name, b.Epoch))
 }
 
 // MayRun reports whether an epoch's swarm may still exist: no later epoch has replaced it on its own hosts.
 func (l Lineage) MayRun(name string) bool {
-	return !l.some(func(later string) bool { return l.replaces(later, name) && !l.apart(later, name) })
+	return !l.anyEpoch(func(later string) bool { return l.replaces(later, name) && !l.haveNoCommonManager(later, name) })
 }

@@ -20,7 +20,7 @@ func (s Selector) ForSources() Selector {
 		reduced := *c.Backup
 		reduced.Suspect, reduced.Containers = nil, nil
 		reduced.Data = lists.Filter(c.Backup.Data, func(d state.BackupData) bool {
-			return all.isGoodDespiteDoubt(c.Backup, d)
+			return all.isGoodCopyInSuspectBackup(c.Backup, d)
 		})
 		if len(reduced.Data) > 0 {
 			s.backups[i].Backup = &reduced
@@ -29,10 +29,10 @@ func (s Selector) ForSources() Selector {
 	return s
 }
 
-// isGoodDespiteDoubt reports whether a source's copy in a suspect backup continues its last copy in a usable backup. An
-// emptied swarm may have started its services again without data, so the copy must have files, have no flaw, and come
-// from the same machine.
-func (s Selector) isGoodDespiteDoubt(b *state.Backup, d state.BackupData) bool {
+// isGoodCopyInSuspectBackup reports whether a source's copy in a suspect backup continues its last copy in a usable
+// backup. An emptied swarm may have started its services again without data, so the copy must have files, have no flaw,
+// and come from the same machine.
+func (s Selector) isGoodCopyInSuspectBackup(b *state.Backup, d state.BackupData) bool {
 	if d.Kind == state.DataImage || d.IsLeftBehind {
 		return false
 	}
@@ -48,14 +48,14 @@ func (s Selector) isGoodDespiteDoubt(b *state.Backup, d state.BackupData) bool {
 // Later returns the backups on the swarm's branch that are newer than the given one, newest first. They may be partial
 // or unusable.
 func (s Selector) Later(than *state.Backup) []Candidate {
-	branch := s.live
+	branch := s.liveBranch
 	if branch == nil {
 		branch = s.branches[0]
 	}
 	s = s.WithPartial()
 	s.AfterRestore = nil
 	later := lists.Filter(s.backups, func(c Candidate) bool {
-		if !s.admits(c.Backup) || !s.on(branch)(c.Backup) {
+		if !s.isEligible(c.Backup) || !s.isOnBranchFunc(branch)(c.Backup) {
 			return false
 		}
 		return c.Backup.TakenAt.After(than.TakenAt) && s.compare(c.Backup, than) > 0

@@ -11,10 +11,10 @@ import (
 // A trial is a recovery on other hosts while the original swarm keeps running. Only the managers' addresses distinguish
 // it from a real recovery, so each of the two swarms leaves the other alone.
 
-// IsElsewhere reports whether no observed host is in an epoch, and its backups show only managers at addresses that
+// RanOnOtherHosts reports whether no observed host is in an epoch, and its backups show only managers at addresses that
 // isHere rejects.
-func (l Lineage) IsElsewhere(name string, isHere func(address string) bool) bool {
-	return !l[name].Shown && len(l[name].hosts) > 0 && !slices.ContainsFunc(l[name].hosts, isHere)
+func (l Lineage) RanOnOtherHosts(name string, isHere func(address string) bool) bool {
+	return !l[name].Shown && len(l[name].managerAddresses) > 0 && !slices.ContainsFunc(l[name].managerAddresses, isHere)
 }
 
 // WithoutTrials returns the lineage without the epochs of trial restores. Such an epoch ran on undeclared hosts, while
@@ -22,12 +22,12 @@ func (l Lineage) IsElsewhere(name string, isHere func(address string) bool) bool
 func (l Lineage) WithoutTrials() Lineage {
 	own := maps.Clone(l)
 	for name := range l {
-		isAncestor := l.some(func(o string) bool { return l[o].declared && slices.Contains(l.Ancestors(o), name) })
-		wasOutrun := l.some(func(o string) bool {
-			if o >= name || !l[o].declared {
+		isAncestor := l.anyEpoch(func(o string) bool { return l[o].hasDeclaredHost && slices.Contains(l.Ancestors(o), name) })
+		wasOutrun := l.anyEpoch(func(o string) bool {
+			if o >= name || !l[o].hasDeclaredHost {
 				return false
 			}
-			return l.ranElsewhere(name, o) && l[o].Last.After(BegunAt(name).Add(MaxSkew))
+			return l.ranOnUndeclaredHosts(name, o) && l[o].Last.After(BegunAt(name).Add(MaxSkew))
 		})
 		if wasOutrun && !isAncestor {
 			delete(own, name)
@@ -39,8 +39,8 @@ func (l Lineage) WithoutTrials() Lineage {
 // MayBelongToAnother reports whether the epoch name may belong to another swarm that still runs. That is so if it
 // shares no manager with the epoch own, and some such epoch has made a backup after since and was not replaced.
 func (l Lineage) MayBelongToAnother(name, own string, since time.Time) bool {
-	return l.apart(name, own) && l.some(func(o string) bool {
-		return l.apart(o, own) && l[o].Last.After(since) && l.MayRun(o)
+	return l.haveNoCommonManager(name, own) && l.anyEpoch(func(o string) bool {
+		return l.haveNoCommonManager(o, own) && l[o].Last.After(since) && l.MayRun(o)
 	})
 }
 
@@ -50,6 +50,6 @@ func PastOf(b state.Backup, list []state.Backup) []state.Backup {
 	repositories := []*state.Repository{{Backups: list}, {Backups: []state.Backup{b}}}
 	l := New(Input{Cluster: b.Cluster, SwarmID: b.SwarmID, Repositories: repositories})
 	return slices.DeleteFunc(slices.Clone(list), func(o state.Backup) bool {
-		return l.apart(o.Epoch, b.Epoch) && !l.Precedes(&o, b.Epoch)
+		return l.haveNoCommonManager(o.Epoch, b.Epoch) && !l.Precedes(&o, b.Epoch)
 	})
 }

@@ -18,7 +18,7 @@ var toneClasses = map[Tone]string{Good: "good", Warning: "warning", Danger: "dan
 func (d Document) HTML(title string) string {
 	w := &htmlWriter{}
 	sum := sha256.Sum256([]byte(pageStyle))
-	w.put(`<!DOCTYPE html>
+	w.writeMarkup(`<!DOCTYPE html>
 <html lang="en">
 <head>
 <meta charset="utf-8" />
@@ -27,9 +27,9 @@ func (d Document) HTML(title string) string {
 <meta name="referrer" content="no-referrer" />
 <title>{}</title>
 <style>`, base64.StdEncoding.EncodeToString(sum[:]), title)
-	w.put(pageStyle)
-	w.put("</style>\n</head>\n<body>\n<main>\n<h1>{}</h1>\n", title)
-	w.blocks(d, "</main>\n</body>\n</html>\n")
+	w.writeMarkup(pageStyle)
+	w.writeMarkup("</style>\n</head>\n<body>\n<main>\n<h1>{}</h1>\n", title)
+	w.writeBlocks(d, "</main>\n</body>\n</html>\n")
 	return w.String()
 }
 
@@ -37,8 +37,8 @@ func (d Document) HTML(title string) string {
 // program: a quarter of the binary's size.
 type htmlWriter struct{ strings.Builder }
 
-// put writes markup, and replaces each {} in it with the next of texts, escaped.
-func (w *htmlWriter) put(markup string, texts ...string) {
+// writeMarkup writes markup, and replaces each {} in it with the next of texts, escaped.
+func (w *htmlWriter) writeMarkup(markup string, texts ...string) {
 	for _, text := range texts {
 		before, after, _ := strings.Cut(markup, "{}")
 		w.WriteString(before + html.EscapeString(plainLines(text)))
@@ -47,79 +47,80 @@ func (w *htmlWriter) put(markup string, texts ...string) {
 	w.WriteString(markup)
 }
 
-// blocks writes blocks, and then the closing tags.
-func (w *htmlWriter) blocks(blocks []Block, closing string) {
+// writeBlocks writes blocks, and then the closing tags.
+func (w *htmlWriter) writeBlocks(blocks []Block, closing string) {
 	for _, block := range nonEmpty(blocks) {
 		switch b := block.(type) {
 		case Section:
-			w.section(b)
+			w.writeSection(b)
 		case Paragraph:
-			w.paragraph(b)
+			w.writeParagraph(b)
 		case Code:
-			w.put(`<pre class="code">{}</pre>`+"\n", string(b))
+			w.writeMarkup(`<pre class="code">{}</pre>`+"\n", string(b))
 		case Table:
-			w.table(b)
+			w.writeTable(b)
 		case Diff:
-			w.put("<pre>")
-			for i, text := range logOptions.changes("", b) {
-				w.put(`<span class="{}">{}</span>`, toneClasses[b[i].Action.tone()], text)
+			w.writeMarkup("<pre>")
+			for i, text := range logOptions.renderChanges("", b) {
+				w.writeMarkup(`<span class="{}">{}</span>`, toneClasses[b[i].Action.tone()], text)
 			}
-			w.put("</pre>\n")
+			w.writeMarkup("</pre>\n")
 		case Diagnostic:
-			w.put(`<div class="note {}"><p><strong>{}: {}</strong></p>`+"\n", toneClasses[b.Tone], b.Label, b.headline())
-			w.blocks(b.Body, "</div>\n")
+			w.writeMarkup(`<div class="note {}"><p><strong>{}: {}</strong></p>`+"\n", toneClasses[b.Tone], b.Label,
+				b.headline())
+			w.writeBlocks(b.Body, "</div>\n")
 		case Figure:
-			w.put("<figure><figcaption>{}</figcaption>", b.Caption)
-			w.put(b.SVG + "</figure>\n")
+			w.writeMarkup("<figure><figcaption>{}</figcaption>", b.Caption)
+			w.writeMarkup(b.SVG + "</figure>\n")
 		}
 	}
-	w.put(closing)
+	w.writeMarkup(closing)
 }
 
-func (w *htmlWriter) section(s Section) {
+func (w *htmlWriter) writeSection(s Section) {
 	switch {
 	case s.IsFolded:
-		w.put("<details><summary>{}</summary>\n", s.Title)
-		w.blocks(s.Blocks, "</details>\n")
+		w.writeMarkup("<details><summary>{}</summary>\n", s.Title)
+		w.writeBlocks(s.Blocks, "</details>\n")
 	case s.Title != "":
-		w.put(`<section><h2 class="{}">{}</h2>`+"\n", toneClasses[s.Tone], s.Title)
-		w.blocks(s.Blocks, "</section>\n")
+		w.writeMarkup(`<section><h2 class="{}">{}</h2>`+"\n", toneClasses[s.Tone], s.Title)
+		w.writeBlocks(s.Blocks, "</section>\n")
 	default:
-		w.blocks(s.Blocks, "")
+		w.writeBlocks(s.Blocks, "")
 	}
 }
 
-func (w *htmlWriter) paragraph(p Paragraph) {
+func (w *htmlWriter) writeParagraph(p Paragraph) {
 	for i, s := range p.segments() {
 		switch {
 		case s.isCommand:
-			w.blocks([]Block{Code(s.text)}, "")
+			w.writeBlocks([]Block{Code(s.text)}, "")
 		case i == 0 && p.Label != "":
-			w.put(`<p><strong class="{}">{}:</strong> {}</p>`+"\n", toneClasses[p.Tone], p.Label, s.text)
+			w.writeMarkup(`<p><strong class="{}">{}:</strong> {}</p>`+"\n", toneClasses[p.Tone], p.Label, s.text)
 		default:
-			w.put(`<p class="{}">{}</p>`+"\n", toneClasses[p.Tone], s.text)
+			w.writeMarkup(`<p class="{}">{}</p>`+"\n", toneClasses[p.Tone], s.text)
 		}
 	}
 }
 
-func (w *htmlWriter) table(t Table) {
+func (w *htmlWriter) writeTable(t Table) {
 	writeRow := func(cellMarkup string, row Row) {
-		w.put(`<tr class="{}">`, toneClasses[row.Tone])
+		w.writeMarkup(`<tr class="{}">`, toneClasses[row.Tone])
 		for _, cell := range row.Cells {
-			w.put(cellMarkup, cell)
+			w.writeMarkup(cellMarkup, cell)
 		}
-		w.put("</tr>\n")
+		w.writeMarkup("</tr>\n")
 	}
-	w.put(`<div class="scroll" tabindex="0"><table>` + "\n")
+	w.writeMarkup(`<div class="scroll" tabindex="0"><table>` + "\n")
 	if t.Header != nil {
 		writeRow(`<th scope="col">{}</th>`, Row{Cells: t.Header})
 	}
 	for _, row := range t.Rows {
 		writeRow("<td>{}</td>", row)
 		if len(nonEmpty(row.Details)) > 0 {
-			w.put(`<tr><td class="details" colspan="{}">`, strconv.Itoa(len(row.Cells)))
-			w.blocks(row.Details, "</td></tr>\n")
+			w.writeMarkup(`<tr><td class="details" colspan="{}">`, strconv.Itoa(len(row.Cells)))
+			w.writeBlocks(row.Details, "</td></tr>\n")
 		}
 	}
-	w.put("</table></div>\n")
+	w.writeMarkup("</table></div>\n")
 }

@@ -8,14 +8,14 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// maxProse is the size in bytes at which a paragraph is truncated.
-const maxProse = 6000
+// maxParagraphBytes is the size in bytes at which a paragraph is truncated.
+const maxParagraphBytes = 6000
 
 // Markdown renders the document in at most limit bytes, and reports whether anything was left out or shortened. It
 // prefers to keep critical blocks, and then warnings and changes.
 func (d Document) Markdown(limit int) (text string, isCut bool) {
 	w, root := &markdownWriter{}, &fragment{}
-	w.blocks(root, Normal, d)
+	w.addBlocks(root, Normal, d)
 	slices.SortStableFunc(w.leaves, func(a, b *fragment) int { return b.priority - a.priority })
 	for _, leaf := range w.leaves {
 		size := 0
@@ -23,7 +23,7 @@ func (d Document) Markdown(limit int) (text string, isCut bool) {
 			size += len(f.opening) + len(f.closing)
 		}
 		if size > limit {
-			w.isCut = true
+			w.isTruncated = true
 			continue
 		}
 		limit -= size
@@ -31,7 +31,7 @@ func (d Document) Markdown(limit int) (text string, isCut bool) {
 			f.isKept = true
 		}
 	}
-	return root.text(), w.isCut
+	return root.text(), w.isTruncated
 }
 
 // MarkdownCode returns a name as inline code.
@@ -69,28 +69,28 @@ func (f *fragment) text() string {
 	return f.opening + strings.Join(lists.Map(f.children, (*fragment).text), "") + f.closing
 }
 
-var priorities = map[Tone]int{Warning: 1, Danger: 1, Critical: 2}
+var tonePriorities = map[Tone]int{Warning: 1, Danger: 1, Critical: 2}
 
 type markdownWriter struct {
-	leaves []*fragment
-	isCut  bool
+	leaves      []*fragment
+	isTruncated bool
 }
 
-func (w *markdownWriter) prose(text string) string {
-	text, isCut := prose(text, maxProse)
-	w.isCut = w.isCut || isCut
+func (w *markdownWriter) escapeProse(text string) string {
+	text, isCut := prose(text, maxParagraphBytes)
+	w.isTruncated = w.isTruncated || isCut
 	return text
 }
 
-func (w *markdownWriter) leaf(parent *fragment, tone Tone, text string) *fragment {
+func (w *markdownWriter) addLeaf(parent *fragment, tone Tone, text string) *fragment {
 	f := parent.add(text, "")
-	f.priority = priorities[tone]
+	f.priority = tonePriorities[tone]
 	w.leaves = append(w.leaves, f)
 	return f
 }
 
-// blocks adds blocks to a fragment. tone is the tone of the enclosing block.
-func (w *markdownWriter) blocks(parent *fragment, tone Tone, blocks []Block) {
+// addBlocks adds blocks to a fragment. tone is the tone of the enclosing block.
+func (w *markdownWriter) addBlocks(parent *fragment, tone Tone, blocks []Block) {
 	for _, block := range nonEmpty(blocks) {
 		switch b := block.(type) {
 		case Section:
@@ -98,53 +98,53 @@ func (w *markdownWriter) blocks(parent *fragment, tone Tone, blocks []Block) {
 			if b.IsFolded {
 				inner = parent.add("<details>\n<summary>"+entities(Plain(b.Title))+"</summary>\n\n", "</details>\n\n")
 			} else if b.Title != "" {
-				inner = parent.add("### "+w.prose(b.Title)+"\n\n", "")
+				inner = parent.add("### "+w.escapeProse(b.Title)+"\n\n", "")
 			}
-			w.blocks(inner, cmp.Or(b.Tone, tone), b.Blocks)
+			w.addBlocks(inner, cmp.Or(b.Tone, tone), b.Blocks)
 		case Paragraph:
-			w.paragraph(parent, cmp.Or(b.Tone, tone), b)
+			w.addParagraph(parent, cmp.Or(b.Tone, tone), b)
 		case Code:
 			text := plainLines(strings.TrimRight(string(b), "\n")) + "\n"
-			w.leaf(parent.addFence("", text), tone, text)
+			w.addLeaf(parent.addFence("", text), tone, text)
 		case Table:
-			rows := logOptions.rows("", b)
+			rows := logOptions.renderRows("", b)
 			header := len(rows) - len(b.Rows)
 			fence := parent.addFence("text", rows...).add(strings.Join(rows[:header], ""), "")
 			for i, row := range b.Rows {
-				w.leaf(fence, cmp.Or(row.Tone, tone), rows[header+i])
+				w.addLeaf(fence, cmp.Or(row.Tone, tone), rows[header+i])
 			}
 		case Diff:
-			changes := logOptions.changes("", b)
+			changes := logOptions.renderChanges("", b)
 			fence := parent.addFence("diff", changes...)
 			for _, text := range changes {
-				w.leaf(fence, cmp.Or(tone, Warning), text)
+				w.addLeaf(fence, cmp.Or(tone, Warning), text)
 			}
 		case Diagnostic:
-			headline := "#### " + w.prose(b.Label+": "+b.Summary)
+			headline := "#### " + w.escapeProse(b.Label+": "+b.Summary)
 			if b.Code != "" {
 				headline += " " + code(b.Code)
 			}
-			w.blocks(w.leaf(parent, b.Tone, headline+"\n\n"), b.Tone, b.Body)
+			w.addBlocks(w.addLeaf(parent, b.Tone, headline+"\n\n"), b.Tone, b.Body)
 		case Figure:
-			w.leaf(parent.addFence("mermaid", b.Mermaid), tone, b.Mermaid)
+			w.addLeaf(parent.addFence("mermaid", b.Mermaid), tone, b.Mermaid)
 		}
 	}
 }
 
-// paragraph adds a paragraph to a fragment. A critical paragraph becomes a GitHub alert.
-func (w *markdownWriter) paragraph(parent *fragment, tone Tone, p Paragraph) {
+// addParagraph adds a paragraph to a fragment. A critical paragraph becomes a GitHub alert.
+func (w *markdownWriter) addParagraph(parent *fragment, tone Tone, p Paragraph) {
 	for i, s := range p.segments() {
 		if s.isCommand {
-			w.blocks(parent, tone, []Block{Code(s.text)})
+			w.addBlocks(parent, tone, []Block{Code(s.text)})
 			continue
 		}
-		text := w.prose(s.text)
+		text := w.escapeProse(s.text)
 		if i == 0 && p.Label != "" {
-			text = "**" + w.prose(p.Label) + ":** " + text
+			text = "**" + w.escapeProse(p.Label) + ":** " + text
 		}
 		if p.Tone == Critical {
 			text = "> [!CAUTION]\n> " + text
 		}
-		parent = w.leaf(parent, tone, text+"\n\n") // so no command is kept without its explanation
+		parent = w.addLeaf(parent, tone, text+"\n\n") // so no command is kept without its explanation
 	}
 }

@@ -42,7 +42,7 @@ func proseParts(text string) (parts []string, isCut bool) {
 		opening := before[len(strings.TrimRight(before, "(")):]
 		for _, word := range strings.Fields(strings.TrimSuffix(before, opening)) {
 			parts = append(parts, proseWord(clip(word, longest)))
-			isCut = isCut || columns(word) > longest
+			isCut = isCut || textWidth(word) > longest
 		}
 		if text = strings.TrimLeft(after, ".,;:)"); command+opening != "" {
 			parts = append(parts, opening+span(command)+strings.TrimSuffix(after, text))

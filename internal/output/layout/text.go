@@ -45,9 +45,9 @@ func (d Document) Text(options TextOptions) string {
 	w := &textWriter{TextOptions: options}
 	for i, b := range nonEmpty(d) {
 		if i > 0 {
-			w.line("")
+			w.writeLine("")
 		}
-		w.blocks("", b)
+		w.writeBlocks("", b)
 	}
 	return w.out.String()
 }
@@ -57,9 +57,9 @@ type textWriter struct {
 	out strings.Builder
 }
 
-func (w *textWriter) line(text string) { w.out.WriteString(strings.TrimRight(text, " ") + "\n") }
+func (w *textWriter) writeLine(text string) { w.out.WriteString(strings.TrimRight(text, " ") + "\n") }
 
-func (w *textWriter) paint(style, text string) string {
+func (w *textWriter) applyStyle(style, text string) string {
 	word := strings.TrimSpace(text)
 	if !w.Color || style == "" || word == "" {
 		return text
@@ -67,94 +67,96 @@ func (w *textWriter) paint(style, text string) string {
 	return strings.Replace(text, word, "\x1b["+style+"m"+word+"\x1b[0m", 1)
 }
 
-func (w *textWriter) blocks(indent string, blocks ...Block) {
+func (w *textWriter) writeBlocks(indent string, blocks ...Block) {
 	for _, block := range nonEmpty(blocks) {
 		switch b := block.(type) {
 		case Section:
 			if b.Title == "" {
-				w.blocks(indent, b.Blocks...)
+				w.writeBlocks(indent, b.Blocks...)
 				continue
 			}
-			w.flow(styled{text: indent}, styled{b.Title + ":", cmp.Or(toneStyles[b.Tone], bold)}, indent)
-			w.blocks(indent+indentStep, b.Blocks...)
+			w.writeWrapped(styledText{text: indent}, styledText{b.Title + ":", cmp.Or(toneStyles[b.Tone], bold)}, indent)
+			w.writeBlocks(indent+indentStep, b.Blocks...)
 		case Paragraph:
 			if b.Label == "" {
-				w.flow(styled{text: indent}, styled{b.Text, toneStyles[b.Tone]}, indent)
+				w.writeWrapped(styledText{text: indent}, styledText{b.Text, toneStyles[b.Tone]}, indent)
 				continue
 			}
-			w.flow(label(indent, b.Label, b.Tone), styled{text: b.Text}, indent+indentStep)
+			w.writeWrapped(styledLabel(indent, b.Label, b.Tone), styledText{text: b.Text}, indent+indentStep)
 		case Code:
 			for line := range strings.SplitSeq(strings.TrimRight(string(b), "\n"), "\n") {
-				w.line(indent + indentStep + Plain(line))
+				w.writeLine(indent + indentStep + Plain(line))
 			}
 		case Table:
-			w.out.WriteString(strings.Join(w.rows(indent, b), ""))
+			w.out.WriteString(strings.Join(w.renderRows(indent, b), ""))
 		case Diff:
-			w.out.WriteString(strings.Join(w.changes(indent, b), ""))
+			w.out.WriteString(strings.Join(w.renderChanges(indent, b), ""))
 		case Diagnostic:
-			w.flow(label(indent, b.Label, b.Tone), styled{b.headline(), bold}, indent+indentStep)
-			w.blocks(indent+indentStep, b.Body...)
+			w.writeWrapped(styledLabel(indent, b.Label, b.Tone), styledText{b.headline(), bold}, indent+indentStep)
+			w.writeBlocks(indent+indentStep, b.Body...)
 		}
 	}
 }
 
-type styled struct{ text, style string }
+type styledText struct{ text, style string }
 
-func label(indent, text string, tone Tone) styled {
-	return styled{indent + Plain(text) + ": ", cmp.Or(toneStyles[tone], bold)}
+func styledLabel(indent, text string, tone Tone) styledText {
+	return styledText{indent + Plain(text) + ": ", cmp.Or(toneStyles[tone], bold)}
 }
 
-// flow writes head, which must have no control characters, and then body, wrapped. Continuation lines start with
+// writeWrapped writes head, which must have no control characters, and then body, wrapped. Continuation lines start with
 // indent.
-func (w *textWriter) flow(head, body styled, indent string) {
-	parts := segments(body.text)
-	prefix := w.paint(head.style, head.text)
-	room := w.Width - columns(head.text)
+func (w *textWriter) writeWrapped(head, body styledText, indent string) {
+	parts := splitSegments(body.text)
+	prefix := w.applyStyle(head.style, head.text)
+	available := w.Width - textWidth(head.text)
 	startsWithProse := len(parts) > 0 && !parts[0].isCommand
-	isFirstWordTooLong := startsWithProse && columns(wrap(parts[0].text, room, room)[0]) > room
-	hasMoreRoomBelow := columns(head.text) > len(indent)
+	isFirstWordTooLong := startsWithProse && textWidth(wrap(parts[0].text, available, available)[0]) > available
+	hasMoreRoomBelow := textWidth(head.text) > len(indent)
 	startsBelow := !startsWithProse || isFirstWordTooLong && hasMoreRoomBelow
 	if startsBelow {
 		if strings.TrimSpace(head.text) != "" {
-			w.line(prefix)
+			w.writeLine(prefix)
 		}
-		prefix, room = indent, w.Width-len(indent)
+		prefix, available = indent, w.Width-len(indent)
 	}
 	for _, part := range parts {
 		if part.isCommand {
-			w.line(indent + indentStep + part.text)
+			w.writeLine(indent + indentStep + part.text)
 			continue
 		}
-		for _, line := range wrap(part.text, room, w.Width-len(indent)) {
-			w.line(prefix + w.paint(body.style, line))
-			prefix, room = indent, w.Width-len(indent)
+		for _, line := range wrap(part.text, available, w.Width-len(indent)) {
+			w.writeLine(prefix + w.applyStyle(body.style, line))
+			prefix, available = indent, w.Width-len(indent)
 		}
 	}
 }
 
-// column writes head and then body, with the continuation lines aligned below the start of body. If that column is too
-// narrow, or body has a command, they are only indented.
-func (w *textWriter) column(head, body styled, indent string) {
-	room := w.Width - columns(head.text)
-	hasLongWord := slices.ContainsFunc(fields(body.text), func(word string) bool { return columns(word) > room })
-	isTooNarrow := room < minWrapWidth || hasLongWord || columns(body.text) > maxColumnLines*room
+// writeInColumn writes head and then body, with the continuation lines aligned below the start of body. If that column
+// is too narrow, or body has a command, they are only indented.
+func (w *textWriter) writeInColumn(head, body styledText, indent string) {
+	available := w.Width - textWidth(head.text)
+	hasLongWord := slices.ContainsFunc(unbreakableParts(body.text), func(word string) bool {
+		return textWidth(word) > available
+	})
+	isTooNarrow := available < minWrapWidth || hasLongWord || textWidth(body.text) > maxColumnLines*available
 	if hasCommand := len(Commands(body.text)) > 0; isTooNarrow || hasCommand {
-		w.flow(head, body, indent+indentStep+indentStep)
+		w.writeWrapped(head, body, indent+indentStep+indentStep)
 		return
 	}
-	w.flow(head, body, pad("", columns(head.text)))
+	w.writeWrapped(head, body, padRight("", textWidth(head.text)))
 }
 
-// widen returns the width of a column after adding a cell to it.
-func widen(width int, cell string) int {
-	if n := columns(Plain(cell)); n <= maxAlignedWidth {
+// columnWidthWith returns the width of a column after adding a cell to it.
+func columnWidthWith(width int, cell string) int {
+	if n := textWidth(Plain(cell)); n <= maxAlignedWidth {
 		return max(width, n)
 	}
 	return max(width, 1)
 }
 
-// rows returns the text of the header, if there is one, and of each row.
-func (o TextOptions) rows(indent string, t Table) (texts []string) {
+// renderRows returns the text of the header, if there is one, and of each row.
+func (o TextOptions) renderRows(indent string, t Table) (texts []string) {
 	rows := t.Rows
 	if t.Header != nil {
 		rows = append([]Row{{Cells: t.Header}}, rows...)
@@ -162,7 +164,7 @@ func (o TextOptions) rows(indent string, t Table) (texts []string) {
 	widths := map[int]int{}
 	for _, row := range rows {
 		for i, cell := range row.Cells {
-			widths[i] = widen(widths[i], cell)
+			widths[i] = columnWidthWith(widths[i], cell)
 		}
 	}
 	for n, row := range rows {
@@ -172,47 +174,48 @@ func (o TextOptions) rows(indent string, t Table) (texts []string) {
 			style = bold
 		}
 		head, rest := indent, row.Cells
-		for i := 0; len(rest) > 1 && columns(head+Plain(rest[0])) <= w.Width; i, rest = i+1, rest[1:] {
+		for i := 0; len(rest) > 1 && textWidth(head+Plain(rest[0])) <= w.Width; i, rest = i+1, rest[1:] {
 			cell := Plain(rest[0])
-			if columns(cell) > widths[i] { // the row continues below, so that its columns stay aligned
-				w.line(w.paint(style, head+cell))
-				head, cell = pad("", columns(head)), ""
+			if textWidth(cell) > widths[i] { // the row continues below, so that its columns stay aligned
+				w.writeLine(w.applyStyle(style, head+cell))
+				head, cell = padRight("", textWidth(head)), ""
 			}
 			if widths[i] > 0 {
-				head += pad(cell, widths[i]) + "  "
+				head += padRight(cell, widths[i]) + "  "
 			}
 		}
-		w.column(styled{head, style}, styled{Plain(strings.Join(rest, "  ")), style}, indent)
-		w.blocks(indent+indentStep+indentStep, row.Details...)
+		w.writeInColumn(styledText{head, style}, styledText{Plain(strings.Join(rest, "  ")), style}, indent)
+		w.writeBlocks(indent+indentStep+indentStep, row.Details...)
 		texts = append(texts, w.out.String())
 	}
 	return texts
 }
 
-// changes returns the rendered text of each change in a diff.
-func (o TextOptions) changes(indent string, d Diff) (texts []string) {
+// renderChanges returns the rendered text of each change in a diff.
+func (o TextOptions) renderChanges(indent string, d Diff) (texts []string) {
 	subjects := 0
 	for _, c := range d {
 		if c.Note != "" {
-			subjects = widen(subjects, c.Subject)
+			subjects = columnWidthWith(subjects, c.Subject)
 		}
 	}
 	for _, c := range d {
 		w := &textWriter{TextOptions: o}
 		head, note := indent+string(c.Action)+" ", c.Note
-		if subject := Plain(c.Subject); columns(head+subject) > w.Width {
+		if subject := Plain(c.Subject); textWidth(head+subject) > w.Width {
 			note = strings.TrimSuffix(subject+": "+note, ": ")
 		} else if subject != "" {
-			head += pad(subject, subjects) + "  "
+			head += padRight(subject, subjects) + "  "
 		}
-		w.column(styled{head, toneStyles[c.Action.tone()]}, styled{text: note}, indent)
+		w.writeInColumn(styledText{head, toneStyles[c.Action.tone()]}, styledText{text: note}, indent)
 		names := 0
 		inner := indent + indentStep + indentStep
 		for _, a := range c.Attributes {
-			names = widen(names, a.Name)
+			names = columnWidthWith(names, a.Name)
 		}
 		for _, a := range c.Attributes {
-			w.column(styled{text: inner + pad(Plain(a.Name), names) + " = "}, styled{text: Plain(a.value())}, inner)
+			w.writeInColumn(styledText{text: inner + padRight(Plain(a.Name), names) + " = "},
+				styledText{text: Plain(a.value())}, inner)
 		}
 		texts = append(texts, w.out.String())
 	}

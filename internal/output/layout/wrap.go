@@ -14,8 +14,8 @@ type segment struct {
 	isCommand bool
 }
 
-// segments splits a text at its newlines and around the commands that it recommends.
-func segments(text string) (list []segment) {
+// splitSegments splits a text at its newlines and around the commands that it recommends.
+func splitSegments(text string) (list []segment) {
 	for line := range strings.SplitSeq(text, "\n") {
 		if command, isMarked := strings.CutPrefix(line, "$ "); isMarked {
 			list = append(list, segment{Plain(command), true})
@@ -37,7 +37,7 @@ func segments(text string) (list []segment) {
 // segments splits the paragraph's text into prose and commands. If the paragraph has a label, the first segment is
 // prose, and may be empty.
 func (p Paragraph) segments() []segment {
-	list := segments(p.Text)
+	list := splitSegments(p.Text)
 	if p.Label != "" && len(list) > 0 && list[0].isCommand {
 		return append([]segment{{}}, list...)
 	}
@@ -46,7 +46,7 @@ func (p Paragraph) segments() []segment {
 
 // Commands returns the commands that a text recommends to the reader.
 func Commands(text string) (commands []string) {
-	for _, s := range segments(text) {
+	for _, s := range splitSegments(text) {
 		if s.isCommand {
 			commands = append(commands, s.text)
 		}
@@ -54,9 +54,10 @@ func Commands(text string) (commands []string) {
 	return commands
 }
 
-// fields splits prose at the places where a line may break. It never splits inside a command or an assignment, or
-// before a flag. Nor does it split before a program's name, since the next line would look like a command.
-func fields(text string) (list []string) {
+// unbreakableParts splits prose at the places where a line may break. It never splits inside a command or an
+// assignment, or before a flag. Nor does it split before a program's name, since the next line would look like a
+// command.
+func unbreakableParts(text string) (list []string) {
 	isBinding := func(word string) bool { return word == "requeen" || word == "docker" || word == "=" }
 	previous := ""
 	for _, word := range wordsAndCommands(text) {
@@ -83,15 +84,15 @@ func wordsAndCommands(text string) []string {
 
 // wrap breaks prose into lines. first is the width of the first line, and rest is that of the others.
 func wrap(text string, first, rest int) (lines []string) {
-	if columns(text) <= first {
+	if textWidth(text) <= first {
 		return []string{text}
 	}
 	line, width := "", first
-	for _, word := range fields(text) {
+	for _, word := range unbreakableParts(text) {
 		switch {
 		case line == "":
 			line = word
-		case columns(line)+1+columns(word) > width:
+		case textWidth(line)+1+textWidth(word) > width:
 			lines = append(lines, line)
 			line, width = word, rest
 		default:
@@ -101,8 +102,8 @@ func wrap(text string, first, rest int) (lines []string) {
 	return append(lines, line)
 }
 
-func columns(text string) int { return utf8.RuneCountInString(text) }
+func textWidth(text string) int { return utf8.RuneCountInString(text) }
 
-func pad(text string, width int) string {
-	return text + strings.Repeat(" ", max(0, width-columns(text)))
+func padRight(text string, width int) string {
+	return text + strings.Repeat(" ", max(0, width-textWidth(text)))
 }

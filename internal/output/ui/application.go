@@ -12,16 +12,16 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// application returns the status report's verdict on an application. Only Name is set if the report has none.
-func (p *page) application(name string) verdict.Application {
-	a := lists.Find(p.protection(), func(a verdict.Application) bool { return a.Name == name })
+// applicationVerdict returns the status report's verdict on an application. Only Name is set if the report has none.
+func (p *page) applicationVerdict(name string) verdict.Application {
+	a := lists.Find(p.applicationVerdicts(), func(a verdict.Application) bool { return a.Name == name })
 	a.Name = name
 	return a
 }
 
-// dataOf returns an application's sources in a backup. It also uses the verdict's sources, because a manifest does not
-// name the application of a declared source.
-func dataOf(a verdict.Application, b *state.Backup) []state.BackupData {
+// sourcesOfApplication returns an application's sources in a backup. It also uses the verdict's sources, because a
+// manifest does not name the application of a declared source.
+func sourcesOfApplication(a verdict.Application, b *state.Backup) []state.BackupData {
 	return lists.Filter(b.Data, func(d state.BackupData) bool {
 		isInUse := slices.ContainsFunc(a.Sources, func(c verdict.Copy) bool { return c.Source == d.ID() })
 		isNamedInManifest := d.Application == a.Name || slices.Contains(d.OtherApplications, a.Name)
@@ -36,137 +36,138 @@ func hasFiles(d state.BackupData) bool {
 // applicationPage returns the page of an application in the backup with an ID. If id is "", it uses the newest backup
 // with a good copy of the application.
 func (p *page) applicationPage(name, id string) string {
-	a := p.application(name)
+	a := p.applicationVerdict(name)
 	all := lists.Filter(p.backups(), func(b *state.Backup) bool { return !isDamaged(b) })
-	backups := lists.Filter(all, func(b *state.Backup) bool { return len(dataOf(a, b)) > 0 })
+	backups := lists.Filter(all, func(b *state.Backup) bool { return len(sourcesOfApplication(a, b)) > 0 })
 	if len(backups) == 0 && a.State == verdict.Protected { // the application has no data
 		backups = lists.Filter(all, func(b *state.Backup) bool { return state.Includes(b.Only, name) })
 	}
 	p.begin(name, false)
-	p.put("<h1>{} ", name)
+	p.writeMarkup("<h1>{} ", name)
 	if a.State != "" {
-		p.verdictBadge(a)
+		p.writeVerdictBadge(a)
 	}
-	p.put("</h1>")
+	p.writeMarkup("</h1>")
 	if a.Reason != "" {
-		p.put(`<p class="note warn">{} <span class="soft">{}</span></p>`,
+		p.writeMarkup(`<p class="note warn">{} <span class="soft">{}</span></p>`,
 			words.Sentence(words.Capital(a.Reason)), a.Remedy)
 	}
 	if a.Drills.Result != "" {
-		p.put(`<p class="soft">{}</p>`, words.Sentence(words.Capital(p.drillText(a.Drills))))
+		p.writeMarkup(`<p class="soft">{}</p>`, words.Sentence(words.Capital(p.drillText(a.Drills))))
 	}
-	p.warnOfUnassigned()
+	p.warnOfUnassignedSources()
 	if len(backups) == 0 {
-		p.put(`<p class="note">No backup that can be read holds it.</p>`)
+		p.writeMarkup(`<p class="note">No backup that can be read holds it.</p>`)
 		return p.end()
 	}
 	b := cmp.Or(lists.Find(backups, func(b *state.Backup) bool { return b.ID == id }),
-		lists.Find(backups, func(b *state.Backup) bool { return doubtAbout(a, b) == "" }), backups[0])
-	p.put(`<div class="forms"><form action="application"><input type="hidden" name="name" value="{}">`+
+		lists.Find(backups, func(b *state.Backup) bool { return backupCaveat(a, b) == "" }), backups[0])
+	p.writeMarkup(`<div class="forms"><form action="application"><input type="hidden" name="name" value="{}">`+
 		`<label>Time <select name="backup">`, name)
 	for _, o := range backups {
-		p.put(`<option value="{}"`, o.ID)
+		p.writeMarkup(`<option value="{}"`, o.ID)
 		if o == b {
-			p.put(" selected")
+			p.writeMarkup(" selected")
 		}
-		p.put(">{}</option>", p.when(o.Taken())+" · "+o.ID[strings.LastIndex(o.ID, "-")+1:]+doubtAbout(a, o))
+		p.writeMarkup(">{}</option>", p.formatTime(o.Taken())+" · "+o.ID[strings.LastIndex(o.ID, "-")+1:]+backupCaveat(a, o))
 	}
-	p.put(`</select></label><button>Show</button></form>`)
-	p.searchForm(name, "")
-	p.put("</div>")
+	p.writeMarkup(`</select></label><button>Show</button></form>`)
+	p.writeSearchForm(name, "")
+	p.writeMarkup("</div>")
 	if b.Source(name) == nil {
-		p.command("Roll the whole application back to this time", "apply", "-restore="+b.ID, "-only=application."+name)
+		p.writeRequeenCommand("Roll the whole application back to this time", "apply", "-restore="+b.ID,
+			"-only=application."+name)
 	}
-	for _, d := range dataOf(a, b) {
-		p.source(b, d)
+	for _, d := range sourcesOfApplication(a, b) {
+		p.writeSourceCard(b, d)
 	}
 	return p.end()
 }
 
-// doubtAbout returns a remark in parentheses if a backup is not a good choice for an application, or "".
-func doubtAbout(a verdict.Application, b *state.Backup) string {
+// backupCaveat returns a remark in parentheses if a backup is not a good choice for an application, or "".
+func backupCaveat(a verdict.Application, b *state.Backup) string {
 	switch {
 	case b.IsUndo():
 		return " (before a rollback)"
-	case nightOf(b) == nightFailed || slices.ContainsFunc(dataOf(a, b), isFlawed):
+	case statusOfBackup(b) == dayFailed || slices.ContainsFunc(sourcesOfApplication(a, b), isFlawed):
 		return " (in doubt)"
 	}
 	return ""
 }
 
-func (p *page) searchForm(application, text string) {
-	p.put(`<form action="search" role="search"><input type="hidden" name="name" value="{}">`+
+func (p *page) writeSearchForm(application, text string) {
+	p.writeMarkup(`<form action="search" role="search"><input type="hidden" name="name" value="{}">`+
 		`<label>File <input type="search" name="text" value="{}" placeholder="part of a name" required></label>`+
 		`<button>Search</button></form>`,
 		application, text)
 }
 
-func (p *page) source(b *state.Backup, d state.BackupData) {
+func (p *page) writeSourceCard(b *state.Backup, d state.BackupData) {
 	top := Place{Backup: b.ID, Source: d.ID()}
 	kind, open := d.Kind, "Browse"
 	if d.File {
 		kind, open = "file", "Open"
 	}
-	p.put(`<section class="card source"><h2>{} <span class="soft">{} on {}</span></h2>`,
+	p.writeMarkup(`<section class="card source"><h2>{} <span class="soft">{} on {}</span></h2>`,
 		state.SourceSubject(d.Name), kind, d.Node)
 	if d.Missing {
-		p.put(`<p class="note bad">This backup was made without it.</p></section>`)
+		p.writeMarkup(`<p class="note bad">This backup was made without it.</p></section>`)
 		return
 	}
-	p.doubt(&d)
-	p.put(`<div class="actions"><span>{}</span>`, words.Size(d.Bytes))
+	p.warnIfSuspect(&d)
+	p.writeMarkup(`<div class="actions"><span>{}</span>`, words.Size(d.Bytes))
 	if hasFiles(d) {
-		p.put(`<a class="button" href="{}">{}</a>`, top.link("files"), open)
+		p.writeMarkup(`<a class="button" href="{}">{}</a>`, top.pageURL("files"), open)
 	}
 	for _, c := range d.Contents {
-		p.put(`<a class="button" href="{}">{}</a>`, top.link("tables"), words.Capital(c.Summary()))
+		p.writeMarkup(`<a class="button" href="{}">{}</a>`, top.pageURL("tables"), words.Capital(c.Summary()))
 	}
 	if d.Dump != nil {
-		p.dumpButton(b, d.Name, d.Name)
+		p.writeDumpButton(b, d.Name, d.Name)
 	}
 	for _, db := range d.Databases {
-		p.dumpButton(b, d.ID()+":"+db.Kind+":"+db.Name, db.Words())
+		p.writeDumpButton(b, d.ID()+":"+db.Kind+":"+db.Name, db.Words())
 	}
-	p.put("</div>")
+	p.writeMarkup("</div>")
 	if len(d.Databases) > 0 {
-		p.put(`<small>To dump a server, requeen starts a temporary copy of it on {}. `+
+		p.writeMarkup(`<small>To dump a server, requeen starts a temporary copy of it on {}. `+
 			`The live database is not touched.</small>`, d.Node)
 	}
 	purpose := "Restore only this"
 	if len(d.OtherApplications) > 0 {
 		purpose = "Restore it for " + words.Few(append([]string{d.Application}, d.OtherApplications...), 6)
 	}
-	p.restoreSource(purpose, b, d.ID())
-	p.put("</section>\n")
+	p.writeSourceRestoreCommand(purpose, b, d.ID())
+	p.writeMarkup("</section>\n")
 }
 
-// restoreSource writes the command that restores one source from a backup.
-func (p *page) restoreSource(purpose string, b *state.Backup, id string) {
-	p.command(purpose, b.RestoreArguments(id)...)
+// writeSourceRestoreCommand writes the command that restores one source from a backup.
+func (p *page) writeSourceRestoreCommand(purpose string, b *state.Backup, id string) {
+	p.writeRequeenCommand(purpose, b.RestoreArguments(id)...)
 }
 
-// warnOfUnassigned warns that the page may omit declared sources, which can't be assigned to applications until the
-// hosts have been checked.
-func (p *page) warnOfUnassigned() {
+// warnOfUnassignedSources warns that the page may omit declared sources, which can't be assigned to applications until
+// the hosts have been checked.
+func (p *page) warnOfUnassignedSources() {
 	isDeclared := func(b schema.Backup) bool { return len(b.Data) > 0 }
 	if p.Report == nil && slices.ContainsFunc(p.Config.Backups, isDeclared) {
-		p.put(`<p class="note warn">The hosts are not checked, so data that the configuration declares by name ` +
+		p.writeMarkup(`<p class="note warn">The hosts are not checked, so data that the configuration declares by name ` +
 			`are missing here. <a href=".">The overview</a> lists them.</p>`)
 	}
 }
 
-// doubt writes a warning if a backed-up copy is suspect, and one for each flawed database in it.
-func (p *page) doubt(d *state.BackupData) {
+// warnIfSuspect writes a warning if a backed-up copy is suspect, and one for each flawed database in it.
+func (p *page) warnIfSuspect(d *state.BackupData) {
 	if d.IsDoubtful() {
-		p.put(`<p class="note warn">This copy is in doubt: {}</p>`, words.Sentence(d.Doubt()))
+		p.writeMarkup(`<p class="note warn">This copy is in doubt: {}</p>`, words.Sentence(d.Doubt()))
 	}
 	for _, db := range lists.Filter(d.Databases, state.Database.IsFlawed) {
 		has, _ := db.Flaw(d.ID())
-		p.put(`<p class="note warn">This backup has {}</p>`, words.Sentence(has))
+		p.writeMarkup(`<p class="note warn">This backup has {}</p>`, words.Sentence(has))
 	}
 }
 
-func (p *page) dumpButton(b *state.Backup, database, title string) {
-	p.put(`<form method="post" action="{}"><button>Download a dump of {}</button></form>`,
-		link("dump", "backup", b.ID, "database", database), title)
+func (p *page) writeDumpButton(b *state.Backup, database, title string) {
+	p.writeMarkup(`<form method="post" action="{}"><button>Download a dump of {}</button></form>`,
+		pageURL("dump", "backup", b.ID, "database", database), title)
 }

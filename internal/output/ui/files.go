@@ -15,38 +15,38 @@ import (
 // pageSize is how many files or versions a page shows.
 const pageSize = 200
 
-// trail writes the heading for a path in a backup, with a link to each parent directory.
-func (p *page) trail(at Place, d *state.BackupData) {
+// writeBreadcrumbs writes the heading for a path in a backup, with a link to each parent directory.
+func (p *page) writeBreadcrumbs(at Place, d *state.BackupData) {
 	owner := cmp.Or(d.Application, d.ID())
-	p.put(`<p class="soft"><a href="{}">{}</a>, {}</p><h1 class="trail">`,
-		link("application", "name", owner, "backup", at.Backup), owner, p.whenTaken(at.Backup))
+	p.writeMarkup(`<p class="soft"><a href="{}">{}</a>, {}</p><h1 class="trail">`,
+		pageURL("application", "name", owner, "backup", at.Backup), owner, p.formatBackupTime(at.Backup))
 	above, name := Place{Backup: at.Backup, Source: at.Source}, state.SourceSubject(d.Name)
 	if d.File { // the source is a single file, and has its name
 		at.Path = ""
 	}
 	for part := range strings.FieldsFuncSeq(at.Path, func(r rune) bool { return r == '/' }) {
-		p.put(`<a href="{}">{}</a> / `, above.link("files"), name)
+		p.writeMarkup(`<a href="{}">{}</a> / `, above.pageURL("files"), name)
 		above.Path, name = path.Join(above.Path, part), part
 	}
-	p.put("{}</h1>", name)
-	if nightOf(p.backup(at.Backup)) == nightFailed {
-		p.put(`<p class="note warn">This backup is suspect, or was not verified.</p>`)
+	p.writeMarkup("{}</h1>", name)
+	if statusOfBackup(p.backup(at.Backup)) == dayFailed {
+		p.writeMarkup(`<p class="note warn">This backup is suspect, or was not verified.</p>`)
 	}
-	p.doubt(d)
+	p.warnIfSuspect(d)
 }
 
-// putBack writes the command that restores a path. For a path with a database's files, the command restores the whole
-// source, since those files are only usable together.
-func (p *page) putBack(at Place, d *state.BackupData) {
+// writePathRestoreCommand writes the command that restores a path. For a path with a database's files, the command
+// restores the whole source, since those files are only usable together.
+func (p *page) writePathRestoreCommand(at Place, d *state.BackupData) {
 	isInServer := func(db state.Database) bool {
 		dir, own := path.Join("/", db.Directory), "/"+at.Path
 		return db.Kind != state.SQLite && (state.Within(own, dir) || state.Within(dir, own))
 	}
 	if at.Path == "" || d.File || slices.ContainsFunc(d.Databases, isInServer) {
-		p.restoreSource("Restore all of "+d.ID(), p.backup(at.Backup), at.Source)
+		p.writeSourceRestoreCommand("Restore all of "+d.ID(), p.backup(at.Backup), at.Source)
 		return
 	}
-	p.command("Put it back", "apply", "-restore="+at.Backup, "-only="+at.Source, "-files="+at.Path)
+	p.writeRequeenCommand("Put it back", "apply", "-restore="+at.Backup, "-only="+at.Source, "-files="+at.Path)
 }
 
 // filesPage returns one page of a directory's listing, with directories first. number counts from 1.
@@ -57,104 +57,106 @@ func (p *page) filesPage(at Place, d *state.BackupData, files []File, number int
 	pages := max(1, (len(files)+pageSize-1)/pageSize)
 	number = min(max(number, 1), pages)
 	p.begin(cmp.Or(at.Path, at.Source), false)
-	p.trail(at, d)
-	p.putBack(at, d)
-	p.put(`<div class="actions"><span>{}</span><a class="button" href="{}">Download this folder</a></div>`,
-		words.Count(len(files), "entry", "entries"), at.link("folder"))
-	p.table("Name", "Changed?", "Size#")
+	p.writeBreadcrumbs(at, d)
+	p.writePathRestoreCommand(at, d)
+	p.writeMarkup(`<div class="actions"><span>{}</span><a class="button" href="{}">Download this folder</a></div>`,
+		words.Count(len(files), "entry", "entries"), at.pageURL("folder"))
+	p.beginTable("Name", "Changed?", "Size#")
 	for _, f := range files[(number-1)*pageSize : min(len(files), number*pageSize)] {
 		inner := Place{at.Backup, at.Source, path.Join(at.Path, f.Name)}
 		size := ""
 		switch {
 		case f.IsDirectory:
-			p.put(`<tr><td><a href="{}"><b>{}/</b></a>`, inner.link("files"), f.Name)
+			p.writeMarkup(`<tr><td><a href="{}"><b>{}/</b></a>`, inner.pageURL("files"), f.Name)
 		case f.Target != "":
-			p.put(`<tr><td>{} <span class="soft">link to {}</span>`, f.Name, f.Target)
+			p.writeMarkup(`<tr><td>{} <span class="soft">link to {}</span>`, f.Name, f.Target)
 		case f.IsSpecial:
-			p.put(`<tr><td>{} <span class="soft">device, pipe or socket</span>`, f.Name)
+			p.writeMarkup(`<tr><td>{} <span class="soft">device, pipe or socket</span>`, f.Name)
 		default:
 			size = words.Size(f.Size)
-			p.put(`<tr><td><a href="{}">{}</a>`, inner.link("file"), f.Name)
+			p.writeMarkup(`<tr><td><a href="{}">{}</a>`, inner.pageURL("file"), f.Name)
 		}
-		p.put(`</td><td class="wide">{}</td><td class="number">{}</td></tr>`+"\n", p.when(f.Modified), size)
+		p.writeMarkup(`</td><td class="wide">{}</td><td class="number">{}</td></tr>`+"\n", p.formatTime(f.Modified), size)
 	}
 	p.endTable()
 	if pages > 1 {
-		p.pager(at, number, pages)
+		p.writePagination(at, number, pages)
 	}
 	return p.end()
 }
 
-func (p *page) pager(at Place, number, pages int) {
+func (p *page) writePagination(at Place, number, pages int) {
 	to := func(title string, n int) {
 		if n != number && n >= 1 && n <= pages {
-			p.put(`<a class="button" href="{}&amp;page={}">{}</a>`, at.link("files"), strconv.Itoa(n), title)
+			p.writeMarkup(`<a class="button" href="{}&amp;page={}">{}</a>`, at.pageURL("files"), strconv.Itoa(n), title)
 		}
 	}
-	p.put(`<nav class="actions" aria-label="Pages of this folder"><span>Page {} of {}</span>`,
+	p.writeMarkup(`<nav class="actions" aria-label="Pages of this folder"><span>Page {} of {}</span>`,
 		strconv.Itoa(number), strconv.Itoa(pages))
 	to("First", 1)
 	to("Previous", number-1)
 	to("Next", number+1)
 	to("Last", pages)
-	p.put("</nav>")
+	p.writeMarkup("</nav>")
 }
 
 // filePage returns the page of one file. Its versions have a page of their own, because finding them means searching
 // all backups.
 func (p *page) filePage(at Place, d *state.BackupData, f File, neighbours []File) string {
 	p.begin(f.Name, false)
-	p.trail(at, d)
+	p.writeBreadcrumbs(at, d)
 	isLog := func(o File) bool { return o.Size > 0 && (o.Name == f.Name+"-wal" || o.Name == f.Name+"-journal") }
 	if slices.ContainsFunc(neighbours, isLog) {
-		p.put(`<p class="note warn">This database is not complete without the log beside it. `+
-			`<a href="{}">Download the whole folder</a>.</p>`, Place{at.Backup, at.Source, path.Dir(at.Path)}.link("folder"))
+		p.writeMarkup(`<p class="note warn">This database is not complete without the log beside it. `+
+			`<a href="{}">Download the whole folder</a>.</p>`, Place{at.Backup, at.Source, path.Dir(at.Path)}.pageURL("folder"))
 	}
-	p.put(`<div class="actions"><span>{}, changed {}</span><a class="button main" href="{}">Download</a>`+
+	p.writeMarkup(`<div class="actions"><span>{}, changed {}</span><a class="button main" href="{}">Download</a>`+
 		`<a class="button" href="{}">All versions</a></div>`,
-		words.Size(f.Size), p.when(f.Modified), at.link("download"), at.link("versions"))
-	p.putBack(at, d)
+		words.Size(f.Size), p.formatTime(f.Modified), at.pageURL("download"), at.pageURL("versions"))
+	p.writePathRestoreCommand(at, d)
 	return p.end()
 }
 
-// absentPage returns the page for a path that the backup does not contain.
-func (p *page) absentPage(at Place, d *state.BackupData) string {
+// missingPathPage returns the page for a path that the backup does not contain.
+func (p *page) missingPathPage(at Place, d *state.BackupData) string {
 	p.begin(at.Path, false)
-	p.trail(at, d)
-	p.put(`<p class="note">This backup does not have it. <a href="{}">Search the other backups</a>.</p>`,
-		at.link("versions"))
+	p.writeBreadcrumbs(at, d)
+	p.writeMarkup(`<p class="note">This backup does not have it. <a href="{}">Search the other backups</a>.</p>`,
+		at.pageURL("versions"))
 	return p.end()
 }
 
-// versions writes the results of a search, with the newest version of each file first.
-func (p *page) versions(found Found, err error) {
+// writeSearchResults writes the results of a search, with the newest version of each file first.
+func (p *page) writeSearchResults(found Found, err error) {
 	if err != nil {
-		p.failure(err)
+		p.writeError(err)
 	}
 	if len(found.Unsearched) > 0 {
-		p.put(`<p class="note">Not searched, since they are stored as streams: {}. You can browse them.</p>`,
+		p.writeMarkup(`<p class="note">Not searched, since they are stored as streams: {}. You can browse them.</p>`,
 			words.Few(found.Unsearched, 5))
 	}
 	list := found.Versions
 	if len(list) == 0 {
-		p.put(`<p class="note">No name fits in the backups that were searched.</p>`)
+		p.writeMarkup(`<p class="note">No name fits in the backups that were searched.</p>`)
 		return
 	}
 	slices.SortStableFunc(list, func(a, b Version) int {
 		return cmp.Or(cmp.Compare(a.Source, b.Source), cmp.Compare(a.Path, b.Path), cmp.Compare(b.Backup, a.Backup))
 	})
 	if len(list) > pageSize {
-		p.put(`<p class="note">These are the first {} of {} versions.</p>`, strconv.Itoa(pageSize), strconv.Itoa(len(list)))
+		p.writeMarkup(`<p class="note">These are the first {} of {} versions.</p>`, strconv.Itoa(pageSize),
+			strconv.Itoa(len(list)))
 	}
-	p.table("File", "Changed?", "Last backup with it", "Size#")
+	p.beginTable("File", "Changed?", "Last backup with it", "Size#")
 	for _, v := range list[:min(len(list), pageSize)] {
-		to, size, changed := "file", words.Size(v.Size), p.when(v.Modified)
+		to, size, changed := "file", words.Size(v.Size), p.formatTime(v.Modified)
 		if v.IsDirectory {
 			to, size, changed = "files", "folder", ""
 		}
-		p.put(`<tr><td><a href="{}">{}</a><small>{}</small></td><td class="wide">{}</td>`+
-			`<td>{}<small>in {} since {}</small></td><td class="number">{}</td></tr>`+"\n", v.link(to), v.Path, v.Source,
-			changed, p.whenTaken(v.Backup), words.Count(v.Backups, "backup", "backups"), p.whenTaken(v.First), size)
+		p.writeMarkup(`<tr><td><a href="{}">{}</a><small>{}</small></td><td class="wide">{}</td>`+
+			`<td>{}<small>in {} since {}</small></td><td class="number">{}</td></tr>`+"\n", v.pageURL(to), v.Path, v.Source,
+			changed, p.formatBackupTime(v.Backup), words.Count(v.Backups, "backup", "backups"), p.formatBackupTime(v.First),
+			size)
 	}
 	p.endTable()
 }

@@ -12,33 +12,34 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// history writes the calendar and the plots of a backup block.
-func (p *page) history(block schema.Backup) {
-	p.put("<h2>Nights of “{}”</h2>", block.Name)
+// writeBackupHistory writes the calendar and the plots of a backup block.
+func (p *page) writeBackupHistory(block schema.Backup) {
+	p.writeMarkup("<h2>Nights of “{}”</h2>", block.Name)
 	isUnread := func(name string) bool {
 		return slices.ContainsFunc(p.Repositories, func(r state.Repository) bool {
 			return r.Name == name && r.Looked != state.Present
 		})
 	}
 	if unread := lists.Filter(block.Places(), isUnread); len(unread) > 0 {
-		p.put(`<p class="note warn">The repository {} can't be read, so its backups are not shown.</p>`, words.List(unread))
+		p.writeMarkup(`<p class="note warn">The repository {} can't be read, so its backups are not shown.</p>`,
+			words.List(unread))
 	}
 	backups := lists.Filter(p.backups(), func(b *state.Backup) bool {
 		return b.Backup == block.Name && b.Kind == state.KindRegular
 	})
 	if len(backups) == 0 {
-		p.put(`<p class="soft">No backup was found.</p>`)
+		p.writeMarkup(`<p class="soft">No backup was found.</p>`)
 		return
 	}
 	slices.Reverse(backups)
-	p.calendar(nightsOf(block, backups, p.Now), backups[0].Taken())
-	p.put(`<div class="plots">`)
-	p.plot("Size of the data", backups, dataSize, words.Size)
-	p.plot("Added to the repository", backups, (*state.Backup).Added, words.Size)
-	p.plot("Duration", backups,
+	p.writeCalendar(statusByDay(block, backups, p.Now), backups[0].Taken())
+	p.writeMarkup(`<div class="plots">`)
+	p.writeBarChart("Size of the data", backups, dataSize, words.Size)
+	p.writeBarChart("Added to the repository", backups, (*state.Backup).Added, words.Size)
+	p.writeBarChart("Duration", backups,
 		func(b *state.Backup) int64 { return int64(b.Duration()) },
 		func(n int64) string { return words.Span(time.Duration(n)) })
-	p.put("</div>\n")
+	p.writeMarkup("</div>\n")
 }
 
 func dataSize(b *state.Backup) (n int64) {
@@ -48,50 +49,51 @@ func dataSize(b *state.Backup) (n int64) {
 	return n
 }
 
-// calendar writes a calendar of the last twelve months, without the months before the first backup.
-func (p *page) calendar(nights map[string]night, first time.Time) {
-	p.put(`<div class="card months">`)
+// writeCalendar writes a calendar of the last twelve months, without the months before the first backup.
+func (p *page) writeCalendar(days map[string]dayStatus, first time.Time) {
+	p.writeMarkup(`<div class="card months">`)
 	for back := 11; back >= 0; back-- {
 		month := time.Date(p.Now.Year(), p.Now.Month()-time.Month(back), 1, 0, 0, 0, 0, p.Now.Location())
 		if month.AddDate(0, 1, 0).After(first) {
-			p.month(nights, month.Add(12*time.Hour))
+			p.writeMonth(days, month.Add(12*time.Hour))
 		}
 	}
-	p.put(`</div><p class="legend">`)
-	for n := nightGood; n >= nightEmpty; n-- {
-		p.put(`<span><i class="day {}"></i>{}</span>`, n.class(), n.word())
+	p.writeMarkup(`</div><p class="legend">`)
+	for n := dayGood; n >= dayEmpty; n-- {
+		p.writeMarkup(`<span><i class="day {}"></i>{}</span>`, n.cssClass(), n.label())
 	}
-	p.put("</p>\n")
+	p.writeMarkup("</p>\n")
 }
 
-func (p *page) month(nights map[string]night, first time.Time) {
-	p.put(`<section class="month"><h3>{}</h3>`, first.Format("Jan 2006"))
+func (p *page) writeMonth(days map[string]dayStatus, first time.Time) {
+	p.writeMarkup(`<section class="month"><h3>{}</h3>`, first.Format("Jan 2006"))
 	for range (int(first.Weekday()) + 6) % 7 {
-		p.put("<i></i>")
+		p.writeMarkup("<i></i>")
 	}
 	today := p.Now.Format(time.DateOnly)
 	for at := first; at.Month() == first.Month() && at.Format(time.DateOnly) <= today; at = at.AddDate(0, 0, 1) {
-		n := nights[at.Format(time.DateOnly)]
-		p.put(`<i class="day {}" role="img" title="{}">{}</i>`,
-			n.class(), at.Format("2 Jan 2006: ")+n.word(), strconv.Itoa(at.Day()))
+		n := days[at.Format(time.DateOnly)]
+		p.writeMarkup(`<i class="day {}" role="img" title="{}">{}</i>`,
+			n.cssClass(), at.Format("2 Jan 2006: ")+n.label(), strconv.Itoa(at.Day()))
 	}
-	p.put("</section>\n")
+	p.writeMarkup("</section>\n")
 }
 
-// plot writes a bar chart with one bar for each backup, oldest first.
-func (p *page) plot(title string, backups []*state.Backup, value func(*state.Backup) int64, inWords func(int64) string) {
+// writeBarChart writes a bar chart with one bar for each backup, oldest first.
+func (p *page) writeBarChart(title string, backups []*state.Backup, value func(*state.Backup) int64,
+	inWords func(int64) string) {
 	const height, fewestBars = 100, 30
 	values := lists.Map(backups, value)
 	most := max(1, slices.Max(values))
 	viewBox := fmt.Sprintf("%d 0 %d %d", min(0, len(values)-fewestBars), max(fewestBars, len(values)), height)
-	p.put(`<figure class="card"><figcaption><span class="soft">{}</span><b>{}</b></figcaption>`+
+	p.writeMarkup(`<figure class="card"><figcaption><span class="soft">{}</span><b>{}</b></figcaption>`+
 		`<svg viewBox="{}" preserveAspectRatio="none" role="img" aria-label="{}">`,
 		title, inWords(values[len(values)-1]), viewBox, title+" of each backup")
 	for i, v := range values {
 		bar := max(1, int(float64(v)/float64(most)*height))
-		p.put(`<rect x="{}" y="{}" width="0.85" height="{}"><title>{}</title></rect>`,
-			strconv.Itoa(i), strconv.Itoa(height-bar), strconv.Itoa(bar), p.when(backups[i].Taken())+": "+inWords(v))
+		p.writeMarkup(`<rect x="{}" y="{}" width="0.85" height="{}"><title>{}</title></rect>`,
+			strconv.Itoa(i), strconv.Itoa(height-bar), strconv.Itoa(bar), p.formatTime(backups[i].Taken())+": "+inWords(v))
 	}
-	p.put(`</svg><small>since {}; at most {}</small></figure>`,
+	p.writeMarkup(`</svg><small>since {}; at most {}</small></figure>`,
 		backups[0].Taken().In(p.Now.Location()).Format("2 Jan 2006"), inWords(most))
 }

@@ -23,9 +23,9 @@ var (
 	script string
 )
 
-// policy returns the Content-Security-Policy, which allows the page's own style and script, and no request to another
-// site.
-func policy() string {
+// contentSecurityPolicy returns the Content-Security-Policy, which allows the page's own style and script, and no
+// request to another site.
+func contentSecurityPolicy() string {
 	hash := func(text string) string {
 		sum := sha256.Sum256([]byte(text))
 		return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
@@ -43,18 +43,18 @@ type page struct {
 	isPublic bool
 }
 
-// put writes markup, and replaces each {} in it with the next of texts, escaped.
-func (p *page) put(markup string, texts ...string) {
+// writeMarkup writes markup, and replaces each {} in it with the next of texts, escaped.
+func (p *page) writeMarkup(markup string, texts ...string) {
 	for _, text := range texts {
 		before, after, _ := strings.Cut(markup, "{}")
-		p.text.WriteString(before + html.EscapeString(visible(text)))
+		p.text.WriteString(before + html.EscapeString(replaceControlCharacters(text)))
 		markup = after
 	}
 	p.text.WriteString(markup)
 }
 
-// visible replaces control characters, and those that reorder text, with U+FFFD.
-func visible(text string) string {
+// replaceControlCharacters replaces control characters, and those that reorder text, with U+FFFD.
+func replaceControlCharacters(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
 			return unicode.ReplacementChar
@@ -64,84 +64,85 @@ func visible(text string) string {
 }
 
 func (p *page) begin(title string, reloads bool) {
-	p.put(`<!DOCTYPE html><html lang="en"><head><meta charset="utf-8"><meta http-equiv="Content-Security-Policy" content="{}">
+	p.writeMarkup(`<!DOCTYPE html><html lang="en"><head><meta charset="utf-8"><meta http-equiv="Content-Security-Policy" content="{}">
 <meta name="viewport" content="width=device-width, initial-scale=1"><meta name="referrer" content="no-referrer"><link rel="icon" href="data:,">
-<title>{} · requeen</title>`, policy(), title)
+<title>{} · requeen</title>`, contentSecurityPolicy(), title)
 	if reloads {
-		p.put(`<meta http-equiv="refresh" content="2">`)
+		p.writeMarkup(`<meta http-equiv="refresh" content="2">`)
 	}
-	p.put("<style>" + style + `</style></head><body><header><b>requeen</b>`)
+	p.writeMarkup("<style>" + style + `</style></head><body><header><b>requeen</b>`)
 	if !p.isPublic {
-		p.put(`<nav aria-label="Pages"><a href=".">{}</a><a href="sheet">If everything is lost</a></nav>`,
+		p.writeMarkup(`<nav aria-label="Pages"><a href=".">{}</a><a href="sheet">If everything is lost</a></nav>`,
 			p.Config.Cluster.Name)
 	}
-	p.put("</header>\n<main>")
+	p.writeMarkup("</header>\n<main>")
 }
 
 func (p *page) end() string {
-	p.put("</main>\n<script>" + script + "</script></body></html>\n")
+	p.writeMarkup("</main>\n<script>" + script + "</script></body></html>\n")
 	return p.text.String()
 }
 
-// command writes a requeen command with the arguments. If an argument has control characters, it writes a note instead.
-func (p *page) command(purpose string, arguments ...string) {
+// writeRequeenCommand writes a requeen command with the arguments. If an argument has control characters, it writes a
+// note instead.
+func (p *page) writeRequeenCommand(purpose string, arguments ...string) {
 	line := p.Program
 	for _, a := range arguments {
-		if visible(a) != a {
-			p.put(`<p class="soft">This name can't be typed. Restore a folder above it.</p>`)
+		if replaceControlCharacters(a) != a {
+			p.writeMarkup(`<p class="soft">This name can't be typed. Restore a folder above it.</p>`)
 			return
 		}
 		line += " " + words.Argument(a)
 	}
-	p.line(purpose, line)
+	p.writeCommandLine(purpose, line)
 }
 
-// line writes a command line with a button that copies it. Each word gets an element of its own, since browsers break a
-// line at any hyphen.
-func (p *page) line(purpose, line string) {
-	p.put(`<div class="command"><span>{}</span><code>`, purpose)
+// writeCommandLine writes a command line with a button that copies it. Each word gets an element of its own, since
+// browsers break a line at any hyphen.
+func (p *page) writeCommandLine(purpose, line string) {
+	p.writeMarkup(`<div class="command"><span>{}</span><code>`, purpose)
 	for i, word := range strings.Split(line, " ") {
 		if i > 0 {
-			p.put(" ")
+			p.writeMarkup(" ")
 		}
-		p.put("<span>{}</span>", word)
+		p.writeMarkup("<span>{}</span>", word)
 	}
-	p.put(`</code><button type="button" class="copy">Copy</button></div>`)
+	p.writeMarkup(`</code><button type="button" class="copy">Copy</button></div>`)
 }
 
-// table begins a table, which endTable ends. A heading that ends with # marks a column of numbers, and one that ends
-// with ? a column that is hidden on phones.
-func (p *page) table(headings ...string) {
-	p.put(`<div class="card"><table><thead><tr>`)
+// beginTable begins a table, which endTable ends. A heading that ends with # marks a column of numbers, and one that
+// ends with ? a column that is hidden on phones.
+func (p *page) beginTable(headings ...string) {
+	p.writeMarkup(`<div class="card"><table><thead><tr>`)
 	for _, h := range headings {
 		class := map[byte]string{'#': "number", '?': "wide"}[h[len(h)-1]]
-		p.put(`<th scope="col" class="{}">{}</th>`, class, strings.TrimRight(h, "#?"))
+		p.writeMarkup(`<th scope="col" class="{}">{}</th>`, class, strings.TrimRight(h, "#?"))
 	}
-	p.put("</tr></thead><tbody>")
+	p.writeMarkup("</tr></thead><tbody>")
 }
 
-func (p *page) endTable() { p.put("</tbody></table></div>\n") }
+func (p *page) endTable() { p.writeMarkup("</tbody></table></div>\n") }
 
-func (p *page) failure(err error) {
+func (p *page) writeError(err error) {
 	for _, d := range diag.From(err) {
-		p.put(`<p class="note bad" role="alert"><b>{}</b> {} {}</p>`,
+		p.writeMarkup(`<p class="note bad" role="alert"><b>{}</b> {} {}</p>`,
 			words.Sentence(words.Capital(d.Summary)), d.Detail, words.Capital(d.Remedy))
 	}
 }
 
-func (p *page) when(t time.Time) string {
+func (p *page) formatTime(t time.Time) string {
 	if t.IsZero() {
 		return "never"
 	}
 	return t.In(p.Now.Location()).Format("Mon 2 Jan 2006, 15:04")
 }
 
-func (p *page) whenTaken(id string) string {
-	return p.when(cmp.Or(p.backup(id), &state.Backup{ID: id}).Taken())
+func (p *page) formatBackupTime(id string) string {
+	return p.formatTime(cmp.Or(p.backup(id), &state.Backup{ID: id}).Taken())
 }
 
-// link returns the relative URL of a page. parameters alternates the names and values of the query.
-func link(name string, parameters ...string) string {
+// pageURL returns the relative URL of a page. parameters alternates the names and values of the query.
+func pageURL(name string, parameters ...string) string {
 	query := url.Values{}
 	for i := 1; i < len(parameters); i += 2 {
 		query.Set(parameters[i-1], parameters[i])
@@ -149,6 +150,6 @@ func link(name string, parameters ...string) string {
 	return name + "?" + query.Encode()
 }
 
-func (at Place) link(name string) string {
-	return link(name, "backup", at.Backup, "source", at.Source, "path", at.Path)
+func (at Place) pageURL(name string) string {
+	return pageURL(name, "backup", at.Backup, "source", at.Source, "path", at.Path)
 }

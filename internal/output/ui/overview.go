@@ -17,28 +17,28 @@ import (
 
 // Public returns the overview as one HTML file that any web server can publish. It names no file, path, address or
 // repository.
-func Public(o Overview) string { return (&page{Overview: o, isPublic: true}).overview() }
+func Public(o Overview) string { return (&page{Overview: o, isPublic: true}).overviewPage() }
 
-func (p *page) overview() string {
+func (p *page) overviewPage() string {
 	p.begin(p.Config.Cluster.Name, p.Report == nil && p.Failure == nil)
-	p.headline()
-	p.findings()
-	p.applications()
+	p.writeHeadline()
+	p.writeFindings()
+	p.writeApplications()
 	for _, block := range p.Config.Backups {
-		p.history(block)
+		p.writeBackupHistory(block)
 	}
-	p.nodes()
+	p.writeNodes()
 	return p.end()
 }
 
-func (p *page) headline() {
+func (p *page) writeHeadline() {
 	name := p.Config.Cluster.Name
 	if p.Report == nil {
-		p.put(`<h1>{}</h1>`, name)
+		p.writeMarkup(`<h1>{}</h1>`, name)
 		if p.Failure != nil {
-			p.failure(p.Failure)
+			p.writeError(p.Failure)
 		} else {
-			p.put(`<p class="note" role="status">requeen checks the hosts. You can open the backups meanwhile.</p>`)
+			p.writeMarkup(`<p class="note" role="status">requeen checks the hosts. You can open the backups meanwhile.</p>`)
 		}
 		return
 	}
@@ -50,28 +50,28 @@ func (p *page) headline() {
 		class = "warn"
 	}
 	protected := lists.Filter(p.Report.Protection, func(a verdict.Application) bool { return a.State == verdict.Protected })
-	p.put(`<h1>{} <span class="badge {}">{}</span></h1>`+
+	p.writeMarkup(`<h1>{} <span class="badge {}">{}</span></h1>`+
 		`<p class="soft">{} of {} protected. The swarm is {}. Checked {}.</p>`,
 		name, class, text, strconv.Itoa(len(protected)), words.Count(len(p.Report.Protection), "application", "applications"),
-		string(p.Report.Condition.Name), p.when(p.Report.ObservedAt)+p.Now.Format(" MST"))
+		string(p.Report.Condition.Name), p.formatTime(p.Report.ObservedAt)+p.Now.Format(" MST"))
 	if drills := p.Report.DrillSummary(); drills != "" && !p.isPublic {
-		p.put(`<p class="soft">{}</p>`, drills)
+		p.writeMarkup(`<p class="soft">{}</p>`, drills)
 	}
 	for _, r := range p.Report.Repositories {
 		if r.Safety != nil && !p.isPublic { // the public must not learn whether an intruder could delete the backups
-			p.put(`<p class="soft">{}</p>`, status.SafetyLine(r.Name, *r.Safety, ""))
+			p.writeMarkup(`<p class="soft">{}</p>`, status.SafetyLine(r.Name, *r.Safety, ""))
 		}
 	}
 	var goodFor time.Duration
 	for _, b := range p.Config.Backups {
 		goodFor = max(goodFor, b.MaxAge)
 	}
-	p.put(`<p class="note bad" role="alert" hidden data-stale="{}">`+
+	p.writeMarkup(`<p class="note bad" role="alert" hidden data-stale="{}">`+
 		`This page is out of date. Backups may have stopped since.</p>`,
 		p.Report.ObservedAt.Add(goodFor+2*time.Hour).Format(time.RFC3339))
 }
 
-func (p *page) findings() {
+func (p *page) writeFindings() {
 	if p.Report == nil {
 		return
 	}
@@ -81,100 +81,100 @@ func (p *page) findings() {
 	}
 	for _, f := range slices.Concat(problems, notes) {
 		if p.isPublic {
-			f.Text, f.Remedy = titleOf(f.Code)+".", "For details: requeen status"
+			f.Text, f.Remedy = titleOfCode(f.Code)+".", "For details: requeen status"
 		}
 		class := map[status.Severity]string{status.NeedsHand: "bad", status.CannotTell: "warn"}[f.Severity]
-		p.put(`<div class="note {}">{}`, class, f.Text)
+		p.writeMarkup(`<div class="note {}">{}`, class, f.Text)
 		purpose, command, rest := words.CutCommand(f.Remedy)
 		for ; command != ""; purpose, command, rest = words.CutCommand(rest) {
 			if arguments, isOwn := strings.CutPrefix(command, "requeen "); isOwn && !p.isPublic {
 				command = p.Program + " " + arguments
 			}
-			p.line(purpose, command)
+			p.writeCommandLine(purpose, command)
 		}
-		p.put(` <span class="soft">{}</span></div>`, purpose)
+		p.writeMarkup(` <span class="soft">{}</span></div>`, purpose)
 	}
 }
 
-func titleOf(code string) string {
+func titleOfCode(code string) string {
 	row, _ := diag.Lookup(code)
 	return cmp.Or(row.Title, "Something needs a check")
 }
 
-func (p *page) protection() []verdict.Application {
+func (p *page) applicationVerdicts() []verdict.Application {
 	if p.Report == nil {
 		return nil
 	}
 	return p.Report.Protection
 }
 
-func (p *page) verdictBadge(a verdict.Application) {
+func (p *page) writeVerdictBadge(a verdict.Application) {
 	classes := map[verdict.State]string{verdict.Protected: "good", verdict.AtRisk: "warn", verdict.NotProtected: "bad"}
-	p.put(`<span class="badge {}">{}</span>`, classes[a.State], strings.ReplaceAll(string(a.State), "-", " "))
+	p.writeMarkup(`<span class="badge {}">{}</span>`, classes[a.State], strings.ReplaceAll(string(a.State), "-", " "))
 }
 
-func (p *page) applications() {
-	backups, list := p.backups(), slices.Clone(p.protection())
+func (p *page) writeApplications() {
+	backups, list := p.backups(), slices.Clone(p.applicationVerdicts())
 	slices.SortStableFunc(list, func(a, b verdict.Application) int {
 		return slices.Index(verdict.States, a.State) - slices.Index(verdict.States, b.State)
 	})
-	p.put("<h2>Applications</h2>")
+	p.writeMarkup("<h2>Applications</h2>")
 	if len(list) > 0 {
-		p.table("Application", "Verdict", "Last good backup", "Size#")
+		p.beginTable("Application", "Verdict", "Last good backup", "Size#")
 		for _, a := range list {
-			p.applicationRow(a)
+			p.writeApplicationRow(a)
 		}
 		p.endTable()
 	}
-	others := lists.Filter(ownersIn(backups), func(name string) bool {
+	others := lists.Filter(dataOwnersIn(backups), func(name string) bool {
 		return !slices.ContainsFunc(list, func(a verdict.Application) bool { return a.Name == name })
 	})
 	if len(others) > 0 && !p.isPublic {
-		p.put(`<p class="names"><span class="soft">In the backups:</span>`)
+		p.writeMarkup(`<p class="names"><span class="soft">In the backups:</span>`)
 		for _, name := range others {
-			p.put(` <a href="{}">{}</a>`, link("application", "name", name), name)
+			p.writeMarkup(` <a href="{}">{}</a>`, pageURL("application", "name", name), name)
 		}
-		p.put("</p>")
+		p.writeMarkup("</p>")
 	}
 }
 
-func (p *page) applicationRow(a verdict.Application) {
+func (p *page) writeApplicationRow(a verdict.Application) {
 	switch {
 	case !p.isPublic:
-		p.put(`<tr><td><a href="{}">{}</a></td><td>`, link("application", "name", a.Name), a.Name)
+		p.writeMarkup(`<tr><td><a href="{}">{}</a></td><td>`, pageURL("application", "name", a.Name), a.Name)
 	case strings.Contains(a.Name, "/"):
-		p.put("<tr><td>data of no application</td><td>")
+		p.writeMarkup("<tr><td>data of no application</td><td>")
 	default:
-		p.put("<tr><td>{}</td><td>", a.Name)
+		p.writeMarkup("<tr><td>{}</td><td>", a.Name)
 	}
-	p.verdictBadge(a)
+	p.writeVerdictBadge(a)
 	if a.Reason != "" && !p.isPublic {
-		p.put(`<small>{}</small>`, a.Reason)
+		p.writeMarkup(`<small>{}</small>`, a.Reason)
 	}
 	if a.Drills.Result != "" {
-		p.put(`<small>{}</small>`, p.drillText(a.Drills))
+		p.writeMarkup(`<small>{}</small>`, p.drillText(a.Drills))
 	}
 	age := "none"
 	if !a.AsOf.IsZero() && p.isPublic { // the file is read later, so an age would be wrong
-		age = p.when(a.AsOf)
+		age = p.formatTime(a.AsOf)
 	} else if !a.AsOf.IsZero() {
 		age = words.ShortSpan(p.Now.Sub(a.AsOf)) + " ago"
 	}
-	p.put(`</td><td>{}</td><td class="number">{}</td></tr>`+"\n", age, words.Size(a.Bytes))
+	p.writeMarkup(`</td><td>{}</td><td class="number">{}</td></tr>`+"\n", age, words.Size(a.Bytes))
 }
 
 // drillText describes the results of an application's drills. The public page gives dates instead of ages, and omits
 // the reason.
 func (p *page) drillText(d verdict.Drills) string {
 	if p.isPublic {
-		return d.Text(p.when)
+		return d.Text(p.formatTime)
 	}
 	return strings.TrimSuffix(d.Text(verdict.Ago(p.Now))+": "+d.Reason, ": ")
 }
 
-// ownersIn returns the names of the applications with data in the backups, and the IDs of the sources that belong to no
-// application.
-func ownersIn(backups []*state.Backup) (names []string) {
+// dataOwnersIn returns the names of the applications with data in the backups, and the IDs of the sources that belong
+// to no application.
+func dataOwnersIn(backups []*state.Backup) (names []string) {
 	for _, b := range backups {
 		for _, d := range b.Data {
 			if d.Application != "" || d.Kind != state.DataImage {
@@ -185,12 +185,12 @@ func ownersIn(backups []*state.Backup) (names []string) {
 	return lists.Set(names)
 }
 
-func (p *page) nodes() {
+func (p *page) writeNodes() {
 	if p.Report == nil {
 		return
 	}
-	p.put("<h2>Nodes</h2>")
-	p.table("Node", "Role", "State", "Docker?", "Free disk#")
+	p.writeMarkup("<h2>Nodes</h2>")
+	p.beginTable("Node", "Role", "State", "Docker?", "Free disk#")
 	for _, n := range p.Report.Nodes {
 		class, free := "good", "unknown"
 		if !n.Fine || n.Unseen() {
@@ -202,7 +202,7 @@ func (p *page) nodes() {
 		if p.isPublic {
 			n.EngineVersion = "–"
 		}
-		p.put(`<tr><td>{}</td><td>{}</td><td><span class="badge {}">{}</span></td>`+
+		p.writeMarkup(`<tr><td>{}</td><td>{}</td><td><span class="badge {}">{}</span></td>`+
 			`<td class="wide">{}</td><td class="number">{}</td></tr>`+"\n",
 			n.Name, n.Role, class, string(n.State), n.EngineVersion, free)
 	}

@@ -24,151 +24,153 @@ type request struct {
 	page  *page
 }
 
-func (r *request) value(name string) string { return r.URL.Query().Get(name) }
+func (r *request) queryValue(name string) string { return r.URL.Query().Get(name) }
 
 func (r *request) serve(name string) {
 	r.page = &page{Overview: r.store.Overview(r.Context(), name == "")}
 	switch name {
 	case "":
-		r.show(http.StatusOK, r.page.overview())
+		r.respondHTML(http.StatusOK, r.page.overviewPage())
 	case "sheet":
-		r.show(http.StatusOK, r.page.sheet())
+		r.respondHTML(http.StatusOK, r.page.recoverySheetPage())
 	case "application":
-		r.show(http.StatusOK, r.page.applicationPage(r.value("name"), r.value("backup")))
+		r.respondHTML(http.StatusOK, r.page.applicationPage(r.queryValue("name"), r.queryValue("backup")))
 	case "search":
-		r.search()
+		r.serveSearch()
 	case "tables":
-		r.tables()
+		r.serveTables()
 	case "dump":
-		r.dump()
+		r.serveDump()
 	case "files", "file", "versions", "download", "folder":
 		r.servePlace(name)
 	default:
-		r.fail(http.StatusNotFound, fmt.Errorf("there is no page %q", name))
+		r.respondError(http.StatusNotFound, fmt.Errorf("there is no page %q", name))
 	}
 }
 
-func (r *request) show(code int, document string) {
+func (r *request) respondHTML(code int, document string) {
 	r.w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	r.w.WriteHeader(code)
 	_, _ = io.WriteString(r.w, document) // a write fails only if the browser has disconnected
 }
 
-func (r *request) fail(code int, err error) {
+func (r *request) respondError(code int, err error) {
 	r.page.begin("Error", false)
-	r.page.failure(err)
-	r.show(code, r.page.end())
+	r.page.writeError(err)
+	r.respondHTML(code, r.page.end())
 }
 
 func (r *request) servePlace(name string) {
-	at := Place{r.value("backup"), r.value("source"), strings.TrimPrefix(path.Clean("/"+r.value("path")), "/")}
+	at := Place{r.queryValue("backup"), r.queryValue("source"),
+		strings.TrimPrefix(path.Clean("/"+r.queryValue("path")), "/")}
 	b := cmp.Or(r.page.backup(at.Backup), &state.Backup{})
 	d := b.Source(at.Source)
 	if d == nil || !hasFiles(*d) {
-		r.fail(http.StatusNotFound, fmt.Errorf("no backup %q has files of %q", at.Backup, at.Source))
+		r.respondError(http.StatusNotFound, fmt.Errorf("no backup %q has files of %q", at.Backup, at.Source))
 		return
 	}
 	base := path.Base(cmp.Or(at.Path, state.SourceSubject(d.Name)))
 	switch name {
 	case "download":
-		r.download(base, func(to io.Writer) error { return r.store.WriteFile(r.Context(), at, to) })
+		r.serveDownload(base, func(to io.Writer) error { return r.store.WriteFile(r.Context(), at, to) })
 	case "folder":
-		r.download(base+".tar", func(to io.Writer) error { return r.store.WriteFolder(r.Context(), at, to) })
+		r.serveDownload(base+".tar", func(to io.Writer) error { return r.store.WriteFolder(r.Context(), at, to) })
 	case "versions":
 		r.page.begin(base, false)
-		r.page.put("<h1>Versions of {}</h1>", base)
-		r.page.versions(r.store.Find(r.Context(), Query{Sources: []string{at.Source}, Path: at.Path}))
-		r.show(http.StatusOK, r.page.end())
+		r.page.writeMarkup("<h1>Versions of {}</h1>", base)
+		r.page.writeSearchResults(r.store.Find(r.Context(), Query{Sources: []string{at.Source}, Path: at.Path}))
+		r.respondHTML(http.StatusOK, r.page.end())
 	case "file":
-		r.file(at, d)
+		r.serveFile(at, d)
 	default:
-		r.files(at, d)
+		r.serveDirectory(at, d)
 	}
 }
 
-func (r *request) files(at Place, d *state.BackupData) {
+func (r *request) serveDirectory(at Place, d *state.BackupData) {
 	files, err := r.store.List(r.Context(), at)
 	switch {
 	case errors.Is(err, ErrNoFolder):
-		r.show(http.StatusNotFound, r.page.absentPage(at, d))
+		r.respondHTML(http.StatusNotFound, r.page.missingPathPage(at, d))
 	case err != nil:
-		r.fail(http.StatusBadGateway, err)
+		r.respondError(http.StatusBadGateway, err)
 	case d.File && len(files) == 1:
 		at.Path = files[0].Name
-		r.show(http.StatusOK, r.page.filePage(at, d, files[0], nil))
+		r.respondHTML(http.StatusOK, r.page.filePage(at, d, files[0], nil))
 	default:
-		number, _ := strconv.Atoi(r.value("page"))
-		r.show(http.StatusOK, r.page.filesPage(at, d, files, number))
+		number, _ := strconv.Atoi(r.queryValue("page"))
+		r.respondHTML(http.StatusOK, r.page.filesPage(at, d, files, number))
 	}
 }
 
-func (r *request) file(at Place, d *state.BackupData) {
+func (r *request) serveFile(at Place, d *state.BackupData) {
 	dir, name := path.Split(at.Path)
 	files, err := r.store.List(r.Context(), Place{at.Backup, at.Source, strings.TrimSuffix(dir, "/")})
 	switch f := lists.Pointer(files, func(f *File) bool { return f.Name == name }); {
 	case err != nil && !errors.Is(err, ErrNoFolder):
-		r.fail(http.StatusBadGateway, err)
+		r.respondError(http.StatusBadGateway, err)
 	case f == nil:
-		r.show(http.StatusNotFound, r.page.absentPage(at, d))
+		r.respondHTML(http.StatusNotFound, r.page.missingPathPage(at, d))
 	default:
-		r.show(http.StatusOK, r.page.filePage(at, d, *f, files))
+		r.respondHTML(http.StatusOK, r.page.filePage(at, d, *f, files))
 	}
 }
 
-func (r *request) search() {
-	p, name := r.page, r.value("name")
-	q, a := Query{Text: r.value("text")}, p.application(name)
+func (r *request) serveSearch() {
+	p, name := r.page, r.queryValue("name")
+	q, a := Query{Text: r.queryValue("text")}, p.applicationVerdict(name)
 	for _, b := range p.backups() {
-		for _, d := range dataOf(a, b) {
+		for _, d := range sourcesOfApplication(a, b) {
 			q.Sources = lists.AppendNew(q.Sources, d.ID())
 		}
 	}
 	p.begin("Search", false)
-	p.put(`<h1>Search in all backups of <a href="{}">{}</a></h1><div class="forms">`, link("application", "name", name), name)
-	p.searchForm(name, q.Text)
-	p.put("</div>")
-	p.warnOfUnassigned()
-	p.versions(r.store.Find(r.Context(), q))
-	r.show(http.StatusOK, p.end())
+	p.writeMarkup(`<h1>Search in all backups of <a href="{}">{}</a></h1><div class="forms">`,
+		pageURL("application", "name", name), name)
+	p.writeSearchForm(name, q.Text)
+	p.writeMarkup("</div>")
+	p.warnOfUnassignedSources()
+	p.writeSearchResults(r.store.Find(r.Context(), q))
+	r.respondHTML(http.StatusOK, p.end())
 }
 
-// dump sends a dump of a backed-up database. It accepts only POST, since a browser may prefetch a link, and a dump
+// serveDump sends a dump of a backed-up database. It accepts only POST, since a browser may prefetch a link, and a dump
 // starts a database server.
-func (r *request) dump() {
+func (r *request) serveDump() {
 	if r.Method != http.MethodPost {
-		r.fail(http.StatusMethodNotAllowed, fmt.Errorf("a dump is not made for %s. Use its button", r.Method))
+		r.respondError(http.StatusMethodNotAllowed, fmt.Errorf("a dump is not made for %s. Use its button", r.Method))
 		return
 	}
-	backup, database := r.value("backup"), r.value("database")
+	backup, database := r.queryValue("backup"), r.queryValue("database")
 	name := database[strings.LastIndex(database, ":")+1:] + "-" + backup + ".dump"
-	r.download(name, func(to io.Writer) error { return r.store.WriteDump(r.Context(), backup, database, to) })
+	r.serveDownload(name, func(to io.Writer) error { return r.store.WriteDump(r.Context(), backup, database, to) })
 }
 
-// attachment is a writer for a download. It sets the HTTP headers with the first write, so that an earlier failure can
-// still be shown as an error page.
-type attachment struct {
+// downloadWriter is a writer for a download. It sets the HTTP headers with the first write, so that an earlier failure
+// can still be shown as an error page.
+type downloadWriter struct {
 	w        http.ResponseWriter
 	name     string
 	hasBegun bool
 }
 
-func (a *attachment) Write(p []byte) (int, error) {
+func (a *downloadWriter) Write(p []byte) (int, error) {
 	if !a.hasBegun {
 		a.hasBegun = true
 		a.w.Header().Set("Content-Type", "application/octet-stream")
-		disposition := mime.FormatMediaType("attachment", map[string]string{"filename": visible(a.name)})
+		disposition := mime.FormatMediaType("attachment", map[string]string{"filename": replaceControlCharacters(a.name)})
 		a.w.Header().Set("Content-Disposition", cmp.Or(disposition, "attachment"))
 	}
 	return a.w.Write(p)
 }
 
-// heldBytes is how much of a download is buffered before it starts, because a dump writes its first lines before it can
-// fail.
-const heldBytes = 64 << 10
+// downloadBufferBytes is how much of a download is buffered before it starts, because a dump writes its first lines
+// before it can fail.
+const downloadBufferBytes = 64 << 10
 
-func (r *request) download(name string, write func(io.Writer) error) {
-	to := &attachment{w: r.w, name: name}
-	held := bufio.NewWriterSize(to, heldBytes)
+func (r *request) serveDownload(name string, write func(io.Writer) error) {
+	to := &downloadWriter{w: r.w, name: name}
+	held := bufio.NewWriterSize(to, downloadBufferBytes)
 	switch err := write(held); {
 	case err == nil:
 		_, _ = to.Write(nil) // an empty file needs the headers too
@@ -176,6 +178,6 @@ func (r *request) download(name string, write func(io.Writer) error) {
 	case to.hasBegun:
 		panic(http.ErrAbortHandler) // the browser must not take a partial download for a complete one
 	default:
-		r.fail(http.StatusBadGateway, err)
+		r.respondError(http.StatusBadGateway, err)
 	}
 }

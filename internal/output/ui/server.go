@@ -42,13 +42,13 @@ func IsLoopback(host string) bool {
 	return host == "localhost" || err == nil && ip.IsLoopback()
 }
 
-func isSame(secret, given string) bool {
+func isSameSecret(secret, given string) bool {
 	return subtle.ConstantTimeCompare([]byte(secret), []byte(given)) == 1
 }
 
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for name, value := range map[string]string{
-		"Content-Security-Policy":      policy() + "; frame-ancestors 'none'",
+		"Content-Security-Policy":      contentSecurityPolicy() + "; frame-ancestors 'none'",
 		"X-Content-Type-Options":       "nosniff",
 		"Referrer-Policy":              "no-referrer",
 		"Cache-Control":                "no-store",
@@ -61,9 +61,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !IsLoopback(r.Host):
 		http.Error(w, fmt.Sprintf("This page is served only as localhost, not as %q.", r.Host), http.StatusForbidden)
-	case isSame(s.token, token) && hasSlash:
+	case isSameSecret(s.token, token) && hasSlash:
 		(&request{store: s.store, w: w, Request: r}).serve(name)
-	case isSame(s.token, token), ticket != nil && isSame(*ticket, token) && s.ticket.CompareAndSwap(ticket, nil):
+	case isSameSecret(s.token, token), ticket != nil && isSameSecret(*ticket, token) &&
+		s.ticket.CompareAndSwap(ticket, nil):
 		http.Redirect(w, r, s.Path(), http.StatusSeeOther)
 	default:
 		http.Error(w, "This address is not valid any more. Open the one that requeen ui has printed.", http.StatusForbidden)

@@ -9,8 +9,8 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// logins describes the credentials that a repository needs, by the scheme of its URL.
-var logins = map[string]string{
+// credentialsByScheme describes the credentials that a repository needs, by the scheme of its URL.
+var credentialsByScheme = map[string]string{
 	"file":   "that disk or share, mounted at the same path",
 	"sftp":   "an ssh key that the server accepts",
 	"s3":     "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or a profile",
@@ -18,25 +18,25 @@ var logins = map[string]string{
 	"azblob": "AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN, or an az login",
 }
 
-// sheet returns a printable page with the instructions for recovering from a total loss. It names keys and variables,
-// but shows none of their values.
-func (p *page) sheet() string {
+// recoverySheetPage returns a printable page with the instructions for recovering from a total loss. It names keys and
+// variables, but shows none of their values.
+func (p *page) recoverySheetPage() string {
 	cfg := p.Config
 	p.begin("If everything is lost", false)
-	p.put(`<h1>If everything of {} is lost</h1><p class="soft">As of {}. It holds no secret. `+
+	p.writeMarkup(`<h1>If everything of {} is lost</h1><p class="soft">As of {}. It holds no secret. `+
 		`Keep a copy where it outlasts the servers. <button type="button" class="print">Print</button></p>`,
-		cfg.Cluster.Name, p.when(p.Now))
-	p.put("<h2>What you need</h2>")
-	p.table("What", "Which", "Where it is kept?")
+		cfg.Cluster.Name, p.formatTime(p.Now))
+	p.writeMarkup("<h2>What you need</h2>")
+	p.beginTable("What", "Which", "Where it is kept?")
 	need := func(what, which string) {
-		p.put(`<tr><td>{}</td><td>{}</td><td class="blank"></td></tr>`, what, which)
+		p.writeMarkup(`<tr><td>{}</td><td>{}</td><td class="blank"></td></tr>`, what, which)
 	}
 	var gets []string
 	for _, r := range cfg.Repositories {
 		url := r.URL // a repository's URL never contains a password
 		scheme, _, _ := strings.Cut(url, ":")
 		need("Repository "+r.Name, url)
-		need("Access to it", cmp.Or(logins[scheme], "its credentials"))
+		need("Access to it", cmp.Or(credentialsByScheme[scheme], "its credentials"))
 		get := "requeen backup get -config -out " + words.Argument(cfg.Cluster.Name) + " -url " + words.Argument(url)
 		if !r.Plaintext {
 			need("The identity file. Without it no backup opens",
@@ -62,28 +62,28 @@ func (p *page) sheet() string {
 		need("The swarm's unlock key", "for cluster.unlock_key")
 	}
 	p.endTable()
-	p.sheetSteps(gets)
+	p.writeRecoverySteps(gets)
 	return p.end()
 }
 
-func (p *page) sheetSteps(gets []string) {
+func (p *page) writeRecoverySteps(gets []string) {
 	var hosts string
 	var names []string
 	for _, n := range p.Config.Nodes {
 		hosts += " -host " + n.Name + "=ssh://root@NEW_ADDRESS"
 		names = append(names, n.Name+" ("+n.Role+", now "+n.Address+")")
 	}
-	p.put(`<h2>What to do</h2><ol><li><p>Get new hosts with Docker and ssh for {}. `+
+	p.writeMarkup(`<h2>What to do</h2><ol><li><p>Get new hosts with Docker and ssh for {}. `+
 		`Don't run <code>docker swarm init</code> there, and install no panel.</p></li>
 <li><p>Install requeen and restic on a Linux machine that reaches them. `+
 		`Set the environment variables and <code>-var</code> values that your configuration uses, if any.</p></li><li>`,
 		words.List(names))
 	for i, get := range gets {
-		p.line([]string{"Get the configuration from the backup", "Or from this repository"}[min(i, 1)], get+hosts)
+		p.writeCommandLine([]string{"Get the configuration from the backup", "Or from this repository"}[min(i, 1)], get+hosts)
 	}
-	p.put("</li><li>")
-	p.line("Read the plan, and approve it", "cd "+words.Argument(p.Config.Cluster.Name)+" && requeen apply")
-	p.put("</li><li>")
-	p.line("Point DNS to the new addresses, and check", "requeen status")
-	p.put(`</li></ol><p class="soft">The whole guide is in the program: <code>requeen explain recovery</code></p>`)
+	p.writeMarkup("</li><li>")
+	p.writeCommandLine("Read the plan, and approve it", "cd "+words.Argument(p.Config.Cluster.Name)+" && requeen apply")
+	p.writeMarkup("</li><li>")
+	p.writeCommandLine("Point DNS to the new addresses, and check", "requeen status")
+	p.writeMarkup(`</li></ol><p class="soft">The whole guide is in the program: <code>requeen explain recovery</code></p>`)
 }

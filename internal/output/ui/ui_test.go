@@ -61,7 +61,7 @@ func (fakeStore) Contents(context.Context, Place) ([]state.Contents, error) {
 }
 
 func (fakeStore) WriteFile(_ context.Context, _ Place, to io.Writer) error {
-	_, err := to.Write(make([]byte, 2*heldBytes))
+	_, err := to.Write(make([]byte, 2*downloadBufferBytes))
 	return errors.Join(err, errors.New("a blob is damaged"))
 }
 
@@ -101,7 +101,7 @@ func TestGuards(t *testing.T) {
 
 func TestNamesStayText(t *testing.T) {
 	s, at := NewServer(fakeStore{}), Place{backupOf(0).ID, "volume.uploads", hostile}
-	for _, target := range []string{"", link("application", "name", hostile), at.link("files"), at.link("file"), at.link("tables")} {
+	for _, target := range []string{"", pageURL("application", "name", hostile), at.pageURL("files"), at.pageURL("file"), at.pageURL("tables")} {
 		if text := get(t, s, "localhost", s.Path()+target).Body.String(); strings.Contains(text, "<img") || !strings.Contains(text, "&lt;img") {
 			t.Errorf("%q does not show the name as text", target)
 		}
@@ -110,7 +110,7 @@ func TestNamesStayText(t *testing.T) {
 
 func TestLargeFolderIsPaged(t *testing.T) {
 	s := NewServer(fakeStore{})
-	text := get(t, s, "localhost", s.Path()+Place{backupOf(0).ID, "volume.uploads", ""}.link("files")+"&page=9999").Body.String()
+	text := get(t, s, "localhost", s.Path()+Place{backupOf(0).ID, "volume.uploads", ""}.pageURL("files")+"&page=9999").Body.String()
 	if rows := strings.Count(text, "<tr><td>"); rows != pageSize || !strings.Contains(text, ">file-49999<") {
 		t.Errorf("the last page has %d rows, or lacks the last file", rows)
 	}
@@ -119,10 +119,10 @@ func TestLargeFolderIsPaged(t *testing.T) {
 func TestPlacesThatAreNoFolders(t *testing.T) {
 	s, id := NewServer(fakeStore{}), backupOf(0).ID
 	for target, want := range map[string]string{
-		Place{id, "directory./etc/app.conf", ""}.link("files"): `path=app.conf&amp;source=directory.%2Fetc%2Fapp.conf">Download<`,
-		Place{id, "volume.uploads", "gone"}.link("files"):      "This backup does not have it.",
-		Place{id, "volume.uploads", "gone/a"}.link("file"):     "This backup does not have it.",
-		Place{id, "volume.uploads", ""}.link("files"):          "link to releases/7",
+		Place{id, "directory./etc/app.conf", ""}.pageURL("files"): `path=app.conf&amp;source=directory.%2Fetc%2Fapp.conf">Download<`,
+		Place{id, "volume.uploads", "gone"}.pageURL("files"):      "This backup does not have it.",
+		Place{id, "volume.uploads", "gone/a"}.pageURL("file"):     "This backup does not have it.",
+		Place{id, "volume.uploads", ""}.pageURL("files"):          "link to releases/7",
 	} {
 		if !strings.Contains(get(t, s, "localhost", s.Path()+target).Body.String(), want) {
 			t.Errorf("%s lacks %q", target, want)
@@ -132,7 +132,7 @@ func TestPlacesThatAreNoFolders(t *testing.T) {
 
 func TestBackupHasOneTime(t *testing.T) {
 	s := NewServer(fakeStore{})
-	for _, target := range []string{link("application", "name", "shop"), Place{backupOf(0).ID, "volume.uploads", ""}.link("files")} {
+	for _, target := range []string{pageURL("application", "name", "shop"), Place{backupOf(0).ID, "volume.uploads", ""}.pageURL("files")} {
 		if !strings.Contains(get(t, s, "localhost", s.Path()+target).Body.String(), "10 Mar 2026, 03:01") {
 			t.Errorf("%s lacks the time of the manifest", target)
 		}
@@ -143,7 +143,7 @@ func TestFailedDownloadIsNoFile(t *testing.T) {
 	s := NewServer(fakeStore{})
 	server := httptest.NewServer(s)
 	defer server.Close()
-	req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL+s.Path()+Place{backupOf(0).ID, "volume.uploads", "a.html"}.link("download"), nil)
+	req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL+s.Path()+Place{backupOf(0).ID, "volume.uploads", "a.html"}.pageURL("download"), nil)
 	answer, err := server.Client().Do(req)
 	if err != nil {
 		t.Fatal(err)
@@ -156,7 +156,7 @@ func TestFailedDownloadIsNoFile(t *testing.T) {
 
 func TestEarlyFailureOfADownloadIsShown(t *testing.T) {
 	s := NewServer(fakeStore{})
-	if w := get(t, s, "localhost", s.Path()+Place{backupOf(0).ID, "volume.uploads", ""}.link("folder")); w.Code == http.StatusOK || !strings.Contains(w.Body.String(), "key is missing") {
+	if w := get(t, s, "localhost", s.Path()+Place{backupOf(0).ID, "volume.uploads", ""}.pageURL("folder")); w.Code == http.StatusOK || !strings.Contains(w.Body.String(), "key is missing") {
 		t.Errorf("status %d: %s", w.Code, w.Body)
 	}
 }
@@ -187,10 +187,10 @@ func TestNights(t *testing.T) {
 		"none kept, good, failed, partial, failed, none kept, none kept, good, none kept":    {Schedule: &schema.Schedule{At: "03:00"}, Keep: &schema.Keep{Daily: 3, Weekly: 4}},
 		"none kept, good, none kept, partial, failed, none kept, none kept, good, none kept": {Schedule: &schema.Schedule{At: "Mon,Thu 03:00"}},
 	} {
-		nights := nightsOf(block, backups, today)
+		nights := statusByDay(block, backups, today)
 		var got []string
 		for ago := range 9 {
-			got = append(got, nights[today.AddDate(0, 0, -ago).Format(time.DateOnly)].word())
+			got = append(got, nights[today.AddDate(0, 0, -ago).Format(time.DateOnly)].label())
 		}
 		if strings.Join(got, ", ") != want {
 			t.Errorf("got %q, want %s", got, want)

@@ -129,7 +129,7 @@ func (s Screen) foundData(b state.Backup, row func(label, text string)) {
 		rows = append(rows, append(cells, plain(foundNote(d))))
 	}
 	s.table("    ", rows[0], rows[1:])
-	s.more("    ", rest, "-all")
+	s.writeOmittedRowsHint("    ", rest, "-all")
 }
 
 // snapshotCells returns what a source has added, and its snapshot.
@@ -256,5 +256,5 @@ func (s Screen) containers(b state.Backup, row func(label, text string)) {
 		rows = append(rows, []string{plain(state.ContainerPart + "." + c.Name), plain(c.Node), plain(c.Image), note})
 	}
 	s.table("    ", rows[0], rows[1:])
-	s.more("    ", rest, "-all")
+	s.writeOmittedRowsHint("    ", rest, "-all")
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// databaseStatus returns a line on how a database was backed up, and when a drill last tested it.
-func databaseStatus(r *status.Report, d status.Database) string {
+// describeDatabaseStatus returns a line on how a database was backed up, and when a drill last tested it.
+func describeDatabaseStatus(r *status.Report, d status.Database) string {
 	db := state.Database{Kind: d.Kind, Name: d.Name, Method: d.Method}
 	drill := "not yet " + drillVerb(d.Kind) + " in a drill"
 	if !d.StartedAt.IsZero() {

@@ -73,7 +73,7 @@ func (s Screen) Drift(d *plan.Drift) {
 	s.labelled("", "Condition", fmt.Sprintf("%s. %s", d.Condition.Name, d.Condition.Reason))
 	s.printf("\n")
 	if len(d.Differs) > 0 {
-		s.writeDocument(titled("Different from the configuration", unmetGoals(d.Differs, s.Verbose)...))
+		s.writeDocument(titled("Different from the configuration", unmetGoalDiagnostics(d.Differs, s.Verbose)...))
 		s.printf("\n")
 	}
 	if len(d.Backups) > 0 {

@@ -8,25 +8,25 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// mostDrawn is the largest number of steps that get diagrams. A page with more would be too large to read.
-const mostDrawn = 150
+// maxDrawnSteps is the largest number of steps that get diagrams. A page with more would be too large to read.
+const maxDrawnSteps = 150
 
-// drawnSteps returns the "Before" and "After" diagrams of each step, by the step's number. A step that changes nothing
+// stepDiagrams returns the "Before" and "After" diagrams of each step, by the step's number. A step that changes nothing
 // in the diagram has none.
-func drawnSteps(p *plan.Plan) map[int][]layout.Block {
+func stepDiagrams(p *plan.Plan) map[int][]layout.Block {
 	figures := map[int][]layout.Block{}
-	few := len(p.Steps) <= mostDrawn
+	few := len(p.Steps) <= maxDrawnSteps
 	changes := 0
 	last := drawing{}
 	for _, f := range frames(p, func(_ int, news bool) bool {
 		if news {
 			changes++
 		}
-		return few || news && changes <= mostDrawn
+		return few || news && changes <= maxDrawnSteps
 	}) {
 		now := draw(f)
 		if f.after > 0 {
-			if acted := actedOn(p.Steps[f.after-1]); len(f.changed) > 0 || !now.same(last) {
+			if acted := nodesActedOn(p.Steps[f.after-1]); len(f.changed) > 0 || !now.same(last) {
 				figures[f.after] = []layout.Block{layout.Figure{Caption: "Before", SVG: last.svg(marks{acted: acted})},
 					layout.Figure{Caption: "After", SVG: now.svg(marks{acted, f.changed})}}
 			}
@@ -36,8 +36,8 @@ func drawnSteps(p *plan.Plan) map[int][]layout.Block {
 	return figures
 }
 
-// actedOn returns the set of nodes that a step acts on, by their names in the diagram.
-func actedOn(s plan.Step) map[string]bool {
+// nodesActedOn returns the set of nodes that a step acts on, by their names in the diagram.
+func nodesActedOn(s plan.Step) map[string]bool {
 	acted := map[string]bool{s.Node: true}
 	if s.Node == "" && s.Entry != "" { // an entry that no node block declares
 		acted[fmt.Sprintf("%s (node %s)", s.Host, s.Entry[:min(8, len(s.Entry))])] = true
@@ -48,9 +48,9 @@ func actedOn(s plan.Step) map[string]bool {
 	return acted
 }
 
-// overview returns diagrams of the cluster before the plan, at the step where the fewest managers may fail, and at the
-// end. It returns nil if the steps change nothing in the diagram.
-func overview(p *plan.Plan) []layout.Figure {
+// overviewDiagrams returns diagrams of the cluster before the plan, at the step where the fewest managers may fail, and
+// at the end. It returns nil if the steps change nothing in the diagram.
+func overviewDiagrams(p *plan.Plan) []layout.Figure {
 	thin := thinnest(p)
 	var list []layout.Figure
 	for _, f := range frames(p, func(place int, _ bool) bool { return place == thin || place == len(p.Steps) }) {

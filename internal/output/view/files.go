@@ -22,8 +22,8 @@ type FoundFile struct {
 	Backups     int
 }
 
-// mostVersions is how many versions of files a search shows without the flag -all.
-const mostVersions = 40
+// maxShownVersions is how many versions of files a search shows without the flag -all.
+const maxShownVersions = 40
 
 // FoundFiles writes the versions of each file, and the command that restores the last one. apply is the beginning of
 // that command.
@@ -32,9 +32,9 @@ func (s Screen) FoundFiles(list []FoundFile, all bool, apply string) {
 		return
 	}
 	shown := list
-	if earlier := len(list) - mostVersions; earlier > 0 && !all { // the newest versions come last
+	if earlier := len(list) - maxShownVersions; earlier > 0 && !all { // the newest versions come last
 		shown = list[earlier:]
-		s.more("", words.Count(earlier, "version is", "versions are")+" not shown", "-all")
+		s.writeOmittedRowsHint("", words.Count(earlier, "version is", "versions are")+" not shown", "-all")
 	}
 	for _, versions := range words.Alike(shown, func(f FoundFile) string { return f.Source + "/" + f.Path }) {
 		s.printf("%s  %s\n", plain(versions[0].Source), s.paint(bold, plain(versions[0].Path)))
@@ -53,11 +53,11 @@ func (s Screen) FoundFiles(list []FoundFile, all bool, apply string) {
 		s.table("  ", nil, rows)
 	}
 	s.printf("\n")
-	s.Offer(putBack(shown[len(shown)-1], apply))
+	s.Offer(fileRestoreAdvice(shown[len(shown)-1], apply))
 }
 
-// putBack returns a text that ends with the command that restores a version of a file, on a line of its own.
-func putBack(f FoundFile, apply string) string {
+// fileRestoreAdvice returns a text that ends with the command that restores a version of a file, on a line of its own.
+func fileRestoreAdvice(f FoundFile, apply string) string {
 	command := apply + " -restore=" + f.Last + " -only=" + words.Argument(plain(f.Source))
 	switch {
 	case f.IsSource:

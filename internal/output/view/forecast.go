@@ -12,8 +12,8 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// outcomeWords holds the phrase that follows a count of services for each outcome, in the singular and the plural.
-var outcomeWords = map[document.Outcome][2]string{
+// outcomePhrases holds the phrase that follows a count of services for each outcome, in the singular and the plural.
+var outcomePhrases = map[document.Outcome][2]string{
 	document.WithoutData: {"lacks its data", "lack their data"},
 	document.NoNode:      {"has no node", "have no node"},
 	document.Waits:       {"is down", "are down"},
@@ -59,7 +59,7 @@ func forecastCounts(p *plan.Plan) string {
 		all := lists.Filter(forecastsOf(p), func(f plan.Forecast) bool { return f.Outcome == outcome && !f.Refused })
 		short := lists.Count(all, isShort)
 		if n := len(all) - short; n > 0 {
-			parts = append(parts, words.Count(n, outcomeWords[outcome][0], outcomeWords[outcome][1]))
+			parts = append(parts, words.Count(n, outcomePhrases[outcome][0], outcomePhrases[outcome][1]))
 		}
 		if short > 0 {
 			parts = append(parts, words.Count(short, "lacks replicas", "lack replicas"))
@@ -74,23 +74,23 @@ func forecastCounts(p *plan.Plan) string {
 	return strings.Join(parts, ", ")
 }
 
-func hasTrouble(p *plan.Plan) bool {
+func forecastsProblem(p *plan.Plan) bool {
 	return slices.ContainsFunc(forecastsOf(p), func(f plan.Forecast) bool { return f.Outcome.IsTrouble() })
 }
 
-// impact returns the section on how the plan affects the applications, the quorum, and the consequences of losing a
-// host.
-func (v planView) impact() layout.Block {
-	return titled("Impact", slices.Concat(v.forecast(), v.quorum(), v.unfenced(), lossDiff(v.IfLost, v.PlannedAt)),
+// impactSection returns the section on how the plan affects the applications, the quorum, and the consequences of
+// losing a host.
+func (v planView) impactSection() layout.Block {
+	return titled("Impact", slices.Concat(v.forecastDiff(), v.quorumDiff(), v.unfenced(), lossDiff(v.IfLost, v.PlannedAt)),
 		layout.Paragraph{Label: "Traffic", Text: v.traffic})
 }
 
-// forecast returns a diff with every service that will have a problem after the plan, and the first few services with
-// other outcomes.
-func (v planView) forecast() (diff layout.Diff) {
-	room, omitted := mostRows, 0
+// forecastDiff returns a diff with every service that will have a problem after the plan, and the first few services
+// with other outcomes.
+func (v planView) forecastDiff() (diff layout.Diff) {
+	remainingRows, omitted := mostRows, 0
 	if v.isCompact {
-		room = 0
+		remainingRows = 0
 	}
 	news := lists.Filter(forecastsOf(v.Plan), func(f plan.Forecast) bool {
 		return f.Refused || !v.isCurrentProblem(f.Name+" "+f.Text, f.Remedy)
@@ -103,11 +103,11 @@ func (v planView) forecast() (diff layout.Diff) {
 			action, most = layout.Alert, len(group)
 		case v.isVerbose || v.isReview:
 			most = len(group)
-		case room == 0:
+		case remainingRows == 0:
 			omitted += len(group)
 			continue
 		default:
-			room--
+			remainingRows--
 		}
 		if f.Outcome == document.Starts {
 			action = layout.Add
@@ -135,9 +135,9 @@ func (v planView) forecast() (diff layout.Diff) {
 	return diff
 }
 
-// quorum returns a diff with how many managers may fail at the plan's weakest point and at its end. It returns nil if
-// no step changes nodes, or if there is only one manager.
-func (v planView) quorum() layout.Diff {
+// quorumDiff returns a diff with how many managers may fail at the plan's weakest point and at its end. It returns nil
+// if no step changes nodes, or if there is only one manager.
+func (v planView) quorumDiff() layout.Diff {
 	changesNodes := slices.ContainsFunc(v.Steps, func(s plan.Step) bool { return !s.Kind.Unseen() })
 	hasSeveral := slices.ContainsFunc(v.Steps, func(s plan.Step) bool { return s.Margin.Managers > 1 })
 	if !changesNodes || !hasSeveral && len(v.Fingerprint.Managers) <= 1 {
@@ -145,9 +145,9 @@ func (v planView) quorum() layout.Diff {
 	}
 	lowest := slices.MinFunc(v.Steps, func(a, b plan.Step) int { return a.Margin.Spare - b.Margin.Spare })
 	last := v.Steps[len(v.Steps)-1].Margin
-	text := marginShort(last) + " at the end."
+	text := describeMarginBriefly(last) + " at the end."
 	if lowest.Margin.Spare < last.Spare && lowest.Margin.Managers > 0 {
-		text = fmt.Sprintf("%s after step %d; %s", marginShort(lowest.Margin), lowest.ID, text)
+		text = fmt.Sprintf("%s after step %d; %s", describeMarginBriefly(lowest.Margin), lowest.ID, text)
 	}
 	return layout.Diff{changeOf(layout.Update, "managers", text)}
 }

@@ -18,7 +18,7 @@ func groups(p *plan.Plan) []*group {
 	var list []*group
 	byName := map[string]*group{}
 	for _, s := range p.Steps {
-		name := onNodes(s)
+		name := stepNodeNames(s)
 		g := byName[name]
 		if g == nil {
 			g = &group{name: name}

@@ -15,11 +15,11 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// mostLosses is the number of rows in the table of simulated host losses above which nodes share a row even if their
+// maxLossRows is the number of rows in the table of simulated host losses above which nodes share a row even if their
 // applications differ.
-const mostLosses = 12
+const maxLossRows = 12
 
-var lossHead = []string{"IF LOST", "SWARM", "APPLICATIONS", "DATA LOSS", "RECOVERY"}
+var lossTableHeader = []string{"IF LOST", "SWARM", "APPLICATIONS", "DATA LOSS", "RECOVERY"}
 
 // LossRows returns the table of what would happen if hosts were lost, with one row for each group of equal results, and
 // a note for each obstacle to the recovery.
@@ -27,15 +27,16 @@ func LossRows(list []document.Loss, now time.Time, isAll bool) (rows [][]string,
 	cells := func(group ...document.Loss) []string {
 		l := group[0]
 		swarm := strings.ReplaceAll(string(l.Swarm), "_", " ")
-		return []string{lostWords(group), swarm, sufferers(group), lostDataWords(group, now), wayWords(l)}
+		return []string{describeLostHosts(group), swarm, describeAffectedApplications(group), describeDataLoss(group, now),
+			describeRecoveryMethod(l)}
 	}
 	groups := words.Alike(list, func(l document.Loss) string {
 		names := lists.Map(l.Applications, func(f plan.Forecast) string { return f.Name })
 		return fmt.Sprint(l.Kind, l.Change, cells(l)[1:], l.Unsaved, names)
 	})
-	if len(groups) > mostLosses && !isAll {
+	if len(groups) > maxLossRows && !isAll {
 		groups = words.Alike(list, func(l document.Loss) string {
-			return fmt.Sprint(l.Kind, l.Change, l.Swarm, wayWords(l), l.DataAsOf.IsZero(), l.IntervalSeconds,
+			return fmt.Sprint(l.Kind, l.Change, l.Swarm, describeRecoveryMethod(l), l.DataAsOf.IsZero(), l.IntervalSeconds,
 				len(l.Unsaved) > 0, len(l.Unchecked) > 0,
 				lists.Set(lists.Map(l.Applications, func(f plan.Forecast) document.Outcome { return f.Outcome })))
 		})
@@ -43,13 +44,13 @@ func LossRows(list []document.Loss, now time.Time, isAll bool) (rows [][]string,
 	for _, group := range groups {
 		rows = append(rows, cells(group...))
 		if u := group[0].Obstacle; u != nil {
-			notes = append(notes, strings.TrimSpace(fmt.Sprintf("%s: %s %s", lostWords(group[:1]), u.Reason, u.Remedy)))
+			notes = append(notes, strings.TrimSpace(fmt.Sprintf("%s: %s %s", describeLostHosts(group[:1]), u.Reason, u.Remedy)))
 		}
 	}
 	return rows, notes
 }
 
-func lostWords(group []document.Loss) string {
+func describeLostHosts(group []document.Loss) string {
 	const most = 3
 	l, names := group[0], lists.Map(group, func(l document.Loss) string { return l.Name })
 	if len(names) > most {
@@ -71,9 +72,9 @@ func lostWords(group []document.Loss) string {
 	return text
 }
 
-// sufferers describes what the loss of hosts would do to each application. If the services of an application fare
-// differently, it names them instead.
-func sufferers(group []document.Loss) string {
+// describeAffectedApplications describes what the loss of hosts would do to each application. If the services of an
+// application fare differently, it names them instead.
+func describeAffectedApplications(group []document.Loss) string {
 	var all []plan.Forecast
 	for _, l := range group {
 		all = append(all, l.Applications...)
@@ -130,7 +131,7 @@ func keptReplicas(f plan.Forecast) string {
 	return fmt.Sprintf("%d of %d", f.Replicas.Least, f.Replicas.Wanted)
 }
 
-func lostDataWords(group []document.Loss, now time.Time) string {
+func describeDataLoss(group []document.Loss, now time.Time) string {
 	var parts, unsaved []string
 	for _, l := range group {
 		unsaved = append(unsaved, l.Unsaved...)
@@ -154,7 +155,7 @@ func lostDataWords(group []document.Loss, now time.Time) string {
 	return cmp.Or(strings.Join(parts, "; "), "-")
 }
 
-func wayWords(l document.Loss) string {
+func describeRecoveryMethod(l document.Loss) string {
 	text := words.Plural(len(l.Nodes), "a new host", "new hosts")
 	lacksData := func(f plan.Forecast) bool { return f.Outcome == document.WithoutData }
 	switch {
@@ -182,7 +183,7 @@ func (s Screen) Losses(list []document.Loss, now time.Time) {
 	if len(rows) == 0 {
 		return
 	}
-	table := layout.Table{Header: lossHead}
+	table := layout.Table{Header: lossTableHeader}
 	for _, rest := range rows {
 		for strings.Join(rest, "") != "" {
 			cells := make([]string, len(rest))
@@ -192,11 +193,11 @@ func (s Screen) Losses(list []document.Loss, now time.Time) {
 			table.Rows = append(table.Rows, layout.Row{Cells: cells})
 		}
 	}
-	s.writeDocument(layout.Lines(table, alerts(notes)))
+	s.writeDocument(layout.Lines(table, alertDiff(notes)))
 	s.printf("\n")
 }
 
-func alerts(texts []string) layout.Diff {
+func alertDiff(texts []string) layout.Diff {
 	return lists.Map(texts, func(text string) layout.Change { return changeOf(layout.Alert, "", text) })
 }
 
@@ -214,14 +215,15 @@ func lossDiff(list []document.Loss, now time.Time) (diff layout.Diff) {
 		change := changeOf(layout.Alert, "Losing "+row[0]+" would then be worse:", "")
 		for i := 1; i < len(row); i++ {
 			if row[i] != "-" {
-				change.Attributes = append(change.Attributes, attribute(strings.ToLower(lossHead[i]), row[i]))
+				change.Attributes = append(change.Attributes, attribute(strings.ToLower(lossTableHeader[i]), row[i]))
 			}
 		}
 		diff = append(diff, change)
 	}
-	diff = append(diff, alerts(notes)...)
+	diff = append(diff, alertDiff(notes)...)
 	for _, group := range words.Alike(byChange["better"], func(l document.Loss) string { return string(l.Kind) }) {
-		diff = append(diff, changeOf(layout.Add, "", "Losing "+lostWords(group)+" would then do less additional harm."))
+		diff = append(diff, changeOf(layout.Add, "", "Losing "+describeLostHosts(group)+
+			" would then do less additional harm."))
 	}
 	return diff
 }

@@ -28,17 +28,17 @@ func manyJoins(p *plan.Plan) []plan.Step {
 	return joins
 }
 
-// countedAfterFew returns a short list of names unchanged. For a long list, it returns the first few names and a count
+// abbreviateNames returns a short list of names unchanged. For a long list, it returns the first few names and a count
 // of the others.
-func countedAfterFew(names []string) []string {
+func abbreviateNames(names []string) []string {
 	if len(names) <= mostRows {
 		return names
 	}
 	return append(names[:fewSteps:fewSteps], fmt.Sprintf("%d more (-verbose)", len(names)-fewSteps))
 }
 
-// lostAddress returns the address of the undeclared old manager that a restore's hazard warns about, or "".
-func lostAddress(p *plan.Plan, h plan.Hazard) string {
+// unfencedManagerAddress returns the address of the undeclared old manager that a restore's hazard warns about, or "".
+func unfencedManagerAddress(p *plan.Plan, h plan.Hazard) string {
 	if h.Code != diag.ManagerUnfenced || p.Recovery == nil || p.Recovery.Rung != plan.RungRestore {
 		return ""
 	}

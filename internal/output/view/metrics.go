@@ -39,7 +39,7 @@ func MetricsOf(r *status.Report, series func(backup string) bool) string {
 	m.backups(r.Backups)
 	m.applications(r.Applications)
 	m.verdicts(r.Protection)
-	m.drills(r.Protection)
+	m.writeDrillMetrics(r.Protection)
 	m.schedules(r.Schedules)
 	return m.b.String()
 }

@@ -20,21 +20,21 @@ func (s Screen) Nothing(p *plan.Plan) {
 	} else if result.Tone == layout.Good {
 		result.Text = "Nothing to do: the plan has no steps."
 	}
-	gaps := v.hazards(func(h plan.Hazard) bool { return h.Code == diag.DataUnprotected || h.Code == diag.NodeNotChecked })
-	s.writeDocument(slices.Concat(v.changes(), layout.Document{v.partial(), result}, unmetGoals(p.Unmet, s.Verbose), gaps)...)
+	gaps := v.hazardDiagnostics(func(h plan.Hazard) bool { return h.Code == diag.DataUnprotected || h.Code == diag.NodeNotChecked })
+	s.writeDocument(slices.Concat(v.changes(), layout.Document{v.partial(), result}, unmetGoalDiagnostics(p.Unmet, s.Verbose), gaps)...)
 }
 
 // nothingToDo returns the result of a plan without steps and unmet goals.
 func nothingToDo(p *plan.Plan) layout.Paragraph {
 	tone := layout.Good
-	if len(p.Away)+len(p.Troubles) > 0 || dataGap(p) != "" || protectionNews(p) != "" {
+	if len(p.Away)+len(p.Troubles) > 0 || dataGap(p) != "" || describeProtectionChange(p) != "" {
 		tone = layout.Warning
 	}
 	return layout.Paragraph{Text: nothingToDoText(p), Tone: tone}
 }
 
 func nothingToDoText(p *plan.Plan) string {
-	if news := protectionNews(p); news != "" {
+	if news := describeProtectionChange(p); news != "" {
 		return "No steps, but " + news + "."
 	}
 	if len(p.Troubles) > 0 {
@@ -59,7 +59,7 @@ func nothingToDoText(p *plan.Plan) string {
 func dataGap(p *plan.Plan) string {
 	switch {
 	case len(p.Unprotected) > 0:
-		return fmt.Sprintf("some application data are in no backup (%s)", sourcesWords(p.Unprotected))
+		return fmt.Sprintf("some application data are in no backup (%s)", describeSourceCount(p.Unprotected))
 	case len(p.NotChecked) > 0:
 		return fmt.Sprintf("the application data of %s were not checked", plain(words.Some(p.NotChecked)))
 	}

@@ -28,7 +28,7 @@ type planView struct {
 }
 
 func (s Screen) planView(p *plan.Plan) planView {
-	return planView{Plan: p, approvals: approvalsOf(p), isVerbose: s.Verbose, isCompact: s.Compact,
+	return planView{Plan: p, approvals: requiredApprovals(p), isVerbose: s.Verbose, isCompact: s.Compact,
 		isBackupRun: s.IsBackupRun, traffic: s.Traffic, reasons: s.Reasons, interrupted: s.Interrupted}
 }
 
@@ -58,10 +58,10 @@ func titled(title string, blocks ...layout.Block) layout.Section {
 func (v planView) body() layout.Document {
 	return slices.Concat(
 		layout.Document{v.header()}, lists.Map(v.interrupted, InterruptedRun.section),
-		layout.Document{titled("Current problems", troubleDiff(v.Troubles, "", !v.isVerbose && !v.isReview))},
+		layout.Document{titled("Current problems", problemDiff(v.Troubles, "", !v.isVerbose && !v.isReview))},
 		v.changes(),
-		layout.Document{v.survivors(), v.impact(), v.steps()},
-		v.warnings(), layout.Document{v.partial()}, v.unmet(), v.decisions())
+		layout.Document{v.survivors(), v.impactSection(), v.steps()},
+		v.warnings(), layout.Document{v.partial()}, v.unmetDiagnostics(), v.decisionDiagnostics())
 }
 
 var soleQuorum = regexp.MustCompile(`; 1 of 1 manager is reachable, quorum 1`)

@@ -11,9 +11,9 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// mostApplications is how many applications get a table row in a short plan, and mostNames how many others are named
+// maxApplicationRows is how many applications get a table row in a short plan, and mostNames how many others are named
 // below the table.
-const mostApplications, mostNames = 5, 30
+const maxApplicationRows, mostNames = 5, 30
 
 // plannedSource is a source that a plan reads or restores.
 type plannedSource struct {
@@ -30,7 +30,7 @@ func (v planView) foundSources(step plan.Step) layout.Block {
 		return nil
 	}
 	found := lists.Filter(step.Data.Sources, func(d plan.DataSource) bool { return d.Found && d.LeftOut == "" })
-	if len(found) > mostApplications+1 && !v.isVerbose {
+	if len(found) > maxApplicationRows+1 && !v.isVerbose {
 		return largestApplications(lists.Map(found, func(d plan.DataSource) plannedSource {
 			return plannedSource{
 				application: cmp.Or(d.Application, d.ID()), kind: d.Kind, nodes: []string{d.Node},
@@ -38,7 +38,7 @@ func (v planView) foundSources(step plan.Step) layout.Block {
 			}
 		}))
 	}
-	return sourceList(lists.Map(found, func(d plan.DataSource) plan.UnprotectedSource {
+	return sourceTable(lists.Map(found, func(d plan.DataSource) plan.UnprotectedSource {
 		return plan.UnprotectedSource{
 			Source: d.ID(), Node: d.Node, Bytes: d.Bytes, Services: d.Services, Containers: d.Containers,
 		}
@@ -56,7 +56,7 @@ func largestApplications(sources []plannedSource) layout.Block {
 	}
 	all := words.Alike(sources, func(source plannedSource) string { return source.application })
 	slices.SortFunc(all, func(a, b []plannedSource) int { return cmp.Compare(name(a), name(b)) })
-	shown, _ := largestBy(all, mostApplications, size)
+	shown, _ := largestBy(all, maxApplicationRows, size)
 	table := layout.Table{Header: []string{"APPLICATION", "NODE", "SIZE", "DATA"}}
 	for _, own := range shown {
 		var nodes []string

@@ -9,10 +9,10 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// approvalsOf returns the values of -approve that a plan needs.
-func approvalsOf(p *plan.Plan) (approvals []string) {
+// requiredApprovals returns the values of -approve that a plan needs.
+func requiredApprovals(p *plan.Plan) (approvals []string) {
 	for _, h := range p.Hazards {
-		if approvalNeeded(p, h) {
+		if hazardNeedsApproval(p, h) {
 			approvals = append(approvals, h.Code)
 		}
 	}
@@ -24,9 +24,9 @@ func approvalsOf(p *plan.Plan) (approvals []string) {
 	return lists.Set(approvals)
 }
 
-// approvalNeeded reports whether a hazard must be approved before the plan runs, because the hazard or its step is
+// hazardNeedsApproval reports whether a hazard must be approved before the plan runs, because the hazard or its step is
 // destructive.
-func approvalNeeded(p *plan.Plan, h plan.Hazard) bool {
+func hazardNeedsApproval(p *plan.Plan, h plan.Hazard) bool {
 	if row, _ := diag.Lookup(h.Code); row.Class == diag.Destructive {
 		return true
 	}

@@ -34,7 +34,7 @@ func (v planView) changes() layout.Document {
 	less := layout.Section{
 		Title: "Less protection", Tone: layout.Danger, Blocks: []layout.Block{protectionDiff(v.Plan, true)},
 	}
-	return append(layout.Document{less, titled("Changes", diff, v.accessChanges())}, v.restores()...)
+	return append(layout.Document{less, titled("Changes", diff, v.accessChanges())}, v.restoreSections()...)
 }
 
 // swarmChanges returns the diff entries for the swarm as a whole: its creation, its recovery or a move.
@@ -145,19 +145,20 @@ func (v planView) accessChanges() (diff layout.Diff) {
 
 func settingAttributes(old, next *document.SwarmChange) []layout.Attribute {
 	return slices.Concat(
-		setting("autolock", old.Autolock, next.Autolock),
-		setting("task_history_limit", old.TaskHistoryLimit, next.TaskHistoryLimit),
-		setting("cert_expiry", old.CertExpiry, next.CertExpiry),
-		setting("snapshot_interval", old.SnapshotInterval, next.SnapshotInterval),
-		setting("log_entries_for_slow_followers", old.LogEntriesForSlowFollowers, next.LogEntriesForSlowFollowers),
-		setting("heartbeat_tick", old.HeartbeatTick, next.HeartbeatTick),
-		setting("election_tick", old.ElectionTick, next.ElectionTick),
-		setting("dispatcher_heartbeat", old.DispatcherHeartbeat, next.DispatcherHeartbeat))
+		changedSettingAttribute("autolock", old.Autolock, next.Autolock),
+		changedSettingAttribute("task_history_limit", old.TaskHistoryLimit, next.TaskHistoryLimit),
+		changedSettingAttribute("cert_expiry", old.CertExpiry, next.CertExpiry),
+		changedSettingAttribute("snapshot_interval", old.SnapshotInterval, next.SnapshotInterval),
+		changedSettingAttribute("log_entries_for_slow_followers", old.LogEntriesForSlowFollowers,
+			next.LogEntriesForSlowFollowers),
+		changedSettingAttribute("heartbeat_tick", old.HeartbeatTick, next.HeartbeatTick),
+		changedSettingAttribute("election_tick", old.ElectionTick, next.ElectionTick),
+		changedSettingAttribute("dispatcher_heartbeat", old.DispatcherHeartbeat, next.DispatcherHeartbeat))
 }
 
-// setting returns the diff attribute of a swarm setting, or nil if next is nil. old is nil in the plan of an earlier
-// release.
-func setting[T bool | int | uint64 | ~int64](name string, old, next *T) []layout.Attribute {
+// changedSettingAttribute returns the diff attribute of a swarm setting, or nil if next is nil. old is nil in the plan
+// of an earlier release.
+func changedSettingAttribute[T bool | int | uint64 | ~int64](name string, old, next *T) []layout.Attribute {
 	if next == nil {
 		return nil
 	}

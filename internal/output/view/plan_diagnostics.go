@@ -22,24 +22,24 @@ type message struct {
 	aliases                       []string // other names of the subject in the texts
 }
 
-// generic returns a text with the names of the message's subject replaced by a placeholder, so that it can be compared
-// with the texts about other subjects.
-func (m message) generic(text string) string {
+// withoutSubject returns a text with the names of the message's subject replaced by a placeholder, so that it can be
+// compared with the texts about other subjects.
+func (m message) withoutSubject(text string) string {
 	for _, name := range append([]string{m.subject}, m.aliases...) {
 		text = words.AnyNode(text, name)
 	}
 	return text
 }
 
-var sourceName = regexp.MustCompile(`\b(?:volume|directory|image|database|container)\.\S*[^\s.,;:)'"]`)
+var sourceIDPattern = regexp.MustCompile(`\b(?:volume|directory|image|database|container)\.\S*[^\s.,;:)'"]`)
 
 // messageBody returns the texts of a group of messages that share a remedy, and that remedy. A text that applies to
 // several subjects appears once, and each subject keeps its own commands.
 func messageBody(group []message, namesAll bool) (texts []string, remedy layout.Block) {
-	for _, alike := range words.Alike(group, func(m message) string { return m.generic(m.text) }) {
+	for _, alike := range words.Alike(group, func(m message) string { return m.withoutSubject(m.text) }) {
 		others := words.Others(alike, func(m message) string { return m.subject })
 		if !namesAll {
-			others = countedAfterFew(others)
+			others = abbreviateNames(others)
 		}
 		texts = append(texts, words.AlsoTrue(alike[0].text, others))
 	}
@@ -55,8 +55,8 @@ func messageBody(group []message, namesAll bool) (texts []string, remedy layout.
 	return texts, layout.Lines(layout.Paragraph{Text: text}, layout.Code(strings.Trim(strings.Join(hcl, "\n"), "\n")))
 }
 
-func (v planView) unmet() layout.Document {
-	return unmetGoals(lists.Map(v.Unmet, func(u plan.Unmet) plan.Unmet {
+func (v planView) unmetDiagnostics() layout.Document {
+	return unmetGoalDiagnostics(lists.Map(v.Unmet, func(u plan.Unmet) plan.Unmet {
 		if !v.isVerbose && v.isCurrentProblem(u.Reason, u.Remedy) {
 			u.Reason, u.Remedy = "See the current problems above.", ""
 		}
@@ -64,19 +64,19 @@ func (v planView) unmet() layout.Document {
 	}), v.isVerbose)
 }
 
-// unmetGoals returns a diagnostic for each problem that keeps the plan from reaching a goal.
-func unmetGoals(list []plan.Unmet, isVerbose bool) (diagnostics layout.Document) {
+// unmetGoalDiagnostics returns a diagnostic for each problem that keeps the plan from reaching a goal.
+func unmetGoalDiagnostics(list []plan.Unmet, isVerbose bool) (diagnostics layout.Document) {
 	messages := lists.Map(list, func(u plan.Unmet) message {
 		m := message{code: u.Code, goal: goalOf(u), text: u.Reason, remedy: u.Remedy, hcl: u.HCL}
 		if !isVerbose {
-			m.subject = cmp.Or(sourceName.FindString(u.Goal), u.Node)
+			m.subject = cmp.Or(sourceIDPattern.FindString(u.Goal), u.Node)
 		}
 		return m
 	})
-	key := func(m message) string { return m.code + m.generic(m.goal) + "\n" + m.generic(m.remedy) }
+	key := func(m message) string { return m.code + m.withoutSubject(m.goal) + "\n" + m.withoutSubject(m.remedy) }
 	for _, group := range words.Alike(messages, key) {
 		texts, remedy := messageBody(group, true)
-		summary := cmp.Or(group[0].goal, title(group[0].code), "a goal")
+		summary := cmp.Or(group[0].goal, codeTitle(group[0].code), "a goal")
 		if others := words.Others(group, func(m message) string { return m.subject }); len(others) > 0 && len(texts) > 1 {
 			summary += " (also " + words.List(others) + ")"
 		}
@@ -89,11 +89,11 @@ func unmetGoals(list []plan.Unmet, isVerbose bool) (diagnostics layout.Document)
 // isDecision reports whether a hazard asks the operator to decide: it needs an approval, or it offers a choice that
 // does not block the run.
 func (v planView) isDecision(h plan.Hazard) bool {
-	return approvalNeeded(v.Plan, h) || h.Code == diag.DataShrunk
+	return hazardNeedsApproval(v.Plan, h) || h.Code == diag.DataShrunk
 }
 
 func (v planView) warnings() layout.Document {
-	list := v.hazards(func(h plan.Hazard) bool {
+	list := v.hazardDiagnostics(func(h plan.Hazard) bool {
 		isStandingAdvice := h.Code == diag.ContainersPaused || h.Code == diag.IdentityOnNode // init and status show it
 		return !v.isDecision(h) && (!isStandingAdvice || v.isVerbose || v.isReview)
 	})
@@ -103,23 +103,24 @@ func (v planView) warnings() layout.Document {
 	return list
 }
 
-func (v planView) decisions() layout.Document { return v.hazards(v.isDecision) }
+func (v planView) decisionDiagnostics() layout.Document { return v.hazardDiagnostics(v.isDecision) }
 
-// hazards returns the diagnostics of the selected hazards. Hazards with the same code and remedy share one.
-func (v planView) hazards(isSelected func(plan.Hazard) bool) (diagnostics layout.Document) {
+// hazardDiagnostics returns the diagnostics of the selected hazards. Hazards with the same code and remedy share one.
+func (v planView) hazardDiagnostics(isSelected func(plan.Hazard) bool) (diagnostics layout.Document) {
 	key := func(h plan.Hazard) string {
-		m := v.message(h)
-		return fmt.Sprint(approvalNeeded(v.Plan, h), h.Code, m.generic(m.remedy))
+		m := v.hazardMessage(h)
+		return fmt.Sprint(hazardNeedsApproval(v.Plan, h), h.Code, m.withoutSubject(m.remedy))
 	}
 	for _, group := range words.Alike(lists.Filter(v.Hazards, isSelected), key) {
-		code, needsApproval := group[0].Code, approvalNeeded(v.Plan, group[0])
-		texts, remedy := messageBody(lists.Map(group, v.message), needsApproval || v.isReview)
+		code, needsApproval := group[0].Code, hazardNeedsApproval(v.Plan, group[0])
+		texts, remedy := messageBody(lists.Map(group, v.hazardMessage), needsApproval || v.isReview)
 		if len(texts) == 1 && len(group) > 1 && v.coversAllReplaced(group) {
 			texts[0] = words.AlsoTrue(group[0].Text, []string{"all data that are listed as replaced above"})
 		}
-		d := layout.Diagnostic{Label: "Warning", Tone: layout.Warning, Summary: cmp.Or(title(code), "see below"), Code: code}
+		d := layout.Diagnostic{Label: "Warning", Tone: layout.Warning, Summary: cmp.Or(codeTitle(code), "see below"),
+			Code: code}
 		first, rest, _ := strings.Cut(texts[0], ". ")
-		isShortProse := first != "" && len(first) <= maxHeadline && len(layout.Commands(first)) == 0
+		isShortProse := first != "" && len(first) <= maxHeadlineLength && len(layout.Commands(first)) == 0
 		isHeadline := len(texts) == 1 && isShortProse
 		if needsApproval {
 			d.Label, d.Tone = "Needs approval", layout.Critical
@@ -141,23 +142,24 @@ func (v planView) coversAllReplaced(group []plan.Hazard) bool {
 	return !v.isReview && slices.EqualFunc(group, replaced, approves) // a pull request's comment may truncate the diff
 }
 
-// maxHeadline is the greatest length at which a warning's first sentence replaces its code's title as the headline.
-const maxHeadline = 2 * layout.MaxWidth
+// maxHeadlineLength is the greatest length at which a warning's first sentence replaces its code's title as the
+// headline.
+const maxHeadlineLength = 2 * layout.MaxWidth
 
-// requestedLosses are the codes of the hazards that any requested restore has. Their default remedy only says to
+// expectedRestoreHazards are the codes of the hazards that any requested restore has. Their default remedy only says to
 // approve them, so it is not shown.
-var requestedLosses = []string{diag.DataReplaced, diag.ImageReplaced, diag.ServiceReplaced, diag.StateGoesBack}
+var expectedRestoreHazards = []string{diag.DataReplaced, diag.ImageReplaced, diag.ServiceReplaced, diag.StateGoesBack}
 
-func (v planView) message(h plan.Hazard) message {
+func (v planView) hazardMessage(h plan.Hazard) message {
 	m := message{code: h.Code, text: h.Text, remedy: h.Remedy}
 	if v.isVerbose {
 		return m
 	}
-	if slices.Contains(requestedLosses, h.Code) && h.Remedy == diag.Remedy(h.Code) {
+	if slices.Contains(expectedRestoreHazards, h.Code) && h.Remedy == diag.Remedy(h.Code) {
 		m.remedy = ""
 	}
 	step := lists.Find(v.Steps, func(s plan.Step) bool { return s.ID == h.Step })
-	switch address := lostAddress(v.Plan, h); {
+	switch address := unfencedManagerAddress(v.Plan, h); {
 	case h.Code == diag.BackupsRemoved && step.Prune != nil:
 		m.text, _, _ = strings.Cut(h.Text, ": ") // the diff has the IDs
 	case isSourceStep(step):
@@ -167,13 +169,13 @@ func (v planView) message(h plan.Hazard) message {
 	case address != "":
 		m.subject, m.aliases = address, []string{state.HostOf(address)}
 	default:
-		m.subject = cmp.Or(sourceName.FindString(h.Text), h.Node)
+		m.subject = cmp.Or(sourceIDPattern.FindString(h.Text), h.Node)
 	}
 	return m
 }
 
-// title returns the title of an RQ code, or "" for an unknown code.
-func title(code string) string {
+// codeTitle returns the title of an RQ code, or "" for an unknown code.
+func codeTitle(code string) string {
 	row, _ := diag.Lookup(code)
 	return row.Title
 }

@@ -44,7 +44,7 @@ func (v planView) nodeChanges() (diff layout.Diff) {
 		}
 		c, nodes := group[0], lists.Map(group, func(c layout.Change) string { return c.Subject })
 		if c.Action == layout.Add {
-			nodes = countedAfterFew(nodes)
+			nodes = abbreviateNames(nodes)
 		}
 		diff = append(diff, changeOf(c.Action, "each of "+words.List(nodes), c.Note, c.Attributes...))
 	}

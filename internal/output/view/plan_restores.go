@@ -13,8 +13,8 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// restores returns a section for each backup that the plan restores from, with a diff of the restored items.
-func (v planView) restores() (sections layout.Document) {
+// restoreSections returns a section for each backup that the plan restores from, with a diff of the restored items.
+func (v planView) restoreSections() (sections layout.Document) {
 	backupOf := func(s plan.Step) string {
 		if s.Objects != nil {
 			return s.Objects.Backup
@@ -29,11 +29,11 @@ func (v planView) restores() (sections layout.Document) {
 		var diff layout.Diff
 		isHarmless := func(s plan.Step) bool { return isSourceStep(s) && s.Risk != plan.Destructive }
 		if harmless := lists.Filter(steps, isHarmless); len(harmless) > mostRows && !v.isVerbose {
-			diff = lists.Map(words.Alike(harmless, restoreCondition), manySources)
+			diff = lists.Map(words.Alike(harmless, restoreCondition), restoredSourcesSummary)
 			steps = slices.DeleteFunc(steps, isHarmless)
 		}
 		for _, step := range steps {
-			diff = append(diff, restoredParts(step)...)
+			diff = append(diff, restoredItemsDiff(step)...)
 		}
 		sections = append(sections, titled(heading, diff))
 	}
@@ -54,8 +54,8 @@ func restoreCondition(step plan.Step) string {
 	return ""
 }
 
-// manySources combines steps that restore sources without replacing anything into one diff entry.
-func manySources(steps []plan.Step) layout.Change {
+// restoredSourcesSummary combines steps that restore sources without replacing anything into one diff entry.
+func restoredSourcesSummary(steps []plan.Step) layout.Change {
 	sources := lists.Map(steps, restoredSource)
 	applications := lists.Set(lists.Map(sources, func(s plannedSource) string { return s.application }))
 	var size int64
@@ -73,8 +73,8 @@ func manySources(steps []plan.Step) layout.Change {
 	return changeOf(layout.Add, kindCounts(sources), note)
 }
 
-// restoredParts returns the diff entries for the data, containers or swarm objects that a step restores.
-func restoredParts(step plan.Step) (diff layout.Diff) {
+// restoredItemsDiff returns the diff entries for the data, containers or swarm objects that a step restores.
+func restoredItemsDiff(step plan.Step) (diff layout.Diff) {
 	action, where := layout.Add, "on "+words.Some(append([]string{step.Node}, step.With...))
 	if step.Risk == plan.Destructive {
 		action, where = layout.Update, "replaced "+where

@@ -88,7 +88,7 @@ func (v planView) stepRow(group []plan.Step) layout.Row {
 func (v planView) stepDetails(step plan.Step) []layout.Block {
 	text := v.notice(step)
 	if v.isVerbose {
-		text = step.Reason + "\nThen " + Margin(step.Margin) + "."
+		text = step.Reason + "\nThen " + DescribeMargin(step.Margin) + "."
 		if codes := stepHazards(v.Plan, step.ID); len(codes) > 0 {
 			text += " See " + words.List(codes) + "."
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// protectionNews returns a clause if the configuration changes how well the data is protected, or "".
-func protectionNews(p *plan.Plan) string {
+// describeProtectionChange returns a clause if the configuration changes how well the data is protected, or "".
+func describeProtectionChange(p *plan.Plan) string {
 	switch {
 	case p.LessensProtection():
 		return "the configuration gives less protection"

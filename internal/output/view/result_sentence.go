@@ -16,7 +16,7 @@ import (
 func (v planView) expectedResult() layout.Paragraph {
 	result := v.ExpectedResult()
 	line := layout.Paragraph{Label: "Result", Text: resultSentence(result)}
-	showsProblem := len(v.Troubles) > 0 || hasTrouble(v.Plan) && v.Recovery == nil
+	showsProblem := len(v.Troubles) > 0 || forecastsProblem(v.Plan) && v.Recovery == nil
 	switch {
 	case result.Fails():
 		line.Tone = layout.Critical

@@ -138,22 +138,22 @@ const (
 // HTML writes the plan as one page, with a picture of the cluster before and after each step.
 func (r Review) HTML(w io.Writer) error {
 	v := r.view()
-	pictures := lists.Map(overview(r.Plan), func(f layout.Figure) layout.Block { return f })
+	pictures := lists.Map(overviewDiagrams(r.Plan), func(f layout.Figure) layout.Block { return f })
 	if len(pictures) > 0 {
 		pictures = append(pictures, layout.Paragraph{Text: pictureLegend, Tone: layout.Muted})
 	}
-	if v.Picture != nil && len(v.Steps) > mostDrawn {
-		text := fmt.Sprintf("Pictures show only steps that change the cluster, at most %d of the %d steps.", mostDrawn, len(v.Steps))
+	if v.Picture != nil && len(v.Steps) > maxDrawnSteps {
+		text := fmt.Sprintf("Pictures show only steps that change the cluster, at most %d of the %d steps.", maxDrawnSteps, len(v.Steps))
 		pictures = append(pictures, layout.Paragraph{Text: text, Tone: layout.Muted})
 	}
 	page := slices.Concat(layout.Document{v.total(), v.conditions()}, v.body(),
-		layout.Document{r.howToApply(), titled("The cluster", pictures...)}, r.details(drawnSteps(r.Plan)))
+		layout.Document{r.howToApply(), titled("The cluster", pictures...)}, r.details(stepDiagrams(r.Plan)))
 	_, err := io.WriteString(w, page.HTML("requeen plan: "+v.Cluster))
 	return err
 }
 
 func (r Review) howToApply() layout.Block {
-	if len(r.Plan.Steps) == 0 && protectionNews(r.Plan) == "" {
+	if len(r.Plan.Steps) == 0 && describeProtectionChange(r.Plan) == "" {
 		return layout.Paragraph{Label: "Digest", Text: r.Digest}
 	}
 	return titled("How to apply it", layout.Paragraph{Text: "This command approves and runs exactly this plan:"}, layout.Code(r.Command()),

@@ -64,7 +64,8 @@ func activityOf(step plan.Step, node string, only []string) string {
 	return strings.Replace(cmp.Or(activities[step.Kind], step.Kind.Word()+" @"), "@", cmp.Or(words.Few(subjects, mostNames), node), 1)
 }
 
-// sharedActivities returns by ID the one line for steps that do the same on many nodes. Such steps may alternate with others.
+// sharedActivities returns by ID the one line for steps that do the same on many nodes. Such steps may alternate with
+// others.
 func sharedActivities(p *plan.Plan) map[int]string {
 	shared, hasManyJoins := map[int]string{}, manyJoins(p) != nil
 	activity := func(step plan.Step) string {

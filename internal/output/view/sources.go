@@ -16,11 +16,11 @@ import (
 // mostRows is how many sources or services a table lists, unless a flag asks for all.
 const mostRows = 10
 
-var sourceHead = []string{"SOURCE", "NODE", "SIZE", "USED BY"}
+var sourceTableHeader = []string{"SOURCE", "NODE", "SIZE", "USED BY"}
 
-// largest returns up to most sources, the largest in their original order, and a clause such as "and 3 more". It returns the
-// whole list and "" if that would omit at most one.
-func largest(list []plan.UnprotectedSource, most int) (shown []plan.UnprotectedSource, rest string) {
+// largestSources returns up to most sources, the largest in their original order, and a clause such as "and 3 more". It
+// returns the whole list and "" if that would omit at most one.
+func largestSources(list []plan.UnprotectedSource, most int) (shown []plan.UnprotectedSource, rest string) {
 	return largestBy(list, most, func(s plan.UnprotectedSource) int64 { return s.Bytes })
 }
 
@@ -39,7 +39,7 @@ func largestBy[T any](list []T, most int, size func(T) int64) (shown []T, rest s
 	return shown, fmt.Sprintf("and %d more", len(list)-most)
 }
 
-// sourceRows returns a table row for each source, with the columns of sourceHead.
+// sourceRows returns a table row for each source, with the columns of sourceTableHeader.
 func sourceRows(list []plan.UnprotectedSource) (rows [][]string) {
 	for _, s := range list {
 		size := "-"
@@ -63,16 +63,16 @@ func someOf(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// more writes rest, which counts the rows that a table omits, with the flag that shows them. It writes nothing if rest
-// is "".
-func (s Screen) more(indent, rest, toSeeAll string) {
+// writeOmittedRowsHint writes rest, which counts the rows that a table omits, with the flag that shows them. It writes
+// nothing if rest is "".
+func (s Screen) writeOmittedRowsHint(indent, rest, toSeeAll string) {
 	if rest != "" {
 		s.printf("%s%s (to see all: %s)\n", indent, rest, toSeeAll)
 	}
 }
 
-// sourcesWords returns the number of sources with their total size, as far as that is known.
-func sourcesWords(list []plan.UnprotectedSource) string {
+// describeSourceCount returns the number of sources with their total size, as far as that is known.
+func describeSourceCount(list []plan.UnprotectedSource) string {
 	text := words.Count(len(list), "source", "sources")
 	switch bytes := status.SizeOf(list); {
 	case bytes == 0:
@@ -93,12 +93,12 @@ func (s Screen) FirstSources(a *status.Applications) {
 	}
 	switch {
 	case len(a.Pending) > 0:
-		s.paragraph("", fmt.Sprintf("In no backup yet (%s). The first backup takes them:", sourcesWords(a.Pending)))
+		s.paragraph("", fmt.Sprintf("In no backup yet (%s). The first backup takes them:", describeSourceCount(a.Pending)))
 		isImage := func(p plan.UnprotectedSource) bool { return strings.HasPrefix(p.Source, "image.") }
 		images := lists.Filter(a.Pending, isImage)
-		data, _ := largest(slices.DeleteFunc(slices.Clone(a.Pending), isImage), mostRows)
-		shownImages, _ := largest(images, max(0, mostRows-len(data)))
-		s.indented("  ", sourceList(slices.Concat(data, shownImages)))
+		data, _ := largestSources(slices.DeleteFunc(slices.Clone(a.Pending), isImage), mostRows)
+		shownImages, _ := largestSources(images, max(0, mostRows-len(data)))
+		s.indented("  ", sourceTable(slices.Concat(data, shownImages)))
 		if rest := len(a.Pending) - len(data) - len(shownImages); rest > 0 {
 			s.paragraph("  ", fmt.Sprintf("and %d more. To see all: requeen status -all", rest))
 		}
@@ -117,9 +117,9 @@ func (s Screen) FirstSources(a *status.Applications) {
 }
 
 func sourceSection(title string, list []plan.UnprotectedSource) layout.Block {
-	return layout.Section{Title: title + " (" + sourcesWords(list) + ")", Blocks: []layout.Block{sourceList(list)}}
+	return layout.Section{Title: title + " (" + describeSourceCount(list) + ")", Blocks: []layout.Block{sourceTable(list)}}
 }
 
-func sourceList(list []plan.UnprotectedSource) layout.Table {
-	return tableOf(sourceHead, sourceRows(list))
+func sourceTable(list []plan.UnprotectedSource) layout.Table {
+	return tableOf(sourceTableHeader, sourceRows(list))
 }

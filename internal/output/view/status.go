@@ -56,7 +56,7 @@ func statusQuorum(r *status.Report) string {
 	}
 	text += fmt.Sprintf(", quorum %d", q.Quorum)
 	if mayHaveQuorum := r.Condition.Name == plan.Unknown && q.Spare < 0; !mayHaveQuorum {
-		text += ", " + spare(q)
+		text += ", " + describeSpareManagers(q)
 	}
 	return text + "; " + leader
 }

@@ -13,15 +13,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// fewApplications is how many applications "requeen status" lists if none needs attention.
-const fewApplications = 5
+// minListedApplications is how many applications "requeen status" lists if none needs attention.
+const minListedApplications = 5
 
 // statusApplications returns the table of applications for "requeen status", with the worst state first.
 func statusApplications(r *status.Report, all bool) layout.Block {
 	list := slices.Clone(r.Protection)
 	slices.SortStableFunc(list, func(a, b verdict.Application) int { return applicationRank(a) - applicationRank(b) })
 	urgent := lists.Count(list, func(a verdict.Application) bool { return a.IsAlarming() || a.Drills.HasFailed })
-	shown := min(max(fewApplications, urgent), mostRows)
+	shown := min(max(minListedApplications, urgent), mostRows)
 	if all || len(list) <= shown+1 {
 		shown = len(list)
 	}
@@ -52,7 +52,7 @@ func applicationRow(r *status.Report, a verdict.Application, all bool) layout.Ro
 	if !a.AsOf.IsZero() {
 		backup = since(r, a.AsOf)
 	}
-	row := layout.Row{Cells: []string{a.Name, stateWords(a.State), backup, lastDrill(r, a.Drills)}}
+	row := layout.Row{Cells: []string{a.Name, protectionStateLabel(a.State), backup, lastDrill(r, a.Drills)}}
 	if a.IsAlarming() {
 		row.Tone = layout.Danger
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// manyNodes is the number of nodes above which healthy workers are counted instead of listed.
-const manyNodes = 12
+// maxListedNodes is the number of nodes above which healthy workers are counted instead of listed.
+const maxListedNodes = 12
 
 // statusNodes returns the table of nodes for "requeen status". It returns nil if no node has a problem, unless all is
 // true.
@@ -34,7 +34,7 @@ func statusNodes(r *status.Report, all bool) layout.Block {
 	}
 	for _, n := range r.Nodes {
 		isHealthyWorker := n.Fine && !n.Unseen() && n.Role == schema.RoleWorker
-		if all || !isHealthyWorker || len(r.Nodes) <= manyNodes {
+		if all || !isHealthyWorker || len(r.Nodes) <= maxListedNodes {
 			table.Rows = append(table.Rows, statusNodeRow(r, n, all))
 		}
 	}

@@ -16,12 +16,12 @@ import (
 func statusStorage(r *status.Report, all bool) layout.Block {
 	var blocks []layout.Block
 	for _, b := range r.Backups {
-		text := strings.Join(append([]string{keptWords(r, b)}, backupDetails(r, b, all)...), "\n")
+		text := strings.Join(append([]string{describeKeptBackups(r, b)}, backupDetails(r, b, all)...), "\n")
 		blocks = append(blocks, layout.Paragraph{Label: fmt.Sprintf("Backup %q", b.Name), Text: text})
 	}
 	showsAdvice := all || r.Verdict != status.Attention // advice waits until the problems are solved
 	for _, repository := range r.Repositories {
-		text := usageWords(repository)
+		text := describeRepositoryUsage(repository)
 		if showsAdvice && repository.Downloads.Runs > 0 {
 			text += "\n" + repository.Downloads.String()
 		}
@@ -33,7 +33,7 @@ func statusStorage(r *status.Report, all bool) layout.Block {
 	return layout.Lines(blocks...)
 }
 
-func usageWords(r status.Repository) string {
+func describeRepositoryUsage(r status.Repository) string {
 	if !r.Looked {
 		return "could not be checked"
 	}
@@ -47,7 +47,7 @@ func usageWords(r status.Repository) string {
 	return text
 }
 
-func keptWords(r *status.Report, b status.Backup) string {
+func describeKeptBackups(r *status.Report, b status.Backup) string {
 	text := fmt.Sprintf("%d kept", b.Stored)
 	if !b.Looked {
 		text = "could not be checked"
@@ -99,7 +99,7 @@ func backupDetails(r *status.Report, b status.Backup, all bool) (details []strin
 	}
 	for _, d := range b.Databases {
 		if all || d.Untried != "" {
-			details = append(details, databaseStatus(r, d))
+			details = append(details, describeDatabaseStatus(r, d))
 		}
 	}
 	return details

@@ -55,8 +55,8 @@ func isSourceStep(step plan.Step) bool {
 
 func sourceID(step plan.Step) string { return step.DataRestore.Kind + "." + step.DataRestore.Name }
 
-// onNodes returns the names of all nodes that a step acts on.
-func onNodes(s plan.Step) string {
+// stepNodeNames returns the names of all nodes that a step acts on.
+func stepNodeNames(s plan.Step) string {
 	names := append([]string{onNode(s)}, s.With...)
 	if len(names) < 5 { // in a column, a list without an "and"
 		return strings.Join(names, ", ")
@@ -79,18 +79,19 @@ func StepWidths(p *plan.Plan) (kinds, nodes int) {
 	return kinds, nodes
 }
 
-// Margin describes the state of the quorum, as in "3 of 3 managers up, quorum 2, 1 to spare".
-func Margin(m plan.Margin) string {
-	return fmt.Sprintf("%d of %s up, quorum %d, %s", m.Up, words.Count(m.Managers, "manager", "managers"), m.Quorum, spare(m))
+// DescribeMargin describes the state of the quorum, as in "3 of 3 managers up, quorum 2, 1 to spare".
+func DescribeMargin(m plan.Margin) string {
+	return fmt.Sprintf("%d of %s up, quorum %d, %s", m.Up, words.Count(m.Managers, "manager", "managers"), m.Quorum,
+		describeSpareManagers(m))
 }
 
-// marginShort describes the state of the quorum briefly, as in "3 of 3 up, 1 to spare".
-func marginShort(m plan.Margin) string {
-	return fmt.Sprintf("%d of %d up, %s", m.Up, m.Managers, spare(m))
+// describeMarginBriefly describes the state of the quorum briefly, as in "3 of 3 up, 1 to spare".
+func describeMarginBriefly(m plan.Margin) string {
+	return fmt.Sprintf("%d of %d up, %s", m.Up, m.Managers, describeSpareManagers(m))
 }
 
-// spare returns a phrase for how many more managers may fail before the quorum is lost.
-func spare(m plan.Margin) string {
+// describeSpareManagers returns a phrase for how many more managers may fail before the quorum is lost.
+func describeSpareManagers(m plan.Margin) string {
 	switch {
 	case m.Spare < 0:
 		return "no quorum"

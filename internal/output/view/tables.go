@@ -23,7 +23,7 @@ func (s Screen) Tables(b state.Backup) {
 			}
 			rows := lists.Map(shown, func(t state.Table) []string { return []string{plain(t.Name), t.RowsWords()} })
 			s.table("    ", nil, rows)
-			s.more("    ", rest, "-all")
+			s.writeOmittedRowsHint("    ", rest, "-all")
 		}
 		for _, db := range d.Databases {
 			if d.ContentsLike(state.Contents{Kind: db.Kind, Name: db.Name}) == nil {
@@ -95,7 +95,8 @@ func (s Screen) TableHistory(h *TableHistory) {
 	}
 	s.table("  ", nil, rows)
 	if len(rows) < len(h.Spans) {
-		s.more("  ", words.Count(len(h.Spans)-len(rows), "older count is", "older counts are")+" not shown", "-all")
+		s.writeOmittedRowsHint("  ", words.Count(len(h.Spans)-len(rows), "older count is", "older counts are")+" not shown",
+			"-all")
 	}
 	if before == nil {
 		s.printf("  No count shows a loss.\n\n")

@@ -9,14 +9,14 @@ import (
 	"github.com/requeen/requeen/internal/rules/verdict"
 )
 
-func stateWords(s verdict.State) string { return strings.ReplaceAll(string(s), "-", " ") }
+func protectionStateLabel(s verdict.State) string { return strings.ReplaceAll(string(s), "-", " ") }
 
 // stateCounts returns a text such as "1 at risk, 3 protected".
 func stateCounts(applications []verdict.Application) string {
 	var counts []string
 	for _, state := range verdict.States {
 		if n := lists.Count(applications, func(a verdict.Application) bool { return a.State == state }); n > 0 {
-			counts = append(counts, fmt.Sprintf("%d %s", n, stateWords(state)))
+			counts = append(counts, fmt.Sprintf("%d %s", n, protectionStateLabel(state)))
 		}
 	}
 	return strings.Join(counts, ", ")

@@ -6,8 +6,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// recentBackups is the number of recent backups from which the size of the next one is estimated.
-const recentBackups = 7
+// sizeEstimateBackupCount is the number of recent backups from which the size of the next one is estimated.
+const sizeEstimateBackupCount = 7
 
 // UsualSize returns the median number of bytes that the block's recent backups have added to a repository, or 0 if that
 // is not known. It ignores the oldest incremental backup, whose size does not predict that of later ones.
@@ -16,7 +16,7 @@ func (n *Need) UsualSize(r *state.Repository) int64 {
 	for i := range r.Backups {
 		b := &r.Backups[i]
 		counts := b.Backup == n.Block.Name && b.Kind != state.KindQuick && b.Problem == nil
-		if counts && len(sizes) <= recentBackups {
+		if counts && len(sizes) <= sizeEstimateBackupCount {
 			sizes = append(sizes, b.Added())
 		}
 	}
@@ -30,9 +30,10 @@ func (n *Need) UsualSize(r *state.Repository) int64 {
 	return sizes[(len(sizes)-1)/2]
 }
 
-// hasRoomIn reports whether a repository may have enough free space for the block's next backup. A repository that was
-// full during its last backup counts as full until it has accepted a copy, because a bucket does not report its quota.
-func (n *Need) hasRoomIn(r *state.Repository) bool {
+// hasFreeSpaceIn reports whether a repository may have enough free space for the block's next backup. A repository that
+// was full during its last backup counts as full until it has accepted a copy, because a bucket does not report its
+// quota.
+func (n *Need) hasFreeSpaceIn(r *state.Repository) bool {
 	var newest state.Backup
 	for _, b := range r.Backups {
 		counts := b.Backup == n.Block.Name && b.Kind == state.KindRegular && b.Problem == nil

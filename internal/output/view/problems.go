@@ -16,7 +16,7 @@ import (
 // Ways returns the remedies for a problem of a service or container as one text, including how to accept the problem on
 // purpose.
 func Ways(t document.Trouble) (text string) {
-	for _, way := range ways(t) {
+	for _, way := range remediesOf(t) {
 		if text != "" {
 			text = strings.TrimSuffix(text, ".") + ". "
 		}
@@ -25,16 +25,16 @@ func Ways(t document.Trouble) (text string) {
 	return text
 }
 
-func ways(t document.Trouble) []string {
+func remediesOf(t document.Trouble) []string {
 	remedies := []string{t.Remedy, t.IfDisposable, health.GivingUp(health.State(t.State), t.GiveUp)}
 	return lists.Filter(remedies, func(way string) bool { return way != "" })
 }
 
-// troubleDiff returns a diff of the problems of services and containers. Problems that differ only in their names share
+// problemDiff returns a diff of the problems of services and containers. Problems that differ only in their names share
 // an entry. If isShort is true, it lists only the first few of those that fail no apply. dir is the value of -chdir.
-func troubleDiff(troubles []document.Trouble, dir string, isShort bool) (diff layout.Diff) {
+func problemDiff(troubles []document.Trouble, dir string, isShort bool) (diff layout.Diff) {
 	withDir := strings.NewReplacer(": requeen ", ": "+Typed(dir, ""), "; requeen ", "; "+Typed(dir, ""))
-	groups := words.Alike(troubles, func(t document.Trouble) string { return fmt.Sprint(t.Text, t.Fails, ways(t)) })
+	groups := words.Alike(troubles, func(t document.Trouble) string { return fmt.Sprint(t.Text, t.Fails, remediesOf(t)) })
 	for i, group := range groups {
 		action, text := layout.Update, plain(group[0].Text)
 		if group[0].Fails {
@@ -48,7 +48,7 @@ func troubleDiff(troubles []document.Trouble, dir string, isShort bool) (diff la
 		subjects := lists.Map(group, func(t document.Trouble) string {
 			return health.Finding{Name: t.Name, Node: t.Node}.Subject()
 		})
-		remedy := diag.Hide(withDir.Replace(strings.Join(ways(group[0]), "\n")))
+		remedy := diag.Hide(withDir.Replace(strings.Join(remediesOf(group[0]), "\n")))
 		diff = append(diff, changeOf(action, words.Few(subjects, mostRows), text+"\n"+remedy))
 	}
 	return diff
@@ -59,7 +59,7 @@ func (s Screen) FailingTroubles(troubles []document.Trouble, dir string) {
 	if len(troubles) > 0 {
 		s.printf("\n")
 		s.writeDocument(layout.Section{
-			Title: "Not as planned", Tone: layout.Danger, Blocks: []layout.Block{troubleDiff(troubles, dir, false)},
+			Title: "Not as planned", Tone: layout.Danger, Blocks: []layout.Block{problemDiff(troubles, dir, false)},
 		})
 		s.printf("\n")
 	}

@@ -5,9 +5,10 @@ import (
 	"github.com/requeen/requeen/internal/rules/verdict"
 )
 
-func (m *metrics) drills(list []verdict.Application) {
+func (m *metrics) writeDrillMetrics(list []verdict.Application) {
 	proved := lists.Filter(list, func(a verdict.Application) bool { return !a.Drills.ProvedAt.IsZero() })
-	m.family("requeen_application_proved_timestamp_seconds", "When the application last came back from a backup in a drill.")
+	m.family("requeen_application_proved_timestamp_seconds",
+		"When the application last came back from a backup in a drill.")
 	for _, a := range proved {
 		m.sample(seconds(a.Drills.ProvedAt), "application", a.Name)
 	}

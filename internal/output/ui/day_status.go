@@ -9,44 +9,44 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// night is the status of one day's backups in the calendar. A greater value is better.
-type night int
+// dayStatus is the status of one day's backups in the calendar. A greater value is better.
+type dayStatus int
 
 const (
-	nightEmpty   night = iota // no backup was due, or retention has removed it
-	nightFailed               // a backup was due, and there is no usable one
-	nightPartial              // some data is missing or suspect
-	nightGood
+	dayEmpty   dayStatus = iota // no backup was due, or retention has removed it
+	dayFailed                   // a backup was due, and there is no usable one
+	dayPartial                  // some data is missing or suspect
+	dayGood
 )
 
-func (n night) word() string { return [...]string{"none kept", "failed", "partial", "good"}[n] }
+func (n dayStatus) label() string { return [...]string{"none kept", "failed", "partial", "good"}[n] }
 
-func (n night) class() string { return [...]string{"", "bad", "warn", "good"}[n] }
+func (n dayStatus) cssClass() string { return [...]string{"", "bad", "warn", "good"}[n] }
 
 func isFlawed(d state.BackupData) bool { return !d.Grade().IsGood() }
 
-func nightOf(b *state.Backup) night {
+func statusOfBackup(b *state.Backup) dayStatus {
 	switch {
 	case isDamaged(b), len(b.DamagedSources()) > 0, len(b.Suspect) > 0, b.Verified == "":
-		return nightFailed
+		return dayFailed
 	case slices.ContainsFunc(b.Data, isFlawed) || len(b.Homeless) > 0:
-		return nightPartial
+		return dayPartial
 	}
-	return nightGood
+	return dayGood
 }
 
-// nightsOf returns the status of each day's best backup, keyed by the date in the format time.DateOnly. A past day
+// statusByDay returns the status of each day's best backup, keyed by the date in the format time.DateOnly. A past day
 // without a backup counts as failed if the block is scheduled daily, and retention would have kept the backup. backups
 // must be sorted oldest first.
-func nightsOf(block schema.Backup, backups []*state.Backup, now time.Time) map[string]night {
-	nights := map[string]night{}
+func statusByDay(block schema.Backup, backups []*state.Backup, now time.Time) map[string]dayStatus {
+	statuses := map[string]dayStatus{}
 	for _, b := range backups {
 		day := b.Taken().In(now.Location()).Format(time.DateOnly)
-		nights[day] = max(nights[day], nightOf(b))
+		statuses[day] = max(statuses[day], statusOfBackup(b))
 	}
-	days := slices.Sorted(maps.Keys(nights))
+	days := slices.Sorted(maps.Keys(statuses))
 	if len(days) == 0 || block.Schedule == nil || block.Schedule.Period() > 24*time.Hour {
-		return nights
+		return statuses
 	}
 	allKeptSince := days[0]
 	if keep := block.Keep; keep != nil {
@@ -56,7 +56,7 @@ func nightsOf(block schema.Backup, backups []*state.Backup, now time.Time) map[s
 	}
 	for at := now.AddDate(0, 0, -1); at.Format(time.DateOnly) > allKeptSince; at = at.AddDate(0, 0, -1) {
 		day := at.Format(time.DateOnly)
-		nights[day] = max(nights[day], nightFailed)
+		statuses[day] = max(statuses[day], dayFailed)
 	}
-	return nights
+	return statuses
 }
