@@ -50,48 +50,48 @@ const (
 	// filePatternsDoc and badFilePatternDoc are texts that several attributes share in the language reference.
 	filePatternsDoc = "A pattern without a slash, such as `*.log`, matches a file or directory of that name at any " +
 		"depth. One with a slash, such as `/tmp` or `app/cache`, starts at the top of the source."
-	badFilePatternDoc = "a pattern that is empty, has `..` or a control character, or leaves out everything"
+	badFilePatternDoc = "a pattern that is empty, has `..` or a control character, or excludes everything"
 )
 
 var applicationsSpec = &blockSpec{
 	name: "applications", count: "at most one",
-	doc: "Backs up what the applications use: volumes, bind-mounted files and directories, images that no registry " +
-		"has, and the containers outside the swarm. requeen finds them anew at each run, on every declared node. A " +
-		"`volume` or `directory` block that names the same data wins. " +
-		"[Application data](../how-to/application-data.md) has the rules.",
+	doc: "Backs up what the applications use: volumes, bind-mounted files and directories, images that are in no " +
+		"registry, and standalone containers. requeen discovers them on every declared node at each run. A `volume` " +
+		"or `directory` block for the same data takes precedence. See [Application " +
+		"data](../how-to/application-data.md).",
 	attrs: []attrSpec{
 		{name: "include", typ: "list of patterns", def: "all applications",
-			doc: "The only applications to take, as `application.NAME`: stacks, Compose projects, and services or " +
-				"containers on their own. `*` stands for anything. It is for " +
-				"[a second block](../how-to/schedules.md#back-up-selected-applications) that runs more often.",
+			doc: "Limits the backup to these applications, written as `application.NAME`: stacks, Compose projects, " +
+				"and individual services or containers. `*` is a wildcard. Use it for [a second " +
+				"block](../how-to/schedules.md#back-up-selected-applications) that runs more often.",
 			misuse: []string{"an empty list", "a pattern that does not begin with `application.`",
 				"no other backup block has `applications` without `include`"}},
 		{name: "exclude", typ: "list of patterns", def: "none",
 			doc: "Sources to leave out, by their names in the plan: `volume.NAME`, `directory./PATH`, " +
-				"`image.NAME:TAG`, `container.NAME`. `*` stands for anything, and `@NODE` at the end limits a " +
-				"pattern to one node. A directory is left out with all that is in it.",
+				"`image.NAME:TAG`, `container.NAME`. `*` is a wildcard, and `@NODE` at the end limits a pattern to " +
+				"one node. Excluding a directory excludes everything in it.",
 			misuse: []string{"a pattern that begins with none of these kinds"}},
 		{name: "exclude_files", typ: "list of patterns", def: "none",
-			doc:    "Files to leave out of every volume and directory that is found. " + filePatternsDoc,
+			doc:    "Files to leave out of every volume and directory that requeen discovers. " + filePatternsDoc,
 			misuse: []string{badFilePatternDoc}},
 		{name: "may_shrink", typ: "list of patterns", def: "none",
-			doc: "Volumes and directories that are [logs or caches](sources.md#logs-and-caches), whose shrinking " +
-				"is no loss. The patterns are as in `exclude`.",
+			doc: "Volumes and directories that are [logs or caches](sources.md#logs-and-caches), and may shrink " +
+				"without raising an alarm. Uses the same patterns as `exclude`.",
 			misuse: []string{"a pattern that begins with neither `volume.` nor `directory.`"}},
 		{name: "may_shrink_files", typ: "list of patterns", def: "none",
-			doc: "Files in every volume and directory that are logs or caches, beside the usual ones. The patterns " +
-				"are as in `exclude_files`.",
+			doc: "Additional files, in any volume or directory, to treat as logs or caches. Uses the same patterns " +
+				"as `exclude_files`.",
 			misuse: []string{badFilePatternDoc}},
 		{name: "images", typ: `"local", "all" or "none"`, def: `"local"`,
-			doc: "Which images of services and containers are stored. `local`: those that no registry outside the " +
-				"swarm is known to serve. An unchanged image is stored once.",
+			doc: "Which images of services and containers are stored. `local`: only images that are not known to be " +
+				"in a registry outside the swarm. An unchanged image is stored once.",
 			misuse: []string{"anything else"}},
 		{name: "containers", typ: `"all" or "none"`, def: `"all"`,
 			doc: "Whether [containers outside the swarm](../how-to/application-data.md#standalone-containers) are " +
 				"stored, with their images, anonymous volumes and Compose files. Their named volumes and bind " +
 				"mounts are stored either way.",
 			misuse: []string{"anything else"}},
-		{name: "timeout", typ: "duration", def: `"1h"`, doc: "How long the reading of each source may take.",
+		{name: "timeout", typ: "duration", def: `"1h"`, doc: "The time limit for reading each source.",
 			misuse: []string{"less than a second, or more than a week"}},
 		pauseAttrs[0], pauseAttrs[1],
 	},
@@ -116,7 +116,7 @@ func (l *loader) readApplications(c *content, isIncremental bool) *Applications 
 	f := l.strs(c, "exclude", scope{})
 	for i, pattern := range f.val {
 		if !isSourcePattern(pattern) {
-			l.err(itemRange(c.attrs["exclude"].Expr, i, len(f.val)), "Not a pattern of sources",
+			l.err(itemRange(c.attrs["exclude"].Expr, i, len(f.val)), "Invalid source pattern",
 				fmt.Sprintf("%q can't match a volume, a directory, an image or a container.", pattern),
 				`Write the name as the plan lists it, such as "volume.shop_cache", "directory./var/log" or "image.*".`)
 		}
@@ -133,10 +133,10 @@ func (l *loader) readMayShrink(c *content) []string {
 	f := l.strs(c, "may_shrink", scope{})
 	for i, pattern := range f.val {
 		if !isVolumeOrDirectoryPattern(pattern) {
-			l.err(itemRange(c.attrs["may_shrink"].Expr, i, len(f.val)), "Not a pattern of sources",
+			l.err(itemRange(c.attrs["may_shrink"].Expr, i, len(f.val)), "Invalid source pattern",
 				fmt.Sprintf("%q can't match a volume or a directory.", pattern),
 				`Write the name as the plan lists it, such as "volume.shop_queue". `+
-					`Patterns of files belong in may_shrink_files.`)
+					`File patterns belong in may_shrink_files.`)
 		}
 	}
 	return f.val
@@ -165,8 +165,8 @@ func (l *loader) readFilePatterns(c *content, name string) []string {
 	f := l.strs(c, name, scope{})
 	for i, pattern := range f.val {
 		if !isValidFilePattern(pattern) {
-			l.err(itemRange(c.attrs[name].Expr, i, len(f.val)), "Not a pattern of files",
-				fmt.Sprintf("%q does not name a part of the data.", pattern),
+			l.err(itemRange(c.attrs[name].Expr, i, len(f.val)), "Invalid file pattern",
+				fmt.Sprintf("%q does not match a file or directory inside the source.", pattern),
 				`Write a pattern such as "*.log" or "/cache".`)
 		}
 	}

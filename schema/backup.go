@@ -15,24 +15,24 @@ var swarmSpec = &blockSpec{
 	attrs: []attrSpec{
 		{name: "from", typ: `"follower" or a node's name`, def: `"follower"`, doc: "The manager whose state is copied.",
 			misuse: []string{"a node that is not declared, is a worker, or has no connection"}},
-		{name: "consistency", typ: `"stopped" or "live"`, def: `"stopped"`, doc: "How the state is copied. `live`: Docker keeps running, and no container notices. requeen proves that the copy has everything that the swarm had acknowledged before, and otherwise copies again. `stopped`: Docker is stopped meanwhile, and the containers on that manager end.",
+		{name: "consistency", typ: `"stopped" or "live"`, def: `"stopped"`, doc: "How the state is copied. `live`: Docker keeps running, and containers are not affected. requeen verifies that the copy contains every change that the swarm had confirmed, and copies again if it does not. `stopped`: Docker is stopped during the copy, which stops the containers on that manager.",
 			misuse: []string{"anything else"}},
 	},
 }
 
 var backupSpec = &blockSpec{
-	name: "backup", label: "the backup's name, by which its age is judged", count: "any number",
-	doc: "Says that the repository always has a verified backup of the cluster that is younger than max_age.",
+	name: "backup", label: "the backup's name, under which its age is tracked", count: "any number",
+	doc: "Declares that the repository must always have a verified backup of the cluster that is younger than max_age.",
 	misuse: []string{
-		"two backups with one name",
+		"two backups with the same name",
 	},
 	attrs: []attrSpec{
-		{name: "repository", typ: "a repository's name", doc: "The repository that keeps the backup. Give either repository or copies.",
+		{name: "repository", typ: "repository name", doc: "The repository that keeps the backup. Give either repository or copies.",
 			misuse: []string{"a repository that is not declared", "neither repository nor copies, or both"}},
 		copiesAttr,
 		{name: "max_age", typ: "duration", required: true, doc: "The age at which a new backup is due: " + durationForm + ".",
-			misuse: []string{"no duration, or 0"}},
-		{name: "unlock_key_escrow", typ: "bool", def: "false", doc: "Stores the unlock key of an auto-locked swarm with each backup, encrypted for the recipients. Whoever has the identity then needs nothing else for a restore. Otherwise you have to keep the unlock key of that time yourself. The manifest has its fingerprint.",
+			misuse: []string{"an invalid duration, or 0"}},
+		{name: "unlock_key_escrow", typ: "bool", def: "false", doc: "Stores the unlock key of an auto-locked swarm with each backup, encrypted for the recipients. The identity alone is then enough for a restore. Otherwise you must keep the unlock key that was valid when the backup was made. The manifest records its fingerprint.",
 			misuse: []string{"with a repository that has plaintext = true"}},
 		incrementalAttrs[0], incrementalAttrs[1],
 		hookAttrs[0], hookAttrs[1],
@@ -123,7 +123,7 @@ func (l *loader) readSwarm(c *content, out *Backup, at *backupPlaces) {
 	}
 	if f := l.str(c, "consistency", scope{}); f.ok {
 		if f.val != ConsistencyStopped && f.val != ConsistencyLive {
-			l.err(f.at, "Unknown consistency", fmt.Sprintf("%q is not one: the engine runs on while its state is copied (%q), or is stopped for it (%q).", f.val, ConsistencyLive, ConsistencyStopped),
+			l.err(f.at, "Unknown consistency", fmt.Sprintf("%q is not a valid consistency. Docker either keeps running while its state is copied (%q), or is stopped (%q).", f.val, ConsistencyLive, ConsistencyStopped),
 				fmt.Sprintf("Write consistency = %q.", ConsistencyLive))
 			return
 		}

@@ -33,21 +33,21 @@ func (l *loader) checkNodes() {
 	var local *declared
 	for i, d := range l.nodes {
 		if first, again := names[d.Name]; again {
-			l.err(d.name, "Name used twice", fmt.Sprintf("There is a node %q at %s; names are unique over all node blocks, for_each's keys among them.", d.Name, place(first.name)), "Rename one of them.")
+			l.err(d.name, "Duplicate name", fmt.Sprintf("Node %q is already declared at %s. Names must be unique across all node blocks, including the keys of for_each.", d.Name, place(first.name)), "Rename one of them.")
 			continue
 		}
 		names[d.Name] = d
 		sameAddress := false
 		if first, again := addresses[d.Address]; again && d.Address != "" {
 			sameAddress = true
-			l.err(d.address, "Two nodes with one address", fmt.Sprintf("%q has %s, which is also the address of %q at %s.", d.Name, d.Address, first.Name, place(first.address)), "Correct one of the addresses.")
+			l.err(d.address, "Duplicate node address", fmt.Sprintf("Node %q has the address %s, which is also the address of node %q at %s.", d.Name, d.Address, first.Name, place(first.address)), "Correct one of the addresses.")
 		}
 		if !sameAddress {
 			addresses[d.Address] = d
 		}
 		key := fmt.Sprintf("%s|%d", strings.ToLower(d.Connection.SSH.Host), d.Connection.SSH.Port)
 		if first, again := targets[key]; again && d.okTarget && !sameAddress {
-			l.err(d.target, "Two nodes with one ssh target", fmt.Sprintf("%q and %q (%s) are both reached at %s: one machine would be counted twice.", first.Name, d.Name, place(first.target), d.Connection.SSH), "Correct one of the targets.")
+			l.err(d.target, "Duplicate ssh target", fmt.Sprintf("Nodes %q and %q (%s) are both reached at %s, so one machine would be counted twice.", first.Name, d.Name, place(first.target), d.Connection.SSH), "Correct one of the targets.")
 		}
 		if _, again := targets[key]; d.okTarget && !again {
 			targets[key] = d
@@ -56,7 +56,7 @@ func (l *loader) checkNodes() {
 			continue
 		}
 		if local != nil {
-			l.err(d.target, "Two nodes on this machine", fmt.Sprintf("%q at %s has local = true as well.", local.Name, place(local.target)), "Reach one of them by ssh.")
+			l.err(d.target, "Two nodes on this machine", fmt.Sprintf("Node %q at %s also has local = true.", local.Name, place(local.target)), "Reach one of them by ssh.")
 			continue
 		}
 		local = &l.nodes[i]
@@ -75,7 +75,7 @@ func (l *loader) checkManagers() {
 		}
 		managers = append(managers, d)
 		if d.Connection.None {
-			l.warnAt(d, "Manager without a connection", fmt.Sprintf("%q can neither be looked at nor be chosen for a backup or a recovery.", d.Name), "Give it a connection.")
+			l.warnAt(d, "Manager without a connection", fmt.Sprintf("requeen can't check node %q, or use it for a backup or a recovery.", d.Name), "Give it a connection.")
 		}
 	}
 	if l.broken || l.nodesUnknown || l.rolesUnknown {
@@ -84,15 +84,15 @@ func (l *loader) checkManagers() {
 	n := len(managers)
 	switch {
 	case n == 0:
-		l.errFile("", "No manager", "No node with role = \"manager\" is declared, so there is nothing to look at or to back up.", "Declare the swarm's managers.")
+		l.errFile("", "No manager", "No node with role = \"manager\" is declared, so requeen has no swarm to check or back up.", "Declare the swarm's managers.")
 	case n > 7:
-		l.warnAt(managers[7], "More than seven managers", fmt.Sprintf("Each of the %d managers has to write every change, which slows the swarm down.", n), "Make some of them workers; five can lose two.")
+		l.warnAt(managers[7], "More than seven managers", fmt.Sprintf("Each of the %d managers has to write every change, which slows the swarm down.", n), "Make some of them workers. Five managers tolerate two failures.")
 	case n%2 == 0:
 		spare := "can't lose any"
 		if n > 2 {
 			spare = fmt.Sprintf("can lose %d", (n-1)/2)
 		}
-		l.warnAt(managers[n-1], "Even number of managers", fmt.Sprintf("A swarm of %d managers %s, like one of %d. The extra manager is only one more that can fail.", n, spare, n-1), "Declare one manager more or one less.")
+		l.warnAt(managers[n-1], "Even number of managers", fmt.Sprintf("A swarm of %d managers %s, the same as a swarm of %d. The extra manager adds no fault tolerance.", n, spare, n-1), "Declare an odd number of managers.")
 	}
 }
 
@@ -131,9 +131,9 @@ func (l *loader) checkBackup(b Backup, at backupPlaces) {
 		l.err(at.from, "Unknown node", fmt.Sprintf("No node %q is declared.", b.From), suggest(b.From, append(managers, FromFollower)))
 	case n == nil:
 	case n.Role == RoleWorker:
-		l.err(at.from, "Backup from a worker", fmt.Sprintf("%q is a worker, and only managers hold the swarm's state.", b.From), fmt.Sprintf("Name a manager, or %q.", FromFollower))
+		l.err(at.from, "Backup from a worker", fmt.Sprintf("Node %q is a worker, and only managers hold the swarm's state.", b.From), fmt.Sprintf("Name a manager, or %q.", FromFollower))
 	case n.Connection.None:
-		l.err(at.from, "Backup from a manager that can't be reached", fmt.Sprintf("%q has connection { none = true }.", b.From), fmt.Sprintf("Give it a connection, or write %q.", FromFollower))
+		l.err(at.from, "Backup from a manager that can't be reached", fmt.Sprintf("Node %q has connection { none = true }.", b.From), fmt.Sprintf("Give it a connection, or write %q.", FromFollower))
 	}
 }
 

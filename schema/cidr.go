@@ -137,7 +137,7 @@ var cidrSubnetsFunc = function.New(&function.Spec{
 			next.Add(next, new(big.Int).Sub(size, big.NewInt(1)))
 			next.Div(next, size).Mul(next, size)
 			if new(big.Int).Add(next, size).Cmp(end) > 0 {
-				return cty.NilVal, function.NewArgErrorf(i+1, "%s has no room left for this network", p)
+				return cty.NilVal, function.NewArgErrorf(i+1, "%s has no addresses left for this network", p)
 			}
 			out = append(out, cty.StringVal(netip.PrefixFrom(plus(p.Addr(), next), p.Bits()+newbits).String()))
 			next.Add(next, size)

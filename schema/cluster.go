@@ -9,10 +9,11 @@ import (
 
 // What the tables say of how a plan brings an attribute about.
 const (
-	asItIs   = "left as it is"
-	stepped  = "If the swarm differs, the plan has a step that changes it."
-	fixed    = "Docker sets this once, when the swarm is made. If it differs, `plan` says so, and what a change would take."
-	joinedBy = "A node gets this when it joins, and keeps it until it leaves. If it differs, `plan` says so, and what a change would take."
+	asItIs  = "unchanged"
+	stepped = "If the swarm differs, the plan has a step that changes it."
+	fixed   = "Docker sets this once, when the swarm is created. If it differs, `plan` reports the difference and " +
+		"explains how to change it."
+	joinedBy = "A node gets this when it joins, and keeps it until it leaves. If it differs, `plan` reports the difference and explains how to change it."
 	ownTicks = "Docker itself follows `swarm-raft-heartbeat-tick` and `swarm-raft-election-tick` in its daemon.json, and only warns if the swarm's values differ."
 	// This one is of what a recovery uses as well.
 	madeWith = joinedBy + " A recovery uses it for the new cluster."
@@ -20,33 +21,33 @@ const (
 
 var clusterSpec = &blockSpec{
 	name: "cluster", label: "the cluster's name, which is also its directory in every repository", count: "exactly one",
-	doc: "The swarm that this directory is about.",
+	doc: "The swarm that this configuration describes.",
 	misuse: []string{
-		"no cluster block, or more than one in all files together",
+		"no cluster block, or more than one across all files",
 	},
 	attrs: []attrSpec{
-		{name: "id", typ: "string", def: "found on the hosts", doc: "The swarm's ID, as `docker info` shows it. Set it if hosts or backups of several swarms could be mixed up.",
+		{name: "id", typ: "string", def: "detected from the hosts", doc: "The swarm's ID, as `docker info` shows it. Set it if hosts or backups of several swarms could be mixed up.",
 			misuse: []string{"anything but 25 lower-case letters and digits"}},
-		{name: "autolock", typ: "bool", def: asItIs, doc: "Whether a manager needs the unlock key to start.", effect: stepped + " If the swarm makes a new unlock key, requeen stores it where `recovery { unlock_key_to }` says."},
-		{name: "unlock_key", typ: "string", secret: true, doc: "The unlock key of an auto-locked swarm. requeen needs it only if no running manager can tell it. It is always sensitive. If it comes from an `env()` that is not set, only a step that needs it complains.",
-			misuse: []string{"anything but an unlock key (`SWMKEY-1-…`)", "a key written into the files, or with autolock = false: a warning"}},
-		{name: "prune_nodes", typ: "bool", def: "false", doc: "Removes nodes that are not in the configuration.", effect: "A manager is demoted first. The tasks end, and start on other nodes that may run them. Then the node is removed by force. If requeen can't tell which entry in the swarm belongs to a declared node, it removes none."},
-		{name: "strict_status", typ: "bool", def: "false", doc: "Makes it a problem for `status` if a service has been down or has lacked replicas for five minutes, also for a reason of its own, or if it can leave its data. Without it those are notes.", effect: "`status` exits 2 then. `apply` and scheduled runs don't fail for it."},
+		{name: "autolock", typ: "bool", def: asItIs, doc: "Whether a manager needs the unlock key to start.", effect: stepped + " If the swarm generates a new unlock key, requeen stores it as configured in `recovery { unlock_key_to }`."},
+		{name: "unlock_key", typ: "string", secret: true, doc: "The unlock key of an auto-locked swarm. requeen needs it only if no running manager can provide it. It is always sensitive. If it comes from an `env()` that is not set, only the steps that need it report an error.",
+			misuse: []string{"anything but an unlock key (`SWMKEY-1-…`)", "a key written directly in the configuration, or set with autolock = false (warning)"}},
+		{name: "prune_nodes", typ: "bool", def: "false", doc: "Removes nodes that are not in the configuration.", effect: "A manager is demoted first. The node's tasks stop, and restart on other eligible nodes. Then the node is removed by force. If requeen can't tell which entry in the swarm belongs to a declared node, it removes none."},
+		{name: "strict_status", typ: "bool", def: "false", doc: "Makes `status` report a problem if a service has been down or short of replicas for five minutes, whatever the cause, or if it could be scheduled away from its data. By default these are only notes.", effect: "`status` then exits 2. `apply` and scheduled runs are not affected."},
 		{name: "quiet_lock", typ: "bool", def: "false", doc: "Writes the heartbeat of the cluster's lock every five minutes, or when another run asks for it, instead of every 15 seconds.",
-			effect: "With many volumes, that keeps the raft log small. Set it only once nobody runs a release without this attribute, which would [take the lock from a live run](state-record.md#size-and-the-raft-log)."},
+			effect: "With many volumes, that keeps the raft log small. Set it only after everyone has upgraded to a release that supports this attribute. An older release would [take the lock from a live run](state-record.md#size-and-the-raft-log)."},
 		{name: "remove_down_after", typ: "duration", def: "never", doc: "How long a node may be down before it counts as dead: " + durationForm + ".", effect: "A declared node that is down for longer, and that ssh can't reach either, is removed by force. A manager is demoted first. Nodes in `recovery { assume_dead }` stay listed.",
-			misuse: []string{"less than a minute: a machine that restarts is down for longer"}},
-		{name: "disposable", typ: "list of patterns", def: "logs and caches", doc: "Further volumes and directories whose loss does no harm, such as `volume.shop_thumbnails`. `*` stands for anything. [Disposable data](sources.md#disposable-data) are backed up, but raise no alarm and block no drain.",
+			misuse: []string{"less than a minute: a reboot takes longer than that"}},
+		{name: "disposable", typ: "list of patterns", def: "logs and caches", doc: "Additional volumes and directories that you can afford to lose, such as `volume.shop_thumbnails`. `*` is a wildcard. [Disposable data](sources.md#disposable-data) is backed up, but never raises an alarm or blocks a drain.",
 			misuse: []string{"a pattern that begins with neither `volume.` nor `directory.`", "a pattern with `@NODE`"}},
-		{name: "durable", typ: "list of patterns", def: "none", doc: "Volumes and directories that are never disposable, whatever their names and `disposable` say.",
+		{name: "durable", typ: "list of patterns", def: "none", doc: "Volumes and directories that are never disposable, regardless of their names and of `disposable`.",
 			misuse: []string{"a pattern that begins with neither `volume.` nor `directory.`", "a pattern with `@NODE`"}},
-		{name: "rebalance", typ: "list of strings", def: "none", doc: "Services whose tasks are spread over all nodes again after nodes joined.", effect: "The plan in which the nodes join ends with a forced update of each service. Until then the new nodes have the label `io.requeen.rebalance`, so that an interrupted run can be finished.",
-			misuse: []string{"what can't be a service's name, or a name given twice"}},
+		{name: "rebalance", typ: "list of strings", def: "none", doc: "Services whose tasks are spread over all nodes again after new nodes have joined.", effect: "The plan in which the nodes join ends with a forced update of each service. Until then the new nodes have the label `io.requeen.rebalance`, so that an interrupted run can be finished.",
+			misuse: []string{"an invalid or duplicate service name"}},
 		{name: "listen_addr", typ: "address or interface, with or without a port", def: asItIs, doc: "Where managers listen, such as `0.0.0.0:2377`, `eth0` or `[::]:2377`. The port is 2377 if you give none.", effect: madeWith,
-			misuse: []string{"a host's name, or what is no port", "one machine's address where several nodes are declared is a warning"}},
-		{name: "data_path_addr", typ: "address or interface", def: asItIs, doc: "Where the traffic of overlay networks goes.", effect: madeWith,
-			misuse: []string{"a port, an unspecified address", "one machine's address where several nodes are declared is a warning"}},
-		{name: "data_path_port", typ: "number", def: asItIs, doc: "The UDP port of that traffic.", effect: fixed,
+			misuse: []string{"a hostname, or an invalid port", "a single machine's address when several nodes are declared (warning)"}},
+		{name: "data_path_addr", typ: "address or interface", def: asItIs, doc: "The address or interface for overlay network traffic.", effect: madeWith,
+			misuse: []string{"a port, an unspecified address", "a single machine's address when several nodes are declared (warning)"}},
+		{name: "data_path_port", typ: "number", def: asItIs, doc: "The UDP port for overlay network traffic.", effect: fixed,
 			misuse: []string{"anything but 1024 to 49151"}},
 		{name: "default_addr_pool", typ: "list of IPv4 networks", def: asItIs, doc: "The networks from which overlay networks get their subnets.", effect: fixed,
 			misuse: []string{"anything but an IPv4 network, one with host bits set, or one that overlaps another", "an empty list"}},
@@ -70,14 +71,14 @@ func (l *loader) readCluster() {
 	blocks := l.blocks["cluster"]
 	if len(blocks) == 0 {
 		if !l.broken {
-			l.errFile("", "No cluster block", "A configuration is about one cluster, and names it.", `Add cluster "NAME" { } to one of the files.`)
+			l.errFile("", "No cluster block", "A configuration needs exactly one cluster block.", `Add cluster "NAME" { } to one of the files.`)
 		}
 		return
 	}
 	for i, b := range blocks {
 		c := l.read(clusterSpec, b)
 		if i > 0 {
-			l.err(c.def, "More than one cluster", fmt.Sprintf("A directory is one cluster; the first is at %s.", place(blocks[0].DefRange())), "Put the other cluster into a directory of its own.")
+			l.err(c.def, "More than one cluster", fmt.Sprintf("A directory describes one cluster. The first cluster block is at %s.", place(blocks[0].DefRange())), "Put the other cluster into a directory of its own.")
 		}
 		l.readClusterBlock(c)
 	}
@@ -90,7 +91,7 @@ func (l *loader) readClusterBlock(c *content) {
 	out := Cluster{Name: c.name, Range: toRange(c.def)}
 	id := l.str(c, "id", scope{})
 	if id.ok && !swarmID.MatchString(id.val) {
-		l.err(id.at, "Not a swarm's ID", fmt.Sprintf("%q is not 25 lower-case letters and digits.", id.val), "Take it from docker info (Swarm, ClusterID), or leave it out.")
+		l.err(id.at, "Invalid swarm ID", fmt.Sprintf("%q is not 25 lower-case letters and digits.", id.val), "Copy it from docker info (Swarm, ClusterID), or leave it out.")
 	}
 	out.ID = id.val
 	out.UnlockKey = l.readUnlockKey(c)
@@ -98,7 +99,7 @@ func (l *loader) readClusterBlock(c *content) {
 	out.StrictStatus = l.bool(c, "strict_status", scope{}).val
 	out.QuietLock = l.bool(c, "quiet_lock", scope{}).val
 	out.PruneNodes = l.bool(c, "prune_nodes", scope{}).val
-	out.RemoveDownAfter = l.atLeast(c, "remove_down_after", time.Minute, "a machine that restarts is down for longer")
+	out.RemoveDownAfter = l.atLeast(c, "remove_down_after", time.Minute, "a reboot takes longer than that")
 	out.Rebalance = l.readRebalance(c)
 	out.Disposable, out.Durable = l.readDurabilityPatterns(c, "disposable"), l.readDurabilityPatterns(c, "durable")
 	l.readNetwork(c, &out)
@@ -115,7 +116,7 @@ func (l *loader) readAutolock(c *content, out *Cluster) {
 	}
 	out.Autolock = &f.val
 	if !f.val && out.UnlockKey.Set() {
-		l.warn(f.at, "Unlock key of a swarm that is not auto-locked", "With autolock = false a manager needs no key to start, and unlock_key opens nothing once that holds.", "Remove unlock_key when no manager is locked any more.")
+		l.warn(f.at, "Unlock key setting without auto-lock", "With autolock = false, managers start without a key, so unlock_key is unused after that setting has been applied.", "Remove unlock_key when no manager is locked any more.")
 	}
 }
 
@@ -127,7 +128,7 @@ func (l *loader) readRebalance(c *content) []string {
 	l.onceEach(c, "rebalance", f)
 	for i, s := range f.val {
 		if len(s) > 63 || !serviceName.MatchString(s) {
-			l.err(itemRange(c.attrs["rebalance"].Expr, i, len(f.val)), "Not a service's name", fmt.Sprintf("%q can't be the name of a service.", s), "Write the name as docker service ls shows it, such as web or db_postgres.")
+			l.err(itemRange(c.attrs["rebalance"].Expr, i, len(f.val)), "Invalid service name", fmt.Sprintf("%q is not a valid service name.", s), "Write the name as docker service ls shows it, such as web or db_postgres.")
 		}
 	}
 	return f.val
@@ -162,11 +163,11 @@ func (l *loader) readUnlockKey(c *content) Secret {
 		return UnknownSecret()
 	}
 	if !strings.HasPrefix(key.Reveal(), "SWMKEY-1-") || strings.ContainsAny(key.Reveal(), " \t\r\n") {
-		l.errHidden(f.at, "Not an unlock key", "An unlock key begins with SWMKEY-1- and is one word.", "Take it from docker swarm unlock-key -q on a manager.")
+		l.errHidden(f.at, "Invalid unlock key", "An unlock key begins with SWMKEY-1- and contains no spaces.", "Copy it from docker swarm unlock-key -q on a manager.")
 		return key
 	}
 	if !f.sensitive {
-		l.warn(f.at, "Unlock key that is not sensitive", "It is written where it can be read, in these files or in a variable that is shown.", `Use env("…"), file("…") or a variable with sensitive = true, and rotate the key if the files are in git.`)
+		l.warn(f.at, "Unlock key is not marked sensitive", "The key is written directly in the configuration, or in a variable that is not sensitive.", `Use env("…"), file("…") or a variable with sensitive = true, and rotate the key if the files are in git.`)
 		l.diags[len(l.diags)-1].Snippet = redacted
 		l.secret(stringVal(key.Reveal()))
 	}

@@ -52,7 +52,7 @@ func decodeBase64(s string) (string, error) {
 	case err != nil:
 		return "", errors.New("it is not base64")
 	case !utf8.Valid(out):
-		return "", errors.New("what it stands for is not UTF-8 text")
+		return "", errors.New("the decoded value is not UTF-8 text")
 	}
 	return string(out), nil
 }
@@ -117,9 +117,9 @@ var oneFunc = function.New(&function.Spec{
 		case t.IsTupleType() && t.Length() == 1:
 			return t.TupleElementType(0), nil
 		case t.IsTupleType():
-			return cty.NilType, function.NewArgErrorf(0, "it has %d items, and at most one is wanted", t.Length())
+			return cty.NilType, function.NewArgErrorf(0, "it has %d items, and at most one is allowed", t.Length())
 		}
-		return cty.NilType, function.NewArgErrorf(0, "a list or set is wanted")
+		return cty.NilType, function.NewArgErrorf(0, "a list or set is required")
 	},
 	Impl: func(args []cty.Value, t cty.Type) (cty.Value, error) {
 		n := args[0].Length()
@@ -135,7 +135,7 @@ var oneFunc = function.New(&function.Spec{
 			_, v := it.Element()
 			return v, nil
 		}
-		return cty.NilVal, function.NewArgErrorf(0, "it has %d items, and at most one is wanted", args[0].LengthInt())
+		return cty.NilVal, function.NewArgErrorf(0, "it has %d items, and at most one is allowed", args[0].LengthInt())
 	},
 })
 

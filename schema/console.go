@@ -51,7 +51,7 @@ func (c *Console) Eval(text string) (value string, ds diag.Diagnostics) {
 		c.l.diags = nil
 		if recover() != nil { // its value may hold anything that was evaluated
 			value, ds = "", diag.Diagnostics{{Severity: diag.Error, Summary: "The expression can't be evaluated",
-				Detail: "This is a mistake in requeen, not in the expression.", Remedy: "Please report it with the expression, without its secrets."}}
+				Detail: "This is a bug in requeen, not in the expression.", Remedy: "Please report it with the expression, without its secrets."}}
 		}
 	}()
 	l := c.l

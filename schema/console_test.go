@@ -39,7 +39,7 @@ locals {
 	}
 	for expr, says := range map[string]string{
 		`local.nane`: `"name"`, `uper("x")`: "upper", `1 +`: "", `each.key`: "for_each", `timestamp()`: "",
-		`"${var.key}" == 3 ? file("x") : upper(var.key, 1)`: "", `{ a = 1, a = 2 }`: "stands twice",
+		`"${var.key}" == 3 ? file("x") : upper(var.key, 1)`: "", `{ a = 1, a = 2 }`: "Duplicate key",
 	} {
 		_, ds := c.Eval(expr)
 		if !ds.HasErrors() || !strings.Contains(ds.Error(), says) {

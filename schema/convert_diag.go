@@ -11,7 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 )
 
-const oneALine = "Write one attribute a line; a block with several attributes goes over several lines."
+const oneALine = "Write one attribute per line. A block with several attributes needs several lines."
 
 // remedies are for what HCL itself says, by its summary.
 var remedies = map[string]string{
@@ -24,8 +24,8 @@ var remedies = map[string]string{
 	"Unclosed configuration body":                "Add what is missing at the end of the file.",
 	"Argument or block definition required":      "Write NAME = VALUE or NAME { … } here.",
 	"Invalid block definition":                   "Write NAME \"label\" { at the start of a block, without an equals sign.",
-	"Invalid number literal":                     "Put it in quotes: an address, a version or a hash is a text.",
-	"Invalid expression":                         "Write a value here; a text stands in double quotes.",
+	"Invalid number literal":                     "Put it in quotes: addresses, versions and hashes are strings.",
+	"Invalid expression":                         "Write a value here. Strings need double quotes.",
 	"Missing expression":                         "Write a value here.",
 	"Invalid character":                          "Remove or replace this character.",
 	lookalikeQuoteSummary:                        "Replace each such character with a straight double quote.",
@@ -44,11 +44,11 @@ var remedies = map[string]string{
 	"Variables not allowed":                      "Write the value itself here.",
 	"Function calls not allowed":                 "Write the value itself here.",
 	"Not enough function arguments":              "Give the function all its arguments.",
-	"Too many function arguments":                "Remove the arguments that are too many.",
+	"Too many function arguments":                "Remove the extra arguments.",
 	"Unsupported attribute":                      "Use an attribute that the value has, or try(…, default).",
 	"Invalid index":                              "Use a key that exists, or lookup(map, key, default).",
-	"Invalid template interpolation value":       "Use a text or number here; join() and jsonencode() make text of lists and maps.",
-	"Inconsistent conditional result types":      "Let both results have the same type.",
+	"Invalid template interpolation value":       "Use a string or a number here. join() and jsonencode() convert lists and maps to strings.",
+	"Inconsistent conditional result types":      "Give both results the same type.",
 	"Invalid escape sequence":                    "Write \\\\ for a backslash.",
 	"Iteration over null value":                  "Use coalesce(…, []) or give it a value.",
 	"Invalid type specification":                 "Write a type such as string, number, bool, list(string) or map(string).",
@@ -67,7 +67,7 @@ func (l *loader) addEval(ds hcl.Diagnostics, expr hcl.Expression, ctx *hcl.EvalC
 	if ds.HasErrors() && touchesSensitive(expr, ctx) {
 		for _, d := range ds {
 			if !typesOnly[d.Summary] {
-				d.Detail = "The reason is not shown, because it could tell a sensitive value that this expression uses."
+				d.Detail = "The reason is not shown, because it could reveal a sensitive value that this expression uses."
 			}
 		}
 	}
@@ -85,13 +85,13 @@ func (l *loader) addHCL(ds hcl.Diagnostics) {
 			out.Remedy = "Correct this expression."
 		}
 		if strings.HasPrefix(d.Summary, "Error in function call") || strings.HasPrefix(d.Summary, "Invalid function argument") {
-			out.Remedy = "Give the function a value that it can work on, or try(…, default)."
+			out.Remedy = "Give the function a valid argument, or use try(…, default)."
 		}
 		if strings.Contains(d.Detail, errOutside.Error()) {
 			out.Remedy = "Move or copy the file into the configuration's directory."
 		}
 		if strings.HasSuffix(strings.TrimSuffix(d.Detail, "."), notText) {
-			out.Remedy = "If it is a text, save it in UTF-8."
+			out.Remedy = "If it is a text file, save it as UTF-8."
 		}
 		if d.Subject != nil {
 			if line := l.unquotedAt[*d.Subject]; line != "" {

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-var copiesAttr = attrSpec{name: "copies", typ: "list of repositories' names",
-	doc:    "Several repositories that all keep the backup. The backup counts once each of them has it, verified. requeen takes it once, stores it in the first repository that works, and copies it to the others. One that can't be reached gets its copy later, as long as the backup is younger than max_age. A restore uses the first repository that works. If their recipients differ, copying needs the identity of the repository with the stored backup, and scheduled runs have none.",
-	misuse: []string{"a repository that is not declared, or that stands twice", "fewer than two", "with a schedule, other recipients than the first repository has: a warning"}}
+var copiesAttr = attrSpec{name: "copies", typ: "list of repository names",
+	doc:    "Several repositories that each store the backup. The backup counts once every one of them has a verified copy. requeen makes the backup once, stores it in the first repository that works, and copies it to the others. A repository that can't be reached gets its copy later, as long as the backup is younger than max_age. A restore uses the first repository that works. If the repositories have different recipients, copying needs the identity of the source repository, which scheduled runs don't have.",
+	misuse: []string{"a repository that is not declared, or is listed twice", "fewer than two", "with a schedule, recipients that differ from those of the first repository (warning)"}}
 
 // Places are the names of the repositories that hold the backup, in the order in
 // which they are tried.
@@ -29,11 +29,11 @@ func (l *loader) readCopies(c *content, out *Backup, at *backupPlaces) {
 	_, one := c.attrs["repository"]
 	switch {
 	case f.present && one:
-		l.err(f.at, "Both repository and copies", "A backup is kept in one repository, or in each of copies.", "Keep one of the two.")
+		l.err(f.at, "Both repository and copies", "A backup block sets either repository or copies, not both.", "Keep one of the two.")
 	case !f.present && !one && !c.meant["repository"] && !c.meant["copies"] && !l.brokenFile[c.def.Filename]:
-		l.err(c.def, "Neither repository nor copies", fmt.Sprintf("%s does not say where it is kept.", c.title()), remedy)
+		l.err(c.def, "Neither repository nor copies", fmt.Sprintf("%s does not name a repository.", c.title()), remedy)
 	case f.ok && len(f.val) < 2:
-		l.err(f.at, "Fewer than two copies", "copies names the repositories that all hold the backup.", remedy)
+		l.err(f.at, "Fewer than two copies", "copies must list at least two repositories.", remedy)
 	}
 	if !f.ok || one {
 		return
@@ -42,7 +42,7 @@ func (l *loader) readCopies(c *content, out *Backup, at *backupPlaces) {
 	for i, name := range f.val {
 		place := itemRange(c.attrs["copies"].Expr, i, len(f.val))
 		if seen[name] {
-			l.err(place, "Repository that stands twice", fmt.Sprintf("%q is named twice: two copies in one place are one.", name), "Remove one.")
+			l.err(place, "Duplicate repository", fmt.Sprintf("Repository %q is listed twice in copies.", name), "Remove one.")
 			continue
 		}
 		seen[name] = true

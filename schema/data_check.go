@@ -23,7 +23,7 @@ func (l *loader) checkData(b Backup, places []dataPlaces) {
 		}
 		key := d.Kind + " " + d.Node + " " + what
 		if one, again := first[key]; again {
-			l.err(at.label, "Data that is taken twice", fmt.Sprintf("%s %q of %s is what the block at %s takes.", d.Kind, what, d.Node, place(one)), "Remove one of the two blocks.")
+			l.err(at.label, "Data is backed up twice", fmt.Sprintf("%s %q on %s is already backed up by the block at %s.", d.Kind, what, d.Node, place(one)), "Remove one of the two blocks.")
 		} else {
 			first[key] = at.label
 		}
@@ -39,11 +39,11 @@ func (l *loader) checkDataNode(d Data, at dataPlaces) {
 		l.err(at.node, "Unknown node", fmt.Sprintf("No node %q is declared.", d.Node), suggest(d.Node, names))
 	case n == nil:
 	case n.Connection.None:
-		l.err(at.node, "Data of a node that can't be reached", fmt.Sprintf("%q has connection { none = true }, and its data is read on its host.", d.Node), "Give it a connection.")
+		l.err(at.node, "Data on a node without a connection", fmt.Sprintf("Node %q has connection { none = true }, but requeen must connect to its host to read the data.", d.Node), "Give it a connection.")
 	case d.Path != "":
 		root := cmp.Or(n.Engine.DataRoot, defaultDataRoot)
 		if swarm := root + "/swarm"; within(d.Path, swarm) || within(swarm, d.Path) {
-			l.err(at.path, "Directory that overlaps the swarm's", fmt.Sprintf("The swarm's state, with its keys, is in %s on %s; the backup takes it by itself, whole.", swarm, d.Node), "Name another directory.")
+			l.err(at.path, "Directory overlaps the swarm directory", fmt.Sprintf("The swarm's state, with its keys, is in %s on %s. The swarm block already backs it up.", swarm, d.Node), "Name another directory.")
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 // ends in the label and .new, or has .part. behind the label.
 func (l *loader) goodDataName(name string, at hcl.Range) bool {
 	if strings.HasSuffix(name, ".new") || strings.Contains("."+name, ".part.") {
-		l.err(at, "Bad name", fmt.Sprintf("%q can't be the name of data: on a host, .new and .part. mark what a restore has unpacked.", name), "Write - in place of the dot.")
+		l.err(at, "Invalid name", fmt.Sprintf("%q can't be used as a name, because a restore uses .new and .part. to mark its temporary files on the host.", name), "Write - in place of the dot.")
 		return false
 	}
 	return true

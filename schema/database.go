@@ -33,36 +33,37 @@ type Dump struct {
 
 var databaseSpec = &blockSpec{
 	name: "database", label: "the dump's name in this configuration", count: "any number", many: true,
-	doc: "A dump of a database, made in the container of its service on whichever node that runs. " +
-		"`applications` copies the usual databases without such a block: [Databases](../how-to/databases.md#dumps) " +
-		"says when to write one.",
-	misuse: []string{"two databases with one label in a backup", "neither kind nor dump and restore, or both",
-		"a label that ends in .new, or has .part. in it"},
+	doc: "A dump of a database, made in the container of its service on whichever node the service runs. " +
+		"`applications` backs up common databases without this block. [Databases](../how-to/databases.md#dumps) " +
+		"explains when you need one.",
+	misuse: []string{"two databases with the same label in a backup", "neither kind nor dump and restore, or both",
+		"a label that ends in .new, or contains .part."},
 	attrs: []attrSpec{
-		{name: "service", typ: "a service's name", required: true, doc: "The database's service. It has one task.",
-			misuse: []string{"a text that can't be a service's name"}},
+		{name: "service", typ: "service name", required: true, doc: "The database's service. It must have a single task.",
+			misuse: []string{"an invalid service name"}},
 		{name: "kind", typ: describeDumpKinds(), def: "dump and restore",
 			doc:    "Dumps all databases and accounts of the server with the tools in its image.",
 			misuse: []string{"anything else"}},
-		{name: "dump", typ: "list of strings", def: "by kind",
-			doc: "A command whose output is stored. It runs as the container's user, with its variables. No shell " +
-				"reads it, unless you start one: `[\"sh\", \"-c\", \"…\"]`. Plans show it, so take a password from " +
-				"a variable or a file of the container.",
+		{name: "dump", typ: "list of strings", def: "depends on kind",
+			doc: "A command whose output is stored. It runs as the container's user, with its variables. There is no " +
+				"shell, unless you start one: `[\"sh\", \"-c\", \"…\"]`. Plans show it, so take a password from a " +
+				"variable or a file of the container.",
 			misuse: []string{"an empty list, an empty program, a null byte"}},
-		{name: "restore", typ: "list of strings", def: "by kind",
-			doc: "A command that gets the stored output as its input. It has to replace what is there, and to fail " +
-				"at an error. After an interruption it runs again.",
+		{name: "restore", typ: "list of strings", def: "depends on kind",
+			doc: "A command that gets the stored output as its input. It must replace the existing data, and exit " +
+				"with a non-zero status on any error. After an interruption it runs again.",
 			misuse: []string{"an empty list, an empty program, a null byte"}},
-		{name: "clients", typ: "list of services' names", def: "the other services of its stack",
-			doc:    "The services that have no tasks during a restore, and start once the data are back.",
-			misuse: []string{"a service that stands twice"}},
+		{name: "clients", typ: "list of service names", def: "the other services of its stack",
+			doc:    "The services that are stopped during a restore, and started again once the data is restored.",
+			misuse: []string{"a duplicate service"}},
 		{name: "set_aside", typ: "bool", def: "true",
-			doc: "Dumps the current data to a file on a node before a restore, which does not begin if that fails."},
+			doc: "Dumps the current data to a file on a node before a restore. If that dump fails, the restore does " +
+				"not start."},
 		{name: "timeout", typ: "duration", def: `"1h"`, doc: "How long the dump may take.",
 			misuse: []string{"less than a second, or more than a week"}},
 		{name: "on_error", typ: `"fail" or "continue"`, def: `"fail"`,
-			doc: "What happens if the dump fails. `fail`: there is no backup. `continue`: the backup is made " +
-				"without it, and says so.",
+			doc: "What happens if the dump fails. `fail`: no backup is made. `continue`: the backup is made without " +
+				"it, and records it as missing.",
 			misuse: []string{"anything else"}},
 	},
 }
@@ -75,7 +76,7 @@ func (l *loader) readDatabase(c *content) Data {
 		Command:      l.readProgram(c, "dump", `["pg_dump", "-Fc", "orders"]`),
 		Restore:      l.readProgram(c, "restore", `["pg_restore", "--clean", "-d", "orders"]`),
 	}
-	const serviceRemedy = "Write what docker service ls calls it, such as shop_db."
+	const serviceRemedy = "Use the name that docker service ls shows, such as shop_db."
 	if f := l.str(c, "service", scope{}); f.ok {
 		dump.Service = f.val
 		l.checkWord(f.val, f.at, "service", serviceRemedy)
@@ -93,8 +94,8 @@ func (l *loader) readDatabase(c *content) Data {
 	hasKind := c.attrs["kind"] != nil
 	hasDump, hasRestore := c.attrs["dump"] != nil, c.attrs["restore"] != nil
 	if hasKind == hasDump || hasKind == hasRestore {
-		l.err(c.label, "Not one way to dump a database", "A database block has either kind, or both dump and restore.",
-			`Write for instance kind = "postgresql".`)
+		l.err(c.label, "Missing or conflicting dump method", "A database block needs either kind, or both dump and restore.",
+			`Write, for example, kind = "postgresql".`)
 	}
 	return Data{
 		Kind:    DataDatabase,

@@ -25,20 +25,25 @@ type Drill struct {
 
 var drillSpec = &blockSpec{
 	name: "drill", count: "at most one",
-	doc: "Tests backups by starting them. With `time_per_day` the schedule starts applications from its new backup, in isolation. With `every` and `on` the swarm is tested: if its last successful drill is older than `every`, the next new backup is tested before it is stored.",
-	effect: "With `every`, a second Docker starts on the host. It has no network and no images, and writes only to memory. It makes a cluster from the backup, and every service, secret, config, network and node has to be there. The data of volumes and directories is unpacked below /var/tmp, and the commands in their own drill blocks check it. If there is not enough space, the data is only read. This needs the repository's identity.\n\n" +
-		"If something is missing, the backup is stored as suspect, and satisfies no max_age. If the drill can't run, because the host is down for example, the backup is stored all the same, and `status` says so. To run a drill by hand, type `requeen backup drill`.",
+	doc: "Tests backups by restoring them in isolation. With `time_per_day`, the schedule starts applications from its new backup. With `every` and `on`, requeen tests the swarm's state: if the last successful drill is older than `every`, the next new backup is tested before it is stored.",
+	effect: "With `every`, a second Docker daemon starts on the host. It has no network and no images, and writes " +
+		"only to memory. It creates a cluster from the backup, which must contain every service, secret, config, " +
+		"network and node. The data of volumes and directories is unpacked below /var/tmp, and the commands in their " +
+		"own drill blocks check it. If there is not enough space, the data is only read. This needs the repository's " +
+		"identity.\n\nIf something is missing, the backup is stored as suspect, and does not satisfy max_age. If the " +
+		"drill can't run, for example because the host is down, the backup is stored anyway, and `status` reports " +
+		"that. To run a drill by hand, type `requeen backup drill`.",
 	attrs: []attrSpec{
-		{name: "time_per_day", typ: "duration", doc: "How long the schedule may drill applications in a calendar day. One drill may take a week's time and gigabytes, which the next days then lack. The schedule drills after the backup is stored, the longest unproved first, and needs no identity.",
+		{name: "time_per_day", typ: "duration", doc: "How long the schedule may spend on application drills per calendar day. A single drill may use up to a week's budget of time and gigabytes, which is deducted from the following days. Drills run after the backup is stored, starting with the application that has gone longest without passing one. They need no identity.",
 			misuse: []string{"less than a minute, or more than 6 hours"}},
-		{name: "gigabytes_per_day", typ: "number", def: fmt.Sprint(DefaultDrillGigabytes), doc: "How much data and images those drills may restore in a day.",
+		{name: "gigabytes_per_day", typ: "number", def: fmt.Sprint(DefaultDrillGigabytes), doc: "How many gigabytes of data and images those drills may restore per day.",
 			misuse: []string{"less than 1, or without time_per_day"}},
-		{name: "repeat_after", typ: "duration", def: `"7d"`, doc: "The time after which a proved application is drilled again, unless its image or definition has changed before.",
+		{name: "repeat_after", typ: "duration", def: `"7d"`, doc: "How long after a successful drill an application is drilled again. It is drilled sooner if its image or definition changes.",
 			misuse: []string{"less than a day, or without time_per_day"}},
-		{name: "exclude", typ: "list of strings", doc: "The names of applications that can't run in isolation. The schedule does not drill them, and their failed drills are no alarm."},
+		{name: "exclude", typ: "list of strings", doc: "The names of applications that can't run in isolation. The schedule does not drill them, and their failed drills raise no alarm."},
 		{name: "every", typ: "duration", doc: "The time between two drills: " + durationForm + ".",
-			misuse: []string{"no duration, or less than an hour", "without on"}},
-		{name: "on", typ: "a node's name", doc: "The host that runs the drill. It needs Docker, systemd, and about 300 MB of free memory.",
+			misuse: []string{"an invalid duration, or less than an hour", "without on"}},
+		{name: "on", typ: "node name", doc: "The host that runs the drill. It needs Docker, systemd, and about 300 MB of free memory.",
 			misuse: []string{"a node that is not declared, or has no connection", "without every"}},
 	},
 	blocks: []*blockSpec{expectSpec},
@@ -63,7 +68,7 @@ func (l *loader) readDrill(c *content, on *hcl.Range) *Drill {
 			l.missing(c, *drillSpec.attr(name), c.def)
 		}
 	}
-	d := &Drill{Range: toRange(c.def), Every: l.atLeast(c, "every", minDrills, "a drill takes memory and time of a host")}
+	d := &Drill{Range: toRange(c.def), Every: l.atLeast(c, "every", minDrills, "each drill uses a host's memory and time")}
 	if f := l.str(c, "on", scope{}); f.ok {
 		d.On, *on = f.val, f.at
 	}
@@ -83,7 +88,7 @@ func (l *loader) reachable(name string, at hcl.Range, what string) bool {
 		l.err(at, "Unknown node", fmt.Sprintf("No node %q is declared.", name), suggest(name, names))
 		return false
 	case n != nil && n.Connection.None:
-		l.err(at, what+" on a host that can't be reached", fmt.Sprintf("%q has connection { none = true }, so nothing can be put there.", name), "Give it a connection, or name another node.")
+		l.err(at, what+" on a node without a connection", fmt.Sprintf("Node %q has connection { none = true }, so requeen can't install anything on it.", name), "Give it a connection, or name another node.")
 		return false
 	}
 	return true

@@ -45,13 +45,13 @@ func (b *Backup) Expectation(application string) Expectation {
 
 var expectSpec = &blockSpec{
 	name: "expect", label: "the application's name", count: "any number", many: true,
-	doc: "A page that an application has to serve in its drill. An empty installation answers, too, so choose a " +
-		"text that comes from your data.",
+	doc: "A page that an application must serve in its drill. An empty installation also responds, so choose text " +
+		"that comes from your data.",
 	misuse: []string{"two blocks for one application"},
 	attrs: []attrSpec{
-		{name: "path", typ: "string", def: `"/"`, doc: "The path that is requested by HTTP.",
-			misuse: []string{"a text that does not begin with /"}},
-		{name: "text", typ: "string", doc: "A text that the answer has to contain."},
+		{name: "path", typ: "string", def: `"/"`, doc: "The path to request over HTTP.",
+			misuse: []string{"a path that does not begin with /"}},
+		{name: "text", typ: "string", doc: "Text that the response must contain."},
 	},
 }
 
@@ -65,7 +65,7 @@ func (l *loader) readDrillBudget(c *content, b *Backup) {
 		l.missing(c, *drillSpec.attr("time_per_day"), c.def)
 	case limit > maxDrillTime:
 		l.err(c.attrs["time_per_day"].Expr.Range(), "Duration out of bounds",
-			"time_per_day is at most "+FormatDuration(maxDrillTime)+".", `Write for instance "30m".`)
+			"time_per_day must be at most "+FormatDuration(maxDrillTime)+".", `Write, for example, "30m".`)
 	case limit > 0:
 		b.DrillBudget = &DrillBudget{Time: limit, Gigabytes: cmp.Or(size.val, DefaultDrillGigabytes), RepeatAfter: repeat}
 	}
@@ -81,7 +81,7 @@ func (l *loader) readExpectations(c *content) (list []Expectation) {
 		}
 		path := l.str(in, "path", scope{})
 		if _, err := url.ParseRequestURI(path.val); path.ok && (err != nil || path.val[0] != '/') {
-			l.err(path.at, "Not a path", fmt.Sprintf("%q is not the path of a page.", path.val),
+			l.err(path.at, "Invalid path", fmt.Sprintf("%q is not the path of a page.", path.val),
 				`Write it without a host, such as "/products".`)
 		}
 		text := l.str(in, "text", scope{})

@@ -11,7 +11,7 @@ func (l *loader) readDurabilityPatterns(c *content, name string) []string {
 	f := l.strs(c, name, scope{})
 	for i, pattern := range f.val {
 		if !isVolumeOrDirectoryPattern(pattern) || strings.Contains(pattern, "@") {
-			l.err(itemRange(c.attrs[name].Expr, i, len(f.val)), "Not a pattern of sources",
+			l.err(itemRange(c.attrs[name].Expr, i, len(f.val)), "Invalid source pattern",
 				fmt.Sprintf("%q does not name a volume or a directory on all nodes.", pattern),
 				`Write the name as the plan lists it, without @NODE, such as "volume.shop_thumbnails".`)
 		}

@@ -54,9 +54,9 @@ func durationPart(number, unit string) (time.Duration, error) {
 	d, err := time.ParseDuration(number + goUnit)
 	if err != nil {
 		if _, err := time.ParseDuration("1" + goUnit); err != nil {
-			return 0, fmt.Errorf("%q is not a unit; there are ns, us, ms, s, m, h, d and w", unit)
+			return 0, fmt.Errorf("%q is not a unit; the units are ns, us, ms, s, m, h, d and w", unit)
 		}
-		return 0, fmt.Errorf("%q is not a number that fits", number)
+		return 0, fmt.Errorf("%q is not a valid number, or is too large", number)
 	}
 	if !big {
 		return d, nil

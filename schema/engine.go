@@ -10,13 +10,13 @@ import (
 
 var engineSpec = &blockSpec{
 	name: "engine", count: "at most one",
-	doc: "What is unusual about Docker on this node.",
+	doc: "Settings for a non-standard Docker installation on this node.",
 	attrs: []attrSpec{
-		{name: "service", typ: "systemd unit", def: "found on the host", doc: "Docker's systemd service. requeen looks for `docker.service`, then for that of the snap. You can leave out `.service`.",
-			misuse: []string{"a unit of another kind, such as docker.socket", "what can't be a unit's name"}},
-		{name: "data_root", typ: "absolute path", def: "found on the host", doc: "Docker's data root: the directory that holds `swarm`. If Docker is down, requeen reads it from Docker's unit and from `daemon.json`. If they don't tell, or the disk says otherwise, `plan` replaces nothing and says what to do (RQ241).",
+		{name: "service", typ: "systemd unit", def: "detected on the host", doc: "Docker's systemd service. requeen looks for `docker.service`, then for the snap's service. You can leave out `.service`.",
+			misuse: []string{"a unit of another kind, such as docker.socket", "an invalid unit name"}},
+		{name: "data_root", typ: "absolute path", def: "detected on the host", doc: "Docker's data root: the directory that holds `swarm`. If Docker is down, requeen reads it from Docker's unit and from `daemon.json`. If neither gives it, or the disk contradicts them, `plan` replaces nothing and explains what to do (RQ241).",
 			misuse: []string{"a relative path, `/`, or one with `..`, control characters or a slash at its end"}},
-		{name: "down_max", typ: "duration", def: "120s", doc: "If a backup stops Docker and does not start it again, the host does so by itself after this time.",
+		{name: "down_max", typ: "duration", def: "120s", doc: "If a backup stops Docker and does not start it again, the host restarts Docker by itself after this time.",
 			misuse: []string{"less than 30 seconds, or more than a day"}},
 	},
 }
@@ -35,13 +35,13 @@ func (l *loader) readEngine(c *content, sc scope) Engine {
 	if f := l.str(c, "data_root", sc); f.ok {
 		out.DataRoot = f.val
 		if !path.IsAbs(f.val) || path.Clean(f.val) != f.val || f.val == "/" || printable(f.val) != f.val || strings.ContainsAny(f.val, "\n\t") {
-			l.err(f.at, "Not a data root", fmt.Sprintf("%q is not the path of one directory: it has to be absolute, without \"..\" or a slash at its end.", f.val), "Write a path such as /var/lib/docker, as docker info tells it.")
+			l.err(f.at, "Invalid data root", fmt.Sprintf("%q must be the absolute path of a directory, without \"..\" or a trailing slash.", f.val), "Write a path such as /var/lib/docker, as shown by docker info.")
 		}
 	}
 	if f := l.str(c, "down_max", sc); f.ok {
 		d, ok := l.duration(f, "down_max")
 		if ok && (d < MinDownMax || d > 24*time.Hour) {
-			l.err(f.at, "Duration out of bounds", fmt.Sprintf("down_max must be between 30 seconds and a day, and this is %s. Stopping Docker can take 30 seconds, and if the host starts it again too early, the copy is useless.", f.val), `Write a duration such as "120s".`)
+			l.err(f.at, "Duration out of bounds", fmt.Sprintf("down_max must be between 30 seconds and a day, but is %s. Stopping Docker can take 30 seconds, and if the host starts it again too early, the copy is useless.", f.val), `Write a duration such as "120s".`)
 		}
 		out.DownMax = d
 	}
@@ -51,7 +51,7 @@ func (l *loader) readEngine(c *content, sc scope) Engine {
 func (l *loader) unit(f field[string]) string {
 	const remedy = "Write the name of the engine's unit, such as docker.service."
 	if !unitPattern.MatchString(f.val) {
-		l.err(f.at, "Not a systemd service", fmt.Sprintf("%q can't be a unit's name.", f.val), remedy)
+		l.err(f.at, "Not a systemd service", fmt.Sprintf("%q is not a valid unit name.", f.val), remedy)
 		return ""
 	}
 	if strings.HasSuffix(f.val, ".service") {
@@ -70,7 +70,7 @@ func (l *loader) unit(f field[string]) string {
 func (l *loader) duration(f field[string], name string) (time.Duration, bool) {
 	d, err := ParseDuration(f.val)
 	if err != nil {
-		l.err(f.at, "Not a duration", fmt.Sprintf("%s = %q is not a duration: %s.", name, f.val, err), "Write "+durationForm+".")
+		l.err(f.at, "Invalid duration", fmt.Sprintf("%s = %q is not a duration: %s.", name, f.val, err), "Write "+durationForm+".")
 		return 0, false
 	}
 	return d, true

@@ -70,19 +70,19 @@ func (l *loader) limited(expr hclsyntax.Expression, ctx *hcl.EvalContext) (v cty
 }
 
 func (l *loader) tooLarge(expr hclsyntax.Expression) {
-	l.err(expr.Range(), "Value that is too large", "The result of this expression is too large for a configuration.", tooLargeRemedy)
+	l.err(expr.Range(), "Value is too large", "The result of this expression is too large for a configuration.", tooLargeRemedy)
 }
 
 // resolve finds what one reference refers to.
 func (l *loader) resolve(t hcl.Traversal, sc scope, vars, locals map[string]cty.Value) bool {
 	root, at := t.RootName(), t.SourceRange()
 	if root != "var" && root != "local" && root != "each" {
-		l.err(at, "Unknown name", fmt.Sprintf("There is nothing called %s: expressions see var.NAME, local.NAME and, in a node with for_each, each.key and each.value.", root),
+		l.err(at, "Unknown name", fmt.Sprintf("%s is not defined. Expressions can use var.NAME, local.NAME and, in a node with for_each, each.key and each.value.", root),
 			l.rootRemedy(root, at))
 		return false
 	}
 	if sc.noRefs {
-		l.err(at, "Reference that has no place here", "A default is a value by itself: it can't refer to others.", "Write the value, or make it a local.")
+		l.err(at, "Reference is not allowed here", "A default can't refer to other values.", "Write the value, or make it a local.")
 		return false
 	}
 	name, ok := refName(t)
@@ -102,16 +102,16 @@ func (l *loader) resolve(t hcl.Traversal, sc scope, vars, locals map[string]cty.
 func (l *loader) rootRemedy(root string, at hcl.Range) string {
 	switch n := words.Nearest(root, []string{"var", "local", "each"}); {
 	case l.variables[root] != nil:
-		return fmt.Sprintf("Write var.%s for the variable, or %q for a text.", root, root)
+		return fmt.Sprintf("Write var.%s for the variable, or %q for a string.", root, root)
 	case l.localDefs[root] != nil:
-		return fmt.Sprintf("Write local.%s for the local, or %q for a text.", root, root)
+		return fmt.Sprintf("Write local.%s for the local, or %q for a string.", root, root)
 	case n != "":
-		return fmt.Sprintf("Did you mean %s? A text stands in quotes: %q.", n, root)
+		return fmt.Sprintf("Did you mean %s? A string needs quotes: %q.", n, root)
 	}
 	if word := l.sourceWordAround(at); word != "" {
 		root = word
 	}
-	return fmt.Sprintf("A text stands in quotes: %q.", root)
+	return fmt.Sprintf("A string needs quotes: %q.", root)
 }
 
 // refName is NAME of var.NAME or var["NAME"].
@@ -157,7 +157,7 @@ func (l *loader) resolveLocal(name string, at hcl.Range, locals map[string]cty.V
 func (l *loader) resolveEach(name string, at hcl.Range, sc scope) bool {
 	switch {
 	case sc.each == nil:
-		l.err(at, "each has no meaning here", "each.key and each.value exist in a node block with for_each only.", "Add for_each to the node, or write the value itself.")
+		l.err(at, "each is not available here", "each.key and each.value exist in a node block with for_each only.", "Add for_each to the node, or write the value itself.")
 		return false
 	case name != "key" && name != "value":
 		l.err(at, "Unknown name", fmt.Sprintf("each has no %q.", name), suggest(name, []string{"key", "value"}))
@@ -184,7 +184,7 @@ func (l *loader) checkCalls(expr hclsyntax.Expression) bool {
 		}
 		if why, is := leftOut[call.Name]; is {
 			ok = false
-			l.err(call.NameRange, "Function that is left out", fmt.Sprintf("There is no function %q: %s.", call.Name, why[0]), why[1])
+			l.err(call.NameRange, "Unsupported function", fmt.Sprintf("There is no function %q: %s.", call.Name, why[0]), why[1])
 			return nil
 		}
 		if _, known := l.functions[call.Name]; !known {
@@ -238,7 +238,7 @@ func (l *loader) value(c *content, name string, want cty.Type, sc scope) field[c
 		if f.sensitive {
 			why = "the value has another type"
 		}
-		l.err(f.at, "Value of the wrong type", fmt.Sprintf("%s in %s: %s.", name, c.title(), why), fmt.Sprintf("Write a value that is: %s.", spec.typ))
+		l.err(f.at, "Value of the wrong type", fmt.Sprintf("%s in %s: %s.", name, c.title(), why), fmt.Sprintf("Expected type: %s.", spec.typ))
 		return f
 	}
 	f.known, f.unset = v.IsWhollyKnown(), unsetEnvVariables(marks)
@@ -247,7 +247,7 @@ func (l *loader) value(c *content, name string, want cty.Type, sc scope) field[c
 		return f
 	}
 	if !spec.secret && !spec.public && holdsKey(v) {
-		l.warn(f.at, "Key in a place that others read", fmt.Sprintf("%s in %s holds a private key or a token. requeen does not show it, but plan files and the swarm may hold it.", name, c.title()),
+		l.warn(f.at, "Secret in an attribute that is not sensitive", fmt.Sprintf("%s in %s contains a private key or a token. requeen does not show it, but it may be stored in plan files and in the swarm.", name, c.title()),
 			keyRemedy(name))
 		l.diags[len(l.diags)-1].Snippet = redacted
 	}
@@ -258,9 +258,9 @@ func (l *loader) value(c *content, name string, want cty.Type, sc scope) field[c
 // keyRemedy says of an attribute what to do about a key in it.
 func keyRemedy(name string) string {
 	if name == "labels" {
-		return "Make a new key, and take this one out of the node's labels. Without the attribute labels, requeen leaves a node's labels as they are."
+		return "Make a new key, and remove this one from the node's labels. If you omit the labels attribute, requeen leaves a node's labels as they are."
 	}
-	return "Make a new key, and let what needs it read it from a file."
+	return "Make a new key, and have the program that needs it read it from a file."
 }
 
 // holdsKey tells whether a text in a value, or a key of a map, has the form of a private key or a token.
@@ -318,9 +318,9 @@ func (l *loader) strs(c *content, name string, sc scope) field[[]string] {
 }
 
 func (l *loader) sensitiveHere(at hcl.Range, name string) {
-	l.err(at, "Sensitive value where it would be shown",
+	l.err(at, "Sensitive value is not allowed here",
 		fmt.Sprintf("%s is printed in plans and stored in plan files, and this value comes from env(), file(), sensitive() or a sensitive variable.", name),
-		"Use a variable (RQ_VAR_name, -var or *.rqvars) for what is no secret, or say so with nonsensitive(…).")
+		"If the value is not secret, pass it in a variable (RQ_VAR_name, -var or *.rqvars), or wrap it in nonsensitive(…).")
 }
 
 // unknownHere tells why a value is not known where it has to be.
@@ -329,10 +329,10 @@ func (l *loader) unknownHere(at hcl.Range, name string, unset []string) {
 		return // what is wrong with it has been told
 	}
 	if len(unset) == 0 {
-		l.err(at, "Value that is not known", fmt.Sprintf("%s rests on a value that is not known.", name), "Set the environment variables that this expression uses.")
+		l.err(at, "Unknown value", fmt.Sprintf("%s depends on a value that is not known.", name), "Set the environment variables that this expression uses.")
 		return
 	}
-	l.err(at, "Environment variable that is not set", fmt.Sprintf("%s rests on environment variables that are not set: %s.", name, strings.Join(unset, ", ")),
+	l.err(at, "Environment variable is not set", fmt.Sprintf("%s depends on environment variables that are not set: %s.", name, strings.Join(unset, ", ")),
 		fmt.Sprintf("Set %s in the environment.", words.Few(unset, 12)))
 }
 

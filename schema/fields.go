@@ -25,7 +25,7 @@ func (l *loader) whole(c *content, name string, least, most int64) field[int64] 
 		if most == math.MaxInt32 {
 			bounds = fmt.Sprintf("of at least %d", least)
 		}
-		l.err(f.at, "Number out of bounds", fmt.Sprintf("%s is a whole number %s.", name, bounds), fmt.Sprintf("Write a whole number %s.", bounds))
+		l.err(f.at, "Number out of bounds", fmt.Sprintf("%s must be a whole number %s.", name, bounds), fmt.Sprintf("Write a whole number %s.", bounds))
 		return f
 	}
 	f.val, f.ok = n, true
@@ -41,7 +41,7 @@ func (l *loader) atLeast(c *content, name string, least time.Duration, why strin
 	}
 	d, ok := l.duration(f, name)
 	if ok && d < least {
-		l.err(f.at, "Duration out of bounds", fmt.Sprintf("%s is at least %s, and this is %s: %s.", name, FormatDuration(least), f.val, why), fmt.Sprintf("Write %q or more.", FormatDuration(least)))
+		l.err(f.at, "Duration out of bounds", fmt.Sprintf("%s must be at least %s, but is %s: %s.", name, FormatDuration(least), f.val, why), fmt.Sprintf("Write %q or more.", FormatDuration(least)))
 		return 0
 	}
 	return d
@@ -65,7 +65,7 @@ func (l *loader) onceEach(c *content, name string, f field[[]string]) {
 	seen := map[string]bool{}
 	for i, s := range f.val {
 		if seen[s] {
-			l.err(itemRange(c.attrs[name].Expr, i, len(f.val)), "Item that stands twice", fmt.Sprintf("%q is named twice in %s.", s, name), "Remove one.")
+			l.err(itemRange(c.attrs[name].Expr, i, len(f.val)), "Duplicate item", fmt.Sprintf("%q is named twice in %s.", s, name), "Remove one.")
 		}
 		seen[s] = true
 	}
@@ -82,7 +82,7 @@ func (l *loader) strMap(c *content, name string, sc scope) (map[string]string, f
 	for it := v.val.ElementIterator(); it.Next(); {
 		key, value := it.Element()
 		if value.IsNull() {
-			l.err(v.at, "Value of the wrong type", fmt.Sprintf("%s in %s: the value of %q is null.", name, c.title(), key.AsString()), "Give it a text, or remove it.")
+			l.err(v.at, "Value of the wrong type", fmt.Sprintf("%s in %s: the value of %q is null.", name, c.title(), key.AsString()), "Give it a string value, or remove it.")
 			continue
 		}
 		out[key.AsString()] = value.AsString()

@@ -67,7 +67,7 @@ func (l *loader) readDir() bool {
 	}
 	l.nearlyNamed(others)
 	if configs == 0 {
-		l.errFile("", "No configuration here", fmt.Sprintf("The directory %s holds no *%s file.", l.dir, configSuffix),
+		l.errFile("", "No configuration here", fmt.Sprintf("The directory %s contains no *%s file.", l.dir, configSuffix),
 			"Run requeen in the configuration's directory, or name it: requeen -chdir=DIR … If the swarm is lost, and its configuration too: requeen explain recovery")
 		return false
 	}
@@ -88,7 +88,7 @@ func (l *loader) dirError(err error) {
 	case statErr == nil && !info.IsDir():
 		l.errFile("", "Not a directory", fmt.Sprintf("%s is a file; a configuration is a directory.", l.dir), remedy)
 	default:
-		l.errFile("", "Directory that can't be read", fmt.Sprintf("%s: %s.", l.dir, plainError(err)), "Check the directory's permissions.")
+		l.errFile("", "Directory can't be read", fmt.Sprintf("%s: %s.", l.dir, plainError(err)), "Check the directory's permissions.")
 	}
 }
 
@@ -97,11 +97,11 @@ func (l *loader) readOne(name, path string) (parsedFile, bool) {
 	data, err := readRegular(os.Stat, openPlain, path, maxFile)
 	if err != nil {
 		l.spoil(name)
-		remedy := "Check that it exists, is a file of text and may be read."
+		remedy := "Check that it exists, is a text file, and is readable."
 		if errors.Is(err, errLargeFile) {
 			remedy = largeRemedy
 		}
-		l.errFile(name, "File that can't be read", fmt.Sprintf("%s: %s.", name, plainError(err)), remedy)
+		l.errFile(name, "File can't be read", fmt.Sprintf("%s: %s.", name, plainError(err)), remedy)
 		return parsedFile{}, false
 	}
 	// One text has one meaning and one digest, whichever editor or checkout has saved it.
@@ -120,7 +120,7 @@ func (l *loader) readOne(name, path string) (parsedFile, bool) {
 // notUTF8 tells of the first byte that is not UTF-8.
 func (l *loader) notUTF8(name string, data []byte, at int) {
 	pos := hcl.Pos{Line: 1 + bytes.Count(data[:at], []byte("\n")), Column: 1, Byte: at}
-	l.err(hcl.Range{Filename: name, Start: pos, End: pos}, "File that is not UTF-8", fmt.Sprintf("The byte at offset %d is not UTF-8.", at), "Store the file as UTF-8.")
+	l.err(hcl.Range{Filename: name, Start: pos, End: pos}, "File is not UTF-8", fmt.Sprintf("The byte at offset %d is not UTF-8.", at), "Store the file as UTF-8.")
 }
 
 // spoil notes that a file was not read, or not all of it: what seems to be
@@ -138,7 +138,7 @@ func (l *loader) spoil(name string) {
 func (l *loader) parse(name string, data []byte) *hclsyntax.Body {
 	if at, deep := tooDeep(name, data); deep {
 		l.spoil(name)
-		l.err(at, "Brackets nested too deeply", fmt.Sprintf("More than %d brackets are open here.", maxNesting), "Close what is open, or use locals.")
+		l.err(at, "Brackets nested too deeply", fmt.Sprintf("More than %d brackets are open here.", maxNesting), "Close the open brackets, or use locals.")
 		return &hclsyntax.Body{}
 	}
 	readable := l.replaceUnquotedStrings(name, l.replaceLookalikeCharacters(name, data))
@@ -186,7 +186,7 @@ func tooDeep(name string, data []byte) (hcl.Range, bool) {
 	return hcl.Range{}, false
 }
 
-const largeRemedy = "Divide it into several files, or write equal nodes as one block with for_each."
+const largeRemedy = "Split it into several files, or write similar nodes as one block with for_each."
 
 var errLargeFile = errors.New("it is larger")
 
@@ -249,7 +249,7 @@ type readError struct {
 func (e readError) Error() string { return fmt.Sprintf("%s: %s", e.path, plainError(e.err)) }
 func (e readError) Unwrap() error { return e.err }
 
-var errOutside = errors.New("it is outside the configuration's directory, where nothing is read")
+var errOutside = errors.New("it is outside the configuration's directory, which is not allowed")
 
 func (l *loader) readInside(full string) ([]byte, error) {
 	rel, err := filepath.Rel(l.dir, full)

@@ -42,7 +42,7 @@ func Format(name string, src []byte) ([]byte, diag.Diagnostics) {
 	l.src[name] = src
 	l.hidden[name] = MayHoldSecrets(name)
 	if len(src) > maxFile {
-		l.errFile(name, "File that is too large", fmt.Sprintf("%s is larger than %d KiB, and no configuration reads it.", name, maxFile>>10), largeRemedy)
+		l.errFile(name, "File is too large", fmt.Sprintf("%s is larger than %d KiB, the limit for a configuration file.", name, maxFile>>10), largeRemedy)
 		return nil, l.finish()
 	}
 	if at := invalidUTF8(src); at >= 0 {
@@ -56,7 +56,7 @@ func Format(name string, src []byte) ([]byte, diag.Diagnostics) {
 	}
 	out, err := canonical(name, src)
 	if err != nil {
-		l.errFile(name, "File that can't be formatted", err.Error()+".", "Please report it with the file, without its secrets; the file can be used as it is.")
+		l.errFile(name, "File can't be formatted", err.Error()+".", "Please report it with the file, without its secrets; the file can be used as it is.")
 		return nil, l.finish()
 	}
 	return out, nil
@@ -78,7 +78,7 @@ func canonical(name string, src []byte) ([]byte, error) {
 		}
 		out = next
 	}
-	return nil, errors.New("formatting comes to no end")
+	return nil, errors.New("formatting does not reach a stable result")
 }
 
 // trimLines takes blank lines away from both ends; what is not empty ends with

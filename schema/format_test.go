@@ -115,7 +115,7 @@ func TestFormatIsIdempotent(t *testing.T) {
 		src := strings.Join(rapid.SliceOfN(rapid.SampledFrom(pieces), 0, 12).Draw(t, "pieces"), "")
 		once, ds := Format("x.rq.hcl", []byte(src))
 		if ds.HasErrors() {
-			if _, plain := ds[0], ds[0].Summary == "File that can't be formatted"; plain {
+			if _, plain := ds[0], ds[0].Summary == "File can't be formatted"; plain {
 				t.Fatalf("%v\n%s", ds, src)
 			}
 			return

@@ -121,7 +121,7 @@ func withhold(err error, args []cty.Value) error {
 		if !a.HasMarkDeep(sensitiveMark{}) {
 			continue
 		}
-		const why = "the reason is not shown, because it would tell a sensitive value"
+		const why = "the reason is not shown, because it would reveal a sensitive value"
 		var arg function.ArgError
 		if errors.As(err, &arg) {
 			return function.NewArgErrorf(arg.Index, why)
@@ -139,7 +139,7 @@ func (l *loader) envFunc() function.Function {
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
 			name := args[0].AsString()
 			if name == "" || strings.ContainsAny(name, "=\x00") {
-				return cty.NilVal, function.NewArgErrorf(0, "%q can't be an environment variable's name", name)
+				return cty.NilVal, function.NewArgErrorf(0, "%q is not a valid environment variable name", name)
 			}
 			l.asked(name)
 			v, set := l.environ[name]

@@ -6,9 +6,9 @@ import (
 )
 
 var hookAttrs = []attrSpec{
-	{name: "on_success", typ: "list of strings", def: "none", doc: "A command and its arguments. It runs when all repositories have the new backup, on the machine where requeen runs. For a schedule that is the schedule's host. It gets the event as a JSON object on standard input, and has one minute. It has requeen's environment, and on a schedule's host also what the schedule's `environment` names. If the command fails, requeen says so, and the backup still counts.",
+	{name: "on_success", typ: "list of strings", def: "none", doc: "A command and its arguments. It runs when all repositories have the new backup, on the machine where requeen runs. For a schedule that is the schedule's host. The command receives the event as a JSON object on standard input, and may run for one minute. It inherits requeen's environment, and on a schedule's host also the variables in the schedule's `environment`. If the command fails, requeen reports that, and the backup still counts.",
 		misuse: []string{"an empty list", "a command that is empty, or has a null byte"}},
-	{name: "on_failure", typ: "list of strings", def: "none", doc: "The same, when a backup could not be made. The event says why, and contains no secret.",
+	{name: "on_failure", typ: "list of strings", def: "none", doc: "Like `on_success`, but runs when a backup could not be made. The event gives the cause, and contains no secrets.",
 		misuse: []string{"an empty list", "a command that is empty, or has a null byte"}},
 }
 

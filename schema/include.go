@@ -24,13 +24,13 @@ func (b Backup) TakesAllApplications() bool { return b.Applications != nil && le
 func (l *loader) readInclude(c *content) []string {
 	f := l.strs(c, "include", scope{})
 	if f.ok && len(f.val) == 0 {
-		l.err(c.attrs["include"].Expr.Range(), "Empty include", "It would take no application.",
+		l.err(c.attrs["include"].Expr.Range(), "Empty include", "An empty include list would back up no application.",
 			`Name one, such as "application.shop", or remove include.`)
 	}
 	for i, pattern := range f.val {
 		name, isApplication := strings.CutPrefix(pattern, "application.")
 		if _, err := path.Match(pattern, ""); err != nil || !isApplication || name == "" {
-			l.err(itemRange(c.attrs["include"].Expr, i, len(f.val)), "Not a pattern of applications",
+			l.err(itemRange(c.attrs["include"].Expr, i, len(f.val)), "Invalid application pattern",
 				fmt.Sprintf("%q can't match an application.", pattern),
 				`Write "application." and the name that requeen status shows, such as "application.shop".`)
 		}
@@ -45,8 +45,8 @@ func (l *loader) checkFullBackupExists(b Backup, at hcl.Range) {
 		return
 	}
 	if !slices.ContainsFunc(l.cfg.Backups, Backup.TakesAllApplications) {
-		l.err(at, "No block takes all applications",
-			fmt.Sprintf("Backup %q has include, so no swarm is recovered from it.", b.Name),
+		l.err(at, "No backup covers all applications",
+			fmt.Sprintf("Backup %q has include, so it can't be used to recover the swarm.", b.Name),
 			"Add a backup block with applications {}. To back up only a few applications, leave the others out "+
 				"with exclude instead.")
 	}

@@ -15,25 +15,26 @@ const DefaultPauseMax = 30 * time.Second
 
 var incrementalAttrs = []attrSpec{
 	{name: "incremental", typ: "bool", def: "false",
-		doc: "Stores volumes, directories, databases and images with restic, so that each backup adds only what " +
-			"has changed. The hosts and the machine where requeen runs need restic 0.14 or later. The swarm's " +
-			"state stays a full archive. See [Incremental backups](../how-to/repositories.md#incremental-backups)."},
+		doc: "Stores volumes, directories, databases and images with restic, so that each backup adds only what has " +
+			"changed. The hosts and the machine where requeen runs need restic 0.14 or later. The swarm's state is " +
+			"still stored as a full archive. See [Incremental " +
+			"backups](../how-to/repositories.md#incremental-backups)."},
 	{name: "direct", typ: "bool", def: "false",
-		doc: "Lets the hosts write incremental data to the storage themselves, with its credentials. Otherwise a " +
+		doc: "Lets the hosts write incremental data directly to the storage, using its credentials. Otherwise a " +
 			"backup passes through the machine where requeen runs.",
 		misuse: []string{"without incremental", "with a `file://` repository"}},
 }
 
 var pauseAttrs = []attrSpec{
 	{name: "consistency", typ: `"paused" or "live"`, def: `"paused" with incremental, else "live"`,
-		doc: "How a volume or directory that changes while it is read is copied. `paused`: what has changed is " +
-			"read again while the containers that mount it are paused, so the copy is of one moment. `live`: it is " +
-			"read once, and nothing is paused for it.",
+		doc: "How to copy a volume or directory that changes while it is read. `paused`: the changed files are read " +
+			"again while the containers that mount it are paused, which gives a point-in-time copy. `live`: it is " +
+			"read once, and nothing is paused.",
 		misuse: []string{"anything else", "`paused` in a backup that is not incremental"}},
 	{name: "pause_max", typ: "duration", def: `"30s"`,
-		doc: "How long the containers of a source may be paused. A copy that needs longer is stored, and marked as " +
-			"not of one moment.",
-		misuse: []string{"less than a second, or more than an hour", "where consistency is `live`"}},
+		doc: "How long the containers of a source may be paused. A copy that takes longer is still stored, but is " +
+			"marked as not being a point-in-time copy.",
+		misuse: []string{"less than a second, or more than an hour", "with consistency set to `live`"}},
 }
 
 const incrementalRemedy = "Add incremental = true to the backup block, or remove this line."
@@ -60,8 +61,8 @@ func (l *loader) checkDirectRepositories(b Backup, at backupPlaces) {
 	for _, name := range b.Places() {
 		if r := l.cfg.Repository(name); r != nil && strings.HasPrefix(strings.ToLower(r.URL), "file:") {
 			l.err(at.direct, "direct with a local repository",
-				fmt.Sprintf("%q is a directory of the machine where requeen runs, "+
-					"so the hosts can't write to it themselves.", name),
+				fmt.Sprintf("Repository %q is a directory on the machine where requeen runs, so the hosts can't "+
+					"write to it themselves.", name),
 				"Remove direct = true.")
 		}
 	}
@@ -85,7 +86,7 @@ func (l *loader) readPauseSettings(c *content, a *Applications, isIncremental bo
 		d, ok := l.duration(limit, "pause_max")
 		if ok && (d < time.Second || d > time.Hour) {
 			l.err(limit.at, "Duration out of bounds",
-				fmt.Sprintf("pause_max is from a second to an hour, and this is %s.", limit.val),
+				fmt.Sprintf("pause_max must be between a second and an hour, but is %s.", limit.val),
 				`Write a duration such as "30s".`)
 		}
 		a.PauseMax = d

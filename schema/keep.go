@@ -19,22 +19,22 @@ func keepCount(name, doc string) attrSpec {
 
 var keepSpec = &blockSpec{
 	name: "keep", count: "at most one",
-	doc:    "Which backups of this block stay. A backup is deleted only if no rule keeps it. Without this block nothing is ever deleted.",
-	effect: "After each new backup the plan has a `prune` step, which lists what goes and what stays. [Retention](retention.md) says what stays whatever the rules say.",
+	doc:    "Which of this block's backups are kept. A backup is deleted only if no rule keeps it. Without this block nothing is ever deleted.",
+	effect: "After each new backup the plan has a `prune` step, which lists the backups that are deleted and kept. [Retention](retention.md) lists the backups that are kept regardless of these rules.",
 	misuse: []string{"no rule above 0"},
 	attrs: []attrSpec{
-		keepCount("last", "This many of the newest backups."),
-		keepCount("hourly", "The newest backup of each hour, for this many hours that have a backup. When the clocks go back, the repeated hour counts as two."),
-		keepCount("daily", "The same for days."),
-		keepCount("weekly", "The same for weeks. They begin on Monday."),
-		keepCount("monthly", "The same for months."),
-		keepCount("yearly", "The same for years."),
-		{name: "within", typ: "duration", def: "none", doc: "All backups that were made within this time before the newest one: " + durationForm + ". It does not count from now, so nothing is deleted while no new backups are made.",
-			misuse: []string{"no duration, or less than an hour"}},
-		{name: "time_zone", typ: "a zone of the IANA database", def: `"` + DefaultTimeZone + `"`, doc: "Where days, weeks, months and years begin, such as \"Europe/Amsterdam\".",
-			misuse: []string{"a zone that is not known", "\"Local\", which is another one on every machine"}},
-		{name: "forget", typ: "list of sources of data", def: "none", doc: "Volumes and directories, such as `\"volume.pgdata\"`, whose last backup may be deleted by the rules. Name data here that you no longer need.",
-			misuse: []string{"what is neither volume.NAME nor directory.NAME, or stands twice"}},
+		keepCount("last", "Keeps this many of the newest backups."),
+		keepCount("hourly", "Keeps the newest backup of each hour, for this many hours that have a backup. When the clocks go back, the repeated hour counts as two."),
+		keepCount("daily", "Like `hourly`, for days."),
+		keepCount("weekly", "Like `hourly`, for weeks. Weeks begin on Monday."),
+		keepCount("monthly", "Like `hourly`, for months."),
+		keepCount("yearly", "Like `hourly`, for years."),
+		{name: "within", typ: "duration", def: "none", doc: "Keeps all backups that were made within this time before the newest one: " + durationForm + ". The period is not measured from the current time, so nothing is deleted while no new backups are made.",
+			misuse: []string{"an invalid duration, or less than an hour"}},
+		{name: "time_zone", typ: "IANA time zone", def: `"` + DefaultTimeZone + `"`, doc: "The time zone in which days, weeks, months and years begin, such as \"Europe/Amsterdam\".",
+			misuse: []string{"an unknown time zone", "\"Local\", which differs between machines"}},
+		{name: "forget", typ: "list of sources", def: "none", doc: "Volumes and directories, such as `\"volume.pgdata\"`, whose last backup may be deleted by the rules. Name data here that you no longer need.",
+			misuse: []string{"anything but volume.NAME or directory.NAME, or a duplicate"}},
 	},
 }
 
@@ -58,7 +58,7 @@ func (l *loader) readKeep(c *content) *Keep {
 		*rule.count = int(f.val)
 		given = given || f.val > 0 || f.present && !f.ok
 	}
-	k.Within = l.atLeast(c, "within", time.Hour, "backups are not made faster than that")
+	k.Within = l.atLeast(c, "within", time.Hour, "a shorter period would keep almost nothing")
 	if f := l.str(c, "time_zone", scope{}); f.ok {
 		k.TimeZone = f.val
 		l.checkZone(f.val, f.at)
@@ -68,7 +68,7 @@ func (l *loader) readKeep(c *content) *Keep {
 		return nil
 	}
 	if !given && k.Within == 0 {
-		l.err(c.def, "Nothing would be kept", "This keep block keeps no backup at all: no rule in it is above 0.", "Write for instance last = 7 and daily = 30 into it, or leave the block out, and nothing is removed.")
+		l.err(c.def, "Nothing would be kept", "No rule in this keep block is above 0, so it would keep no backups.", "Add rules such as last = 7 and daily = 30, or remove the block to keep all backups.")
 		return nil
 	}
 	return k
@@ -87,7 +87,7 @@ func (l *loader) readForget(c *content) []string {
 		isKind := kind == DataVolume || kind == DataDirectory || kind == DataDatabase
 		isName := namePattern.MatchString(name) || strings.ContainsAny(name, "/@")
 		if !isKind || !isName {
-			l.err(itemRange(c.attrs["forget"].Expr, i, len(f.val)), "Not a source of data", fmt.Sprintf("%q is neither a volume nor a directory of a backup.", s), `Write what its block is called, such as "volume.pgdata".`)
+			l.err(itemRange(c.attrs["forget"].Expr, i, len(f.val)), "Invalid source name", fmt.Sprintf("%q is neither a volume nor a directory of a backup.", s), `Use the kind and label of its block, such as "volume.pgdata".`)
 		}
 	}
 	return f.val
@@ -98,9 +98,9 @@ func (l *loader) checkZone(name string, at hcl.Range) {
 	if err == nil && name != "" && name != "Local" {
 		return
 	}
-	detail := fmt.Sprintf("%q is no zone of the IANA database.", name)
+	detail := fmt.Sprintf("%q is not a time zone in the IANA database.", name)
 	if name == "Local" {
-		detail = `"Local" is another zone on every machine, and each would keep other backups.`
+		detail = `"Local" differs between machines, so each machine would keep different backups.`
 	}
 	l.err(at, "Unknown time zone", detail, `Write a name such as "Europe/Amsterdam", or "UTC".`)
 }

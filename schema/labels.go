@@ -12,11 +12,11 @@ func (l *loader) readLabels(c *content, sc scope) map[string]string {
 	for _, key := range keysOf(labels) {
 		at := keyRange(c.attrs["labels"].Expr, key)
 		if why := badLabelKey(key); why != "" {
-			l.err(at, "Bad label", fmt.Sprintf("%q can't be a label's key: it %s.", key, why), "Use a key such as zone or com.example.disk.")
+			l.err(at, "Invalid label", fmt.Sprintf("%q can't be a label's key: it %s.", key, why), "Use a key such as zone or com.example.disk.")
 			continue
 		}
 		if strings.ContainsFunc(labels[key], func(r rune) bool { return unicode.IsControl(r) && r != '\n' && r != '\t' }) {
-			l.err(at, "Bad label", fmt.Sprintf("The value of the label %q holds a control character, which a terminal would act on.", key), "Remove it.")
+			l.err(at, "Invalid label", fmt.Sprintf("The value of the label %q contains a control character, which a terminal would act on.", key), "Remove it.")
 		}
 	}
 	return labels
@@ -29,11 +29,11 @@ func badLabelKey(key string) string {
 	case key == "":
 		return "is empty"
 	case strings.ContainsFunc(key, unicode.IsSpace):
-		return "holds a blank"
+		return "contains a space"
 	case printable(key) != key:
-		return "holds a control character"
+		return "contains a control character"
 	case strings.Contains(key, "="):
-		return `holds "=", which ends a label's key`
+		return `contains "=", which ends a label's key`
 	}
 	return ""
 }

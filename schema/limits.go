@@ -25,9 +25,9 @@ const (
 	perTurn = 512 // of a for: its time counts, too
 )
 
-const tooLargeRemedy = "Use fewer or smaller parts. If it is a text, such as a hash, put it in quotes."
+const tooLargeRemedy = "Use fewer or smaller parts. If it is a string, such as a hash, put it in quotes."
 
-var errTooLarge = errors.New("what it would make is too large")
+var errTooLarge = errors.New("the result would be too large")
 
 // meter counts what is made while expressions are evaluated.
 type meter struct {

@@ -73,7 +73,7 @@ func Load(dir string, opts Options) (cfg *Config, ds diag.Diagnostics) {
 			// The value is not shown: it may hold anything that was evaluated.
 			cfg, ds = nil, diag.Diagnostics{{
 				Severity: diag.Error, Summary: "Reading the configuration failed",
-				Detail: "This is a mistake in requeen, not in the configuration; an expression brought it about.",
+				Detail: "This is a bug in requeen, not in the configuration. An expression triggered it.",
 				Remedy: "Please report it with the configuration, without its secrets.",
 			}}
 		}
@@ -171,13 +171,13 @@ func (l *loader) sortBlocks(f parsedFile) {
 			l.blocks[b.Type] = append(l.blocks[b.Type], b)
 			continue
 		}
-		l.err(b.TypeRange, "Unknown block", fmt.Sprintf("A file has no block %q.", b.Type), suggest(b.Type, names))
+		l.err(b.TypeRange, "Unknown block", fmt.Sprintf("%q is not a valid top-level block.", b.Type), suggest(b.Type, names))
 	}
 	for _, a := range sortedAttrs(f.body) {
-		remedy := "Put it into a block; a value of your own goes into a locals block."
+		remedy := "Move it into a block. To define your own value, use a locals block."
 		if slices.Contains(names, a.Name) {
 			remedy = fmt.Sprintf("Write %s … { … } without the equals sign.", a.Name)
 		}
-		l.err(a.NameRange, "Attribute outside of a block", fmt.Sprintf("%q stands outside of every block.", a.Name), remedy)
+		l.err(a.NameRange, "Attribute outside of a block", fmt.Sprintf("%q is not inside a block.", a.Name), remedy)
 	}
 }

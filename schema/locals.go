@@ -14,7 +14,7 @@ var localsSpec = &blockSpec{
 	doc: "Names for values. Write `local.NAME` to use one. Locals may refer to variables and to each other, in any order and in any file.",
 	misuse: []string{
 		"a local that is defined twice",
-		"locals that refer to each other in a circle (the path is shown)",
+		"locals that refer to each other in a cycle",
 	},
 	example: `locals {
   domain = "${var.dc}.example.com"
@@ -37,7 +37,7 @@ func (l *loader) readLocals() {
 				continue
 			}
 			if first := l.localDefs[a.Name]; first != nil {
-				l.err(a.NameRange, "Name used twice", fmt.Sprintf("The local %q is defined at %s.", a.Name, place(first.attr.NameRange)), "Rename one of them.")
+				l.err(a.NameRange, "Duplicate name", fmt.Sprintf("The local %q is already defined at %s.", a.Name, place(first.attr.NameRange)), "Rename one of them.")
 				continue
 			}
 			l.localDefs[a.Name] = &localDef{attr: a}
@@ -60,7 +60,7 @@ func (l *loader) local(name string) (cty.Value, bool) {
 		return d.value, d.ok
 	case 1:
 		circle := append(slices.Clone(l.localStack[slices.Index(l.localStack, name):]), name)
-		l.err(d.attr.NameRange, "Locals refer to each other in a circle", "local."+strings.Join(circle, " → local."), "Break the circle: give one of them a value of its own.")
+		l.err(d.attr.NameRange, "Locals refer to each other in a cycle", "local."+strings.Join(circle, " → local."), "Break the cycle: give one of them a value of its own.")
 		return cty.DynamicVal, false
 	}
 	d.state = 1

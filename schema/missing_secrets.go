@@ -20,7 +20,7 @@ var missingSecretConsequences = map[string]string{
 	"identity":   "Without it, encrypted backups can't be opened or restored here.",
 	"sign_key":   "No backup can be made.",
 	"urls":       "A backup that is made here sends no message.",
-	"heartbeat":  "A backup that is made here requests no heartbeat.",
+	"heartbeat":  "A backup that is made here sends no heartbeat.",
 }
 
 // unsetEnvVariables returns the sorted names of the unset environment variables that a value depends on, given the
@@ -45,7 +45,7 @@ func (l *loader) warnIfSecretMissing(f field[string], attribute string) {
 	if f.known && strings.TrimSpace(f.val) != "" {
 		return
 	}
-	why, remedy := "Its value is empty.", "Set it, if this machine is to have it."
+	why, remedy := "Its value is empty.", "Set it if you need it on this machine."
 	if len(f.unset) > 0 {
 		why = fmt.Sprintf("Not set in the environment: %s.", strings.Join(f.unset, ", "))
 		remedy = fmt.Sprintf("If you need it here, set %s in the environment.", words.Few(f.unset, 12))
@@ -61,11 +61,11 @@ func (l *loader) warnIfKeyFileMissing(f field[string], attribute, path string) {
 	}
 	_, err := os.Stat(path)
 	if errors.Is(err, fs.ErrPermission) {
-		l.warn(f.at, fmt.Sprintf("You may not read the file of %s", attribute),
+		l.warn(f.at, fmt.Sprintf("The %s file is not readable", attribute),
 			path+": permission denied. "+missingSecretConsequences[attribute],
 			"Run requeen as the file's owner, or as root.")
 	} else if err != nil {
-		l.warn(f.at, fmt.Sprintf("The file of %s is missing here", attribute),
+		l.warn(f.at, fmt.Sprintf("The %s file is missing on this machine", attribute),
 			fmt.Sprintf("%s: %s. %s", path, plainError(err), missingSecretConsequences[attribute]),
 			"If you need it here, copy the file to this path, or correct the path.")
 	}

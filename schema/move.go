@@ -140,16 +140,16 @@ func (l *loader) checkMoves() {
 			switch old := findNode(former); {
 			case successors[former] != "":
 				l.err(d.replaces, "Node is replaced twice",
-					fmt.Sprintf("%q is replaced by %q already.", former, successors[former]),
+					fmt.Sprintf("Node %q is already replaced by node %q.", former, successors[former]),
 					"Name it in one node only.")
 			case old == nil:
 			case isIncoming(old):
 				l.err(d.replaces, "Replaced node is itself new",
-					fmt.Sprintf("%q replaces %q, which replaces a declared node.", d.Name, former),
+					fmt.Sprintf("Node %q replaces node %q, which itself replaces a declared node.", d.Name, former),
 					"Finish one move, and remove its old block, before you declare the next.")
 			case old.Role == RoleManager && d.Role == RoleWorker:
 				l.err(d.replaces, "A worker replaces a manager",
-					fmt.Sprintf("%q is a manager, and %q is not.", former, d.Name),
+					fmt.Sprintf("Node %q is a manager, but node %q is not.", former, d.Name),
 					`Write role = "manager", or demote the old node first.`)
 			case old.Connection.None || d.Connection.None:
 				l.err(d.replaces, "Move without a connection",
@@ -161,7 +161,7 @@ func (l *loader) checkMoves() {
 		for _, application := range d.Takes {
 			if takers[application] != "" {
 				l.err(d.takes, "Application is taken twice",
-					fmt.Sprintf("%q is taken by %q already.", application, takers[application]),
+					fmt.Sprintf("Application %q is already taken by node %q.", application, takers[application]),
 					"Name it in one node only.")
 			}
 			takers[application] = d.Name

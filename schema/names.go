@@ -20,12 +20,12 @@ func IsName(name string) bool { return namePattern.MatchString(name) }
 
 func (l *loader) goodName(name string, at hcl.Range) bool {
 	if diag.HasSecret(name) {
-		l.errHidden(at, "Key in place of a name", "A name is shown everywhere, and this is a private key or a token.", "Choose another name, and make a new key if others can read the files.")
+		l.errHidden(at, "Key in place of a name", "This name is a private key or a token, and names are shown everywhere.", "Choose another name, and make a new key if others can read the files.")
 		return false
 	}
 	if IsName(name) {
 		return true
 	}
-	l.err(at, "Bad name", fmt.Sprintf("%q can't be a name: it becomes a part of paths and commands.", name), nameRemedy)
+	l.err(at, "Invalid name", fmt.Sprintf("%q is not a valid name. Names are used in paths and commands.", name), nameRemedy)
 	return false
 }

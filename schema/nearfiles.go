@@ -80,13 +80,13 @@ func (l *loader) nearlyNamed(names []string) {
 	for _, name := range names {
 		meant := l.meantFor(name)
 		if stem, values := strings.CutSuffix(name, varsSuffix); meant == "" && values && !anyNamed {
-			l.warnFile(name, "File that is not read", fmt.Sprintf("No -var-file names %q, so nothing in it counts.", name),
+			l.warnFile(name, "File is ignored", fmt.Sprintf("No -var-file names %q, so it is ignored.", name),
 				fmt.Sprintf("Add -var-file=%s, or rename it to %q. If you need it only now and then, move it into a subdirectory.", name, stem+autoSuffix))
 		}
 		if meant == "" || l.named(name) {
 			continue
 		}
-		l.warnFile(name, "File that is not read", fmt.Sprintf("requeen does not read files with such a name, so nothing in %q counts.", name),
+		l.warnFile(name, "File is ignored", fmt.Sprintf("requeen does not read files with such a name, so %q is ignored.", name),
 			fmt.Sprintf("Rename it to %q. If requeen should not read it, rename it to %q.", meant, name+".off"))
 	}
 }

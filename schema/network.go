@@ -32,7 +32,7 @@ func (l *loader) readNetwork(c *content, out *Cluster) {
 	if f := l.str(c, "listen_addr", scope{}); f.ok {
 		addr, err := listenAddress(f.val)
 		if err != nil {
-			l.err(f.at, "Not an address to listen at", fmt.Sprintf("%q: %s.", f.val, err), "Write ADDRESS:PORT or INTERFACE:PORT, such as 0.0.0.0:2377 or eth0:2377.")
+			l.err(f.at, "Invalid listen address", fmt.Sprintf("%q: %s.", f.val, err), "Write ADDRESS:PORT or INTERFACE:PORT, such as 0.0.0.0:2377 or eth0:2377.")
 		}
 		out.ListenAddr, l.clusterAt.listen = addr, f.at
 	}
@@ -43,7 +43,7 @@ func (l *loader) readNetwork(c *content, out *Cluster) {
 		}
 		if err != nil {
 			addr = ""
-			l.err(f.at, "Not an address or interface", fmt.Sprintf("%q: %s.", f.val, err), "Write an address or the name of an interface, such as eth1.")
+			l.err(f.at, "Invalid address or interface", fmt.Sprintf("%q: %s.", f.val, err), "Write an address or the name of an interface, such as eth1.")
 		}
 		out.DataPathAddr, l.clusterAt.dataPath = addr, f.at
 	}
@@ -96,7 +96,7 @@ func addressOrInterface(s string) (string, error) {
 	case strings.ContainsAny(s, ":/"):
 		return "", errors.New("it is neither an address nor the name of an interface")
 	case !interfaceName.MatchString(s), hostName.MatchString(s):
-		return "", errors.New("no interface is called that, and an engine does not look up host names here")
+		return "", errors.New("it is not an interface name, and Docker does not resolve hostnames here")
 	}
 	return s, nil
 }
@@ -118,7 +118,7 @@ func (l *loader) readPools(c *content, mask field[int64], out *Cluster) {
 		}
 		for _, q := range pools {
 			if p.Overlaps(q) {
-				l.err(at, "Networks that overlap", fmt.Sprintf("%s and %s have addresses in common, which two overlay networks would both get.", q, p), "Remove or correct one of them.")
+				l.err(at, "Overlapping networks", fmt.Sprintf("%s and %s overlap, so two overlay networks could get the same addresses.", q, p), "Remove or correct one of them.")
 			}
 		}
 		pools = append(pools, p)
@@ -147,12 +147,12 @@ func (l *loader) pool(s string, at hcl.Range) (netip.Prefix, bool) {
 
 // checkMask tells of a pool out of which no subnet can be cut.
 func (l *loader) checkMask(at hcl.Range, p netip.Prefix, mask field[int64]) {
-	length, from := int64(engineMaskLength), "the engines' own, since default_addr_pool_mask_length is not given"
+	length, from := int64(engineMaskLength), "Docker's default, since default_addr_pool_mask_length is not set"
 	if mask.ok {
 		length, from = mask.val, "default_addr_pool_mask_length"
 	}
 	if int64(p.Bits()) > length {
-		l.err(at, "Network smaller than its subnets", fmt.Sprintf("No subnet with a prefix length of %d (%s) can be cut out of %s.", length, from, p), "Give a larger network, or a larger default_addr_pool_mask_length (at most 29).")
+		l.err(at, "Network smaller than its subnets", fmt.Sprintf("No subnet with a prefix length of %d (%s) fits into %s.", length, from, p), "Give a larger network, or a larger default_addr_pool_mask_length (at most 29).")
 	}
 }
 
@@ -167,7 +167,7 @@ func (l *loader) checkOneMachine() {
 		at         hcl.Range
 	}{{"listen_addr", host, l.clusterAt.listen}, {"data_path_addr", l.cfg.Cluster.DataPathAddr, l.clusterAt.dataPath}} {
 		if a, err := netip.ParseAddr(x.addr); err == nil && !a.IsUnspecified() {
-			l.warn(x.at, "Address that only one machine has", fmt.Sprintf("%s holds for every node, and only one of the %d can have %s.", x.name, len(l.nodes), a), "Write the name of an interface, which may have an address of its own on each node.")
+			l.warn(x.at, "Address belongs to only one machine", fmt.Sprintf("%s applies to every node, but only one of the %d can have %s.", x.name, len(l.nodes), a), "Write the name of an interface, which can have a different address on each node.")
 		}
 	}
 }

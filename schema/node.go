@@ -14,24 +14,24 @@ var nodeSpec = &blockSpec{
 	name: "node", label: "the node's name in this configuration. With for_each it names only the block", count: "one or more",
 	doc: "A node of the swarm, or several with `for_each`. requeen asks the host which node of the swarm it is, so the name need not be its hostname.",
 	misuse: []string{
-		"two nodes with one name, one address or one ssh target, over all blocks and files",
-		"no manager. An even number of managers, or more than seven, is a warning",
-		"a node that is called follower",
+		"two nodes with the same name, address or ssh target, across all blocks and files",
+		"no manager; an even number of managers, or more than seven (warning)",
+		"a node named follower",
 	},
 	attrs: []attrSpec{
-		{name: "for_each", typ: "map or set of strings", def: "one node", doc: "Makes one node for each element. The node's name is `each.key`.",
-			misuse: []string{"a list (use toset)", "a sensitive or unknown collection", "a key that can't be a name"}},
+		{name: "for_each", typ: "map or set of strings", def: "one node", doc: "Declares one node for each element. The node's name is `each.key`.",
+			misuse: []string{"a list (use toset)", "a sensitive or unknown collection", "a key that is not a valid name"}},
 		{name: "address", typ: "IPv4 or IPv6 address", required: true, doc: "The static address that the node advertises.", effect: "If a manager advertises another address, it is demoted, leaves and joins again. This happens to one manager at a time.",
-			misuse: []string{"a name, a network, an address with a port or zone", "an unspecified or multicast address"}},
-		{name: "role", typ: `"manager" or "worker"`, required: true, doc: "What the node is in the swarm.", effect: "A host that is in no swarm joins in this role. Otherwise the node is promoted or demoted. Each step keeps the quorum.",
+			misuse: []string{"a hostname, a network, an address with a port or zone", "an unspecified or multicast address"}},
+		{name: "role", typ: `"manager" or "worker"`, required: true, doc: "The node's role in the swarm.", effect: "A host that is in no swarm joins in this role. Otherwise the node is promoted or demoted. Each step keeps the quorum.",
 			misuse: []string{"anything else"}},
-		{name: "availability", typ: `"active", "pause" or "drain"`, def: asItIs, doc: "Whether the node runs tasks. `active`: it does. `pause`: it keeps its tasks and gets no new ones. `drain`: its tasks end, and start on other nodes that may run them.", effect: stepped,
+		{name: "availability", typ: `"active", "pause" or "drain"`, def: asItIs, doc: "Whether the node runs tasks. `active`: it does. `pause`: it keeps its tasks and gets no new ones. `drain`: its tasks stop, and restart on other eligible nodes.", effect: stepped,
 			misuse: []string{"anything else"}},
-		{name: "labels", typ: "map of strings", def: asItIs, doc: "All labels of the node in the swarm. A label that is not listed here is removed, unless a service would have no node without it; `{}` lists none.", effect: stepped + " If managers have a label `zone`, `plan` warns if the loss of one zone would lose the quorum.",
-			misuse: []string{"a key that is empty, or holds a blank, a control character or `=`", "a value with control characters other than tab and newline", "a sensitive value: labels are shown", "a private key or a token is a warning"}},
-		{name: "replaces", typ: "list of nodes' names", def: "none", doc: "Nodes that this one takes the place of. If such a node is still declared, that is a [move](../how-to/move.md). Lost nodes go by the names that they had in the configuration. A restore brings their data here, and points the placement constraints that named them to this node. A node that keeps its name needs none of this, whatever its new address and hostname.",
+		{name: "labels", typ: "map of strings", def: asItIs, doc: "All labels of the node in the swarm. A label that is not listed here is removed, unless that would leave a service without an eligible node. `{}` means no labels.", effect: stepped + " If managers have a label `zone`, `plan` warns if the loss of one zone would lose the quorum.",
+			misuse: []string{"a key that is empty, or contains a space, a control character or `=`", "a value with control characters other than tab and newline", "a sensitive value: labels are shown", "a private key or a token (warning)"}},
+		{name: "replaces", typ: "list of node names", def: "none", doc: "The nodes that this node replaces. If such a node is still declared, that is a [move](../how-to/move.md). For lost nodes, use the names that they had in the configuration. A restore puts their data on this node, and points the placement constraints that named them to this node. A node that keeps its name does not need this attribute, even if its address and hostname change.",
 			misuse: []string{"a node that another one replaces too", "a declared manager, if this node is a worker", "a declared node that itself replaces a declared one, or has no connection"}},
-		{name: "takes", typ: "list of applications' names", def: "none", doc: "Applications, or single services of a stack, that [move](../how-to/move.md) to this node with their data.", effect: "`apply` copies their data ahead, and `apply -cut-over` moves them.",
+		{name: "takes", typ: "list of application names", def: "none", doc: "Applications, or single services of a stack, that [move](../how-to/move.md) to this node with their data.", effect: "`apply` copies their data in advance, and `apply -cut-over` moves them.",
 			misuse: []string{"an application that another node takes too"}},
 	},
 	blocks: []*blockSpec{connectionSpec, engineSpec},
@@ -135,7 +135,7 @@ func (l *loader) iterable(v cty.Value, at hcl.Range) bool {
 	case t.IsSetType() && v.LengthInt() == 0:
 		return true
 	default:
-		l.err(at, "for_each over the wrong type", fmt.Sprintf("for_each is a map or a set of strings, and this is a %s.", t.FriendlyName()), remedy)
+		l.err(at, "for_each over the wrong type", fmt.Sprintf("for_each must be a map or a set of strings, but is a %s.", t.FriendlyName()), remedy)
 	}
 	return false
 }
@@ -158,12 +158,12 @@ func (l *loader) readNode(c *content, nested nestedBlocks, name string, at hcl.R
 	defer func() { l.node = "" }()
 	d := declared{Node: Node{Name: name, Range: toRange(c.def)}, name: at}
 	if name == FromFollower {
-		l.err(at, "Reserved name", `In a backup "follower" is the choice of any follower, so no node can be called that.`, "Give the node another name.")
+		l.err(at, "Reserved name", `In a backup "follower" means any follower, so no node can have that name.`, "Give the node another name.")
 	}
 	if f := l.str(c, "address", sc); f.ok {
 		d.address = f.at
 		if addr, err := parseAddress(f.val); err != nil {
-			l.err(f.at, "Not an address", fmt.Sprintf("%q is not an address: %s.", f.val, err), "Write the static IPv4 or IPv6 address that the node advertises, such as 10.0.0.11.")
+			l.err(f.at, "Invalid address", fmt.Sprintf("%q is not an address: %s.", f.val, err), "Write the static IPv4 or IPv6 address that the node advertises, such as 10.0.0.11.")
 		} else {
 			d.Address = addr
 		}
@@ -207,7 +207,7 @@ func parseAddress(s string) (string, error) {
 			return "", fmt.Errorf("it has a port")
 		}
 		if strings.ContainsFunc(s, func(r rune) bool { return r > '9' }) && !strings.Contains(s, ":") {
-			return "", fmt.Errorf("it looks like a name")
+			return "", fmt.Errorf("it looks like a hostname")
 		}
 		return "", fmt.Errorf("it is neither IPv4 nor IPv6")
 	}

@@ -35,14 +35,14 @@ func (n *Notify) OnSuccess() bool { return slices.Contains(n.On, NotifySuccess) 
 
 var notifySpec = &blockSpec{
 	name: "notify", count: "at most one",
-	doc:    "Sends a message when a backup fails, and a sign of life when it succeeds.",
+	doc:    "Sends a message when a backup fails, and a heartbeat when it succeeds.",
 	effect: "[Notifications](../how-to/monitoring.md#notifications) has examples. To try it, type `requeen notify test`.",
 	misuse: []string{"neither urls nor heartbeat"},
 	attrs: []attrSpec{
 		{name: "urls", typ: "list of strings", def: "none", secret: true,
-			doc: "Where messages go: `ntfy://…`, `slack://…`, `telegram://…`, `smtp://…`, `generic+https://…` and " +
-				"the other URLs of shoutrrr. They are always sensitive, so take them from `env()`. If one is wrong " +
-				"or not set, a run warns and makes its backup."},
+			doc: "Where to send messages: `ntfy://…`, `slack://…`, `telegram://…`, `smtp://…`, `generic+https://…` " +
+				"and any other shoutrrr URL. They are always sensitive, so take them from `env()`. If one is wrong " +
+				"or not set, a run prints a warning, and still makes its backup."},
 		{name: "on", typ: "list of strings", def: `["failure"]`,
 			doc:    "With `\"success\"`, every good backup gets a message too. Failures always get one.",
 			misuse: []string{`anything but "failure" and "success"`, "an empty list"}},
@@ -79,7 +79,7 @@ func (l *loader) readNotify(c *content) *Notify {
 	}
 	hasURLs := urls.present && (!urls.ok || len(n.URLs) > 0)
 	if !hasURLs && !heartbeat.present {
-		l.err(c.def, "notify without a URL", "It has neither urls nor heartbeat, so nobody would hear anything.",
+		l.err(c.def, "notify without a URL", "The notify block has neither urls nor heartbeat, so nobody would be notified.",
 			`Write urls = [env("ALERT_URL")], or remove the block.`)
 	}
 	return n

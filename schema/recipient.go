@@ -23,7 +23,7 @@ func recipientError(s string) error {
 	case strings.HasPrefix(s, "#"):
 		return errors.New("it is a comment")
 	case strings.Contains(recipients.Key(s), "…"): // as the manual writes it
-		return errors.New("the dots stand for the rest of the key")
+		return errors.New("the dots are a placeholder for the rest of the key")
 	case strings.HasPrefix(s, "age1"):
 		return ageError(s)
 	case strings.HasPrefix(s, "ssh-"):
@@ -31,7 +31,7 @@ func recipientError(s string) error {
 	case strings.HasPrefix(strings.ToLower(s), "age1"):
 		return errors.New("recipients are written in lower case")
 	}
-	return errors.New("only age1…, ssh-ed25519 and ssh-rsa are known")
+	return errors.New("only age1…, ssh-ed25519 and ssh-rsa are supported")
 }
 
 const bech32Charset = "qpzry9x8gf2tvdw0s3jn54khce6mua7l"
@@ -45,10 +45,10 @@ func ageError(s string) error {
 	}
 	data := s[len(prefix)+1:]
 	if strings.ContainsAny(s, " \t") {
-		return errors.New("something stands behind the key")
+		return errors.New("there is extra text after the key")
 	}
 	if len(s) != length {
-		return fmt.Errorf("it has %d characters and not %d", len(s), length)
+		return fmt.Errorf("it has %d characters instead of %d", len(s), length)
 	}
 	sum := uint32(1)
 	step := func(v byte) {
@@ -70,12 +70,12 @@ func ageError(s string) error {
 	for _, r := range data {
 		i := strings.IndexRune(bech32Charset, r)
 		if i < 0 {
-			return fmt.Errorf("no recipient has the character %q", r)
+			return fmt.Errorf("it contains the invalid character %q", r)
 		}
 		step(byte(i))
 	}
 	if sum != 1 {
-		return errors.New("its checksum does not fit, so it is mistyped or cut off")
+		return errors.New("its checksum does not match, so it is mistyped or truncated")
 	}
 	return nil
 }
@@ -84,26 +84,26 @@ func sshError(s string) error {
 	fields := strings.Fields(s)
 	kind := fields[0]
 	if kind != "ssh-ed25519" && kind != "ssh-rsa" {
-		return fmt.Errorf("keys of type %q can't be encrypted to", kind)
+		return fmt.Errorf("keys of type %q can't be used for encryption", kind)
 	}
 	if len(fields) < 2 {
 		return errors.New("the key is missing after its type")
 	}
 	blob, err := base64.StdEncoding.DecodeString(fields[1])
 	if err != nil {
-		return errors.New("its key is not base64, so it is mistyped or cut off")
+		return errors.New("its key is not base64, so it is mistyped or truncated")
 	}
 	if len(blob) < 4+len(kind) || binary.BigEndian.Uint32(blob) != uint32(len(kind)) || string(blob[4:4+len(kind)]) != kind {
-		return errors.New("the key is not of the type that stands before it")
+		return errors.New("the key does not match its declared type")
 	}
 	if kind == "ssh-rsa" {
 		return rsaError(blob[4+len(kind):])
 	}
 	if len(blob) != 4+len(kind)+4+32 {
-		return errors.New("its key has the wrong length, so it is cut off")
+		return errors.New("its key has the wrong length, so it is truncated")
 	}
 	if !onCurve(blob[len(blob)-32:]) {
-		return errors.New("its key is none that can be, so it is mistyped")
+		return errors.New("its key is invalid, so it is mistyped")
 	}
 	return nil
 }
@@ -113,13 +113,13 @@ func rsaError(rest []byte) error {
 	var number []byte
 	for range 2 {
 		if len(rest) < 4 || uint64(len(rest)-4) < uint64(binary.BigEndian.Uint32(rest)) {
-			return errors.New("its key is cut off")
+			return errors.New("its key is truncated")
 		}
 		end := 4 + binary.BigEndian.Uint32(rest)
 		number, rest = rest[4:end], rest[end:]
 	}
 	if bits := new(big.Int).SetBytes(number).BitLen(); bits < 2048 {
-		return fmt.Errorf("it has %d bits, and 2048 are the least", bits)
+		return fmt.Errorf("it has %d bits, but at least 2048 are required", bits)
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ type told map[string]string
 func (t told) once(text, block string) string {
 	const long = 160
 	if first := t[text]; first != "" && first != block {
-		return "As for `" + first + "`."
+		return "Same as for `" + first + "`."
 	}
 	if len(text) >= long {
 		t[text] = block
@@ -52,13 +52,13 @@ func (t told) block(b *strings.Builder, s *blockSpec, path string, level int) {
 		title += ` "…"`
 	}
 	fmt.Fprintf(b, "%s %s\n\n%s\n\n", strings.Repeat("#", level), title, sentences(s.doc, s.effect))
-	fmt.Fprintf(b, "How many: %s.", s.count)
+	fmt.Fprintf(b, "Number of blocks: %s.", s.count)
 	if s.label != "" {
 		fmt.Fprintf(b, " Label: %s.", s.label)
 	}
 	b.WriteString("\n\n")
 	if len(s.attrs) > 0 {
-		b.WriteString("| attribute | type | default | meaning | refused |\n|---|---|---|---|---|\n")
+		b.WriteString("| attribute | type | default | meaning | rejected values |\n|---|---|---|---|---|\n")
 	}
 	for _, a := range s.attrs {
 		def := a.def
@@ -82,7 +82,7 @@ func (t told) block(b *strings.Builder, s *blockSpec, path string, level int) {
 		b.WriteString("\n")
 	}
 	if len(s.misuse) > 0 {
-		b.WriteString("Refused, or a warning:\n\n")
+		b.WriteString("Errors and warnings:\n\n")
 		for _, m := range s.misuse {
 			fmt.Fprintf(b, "- %s\n", m)
 		}
@@ -104,7 +104,7 @@ func (t told) block(b *strings.Builder, s *blockSpec, path string, level int) {
 		}
 	}
 	for _, first := range keysOf(again) {
-		fmt.Fprintf(b, "It can have the blocks %s, as `%s` can.\n\n", words.List(again[first]), first)
+		fmt.Fprintf(b, "It also accepts the blocks %s, as described for `%s`.\n\n", words.List(again[first]), first)
 	}
 }
 
@@ -135,60 +135,60 @@ func wrapNames(names []string) []string {
 
 const referenceHead = `# The language
 
-<!-- Made from the tables in package schema by go generate ./schema; don't edit. -->
+<!-- Generated from the tables in package schema by go generate ./schema; don't edit. -->
 
-A directory is one cluster: every ` + "`*.rq.hcl`" + ` in it belongs to one configuration, in any order. Hidden
-files don't count. requeen checks all of it before it contacts anything, and shows all mistakes at once.
+A directory describes one cluster: every ` + "`*.rq.hcl`" + ` in it belongs to one configuration, in any order. Hidden
+files are ignored. requeen checks all of it before it contacts anything, and reports all errors at once.
 
 In a block with several attributes, each attribute needs its own line. A block with one attribute may
-stand on one line. An attribute that is null counts as left out.
+be written on one line. Setting an attribute to null is the same as omitting it.
 
 `
 
 const referenceExpressions = `## Expressions
 
-Expressions are those of HCL. They can use ` + "`var.NAME`, `local.NAME`" + ` and, in a node with for_each, ` + "`each.key` and `each.value`" + `.
+Expressions use HCL syntax. They can use ` + "`var.NAME`, `local.NAME`" + ` and, in a node with for_each, ` + "`each.key` and `each.value`" + `.
 
-These functions give what they give in Terraform:
+These functions behave as they do in Terraform:
 
 `
 
 const referenceLeftOut = `
-These Terraform functions are left out on purpose. Some give another result each time or on each machine,
-and a plan must be repeatable. For the others there is another way. The error says which:
+These Terraform functions are deliberately not supported. Some return a different result on each call or machine,
+and a plan must be repeatable. The others have an alternative, which the error message names:
 
 `
 
 const referenceTail = `
-` + "`file(path)`" + ` reads a text file of at most 1 MiB in the configuration's directory. It reads nothing outside of that
-directory, also not through symbolic links. The same holds for ` + "`fileexists(path)`" + `. ` + "`env(name)`" + ` gives an environment
+` + "`file(path)`" + ` reads a text file of at most 1 MiB in the configuration's directory. It can't read outside that
+directory, not even through symbolic links. The same applies to ` + "`fileexists(path)`" + `. ` + "`env(name)`" + ` returns an environment
 variable. If that is not set, the value is unknown. Attributes that may be sensitive accept this, and all others
-refuse it. ` + "`cidrhost`, `cidrsubnet`, `cidrsubnets` and `cidrnetmask`" + `
+reject it. ` + "`cidrhost`, `cidrsubnet`, `cidrsubnets` and `cidrnetmask`" + `
 work with IPv4 and IPv6 networks.
 
 ## Sensitive values
 
 Values from ` + "`env()`, `file()`, `fileexists()`, `sensitive()`" + ` or a variable with ` + "`sensitive = true`" + ` are sensitive, and so is everything
-that you make from them. Only attributes with "May be sensitive" above accept them. All others refuse them, because
+derived from them. Only attributes with "May be sensitive" above accept them. All others reject them, because
 they would be shown. If you write a private key or a token into one of those, you get a warning.
-` + "`nonsensitive(value)`" + ` says that a value is no secret. It then becomes a part of the configuration's digest.
-Backups keep a file whose whole text or decoded JSON passes through it, unless the file holds a key or a sensitive output of Terraform.
+` + "`nonsensitive(value)`" + ` declares that a value is not secret. It then becomes part of the configuration's digest.
+If a file's whole content or decoded JSON is passed to it, backups include that file, unless it contains a key or a sensitive Terraform output.
 `
 
 const referenceLimits = `
 ## Limits
 
-requeen refuses what is larger than this, and says where it is:
+requeen rejects a configuration that exceeds these limits, and reports the location:
 
-| what | at most |
+| item | limit |
 |---|---|
-| a file of the configuration | %d KiB; you can divide it into several files |
-| brackets in brackets | %d |
+| a configuration file | %d KiB; you can split it into several files |
+| nesting depth of brackets | %d |
 | a number | %d digits |
 | the value of an expression | about %d MiB |
-| turns of the loops with an if, in one expression | about a million |
+| iterations of for expressions with an if, in one expression | about a million |
 | all values together | about %d MiB |
 
-These limits are on size. An expression within them can still take minutes, such as distinct() of a very long
-list. Give a CI job that plans the changes of strangers a time limit.
+These limits only restrict size. An expression within them can still take minutes, such as distinct() of a very long
+list. Set a time limit on CI jobs that plan untrusted changes.
 `

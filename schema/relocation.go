@@ -89,7 +89,7 @@ func (r Relocation) Rewrite(files []File) ([]string, error) {
 		}
 		former := nodes[at].stringLiteral("address")
 		h.rewriteNodeBlock(nodes[at])
-		changes = append(changes, fmt.Sprintf("Node %s is at %s now.", h.Node, h.Address))
+		changes = append(changes, fmt.Sprintf("Node %s is now at %s.", h.Node, h.Address))
 		if !isClusterRewritten { // only once, because a later node's former address may be this node's new one
 			clusterChanges := h.rewriteClusterAddresses(blocks, former)
 			changes = append(changes, clusterChanges...)
@@ -132,7 +132,7 @@ func (r Relocation) rewriteRepository(all []editedBlock) (changes []string) {
 	}
 	if target.stringLiteral("url") != r.URL {
 		target.SetAttributeValue("url", cty.StringVal(r.URL))
-		changes = append(changes, fmt.Sprintf("Repository %s is at %s now. New backups go there, too.", target.name, r.URL))
+		changes = append(changes, fmt.Sprintf("Repository %q is now at %s. New backups are stored there too.", target.name, r.URL))
 	}
 	if r.Identity == "" {
 		return changes
@@ -142,7 +142,7 @@ func (r Relocation) rewriteRepository(all []editedBlock) (changes []string) {
 		hasSameIdentity := b.name == target.name || former != "" && b.attributeSource("identity") == former
 		if hasSameIdentity && b.stringLiteral("identity") != r.Identity {
 			b.SetAttributeValue("identity", cty.StringVal(r.Identity))
-			changes = append(changes, fmt.Sprintf("The identity of repository %s is %s now.", b.name, r.Identity))
+			changes = append(changes, fmt.Sprintf("The identity of repository %q is now %s.", b.name, r.Identity))
 		}
 	}
 	return changes
@@ -204,7 +204,7 @@ func (h NewHost) rewriteClusterAddresses(blocks []editedBlock, former string) (c
 			}
 			if address == former {
 				b.SetAttributeValue(name, cty.StringVal(value))
-				changes = append(changes, fmt.Sprintf("The cluster's %s is %s now.", name, value))
+				changes = append(changes, fmt.Sprintf("The cluster's %s is now %s.", name, value))
 			}
 		}
 	}

@@ -24,8 +24,8 @@ func mergeNodeBlocks(lost, successor editedBlock, files []*hclwrite.File) error 
 	if !isOwnKnown || !isInheritedKnown {
 		return diag.Diagnostic{
 			Severity: diag.Error,
-			Summary:  fmt.Sprintf("requeen can't write that %s replaces %s", successor.name, lost.name),
-			Detail:   "One of their blocks computes its replaces. Nothing was written.",
+			Summary:  fmt.Sprintf("requeen can't record in the configuration that %s replaces %s", successor.name, lost.name),
+			Detail:   "One of the two node blocks sets replaces with an expression. Nothing was written.",
 			Remedy:   "leave out this -host, and correct the node blocks in the files",
 		}
 	}

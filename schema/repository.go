@@ -18,16 +18,16 @@ var repositorySpec = &blockSpec{
 	name: "repository", label: "the repository's name", count: "any number",
 	doc: "A place for backups. Give either recipients or plaintext.",
 	misuse: []string{
-		"two repositories with one name",
+		"two repositories with the same name",
 		"neither recipients nor plaintext = true, or both",
 	},
 	attrs: append([]attrSpec{
 		{name: "url", typ: "URL", required: true, doc: "`file:///absolute/path` on the machine where requeen runs, `sftp://user@host/path` (`/~/path` in the home directory), or `s3://`, `gs://` or `azblob://` with a bucket and a path in it.",
-			misuse: []string{"another scheme", "of `file://` a relative path, a host, a query", "a password or key in the URL", "a parameter that is not known"}},
-		{name: "recipients", public: true, typ: "list of strings", doc: "The public keys that backups are encrypted for: `age1…`, `ssh-ed25519 …` or `ssh-rsa …`. Post-quantum keys, `age1pq1…`, can't be mixed with others, and need `age` 1.3 if you open a backup by hand.",
-			misuse: []string{"an empty list", "a recipient that is mistyped or of another kind", "a private key", "a recipient that stands twice is a warning"}},
-		{name: "plaintext", typ: "bool", def: "false", doc: "Stores backups unencrypted. Whoever can read the repository then has the swarm's keys and secrets."},
-		{name: "identity", typ: "path", def: "none", secret: true, doc: "The file with the private key that opens the backups. The path is relative to the configuration's directory. You need it only to read and restore backups. If it comes from an `env()` that is not set, it is left out.",
+			misuse: []string{"another scheme", "a `file://` URL with a relative path, a host or a query", "a password or key in the URL", "an unknown parameter"}},
+		{name: "recipients", public: true, typ: "list of strings", doc: "The public keys that backups are encrypted for: `age1…`, `ssh-ed25519 …` or `ssh-rsa …`. Post-quantum keys, `age1pq1…`, can't be mixed with others, and need `age` 1.3 to decrypt a backup by hand.",
+			misuse: []string{"an empty list", "a recipient that is mistyped or of another kind", "a private key", "a duplicate recipient (warning)"}},
+		{name: "plaintext", typ: "bool", def: "false", doc: "Stores backups unencrypted. Anyone who can read the repository then has the swarm's keys and secrets."},
+		{name: "identity", typ: "path", def: "none", secret: true, doc: "The file with the private key that decrypts the backups. The path is relative to the configuration's directory. You need it only to read and restore backups. If it comes from an `env()` that is not set, it is treated as omitted.",
 			misuse: []string{"the key itself", "a path that begins with `~`"}},
 	}, signingAttrs...),
 	notes: repositoryNotes,
@@ -62,7 +62,7 @@ func (l *loader) readRepositories() {
 // once notes a block's label, and tells where it is used before.
 func (l *loader) once(first map[string]hcl.Range, c *content) bool {
 	if at, again := first[c.name]; again {
-		l.err(c.label, "Name used twice", fmt.Sprintf("There is a %s %q at %s.", c.spec.name, c.name, place(at)), "Rename one of them.")
+		l.err(c.label, "Duplicate name", fmt.Sprintf("%s %q is already declared at %s.", c.spec.name, c.name, place(at)), "Rename one of them.")
 		return false
 	}
 	first[c.name] = c.label
@@ -72,15 +72,15 @@ func (l *loader) once(first map[string]hcl.Range, c *content) bool {
 func (l *loader) readRecipients(c *content, r *Repository) {
 	rec, plain := l.strs(c, "recipients", scope{}), l.bool(c, "plaintext", scope{})
 	r.Plaintext = plain.val
-	const remedy = `Write recipients = ["age1…"], or plaintext = true to store backups in clear.`
+	const remedy = `Write recipients = ["age1…"], or plaintext = true to store backups unencrypted.`
 	switch {
 	case rec.present && !rec.ok || plain.present && !plain.ok || l.brokenFile[c.def.Filename]:
 	case rec.present && len(rec.val) == 0:
-		l.err(rec.at, "No recipients", "The list is empty: nobody could open the backups.", remedy)
+		l.err(rec.at, "No recipients", "The list is empty, so nobody could decrypt the backups.", remedy)
 	case rec.present && plain.val:
-		l.err(plain.at, "Both recipients and plaintext", "A repository is either encrypted or in clear.", "Keep one of the two.")
+		l.err(plain.at, "Both recipients and plaintext", "A repository can't be both encrypted and unencrypted.", "Keep one of the two.")
 	case !rec.present && !plain.val:
-		l.err(c.def, "Neither recipients nor plaintext", fmt.Sprintf("%s does not say to whom its backups are encrypted.", c.title()), remedy)
+		l.err(c.def, "Neither recipients nor plaintext", fmt.Sprintf("%s does not say which keys its backups are encrypted for.", c.title()), remedy)
 	}
 	seen := map[string]bool{}
 	for i, s := range rec.val {
@@ -88,7 +88,7 @@ func (l *loader) readRecipients(c *content, r *Repository) {
 		at := itemRange(c.attrs["recipients"].Expr, i, len(rec.val))
 		l.checkRecipient(s, at)
 		if seen[recipients.Key(s)] {
-			l.warn(at, "Recipient that stands twice", fmt.Sprintf("%q is named twice.", s), "Remove one.")
+			l.warn(at, "Duplicate recipient", fmt.Sprintf("%q is named twice.", s), "Remove one.")
 			continue
 		}
 		seen[recipients.Key(s)] = true
@@ -96,7 +96,7 @@ func (l *loader) readRecipients(c *content, r *Repository) {
 	}
 	isLater := func(s string) bool { return strings.HasPrefix(s, "age1pq1") }
 	if slices.ContainsFunc(r.Recipients, isLater) && slices.ContainsFunc(r.Recipients, func(s string) bool { return !isLater(s) }) {
-		l.err(rec.at, "Post-quantum keys beside others", "Whoever breaks one of the other keys could open the backups, so age refuses to mix them.", "Use keys of one kind: all of them age1pq1…, or none.")
+		l.err(rec.at, "Post-quantum keys mixed with other keys", "Anyone who breaks one of the other keys could decrypt the backups, so age refuses to mix them.", "Use keys of one kind: all of them age1pq1…, or none.")
 	}
 }
 
@@ -110,15 +110,15 @@ func itemRange(e hclsyntax.Expression, i, n int) hcl.Range {
 
 func (l *loader) checkRecipient(s string, at hcl.Range) {
 	if strings.Contains(strings.ToUpper(s), "AGE-SECRET-KEY-") || strings.Contains(s, "PRIVATE KEY") {
-		l.errHidden(at, "Private key among the recipients", "A recipient is the public half; this key is now to be taken as known to others.", "Make a new key, and write the public key that this prints: requeen keygen -out FILE")
+		l.errHidden(at, "Private key among the recipients", "A recipient must be a public key. Treat this private key as compromised.", "Make a new key, and write the public key that this prints: requeen keygen -out FILE")
 		return
 	}
 	if err := recipientError(s); err != nil {
-		remedy := "Write the public key that stands in your identity file (age1…), or the line of an ssh-ed25519 or ssh-rsa public key. To make a new key: requeen keygen -out FILE"
+		remedy := "Write the public key from your identity file (age1…), or the line of an ssh-ed25519 or ssh-rsa public key. To make a new key: requeen keygen -out FILE"
 		if s == "" || strings.HasPrefix(s, "#") || strings.ContainsAny(s, "\r\n") { // as it comes from a file
 			remedy = `Remove it. For a file with one key in each line: recipients = compact(split("\n", nonsensitive(file("keys.txt")))).`
 		}
-		l.err(at, "Not a recipient", fmt.Sprintf("%q is not a recipient: %s.", s, err), remedy)
+		l.err(at, "Invalid recipient", fmt.Sprintf("%q is not a recipient: %s.", s, err), remedy)
 	}
 }
 
@@ -133,7 +133,7 @@ func (l *loader) unexpanded(at hcl.Range, path, remedy string) (refused bool) {
 	if part == "~" {
 		tell = l.err
 	}
-	tell(at, "Path that a shell would expand", fmt.Sprintf("A %s has no meaning here.", part), remedy)
+	tell(at, "Path is not expanded", fmt.Sprintf("requeen does not expand %s as a shell would.", part), remedy)
 	return part == "~"
 }
 
@@ -150,12 +150,12 @@ func (l *loader) readIdentity(c *content) (path string, isUnset bool) {
 	p := strings.TrimRight(f.val, "\r\n")
 	switch {
 	case strings.Contains(strings.ToUpper(p), "AGE-SECRET-KEY-") || strings.Contains(p, "PRIVATE KEY"):
-		l.errHidden(f.at, "Key instead of a path", "identity is the path of a file that holds the key, and this is the key itself.", "Store the key in a file of mode 0600 and name the file.")
+		l.errHidden(f.at, "Key instead of a path", "identity must be the path of a key file, but this value is the key itself.", "Store the key in a file of mode 0600 and name the file.")
 		return "", false
 	case l.unexpanded(f.at, p, `Write "${env("HOME")}/…".`):
 		return "", false
 	case strings.ContainsAny(p, "\x00\n"):
-		l.err(f.at, "Not a path", "A path has neither a NUL nor a new line.", "Name the identity's file.")
+		l.err(f.at, "Invalid path", "A path must not contain a NUL or a newline.", "Name the identity's file.")
 		return "", false
 	}
 	p = l.beside(p)

@@ -31,7 +31,7 @@ func (l *loader) checkURL(f field[string]) {
 // repositoryNotes is the reference's text about the kinds of URLs.
 func repositoryNotes() string {
 	var b strings.Builder
-	b.WriteString(`Parameters of ` + "`url`" + `. [Repositories](../how-to/repositories.md) has the rest: credentials, several copies, retention policies
+	b.WriteString(`Parameters of ` + "`url`" + `. [Repositories](../how-to/repositories.md) covers credentials, several copies, retention policies
 and limits.
 
 | kind | parameter | meaning |

@@ -80,24 +80,24 @@ func (s *Schedule) Words() string {
 
 var scheduleSpec = &blockSpec{
 	name: "schedule", count: "at most one",
-	doc:    "A systemd timer on one of the hosts makes the backup. Nobody has to run requeen.",
-	effect: "[Schedules](../how-to/schedules.md) says what a run does, and what requeen puts on that host.",
-	misuse: []string{"both of at and every, or neither"},
+	doc:    "Makes the backup automatically, with a systemd timer on one of the hosts.",
+	effect: "[Schedules](../how-to/schedules.md) explains what a run does, and what requeen installs on that host.",
+	misuse: []string{"both at and every, or neither"},
 	attrs: []attrSpec{
 		{name: "at", typ: `"HH:MM"`, doc: "The time of day, on all days or on some: `\"Sun 03:10\"`, `\"Mon,Thu 03:10\"`. If the host was down at that time, the run starts when it is up again.",
-			misuse: []string{"no time of day"}},
-		{name: "every", typ: "duration", doc: "The time between two runs: " + durationForm + ". The first run starts a few seconds after the timer.",
-			misuse: []string{"no duration, or less than a minute"}},
-		{name: "time_zone", typ: "a zone of the IANA database", def: "the host's", doc: "The time zone of at, such as \"Europe/Amsterdam\".",
-			misuse: []string{"a zone that is not known", "\"Local\"", "with every"}},
-		{name: "on", typ: "a node's name", required: true, doc: "The host with the timer, a manager or a worker. If it is the manager that `swarm { from }` names, it needs no ssh to the others.",
+			misuse: []string{"an invalid time of day"}},
+		{name: "every", typ: "duration", doc: "The time between two runs: " + durationForm + ". The first run starts a few seconds after the timer is started.",
+			misuse: []string{"an invalid duration, or less than a minute"}},
+		{name: "time_zone", typ: "IANA time zone", def: "the host's", doc: "The time zone for `at`, such as \"Europe/Amsterdam\".",
+			misuse: []string{"an unknown time zone", "\"Local\"", "with every"}},
+		{name: "on", typ: "node name", required: true, doc: "The node that runs the timer, a manager or a worker. If it is the manager that `swarm { from }` names, it needs no ssh access to the other managers.",
 			misuse: []string{"a node that is not declared, or has no connection"}},
 		{name: "authorize", typ: "bool", def: "false", doc: "Gives the schedule an ssh key of its own. `apply` adds it to authorized_keys on the nodes that the runs need, valid only from the address of the schedule's host. It also adds it to your login's authorized_keys on the server of an sftp:// repository. Root on that host can then log in there as you do."},
-		{name: "environment", typ: "list of strings", def: "none", doc: "More environment variables that the runs need, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. `apply` copies their values to the host. Those that `env()` names are copied anyway. Without credentials here, the runs look for them in the usual places on that host.",
-			misuse: []string{"what can't be such a name", "a name that stands twice"}},
+		{name: "environment", typ: "list of strings", def: "none", doc: "Additional environment variables that the runs need, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. `apply` copies their values to the host. Variables that the configuration reads with `env()` are always copied. Without credentials here, the runs look for them in the usual places on that host.",
+			misuse: []string{"an invalid variable name", "a duplicate name"}},
 		{name: "textfile", typ: "path", def: "none", doc: "A file for node_exporter's textfile collector on that host. Each run writes the metrics of `requeen status -textfile FILE` to it. If several schedules on one host have different files, each writes the metrics of its own backup. The one that runs most often also writes those of the cluster.",
 			misuse: []string{"a path that is not absolute, or does not end in .prom"}},
-		{name: "html", typ: "path", def: "none", doc: "A file on that host, for any web server. Each run writes the overview of `requeen status -html FILE` to it. Its directory has to exist.",
+		{name: "html", typ: "path", def: "none", doc: "An HTML file on that host, which any web server can serve. Each run writes the overview of `requeen status -html FILE` to it. Its directory has to exist.",
 			misuse: []string{"a path that is not absolute, or does not end in .html"}},
 	},
 }
@@ -115,19 +115,19 @@ func (l *loader) readSchedule(c *content, at *schedulePlaces) *Schedule {
 	before := len(l.diags)
 	s := &Schedule{Range: toRange(c.def)}
 	every := l.str(c, "every", scope{})
-	s.Every = l.atLeast(c, "every", MinEvery, "a backup stops a manager")
+	s.Every = l.atLeast(c, "every", MinEvery, "a backup may stop a manager")
 	day := l.str(c, "at", scope{})
 	if s.At = day.val; day.ok && !timeOfDay.MatchString(day.val) {
-		l.err(day.at, "Not a time of day", fmt.Sprintf("%q is no hour and minute.", day.val), `Write "03:10", from "00:00" to "23:59". For some days of the week alone, write "Sun 03:10" or "Mon,Thu 03:10".`)
+		l.err(day.at, "Invalid time of day", fmt.Sprintf("%q is not a time in the form HH:MM.", day.val), `Write "03:10", from "00:00" to "23:59". For specific days of the week, write "Sun 03:10" or "Mon,Thu 03:10".`)
 	}
 	if day.present == every.present {
-		l.err(c.def, "Schedule without one time", "A schedule says either at what time of day its backup is made, or how often.", `Write at = "03:10", or every = "6h".`)
+		l.err(c.def, "Schedule needs either at or every", "A schedule must set either a time of day or an interval, but not both.", `Write at = "03:10", or every = "6h".`)
 	}
 	if f := l.str(c, "time_zone", scope{}); f.ok {
 		s.TimeZone = f.val
 		l.checkZone(f.val, f.at)
 		if every.present {
-			l.err(f.at, "time_zone without at", "From one run to the next the time is the same in every zone.", "Leave time_zone out.")
+			l.err(f.at, "time_zone without at", "An interval does not depend on the time zone.", "Leave time_zone out.")
 		}
 	}
 	if f := l.str(c, "on", scope{}); f.ok {
@@ -138,20 +138,20 @@ func (l *loader) readSchedule(c *content, at *schedulePlaces) *Schedule {
 	l.onceEach(c, "environment", names)
 	for i, name := range names.val {
 		if !environmentName.MatchString(name) {
-			l.err(itemRange(c.attrs["environment"].Expr, i, len(names.val)), "Not an environment variable's name", fmt.Sprintf("%q is none; the value is not written here.", name), "Write the name alone.")
+			l.err(itemRange(c.attrs["environment"].Expr, i, len(names.val)), "Invalid environment variable name", fmt.Sprintf("%q is not a variable name. List only names here, not values.", name), "Write the name alone.")
 		}
 	}
 	s.Environment = slices.Sorted(slices.Values(names.val))
 	if f := l.str(c, "textfile", scope{}); f.ok {
 		s.Textfile = f.val
 		if !path.IsAbs(f.val) || !strings.HasSuffix(f.val, ".prom") || path.Clean(f.val) != f.val || strings.ContainsAny(f.val, "\x00\r\n") {
-			l.err(f.at, "Not a path for metrics", fmt.Sprintf("%q is not the absolute path of a .prom file.", f.val), `Write for instance "/var/lib/prometheus/node-exporter/requeen.prom".`)
+			l.err(f.at, "Invalid path for metrics", fmt.Sprintf("%q is not the absolute path of a .prom file.", f.val), `Write, for example, "/var/lib/prometheus/node-exporter/requeen.prom".`)
 		}
 	}
 	if f := l.str(c, "html", scope{}); f.ok {
 		s.HTML = f.val
 		if !path.IsAbs(f.val) || !strings.HasSuffix(f.val, ".html") {
-			l.err(f.at, "Not a path for the overview", fmt.Sprintf("%q is not the absolute path of an .html file.", f.val), `Write for instance "/var/www/html/backups.html".`)
+			l.err(f.at, "Invalid path for the overview", fmt.Sprintf("%q is not the absolute path of an .html file.", f.val), `Write, for example, "/var/www/html/backups.html".`)
 		}
 	}
 	if len(l.diags) > before {
@@ -175,9 +175,9 @@ func (l *loader) checkSchedule(b Backup, at schedulePlaces) {
 	switch {
 	case b.MaxAge <= 0 || period < b.MaxAge:
 	case period > b.MaxAge:
-		l.warn(at.on, "Schedule that is rarer than max_age", fmt.Sprintf("The backup is made %s, and is due after %s: between its runs it is overdue.", s.Words(), FormatDuration(b.MaxAge)), remedy)
+		l.warn(at.on, "Schedule runs less often than max_age requires", fmt.Sprintf("The backup is made %s, but is due after %s, so it will be overdue between runs.", s.Words(), FormatDuration(b.MaxAge)), remedy)
 	default:
-		l.warn(at.on, "Schedule that max_age leaves no time", fmt.Sprintf("The backup is made %s, and is due after %s: while each run is at work it is overdue, and whoever watches is called.", s.Words(), FormatDuration(b.MaxAge)), remedy)
+		l.warn(at.on, "max_age leaves no time for the scheduled run", fmt.Sprintf("The backup is made %s, and is due after %s, so it will be overdue during each run, which triggers your monitoring.", s.Words(), FormatDuration(b.MaxAge)), remedy)
 	}
 }
 

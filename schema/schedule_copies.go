@@ -21,7 +21,7 @@ func (l *loader) checkScheduledCopies(b Backup, at backupPlaces) {
 		if r == nil || !r.stores() || sameForm(first, r) {
 			continue
 		}
-		l.warn(at.copies[i+1], "Copy that a schedule's runs can't make", fmt.Sprintf("Repository %q has other recipients than %q, or none: what is stored there is opened with the identity of %q and encrypted anew, and no identity is put on the host of a schedule. Each run fails, and the backup is due, until requeen apply copies it where the identity is.", name, first.Name, first.Name),
+		l.warn(at.copies[i+1], "Scheduled runs can't make this copy", fmt.Sprintf("Repository %q has different recipients from repository %q, or none. A copy must be decrypted with the identity of repository %q and encrypted again, but a schedule's host never gets an identity. Each run fails, and the backup stays due, until requeen apply makes the copy on a machine that has the identity.", name, first.Name, first.Name),
 			"Name the same recipients in both repositories.")
 	}
 }

@@ -10,24 +10,25 @@ import (
 
 var settingsSpec = &blockSpec{
 	name: "settings", count: "at most one",
-	doc: "The swarm's own settings. What you leave out stays as it is.", effect: stepped,
+	doc: "The swarm's own settings. Settings that you omit are not changed.", effect: stepped,
 	misuse: []string{
 		"an election_tick that is not above heartbeat_tick",
 	},
 	attrs: []attrSpec{
-		{name: "task_history_limit", typ: "number", def: asItIs, doc: "How many finished tasks are kept of each replica.",
+		{name: "task_history_limit", typ: "number", def: asItIs, doc: "How many finished tasks are kept for each replica.",
 			misuse: []string{"less than 0"}},
 		{name: "cert_expiry", typ: "duration", def: asItIs, doc: "How long a node's certificate is valid: " + durationForm + ".",
 			misuse: []string{"less than an hour"}},
 		{name: "snapshot_interval", typ: "number", def: asItIs, doc: "The number of log entries between raft snapshots.",
 			misuse: []string{"less than 1"}},
 		{name: "log_entries_for_slow_followers", typ: "number", def: asItIs, doc: "The number of log entries that are kept after a snapshot, for managers that lag behind.",
-			misuse: []string{"less than 1: engines take 0 for \"leave it as it is\""}},
+			misuse: []string{"less than 1: Docker treats 0 as \"leave it as it is\""}},
 		{name: "heartbeat_tick", typ: "number", def: asItIs, doc: "The number of ticks (seconds) between the leader's heartbeats.", effect: ownTicks,
 			misuse: []string{"less than 1"}},
 		{name: "election_tick", typ: "number", def: asItIs, doc: "The number of ticks without a heartbeat after which managers elect another leader.", effect: ownTicks,
 			misuse: []string{"less than 1"}},
-		{name: "dispatcher_heartbeat", typ: "duration", def: asItIs, doc: "How often a node tells the managers that it is there.",
+		{name: "dispatcher_heartbeat", typ: "duration", def: asItIs, doc: "How often a node sends a heartbeat to the " +
+			"managers.",
 			misuse: []string{"less than a second"}},
 	},
 }
@@ -43,8 +44,8 @@ func (l *loader) readSettings(cluster *content) Settings {
 	if f := l.whole(c, "task_history_limit", 0, math.MaxInt32); f.ok {
 		out.TaskHistoryLimit = &f.val
 	}
-	out.CertExpiry = period(l.atLeast(c, "cert_expiry", time.Hour, "engines refuse less"))
-	out.DispatcherHeartbeat = period(l.atLeast(c, "dispatcher_heartbeat", time.Second, "with less, every node keeps the managers busy"))
+	out.CertExpiry = period(l.atLeast(c, "cert_expiry", time.Hour, "Docker rejects shorter values"))
+	out.DispatcherHeartbeat = period(l.atLeast(c, "dispatcher_heartbeat", time.Second, "more frequent heartbeats would overload the managers"))
 	entries := func(name string) *uint64 {
 		f := l.whole(c, name, 1, math.MaxInt32)
 		if !f.ok {
@@ -66,7 +67,7 @@ func (l *loader) readSettings(cluster *content) Settings {
 	out.HeartbeatTick, _ = ticks("heartbeat_tick")
 	out.ElectionTick, at = ticks("election_tick")
 	if h, e := out.HeartbeatTick, out.ElectionTick; h != nil && e != nil && *e <= *h {
-		l.err(at, "Election before the heartbeat", fmt.Sprintf("election_tick is %d and heartbeat_tick %d: managers would elect a new leader before the old one could be heard.", *e, *h), "Make election_tick larger; ten times heartbeat_tick is usual.")
+		l.err(at, "election_tick is too small", fmt.Sprintf("election_tick is %d and heartbeat_tick is %d, so managers would elect a new leader before the current leader's heartbeat arrives.", *e, *h), "Make election_tick larger; ten times heartbeat_tick is usual.")
 	}
 	return out
 }

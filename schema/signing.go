@@ -16,10 +16,11 @@ const (
 )
 
 var signingAttrs = []attrSpec{
-	{name: "verify_key", public: true, typ: "list of strings", def: "none: nothing is signed", doc: "The public keys, `ed25519:…`, that check the signatures of backups. A backup needs a signature by one of them. Otherwise it is suspect: it satisfies no max_age and is never restored. So nobody who can write to the repository can slip in a swarm of their own. `requeen backup keygen` makes a key. After a change of keys, keep the old one in the list as long as it has backups.",
-		misuse: []string{"an empty list", "a key that is mistyped or stands twice", "a private key"}},
-	{name: "sign_key", typ: "path or key", def: "none", secret: true, doc: "The private key that signs new backups. Give the path of its file (mode 0600, relative to the configuration's directory), or the key itself from `env()` or a sensitive variable. If it comes from an `env()` that is not set, it is left out. Without the key requeen plans no backup, and stops nothing for one.",
-		misuse: []string{"without verify_key", "a path that begins with `~`", "a key written into the files is a warning"}},
+	{name: "verify_key", public: true, typ: "list of strings", def: "none: nothing is signed", doc: "The public keys, `ed25519:…`, that check the signatures of backups. A backup needs a signature by one of them. Otherwise it is suspect: it does not satisfy max_age and is never restored. This prevents anyone with write access to the repository from planting their own swarm. `requeen backup keygen` makes a key. After you change keys, keep the old one in the list for as long as backups signed with it exist.",
+		misuse: []string{"an empty list", "a key that is mistyped or listed twice", "a private key"}},
+	{name: "sign_key", typ: "path or key", def: "none", secret: true, doc: "The private key that signs new backups. Give the path of its file (mode 0600, relative to the configuration's directory), or the key itself from `env()` or a sensitive variable. If it comes from an `env()` that is not set, it is treated as omitted. Without the key, requeen plans no backup.",
+		misuse: []string{"without verify_key", "a path that begins with `~`", "a key written directly in the " +
+			"configuration (warning)"}},
 }
 
 // Signs tells whether backups in the repository are signed.
@@ -31,7 +32,7 @@ func (r *Repository) SignKeySet() bool { return r.SignKeyFile != "" || r.SignKey
 func (l *loader) readSigning(c *content, r *Repository) {
 	keys := l.strs(c, "verify_key", scope{})
 	if keys.ok && len(keys.val) == 0 {
-		l.err(keys.at, "No verify key", "The list is empty: no backup's signature could fit.", "Name the key that requeen backup keygen prints, or leave verify_key out.")
+		l.err(keys.at, "No verify key", "The list is empty, so no signature could be verified.", "Name the key that requeen backup keygen prints, or leave verify_key out.")
 	}
 	l.onceEach(c, "verify_key", keys)
 	for i, s := range keys.val {
@@ -45,7 +46,7 @@ func (l *loader) readSigning(c *content, r *Repository) {
 		return
 	}
 	if !keys.present {
-		l.err(f.at, "sign_key without verify_key", "Nobody could tell a backup that is signed from one that is not.", "Add verify_key with the public key that requeen backup keygen prints, or leave sign_key out.")
+		l.err(f.at, "sign_key without verify_key", "Without verify_key, signatures are never checked.", "Add verify_key with the public key that requeen backup keygen prints, or leave sign_key out.")
 		return
 	}
 	l.warnIfSecretMissing(f, "sign_key")
@@ -54,12 +55,12 @@ func (l *loader) readSigning(c *content, r *Repository) {
 
 func (l *loader) checkVerifyKey(s string, at hcl.Range) bool {
 	if strings.Contains(s, signKeyPrefix) || strings.Contains(s, "PRIVATE KEY") {
-		l.errHidden(at, "Private key in verify_key", "A verify key is the public half; this key is now to be taken as known to others.", "Make a new pair with requeen backup keygen, and name the public key that it prints.")
+		l.errHidden(at, "Private key in verify_key", "A verify key must be a public key. Treat this private key as compromised.", "Make a new pair with requeen backup keygen, and name the public key that it prints.")
 		return false
 	}
 	raw, is := strings.CutPrefix(s, verifyKeyPrefix)
 	if key, err := base64.StdEncoding.Strict().DecodeString(raw); !is || err != nil || len(key) != 32 {
-		l.err(at, "Not a verify key", fmt.Sprintf("%q is not ed25519: and 44 characters of base64.", s), "Write it as requeen backup keygen prints it.")
+		l.err(at, "Invalid verify key", fmt.Sprintf("%q is not ed25519: followed by 44 characters of base64.", s), "Write it as requeen backup keygen prints it.")
 		return false
 	}
 	return true
@@ -75,12 +76,12 @@ func (l *loader) readSignKey(f field[string], r *Repository) {
 	case strings.Contains(text, signKeyPrefix):
 		r.SignKey = NewSecret(text)
 		if !f.sensitive {
-			l.warn(f.at, "Private key that is not sensitive", "It is written where it can be read, in these files or in a variable that is shown: whoever has it can make backups that count as yours.", `Use env("…"), file("…") or a variable with sensitive = true, and make a new pair if the files are in git.`)
+			l.warn(f.at, "Private key is not marked sensitive", "The key is written directly in the configuration, or in a variable that is not sensitive. Anyone who has it can sign backups that requeen trusts.", `Use env("…"), file("…") or a variable with sensitive = true, and make a new pair if the files are in git.`)
 			l.diags[len(l.diags)-1].Snippet = redacted
 			l.secret(stringVal(text))
 		}
 	case strings.Contains(text, "PRIVATE KEY") || strings.ContainsAny(text, "\x00\r\n"):
-		l.errHidden(f.at, "Not a key to sign with", "It is neither the path of a file nor a key of requeen backup keygen.", "Make one with requeen backup keygen.")
+		l.errHidden(f.at, "Invalid signing key", "The value is neither a file path nor a key from requeen backup keygen.", "Make one with requeen backup keygen.")
 	case l.unexpanded(f.at, text, `Write "${env("HOME")}/…".`):
 	default:
 		r.SignKeyFile = l.beside(text)
@@ -103,7 +104,7 @@ func (l *loader) checkEscrow(b Backup, at backupPlaces) {
 		if !b.KeyEscrow || r == nil || !r.Plaintext {
 			continue
 		}
-		l.err(at.escrow, "Unlock key in a repository that is in clear", fmt.Sprintf("Repository %q has plaintext = true: whoever reads it would have the unlock key, too, and auto-lock would protect nothing.", r.Name),
+		l.err(at.escrow, "Unlock key in an unencrypted repository", fmt.Sprintf("Repository %q has plaintext = true. Anyone who can read it would get the unlock key, and auto-lock would protect nothing.", r.Name),
 			"Name recipients in the repository block, or leave unlock_key_escrow out.")
 	}
 }

@@ -95,7 +95,7 @@ func (l *loader) read(spec *blockSpec, b *hclsyntax.Block) *content {
 			c.attrs[a.Name] = a
 		case spec.block(a.Name) != nil:
 			c.meant[a.Name] = true
-			l.err(a.NameRange, "A block is written as an attribute", fmt.Sprintf("In %s blocks %q is a block of its own.", spec.name, a.Name),
+			l.err(a.NameRange, "A block is written as an attribute", fmt.Sprintf("In %s blocks, %q is a nested block.", spec.name, a.Name),
 				fmt.Sprintf("Write %s { … } without the equals sign.", a.Name))
 		default:
 			l.unknownName(c, "attribute", a.Name, a.NameRange)
@@ -107,7 +107,7 @@ func (l *loader) read(spec *blockSpec, b *hclsyntax.Block) *content {
 			c.blocks[n.Type] = append(c.blocks[n.Type], n)
 		case spec.attr(n.Type) != nil:
 			c.meant[n.Type] = true
-			l.err(n.TypeRange, "An attribute is written as a block", fmt.Sprintf("In %s blocks %q is an attribute.", spec.name, n.Type),
+			l.err(n.TypeRange, "An attribute is written as a block", fmt.Sprintf("In %s blocks, %q is an attribute.", spec.name, n.Type),
 				fmt.Sprintf("Write %s = … with an equals sign.", n.Type))
 		default:
 			l.unknownName(c, "block", n.Type, n.TypeRange)
@@ -128,7 +128,7 @@ func (l *loader) readBlockLabels(c *content, b *hclsyntax.Block) {
 		if want == 1 {
 			detail = fmt.Sprintf("%s blocks have one label: %s.", spec.name, spec.label)
 		}
-		l.err(b.LabelRanges[want], "Label that has no place", detail, "Remove it.")
+		l.err(b.LabelRanges[want], "Unexpected label", detail, "Remove it.")
 	}
 	if want == 0 {
 		return
@@ -145,7 +145,7 @@ func (l *loader) readRequired(c *content) {
 	for _, n := range c.spec.blocks {
 		have := c.blocks[n.name]
 		if len(have) > 1 && !n.many {
-			l.err(have[1].DefRange(), "Block given twice", fmt.Sprintf("%s has one %s block; the first is at %s.", c.title(), n.name, place(have[0].DefRange())),
+			l.err(have[1].DefRange(), "Duplicate block", fmt.Sprintf("%s may have only one %s block. The first is at %s.", c.title(), n.name, place(have[0].DefRange())),
 				"Put everything into one of them.")
 			c.blocks[n.name] = have[:1]
 		}

@@ -13,12 +13,12 @@ func suggest(name string, known []string) string {
 	if n := words.Nearest(name, known); n != "" {
 		text := fmt.Sprintf("Did you mean %q?", n)
 		if levenshtein.Distance(name, n, nil)*2 >= len(name) && len(known) > 1 {
-			text += " Known here: " + words.Few(known, 12) + "."
+			text += " Valid here: " + words.Few(known, 12) + "."
 		}
 		return text
 	}
 	if len(known) == 0 {
 		return "Remove it."
 	}
-	return "Known here: " + words.Few(known, 12) + "."
+	return "Valid here: " + words.Few(known, 12) + "."
 }

@@ -43,13 +43,13 @@ func ParseTarget(s string) (Target, error) {
 	rest, isURL := s, false
 	for _, r := range s {
 		if unicode.IsControl(r) || unicode.IsSpace(r) || !unicode.IsPrint(r) {
-			return Target{}, errors.New("it holds a space or a control character")
+			return Target{}, errors.New("it contains a space or a control character")
 		}
 	}
 	if r, ok := strings.CutPrefix(s, "ssh://"); ok {
 		rest, isURL = strings.TrimSuffix(r, "/"), true
 	} else if scheme, _, ok := strings.Cut(s, "://"); ok {
-		return Target{}, fmt.Errorf("%q is not a way to reach a host; only ssh:// is", scheme+"://")
+		return Target{}, fmt.Errorf("%q is not supported; only ssh:// is", scheme+"://")
 	}
 	var t Target
 	if i := strings.LastIndexByte(rest, '@'); i >= 0 {
@@ -68,16 +68,16 @@ func ParseTarget(s string) (Target, error) {
 
 func checkUser(user string, isURL bool) error {
 	if _, err := url.PathUnescape(user); isURL && (err != nil || strings.ContainsAny(user, ":%")) {
-		return errors.New("the user's name holds a password or an escape; ssh takes neither")
+		return errors.New("the user name contains a password or an escape sequence, which ssh does not accept")
 	}
 	switch {
 	case user == "":
 		return errors.New("there is nothing before the @")
 	case user[0] == '-':
-		return errors.New("the user's name begins with \"-\", which ssh would take for an option")
+		return errors.New("the user name begins with \"-\", which ssh would take for an option")
 	}
 	if r, bad := badRune(user, "._-+\\"); bad {
-		return fmt.Errorf("the user's name holds %q", r)
+		return fmt.Errorf("the user name contains %q", r)
 	}
 	return nil
 }
@@ -90,12 +90,12 @@ func splitPort(s string) (host string, port int, err error) {
 	case strings.HasPrefix(s, "["):
 		inside, after, ok := strings.Cut(s[1:], "]")
 		if _, err := netip.ParseAddr(inside); !ok || err != nil {
-			return "", 0, errors.New("brackets stand around an IPv6 address only")
+			return "", 0, errors.New("brackets are allowed only around an IPv6 address")
 		}
 		host = inside
 		if after != "" {
 			if text, has = strings.CutPrefix(after, ":"); !has {
-				return "", 0, fmt.Errorf("%q follows the bracket; only :port can", after)
+				return "", 0, fmt.Errorf("%q follows the bracket; only :port is allowed there", after)
 			}
 		}
 	case strings.Count(s, ":") == 1:
@@ -118,7 +118,7 @@ func checkHost(host string) error {
 	case host[0] == '-':
 		return errors.New("the host begins with \"-\", which ssh would take for an option")
 	case len(host) > 253:
-		return errors.New("the host is longer than a name can be")
+		return errors.New("the hostname is too long")
 	}
 	if strings.Contains(host, ":") {
 		if _, err := netip.ParseAddr(host); err != nil {
@@ -126,7 +126,7 @@ func checkHost(host string) error {
 		}
 	}
 	if r, bad := badRune(host, "._-:%"); bad {
-		return fmt.Errorf("the host holds %q", r)
+		return fmt.Errorf("the hostname contains %q", r)
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ var coalesceFunc = function.New(&function.Spec{
 			}
 			return v.WithMarks(passedOver...), nil
 		}
-		return cty.NilVal, errors.New("every argument is null or an empty text")
+		return cty.NilVal, errors.New("every argument is null or an empty string")
 	},
 })
 
@@ -69,7 +69,7 @@ var indexFunc = function.New(&function.Spec{
 	Type:   function.StaticReturnType(cty.Number),
 	Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
 		if t := args[0].Type(); !t.IsListType() && !t.IsTupleType() {
-			return cty.NilVal, function.NewArgErrorf(0, "a list is wanted")
+			return cty.NilVal, function.NewArgErrorf(0, "a list is required")
 		}
 		at := int64(0)
 		for it := args[0].ElementIterator(); it.Next(); at++ {
@@ -82,7 +82,7 @@ var indexFunc = function.New(&function.Spec{
 				return cty.NumberIntVal(at), nil
 			}
 		}
-		return cty.NilVal, function.NewArgErrorf(1, "the list does not have it")
+		return cty.NilVal, function.NewArgErrorf(1, "the list does not contain the value")
 	},
 })
 
@@ -116,7 +116,7 @@ var lookupFunc = function.New(&function.Spec{
 		case t.IsMapType():
 			return t.ElementType(), nil
 		case !t.IsObjectType():
-			return cty.NilType, function.NewArgErrorf(0, "a map is wanted")
+			return cty.NilType, function.NewArgErrorf(0, "a map is required")
 		case !key.IsKnown():
 			return cty.DynamicPseudoType, nil
 		case t.HasAttribute(key.AsString()):

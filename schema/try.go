@@ -49,7 +49,7 @@ func try(args []cty.Value) (cty.Value, error) {
 		return v.WithMarks(marks), nil
 	}
 	if len(marks) > 0 {
-		return cty.NilVal, errors.New("no expression succeeded; the reasons are not shown, because they would tell a sensitive value")
+		return cty.NilVal, errors.New("no expression succeeded; the reasons are not shown, because they would reveal a sensitive value")
 	}
 	var b strings.Builder
 	b.WriteString("no expression succeeded")

@@ -30,7 +30,7 @@ func (l *loader) keysTwice(file string, node hclsyntax.Node) {
 				if l.hidden[file] {
 					key = "This key"
 				}
-				report(at, "Key that stands twice", fmt.Sprintf("%s is already set on line %d, and only one of the two values can count.", key, first), "Rename or remove one of them.")
+				report(at, "Duplicate key", fmt.Sprintf("%s is already set on line %d.", key, first), "Rename or remove one of them.")
 				continue
 			}
 			lines[key] = at.Start.Line

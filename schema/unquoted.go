@@ -12,8 +12,8 @@ import (
 
 // These constants are the summary and the detail of the error for a string without quotes.
 const (
-	unquotedStringSummary = "Text without quotes"
-	unquotedStringDetail  = "A text stands in double quotes."
+	unquotedStringSummary = "String without quotes"
+	unquotedStringDetail  = "A string needs double quotes."
 )
 
 // unquotedAttributePattern matches a line with one attribute, alone or in a one-line block, whose value is a single

@@ -73,7 +73,7 @@ func (l *loader) textValue(v *variable, text, from string) func() {
 		}
 		l.badVars[v.name], v.failed = true, true
 		if len(text) > maxFile {
-			l.errHidden(whole, "Value that is too long", fmt.Sprintf("The value of %q has more than %d bytes.", v.name, maxFile), "Put it into a file.")
+			l.errHidden(whole, "Value is too long", fmt.Sprintf("The value of %q has more than %d bytes.", v.name, maxFile), "Put it into a file.")
 			return
 		}
 		expr, ds := hclsyntax.ParseExpression([]byte(text), from, hcl.InitialPos)
@@ -104,7 +104,7 @@ func (l *loader) constant(expr hclsyntax.Expression) (cty.Value, bool) {
 // valuesOf takes the values of one variable file.
 func (l *loader) valuesOf(f parsedFile, given map[string]func()) {
 	for _, b := range f.body.Blocks {
-		l.err(b.DefRange(), "Block in a variable file", "A variable file holds NAME = VALUE lines only.", "Put blocks into a *.rq.hcl file.")
+		l.err(b.DefRange(), "Block in a variable file", "A variable file may contain only NAME = VALUE lines.", "Put blocks into a *.rq.hcl file.")
 	}
 	for _, a := range sortedAttrs(f.body) {
 		v := l.variables[a.Name]
@@ -129,7 +129,7 @@ func (l *loader) undeclared(name string, at hcl.Range) {
 	if l.broken {
 		return
 	}
-	l.err(at, "Value for a variable that is not declared", fmt.Sprintf("No variable %q is declared.", name),
+	l.err(at, "Value for an undeclared variable", fmt.Sprintf("No variable %q is declared.", name),
 		l.suggestOr(name, keysOf(l.variables), fmt.Sprintf("Declare it (variable %q { }), or remove the value.", name)))
 }
 

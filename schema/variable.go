@@ -16,27 +16,28 @@ var validationSpec = &blockSpec{
 	doc: "A rule for the variable's value.",
 	attrs: []attrSpec{
 		{name: "condition", typ: "bool", required: true, secret: true, doc: "Must be true for the value. It can use variables and locals.",
-			misuse: []string{"a condition that is no bool"}},
+			misuse: []string{"a condition that is not a bool"}},
 		{name: "error_message", typ: "string", required: true, secret: true, doc: "The error message if the condition is false."},
 	},
 }
 
 var variableSpec = &blockSpec{
 	name: "variable", label: "the variable's name", count: "any number",
-	doc: "A value from outside. Write `var.NAME` to use it. requeen looks for it in this order, and the last one wins: the environment (`RQ_VAR_NAME`), " +
-		"`requeen.rqvars`, `*.auto.rqvars` in the order of their names, then `-var-file` and `-var`.",
+	doc: "An input variable. Write `var.NAME` to use it. requeen looks for it in this order, and the last one wins: " +
+		"the environment (`RQ_VAR_NAME`), `requeen.rqvars`, `*.auto.rqvars` in the order of their names, then " +
+		"`-var-file` and `-var`.",
 	misuse: []string{
 		"a variable that is declared twice",
 		"a variable without a default that is given no value",
-		"a value for a variable that is not declared, in a file or by -var",
+		"a value for a variable that is not declared, in a file or with -var",
 	},
 	attrs: []attrSpec{
-		{name: "type", typ: "type", def: "any type; flags and the environment give text", doc: "The values' type, such as `string`, `list(string)`, `map(object({ zone = string }))`.",
+		{name: "type", typ: "type", def: "any type; flags and the environment give strings", doc: "The value's type, such as `string`, `list(string)`, `map(object({ zone = string }))`.",
 			misuse: []string{"a value that can't be converted to it"}},
 		{name: "default", typ: "any", def: "none: a value has to be given", secret: true, doc: "The value if none is given. It can't refer to other values.",
 			misuse: []string{"a default that does not fit the type"}},
 		{name: "description", typ: "string", doc: "What the variable is for."},
-		{name: "sensitive", typ: "bool", def: "false", doc: "The value is a secret. It is never shown, and only attributes that may be sensitive take it."},
+		{name: "sensitive", typ: "bool", def: "false", doc: "The value is a secret. It is never shown, and only attributes that may be sensitive accept it."},
 	},
 	blocks: []*blockSpec{validationSpec},
 	example: `variable "dc" {
@@ -71,11 +72,11 @@ func (l *loader) readVariables() {
 			continue
 		}
 		if !hclsyntax.ValidIdentifier(c.name) {
-			l.err(c.label, "Bad name", fmt.Sprintf("%q can't be written as var.NAME.", c.name), "Use letters, digits and underscores, beginning with a letter.")
+			l.err(c.label, "Invalid name", fmt.Sprintf("%q can't be written as var.NAME.", c.name), "Use letters, digits and underscores, beginning with a letter.")
 			continue
 		}
 		if first := l.variables[c.name]; first != nil {
-			l.err(c.label, "Name used twice", fmt.Sprintf("The variable %q is declared at %s.", c.name, place(first.def)), "Rename one of them.")
+			l.err(c.label, "Duplicate name", fmt.Sprintf("The variable %q is already declared at %s.", c.name, place(first.def)), "Rename one of them.")
 			continue
 		}
 		l.variables[c.name] = l.readVariable(c)
@@ -130,7 +131,7 @@ func (l *loader) assign(v *variable, val cty.Value, at hcl.Range) {
 		detail := fmt.Sprintf("The variable %q is declared as %s: %s.", v.name, typeexpr.TypeString(v.typ), err)
 		remedy := "Give it a value of that type."
 		if v.sensitive || hidden {
-			l.errHidden(at, "Value of the wrong type", fmt.Sprintf("The sensitive variable %q is declared as %s; its value is something else.", v.name, typeexpr.TypeString(v.typ)), remedy)
+			l.errHidden(at, "Value of the wrong type", fmt.Sprintf("The sensitive variable %q is declared as %s, but its value has a different type.", v.name, typeexpr.TypeString(v.typ)), remedy)
 		} else {
 			l.err(at, "Value of the wrong type", detail, remedy)
 		}
@@ -185,8 +186,8 @@ func (l *loader) validateRule(v *variable, c *content) {
 	detail := strings.TrimSpace(text)
 	remedy := fmt.Sprintf("Give %q another value; the rule is at %s.", v.name, place(c.def))
 	if v.sensitive {
-		l.errHidden(v.at, "Value that its variable's rule refuses", detail, remedy)
+		l.errHidden(v.at, "Invalid value for variable", detail, remedy)
 		return
 	}
-	l.err(v.at, "Value that its variable's rule refuses", detail, remedy)
+	l.err(v.at, "Invalid value for variable", detail, remedy)
 }

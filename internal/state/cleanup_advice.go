@@ -22,5 +22,5 @@ func WithAsideAdvice(remedy string, asides []SetAside) string {
 	} else if qualifier == "" {
 		return remedy
 	}
-	return remedy + " requeen has set " + amount + " aside there (to delete that: requeen host cleanup -without-copy)."
+	return remedy + " requeen has set " + amount + " aside on that host (to delete it: requeen host cleanup -without-copy)."
 }

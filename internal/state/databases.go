@@ -195,12 +195,12 @@ func (d Database) Flaw(source string) (description, remedy string) {
 			"so its -wal file is in the container", LoneSQLiteRemedy
 	}
 	return "no consistent copy of " + d.Words() + ", only its files as they were read",
-		"To stop it meanwhile, give " + source + " a block with quiesce"
+		"To stop the database during the backup, give " + source + " a block with quiesce"
 }
 
 // LoneSQLiteRemedy is the advice for a SQLite file that is mounted without its directory. It explains how to move the
 // write-ahead log out of the container.
-const LoneSQLiteRemedy = "Stop the container with docker stop; if it is a task, first pause each node that can run " +
-	"it with docker node update --availability pause, so that no new one starts. If it still has the -wal file, " +
-	"copy that beside the database with docker cp -a. Then mount their directory instead, and make those nodes " +
-	"active again"
+const LoneSQLiteRemedy = "Stop the container with docker stop. If it is a task, first pause each node that can run " +
+	"it with docker node update --availability pause, so that no new task starts. If the container still has the " +
+	"-wal file, copy it next to the database file with docker cp -a. Then mount the directory that contains both " +
+	"files instead, and make those nodes active again"

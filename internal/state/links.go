@@ -83,7 +83,7 @@ func (d BackupData) readTime(backupID string) time.Time {
 // LinkChange returns a clause that describes how a symbolic link differs from the one that the backup recorded.
 func (d BackupData) LinkChange(l Link) string {
 	if was := lists.Pointer(d.Links(), func(o *Link) bool { return o.Path == l.Path }); was != nil {
-		return "the link " + l.Path + " points to " + l.Target + ", but pointed to " + was.Target + " at the backup"
+		return "the link " + l.Path + " points to " + l.Target + ", but pointed to " + was.Target + " when the backup was made"
 	}
 	return "the link " + l.Path + " points to " + l.Target + ", and is new or was replaced since the backup"
 }

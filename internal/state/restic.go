@@ -83,7 +83,7 @@ func (r Restic) LackOn(h *Host) ResticLack {
 	return ResticLack{
 		Node:   h.Name,
 		Remedy: InstallRestic(h.Name),
-		Reason: fmt.Sprintf("%s has %s, and the one where requeen runs is no program for %s",
+		Reason: fmt.Sprintf("%s has %s, and the restic on the machine where requeen runs is not built for %s",
 			h.Name, h.Restic.describeUnusable(), cmp.Or(h.System, "its system")),
 	}
 }

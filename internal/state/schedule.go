@@ -59,13 +59,13 @@ func (s *HostSchedule) Unrehearsed() string {
 	case "":
 		return ""
 	case RehearsalPending:
-		return "its rehearsal has not finished"
+		return "its preflight check has not finished"
 	case RehearsalPartial:
-		return "a node is back that was down during its rehearsal"
+		return "a node that was down during its preflight check is back"
 	case RehearsalElsewhere:
-		return "its rehearsal found another repository on that host"
+		return "its preflight check found a different repository on that host"
 	}
-	return "its rehearsal failed"
+	return "its preflight check failed"
 }
 
 // Schedule is the host's schedule of a cluster's backup block, nil where it has none.
@@ -95,6 +95,6 @@ func RemoveSchedule(cluster, backup string) string {
 
 // StrayScheduleRemedy returns what to do about the schedule that made a backup on a host without a node block.
 func StrayScheduleRemedy(b *Backup) string {
-	return fmt.Sprintf("If %[1]s is gone or only has a new name, this ends by itself. If another node has taken its place, write replaces = [%[1]q] in that node's block. If %[1]s still runs, type there as root: %[2]s",
+	return fmt.Sprintf("If %[1]s is gone or was only renamed, this warning clears by itself. If another node has taken its place, write replaces = [%[1]q] in that node's block. If %[1]s is still running, run this on it as root: %[2]s",
 		b.ScheduledOn, RemoveSchedule(b.Cluster, b.Backup))
 }

@@ -59,7 +59,7 @@ func ParseStanding(output string) (Standing, error) {
 				Position: position, Fault: strings.Join(fields[4:], " ")}, nil
 		}
 	}
-	return Standing{}, errors.New("its client has given no answer")
+	return Standing{}, errors.New("its client returned no answer")
 }
 
 // identifierDigest returns a short digest of a replicated database's identifier, or "" for an empty identifier. The
@@ -95,7 +95,7 @@ func ParseEtcdStanding(output string) (Standing, error) {
 		} `json:"header"`
 	}
 	if err := json.Unmarshal([]byte(output), &answer); err != nil || answer.Header.ClusterID == 0 {
-		return Standing{}, fmt.Errorf("etcdctl has given no answer: %w", cmp.Or(err, errors.New("it names no cluster")))
+		return Standing{}, fmt.Errorf("etcdctl returned no answer: %w", cmp.Or(err, errors.New("it names no cluster")))
 	}
 	return Standing{
 		Role:     Peer,

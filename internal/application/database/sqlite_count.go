@@ -21,7 +21,7 @@ import (
 // rows by reading the database's pages (https://sqlite.org/fileformat.html). A count is valid only if no page was
 // overwritten while it was taken.
 
-var errSQLiteBusy = errors.New("it is written to all the time")
+var errSQLiteBusy = errors.New("it is being written to continuously")
 
 // CountSQLite counts up to limit rows in each table of the given SQLite files, whose paths are relative to dir. The
 // keys of the result have the form FILE:TABLE.
@@ -214,7 +214,7 @@ func (f *sqliteFile) countTreeRows(pageNumber uint32, depth int, rowBudget *int6
 	}
 	isBranch := kind == indexBranch || kind == tableBranch
 	if !isBranch || depth > maxDepth {
-		panic("a page is no part of a tree")
+		panic("a page is not part of a b-tree")
 	}
 	var read, below int64
 	for ; read <= cells && (*rowBudget > 0 || read == 0); read++ {

@@ -19,10 +19,9 @@ type UnsupportedStore struct {
 }
 
 const (
-	noFileCopyReason   = "its manual supports no copy of its files, which may lose data without an error"
-	ownSnapshotsRemedy = "If this source holds only its snapshots, nothing is needed. " +
-		"Otherwise have it write snapshots of its own into another volume, " +
-		"or exclude the source if its index can be built anew."
+	noFileCopyReason   = "its documentation does not support copying its files, and such a copy may silently lose data"
+	ownSnapshotsRemedy = "If this source holds only its snapshots, nothing is needed. Otherwise have it write its " +
+		"own snapshots to another volume, or exclude the source if its index can be rebuilt."
 )
 
 var unsupportedStores = []UnsupportedStore{
@@ -30,10 +29,10 @@ var unsupportedStores = []UnsupportedStore{
 		Reason: noFileCopyReason, Remedy: ownSnapshotsRemedy},
 	{Title: "OpenSearch", Images: []string{"opensearch"}, Reason: noFileCopyReason, Remedy: ownSnapshotsRemedy},
 	{Title: "SQL Server", Images: []string{"mssql/server", "mssql/rhel/server", "mssql-server*", "azure-sql-edge"},
-		Reason: "its manual supports no copy of its files while it runs",
+		Reason: "its documentation does not support copying its files while it runs",
 		Remedy: "Give the source a block with quiesce, or with a before command that runs BACKUP DATABASE."},
 	{Title: "Dragonfly", Images: []string{"dragonflydb/dragonfly"},
-		Reason: "its files have only its last snapshot, which may be of any age",
+		Reason: "its files contain only its last snapshot, which may be of any age",
 		Remedy: "Give the source a block with quiesce, or with a before command that runs SAVE."},
 }
 

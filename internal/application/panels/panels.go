@@ -62,10 +62,11 @@ var Table = []Panel{{
 	imageVersionPattern: regexp.MustCompile(`(?:^|/)img-captain-[^/:]+:(\d+)$`),
 	serviceNamePrefix:   "srv-captain--", // Only apps that were created before CapRover 1.15 have the prefix.
 	RecordFile:          "/captain/data/config-captain.json",
-	Redeploy:            "Saving an app there",
-	Revert:              "Before you save anything in CapRover, revert in the app's Version History, unless this is current",
-	Deleted: "An app that was deleted there is not listed, and its site answers 404. " +
-		"Don't create it again: that replaces the restored service.",
+	Redeploy:            "Saving an app in CapRover",
+	Revert: "Before you save anything in CapRover, revert the app in its Version History, unless this " +
+		"version is already the current one",
+	Deleted: "An app that was deleted in CapRover is not listed, and its site answers 404. Don't create it again: " +
+		"that replaces the restored service.",
 	Reload: ", then save the app in CapRover",
 }, {
 	Name: "Dokploy", serviceName: "dokploy",
@@ -73,16 +74,16 @@ var Table = []Panel{{
 	applicationNetwork: "dokploy-network", projectsDirectory: "/etc/dokploy/compose",
 	RecordService: "dokploy-postgres",
 	NewAddress:    `If the address has changed, correct "Server IP" in its settings, or generated domains point to the old host.`,
-	Redeploy:      "Reload or the next deployment, also an automatic one after a push,",
+	Redeploy:      "Reload or the next deployment, even an automatic one after a push,",
 	Revert:        "Before that, revert the commit, variables, file mounts and Compose file in Dokploy",
-	Deleted:       "An application that was deleted there is not listed. Creating it again gives it another name.",
+	Deleted:       "An application that was deleted in Dokploy is not listed. Creating it again gives it another name.",
 }, {
 	Name: "Portainer", imageSuffixes: []string{"/portainer", "/portainer-ce", "/portainer-ee"},
 	projectsDirectory: "/data/compose",
-	Redeploy:          "Updating a stack there, also automatically from Git,",
+	Redeploy:          "Updating a stack in Portainer, even automatically from Git,",
 	Revert:            "Before Portainer updates the stack, correct its file in the editor or in Git",
-	Deleted: "A stack that was deleted there runs, but Portainer has limited control of it, " +
-		"and refuses a new stack of that name.",
+	Deleted: "A stack that was deleted in Portainer runs, but Portainer has only limited control of it, and refuses " +
+		"to create a new stack with that name.",
 }}
 
 // Databases maps a panel's service to the database services that the panel connects to by hard-coded names.
@@ -150,7 +151,7 @@ func (p Panel) Release(w Workload, at time.Time) string {
 		return ""
 	}
 	if len(w.Changes) > 0 {
-		text += " (set back " + words.Few(w.Changes, 8) + ")"
+		text += " (revert " + words.Few(w.Changes, 8) + ")"
 	}
 	return strings.TrimPrefix(w.Name, p.serviceNamePrefix) + text
 }

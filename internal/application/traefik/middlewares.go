@@ -44,7 +44,7 @@ func WithMiddlewares(current, old []byte, names []string) ([]byte, error) {
 	from, to := dynamicConfig{}, dynamicConfig{}
 	if yaml.Unmarshal(old, &from) != nil || yaml.Unmarshal(current, &to) != nil {
 		// The parser's error is not returned, because it could quote a password.
-		return nil, errors.New("the file of middlewares is not a valid configuration of Traefik")
+		return nil, errors.New("the middlewares file is not a valid Traefik configuration")
 	}
 	added := map[string]yaml.Node{}
 	for _, name := range names {

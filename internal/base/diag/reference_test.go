@@ -57,11 +57,11 @@ func TestSortPutsPlacesFirst(t *testing.T) {
 // fails when the page is stale.
 func reference() string {
 	var b strings.Builder
-	b.WriteString("# RQ codes\n\n<!-- Made from the table in codes.go; don't edit. -->\n\n" +
-		"- **refusal**: a goal is not reached by the plan, or a run does not begin; other goals go on.\n" +
+	b.WriteString("# RQ codes\n\n<!-- Generated from the table in codes.go; don't edit. -->\n\n" +
+		"- **refusal**: the plan can't reach a goal, or a run can't start. Other goals are not affected.\n" +
 		"- **destructive**: must be approved, by digest, by code, or by typing the cluster's name.\n" +
-		"- **hazard**: to know before approving.\n" +
-		"- **notice**: shown, no more.\n")
+		"- **hazard**: a risk to consider before you approve the plan.\n" +
+		"- **notice**: for information only.\n")
 	for _, c := range Codes() {
 		fmt.Fprintf(&b, "\n## %s: %s\n\n*%s.* %s\n\n**What to do:** %s\n", c.ID, c.Title, c.Class, c.Meaning, c.Remedy)
 	}

@@ -52,16 +52,16 @@ func Decode(document []byte) (*Observation, error) {
 	o := new(Observation)
 	if err := dec.Decode(o); err != nil {
 		if name, unknown := strings.CutPrefix(err.Error(), "json: unknown field "); unknown {
-			return nil, refuse("The observation has a field that is not known", fmt.Sprintf("The field %s is none of format %d.", name, FormatVersion),
-				"observe again with the requeen that plans, or plan with the one that observed; never edit the file")
+			return nil, refuse("The observation has an unknown field", fmt.Sprintf("The field %s is not part of format version %d.", name, FormatVersion),
+				"use the same release of requeen to observe and to plan, and don't edit the file")
 		}
 		return nil, refuse("The observation can't be read", err.Error()+".", again)
 	}
 	switch {
 	case dec.More():
-		return nil, refuse("The observation can't be read", "Something stands behind the document.", again)
+		return nil, refuse("The observation can't be read", "There is extra data after the JSON document.", again)
 	case o.ObservedAt.IsZero():
-		return nil, refuse("The observation can't be read", "It does not say when it was made (observed_at), and a plan of it is made for that time.", again)
+		return nil, refuse("The observation can't be read", "The file has no observed_at, which a plan needs as its current time.", again)
 	}
 	return o, nil
 }
@@ -77,20 +77,20 @@ func version(document []byte) error {
 	err := json.NewDecoder(bytes.NewReader(document)).Decode(&head)
 	switch {
 	case errors.Is(err, io.EOF):
-		return refuse("The observation is empty", "There is no document in it.", again)
+		return refuse("The observation is empty", "The file contains no JSON document.", again)
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return refuse("The observation was cut short", "Its document does not end.", again+", and see that the whole file is passed on")
+		return refuse("The observation is truncated", "The JSON document is incomplete.", again+", and make sure that the whole file is transferred")
 	case err != nil:
-		return refuse("The observation can't be read", "It is no JSON document: "+err.Error()+".", again)
+		return refuse("The observation can't be read", "The file is not valid JSON: "+err.Error()+".", again)
 	case head.PlanDigest != nil:
-		return refuse("This is a plan file, not an observation", "-state takes what requeen observe -out writes.", "name that file; a plan is shown by requeen show FILE")
+		return refuse("This is a plan file, not an observation", "-state takes a file written by requeen observe -out.", "name such a file, or view the plan with requeen show FILE")
 	case head.FormatVersion == nil:
-		return refuse("This is no observation", "It has no format_version.", again)
+		return refuse("This file is not an observation", "It has no format_version.", again)
 	case *head.FormatVersion > FormatVersion:
-		return refuse("The observation is of a newer requeen", fmt.Sprintf("It has format version %d; this requeen reads %d.", *head.FormatVersion, FormatVersion),
-			"plan with the requeen that observed, or a newer one, or observe again with this one")
+		return refuse("The observation was written by a newer release of requeen", fmt.Sprintf("It has format version %d; this requeen reads %d.", *head.FormatVersion, FormatVersion),
+			"plan with that release or a newer one, or observe again with this release")
 	case *head.FormatVersion < FormatVersion:
-		return refuse("The observation is of another format", fmt.Sprintf("It has format version %d; this requeen reads %d.", *head.FormatVersion, FormatVersion), again)
+		return refuse("The observation has an unsupported format", fmt.Sprintf("It has format version %d; this requeen reads %d.", *head.FormatVersion, FormatVersion), again)
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ func Encode(st *state.State, toolVersion string) ([]byte, error) {
 		return nil, err
 	}
 	if b.Len() > MaxSize {
-		return nil, errors.New("the observation is larger than its file may be")
+		return nil, errors.New("the observation exceeds the size limit for its file")
 	}
 	return b.Bytes(), nil
 }
@@ -51,7 +51,7 @@ func Write(path string, st *state.State, toolVersion string) error {
 	}
 	if err != nil {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "The observation can't be written", Detail: err.Error() + ".",
-			Remedy: "name a file in a directory that is there and has room"}
+			Remedy: "name a file in a directory that exists and has free space"}
 	}
 	return nil
 }
