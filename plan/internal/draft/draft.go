@@ -123,8 +123,8 @@ func (p *Draft) UpToRun(goal cluster.Goal) bool {
 	p.Unmet(cluster.Unmet{
 		Code:  diag.RunInProgress,
 		About: goal,
-		Reason: fmt.Sprintf("%s has been at work on the cluster since %s and may be about to do this. "+
-			"The next plan does what is left.", l.Owner, words.Time(l.CreatedAt)),
+		Reason: fmt.Sprintf("Another run (%s) has been active on the cluster since %s, and may be about to "+
+			"make this change. The next plan shows what remains.", l.Owner, words.Time(l.CreatedAt)),
 		Remedy: "Wait for that run to end, then plan again.",
 	})
 	return true

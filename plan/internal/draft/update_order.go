@@ -14,7 +14,7 @@ func (p *Draft) StopFirstNotice(service string, startsFirst bool) string {
 		return ""
 	}
 	return " " + service + " has data, so each old task stops before the new one starts, despite start-first." +
-		" That interrupts the service, and docker service rollback can't undo the update afterwards."
+		" This interrupts the service, and docker service rollback can't undo the update afterwards."
 }
 
 // StartsFirst reports whether a live service has the update order start-first.

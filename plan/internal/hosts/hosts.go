@@ -58,7 +58,7 @@ func (p *Checks) UnlockReason(name string) string {
 	if p.Cluster.Observed.Swarm != nil && p.Cluster.Observed.Swarm.UnlockKeyKnown {
 		from = "a running manager"
 	}
-	return fmt.Sprintf("The swarm is auto-locked. Unlocks %s with the key from %s, so that it takes part again",
+	return fmt.Sprintf("The swarm is auto-locked. Unlocks %s with the key from %s, so that it works as a manager again",
 		name, from)
 }
 
@@ -89,7 +89,7 @@ func NoSwarmMode(v *cluster.Voter) cluster.Obstacle {
 	if v.Node.Host.HasLiveRestore() {
 		return cluster.Obstacle{
 			Code: diag.LiveRestore,
-			Text: "has live-restore turned on, and then an engine does not start in swarm mode",
+			Text: "has live-restore turned on, which prevents Docker from starting in swarm mode",
 		}
 	}
 	return cluster.Obstacle{}
@@ -101,8 +101,8 @@ func (p *Checks) NoKey(goal cluster.Goal, n *cluster.Node) *cluster.Unmet {
 		Code:  diag.NoUnlockKey,
 		About: goal,
 		Node:  n.Declared.Name,
-		Reason: fmt.Sprintf("The swarm is auto-locked, and its unlock key is not known: no running manager gives it, "+
-			"and cluster.unlock_key is %s. Without the key, %s can't come back after its engine has stopped.",
+		Reason: fmt.Sprintf("The swarm is auto-locked, and its unlock key is not known: no running manager can "+
+			"provide it, and cluster.unlock_key is %s. Without the key, %s can't be unlocked after Docker restarts.",
 			KeyWord(p.Cluster.Declared.Cluster.UnlockKey), n.Declared.Name),
 		Remedy: diag.Remedy(diag.NoUnlockKey) + p.escrowedKeyAdvice(),
 	}
@@ -111,7 +111,7 @@ func (p *Checks) NoKey(goal cluster.Goal, n *cluster.Node) *cluster.Unmet {
 // KeyWord describes why an unlock key is unavailable, in words that follow "cluster.unlock_key is".
 func KeyWord(s schema.Secret) string {
 	if s.Set() {
-		return "set to a value that is not known here"
+		return "set to a value that is not available on this machine"
 	}
 	return "not set"
 }
@@ -126,17 +126,18 @@ func (p *Checks) OutsidersEnd(step int, n *cluster.Node, tasks int) {
 			Step: step,
 			Node: n.Declared.Name,
 			Text: fmt.Sprintf("%s on %s when its engine stops. "+
-				"Those without a restart policy stay down, because the host has no docker program to start them again.",
-				words.Count(others, "container outside the swarm ends", "containers outside the swarm end"),
+				"Those without a restart policy stay down, because the host has no docker CLI to start them again.",
+				words.Count(others, "container outside the swarm stops", "containers outside the swarm stop"),
 				n.Declared.Name),
-			Remedy: "Install docker-ce-cli there, or give those containers the restart policy unless-stopped.",
+			Remedy: "Install docker-ce-cli on that host, or give those containers the restart policy unless-stopped.",
 		})
 		return
 	}
 	if others > 0 {
 		p.Hazard(diag.TasksOnManager, step, n.Declared.Name, "%s on %s when its engine stops. "+
 			"Those that were run with --rm are lost. The others are started again with the engine",
-			words.Count(others, "container outside the swarm ends", "containers outside the swarm end"), n.Declared.Name)
+			words.Count(others, "container outside the swarm stops", "containers outside the swarm stop"),
+			n.Declared.Name)
 	}
 }
 
@@ -157,10 +158,10 @@ func (p *Checks) IsKnownToLackHelper(n *cluster.Node) bool {
 func (p *Checks) HelperNeed(n *cluster.Node) string {
 	why := p.In.HelperLacks[n.Host.System].Reason
 	if why == "" {
-		why = fmt.Sprintf("only that for %s is available", cmp.Or(words.List(p.In.HelperSystems), "nothing"))
+		why = fmt.Sprintf("it is only available for %s", cmp.Or(words.List(p.In.HelperSystems), "no platform"))
 	}
 	return fmt.Sprintf("needs the requeen program for %s, and %s",
-		cmp.Or(n.Host.System, "its system, which is not known"), why)
+		cmp.Or(n.Host.System, "its platform (which is not known)"), why)
 }
 
 // HelperRemedy returns the instructions for providing the requeen binary that a node needs.
@@ -223,13 +224,13 @@ func Unjoinable(membership *cluster.Membership, n *cluster.Node) *cluster.Unmet 
 		return &cluster.Unmet{
 			Code:   diag.ClockSkew,
 			Remedy: diag.Remedy(diag.ClockSkew),
-			Reason: fmt.Sprintf("The clock of %s is %s off, so the swarm's certificates may not be valid there.",
+			Reason: fmt.Sprintf("The clock of %s is off by %s, so that host may reject the swarm's certificates.",
 				name, words.Span(skew)),
 		}
 	}
 	if n.Host.HasLiveRestore() {
 		return &cluster.Unmet{Code: diag.LiveRestore, Remedy: diag.Remedy(diag.LiveRestore),
-			Reason: fmt.Sprintf("%s's engine has live-restore turned on, and then it can't join a swarm.", name)}
+			Reason: fmt.Sprintf("%s's engine has live-restore turned on, which prevents it from joining a swarm.", name)}
 	}
 	if m := newhost.LackedAddress(membership.Declared.Cluster, &n.Host); m != nil {
 		return &cluster.Unmet{Code: diag.HostUnfit, Reason: m.Reason, Remedy: m.Remedy}
@@ -282,7 +283,7 @@ func (p *Checks) KeyTo() (to *document.KeyTo, reason string) {
 			}, ""
 		}
 	}
-	return nil, "no repository has recipients for whom the key's file could be encrypted"
+	return nil, "no repository has recipients to encrypt the key file for"
 }
 
 // relativePathIfInside returns path relative to dir if path is inside dir, and unchanged otherwise. This keeps a plan
@@ -307,7 +308,7 @@ func (p *Checks) escrowedKeyAdvice() string {
 	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool {
 		return strings.HasPrefix(o.Name, state.EscrowObject)
 	})
-	return fmt.Sprintf(" The key of %s is stored with backup %s, in %s/%s of repository %q. "+
+	return fmt.Sprintf(" The unlock key as of %s is stored with backup %s, in %s/%s of repository %q. "+
 		"To print it: age -d -i IDENTITY %s | zstd -d | tar -xO",
 		words.Time(b.TakenAt), b.ID, b.Cluster, b.ID, c.Repository, b.Stored[at].Name)
 }

@@ -247,7 +247,7 @@ func (p *Finder) latestWithSources(sources []string) (*lineage.Candidate, string
 		p.warnOfOlderBackupUsed(best.Backup)
 	case len(lacks) > 0:
 		p.Hazard(diag.OlderHoldsData, 0, "",
-			"Uses backup %s (%s old), the newest one that holds %s. The newest of all, %s, holds nothing of %s",
+			"Uses backup %s (%s old), the newest one that holds %s. The newest backup, %s, has no data for %s",
 			best.Backup.ID, words.Span(p.In.Now.Sub(best.Backup.TakenAt)), words.List(sources),
 			newest.Backup.ID, words.List(lacks))
 	}
@@ -276,7 +276,7 @@ func (p *Finder) describeScatteredSources(sources []string) string {
 		}
 		parts = append(parts, fmt.Sprintf("%s is in %s", id, c.Backup.ID))
 	}
-	return "no backup holds all of them. Restore one after the other: " + strings.Join(parts, ", ")
+	return "no single backup holds all the requested data. Restore the parts one at a time: " + strings.Join(parts, ", ")
 }
 
 // RefusesPartial reports whether b is a partial backup and the request needs more than b covers: the swarm, everything
@@ -294,7 +294,8 @@ func (p *Finder) RefusesPartial(goal cluster.Goal, b *state.Backup, asked []stat
 	p.Unmet(cluster.Unmet{
 		Code:  diag.BackupPartial,
 		About: goal,
-		Reason: fmt.Sprintf("Backup %s holds the data of %s only. Other applications would come back without theirs.",
+		Reason: fmt.Sprintf("Backup %s holds only the data of %s. "+
+			"Other applications would be restored without their data.",
 			b.ID, words.List(b.Only)),
 		Remedy: "Name a backup of all applications, such as -restore=latest. Or restore what this one holds: " +
 			"requeen plan -restore=" + b.ID + selection.Flags("only", b.Only),

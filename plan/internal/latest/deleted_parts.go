@@ -76,7 +76,8 @@ func (p *Search) pastBackups() (list []*pastBackup, advice string) {
 		switch {
 		case choice.IsAmbiguous():
 			return list,
-				"A backup of another branch of the swarm may hold it: -restore=" + choice.Others[0].Backup.ID + ". "
+				"A backup from another branch of the swarm's history may hold the missing part: -restore=" +
+					choice.Others[0].Backup.ID + ". "
 		case choice.Unread != nil:
 			return list, "Backup " + choice.Unread.Backup.ID + " can't be read now, so older ones were not searched. "
 		case choice.Latest == nil:
@@ -125,9 +126,10 @@ func (p *Search) newestBackupWithRequestedParts(
 		parts, unread := p.OpenBackup(goal, b.Candidate)
 		if unread != nil && parts != nil && parts.Damaged {
 			p.Plan.Hazards = lists.AppendNew(p.Plan.Hazards, document.Hazard{
-				Code:   diag.OlderHoldsData,
-				Text:   unread.Reason,
-				Remedy: "An older backup is searched instead. To check this one: requeen backup verify " + b.Backup.ID,
+				Code: diag.OlderHoldsData,
+				Text: unread.Reason,
+				Remedy: "An older backup is searched instead. To check the damaged backup: requeen backup verify " +
+					b.Backup.ID,
 			})
 			return false
 		}
@@ -243,9 +245,9 @@ func (p *Search) openBackupBeforeDeletion(goal cluster.Goal, last *pastBackup) (
 		if mayHaveData && newer != nil && newer.TakenAt.After(last.Backup.TakenAt) {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 				Code:   diag.OlderCopyUsed,
-				Remedy: "Approve this, or restore each part by a command of its own.",
-				Text: fmt.Sprintf("%s comes from backup %s with the other parts, "+
-					"and lacks %s of later work that backup %s has.",
+				Remedy: "Approve this, or restore each part with a separate command.",
+				Text: fmt.Sprintf("%s is restored from backup %s together with the other parts, "+
+					"so it misses %s of later changes that backup %s has.",
 					part, parts.Backup, words.Span(newer.TakenAt.Sub(p.CandidateOf(parts).Backup.TakenAt)), newer.ID),
 			})
 		}
@@ -290,15 +292,16 @@ func (p *Search) OpenBackupWithMissingParts(goal cluster.Goal, newest *state.Par
 			p.finder.timeRequest.before = b.Backup.Taken().Add(time.Nanosecond)
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 				Code:   diag.OlderCopyUsed,
-				Remedy: "Approve this, or leave out with -exclude what you deleted on purpose.",
+				Remedy: "Approve this, or use -exclude for the parts that you deleted on purpose.",
 				Text: fmt.Sprintf("Uses the older backup %s (%s old), the last one with %s.",
 					parts.Backup, age, words.Few(gone, selection.MaxListedNames)),
 			})
 		default:
 			h := document.Hazard{
 				Code:   diag.OlderHoldsData,
-				Remedy: "Unless that was on purpose, restore from that backup too",
-				Text: fmt.Sprintf("Deleted earlier, after backup %s (%s old), and not restored: %s.",
+				Remedy: "Unless the deletion was intended, restore from that backup too",
+				Text: fmt.Sprintf("This plan does not restore an earlier deletion. "+
+					"Backup %s (%s old) is the last one with %s.",
 					parts.Backup, age, words.Few(gone, selection.MaxListedNames)),
 			}
 			flags := selection.PartFlags([]string{strings.Join(gone, ",")}, nil)
@@ -389,9 +392,9 @@ func (p *Search) WarnOfEarlierDeletions(b *state.Backup) {
 	}
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 		Code: diag.OlderHoldsData,
-		Text: fmt.Sprintf("%s %s gone before backup %s was made, and %s not restored.", words.Few(ids, 8),
+		Text: fmt.Sprintf("%s %s already missing when backup %s was made, and %s not restored.", words.Few(ids, 8),
 			words.Plural(len(ids), "was", "were"), b.ID, words.Plural(len(ids), "is", "are")),
-		Remedy: "If that is what you miss: requeen plan -restore=" + older.Backup.ID + " -only=missing",
+		Remedy: "If you need that data: requeen plan -restore=" + older.Backup.ID + " -only=missing",
 	})
 }
 
@@ -477,7 +480,7 @@ func (p *Search) CheckApplicationsInBackup(goal cluster.Goal, parts *state.Parts
 		has = "It has " + words.Few(held, selection.MostApplications) + "."
 	}
 	remedy := words.DidYouMean(unknown[0], state.ApplicationParts(held),
-		"Name one of those, or another backup: requeen backup list")
+		"Name one of those applications, or another backup: requeen backup list")
 	return &cluster.Unmet{
 		Code:   diag.PartUnfit,
 		About:  goal,

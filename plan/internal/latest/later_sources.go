@@ -47,7 +47,7 @@ func (p *Finder) warnOfSkippedLaterBackups() {
 	if whole != nil && p.Plan.Recovery != nil {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code: diag.OlderHoldsData,
-			Text: fmt.Sprintf("The swarm state comes from backup %s (%s). The newer backup %s (%s) is passed over: %s",
+			Text: fmt.Sprintf("The swarm state comes from backup %s (%s). The newer backup %s (%s) is not used: %s",
 				base.ID,
 				words.Time(base.TakenAt), whole.ID, words.Time(whole.TakenAt),
 				words.Sentence(lineage.Fault(whole, p.In.Now))),
@@ -97,12 +97,12 @@ func (p *Finder) skippedSourcesHazard(base, later *state.Backup, lost []state.Ba
 	h := document.Hazard{
 		Code: diag.OlderCopyUsed,
 		Text: fmt.Sprintf("%s %s not restored, because backup %s (%s) does not hold %s. "+
-			"The newer backup %s (%s) does, and is passed over: %s",
+			"The newer backup %s (%s) does, but is not used: %s",
 			words.Few(ids, selection.MaxListedNames), words.Plural(len(ids), "is", "are"),
 			base.ID, words.Time(base.TakenAt), them,
 			later.ID, words.Time(later.TakenAt), words.Sentence(lineage.Fault(later, p.In.Now))),
 		Remedy: "To keep " + them + ", pin that backup now (requeen backup pin " +
-			later.ID + "), and run after this plan",
+			later.ID + "), and run this command after the plan",
 	}
 	if len(p.Plan.Steps) == 0 { // There is nothing to approve.
 		h.Code = diag.OlderHoldsData

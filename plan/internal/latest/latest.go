@@ -84,10 +84,10 @@ func (p *Finder) NewestBackup(withSafety bool) (*lineage.Candidate, string) {
 		s.WithDamaged = true
 		best, refusal = p.selectLatest(s, opens)
 	}
-	why := "no repository that could be read has a backup of it"
+	why := "no readable repository has a backup of this cluster"
 	for _, r := range p.Cluster.History.ObservedRepositories() {
 		if r.Looked != state.Present {
-			why = "repository " + r.Name + " can't be read now"
+			why = fmt.Sprintf("repository %q can't be read now", r.Name)
 		}
 		for i := range r.Backups {
 			if b := &r.Backups[i]; isDamaged(b) {
@@ -99,7 +99,7 @@ func (p *Finder) NewestBackup(withSafety bool) (*lineage.Candidate, string) {
 	if len(p.lastChoice.Newer) > 0 {
 		b := p.lastChoice.Newer[0].Backup
 		why = "backup " + b.ID + " can't be used: " + cmp.Or(lineage.Fault(b, p.In.Now),
-			"it is from another branch of the swarm")
+			"it is from another branch of the swarm's history")
 		if isDamaged(b) {
 			why = fmt.Sprintf("backup %s in repository %q can't be restored: %s", b.ID,
 				p.lastChoice.Newer[0].Repository, words.Clause(b.Opening.Problem.Text))
@@ -134,8 +134,8 @@ func (p *Finder) OtherBranch() string {
 		return ""
 	}
 	other := p.lastChoice.Others[0].Backup
-	return fmt.Sprintf(". Backup %s (%s old) is from another branch of the swarm, "+
-		"as after a trial on other machines. To restore that instead: %s",
+	return fmt.Sprintf(". Backup %s (%s old) is from another branch of the swarm's history, "+
+		"for example from a test recovery on other machines. To restore that backup instead: %s",
 		other.ID, words.Span(p.In.Now.Sub(other.TakenAt)), p.Command(other.ID, p.In.Onto))
 }
 
@@ -149,8 +149,8 @@ func (p *Finder) UsesOneBranch(b *state.Backup, other string) {
 		Code: diag.OlderHoldsData,
 		Text: words.Sentence(fmt.Sprintf("Uses backup %s (%s old)%s", b.ID,
 			words.Span(p.In.Now.Sub(b.TakenAt)), other)),
-		Remedy: "Check that this backup is of the real swarm before you apply the plan: requeen backup show -verbose " +
-			b.ID,
+		Remedy: "Check that this backup was made from the real swarm before you apply the plan: " +
+			"requeen backup show -verbose " + b.ID,
 	})
 }
 
@@ -191,7 +191,7 @@ func (p *Finder) expandBackupID(typed string) (id, why string) {
 		return matches[0], ""
 	}
 	slices.Sort(matches)
-	return "", fmt.Sprintf("%q fits %d backups: %s. Type more of the ID", typed, len(matches), words.Some(matches))
+	return "", fmt.Sprintf("%q matches %d backups: %s. Type more of the ID", typed, len(matches), words.Some(matches))
 }
 
 // BackupByID returns the readable backup of this cluster that has a full or abbreviated ID, from any epoch. Otherwise
@@ -207,7 +207,7 @@ func (p *Finder) BackupByID(typed string) (*lineage.Candidate, string) {
 // BackupNamed returns the readable backup of this cluster that has exactly this ID, with its missing sources filled in
 // from earlier backups. Otherwise it returns nil and the reason.
 func (p *Finder) BackupNamed(id string) (*lineage.Candidate, string) {
-	why := "no repository that could be read has backup " + id
+	why := "no readable repository has backup " + id
 	for _, r := range p.Cluster.History.ObservedRepositories() {
 		for i := range r.Backups {
 			b := &r.Backups[i]
@@ -279,7 +279,7 @@ func (p *Finder) CopyFault(r *state.Repository, b *state.Backup) string {
 		return "it can't be opened: " + words.Clause(o.Problem.Text)
 	}
 	if cfg := p.Cluster.Declared.Repository(r.Name); cfg == nil || NeverOpened(cfg) && !b.PlainStored {
-		return "it has no identity"
+		return "the repository has no identity"
 	}
 	return ""
 }
@@ -322,13 +322,14 @@ func (p *Finder) UnseenRepositories() string {
 	var names []string
 	for _, r := range p.Cluster.Observed.Repositories {
 		if r.Looked != state.Present {
-			names = append(names, r.Name)
+			names = append(names, fmt.Sprintf("%q", r.Name))
 		}
 	}
 	if len(names) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(". A newer backup may be in %s, which can't be read now", words.List(names))
+	return fmt.Sprintf(". A newer backup may be in %s %s, which can't be read now",
+		words.Plural(len(names), "repository", "repositories"), words.List(names))
 }
 
 // IdentityLack returns a sentence on why this machine's identity file can't decrypt a backup, or "" if no such problem
@@ -338,7 +339,7 @@ func (p *Finder) IdentityLack(c *lineage.Candidate) string {
 	if why == "" || c.Backup.PlainStored {
 		return ""
 	}
-	return words.Sentence(fmt.Sprintf("Backup %s can't be decrypted here: %s", c.Backup.ID, why))
+	return words.Sentence(fmt.Sprintf("Backup %s can't be decrypted on this machine: %s", c.Backup.ID, why))
 }
 
 // Unreadable returns a sentence on why this machine can't decrypt a backup: the repository has no identity, or the
@@ -356,7 +357,7 @@ func (p *Finder) MissingIdentity(repository string) string {
 	switch repo, why := p.Cluster.Declared.Repository(repository), p.In.Here.CannotDecrypt[repository]; {
 	case !p.In.Here.Known || repo == nil || repo.Plaintext:
 	case repo.Identity == "":
-		return fmt.Sprintf("Repository %q has no identity here.", repository)
+		return fmt.Sprintf("Repository %q has no identity on this machine.", repository)
 	case why != "":
 		return words.Sentence(fmt.Sprintf("The identity of repository %q can't be used: %s", repository, why))
 	}
@@ -364,7 +365,8 @@ func (p *Finder) MissingIdentity(repository string) string {
 }
 
 // ProvideIdentity is the remedy for a backup that this machine can't decrypt.
-const ProvideIdentity = "Put the identity file on this machine, and name it in identity of the repository block. Then plan again."
+const ProvideIdentity = "Put the identity file on this machine, " +
+	"and set identity in the repository block to its path. Then plan again."
 
 // Command returns the plan command that repeats the current -only and -exclude with another backup. onto is the value
 // of -onto, or "" to omit that flag.
@@ -436,7 +438,7 @@ func (p *Finder) resolveTimeToBackupID() {
 		return
 	}
 	if len(p.lastChoice.Newer) == 0 && !p.lastChoice.IsAmbiguous() {
-		why = "no repository that could be read has a good backup from before " + words.LocalTime(before)
+		why = "no readable repository has a good backup from before " + words.LocalTime(before)
 	}
 	p.timeRequest.refusal = new(p.NoBackup(cluster.RestoreGoal(p.timeRequest.argument), why))
 }

@@ -69,7 +69,8 @@ func (p *Finder) ReportChosenCopies() {
 	})
 	for _, group := range words.Alike(fromSuspect, func(c restoredCopy) string { return c.backup.ID }) {
 		parts := lists.Set(lists.Map(group, func(c restoredCopy) string { return c.part }))
-		p.Hazard(diag.NewerBackupUsed, 0, "", "%s %s from backup %s (%s), whose swarm state is suspect. Its %s good",
+		p.Hazard(diag.NewerBackupUsed, 0, "",
+			"%s %s from backup %s (%s), whose swarm state is suspect. The restored %s good",
 			words.Few(parts, selection.MaxListedNames), words.Plural(len(parts), "comes", "come"), group[0].backup.ID,
 			words.Time(group[0].backup.TakenAt), words.Plural(len(parts), "copy is", "copies are"))
 	}
@@ -209,9 +210,9 @@ func (p *Finder) skippedCopyCause(c restoredCopy, newer *state.Backup) string {
 	case !newer.Grade(id).IsTrusted():
 		return "In that backup " + newer.Doubt(id)
 	case !c.hasFilesIn(newer):
-		return "In that backup it is empty"
+		return "In that backup the source is empty"
 	case fault != "":
-		return "That backup is passed over: " + fault
+		return "That backup is not used: " + fault
 	}
 	return ""
 }
@@ -231,10 +232,10 @@ func (p *Finder) skippedCopiesHazard(group []skippedNewerCopy) document.Hazard {
 	parts := lists.Set(lists.Map(group, func(o skippedNewerCopy) string { return o.part }))
 	h := document.Hazard{
 		Code: o.code,
-		Text: fmt.Sprintf("%s %s from the older backup %s (%s), and %s %s of later work up to backup %s (%s).",
+		Text: fmt.Sprintf("%s %s from the older backup %s (%s), and %s %s of later changes up to backup %s (%s).",
 			words.Few(parts, selection.MaxListedNames), words.Plural(len(parts), "comes", "come"),
 			o.backup.ID, words.Time(o.backup.TakenAt),
-			words.Plural(len(parts), "lacks", "lack"), words.Span(o.newer.TakenAt.Sub(o.backup.TakenAt)),
+			words.Plural(len(parts), "misses", "miss"), words.Span(o.newer.TakenAt.Sub(o.backup.TakenAt)),
 			o.newer.ID, words.Time(o.newer.TakenAt)),
 	}
 	if o.cause != "" {
@@ -244,7 +245,7 @@ func (p *Finder) skippedCopiesHazard(group []skippedNewerCopy) document.Hazard {
 		h.Step = o.step.ID
 	}
 	if o.newer.CopyOf(o.source) == nil || o.newer.Problem != nil { // The planner would refuse that backup.
-		h.Remedy = "To go on without these data, leave them out with -exclude."
+		h.Remedy = "To continue without this data, leave it out with -exclude."
 		return h
 	}
 	if o.code != diag.OlderCopyUsed {
@@ -252,7 +253,7 @@ func (p *Finder) skippedCopiesHazard(group []skippedNewerCopy) document.Hazard {
 		return h
 	}
 	h.Remedy = "To try the newer copy, pin its backup now (requeen backup pin " +
-		o.newer.ID + "), and run after this plan"
+		o.newer.ID + "), and run this command after the plan"
 	if o.newer.IsDamaged(o.sourceIDIn(o.newer)) {
 		h.Remedy = "If another repository has the newer backup, add it to the configuration. Then"
 	}

@@ -118,10 +118,11 @@ func AmbiguousAddress(c schema.Cluster, h *state.Host) *Difference {
 		return nil
 	}
 	return &Difference{
-		Reason: fmt.Sprintf("%s does not have its address %s, and Docker can't choose among its own.%s",
+		Reason: fmt.Sprintf("No interface of %s has the declared address %s, "+
+			"and Docker can't choose among the host's other addresses.%s",
 			h.Name, h.Address, describeAddresses(h)),
-		Remedy: "Correct the address. If a NAT forwards it, write the interface that it leads to into the " +
-			"cluster block: " + suggestInterfaceSetting(h, "listen_addr", c.ListenAddr, false),
+		Remedy: "Correct the address. If a NAT forwards that address, add the interface that receives the traffic " +
+			"to the cluster block: " + suggestInterfaceSetting(h, "listen_addr", c.ListenAddr, false),
 	}
 }
 
@@ -132,16 +133,16 @@ func (s Succession) checkPublicAddress() *Difference {
 	if net.ParseIP(was) == nil || isPublic(was) || !isPublic(h.Address) {
 		return nil
 	}
-	remedy := "Let only the nodes reach the ports 2377, 7946 and 4789, and approve this code."
+	remedy := "Allow only the swarm's nodes to reach ports 2377, 7946 and 4789, and approve this code."
 	if private := lists.Find(externalAddresses(h),
 		func(a state.InterfaceAddress) bool { return !isPublic(a.Address()) }); private.Prefix != "" {
-		remedy += fmt.Sprintf(" Or keep the connection of %s, and write into its block: address = %q",
+		remedy += fmt.Sprintf(" Or leave the connection of %s unchanged, and add this to its node block: address = %q",
 			h.Name, private.Address())
 	}
 	return &Difference{
 		MayBeWanted: true,
 		Remedy:      remedy,
-		Reason: fmt.Sprintf("The swarm had the private address %s, and gets the public one %s on %s. "+
+		Reason: fmt.Sprintf("The swarm had the private address %s, and would get the public address %s on %s. "+
 			"Overlay networks are not encrypted by default.%s",
 			was, h.Address, h.Name, describeAddresses(h)),
 	}
@@ -149,7 +150,7 @@ func (s Succession) checkPublicAddress() *Difference {
 
 // approveOrConfigurePrefix starts the remedy for a difference that the user can either approve, or remove with a line
 // in the cluster block.
-const approveOrConfigurePrefix = "If you want that, approve this code. Otherwise write into the cluster block: "
+const approveOrConfigurePrefix = "If that is intended, approve this code. Otherwise add this to the cluster block: "
 
 // checkListenAddress returns a Difference if the old manager listened on one address and the new host would listen on
 // all, and nil otherwise.
@@ -176,7 +177,7 @@ func (s Succession) checkDataPathAddress() *Difference {
 	return &Difference{
 		MayBeWanted: true,
 		Remedy:      approveOrConfigurePrefix + suggestInterfaceSetting(s.Host, "data_path_addr", was, true),
-		Reason: fmt.Sprintf("Overlay traffic had a network of its own, at %s. On %s it would use %s.%s",
+		Reason: fmt.Sprintf("Overlay traffic used a separate network, at %s. On %s it would use %s.%s",
 			was, s.Host.Name, s.Host.Address, describeAddresses(s.Host)),
 	}
 }
@@ -195,9 +196,9 @@ func (s Succession) checkBridgeAddressSettings() *Difference {
 	}
 	return &Difference{
 		MayBeWanted: true,
-		Remedy: "If you want that, approve this code. " + daemonJSONInstructions(s.Host,
+		Remedy: "If that is intended, approve this code. " + daemonJSONInstructions(s.Host,
 			"you can instead write "+line+" into"),
-		Reason: fmt.Sprintf("Docker on %s gives containers other addresses than the old host did. "+
-			"They may hide a network that the applications need.", s.Host.Name),
+		Reason: fmt.Sprintf("Docker on %s gives containers different addresses than the old host did. "+
+			"These addresses may overlap a network that the applications need.", s.Host.Name),
 	}
 }

@@ -66,10 +66,10 @@ func OtherOwners(old state.BackupNode, h *state.Host) *Difference {
 	if user == userNow && group == groupNow && (!areRangesKnown || was.IDRanges == now.IDRanges) {
 		return nil
 	}
-	const outcome = "Containers could not use their files."
+	const outcome = "Containers would not be able to access their files."
 	if user == "" {
 		return &Difference{
-			Reason: fmt.Sprintf("Docker has userns-remap on %s, and had none where the data were written. %s",
+			Reason: fmt.Sprintf("Docker on %s uses userns-remap, but the host that wrote the data did not. %s",
 				h.Name, outcome),
 			Remedy: daemonJSONInstructions(h, `remove "userns-remap" from`),
 		}
@@ -81,12 +81,12 @@ func OtherOwners(old state.BackupNode, h *state.Host) *Difference {
 			commands = append(commands, "echo "+words.Argument("dockremap:"+ids)+" >>"+file[0])
 		}
 	}
-	has := "none"
+	has := "does not use it"
 	if userNow != "" {
-		has = "other IDs"
+		has = "maps to different IDs"
 	}
 	return &Difference{
-		Reason: fmt.Sprintf("The data were written with userns-remap, and Docker on %s has %s. %s", h.Name, has, outcome),
+		Reason: fmt.Sprintf("The data was written with userns-remap, but Docker on %s %s. %s", h.Name, has, outcome),
 		Remedy: daemonJSONInstructions(h, `write "userns-remap": "default" into`, commands...),
 	}
 }
@@ -95,7 +95,7 @@ func OtherOwners(old state.BackupNode, h *state.Host) *Difference {
 // is the phrase before the file's name. The changes move the data root, so for a swarm member the text warns that
 // Docker will start empty.
 func daemonJSONInstructions(h *state.Host, change string, commands ...string) string {
-	text := fmt.Sprintf("On %s, %s /etc/docker/daemon.json. Then type there, as root: %s", h.Name, change,
+	text := fmt.Sprintf("On %s, %s /etc/docker/daemon.json. Then run on that host, as root: %s", h.Name, change,
 		strings.Join(append(commands, "systemctl restart "+h.Service.Typed()), "; "))
 	if !h.Fresh() {
 		return "Docker starts without its swarm and its volumes after this change, so prefer another host. " + text
@@ -142,7 +142,7 @@ func (s Succession) checkDataRootMounts() *Difference {
 		return nil
 	}
 	return &Difference{
-		Reason: fmt.Sprintf("%s %s a path in %s, where Docker had its data. On %s it has them in %s.",
+		Reason: fmt.Sprintf("%s %s a path in %s, which was Docker's data root. On %s the data root is %s.",
 			words.Some(users), words.Plural(len(users), "mounts", "mount"), was, s.Host.Name, now),
 		Remedy: "If Docker has a disk of its own, mount it at " + was + ". " + daemonJSONInstructions(s.Host,
 			fmt.Sprintf(`write "data-root": %q into`, was)),
@@ -168,7 +168,7 @@ func (s Succession) checkPortConflicts() *Difference {
 			}) {
 				number, _, _ := strings.Cut(port, "/")
 				reasons = lists.AppendNew(reasons,
-					fmt.Sprintf("%s publishes port %s, which is taken on %s.", user, port, h.Name))
+					fmt.Sprintf("%s publishes port %s, which is already in use on %s.", user, port, h.Name))
 				filters = lists.AppendNew(filters, "sport = :"+number)
 			}
 		}
@@ -195,7 +195,7 @@ func (s Succession) checkPortConflicts() *Difference {
 	}
 	return &Difference{
 		Reason: strings.Join(reasons, " "),
-		Remedy: fmt.Sprintf("Stop what listens there, or give it another port. To see what that is, "+
-			"type on %s, as root: docker ps; ss -lntup '%s'", h.Name, strings.Join(filters, " or ")),
+		Remedy: fmt.Sprintf("Stop the program that listens on the port, or give it another port. To find that "+
+			"program, run on %s, as root: docker ps; ss -lntup '%s'", h.Name, strings.Join(filters, " or ")),
 	}
 }

@@ -26,7 +26,7 @@ func TestWhatIsTrueForManyIsToldOnce(t *testing.T) {
 	for _, want := range []string{
 		"web07 and 92 more will not start: no node meets their constraint node.labels.zone==a any more.",
 		"No node has the volume driver rexray, which services web00,",
-		"web07 and 92 more come back without their swap limit: ",
+		"web07 and 92 more are restored without their swap limit: ",
 		"key07 and 92 more get their values from the driver vault, which m1 does not have. While m1 leads the swarm, no task with one of these secrets starts.",
 	} {
 		if !strings.Contains(have, want) {

@@ -57,7 +57,7 @@ func TestDeletedPartsComeFromTheLastBackupThatHasThem(t *testing.T) {
 		if len(p.Steps) == 0 || !strings.Contains(p.Summary, backups[want].ID) {
 			t.Errorf("%s: want %s: %s; %s", only, backups[want].ID, p.Summary, plantest.UnmetText(p))
 		}
-		if plantest.Warns(p, diag.OlderCopyUsed, "application.proxy comes from") != (only == "application.proxy,application.lone") {
+		if plantest.Warns(p, diag.OlderCopyUsed, "application.proxy is restored from") != (only == "application.proxy,application.lone") {
 			t.Errorf("%s: %+v", only, p.Hazards)
 		}
 		if p, _ = afterDeletions(t, backups[0].ID, only, 35, 12, 3); only != "missing" && (len(p.Unmet) != 1 || !strings.Contains(p.Unmet[0].Remedy, "-restore="+backups[want].ID)) {

@@ -55,7 +55,7 @@ func TestARecoveryTakesTheNewestCopyThatCanStart(t *testing.T) {
 		h := lists.Find(p.Hazards, func(h plan.Hazard) bool {
 			return h.Task.Commands == "requeen apply -restore="+offered.ID+" -only=volume.pg"
 		})
-		isExplained := strings.Contains(h.Text, c.says) && strings.Contains(h.Text+h.Remedy, "lacks 20 h of later work")
+		isExplained := strings.Contains(h.Text, c.says) && strings.Contains(h.Text+h.Remedy, "misses 20 h of later changes")
 		if !slices.Equal(restoredFrom(p), []string{used.ID}) || !isExplained || (h.Code == diag.OlderCopyUsed) != c.isOlder {
 			t.Errorf("%s: the data are from %v; %+v", name, restoredFrom(p), p.Hazards)
 		}
@@ -86,7 +86,7 @@ func TestARestoreOfPartsSkipsASuspectOrDamagedCopy(t *testing.T) {
 			in, older := plantest.Given(t, plantest.HeldCase("grades", "", []string{part}, func(_ *state.State, b *state.Backup) { spoil(b) })), plantest.HeldData(25*time.Hour)
 			in.State.Repositories[0].Backups = append(in.State.Repositories[0].Backups, older)
 			p, err := plan.Build(in)
-			if err != nil || !slices.Equal(restoredFrom(p), []string{older.ID}) || !plantest.Warns(p, diag.DataReplaced, "lacks 20 h of later work") {
+			if err != nil || !slices.Equal(restoredFrom(p), []string{older.ID}) || !plantest.Warns(p, diag.DataReplaced, "misses 20 h of later changes") {
 				t.Errorf("%s: %v, %+v", part, err, p)
 			}
 		}
@@ -134,7 +134,7 @@ func TestADeletedStackGetsNoSuspectCopy(t *testing.T) {
 	r, older := &in.State.Repositories[0], plantest.HeldData(25*time.Hour)
 	r.Backups = append(r.Backups, older)
 	in.State.Parts = []state.Parts{{Repository: r.Name, Backup: r.Backups[0].ID, Held: []state.Spec{postgres()}, Live: plantest.AlsoNode(nil)}}
-	if p, err := plan.Build(in); err != nil || !slices.Equal(restoredFrom(p), []string{older.ID}) || !plantest.Warns(p, diag.OlderCopyUsed, "lacks 20 h") {
+	if p, err := plan.Build(in); err != nil || !slices.Equal(restoredFrom(p), []string{older.ID}) || !plantest.Warns(p, diag.OlderCopyUsed, "misses 20 h") {
 		t.Errorf("%v, %+v", err, p)
 	}
 }

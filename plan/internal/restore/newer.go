@@ -87,10 +87,11 @@ func (p *Planner) chooseNewerPartialBackups(
 			if failures[name] == 1 {
 				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 					Code: diag.OlderHoldsData,
-					Text: fmt.Sprintf("%s does not come from its newest backup, %s (%s old). %s", name,
+					Text: fmt.Sprintf("%s is not restored from its newest backup, %s (%s old). %s", name,
 						n.Backup.ID, words.Span(p.In.Now.Sub(n.Backup.TakenAt)), why),
-					Remedy: fmt.Sprintf("Keep it from being pruned: requeen backup pin %s. To use it after this "+
-						"plan: requeen apply -restore=%[1]s -only=%s", n.Backup.ID, selection.ApplicationPrefix+name),
+					Remedy: fmt.Sprintf("Protect that backup from pruning: requeen backup pin %s. "+
+						"To use it after this plan: requeen apply -restore=%[1]s -only=%s",
+						n.Backup.ID, selection.ApplicationPrefix+name),
 				})
 			}
 		}
@@ -139,7 +140,7 @@ func (p *Planner) selectedApplicationsIn(b *state.Backup, services []state.Appli
 // worse.
 func (p *Planner) whyWorseThanBase(name string, b, base *state.Backup, services []state.Application) string {
 	if fault := lineage.Fault(b, p.In.Now); fault != "" {
-		return "That backup is passed over: " + words.Sentence(fault)
+		return "That backup is not used: " + words.Sentence(fault)
 	}
 	isOwn := func(in *state.Backup, d state.BackupData) bool {
 		return p.WantsPart(d.ID()) && slices.Contains(p.applicationsUsingSource(in, d, services), name)
@@ -157,12 +158,12 @@ func (p *Planner) whyWorseThanBase(name string, b, base *state.Backup, services 
 	for _, d := range base.Data { // An older dump would be loaded over the newer files.
 		isOlderDump := d.Dump != nil && !d.Missing && !b.Holds(d.ID())
 		if isOlderDump && isOwn(base, d) && !p.places.IsRedundant(b, d, p.WantsPart) {
-			return "That backup lacks " + d.ID() + "."
+			return "That backup does not have " + d.ID() + "."
 		}
 	}
 	for _, c := range b.Containers {
 		if c.Missing && c.Application == name {
-			return "That backup lacks " + c.ID() + "."
+			return "That backup does not have " + c.ID() + "."
 		}
 	}
 	return ""
@@ -278,7 +279,7 @@ func (p *Planner) recordNewerBackupsUsed(r *data.Restore) {
 	}
 	if len(older) > 0 {
 		p.Hazard(diag.OlderHoldsData, 0, "", "Only an older backup has %s. "+
-			"The rest of the application comes from a newer one", words.Few(older, selection.MaxListedNames))
+			"The rest of the application comes from a newer backup", words.Few(older, selection.MaxListedNames))
 	}
 	if len(sentences) > 0 {
 		p.Hazard(diag.NewerBackupUsed, 0, "", "%s", strings.Join(sentences, " "))
@@ -310,7 +311,7 @@ func (p *Planner) diffNewerSpecs(n newerPartialBackup, all *lineage.Candidate) (
 	}
 	for _, o := range b.updated {
 		if isStored(o.now) && !isStored(o.Spec) && !state.IsPinned(serviceFromSpec(o.Spec).Image) {
-			return nil, "That backup lacks the new image of " + o.Name + "."
+			return nil, "That backup does not have the new image of " + o.Name + "."
 		}
 	}
 	return b, ""
@@ -367,7 +368,7 @@ func (p *Planner) addNewerSpecSteps(r *data.Restore) string {
 		b.keepUpdatedServicesStopped(r)
 		if len(removed) > 0 {
 			r.Objects.First.Steps = append(r.Objects.First.Steps,
-				stopServicesStep(*r, removed, "backup "+n.Backup.ID+" does not have any more"))
+				stopServicesStep(*r, removed, "backup "+n.Backup.ID+" no longer has"))
 		}
 		b.addSpecStepsBeforeData(r, "its newer spec")
 		for _, o := range lists.Filter(b.made, isNewService) {

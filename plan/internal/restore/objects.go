@@ -77,9 +77,9 @@ func (b objectChoice) choose() {
 }
 
 func (b *objectsBack) nothingToDo() {
-	b.AllThere = fmt.Sprintf("the swarm already has all of it, as in backup %s", b.parts.Backup)
+	b.AllThere = fmt.Sprintf("the swarm already has everything that you asked for, as in backup %s", b.parts.Backup)
 	if len(b.asked) == 0 {
-		b.AllThere = fmt.Sprintf("the swarm lacks nothing that backup %s holds", b.parts.Backup)
+		b.AllThere = fmt.Sprintf("the swarm already has everything that backup %s holds", b.parts.Backup)
 	}
 	if b.In.Restore == "latest" {
 		b.AllThere += ". If something was lost before that backup was made, name an older one (requeen backup list)"
@@ -110,12 +110,15 @@ func (b objectChoice) take(s state.Spec, as, by string) {
 		return
 	}
 	if s.Kind == "service" && !b.withData && b.waitsForData(s.Name) {
-		b.refuse(s, "Finish that restore first: requeen apply without -restore.", "Service %s waits for its data, which an interrupted restore is to bring back", s.Name)
+		b.refuse(s, "Finish that restore first: requeen apply without -restore.",
+			"Service %s is waiting for its data from an interrupted restore", s.Name)
 		return
 	}
 	if there == nil {
 		if i := slices.IndexFunc(b.parts.Live, func(o state.Spec) bool { return o.Kind == s.Kind && strings.EqualFold(o.Name, name) }); i >= 0 {
-			b.refuse(s, "Remove that one, or leave this one out: -exclude="+s.Part()+".", "The swarm has a %s %s, and can't have %s beside it: names must differ in more than upper and lower case", s.Kind, b.parts.Live[i].Name, name)
+			b.refuse(s, "Remove the existing object, or leave out the one from the backup: -exclude="+s.Part()+".",
+				"The swarm already has the %s %s, so it can't also have %s: names must differ in more "+
+					"than upper and lower case", s.Kind, b.parts.Live[i].Name, name)
 			return
 		}
 		b.refuseStartWithEmptyVolume(s)
@@ -185,7 +188,8 @@ func (b objectChoice) bringAlong(s state.Spec) {
 		held, there := selection.Find(b.parts.Held, need), selection.Find(b.parts.Live, need)
 		switch {
 		case held != nil && selection.IsObjectExcluded(b.In.Exclude, *held) && selection.LiveCounterpart(b.parts.Live, *held, held.Name) == nil:
-			b.refuse(s, "Create another one of that name first, or leave the service out, too: -exclude="+s.Part(), "Service %s needs %s, which -exclude leaves out and the swarm lacks", s.Name, need)
+			b.refuse(s, "Create an object with that name first, or leave the service out too: -exclude="+s.Part(),
+				"Service %s needs %s, which -exclude leaves out and the swarm does not have", s.Name, need)
 		case held != nil:
 			b.take(*held, "", s.Name)
 		case there == nil:
@@ -209,6 +213,7 @@ func (b objectChoice) bringAlong(s state.Spec) {
 // RevertedHazard says that a service comes back as it was before its stuck update.
 func RevertedHazard(service, image string) document.Hazard {
 	return document.Hazard{Code: diag.ServiceAdapted,
-		Text:   fmt.Sprintf("The update of %s was stuck. It comes back with the release that was serving (%s).", service, image),
+		Text: fmt.Sprintf("The update of %s was stuck. "+
+			"The service is restored with the release that was serving (%s).", service, image),
 		Remedy: "Fix the newer release before you deploy it again."}
 }

@@ -128,9 +128,9 @@ func (b objectData) missingSourcesToRestore() (ids []string) {
 	if len(unchecked) > 0 {
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
 			Code: diag.NodeNotChecked,
-			Text: fmt.Sprintf("%s %s not checked, and %[2]s not restored.", words.Few(unchecked, 8),
+			Text: fmt.Sprintf("%s could not be checked, and %s not restored.", words.Few(unchecked, 8),
 				words.Plural(len(unchecked), "is", "are")),
-			Remedy: "To restore one that is gone, name it: -only=" + unchecked[0],
+			Remedy: "To restore a part that is missing, name it: -only=" + unchecked[0],
 		})
 	}
 	return ids
@@ -160,7 +160,7 @@ func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 		Why:     "You asked for a data restore",
 	}
 	if !b.withData {
-		r.Why = "Data that services use are missing"
+		r.Why = "Data that services use is missing"
 	}
 	gone := b.missingSourcesToRestore()
 	if b.finder.ChoosesBackupAutomatically() && slices.Contains(b.In.Only, selection.PartMissing) {
@@ -264,9 +264,9 @@ func (b objectData) mustLoadDump(held state.BackupData, isRestored func(id strin
 		b.mayStartOn(serviceFromSpec(b.made[at].Spec), b.Cluster.Membership.Successor(held.Node, held.NodeID)):
 		b.Data.KeptDumpHazard(b.from.Backup, held)
 	case files != state.Absent:
-		b.refuse(b.made[at].Spec, fmt.Sprintf("To feed it with the dump, add %s to -only. "+
-			"To start it on what is there: -exclude=%[1]s", held.ID()),
-			"It is not known whether %s finds its data where it starts", held.Dump.Service)
+		b.refuse(b.made[at].Spec, fmt.Sprintf("To load the dump, add %s to -only. "+
+			"To start the service with whatever data it finds: -exclude=%[1]s", held.ID()),
+			"It is not known whether %s will find its data on the node where it starts", held.Dump.Service)
 	default:
 		return true
 	}

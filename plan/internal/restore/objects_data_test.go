@@ -67,7 +67,7 @@ func TestMissingDataComeBackWithServices(t *testing.T) {
 		"only what is named replaces": {only: "stack.shop,directory./etc/shop", want: "image, volume.shop_1 on w1, directory./etc/shop on m1 replacing, " + service},
 		"a pinned image":              {only: "stack.shop", image: "@sha256:0123456789abcdef", want: "image, volume.shop_1 on w1, create at home, adapt, await-services"},
 		"a host was not checked": {only: "missing", edit: func(st *state.State, _ *state.Backup) { st.Host("m1").Storage = nil },
-			want: "image, volume.shop_1 on w1, " + service, hazard: "directory./etc/shop is not checked"},
+			want: "image, volume.shop_1 on w1, " + service, hazard: "directory./etc/shop could not be checked"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := lostShop(t, "shop:1"+c.image, strings.Split(c.only, ","), strings.Fields(c.exclude), c.edit)

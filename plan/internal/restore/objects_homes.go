@@ -227,7 +227,7 @@ func (b objectData) replaceConstraints(o *objectMade, constraints []string, home
 	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
 		Code:   diag.ServiceAdapted,
 		Remedy: diag.Remedy(diag.ServiceAdapted),
-		Text: fmt.Sprintf("Service %s %s %s %s, unlike in the backup, because its data are on %s.", o.Name, verb,
+		Text: fmt.Sprintf("Service %s %s %s %s, unlike in the backup, because its data is on %s.", o.Name, verb,
 			words.Plural(len(constraints), "the constraint", "the constraints"),
 			words.List(constraints), cluster.Names(homes)),
 	})
@@ -269,7 +269,7 @@ func (b objectData) warnOfUnresolvedCopies(h cluster.Home) {
 			b.warnOfCopyLeftBehind(h, host, "That copy is not deleted. apply starts the service, and then exits 1 ("+
 				diag.DataLeftBehind+") until you choose a copy.")
 		} else if holder != nil {
-			b.warnOfCopyLeftBehind(h, host, "That copy is gone. To restore it from its last backup: "+
+			b.warnOfCopyLeftBehind(h, host, "That copy no longer exists. To restore it from its last backup: "+
 				"requeen plan -restore="+holder.ID+" -only="+words.Argument(id))
 		}
 	}
@@ -278,7 +278,7 @@ func (b objectData) warnOfUnresolvedCopies(h cluster.Home) {
 // warnOfCopyLeftBehind warns that a service's newer writes stay behind on a host.
 func (b objectData) warnOfCopyLeftBehind(h cluster.Home, host state.HomeHost, remedy string) {
 	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Node: host.Name, Remedy: remedy,
-		Text: fmt.Sprintf("%s leaves its newer writes to %s on %s.", h.Service, h.ID, host.Name)})
+		Text: fmt.Sprintf("The newer data that %s wrote to %s stays behind on %s.", h.Service, h.ID, host.Name)})
 }
 
 // refuseIfDataNodeInactive refuses each service that needs a new task while the node with its data accepts no tasks.
@@ -291,8 +291,8 @@ func (b objectData) refuseIfDataNodeInactive(r data.Restore) {
 		}
 		if needsNewTask := home.Down() || mayRestart || !b.updateKeepsRunningTasks(o); needsNewTask {
 			b.refuse(o.Spec, "Make that node ready and active first, or replace it if it is lost. "+
-				"To bring back the rest: -exclude="+o.Part(),
-				"The data of service %s are on %s, which takes no tasks now", o.Name, home.Hostname)
+				"To restore everything else: -exclude="+o.Part(),
+				"The data of service %s is on %s, which does not accept tasks now", o.Name, home.Hostname)
 		}
 	}
 }
@@ -322,8 +322,8 @@ func (b objectData) refuseIfDataNodeLost(r data.Restore) {
 			isNeeded := data.Uses(serviceFromSpec(o.Spec), place) && !h.IsShare() && !state.NamedBy(b.In.Exclude, h.ID)
 			hasOnlyLostHosts := len(h.Hosts) > 0 && lists.Count(h.Hosts, isLost) == len(h.Hosts) && len(h.Others) == 0
 			if isNeeded && hasOnlyLostHosts && !isRestored && !b.refused {
-				b.refuse(o.Spec, "Restore those data from another backup first. To give them up, and start it empty: "+
-					"requeen apply -approve="+words.Argument(diag.DataLeftBehind+":"+h.ID),
+				b.refuse(o.Spec, "Restore that data from another backup first. To abandon the data and start "+
+					"the service empty: requeen apply -approve="+words.Argument(diag.DataLeftBehind+":"+h.ID),
 					"Service %s would start without %s, which was on the lost node %s and is not in this backup",
 					o.Name, h.ID, h.Hosts[0].Name)
 			}

@@ -59,7 +59,7 @@ func TestRenamedSecretOfAStack(t *testing.T) {
 	only := []string{"stack.shop", "secret.shop_key=shop_key_old"}
 	other := plantest.Shop()[1]
 	other.ID, other.Fields = "s9", map[string]state.SpecField{"data": {SHA256: "x"}}
-	if have := plantest.InLines(brings(t, only, nil, []state.Spec{other})); !strings.Contains(have, "current secret shop_key has another value") {
+	if have := plantest.InLines(brings(t, only, nil, []state.Spec{other})); !strings.Contains(have, "current secret shop_key has a different value") {
 		t.Errorf("nothing says that shop_web gets another value than it had:\n%s", have)
 	}
 	have := plantest.InLines(brings(t, only, nil, nil))
@@ -76,7 +76,7 @@ func TestRemedyOfAStackWithAnotherSecret(t *testing.T) {
 	old := plantest.Shop()[1]
 	old.Name, old.ID = "shop_key_old", "s10" // the remedy was followed
 	have := plantest.InLines(brings(t, []string{"stack.shop"}, nil, []state.Spec{other, old}))
-	if n := strings.Count(have, "another value") + strings.Count(have, "which differs"); n != 1 {
+	if n := strings.Count(have, "another value") + strings.Count(have, "a different value") + strings.Count(have, "which differs"); n != 1 {
 		t.Errorf("the other value is told %d times:\n%s", n, have)
 	}
 	if !strings.Contains(have, "create service shop_web") && !strings.Contains(have, "-exclude=secret.shop_key") {

@@ -119,7 +119,7 @@ func (b objectWriter) addNetworkConnectionStep(r *data.Restore) {
 		a := c.Attachment
 		pairs = append(pairs, a.Name+" to the network "+a.Network)
 		if a.Node == "" && b.Cluster.Workloads.Application(a.Name).Ran() {
-			risk, note = document.Interrupts, " A service gets new tasks for that."
+			risk, note = document.Interrupts, " This replaces the tasks of each reconnected service."
 			r.Wait.Services = lists.AppendNew(r.Wait.Services, a.Name)
 			notices = lists.AppendNew(notices, b.StopFirstNotice(a.Name, b.StartsFirst(a.Name)))
 		}
@@ -181,7 +181,7 @@ func (b objectChoice) warnOfDifferingNetwork(live state.Spec, changes []specdiff
 			users = append(users, s.Name)
 		}
 	}
-	text := fmt.Sprintf("The current network %s stays, though it differs from the one in the backup (%s)%s.",
+	text := fmt.Sprintf("The current network %s is kept, although it differs from the one in the backup (%s)%s.",
 		live.Name, describeNetworkDifferences(changes), inUse(users))
 	held := selection.Find(b.parts.Held, live.Part())
 	// A different subnet alone is an adaptation, and needs no follow-up task.
@@ -189,7 +189,7 @@ func (b objectChoice) warnOfDifferingNetwork(live state.Spec, changes []specdiff
 		b.Hazard(diag.NotAsItWas, 0, "", "%s", text)
 		return
 	}
-	b.reportMissing(text, "Unless you want it that way (-exclude="+live.Part()+
+	b.reportMissing(text, "Unless you want to keep the current network (-exclude="+live.Part()+
 		"), remove the network and its services, and repeat the restore.")
 }
 
@@ -203,21 +203,22 @@ func (b objectChoice) checkNetworkCanBeCreated(o *objectMade) bool {
 		}
 		if slices.Contains(n.Networks, o.Name) {
 			b.refuse(o.Spec,
-				fmt.Sprintf("Remove that one on %s (docker network rm %s), then plan again.", n.Name, o.Name),
-				"%s has a network of its own named %s, so the swarm can't have one of that name", n.Name, o.Name)
+				fmt.Sprintf("Remove the local network on %s (docker network rm %s), then plan again.", n.Name, o.Name),
+				"%s has a local network named %s, so the swarm can't have a network with that name", n.Name, o.Name)
 			return false
 		}
 		driver := o.Fields["driver"].Value
 		if len(n.Drivers) > 0 &&
 			!slices.ContainsFunc(o.Drivers, func(d string) bool { return slices.Contains(n.Drivers, d) }) {
 			b.refuse(o.Spec,
-				"Install it on every node first (docker plugin install), or leave the network out: -exclude="+o.Part(),
+				"Install the driver on every node first (docker plugin install), or leave the network out: -exclude="+
+					o.Part(),
 				"Network %s needs the network driver %s, which %s does not have", o.Name, driver, n.Name)
 			return false
 		}
 		if from := o.Fields["config-from"].Value; from != "" && !slices.Contains(n.Networks, from) {
-			b.refuse(o.Spec, fmt.Sprintf("Create it on every node first: docker network create --config-only … %s. "+
-				"Or leave the network out: -exclude=%s", from, o.Part()),
+			b.refuse(o.Spec, fmt.Sprintf("Create the config-only network on every node first: "+
+				"docker network create --config-only … %s. Or leave the network out: -exclude=%s", from, o.Part()),
 				"Network %s takes its settings from the config-only network %s, which %s does not have",
 				o.Name, from, n.Name)
 			return false
@@ -252,9 +253,10 @@ func (b objectChoice) assignFreeSubnets(o *objectMade) bool {
 			}
 		}
 		if subnet == "" {
-			b.refuse(o.Spec, fmt.Sprintf("Create the network yourself with a free one "+
+			b.refuse(o.Spec, fmt.Sprintf("Create the network yourself with a free subnet "+
 				"(docker network create --subnet), or remove network %s. Then plan again.", b.networkUsingSubnet(was)),
-				"Network %s had the subnet %s, which network %s uses now, and the swarm chooses no other for it",
+				"Network %s had the subnet %s, which network %s uses now, "+
+					"and no replacement subnet can be chosen automatically",
 				o.Name, was, b.networkUsingSubnet(was))
 			return false
 		}

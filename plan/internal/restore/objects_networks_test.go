@@ -51,7 +51,7 @@ func TestNetworkOfThatNameDiffers(t *testing.T) {
 	user.Needs = []string{"network.shop_net"}
 	subnet := ofNetwork("n9", "shop_net", []string{"10.0.9.0/24"})
 	driver := ofNetwork("n9", "shop_net", nil, "driver=macvlan")
-	const stays = "The current network shop_net stays, though it differs from the one in the backup (subnet: 10.0.9.0/24 now, 10.0.3.0/24 in the backup). other_api and shop_web use it."
+	const stays = "The current network shop_net is kept, although it differs from the one in the backup (subnet: 10.0.9.0/24 now, 10.0.3.0/24 in the backup). other_api and shop_web use it."
 	for _, c := range []struct {
 		name, only string
 		there      state.Spec
@@ -61,7 +61,7 @@ func TestNetworkOfThatNameDiffers(t *testing.T) {
 		{"another subnet, and a service comes back", "service.shop_web", subnet, "create service shop_web safe\nRQ139 " + stays},
 		{"another subnet, and the network is asked for", "network.shop_net", subnet, "(subnet: 10.0.9.0/24 now, 10.0.3.0/24 in the backup). other_api uses it."},
 		{"another driver, and a service comes back", "service.shop_web", driver, "(driver: macvlan now, overlay in the backup). other_api and shop_web use it."},
-		{"another driver, and the stack comes back", "stack.shop", driver, "create service shop_web safe\nRQ139 The current network shop_net stays, though it differs from the one in the backup (driver: macvlan now, overlay in the backup). other_api and shop_web use it."},
+		{"another driver, and the stack comes back", "stack.shop", driver, "create service shop_web safe\nRQ139 The current network shop_net is kept, although it differs from the one in the backup (driver: macvlan now, overlay in the backup). other_api and shop_web use it."},
 		{"another driver, and the network is asked for", "network.shop_net", driver, "differs from the one in the backup (driver: macvlan now, overlay in the backup). An existing network can't be changed. other_api uses it."},
 	} {
 		have := plantest.InLines(bringsOf(t, c.only, held, []state.Spec{c.there, user}))
@@ -83,7 +83,7 @@ func TestNetworksOfAManager(t *testing.T) {
 	}{
 		"it has the configuration": {[]string{"bridge", "lan_config"}, "create network lan safe", []string{"network macvlan"}},
 		"it lacks it":              {[]string{"bridge"}, "Network lan takes its settings from the config-only network lan_config, which m1 does not have", nil},
-		"it has one of its own":    {[]string{"lan", "lan_config"}, "m1 has a network of its own named lan", nil},
+		"it has one of its own":    {[]string{"lan", "lan_config"}, "m1 has a local network named lan", nil},
 		"it lacks the driver":      {[]string{"bridge", "lan_config"}, "Network lan needs the network driver macvlan, which m1 does not have", []string{"network overlay"}},
 	} {
 		m1 := plantest.HeldObject("node", "m1id", "m1", "role=manager")
@@ -98,7 +98,7 @@ func TestNetworksOfAManager(t *testing.T) {
 func TestNameInOtherLetters(t *testing.T) {
 	other := plantest.Shop()[1]
 	other.ID, other.Name = "s9", "SHOP_key"
-	if have := plantest.InLines(brings(t, []string{"stack.shop"}, nil, []state.Spec{other})); !strings.Contains(have, "The swarm has a secret SHOP_key, and can't have shop_key beside it") || strings.Contains(have, "create") {
+	if have := plantest.InLines(brings(t, []string{"stack.shop"}, nil, []state.Spec{other})); !strings.Contains(have, "The swarm already has the secret SHOP_key, so it can't also have shop_key") || strings.Contains(have, "create") {
 		t.Errorf("it is planned:\n%s", have)
 	}
 }

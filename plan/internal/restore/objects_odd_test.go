@@ -129,7 +129,7 @@ func TestNodeUnderANewID(t *testing.T) {
 func TestExcludedStaysAway(t *testing.T) {
 	exclude := []string{"secret.shop_key"}
 	have := plantest.InLines(brings(t, []string{"stack.shop"}, exclude, nil))
-	if strings.Contains(have, "create secret") || !strings.Contains(have, "Service shop_web needs secret.shop_key, which -exclude leaves out and the swarm lacks") {
+	if strings.Contains(have, "create secret") || !strings.Contains(have, "Service shop_web needs secret.shop_key, which -exclude leaves out and the swarm does not have") {
 		t.Errorf("it comes back:\n%s", have)
 	}
 	if have := plantest.InLines(brings(t, []string{"stack.shop"}, exclude, plantest.Shop()[1:2])); !strings.Contains(have, "create service shop_web") {
@@ -169,7 +169,7 @@ func TestImageWithoutADigest(t *testing.T) {
 	for image, told := range map[string]bool{"nginx:1": true, "nginx:1@sha256:aa": false} {
 		held := plantest.Shop()
 		held[3].Fields["image"] = state.SpecField{Value: image}
-		if have := plantest.InLines(bringsOf(t, "service.shop_web", held, nil)); strings.Contains(have, "The image behind the tag of shop_web may have changed since the backup") != told {
+		if have := plantest.InLines(bringsOf(t, "service.shop_web", held, nil)); strings.Contains(have, "The image tag of shop_web may point to a different image now") != told {
 			t.Errorf("%s:\n%s", image, have)
 		}
 	}

@@ -49,13 +49,14 @@ func (b objectChoice) refuseStartWithEmptyVolume(s state.Spec) {
 		}
 		n := b.Cluster.Membership.Node(d.Node)
 		if why, remedy := b.whyVolumeNodeIsUnavailable(s, d); why != "" {
-			b.refuse(s, remedy+". To bring back the rest: -exclude="+s.Part(),
+			b.refuse(s, remedy+". To restore everything else: -exclude="+s.Part(),
 				"Service %s could start with an empty volume on another node: "+
 					"%s is on %s, which %s, and a backup has its data", s.Name, d.Volume, d.Node, why)
 		} else if n != nil && n.Has(d, state.BackupData{}) == state.Absent && !b.from.Backup.HoldsAny(d.ID()) {
 			b.refuse(s, fmt.Sprintf("To start it with an empty volume: -exclude=%s. Or restore its data first: "+
 				"requeen plan -restore=%s -only=%[1]s", d.ID(), other.Backup.ID),
-				"Service %s would start with an empty volume: %s is gone from %s, and backup %s does not have its data",
+				"Service %s would start with an empty volume: "+
+					"%s no longer exists on %s, and backup %s does not have its data",
 				s.Name, d.Volume, d.Node, b.parts.Backup)
 		}
 	}
@@ -72,16 +73,16 @@ func (b objectChoice) whyVolumeNodeIsUnavailable(s state.Spec, d *cluster.Source
 		return "", ""
 	case n.Host.Looked != state.Present && d.Found:
 		return "can't be reached", fmt.Sprintf("Bring %[1]s back first. "+
-			"If it is lost, remove its block, and write replaces = [%[1]q] into another node", d.Node)
+			"If it is lost, remove its block, and add replaces = [%[1]q] to another node's block", d.Node)
 	case n.Host.Looked != state.Present:
 		return "can't be reached", fmt.Sprintf("Bring %s back first. "+
 			"If it is lost, declare %s on another node (node = NAME)", d.Node, d.ID())
 	case n.Entry == nil:
-		return "is not in the swarm", "Let " + d.Node + " join the swarm first"
+		return "is not in the swarm", "Join " + d.Node + " to the swarm first"
 	case n.Entry.Down():
 		return "is down", "Start Docker on " + d.Node + " first"
 	case !n.Entry.TakesTasks():
-		return "takes no tasks now", "Let it take tasks first: docker node update --availability active " +
+		return "does not accept tasks now", "Make the node active first: docker node update --availability active " +
 			b.Cluster.Membership.NodeArgument(n.Entry)
 	}
 	return "", ""
@@ -124,25 +125,27 @@ func (b objectWriter) warnIfNotConstrainedToVolume(o objectMade) {
 				b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
 					Code: diag.NotAsItWas,
 					Node: d.Node,
-					Text: fmt.Sprintf("Service %s can't start on %s, which is to have its volume %s: %s %s it away.",
-						s.Name, d.Node, d.Volume, words.List(away), words.Plural(len(away), "keeps", "keep")),
+					Text: fmt.Sprintf("Service %s can't start on %s, the node for its volume %s: %s %s that node.",
+						s.Name, d.Node, d.Volume, words.List(away), words.Plural(len(away), "excludes", "exclude")),
 					Remedy: b.Data.LetStart(n, away, s.Name, false),
 				})
 			}
 			continue
 		}
 		if b.mayStartAwayFromVolume(s, d) {
-			remedy := fmt.Sprintf("If it does, tie it: docker service update --constraint-add %s %s",
+			remedy := fmt.Sprintf("If that happens, constrain the service to that node: "+
+				"docker service update --constraint-add %s %s",
 				b.Cluster.Observed.Tie(n.Entry), s.Name)
 			if slices.ContainsFunc(volumes, func(o *cluster.Source) bool { return o.Node != d.Node }) {
-				remedy = "Don't tie it to one node: its volumes are on several. " +
+				remedy = "Don't constrain the service to one node, because its volumes are on several nodes. " +
 					"To see where its tasks run: docker service ps " + s.Name
 			}
 			b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
 				Code: diag.NotAsItWas,
 				Node: d.Node,
-				Text: fmt.Sprintf("Service %s may start on another node than %s, with an empty volume: "+
-					"only %s has its volume %s, and nothing ties the service to it.", s.Name, d.Node, d.Node, d.Volume),
+				Text: fmt.Sprintf("Service %s may start on a node other than %s, with an empty volume: "+
+					"only %s has its volume %s, and no constraint keeps the service on that node.",
+					s.Name, d.Node, d.Node, d.Volume),
 				Remedy: remedy,
 			})
 		}
@@ -230,9 +233,9 @@ func (b objectChoice) warnIfConstraintHasStaleNodeID(s state.Spec, constraint st
 	}
 	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
 		Code: diag.NotAsItWas,
-		Text: fmt.Sprintf("Service %s %s: its constraint %s means %s, which has another ID since it joined again.",
+		Text: fmt.Sprintf("Service %s %s: its constraint %s refers to %s, which got a new ID when it rejoined the swarm.",
 			s.Name, text, constraint, now[0].Name),
-		Remedy: fmt.Sprintf("Once the service is there: "+
+		Remedy: fmt.Sprintf("Once the service exists: "+
 			"docker service update --constraint-rm '%s' --constraint-add 'node.id%s%s' %s",
 			constraint, c.Operator(), now[0].ID, s.Name),
 	})
@@ -331,7 +334,7 @@ func (b objectChoice) checkPortConflicts() {
 	for i, s := range planned {
 		for _, o := range stay {
 			if ports := conflictingPorts(s.Spec, o, true); len(ports) > 0 && o.Name != s.Name {
-				b.refuse(s.Spec, fmt.Sprintf("Leave this service out (-exclude=%s), or take %s from %s: %s", s.Part(),
+				b.refuse(s.Spec, fmt.Sprintf("Leave this service out (-exclude=%s), or remove %s from %s: %s", s.Part(),
 					words.Plural(len(ports), "the port", "the ports"), o.Name, unpublishPortsCommand(o, ports)),
 					"Service %s publishes %s, which %s uses now", s.Name, describePorts(ports), o.Name)
 			}
@@ -341,9 +344,9 @@ func (b objectChoice) checkPortConflicts() {
 				b.refuse(s.Spec, fmt.Sprintf("Leave one of them out: -exclude=%s, or -exclude=%s", s.Part(), o.Part()),
 					"Services %s and %s both publish %s in the backup", s.Name, o.Name, describePorts(ports))
 			} else if ports := conflictingPorts(s.Spec, o.now, true); len(ports) > 0 {
-				b.refuse(s.Spec, fmt.Sprintf("Take %s from %s first: %s",
+				b.refuse(s.Spec, fmt.Sprintf("Remove %s from %s first: %s",
 					words.Plural(len(ports), "the port", "the ports"), o.Name, unpublishPortsCommand(o.now, ports)),
-					"Service %s publishes %s, which %s uses until it is changed back, too",
+					"Service %s publishes %s, which %s still uses until that service is restored too",
 					s.Name, describePorts(ports), o.Name)
 			}
 		}
@@ -371,9 +374,9 @@ func (b objectChoice) warnOfReassignedPorts(s state.Spec, stay []state.Spec) {
 	}
 	b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
 		Code: diag.NotAsItWas,
-		Text: fmt.Sprintf("Service %s %s another port than %s, which the swarm had chosen for it%s.",
+		Text: fmt.Sprintf("Service %s %s a different port than %s, which the swarm had assigned to it%s.",
 			s.Name, gets, words.List(s.ChosenPorts), why),
-		Remedy: "Point its clients to the new one",
+		Remedy: "Point its clients to the new port",
 	}.AsTask(document.TaskRequired, "docker service ls --filter name="+s.Name))
 }
 
@@ -400,7 +403,7 @@ func (b objectChoice) warnOfHostPortShortage(planned []objectMade, stay []state.
 		}
 		if len(nodes) > 0 && tasks > len(nodes) { // A service with no node at all has its own warning.
 			b.Hazard(diag.NotAsItWas, 0, "",
-				"Not all tasks of %s will start: each needs port %s of its node, and %s can run them",
+				"Not all tasks of %s will start: each needs port %s on its node, and only %s can run them",
 				words.List(names), port, words.Count(len(nodes), "node", "nodes"))
 		}
 	}

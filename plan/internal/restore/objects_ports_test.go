@@ -26,7 +26,7 @@ func TestPortsOfAPlan(t *testing.T) {
 		want, not string
 	}{
 		"two want one port of the only node": {held: []state.Spec{publishing("v1", "a", "", "", "80/tcp"), publishing("v2", "b", "", "", "80/tcp")},
-			want: "Not all tasks of a and b will start: each needs port 80/tcp of its node, and 1 node can run them"},
+			want: "Not all tasks of a and b will start: each needs port 80/tcp on its node, and only 1 node can run them"},
 		"another has it on the only node": {held: []state.Spec{publishing("v1", "a", "", "", "80/tcp")}, now: []state.Spec{publishing("v9", "other", "", "", "80/tcp")},
 			want: "Not all tasks of other and a will start"},
 		"one on each node":     {held: []state.Spec{global}, want: "create service a", not: "Not all tasks"},
@@ -34,12 +34,12 @@ func TestPortsOfAPlan(t *testing.T) {
 		"the swarm has given it to another": {held: []state.Spec{publishing("v1", "a", "30005/tcp", "", "")}, now: []state.Spec{publishing("v9", "other", "", "30005/tcp", "")},
 			want: "Service a publishes port 30005/tcp, which other uses now", not: "create"},
 		"the swarm had chosen it, and another has it": {held: []state.Spec{publishing("v1", "a", "", "30005/tcp", "")}, now: []state.Spec{publishing("v9", "other", "30005/tcp", "", "")},
-			want: "Service a gets another port than 30005/tcp, which the swarm had chosen for it: other uses 30005/tcp now."},
+			want: "Service a gets a different port than 30005/tcp, which the swarm had assigned to it: other uses 30005/tcp now."},
 		"a service that is changed back frees it": {held: []state.Spec{publishing("v1", "a", "80/tcp", "", ""), publishing("v2", "b", "81/tcp", "", "")}, now: []state.Spec{publishing("v2", "b", "80/tcp", "", "")},
 			want: "update-service service b destructive\ncreate service a safe"},
 		"two have changed their ports": {held: []state.Spec{publishing("v1", "a", "80/tcp", "", ""), publishing("v2", "b", "81/tcp", "", "")},
 			now:  []state.Spec{publishing("v1", "a", "81/tcp", "", ""), publishing("v2", "b", "80/tcp", "", "")},
-			want: "Service a publishes port 80/tcp, which b uses until it is changed back, too", not: "update-service"},
+			want: "Service a publishes port 80/tcp, which b still uses until that service is restored too", not: "update-service"},
 	} {
 		have := plantest.InLines(bringsOf(t, "stack.shop", c.held, c.now))
 		if !strings.Contains(have, c.want) || c.not != "" && strings.Contains(have, c.not) {

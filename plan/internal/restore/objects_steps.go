@@ -27,9 +27,9 @@ func changed(f specdiff.Field) string {
 	case f.Hidden:
 		return f.Path + ": another value"
 	case f.Was == "":
-		return f.Path + ": " + f.Is + " comes back"
+		return f.Path + ": " + f.Is + " is added"
 	case f.Is == "":
-		return f.Path + ": " + f.Was + " goes"
+		return f.Path + ": " + f.Was + " is removed"
 	}
 	return f.Path + ": " + f.Was + " becomes " + f.Is
 }
@@ -57,7 +57,7 @@ func differences(now, held state.Spec) []specdiff.Field {
 		}
 	}
 	for _, part := range now.DanglingSince(held) {
-		list = append(list, specdiff.Field{Path: part, Was: "the reference to the deleted one"})
+		list = append(list, specdiff.Field{Path: part, Was: "the reference to the deleted object"})
 	}
 	return list
 }
@@ -134,8 +134,9 @@ func (b objectWriter) warnOfObjects() {
 	}
 	for _, settings := range lost.what {
 		who := lost.names[settings]
-		b.Hazard(diag.NotAsItWas, 0, "", "%s %s back without %s %s: this swarm's engines are older than Docker 29, which has that setting",
-			Services(who), words.Plural(len(who), "comes", "come"), words.Plural(len(who), "its", "their"), settings)
+		b.Hazard(diag.NotAsItWas, 0, "", "%s %s restored without %s %s: this swarm's engines "+
+			"are older than Docker 29, which introduced that setting",
+			Services(who), words.Plural(len(who), "is", "are"), words.Plural(len(who), "its", "their"), settings)
 	}
 }
 
@@ -186,7 +187,7 @@ func (b objectWriter) create(kind string, list []objectMade) data.Definition {
 		reason += ". You did not name these, but services need them: " + words.Few(along, 8)
 	}
 	reason += map[string]string{
-		"secret":  ". Their values go only from the backup to a manager",
+		"secret":  ". Their values are sent directly from the backup to a manager",
 		"service": ". Tasks start once their nodes have the images",
 	}[kind]
 	return b.step(document.CreateObjects, document.Safe, kind, objects, "%s", reason)
@@ -209,7 +210,8 @@ func (b objectWriter) images() {
 		}
 	}
 	if len(tagged) > 0 {
-		b.Hazard(diag.NotAsItWas, 0, "", "The image behind the tag of %s may have changed since the backup, which has no digest of it", words.Few(tagged, 8))
+		b.Hazard(diag.NotAsItWas, 0, "", "The image tag of %s may point to a different image now, "+
+			"because the backup did not record a digest", words.Few(tagged, 8))
 	}
 }
 
@@ -341,7 +343,9 @@ func (b objectWriter) warnOfDangling() {
 			if selection.Find(b.parts.Live, part) == nil && !isAsked(part) {
 				commands = slices.Insert(commands, 0, "requeen apply -restore=latest -only="+part)
 			}
-			b.reportMissing(fmt.Sprintf("Service %s can't start a task: it refers to the deleted %s, and a new one has another ID.", s.Name, part), "Give it the new one, on a manager", commands...)
+			b.reportMissing(fmt.Sprintf("Service %s can't start a task: "+
+				"it refers to the deleted %s, and a new one with that name has a different ID.", s.Name, part),
+				"Point the service to the new one, on a manager", commands...)
 		}
 	}
 }
@@ -360,7 +364,8 @@ func (b objectChoice) reportOtherValues() {
 		}
 		name := cmp.Or(selection.NewName(b.In.Only, held), held.Name+"_old")
 		commands := []string{fmt.Sprintf("requeen apply -restore=%s -only=%s=%s", b.parts.Backup, part, name)}
-		b.reportMissing(fmt.Sprintf("The current %s %s has another value than in the backup, and can't be changed.", held.Kind, held.Name),
+		b.reportMissing(fmt.Sprintf("The current %s %s has a different value than in the backup, and can't be changed.",
+			held.Kind, held.Name),
 			"Unless you want the current value (-exclude="+part+"), use the old one under another name",
 			append(commands, lists.Map(users, func(s state.Spec) string { return repointCommand(s, part, name) })...)...)
 	}

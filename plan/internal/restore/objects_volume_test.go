@@ -66,9 +66,9 @@ func TestAStackComesBackWithItsVolumes(t *testing.T) {
 		"nothing ties it to w1":                     {service: postgres(), says: "--constraint-add node.hostname==w1 db_postgres"},
 		"it is tied to w1":                          {service: with(tied("w1")), says: created, not: "--constraint-add"},
 		"it is tied to the dead w1, and its data come to m3": {service: with(tied("w1")), edit: dies, on: "m3", also: "volume.pgdata",
-			says: "--constraint-rm node.hostname==w1 --constraint-add node.hostname==m3", not: "nothing ties the service"},
+			says: "--constraint-rm node.hostname==w1 --constraint-add node.hostname==m3", not: "no constraint keeps the service"},
 		"it is tied to w1, and its volume is on m3": {service: with(tied("w1")), edit: moved, on: "m3",
-			says: "--constraint-rm node.hostname==w1 --constraint-add node.hostname==m3", not: "nothing ties the service"},
+			says: "--constraint-rm node.hostname==w1 --constraint-add node.hostname==m3", not: "no constraint keeps the service"},
 		"a replica is tied to m3, with a volume of its own": {service: with(func(s *state.Spec) { tied("m3")(s); s.Name = "db_replica" }),
 			says: "create service db_replica", not: "--constraint-add"},
 		"global on other nodes than m3": {service: with(func(s *state.Spec) {

@@ -118,12 +118,13 @@ func (p *Planner) addOlderDatabaseSpecSteps(r *data.Restore) {
 		}
 		b.through, r.Objects = r.Through, cmp.Or(r.Objects, &data.Objects{})
 		b.updateTargetServices(r.To, nil)
-		b.addSpecStepsBeforeData(r, "the spec that ran on its files")
+		b.addSpecStepsBeforeData(r, "the spec that it had when its files were backed up")
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code: diag.ServiceAdapted,
 			Text: fmt.Sprintf("Service %s gets its definition and its image (%s) from backup %s, like its files.",
 				s.Name, state.FindApplication(r.To.Services, s.Name).Image, id),
-			Remedy: "The next deployment gives it the newer ones again. Make sure that those start on these files.",
+			Remedy: "The next deployment brings back the newer definition and image. " +
+				"Make sure that they work with the restored files.",
 		})
 	}
 }

@@ -58,10 +58,10 @@ func (p *Planner) faultsForDataInOtherBackups(r data.Restore) (faults []state.Fa
 			named[held.ID()] = true
 			share := ""
 			if held.Shared {
-				share = ", and its share may not have the data any more"
+				share = ", and the network share may no longer have the data"
 			}
-			text := fmt.Sprintf("%s is not restored: backup %s is made without it%s. "+
-				"Backup %s of %q (%s old) has it: requeen apply -restore=%[4]s -only=%[7]s",
+			text := fmt.Sprintf("%s is not restored: backup %s does not include it%s. "+
+				"Backup %s of block %q (%s old) has it: requeen apply -restore=%[4]s -only=%[7]s",
 				held.ID(), own.ID, share, b.ID, b.Backup, words.Span(p.In.Now.Sub(b.TakenAt)), words.Argument(held.ID()))
 			faults = append(faults, state.NotRestored(text, held.ID()))
 		}

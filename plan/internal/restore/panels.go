@@ -63,7 +63,7 @@ func (b objectWriter) warnOfDependencies(r data.Restore) {
 		kind, isGone := document.TaskOptional, !hasApplication(live, name)
 		switch {
 		case isGone:
-			text += "which is gone and does not come back."
+			text += "which no longer exists and is not restored."
 			isUsedDirectly := slices.ContainsFunc(users, func(user string) bool {
 				return slices.Contains(uses[user], name)
 			})
@@ -71,7 +71,7 @@ func (b objectWriter) warnOfDependencies(r data.Restore) {
 				kind = document.TaskMissing
 			}
 		case len(kept) > 0 && slices.ContainsFunc(users, b.WantsApplication) && !b.from.Backup.IsUndo():
-			text += "whose data are not rolled back: " + words.Some(kept) + "."
+			text += "whose data is not rolled back: " + words.Some(kept) + "."
 		default:
 			continue
 		}
@@ -190,14 +190,14 @@ func (b objectWriter) addPanelTasks(r data.Restore) {
 			b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
 				Code:   diag.PanelDiffers,
 				Text:   panelRecordSideEffectsMessage(panel),
-				Remedy: "Those keep running. Note their settings first.",
+				Remedy: "Those applications keep running. Write down their settings first.",
 			})
 		}
 		if len(kept) > 0 && !restoresRecord && b.from.Backup.IsUndo() {
 			b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
 				Code:   diag.PanelDiffers,
 				Text:   panel.Name + "'s record stays as it is.",
-				Remedy: "If you changed it for the rollback, change it back.",
+				Remedy: "If you changed the record for the rollback, change it back.",
 			}.AsTask(document.TaskOptional))
 		} else if len(kept) > 0 && !restoresRecord {
 			instruction := panel.Revert
@@ -226,7 +226,7 @@ func (p *Planner) warnOfPanelAddress(r data.Restore) {
 			return panel.Is(panels.Workload{Name: a.Name, Image: a.Image})
 		})
 		if hasMoved && runs && panel.NewAddress != "" {
-			p.addRequiredPanelTask(panel.Name+" remembers its old host.", panel.NewAddress)
+			p.addRequiredPanelTask(panel.Name+" still has the address of its old host.", panel.NewAddress)
 		}
 	}
 }
@@ -251,8 +251,8 @@ func panelRecordNotRestoredMessage(panel panels.Panel, list []panels.Workload) s
 // panelRecordSideEffectsMessage returns a sentence on the side effects of restoring a panel's record of its
 // applications.
 func panelRecordSideEffectsMessage(panel panels.Panel) string {
-	return "Restoring the record takes the settings of all applications in " + panel.Name +
-		" back, and the panel forgets those created since this backup."
+	return "Restoring the record reverts the settings of all applications in " + panel.Name +
+		", and the panel forgets the applications created since this backup."
 }
 
 // panelRecordRemedy returns the instruction and the commands for restoring a panel's record of its applications. owner
@@ -263,8 +263,8 @@ func (b objectWriter) panelRecordRemedy(panel panels.Panel, owner string) (instr
 		commands = []string{"requeen apply -restore=" + b.parts.Backup + " -only=" + selection.ApplicationPrefix + owner}
 	}
 	if len(commands) == 0 {
-		return "This backup lacks the record, " + cmp.Or(panel.RecordFile,
-			selection.ApplicationPrefix+owner) + ". Restore that from another one", []string{"requeen backup list"}
+		return "This backup does not have the panel's record, " + cmp.Or(panel.RecordFile,
+			selection.ApplicationPrefix+owner) + ". Restore it from another backup", []string{"requeen backup list"}
 	}
 	cost := panelRecordSideEffectsMessage(panel)
 	others := lists.Filter(b.liveWorkloads(), func(w panels.Workload) bool {
@@ -274,7 +274,8 @@ func (b objectWriter) panelRecordRemedy(panel panels.Panel, owner string) (instr
 		cost += " It also rolls back " +
 			words.Some(lists.Map(others, func(w panels.Workload) string { return w.Name })) + ", data included."
 	}
-	return cost + " If the application was deployed there and is missing, run this" + panel.Reload, commands
+	return cost + " If the application was deployed through the panel and is missing from it, run this" + panel.Reload,
+		commands
 }
 
 // directoryContainsFile reports whether a source is a directory that was backed up, and file is a path inside that

@@ -71,9 +71,9 @@ func TestPanelsAndDependencies(t *testing.T) {
 		"Portainer, a service":  {"application.blog", edits{portainer}, "roll it back", "RQ157"},
 		"Portainer in a stack":  {"application.shop", edits{sharedStack, deleted("shop")}, "It also rolls back infra_db, data included.", "editor"},
 		"newer applications":    {"application.blog", edits{dokployDB, dokploy, deleted("blog")}, "forgets those created since", "also rolls back"},
-		"dependency stays":      {"application.shop", edits{uses}, "shop uses blog, whose data are not rolled back: volume.blog. crm also uses blog. To restore blog too: requeen apply -restore=", "RQ157"},
+		"dependency stays":      {"application.shop", edits{uses}, "shop uses blog, whose data is not rolled back: volume.blog. crm also uses blog. To restore blog too: requeen apply -restore=", "RQ157"},
 		"dependency goes along": {"application.shop application.blog", edits{uses}, "roll them back", "RQ159"},
-		"dependency is gone":    {"stack.shop", edits{uses, deleted("blog")}, "shop uses blog, which is gone", "RQ157"},
+		"dependency is gone":    {"stack.shop", edits{uses, deleted("blog")}, "shop uses blog, which no longer exists", "RQ157"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := plantest.AllWords(plantest.BadRelease(t, c.only, "", func(in *plan.Input) {

@@ -83,7 +83,8 @@ func (p *Planner) comparePasswords(from document.BackupAt, name, container strin
 		return
 	}
 	h := document.Hazard{Code: diag.DatabaseLacks,
-		Text:   fmt.Sprintf("Any restored accounts of %s have the passwords of backup %s. ", name, from.ID),
+		Text: fmt.Sprintf("The restored database accounts of %s have the passwords that they had in backup %s. ",
+			name, from.ID),
 		Remedy: "If a password has changed, log in to the database with the old one, and set the current one again."}
 	if parts.Problem != nil {
 		h.Text += "It is not known whether its secrets or password variables have changed since: " +

@@ -32,14 +32,19 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	through := p.Cluster.Quorum.PreferredManager()
 	switch {
 	case through == nil:
-		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and no manager can be reached to continue it", "Make the host of a manager reachable, then plan again.")
+		stuck(diag.LeftoverStuck, "A data restore was interrupted, and no manager can be reached to continue it",
+			"Make the host of a manager reachable, then plan again.")
 		return
 	case r.Strange != "":
-		stuck(diag.LeftoverStuck, fmt.Sprintf("The label %s of %s is %q, which does not say what is left of an interrupted restore", state.ScaleWaitsLabel, who, r.Strange),
-			fmt.Sprintf("To start them with the current data, type for each service on a manager: docker service update --label-rm %s NAME. The next plan then scales it back up.", state.ScaleWaitsLabel))
+		stuck(diag.LeftoverStuck, fmt.Sprintf("The label %s of %s is %q, "+
+			"which is not a valid record of an interrupted restore", state.ScaleWaitsLabel, who, r.Strange),
+			fmt.Sprintf("To start the services with the current data, run this for each service on a manager: "+
+				"docker service update --label-rm %s NAME. The next plan then scales it back up.",
+				state.ScaleWaitsLabel))
 		return
 	case r.Backup == "":
-		stuck(diag.LeftoverStuck, fmt.Sprintf("The swarm's label %s%s does not say what is left of an interrupted restore: a newer version of requeen wrote it, or something else did", state.RestoreLabel, r.ID),
+		stuck(diag.LeftoverStuck, fmt.Sprintf("The swarm's label %s%s is not a valid record of an interrupted "+
+			"restore: it was written by a newer version of requeen, or by another program", state.RestoreLabel, r.ID),
 			"Plan with the version of requeen that started the restore.")
 		return
 	}
@@ -57,22 +62,24 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		p.Unmet(*data.UnfinishedRollback(goal, r, selection.PartFlags(nil, p.In.Exclude)...))
 		return
 	case r.Ending || cluster.IsRestoreComplete(p.Cluster.Membership.Nodes, r) && !r.NewerSpecs:
-		end("All its data are in place. Scales the services that waited for them back up")
+		end("All its data is in place. Scales the waiting services back up")
 		return
 	case r.Declined:
 		end("Someone has removed the label " + state.ScaleWaitsLabel + " from its services, so they run with the current data. Deletes what was unpacked")
 		return
 	case len(wanted) == 0:
-		end("You left out all its data. Scales the services that wait for them back up, with the current data, and deletes what was unpacked")
+		end("You excluded all its data. " +
+			"Scales the waiting services back up, with the current data, and deletes what was unpacked")
 		return
 	}
 	c, why := p.finder.BackupByID(r.Backup)
 	if c != nil {
 		c, why = p.withRecordedNewerBackups(c, r)
 	}
-	without := " To start them with the current data instead: " + KeepPlaces(wanted)
+	without := " To start the services with the current data instead: " + KeepPlaces(wanted)
 	if c == nil {
-		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and can't continue: "+why, "Fix that, then plan again."+without)
+		stuck(diag.LeftoverStuck, "A data restore was interrupted, and can't continue: "+why,
+			"To continue the restore, resolve that problem and plan again."+without)
 		return
 	}
 	if p.Refill.supersedesPendingRestore(r) {
@@ -89,14 +96,16 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		if len(possible) > 0 && len(r.Newer) == 0 {
 			without = " To restore the other data now: requeen apply -restore=" + r.Backup + selection.Flags("only", possible) + "." + without
 		}
-		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and can't continue: "+u.Reason, "Fix that, then plan again."+without)
+		stuck(diag.LeftoverStuck, "A data restore was interrupted, and can't continue: "+u.Reason,
+			"To continue the restore, resolve that problem and plan again."+without)
 		return
 	}
 	next := data.Restore{ID: r.ID, From: c, List: list, Replace: r.Replace, Through: through, Withheld: r.Waiting, Why: "Continues data restore " + r.ID + ", which was interrupted", Purpose: data.Continuation}
 	next.To = p.places.LiveTarget(c.Backup)
 	if r.NewerSpecs && len(r.Again) == 0 { // else somebody has deployed since
 		if why := p.addNewerSpecSteps(&next); why != "" {
-			stuck(diag.LeftoverStuck, "A recovery was interrupted, and can't take specs from a newer backup. "+why, "Fix that, then plan again."+without)
+			stuck(diag.LeftoverStuck, "A recovery was interrupted, and the specs from a newer backup "+
+				"can't be restored. "+why, "To continue the restore, resolve that problem and plan again."+without)
 			return
 		}
 		p.addOlderDatabaseSpecSteps(&next)
@@ -109,7 +118,8 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	next.Images = p.images.ImageLoads(c.Backup, next.To, func(id string) bool { return slices.Contains(wanted, id) }, false)
 	next.Wait.Faults, u = p.Data.Containers.ChooseContainers(&next, func(c data.Container) bool { return slices.Contains(wanted, c.Held.ID()) })
 	if u != nil {
-		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and can't continue: "+u.Reason, "Fix that, then plan again."+without)
+		stuck(diag.LeftoverStuck, "A data restore was interrupted, and can't continue: "+u.Reason,
+			"To continue the restore, resolve that problem and plan again."+without)
 		return
 	}
 	if r.ID == p.Cluster.Observed.Swarm.Epoch {
@@ -118,7 +128,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	holdsUpNothing := len(r.Waiting)+len(r.Again)+len(r.Stopped)+len(next.List)+len(next.Containers) == 0
 	if away := p.Data.Containers.AwayNodes(c.Backup, wanted); len(away) > 0 && holdsUpNothing {
 		stuck(diag.LeftoverStuck, "A restore of containers was interrupted, and can't continue: "+words.List(away)+" can't be reached",
-			"Fix that, then plan again. To go on without the containers: "+KeepPlaces(wanted))
+			"Make the nodes reachable, then plan again. To continue without the containers: "+KeepPlaces(wanted))
 		return
 	}
 	if len(r.Again) == 0 {
@@ -144,11 +154,14 @@ func (p *Planner) restorableAlone(c *lineage.Candidate, r *cluster.PendingRestor
 // application can tell which of the two is worth more.
 func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore, wanted []string) {
 	names, its := words.List(r.Again), words.Plural(len(r.Again), "its", "their")
-	since := fmt.Sprintf("Someone started %s again (perhaps with docker stack deploy) before %s data from backup %s were restored", names, its, r.Backup)
+	since := fmt.Sprintf("Someone started %s again (perhaps with docker stack deploy) before "+
+		"%s data from backup %s was restored", names, its, r.Backup)
 	keep := KeepPlaces(wanted)
 	if !cluster.HasNoEarlierData(p.Cluster.Membership.Nodes, r) {
 		p.Unmet(cluster.Unmet{Code: diag.RestoreOvertaken, About: cluster.Goal{Value: "the data of " + data.Who(r) + " are back"}, Reason: fmt.Sprintf("%s. The restore began at %s, and the current data may be newer than the backup.", since, words.Time(r.WithheldAt)),
-			Remedy: fmt.Sprintf("Choose. To keep the current data: %[3]s. To go back to the backup and move the current data aside: requeen plan -restore=%[1]s%[2]s", r.Backup, selection.Flags("only", wanted), keep)})
+			Remedy: fmt.Sprintf("Choose which data to keep. To keep the current data: %[3]s. "+
+				"To go back to the backup and move the current data aside: requeen plan -restore=%[1]s%[2]s",
+				r.Backup, selection.Flags("only", wanted), keep)})
 		return
 	}
 	next.ID, next.Replace, next.InPlaceOf, next.Why = p.Data.NewRestoreID(next.From), true, []string{r.ID}, since
@@ -156,7 +169,8 @@ func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore,
 	first := len(p.Plan.Steps) + 1
 	p.Data.RestoreSteps(next)
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.WrittenSince, Step: first, Remedy: "Approve this, or keep the current data: " + keep,
-		Text: fmt.Sprintf("%s. There were no data when the restore began (%s). What %s has written to %s since then is moved aside, not deleted.",
+		Text: fmt.Sprintf("%s. There was no data when the restore began (%s). "+
+			"What %s has written to %s since then is moved aside, not deleted.",
 			since, words.Time(r.WithheldAt), names, words.List(wanted))})
 }
 

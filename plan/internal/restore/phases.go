@@ -121,8 +121,8 @@ func (p *Planner) PlanFiles() {
 			Remedy: diag.Remedy(diag.BackupUnfit),
 		})
 	case !p.Cluster.Quorum.IsSwarmUsable():
-		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm.",
-			Remedy: "Bring the swarm back first: requeen plan. Or get the files onto this machine: requeen backup files"})
+		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager of the swarm is available.",
+			Remedy: "Recover the swarm first: requeen plan. Or get the files onto this machine: requeen backup files"})
 	default:
 		if u := p.Data.FilesStep(goal, c, p.In.Files); u != nil {
 			p.Unmet(*u)
@@ -146,14 +146,14 @@ func (p *Planner) ContinueRestores() {
 		}
 		remedy := "Run requeen apply to bring the nodes back, then plan again."
 		if slices.ContainsFunc(r.Sources, func(source string) bool { return !p.WantsPart(source) }) {
-			remedy = "This plan brings the nodes back first. After that, leave the data out again, " +
-				"or they are restored: requeen apply" + selection.Flags("exclude", p.In.Exclude)
+			remedy = "This plan brings the nodes back first. After that, exclude the data again, " +
+				"or it will be restored: requeen apply" + selection.Flags("exclude", p.In.Exclude)
 		} else if r.Backup != "" && len(r.Sources) > 0 && len(r.Newer) == 0 {
-			remedy += " To restore the data now, without waiting for them: requeen plan -restore=" +
+			remedy += " To restore the data now, without waiting for the nodes: requeen plan -restore=" +
 				r.Backup + selection.Flags("only", r.Sources)
 		}
 		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal(r), Remedy: remedy,
-			Reason: "A restore of their data was interrupted. It continues once the nodes are back."})
+			Reason: "A data restore was interrupted. It continues once the nodes are back."})
 	}
 	if p.Plan.Recovery == nil && slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData) {
 		p.postponeApplicationBackups()
@@ -205,5 +205,5 @@ func (p *Planner) FinishRecovery() {
 	r.Wait.SlowToRestart = delayed
 	p.Data.Await(r)
 	s := &p.Plan.Steps[len(p.Plan.Steps)-1]
-	s.Reason = "Recovery " + r.ID + " has not ended with a backup. " + s.Reason
+	s.Reason = "Recovery " + r.ID + " is not finished, because no backup has been made since. " + s.Reason
 }

@@ -50,8 +50,8 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 			// An unmounted share does not block the restore of the other data.
 			isThisSource := func(id string) bool { return id == held.ID() }
 			if u := p.places.UnmountedShares(c.Backup, isThisSource, p.Cluster.Membership.Nodes); u != nil {
-				leaveOut(fmt.Sprintf("%s Mount the share there, then start its services again. "+
-					"If its data are lost, restore them then: requeen plan -restore=%s -only=%s",
+				leaveOut(fmt.Sprintf("%s Mount the share on that host, then start its services again. "+
+					"If its data is lost, restore it afterwards: requeen plan -restore=%s -only=%s",
 					u.Reason, cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
 			} else if n.Fresh() || !held.Shared && held.Machine != state.MachineMark(n.Host.MachineID) {
 				lost = append(lost, held.ID())
@@ -61,9 +61,8 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 		case p.Cluster.Durability.IsDisposableCopy(held):
 		case !held.Shared && (n == nil || n.IsManager()) && !to.Known: // Otherwise the forecast names its service.
 			leaveOut(fmt.Sprintf("%s was on %s, which is lost, so its service may start without it. "+
-				"To restore it on another node, remove the block of %[2]s, "+
-				"write replaces = [%[2]q] into that node's, and plan again. "+
-				"Afterwards it is: requeen plan -restore=%s -only=%s", held.ID(), held.Node,
+				"To restore it on another node, remove the block of %[2]s, add replaces = [%[2]q] to the other "+
+				"node's block, and plan again. Afterwards run: requeen plan -restore=%s -only=%s", held.ID(), held.Node,
 				cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
 		}
 	}
@@ -162,7 +161,7 @@ func (p *Planner) addApplicationRecoverySteps(r data.Restore, faults []state.Fau
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code:   diag.DataNotHeld,
 			Text:   text,
-			Remedy: "Services that use these data start without them, and the run ends as a failure.",
+			Remedy: "Services that use this data start without it, and the run fails.",
 		})
 	}
 }
@@ -186,7 +185,7 @@ func (p *Planner) warnOfStoppedInitContainers(r data.Restore) {
 					Code: diag.LeftAsItIs,
 					Node: c.Node.Declared.Name,
 					Text: fmt.Sprintf("%s starts with an empty volume %s, which the backup excludes. "+
-						"%s also mounts that, and stays stopped.", user.Held.Name, m.Source, c.Held.Name),
+						"%s also mounts that volume, and stays stopped.", user.Held.Name, m.Source, c.Held.Name),
 					Remedy: fmt.Sprintf("If %s fills the volume, run it on %s", c.Held.Name, c.Node.Declared.Name),
 				}.AsTask(document.TaskOptional, "docker start -a "+c.Held.Name, "docker restart "+user.Held.Name))
 			}

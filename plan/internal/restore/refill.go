@@ -98,8 +98,9 @@ func (p *Refill) checkRepositoriesReadable() *cluster.Unmet {
 		return nil
 	}
 	return &cluster.Unmet{
-		Code:   diag.BackupUnfit,
-		Reason: fmt.Sprintf("Repository %q can't be read, and may hold data for it.", p.Needs[at].Block.Repository),
+		Code: diag.BackupUnfit,
+		Reason: fmt.Sprintf("Repository %q can't be read, and may hold data for this node.",
+			p.Needs[at].Block.Repository),
 		Remedy: "Make the repository reachable, then plan again. " + joinWithoutDataRemedy,
 	}
 }
@@ -229,7 +230,7 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 		before.ID = r.ID // The recovery's continuation then finds these files already restored.
 	}
 	after := before
-	after.ID, after.Why = p.Data.ContainersRestoreID(c), "More comes back after the join"
+	after.ID, after.Why = p.Data.ContainersRestoreID(c), "The remaining data is restored after the join"
 	for _, d := range list {
 		switch isItsOwn := d.Held.Machine == state.MachineMark(d.Node.Host.MachineID) || wasRestored(d); {
 		case isItsOwn && !d.IsGone(), p.isRestoredByContinuation(d):
@@ -237,7 +238,7 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 			return &cluster.Unmet{
 				Code:   diag.BackupUnfit,
 				Reason: unreadable(d.Held),
-				Remedy: "Plan where the identity is. " + joinWithoutDataRemedy,
+				Remedy: "Run the plan on a machine that has the repository's identity file. " + joinWithoutDataRemedy,
 			}
 		default:
 			before.List = append(before.List, d)
@@ -318,9 +319,9 @@ func (p *Refill) belongsOnReplacementHosts(hosts []*cluster.Node, b *state.Backu
 		h := document.Hazard{
 			Code: diag.DataLeftBehind,
 			Node: d.Node,
-			Text: fmt.Sprintf("%s was on %s, whose host is lost. Its service works on %s now, without these data.",
+			Text: fmt.Sprintf("%s was on %s, whose host is lost. Its service now runs on %s, without this data.",
 				held.ID(), held.Node, d.Node),
-			Remedy: fmt.Sprintf("To restore them there: requeen plan -restore=%s -only=%s",
+			Remedy: fmt.Sprintf("To restore the data on that node: requeen plan -restore=%s -only=%s",
 				cmp.Or(held.Earlier, b.ID), words.Argument(held.ID())),
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, h)

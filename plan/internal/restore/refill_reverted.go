@@ -56,13 +56,15 @@ func (p *Refill) warnOfRepeatedOrUndoneRestores() {
 			case part.From == holder.ID:
 				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 					Code: diag.OlderHoldsData,
-					Text: fmt.Sprintf("%s comes from backup %s, to which it was restored after its newest backup.",
+					Text: fmt.Sprintf("%s comes from backup %s, "+
+						"because it was restored from that backup after its newest backup was made.",
 						id, holder.ID),
 					Remedy: "To use another backup, restore it after this plan.",
 				})
 			default:
 				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OlderCopyUsed,
-					Text: fmt.Sprintf("No backup has followed the last restore of %s. Backup %s undoes that restore.",
+					Text: fmt.Sprintf("No backup was made after the last restore of %s. "+
+						"Restoring backup %s undoes that restore.",
 						id, holder.ID),
 					Remedy: "Approve this, and repeat that restore afterwards."})
 			}

@@ -62,7 +62,7 @@ func TestARestoreIntoAnUnfitPlaceIsRefused(t *testing.T) {
 		"volume.pgdata=sidecar":              "sidecar uses both",
 		"volume.pgdata=stage@w9":             "no node w9",
 		"volume.typo=stage":                  "does not hold volume.typo",
-		"directory.traefik=/etc/traefik/old": "lies in the other",
+		"directory.traefik=/etc/traefik/old": "is inside the other",
 		"directory.traefik=/srv/link":        "the same place",
 		"directory.traefik=/srv/file":        "is a file",
 		"directory.traefik=/usr":             "belongs to the host",

@@ -53,8 +53,8 @@ func (p *Planner) planRequestedDataRestore() {
 		p.Unmet(cluster.Unmet{
 			Code:   diag.NotHealthy,
 			About:  goal,
-			Reason: "No manager answers for the swarm, so the services that use the data can't be stopped.",
-			Remedy: "Bring the swarm back first: requeen plan. Or restore the swarm together with its data: " +
+			Reason: "No manager of the swarm is available, so the services that use the data can't be stopped.",
+			Remedy: "Recover the swarm first: requeen plan. Or restore the swarm together with its data: " +
 				"requeen plan -restore=" + c.Backup.ID,
 		})
 		return
@@ -82,7 +82,7 @@ func (p *Planner) planRequestedDataRestore() {
 			About: goal,
 			Reason: fmt.Sprintf("Backup %s holds none of the data that you asked for. It holds %s.",
 				c.Backup.ID, words.Few(selection.PartsOf(c.Backup), selection.MostParts)),
-			Remedy: "Name something that it holds with -only, or leave out -exclude.",
+			Remedy: "Use -only to name a part that the backup holds, or remove -exclude.",
 		})
 		return
 	}
@@ -111,14 +111,14 @@ func (p *Planner) planRequestedDataRestore() {
 			Code:   diag.DataUnfit,
 			About:  goal,
 			Reason: strings.Join(state.FaultTexts(lacks), " "),
-			Remedy: "Fix that, or leave the container out: -exclude=container.NAME",
+			Remedy: "To continue without the container, leave it out: -exclude=container.NAME",
 		})
 	case len(r.List)+len(r.Images)+len(r.Containers) > 0:
 		p.Data.RestoreSteps(r)
 	case slices.ContainsFunc(c.Backup.Containers, func(c state.BackupContainer) bool { return p.NamesPart(c.ID()) }):
-		p.AllThere = "the containers are as in backup " + c.Backup.ID
+		p.AllThere = "the containers already match backup " + c.Backup.ID
 	default:
-		p.AllThere = "every node that needs them has the images of backup " + c.Backup.ID
+		p.AllThere = "no node is missing an image of backup " + c.Backup.ID
 	}
 }
 
@@ -201,8 +201,8 @@ func (p *Planner) planRequestedParts() {
 		p.Unmet(cluster.Unmet{
 			Code:   diag.NotHealthy,
 			About:  goal,
-			Reason: "No manager answers for the swarm, so nothing can be restored into it.",
-			Remedy: "Bring the swarm back first: requeen plan",
+			Reason: "No manager of the swarm is available, so nothing can be restored into the swarm.",
+			Remedy: "Recover the swarm first: requeen plan",
 		})
 		return
 	case p.In.NoLock:
@@ -245,8 +245,8 @@ func (p *Planner) planRequestedParts() {
 	r, u := b.dataChoice().chooseData()
 	for _, o := range b.updated {
 		if withData { // The data would be restored before the release that it belongs to.
-			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data. "+
-				"Or roll its application back: -only="+selection.ApplicationPrefix+selection.ApplicationNameOf(o.Spec),
+			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data. Or roll back its "+
+				"whole application: -only="+selection.ApplicationPrefix+selection.ApplicationNameOf(o.Spec),
 				"Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
 		}
 	}

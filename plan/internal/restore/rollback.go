@@ -130,7 +130,7 @@ func (b *rollback) takeOverInterruptedRollback(r *data.Restore) {
 			r.Withheld = lists.AppendNew(r.Withheld, pending.Waiting...)
 			b.interruptedRollback = pending.Rollback
 		case pending.Rollback != nil || !isTaken:
-			b.refuseRollback(diag.RollbackUnfinished, "Finish that first: requeen apply",
+			b.refuseRollback(diag.RollbackUnfinished, "Finish that restore first: requeen apply",
 				"An interrupted restore from backup %s keeps %s stopped", pending.Backup, words.Some(users))
 		}
 	}
@@ -179,11 +179,11 @@ func (b *rollback) recordRollbackInPlan(r data.Restore) {
 	case b.interruptedRollback != nil: // The interrupted rollback made its backup before it replaced anything.
 		d.ID = b.interruptedRollback.ID
 	case b.In.SkipBackup:
-		why = "you gave -skip-backup"
+		why = "you passed -skip-backup"
 	case len(undone) == 0:
 		why = "no service or container of " + words.Some(b.applications) + " is left"
 	case block == nil:
-		why = "no backup block takes the applications"
+		why = "no backup block covers the applications"
 	default:
 		d.BackupBlock = block.Name
 		if block.Applications != nil &&
@@ -194,14 +194,15 @@ func (b *rollback) recordRollbackInPlan(r data.Restore) {
 	replacesData := slices.ContainsFunc(r.List, func(d data.Restored) bool { return !d.Fills })
 	if replacesData && d.BackupBlock != "" {
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
-			Text:   "A backup for the undo comes first. Later writes are only in the data that are moved aside.",
-			Remedy: "To avoid them, keep the clients away."})
+			Text: "A backup is made first, so that the rollback can be undone. " +
+				"Writes after that backup are kept only in the data that is moved aside.",
+			Remedy: "To avoid such writes, stop the clients first."})
 	}
 	if why != "" {
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
 			Code:   diag.LeftAsItIs,
 			Text:   "No backup is made first, so no command undoes this rollback: " + why + ".",
-			Remedy: "Data that are replaced are still moved aside. To list them afterwards: requeen status -all",
+			Remedy: "Replaced data is still moved aside. To list it afterwards: requeen status -all",
 		})
 	}
 }

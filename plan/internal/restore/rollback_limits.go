@@ -27,7 +27,7 @@ func (b *rollback) refuseChangesToSharedParts(r data.Restore) {
 		others := lists.Set(slices.DeleteFunc(users, b.WantsApplication))
 		if len(others) > 0 && !state.NamedBy(b.only, id) {
 			b.refuseRollback(diag.SharedPart, fmt.Sprintf("To leave it as it is, add -exclude=%[1]s. "+
-				"To take it back for all who use it, add -only=%[1]s", words.Argument(id)),
+				"To roll it back for all applications that use it, add -only=%[1]s", words.Argument(id)),
 				"%s also %s %s, and would be changed by the rollback", words.Some(others),
 				words.Plural(len(others), "uses", "use"), id)
 		}
@@ -92,7 +92,7 @@ func (b *rollback) applicationsUsingTag(load data.ImageLoad) (names []string) {
 // be restored or the backup lacks data that the application mounts.
 func (b *rollback) refuseIncompleteRollback() {
 	if len(b.lacks) > 0 {
-		b.refuseRollback(diag.DataUnfit, "Fix that, or leave the container out: -exclude=container.NAME",
+		b.refuseRollback(diag.DataUnfit, "To continue without the container, leave it out: -exclude=container.NAME",
 			"%s", strings.Join(state.FaultTexts(b.lacks), " "))
 	}
 	var ids []string
@@ -158,7 +158,7 @@ func (b *rollback) warnOfPartsNotRolledBack(r data.Restore) {
 	if len(kept) > 0 {
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
 			Code:   diag.LeftAsItIs,
-			Text:   "Not rolled back, since it is excluded or not in the backup: " + words.Few(kept, 8) + ".",
+			Text:   "Not rolled back (excluded, or not in the backup): " + words.Few(kept, 8) + ".",
 			Remedy: "Check that the rest of the application can work with that.",
 		})
 	}
@@ -166,25 +166,25 @@ func (b *rollback) warnOfPartsNotRolledBack(r data.Restore) {
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
 			Code:   diag.LeftAsItIs,
 			Remedy: b.oldImageRemedy(),
-			Text: b.unknownImagesMessage(unknown) + " The application gets what such a tag means now. " +
-				"If the bad release came under the same tag, it runs again, also on restored data.",
+			Text: b.unknownImagesMessage(unknown) + " The application gets the image that the tag points to now. " +
+				"If the bad release has the same tag, it runs again, even on the restored data.",
 		}.AsTask(document.TaskRequired))
 	}
 }
 
 // oldImageRemedy returns the remedy for an image that the backup can't restore.
 func (b *rollback) oldImageRemedy() string {
-	const deploy = "Deploy the old image by its digest or by a tag of its own"
+	const deploy = "Deploy the old image by its digest or by a unique tag"
 	block := b.Cluster.Declared.Backup(b.from.Backup.Backup)
 	if block != nil && block.Applications != nil && block.Applications.Images == schema.ImagesAll {
 		return deploy
 	}
-	return deploy + `. For later backups to hold such images: applications { images = "all" }`
+	return deploy + `. To include such images in future backups: applications { images = "all" }`
 }
 
 // unknownImagesMessage returns a sentence that says that the backup does not record which images some tags referred to.
 func (b *rollback) unknownImagesMessage(images []string) string {
-	return fmt.Sprintf("Backup %s does not say which image was behind %s.", b.parts.Backup, words.Few(images, 8))
+	return fmt.Sprintf("Backup %s does not record which image %s pointed to.", b.parts.Backup, words.Few(images, 8))
 }
 
 // imagesNotRolledBack returns the services' image tags that are not rolled back: those that -exclude names, and those
@@ -216,12 +216,12 @@ func (b *rollback) finishWithoutSteps(r data.Restore) {
 	if _, unknown := b.imagesNotRolledBack(); len(unknown) > 0 {
 		b.refuseRollback(diag.DataUnfit, b.oldImageRemedy()+". To keep the current image, add"+
 			selection.Flags("exclude", lists.Map(unknown, data.ImagePart)),
-			"%s Nothing else is to be changed", b.unknownImagesMessage(unknown))
+			"%s Nothing else needs to be changed", b.unknownImagesMessage(unknown))
 		return
 	}
 	b.warnOfPartsNotRolledBack(r)
 	b.writer().warnOfDependencies(r)
-	b.AllThere = "all that you ask for is as in backup " + b.parts.Backup
+	b.AllThere = "everything that you asked for already matches backup " + b.parts.Backup
 }
 
 // warnOfUnrestoredStackParts warns about the images, data and added services that -only=stack.NAME leaves unchanged,
@@ -248,9 +248,9 @@ func (b objectWriter) warnOfUnrestoredStackParts(r data.Restore) {
 		if len(kept) > 0 {
 			b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
 				Code: diag.LeftAsItIs,
-				Text: fmt.Sprintf("stack.%s restores specs and what is missing. It leaves as they are: %s.",
+				Text: fmt.Sprintf("stack.%s restores only specs and missing parts. It does not change: %s.",
 					name, strings.Join(kept, "; ")),
-				Remedy: fmt.Sprintf("To take all of it back: requeen apply -restore=%s -only=%s%s",
+				Remedy: fmt.Sprintf("To roll back the whole application: requeen apply -restore=%s -only=%s%s",
 					b.parts.Backup, selection.ApplicationPrefix, name),
 			})
 		}

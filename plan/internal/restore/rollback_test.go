@@ -94,15 +94,15 @@ func TestRollback(t *testing.T) {
 		"the backup lacks the data": {edit: func(in *plan.Input) { b := &in.State.Repositories[0].Backups[0]; b.Data = b.Data[1:] },
 			says: "does not hold volume.shop_files, so the old release would run on the current data"},
 		"a stack says what stays": {only: "stack.shop", steps: "update-service, await-services",
-			says: "the image shop:1, which is not the one in the backup; the data in volume.shop_files; shop_worker, added since the backup. To take all of it back: requeen apply -restore="},
+			says: "the image shop:1, which is not the one in the backup; the data in volume.shop_files; shop_worker, added since the backup. To roll back the whole application: requeen apply -restore="},
 		"a stack with nothing to do": {only: "stack.shop", exclude: "service.shop_web", edit: func(in *plan.Input) {
 			parts := &in.State.Parts[0]
 			parts.Held, parts.Live = append(parts.Held, plantest.Shop()[0]), append(parts.Live, plantest.Shop()[0])
 		}, says: "-only=application.shop"},
-		"later writes":                            {steps: whole, says: "Later writes are only in the data that are moved aside"},
-		"an unknown image":                        {edit: fromRegistry, steps: "quiesce, " + volume + specs + end, says: "does not say which image was behind shop:1"},
+		"later writes":                            {steps: whole, says: "Writes after that backup are kept only in the data that is moved aside"},
+		"an unknown image":                        {edit: fromRegistry, steps: "quiesce, " + volume + specs + end, says: "does not record which image shop:1 pointed to"},
 		"only an unknown image":                   {exclude: "volume.*", edit: sameSpecs, says: "To keep the current image, add -exclude=image.shop:1"},
-		"an unknown image is excluded":            {exclude: "volume.* image.shop:1", edit: sameSpecs, says: "all that you ask for is as in backup"},
+		"an unknown image is excluded":            {exclude: "volume.* image.shop:1", edit: sameSpecs, says: "everything that you asked for already matches backup"},
 		"a panel's directory that was not opened": {edit: inPanel("/etc/panel/shop/files", "/etc/panel"), says: "RQ281 blog also uses directory./etc/panel"},
 		"a directory of an application that is down": {says: "RQ281 wiki also uses directory./etc/panel", edit: func(in *plan.Input) {
 			inPanel("/etc/panel", "/srv/blog")(in)

@@ -171,7 +171,7 @@ func unreadableDirectoryGoal(b *state.Backup, outer state.BackupData, why string
 		Code:   diag.BackupUnfit,
 		About:  cluster.Goal{Value: "restore the applications' files in " + outer.Path},
 		Reason: words.Sentence(fmt.Sprintf("%s of backup %s can't be read: %s", outer.ID(), b.ID, why)),
-		Remedy: "Fix that, or name another backup. To keep the current files, add -exclude=" + words.Argument(outer.ID()),
+		Remedy: "Name another backup. To keep the current files, add -exclude=" + words.Argument(outer.ID()),
 	}
 }
 
@@ -300,7 +300,7 @@ func (p *InnerSources) withRenamedSources(c *lineage.Candidate, parts []string) 
 			return c, refuse(fmt.Sprintf("Backup %s does not hold %s; it holds %s", b.ID, old,
 				cmp.Or(words.Few(others, selection.MostParts), "no data")),
 				words.DidYouMean(old, slices.DeleteFunc(others, func(id string) bool { return id == old }),
-					"Name one of those, or another backup. To see what a backup holds: requeen backup show"))
+					"Name one of those parts, or another backup. To see what a backup holds: requeen backup show"))
 		}
 		from, _ := p.Cluster.Locator.PlaceOf(&b, *held)
 		d := held.WithoutPlace()
@@ -320,17 +320,17 @@ func (p *InnerSources) withRenamedSources(c *lineage.Candidate, parts []string) 
 // invalidDestinationReason returns the reason and the remedy if a source that was backed up at from can't be restored
 // to the location to. It returns two empty strings if the destination is valid.
 func (p *InnerSources) invalidDestinationReason(held state.BackupData, from, to *cluster.Source) (reason, remedy string) {
-	const another = "Name another place after the equals sign."
+	const another = "Name another destination after the equals sign."
 	n, old, into := p.Cluster.Membership.Node(to.Node), cmp.Or(from.Volume, from.Path), cmp.Or(to.Volume, to.Path)
 	if n == nil {
-		return "The configuration has no node " + to.Node, "Name one of its nodes: OLD=NEW@NODE"
+		return "The configuration has no node " + to.Node, "Name a declared node: OLD=NEW@NODE"
 	}
 	storage := cmp.Or(n.Host.Storage, &state.Storage{})
 	oldPath, newPath := realPathOf(from, storage), realPathOf(to, storage)
 	isNested := oldPath != "" && newPath != "" && (state.Within(oldPath, newPath) || state.Within(newPath, oldPath))
 	switch kind := cmp.Or(storage.Path(to.Path), &state.LocalPath{}).Kind; {
 	case (from.Node == to.Node || to.Shared) && (old == into || isNested):
-		return into + " and " + old + " are the same place, or one lies in the other", another
+		return into + " and " + old + " are the same location, or one is inside the other", another
 	case to.Path != "" && (!applications.IsData(newPath, n.Host.Engine.DataRoot) ||
 		state.Within(n.Host.Engine.DataRoot, newPath) || kind == state.PathSpecial):
 		return into + " belongs to the host or to Docker", another
@@ -349,8 +349,9 @@ func (p *InnerSources) invalidDestinationReason(held state.BackupData, from, to 
 		return old != "" && data.Uses(a, from) && data.Uses(a, to)
 	})
 	if both != nil {
-		return fmt.Sprintf("%s uses both %s and %s, and this restore stops no user of %[2]s", both.Name, old, into),
-			"Stop it yourself, then type the command again."
+		return fmt.Sprintf("%s uses both %s and %s, and this restore does not stop anything that uses %[2]s",
+				both.Name, old, into),
+			"Stop that service or container yourself, then run the command again."
 	}
 	return "", ""
 }
