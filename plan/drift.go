@@ -251,7 +251,8 @@ func Waiting(cfg *schema.Config, st *state.State) (texts []string) {
 			return nil
 		}
 		slices.Sort(resting)
-		return []string{fmt.Sprintf("%s %s no tasks while %s is at work on the cluster (since %s). That run starts %s again. If it is dead, try again in a minute.",
+		return []string{fmt.Sprintf("%s %s no tasks while %s is working on the cluster (since %s). "+
+			"That run starts %s again. If that run has died, try again in a minute.",
 			words.List(resting), words.Plural(len(resting), "has", "have"), l.Owner, words.Time(l.CreatedAt), words.Plural(len(resting), "it", "them"))}
 	}
 	for _, r := range pending {

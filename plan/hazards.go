@@ -139,7 +139,7 @@ func (p *planner) repositoryHazards(r *state.Repository) {
 			then = "This plan does not wait for that run"
 		}
 		if p.In.NoLock {
-			then = "With -lock=false, apply does not wait for that run, which may be at work on the same hosts"
+			then = "With -lock=false, apply does not wait for that run, which may be working on the same hosts"
 		}
 		p.held(l, "%s has locked repository %q since %s. %s", cmp.Or(l.Owner, "Another run"), r.Name, words.Time(l.CreatedAt), then)
 	}
@@ -162,7 +162,8 @@ func (p *planner) repositoryHazards(r *state.Repository) {
 		p.Hazard(diag.BackupDamaged, 0, "", "Repository %q has damaged backups. They are ignored: %s", r.Name, words.List(damaged))
 	}
 	if c := p.Cluster.Declared.Repository(r.Name); c != nil && latest.NeverOpened(c) && readable {
-		p.Hazard(diag.NeverOpened, 0, "", "Repository %q has no identity here, so its backups can't be test-decrypted. Check that you still have the key", r.Name)
+		p.Hazard(diag.NeverOpened, 0, "", "Repository %q has no identity on this machine, "+
+			"so its backups can't be test-decrypted. Check that you still have the key", r.Name)
 	}
 }
 
@@ -239,7 +240,7 @@ func (p *planner) lockHazard() {
 	}
 	then := "Until that run ends, apply refuses to start"
 	if p.In.NoLock {
-		then = "With -lock=false, apply does not wait for that run, which may be at work on the same hosts"
+		then = "With -lock=false, apply does not wait for that run, which may be working on the same hosts"
 	}
 	p.held(l, "%s has locked the cluster since %s. %s", l.Owner, words.Time(l.CreatedAt), then)
 }
@@ -247,7 +248,8 @@ func (p *planner) lockHazard() {
 // held tells of a lock, with what removes this one.
 func (p *planner) held(l *state.Lock, format string, args ...any) {
 	p.Hazard(diag.LockHeld, 0, "", format, args...)
-	p.Plan.Hazards[len(p.Plan.Hazards)-1].Remedy = fmt.Sprintf("Wait for it. If its machine is gone for good: requeen force-unlock %d", l.Number)
+	p.Plan.Hazards[len(p.Plan.Hazards)-1].Remedy = fmt.Sprintf("Wait for that run. "+
+		"If its machine is gone for good: requeen force-unlock %d", l.Number)
 }
 
 // hostHazards tells what of the declared managers, and of the hosts of data that is backed up,
@@ -275,7 +277,10 @@ func (p *planner) hostHazards(needs []*cluster.Need) {
 		if !h.Service.Stopped() && n.State.State != NodeStopped { // else it can't answer
 			tell(cluster.EngineProblem, h.Engine.Problem, diag.EngineUnanswered, name+"'s engine: ")
 		} else if d := n.Diagnosis(); d.Crashed && d.Repair != cluster.SetAsideFile && n.State.State != NodeDamaged {
-			tell(cluster.LastWords, &state.Problem{Text: fmt.Sprintf("it stopped by itself, with the message %q", d.Words), Remedy: "If the cause is still there, fix it first. Otherwise the engine stops again."}, diag.EngineUnanswered, name+"'s engine: ")
+			tell(cluster.LastWords, &state.Problem{
+				Text:   fmt.Sprintf("it stopped by itself, with the message %q", d.Words),
+				Remedy: "If the cause remains, fix it first. Otherwise the engine stops again.",
+			}, diag.EngineUnanswered, name+"'s engine: ")
 		}
 		tell(cluster.DiskProblem, h.SwarmDir.Problem, diag.DiskUnread, name+"'s swarm directory: ")
 		tell(cluster.LogProblem, h.SwarmDir.RaftProblem, diag.DiskUnread, name+": ")
@@ -349,7 +354,7 @@ func (p *planner) helperHazards(s Step) {
 		case s.Drill == name && p.hosts.IsUnrelayed(n):
 			warn(n, "The drill can't run on "+name)
 		case s.Kind == ArchiveData && isIncrementalOn(s, name):
-			warn(n, "The data of "+name+" are stored as full archives")
+			warn(n, "The data of "+name+" is stored as full archives")
 		case s.Kind == PutSchedule:
 			warn(n, "Scheduled runs can't use sudo, unlock a manager or store only changes on "+name)
 		}
@@ -369,15 +374,23 @@ func (p *planner) scheduledResticHazards(s Step) {
 	on := p.Cluster.Membership.Node(s.Node)
 	for _, n := range p.Cluster.Membership.Nodes {
 		if h := n.Host; h.System != "" && h.System != on.Host.System && !h.Restic.IsUsable() {
-			p.Plan.Hazards = append(p.Plan.Hazards, Hazard{Code: diag.ResticMissing, Step: s.ID, Node: n.Declared.Name, Remedy: state.InstallRestic(n.Declared.Name),
-				Text: fmt.Sprintf("Scheduled runs can't back up data on %s: it has no usable restic, and that of %s is no program for %s.", n.Declared.Name, s.Node, h.System)})
+			p.Plan.Hazards = append(p.Plan.Hazards, Hazard{
+				Code:   diag.ResticMissing,
+				Step:   s.ID,
+				Node:   n.Declared.Name,
+				Remedy: state.InstallRestic(n.Declared.Name),
+				Text: fmt.Sprintf("Scheduled runs can't back up data on %s: it has no usable restic, "+
+					"and the restic on %s is not built for %s.", n.Declared.Name, s.Node, h.System),
+			})
 		}
 	}
 }
 
 func (p *planner) strayScheduleHazards() {
 	for _, b := range StraySchedules(p.Cluster.Declared, p.Cluster.Observed, p.In.Now) {
-		p.Hazard(diag.ScheduleStray, 0, b.ScheduledOn, "%s is not in the configuration, but a schedule there made the %q backup %s, %s ago. Its timer, its keys and an old configuration are still on that host, unless someone has removed them",
+		p.Hazard(diag.ScheduleStray, 0, b.ScheduledOn, "%s is not in the configuration, "+
+			"but a schedule on that host made the %q backup %s, %s ago. "+
+			"Its timer, its keys and an old configuration are still on that host, unless someone has removed them",
 			b.ScheduledOn, b.Backup, b.ID, words.Span(p.In.Now.Sub(b.TakenAt)))
 		p.Plan.Hazards[len(p.Plan.Hazards)-1].Remedy = state.StrayScheduleRemedy(&b)
 	}

@@ -96,7 +96,7 @@ func TestThePlanNamesAContainerWhoseImageIsGone(t *testing.T) {
 			b.Containers = []state.BackupContainer{plantest.HeldContainer("shop", "w1", nil)}
 			in.State.Registries = map[string]state.RegistryAnswer{plan.ContainerWork{Backup: b.ID, Source: "container.shop@w1"}.ImageKey(): {Has: has}}
 		})
-		if plantest.Warns(p, diag.ServiceWontRun, "Container shop can't be made") != (has == state.Absent) {
+		if plantest.Warns(p, diag.ServiceWontRun, "Container shop can't be recreated") != (has == state.Absent) {
 			t.Errorf("the image is %v:\n%s", has, plantest.AllWords(p))
 		}
 	}

@@ -150,8 +150,8 @@ func (p *planner) refuseIfTargetsSplitRecovery() bool {
 		Code:  diag.RecoveryTargeted,
 		About: cluster.Goal{Value: "plan a recovery for " + back + " alone"},
 		Reason: fmt.Sprintf("The cluster needs a recovery: %s. "+
-			"Its steps depend on each other, so they can't be run in part: "+
-			"that could leave the cluster without a quorum, or with two swarms.",
+			"Its steps depend on each other, so -target can't run only some of them. "+
+			"That could leave the cluster without a quorum, or with two swarms.",
 			all.Summary),
 		Remedy: diag.Remedy(diag.RecoveryTargeted),
 	})
@@ -166,7 +166,8 @@ func (p *planner) withTargetsPrefix(summary string) string {
 	}
 	switch {
 	case len(p.Plan.Away) > 0:
-		summary = "no steps, but " + words.List(p.Plan.Away) + " " + words.Plural(len(p.Plan.Away), "is away", "are away")
+		summary = "no steps, but " + words.List(p.Plan.Away) + " " +
+			words.Plural(len(p.Plan.Away), "is unavailable", "are unavailable")
 	case len(p.Plan.Steps) == 0 && len(p.Plan.Unmet) == 0:
 		summary = "nothing to do"
 	}

@@ -49,7 +49,7 @@ var staleCases = map[string]struct {
 	"the one to stop leads": {managers: 3, after: func(st *state.State) {
 		plantest.Member(st, "m1").Leader, plantest.Member(st, "m2").Leader = false, true
 	},
-		want: []plan.ChangeKind{plan.LeaderMoved}, says: "m2 leads now"},
+		want: []plan.ChangeKind{plan.LeaderMoved}, says: "m2 is the leader now"},
 	"it leads, but was stopped already": {managers: 3, after: func(st *state.State) {
 		plantest.Member(st, "m1").Leader, plantest.Member(st, "m2").Leader = false, true
 	},
@@ -60,7 +60,7 @@ var staleCases = map[string]struct {
 	"the only manager is in hand": {managers: 1, after: func(st *state.State) { plantest.Down(st, "m1"); plantest.Silent(st, "no answer") },
 		done: plan.Done{Steps: 1, Node: "m1"}},
 	"the only manager is gone": {managers: 1, after: func(st *state.State) { plantest.Down(st, "m1"); plantest.Silent(st, "no answer") },
-		want: []plan.ChangeKind{plan.SwarmGone}, says: "No manager answers"},
+		want: []plan.ChangeKind{plan.SwarmGone}, says: "No manager of the swarm answers"},
 	"nobody answers while m2 is in hand": {managers: 3, after: func(st *state.State) { plantest.Silent(st, "no answer") },
 		done: plan.Done{Steps: 1, Node: "m2"}, want: []plan.ChangeKind{plan.SwarmGone}},
 	"a manager joined": {managers: 3, after: func(st *state.State) { st.Swarm.Nodes = plantest.Observed(4).Swarm.Nodes },

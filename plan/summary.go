@@ -75,7 +75,8 @@ func (p *planner) summary(needs []*cluster.Need) string {
 		text = words.Count(len(needs), "backup is", "backups are") + " fresh"
 	}
 	if len(p.Plan.Away) > 0 {
-		return "no steps: " + text + ", but " + words.List(p.Plan.Away) + " " + words.Plural(len(p.Plan.Away), "is away", "are away")
+		return "no steps: " + text + ", but " + words.List(p.Plan.Away) + " " +
+			words.Plural(len(p.Plan.Away), "is unavailable", "are unavailable")
 	}
 	return "nothing to do: " + text
 }

@@ -53,7 +53,7 @@ func TestTargetBackup(t *testing.T) {
 		t.Errorf("a node without differences: %s, %+v, %q", plantest.StepsOf(p), p.Unmet, p.Summary)
 	}
 	plantest.Lose(in.State, "m1")
-	if p := targeted(t, in, "m1"); p.Summary != "partial, for m1 alone: no steps, but m1 is away" {
+	if p := targeted(t, in, "m1"); p.Summary != "partial, for m1 alone: no steps, but m1 is unavailable" {
 		t.Errorf("a node out of reach: %s, %+v, %q", plantest.StepsOf(p), p.Unmet, p.Summary)
 	}
 }

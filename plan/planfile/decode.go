@@ -58,7 +58,7 @@ func Decode(document []byte) (p *plan.Plan, digest string, err error) {
 	}
 	whole := append(bytes.TrimSuffix(bytes.Clone(body), []byte(",\n")), "\n}\n"...)
 	if err := json.Unmarshal(whole, &version); err != nil {
-		return nil, "", fmt.Errorf("the plan file is no JSON document: %w", err)
+		return nil, "", fmt.Errorf("the plan file is not a JSON document: %w", err)
 	}
 	if version.FormatVersion != plan.FormatVersion {
 		return nil, "", &VersionError{version.FormatVersion}
@@ -76,7 +76,7 @@ func Decode(document []byte) (p *plan.Plan, digest string, err error) {
 		return nil, "", err
 	}
 	if !bytes.Equal(again, document) {
-		return nil, "", &AlteredError{"it is not in the form in which plans are written"}
+		return nil, "", &AlteredError{"its formatting differs from how requeen writes plans"}
 	}
 	return p, digest, nil
 }
@@ -90,21 +90,23 @@ func split(document []byte) (body []byte, digest string, err error) {
 	case len(document) == 0:
 		return nil, "", &AlteredError{"it is empty"}
 	case bytes.HasPrefix(document, []byte("\xff\xfe")), bytes.HasPrefix(document, []byte("\xfe\xff")), bytes.HasPrefix(document, []byte("\xef\xbb\xbf")):
-		return nil, "", &AlteredError{"it was saved anew with a byte order mark (as by PowerShell or an editor on Windows)"}
+		return nil, "", &AlteredError{"it was saved again with a byte order mark (as by PowerShell or an editor on " +
+			"Windows)"}
 	case bytes.Contains(document, []byte("\r\n")):
-		return nil, "", &AlteredError{"its line ends were turned into CRLF (as by git or an editor on Windows)"}
+		return nil, "", &AlteredError{"its line endings were converted to CRLF (as by git or an editor on Windows)"}
 	}
 	at := bytes.LastIndex(document, []byte(digestPrefix))
 	if at < 0 {
-		return nil, "", &AlteredError{"it has no digest; it was cut short, or is no plan file"}
+		return nil, "", &AlteredError{"it has no digest; it is truncated, or is not a plan file"}
 	}
 	body, tail := document[:at], string(document[at+len(digestPrefix):])
 	hex, ok := strings.CutSuffix(tail, digestSuffix)
 	if !ok || !digestForm.MatchString(hex) {
-		return nil, "", &AlteredError{"its digest is not the last thing in it"}
+		return nil, "", &AlteredError{"it does not end with a complete digest"}
 	}
 	if want := sum(body); want != hex {
-		return nil, "", &AlteredError{fmt.Sprintf("it says sha256:%s, its bytes have sha256:%s", hex, want)}
+		return nil, "", &AlteredError{fmt.Sprintf("its recorded digest is sha256:%s, but its content has sha256:%s",
+			hex, want)}
 	}
 	return body, "sha256:" + hex, nil
 }

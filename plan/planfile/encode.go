@@ -39,7 +39,7 @@ func Encode(p *plan.Plan) (document []byte, digest string, err error) {
 	sum := sum(body)
 	document = append(append(body, digestPrefix+sum...), digestSuffix...)
 	if len(document) > MaxSize {
-		return nil, "", errors.New("the plan is larger than a plan file may be")
+		return nil, "", errors.New("the plan exceeds the maximum size of a plan file")
 	}
 	return document, "sha256:" + sum, nil
 }

@@ -115,7 +115,7 @@ func (k *keeping) copied(s document.Step) error {
 	id, from := cmp.Or(s.Copy.ID, planMade), s.Copy.From+"\x00"+s.Backup
 	sources, sound := k.data[from][id]
 	if !sound {
-		return fmt.Errorf("step %d: %s of %s is copied, and %s does not hold it", s.ID, id, s.Backup, s.Copy.From)
+		return fmt.Errorf("step %d: %s of %s is copied, but %s does not hold it", s.ID, id, s.Backup, s.Copy.From)
 	}
 	k.stored++
 	if k.verified[from][id] {

@@ -40,7 +40,7 @@ func (s *Simulation) recovery(step document.Step) error {
 	case document.Hold, document.Fence:
 		if id := s.byName[name]; s.up[id] {
 			if m := s.Margin(); m.Spare >= 0 && !s.GivenUp {
-				return wrong("%s is held while a quorum is up", name)
+				return wrong("%s is fenced while a quorum is up", name)
 			}
 			s.up[id] = false
 		}
@@ -51,12 +51,12 @@ func (s *Simulation) recovery(step document.Step) error {
 		}
 	case document.Prepare:
 		if s.Rung == document.RungForce && !s.held[name] {
-			return wrong("%s's log is read before it is held, so it may not be whole", name)
+			return wrong("%s's Raft log is read before the node is fenced, so the log may be incomplete", name)
 		}
 		s.prepared[name] = true
 	case document.Restore:
 		if !s.held[name] || !s.prepared[name] {
-			return wrong("%s's directory is replaced before it is held and the new one laid beside it", name)
+			return wrong("%s's directory is replaced before the node is fenced and the new directory is prepared", name)
 		}
 		s.swapped[name], s.kept.raft[name] = true, true
 	case document.Start, document.Unlock:
@@ -67,7 +67,7 @@ func (s *Simulation) recovery(step document.Step) error {
 		return s.join(step)
 	case document.RotateUnlockKey, document.Check, document.AwaitServices:
 		if m := s.Margin(); m.Spare < 0 {
-			return wrong("a %s needs a swarm that answers, and none has a quorum", step.Kind)
+			return wrong("a %s step needs a running swarm, but none has a quorum", step.Kind)
 		}
 	case document.RemoveNode, document.Await: // no manager changes by them
 	default:
@@ -82,7 +82,8 @@ func (s *Simulation) bringUp(step document.Step) error {
 		s.let(name)
 		id, known := s.byName[name]
 		if s.Margin().Spare >= 0 && s.kept.raft[name] && !s.swapped[name] && !slices.Contains(s.order, id) {
-			return fmt.Errorf("step %d: %s holds state of a swarm that was left, and is started beside the one that answers: two clusters with one ID", step.ID, name)
+			return fmt.Errorf("step %d: %s holds the state of an abandoned swarm, "+
+				"and is started next to the running one: two clusters with one ID", step.ID, name)
 		}
 		if !known || s.swapped[name] {
 			continue // it comes up in no swarm

@@ -93,21 +93,21 @@ func TestTheSimulationRefusesBadRecoveries(t *testing.T) {
 		"one is out of reach": {alone, out(lostThree(), "m3"), unfenced, ""},
 		"restored over":       {putIn(leftOut(whole, 0), 1, recoveryStep(document.Hold, "m1")), lostThree(), &document.Recovery{ID: "r", Rung: document.RungRestore, Node: "m1"}, ""},
 
-		"held while a quorum is up":        {[]document.Step{recoveryStep(document.Hold, "m2")}, well, force(), "held while a quorum is up"},
-		"fenced while a quorum is up":      {[]document.Step{recoveryStep(document.Fence, "m1")}, well, force(), "held while a quorum is up"},
-		"read before it is held":           {leftOut(whole, 0), lostThree(), force(), "before it is held"},
-		"not prepared":                     {leftOut(whole, 1), lostThree(), force(), "the new one laid beside it"},
+		"held while a quorum is up":        {[]document.Step{recoveryStep(document.Hold, "m2")}, well, force(), "fenced while a quorum is up"},
+		"fenced while a quorum is up":      {[]document.Step{recoveryStep(document.Fence, "m1")}, well, force(), "fenced while a quorum is up"},
+		"read before it is held":           {leftOut(whole, 0), lostThree(), force(), "before the node is fenced"},
+		"not prepared":                     {leftOut(whole, 1), lostThree(), force(), "the new directory is prepared"},
 		"a fence is left out":              {leftOut(whole, 3), lostThree(), force(), "nothing keeps m3 from starting: two clusters with one ID"},
 		"the swap is left out":             {leftOut(whole, 4), lostThree(), force(), "before its prepared directory is in place"},
 		"the start is left out":            {leftOut(whole, 5), lostThree(), force(), "and its engine runs"},
 		"joined before anybody leads":      {leftOut(whole, 6), lostThree(), force(), "a swarm without a quorum"},
-		"never let go":                     {leftOut(whole, 8), lostThree(), force(), "m3 is held, and not let go by the end"},
+		"never let go":                     {leftOut(whole, 8), lostThree(), force(), "m3 is fenced, and not released by the end"},
 		"a manager runs":                   {leftOut(whole, 2), running, force(), "nothing keeps m2 from starting"},
 		"a manager waits for a quorum":     {leftOut(whole, 2), waiting, force(), "nothing keeps m2 from starting"},
 		"not probed":                       {alone, out(lostThree(), "m3"), force(), "m3 can't be fenced, and is not probed"},
 		"forced twice":                     {putIn(whole, 7, recoveryStep(document.Init, "m1")), lostThree(), force(), "two clusters with one ID"},
 		"an old manager is started beside": {putIn(alone, 6, recoveryStep(document.Start, "m3")), loose, unfenced, "two clusters with one ID"},
-		"a check before anybody leads":     {putIn(whole, 0, recoveryStep(document.Check, "m1")), lostThree(), force(), "needs a swarm that answers"},
+		"a check before anybody leads":     {putIn(whole, 0, recoveryStep(document.Check, "m1")), lostThree(), force(), "needs a running swarm"},
 		"unlocked without a quorum":        {[]document.Step{recoveryStep(document.Unlock, "m1")}, lostThree(), &document.Recovery{ID: "r", Rung: document.RungStart}, "hangs the engine"},
 	} {
 		err := judged(c.steps, c.world, c.r)
@@ -142,8 +142,8 @@ func TestTheSimulationRefusesBadReturns(t *testing.T) {
 		"over its state":     {[]document.Step{joins("m3", true)}, "joins over state that is not set aside"},
 		"only held":          {[]document.Step{recoveryStep(document.Hold, "m3"), joins("m3", true)}, "joins over state that is not set aside"},
 		"started as it is":   {[]document.Step{recoveryStep(document.Start, "m3")}, "two clusters with one ID"},
-		"left held":          {[]document.Step{recoveryStep(document.Fence, "m3")}, "m3 is held, and not let go by the end"},
-		"a member is fenced": {[]document.Step{recoveryStep(document.Fence, "m2"), joins("m2", true)}, "held while a quorum is up"},
+		"left held":          {[]document.Step{recoveryStep(document.Fence, "m3")}, "m3 is fenced, and not released by the end"},
+		"a member is fenced": {[]document.Step{recoveryStep(document.Fence, "m2"), joins("m2", true)}, "fenced while a quorum is up"},
 	} {
 		err := judged(c.steps, answering(), grow)
 		switch {
@@ -166,8 +166,8 @@ func TestTheSimulationKeepsTheLastCopy(t *testing.T) {
 		steps []document.Step
 		want  string
 	}{
-		"the last":             {func(*cluster.Cluster) {}, []document.Step{cleaned}, "the last of the state that is known"},
-		"the last of two":      {func(w *cluster.Cluster) { copiedBy(w, "two") }, []document.Step{cleaned, other}, "the run two on m2 is the last"},
+		"the last":             {func(*cluster.Cluster) {}, []document.Step{cleaned}, "the last known copy"},
+		"the last of two":      {func(w *cluster.Cluster) { copiedBy(w, "two") }, []document.Step{cleaned, other}, "the run two on m2 is removed, but is the last"},
 		"one of two":           {func(w *cluster.Cluster) { copiedBy(w, "two") }, []document.Step{cleaned}, ""},
 		"not whole":            {func(w *cluster.Cluster) { w.Membership.Nodes[1].Host.Runs[0].CopyIntact = false }, []document.Step{cleaned}, ""},
 		"a directory is whole": {func(w *cluster.Cluster) { w.Membership.Nodes[2].Host = lostThree().Membership.Nodes[2].Host }, []document.Step{cleaned}, ""},
@@ -176,7 +176,7 @@ func TestTheSimulationKeepsTheLastCopy(t *testing.T) {
 		}, []document.Step{cleaned}, ""},
 		"a backup is damaged": {func(w *cluster.Cluster) {
 			w.Observed.Repositories = []state.Repository{{Backups: []state.Backup{{Cluster: w.Declared.Cluster.Name, Verified: "raft", Problem: &state.Problem{}}}}}
-		}, []document.Step{cleaned}, "the last of the state that is known"},
+		}, []document.Step{cleaned}, "the last known copy"},
 		"a manager answers": {func(w *cluster.Cluster) { w.Observed.Swarm = &state.Swarm{} }, []document.Step{cleaned}, ""},
 	} {
 		w := three(false)

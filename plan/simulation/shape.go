@@ -24,13 +24,13 @@ func (s *Simulation) shape(step document.Step) error {
 		return nil
 	}
 	if s.Margin().Spare < 0 {
-		return wrong("a %s needs a swarm that answers, and none has a quorum", step.Kind)
+		return wrong("a %s step needs a running swarm, but none has a quorum", step.Kind)
 	}
 	name := step.Where()
 	switch step.Kind {
 	case document.Join:
 		if s.Votes(s.byName[name]) {
-			return wrong("%s joins, and is a manager already", name)
+			return wrong("%s joins, but is already a manager", name)
 		}
 		if step.Join != nil && step.Join.Role == schema.RoleManager {
 			s.enter("?"+name, name)
@@ -47,7 +47,7 @@ func (s *Simulation) shape(step document.Step) error {
 		}
 	case document.Leave, document.RemoveNode:
 		if s.Votes(step.Entry) {
-			return wrong("%s counts for the quorum when it is to go (%s)", name, step.Kind)
+			return wrong("%s still counts for the quorum when it is removed (%s)", name, step.Kind)
 		}
 	default:
 		if err := unsimulated(step); err != nil {
@@ -65,9 +65,10 @@ func (s *Simulation) shape(step document.Step) error {
 func (s *Simulation) comeBack(step document.Step) error {
 	switch id := step.NodeID; {
 	case s.held[step.Node]:
-		return errors.New("is started, and a recovery holds it")
+		return errors.New("is started while a recovery has fenced it")
 	case s.kept.raft[step.Node] && !s.Votes(id):
-		return errors.New("holds state of a swarm that was left, and is started beside the one that answers: two clusters with one ID")
+		return errors.New("holds the state of an abandoned swarm, and is started next to the running one: " +
+			"two clusters with one ID")
 	case s.Votes(id) && (step.Kind == document.Unlock || !s.locks[id]):
 		s.up[id] = true
 	}
@@ -89,7 +90,7 @@ func (s *Simulation) enter(id, name string) {
 // planner (undemotable).
 func (s *Simulation) demote(id string) error {
 	if !s.Votes(id) {
-		return errors.New("and is no manager")
+		return errors.New("but is not a manager")
 	}
 	rest := s.Tally().Without(s.up[id])
 	switch {
@@ -98,7 +99,7 @@ func (s *Simulation) demote(id string) error {
 	case rest.Spare() < 0:
 		return fmt.Errorf("which loses the quorum: %d of %d would be up", rest.Up, rest.Managers)
 	case s.deposed:
-		return errors.New("and the leader was before it")
+		return errors.New("after the leader was demoted")
 	}
 	s.deposed = s.leader[id] && s.up[id] // one that is down leads by an old list alone
 	s.order = slices.DeleteFunc(slices.Clone(s.order), func(o string) bool { return o == id })

@@ -46,18 +46,18 @@ func TestTheSimulationRefusesBadShapes(t *testing.T) {
 		"a worker is promoted":       {steps: []document.Step{on(document.Promote, "w1"), on(document.Demote, "m2")}, world: w4(false)},
 		"quorum":                     {steps: []document.Step{on(document.Demote, "m2")}, world: w4(false), want: "loses the quorum: 1 of 2"},
 		"the last":                   {steps: []document.Step{on(document.Demote, "m2"), on(document.Demote, "m3"), on(document.Demote, "m1")}, world: w4(true), want: "no other manager is up"},
-		"the leader first":           {steps: []document.Step{on(document.Demote, "m1"), on(document.Demote, "m2")}, world: w4(true), want: "the leader was before it"},
-		"no manager":                 {steps: []document.Step{on(document.Demote, "w1")}, world: w4(true), want: "is no manager"},
+		"the leader first":           {steps: []document.Step{on(document.Demote, "m1"), on(document.Demote, "m2")}, world: w4(true), want: "after the leader was demoted"},
+		"no manager":                 {steps: []document.Step{on(document.Demote, "w1")}, world: w4(true), want: "is not a manager"},
 		"a voter leaves":             {steps: []document.Step{on(document.Leave, "m2")}, world: w4(true), want: "counts for the quorum"},
 		"a voter is removed":         {steps: []document.Step{on(document.RemoveNode, "m2")}, world: w4(true), want: "counts for the quorum"},
-		"a manager joins":            {steps: []document.Step{joins("m2", "manager")}, world: w4(true), want: "is a manager already"},
-		"joins twice":                {steps: []document.Step{joins("m4", "manager"), joins("m4", "worker")}, world: w4(true), want: "is a manager already"},
+		"a manager joins":            {steps: []document.Step{joins("m2", "manager")}, world: w4(true), want: "is already a manager"},
+		"joins twice":                {steps: []document.Step{joins("m4", "manager"), joins("m4", "worker")}, world: w4(true), want: "is already a manager"},
 		"one comes back":             {steps: []document.Step{{Kind: document.Start, Node: "m3", NodeID: "m3"}, on(document.Demote, "m2")}, world: w4(false)},
 		"one is locked":              {steps: []document.Step{{Kind: document.Start, Node: "m3", NodeID: "m3"}, on(document.Demote, "m2")}, world: sealed(w4(false)), want: "loses the quorum: 1 of 2"},
 		"one is unlocked":            {steps: []document.Step{{Kind: document.Start, Node: "m3", NodeID: "m3"}, {Kind: document.Unlock, Node: "m3", NodeID: "m3"}, on(document.Demote, "m2")}, world: sealed(w4(false))},
 		"what is left starts":        {steps: []document.Step{{Kind: document.Start, Node: "w1", NodeID: "w1"}}, world: raftOn(w4(true), "w1"), want: "two clusters with one ID"},
 		"a worker starts":            {steps: []document.Step{{Kind: document.Start, Node: "w1", NodeID: "w1"}}, world: w4(true)},
-		"nobody":                     {steps: []document.Step{{Kind: document.UpdateNode, Node: ""}}, world: w4(true), want: "in doubt"},
+		"nobody":                     {steps: []document.Step{{Kind: document.UpdateNode, Node: ""}}, world: w4(true), want: "is uncertain"},
 		"no quorum": {steps: []document.Step{on(document.UpdateNode, "m1")}, want: "none has a quorum", world: func() *cluster.Cluster {
 			w := w4(false)
 			w.Quorum.Voters[1].Up = false

@@ -121,7 +121,8 @@ func (s *Simulation) Step(step document.Step) error {
 		s.kept.made(step)
 	case document.CleanUp:
 		if s.kept.remove(step.Node, step.Run) {
-			return fmt.Errorf("step %d: the copy of the run %s on %s is the last of the state that is known, and is removed", step.ID, step.Run, step.Node)
+			return fmt.Errorf("step %d: the copy of the run %s on %s is removed, "+
+				"but is the last known copy of the swarm's state", step.ID, step.Run, step.Node)
 		}
 	case document.ArchiveData:
 		s.kept.reads(step)
@@ -145,17 +146,17 @@ func unsimulated(step document.Step) error {
 
 func (s *Simulation) mayStop(id string) error {
 	if _, known := s.up[id]; !known {
-		return fmt.Errorf("%s is stopped, but is no manager", id)
+		return fmt.Errorf("%s is stopped, but is not a manager", id)
 	}
 	if !s.up[id] {
 		return fmt.Errorf("%s is stopped, but is down already", s.name[id])
 	}
 	if s.leader[id] && len(s.order) > 1 {
-		return fmt.Errorf("%s is stopped, but leads", s.name[id])
+		return fmt.Errorf("%s is stopped, but is the leader", s.name[id])
 	}
 	for _, other := range s.order {
 		if s.stopped[other] != 0 {
-			return fmt.Errorf("%s is stopped while %s is", s.name[id], s.name[other])
+			return fmt.Errorf("%s is stopped while %s is also stopped", s.name[id], s.name[other])
 		}
 	}
 	return nil
@@ -172,7 +173,7 @@ func (s *Simulation) end() error {
 		return fmt.Errorf("%d copies are never verified", len(s.unproved))
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.kept.held)) {
-		return fmt.Errorf("step %d: %s is held, and not let go by the end", s.kept.held[name], name)
+		return fmt.Errorf("step %d: %s is fenced, and not released by the end", s.kept.held[name], name)
 	}
 	return nil
 }
@@ -188,7 +189,7 @@ func Check(s *Simulation, p *document.Plan, c *cluster.Cluster) error {
 	}
 	for i, step := range p.Steps {
 		if step.ID != i+1 {
-			return fmt.Errorf("step %d stands in place %d", step.ID, i+1)
+			return fmt.Errorf("step %d is at position %d", step.ID, i+1)
 		}
 		if err := s.Step(step); err != nil {
 			return err
@@ -203,7 +204,7 @@ func Check(s *Simulation, p *document.Plan, c *cluster.Cluster) error {
 			continue // on an entry that no node block declares
 		}
 		if c.Membership.Node(step.Node) == nil || c.Membership.Node(step.Node).Doubt != nil {
-			return fmt.Errorf("step %d: %s is in doubt", step.ID, step.Node)
+			return fmt.Errorf("step %d: the identity of %s is uncertain", step.ID, step.Node)
 		}
 	}
 	return s.end()

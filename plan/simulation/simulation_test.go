@@ -38,8 +38,8 @@ func TestTheSimulationRefusesBadPlans(t *testing.T) {
 	}{
 		"whole":                {steps: whole, world: three(true)},
 		"twice":                {steps: append(whole[:4:4], whole...), world: three(true)},
-		"the leader":           {steps: []document.Step{step(document.Stop, "m1")}, world: three(true), want: "leads"},
-		"no manager":           {steps: []document.Step{step(document.Stop, "w1")}, world: three(true), want: "no manager"},
+		"the leader":           {steps: []document.Step{step(document.Stop, "m1")}, world: three(true), want: "is the leader"},
+		"no manager":           {steps: []document.Step{step(document.Stop, "w1")}, world: three(true), want: "not a manager"},
 		"down already":         {steps: []document.Step{step(document.Stop, "m3")}, world: three(false), want: "down already"},
 		"quorum":               {steps: whole, world: three(false), want: "loses the quorum"},
 		"two at once":          {steps: []document.Step{step(document.Stop, "m2"), step(document.Stop, "m3")}, world: three(true), want: "while m2 is"},
@@ -50,9 +50,9 @@ func TestTheSimulationRefusesBadPlans(t *testing.T) {
 		"never unlocked":       {steps: whole[:3], world: sealed, want: "not brought back"},
 		"a margin that is not so": {steps: whole, world: three(true), want: "margin",
 			edit: func(p *document.Plan, _ *cluster.Cluster) { p.Steps[1].Margin.Spare = 2 }},
-		"a step out of place": {steps: whole, world: three(true), want: "stands in place",
+		"a step out of place": {steps: whole, world: three(true), want: "is at position",
 			edit: func(p *document.Plan, _ *cluster.Cluster) { p.Steps[1].ID = 7 }},
-		"a node in doubt": {steps: whole, world: three(true), want: "in doubt",
+		"a node in doubt": {steps: whole, world: three(true), want: "is uncertain",
 			edit: func(_ *document.Plan, w *cluster.Cluster) { w.Membership.Nodes[1].Doubt = &cluster.Unmet{} }},
 	} {
 		p := &document.Plan{}

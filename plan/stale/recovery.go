@@ -28,7 +28,7 @@ func (c *comparison) recovery() {
 	}
 	c.expired()
 	if s != nil && f.SwarmID != "" && s.ID != f.SwarmID {
-		c.add(SwarmChanged, "", "The swarm is %s; it was %s", s.ID, f.SwarmID)
+		c.add(SwarmChanged, "", "The swarm's ID is now %s; it was %s", s.ID, f.SwarmID)
 	}
 	if r.Rung == document.RungGrow {
 		c.swarm()
@@ -39,7 +39,8 @@ func (c *comparison) recovery() {
 	}
 	if s != nil && !r.Asked {
 		if n := state.Leader(s.Nodes); n != nil {
-			c.add(SwarmAnswers, "", "%s leads now, but there was no leader when the plan was made", cmp.Or(n.Hostname, n.ID))
+			c.add(SwarmAnswers, "", "%s is the leader now, but there was no leader when the plan was made",
+				cmp.Or(n.Hostname, n.ID))
 			return
 		}
 	}
@@ -87,10 +88,10 @@ func (c *comparison) survivors() {
 		h := c.st.Host(was.Name)
 		switch {
 		case h == nil || h.SwarmDir.Raft == nil:
-			c.add(SurvivorMoved, was.Name, "%s's log can't be read any more", was.Name)
+			c.add(SurvivorMoved, was.Name, "%s's Raft log can't be read any more", was.Name)
 		case was.Name == c.plan.Recovery.Node && h.SwarmDir.Raft.Term == was.Term && h.SwarmDir.Raft.Index > was.Index:
 		case h.SwarmDir.Raft.Term != was.Term || h.SwarmDir.Raft.Index != was.Index:
-			c.add(SurvivorMoved, was.Name, "%s's log ends in term %d at index %d; it ended in term %d at index %d",
+			c.add(SurvivorMoved, was.Name, "%s's Raft log ends in term %d at index %d; it ended in term %d at index %d",
 				was.Name, h.SwarmDir.Raft.Term, h.SwarmDir.Raft.Index, was.Term, was.Index)
 		}
 	}
@@ -124,7 +125,8 @@ func (c *comparison) rolledBack() {
 		}
 	}
 	if starts && len(names) >= quorum {
-		c.add(SurvivorMoved, names[0], "The disks of %s went back in time. Started as planned, they could elect a leader without the newer changes", words.List(names))
+		c.add(SurvivorMoved, names[0], "The disks of %s now hold an older swarm state. "+
+			"If they were started as planned, they could elect a leader without the newer changes", words.List(names))
 	}
 }
 
@@ -136,7 +138,8 @@ func (c *comparison) found() {
 		if f.MachineID == "" || f.NodeID != "" || f.ClusterID != "" || h == nil || !h.SwarmDir.HasRaft || h.SwarmDir.NodeID == "" {
 			continue
 		}
-		c.add(HostChanged, f.Name, "%s has a swarm state in %s, where there was none when the plan was made", f.Name, h.SwarmDir.Path)
+		c.add(HostChanged, f.Name, "%s has swarm state in %s, where there was none when the plan was made", f.Name,
+			h.SwarmDir.Path)
 	}
 }
 
@@ -146,7 +149,7 @@ func (c *comparison) lostBeforeSaved() {
 		h := c.st.Host(s.Node)
 		isSeen := h != nil && h.Looked == state.Present && h.SwarmDir.Presence != state.Unknown
 		if s.Kind == document.Save && !c.ran(s) && isSeen && !h.SwarmDir.HasRaft {
-			c.add(SwarmGone, s.Node, "%s no longer has the swarm state of which the plan stores a safety copy", s.Node)
+			c.add(SwarmGone, s.Node, "%s no longer has the swarm state that the plan would save as a safety copy", s.Node)
 		}
 	}
 }

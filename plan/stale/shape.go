@@ -145,7 +145,7 @@ func (c *comparison) creation() {
 	switch {
 	case !c.plan.Creates() || c.st.Swarm != nil:
 	case c.ran(c.plan.Steps[0]):
-		c.add(SwarmGone, "", "No manager answers for the new swarm any more")
+		c.add(SwarmGone, "", "No manager of the new swarm answers any more")
 	default:
 		for _, r := range c.st.Repositories {
 			if why := r.WhyNotEmpty(); why != "" {

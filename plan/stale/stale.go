@@ -130,7 +130,7 @@ func (c *comparison) expired() {
 		return
 	}
 	c.changes = append(c.changes, Change{Kind: Expired, Remedy: diag.Remedy(diag.PlanExpired),
-		Text: "The plan replaces or deletes something, or brings something back, and expired at " + words.Time(until) + "."})
+		Text: "The plan replaces, deletes or restores something, so it expired at " + words.Time(until) + "."})
 }
 
 // swarm compares the swarm as a whole.
@@ -138,18 +138,18 @@ func (c *comparison) swarm() {
 	f, s := c.plan.Fingerprint, c.st.Swarm
 	if len(f.Managers) == 0 {
 		if s != nil && f.SwarmID != "" && s.ID != f.SwarmID {
-			c.add(SwarmChanged, "", "The swarm is %s; it was %s", s.ID, f.SwarmID)
+			c.add(SwarmChanged, "", "The swarm's ID is now %s; it was %s", s.ID, f.SwarmID)
 		}
 		return // the plan was made without a swarm that answers
 	}
 	if s == nil {
 		if len(f.Managers) > 1 || c.done.Node == "" || f.Managers[0].Name != c.done.Node {
-			c.add(SwarmGone, "", "No manager answers for the swarm any more")
+			c.add(SwarmGone, "", "No manager of the swarm answers any more")
 		}
 		return
 	}
 	if s.ID != f.SwarmID {
-		c.add(SwarmChanged, "", "The swarm is %s; it was %s", s.ID, f.SwarmID)
+		c.add(SwarmChanged, "", "The swarm's ID is now %s; it was %s", s.ID, f.SwarmID)
 	}
 	if s.Epoch != f.Epoch {
 		c.add(SwarmChanged, "", "The swarm was recovered after the plan was made: it is in %s, and was in %s", cluster.EpochName(s.Epoch), cluster.EpochName(f.Epoch))
@@ -186,7 +186,7 @@ func (c *comparison) voters() {
 			c.add(ManagerLost, m.Name, "Manager %s can't be reached any more", name)
 		}
 		if v != nil && v.Leader && m.MustNotLead && len(f.Managers) > 1 && c.willStop(m.NodeID) {
-			c.add(LeaderMoved, m.Name, "%s leads now, but the plan stops it as a follower", name)
+			c.add(LeaderMoved, m.Name, "%s is the leader now, but the plan stops it as a follower", name)
 		}
 	}
 	for i := range s.Nodes {

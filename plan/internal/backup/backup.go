@@ -83,7 +83,7 @@ func (p *Planner) addSwarmStateSteps(n *cluster.Need, c choice) {
 			"own disk while its engine keeps running: containers and services are not affected. %s",
 			p.describeWhyDue(n), name, words.DecimalSize(node.Host.SwarmDir.Bytes), c.reason))
 		step(document.Verify, document.Safe, verifyTimeout, p.describeVerifyStep(n)+
-			". If the copy lacks anything that was written before it began, makes a new one first")
+			". If the copy is missing any earlier write, makes a new copy first")
 		return
 	}
 	step(document.Stop, document.Interrupts, stopTimeout, fmt.Sprintf("%s. Stops %s's engine while its state is "+
@@ -118,9 +118,9 @@ func (p *Planner) describeVerifyStep(n *cluster.Need) string {
 // describeStorage returns a clause that states whether a backup is stored in the repository encrypted or unencrypted.
 func describeStorage(cfg *schema.Config, repository string) string {
 	if r := cfg.Repository(repository); r != nil && !r.Plaintext {
-		return fmt.Sprintf("encrypts it and stores it in %q", repository)
+		return fmt.Sprintf("encrypts it and stores it in repository %q", repository)
 	}
-	return fmt.Sprintf("stores it unencrypted in %q", repository)
+	return fmt.Sprintf("stores it unencrypted in repository %q", repository)
 }
 
 // unmetIfCannotSign returns an unmet goal if the due backup can't be signed, and otherwise nil. The check lets the plan
@@ -156,7 +156,7 @@ func (p *Planner) Backup(n *cluster.Need) {
 		p.UnmetNeed(n, cluster.Unmet{
 			Code:  diag.RunInProgress,
 			About: n.Goal(),
-			Reason: words.Capital(n.Reason) + ". No manager is stopped while another run is at work on " +
+			Reason: words.Capital(n.Reason) + ". No manager is stopped while another run is in progress on " +
 				words.List(p.Busy) + ".",
 			Remedy: diag.Remedy(diag.RunInProgress),
 		})
@@ -171,7 +171,7 @@ func (p *Planner) Backup(n *cluster.Need) {
 		u = p.hosts.NoKey(n.Goal(), c.voter.Node)
 		if copiesWithoutStopping(n) {
 			u.Reason = fmt.Sprintf("The swarm is auto-locked, and its unlock key is not known: "+
-				"no running manager gives it, and cluster.unlock_key is %s. "+
+				"no running manager provides it, and cluster.unlock_key is %s. "+
 				"Without the key, a copy of %s can't be checked.",
 				hosts.KeyWord(p.Cluster.Declared.Cluster.UnlockKey), c.voter.Node.Declared.Name)
 		}
@@ -229,7 +229,7 @@ func (p *Planner) nodeForDueDrill(n *cluster.Need) (node, why string) {
 	}
 	last, _ := NewestDrill(p.Cluster.Observed, n.Block.Name, p.In.Now, true)
 	if last == nil {
-		return d.On, fmt.Sprintf("no %q backup has been test-booted yet", n.Block.Name)
+		return d.On, fmt.Sprintf("backup %q has not been test-booted yet", n.Block.Name)
 	}
 	if age := p.In.Now.Sub(last.At); age >= d.Every {
 		return d.On, fmt.Sprintf("the last drill was %s ago, and one is due every %s", words.Span(age), words.Span(d.Every))
@@ -348,7 +348,7 @@ func (p *Planner) unmetForStaleSource(n *cluster.Need, s cluster.Coverage) clust
 			u.Remedy = unreadableDiscoveredSourceRemedy(s)
 			return u
 		}
-		u.Remedy = "Fix that. The next plan then backs it up."
+		u.Remedy = "Once the data can be read, the next plan backs it up."
 		if s.Newest != nil {
 			u.Remedy += fmt.Sprintf(" If %s is gone for good, declare %s on another node, "+
 				"then restore it there: requeen plan -restore=latest -only=%s", s.Node, s.ID(), s.ID())
@@ -390,7 +390,7 @@ func UnmetForUnreadableBackup(n *cluster.Need) cluster.Unmet {
 	return cluster.Unmet{
 		Code:   diag.FreshnessUnknown,
 		About:  n.Goal(),
-		Reason: words.Sentence(words.Capital(n.Reason) + ". No new backup is made until that is known"),
+		Reason: words.Sentence(words.Capital(n.Reason) + ". No new backup is made until the newest one can be checked"),
 		Remedy: cmp.Or(n.Unsure.Problem.Remedy, diag.Remedy(diag.FreshnessUnknown)),
 	}
 }
@@ -415,8 +415,8 @@ func (p *Planner) reportBackupsWaitingForNodes(needs []*cluster.Need) {
 // unreadableDiscoveredSourceRemedy returns the remedy for an automatically discovered source that can't be read.
 func unreadableDiscoveredSourceRemedy(s cluster.Coverage) string {
 	id := words.Argument(s.ID())
-	remedy := fmt.Sprintf("Fix that, and the next plan backs it up. "+
-		"To do without it, add %q to exclude in the applications block.", s.ID())
+	remedy := fmt.Sprintf("Once the data can be read, the next plan backs it up. "+
+		"To stop backing it up, add %q to exclude in the applications block.", s.ID())
 	if s.Newest != nil {
 		remedy += " To restore it: requeen plan -restore=latest -only=" + id
 	}
@@ -467,8 +467,8 @@ func unmetForDisabledLock(n *cluster.Need) cluster.Unmet {
 	return cluster.Unmet{
 		Code:  diag.LockNeeded,
 		About: n.Goal(),
-		Reason: fmt.Sprintf("%s. A new one needs the lock of repository %q, "+
-			"which -lock=false does not take: without it, two runs could stop two managers.",
+		Reason: fmt.Sprintf("%s. A new one needs the lock of repository %q, which -lock=false does not take. "+
+			"Without the lock, two runs could stop two managers.",
 			words.Capital(n.Reason), n.Block.Repository),
 		Remedy: diag.Remedy(diag.LockNeeded),
 	}
@@ -485,7 +485,7 @@ func (p *Planner) convertToQuickBackup(n *cluster.Need) {
 		p.UnmetNeed(n, cluster.Unmet{
 			Code:   diag.BackupPartial,
 			About:  n.Goal(),
-			Reason: fmt.Sprintf("Backup %q takes no %s.", n.Block.Name, words.List(unmatched)),
+			Reason: fmt.Sprintf("Backup %q does not include %s.", n.Block.Name, words.List(unmatched)),
 			Remedy: words.DidYouMean(unmatched[0], state.ApplicationParts(names),
 				"Name one of its applications: "+words.Few(names, 20)+"."),
 		})

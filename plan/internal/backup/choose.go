@@ -257,7 +257,7 @@ func notDeclared(v *cluster.Voter) cluster.Obstacle {
 	case v.Node == nil:
 		return cluster.Obstacle{Code: diag.UndeclaredManager, Text: "is not in the configuration"}
 	case !v.Node.IsManager():
-		return cluster.Obstacle{Code: diag.NoCandidate, Text: "is declared a " + v.Node.Declared.Role}
+		return cluster.Obstacle{Code: diag.NoCandidate, Text: "is declared as a " + v.Node.Declared.Role}
 	case v.Node.Doubt != nil:
 		return cluster.Obstacle{Code: v.Node.Doubt.Code, Text: "can't be identified for sure (" + v.Node.Doubt.Code + ")"}
 	}
@@ -308,7 +308,10 @@ func notWhole(v *cluster.Voter) cluster.Obstacle {
 	case d.Presence != state.Present:
 		return cluster.Obstacle{Code: diag.DiskUnread, Text: "has no swarm directory that could be read"}
 	case !d.Complete():
-		return cluster.Obstacle{Code: diag.NoCandidate, Text: "has a swarm directory that lacks " + cmp.Or(cluster.Missing(v.Node), "a part")}
+		return cluster.Obstacle{
+			Code: diag.NoCandidate,
+			Text: "has a swarm directory that is missing " + cmp.Or(cluster.Missing(v.Node), "a part"),
+		}
 	case id != "" && id != d.NodeID || v.Entry != nil && v.Entry.ID != d.NodeID:
 		return cluster.Obstacle{Code: diag.DiskUnread, Text: fmt.Sprintf("is node %s, but %s holds node %s", cmp.Or(id, v.ID), d.Path, d.NodeID)}
 	}

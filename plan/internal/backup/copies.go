@@ -52,13 +52,15 @@ func (p *Repositories) PlanCopies() {
 		case n.Met:
 			for _, to := range n.Places[1:] {
 				p.copyTo(n, to, document.Copying{From: n.Repo.Name, ID: n.Adopted}, nil,
-					fmt.Sprintf("Copies the new %q backup from %q to %q", n.Block.Name, n.Repo.Name, to.Name))
+					fmt.Sprintf("Copies the new %q backup from repository %q to repository %q", n.Block.Name,
+						n.Repo.Name, to.Name))
 			}
 		case n.Due || n.Newest == nil || p.Plan.Recovery != nil || p.In.Restore != "":
 		default:
 			for _, to := range n.Missing {
 				p.copyTo(n, to, document.Copying{From: n.Holder.Name, ID: n.Newest.ID}, n.Newest,
-					fmt.Sprintf("Copies backup %s (%s old) from %q to %q, where it is missing. No manager is stopped for that",
+					fmt.Sprintf("Copies backup %s (%s old) from repository %q to repository %q, where it is missing. "+
+						"No manager is stopped for that",
 						n.Newest.ID, words.Span(max(p.In.Now.Sub(n.Newest.TakenAt), 0)), n.Holder.Name, to.Name))
 			}
 		}
@@ -75,7 +77,8 @@ func (p *Repositories) copyTo(n *cluster.Need, to *state.Repository, c document.
 		return
 	}
 	if !p.sameForm(b, c, to.Name) {
-		why += fmt.Sprintf(". Decrypts it with the identity of %q and stores it as %q is configured", c.From, to.Name)
+		why += fmt.Sprintf(". Decrypts it with the identity of repository %q, "+
+			"and stores it with the settings of repository %q", c.From, to.Name)
 	}
 	p.Append(document.Step{Kind: document.CopyBackup, Backup: n.Block.Name, Repository: to.Name, Copy: &c, Risk: document.Safe, TimeoutSeconds: draft.Seconds(copyTimeout),
 		Reason: words.Sentence(why)})
@@ -123,17 +126,18 @@ func (p *Repositories) sameForm(b *state.Backup, c document.Copying, to string) 
 func (p *Repositories) cannotCopy(b *state.Backup, c document.Copying, to string) string {
 	from, into := p.Cluster.Declared.Repository(c.From), p.Cluster.Declared.Repository(to)
 	if from == nil || into == nil {
-		return "one of the two is not declared"
+		return "one of the two repositories is not declared"
 	}
 	same := p.sameForm(b, c, to)
 	if !same && latest.NeverOpened(from) {
-		return fmt.Sprintf("their recipients differ, and %q has no identity to decrypt a backup with", from.Name)
+		return fmt.Sprintf("their recipients differ, and repository %q has no identity to decrypt a backup with", from.Name)
 	}
 	if !into.Signs() || same && from.Signs() && SameSet(from.VerifyKeys, into.VerifyKeys) {
 		return ""
 	}
 	if !from.Signs() {
-		return fmt.Sprintf("%q has a verify_key and %q has none, and an unsigned backup is never signed later", into.Name, from.Name)
+		return fmt.Sprintf("repository %q has a verify_key but repository %q has none, "+
+			"and an unsigned backup is never signed later", into.Name, from.Name)
 	}
 	return p.CannotSign(to)
 }
@@ -166,7 +170,7 @@ func (p *Repositories) copyData(n *cluster.Need) {
 			continue
 		}
 		p.copyOld(n, s.Newest, s.In, s.ID())
-		p.copyOld(n, s.Emptied, s.EmptiedIn, "anything of "+s.ID())
+		p.copyOld(n, s.Emptied, s.EmptiedIn, "any data of "+s.ID())
 	}
 }
 
@@ -184,7 +188,8 @@ func (p *Repositories) copyOld(n *cluster.Need, b *state.Backup, in *state.Repos
 		})
 		if !there && !coming {
 			p.copyTo(n, to, document.Copying{From: in.Name, ID: b.ID}, b,
-				fmt.Sprintf("Copies backup %s (%s old) from %q to %q, where it is missing: it is the newest one that holds %s. No manager is stopped for that",
+				fmt.Sprintf("Copies backup %s (%s old) from repository %q to repository %q, "+
+					"where it is missing: it is the newest one that holds %s. No manager is stopped for that",
 					b.ID, words.Span(max(p.In.Now.Sub(b.TakenAt), 0)), in.Name, to.Name, holds))
 		}
 	}

@@ -244,7 +244,7 @@ func sourceNames(list []document.DataSource) string {
 		}
 	}
 	if len(found) > 0 {
-		names = append(names, "what the applications use ("+describeSourceCounts(found)+")")
+		names = append(names, "the applications' data ("+describeSourceCounts(found)+")")
 	}
 	return words.List(names)
 }

@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/diag"
@@ -90,11 +91,11 @@ func (p *Planner) announceBackupAfterRestore(n *cluster.Need, parts []state.Reve
 	case p.In.NoLock:
 		obstacle = "-lock=false writes to no repository"
 	case n.Repo == nil || p.unmetIfCannotSign(n) != nil:
-		obstacle = "it can't be stored in repository " + n.Block.Repository
+		obstacle = "it can't be stored in repository " + strconv.Quote(n.Block.Repository)
 	case len(others) > 0:
 		obstacle = "it would stop " + words.Some(others)
 	case runsOtherCommand:
-		obstacle = "it would run the before command of other data"
+		obstacle = "it would run the before command of data that is not restored"
 	default:
 		p.Plan.RestoreBackups = append(p.Plan.RestoreBackups, document.FollowingBackup{Block: n.Block.Name, Only: only})
 		p.Plan.BackupStops = lists.AppendNew(p.Plan.BackupStops, stops...)

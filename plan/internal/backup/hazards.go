@@ -249,7 +249,7 @@ func (p *Data) warnOfUnsupportedStores(s document.Step) {
 					Step:   s.ID,
 					Node:   d.Node,
 					Remedy: store.Remedy,
-					Text: fmt.Sprintf("%s of %s may not come back from %s: %s.", store.Title, cmp.Or(c.Service, c.Name),
+					Text: fmt.Sprintf("%s of %s may not be restorable from %s: %s.", store.Title, cmp.Or(c.Service, c.Name),
 						d.ID(), store.Reason),
 				})
 				break
@@ -262,7 +262,7 @@ func (p *Data) warnOfUnsupportedStores(s document.Step) {
 // named volume or bind mount.
 func (p *Data) warnOfDatabasesWithoutVolume() {
 	if list := p.Cluster.Sources.UnprotectedDatabases(); len(list) > 0 {
-		p.Hazard(diag.DatabaseHomeless, 0, "", "The files of %s are in no named volume and no bind mount",
+		p.Hazard(diag.DatabaseHomeless, 0, "", "The files of %s are not in a named volume or a bind mount",
 			data.DatabaseNames(list))
 	}
 }
@@ -284,14 +284,14 @@ func describeDumps(sources []document.DataSource) (text string) {
 
 // describeIncrementalStep returns the description of a step that stores sources incrementally with restic.
 func (p *Data) describeIncrementalStep(n *cluster.Need, sources []document.DataSource) string {
-	text := fmt.Sprintf("Reads %s, and stores what has changed since the last backup in %q, with restic",
+	text := fmt.Sprintf("Reads %s, and stores what has changed since the last backup in repository %q, with restic",
 		sourceNames(sources), n.Block.Repository)
 	if n.Block.Direct {
 		text += ". The hosts write to the storage themselves"
 	}
 	if bytes := p.bytesInLegacyResticLayout(n, sources); bytes > 0 {
-		text += fmt.Sprintf(". The last backup has a restic repository for each source, "+
-			"and this one begins one for each node: it uploads all data once more (%s)", words.Size(bytes))
+		text += fmt.Sprintf(". The last backup used one restic repository per source. "+
+			"This backup starts one per node, so it uploads all data once more (%s)", words.Size(bytes))
 	}
 	return text
 }
@@ -394,8 +394,8 @@ func (p *Data) warnOfUnresolvedComposeFiles() {
 				Node: n.Declared.Name,
 				Text: "Compose on " + n.Declared.Name + " may need files that no backup holds: " +
 					strings.Join(gaps, "; ") + ".",
-				Remedy: "The containers come back without them. " +
-					"Write such a path without a variable or ~, or give the project's directory a directory block.",
+				Remedy: "The containers would be restored without these files. " +
+					"Write each path without a variable or ~, or add a directory block for the project's directory.",
 			})
 		}
 	}

@@ -250,7 +250,7 @@ func (p *Planner) whyNot(l leftover) string {
 	case holds(l.need, l.run.ID):
 		return "its backup is already stored"
 	case l.run.SwarmID != p.Cluster.Membership.Identity.ID || l.run.NodeID != l.NodeID():
-		return "its copy is of another node or swarm"
+		return "its copy is from another node or swarm"
 	case !l.run.CopyIntact:
 		return "its copy is incomplete"
 	case !l.need.Due:

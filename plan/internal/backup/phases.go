@@ -128,11 +128,11 @@ func (p *Planner) ReportBackupsWaitingForSwarm() {
 			Code:   diag.NotHealthy,
 			About:  n.Goal(),
 			Remedy: "Bring the swarm back first, then plan again.",
-			Reason: fmt.Sprintf("%s. The cluster is %s, and a new backup needs a leader that answers.",
+			Reason: fmt.Sprintf("%s. The cluster is %s, and a new backup needs a reachable leader.",
 				words.Capital(n.Reason), p.Cluster.Quorum.Condition.Name),
 		}
 		if p.Plan.Recovery.MakesCluster() && n.Repo != nil && !p.In.NoLock {
-			u.Reason = words.Capital(n.Reason) + ". The next plan makes it."
+			u.Reason = words.Capital(n.Reason) + ". The next plan makes the backup."
 		}
 		if p.recovery.BringsLeader() {
 			u.Remedy = "Run requeen apply to bring the swarm back, then plan again."
@@ -191,7 +191,7 @@ func (p *Planner) PlanAfterRecovery() {
 		}
 		n.Met = true
 		p.addSwarmStateSteps(n, choice{&cluster.Voter{ID: from.Host.SwarmDir.NodeID, Node: from},
-			fmt.Sprintf("%s was picked: a follower that is back", from.Declared.Name)})
+			fmt.Sprintf("%s was picked: a follower that has rejoined", from.Declared.Name)})
 	}
 }
 

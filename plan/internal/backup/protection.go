@@ -37,7 +37,7 @@ func (p *Protection) RecordSettingChanges() {
 			Setting: "backup block",
 			Old:     []string{"declared"},
 			Less:    true,
-			Effect:  "Its backups end.",
+			Effect:  "No further backups are made for this block.",
 		})
 		changes = append(changes, p.changeForDroppedSources(&schema.Backup{Name: name}, false)...)
 	}
@@ -193,7 +193,8 @@ func (p *Protection) countDeletions(c *document.ProtectionChange, n *cluster.Nee
 		c.Deletes += deleted
 		most = max(most, deleted-len(made))
 		counts = append(counts,
-			fmt.Sprintf("%d of %s in %q", deleted, words.Count(len(verdicts)-len(made), "backup", "backups"), r.Name))
+			fmt.Sprintf("%d of %s in repository %q", deleted, words.Count(len(verdicts)-len(made), "backup", "backups"),
+				r.Name))
 	}
 	c.Effect = "It is not known how many backups will be deleted."
 	if len(counts) > 0 {

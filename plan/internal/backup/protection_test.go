@@ -149,7 +149,7 @@ func TestPullRequestsShowTheirProtection(t *testing.T) {
 
 func TestScheduleStepSaysWhatChanges(t *testing.T) {
 	before := plantest.Config(3, plantest.LocalRepository, initBlock)
-	for name, want := range map[string]string{"a node's label": "the protection stays the same", "no notify": "the configuration changes notifications."} {
+	for name, want := range map[string]string{"a node's label": "the backup settings stay the same", "no notify": "the configuration changes notifications."} {
 		c := pullRequests()[name]
 		in := plantest.Given(t, plantest.Of(name, "", protectedShop).With(strings.Replace(before, c.old, c.new, 1)))
 		applied(t, before, in.State)

@@ -75,9 +75,10 @@ func (p *Repositories) pruneWaits() string {
 	case p.Plan.Recovery != nil || p.In.Restore != "":
 		return "The swarm is being recovered. No backup is deleted until that is done"
 	case !p.Cluster.Quorum.IsSwarmUsable():
-		return fmt.Sprintf("The swarm is %s: %s No backup is deleted while it is in trouble", p.Cluster.Quorum.Condition.Name, words.Sentence(p.Cluster.Quorum.Condition.Reason))
+		return fmt.Sprintf("The swarm is %s: %s No backup is deleted until the swarm works again",
+			p.Cluster.Quorum.Condition.Name, words.Sentence(p.Cluster.Quorum.Condition.Reason))
 	case p.IsBusy():
-		return "Another run is at work on " + words.List(p.Busy) + ". No backup is deleted until it ends"
+		return "Another run is in progress on " + words.List(p.Busy) + ". No backup is deleted until it ends"
 	case p.In.NoLock:
 		return "Deleting backups needs their repository's lock, which -lock=false does not take"
 	}
@@ -159,10 +160,12 @@ func (p *Repositories) pruneOne(n *cluster.Need, r *state.Repository) {
 	var stays []document.Judged
 	for _, v := range verdicts {
 		if len(v.For) > 0 {
-			p.Hazard(diag.KeptForData, 0, "", "Backup %s (%s old) stays in repository %q only because no newer one there holds %s",
+			p.Hazard(diag.KeptForData, 0, "",
+				"Backup %s (%s old) stays in repository %q only because no newer backup in that repository holds %s",
 				v.ID, words.Span(p.In.Now.Sub(v.At)), r.Name, words.List(retention.Names(v.For)))
 			if !slices.ContainsFunc(v.For, func(held retention.Held) bool { return held.Node == "" }) {
-				p.Plan.Hazards[len(p.Plan.Hazards)-1].Remedy = "If you have restored that, or no longer need it: requeen backup remove " + v.ID
+				p.Plan.Hazards[len(p.Plan.Hazards)-1].Remedy = "If you have restored that data, " +
+					"or no longer need it: requeen backup remove " + v.ID
 			}
 		}
 		switch j := (document.Judged{ID: v.ID, TakenAt: v.At.UTC(), Reason: v.Reason}); {
@@ -226,7 +229,7 @@ func (p *Repositories) PruneHazards(s document.Step) {
 	for _, j := range s.Prune.Remove {
 		ids = append(ids, j.ID)
 	}
-	p.Hazard(diag.BackupsRemoved, s.ID, "", "Permanently deletes %d of %s in %q: %s",
+	p.Hazard(diag.BackupsRemoved, s.ID, "", "Permanently deletes %d of %s in repository %q: %s",
 		len(ids), ofBlock(len(ids)+len(s.Prune.Keep), s.Backup), s.Repository, words.Some(ids))
 }
 
@@ -292,9 +295,10 @@ func (p *Repositories) retainedHazard(n *cluster.Need, r *state.Repository, stay
 		until = "the first until " + words.Time(first) + ", the last " + until
 	}
 	if !tellsTimes(r) {
-		until = "it does not say until when; deletion is tried again after " + words.Time(first)
+		until = "the storage does not report until when; deletion is tried again after " + words.Time(first)
 	}
-	p.Hazard(diag.BackupsRetained, 0, "", "Your keep rules no longer cover %s in %q, but the storage's retention policy keeps %s (%s): %s",
+	p.Hazard(diag.BackupsRetained, 0, "",
+		"Your keep rules no longer cover %s in repository %q, but the storage's retention policy keeps %s (%s): %s",
 		ofBlock(len(ids), n.Block.Name), r.Name, words.Plural(len(ids), "it", "them"), until, words.Some(ids))
 }
 

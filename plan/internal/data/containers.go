@@ -94,17 +94,18 @@ func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (
 		case !wanted(c) && !isTakenOver || isSettled():
 		case r.Purpose != Recovery && p.waitsForInterruptedRestore(r, c):
 			if wanted(c) {
-				leaveOut(fmt.Sprintf("Container %s is not restored: an interrupted restore has still to bring its "+
-					"data. To finish that: requeen apply.", held.Name))
+				leaveOut(fmt.Sprintf("Container %s is not restored: its data is part of an interrupted restore. "+
+					"To finish that restore: requeen apply.", held.Name))
 			}
 		case r.WithoutImages:
-			leaveOut(fmt.Sprintf("Container %s is not restored: the backup can't be read here. "+
-				"Once it can: requeen apply -restore=%s -only=%s.", held.Name, b.ID, held.ID()))
+			leaveOut(fmt.Sprintf("Container %s is not restored: the backup can't be read from this machine. "+
+				"Once it can be read: requeen apply -restore=%s -only=%s.", held.Name, b.ID, held.ID()))
 		case held.Missing:
 			leaveOut(fmt.Sprintf("Container %s is not restored: it could not be read when backup %s was made.",
 				held.Name, b.ID))
 		case slices.ContainsFunc(r.Containers, hasSameName):
-			leaveOut(fmt.Sprintf("Container %s of %s is not restored: %s gets another one of that name.", held.Name,
+			leaveOut(fmt.Sprintf("Container %s of %s is not restored: another container with that name is "+
+				"restored on %s.", held.Name,
 				held.Node, c.Node.Declared.Name))
 		default:
 			r.Containers = append(r.Containers, c)
@@ -131,10 +132,11 @@ func (p *Containers) sharedNetworkRefusal(r *Restore) *cluster.Unmet {
 				return &cluster.Unmet{
 					Code:  diag.SharedPart,
 					About: cluster.Goal{Value: "bring container " + c.Held.Name + " back"},
-					Reason: fmt.Sprintf("Container %s runs in the network of %s. "+
-						"It could not start once %[2]s is replaced.", o.Name, c.Held.Name),
-					Remedy: fmt.Sprintf("Stop it, and make it again afterwards. "+
-						"Or, if it was made anew with %s, add: -only=application.%s", c.Held.Name, o.Application()),
+					Reason: fmt.Sprintf("Container %s shares the network of container %s, "+
+						"and could not start after %[2]s is replaced.", o.Name, c.Held.Name),
+					Remedy: fmt.Sprintf("Stop that container, and recreate it afterwards. "+
+						"Or, if it was recreated together with %s, add: -only=application.%s", c.Held.Name,
+						o.Application()),
 				}
 			}
 		}
@@ -279,7 +281,7 @@ func (p *Planner) addStopContainersSteps(r Restore, byNode map[*cluster.Node][]d
 		if list := byNode[n]; len(list) > 0 {
 			id := p.Step(n, document.StopContainers, document.Interrupts, stopWorkloadsTimeout,
 				document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
-				"Stops %s (%s). They start again once the data are back", which, words.List(containerNames(list)))
+				"Stops %s (%s). They start again once the data is restored", which, words.List(containerNames(list)))
 			p.Plan.Steps[id-1].Containers = list
 		}
 	}
@@ -340,13 +342,15 @@ func (p *Planner) addRestoreContainersStep(r Restore, list []Container) {
 			stopped = append(stopped, c.Held.Name)
 		}
 	}
-	risk, sentences := document.Safe, []string{"Starts the containers outside the swarm that ran, in Compose's order"}
+	risk, sentences := document.Safe, []string{"Starts the containers outside the swarm that were running, " +
+		"in Compose's order"}
 	if len(made) > 0 {
-		sentences = []string{fmt.Sprintf("Makes the containers outside the swarm again (%s), with their networks, "+
+		sentences = []string{fmt.Sprintf("Recreates the containers outside the swarm (%s) and their networks, "+
 			"and starts them in Compose's order", words.List(made))}
 	}
 	if len(stopped) > 0 {
-		sentences = append(sentences, "Not started, as before: "+words.List(stopped))
+		sentences = append(sentences,
+			"These were stopped at the time of the backup, and stay stopped: "+words.List(stopped))
 	}
 	if len(replaced) > 0 {
 		risk = document.Interrupts
@@ -453,7 +457,7 @@ func (p *Planner) ContainersHazard(r Restore) {
 	slices.Sort(names)
 	if names = slices.Compact(names); len(names) > 0 {
 		p.Hazard(diag.ContainersNotRestored, 0, "",
-			"%s ran outside the swarm. %s data are restored, but the backup does not hold %s",
+			"%s ran outside the swarm. %s data is restored, but the backup does not hold %s",
 			words.Plural(len(names), "The container ", "The containers ")+words.Few(names, 8),
 			words.Plural(len(names), "Its", "Their"), words.Plural(len(names), "the container", "the containers"))
 	}

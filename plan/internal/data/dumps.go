@@ -120,13 +120,13 @@ func (p *Places) dumpRefusal(b *state.Backup, d *schema.Dump) (reason, remedy st
 	switch {
 	case comesBack || !p.Cluster.Quorum.IsSwarmUsable():
 	case a == nil:
-		return "The swarm has no service " + d.Service + " to feed the dump to",
+		return "The swarm has no service " + d.Service + " to load the dump into",
 			fmt.Sprintf("Deploy it, or restore it too: requeen plan -restore=%s -only=service.%s.", b.ID, d.Service)
 	case len(unknown) > 0:
-		return "The swarm has no service " + words.List(unknown) + ", which clients names",
+		return "The swarm has no service " + words.List(unknown) + ", which is listed in clients",
 			"Correct clients in the database block. To list the names: docker service ls."
 	case len(a.Tasks) > 1 || len(a.Tasks) == 0 && len(cluster.PendingRestores(p.Cluster.Observed)) == 0:
-		return fmt.Sprintf("%s has %d tasks, and a dump is fed to one", d.Service, len(a.Tasks)),
+		return fmt.Sprintf("%s has %d tasks, but a dump can only be loaded into exactly one", d.Service, len(a.Tasks)),
 			"Scale it to 1 first: docker service scale " + d.Service + "=1."
 	}
 	return "", ""
@@ -137,18 +137,18 @@ func (p *Planner) addRestoreDumpStep(r Restore, d Restored) {
 	dump := DumpOf(d.Place.Dump)
 	isLost := r.Purpose == Recovery && p.Cluster.Locator.DumpedFilesPresence(d.Held) == state.Absent
 	isNew := !r.Replace || d.Fills || isLost
-	risk, current := document.Destructive, "The current data are dumped to a file on "+d.Place.Node+" first"
-	remedy := "To keep them, plan with -exclude=" + d.Held.ID() + "."
+	risk, current := document.Destructive, "The current data is dumped to a file on "+d.Place.Node+" first"
+	remedy := "To keep the current data, plan with -exclude=" + d.Held.ID() + "."
 	switch was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, r.ID, d.Held.ID()); {
 	case was != nil && was.Phase == state.RestoreDone:
 		isNew, risk, current = true, document.Safe, "This was done before the interruption, and is not done again"
 	case isNew:
-		risk, current = document.Safe, "No host had data of that service before this restore"
+		risk, current = document.Safe, "No host had data for that service before this restore"
 	case was != nil && was.Phase == state.RestoreSwapping:
-		current, remedy = "The server may hold a part of it since the interruption",
-			"Approve this. requeen status -all names the dump of the former data, if they were set aside."
+		current, remedy = "The interrupted run may have loaded a part of the dump already",
+			"Approve this. requeen status -all names the dump of the earlier data, if it was set aside."
 	case dump.SkipsAside:
-		current = "The current data are not kept (set_aside = false)"
+		current = "The current data is not kept (set_aside = false)"
 	}
 	how := state.Database{Kind: dump.Kind, Name: dump.Service}.Words()
 	if dump.Kind == "" {
@@ -169,7 +169,7 @@ func (p *Planner) addRestoreDumpStep(r Restore, d Restored) {
 		Gone:         isNew,
 	}
 	id := p.Step(d.Node, document.RestoreVolume, risk, restoreDataTimeout, payload,
-		"Feeds %s from backup %s (%s old, %s) to %s. %s", d.Held.ID(), b.ID, age, words.DecimalSize(d.Held.Bytes), how,
+		"Loads %s from backup %s (%s old, %s) into %s. %s", d.Held.ID(), b.ID, age, words.DecimalSize(d.Held.Bytes), how,
 		current)
 	p.Plan.Steps[id-1].Repository = p.Places.Holder(r.From, d.Held.Earlier).Repository
 	p.warnOfFlawedCopy(id, r, d.Held)
@@ -179,7 +179,7 @@ func (p *Planner) addRestoreDumpStep(r Restore, d Restored) {
 			Step:   id,
 			Node:   d.Place.Node,
 			Remedy: remedy,
-			Text: fmt.Sprintf("The current data of %s are replaced by the dump of %s ago (%s). %s.", dump.Service, age,
+			Text: fmt.Sprintf("The current data of %s is replaced by the dump from %s ago (%s). %s.", dump.Service, age,
 				words.Time(b.TakenAt), current),
 		})
 	}

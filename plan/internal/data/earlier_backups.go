@@ -110,7 +110,7 @@ func (p *Places) LackingData(c *lineage.Candidate, target *cluster.Node) {
 				" old) has it. To restore it once the swarm is back: requeen plan -restore=" + other.ID + " -only=" + id
 		}
 		p.Hazard(diag.DataNotHeld, 0, target.Declared.Name,
-			"Backup %s does not hold %s. Services that use it start with the data that is there now, or with none%s",
+			"Backup %s does not hold %s. Services that use it start with their current data, or with none%s",
 			c.Backup.ID, id, also)
 	}
 }
@@ -183,8 +183,8 @@ func (p *Places) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
 			return &cluster.Unmet{
 				Code:  diag.DataUnfit,
 				About: goal,
-				Reason: fmt.Sprintf("An interrupted restore was also to bring back %s from backup %s. "+
-					"This one would start %s without it.", needed[0], former.Backup,
+				Reason: fmt.Sprintf("An interrupted restore has not yet restored %s from backup %s. "+
+					"This restore would start %s without that data.", needed[0], former.Backup,
 					cmp.Or(Who(former), "its services")),
 				Remedy: fmt.Sprintf("Finish that restore first "+
 					"(requeen plan without -restore), or restore %[1]s too (-only=%[1]s), "+

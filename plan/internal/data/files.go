@@ -50,7 +50,7 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 	}
 	if len(wanted) > 1 {
 		return f.refuse(diag.FilesUnfit, "Name one of them in -only.",
-			"-files needs one volume or directory, and -only means %s",
+			"-files needs one volume or directory, but -only matches %s",
 			words.Few(lists.Map(wanted, state.BackupData.ID), selection.MostParts))
 	}
 	f.source, f.backup = wanted[0], backupStoring(c.Backup, wanted[0])
@@ -89,11 +89,11 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 	}
 	id := p.Step(n, document.RestoreFiles, document.Destructive, restoreDataTimeout, payload,
 		"Puts %s back into %s on %s, from backup %s (%s old%s). "+
-			"Nothing is stopped, and files that the backup lacks stay", quotedPathList(paths), f.source.ID(),
+			"Nothing is stopped, and files that are not in the backup are kept", quotedPathList(paths), f.source.ID(),
 		place.Node, f.backup.ID, age, size)
 	p.Plan.Steps[id-1].Repository = c.Repository
-	p.Hazard(diag.FilesReplaced, id, place.Node, "These files of %s go back to what they were %s ago (%s). "+
-		"Current ones that differ are moved aside, not deleted",
+	p.Hazard(diag.FilesReplaced, id, place.Node, "The requested files of %s are restored as they were %s ago (%s). "+
+		"Current files that differ are moved aside, not deleted",
 		f.source.ID(), age, words.Time(f.backup.TakenAt))
 	p.allowChangedSymlinks(id, f.source, MovedLinksOf(c.Backup, f.source, place, n, true),
 		"To get the files onto this machine instead: "+f.extractFilesCommand())
@@ -125,12 +125,13 @@ func (f filesRestore) extractFilesCommand() string {
 func (f filesRestore) sourceRefusal() *cluster.Unmet {
 	if f.source.File {
 		return f.refuse(diag.FilesUnfit, "Leave out -files: "+f.fullRestoreCommand(),
-			"%s is a single file. Its containers see another one only when they start again", f.source.ID())
+			"%s is a single file. Its containers would keep seeing the current file until they restart", f.source.ID())
 	}
 	for _, p := range f.paths {
 		if db := DescribeDatabaseAt(f.source, p); db != "" {
 			return f.refuse(diag.DatabaseFiles, "Restore the whole database: "+f.fullRestoreCommand(),
-				"%q belongs to %s, or holds it. A database's files can only be restored together, while it is stopped",
+				"%q is a part of %s, or contains its files. "+
+					"A database's files can only be restored together, while it is stopped",
 				p, db)
 		}
 	}
@@ -166,7 +167,7 @@ func (f filesRestore) destinationRefusal(place *cluster.Source, placed bool) *cl
 	switch {
 	case !placed:
 		return f.refuse(diag.FilesUnfit, "Get the files onto this machine: "+export,
-			"The configuration has no place for %s of %s", id, f.source.Node)
+			"The configuration declares no location for %s from %s", id, f.source.Node)
 	case !isReachable(n):
 		return f.refuse(diag.FilesUnfit, "Bring "+place.Node+" back. Or get the files onto this machine: "+export,
 			"%s is on %s, which can't be reached", id, place.Node)
@@ -186,11 +187,11 @@ func (f filesRestore) requestedFilesRefusal(c *state.ChosenFiles) *cluster.Unmet
 			c.Problem.Text)
 	case len(c.Missing) > 0:
 		return f.refuse(diag.FilesUnfit, f.findFileRemedy(c.Missing[0]),
-			"Backup %s has no %s in %s. -files takes whole paths from the top of that, without wildcards",
+			"Backup %s has no %s in %s. -files takes full paths relative to the volume or directory, without wildcards",
 			f.backup.ID, quotedPathList(c.Missing), f.source.ID())
 	case c.Link != "":
 		return f.refuse(diag.FilesUnfit, "Add: "+words.Argument("-files="+c.LinkTarget),
-			"%q is a hard link. The archive has its content only as %q", c.Link, c.LinkTarget)
+			"%q is a hard link. The backup stores its content only under the name %q", c.Link, c.LinkTarget)
 	}
 	return nil
 }
@@ -225,7 +226,7 @@ func (f filesRestore) warnOfFileBindMounts(n *cluster.Node, place *cluster.Sourc
 			Code:   diag.FileMountedAlone,
 			Node:   place.Node,
 			Remedy: "Restart it after the restore, on " + where,
-			Text: fmt.Sprintf("%s mounts %s alone. It keeps seeing the current file until it starts again.",
+			Text: fmt.Sprintf("%s bind-mounts the single file %s, and keeps seeing the current version until it restarts.",
 				cmp.Or(c.Service, c.Name), c.Mounts[at].Source),
 		}.AsTask(document.TaskRequired, restart))
 	}

@@ -155,8 +155,8 @@ func constraintsAfterForcedCluster(r Restore, results []forecast.Result) (list [
 func lostManagerRemedy(world *forecast.World, r forecast.Result) string {
 	switch home := r.Homes[0]; {
 	case world.Successor(home) == nil:
-		return fmt.Sprintf("If %s is gone for good, remove its block, "+
-			"write replaces = [%[1]q] into that of its successor, and then: requeen apply", home.Name)
+		return fmt.Sprintf("If %s is gone for good, remove its node block, "+
+			"add replaces = [%[1]q] to the block of its replacement, and then: requeen apply", home.Name)
 	case r.Backup != "":
 		return fmt.Sprintf("To restore the data: requeen plan -restore=%s%s", r.Backup, selection.Flags("only", r.Copies))
 	}
@@ -191,7 +191,7 @@ func (p *Planner) serviceForecast(r Restore, a *state.Application, result foreca
 		})
 		isNeeded := m.Type == state.MountBind && m.ReadOnly && applications.IsData(m.Source, "")
 		if isNeeded && areAllFreshHosts(takers) && !isRestored && !p.mountNeedsNoRestore(r, m) {
-			f.Problems = append(f.Problems, m.Source+" is not restored, and has to be there on its host")
+			f.Problems = append(f.Problems, m.Source+" is not restored, and must exist on the service's host")
 		}
 	}
 	if r.From != nil {
@@ -280,7 +280,7 @@ func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Applicatio
 				})
 		}
 		if len(takers) > 0 && !slices.ContainsFunc(takers, fits) {
-			f.Problems = append(f.Problems, "its image is for "+r.Images[at].Held.Image.Platform)
+			f.Problems = append(f.Problems, "its image is built for "+r.Images[at].Held.Image.Platform)
 		}
 		return
 	}

@@ -36,12 +36,12 @@ func (p *Planner) warnOfDatabaseOmissions(r Restore, held state.BackupData) {
 		if db.Lacks == database.Slots && fillsStandbys {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 				Code:   diag.DatabaseLacks,
-				Remedy: "If other consumers had slots, set them up anew.",
+				Remedy: "If other consumers had slots, create those slots again.",
 				Text:   db.Words() + " gets back only the replication slots of its standbys.",
 			}.AsTask(document.TaskOptional))
 		} else if db.Lacks != "" {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: omissionRemedy(db),
-				Text: words.Sentence(db.Words() + " comes back without " + db.Lacks)}.AsTask(document.TaskRequired))
+				Text: words.Sentence(db.Words() + " is restored without " + db.Lacks)}.AsTask(document.TaskRequired))
 		}
 	}
 }
@@ -50,7 +50,7 @@ func (p *Planner) warnOfDatabaseOmissions(r Restore, held state.BackupData) {
 var omissionRemedies = map[string]string{
 	"unlogged": "Fill those tables again. To keep such rows in future backups, use ALTER TABLE … SET LOGGED, " +
 		"or add a database block.",
-	"slot": "A restored standby gets its slot back; set up other consumers anew.",
+	"slot": "A restored standby gets its slot back; recreate the slots of other consumers.",
 	"wal":  "The WAL is restored into the data directory. To move it, stop the server and recreate the link.",
 }
 
@@ -82,8 +82,8 @@ func (p *Planner) describeStandbyRebuild(r Restore) string {
 	if !slices.ContainsFunc(r.List, func(d Restored) bool { return p.storeWithRebuiltStandbys(r, d.Held) != nil }) {
 		return ""
 	}
-	return " Then fills each restored PostgreSQL standby from its primary, makes its slot, " +
-		"and checks that all standbys follow."
+	return " Then rebuilds each restored PostgreSQL standby from its primary, creates its slot, " +
+		"and checks that all standbys replicate."
 }
 
 // warnOfChangedDatabaseImage adds a hazard if the database files in held will run under another image than the one that
@@ -104,9 +104,9 @@ func (p *Planner) warnOfChangedDatabaseImage(r Restore, holder *state.Backup, he
 	if was != "" {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code:   diag.ServiceWontRun,
-			Remedy: "If it does not start, restore the files with their image",
-			Text: fmt.Sprintf("The database in %s was written by %s, and gets %s. "+
-				"Another major version can't start on its files.", held.ID(), was, now),
+			Remedy: "If the database does not start, restore the files together with their image",
+			Text: fmt.Sprintf("The database in %s was written by %s, but will run with %s. "+
+				"A different major version can't start with these files.", held.ID(), was, now),
 		}.AsTask(document.TaskRequired, restoreCommand(holder, "application."+held.Application)))
 	}
 }
@@ -129,7 +129,7 @@ func (p *Planner) LostDatabasesHazard(b *state.Backup, isRestored func(name stri
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code: diag.DatabaseHomeless,
-			Text: fmt.Sprintf("Backup %s has no data of %s, whose files were in no volume. "+
+			Text: fmt.Sprintf("Backup %s has no data of %s, whose files were not in a volume. "+
 				"A new container starts empty.", b.ID, DatabaseNames(lost)),
 			Remedy: "If an old container still exists, copy the files out of it first. " +
 				"Afterwards mount a named volume at the data directory.",
@@ -191,16 +191,17 @@ func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 	}
 	var commands []string
 	if better != nil {
-		h.Remedy, commands = "If data are missing, restore the good copy",
+		h.Remedy, commands = "If data is missing, restore the good copy",
 			[]string{restoreCommand(better.Backup, held.ID())}
 		if gap := holder.Backup.TakenAt.Sub(better.Backup.TakenAt); gap > 0 {
-			h.Remedy = "If data are missing, restore the older copy, which lacks " + words.Span(gap) + " of later work"
+			h.Remedy = "If data is missing, restore the older copy, which lacks " + words.Span(gap) + " of later work"
 		}
 	}
 	kind := document.TaskOptional
 	isShared := held.Inside == nil && held.Kind == state.DataDirectory && len(held.OtherApplications) > 0
 	if isShared && better != nil {
-		h.Text += " Several applications share it. To restore the files of one, add its folder to the path in the command."
+		h.Text += " Several applications share this directory. " +
+			"To restore the files of only one, add its folder to the path in the command."
 		// The copy was chosen for the sake of the other applications.
 		if r.Purpose == Recovery && grade == state.GradeTorn {
 			kind = document.TaskMissing
@@ -234,5 +235,5 @@ func (p *Planner) describeLostTables(c *lineage.Candidate, source string) string
 	if len(names) == 0 {
 		return ""
 	}
-	return " The loss is in " + words.Some(names) + "."
+	return " Rows are missing from " + words.Some(names) + "."
 }

@@ -205,7 +205,7 @@ func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 		moved = ", as " + load.Tag
 	}
 	if r.Replace && slices.ContainsFunc(load.Nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) }) {
-		moved = ". Another image that has the tag now stays, under a new tag"
+		moved = ". The image that has this tag now is kept under a new tag"
 		if r.Purpose != Rollback {
 			moved += ". Tasks that run on it are not restarted"
 		}
@@ -227,11 +227,11 @@ func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 	}
 	if r.Purpose == Rollback && load.MovesTag() {
 		p.Plan.Steps[id-1].Risk = document.Destructive
-		p.Hazard(diag.ImageReplaced, id, "", "The tag %s goes back to the image of %s ago", image.Reference,
+		p.Hazard(diag.ImageReplaced, id, "", "The tag %s is moved back to the image from %s ago", image.Reference,
 			words.Span(p.In.Now.Sub(b.FirstRead())))
 	}
 	if len(foreign) > 0 {
-		p.Hazard(diag.OtherArchitecture, 0, "", "The image %s is for %s, but %s", state.SourceSubject(load.Held.Name),
+		p.Hazard(diag.OtherArchitecture, 0, "", "The image %s is built for %s, but %s", state.SourceSubject(load.Held.Name),
 			image.Platform, words.Some(foreign))
 	}
 }
@@ -451,9 +451,9 @@ func (p *Images) loadsForPinnedServices(to *Target, held []state.BackupData) (li
 func pinnedImageHazard(image document.ServiceImage) document.Hazard {
 	return document.Hazard{
 		Code: diag.ServiceAdapted,
-		Text: fmt.Sprintf("Service %s gets the image %s, because its tag may lead to another image than the "+
-			"one that it ran.", image.Service, image.Pin),
-		Remedy: "The next deployment gives it whatever " + image.Reference + " is then.",
+		Text: fmt.Sprintf("Service %s gets the image %s, because its tag may now point to a different image than the "+
+			"one it ran.", image.Service, image.Pin),
+		Remedy: "The next deployment gives the service the image that " + image.Reference + " points to at that time.",
 	}
 }
 
@@ -482,7 +482,7 @@ func (p *Images) GoneImages(goal cluster.Goal) *cluster.Unmet {
 	remedy := diag.Remedy(diag.ImageGone)
 	if p.Plan.Move == nil {
 		remedy = "Push the image to its registry again, or name another backup. " +
-			"To keep the current image, also on restored data, add" + selection.Flags("exclude", parts)
+			"To run the current image with the restored data, add" + selection.Flags("exclude", parts)
 	}
 	return &cluster.Unmet{Code: diag.ImageGone, About: goal, Reason: strings.Join(reasons, " "), Remedy: remedy}
 }
@@ -495,7 +495,7 @@ func (p *Images) warnOfUnavailableContainerImage(b *state.Backup, c Container, w
 	if !isStored && p.Cluster.Observed.Registries[work.ImageKey()].Has == state.Absent {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code: diag.ServiceWontRun,
-			Text: fmt.Sprintf("Container %s can't be made: the image that it ran as %s is not in the backup, "+
+			Text: fmt.Sprintf("Container %s can't be recreated: the image that it ran (%s) is not in the backup, "+
 				"on %s or in a registry.", c.Held.Name, c.Held.Image, c.Node.Declared.Name),
 			Remedy: "Load that image on the node, or name another backup. To restore the rest, add" +
 				selection.Flags("exclude", []string{work.Source}),

@@ -74,7 +74,7 @@ func (p *Planner) allowChangedSymlinks(step int, held state.BackupData, m MovedL
 	if m.Target == nil {
 		return
 	}
-	effect := fmt.Sprintf("overwrites %s on %s, which may be other data", m.Target.Real, s.Node)
+	effect := fmt.Sprintf("overwrites %s on %s, which may hold unrelated data", m.Target.Real, s.Node)
 	if m.Target.IsVacant() {
 		effect = fmt.Sprintf("writes to %s on %s, which is empty or missing. Its disk may not be mounted",
 			m.Target.Real, s.Node)
@@ -89,9 +89,9 @@ func (d Restored) describeSymlinkTarget(m MovedLinks) string {
 	now := d.Node.Host.LinkedPath(d.Place.Path)
 	switch {
 	case now != nil && len(m.Links) > 0:
-		return " (by a link to " + now.Real + ")"
+		return " (through a link to " + now.Real + ")"
 	case len(d.Held.Links()) > 0 && d.Place.Path != "":
-		return " (by a link to " + d.Held.RealPath() + ")"
+		return " (through a link to " + d.Held.RealPath() + ")"
 	}
 	return ""
 }

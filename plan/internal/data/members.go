@@ -221,18 +221,18 @@ func (p *Planner) classifyStoreMembers(store state.ReplicatedStore, back []rever
 // next to members that kept running.
 func (p *Planner) warnOfOutdatedMembers(s document.StoreReturn, back []revertedSource) {
 	who, living := document.MemberServices(s.Returning), document.MemberServices(s.Living)
-	with := "with data of " + words.Time(back[0].backup.FirstRead())
+	with := "with data from " + words.Time(back[0].backup.FirstRead())
 	if back[0].isEmpty {
 		with = "empty"
 	}
-	text := fmt.Sprintf("%s %s %s beside the living members of %s (%s). "+
-		"%s may catch up, refuse to start, or take those back.",
+	text := fmt.Sprintf("%s %s %s next to the running members of %s (%s). "+
+		"%s may catch up, refuse to start, or roll the running members back.",
 		words.List(who), words.Plural(len(who), "returns", "return"), with, s.Store, words.List(living),
 		words.Plural(len(who), "It", "They"))
 	if s.BackupBlock != "" {
-		text += " So those are backed up first, and that backup is pinned."
+		text += " So the running members are backed up first, and that backup is pinned."
 	} else {
-		text += " No backup of those is made first."
+		text += " The running members are not backed up first."
 	}
 	silent := document.MemberServices(lists.Filter(s.Members(), func(m document.StoreMember) bool {
 		return m.Member.Role == ""
@@ -251,8 +251,8 @@ func (p *Planner) warnOfOutdatedMembers(s document.StoreReturn, back []revertedS
 	isAskedFor := p.In.Restore != "" && p.Plan.Recovery == nil
 	switch {
 	case database.FollowsAnyPrimary(s.Kind):
-		remedy = "Replicas drop their keys for those of their master. " +
-			"So the run refuses to begin unless a living member is the master by then (" + diag.ReplicaErased + ")."
+		remedy = "Replicas replace their keys with those of their master. " +
+			"So the run refuses to begin unless a running member is the master by then (" + diag.ReplicaErased + ")."
 	case back[0].isEmpty:
 		remedy = diag.Remedy(diag.OldMemberReturns)
 	case database.NeedsItsPrimary(s.Kind) && !arePeers:
@@ -261,10 +261,10 @@ func (p *Planner) warnOfOutdatedMembers(s document.StoreReturn, back []revertedS
 	case isAskedFor:
 		remedy = ""
 	case database.JoinsEmpty(s.Kind):
-		remedy = "The store's own way is to remove the member, and to add it again empty. For that: " + empty
+		remedy = "The database's own procedure is to remove the member, and to add it again empty. To leave it empty: " + empty
 	}
 	if isAskedFor {
-		remedy = strings.TrimSpace(fmt.Sprintf("%s To take the whole store back instead: "+
+		remedy = strings.TrimSpace(fmt.Sprintf("%s To roll back all members instead: "+
 			"requeen plan -restore=%s -only=application.%s", remedy, s.Backup, s.Application))
 	}
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.OldMemberReturns, Text: text, Remedy: remedy})
@@ -277,7 +277,7 @@ func (p *Planner) updateForecastOfMembers(s document.StoreReturn, from *state.Ba
 	for i, f := range p.Plan.Applications {
 		if f.Outcome == document.Restored && slices.Contains(document.MemberServices(s.Returning), f.Name) {
 			p.Plan.Applications[i].Text = fmt.Sprintf("runs on %s with %s as of %s. "+
-				"Only the living members of its store have the later writes.",
+				"Only the members of its database that kept running have the later writes.",
 				words.Some(f.After), words.Some(f.Data), words.Time(from.FirstRead()))
 		}
 	}
@@ -295,7 +295,7 @@ func (p *Planner) updateForecastOfMembers(s document.StoreReturn, from *state.Ba
 			Before:      []string{m.Node},
 			After:       []string{m.Node},
 			Data:        []string{m.Source},
-			Text:        fmt.Sprintf("runs on, and is in one store with %s, whose data are older.", who),
+			Text:        fmt.Sprintf("keeps running, and replicates with %s, whose data is older.", who),
 		})
 	}
 	p.Plan.Applications = forecast.Sorted(p.Plan.Applications)
@@ -318,8 +318,8 @@ func (p *Planner) warnOfMixedPointsInTime(store state.ReplicatedStore, back []re
 	if database.FollowsAnyPrimary(store.Kind()) && slices.ContainsFunc(back, isOldPrimary) {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code: diag.ReplicaErased,
-			Text: fmt.Sprintf("A master of %s returns older or emptier than its replicas. "+
-				"They would drop their keys of backup %s for its own.", store.Words(), newest),
+			Text: fmt.Sprintf("A master of %s starts empty, or with older data than its replicas. "+
+				"The replicas would replace their keys from backup %s with the master's.", store.Words(), newest),
 			Remedy: "Backup " + newest +
 				" keeps those keys. To get them, make a replica the master afterwards, and restore that.",
 		})
@@ -328,7 +328,7 @@ func (p *Planner) warnOfMixedPointsInTime(store state.ReplicatedStore, back []re
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code: diag.OldMemberReturns,
 			Text: fmt.Sprintf("The members of %s would come from different backups: %s from %s, "+
-				"and the others from %s. One may then stay out of the store.",
+				"and the others from %s. A member may then fail to rejoin the others.",
 				store.Words(), words.List(ids), older[0].backup.ID, newest),
 			Remedy: fmt.Sprintf("To take all from one backup, add -restore=%s. "+
 				"To leave the older ones empty: -exclude=%s", older[0].backup.ID,
@@ -336,7 +336,8 @@ func (p *Planner) warnOfMixedPointsInTime(store state.ReplicatedStore, back []re
 		})
 	} else if len(restored) > 1 && store.IsApart() {
 		p.Hazard(diag.ServiceWontRun, 0, "",
-			"The copies of the members of %s are not of one moment. One may then stay out of the store", store.Words())
+			"The members of %s were not backed up at the same moment. A member may then fail to rejoin the others",
+			store.Words())
 	}
 }
 
@@ -351,9 +352,9 @@ func (p *Planner) warnOfLostReplicationSettings(store state.ReplicatedStore, bac
 		if m := d.AsMember(); isRestored && lacksSettings && m.Role == database.Secondary {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 				Code:   diag.DatabaseLacks,
-				Remedy: "Fill it from the primary, and set its replication up again.",
-				Text: m.Service + " comes back without its replication settings. " +
-					"The run fails unless its start sets them.",
+				Remedy: "Rebuild the replica from the primary, and set up its replication again.",
+				Text: m.Service + " is restored without its replication settings. " +
+					"The run fails unless the service sets them when it starts.",
 			}.AsTask(document.TaskRequired))
 		}
 	}

@@ -112,7 +112,7 @@ func (p *Planner) addExcludedDirectorySteps(r Restore, chosen func(excludedMount
 		if len(directories) > 0 {
 			id := p.Step(n, document.MakeMounts, document.Safe, makeMountsTimeout,
 				document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
-				"Makes the excluded %s %s on %s: empty, with the former owner and mode",
+				"Creates the excluded %s %s on %s: empty, with the original owner and mode",
 				words.Plural(len(paths), "directory", "directories"), words.Few(paths, 8), n.Declared.Name)
 			p.Plan.Steps[id-1].Excluded = directories
 		}
@@ -211,15 +211,15 @@ func unmountedShareRefusal(held state.BackupData, nodes []*cluster.Node) []dataR
 	names := cluster.Names(lacking)
 	link, local := "", point
 	if !state.Within(dir, point) { // The backup records only symbolic links that root owns.
-		link, local = ", and make the link by which "+dir+" led into it", dir
+		link, local = ", and recreate the symbolic link through which "+dir+" pointed into the share", dir
 	}
 	return []dataRefusal{{
 		id:     held.ID(),
 		code:   diag.DataUnfit,
 		node:   lacking[0].Declared.Name,
-		reason: fmt.Sprintf("%s lay on a share that is not mounted on %s", held.ID(), names),
-		remedy: fmt.Sprintf("Mount %s at %s on %s%s. If it is lost for good, "+
-			"type there to use the local disk: mkdir -p %[5]s && mount --bind %[5]s %[5]s.",
+		reason: fmt.Sprintf("%s was on a network share that is not mounted on %s", held.ID(), names),
+		remedy: fmt.Sprintf("Mount %s at %s on %s%s. If the share is lost for good, use the local disk instead. "+
+			"On that host: mkdir -p %[5]s && mount --bind %[5]s %[5]s.",
 			share, point, names, link, words.Argument(local)),
 	}}
 }
@@ -315,7 +315,7 @@ func (p *Planner) addSharedVolumeSteps(r Restore, held state.BackupData, place *
 			Backup: backupStoring(r.From.Backup, held).ID,
 		}
 		id := p.Step(n, document.MakeMounts, document.Safe, makeMountsTimeout, payload,
-			"Makes volume %q on %s, whose data lie on a share", place.Volume, n.Declared.Name)
+			"Creates volume %q on %s. Its data is on a network share", place.Volume, n.Declared.Name)
 		p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].SharedVolume = p.Places.Holder(r.From,
 			held.Earlier).Repository, held.ID()
 	}

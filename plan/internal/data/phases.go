@@ -76,7 +76,7 @@ func (p *Planner) Stop(r Restore) {
 	changesService := func(d Definition) bool { return d.Changes != "" }
 	changes := r.Brings() || r.Purpose == Rollback && slices.ContainsFunc(r.Objects.Rest.Steps, changesService)
 	if changes && r.Purpose != Recovery && p.needsSwarmRecord(r) {
-		risk, how := document.Interrupts, "Notes the restore in the swarm"
+		risk, how := document.Interrupts, "Records the restore in the swarm"
 		if services, which := r.stoppedServices(), "the services that use the data"; len(services) > 0 {
 			if r.Purpose == Rollback {
 				which = "the applications' services"
@@ -198,11 +198,11 @@ func (p *Planner) Start(r Restore) {
 	p.warnOfOlderBackups(r)
 	hasRecord := r.Purpose == Recovery && r.Brings() || r.Purpose == Continuation && len(r.List) == 0
 	if hasRecord || p.needsSwarmRecord(r) {
-		text := "Scales the services back up, now that their data are restored"
+		text := "Scales the services back up, now that their data is restored"
 		if r.Purpose == Rollback {
 			text = "Scales the services back up, now that they are rolled back"
 		} else if len(r.To.Arriving) > 0 && len(r.stoppedServices()) == 0 {
-			text = "Removes the note about the restore from the swarm"
+			text = "Removes the record of the restore from the swarm"
 		}
 		if p.stopsContainers(r) {
 			text += ", and starts the containers that were stopped for them"

@@ -207,7 +207,7 @@ func (p *Places) nestedSourceRefusals(b *state.Backup, list []Restored) (refusal
 					id:     outer.Held.ID(),
 					code:   diag.DataUnfit,
 					node:   outer.Place.Node,
-					reason: fmt.Sprintf("%s lies in %s, and would be moved aside with it", held.ID(), outer.Held.ID()),
+					reason: fmt.Sprintf("%s is inside %s, and would be moved aside with it", held.ID(), outer.Held.ID()),
 					remedy: "Restore " + held.ID() + ", too.",
 				})
 			}
@@ -257,7 +257,7 @@ func (p *Places) mergeRefusals(b *state.Backup, list []dataRefusal) *cluster.Unm
 	isOther := func(part string) bool { return !slices.Contains(ids, part) }
 	if leavesSomething := len(p.In.Only) == 0 || slices.ContainsFunc(p.In.Only, isOther); leavesSomething {
 		without := words.Plural(len(list), "it (its", "them (their")
-		remedies = append(remedies, "To go on without "+without+
+		remedies = append(remedies, "To continue without "+without+
 			" services then keep the current data, or start with none):"+selection.Flags("exclude", ids))
 	}
 	return &cluster.Unmet{
@@ -284,7 +284,7 @@ func (p *Places) resolveSource(b *state.Backup, held state.BackupData, others []
 	}
 	if held.Missing {
 		return refuse(diag.DataUnfit, "", p.otherBackupRemedy(id, b),
-			"%s is not in backup %[2]s, because it could not be read when that was made", id, b.ID)
+			"%s is not in backup %[2]s, because it could not be read when that backup was made", id, b.ID)
 	}
 	cfg, placed := p.Cluster.Locator.PlaceOf(b, held)
 	if cfg.Dump != nil {
@@ -303,11 +303,13 @@ func (p *Places) resolveSource(b *state.Backup, held state.BackupData, others []
 	case !placed && held.Dump != nil:
 		return refuse(diag.DataUnfit, "",
 			fmt.Sprintf("Declare database %q in backup %q, with service = %q.", held.Name, b.Backup, held.Dump.Service),
-			"Backup %s holds %s, but no backup block declares it any more, so it is not known how to restore it", b.ID, id)
+			"Backup %s holds %s, but no backup block declares it any more, so requeen does not know how to restore it",
+			b.ID, id)
 	case !placed:
 		return refuse(diag.DataUnfit, "",
 			fmt.Sprintf("Declare %s %q in backup %q, with the node to restore it to.", held.Kind, held.Name, b.Backup),
-			"Backup %s holds %s of %s, but no backup block declares it any more, so it is not known where it belongs",
+			"Backup %s holds %s of %s, but no backup block declares it any more, "+
+				"so requeen does not know where to restore it",
 			b.ID, id, held.Node)
 	case at < 0:
 		return refuse(diag.DataUnfit, "", "Use another backup.", "Backup %s lists %s, but has no archive of it", b.ID, id)
@@ -327,8 +329,8 @@ func (p *Places) resolveSource(b *state.Backup, held state.BackupData, others []
 		return d, nil
 	}
 	if i := slices.IndexFunc(others, d.hasSameDestination); i >= 0 {
-		return refuse(diag.DataUnfit, cfg.Node, "Declare a node of its own for each.",
-			"%s and %s both belong on %s, which has room for one of that name", others[i].Held.ID(), id, cfg.Node)
+		return refuse(diag.DataUnfit, cfg.Node, "Declare a different node for each of them.",
+			"%s and %s would both be restored to the same volume or path on %s", others[i].Held.ID(), id, cfg.Node)
 	}
 	if repository := p.repositoryInsideDestination(d); repository != "" {
 		return refuse(diag.DataUnfit, cfg.Node, "Get its files with requeen backup files.",
@@ -395,7 +397,7 @@ func (d Restored) describeSpaceShortage(others []Restored) string {
 	if !d.needsSpaceInDataRoot() || !known || free >= d.bytesNeededWith(others) {
 		return ""
 	}
-	return fmt.Sprintf("%s has %s free, but %s needs %s more than the current data", d.Place.Node,
+	return fmt.Sprintf("%s has %s free, but %s needs %s in addition to the current data", d.Place.Node,
 		words.DecimalSize(free), d.Held.ID(), words.DecimalSize(d.bytesNeededWith(others)))
 }
 
@@ -410,8 +412,8 @@ func (p *Planner) warnOfSpaceShortage(r Restore, ordered []Restored) {
 			continue
 		}
 		names := cmp.Or(words.Some(applicationNamesUsing(d, r.To.Services)), d.Held.Application, "its application")
-		p.Hazard(diag.DataMayNotFit, 0, d.Place.Node, "%s. If it does not fit, the run leaves %s stopped, "+
-			"brings the other applications back, and ends as a failure", lack, names)
+		p.Hazard(diag.DataMayNotFit, 0, d.Place.Node,
+			"%s. If it does not fit, the run leaves %s stopped, restores the other applications, and fails", lack, names)
 	}
 }
 

@@ -56,7 +56,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d Restored) {
 	was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, r.ID, d.Held.ID())
 	back := was != nil && was.Phase == state.RestoreDone
 	displaced := p.describeDisplacedData(r, d)
-	risk, what := document.Safe, "There are no data in that place now"
+	risk, what := document.Safe, "The destination has no data now"
 	switch {
 	case back:
 		what = "This was done before the interruption, and is not done again"
@@ -64,9 +64,9 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d Restored) {
 		risk, what = document.Destructive, displaced
 	case gone:
 	case r.Replace:
-		risk, what = document.Destructive, "The current data are moved aside, not deleted"
+		risk, what = document.Destructive, "The current data is moved aside, not deleted"
 	default:
-		what = "If there are data in that place, they are kept and nothing is restored"
+		what = "If the destination has data, that data is kept and nothing is restored"
 	}
 	notice := ""
 	if finished := p.describeCompletedServices(d); finished != "" && r.Purpose != Recovery {
@@ -81,9 +81,9 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d Restored) {
 		moved = fmt.Sprintf(", from %s", d.Held.Node)
 		origin.Node = d.Held.Node
 	}
-	those := "those of"
+	those := "the data from"
 	if old, into := state.SplitRenamed(d.Held.ID()); into != "" {
-		moved, those = moved+", the copy of "+old, "those that "+old+" had"
+		moved, those = moved+", the copy of "+old, "the data that "+old+" had"
 	}
 	payload := document.DataRestore{
 		ID:           r.ID,
@@ -114,15 +114,15 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d Restored) {
 	if back {
 		links.Target = nil // Nothing is replaced a second time.
 	}
-	p.allowChangedSymlinks(id, d.Held, links, "To leave that as it is, add: "+words.Argument("-exclude="+d.Held.ID()))
+	p.allowChangedSymlinks(id, d.Held, links, "To leave that path unchanged, add: "+words.Argument("-exclude="+d.Held.ID()))
 	p.warnOfFlawedCopy(id, r, d.Held)
 	p.warnOfDatabaseOmissions(r, d.Held)
 	p.warnOfCopyFromOtherMachine(r.From, d.Held)
 	if away := d.Held.ID() + "@" + d.Held.AwayOn; b.Holds(away) {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code: diag.ReadElsewhere,
-			Text: fmt.Sprintf("At backup %s, the service of %s ran on %s without these data. "+
-				"What it wrote there is not restored.", b.ID, d.Held.ID(), d.Held.AwayOn),
+			Text: fmt.Sprintf("At the time of backup %s, the service that uses %s ran on %s without that data. "+
+				"What it wrote on that node is not restored.", b.ID, d.Held.ID(), d.Held.AwayOn),
 			Remedy: fmt.Sprintf("To see those files: requeen backup files %s %s", b.ID, words.Argument(away)),
 		})
 	}
@@ -137,7 +137,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d Restored) {
 	switch {
 	case back:
 	case displaced != "":
-		p.Hazard(diag.DataReplaced, id, d.Place.Node, "The current data of %s are replaced by those of %s ago (%s). %s",
+		p.Hazard(diag.DataReplaced, id, d.Place.Node, "The current data of %s is replaced by the data from %s ago (%s). %s",
 			where, words.Span(p.In.Now.Sub(b.FirstRead())), words.Time(b.FirstRead()), displaced)
 	case gone:
 		p.finder.UsesOneBranch(r.From.Backup, other)
@@ -147,11 +147,11 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d Restored) {
 			unseen = p.finder.UnseenRepositories() + other
 		}
 		p.Hazard(diag.DataReplaced, id, d.Place.Node,
-			"The current data of %s on %s are replaced by %s %s ago (%s). They are moved aside, not deleted%s",
+			"The current data of %s on %s is replaced by %s %s ago (%s). It is moved aside, not deleted%s",
 			where, d.Place.Node, those, words.Span(p.In.Now.Sub(b.FirstRead())), words.Time(b.FirstRead()), unseen)
 	default:
-		p.Hazard(diag.DataKept, id, d.Place.Node, "If %s on %s holds any data, they are kept and not restored. "+
-			"To replace them: requeen plan -restore=%s -only=%s",
+		p.Hazard(diag.DataKept, id, d.Place.Node, "If %s on %s holds any data, that data is kept and nothing is "+
+			"restored. To replace it: requeen plan -restore=%s -only=%s",
 			where, d.Place.Node, b.ID, d.Held.ID())
 	}
 }
@@ -198,7 +198,7 @@ func Who(r *cluster.PendingRestore) string {
 	return words.List(names)
 }
 
-const stackFileReminder = "If a stack deploys it, write the constraint into the stack's file too " +
+const stackFileReminder = "If a stack deploys it, add the constraint to the stack file too " +
 	"(deploy.placement.constraints), or the next deployment removes it."
 
 // warnOfCopyFromOtherMachine adds a hazard if another backup has a good copy of the volume held that was read on a
@@ -284,12 +284,12 @@ func (p *Planner) warnOfPlacementConflicts(step int, r Restore, d Restored) {
 				Code: diag.DataReplaced,
 				Step: step,
 				Node: d.Place.Node,
-				Text: fmt.Sprintf("%s works on %s, on a volume of its own there. "+
+				Text: fmt.Sprintf("%s runs on %s, with a separate volume on that node. "+
 					"What it has written since the backup stays on %[2]s. "+
 					"After the restore it starts on %[3]s, with the restored data.", s.Name, on, d.Place.Node),
-				Remedy: fmt.Sprintf("To take that along, keep the clients of %s from writing, "+
+				Remedy: fmt.Sprintf("To keep those writes, stop the clients of %s from writing, "+
 					"declare %s on %s once more, and back it up (requeen apply -backup). "+
-					"Then declare it on %s again, and plan this anew.",
+					"Then declare it on %s again, and repeat this plan.",
 					s.Name, d.Held.ID(), on, d.Place.Node),
 			})
 			if len(excluding) > 0 || !to.TakesTasks() && !to.Down() {
@@ -300,7 +300,8 @@ func (p *Planner) warnOfPlacementConflicts(step int, r Restore, d Restored) {
 				Code:   diag.NotAsItWas,
 				Node:   d.Place.Node,
 				Remedy: start,
-				Text: fmt.Sprintf("%s can't start on %s, which gets its data: %s %s it away.", s.Name, d.Place.Node,
+				Text: fmt.Sprintf("%s can't start on %s, where its data is restored: %s %s it off that node.", s.Name,
+					d.Place.Node,
 					words.List(excluding), words.Plural(len(excluding), "keeps", "keep")),
 			})
 		case !to.TakesTasks() && !to.Down():
@@ -309,7 +310,8 @@ func (p *Planner) warnOfPlacementConflicts(step int, r Restore, d Restored) {
 				Node: d.Place.Node,
 				Remedy: "After the apply: docker node update --availability active " +
 					p.Cluster.Membership.NodeArgument(to),
-				Text: fmt.Sprintf("%s can't start on %s, which gets its data and takes no tasks now.", s.Name,
+				Text: fmt.Sprintf("%s can't start on %s, where its data is restored, "+
+					"because that node accepts no tasks now.", s.Name,
 					d.Place.Node),
 			})
 		case r.replacesServiceSpec(s.Name): // The service gets its replica count from the backup.
@@ -318,9 +320,9 @@ func (p *Planner) warnOfPlacementConflicts(step int, r Restore, d Restored) {
 				Code:   diag.DataLeftBehind,
 				Node:   d.Place.Node,
 				Remedy: start,
-				Text: fmt.Sprintf("%s is scaled to 0, and stays so. "+
-					"When you start it, the swarm may choose another node than %s, "+
-					"and it begins there without its data.", s.Name, d.Place.Node),
+				Text: fmt.Sprintf("%s stays scaled to 0. When you start it, "+
+					"the swarm may choose a node other than %s, where it would run without its data.", s.Name,
+					d.Place.Node),
 			})
 		}
 	}
@@ -444,7 +446,7 @@ func (p *Places) EmptiedWords(b *state.Backup, held state.BackupData, n *cluster
 		return ""
 	}
 	return fmt.Sprintf("Service %s starts with an empty anonymous volume at %s, "+
-		"because the engine of %s is restarted. Its files stay there in the volume %s. "+
+		"because the engine of %s is restarted. Its files remain on that node, in the volume %s. "+
 		"Mount that volume, or restore them: requeen plan -restore=%s -only=%s", v.Service, v.Target, n.Declared.Name,
 		cmp.Or(n.AnonymousVolume(v), held.Anonymous), b.ID, words.Argument(held.ID()))
 }

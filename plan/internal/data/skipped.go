@@ -24,7 +24,7 @@ func (p *Planner) WarnOfSkipped(r Restore, isLost func(state.BackupData) bool) {
 			continue
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
-			Text: fmt.Sprintf("%s from %s counts as a log or a cache, and is not restored.", held.ID(), held.Node),
+			Text: fmt.Sprintf("%s from %s looks like a log or a cache, so it is not restored.", held.ID(), held.Node),
 			Remedy: fmt.Sprintf("If its files matter, add it to durable in the cluster block, and plan again. "+
 				"To restore it afterwards: requeen plan -restore=%s -only=%s", cmp.Or(held.Earlier, b.ID),
 				words.Argument(held.ID()))})

@@ -307,7 +307,7 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 		if a := state.FindApplication(r.To.Services, v.Service); !r.To.Known || a != nil && !a.MountsVolume(v.Named()) {
 			h := VolumeHazard(*v)
 			if d.Held.Lasting != nil && d.Held.Lasting.Files == 0 && len(d.Held.Databases) == 0 {
-				h.Remedy, h.Task = "Nothing: the volume has no files but logs and caches.", document.Task{}
+				h.Remedy, h.Task = "No action is needed: the volume holds only logs and caches.", document.Task{}
 			}
 			work.Volumes = append(work.Volumes, *v)
 			hazards = append(hazards, h)
@@ -323,11 +323,11 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 			hazards = append(hazards, document.Hazard{
 				Code:   diag.ConstraintDropped,
 				Remedy: diag.Remedy(diag.ConstraintDropped),
-				Text: fmt.Sprintf("Service %s loses %s %s, which no host fulfils.", a.Name,
+				Text: fmt.Sprintf("Service %s loses %s %s, which no node satisfies.", a.Name,
 					words.Plural(len(dropped), "the constraint", "the constraints"), words.List(dropped)),
 				Task: document.Task{
 					Kind:        document.TaskRequired,
-					Instruction: "Remove the constraint where the service is deployed from.",
+					Instruction: "Remove the constraint from the file or tool that deploys the service.",
 				},
 			})
 		}
@@ -354,7 +354,7 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 	case len(hazards) == 0:
 		return
 	default:
-		reason = "Changes what can't run as it was. " + reason
+		reason = "Changes the services that can't run unchanged. " + reason
 	}
 	id := p.Step(r.Through, document.Adapt, document.Safe, ReleaseTimeout,
 		document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: only}, "%s", reason)
@@ -386,8 +386,8 @@ func VolumeHazard(v state.ServiceVolume) document.Hazard {
 		Code: diag.ServiceAdapted,
 		Text: fmt.Sprintf("Service %s gets the volume %s at %s, because its next task would start with an empty "+
 			"anonymous one.", v.Service, v.Named(), v.Target),
-		Remedy: fmt.Sprintf("The next deployment starts %s without these data unless its stack's file has the "+
-			"volume. Write into the service: volumes: [%q], and at the top level: volumes: {%s: {name: %[3]s}}",
+		Remedy: fmt.Sprintf("The next deployment starts %s without this data unless its stack file has the volume. "+
+			"Add to the service: volumes: [%q], and at the top level: volumes: {%s: {name: %[3]s}}",
 			v.Service, v.Named()+":"+v.Target, v.Named()),
 	}.AsTask(document.TaskRequired)
 }

@@ -84,7 +84,7 @@ func (p *Planner) describeSFTPKeyChange(b schema.Backup) string {
 	if len(labels) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" Adds its key to your login's .ssh/authorized_keys on the SFTP server of %s.",
+	return fmt.Sprintf(" Adds its key to your login's .ssh/authorized_keys on the SFTP server of repository %s.",
 		words.List(words.Quoted(labels)))
 }
 
@@ -104,7 +104,8 @@ func (p *Planner) planSSHLogin(n *cluster.Node, backup string, scheduleNode *clu
 	route := scheduleNode.Host.Access.Key(p.Cluster.Declared.Cluster.Name, backup).Route(name)
 	switch {
 	case n.Declared.Connection.Local:
-		unmet(fmt.Sprintf("%s has a local connection, so requeen knows no ssh login there that runs on %s could use.",
+		unmet(fmt.Sprintf("%s has a local connection, so requeen knows no SSH login on it that scheduled runs on %s "+
+			"could use.",
 			name, host),
 			fmt.Sprintf("Write on = %q in the schedule. Or give %s a connection with ssh.", name, name))
 		return
@@ -113,19 +114,20 @@ func (p *Planner) planSSHLogin(n *cluster.Node, backup string, scheduleNode *clu
 			return u.About == cluster.GoalJoined(name)
 		})
 		if route == nil && !isReported {
-			unmet(fmt.Sprintf("%s can't be checked, and scheduled runs have no login there yet.", name), n.ReachRemedy())
+			unmet(fmt.Sprintf("%s can't be checked, and scheduled runs have no SSH login on it yet.", name),
+				n.ReachRemedy())
 		}
 		return
 	case len(n.Host.HostKeys) == 0:
 		unmet(fmt.Sprintf("%s has no /etc/ssh/ssh_host_*_key.pub, so scheduled runs could not recognize it.", name),
-			"Put the public host keys of its sshd there, then: requeen apply")
+			"Put the public host keys of its sshd in /etc/ssh, then: requeen apply")
 		return
 	}
 	why := cluster.LoginLack(p.Cluster.Declared.Cluster.Name, backup, &scheduleNode.Host, &n.Host)
 	isUserDeclared := n.Declared.Connection.SSH.User != "" // Otherwise each operator may log in as a different user.
 	hasOtherLogin := route != nil && (isUserDeclared && route.User != login.User || route.Port != login.Port)
 	if why == "" && hasOtherLogin {
-		why = "your own login there has another user or port"
+		why = "your own login on that host uses a different user or port"
 	}
 	if why == "" {
 		return
@@ -164,7 +166,7 @@ func (p *Planner) planSSHRevocations(n *cluster.Node) {
 		staysWithout := b.Schedule != nil && b.Schedule.On == name && !b.Schedule.Authorize
 		if staysWithout && n.Host.Access.Key(cfg.Cluster.Name, b.Name) != nil {
 			p.addSSHAccessStep(n, document.Revoke, b.Name, document.Access{On: name},
-				fmt.Sprintf("The schedule of backup %q no longer has authorize. Removes its ssh key from %s.", b.Name,
+				fmt.Sprintf("The schedule of backup %q no longer sets authorize. Removes its ssh key from %s.", b.Name,
 					name))
 		}
 	}

@@ -75,7 +75,7 @@ func (p *Planner) reportMissingLogins() {
 			u.About.Value = fmt.Sprintf("make backup %q after the %s", l.Backup, p.creationOrRecovery())
 			consequence = "the data of " + l.Node + " can't be backed up"
 		}
-		u.Reason = fmt.Sprintf("%s has no access to repository %q: %s A %s works all the same, but then %s.", l.Node,
+		u.Reason = fmt.Sprintf("%s has no access to repository %q: %s The %s still works, but afterwards %s.", l.Node,
 			l.Repository, words.Sentence(l.Reason), p.creationOrRecovery(), consequence)
 		p.Unmet(u)
 	}
@@ -104,8 +104,9 @@ func (p *Planner) ReportMissingPrerequisites() {
 				Code:  diag.ScheduleUnplaced,
 				About: cluster.Goal{Value: fmt.Sprintf("schedule backup %q after the %s", b.Name, p.creationOrRecovery())},
 				Node:  b.Schedule.On,
-				Reason: fmt.Sprintf("%s %s not set here. A %s works all the same, "+
-					"but then fails to install the schedule.", words.List(unset), words.Plural(len(unset), "is", "are"),
+				Reason: fmt.Sprintf("%s %s not set on this machine. "+
+					"The %s still works, but the schedule can't be installed afterwards.", words.List(unset),
+					words.Plural(len(unset), "is", "are"),
 					p.creationOrRecovery()),
 				Remedy: fmt.Sprintf("Set %s in the environment, then plan again.", words.List(unset)),
 			})
@@ -158,15 +159,16 @@ func (p *Planner) announceSchedules() {
 			continue
 		}
 		later := document.LaterSchedule{Backup: b.Name, Node: b.Schedule.On, LacksData: p.leavesDataUnrestored(b)}
-		later.Text = fmt.Sprintf("Then the same apply schedules backup %q on %s, %s, unless that is in place. "+
-			"It installs requeen, the configuration%s, a service and a timer",
+		later.Text = fmt.Sprintf("Then the same apply schedules backup %q on %s, %s, "+
+			"unless that schedule is already installed. It installs requeen, the configuration%s, a service and a timer",
 			b.Name, later.Node, b.Schedule.Words(), goesAlong(p.scheduleOf(b)))
 		if b.Schedule.Authorize {
 			later.Text += ", and authorizes the schedule's ssh key on the nodes that it needs"
 		}
 		later.Text += "." + p.describeSFTPKeyChange(b)
 		if later.LacksData {
-			later.Text += " This plan leaves data out, so the schedule waits for a backup of the data."
+			later.Text += " This plan does not restore all data, so the schedule is not installed until the data has " +
+				"been backed up."
 		}
 		if p.In.NoLock {
 			later.Text = fmt.Sprintf("With -lock=false, the schedule of backup %q on %s is only checked afterwards, "+

@@ -41,11 +41,11 @@ func uncarried(have *state.HostSchedule, want document.Schedule) []string {
 // scheduleChange says what another configuration means for an installed schedule.
 func (p *Planner) scheduleChange(have *state.HostSchedule) string {
 	if have.Protection == nil {
-		return "its copy of the configuration is out of date, and its old protection is not known"
+		return "its copy of the configuration is out of date, and its earlier backup settings are not known"
 	}
 	changes := protection.Compare(have.Protection, p.In.Config, p.In.Config.Backup(have.Backup))
 	if len(changes) == 0 {
-		return "its copy of the configuration is out of date, and the protection stays the same"
+		return "its copy of the configuration is out of date, but the backup settings stay the same"
 	}
 	return "the configuration changes " + words.List(backup.SettingNames(changes))
 }
@@ -128,8 +128,14 @@ func (p *Planner) unschedule(n *cluster.Node, have state.HostSchedule) {
 	if p.scheduleWaits(cluster.Goal{Value: fmt.Sprintf("remove the schedule of backup %q from %s", have.Backup, n.Declared.Name)}, have.Backup, n) {
 		return
 	}
-	s := document.Step{Kind: document.TakeSchedule, Schedule: &document.Schedule{Backup: have.Backup}, Risk: document.Safe, TimeoutSeconds: draft.Seconds(scheduleTimeout),
-		Reason: words.Sentence(why + ". Removes its timer, service, program and keys from " + n.Declared.Name + ". A run that is at work there finishes its step first, and no manager stays stopped")}
+	s := document.Step{
+		Kind:           document.TakeSchedule,
+		Schedule:       &document.Schedule{Backup: have.Backup},
+		Risk:           document.Safe,
+		TimeoutSeconds: draft.Seconds(scheduleTimeout),
+		Reason: words.Sentence(why + ". Removes its timer, service, program and keys from " + n.Declared.Name +
+			". A run that is in progress on that host finishes its step first, and no manager stays stopped"),
+	}
 	if len(p.Cluster.Declared.Repositories) > 0 {
 		s.Repository = p.Cluster.Declared.Repositories[0].Name
 	}
@@ -150,7 +156,8 @@ func (p *Planner) schedule(b schema.Backup) {
 		p.Unmet(cluster.Unmet{Code: code, About: goal, Node: n.Declared.Name, Reason: words.Sentence(reason), Remedy: diag.Remedy(code)})
 	}
 	if n.Host.Looked != state.Present || n.Host.MachineID == "" {
-		unplaced(diag.ScheduleUnplaced, fmt.Sprintf("%s can't be checked, so it is not known whether the schedule is there", n.Declared.Name))
+		unplaced(diag.ScheduleUnplaced, fmt.Sprintf("%s can't be checked, so it is not known whether the schedule is "+
+			"installed", n.Declared.Name))
 		return
 	}
 	want := p.scheduleOf(b)
@@ -188,22 +195,31 @@ func (p *Planner) schedule(b schema.Backup) {
 		}
 	}
 	p.planSSHKeyAndLogins(b, n)
-	p.addScheduleStep(n, document.Step{Kind: document.PutSchedule, Schedule: &want, Repository: b.Repository, Risk: document.Safe, TimeoutSeconds: draft.Seconds(scheduleTimeout),
-		Reason: words.Sentence(fmt.Sprintf("Schedules backup %q on %s, %s: %s. Installs requeen %s, the configuration%s, a service and a timer, for root only.%s Then tries there what its runs need",
-			b.Name, n.Declared.Name, b.Schedule.Words(), why, p.In.ToolVersion, goesAlong(want), p.describeSFTPKeyChange(b)))})
+	p.addScheduleStep(n, document.Step{
+		Kind:           document.PutSchedule,
+		Schedule:       &want,
+		Repository:     b.Repository,
+		Risk:           document.Safe,
+		TimeoutSeconds: draft.Seconds(scheduleTimeout),
+		Reason: words.Sentence(fmt.Sprintf("Schedules backup %q on %s, %s: %s. "+
+			"Installs requeen %s, the configuration%s, a service and a timer, "+
+			"for root only.%s Then runs a preflight check on that host",
+			b.Name, n.Declared.Name, b.Schedule.Words(), why, p.In.ToolVersion, goesAlong(want),
+			p.describeSFTPKeyChange(b))),
+	})
 }
 
 // scheduleDiffers says why a schedule is to be put there, "" where it is as declared.
 func (p *Planner) scheduleDiffers(n *cluster.Node, want document.Schedule) string {
 	switch have := n.Host.Schedule(p.Cluster.Declared.Cluster.Name, want.Backup); {
 	case have == nil:
-		return "it is not scheduled there yet"
+		return "the schedule is not installed yet"
 	case have.Damage != "":
 		return "the installed schedule was changed or damaged: " + have.Damage
 	case !have.Sound():
-		return "its timer is " + cmp.Or(have.Timer, "in a state that is not known")
+		return "its timer is " + cmp.Or(have.Timer, "in an unknown state")
 	case have.Version != p.In.ToolVersion:
-		return fmt.Sprintf("the requeen that is installed there is %s", cmp.Or(have.Version, "of an unknown version"))
+		return fmt.Sprintf("the installed requeen is %s", cmp.Or(have.Version, "of an unknown version"))
 	case have.Declared != want.Declared:
 		return p.scheduleChange(have)
 	case len(uncarried(have, want)) > 0:
@@ -263,7 +279,7 @@ func (p *Planner) foreignSchedule(have *state.HostSchedule) string {
 	case have.StoresIn == "" || slices.ContainsFunc(b.Places(), isItsRepository):
 		return ""
 	}
-	return fmt.Sprintf("stores in %s, and this configuration does not", have.StoresIn)
+	return fmt.Sprintf("stores its backups in %s, which this configuration does not use for that backup", have.StoresIn)
 }
 
 // wantsSchedule reports whether the plan may change the schedule of a block.
@@ -284,8 +300,10 @@ func (p *Planner) scheduleWaits(goal cluster.Goal, backup string, n *cluster.Nod
 	case id != "":
 		u.Reason = fmt.Sprintf("Recovery %s is not finished on %s. The schedule is not changed until it is.", id, host)
 	case slices.ContainsFunc(p.In.Schedules, func(l document.LaterSchedule) bool { return l.Backup == backup && l.LacksData }):
-		u.Reason = "The recovery has not brought everything back. A scheduled run would make what is there now the latest backup."
-		u.Remedy = "Bring the rest back, unless you can do without it. Then make a backup and install the schedule: requeen apply"
+		u.Reason = "The recovery has not restored everything. " +
+			"A scheduled run would make the incomplete state the latest backup."
+		u.Remedy = "Restore the rest, unless you can do without it. " +
+			"Then make a backup and install the schedule: requeen apply"
 	case p.In.NoLock:
 		u.Reason = "Installing a schedule needs the repository's lock, which -lock=false does not take."
 		u.Remedy = "Once the repository can be used: requeen apply"
