@@ -38,7 +38,7 @@ type Table struct {
 }
 
 // ErrNoSwarm is returned if the swarm is not working, so that no loss can be predicted.
-var ErrNoSwarm = errors.New("the swarm does not work now")
+var ErrNoSwarm = errors.New("the swarm is not working now")
 
 // lossPredictor holds an observed swarm and its backups, from which the consequences of losing hosts are predicted.
 type lossPredictor struct {
@@ -217,7 +217,7 @@ func lowerDataAsOf(l *document.Loss, to time.Time) {
 	}
 }
 
-var repositoryLostWithHost = &state.Problem{Text: "it lies on a lost host"}
+var repositoryLostWithHost = &state.Problem{Text: "it is stored on a lost host"}
 
 // withoutRepositoriesOn returns a copy of the observation in which the repositories hosted on the named nodes are
 // unreadable.

@@ -30,7 +30,7 @@ func (j *judge) checkApplicationData() {
 		return
 	}
 	if len(a.Unprotected) > 0 {
-		text := fmt.Sprintf("No backup holds %s. If a host is lost, its data are lost with it.", sourceNames(a.Unprotected))
+		text := fmt.Sprintf("No backup holds %s. If a host is lost, its data is lost with it.", sourceNames(a.Unprotected))
 		j.find(Note, diag.DataUnprotected, "", text, j.protectAllRemedy())
 	}
 	if ids := j.cluster.Sources.UncoveredVolumes(); len(ids) > 0 {
@@ -56,7 +56,7 @@ func (j *judge) protectAllRemedy() string {
 	case 0:
 		return "To back them up, add a backup block with this line: applications {}"
 	case 1:
-		return fmt.Sprintf("To back them up, add this line to the block backup %q: applications {}", blocks[0].Name)
+		return fmt.Sprintf("To back them up, add this line to backup %q: applications {}", blocks[0].Name)
 	}
 	return "To back them up, add this line to one of the backup blocks: applications {}"
 }
@@ -77,9 +77,10 @@ func (j *judge) notePendingSources(list []plan.UnprotectedSource) {
 			})
 		})
 		if len(waiting) > 0 && !b.Due {
-			text := fmt.Sprintf("%s %s new since the last backup. The next %q backup takes %s.", sourceNames(waiting),
+			text := fmt.Sprintf("%s %s new since the last backup. The next run of backup %q will include %s.",
+				sourceNames(waiting),
 				words.Plural(len(waiting), "is", "are"), b.Name, words.Plural(len(waiting), "it", "them"))
-			j.find(Note, diag.DataUnprotected, "", text, "To make it now: requeen apply -backup")
+			j.find(Note, diag.DataUnprotected, "", text, "To make a backup now: requeen apply -backup")
 		}
 	}
 }

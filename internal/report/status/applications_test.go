@@ -120,7 +120,7 @@ func TestApplications(t *testing.T) {
 			db := &in.State.Swarm.Applications[0]
 			db.Tasks[0].Running, db.Failure = false, "No such image: db:1"
 		}}, status.Attention, diag.DataLeftBehind, "db can't start on m2, which also lacks volume.db"},
-		"nothing ties it": {changes{protect, backUp, untied}, status.Fine, diag.DataLeftBehind, "db can leave its data: nothing ties it to w1"},
+		"nothing ties it": {changes{protect, backUp, untied}, status.Fine, diag.DataLeftBehind, "db could start without its data: no constraint ties it to w1"},
 		"nothing ties it, with strict_status": {changes{protect, backUp, untied, func(in *status.Input) { in.Config.Cluster.StrictStatus = true }},
 			status.Attention, diag.DataLeftBehind, "docker service update --constraint-add node.hostname==w1 db"},
 		"another node has an old copy": {changes{protect, backUp, func(in *status.Input) {

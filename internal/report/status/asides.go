@@ -70,12 +70,13 @@ func judgeAside(a *Aside, cfg *schema.Config, st *state.State, h state.Host) {
 	keep := func(why, remedy string) { a.Why, a.Remedy = why, remedy }
 	leads := st.Swarm != nil && plan.Leader(cfg, st) != ""
 	if a.Recovery == "" && leads && a.HasRaft && st.Swarm.CreatedAt.After(a.ChangedAt.Add(-h.ClockSkew)) {
-		keep("the running swarm was created after it was written, so this may be the last copy of the old swarm",
+		keep("the running swarm is newer than this directory, so this may be the last copy of the old swarm",
 			fmt.Sprintf("Keep it as long as you may need anything from the old swarm. To go back to the old swarm, type on %s: %s; then run requeen plan.", h.Name, cluster.Join(cfg, st).Membership.Node(h.Name).PutBack(a.Path)))
 		return
 	}
 	if a.Recovery == "" && leads {
-		keep("requeen did not put it there, so requeen does not delete it", "Check what it is. To end this note, move it elsewhere.")
+		keep("requeen did not put it there, so requeen does not delete it",
+			"Check what it is. To dismiss this note, move it elsewhere.")
 		return
 	}
 	for _, r := range h.Recoveries {
@@ -103,7 +104,7 @@ func judgeAside(a *Aside, cfg *schema.Config, st *state.State, h state.Host) {
 	b := newestAfter(cfg, st, since)
 	switch {
 	case len(cfg.Backups) == 0:
-		keep("this configuration makes no backup", "To write one that does, run in another directory: requeen init -from ssh://root@HOST -repository URL")
+		keep("this configuration makes no backup", "To create one that does, run in another directory: requeen init -from ssh://root@HOST -repository URL")
 	case b == nil:
 		keep(fmt.Sprintf("there is no newer verified backup of the current swarm%s", epochWords(st.Swarm.Epoch)), "To make one: requeen apply -backup")
 	case !b.PlainStored && b.OpenedAt.IsZero():

@@ -90,9 +90,9 @@ func (j *judge) stored(b *Backup, newest *state.Backup) {
 		case s.Backup != b.Name || s.Kind != state.KindRegular:
 			continue
 		case len(s.Suspect) > 0:
-			severity, remedy := NeedsHand, "Look at it: requeen backup show "+s.ID+". If it failed a drill, make a new backup: requeen apply -backup. If you emptied the swarm on purpose, confirm that once: requeen apply -backup -approve="+diag.SuspectBackup
+			severity, remedy := NeedsHand, "Inspect it: requeen backup show "+s.ID+". If it failed a drill, make a new backup: requeen apply -backup. If you emptied the swarm on purpose, confirm that once: requeen apply -backup -approve="+diag.SuspectBackup
 			if newest != nil && newest.TakenAt.After(s.TakenAt) {
-				severity, remedy = Note, "To look at it: requeen backup show "+s.ID
+				severity, remedy = Note, "To inspect it: requeen backup show "+s.ID
 			}
 			j.find(severity, diag.SuspectBackup, "", fmt.Sprintf("Backup %s in repository %q is suspect: %s", s.ID, r.Name, words.Sentence(s.Suspect[0])), remedy)
 		}
@@ -154,8 +154,8 @@ func (j *judge) backup(f plan.Freshness, b Backup) {
 	}
 	switch age := j.in.Now.Sub(b.OpenedAt); {
 	case b.OpenedAt.IsZero():
-		j.find(NeedsHand, diag.NeverOpened, "", fmt.Sprintf("No %q backup has ever been test-decrypted. Check that you still have the key.", b.Name), "Set identity in the repository block, then: requeen backup verify latest")
+		j.find(NeedsHand, diag.NeverOpened, "", fmt.Sprintf("Backup %q has never been test-decrypted. Check that you still have the key.", b.Name), "Set identity in the repository block, then: requeen backup verify latest")
 	case age > j.in.Thresholds.OpenedAge:
-		j.find(NeedsHand, diag.NeverOpened, "", fmt.Sprintf("The last test-decryption of a %q backup was %s (limit %s). Check that you still have the key.", b.Name, ago(j.in.Now, b.OpenedAt), words.ShortSpan(j.in.Thresholds.OpenedAge)), "To test it: requeen backup verify latest")
+		j.find(NeedsHand, diag.NeverOpened, "", fmt.Sprintf("Backup %q was last test-decrypted %s (limit %s). Check that you still have the key.", b.Name, ago(j.in.Now, b.OpenedAt), words.ShortSpan(j.in.Thresholds.OpenedAge)), "To test it: requeen backup verify latest")
 	}
 }

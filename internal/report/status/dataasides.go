@@ -26,11 +26,11 @@ func judgeData(a *Aside, cfg *schema.Config, st *state.State) {
 	case a.IsLeftBehind:
 		judgeLeftBehind(a, st)
 	case isAbandonedStage(a, st):
-		a.Superfluous, a.Why = true, "a restore fetched it, and ended before it replaced anything. The next restore of "+a.DataOf+" would use it"
+		a.Superfluous, a.Why = true, "a restore downloaded it, but ended before replacing anything. The next restore of "+a.DataOf+" would use it"
 	case a.Unfinished:
-		keep("the data restore that put it there has not finished on this host", "To continue: requeen plan. If no service waits for the data, plan again with the same -restore and -only.")
+		keep("the data restore that put it there has not finished on this host", "To continue: requeen plan. If no service is waiting for the data, plan again with the same -restore and -only.")
 	case st.Swarm != nil && awaited(st.Swarm, a.Restore):
-		keep("services still wait for the data restore that put it there", "To continue: requeen plan")
+		keep("services are still waiting for the data restore that put it there", "To continue: requeen plan")
 	default:
 		a.Superseded = true
 		of := a.DataOf
@@ -49,7 +49,7 @@ func judgeLeftBehind(a *Aside, st *state.State) {
 		a.Superfluous, a.Why = true, "it is empty: requeen was interrupted before it set aside the copy in "+a.DataOf
 	case a.Unfinished:
 		a.Why = "requeen was interrupted while it set aside the copy that a service has left behind in " + a.DataOf +
-			", so either directory may hold some of the files"
+			", so the files may be split between the two directories"
 		if st.Swarm != nil && st.Swarm.Move.IsOpen() {
 			a.Remedy = "To finish that: requeen apply -cut-over"
 		}
@@ -91,9 +91,9 @@ func (j *judge) restores() {
 		// The plan for an empty host resumes services, too.
 		endsPending := r != nil && s.Kind == plan.Resume && (isPending(r.ID) || slices.ContainsFunc(r.InPlaceOf, isPending))
 		if endsPending && !s.OfRecovery() && j.plan.Recovery == nil {
-			who := "Services wait for it"
+			who := "Services are waiting for it"
 			if len(r.Services) > 0 {
-				who = "These services wait for it: " + strings.Join(r.Services, ", ")
+				who = "These services are waiting for it: " + strings.Join(r.Services, ", ")
 			}
 			j.find(NeedsHand, "", "", fmt.Sprintf("A data restore from backup %s was interrupted. %s.", r.Backup, who), "To finish it: requeen apply")
 		}

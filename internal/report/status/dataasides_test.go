@@ -22,14 +22,14 @@ func TestDataAsides(t *testing.T) {
 		"only the differences": {nil, true, "may not be a full copy"},
 		"unfinished":           {func(_ *status.Input, a *state.SetAside) { a.Unfinished = true }, false, "has not finished"},
 		"left behind":          {func(_ *status.Input, a *state.SetAside) { a.IsLeftBehind = true }, true, "a service has left behind"},
-		"half left behind":     {func(_ *status.Input, a *state.SetAside) { a.IsLeftBehind, a.Unfinished = true, true }, false, "either directory may hold"},
+		"half left behind":     {func(_ *status.Input, a *state.SetAside) { a.IsLeftBehind, a.Unfinished = true, true }, false, "split between the two directories"},
 		"another cluster's":    {func(_ *status.Input, a *state.SetAside) { a.Cluster = "other" }, false, `cluster "other"`},
 		"services wait": {func(in *status.Input, _ *state.SetAside) {
 			in.State.Swarm.Services = []state.ServiceScale{{Name: "db", Waits: id + " b local replace volume.pgdata"}}
-		}, false, "still wait"},
+		}, false, "are still waiting"},
 		"the swarm knows of it": {func(in *status.Input, _ *state.SetAside) {
 			in.State.Swarm.Restores = []state.RestoreRecord{{ID: id, Backup: "b", Sources: []string{"volume.pgdata"}}}
-		}, false, "still wait"},
+		}, false, "are still waiting"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var in status.Input

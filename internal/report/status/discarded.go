@@ -57,7 +57,7 @@ func (j *judge) noteUnstableRabbitHostnames() {
 		}
 		text := fmt.Sprintf("%s has no fixed hostname, and RabbitMQ keeps its data in %s under its hostname. "+
 			"Its next deployment starts empty.", a.Name, id)
-		remedy := "To keep the data, set hostname in the stack's file to the one that its container has now.\n"
+		remedy := "To keep the data, set hostname in the stack file to the container's current hostname.\n"
 		j.note(changingHostnames.about(a.Name), "", "", text, remedy+state.DisposableAdvice(id))
 	}
 }

@@ -28,7 +28,7 @@ func (j *judge) checkDiskSpace(n Node, h *state.Host) {
 	addShortage := func(remedy, format string, args ...any) {
 		j.find(NeedsHand, diag.NoRoom, n.Name, n.Name+" has only "+fmt.Sprintf(format, args...), remedy)
 	}
-	inRoot := state.WithAsideAdvice("Free some space there: a full disk can damage Docker's state.", h.SetAsides) +
+	inRoot := state.WithAsideAdvice("Free some space on that node: a full disk can damage Docker's state.", h.SetAsides) +
 		" To see what uses it: docker system df"
 	isRootLow := isDataRootSpaceKnown(d) && (d.RootFreeBytes < least || cluster.LacksRootBytes(d))
 	if isRootLow {
@@ -45,7 +45,7 @@ func (j *judge) checkDiskSpace(n Node, h *state.Host) {
 	if isOneDisk && (isRootLow || cluster.LacksRootInodes(d)) { // already reported above
 		return
 	}
-	forCopies := state.WithAsideAdvice("Free some space there. A full disk stops a manager.", h.SetAsides)
+	forCopies := state.WithAsideAdvice("Free some space on that node. A full disk stops a manager.", h.SetAsides)
 	if isKnown := d.TotalBytes != 0 || d.FreeBytes != 0; isKnown && d.FreeBytes < least {
 		addShortage(forCopies, "%s of %s free (limit %s; a backup needs %s there).", words.RoundSize(d.FreeBytes),
 			words.RoundSize(d.TotalBytes), words.RoundSize(least), words.RoundSize(d.Bytes))

@@ -28,7 +28,7 @@ func (d Downloads) String() string {
 	if d.Drills > d.Runs {
 		setting = "drill { repeat_after }"
 	}
-	return "Downloads: about " + words.Size(d.Runs+d.Checks+d.Drills) + " a month. For less, raise " + setting + "."
+	return "Downloads: about " + words.Size(d.Runs+d.Checks+d.Drills) + " a month. To download less, increase " + setting + "."
 }
 
 // addBackupBlock adds the monthly downloads of backup block b from repository r. stored is the size of the repository,

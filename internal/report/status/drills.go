@@ -48,7 +48,7 @@ func (j *judge) drills(f plan.Freshness, b *Backup) {
 		}
 	}
 	if d := f.Block.Drill; d != nil && !b.BootedAt.IsZero() && j.in.Now.Sub(b.BootedAt) > d.Every+f.Block.MaxAge {
-		j.find(NeedsHand, "", d.On, fmt.Sprintf("The last test restore (drill) of a %q backup was %s; one is due every %s.", b.Name, ago(j.in.Now, b.BootedAt), words.ShortSpan(d.Every)),
+		j.find(NeedsHand, "", d.On, fmt.Sprintf("The last test restore (drill) of backup %q was %s; one is due every %s.", b.Name, ago(j.in.Now, b.BootedAt), words.ShortSpan(d.Every)),
 			"To run one: requeen backup drill -on "+d.On)
 	}
 }
@@ -87,7 +87,8 @@ func (j *judge) expectations() {
 	for _, block := range j.in.Config.Backups {
 		for _, e := range block.Expect {
 			if !slices.Contains(names, e.Application) {
-				j.find(Note, "", "", fmt.Sprintf("No application has the name in expect %q, so no drill checks that page.", e.Application), "Correct the name, or remove the block.")
+				j.find(Note, "", "", fmt.Sprintf("The block expect %q matches no application, so no drill checks its page.", e.Application),
+					"Correct the name, or remove the block.")
 			}
 		}
 	}

@@ -60,7 +60,7 @@ func judgeHolder(v state.VolumeHolder, cfg *schema.Config, st *state.State, h st
 		return false, "the swarm has no leader now, so its recovery may not have finished", "To see how the swarm can be recovered: requeen plan"
 	}
 	if !h.Engine.Active() {
-		return false, "Docker on that host is not in the swarm yet and may still delete containers", "To see how the host comes back: requeen plan"
+		return false, "Docker on that host is not in the swarm yet and may still delete containers", "To see how the host can rejoin: requeen plan"
 	}
 	return true, "its recovery has finished", ""
 }

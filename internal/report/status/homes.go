@@ -29,14 +29,16 @@ func (j *judge) checkUnconstrainedServices() {
 		return u.Service
 	}) {
 		u, names := group[0], lists.Map(group, func(u forecast.Untied) string { return u.Service })
-		text := fmt.Sprintf("%s can leave its data: nothing ties it to %s, with %s.", u.Service, homesOf(u), words.Some(u.Data))
+		text := fmt.Sprintf("%s could start without its data: no constraint ties it to %s, which holds %s.",
+			u.Service, homesOf(u), words.Some(u.Data))
 		if len(group) > 1 {
-			text = fmt.Sprintf("%s can leave their data: nothing ties them to %s.", words.Few(names, maxListedNames), homesOf(u))
+			text = fmt.Sprintf("%s could start without their data: no constraint ties them to %s.",
+				words.Few(names, maxListedNames), homesOf(u))
 		}
-		text += " A deployment or a reboot may choose another node."
+		text += " After a deployment or a reboot, the swarm may choose another node."
 		if len(u.Homes) > 1 { // a constraint can't keep each replica on its own node
 			j.note(unconstrainedServices.about(names...), diag.DataLeftBehind, "", text,
-				"Give those nodes a label, and the service a constraint on it. Or make one service for each node.")
+				"Label those nodes and constrain the service to that label, or create one service for each node.")
 			continue
 		}
 		severity := Note
@@ -54,7 +56,7 @@ func (j *judge) checkUnconstrainedServices() {
 // addConstraintRemedy returns advice on constraining services to the node with their data: the lines for the stack
 // file, and the command that adds the constraint to the first service right away.
 func (j *judge) addConstraintRemedy(services []string, home *state.SwarmNode) string {
-	lines := "Only a constraint in the stack's file outlasts a deployment:\n" +
+	lines := "Only a constraint in the stack file survives a deployment:\n" +
 		"$ deploy: {placement: {constraints: [" + j.in.State.Tie(home) + "]}}\n"
 	command := health.TieCommand(j.in.State, j.cluster.Workloads.Application(services[0]), home)
 	if len(services) == 1 {

@@ -19,7 +19,7 @@ func (j *judge) checkDuplicateNodeID(n Node, h *state.Host) {
 	if m == nil || !m.Ready() || j.cluster.Membership.Node(n.Name).Doubt != nil {
 		return
 	}
-	const remedy = "If that is another machine, such as a clone, type there: docker swarm leave --force. " +
+	const remedy = "If that is another machine, such as a clone, run this on it: docker swarm leave --force. " +
 		"Then, on %s: systemctl restart %s"
 	own := []string{"", "0.0.0.0", "127.0.0.1", cluster.Canonical(h.Address), cluster.Canonical(h.Engine.NodeAddr)}
 	switch {
@@ -29,7 +29,7 @@ func (j *judge) checkDuplicateNodeID(n Node, h *state.Host) {
 		j.find(NeedsHand, diag.NodeIDTwice, n.Name, text, fmt.Sprintf(remedy, n.Name, h.Service.Typed()))
 	case !m.Votes() && !slices.Contains(own, cluster.Canonical(m.Addr)):
 		text := fmt.Sprintf("The swarm sees %s at %s, not at %s. "+
-			"That is NAT, a second address of its host, or another machine with its node ID.", n.Name, m.Addr, h.Address)
+			"The cause is NAT, a second address of the host, or another machine with its node ID.", n.Name, m.Addr, h.Address)
 		j.find(Note, diag.NodeIDTwice, n.Name, text, fmt.Sprintf(remedy, n.Name, h.Service.Typed()))
 	}
 }
@@ -53,9 +53,9 @@ func (j *judge) noteCARotation(s *state.Swarm) {
 		return
 	}
 	slices.Sort(names)
-	text := fmt.Sprintf("The rotation of the swarm's CA waits for %s, which %s down.",
+	text := fmt.Sprintf("The rotation of the swarm's CA is waiting for %s, which %s down.",
 		words.List(names), words.Plural(len(names), "is", "are"))
-	remedy := fmt.Sprintf("Bring %s back. Or remove what is gone for good (demote a manager first), on a manager: "+
+	remedy := fmt.Sprintf("Bring %s back. To remove a node that is gone for good (demote a manager first), on a manager: "+
 		"docker node rm --force %s", words.Plural(len(names), "it", "them"), strings.Join(ids, " "))
 	j.find(Note, "", "", text, remedy)
 }

@@ -23,10 +23,10 @@ func (j *judge) noteImagesNeedingRegistry() {
 		switch {
 		case p.Kind != state.DataImage || !p.LeftOut || !j.isUsedByBackedUpWorkload(p.Source):
 		case p.OnlyInRegistry:
-			text := fmt.Sprintf("Docker on %s can't save the image %s whole, "+
-				"so a recovery needs its registry, which has it now.", p.Node, tag)
-			remedy := fmt.Sprintf("For the next backup to hold it, run this on %s, "+
-				"with --user NAME before a private image: %s", p.Node, p.FetchCommand())
+			text := fmt.Sprintf("Docker on %s can't export the complete image %s, "+
+				"so a recovery needs the registry. The registry has the image now.", p.Node, tag)
+			remedy := fmt.Sprintf("To include it in the next backup, run this on %s "+
+				"(for a private image, add --user NAME before the image): %s", p.Node, p.FetchCommand())
 			j.note(unsavedImages.about(tag), "", "", text, remedy)
 		default:
 			configured = lists.AppendNew(configured, tag)
@@ -35,7 +35,8 @@ func (j *judge) noteImagesNeedingRegistry() {
 	if len(configured) > 0 {
 		text := fmt.Sprintf("A recovery needs a registry for %s, which the backups leave out.",
 			words.Few(configured, maxListedNames))
-		j.find(Note, "", "", text, `To store every image, exclude none, and write in the applications block: images = "all"`)
+		j.find(Note, "", "", text,
+			`To back up every image, exclude none and set this in the applications block: images = "all"`)
 	}
 }
 

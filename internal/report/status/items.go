@@ -37,7 +37,7 @@ func (r *Report) Items(all bool) (problems, notes []Finding) {
 		f := group[0] // the most severe finding
 		switch {
 		case !all && f.isCausedByActiveRun(run) && f.Severity == Note:
-			text := fmt.Sprintf("A run has been at work for %s (%s).",
+			text := fmt.Sprintf("A run has been in progress for %s (%s).",
 				words.ShortSpan(r.ObservedAt.Sub(run.CreatedAt)), run.Owner)
 			f = Finding{Severity: Note, Text: text}
 		case !all && f.isCausedByActiveRun(run):
@@ -95,11 +95,11 @@ func summarizeSetAsideDirectories(group []Finding) string {
 	text += " on " + words.Few(lists.Set(lists.Map(group, func(f Finding) string { return f.Node })), maxListedNames)
 	switch {
 	case a.Superseded && a.IsLeftBehind:
-		return text + " with data that services have left behind. They may hold writes that no backup has."
+		return text + " with data that services have left behind. These may hold writes that no backup has."
 	case a.Superseded:
 		return text + " that may be in no backup."
 	case a.Superfluous && !a.IsLeftBehind:
-		return text + " with data that they only fetched."
+		return text + " with data that was downloaded but never used."
 	default:
 		return text + ": " + a.Why + "."
 	}
@@ -126,7 +126,7 @@ func (r *Report) Headline(problems []Finding) (text string, isClear bool) {
 		return "The newest backup is good, but earlier backups are damaged", false
 	case len(failed) > 0:
 		names := lists.Map(failed, func(a verdict.Application) string { return a.Name })
-		return "The last drill of " + words.Few(names, maxListedNames) + " has failed", false
+		return "The last drill of " + words.Few(names, maxListedNames) + " failed", false
 	case dataCoverageCaveat(r.Applications) != "":
 		return "No problems found, but " + dataCoverageCaveat(r.Applications), false
 	}
@@ -139,13 +139,13 @@ func dataCoverageCaveat(a *Applications) string {
 	switch {
 	case a == nil:
 	case len(a.Unprotected) > 0:
-		return "some application data are in no backup"
+		return "some application data is not backed up"
 	case len(a.Pending) > 0:
-		return "some application data are in no backup yet"
+		return "some application data is not backed up yet"
 	case len(a.NotChecked) > 0:
-		return "the application data of some nodes were not checked"
+		return "the application data on some nodes was not checked"
 	case len(a.Unused) > 0:
-		return "some data of the last backup are no longer in use"
+		return "some data in the last backup is no longer in use"
 	}
 	return ""
 }

@@ -18,7 +18,7 @@ func TestARunOnThisMachineIsOneItemWithoutTheClusterLock(t *testing.T) {
 	})
 	problems, notes := r.Items(false)
 	runs := lists.Filter(append(problems, notes...), func(f status.Finding) bool { return strings.Contains(f.Text+f.Remedy, " run ") })
-	if len(runs) != 1 || !strings.Contains(runs[0].Text, "at work") {
+	if len(runs) != 1 || !strings.Contains(runs[0].Text, "in progress") {
 		t.Errorf("%+v", runs)
 	}
 }
@@ -39,7 +39,7 @@ func TestOnlyOldDataChangesAreMerged(t *testing.T) {
 
 func TestAFailedDrillIsInTheHeadline(t *testing.T) {
 	r := status.Report{Protection: []verdict.Application{{Name: "shop", Drills: verdict.Drills{HasFailed: true}}, {Name: "wiki"}}}
-	if text, isClear := r.Headline(nil); isClear || text != "The last drill of shop has failed" {
+	if text, isClear := r.Headline(nil); isClear || text != "The last drill of shop failed" {
 		t.Errorf("%q, %v", text, isClear)
 	}
 }

@@ -129,7 +129,7 @@ func (j *judge) swarm() {
 	j.unfenced()
 	j.noteCARotation(s)
 	if s.Autolock && !j.r.UnlockKeyKnown {
-		j.find(NeedsHand, diag.NoUnlockKey, "", "The swarm is auto-locked, but requeen could not get the unlock key from a manager or the configuration.", "Set cluster.unlock_key, for instance to env(\"UNLOCK_KEY\").")
+		j.find(NeedsHand, diag.NoUnlockKey, "", "The swarm is auto-locked, but requeen could not get the unlock key from a manager or the configuration.", "Set cluster.unlock_key, for example to env(\"UNLOCK_KEY\").")
 	}
 	versions := map[string]bool{}
 	for _, n := range s.Nodes {
@@ -178,10 +178,10 @@ func (j *judge) goals() {
 		}
 		isOfRefusedChange := func(f plan.Forecast) bool { return f.Refused && len(f.Before) > 0 }
 		if u.Code == diag.DataStayBehind && slices.ContainsFunc(j.plan.Applications, isOfRefusedChange) {
-			u.Reason = "The declared changes of nodes are refused, because of what would follow: " + u.Reason
+			u.Reason = "The declared node changes are refused because of their consequences: " + u.Reason
 		}
 		if u.HCL != "" {
-			u.Remedy = "To see the node blocks that take the data along: requeen plan"
+			u.Remedy = "To see the node blocks that would move the data too: requeen plan"
 		}
 		severity := NeedsHand
 		if u.Code == diag.RunInProgress {

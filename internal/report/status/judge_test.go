@@ -125,7 +125,7 @@ func TestVerdicts(t *testing.T) {
 		"held":         {"fresh", func(in *status.Input) { host(in, "m2").Service.Holds = []string{"/x"} }, status.Attention, "as long as /x exists"},
 		"set aside":    {"fresh", func(in *status.Input) { host(in, "m2").SetAsides = []state.SetAside{{Path: "/y", HasRaft: true}} }, status.Fine, "a whole cluster"},
 		"lock":         {"lock-held", nil, status.Attention, "force-unlock"},
-		"opened":       {"fresh", func(in *status.Input) { in.Thresholds.OpenedAge = time.Minute }, status.Attention, "last test-decryption"},
+		"opened":       {"fresh", func(in *status.Input) { in.Thresholds.OpenedAge = time.Minute }, status.Attention, "last test-decrypted"},
 		"never opened": {"fresh", func(in *status.Input) { in.State.Repositories[0].Backups[0].OpenedAt = time.Time{} }, status.Attention, "ever been test-decrypted"},
 		"a worker without connection that is down": {"fresh", func(in *status.Input) {
 			*host(in, "w1") = state.Host{Name: "w1", Address: "10.0.0.21", Target: "none"}

@@ -12,7 +12,7 @@ import (
 func (j *judge) keys() {
 	for _, r := range j.in.Config.Repositories {
 		if node := j.in.Here.IdentityOn[r.Name]; node != "" {
-			j.find(Note, diag.IdentityOnNode, node, fmt.Sprintf("The key to the backups in %q is on %s, and would be lost with it.", r.Name, node),
+			j.find(Note, diag.IdentityOnNode, node, fmt.Sprintf("The key to repository %q is on %s, and would be lost with that node.", r.Name, node),
 				"Keep a copy of the key outside the swarm.")
 		}
 		if why := j.in.Here.CannotSign[r.Name]; why != "" {

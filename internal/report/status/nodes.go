@@ -88,7 +88,8 @@ func (j *judge) nodeState(n Node, h *state.Host) {
 		j.unjudged(n, h, down)
 	case n.State == plan.NodeStopped && holder(h) != nil: // said with the recovery
 	case n.State == plan.NodeStopped && slices.ContainsFunc(h.Runs, func(r state.HostRun) bool { return r.UnitActive }):
-		j.find(NeedsHand, "", n.Name, where, "Don't start Docker there now: that would spoil the copy. The run that stopped it starts it again.")
+		j.find(NeedsHand, "", n.Name, where,
+			"Don't start Docker there now: that would corrupt the backup. The run that stopped Docker will start it again.")
 	case n.State == plan.NodeStopped && j.cluster.Membership.Node(n.Name).Diagnosis().NeedsHand() && j.in.State.Swarm == nil:
 		j.down(n, "", where, j.cluster.Membership.Node(n.Name).Diagnosis().Remedy(h.Service))
 	case n.State == plan.NodeStopped:
@@ -113,7 +114,7 @@ func (j *judge) nodeState(n Node, h *state.Host) {
 
 // unjudged says why a node can't be judged.
 func (j *judge) unjudged(n Node, h *state.Host, down bool) {
-	severity, code, remedy := CannotTell, "", "Make the host reachable, then run requeen status again."
+	severity, code, remedy := CannotTell, "", "Check that SSH reaches the host, then run requeen status again."
 	for _, p := range []*state.Problem{h.Engine.Problem, h.SwarmDir.Problem, h.Problem} {
 		if p == nil {
 			continue
@@ -188,7 +189,7 @@ func (j *judge) start(n Node, h *state.Host) {
 		j.find(NeedsHand, "", n.Name, fmt.Sprintf("%s on %s is disabled, so Docker won't start after a reboot.", unit, n.Name), "On "+n.Name+": systemctl enable "+unit)
 	}
 	if h.HasLiveRestore() && h.Service.Runs() {
-		j.find(NeedsHand, diag.LiveRestore, n.Name, fmt.Sprintf("%s has live-restore in the configuration of Docker, which then does not start in swarm mode.", n.Name),
+		j.find(NeedsHand, diag.LiveRestore, n.Name, fmt.Sprintf("Docker on %s is configured with live-restore, which prevents it from starting in swarm mode.", n.Name),
 			"Before Docker restarts on "+n.Name+", remove live-restore from daemon.json there, or from the flags in "+unit+".")
 	}
 	if held := holder(h); len(n.Holds) > 0 && (held == nil || len(n.Holds) > 1) {

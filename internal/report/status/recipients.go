@@ -14,7 +14,7 @@ func (j *judge) checkIdentityMatchesRecipients() {
 		if keys := j.in.Here.OpensNone[r.Name]; len(keys) > 0 {
 			text := fmt.Sprintf("The identity of repository %q matches none of its recipients, "+
 				"so it can't decrypt new backups.", r.Name)
-			remedy := fmt.Sprintf("Set identity to the right file, or put this one's public key (%s) into recipients "+
+			remedy := fmt.Sprintf("Set identity to the right file, or add this identity's public key (%s) to recipients "+
 				"and make a new backup: requeen apply -backup", strings.Join(keys, ", "))
 			j.find(NeedsHand, diag.NeverOpened, "", text, remedy)
 		}

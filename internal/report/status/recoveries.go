@@ -157,7 +157,7 @@ func (j *judge) led(byHand string) string {
 
 // What is said of a node that comes back with its cluster.
 const (
-	seePlan       = "To see how it comes back: requeen plan"
+	seePlan       = "To see how the node can be recovered: requeen plan"
 	followCluster = "Don't start, unlock or reset this node by hand. Follow the advice for the cluster."
 )
 

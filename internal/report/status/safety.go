@@ -65,9 +65,16 @@ const SafetyRemedy = "See: requeen explain protect-bucket"
 // SafetyLine returns a line that states whether a repository's backups would survive a break-in, with advice if needed.
 // proviso is a condition to include in the line, or "" if the probe used the server's own key.
 func SafetyLine(repository string, s state.Safety, proviso string) string {
-	line := fmt.Sprintf("Backups in %q after a break-in%s: %s", repository, proviso, SafetyText(s))
-	if s.Result == state.Safe { // the probe does not try to change the bucket's settings
-		line += ", unless the key may change the bucket's settings"
+	var line string
+	switch s.Result {
+	case state.Deletable:
+		line = fmt.Sprintf("After a break-in, the backups in repository %q %s%s", repository, SafetyText(s), proviso)
+	case state.Safe: // the probe does not try to change the bucket's settings
+		line = fmt.Sprintf("After a break-in, the backups in repository %q are %s%s. "+
+			"A key that may change the bucket's settings can remove this protection", repository, SafetyText(s), proviso)
+	default:
+		line = fmt.Sprintf("Whether the backups in repository %q would survive a break-in is %s%s",
+			repository, SafetyText(s), proviso)
 	}
 	if s.Days == 0 {
 		line += ". " + SafetyRemedy
@@ -90,7 +97,7 @@ func (j *judge) weakestDeletionSafety(name string) (worst *state.Safety) {
 			}
 		}
 	}
-	return cmp.Or(SafetyOfKind(declared.URL), worst, unknownSafety("no schedule stores there"))
+	return cmp.Or(SafetyOfKind(declared.URL), worst, unknownSafety("no schedule uses this repository"))
 }
 
 // lastProbedSafety returns the deletion protection that a schedule last measured and stored on its host. The result is
@@ -103,10 +110,10 @@ func (j *judge) lastProbedSafety(b schema.Backup, url string) *state.Safety {
 	installed := cmp.Or(h.Schedule(j.in.Config.Cluster.Name, b.Name), &state.HostSchedule{})
 	s, found := installed.Safety[SafetyKey(url)]
 	if !found || installed.Damage != "" {
-		return unknownSafety("the schedule has not tried its key yet")
+		return unknownSafety("the schedule has not tested its key yet")
 	}
 	if age := j.in.Now.Sub(s.CheckedAt.Add(-h.ClockSkew)); age < -time.Hour || age > b.Schedule.Period()+48*time.Hour {
-		return unknownSafety("the schedule last tried its key on " + s.CheckedAt.Format(time.DateOnly))
+		return unknownSafety("the schedule last tested its key on " + s.CheckedAt.Format(time.DateOnly))
 	}
 	return &s
 }

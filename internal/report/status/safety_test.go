@@ -18,10 +18,10 @@ func TestSafetyIsTheSchedulesCurrentResult(t *testing.T) {
 		want      string
 	}{
 		{probed, "m1", 25, "safe for 30 days"},
-		{probed, "m1", 73, "not known (the schedule last tried"},
-		{probed, "m1", -48, "not known (the schedule last tried"},
-		{probed, "m2", 1, "not known (the schedule has not tried"},
-		{probed + "2", "m1", 1, "not known (the schedule has not tried"},
+		{probed, "m1", 73, "not known (the schedule last tested"},
+		{probed, "m1", -48, "not known (the schedule last tested"},
+		{probed, "m2", 1, "not known (the schedule has not tested"},
+		{probed + "2", "m1", 1, "not known (the schedule has not tested"},
 		{"sftp://nas/backups", "m1", 1, "can be deleted from the server"},
 		{"gs://bucket", "m1", 1, "not known"},
 	} {
@@ -38,11 +38,11 @@ func TestSafetyIsTheSchedulesCurrentResult(t *testing.T) {
 }
 
 func TestSafeDaysNameTheUntriedRight(t *testing.T) {
-	const want = `Backups in "far" after a break-in: safe for 30 days, unless the key may change the bucket's settings`
+	const want = `After a break-in, the backups in repository "far" are safe for 30 days. A key that may change the bucket's settings can remove this protection`
 	if line := status.SafetyLine("far", state.Safety{Result: state.Safe, Days: 30}, ""); line != want {
 		t.Error(line)
 	}
-	if line := status.SafetyLine("far", state.Safety{Result: state.Safe}, ""); !strings.HasSuffix(line, "settings. "+status.SafetyRemedy) {
+	if line := status.SafetyLine("far", state.Safety{Result: state.Safe}, ""); !strings.HasSuffix(line, "protection. "+status.SafetyRemedy) {
 		t.Error(line)
 	}
 }

@@ -64,7 +64,7 @@ func (j *judge) schedule(node string, s state.HostSchedule) {
 	}
 	if lacking := j.lacksLast(node, s); len(lacking) > 0 {
 		j.find(NeedsHand, "", node, fmt.Sprintf("The last scheduled run of backup %q on %s succeeded, but its backup %s is not in repository %s.", s.Backup, node, s.Last.BackupID, words.List(lacking)),
-			fmt.Sprintf("If somebody else deleted that backup: requeen explain break-in. If nobody did, %[1]s may store in another place. Check that both machines have the same repository. To rehearse the schedule again, on %[1]s: systemctl stop %[2]s.timer. Then: requeen apply", node, unit))
+			fmt.Sprintf("If somebody else deleted that backup: requeen explain break-in. If nobody did, %[1]s may be storing its backups somewhere else. Check that both machines have the same repository. To repeat the schedule's preflight check, on %[1]s: systemctl stop %[2]s.timer. Then: requeen apply", node, unit))
 	}
 	if l := s.Last; l != nil {
 		r.LastEndedAt, r.LastOK, r.LastSeconds = l.EndedAt, l.OK, l.Took.Seconds()

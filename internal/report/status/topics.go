@@ -19,14 +19,14 @@ type noteKind string
 // because the user needs to read each of them.
 const (
 	removedApplications   noteKind = "%d removed applications can still be restored"
-	earlierChanges        noteKind = "%d earlier changes of data can still be undone"
-	unconstrainedServices noteKind = "%d services can leave their data, since no constraint ties them to a node"
-	startFirstDatabases   noteKind = "A deployment can ruin %d databases, since their update order is start-first"
+	earlierChanges        noteKind = "%d earlier data changes can still be undone"
+	unconstrainedServices noteKind = "%d services could start without their data, because no constraint ties them to a node"
+	startFirstDatabases   noteKind = "A deployment can corrupt %d databases, because their update order is start-first"
 	changingHostnames     noteKind = "%d RabbitMQ services have no fixed hostname, so their next deployment starts empty"
-	unsavedImages         noteKind = "Docker can't save %d images whole, so a recovery needs their registry"
+	unsavedImages         noteKind = "Docker can't export %d images completely, so a recovery needs their registry"
 	unusedCopies          noteKind = "%d copies of data are on nodes that do not use them"
 	oldSwarmDirectories   noteKind = "%d old swarm directories still hold keys"
-	volumeHolders         noteKind = "%d containers of recoveries protect volumes from deletion"
+	volumeHolders         noteKind = "%d containers left by recoveries protect volumes from deletion"
 )
 
 // noteTopic holds the kind of a note and the names of the things that the note is about. A topic without names counts as

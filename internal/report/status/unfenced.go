@@ -31,11 +31,11 @@ func (j *judge) unfenced() {
 		name, away := cmp.Or(n.Hostname, n.ID), ""
 		for _, o := range s.Nodes {
 			if o.ID != n.ID && !o.Ready() && away == "" {
-				away = fmt.Sprintf(" That finishes only when %s is back too.", cmp.Or(o.Hostname, o.ID))
+				away = fmt.Sprintf(" The CA rotation finishes only when %s is back too.", cmp.Or(o.Hostname, o.ID))
 			}
 		}
 		j.find(NeedsHand, diag.ManagerUnfenced, j.declared(n.ID), fmt.Sprintf("%s was a manager before the recovery and has not been seen since, so requeen could not stop it. If it still runs with other old managers, they form a second swarm.", name),
-			fmt.Sprintf("Bring it back, and the next plan joins it again. If it is gone for good, lock it out.%s On a manager: docker node rm --force %s && docker swarm ca --rotate", away, n.ID))
+			fmt.Sprintf("Bring it back, and the next plan rejoins it to the swarm. If it is gone for good, lock it out.%s On a manager: docker node rm --force %s && docker swarm ca --rotate", away, n.ID))
 	}
 }
 

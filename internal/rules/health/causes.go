@@ -39,17 +39,17 @@ func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicaCounts)
 		f.State = Finished
 		return
 	case f.Wanted == 0:
-		f.State, f.Cause = Idle, "no node fulfils "+words.List(a.Constraints)
+		f.State, f.Cause = Idle, "no node satisfies "+words.List(a.Constraints)
 	case f.IsUp() && a.IsUpdatePaused():
 		f.State, f.Remedy = UpdateStuck, reasons
 	case f.IsUp():
 	case r.isDelayedByRun:
-		f.State, f.Cause = GivenUp, "its task was stopped, and the next one waits out a long restart delay"
+		f.State, f.Cause = GivenUp, "its task was stopped, and a long restart delay is holding back the next one"
 		f.Remedy = "To start it now, on a manager: " + RestartCommand(j.swarm, a.Name)
 	case r.missing > 0 && isRestartLimited:
-		f.State, f.Cause = GivenUp, "its task has ended, and its restart condition starts no other"
+		f.State, f.Cause = GivenUp, "its task has exited, and its restart condition prevents a restart"
 		if a.MaxAttempts > 0 && a.RestartCondition != "none" && a.Completed == 0 {
-			f.Cause = "its task has ended, and the swarm has used up its " +
+			f.Cause = "its task has exited, and the swarm has used up its " +
 				words.Count(int(a.MaxAttempts), "restart attempt", "restart attempts")
 		}
 		f.Remedy = "To start it again, on a manager: " + RestartCommand(j.swarm, a.Name)
@@ -67,17 +67,17 @@ func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicaCounts)
 			"Create the path on the node."+restoreMissingHint)
 	case noSuitableNodeError.MatchString(a.Failure):
 		f.markAsLacking(LacksNode, noSuitableNodeError.FindStringSubmatch(a.Failure)[1],
-			"the swarm finds "+noSuitableNodeError.FindString(a.Failure), reasons)
+			"the swarm reports "+noSuitableNodeError.FindString(a.Failure), reasons)
 	case r.isCrashing || f.HasCrashed && taskExitError.MatchString(a.Failure):
 		f.State, f.Remedy = Crashes, "To see why, on a manager: docker service logs "+a.Name
-		f.Cause = "it ends again and again (" + cmp.Or(taskExitError.FindString(a.Failure), "with an error") + ")"
+		f.Cause = "it keeps exiting (" + cmp.Or(taskExitError.FindString(a.Failure), "with an error") + ")"
 		if !r.isCrashing {
 			f.Cause = "its last task has failed (" + taskExitError.FindString(a.Failure) + ")"
 		} else if a.Failure == "" && a.Ran() {
-			f.Cause = "its last starts have failed, and its new task has not outlasted them yet"
+			f.Cause = "its last starts failed, and its new task has not yet run longer than they did"
 		}
 	case slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.WaitsLong() && !t.IsBetweenRuns }):
-		f.State, f.Cause, f.Remedy = Starting, "its next task waits out a long restart delay", reasons
+		f.State, f.Cause, f.Remedy = Starting, "a long restart delay is holding back its next task", reasons
 		if a.Failure == "" {
 			f.Remedy = "To start it now, on a manager: " + RestartCommand(j.swarm, a.Name)
 		}
@@ -93,7 +93,7 @@ func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicaCounts)
 	}
 	isDueToUpdate := f.State != Waits && f.Lack != LacksNode || f.State == UpdateStuck
 	if a.Update == "paused" && isDueToUpdate && !j.rollsBackToLostNode(a) {
-		f.Remedy = "To return to the former release, on a manager: docker service rollback " + a.Name
+		f.Remedy = "To roll back to the previous version, on a manager: docker service rollback " + a.Name
 	}
 }
 
@@ -155,20 +155,20 @@ func (j *judge) explainUnplacedReplicas(f *Finding, a *state.Application, unplac
 	}
 	activeNodes := lists.Filter(j.swarm.Nodes, func(n state.SwarmNode) bool { return n.TakesTasks() })
 	unmet := placement.Unmet(activeNodes, a.Constraints)
-	cause := "no node that takes tasks fulfils " + words.List(unmet)
+	cause := "no active node satisfies " + words.List(unmet)
 	remedy := "Give a node the labels or the role that it needs, and then: requeen apply"
 	lacking := strings.Join(unmet, ", ")
 	switch {
 	case len(unmet) > 0:
 	case isRefused:
-		cause = "the swarm finds " + noSuitableNodeError.FindString(a.Failure)
+		cause = "the swarm reports " + noSuitableNodeError.FindString(a.Failure)
 		lacking = noSuitableNodeError.FindStringSubmatch(a.Failure)[1]
 		remedy = "Add a node that fits. To see the swarm's reason, on a manager: docker service ps --no-trunc " + a.Name
 	default:
 		cause, remedy = "the node that has its data is not in the swarm", "To see how it gets its data: requeen plan"
 	}
 	if f.Running > 0 {
-		remedy = fmt.Sprintf("Add a node that fits. Or keep the replicas that run, on a manager: "+
+		remedy = fmt.Sprintf("Add a node that fits. Or scale down to the replicas that are running, on a manager: "+
 			"docker service scale %s=%d", a.Name, f.Running)
 	}
 	unplanned := lists.Find(inactive, func(n *state.SwarmNode) bool { return !j.isInactiveAsDeclared(n) })
@@ -177,7 +177,7 @@ func (j *judge) explainUnplacedReplicas(f *Finding, a *state.Application, unplac
 		f.awaitsDrainedOrPausedNode = isDrainedOrPaused(n.Availability)
 	}
 	if pins, now := j.constraintsOnLostNodes(a); len(pins) > 0 {
-		cause, remedy = "no node that takes tasks fulfils "+words.List(pins), Repin(j.st, a.Name, pins, now)
+		cause, remedy = "no active node satisfies "+words.List(pins), Repin(j.st, a.Name, pins, now)
 		inactive, f.awaitsDrainedOrPausedNode = nil, false
 	}
 	f.markAsLacking(LacksNode, lacking, cause, remedy)
@@ -198,29 +198,30 @@ func (j *judge) explainUnplacedReplicas(f *Finding, a *state.Application, unplac
 func (j *judge) describeUnavailableNode(n *state.SwarmNode) (cause, remedy string) {
 	name, block := j.nodeName(n), j.Nodes[n.ID]
 	if host := j.Joining[n.ID]; host != "" && n.Down() {
-		return "it waits for " + name + ", which is down", "The host " + host + " is in no swarm. To join it: requeen apply"
+		return "it is waiting for " + name + ", which is down",
+			"The host " + host + " is not in a swarm. To join it: requeen apply"
 	}
 	if n.Down() && !j.isInactiveAsDeclared(n) {
-		return "it waits for " + name + ", which is down",
+		return "it is waiting for " + name + ", which is down",
 			fmt.Sprintf("Bring %s back. If it is gone for good, remove its block, "+
-				"write replaces = [%[1]q] into the block of its successor, and then: requeen apply", name)
+				"add replaces = [%[1]q] to the block of its replacement, and then: requeen apply", name)
 	}
-	cause = "it waits for " + name + ", which is drained"
+	cause = "it is waiting for " + name + ", which is drained"
 	if !n.Drained() {
-		cause = "it waits for " + name + ", which is paused"
+		cause = "it is waiting for " + name + ", which is paused"
 	}
 	switch {
 	case j.Nodes != nil && block.Name == "":
-		return cause, "To let it take tasks again, on a manager: docker node update --availability active " + n.ID
+		return cause, "To make the node active again, on a manager: docker node update --availability active " + n.ID
 	case block.Availability == "active":
-		return cause, "To make it active, as it is declared: requeen apply"
+		return cause, "To make the node active, as the configuration declares: requeen apply"
 	}
 	return cause, Activation(name)
 }
 
 // Activation returns the remedy for a service that waits for a declared node which is drained or paused.
 func Activation(node string) string {
-	return fmt.Sprintf(`Write availability = "active" into the block of %s, and then: requeen apply`, node)
+	return fmt.Sprintf(`Set availability = "active" in node %q, and then: requeen apply`, node)
 }
 
 // missingMountPath returns the mounted path that a service's error message mentions, or "" if it mentions none.

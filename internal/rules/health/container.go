@@ -33,7 +33,7 @@ func Container(node string, c state.LocalContainer) Finding {
 	switch {
 	case c.Restarting:
 		f.State, f.Running = Crashes, 0
-		f.Cause, f.Remedy = "it ends again and again", "To see why, on "+node+": docker logs "+c.Name
+		f.Cause, f.Remedy = "it keeps exiting", "To see why, on "+node+": docker logs "+c.Name
 	case !c.Running:
 		f.State, f.Running, f.Wanted = Finished, 0, 0
 	}
@@ -46,7 +46,7 @@ func (j *judge) pendingContainerFinding(debt *state.Debt) Finding {
 	s := j.containerState(debt)
 	f := Finding{
 		Name: debt.Name, Node: debt.Node, State: Short, Wanted: 1, Debt: debt,
-		Cause:          cmp.Or(s.Problem, "it is not there"),
+		Cause:          cmp.Or(s.Problem, "it does not exist"),
 		IsInOtherHands: j.belongsToActiveRun(debt),
 		Remedy:         "To start it, on " + debt.Node + ": docker start " + debt.Name,
 		GiveUp:         dismissCheckCommand(debt),
@@ -64,7 +64,7 @@ func (j *judge) pendingContainerFinding(debt *state.Debt) Finding {
 	case s.IsUnknown:
 		f.State, f.Remedy = Starting, "To check again: requeen status"
 	case s == state.ContainerState{}:
-		f.Remedy = "Make it again. If a backup has it: requeen plan -restore=latest -only=" + words.Argument(debt.ID())
+		f.Remedy = "Create it again. If a backup has it: requeen plan -restore=latest -only=" + words.Argument(debt.ID())
 	}
 	if answered := j.Containers[debt.ID()]; answered.Started != "" {
 		f.runningIDs = []string{answered.Started}
@@ -85,11 +85,11 @@ func (j *judge) containerState(debt *state.Debt) state.ContainerState {
 	})
 	switch c := storage.Container(debt.Name); {
 	case storage == nil:
-		return state.ContainerState{IsUnknown: true, Problem: "its engine does not answer"}
+		return state.ContainerState{IsUnknown: true, Problem: "Docker on its node does not respond"}
 	case c == nil:
 		return state.ContainerState{}
 	case c.Restarting:
-		return state.ContainerState{Restarts: true, Problem: "it ends again and again"}
+		return state.ContainerState{Restarts: true, Problem: "it keeps exiting"}
 	case c.IsStarting:
 		return state.ContainerState{IsUnknown: true, Problem: "it has only just started"}
 	case c.Running:
@@ -97,9 +97,9 @@ func (j *judge) containerState(debt *state.Debt) state.ContainerState {
 			Started: cmp.Or(c.ID, c.Name), Unhealthy: c.Unhealthy, Problem: "its health check does not pass",
 		}
 	case isStoppedForRestore:
-		return state.ContainerState{Problem: "it waits for a restore that is not finished"}
+		return state.ContainerState{Problem: "it is waiting for an unfinished restore"}
 	}
-	return state.ContainerState{Problem: "it has ended"}
+	return state.ContainerState{Problem: "it has exited"}
 }
 
 // ContainerStates returns the states of the containers that have pending checks, keyed by ID, for use as
@@ -113,7 +113,7 @@ func ContainerStates(
 		states, err := ask(some[0].Node, lists.Map(some, func(d state.Debt) string { return d.Name }))
 		for _, d := range some {
 			if all[d.ID()] = states[d.Name]; err != nil {
-				all[d.ID()] = state.ContainerState{IsUnknown: true, Problem: "its engine does not answer"}
+				all[d.ID()] = state.ContainerState{IsUnknown: true, Problem: "Docker on its node does not respond"}
 			}
 		}
 	}

@@ -146,7 +146,7 @@ func sentBackFlag(st *state.State, a *state.Application) string {
 // WayToOneReplica returns the remedy that scales a service down to the one replica on the node with its data. where is
 // a phrase for the place at which the other replicas' writes remain.
 func WayToOneReplica(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
-	return "To keep the replica that has the data, which leaves the newer writes " + where + ", on a manager: " +
+	return "To keep only the replica that has the data, which leaves the newer writes " + where + ", on a manager: " +
 		"docker service update --replicas 1" + sentBackFlag(st, a) + pinToNodeArguments(st, a, home)
 }
 
@@ -159,7 +159,7 @@ func WayToStay(st *state.State, a *state.Application, home *state.SwarmNode, whe
 // WayToOtherCopy returns the remedy that starts a service on node n, which holds another copy of its data than the
 // authoritative one. name is the node's name in the message.
 func WayToOtherCopy(st *state.State, a *state.Application, n *state.SwarmNode, name string) string {
-	return "To start it on the copy of " + name + ", which you can then accept, on a manager: " + TieCommand(st, a, n)
+	return "To start it with the copy on " + name + ", which you can then accept, on a manager: " + TieCommand(st, a, n)
 }
 
 // TieCommand returns the docker command that constrains a service to a node.

@@ -183,9 +183,9 @@ func (f Finding) Text() string {
 	case f.State == WithoutData:
 		return f.withoutDataText
 	case f.Name == "":
-		return "has not brought everything back. " + f.Cause
+		return "did not restore everything. " + f.Cause
 	case f.State == Differs:
-		return "runs, but not as it was restored. " + f.Cause
+		return "is running, but differs from the restored backup. " + f.Cause
 	case f.State == UpdateStuck:
 		text += ", but " + f.Cause
 	case f.Cause != "":
@@ -203,13 +203,13 @@ func (f Finding) Reason() string {
 	reason := f.Cause
 	switch {
 	case f.State == Crashes && f.Node == "":
-		reason = "it ends again and again (" + cmp.Or(f.Failure, "without an error") + "). " +
+		reason = "it keeps exiting (" + cmp.Or(f.Failure, "without an error") + "). " +
 			"To see why: docker service logs " + f.Name
 	case f.Failure != "" && f.Unplaced == 0 && f.State != GivenUp:
 		reason = f.Failure
 	}
 	if f.Running > 0 {
-		return fmt.Sprintf("it has %d of its %d tasks. Of another one: %s", f.Running, f.Wanted, reason)
+		return fmt.Sprintf("%d of its %d tasks are running. Another task is not: %s", f.Running, f.Wanted, reason)
 	}
 	return reason
 }
@@ -223,11 +223,11 @@ func GivingUp(s State, command string) string {
 	case s == WithoutData:
 		return "To keep it on its current node, with only the data on that node: " + command
 	case s == Differs:
-		return "Once that is fixed, or if it may stay so: " + command
+		return "Once that is fixed, or to accept the difference: " + command
 	case strings.Fields(command)[0] == "docker":
-		return "To give it up, on a manager: " + command
+		return "If you no longer need it, on a manager: " + command
 	}
-	return "To give it up: " + command
+	return "To stop checking it: " + command
 }
 
 // applyRestoreFaults sets a running workload's state to Differs if its pending check records differences from the

@@ -68,7 +68,7 @@ func TestWhatFailsApplyAndStatus(t *testing.T) {
 		"it ends at its restart":    {state.Application{Replicas: 1, Finished: true, Completed: 1, RestartCondition: "on-failure", LastTaskAt: began}, Expected{Owed: owing(state.Debt{MustStay: true})}, GivenUp, true, always, "its restart condition"},
 		"attempts are used up":      {state.Application{Replicas: 1, MaxAttempts: 3, ShortSince: began.Add(-Grace)}, Expected{}, GivenUp, false, ifStrict, "its 3 restart attempts"},
 		"it waits as declared":      {onlyOnW1, Expected{Nodes: declaring("drain"), Owed: owing(state.Debt{MayWait: true})}, Waits, false, never, "w1, which is drained"},
-		"the drain is reverted":     {onlyOnW1, Expected{Nodes: declaring(""), Owed: owing(state.Debt{MayWait: true})}, Short, true, always, `availability = "active" into the block of w1`},
+		"the drain is reverted":     {onlyOnW1, Expected{Nodes: declaring(""), Owed: owing(state.Debt{MayWait: true})}, Short, true, always, `availability = "active" in node "w1"`},
 		"an older release's tie":    {tied, Expected{Nodes: declaring("")}, Short, true, always, "requeen has stopped it"},
 		"no node has room for it":   {state.Application{Replicas: 1, Tasks: []state.PlannedTask{{Slot: 1}}, Failure: "no suitable node (insufficient resources on 1 node)"}, Expected{Nodes: declaring("drain")}, Short, false, always, "insufficient resources"},
 		"its data are not restored": {runs, Expected{Owed: owing(state.Debt{Fault: "It has no files.", IsFaultOfData: true, FaultRuns: []string{"t0"}})}, Differs, true, always, "It has no files."},

@@ -72,10 +72,10 @@ func (j *judge) rejoinedEntry(a *state.Application, old *state.SwarmNode) *state
 func Repin(st *state.State, service string, pins []string, n *state.SwarmNode) string {
 	command := "docker service update" + constraintRemovalFlags(pins) + " --constraint-add "
 	if n == nil {
-		return "Find the ID of its node with docker node ls: any other lacks its data. Then, on a manager: " +
+		return "Find the ID of its node with docker node ls, because no other node has its data. Then, on a manager: " +
 			command + "node.id==ID " + service
 	}
-	return "To name the node as it is now, on a manager: " + command + st.Tie(n) + " " + service
+	return "To update the constraint to the current node, on a manager: " + command + st.Tie(n) + " " + service
 }
 
 func constraintRemovalFlags(constraints []string) string {

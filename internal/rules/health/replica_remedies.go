@@ -10,7 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-const activateVolumeNodesRemedy = "Let the nodes with its volumes take tasks, and then: requeen status"
+const activateVolumeNodesRemedy = "Make the nodes with its volumes active, and then: requeen status"
 
 // excludeOtherNodesRemedy returns the remedy for misplaced replicas that mount a volume of the same name on several
 // nodes. The remedy excludes all other nodes. The swarm then replaces only the tasks on those, and prefers the data

@@ -103,14 +103,14 @@ func (j *judge) describeStopByRun(a *state.Application) (cause, remedy string) {
 	})
 	switch {
 	case isMoving && !a.Ran():
-		return "a cut-over has stopped it, and is not finished",
-			"To return to the old side: requeen abandon. To continue: requeen apply -cut-over"
+		return "an unfinished cut-over has stopped it",
+			"To return to the source cluster: requeen abandon. To continue: requeen apply -cut-over"
 	case !isKeptAway:
 		return "", ""
 	case j.waitsForRestore(a):
-		return "it waits for a restore that is not finished", "To continue: requeen apply"
+		return "it is waiting for an unfinished restore", "To continue: requeen apply"
 	case s.Scale != "" && s.Scale != "0" || s.FormerScale != "":
-		return "an interrupted run keeps it at 0", "To start it again: requeen apply"
+		return "an interrupted run has left it at 0 replicas", "To start it again: requeen apply"
 	}
 	return "", ""
 }

@@ -254,7 +254,7 @@ func (h *workloadHistory) refineFinding(f *Finding, j *judge, now time.Time) {
 	hasEndedOften := len(h.exitedTaskIDs) > 1 && !isWithoutTask && f.Lack == ""
 	isServiceRetrying := f.Node == "" && (f.State == Starting || f.State == Crashes)
 	if hasEndedOften && isServiceRetrying {
-		f.State, f.Cause = Crashes, "it ends again and again"
+		f.State, f.Cause = Crashes, "it keeps exiting"
 		if taskExitError.MatchString(f.Failure) {
 			f.Cause += " (" + taskExitError.FindString(f.Failure) + ")"
 		}
@@ -310,7 +310,8 @@ func AreSteady(list []Finding) bool {
 	return !slices.ContainsFunc(list, func(f Finding) bool { return f.Debt != nil && !f.IsFinal && f.Blame() != Planned })
 }
 
-// Tally returns a phrase that counts the workloads that are up or have no pending check, such as "3 of 5 services run".
+// Tally returns a phrase that counts the workloads that are up or have no pending check, such as
+// "3 of 5 services are running".
 func Tally(list []Finding) string {
 	services := lists.Filter(list, func(f Finding) bool { return f.Node == "" })
 	containers := lists.Filter(list, func(f Finding) bool { return f.Node != "" })
@@ -320,11 +321,11 @@ func Tally(list []Finding) string {
 	}
 	switch {
 	case len(containers) == 0:
-		return count(services, "service runs", "services run")
+		return count(services, "service is running", "services are running")
 	case len(services) == 0:
-		return count(containers, "container runs", "containers run")
+		return count(containers, "container is running", "containers are running")
 	}
-	return count(services, "service", "services") + " and " + count(containers, "container", "containers") + " run"
+	return count(services, "service", "services") + " and " + count(containers, "container", "containers") + " are running"
 }
 
 // Progress returns a progress line: how many workloads are running, and the error of the first failing workload that

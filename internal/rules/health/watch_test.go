@@ -39,9 +39,9 @@ func TestHowLongAServiceIsWaitedFor(t *testing.T) {
 	}{
 		"it runs":          {state.Application{Tasks: []state.PlannedTask{running}}, 4, ""},
 		"it has finished":  {state.Application{Finished: true, LastTaskAt: began}, 0, ""},
-		"the run ended it": {state.Application{Finished: true, RestartCondition: "none", LastTaskAt: began.Add(-time.Hour)}, 4, "its task has ended, and its restart condition starts no other"},
-		"no node fits":     {state.Application{Tasks: pending, Constraints: []string{"node.id==w9"}}, 4, "no node that takes tasks fulfils node.id==w9"},
-		"its node is down": {state.Application{Tasks: pending, Constraints: []string{"node.id==w2"}}, 30, "it waits for w2, which is down"},
+		"the run ended it": {state.Application{Finished: true, RestartCondition: "none", LastTaskAt: began.Add(-time.Hour)}, 4, "its task has exited, and its restart condition prevents a restart"},
+		"no node fits":     {state.Application{Tasks: pending, Constraints: []string{"node.id==w9"}}, 4, "no active node satisfies node.id==w9"},
+		"its node is down": {state.Application{Tasks: pending, Constraints: []string{"node.id==w2"}}, 30, "it is waiting for w2, which is down"},
 		"it is starting":   {state.Application{Tasks: []state.PlannedTask{{ID: "t1", Slot: 1, NodeID: "m1"}}}, 60, "its task is still starting"},
 	} {
 		c.service.Replicas = 1
@@ -60,7 +60,7 @@ func TestAProgramThatEndsAfterTwoSecondsDoesNotRun(t *testing.T) {
 	}
 	for reason, at := range map[string]func(int) (*state.State, Expected){
 		"(non-zero exit). To see why: docker service logs db": service("non-zero exit"),
-		"ends again and again (without an error)":             service(""),
+		"keeps exiting (without an error)":                    service(""),
 		"status 1": func(second int) (*state.State, Expected) {
 			if second%7 < 2 {
 				return awaitedContainer(state.ContainerState{Started: fmt.Sprint(second / 7)})

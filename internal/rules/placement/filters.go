@@ -178,7 +178,7 @@ func (t *Task) Measures() (list []func(Load) int64) {
 // Unjudged returns a phrase for each of the task's placement requirements that can't be evaluated for a node.
 func (t *Task) Unjudged(n *Node) (rules []string) {
 	if t.service.Reserves && n.description == nil {
-		rules = append(rules, "its reserved memory and processors")
+		rules = append(rules, "its memory and CPU reservations")
 	}
 	if len(t.service.Demands.Platforms) > 0 && n.description == nil {
 		rules = append(rules, "its image's platforms")
@@ -187,7 +187,7 @@ func (t *Task) Unjudged(n *Node) (rules []string) {
 		rules = append(rules, "its plugins")
 	}
 	if t.service.Demands.HasClusterVolumes {
-		rules = append(rules, "which nodes its cluster volumes reach")
+		rules = append(rules, "which nodes can access its cluster volumes")
 	}
 	return rules
 }

@@ -51,8 +51,8 @@ func Of(cfg *schema.Config, b *schema.Backup) *state.Protection {
 func settingsOf(cfg *schema.Config, b *schema.Backup) (s settings) {
 	s.addApplications(b.Applications)
 	s.addDeclaredSources(b.Data)
-	s.add("disposable", cfg.Cluster.Disposable, gainsValue, "A loss of data that match raises no alarm.")
-	s.add("durable", cfg.Cluster.Durable, losesValue, "A loss of logs and caches that matched raises no alarm.")
+	s.add("disposable", cfg.Cluster.Disposable, gainsValue, "A loss of matching data raises no alarm.")
+	s.add("durable", cfg.Cluster.Durable, losesValue, "Losing the formerly matched logs or caches raises no alarm.")
 	s.addRetention(b.Keep)
 	s.addRepositories(cfg, b)
 	s.addMaxAgeAndSchedule(b)
@@ -62,7 +62,7 @@ func settingsOf(cfg *schema.Config, b *schema.Backup) (s settings) {
 }
 
 func (s *settings) addApplications(a *schema.Applications) {
-	const effect = "Volumes, bind mounts and images of some applications are no longer found."
+	const effect = "Volumes, bind mounts and images of some applications are no longer backed up."
 	switch {
 	case a == nil:
 		s.add(Applications, nil, narrowsSelection, effect)
@@ -72,29 +72,29 @@ func (s *settings) addApplications(a *schema.Applications) {
 	default:
 		s.add(Applications, a.Include, narrowsSelection, effect)
 	}
-	s.add(Exclude, a.Exclude, gainsValue, "New backups lack what matches.")
-	s.add("exclude_files", a.ExcludeFiles, gainsValue, "New backups lack the files that match.")
+	s.add(Exclude, a.Exclude, gainsValue, "New backups omit the matching sources.")
+	s.add("exclude_files", a.ExcludeFiles, gainsValue, "New backups omit the matching files.")
 	rank := slices.Index([]string{schema.ImagesNone, schema.ImagesLocal, schema.ImagesAll}, a.Images)
 	s.add(Images, []string{a.Images}, decreasesAnyAmount, "New backups hold fewer images.", int64(rank))
 	s.add(Containers, valueIf(!a.NoContainers, unlimited), losesValue, "New backups lack the containers outside the swarm.")
-	s.add("may_shrink", slices.Concat(a.MayShrink, a.MayShrinkFiles), gainsValue, "A loss of data that match raises no alarm.")
+	s.add("may_shrink", slices.Concat(a.MayShrink, a.MayShrinkFiles), gainsValue, "A loss of matching data raises no alarm.")
 }
 
 func (s *settings) addDeclaredSources(blocks []schema.Data) {
 	blocks = lists.Filter(blocks, func(d schema.Data) bool { return !d.Found })
 	s.add("declared sources", lists.Map(blocks, schema.Data.ID), losesValue,
-		"New backups lack a removed one, unless an applications block finds its data.")
+		"New backups omit a removed source, unless an applications block finds its data.")
 	for _, d := range blocks {
 		place := cmp.Or(d.Volume, d.Path)
 		if d.Dump != nil {
 			place = d.Dump.Service
 		}
-		s.add(d.ID(), []string{place}, losesValue, "New backups hold other data under this name.")
+		s.add(d.ID(), []string{place}, losesValue, "New backups hold different data under this name.")
 		s.add("node of "+d.ID(), valueIf(d.Node != "", d.Node), neverWeakens, "")
 		precautions := slices.Concat(lists.Map(d.Quiesce, func(name string) string { return "quiesce " + name }),
 			valueIf(d.Before != nil, "before"), valueIf(d.After != nil, "after"))
 		s.add("precautions of "+d.ID(), precautions, losesValue, "Its files may be read while they change.")
-		s.add("exclude of "+d.ID(), d.Exclude, gainsValue, "New backups lack the files that match.")
+		s.add("exclude of "+d.ID(), d.Exclude, gainsValue, "New backups omit the matching files.")
 	}
 }
 
@@ -107,7 +107,7 @@ func (s *settings) addRetention(k *schema.Keep) {
 	r := keeping.Rules(k)
 	s.add(Keep, []string{r.String()}, decreasesAnyAmount, "",
 		int64(r.Last), int64(r.Hourly), int64(r.Daily), int64(r.Weekly), int64(r.Monthly), int64(r.Yearly), r.WithinSeconds)
-	s.add("keep.forget", k.Forget, gainsValue, "The last copy of such a source may be deleted.")
+	s.add("keep.forget", k.Forget, gainsValue, "The last copy of a listed source may be deleted.")
 }
 
 func (s *settings) addRepositories(cfg *schema.Config, b *schema.Backup) {
@@ -123,7 +123,7 @@ func (s *settings) addRepositories(cfg *schema.Config, b *schema.Backup) {
 	s.add("repositories", locations, losesValue, "A removed repository gets no new backups, and no restore finds its old ones.")
 	s.add(Recipients, readers, gainsValue, "Whoever has an added key can read new backups.")
 	s.add(Plaintext, unencrypted, gainsValue, "Whoever can read that repository can read new backups.")
-	s.add("verify_key", signers, widensAllowlist, "Backups that the old keys have not signed are trusted.")
+	s.add("verify_key", signers, widensAllowlist, "Backups are trusted even if none of the old keys signed them.")
 	s.add("unlock_key_escrow", valueIf(b.KeyEscrow, "true"), losesValue, "New backups lack the unlock key.")
 }
 
@@ -140,7 +140,7 @@ func (s *settings) addMaxAgeAndSchedule(b *schema.Backup) {
 	s.add("max_age", []string{schema.FormatDuration(b.MaxAge)}, decreasesAnyAmount, "An older backup counts as fresh.",
 		-int64(b.MaxAge.Seconds()))
 	if b.Schedule == nil {
-		s.add(Schedule, nil, losesValue, "Scheduled backups end.")
+		s.add(Schedule, nil, losesValue, "Scheduled backups stop.")
 		return
 	}
 	s.add(Schedule, []string{b.Schedule.Words()}, decreasesAnyAmount, "Backups are made less often.",

@@ -118,11 +118,11 @@ a removed: daily: the day 2026-03-28 has the newer b`)
 
 func TestRulesThatMeanNothing(t *testing.T) {
 	for want, rules := range map[string]KeepRules{
-		"no rule keeps anything":      {},
+		"no rule keeps any backup":    {},
 		"daily is -1":                 {Last: 3, Daily: -1},
 		"within is -1h":               {Last: 3, WithinSeconds: -3600},
 		"unknown time zone Mars/Base": {Last: 3, TimeZone: "Mars/Base"},
-		"another zone on every":       {Last: 3, TimeZone: "Local"},
+		"a different time zone":       {Last: 3, TimeZone: "Local"},
 	} {
 		if list, err := Judge(rules, []Item{{ID: "a"}}); err == nil || !strings.Contains(err.Error(), want) || list != nil {
 			t.Errorf("%+v: %v, want %s", rules, err, want)

@@ -42,15 +42,15 @@ func (r KeepRules) Check() error {
 	some := r.within() > 0
 	for _, p := range r.counts() {
 		if p.n < 0 {
-			return fmt.Errorf("%s is %d: a number of backups is not below zero", p.name, p.n)
+			return fmt.Errorf("%s is %d, but a number of backups can't be negative", p.name, p.n)
 		}
 		some = some || p.n > 0
 	}
 	switch {
 	case r.within() < 0:
-		return fmt.Errorf("within is %s: a time is not below zero", r.within())
+		return fmt.Errorf("within is %s, but a duration can't be negative", r.within())
 	case !some:
-		return errors.New("no rule keeps anything, and a repository without a backup is what no rule may lead to")
+		return errors.New("no rule keeps any backup, so all backups would be deleted")
 	}
 	return nil
 }
@@ -58,7 +58,7 @@ func (r KeepRules) Check() error {
 // location is the zone; the machine's own would make each machine judge otherwise.
 func (r KeepRules) location() (*time.Location, error) {
 	if r.TimeZone == "Local" {
-		return nil, errors.New(`"Local" is another zone on every machine`)
+		return nil, errors.New(`"Local" means a different time zone on each machine`)
 	}
 	return time.LoadLocation(r.TimeZone)
 }

@@ -86,12 +86,12 @@ func (j *judge) checkOverdue(n *cluster.Need, names []string) {
 	case j.Now.Sub(n.Newest.TakenAt) >= n.Block.MaxAge:
 		f.cause = "the newest good backup is " + words.Span(j.Now.Sub(n.Newest.TakenAt)) + " old"
 	case j.Cluster.Observed.Swarm != nil && n.Newest.Epoch != j.Cluster.Observed.Swarm.Epoch:
-		f.State, f.cause = AtRisk, "no backup was made since the recovery"
+		f.State, f.cause = AtRisk, "no backup has been made since the recovery"
 	default:
 		return
 	}
 	if len(n.Block.Included()) > 0 { // only the block for all applications can make them unprotected
-		f.State, f.cause = AtRisk, fmt.Sprintf("in the block %q, %s", n.Block.Name, f.cause)
+		f.State, f.cause = AtRisk, fmt.Sprintf("in backup %q, %s", n.Block.Name, f.cause)
 	}
 	j.flaws = append(j.flaws, f)
 }
@@ -135,7 +135,7 @@ func (j *judge) recordSwarmObjectCopies() {
 		if newest == nil {
 			f.cause = "there is no good backup"
 		} else if held != nil {
-			f.cause = "its data are new since the last backup"
+			f.cause = "its data is new since the last backup"
 		}
 		j.flaws = append(j.flaws, f)
 	}
@@ -209,7 +209,7 @@ func (j *judge) checkDatabasesWithoutVolume(n *cluster.Need) {
 		})
 		remedy := diag.Remedy(diag.DatabaseHomeless)
 		if last != nil {
-			remedy = "It had a volume before. Mount that again. If that is gone: " +
+			remedy = "The database had a volume before. Mount that volume again. If the volume is gone: " +
 				j.restoreCommand(last.ID, state.DatabasePart+"."+db.Name)
 		}
 		j.recordLastGoodCopy(names, "", last)
@@ -234,7 +234,7 @@ func (j *judge) noteUnprotectedSources(protections []cluster.Protection) {
 		j.flaws = append(j.flaws, Flaw{
 			Kind: NotIncluded, State: NotProtected, Applications: names, Code: diag.DataUnprotected,
 			Sources: []string{p.ID()}, IsNotice: true,
-			cause:  "no backup block takes " + sourcesPlaceholder,
+			cause:  "no backup block includes " + sourcesPlaceholder,
 			remedy: "To back up all data, add this line to a backup block: applications {}",
 		})
 	}

@@ -68,7 +68,8 @@ func (r Report) NextTurn(
 	t := Turn{
 		Application: a.Name, Bytes: a.Bytes, MostBytes: maxBudgetDaysPerDrill * dayBytes, Limit: limit,
 		Postpones: !isFirst && limit < maxBudgetDaysPerDrill*budget.Time,
-		Timeout:   "it needs more than the " + words.Span(limit) + " that a week of time_per_day and the next backup leave",
+		Timeout: "it needs more than " + words.Span(limit) +
+			" (a drill may use a week's time_per_day, and must end before the next backup)",
 	}
 	if last := drillRecordOf(all, a.Name).last; last.Result == state.Proved {
 		t.Proved = last.Fingerprint

@@ -36,7 +36,7 @@ func DatabaseDrillTimes(st *state.State, block string, db state.Database) (start
 
 func describeDrillFailure(db state.Database) string {
 	if db.Kind == state.SQLite {
-		return "failed the check of its files"
+		return "failed its integrity check"
 	}
 	return "did not start from its backup"
 }

@@ -49,7 +49,7 @@ func (n News) Message() (title string, lines []string) {
 		}
 	}
 	if title == "" && len(n.Flaws) > 0 && len(n.applicationsProtectedAgain()) > 0 {
-		title = n.successTitle() + ", but other troubles remain"
+		title = n.successTitle() + ", but other problems remain"
 	}
 	shown := max(n.newFlawCount, min(len(n.Flaws), maxListedFlaws))
 	add(n.Flaws[n.newFlawCount:shown])
@@ -58,15 +58,15 @@ func (n News) Message() (title string, lines []string) {
 		for _, f := range n.Flaws[shown:] {
 			names = lists.AppendNew(names, f.Applications...)
 		}
-		text := "And " + words.Count(more, "earlier trouble", "earlier troubles")
+		text := "And " + words.Count(more, "earlier problem", "earlier problems")
 		if len(names) > 0 {
-			text += ", of " + words.Few(names, 2*maxListedNames)
+			text += ", affecting " + words.Few(names, 2*maxListedNames)
 		}
 		lines = append(lines, text+": requeen status")
 	}
 	if title == "" {
 		if title = n.successTitle(); damage != nil {
-			title += ", but earlier backups stay damaged"
+			title += ", but earlier backups are still damaged"
 			lines = append(lines, damage.Text()+".", damage.Remedy())
 		}
 	}

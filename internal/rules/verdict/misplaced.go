@@ -31,7 +31,7 @@ func (j *judge) checkMisplacedServices() {
 			if isReported := d.Fault == state.DirectoryReplaced && AreSourcesSuspect(j.flaws, []string{h.ID}); !isReported {
 				j.addMisplacedFlaw(a, Flaw{Sources: []string{h.ID},
 					cause:  a.Name + " " + cluster.FaultText(d.Fault, sourcesPlaceholder, d.Node),
-					remedy: "To see how it gets its data back: requeen status", keySuffix: keySuffix})
+					remedy: "To see how to get its data back: requeen status", keySuffix: keySuffix})
 				break
 			}
 		}
@@ -51,7 +51,7 @@ func (j *judge) describeUseOfOtherCopy(a *state.Application, h cluster.Home) str
 	switch {
 	case !a.Ran():
 	case len(h.Away) == 1 && len(h.Hosts) > 0 && isCopiedByHand():
-		return fmt.Sprintf("%s runs on %s with a copy of %s, whose home is %s",
+		return fmt.Sprintf("%s runs on %s with a copy of %s, but the home of that data is %s",
 			a.Name, names(h.Away), sourcesPlaceholder, names(h.Hosts))
 	case len(h.Away) > 0:
 		return fmt.Sprintf("%s runs on %s without %s, which is on %s", a.Name, names(h.Away), sourcesPlaceholder, names(h.Hosts))

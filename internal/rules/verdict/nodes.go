@@ -23,12 +23,12 @@ func (j *judge) checkUnobservedNodes(n *cluster.Need, protections []cluster.Prot
 		case node == nil:
 		case node.Declared.Connection.None:
 			f.cause = name + " is declared without a connection"
-			f.remedy = "Give the node a connection, or add its data to exclude. Then: requeen apply"
+			f.remedy = "Add a connection to the node block, or list its data in exclude. Then: requeen apply"
 		default:
 			f.Kind, f.cause, f.remedy = UncheckedNode, describeUnreachableNode(node), unreachableNodeRemedy(node)
 			if node.Host.Looked == state.Present {
 				f.cause = "the volumes and files of " + name + " can't be listed"
-				f.remedy = "Check that Docker runs there, and answers. Then: requeen apply -backup"
+				f.remedy = "Check that Docker is running on that node and responds. Then: requeen apply -backup"
 			}
 		}
 		var lacking []string
@@ -89,10 +89,10 @@ func (j *judge) nodeName(id string) string {
 // sshCauses maps fragments of ssh's error messages to short descriptions for the user.
 var sshCauses = []struct{ message, words string }{
 	{"timed out", "ssh timed out"},
-	{"No route to host", "no route to it"},
-	{"Network is unreachable", "no route to it"},
+	{"No route to host", "no route to host"},
+	{"Network is unreachable", "no route to host"},
 	{"Connection refused", "ssh was refused"},
-	{"Could not resolve", "its name is unknown"},
+	{"Could not resolve", "its name can't be resolved"},
 }
 
 // describeUnreachableNode returns a clause on why a node's host could not be observed, such as "w1 can't be reached
@@ -107,7 +107,7 @@ func describeUnreachableNode(n *cluster.Node) string {
 }
 
 func unreachableNodeRemedy(n *cluster.Node) string {
-	remedy := "Check that " + n.Declared.Name + " is on, and that ssh reaches it."
+	remedy := "Check that " + n.Declared.Name + " is running, and that SSH reaches it."
 	if p := n.Host.Problem; p != nil && p.Remedy != "" && p.Remedy != diag.Remedy(diag.HostUnreachable) {
 		remedy = words.Sentence(p.Remedy)
 	}

@@ -111,9 +111,9 @@ func ProvedAt(st *state.State, application string, now time.Time) time.Time {
 func (r drillRecord) alarmReason() string {
 	switch {
 	case len(r.failures) > 0 && r.failures[0].Certain:
-		return "it did not come back in a drill: " + words.Clause(r.failures[0].Reason)
+		return "it could not be restored in a drill: " + words.Clause(r.failures[0].Reason)
 	case len(r.failures) > 1 && r.lastPassed.Result != "":
-		return "it was proved before, and has failed its last two drills: " + words.Clause(r.failures[0].Reason)
+		return "it passed a drill before, but has failed its last two: " + words.Clause(r.failures[0].Reason)
 	}
 	return ""
 }
@@ -144,8 +144,8 @@ func (j *judge) checkDrills() {
 			}
 			a.Drills.HasFailed = r.last.Result == state.ProofFailed && !isDrillExcluded(j.Cluster.Declared, name)
 			if cause := r.alarmReason(); cause != "" && !isDrillExcluded(j.Cluster.Declared, name) {
-				remedy := "If it can't run in isolation, name it in drill { exclude }. " +
-					"To see its log, or to prove it after a fix and a new backup: requeen backup drill -only=" +
+				remedy := "If it can't run in isolation, list it in drill { exclude }. " +
+					"To see its log, or to test it after a fix and a new backup: requeen backup drill -only=" +
 					words.Argument("application."+name)
 				j.flaws = append(j.flaws, Flaw{
 					Kind: FailedDrill, State: AtRisk, Applications: []string{name}, Sources: []string{"application." + name},

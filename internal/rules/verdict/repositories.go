@@ -21,7 +21,8 @@ func (j *judge) checkRetentionAndFreeSpace(n *cluster.Need) {
 	const addKeep = "add a keep block to backup %q, such as: keep { daily = 7 }"
 	if n.Block.Keep == nil && n.Newest != nil {
 		j.flaws = append(j.flaws, Flaw{Kind: NoRetention, Block: n.Block.Name, IsNotice: true,
-			cause:  fmt.Sprintf("backup %q has no keep block, so repository %q grows for ever", n.Block.Name, n.Block.Repository),
+			cause: fmt.Sprintf("backup %q has no keep block, so repository %q grows without limit",
+				n.Block.Name, n.Block.Repository),
 			remedy: "To delete old backups, " + fmt.Sprintf(addKeep, n.Block.Name)})
 	}
 	for _, r := range n.Places {
@@ -36,12 +37,12 @@ func (j *judge) checkRetentionAndFreeSpace(n *cluster.Need) {
 		}
 		f := Flaw{
 			Kind: LowSpace, Block: n.Block.Name, Code: diag.NoRoom, Sources: []string{r.Name},
-			cause: fmt.Sprintf("repository %q is filling up: %s are free, and a backup adds about %s",
+			cause: fmt.Sprintf("repository %q is filling up: %s is free, and a backup adds about %s",
 				r.Name, words.Size(r.Room.FreeBytes), words.Size(size)),
-			remedy: "Make room there, or lower the numbers in keep. Then: requeen apply",
+			remedy: "Free space in that repository, or lower the numbers in keep. Then: requeen apply",
 		}
 		if n.Block.Keep == nil {
-			f.remedy = "Make room there, or " + fmt.Sprintf(addKeep, n.Block.Name)
+			f.remedy = "Free space in that repository, or " + fmt.Sprintf(addKeep, n.Block.Name)
 		}
 		j.flaws = append(j.flaws, f)
 	}

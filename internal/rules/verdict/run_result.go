@@ -144,7 +144,7 @@ func (n Night) News(before History) News {
 		}
 	}
 	if before.Trouble != "" && len(n.Flaws) == 0 {
-		out.Ended = append(out.Ended, Trouble{Text: "the trouble of the last run", Applications: out.After.Applications})
+		out.Ended = append(out.Ended, Trouble{Text: "the problem from the last run", Applications: out.After.Applications})
 	}
 	hasNoEntries := len(before.Applications)+len(before.Troubles)+len(before.Warned) == 0
 	if isFirstRunHere := before.LastGood.IsZero() && hasNoEntries; isFirstRunHere {

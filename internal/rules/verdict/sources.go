@@ -174,23 +174,25 @@ func (j *judge) addMissingSourceFlaw(n *cluster.Need, s source) {
 	case node != nil && node.Host.Looked != state.Present:
 		f.cause, f.remedy, f.Because = describeUnreachableNode(node), unreachableNodeRemedy(node), cluster.Cause{}
 		if s.live != nil && !s.live.Found {
-			f.remedy += ". If the node is gone for good, declare the data on another one, " +
+			f.remedy += ". If the node is gone for good, declare the data on another node, " +
 				"then: requeen plan -restore=latest -only=" + s.id
 		}
 	case s.elsewhere != "":
 		f.cause, f.remedy = sourcesPlaceholder+" is not in use any more. "+s.elsewhere, diag.Remedy(diag.DataNotFresh)
 	case cmp.Or(n.Newest.Source(s.id), &state.BackupData{}).NoRoomIn != "":
 		full := n.Newest.Source(s.id).NoRoomIn
-		f.cause = fmt.Sprintf("repository %q had no room for %s", full, sourcesPlaceholder)
-		f.remedy = "Make room there. Then: requeen apply -backup"
+		f.cause = fmt.Sprintf("repository %q had no space for %s", full, sourcesPlaceholder)
+		f.remedy = "Free space in that repository. Then: requeen apply -backup"
 		if len(n.Places) > 1 {
-			f.remedy = "Make room there. Until then, new backups go to the next repository first: requeen apply -backup"
+			f.remedy = "Free space in that repository. " +
+				"Until then, new backups go to the next repository first: requeen apply -backup"
 		}
 	case reason != "":
 		f.cause = sourcesPlaceholder + " on " + s.node + " can't be read: " + words.Clause(reason)
 		f.remedy = "Fix that, or leave the source out of the configuration. Then: requeen apply -backup"
 		if j.Cluster.Homes.MisplacedOn(s.id) != nil || s.live != nil && j.Cluster.Homes.DirectoryFault(s.live) != "" {
-			f.remedy = "Its service lacks these data (" + diag.DataLeftBehind + "). To see the choices: requeen status"
+			f.remedy = "Its service does not have this data (" + diag.DataLeftBehind + "). " +
+				"To see the choices: requeen status"
 		} else if s.good != nil && j.isSourceGone(s) {
 			f.remedy = "To do without the source, leave it out of the configuration. To restore its last good copy: " +
 				"requeen plan -restore=" + s.good.ID + " -only=" + words.Argument(s.id)
@@ -284,7 +286,7 @@ func (j *judge) checkNewestCopy(n *cluster.Need, s source, d *state.BackupData) 
 				Kind: FailedDrill, Applications: own, Sources: []string{db.Words()},
 				cause: fmt.Sprintf("%s %s in a drill %s ago",
 					db.Words(), describeDrillFailure(db), words.ShortSpan(j.Now.Sub(failed))),
-				remedy: "To see what it says: requeen backup drill -on " + d.Node,
+				remedy: "To see the database's output: requeen backup drill -on " + d.Node,
 			})
 		}
 	}
@@ -326,7 +328,7 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 			part = "application." + d.Application
 		}
 	}
-	restore := "If data are lost: " + j.restoreCommand(from, part) + excludeNestedFlag(j.copyIn(from, d.ID()))
+	restore := "If data is lost: " + j.restoreCommand(from, part) + excludeNestedFlag(j.copyIn(from, d.ID()))
 	if len(d.Crashing) > 0 && from == "latest" {
 		restore = "The log of " + d.Crashing[0] + " says why. No backup has a good copy"
 	} else if len(d.Crashing) > 0 {

@@ -23,13 +23,13 @@ func (j *judge) checkVanishedBackups(n *cluster.Need) {
 		seenAt := slices.MinFunc(r.Lost, func(a, b state.Absence) int { return a.SeenAt.Compare(b.SeenAt) }).SeenAt
 		newest, remedy := r.Lost[len(r.Lost)-1].ID, diag.Remedy(diag.BackupsVanished)
 		if strings.HasPrefix(r.URL, "s3:") { // this machine may have last seen the bucket long before the loss
-			remedy = "A bucket with versions still has them. To find the time for -as-of: requeen backup list. " + remedy
+			remedy = "A bucket with versioning still has them. To find the time for -as-of: requeen backup list. " + remedy
 		}
 		areOldest := !slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.Problem == nil && b.ID < newest })
 		predatesLoss := func(b state.Backup) bool { return b.Problem == nil && b.TakenAt.Before(seenAt) }
 		if areOldest && !n.Block.Incremental && slices.ContainsFunc(r.Backups, predatesLoss) {
-			remedy = `If a rule of the storage deletes old backups, let keep delete them first: ` +
-				`for a rule of 30 days, write only keep { within = "28d" }. ` + remedy
+			remedy = `If a lifecycle rule of the storage deletes old backups, let keep delete them first. ` +
+				`For a rule of 30 days, use only keep { within = "28d" }. ` + remedy
 		}
 		cause := fmt.Sprintf("at least %s vanished from repository %q. The newest known is %s, last seen %s",
 			words.Count(len(r.Lost), "backup has", "backups have"), name, newest, words.Time(r.Lost[len(r.Lost)-1].SeenAt))

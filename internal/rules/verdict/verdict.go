@@ -225,7 +225,7 @@ func (j *judge) buildReport() (r Report) {
 			f := own[0]
 			a.State, a.Code, a.Reason, a.Remedy, a.IsExpected = f.State, f.Code, f.Reason(), f.Remedy(), f.IsNotice
 		} else if !a.isIncluded {
-			a.State, a.Reason = LeftOut, "a label or exclude leaves it out"
+			a.State, a.Reason = LeftOut, "a label or the exclude setting leaves it out"
 		}
 		r.Applications = append(r.Applications, a)
 	}

@@ -154,7 +154,7 @@ func TestNewsIsNeverCut(t *testing.T) {
 	before := night.News(verdict.History{}).After
 	add("New")
 	title, lines := night.News(night.News(before).Undelivered(before)).Message()
-	if text := strings.Join(lines, "\n"); title != "New1 fails" || strings.Count(text, "New") != 9 || !strings.Contains(text, "And 5 earlier troubles") {
+	if text := strings.Join(lines, "\n"); title != "New1 fails" || strings.Count(text, "New") != 9 || !strings.Contains(text, "And 5 earlier problems") {
 		t.Errorf("%s\n%s", title, text)
 	}
 }
