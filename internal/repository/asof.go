@@ -24,7 +24,7 @@ import (
 const LeftOut = "none"
 
 // errAsOfIsReadOnly is the error for any attempt to change a repository that was opened with -as-of.
-var errAsOfIsReadOnly = repoerr.Plain("-as-of only reads", "run it without -as-of", syscall.EROFS)
+var errAsOfIsReadOnly = repoerr.Plain("-as-of is read-only", "run it without -as-of", syscall.EROFS)
 
 // urlWithAsOf returns the URL that identifies the repository in caches. It includes AsOf, so that different points in
 // time are cached separately.
@@ -119,7 +119,7 @@ func (v bucketVersionsStore) versionsInTopDirectory(ctx context.Context, key str
 		}
 		containsManifests := top == "" || top == v.opts.Cluster+"/"
 		if err == nil && containsManifests && !hasVersions {
-			err = v.opts.newAsOfError("the bucket has kept no versions there",
+			err = v.opts.newAsOfError("the bucket has no object versions at that path",
 				"check the URL. If the bucket has no versioning, leave out -as-of", nil)
 		}
 		return then, err == nil, v.explainPermissionError(err)

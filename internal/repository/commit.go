@@ -25,7 +25,8 @@ func (w *Writer) Commit(ctx context.Context, manifest state.Backup) error {
 	defer w.mu.Unlock()
 	r := w.repo
 	if w.done || len(w.busy) > 0 {
-		return r.refuse(repoerr.ErrManifest, "backup "+w.id+" can't be committed: it is already, or an object is still being stored", "", "report this as a bug", nil)
+		return r.refuse(repoerr.ErrManifest, "backup "+w.id+" can't be committed: it is already committed, "+
+			"or an object is still being stored", "", "report this as a bug", nil)
 	}
 	key, err := r.opts.signer()
 	if err != nil {
@@ -33,11 +34,12 @@ func (w *Writer) Commit(ctx context.Context, manifest state.Backup) error {
 	}
 	data, err := w.manifest(manifest, key)
 	if err != nil {
-		return r.refuse(repoerr.ErrManifest, "the manifest of backup "+w.id+" is not complete", "A backup that can't be told apart from others is none", "report this as a bug", err)
+		return r.refuse(repoerr.ErrManifest, "the manifest of backup "+w.id+" is not complete",
+			"The backup could not be identified without it", "report this as a bug", err)
 	}
 	if err := w.commit(ctx, data); err != nil {
 		return repoerr.Failed(r.url, "writing the manifest of backup "+w.id+" failed", "The backup does not exist",
-			"fix what the message names, then run it again", err)
+			"check write access to the repository, then run the command again", err)
 	}
 	w.done = true
 	return nil
@@ -70,7 +72,8 @@ func (w *Writer) commit(ctx context.Context, data []byte) error {
 	}
 	if stays := w.drop(ctx, key); stays != nil {
 		return repoerr.Failed(r.url, "writing the manifest of backup "+w.id+" failed, and it can't be removed either: "+stays.Error(),
-			"Whether the backup exists is not known; if requeen backup list shows it, all of it is there", "fix what the message names, then plan again", err)
+			"It is unknown whether the backup exists; if requeen backup list shows it, it is complete",
+			"check write access to the repository, then plan again", err)
 	}
 	return err
 }
@@ -94,12 +97,14 @@ func (w *Writer) complete(ctx context.Context) error {
 		return err
 	}
 	if problem != nil {
-		return r.refuse(repoerr.ErrDigest, problem.Text, "Something else changes the repository", problem.Remedy, nil)
+		return r.refuse(repoerr.ErrDigest, problem.Text, "Something else is changing the repository", problem.Remedy, nil)
 	}
 	own := len(w.stored) - len(sharedObjects(w.stored))
 	if objects = withoutUnrelatedFiles(r.backupPrefix(w.id), objects); len(objects) != own {
-		return r.refuse(repoerr.ErrIncomplete, fmt.Sprintf("%d objects lie under %s, %d were stored by this run", len(objects), w.id, own),
-			"Something else writes there", "find out what it is; requeen apply uploads anew", nil)
+		return r.refuse(repoerr.ErrIncomplete,
+			fmt.Sprintf("there are %d objects under %s, but this run stored %d", len(objects), w.id, own),
+			"Something else is writing to the repository",
+			"find the other writer; requeen apply uploads the backup again", nil)
 	}
 	return nil
 }
@@ -107,10 +112,10 @@ func (w *Writer) complete(ctx context.Context) error {
 func (w *Writer) manifest(m state.Backup, key ed25519.PrivateKey) ([]byte, error) {
 	var faults []error
 	if m.ID != "" && m.ID != w.id {
-		faults = append(faults, fmt.Errorf("it is backup %s's", m.ID))
+		faults = append(faults, fmt.Errorf("it belongs to backup %s", m.ID))
 	}
 	if m.Cluster != "" && m.Cluster != w.repo.cluster {
-		faults = append(faults, fmt.Errorf("it is cluster %s's", m.Cluster))
+		faults = append(faults, fmt.Errorf("it belongs to cluster %q", m.Cluster))
 	}
 	if !slices.Contains([]string{state.KindRegular, state.KindSafety, state.KindImported, state.KindQuick}, m.Kind) {
 		faults = append(faults, fmt.Errorf("its kind is %q", m.Kind))

@@ -81,14 +81,17 @@ func (r *Repository) toCopy(ctx context.Context, from *Repository, id string) (s
 		return b, nil, err
 	}
 	if b.Problem != nil {
-		return b, nil, from.refuse(repoerr.ErrDigest, "backup "+id+" is damaged: "+b.Problem.Text, "A copy of it would be, too", "copy another one", nil)
+		return b, nil, from.refuse(repoerr.ErrDigest, "backup "+id+" is damaged: "+b.Problem.Text,
+			"A copy would be damaged too", "copy another backup", nil)
 	}
 	if b.Cluster != r.cluster {
-		return b, nil, r.refuse(repoerr.ErrManifest, "backup "+id+" is of cluster "+b.Cluster, "Here is cluster "+r.cluster+"'s place", "report this as a bug", nil)
+		return b, nil, r.refuse(repoerr.ErrManifest, fmt.Sprintf("backup %s belongs to cluster %q", id, b.Cluster),
+			fmt.Sprintf("This location is for cluster %q", r.cluster), "report this as a bug", nil)
 	}
 	raw, err := store.ReadAll(ctx, from.store, from.backupFileKey(id, layout.ManifestName), manifestLimit)
 	if err != nil {
-		return b, nil, repoerr.Failed(from.url, "the manifest of backup "+id+" can't be read", "It can't be copied", "fix what the message names", err)
+		return b, nil, repoerr.Failed(from.url, "the manifest of backup "+id+" can't be read", "It can't be copied",
+			"check read access to the repository", err)
 	}
 	if raw, err = withChecks(raw, checksOfCopy(b.Checked)); err != nil {
 		return b, nil, err
@@ -141,9 +144,10 @@ func (r *Repository) vouched(from *Repository, b state.Backup, raw []byte) (stat
 		return b, from.trusted(signed)
 	}
 	return b, &repoerr.Error{Kind: repoerr.ErrSignature, Code: diag.BackupNotSigned, URL: from.url,
-		What:   fmt.Sprintf("backup %s can't be copied into repository %s: %s", b.ID, r.name, forged),
-		Why:    "That repository has a verify_key, and a backup that no key vouches for is never signed afterwards",
-		Remedy: "if it was signed, set verify_key in the repository that it comes from; else take a new backup into the one that it goes to"}
+		What: fmt.Sprintf("backup %s can't be copied into repository %q: %s", b.ID, r.name, forged),
+		Why:  "That repository has a verify_key, and requeen never signs a backup whose signature it has not verified",
+		Remedy: "if the backup was signed, set verify_key in the source repository; " +
+			"otherwise make a new backup in the target repository"}
 }
 
 // takesAsIs tells whether the stored objects of a backup serve here as they are.
@@ -164,10 +168,13 @@ func (r *Repository) copied(b, there state.Backup) (state.Backup, error) {
 	}
 	switch {
 	case there.Problem != nil:
-		return there, r.refuse(repoerr.ErrExists, "backup "+b.ID+" is there already, and damaged: "+there.Problem.Text, "Nothing is written over, and what is left of it may be of use",
+		return there, r.refuse(repoerr.ErrExists,
+			"backup "+b.ID+" already exists, and is damaged: "+there.Problem.Text,
+			"Nothing is overwritten, because the remaining files may be useful",
 			"move its directory away by hand, then copy it again", nil)
 	case !there.SameAs(&b):
-		return there, r.refuse(repoerr.ErrExists, "another backup is there under the ID "+b.ID, "Nothing is written over", "find out what changed the repository", nil)
+		return there, r.refuse(repoerr.ErrExists, "another backup already has the ID "+b.ID, "Nothing is overwritten",
+			"find out what changed the repository", nil)
 	}
 	return there, nil
 }
@@ -191,14 +198,16 @@ func (w *Writer) copyAsIs(ctx context.Context, from *Repository, b state.Backup,
 	}
 	for _, o := range b.Stored {
 		if err := w.putAsIs(ctx, from, o, progress); err != nil {
-			return repoerr.Failed(w.repo.url, "copying "+o.Name+" of backup "+w.id+" failed", "The copy does not exist; the backup that it is of stays as it is",
-				"fix what the message names, then run it again", err)
+			return repoerr.Failed(w.repo.url, "copying "+o.Name+" of backup "+w.id+" failed",
+				"The copy does not exist; the original backup is unchanged",
+				"check access to both repositories, then run the command again", err)
 		}
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err := w.commit(ctx, data); err != nil {
-		return repoerr.Failed(w.repo.url, "writing the manifest of backup "+w.id+" failed", "The copy does not exist", "fix what the message names, then run it again", err)
+		return repoerr.Failed(w.repo.url, "writing the manifest of backup "+w.id+" failed", "The copy does not exist",
+			"check write access to the repository, then run the command again", err)
 	}
 	w.done = true
 	return nil
@@ -279,8 +288,10 @@ func (w *Writer) copyAnew(ctx context.Context, from *Repository, b state.Backup,
 		return err
 	}
 	if w.repo.opts.Plaintext && b.KeyEscrowed() {
-		return w.repo.refuse(repoerr.ErrRecipients, "backup "+w.id+" has the unlock key beside it, and this repository stores in clear",
-			"The key would lie beside what it opens, for whoever reads the repository", "copy it into a repository with recipients", nil)
+		return w.repo.refuse(repoerr.ErrRecipients,
+			"backup "+w.id+" includes the unlock key, and this repository is not encrypted",
+			"Anyone who can read the repository could decrypt the backup with that key",
+			"copy it into a repository with recipients", nil)
 	}
 	b.Data = slices.Clone(b.Data)
 	for _, o := range b.Stored {

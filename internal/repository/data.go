@@ -20,7 +20,8 @@ import (
 func (r *Repository) PutAhead(ctx context.Context, id, name string, src io.Reader, progress func(int64)) (state.StoredObject, error) {
 	stored, err := wait.UnlessHung(ctx, func() (state.StoredObject, error) { return r.putAhead(ctx, id, name, src, progress) }, nil)
 	if err != nil {
-		return stored, repoerr.Failed(r.url, "storing "+name+" of backup "+id+" failed", "No backup holds these data", "fix what the message names, then run it again", err)
+		return stored, repoerr.Failed(r.url, "storing "+name+" of backup "+id+" failed", "No backup holds this data",
+			"check the source's host and the repository, then run the command again", err)
 	}
 	return stored, nil
 }
@@ -56,17 +57,20 @@ func (r *Repository) Continue(ctx context.Context, id string, ahead []state.Stor
 	}
 	problem, err := r.checkObjectsPresent(ctx, id, ahead, there)
 	if err != nil {
-		return nil, repoerr.Failed(r.url, "it can't be listed", "No backup can be stored there", "fix what the message names, then run it again", err)
+		return nil, repoerr.Failed(r.url, "it can't be listed", "No backup can be stored there",
+			"check read access to the repository, then run the command again", err)
 	}
 	if problem != nil {
-		return nil, r.refuse(repoerr.ErrDigest, problem.Text, "What was read of the applications is not there any more", problem.Remedy, nil)
+		return nil, r.refuse(repoerr.ErrDigest, problem.Text, "The application data that was stored is gone",
+			problem.Remedy, nil)
 	}
 	for _, o := range ahead {
 		if o.Shared { // PutImage or FindImage has read it back
 			continue
 		}
 		if err := r.checkStored(ctx, id, o); err != nil {
-			return nil, repoerr.Failed(r.url, "reading "+o.Name+" of backup "+id+" back failed", "The backup does not exist", "fix what the message names, then run it again", err)
+			return nil, repoerr.Failed(r.url, "reading "+o.Name+" of backup "+id+" back failed",
+				"The backup does not exist", "check read access to the repository, then run the command again", err)
 		}
 		if err := r.verifyUncommittedSnapshot(ctx, o); err != nil {
 			return nil, err
@@ -78,25 +82,29 @@ func (r *Repository) Continue(ctx context.Context, id string, ahead []state.Stor
 // writer is one of a backup that has no manifest, with what lies under its ID.
 func (r *Repository) writer(ctx context.Context, id string) (*Writer, []store.Object, error) {
 	if _, err := layout.ParseID(id); err != nil {
-		return nil, nil, r.refuse(repoerr.ErrManifest, "a backup can't be stored under this ID", "", "use an ID that requeen made", err)
+		return nil, nil, r.refuse(repoerr.ErrManifest, "a backup can't be stored under this ID", "",
+			"use an ID that requeen generated", err)
 	}
 	if r.isReadOnly() {
 		return nil, nil, r.refuse(repoerr.ErrRecipients, "neither recipients nor plaintext is set",
-			"requeen never stores a cluster's keys in clear unless told so", "set recipients in the repository block", nil)
+			"requeen never stores a cluster's keys unencrypted unless plaintext is set",
+			"set recipients in the repository block", nil)
 	}
 	if _, err := r.opts.signer(); err != nil {
 		return nil, nil, err
 	}
 	there, err := r.store.List(ctx, r.backupPrefix(id))
 	if err != nil {
-		return nil, nil, repoerr.Failed(r.url, "it can't be listed", "No backup can be stored there", "fix what the message names, then run it again", err)
+		return nil, nil, repoerr.Failed(r.url, "it can't be listed", "No backup can be stored there",
+			"check read access to the repository, then run the command again", err)
 	}
 	if hasManifest(r.backupPrefix(id), there) {
 		return nil, nil, r.occupied(id, there)
 	}
 	_, locked, err := r.Lock().LockedBy(ctx)
 	if err != nil {
-		return nil, nil, repoerr.Failed(r.url, "its lock can't be looked at", "Another run may store the same backup", "fix what the message names, then run it again", err)
+		return nil, nil, repoerr.Failed(r.url, "its lock can't be read", "Another run may be storing the same backup",
+			"check read access to the repository, then run the command again", err)
 	}
 	return &Writer{repo: r, id: id, busy: map[string]bool{}, locked: locked}, there, nil
 }

@@ -270,7 +270,7 @@ func (in *Incremental) Compose(ctx context.Context, c *restic.Composition) (stat
 // nil, or if restic has not added exactly one.
 func (in *Incremental) singleAddedSnapshot(added restic.Added, err error) (state.Snapshot, error) {
 	if err == nil && len(added.Snapshots) != 1 {
-		err = fmt.Errorf("restic has stored %d snapshots in place of one", len(added.Snapshots))
+		err = fmt.Errorf("restic has stored %d snapshots instead of one", len(added.Snapshots))
 	}
 	if err != nil {
 		return state.Snapshot{}, in.repo.wrapResticError("storing the data of "+in.node, err)
@@ -408,13 +408,13 @@ func (r *Repository) wrapResticError(action string, err error) error {
 	case errors.Is(err, restic.ErrNotInstalled):
 		return r.refuse(repoerr.ErrUnavailable, action+" needs restic on this machine",
 			"requeen reads and checks incremental backups with it",
-			"name the program in RQ_RESTIC, or install it: sudo apt install restic", nil)
+			"set RQ_RESTIC to the path of restic, or install it: sudo apt install restic", nil)
 	case errors.Is(err, restic.ErrDamaged):
 		return r.refuse(repoerr.ErrDigest, action+" failed",
-			"Other backups of this node may share the damage. The next one begins a new restic repository",
+			"Other backups of this node may share the damage. The next one starts a new restic repository",
 			"find out what changed the repository. "+
-				"A restore still brings back every file that can be read, also without an index", err)
+				"A restore still recovers every readable file, even without an index", err)
 	}
-	return repoerr.Failed(r.url, action+" failed", "Earlier backups stay as they are",
-		"fix what the message names, then run it again", err)
+	return repoerr.Failed(r.url, action+" failed", "Earlier backups are unchanged",
+		"check that restic runs and can access the repository, then run the command again", err)
 }

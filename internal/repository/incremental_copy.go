@@ -23,7 +23,7 @@ func (r *Repository) copySnapshots(ctx context.Context, origin *Repository, b st
 		h, name := snapshotRef{&b, o}, o.Snapshot.Repository
 		password := origin.passwordFromIdentityOrHosts(ctx, []snapshotRef{h})
 		if password == "" {
-			return origin.refuse(repoerr.ErrNoIdentity, "the password of "+name+" is not at hand",
+			return origin.refuse(repoerr.ErrNoIdentity, "the password of "+name+" is not available",
 				"restic needs it to copy backup "+b.ID,
 				"set identity in the repository block, or make sure that "+h.nodeName()+" answers", ctx.Err())
 		}

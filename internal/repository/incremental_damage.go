@@ -169,7 +169,7 @@ func (r *Repository) readBackNodeData(ctx context.Context, node string) error {
 }
 
 // errDamageNotRecorded reports that damage was found, but could not be recorded in the affected manifests.
-var errDamageNotRecorded = errors.New("the repository did not take the marks")
+var errDamageNotRecorded = errors.New("the damage could not be recorded in the repository")
 
 // IsMarked reports whether err consists only of restic damage that is already recorded for the affected sources. The
 // rest of their backups is still usable.

@@ -86,8 +86,8 @@ func (r *Repository) PruneSnapshots(ctx context.Context, wereBackupsRemoved bool
 	}
 	if err := r.runOncePerDay(fmt.Sprint("prune ", wereBackupsRemoved), func() error { return p.run(ctx) }); err != nil {
 		return p.notes, repoerr.Failed(r.url, "data that no backup needs can't be removed",
-			"They take room, and no backup is harmed",
-			"fix what the message names; the next removal of a backup tries again", err)
+			"It uses space, but no backup is affected",
+			"check write access to the repository; the next removal of a backup tries again", err)
 	}
 	return p.notes, nil
 }
@@ -144,7 +144,7 @@ func (p *pruner) loadSnapshotReferences(ctx context.Context) (known bool, _ erro
 		isUnreadable := len(b.Stored) == 0
 		isUnsigned := b.Problem != nil && b.Problem.Code == diag.BackupNotSigned
 		if isUnreadable || isUnsigned {
-			p.notef("no incremental data are removed from %s while backup %s may need any: %s%s",
+			p.notef("no incremental data is removed from %s while backup %s may need it: %s%s",
 				p.name, b.ID, b.Problem.Text, p.corruptManifestRemovalHint(list))
 			return false, ctx.Err()
 		}

@@ -37,7 +37,8 @@ func (r *Repository) List(ctx context.Context) ([]state.Backup, error) {
 func (r *Repository) ListWithAbsences(ctx context.Context) ([]state.Backup, []state.Absence, error) {
 	objects, err := r.store.List(ctx, r.clusterPrefix())
 	if err != nil {
-		return nil, nil, repoerr.Failed(r.url, "it can't be listed", "Which backups there are is unknown, which is not the same as none", "fix what the message names", err)
+		return nil, nil, repoerr.Failed(r.url, "it can't be listed", "It may hold backups that requeen can't see",
+			"check read access to the repository", err)
 	}
 	if len(objects) == 0 {
 		if err := store.CheckRoot(ctx, r.store, r.url); err != nil {
@@ -72,7 +73,8 @@ func (r *Repository) byPlace(objects []store.Object) (places map[string][]store.
 }
 
 // errNoTime is why the last manifests of a long list are not read.
-var errNoTime = &unread{repoerr.Plain("the storage did not give the manifests of all backups in time, the newest first", "Let a keep block remove old backups, or look at the line to the storage.", nil)}
+var errNoTime = &unread{repoerr.Plain("the storage did not return all manifests in time (the newest are read first)",
+	"Let a keep block remove old backups, or check the connection to the storage.", nil)}
 
 // inTime ends before its context does: what was read until then is a list already.
 func inTime(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -131,21 +133,23 @@ func unreadable(id, cluster string, err error) state.Backup {
 	}
 	return state.Backup{ID: id, Cluster: cluster, Problem: &state.Problem{
 		Code: diag.BackupDamaged, Text: "its manifest can't be read: " + err.Error(),
-		Remedy: "find out what changed the repository; the objects may still open by hand",
+		Remedy: "find out what changed the repository; the objects may still be readable manually",
 	}}
 }
 
 // get is Get without the Cache.
 func (r *Repository) get(ctx context.Context, id string) (state.Backup, error) {
 	missing := func() error {
-		return r.refuse(repoerr.ErrNotFound, "there is no backup "+id+" of cluster "+r.cluster, "", "requeen backup list shows what there is", nil)
+		return r.refuse(repoerr.ErrNotFound, fmt.Sprintf("there is no backup %s of cluster %q", id, r.cluster), "",
+			"requeen backup list shows all backups", nil)
 	}
 	if _, err := layout.ParseID(id); err != nil {
 		return state.Backup{}, missing()
 	}
 	there, err := r.store.List(ctx, r.backupPrefix(id))
 	if err != nil {
-		return state.Backup{}, repoerr.Failed(r.url, "backup "+id+" can't be listed", "Whether it is there is unknown", "fix what the message names", err)
+		return state.Backup{}, repoerr.Failed(r.url, "backup "+id+" can't be listed",
+			"It is unknown whether the backup exists", "check read access to the repository", err)
 	}
 	if !hasManifest(r.backupPrefix(id), there) {
 		return state.Backup{}, missing()
@@ -156,11 +160,13 @@ func (r *Repository) get(ctx context.Context, id string) (state.Backup, error) {
 	}
 	var silent *unread
 	if errors.As(err, &silent) {
-		return state.Backup{}, repoerr.Failed(r.url, "the manifest of backup "+id+" can't be read", "What the backup holds is unknown, which is not the same as damaged", "fix what the message names", silent.error)
+		return state.Backup{}, repoerr.Failed(r.url, "the manifest of backup "+id+" can't be read",
+			"The backup's contents are unknown, but it may be intact", "check read access to the repository", silent.error)
 	}
 	if err != nil {
 		return state.Backup{}, r.refuse(repoerr.ErrManifest, "the manifest of backup "+id+" can't be read",
-			"It tells what the backup holds, and without it nothing is verified", "use another backup; the objects may still open by hand", err)
+			"The manifest lists the backup's contents, and nothing can be verified without it",
+			"use another backup; the objects may still be readable manually", err)
 	}
 	if b.MayBeSuspectForUnusedObjects() { // that depends on the earlier backups
 		list, err := r.List(ctx)
@@ -236,7 +242,7 @@ func checkManifest(b state.Backup, id, cluster string) error {
 	case b.FormatVersion > layout.PerNodeResticFormatVersion:
 		return fmt.Errorf("its format is %d and this program reads up to %d: use a newer requeen", b.FormatVersion, layout.PerNodeResticFormatVersion)
 	case b.FormatVersion < 1:
-		return fmt.Errorf("it is no backup's manifest: format version %d", b.FormatVersion)
+		return fmt.Errorf("it is not a backup manifest: format version %d", b.FormatVersion)
 	case b.ID != id:
 		return fmt.Errorf("it is the manifest of backup %q", b.ID)
 	case b.Cluster != cluster:
@@ -246,25 +252,25 @@ func checkManifest(b state.Backup, id, cluster string) error {
 	case b.FormatVersion < minManifestFormat(b.Stored):
 		return fmt.Errorf("it names a shared object or a snapshot, which format %d does not have", b.FormatVersion)
 	case len(b.Stored) == 0:
-		return fmt.Errorf("it names no object")
+		return fmt.Errorf("it lists no objects")
 	}
 	seen := map[string]bool{}
 	for _, o := range b.Stored {
 		digest, err := hex.DecodeString(o.SHA256)
 		if !layout.IsStoredName(o.Name) || seen[layout.PlainName(o.Name)] || o.Size < 0 || err != nil || len(digest) != 32 {
-			return fmt.Errorf("it names an object that can't be one: %q", o.Name)
+			return fmt.Errorf("it lists an invalid object: %q", o.Name)
 		}
 		if strings.HasSuffix(o.Name, layout.PlainSuffix) != b.PlainStored {
-			return fmt.Errorf("it says of %q that it is encrypted, or not, and the name says otherwise", o.Name)
+			return fmt.Errorf("its encryption flag for %q does not match the object's name", o.Name)
 		}
 		if o.Snapshot != (state.Snapshot{}) && !isValidSnapshotReference(o.Snapshot) {
-			return fmt.Errorf("it names a snapshot that can't be one: %q in %q", o.Snapshot.ID, o.Snapshot.Repository)
+			return fmt.Errorf("it lists an invalid snapshot: %q in %q", o.Snapshot.ID, o.Snapshot.Repository)
 		}
 		seen[layout.PlainName(o.Name)] = true
 	}
 	for _, d := range b.Data {
 		if d.Folder != "" && !isValidFolderName(d.Folder) {
-			return fmt.Errorf("it names a folder that can't be one: %q", d.Folder)
+			return fmt.Errorf("it lists an invalid folder: %q", d.Folder)
 		}
 	}
 	return nil

@@ -92,7 +92,7 @@ func TestListOrderAndProblems(t *testing.T) {
 	want := []string{
 		dayID(6) + ` its manifest can't be read: it is the manifest of backup "` + dayID(7) + `"`,
 		dayID(5) + " its manifest can't be read: its format is 99 and this program reads up to 4: use a newer requeen",
-		dayID(4) + ` its manifest can't be read: it names an object that can't be one: "../../../x.tar.zst.age"`,
+		dayID(4) + ` its manifest can't be read: it lists an invalid object: "../../../x.tar.zst.age"`,
 		fmt.Sprintf("%s swarm.tar.zst.age has 1 bytes, and was stored with %d", dayID(3), list[len(list)-1].Stored[0].Size),
 		dayID(2) + " its manifest can't be read: unexpected end of JSON input",
 		dayID(1) + " ",

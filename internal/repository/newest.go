@@ -20,8 +20,8 @@ const recentBackupCount = 4
 func (r *Repository) readableBackupsNewestFirst(ctx context.Context) (iter.Seq[state.Backup], error) {
 	names, err := r.store.Names(ctx, r.clusterPrefix())
 	if err != nil {
-		return nil, repoerr.Failed(r.url, "it can't be listed", "What its backups hold is unknown",
-			"fix what the message names, then run it again", err)
+		return nil, repoerr.Failed(r.url, "it can't be listed", "The contents of its backups are unknown",
+			"check read access to the repository, then run the command again", err)
 	}
 	ids := slices.DeleteFunc(names, func(name string) bool { return !layout.IsBackupID(name) })
 	slices.Sort(ids)

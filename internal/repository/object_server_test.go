@@ -45,10 +45,10 @@ func TestMisleadingServers(t *testing.T) {
 		answer http.HandlerFunc
 		words  []string
 	}{
-		"nothing, and well":  {func(http.ResponseWriter, *http.Request) {}, []string{"no listing"}},
-		"a page":             {func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html><body>Log in</body></html>") }, []string{"no listing"}},
+		"nothing, and well":  {func(http.ResponseWriter, *http.Request) {}, []string{"not an object listing"}},
+		"a page":             {func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html><body>Log in</body></html>") }, []string{"not an object listing"}},
 		"not found":          {storetest.S3Refusal(404, ""), []string{"bucket bucket", "404"}},
-		"no bucket":          {storetest.S3Refusal(404, "NoSuchBucket"), []string{"there is no bucket bucket", "make it"}},
+		"no bucket":          {storetest.S3Refusal(404, "NoSuchBucket"), []string{"there is no bucket bucket", "create it"}},
 		"no key, no listing": {storetest.S3Refusal(404, "NoSuchKey"), []string{"NoSuchKey"}},
 		"wrong key":          {storetest.S3Refusal(403, "SignatureDoesNotMatch"), []string{"the credentials were refused", "AWS_ACCESS_KEY_ID"}},
 		"unknown key":        {storetest.S3Refusal(403, "InvalidAccessKeyId"), []string{"the credentials were refused"}},
@@ -116,7 +116,7 @@ func TestUnreachableServers(t *testing.T) {
 	defer close(ended)
 	gone := httptest.NewServer(nil)
 	gone.Close()
-	for words, endpoint := range map[string]string{"the server was silent": silent.URL, "connection refused": gone.URL} {
+	for words, endpoint := range map[string]string{"the server did not respond": silent.URL, "connection refused": gone.URL} {
 		r := s3At(t, endpoint)
 		if list, err := r.List(ctx); !errors.Is(err, repoerr.ErrUnavailable) || !strings.Contains(err.Error(), words) {
 			t.Errorf("%s: %v, %v", words, list, err)

@@ -116,14 +116,16 @@ func Open(_ context.Context, o Options) (*Repository, error) {
 	}
 	r.opts.URL = o.urlWithAsOf()
 	if err := layout.CheckCluster(o.Cluster); err != nil {
-		return nil, r.refuse(repoerr.ErrURL, err.Error(), "The label is the backups' place in the repository", "rename the cluster block", nil)
+		return nil, r.refuse(repoerr.ErrURL, err.Error(),
+			"The label determines the path of the backups in the repository", "rename the cluster block", nil)
 	}
 	if r.verify, err = encryption.ParseVerifyKeys(o.VerifyKeys); err != nil {
 		return nil, err
 	}
 	if o.Plaintext && len(o.Recipients) > 0 {
 		return nil, r.refuse(repoerr.ErrRecipients, "both recipients and plaintext are set",
-			"It can't be both, and guessing could store the cluster's keys in clear", "remove one of the two", nil)
+			"They exclude each other, and a wrong guess could store the cluster's keys unencrypted",
+			"remove one of the two", nil)
 	}
 	if len(o.Recipients) > 0 {
 		to, err := encryption.ParseRecipients(o.Recipients)
@@ -156,7 +158,8 @@ func (r *Repository) FirstUse() (*state.FirstUse, error) {
 	}
 	first, err := files.FirstUse()
 	if err != nil {
-		return nil, repoerr.Failed(r.url, "it can't be looked at", "Whether it was used before is unknown", "fix what the message names", err)
+		return nil, repoerr.Failed(r.url, "it can't be read", "It is unknown whether the repository was used before",
+			"check read access to the repository", err)
 	}
 	return first, nil
 }
@@ -185,7 +188,8 @@ func Clusters(ctx context.Context, raw, asOf string) ([]string, error) {
 	s = store.Logged(s, redactURL(raw))
 	all, err := s.Names(ctx, "")
 	if err != nil {
-		return nil, repoerr.Failed(redactURL(raw), "it can't be listed", "Which clusters have backups there is unknown", "fix what the message names", err)
+		return nil, repoerr.Failed(redactURL(raw), "it can't be listed",
+			"It is unknown which clusters have backups in the repository", "check read access to the repository", err)
 	}
 	if err := layout.CheckTop(redactURL(raw), all); err != nil {
 		return nil, err

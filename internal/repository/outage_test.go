@@ -67,7 +67,7 @@ func TestAStorageIsWaitedForOnceItHasAnswered(t *testing.T) {
 		succeeds(t, read())
 		setAway(true)
 		succeeds(t, read())
-		if len(news) != 2 || !strings.HasPrefix(news[0], "is away: ") || !strings.HasPrefix(news[1], "is back after ") {
+		if len(news) != 2 || !strings.HasPrefix(news[0], "is unreachable: ") || !strings.HasPrefix(news[1], "is back after ") {
 			t.Errorf("the reports are %q", news)
 		}
 	}

@@ -84,7 +84,8 @@ func (r *Repository) tellPin(ctx context.Context, id, prefix string, text []byte
 		return err
 	}
 	wrong := func(err error) error {
-		return repoerr.Failed(r.url, "whether backup "+id+" is pinned can't be changed there", "The backup stays as it is, and its pin as it was", "fix what the message names, then run it again", err)
+		return repoerr.Failed(r.url, "the pin of backup "+id+" can't be changed",
+			"The backup and its pin are unchanged", "check write access to the repository, then run the command again", err)
 	}
 	there, err := r.store.List(ctx, r.backupPrefix(id))
 	if err != nil {

@@ -20,7 +20,7 @@ func probeNamePrefix(backup string) string { return ".requeen-rehearsal=" + back
 // confirm that it reaches the same repository.
 func (r *Repository) PutProbe(ctx context.Context, backup, token string) error {
 	if err := store.WriteAll(ctx, r.store, r.clusterPrefix()+probeNamePrefix(backup)+token, []byte(token)); err != nil {
-		return repoerr.Failed(r.url, "nothing can be stored there", "", "fix what the message names", err)
+		return repoerr.Failed(r.url, "it can't be written to", "", "check write access to the repository", err)
 	}
 	return nil
 }
@@ -30,7 +30,7 @@ func (r *Repository) PutProbe(ctx context.Context, backup, token string) error {
 func (r *Repository) HasProbe(ctx context.Context, backup, token string) (bool, error) {
 	text, err := store.ReadAll(ctx, r.store, r.clusterPrefix()+probeNamePrefix(backup)+token, store.RecordLimit)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, repoerr.ErrNotMounted) {
-		return false, repoerr.Failed(r.url, "it can't be read", "", "fix what the message names", err)
+		return false, repoerr.Failed(r.url, "it can't be read", "", "check read access to the repository", err)
 	}
 	return err == nil && string(text) == token, nil
 }

@@ -51,7 +51,8 @@ func (r *Repository) Proofs(ctx context.Context) ([]state.Proof, error) {
 		proofs, _, err = r.readProofs(ctx)
 	}
 	if err != nil {
-		return nil, repoerr.Failed(r.url, "the results of drills can't be read", "", "fix what the message names", err)
+		return nil, repoerr.Failed(r.url, "the results of drills can't be read", "",
+			"check read access to the repository", err)
 	}
 	return proofs, nil
 }
@@ -92,8 +93,8 @@ func (r *Repository) RecordProof(ctx context.Context, p state.Proof) error {
 		err = store.WriteAll(ctx, r.store, fmt.Sprintf("%s%010d-%s.json", r.proofPrefix(), number, rand.Text()[:8]), data)
 	}
 	if err != nil {
-		return repoerr.Failed(r.url, "the result of the drill can't be stored", "status does not know it",
-			"fix what the message names, then run the drill again", err)
+		return repoerr.Failed(r.url, "the result of the drill can't be stored", "The status command will not show it",
+			"check write access to the repository, then run the drill again", err)
 	}
 	for _, o := range files {
 		_ = r.store.Remove(ctx, o.Key) // a file that can't be removed only duplicates results of the new one

@@ -37,7 +37,7 @@ func TestWrongIdentityNamesPublicKeys(t *testing.T) {
 	for file, public := range map[string]string{bare: ageLine, edFile: recipients.Key(edLine), rsaFile: recipients.Key(rsaLine)} {
 		r.identity = file
 		_, err := r.OpenObject(ctx, testID, "swarm.tar")
-		if !errors.Is(err, repoerr.ErrWrongIdentity) || !strings.Contains(err.Error(), "opens what is encrypted to "+public+". The backup is encrypted to "+wanted) {
+		if !errors.Is(err, repoerr.ErrWrongIdentity) || !strings.Contains(err.Error(), "decrypts backups that are encrypted to "+public+". The backup is encrypted to "+wanted) {
 			t.Errorf("%s: %v", public, err)
 		}
 		if err != nil && (strings.Contains(err.Error(), "SECRET") || strings.Contains(err.Error(), "PRIVATE")) {

@@ -74,7 +74,8 @@ func (r *Repository) object(ctx context.Context, id, name string) (state.Backup,
 	b, err := r.getTrusted(ctx, id)
 	object, ok := find(b, name)
 	if err == nil && !ok {
-		err = r.refuse(repoerr.ErrNotFound, "backup "+id+" has no "+layout.PlainName(name), "", "requeen backup show "+id+" tells what it holds", nil)
+		err = r.refuse(repoerr.ErrNotFound, "backup "+id+" has no "+layout.PlainName(name), "",
+			"requeen backup show "+id+" lists its contents", nil)
 	}
 	return b, object, err
 }
@@ -127,7 +128,8 @@ func (r *Repository) openStored(ctx context.Context, id string, o state.StoredOb
 		return nil, r.refuse(repoerr.ErrDigest, o.Name+" of backup "+id+" is missing", "The backup can't be restored", "use another backup; find out what changed the repository", nil)
 	}
 	if err != nil {
-		return nil, repoerr.Failed(r.url, o.Name+" of backup "+id+" can't be opened", "The backup can't be read", "fix what the message names", err)
+		return nil, repoerr.Failed(r.url, o.Name+" of backup "+id+" can't be opened", "The backup can't be read",
+			"check read access to the repository", err)
 	}
 	return in, nil
 }
@@ -238,14 +240,15 @@ func (o *objectReader) damaged(err error) error {
 	}
 	return &repoerr.Error{
 		Kind: repoerr.ErrDigest, Code: diag.BackupDamaged, URL: o.repo.url, Cause: err,
-		What:   o.want.Name + " of backup " + o.id + " does not decode",
-		Why:    "Its bytes are those that were stored, so it was damaged before",
+		What:   o.want.Name + " of backup " + o.id + " can't be decoded",
+		Why:    "Its checksum is correct, so it was damaged before it was stored",
 		Remedy: "use another backup, and report this as a bug",
 	}
 }
 
 func (o *objectReader) unread(err error) error {
-	return repoerr.Failed(o.repo.url, o.want.Name+" of backup "+o.id+" can't be read to its end", "The backup can't be used until it can", "fix what the message names", err)
+	return repoerr.Failed(o.repo.url, o.want.Name+" of backup "+o.id+" can't be read to its end",
+		"The backup can't be used until this file is readable", "check read access to the repository", err)
 }
 
 func (o *objectReader) Close() error {
@@ -283,7 +286,8 @@ func (r *Repository) VerifyWanted(ctx context.Context, id string, wanted func(ob
 			err = r.verifyResticKeyAndSnapshotFile(ctx, id, o)
 		}
 		if err = r.verifySalvageable(ctx, b, o, err); err != nil {
-			faults = append(faults, repoerr.Failed(r.url, o.Name+" of backup "+id+" can't be read", "The backup can't be used until it can", "fix what the message names", err))
+			faults = append(faults, repoerr.Failed(r.url, o.Name+" of backup "+id+" can't be read",
+				"The backup can't be used until this file is readable", "check read access to the repository", err))
 		}
 	}
 	return errors.Join(faults...)

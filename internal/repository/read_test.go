@@ -292,7 +292,7 @@ func TestRecipients(t *testing.T) {
 	if !errors.Is(err, repoerr.ErrRecipients) {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"number 2: it is the same as number 1", "number 3: it is a private key", "number 4", "number 5", "number 6", "number 7", "number 8", "number 9: the dots stand for the rest of the key"} {
+	for _, want := range []string{"number 2: it is the same as number 1", "number 3: it is a private key", "number 4", "number 5", "number 6", "number 7", "number 8", "number 9: it is abbreviated with dots"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is not in %v", want, err)
 		}

@@ -40,7 +40,8 @@ func (r *Repository) updateManifestChecks(ctx context.Context, id string, change
 	}
 	w.removeOwnNote(ctx)
 	return repoerr.Failed(r.url, "the manifest of backup "+id+" can't be changed",
-		"It is as it was, and status does not know the result", "fix what the message names, then verify it again", err)
+		"The manifest is unchanged, so the status command will not show the result",
+		"check write access to the repository, then verify the backup again", err)
 }
 
 // manifestUpdate holds the state of one update of the check results in a backup's manifest.

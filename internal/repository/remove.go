@@ -64,12 +64,13 @@ func (r *Repository) removeWith(ctx context.Context, id string, remove remover) 
 
 func (r *Repository) removeAll(ctx context.Context, id string, remove remover) error {
 	if _, err := layout.ParseID(id); err != nil {
-		return r.refuse(repoerr.ErrNotFound, "there is nothing to remove", "", "use an ID that requeen made", err)
+		return r.refuse(repoerr.ErrNotFound, "there is nothing to remove", "", "use an ID that requeen generated", err)
 	}
 	prefix := r.backupPrefix(id)
 	there, err := r.store.List(ctx, prefix)
 	if err != nil {
-		return repoerr.Failed(r.url, "backup "+id+" can't be listed", "It stays as it is", "fix what the message names, then run it again", err)
+		return repoerr.Failed(r.url, "backup "+id+" can't be listed", "The backup was not removed",
+			"check read access to the repository, then run the command again", err)
 	}
 	if hasManifest(prefix, there) {
 		err := remove(ctx, prefix+layout.ManifestName)
@@ -84,8 +85,9 @@ func (r *Repository) removeAll(ctx context.Context, id string, remove remover) e
 			return &RetainedError{URL: r.url, ID: id, Until: until, Cause: err}
 		}
 		if err != nil {
-			return repoerr.Failed(r.url, "the manifest of backup "+id+" can't be removed", "Its objects stay, so that the backup is whole where the manifest is still there",
-				"fix what the message names, then run it again", err)
+			return repoerr.Failed(r.url, "the manifest of backup "+id+" can't be removed",
+				"Its objects are kept, so the backup is still complete if the manifest remains",
+				"check write access to the repository, then run the command again", err)
 		}
 	}
 	_, err = r.removeIncomplete(ctx, id, remove)

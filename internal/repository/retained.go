@@ -26,7 +26,7 @@ type RetainedError struct {
 }
 
 func (e *RetainedError) what() string {
-	until := "until its retention policy lets go of it"
+	until := "until its retention period ends"
 	if !e.Until.IsZero() {
 		until = "until " + e.Until.UTC().Format("2006-01-02 15:04 MST")
 	}
@@ -46,7 +46,7 @@ func (e *RetainedError) As(target any) bool {
 	d, ok := target.(*diag.Diagnostic)
 	if ok {
 		*d = diag.Diagnostic{Severity: diag.Error, Code: diag.BackupsRetained, Summary: "Repository " + e.URL + ": " + e.what(),
-			Detail: e.Cause.Error(), Remedy: "remove it when that time is over; requeen apply does so where a keep block says it"}
+			Detail: e.Cause.Error(), Remedy: "remove it after that time; requeen apply does so if a keep block expires it"}
 	}
 	return ok
 }

@@ -128,7 +128,7 @@ func (r *Repository) salvageAfterReadFailure(
 	if s.Damage == nil {
 		return nil, failure
 	}
-	r.notifyDamageOnce("", "%s. Using all that can be read, there or in other copies.", s.damageCause())
+	r.notifyDamageOnce("", "%s. Using everything that is readable in this repository or in other copies.", s.damageCause())
 	_ = r.recordResticDamageOnce(ctx, s.object.Snapshot.Repository, s.Damage)
 	return s, nil
 }

@@ -45,16 +45,16 @@ func LossName(l Loss) string {
 // LossText returns a message that lists the lost files of the source d, and the other repositories that could not be
 // read.
 func (s *Salvaged) LossText(d state.BackupData) string {
-	text := "No copy of backup " + s.backup.ID + " has " +
-		words.Few(lists.Map(s.Lost, LossName), maxLostFilesListed) + " undamaged."
+	text := "No copy of backup " + s.backup.ID + " has an undamaged version of " +
+		words.Few(lists.Map(s.Lost, LossName), maxLostFilesListed) + "."
 	if s.IsAllLost() {
-		text = "No copy of backup " + s.backup.ID + " has it undamaged: " + s.damageCause() + "."
+		text = "No copy of backup " + s.backup.ID + " has an undamaged version of this data: " + s.damageCause() + "."
 	}
 	for _, err := range s.CopyErrors {
 		text += " Another repository could not be read: " + words.Sentence(err.Error())
 	}
 	if len(s.Lost) > maxLostFilesListed {
-		text += " All are listed by: requeen backup files " + s.backup.ID + " " + words.Argument(d.ID()) + "."
+		text += " To list all of them: requeen backup files " + s.backup.ID + " " + words.Argument(d.ID()) + "."
 	}
 	return text
 }
@@ -142,11 +142,11 @@ func (s *Salvaged) LastWholeCopy(ctx context.Context, d state.BackupData) string
 		isWholeArchive := !o.InRestic() && s.repo.checkStored(ctx, b.ID, o) == nil
 		// Trying the lost paths first rules most backups out without reading all of the source.
 		if isWholeArchive || isWhole(s.listedLostPaths()) && (s.IsAllLost() || isWhole(nil)) {
-			return fmt.Sprintf("Its last whole copy is of %s. To restore that: requeen apply -restore=%s -only=%s",
+			return fmt.Sprintf("Its last complete copy is from %s. To restore that: requeen apply -restore=%s -only=%s",
 				words.Time(b.TakenAt), b.ID, words.Argument(d.ID()))
 		}
 	}
-	return "No whole older copy was found"
+	return "No complete older copy was found"
 }
 
 // VerifySnapshotOpenable returns an ErrDigest if the key or the snapshot file that an object in restic needs is

@@ -109,7 +109,7 @@ func (r *Repository) decodeFromOtherRepository(
 			continue
 		}
 		if in, err := other.decodeArchive(ctx, id, copied, b.PlainStored, b.Recipients); err == nil {
-			r.notifyDamageOnce(o.SHA256, "%s of backup %s can't be read. Using its copy in repository %s.",
+			r.notifyDamageOnce(o.SHA256, "%s of backup %s can't be read. Using its copy in repository %q.",
 				o.Name, id, other.name)
 			return in, nil
 		}

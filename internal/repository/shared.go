@@ -98,8 +98,8 @@ func (r *Repository) checkObjectsPresent(
 func (r *Repository) allBackupsNewestFirst(ctx context.Context) (iter.Seq[state.Backup], error) {
 	objects, err := r.store.List(ctx, r.clusterPrefix())
 	if err != nil {
-		return nil, repoerr.Failed(r.url, "it can't be listed", "Which images it holds is unknown",
-			"fix what the message names, then run it again", err)
+		return nil, repoerr.Failed(r.url, "it can't be listed", "It is unknown which images the repository holds",
+			"check read access to the repository, then run the command again", err)
 	}
 	places, shared := r.byPlace(objects)
 	ids := slices.Sorted(maps.Keys(places))
@@ -202,7 +202,7 @@ func (r *Repository) hasIntactSharedObject(ctx context.Context, id string, o sta
 	for b := range all {
 		if other, ok := find(b, o.Name); ok && other.Shared && other != o {
 			return false, r.refuse(repoerr.ErrExists, "backup "+b.ID+" has another image under the name "+o.Name,
-				"Nothing is written over", "find out what changed the repository", nil)
+				"Nothing is overwritten", "find out what changed the repository", nil)
 		}
 	}
 	return false, ctx.Err()
@@ -231,8 +231,8 @@ func (r *Repository) removeUnreferencedObjects(
 		if err := remove(ctx, key); err == nil {
 			removed = append(removed, key)
 		} else if !errors.Is(err, store.ErrDeclined) {
-			return removed, repoerr.Failed(r.url, "an image that no backup needs can't be removed", "It takes room",
-				"fix what the message names; requeen apply removes it later", err)
+			return removed, repoerr.Failed(r.url, "an image that no backup needs can't be removed", "It uses space",
+				"check write access to the repository; requeen apply removes it later", err)
 		}
 	}
 	return removed, nil

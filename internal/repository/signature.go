@@ -63,8 +63,8 @@ func (r *Repository) trusted(b state.Backup) error {
 		return nil
 	}
 	return &repoerr.Error{Kind: repoerr.ErrSignature, Code: diag.BackupNotSigned, URL: r.url,
-		What:   fmt.Sprintf("backup %s is not to be trusted: %s", b.ID, b.Problem.Text),
-		Why:    "Whoever can write to the repository could have put it there, with a swarm of his own in it",
+		What:   fmt.Sprintf("backup %s can't be trusted: %s", b.ID, b.Problem.Text),
+		Why:    "Anyone with write access to the repository could have forged it",
 		Remedy: b.Problem.Remedy}
 }
 

@@ -31,7 +31,7 @@ func openStore(o Options) (store.Store, error) {
 		if !p.Untidy && !p.Odd { // tolerate harmless flaws, such as // or .. in a path that the user has typed
 			return nil, &repoerr.Error{
 				Kind: repoerr.ErrURL, Code: diag.RepositoryUnusable, What: strings.ToLower(p.Text[:1]) + p.Text[1:],
-				URL: redactURL(o.URL), Why: "Backups can be neither stored there nor found", Remedy: p.Remedy,
+				URL: redactURL(o.URL), Why: "Backups can't be stored or listed", Remedy: p.Remedy,
 			}
 		}
 	}

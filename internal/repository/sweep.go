@@ -18,7 +18,7 @@ import (
 // manifest is there.
 func (r *Repository) RemoveIncomplete(ctx context.Context, id string) error {
 	if _, err := layout.ParseID(id); err != nil {
-		return r.refuse(repoerr.ErrNotFound, "there is nothing to remove", "", "use an ID that requeen made", err)
+		return r.refuse(repoerr.ErrNotFound, "there is nothing to remove", "", "use an ID that requeen generated", err)
 	}
 	_, err := r.removeIncomplete(ctx, id, r.store.Remove)
 	return err
@@ -61,9 +61,12 @@ func (r *Repository) removeIncomplete(ctx context.Context, id string, remove rem
 // notRemoved is an ErrRetained where the storage keeps what is there.
 func (r *Repository) notRemoved(id string, err error) error {
 	if errors.Is(err, store.ErrDeclined) {
-		return r.refuse(repoerr.ErrRetained, "leftovers under "+id+" can't be removed, for the storage keeps them", "They take room, but count as no backup", "nothing: they go once the storage lets them", err)
+		return r.refuse(repoerr.ErrRetained, "leftovers under "+id+" can't be removed, "+
+			"because the storage's retention policy protects them", "They use space, but are not a backup",
+			"no action is needed: they are removed when the retention period ends", err)
 	}
-	return repoerr.Failed(r.url, "leftovers under "+id+" can't be removed", "They take room, but count as no backup", "fix what the message names; requeen apply removes them later", err)
+	return repoerr.Failed(r.url, "leftovers under "+id+" can't be removed", "They use space, but are not a backup",
+		"check write access to the repository; requeen apply removes them later", err)
 }
 
 // Sweep removes the leftovers of uploads that were cut: places without a
@@ -78,7 +81,8 @@ func (r *Repository) Sweep(ctx context.Context, keep func(id string) bool, older
 		found, err = r.store.Names(ctx, r.clusterPrefix())
 	}
 	if err != nil {
-		return nil, repoerr.Failed(r.url, "it can't be listed", "Leftovers stay where they are", "fix what the message names", err)
+		return nil, repoerr.Failed(r.url, "it can't be listed", "Leftovers were not removed",
+			"check read access to the repository", err)
 	}
 	limit := now.Add(-olderThan)
 	places, newest := map[string][]store.Object{}, map[string]time.Time{}
@@ -138,8 +142,9 @@ func (r *Repository) sweepParts(ctx context.Context, keep func(string) bool, lim
 		return err == nil && begun.Before(limit) && (keep == nil || !keep(id))
 	})
 	if err != nil {
-		return ended, repoerr.Failed(r.url, "uploads that were cut can't be ended", "Their parts take room, but count as no backup",
-			"fix what the message names, or let the bucket's lifecycle rule end them", err)
+		return ended, repoerr.Failed(r.url, "interrupted uploads can't be aborted",
+			"Their parts use space, but are not a backup",
+			"check the permission to abort uploads, or let the bucket's lifecycle rule abort them", err)
 	}
 	return ended, nil
 }

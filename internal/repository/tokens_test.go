@@ -98,7 +98,7 @@ func TestSilentTokenServerIsGivenUp(t *testing.T) {
 	object.StallAfter = 50 * time.Millisecond
 	for name, c := range tokenCases(t, silentServer(t, func() {})) {
 		t.Run(name, func(t *testing.T) {
-			if err := c.list(ctx, t); err == nil || !strings.Contains(err.Error(), "the credentials could not be fetched: the server was silent") {
+			if err := c.list(ctx, t); err == nil || !strings.Contains(err.Error(), "the credentials could not be fetched: the server did not respond") {
 				t.Error(err)
 			}
 		})

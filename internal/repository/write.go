@@ -52,9 +52,12 @@ func (r *Repository) Create(ctx context.Context, id string) (*Writer, error) {
 
 func (r *Repository) occupied(id string, objects []store.Object) error {
 	if hasManifest(r.backupPrefix(id), objects) {
-		return r.refuse(repoerr.ErrExists, "backup "+id+" exists already", "A backup is never written over", "plan again: nothing more needs to be done for this one", nil)
+		return r.refuse(repoerr.ErrExists, "backup "+id+" exists already", "A backup is never overwritten",
+			"plan again: nothing more needs to be done for this one", nil)
 	}
-	return r.refuse(repoerr.ErrIncomplete, "leftovers of a cut upload lie under "+id, "They are no backup, and must not become part of one", "run requeen apply again: it removes them and uploads anew", nil)
+	return r.refuse(repoerr.ErrIncomplete, "there are leftovers of an interrupted upload under "+id,
+		"They are not a backup, and must not become part of one",
+		"run requeen apply again: it removes them and repeats the upload", nil)
 }
 
 // Put stores an archive, name such as "swarm.tar": compressed, encrypted where
@@ -76,7 +79,8 @@ func (w *Writer) add(ctx context.Context, name string, shared bool, src io.Reade
 	delete(w.busy, name)
 	if err != nil {
 		return state.StoredObject{}, repoerr.Failed(w.repo.url, "storing "+name+" of backup "+w.id+" failed",
-			"The backup does not exist; what was written of this object is removed", "fix what the message names, then run it again", err)
+			"The backup does not exist; the partly written object is removed",
+			"check the source's host and the repository, then run the command again", err)
 	}
 	w.stored = append(w.stored, object)
 	return object, nil
@@ -249,7 +253,8 @@ func (r *Repository) compare(id string, want state.StoredObject, size int64, dig
 	}
 	return r.refuse(repoerr.ErrDigest, fmt.Sprintf("%s of backup %s is damaged: %d bytes with SHA-256 %s were read, %d bytes with %s were written",
 		want.Name, id, size, digest, want.Size, want.SHA256),
-		"A cluster restored from it could be wrong without a sign", "use another backup or another copy, and look at the disk and memory of the repository's machine", nil)
+		"A cluster restored from it could be silently corrupted",
+		"use another backup or another copy, and check the disk and memory of the repository's machine", nil)
 }
 
 // sameBytes reads a small object back.
@@ -259,7 +264,8 @@ func (r *Repository) sameBytes(ctx context.Context, key string, want []byte) err
 		return err
 	}
 	if !bytes.Equal(got, want) {
-		return r.refuse(repoerr.ErrDigest, "the manifest reads back otherwise than it was written", "The repository's storage can't be trusted", "look at the disk and memory of the repository's machine", nil)
+		return r.refuse(repoerr.ErrDigest, "the manifest that was read back differs from what was written",
+			"The repository's storage can't be trusted", "check the disk and memory of the repository's machine", nil)
 	}
 	return nil
 }
@@ -291,7 +297,8 @@ func (r *Repository) TryStore(ctx context.Context) error {
 	if err == nil || errors.Is(err, fs.ErrExist) {
 		return ctx.Err()
 	}
-	return repoerr.Failed(r.url, "nothing can be stored there", "Backups that are there can be restored, and no new one can be made", "fix what the message names", err)
+	return repoerr.Failed(r.url, "it can't be written to",
+		"Existing backups can be restored, but no new one can be made", "check write access to the repository", err)
 }
 
 // estimateOf estimates an archive that is still to be read: as its source is measured, and at least half

@@ -38,14 +38,14 @@ func (c *Choice) Paths() []string { return c.paths }
 // MissingError lists the requested paths that the backup does not contain.
 type MissingError struct{ Paths []string }
 
-func (e *MissingError) Error() string { return fmt.Sprintf("the backup lacks %q", e.Paths) }
+func (e *MissingError) Error() string { return fmt.Sprintf("the backup does not contain %q", e.Paths) }
 
 // UnlinkedError reports a selected hard link whose target was not selected. A tar archive stores the content only under
 // the target's name.
 type UnlinkedError struct{ Path, Target string }
 
 func (e *UnlinkedError) Error() string {
-	return fmt.Sprintf("%q is a hard link to %q, which is not chosen", e.Path, e.Target)
+	return fmt.Sprintf("%q is a hard link to %q, which is not selected", e.Path, e.Target)
 }
 
 func isWithin(name, dir string) bool { return name == dir || strings.HasPrefix(name, dir+"/") }

@@ -47,8 +47,8 @@ func TestAChoiceCopiesItsFilesAndTheDirectoriesAbove(t *testing.T) {
 	for paths, want := range map[string]string{
 		"a/b z":       "a= a/b= " + long + "=abc z=abc EOF",
 		"a/bc a/link": "a= a/bc=abc a/link= EOF",
-		"a/link":      `"a/link" is a hard link to "a/bc", which is not chosen`,
-		"z a/B z/y":   `the backup lacks ["a/B" "z/y"]`,
+		"a/link":      `"a/link" is a hard link to "a/bc", which is not selected`,
+		"z a/B z/y":   `the backup does not contain ["a/B" "z/y"]`,
 	} {
 		if got := copied(bytes.NewReader(whole.Bytes()), strings.Fields(paths)...); got != want {
 			t.Errorf("%s: %s, want %s", paths, got, want)

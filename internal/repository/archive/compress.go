@@ -55,7 +55,7 @@ type gate struct {
 	shut atomic.Bool
 }
 
-var errShut = errors.New("the archive was given up")
+var errShut = errors.New("the archive was aborted")
 
 func (g *gate) Write(p []byte) (int, error) {
 	if g.shut.Load() {

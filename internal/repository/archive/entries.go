@@ -120,7 +120,7 @@ func (e *Entries) header(pax map[string]string) (block []byte, size int64, err e
 		switch b[156] {
 		case 'x':
 			if size > mostPax {
-				return nil, 0, fmt.Errorf("an entry is described in %d bytes", size)
+				return nil, 0, fmt.Errorf("an entry has an extended header of %d bytes", size)
 			}
 			e.has(size)
 			text, err := io.ReadAll(readerFunc(e.stored))
@@ -158,7 +158,7 @@ func paxRecords(text []byte, into map[string]string) error {
 		length, _, found := bytes.Cut(text, []byte(" "))
 		n, err := strconv.Atoi(string(length))
 		if !found || err != nil || n <= len(length)+1 || n > len(text) || text[n-1] != '\n' {
-			return errors.New("what describes an entry is damaged")
+			return errors.New("an entry's extended header is damaged")
 		}
 		key, value, _ := strings.Cut(string(text[len(length)+1:n-1]), "=")
 		into[key], text = value, text[n:]
@@ -204,7 +204,7 @@ func (e *Entries) entry(b []byte, size int64, pax map[string]string) (Entry, err
 	if entry.Kind == EntryFile {
 		size = number("size", size)
 		if err != nil || size < 0 || size > 1<<60 {
-			return Entry{}, errors.New("what describes an entry is damaged")
+			return Entry{}, errors.New("an entry's extended header is damaged")
 		}
 		e.has(size)
 		entry.Size, e.file = size, readerFunc(e.stored)
@@ -349,7 +349,7 @@ func (e *Entries) skip(visit func(Entry, io.Reader)) error {
 	}
 	if text, there := pax["size"]; there {
 		if size, err = strconv.ParseInt(text, 10, 64); err != nil || size < 0 || size > 1<<60 {
-			return errors.New("what describes an entry is damaged")
+			return errors.New("an entry's extended header is damaged")
 		}
 	}
 	for more := b[156] == 'S' && b[482] != 0; more; more = b[504] != 0 { // an older form of holes

@@ -65,9 +65,11 @@ func badArchive(what string, cause error) error {
 		return cause
 	}
 	if repoerr.IsFull(cause) {
-		return &repoerr.Error{Kind: repoerr.ErrNoSpace, What: what, Cause: cause, Why: "Nothing of it may be used", Remedy: "make room there, or use a larger memory-backed directory"}
+		return &repoerr.Error{Kind: repoerr.ErrNoSpace, What: what, Cause: cause,
+			Why: "None of its contents can be used", Remedy: "free some space, or use a larger memory-backed directory"}
 	}
-	return &repoerr.Error{Kind: repoerr.ErrArchive, What: what, Cause: cause, Why: "Nothing of it may be used", Remedy: "use another backup"}
+	return &repoerr.Error{Kind: repoerr.ErrArchive, What: what, Cause: cause, Why: "None of its contents can be used",
+		Remedy: "use another backup"}
 }
 
 func privateDir(dir string) error {
@@ -82,7 +84,7 @@ func privateDir(dir string) error {
 		return fmt.Errorf("%s is not a directory", dir)
 	}
 	if info.Mode().Perm()&0o077 != 0 {
-		return fmt.Errorf("%s can be entered by others: its mode must be 0700", dir)
+		return fmt.Errorf("%s is accessible to other users: its mode must be 0700", dir)
 	}
 	return nil
 }
@@ -128,10 +130,10 @@ func (x *extraction) entry(h *tar.Header, content io.Reader) error {
 // cleanName accepts "./raft/", "raft"; not "/raft", "a/../b", "..".
 func cleanName(name string) (string, error) {
 	if slices.Contains(strings.Split(name, "/"), "..") {
-		return "", fmt.Errorf("%q leads out of the archive", name)
+		return "", fmt.Errorf("%q points outside the archive", name)
 	}
 	if name == "" || strings.HasPrefix(name, "/") || strings.ContainsAny(name, "\x00\\") {
-		return "", fmt.Errorf("%q is no name that is unpacked", name)
+		return "", fmt.Errorf("the name %q is not allowed in an archive", name)
 	}
 	return path.Clean(name), nil
 }
@@ -140,7 +142,7 @@ func cleanName(name string) (string, error) {
 // directories made here: further on, ".." is taken from where another link led,
 // and "here/../x" with here -> "." is outside.
 func checkLink(name, target string) error {
-	out := fmt.Errorf("the link %q leads out of the archive, to %q", name, target)
+	out := fmt.Errorf("the link %q points outside the archive, to %q", name, target)
 	if target == "" || path.IsAbs(target) || !filepath.IsLocal(path.Join(path.Dir(name), target)) {
 		return out
 	}

@@ -28,7 +28,7 @@ func WriteTar(w io.Writer, files []File) error {
 	for i, f := range sorted {
 		name, err := cleanName(f.Name)
 		if err == nil && (name != f.Name || name == "." || (i > 0 && sorted[i-1].Name == name)) {
-			err = fmt.Errorf("%q is no name of a file, or is there twice", f.Name)
+			err = fmt.Errorf("%q is not a valid file name, or occurs twice", f.Name)
 		}
 		if err != nil {
 			return badArchive("the archive can't be made", err)

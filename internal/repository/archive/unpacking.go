@@ -50,14 +50,14 @@ func (u *Unpacking) Write(e Entry, content io.Reader) error {
 		return nil
 	}
 	if !filepath.IsLocal(name) || strings.Contains(name, "\x00") {
-		return fmt.Errorf("%q leads out of the archive", e.Name)
+		return fmt.Errorf("%q points outside the archive", e.Name)
 	}
 	leftOut := func(reason string) error { return &LeftOutError{e.Name, reason} }
 	switch target := path.Clean(e.Target); {
 	case e.Kind == EntryOther:
 		return leftOut("it is a device or a pipe")
 	case e.Kind == EntryLink && checkLink(e.Name, e.Target) != nil:
-		return leftOut(fmt.Sprintf("it is a link that leads out, to %q", e.Target))
+		return leftOut(fmt.Sprintf("it is a link that points outside the directory, to %q", e.Target))
 	case e.Kind == EntrySame && !u.files[target]:
 		return leftOut(fmt.Sprintf("it is the same file as %q, which was not asked for", target))
 	}
@@ -98,7 +98,7 @@ func (u *Unpacking) directory(name string) error {
 	info, err := u.root.Lstat(at)
 	switch {
 	case err == nil && !info.IsDir():
-		return fmt.Errorf("%s is no directory: %w", filepath.Join(u.dir, at), fs.ErrExist)
+		return fmt.Errorf("%s is not a directory: %w", filepath.Join(u.dir, at), fs.ErrExist)
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	}

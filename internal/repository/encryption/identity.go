@@ -89,7 +89,7 @@ func parseSSHIdentity(path string, pem []byte) ([]age.Identity, error) {
 	var locked *ssh.PassphraseMissingError
 	if errors.As(err, &locked) {
 		return nil, newPassphraseError(path, "copy it into memory-backed storage, "+
-			"take the passphrase off the copy with ssh-keygen -p -N '' -f /dev/shm/identity, and name that file")
+			"remove the passphrase from the copy with ssh-keygen -p -N '' -f /dev/shm/identity, and name that file")
 	}
 	if err != nil {
 		return nil, newUnusableIdentityError(path, err)
@@ -112,7 +112,7 @@ func newPassphraseError(path, remedy string) error {
 func newUnusableIdentityError(path string, cause error) error {
 	return &repoerr.Error{
 		Kind: repoerr.ErrNoIdentity, What: fmt.Sprintf("identity file %s holds no usable identity", path), Cause: cause,
-		Why:    "Without it encrypted backups don't open",
+		Why:    "Encrypted backups can't be decrypted without one",
 		Remedy: "use the file that requeen keygen or age-keygen wrote, or an OpenSSH private key of type ed25519 or rsa",
 	}
 }
@@ -138,7 +138,7 @@ func DecryptSmall(identityFile string, data []byte) ([]byte, error) {
 func (ids *Identities) ExplainDecryptError(err error, recipients []string) error {
 	var none *age.NoIdentityMatchError
 	if errors.As(err, &none) {
-		why := "The file opens what is encrypted to " + strings.Join(ids.publicKeys(), ", ")
+		why := "The file decrypts backups that are encrypted to " + strings.Join(ids.publicKeys(), ", ")
 		if len(recipients) > 0 {
 			why += ". The backup is encrypted to " + strings.Join(recipients, ", ")
 		}
@@ -150,8 +150,8 @@ func (ids *Identities) ExplainDecryptError(err error, recipients []string) error
 		}
 	}
 	return &repoerr.Error{
-		Kind: repoerr.ErrDigest, Code: diag.BackupDamaged, What: "encrypted bytes can't be opened", Cause: err,
-		Why: "They were altered or cut after they were written", Remedy: "use another copy",
+		Kind: repoerr.ErrDigest, Code: diag.BackupDamaged, What: "the encrypted data can't be decrypted", Cause: err,
+		Why: "It was altered or truncated after it was written", Remedy: "use another copy",
 	}
 }
 

@@ -32,7 +32,7 @@ func ParseRecipients(list []string) (*Recipients, error) {
 		seen   = map[string]int{}
 	)
 	if len(list) == 0 {
-		faults = append(faults, "there is none")
+		faults = append(faults, "the list is empty")
 	}
 	for i, raw := range list {
 		r, text, err := parseRecipient(strings.TrimSpace(raw))
@@ -53,13 +53,15 @@ func ParseRecipients(list []string) (*Recipients, error) {
 		}
 	}
 	if hybrid > 0 && hybrid < len(parsed) {
-		faults = append(faults, "post-quantum keys (age1pq1…) stand beside others, which would open the backup without them")
+		faults = append(faults, "post-quantum keys (age1pq1…) are mixed with other keys, "+
+			"which would defeat their protection")
 	}
 	if len(faults) > 0 {
 		return nil, &repoerr.Error{
 			Kind: repoerr.ErrRecipients, What: "recipients can't be used: " + strings.Join(faults, "; "),
-			Why:    "Backups are encrypted to them and to nobody else",
-			Remedy: "use the public key that stands in your identity file (age1…), or the line of an ssh-ed25519 or ssh-rsa public key. To make a new key: requeen keygen -out FILE",
+			Why: "Backups are encrypted to them and to nobody else",
+			Remedy: "use the public key from your identity file (age1…), " +
+				"or the line of an ssh-ed25519 or ssh-rsa public key. To make a new key: requeen keygen -out FILE",
 		}
 	}
 	return &Recipients{Texts: texts, keys: parsed}, nil
@@ -74,17 +76,19 @@ func parseRecipient(s string) (age.Recipient, string, error) {
 	case strings.HasPrefix(s, "AGE-SECRET-KEY-"), strings.Contains(s, "PRIVATE KEY"):
 		return nil, "", errors.New("it is a private key, which must never be in a configuration; take its public key, and make a new pair if the file was shared")
 	case strings.Contains(recipients.Key(s), "…"): // as the manual writes it
-		return nil, "", errors.New("the dots stand for the rest of the key")
+		return nil, "", errors.New("it is abbreviated with dots; write the whole key")
 	case strings.HasPrefix(s, "age1pq1"):
 		r, err := age.ParseHybridRecipient(s)
 		if err != nil {
-			return nil, "", errors.New("it begins with age1pq1 but is no post-quantum public key, so it is mistyped or cut off")
+			return nil, "", errors.New("it begins with age1pq1 but is not a post-quantum public key, " +
+				"so it is mistyped or cut off")
 		}
 		return r, r.String(), nil
 	case strings.HasPrefix(s, "age1"):
 		r, err := age.ParseX25519Recipient(s)
 		if err != nil {
-			return nil, "", errors.New("it begins with age1 but is no public key of age itself (keys of plugins are not supported)")
+			return nil, "", errors.New("it begins with age1 but is not a native age public key " +
+				"(plugin keys are not supported)")
 		}
 		return r, r.String(), nil
 	case strings.HasPrefix(s, "ssh-ed25519"), strings.HasPrefix(s, "ssh-rsa"):

@@ -60,7 +60,7 @@ func ParseVerifyKeys(list []string) ([]ed25519.PublicKey, error) {
 		key, err := base64.StdEncoding.Strict().DecodeString(raw)
 		if !is || err != nil || len(key) != ed25519.PublicKeySize {
 			return nil, &repoerr.Error{Kind: repoerr.ErrSignature, What: fmt.Sprintf("verify key number %d can't be used", i+1),
-				Why:    "A manifest without a signature that one of these keys fits is no backup",
+				Why:    "A backup is only accepted if its manifest's signature matches one of these keys",
 				Remedy: "write it as requeen backup keygen prints it: " + verifyKeyPrefix + "…"}
 		}
 		keys = append(keys, key)
@@ -71,7 +71,7 @@ func ParseVerifyKeys(list []string) ([]ed25519.PublicKey, error) {
 // load reads the private key. What it holds is in no error.
 func (k SignKey) load() (ed25519.PrivateKey, error) {
 	if k.None() {
-		return nil, noSignKey("no key to sign with is at hand", nil)
+		return nil, noSignKey("no signing key is available", nil)
 	}
 	var text string
 	if k.Text != nil {
@@ -79,7 +79,7 @@ func (k SignKey) load() (ed25519.PrivateKey, error) {
 	} else {
 		data, err := readSignKey(k.File)
 		if err != nil {
-			return nil, noSignKey("the key to sign with, "+k.File+", can't be read", err)
+			return nil, noSignKey("the signing key, "+k.File+", can't be read", err)
 		}
 		text = data
 	}
@@ -92,10 +92,10 @@ func (k SignKey) load() (ed25519.PrivateKey, error) {
 			return ed25519.NewKeyFromSeed(seed), nil
 		}
 	}
-	return nil, noSignKey("what sign_key gives is no key of requeen backup keygen", nil)
+	return nil, noSignKey("sign_key is not a key from requeen backup keygen", nil)
 }
 
-var errOpenToOthers = errors.New("others than its owner may read or write it: chmod 600")
+var errOpenToOthers = errors.New("users other than its owner may read or write it: chmod 600")
 
 // readSignKey reads a key's file, which must be its owner's alone: who has the key
 // can make backups that this configuration takes for its own.
@@ -119,7 +119,7 @@ func readSignKey(path string) (string, error) {
 func noSignKey(what string, cause error) error {
 	row, _ := diag.Lookup(diag.NoSignKey)
 	return &repoerr.Error{Kind: repoerr.ErrSignature, Code: diag.NoSignKey, What: what, Cause: cause,
-		Why:    "A verify_key is declared, so that a backup without its signature would be none",
+		Why:    "A verify_key is declared, so an unsigned backup would be rejected",
 		Remedy: row.Remedy}
 }
 
@@ -138,7 +138,7 @@ func (k SignKey) Private(verifyKeys []string) (ed25519.PrivateKey, error) {
 	}
 	public := key.Public().(ed25519.PublicKey)
 	if !slices.ContainsFunc(verify, func(v ed25519.PublicKey) bool { return v.Equal(public) }) {
-		return nil, noSignKey("sign_key belongs to "+verifyKeyText(public)+", which verify_key does not name", nil)
+		return nil, noSignKey("sign_key belongs to "+verifyKeyText(public)+", which is not listed in verify_key", nil)
 	}
 	return key, nil
 }
@@ -162,7 +162,7 @@ func signedPart(data []byte) (signed []byte, late map[string]any, err error) {
 		return nil, nil, err
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return nil, nil, errors.New("something stands behind its end")
+		return nil, nil, errors.New("it has trailing data")
 	}
 	late = map[string]any{}
 	for _, key := range lateKeys {
@@ -211,7 +211,7 @@ func Verify(data []byte, keys []ed25519.PublicKey) (b state.Backup, forged strin
 	}
 	sum, err := base64.StdEncoding.DecodeString(b.Signature.Ed25519)
 	if err != nil || len(sum) != ed25519.SignatureSize {
-		return b, "its manifest's signature is none", nil
+		return b, "its manifest's signature is malformed", nil
 	}
 	message := append([]byte(signedHeader), signed...)
 	for _, key := range keys {
@@ -220,5 +220,5 @@ func Verify(data []byte, keys []ed25519.PublicKey) (b state.Backup, forged strin
 			return b, "", nil
 		}
 	}
-	return b, "no key of verify_key fits its manifest's signature", nil
+	return b, "no key in verify_key matches its manifest's signature", nil
 }

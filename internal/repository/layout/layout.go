@@ -62,7 +62,7 @@ func CheckCluster(name string) error {
 		return err
 	}
 	if strings.HasSuffix(name, ".tmp") {
-		return fmt.Errorf("cluster label %q can't be stored: .tmp is the ending of unfinished files", name)
+		return fmt.Errorf("cluster label %q can't be stored: .tmp is the suffix of unfinished files", name)
 	}
 	return nil
 }
@@ -154,7 +154,7 @@ func CheckTop(shown string, names []string) error {
 	}
 	return &repoerr.Error{
 		Kind: repoerr.ErrURL, Code: diag.RepositoryUnusable, URL: shown, What: "this is a directory within a repository",
-		Why: "Backups are found from the repository's own directory on", Remedy: "use " + u.String(),
+		Why: "The URL must name the repository's top directory", Remedy: "use " + u.String(),
 	}
 }
 

@@ -71,7 +71,8 @@ func (h *Held) Check(ctx context.Context) error {
 	if h.judge(err); h.Err() != nil {
 		return h.Err()
 	}
-	return repoerr.Failed(h.locker.url, "its lock can't be looked at", "Another run may hold it by now", "fix what the message names", err)
+	return repoerr.Failed(h.locker.url, "its lock can't be read", "Another run may hold it by now",
+		"check read access to the repository", err)
 }
 
 // holds looks once; what it gives is ErrLocked only when the lock is lost.
@@ -94,7 +95,7 @@ func (h *Held) holds(ctx context.Context) error {
 		return err
 	}
 	if !own || view.released >= h.Number() {
-		return h.lose("it was ended by force")
+		return h.lose("it was released by force")
 	}
 	return nil
 }
@@ -244,7 +245,7 @@ func (h *Held) Release(ctx context.Context) error {
 	_, err := wait.UnlessHung(ctx, func() (bool, error) { return true, h.release(ctx) }, nil)
 	if err != nil {
 		return repoerr.Failed(h.locker.url, fmt.Sprintf("lock number %d can't be released", h.Number()),
-			"Others wait until its heartbeat stood still for a minute", "nothing, or requeen force-unlock", err)
+			"Other runs wait until its heartbeat has stopped for a minute", "wait, or requeen force-unlock", err)
 	}
 	return nil
 }

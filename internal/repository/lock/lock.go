@@ -104,7 +104,7 @@ type lockRecord struct {
 
 // ErrBeaten says that another run was quicker, or in the way, when this one created its
 // lock object.
-var ErrBeaten = errors.New("another run was quicker")
+var ErrBeaten = errors.New("another run took the lock first")
 
 // Acquire takes the lock, or gives a *LockedError (ErrLocked) when another run
 // holds it after Wait.
@@ -129,7 +129,7 @@ func (l *Locker) acquire(ctx context.Context, o Options) (*Held, error) {
 		}
 		if err != nil {
 			return nil, repoerr.Failed(l.url, "its lock can't be taken", "Without it two runs could change the cluster at once",
-				"fix what the message names, then run it again", err)
+				"check write access to the repository, then run the command again", err)
 		}
 		if current != nil && !l.clock.Now().Before(deadline) && (!o.FindDead || seen.alive) {
 			return nil, l.locked(*current)
@@ -137,8 +137,9 @@ func (l *Locker) acquire(ctx context.Context, o Options) (*Held, error) {
 		pause := min(o.HeartbeatEvery/2, time.Second)
 		if current == nil { // beaten, and nobody holds it now: at once, but not in step with others
 			if beaten++; beaten > 100 {
-				return nil, l.refuse(repoerr.ErrLockUntrusted, "a lock object that was created there is never seen as it was created",
-					"A lock that can't be read back holds nobody off", "look at what kind of storage this is, and move the repository to one that keeps what is written", nil)
+				return nil, l.refuse(repoerr.ErrLockUntrusted, "a newly created lock object can't be read back unchanged",
+					"A lock that can't be read back does not keep other runs out",
+					"move the repository to storage with read-after-write consistency", nil)
 			}
 			pause = wait.Jitter()
 		}
@@ -333,7 +334,8 @@ func (l *Locker) ReadLock(ctx context.Context) (*state.Lock, error) {
 			continue // released meanwhile
 		}
 		if err != nil {
-			return nil, repoerr.Failed(l.url, "its lock can't be read", "Whether another run is at work is unknown", "fix what the message names", err)
+			return nil, repoerr.Failed(l.url, "its lock can't be read",
+				"It is unknown whether another run is in progress", "check read access to the repository", err)
 		}
 		held := record.held()
 		return &held, nil
@@ -351,13 +353,14 @@ func (l *Locker) ForceUnlock(ctx context.Context, number uint64) error {
 	if current == nil || current.Number != number {
 		have := "no lock is held"
 		if current != nil {
-			have = fmt.Sprintf("the lock that is held is number %d, of %s", current.Number, current.Owner)
+			have = fmt.Sprintf("the current lock is number %d, held by %s", current.Number, current.Owner)
 		}
 		return l.refuse(repoerr.ErrNotFound, fmt.Sprintf("lock number %d is not held", number),
-			"Only the lock that was looked at may be ended", "look again", errors.New(have))
+			"Only the current lock can be released", "check the lock's number", errors.New(have))
 	}
 	if err := l.endForced(ctx, number); err != nil {
-		return repoerr.Failed(l.url, fmt.Sprintf("lock number %d can't be ended", number), "It still holds", "fix what the message names", err)
+		return repoerr.Failed(l.url, fmt.Sprintf("lock number %d can't be released", number), "It is still held",
+			"check write access to the repository", err)
 	}
 	return nil
 }

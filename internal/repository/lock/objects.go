@@ -142,10 +142,11 @@ func (e *LockedError) what() string {
 	return fmt.Sprintf("lock number %d is held by %s for %s", e.Lock.Number, e.Lock.Owner, e.Age)
 }
 
-const lockedWhy = "One run at a time changes a cluster"
+const lockedWhy = "Only one run at a time can change a cluster"
 
 func (e *LockedError) remedy() string {
-	return fmt.Sprintf("wait for it to end: a run that died is superseded when its heartbeat stood still for a minute; if its machine is gone for good, requeen force-unlock %d", e.Lock.Number)
+	return fmt.Sprintf("wait for that run to finish: the lock of a dead run expires after a minute without a "+
+		"heartbeat; if its machine is gone for good, requeen force-unlock %d", e.Lock.Number)
 }
 
 // Error says who holds the lock, for how long, and what to do.
@@ -181,7 +182,8 @@ func (l *Locker) NoConditionalWrites(ctx context.Context) (bool, error) {
 	}
 	locks, err := l.recentLocks(ctx)
 	if err != nil {
-		return false, repoerr.Failed(l.url, "its locks can't be listed", "Whether it can hold one is unknown", "fix what the message names", err)
+		return false, repoerr.Failed(l.url, "its locks can't be listed",
+			"It is unknown whether the repository supports locking", "check read access to the repository", err)
 	}
 	if locks.highest > 0 {
 		return false, nil

@@ -21,7 +21,7 @@ var (
 	ErrNoSpace           = errors.New("no space left in the repository")
 	ErrNotFound          = errors.New("backup not found")
 	ErrExists            = errors.New("backup exists already")
-	ErrIncomplete        = errors.New("leftovers of a cut upload")
+	ErrIncomplete        = errors.New("leftovers of an interrupted upload")
 	ErrManifest          = errors.New("manifest not usable")
 	ErrSignature         = errors.New("signature not usable")
 	ErrDigest            = errors.New("stored bytes differ from the manifest")
@@ -33,13 +33,13 @@ var (
 	ErrArchive           = errors.New("archive not usable")
 	ErrRetained          = errors.New("kept by the storage's retention policy")
 	ErrNoPrivate         = errors.New("no private memory-backed directory")
-	ErrTooLong           = errors.New("longer than it may be")
-	ErrNoRoom            = errors.New("too little room in memory")
+	ErrTooLong           = errors.New("longer than allowed")
+	ErrNoRoom            = errors.New("not enough memory")
 )
 
 // ErrNotMounted is an ErrUnavailable of a directory that is not the repository that it was:
 // its disk or share is not mounted.
-var ErrNotMounted = fmt.Errorf("%w: not the repository that it was", ErrUnavailable)
+var ErrNotMounted = fmt.Errorf("%w: the directory no longer holds the repository", ErrUnavailable)
 
 // ErrAway marks a failure to reach a storage that may pass by itself.
 var ErrAway = errors.New("the server can't be reached")
@@ -140,8 +140,9 @@ func Failed(url, what, why, remedy string, cause error) error {
 	if IsFull(cause) {
 		return &Error{
 			Kind: ErrNoSpace, Code: diag.RepositoryUnusable, URL: url, What: what, Cause: cause,
-			Why:    why,
-			Remedy: "free space or raise the quota there, then run it again; requeen never removes a good backup to make room",
+			Why: why,
+			Remedy: "free some space or raise the quota, then run the command again; requeen never removes a " +
+				"good backup to free space",
 		}
 	}
 	return &Error{

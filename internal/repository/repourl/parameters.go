@@ -28,23 +28,23 @@ type Parameter struct {
 // YesOrNo are the values of a parameter that turns something on or off.
 var YesOrNo = []string{"true", "false"}
 
-var partSize = Parameter{"part_size", "the least size of the parts of an upload in MiB, from 5 to 4000; default: by the archive's expected size", nil}
+var partSize = Parameter{"part_size", "the minimum size of an upload's parts in MiB, from 5 to 4000; default: based on the archive's expected size", nil}
 
 // Buckets are the object storages that there are.
 var Buckets = []Bucket{
 	{"s3", []Parameter{
-		{"region", "the bucket's region; default: `AWS_REGION`, the profile's, and with an endpoint `us-east-1`", nil},
-		{"endpoint", "the address of an S3 server that is not Amazon's, as `https://s3.example.com:9000`", nil},
-		{"use_path_style", "the bucket's name stands in the path and not in the server's name; default: true with an endpoint, else false", YesOrNo},
-		{"profile", "the profile in the AWS configuration's files", nil},
-		{"role", "the ARN of a role to be assumed", nil},
+		{"region", "the bucket's region; default: `AWS_REGION`, the profile's region, or `us-east-1` with an endpoint", nil},
+		{"endpoint", "the address of an S3 server other than Amazon's, such as `https://s3.example.com:9000`", nil},
+		{"use_path_style", "put the bucket's name in the path instead of the hostname; default: true with an endpoint, else false", YesOrNo},
+		{"profile", "the profile in the AWS configuration files", nil},
+		{"role", "the ARN of a role to assume", nil},
 		{"accelerate", "transfer acceleration", YesOrNo},
-		{"dualstack", "addresses of IPv4 and IPv6", YesOrNo},
+		{"dualstack", "dual-stack (IPv4 and IPv6) endpoints", YesOrNo},
 		{"fips", "FIPS endpoints", YesOrNo},
-		{"ssetype", "how the server encrypts what it stores, beside requeen's own encryption", []string{"AES256", "aws:kms", "aws:kms:dsse"}},
-		{"kmskeyid", "the ID of its key for that", nil},
+		{"ssetype", "server-side encryption, in addition to requeen's own", []string{"AES256", "aws:kms", "aws:kms:dsse"}},
+		{"kmskeyid", "the ID of the KMS key for server-side encryption", nil},
 		{"request_checksum_calculation", "checksums of requests; default: when_required with an endpoint, else when_supported", []string{"when_supported", "when_required"}},
-		{"response_checksum_validation", "checksums of answers; default: as above", []string{"when_supported", "when_required"}},
+		{"response_checksum_validation", "checksums of responses; default: as above", []string{"when_supported", "when_required"}},
 		partSize,
 	}},
 	{"gs", nil},
@@ -71,7 +71,7 @@ func parameterProblems(u *url.URL, known []Parameter) []Problem {
 		case len(known) == 0:
 			list = append(list, badParameter(fmt.Sprintf("%q is not known: %s:// takes no parameters", name, u.Scheme), "Leave it out."))
 		default:
-			list = append(list, badParameter(fmt.Sprintf("%q is not known", name), "Known are "+names(known)+"."))
+			list = append(list, badParameter(fmt.Sprintf("%q is not known", name), "The known parameters are "+names(known)+"."))
 		}
 	}
 	return list
@@ -87,20 +87,20 @@ func (p Parameter) judge(values []string) (text, remedy string) {
 	value := values[0]
 	switch {
 	case len(values) > 1:
-		return "stands more than once", "Keep one of them."
+		return "is given more than once", "Keep one of them."
 	case value == "":
 	case strings.TrimSpace(value) != value:
 		return "has a space before or after its value", "Remove the space."
 	case p.Name == "region" && strings.ContainsAny(value, " \t"):
-		return "has a blank in it", "Write it as eu-west-1."
+		return "contains a space", "Write it as eu-west-1."
 	case p.Values != nil && !slices.Contains(p.Values, value):
-		return "is of no known kind", "Write " + strings.Join(p.Values, " or ") + "."
+		return "has an unknown value", "Write " + strings.Join(p.Values, " or ") + "."
 	case p.Name == "role" && !strings.HasPrefix(value, "arn:"):
 		return "is not an ARN", "Write it as arn:aws:iam::123456789012:role/name."
 	case p.Name == partSize.Name && !isPartSize(value):
 		return "is not a number of MiB from 5 to 4000", "Write it as part_size=64."
 	case p.Name == "endpoint" && !isServer(value):
-		return "is not a server's address and nothing more", "Write it as endpoint=https://s3.example.com:9000."
+		return "must be only a server's address", "Write it as endpoint=https://s3.example.com:9000."
 	}
 	return "", ""
 }

@@ -25,8 +25,8 @@ type Problem struct {
 }
 
 const (
-	notURL       = "Not a repository's URL"
-	notParameter = "Not a parameter of a repository's URL"
+	notURL       = "Invalid repository URL"
+	notParameter = "Invalid parameter in a repository URL"
 
 	fileRemedy   = "Write file:/// and an absolute path, such as file:///srv/swarm-backups."
 	secretRemedy = "Remove it, and replace that key or password, because others may know it by now. requeen takes credentials from their usual places: see the page Repositories."
@@ -73,7 +73,8 @@ var drive = regexp.MustCompile(`^file://(localhost)?/[A-Za-z]:(/|$)`)
 func fileProblems(u *url.URL, raw string) []Problem {
 	bad := func(text string) []Problem { return []Problem{{Summary: notURL, Text: text, Remedy: fileRemedy}} }
 	odd := func(why, other, same string) []Problem {
-		return []Problem{{Summary: "A repository's URL that may be wrong", Text: fmt.Sprintf("%s, so the directory is %q", why, path.Clean(u.Path)),
+		return []Problem{{Summary: "The repository URL may be wrong",
+			Text:   fmt.Sprintf("%s, so the directory is %q", why, path.Clean(u.Path)),
 			Remedy: fmt.Sprintf("If you mean that directory, write %s. If you mean another one, first move the backups there, then %s.", same, other), Odd: true}}
 	}
 	const untidy = "the path has to be a plain one, without \"..\" or double slashes, and not the root directory"
@@ -83,11 +84,11 @@ func fileProblems(u *url.URL, raw string) []Problem {
 	case u.Scheme != "file" && (u.RawQuery != "" || u.Fragment != ""): // a signed link, as consoles give them
 		return []Problem{{Summary: notURL, Text: "It does not begin with one of " + words.List(schemes()) + ", and what follows its path could be a key", Remedy: secretRemedy, Secret: true}}
 	case u.Scheme == "":
-		return bad("a URL begins with a scheme")
+		return bad("the URL must begin with a scheme")
 	case u.Scheme != "file":
 		return bad(fmt.Sprintf("there are no %s:// repositories, only %s", u.Scheme, words.List(schemes())))
 	case u.Host != "" && u.Host != "localhost":
-		return bad("file:// takes no host: three slashes stand before the path")
+		return bad("file:// takes no host: write three slashes before the path")
 	case u.Opaque != "" || !path.IsAbs(u.Path):
 		return bad("the path has to be absolute")
 	case u.RawQuery != "" || u.ForceQuery || u.Fragment != "":
@@ -97,11 +98,14 @@ func fileProblems(u *url.URL, raw string) []Problem {
 	case plain != strings.TrimSuffix(u.Path, "/"):
 		return []Problem{{Summary: notURL, Text: untidy, Remedy: fileRemedy, Untidy: true}}
 	case shellWord.MatchString(raw):
-		return odd("~ and $ are not replaced here", `write its whole path. In a configuration you can use "file://${nonsensitive(env("HOME"))}/…"`, "%7E for ~ and %24 for $")
+		return odd("~ and $ are not expanded here",
+			`write its whole path. In a configuration you can use "file://${nonsensitive(env("HOME"))}/…"`,
+			"%7E for ~ and %24 for $")
 	case drive.MatchString(raw):
-		return odd("a drive of Windows means nothing here", "write its path here. Within WSL the drive C: is file:///mnt/c", "%3A for the colon")
+		return odd("Windows drive letters are not supported",
+			"write its path here. Within WSL the drive C: is file:///mnt/c", "%3A for the colon")
 	case strings.HasSuffix(raw, " ") || strings.Contains(raw, " /") || strings.Contains(raw, "/ "):
-		return odd("a space before or after a name belongs to it", "remove the space", "%20 for the space")
+		return odd("a leading or trailing space is part of the name", "remove the space", "%20 for the space")
 	}
 	return nil
 }
@@ -133,7 +137,7 @@ func bucketProblems(u *url.URL, known []Parameter) []Problem {
 	case strings.HasSuffix(u.Host, ".amazonaws.com") || strings.HasSuffix(u.Host, ".windows.net") || strings.HasSuffix(u.Host, ".googleapis.com"):
 		return bad("The name after :// must be the bucket's or container's, not a server's")
 	case u.Fragment != "":
-		return bad("It has a fragment, which means nothing here")
+		return bad("It has a fragment, which is not supported")
 	case prefix != "" && (path.Clean(prefix) != prefix || strings.HasPrefix(prefix, "..") || !plainPath.MatchString(prefix)):
 		return bad("The path may only have letters, digits, '.', '_' and '-' between single slashes")
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 const sftpRemedy = "Write sftp://user@host/path, or sftp://user@host/~/path for a path in the home directory. " +
-	"A port stands after the host, as in host:23."
+	"Put a port after the host, as in host:23."
 
 // These patterns match the host and user names that ssh can't mistake for anything else, such as an option.
 var (

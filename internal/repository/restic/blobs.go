@@ -54,7 +54,7 @@ func (k masterKey) encrypt(plain []byte) []byte {
 	return slices.Concat(nonce, sealed, tag[:])
 }
 
-var errDecryptionFailed = fmt.Errorf("%w: a file does not decrypt", ErrDamaged)
+var errDecryptionFailed = fmt.Errorf("%w: a file can't be decrypted", ErrDamaged)
 
 // decrypt authenticates and decrypts a file or a blob. It returns an ErrDamaged if the tag does not match.
 func (k masterKey) decrypt(sealed []byte) ([]byte, error) {
@@ -126,7 +126,7 @@ type blobLocation struct {
 func (r Repository) readVerifiedFile(ctx context.Context, dir, id string) ([]byte, error) {
 	content, err := store.ReadAll(ctx, r.Store, r.fileKey(dir, id), maxFileBytes)
 	if err == nil && contentID(content) != id {
-		err = fmt.Errorf("%w: %s/%s has other bytes than were stored", ErrDamaged, dir, id)
+		err = fmt.Errorf("%w: %s/%s does not match its checksum", ErrDamaged, dir, id)
 	}
 	if err == nil {
 		r.FileCache.add(r.fileKey(dir, id), content)
@@ -149,7 +149,7 @@ func (t *treeStore) loadMasterKey(ctx context.Context) error {
 			return nil
 		}
 	}
-	return errors.Join(errors.New("no key of the restic repository opens"), err)
+	return errors.Join(errors.New("no key of the restic repository can be decrypted"), err)
 }
 
 // readEncryptedJSON reads an index or snapshot file, and returns its decrypted JSON.
@@ -266,7 +266,7 @@ func (k masterKey) decryptBlob(b indexBlob, sealed []byte) ([]byte, error) {
 		plain, err = archive.DecompressInto(make([]byte, 0, min(b.Uncompressed, targetPackSize)), plain)
 	}
 	if err == nil && contentID(plain) != b.ID {
-		err = fmt.Errorf("%w: the %s blob %.8s has other bytes than its name says", ErrDamaged, b.Type, b.ID)
+		err = fmt.Errorf("%w: the %s blob %.8s does not match its checksum", ErrDamaged, b.Type, b.ID)
 	}
 	return plain, err
 }

@@ -116,11 +116,11 @@ func newKeyFile(key masterKey, password string) ([]byte, error) {
 func decryptKeyFile(file []byte, password string) (k keyFile, master []byte, err error) {
 	const nonce, tag = aes.BlockSize, poly1305.TagSize
 	if err := json.Unmarshal(file, &k); err != nil || len(k.Data) <= nonce+tag {
-		return k, nil, errors.Join(errors.New("restic's key has an unknown form"), err)
+		return k, nil, errors.Join(errors.New("restic's key has an unknown format"), err)
 	}
 	master, _, err = k.applyCipher(password, k.Data[:nonce], k.Data[nonce:len(k.Data)-tag])
 	if err != nil || !json.Valid(master) {
-		return k, nil, errors.Join(errors.New("restic's key does not open"), err)
+		return k, nil, errors.Join(errors.New("restic's key can't be decrypted"), err)
 	}
 	return k, master, nil
 }

@@ -141,7 +141,8 @@ func (r Repository) verifyAddedSince(ctx context.Context, before map[string][]fi
 		}
 	}
 	if len(added.Snapshots) == 0 {
-		return added, fmt.Errorf("the host's snapshot is not in %s: the storage's address leads elsewhere on that host", r.Prefix)
+		return added, fmt.Errorf("the host's snapshot is not in %s: on that host, "+
+			"the storage's address points to different storage", r.Prefix)
 	}
 	return added, nil
 }

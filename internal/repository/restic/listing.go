@@ -36,11 +36,11 @@ func (n listedNode) toMatch() Match {
 func parseListing(text []byte) (_ []listedNode, err error) {
 	var tree struct{ Nodes []listedNode }
 	if err := json.Unmarshal(text, &tree); err != nil {
-		return nil, fmt.Errorf("restic has stored a tree of an unknown form: %w", err)
+		return nil, fmt.Errorf("restic has stored a tree in an unknown format: %w", err)
 	}
 	for i, n := range tree.Nodes {
 		if tree.Nodes[i].Name, err = strconv.Unquote(`"` + n.Name + `"`); err != nil {
-			return nil, fmt.Errorf("restic has stored a file of an unknown form: %w", err)
+			return nil, fmt.Errorf("restic has stored a file in an unknown format: %w", err)
 		}
 	}
 	return tree.Nodes, nil

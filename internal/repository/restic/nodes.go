@@ -130,7 +130,7 @@ func parseDirectory(text []byte) (directory, error) {
 		Nodes []json.RawMessage `json:"nodes"`
 	}
 	if err := json.Unmarshal(text, &tree); err != nil {
-		return nil, fmt.Errorf("restic has stored a tree of an unknown form: %w", err)
+		return nil, fmt.Errorf("restic has stored a tree in an unknown format: %w", err)
 	}
 	d := directory{}
 	for _, n := range tree.Nodes {
@@ -140,7 +140,7 @@ func parseDirectory(text []byte) (directory, error) {
 			f.Name, err = strconv.Unquote(`"` + f.Name + `"`)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("restic has stored a file of an unknown form: %w", err)
+			return nil, fmt.Errorf("restic has stored a file in an unknown format: %w", err)
 		}
 		d[f.Name] = rawNode(n)
 	}

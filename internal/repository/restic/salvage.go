@@ -281,7 +281,7 @@ func (v *salvageRun) readIntactBlobs(
 			found(at, first.Offset, plain)
 		} else {
 			_ = v.recordAndDropDamageError(c,
-				fmt.Errorf("%w: the pack %s has other bytes than were stored", ErrDamaged, at.packID))
+				fmt.Errorf("%w: the pack %s does not match its checksum", ErrDamaged, at.packID))
 		}
 	}
 	return nil

@@ -219,7 +219,7 @@ func (r Repository) readFileRepairingBitFlip(ctx context.Context, dir, id string
 		}
 		content[bit/8] ^= 1 << (bit % 8)
 	}
-	return content, fmt.Errorf("%w: %s/%s has other bytes than were stored", ErrDamaged, dir, id)
+	return content, fmt.Errorf("%w: %s/%s does not match its checksum", ErrDamaged, dir, id)
 }
 
 // packAliasStore is a store that maps the pack names of a salvaged repository to the real packs in other stores.

@@ -282,7 +282,7 @@ func (r Repository) writeAndVerifyFile(ctx context.Context, dir, id string, body
 	sum, sent, stored := sha256.New(), poly1305.New(&key), poly1305.New(&key)
 	size, err := io.CopyBuffer(io.MultiWriter(out, sum, sent), body, make([]byte, copyBufferBytes))
 	if err == nil && hex.EncodeToString(sum.Sum(nil)) != id {
-		err = fmt.Errorf("%s/%s has arrived with other bytes than its name says", dir, id)
+		err = fmt.Errorf("%s/%s was received with a wrong checksum", dir, id)
 	}
 	if err != nil {
 		out.Cancel()
@@ -316,7 +316,7 @@ func (r Repository) hashFileAndVerify(ctx context.Context, dir, id string, diges
 		return err
 	}
 	if !isAsExpected() {
-		return fmt.Errorf("%w: %s/%s has other bytes than were stored", ErrDamaged, dir, id)
+		return fmt.Errorf("%w: %s/%s does not match its checksum", ErrDamaged, dir, id)
 	}
 	return nil
 }

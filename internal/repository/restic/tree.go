@@ -111,7 +111,7 @@ func (t *Tree) Top(ctx context.Context) ([]byte, error) {
 func (t *Tree) Listing(ctx context.Context, known map[string]staging.Subtree) ([]staging.Directory, error) {
 	top, err := t.Top(ctx)
 	if top == nil {
-		return nil, cmp.Or(err, fmt.Errorf("the snapshot %.8s holds something else than one directory", t.snapshot))
+		return nil, cmp.Or(err, fmt.Errorf("the snapshot %.8s holds something other than one directory", t.snapshot))
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -159,7 +159,7 @@ func (t *Tree) addDirectoryToListing(ctx context.Context, dir string, self nodeF
 		_, isStorable := tarTypes[n.Type]
 		switch {
 		case slices.Contains([]string{"", ".", ".."}, name) || strings.Contains(name, "/"):
-			err = fmt.Errorf("%q is no name of a file", name)
+			err = fmt.Errorf("%q is not a valid file name", name)
 		case n.Type == nodeTypes[fs.ModeDir]:
 			t.listing[index].Below = append(t.listing[index].Below, name)
 			err = t.addDirectoryToListing(ctx, path.Join(dir, name), n)

@@ -43,7 +43,7 @@ func (r Repository) verifyKeyAndConfig(ctx context.Context) error {
 		return err
 	}
 	if _, err := t.masterKey.decrypt(config); err != nil {
-		return fmt.Errorf("%w: %s has other bytes than were stored", ErrDamaged, configFile)
+		return fmt.Errorf("%w: %s does not match its checksum", ErrDamaged, configFile)
 	}
 	return nil
 }

@@ -21,6 +21,6 @@ const (
 
 // NotShared returns the error that explains why hosts can't write to a storage directly.
 func NotShared(reason string) error {
-	return repoerr.Plain("the hosts can't write to it themselves: "+reason,
+	return repoerr.Plain("the hosts can't write to the repository directly: "+reason,
 		"remove direct = true from the backup block", nil)
 }

@@ -120,7 +120,7 @@ func (w *loggedWriter) Commit() error {
 
 func (w *loggedWriter) Cancel() {
 	w.Writer.Cancel()
-	w.call.Ended(fmt.Sprintf("given up after %d bytes", w.bytes))
+	w.call.Ended(fmt.Sprintf("aborted after %d bytes", w.bytes))
 }
 
 type loggedReader struct {

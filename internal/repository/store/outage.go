@@ -81,7 +81,7 @@ func (o *Outage) recordOutage(began time.Time, cause error) {
 		cause = errors.New(known.What)
 	}
 	o.startedAt, o.cause = began, cause
-	o.Report(fmt.Sprintf("is away: %v. requeen waits up to %.0f minutes for it", cause, MaxOutage.Minutes()))
+	o.Report(fmt.Sprintf("is unreachable: %v. requeen waits up to %.0f minutes for it", cause, MaxOutage.Minutes()))
 }
 
 func (o *Outage) recordResponse() {

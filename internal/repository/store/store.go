@@ -180,5 +180,5 @@ func ExpectedSize(ctx context.Context) int64 {
 }
 
 // LockRemedy is the advice for the user when a storage can't hold a lock because it lacks conditional writes.
-const LockRemedy = "once a manager answers, the cluster's lock does instead; " +
-	"else move the repository to storage with conditional writes"
+const LockRemedy = "once a manager answers, the cluster's lock is used instead; " +
+	"otherwise move the repository to storage with conditional writes"

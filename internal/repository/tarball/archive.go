@@ -41,7 +41,8 @@ func Unpack(ctx context.Context, r io.Reader, dir string, o Options) (Found, err
 			err = c.take(entryOf(h), archive)
 		}
 		if (errors.Is(err, tar.ErrHeader) || errors.Is(err, io.ErrUnexpectedEOF)) && len(c.tops) == 0 {
-			return Found{}, refuse("It is no tar archive", "Nothing in it begins like one.", "name an archive that tar made, or a directory: requeen backup import DIR")
+			return Found{}, refuse("The input is not a tar archive", "It has no tar header.",
+				"name an archive that tar made, or a directory: requeen backup import DIR")
 		}
 		if err != nil {
 			return Found{}, unread(err)

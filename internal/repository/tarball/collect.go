@@ -193,7 +193,8 @@ func (c *collector) whole() (list []*place) {
 
 func (c *collector) write(p *place, file string, e entry, content io.Reader) error {
 	if c.files++; c.files > mostFiles {
-		return refuse("It holds too many files of swarm directories", fmt.Sprintf("%d are taken, and no more.", mostFiles), "unpack the directory that you want, and import it")
+		return refuse("The input has too many files in swarm directories", fmt.Sprintf("The limit is %d.", mostFiles),
+			"unpack the directory that you want, and import it")
 	}
 	p.files = append(p.files, e.name)
 	to := filepath.Join(p.Dir, filepath.FromSlash(file))
@@ -206,14 +207,17 @@ func (c *collector) write(p *place, file string, e entry, content io.Reader) err
 	if e.kind == 'h' {
 		from := c.taken[clean(e.target)]
 		if from == "" {
-			return refuse(fmt.Sprintf("%q is a link to another file", e.name), fmt.Sprintf("That one, %q, does not stand before it in the archive, or was not taken.", e.target),
+			return refuse(fmt.Sprintf("%q is a link to another file", e.name),
+				fmt.Sprintf("Its target, %q, does not precede it in the archive, or was skipped.", e.target),
 				"unpack the archive, and import the directory: requeen backup import DIR")
 		}
 		c.taken[e.name] = to
 		return os.Link(from, to)
 	}
 	if e.size > mostFile {
-		return refuse(fmt.Sprintf("%q is too large", e.name), fmt.Sprintf("It says that it has %d bytes, and no file of a swarm directory has more than %d.", e.size, int64(mostFile)), "import another copy")
+		return refuse(fmt.Sprintf("%q is too large", e.name),
+			fmt.Sprintf("Its size is %d bytes, and the limit for a file in a swarm directory is %d.", e.size,
+				int64(mostFile)), "import another copy")
 	}
 	if err := c.room(e.size); err != nil {
 		return err

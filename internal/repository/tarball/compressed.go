@@ -100,14 +100,16 @@ func plain(r io.Reader) (tar *bufio.Reader, closeAll func(), err error) {
 			return nil, closeAll, unread(err)
 		}
 		if len(head) == 0 {
-			return nil, closeAll, refuse("It is empty", "There is not a byte in it, so the command that made it failed.", "import another backup")
+			return nil, closeAll, refuse("The input is empty", "The command that created it must have failed.",
+				"import another backup")
 		}
 		f := formatOf(head)
 		if f == nil {
 			return in, closeAll, otherThing(head)
 		}
 		if layer == mostLayers {
-			return nil, closeAll, refuse("It is compressed too often", fmt.Sprintf("%d times are unpacked, and no more.", mostLayers), "unpack it yourself, and import what comes out")
+			return nil, closeAll, refuse("The input has too many layers of compression",
+				fmt.Sprintf("The limit is %d.", mostLayers), "unpack it yourself, and import the result")
 		}
 		next, c, err := f.open(in)
 		if err != nil {
@@ -124,7 +126,8 @@ func formatOf(head []byte) *format {
 func otherThing(head []byte) error {
 	for _, f := range foreign {
 		if bytes.HasPrefix(head, []byte(f.magic)) {
-			return refuse("It "+f.name, "A tar archive is read, plain or compressed with gzip, zstd, xz or bzip2.", f.command)
+			return refuse("The input "+f.name,
+				"requeen reads tar archives, plain or compressed with gzip, zstd, xz or bzip2.", f.command)
 		}
 	}
 	return nil

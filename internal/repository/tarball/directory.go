@@ -80,7 +80,7 @@ func (c *collector) copyFile(from, name string) error {
 		return err
 	}
 	if !info.Mode().IsRegular() {
-		return fmt.Errorf("%s is no file", from)
+		return fmt.Errorf("%s is not a file", from)
 	}
 	return c.take(entry{name: name, kind: 'f', size: info.Size(), written: info.ModTime()}, f)
 }
@@ -123,7 +123,9 @@ func locate(ctx context.Context, from string) (string, error) {
 		return "", err
 	}
 	if len(list) > 1 {
-		return "", refuse(fmt.Sprintf("%s holds %d swarm directories", from, len(list)), "They are: "+strings.Join(list[:min(len(list), 10)], ", ")+".", "say which one: requeen backup import "+list[len(list)-1])
+		return "", refuse(fmt.Sprintf("%s holds %d swarm directories", from, len(list)),
+			"They are: "+strings.Join(list[:min(len(list), 10)], ", ")+".",
+			"choose one: requeen backup import "+list[len(list)-1])
 	}
 	return list[0], nil
 }

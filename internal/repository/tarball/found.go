@@ -26,7 +26,8 @@ func (c *collector) found() (Found, error) {
 	case len(list) > 1:
 		return Found{}, several(list)
 	case c.only != "":
-		return Found{}, refuse(fmt.Sprintf("No swarm directory lies at %q in it", c.only), c.holds(), "leave -path out: what there is will be named")
+		return Found{}, refuse(fmt.Sprintf("The input has no swarm directory at %q", c.only), c.holds(),
+			"omit -path to see which swarm directories the input has")
 	}
 	return Found{}, c.nothing()
 }
@@ -36,7 +37,7 @@ func several(list []*place) error {
 	for _, p := range list {
 		name := p.Place
 		if !p.Written.IsZero() {
-			name += " (written to last at " + p.Written.UTC().Format("2006-01-02 15:04") + " UTC)"
+			name += " (last written at " + p.Written.UTC().Format("2006-01-02 15:04") + " UTC)"
 		}
 		names = append(names, name)
 	}
@@ -44,27 +45,35 @@ func several(list []*place) error {
 	if more := len(names) - most; more > 0 {
 		names = append(names[:most], fmt.Sprintf("and %d more", more))
 	}
-	return refuse(fmt.Sprintf("It holds %d swarm directories", len(list)), "They are: "+strings.Join(names, "; ")+".", "say which one: -path="+list[len(list)-1].Place)
+	return refuse(fmt.Sprintf("The input holds %d swarm directories", len(list)),
+		"They are: "+strings.Join(names, "; ")+".", "choose one: -path="+list[len(list)-1].Place)
 }
 
 // nothing says why there is no swarm directory, as far as that can be told.
 func (c *collector) nothing() error {
 	const whole = "tar czf swarm.tar.gz -C $(docker info -f '{{.DockerRootDir}}') swarm"
 	for _, name := range slices.Sorted(maps.Keys(c.links)) {
-		return refuse(fmt.Sprintf("%q is a symbolic link, and what it leads to is not in it", name), fmt.Sprintf("The link leads to %q, where the swarm's state lies on that host.", c.links[name]),
+		return refuse(fmt.Sprintf("%q is a symbolic link, and its target is not in the input", name),
+			fmt.Sprintf("The link points to %q, which holds the swarm's state on that host.", c.links[name]),
 			"import a backup of that directory; tar -h follows links")
 	}
 	if len(c.inner) > 0 {
-		return refuse("The only swarm directories in it are those of engines in containers", "They are: "+strings.Join(c.inner[:min(len(c.inner), 10)], "; ")+".", "if one of them is meant, say which: -path="+c.inner[0])
+		return refuse("The only swarm directories in the input belong to engines in containers",
+			"They are: "+strings.Join(c.inner[:min(len(c.inner), 10)], "; ")+".",
+			"to import one of them, choose it: -path="+c.inner[0])
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.empty)) {
-		return refuse(fmt.Sprintf("The directory %q is empty", name), "The engine was in no swarm, it keeps its data elsewhere, or the disk with them was not mounted.",
-			"on a manager that still runs, this makes an archive of the right place: "+whole)
+		return refuse(fmt.Sprintf("The directory %q is empty", name),
+			"The engine was not in a swarm, it keeps its data elsewhere, or its data disk was not mounted.",
+			"on a manager that still runs, this makes an archive of the right directory: "+whole)
 	}
 	if c.packed != "" {
-		return refuse(fmt.Sprintf("No swarm directory is in it, but the archive %q is", c.packed), "It may hold one.", c.unpacks())
+		return refuse(fmt.Sprintf("The input has no swarm directory, but contains the archive %q", c.packed),
+			"That archive may hold one.", c.unpacks())
 	}
-	return refuse("No swarm directory is in it", "One has the directories certificates and raft. "+c.holds(), "name a backup of a manager's /var/lib/docker/swarm, as this makes one: "+whole)
+	return refuse("The input has no swarm directory",
+		"A swarm directory contains the directories certificates and raft. "+c.holds(),
+		"use a backup of a manager's /var/lib/docker/swarm, such as this command makes: "+whole)
 }
 
 // unpacks is what to type to get at an archive that was found.
@@ -81,7 +90,7 @@ var asPattern = strings.NewReplacer(`\`, `\\`, `[`, `\[`, `*`, `\*`, `?`, `\?`)
 // holds names the first of what there is.
 func (c *collector) holds() string {
 	if len(c.tops) == 0 {
-		return "There is nothing in it."
+		return "The input is empty."
 	}
-	return fmt.Sprintf("What it holds begins with %q.", c.tops)
+	return fmt.Sprintf("The input's top-level entries include %q.", c.tops)
 }

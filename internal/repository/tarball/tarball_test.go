@@ -135,12 +135,12 @@ func TestRefused(t *testing.T) {
 		place   string
 		want    string
 	}{
-		{"nothing", nil, "", "It is empty"},
-		{"a text", []byte("hello\n"), "", "no tar archive"},
-		{"a longer text", bytes.Repeat([]byte("hello\n"), 1000), "", "no tar archive"},
+		{"nothing", nil, "", "The input is empty"},
+		{"a text", []byte("hello\n"), "", "not a tar archive"},
+		{"a longer text", bytes.Repeat([]byte("hello\n"), 1000), "", "not a tar archive"},
 		{"a cut archive", good[:2000], "", "ends too early"},
 		{"an encrypted one", []byte("age-encryption.org/v1\n-> X25519"), "", "age -d"},
-		{"another archive", archived(t, "etc/", "", "etc/passwd", "root"), "", `begins with ["etc" "etc/passwd"]`},
+		{"another archive", archived(t, "etc/", "", "etc/passwd", "root"), "", `entries include ["etc" "etc/passwd"]`},
 		{"an archive of a download", archived(t, "./", "", "./swarm[1].tar", "1"), "", `--wildcards '*swarm\[1].tar' |`},
 		{"an archive of archives", archived(t, "./", "", "./etc.tgz", "1", "./m1/swarm.tar.gz", "2", "./z.tar", "3"), "", "tar xOf FILE --wildcards '*swarm.tar.gz' | requeen backup import -"},
 		{"an empty directory", archived(t, "docker/swarm/", ""), "", `"docker/swarm" is empty`},
@@ -273,7 +273,7 @@ func TestDirectories(t *testing.T) {
 		holds(t, found.Dir, wal, "old/m1/"+wal)
 	}
 	write("old/m2/"+wal, "packed/swarm.tgz")
-	for sub, want := range map[string]string{"old": "holds 2 swarm directories", "none": "No swarm directory", "off": "is empty", "packed": "swarm.tgz"} {
+	for sub, want := range map[string]string{"old": "holds 2 swarm directories", "none": "has no swarm directory", "off": "is empty", "packed": "swarm.tgz"} {
 		if _, err := copied(sub); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", sub, err, want)
 		}

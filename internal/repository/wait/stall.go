@@ -25,7 +25,7 @@ func WhileItMoves(ctx context.Context, limit time.Duration, moved func() int64) 
 			if now := moved(); now != last {
 				last, since = now, time.Now()
 			} else if time.Since(since) > limit {
-				cancel(fmt.Errorf("nothing of it moved for %s", limit))
+				cancel(fmt.Errorf("no data was transferred for %s", limit))
 			}
 		}
 	}()

@@ -48,7 +48,10 @@ var HungFor = 10 * time.Second
 // says, and services may be at rest meanwhile. late, where it is given, gets what f gives
 // when nobody waits for it any more.
 func UnlessHung[T any](ctx context.Context, f func() (T, error), late func(T)) (T, error) {
-	return Result(ctx, HungFor, f, late, func() error { return fmt.Errorf("it does not answer, and is not waited for: %w", context.Cause(ctx)) })
+	return Result(ctx, HungFor, f, late, func() error {
+		return fmt.Errorf("it does not answer, "+
+			"and requeen has stopped waiting: %w", context.Cause(ctx))
+	})
 }
 
 // UntilDone returns what f does, or the context's error as soon as there is one. f runs on then, so it has

@@ -97,7 +97,7 @@ func (h *Held) change(ctx context.Context, change func(*record)) error {
 		case old.held():
 			taken = fmt.Sprintf("%s has taken it over as number %d", old.Owner, old.Number)
 		default:
-			taken = "it was ended by force, or another run has had it since"
+			taken = "it was released by force, or another run has taken it since"
 		}
 		return "", false
 	})

@@ -30,7 +30,8 @@ func (c *Client) ServiceContainer(ctx context.Context, service string) (id strin
 		return "", created, err
 	}
 	if len(list) == 0 {
-		return "", created, &Error{Call: what, Kind: ErrNoContainer, Cause: fmt.Errorf("none of %s runs here", service)}
+		return "", created, &Error{Call: what, Kind: ErrNoContainer,
+			Cause: fmt.Errorf("no container of %s is running", service)}
 	}
 	return list[0].ID, time.Unix(list[0].Created, 0), nil
 }

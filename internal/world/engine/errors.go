@@ -31,13 +31,13 @@ var (
 	// ErrAlreadyInSwarm: the engine is part of a swarm, or still joining one.
 	ErrAlreadyInSwarm = errors.New("the engine is in a swarm already")
 	// ErrNotInSwarm: the engine is part of no swarm.
-	ErrNotInSwarm = errors.New("the engine is in no swarm")
+	ErrNotInSwarm = errors.New("the engine is not in a swarm")
 	// ErrTokenInvalid: the join token is not one, is an old one, or is another
 	// swarm's.
-	ErrTokenInvalid = errors.New("the join token is not this swarm's")
+	ErrTokenInvalid = errors.New("the join token does not belong to this swarm")
 	// ErrVersionConflict: the object was changed by somebody else between
 	// reading and writing. Nothing was written.
-	ErrVersionConflict = errors.New("the object has changed meanwhile")
+	ErrVersionConflict = errors.New("the object was changed concurrently")
 	// ErrNameInUse: somebody has just made an object of that name, or the manager still has the local part of a network
 	// that was removed, or one of its own. Another manager may take it, and this one later.
 	ErrNameInUse = errors.New("the name is in use")
@@ -48,7 +48,7 @@ var (
 	// ErrUpdating: the swarm is bringing a new release of the service to its tasks.
 	ErrUpdating = errors.New("the swarm is updating the service")
 	// ErrNoContainer: the engine runs no container of the service.
-	ErrNoContainer = errors.New("the service has no container there")
+	ErrNoContainer = errors.New("the service has no container on that node")
 	// ErrNodeUp: the swarm believes that the node is up, and does not remove it
 	// without force.
 	ErrNodeUp = errors.New("the node is not down")
@@ -59,7 +59,7 @@ var (
 	// without which it would have no quorum.
 	ErrQuorumAtRisk = errors.New("the swarm would lose its quorum")
 	// ErrNeedsForce: a manager does not leave without force.
-	ErrNeedsForce = errors.New("a manager leaves with force only")
+	ErrNeedsForce = errors.New("a manager can only leave with --force")
 	// ErrNotAutolocked: the swarm is not auto-locked.
 	ErrNotAutolocked = errors.New("the swarm is not auto-locked")
 )

@@ -73,7 +73,7 @@ func (c *Client) exec(ctx context.Context, e Exec) (status int, err error) {
 	}
 	ended, err := c.api.ContainerExecInspect(ctx, made.ID)
 	if err == nil && ended.Running {
-		err = errors.New("its output ended, and it runs on")
+		err = errors.New("its output ended, but it is still running")
 	}
 	if err != nil || ended.ExitCode != 0 {
 		return ended.ExitCode, err

@@ -18,7 +18,7 @@ func (c *Client) underWay(ctx context.Context, s swarm.Service) error {
 	if s.UpdateStatus == nil || s.UpdateStatus.State != swarm.UpdateStateUpdating {
 		return nil
 	}
-	const what = "look at an update that is under way"
+	const what = "inspect a running update"
 	tasks, err := c.tasks(ctx, what, filters.Arg("service", s.ID))
 	if err != nil {
 		return err
@@ -26,7 +26,8 @@ func (c *Client) underWay(ctx context.Context, s swarm.Service) error {
 	for _, t := range tasks {
 		unplaced := t.Status.State == swarm.TaskStatePending && t.Status.Err != ""
 		if !over[t.Status.State] && !neverBegins(t) && !unplaced {
-			return &Error{Call: what, Kind: ErrUpdating, Cause: fmt.Errorf("%s is not changed before that is over", s.Spec.Name)}
+			return &Error{Call: what, Kind: ErrUpdating,
+				Cause: fmt.Errorf("%s can't be changed until the update has finished", s.Spec.Name)}
 		}
 	}
 	return nil
@@ -40,15 +41,17 @@ func (c *Client) stoppedHalfway(ctx context.Context, s swarm.Service) error {
 	if !halted(s) {
 		return c.underWay(ctx, s)
 	}
-	const what = "look at an update that was stopped"
+	const what = "inspect a stopped update"
 	tasks, err := c.tasks(ctx, what, filters.Arg("service", s.ID), filters.Arg("desired-state", "running"))
 	if err != nil {
 		return err
 	}
 	for _, t := range tasks {
 		if t.Status.State == swarm.TaskStateRunning && !swarmobjects.SameButPlacement(t.Spec, s.Spec.TaskTemplate) {
-			return &Error{Call: what, Cause: fmt.Errorf("the swarm has stopped the update of %[1]s (%[2]s), and tasks of before run on, which would end for good. "+
-				"Go back with docker service rollback %[1]s, or update it to what works", s.Spec.Name, oneLine(s.UpdateStatus.Message))}
+			return &Error{Call: what, Cause: fmt.Errorf("the swarm has stopped the update of %[1]s (%[2]s), "+
+				"and tasks of the previous version are still running, which would not be restarted. "+
+				"Roll back with docker service rollback %[1]s, or update the service to a working version",
+				s.Spec.Name, oneLine(s.UpdateStatus.Message))}
 		}
 	}
 	return nil

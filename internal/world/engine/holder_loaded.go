@@ -46,7 +46,7 @@ func (c *Client) protectLoadedImagesFromPrune(
 			return err
 		}
 		if found.ID == "" {
-			return fmt.Errorf("the image %s has been removed since its load", reference)
+			return fmt.Errorf("the image %s has been removed since it was loaded", reference)
 		}
 		return c.do(ctx, "start a holder for "+reference, func(ctx context.Context) error {
 			return c.startHolderIfUnprotected(ctx, h.For, protectedObjects{image: reference, imageID: found.ID}, nil, sleep)

@@ -296,7 +296,7 @@ func (c *Client) startAndVerifyHolder(ctx context.Context, id string) error {
 	}
 	found, err := c.api.ContainerInspect(ctx, id)
 	if err == nil && (!found.State.Running || found.State.Restarting) {
-		return fmt.Errorf("the container %s has ended at once", strings.TrimPrefix(found.Name, "/"))
+		return fmt.Errorf("the container %s exited immediately", strings.TrimPrefix(found.Name, "/"))
 	}
 	return err
 }

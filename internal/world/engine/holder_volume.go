@@ -111,7 +111,7 @@ func (c *Client) HoldVolume(ctx context.Context, v state.Volume, cat state.Progr
 func (c *Client) locateMountedVolume(ctx context.Context, id, volumeName string) (HeldVolume, error) {
 	found, err := c.api.ContainerInspect(ctx, id)
 	if errdefs.IsNotFound(err) || (err == nil && !found.State.Running) {
-		return HeldVolume{}, errors.New("the container that is to keep it mounted has ended at once")
+		return HeldVolume{}, errors.New("the container that keeps the volume mounted exited immediately")
 	}
 	if err != nil {
 		return HeldVolume{}, err
@@ -121,7 +121,7 @@ func (c *Client) locateMountedVolume(ctx context.Context, id, volumeName string)
 		return HeldVolume{}, err
 	}
 	if !path.IsAbs(directory) {
-		return HeldVolume{}, errors.New("its driver does not say where it is mounted")
+		return HeldVolume{}, errors.New("its driver does not report where it is mounted")
 	}
 	return HeldVolume{
 		Directory: path.Clean(directory),

@@ -132,7 +132,8 @@ func (c *Client) NameContainers(ctx context.Context, names []string, restoreID s
 		}
 		replacement := Recreation{Name: names[i], Image: one.Config.Image, Hostname: hostname, RestoreID: restoreID}
 		if err := c.replaceContainer(ctx, one, replacement); err != nil {
-			failures[names[i]] = fmt.Errorf("it can't get the hostname %s, under which its data lie: %w", hostname, err)
+			failures[names[i]] = fmt.Errorf("it can't get the hostname %s, under which its data is stored: %w",
+				hostname, err)
 		}
 	}
 	return failures, nil
@@ -148,7 +149,7 @@ func (c *Client) replaceContainer(ctx context.Context, old container.InspectResp
 	if err != nil {
 		return err
 	}
-	return c.do(ctx, "make container", func(ctx context.Context) error {
+	return c.do(ctx, "create container", func(ctx context.Context) error {
 		id, err := c.createUnderTemporaryName(ctx, r, asked)
 		if err != nil {
 			return err

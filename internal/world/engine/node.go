@@ -87,7 +87,8 @@ func (c *Client) wholeNode(ctx context.Context, what, id string) (whole[swarm.No
 		return none, orNoSuchNode(id, err)
 	}
 	if found := node.known.ID; found != id {
-		return none, &Error{Call: what, Kind: ErrNoSuchNode, Cause: fmt.Errorf("%s is not a node's ID; node %s goes by it", id, found)}
+		return none, &Error{Call: what, Kind: ErrNoSuchNode,
+			Cause: fmt.Errorf("%s is not a node ID, but refers to node %s", id, found)}
 	}
 	return node, nil
 }

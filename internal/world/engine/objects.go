@@ -20,7 +20,7 @@ import (
 )
 
 // ErrTaken: something else has the name by now.
-var ErrTaken = errors.New("something else has the name")
+var ErrTaken = errors.New("another object has that name")
 
 // Wanted is an object of a backup that a swarm is to have.
 type Wanted struct {
@@ -67,7 +67,7 @@ func (c *Client) BringBack(ctx context.Context, held *swarmobjects.Objects, kind
 		"network": c.bringNetwork, "config": c.bringConfig, "secret": c.bringSecret, "service": c.bringService,
 	}[kind]
 	if bring == nil {
-		return fmt.Errorf("a %s is no object that comes back by itself", kind)
+		return fmt.Errorf("a %s can't be restored on its own", kind)
 	}
 	own, others := OwnFirst(held, kind, list)
 	for _, turn := range [][]Wanted{own, others} {
@@ -111,7 +111,7 @@ func sideBySide(ctx context.Context, list []Wanted, bring func(Wanted) error) er
 func firstError(errs []error) error {
 	errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
 	if len(errs) > 1 {
-		return fmt.Errorf("%w; and %d more could not be made", errs[0], len(errs)-1)
+		return fmt.Errorf("%w; and %d more could not be created", errs[0], len(errs)-1)
 	}
 	if len(errs) == 1 {
 		return errs[0]
@@ -180,7 +180,8 @@ func (c *Client) bringNetwork(ctx context.Context, held, now *swarmobjects.Objec
 	}
 	for _, o := range now.Networks { // a manager would take it, and never start what is in it
 		if subnet := state.Overlapping(subnets, swarmobjects.NetworkSpec(o).Subnets); subnet != "" {
-			return &Error{Call: "create network " + n.Name, Kind: ErrTaken, Cause: fmt.Errorf("network %s was made since the plan was made, and uses the subnet %s", o.Name, subnet)}
+			return &Error{Call: "create network " + n.Name, Kind: ErrTaken,
+				Cause: fmt.Errorf("network %s was created after the plan was made, and uses the subnet %s", o.Name, subnet)}
 		}
 	}
 	return c.do(ctx, "create network "+n.Name, func(ctx context.Context) error {
@@ -220,7 +221,8 @@ func (c *Client) bringService(ctx context.Context, held, now *swarmobjects.Objec
 	at := slices.IndexFunc(now.Services, func(s swarm.Service) bool { return s.Spec.Name == spec.Name })
 	switch {
 	case at < 0 && w.Version != 0:
-		return &Error{Call: "update service " + spec.Name, Kind: ErrTaken, Cause: errors.New("it was removed meanwhile")}
+		return &Error{Call: "update service " + spec.Name, Kind: ErrTaken,
+			Cause: errors.New("it was removed in the meantime")}
 	case at < 0:
 		return c.createService(ctx, spec, held.Swap[was.ID], held.RegistryAuth[was.ID])
 	case sameService(held, was, now, &now.Services[at]), sameService(held, &restored, now, &now.Services[at]):
@@ -234,7 +236,8 @@ func (c *Client) bringService(ctx context.Context, held, now *swarmobjects.Objec
 		return err
 	}
 	if there.Version != now.Services[at].Version {
-		return &Error{Call: "update service " + spec.Name, Kind: ErrVersionConflict, Cause: errors.New("it has changed right now")}
+		return &Error{Call: "update service " + spec.Name, Kind: ErrVersionConflict,
+			Cause: errors.New("it has just been changed")}
 	}
 	return c.replaceService(ctx, there, spec, held.Swap[was.ID], loginFor(repositoryOf(spec), repositoryOf(&there.Spec), held.RegistryAuth[was.ID]))
 }
@@ -312,7 +315,8 @@ func notHeld(kind string, w Wanted) error {
 }
 
 func taken(kind, name string) error {
-	return &Error{Call: "create " + kind + " " + name, Kind: ErrTaken, Cause: fmt.Errorf("a %s %s with another content was made or changed since the plan was made", kind, name)}
+	return &Error{Call: "create " + kind + " " + name, Kind: ErrTaken,
+		Cause: fmt.Errorf("a %s %s with different content was created or changed after the plan was made", kind, name)}
 }
 
 // What an engine says of an update that it refuses: of a secret's value, and of its version.

@@ -53,7 +53,7 @@ func (c *Client) Recreate(ctx context.Context, r Recreation) (aside string, err 
 	if err != nil {
 		return "", err
 	}
-	return call(ctx, c, "make container", func(ctx context.Context) (string, error) {
+	return call(ctx, c, "create container", func(ctx context.Context) (string, error) {
 		other, isTaken, err := c.inspectContainerByExactName(ctx, r.Name)
 		if err != nil || (isTaken && originalIDOfInspected(other) == asked.originalContainerID) {
 			return "", err
@@ -252,10 +252,11 @@ func (c *Client) ensureOriginalImage(ctx context.Context, r Recreation, id strin
 	substitute := "To use another image instead, run on that host: docker tag IMAGE " + substituteImageTag(id)
 	switch {
 	case err != nil && isTagTaken:
-		return "", fmt.Errorf("%s is another image now, and the old one can't be pulled (%w). "+
+		return "", fmt.Errorf("%s now refers to a different image, and the old one can't be pulled (%w). "+
 			"If the backup holds it, add image.%s to -only. %s", r.Image, err, tag, substitute)
 	case err != nil:
-		return "", fmt.Errorf("the engine lacks its image %s, which can't be pulled: %w. %s", r.Image, err, substitute)
+		return "", fmt.Errorf("the engine does not have its image %s, which can't be pulled: %w. %s", r.Image, err,
+			substitute)
 	case isTagTaken || state.IsPinned(r.Image):
 		return r.ImageDigests[at], nil
 	}
@@ -300,7 +301,7 @@ func (c *Client) ensureVolumes(ctx context.Context, r Recreation) error {
 			})
 		}
 		if err != nil {
-			return fmt.Errorf("its volume %s can't be made: %w", v.Name, redactVolumeOptions(err, v.Options))
+			return fmt.Errorf("its volume %s can't be created: %w", v.Name, redactVolumeOptions(err, v.Options))
 		}
 	}
 	return nil

@@ -26,7 +26,7 @@ func (c *Client) ensureNetworks(
 			err = c.createNetworkWithNewSubnet(ctx, n, r.NodeNetworks)
 		}
 		if err != nil {
-			return fmt.Errorf("its network %s can't be made: %w", n.Name, err)
+			return fmt.Errorf("its network %s can't be created: %w", n.Name, err)
 		}
 	}
 	return nil

@@ -90,7 +90,7 @@ func (c *Client) RestoreEnding(ctx context.Context, id string) error {
 
 // RestoreRecords are the restores of data that are not at their end.
 func (c *Client) RestoreRecords(ctx context.Context) ([]state.RestoreRecord, error) {
-	cluster, err := call(ctx, c, "look at restores of data", c.api.SwarmInspect)
+	cluster, err := call(ctx, c, "inspect data restores", c.api.SwarmInspect)
 	return state.RestoreRecords(cluster.Spec.Labels), err
 }
 

@@ -88,7 +88,7 @@ func (c *Client) ReleaseVolumes(ctx context.Context, id string) (kept string, er
 			return "", err
 		}
 		if found.Config == nil || found.Config.Labels[LabelRecovery] == "" {
-			return "it is not a container of a recovery", nil
+			return "it was not created by a recovery", nil
 		}
 		if found.State == nil || string(found.State.Status) != "created" {
 			return "somebody started it", nil
@@ -105,7 +105,8 @@ func (c *Client) ReleaseVolumes(ctx context.Context, id string) (kept string, er
 			for _, other := range list {
 				_, isIdleHolder := holderOwner(other) // it mounts volumes by their names, so they outlast it
 				if other.ID != found.ID && other.Labels[LabelRecovery] == "" && !isIdleHolder {
-					return fmt.Sprintf("the container %s mounts a volume of it too, and would take it along when it is removed", nameOf(other)), nil
+					return fmt.Sprintf("the container %s also mounts one of its volumes, "+
+						"and removing that container would delete the volume", nameOf(other)), nil
 				}
 			}
 		}

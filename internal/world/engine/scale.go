@@ -34,7 +34,7 @@ func (c *Client) QuiesceService(ctx context.Context, name, known string) (scale 
 	return c.takeAway(ctx, name, known)
 }
 
-const takingAway = "take the tasks of a service away"
+const takingAway = "scale a service to zero"
 
 // takeAway is QuiesceService, however the service's last update went.
 func (c *Client) takeAway(ctx context.Context, name, known string) (scale string, err error) {
@@ -89,7 +89,7 @@ func rest(spec *swarm.ServiceSpec, recorded string) (scale string, err error) {
 			p.Constraints = append(slices.Clone(p.Constraints), state.ScaleConstraint)
 		}
 	default:
-		return "", fmt.Errorf("%s is a job: it has no scale to go back to", spec.Name)
+		return "", fmt.Errorf("%s is a job: it has no replica count to restore", spec.Name)
 	}
 	if spec.Labels == nil {
 		spec.Labels = map[string]string{}
@@ -145,7 +145,7 @@ func (c *Client) ResumeService(ctx context.Context, name, scale string) error {
 	return c.resume(ctx, name, scale, home)
 }
 
-const scalingBack = "give a service its scale back"
+const scalingBack = "scale a service back up"
 
 // resume gives a service its scale back. Its tasks start on the node home, "" for any.
 func (c *Client) resume(ctx context.Context, name, scale string, home state.Home) error {
@@ -195,7 +195,8 @@ func scaleBack(spec *swarm.ServiceSpec) error {
 	}
 	replicas, _, ok := state.ParseScale(value)
 	if !ok {
-		return fmt.Errorf("the label %s of %s is %q, which is no scale: give it the right one (docker service scale), and remove the label", state.ScaleLabel, spec.Name, value)
+		return fmt.Errorf("the label %s of %s is %q, which is not a valid scale: "+
+			"set the right replica count (docker service scale), and remove the label", state.ScaleLabel, spec.Name, value)
 	}
 	if m := spec.Mode.Replicated; m != nil {
 		m.Replicas = &replicas

@@ -159,7 +159,7 @@ func TestQuiesceRefuses(t *testing.T) {
 		t.Errorf("a job: %v", err)
 	}
 	r = newReplay(t, "1.41", map[string]answer{"GET /services": servicesAt(33, `, "io.requeen.scale": "many"`, `"Replicated": {"Replicas": 0}`, "")})
-	if err := r.client().ResumeService(t.Context(), "web", ""); err == nil || !strings.Contains(err.Error(), "is no scale") {
+	if err := r.client().ResumeService(t.Context(), "web", ""); err == nil || !strings.Contains(err.Error(), "is not a valid scale") {
 		t.Errorf("a record that can't be read: %v", err)
 	}
 }

@@ -38,7 +38,7 @@ func (s Service) Job() bool { return s.Mode == "replicated-job" || s.Mode == "gl
 
 // Service gives the service of this name; ErrNoSuchService says that there is none.
 func (c *Client) Service(ctx context.Context, name string) (Service, error) {
-	const what = "look at service"
+	const what = "inspect service"
 	found, err := c.service(ctx, what, name)
 	if err != nil {
 		return Service{}, err
@@ -78,7 +78,8 @@ func (c *Client) wholeService(ctx context.Context, what, name string) (whole[swa
 			return s, nil
 		}
 	}
-	return whole[swarm.Service]{}, &Error{Call: what, Kind: ErrNoSuchService, Cause: fmt.Errorf("none is called %q", name)}
+	return whole[swarm.Service]{}, &Error{Call: what, Kind: ErrNoSuchService,
+		Cause: fmt.Errorf("no service is named %q", name)}
 }
 
 func serviceOf(s swarm.Service) Service {
@@ -108,9 +109,9 @@ func serviceOf(s swarm.Service) Service {
 // it would run once more. So is a service whose update was stopped halfway, or is under way
 // (ErrUpdating).
 func (c *Client) ForceService(ctx context.Context, name, mark string) error {
-	const what = "update service with force"
+	const what = "force-update service"
 	if mark == "" {
-		return &Error{Call: what, Cause: errors.New("no mark was given, by which a second call could be told from the first")}
+		return &Error{Call: what, Cause: errors.New("no marker was given to distinguish a repeated call from the first")}
 	}
 	return c.updateService(ctx, what, name, func(found swarm.Service) (swarm.ServiceSpec, error) {
 		spec := found.Spec

@@ -226,7 +226,7 @@ func (c *Client) lastRunExitedZero(ctx context.Context, one container.InspectRes
 
 func toContainerState(one container.InspectResponse) state.ContainerState {
 	s, policy := one.State, one.HostConfig.RestartPolicy
-	ended := fmt.Sprintf("it ends with status %d; to see why: docker logs %s",
+	ended := fmt.Sprintf("it exits with status %d; to see why: docker logs %s",
 		s.ExitCode, strings.TrimPrefix(one.Name, "/"))
 	switch {
 	case s.Restarting:
@@ -234,7 +234,7 @@ func toContainerState(one container.InspectResponse) state.ContainerState {
 	case s.Running && s.Health != nil && s.Health.Status != container.Healthy:
 		return state.ContainerState{Started: s.StartedAt, Unhealthy: true, Problem: "its health check does not pass"}
 	case s.Running:
-		return state.ContainerState{Started: s.StartedAt, Problem: "it starts again and again"}
+		return state.ContainerState{Started: s.StartedAt, Problem: "it keeps restarting"}
 	case s.Error != "" || s.Status == container.StateCreated:
 		return state.ContainerState{Problem: cmp.Or(s.Error, "it was not started")}
 	}

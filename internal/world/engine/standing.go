@@ -28,7 +28,7 @@ type Standing struct {
 // ServiceScale tells how a service stands. On a node that is down a task counts only
 // where the node's ID is among own: those on which it could write to what is to be read.
 func (c *Client) ServiceScale(ctx context.Context, name string, own ...string) (Standing, error) {
-	const what = "look at the scale of a service"
+	const what = "inspect the scale of a service"
 	found, err := c.service(ctx, what, name)
 	if err != nil {
 		return Standing{}, err

@@ -144,7 +144,7 @@ func (e *environment) actionsJob(kind Kind, urlVariable string) Job {
 	data, err := os.ReadFile(e.requiredVariable("GITHUB_EVENT_PATH"))
 	e.recordError(err)
 	if json.Unmarshal(data, &payload) != nil || payload.PullRequest.Number == 0 {
-		e.recordError(errors.New("the file of GITHUB_EVENT_PATH describes no pull request"))
+		e.recordError(errors.New("the file in GITHUB_EVENT_PATH does not describe a pull request"))
 	}
 	job.Number, job.Commit = payload.PullRequest.Number, payload.PullRequest.Head.SHA
 	job.IsDependabot = e.getenv("GITHUB_ACTOR") == "dependabot[bot]"

@@ -124,9 +124,9 @@ func (b *BackupRun) validate() error {
 	case !path.IsAbs(b.SwarmDir) || path.Clean(b.SwarmDir) == "/":
 		return fmt.Errorf("host: %q is not a swarm directory", b.SwarmDir)
 	case b.DownMax < 30*time.Second:
-		return fmt.Errorf("host: down_max is %v, the least is 30s", b.DownMax)
+		return fmt.Errorf("host: down_max is %v, but the minimum is 30s", b.DownMax)
 	case b.Live && b.Autolocked:
-		return errors.New("host: an engine that runs on needs no unlock key")
+		return errors.New("host: an engine that keeps running needs no unlock key")
 	case b.Autolocked && len(bytes.TrimSpace(b.UnlockKey)) == 0:
 		return errors.New("host: the swarm is auto-locked and there is no unlock key for the run")
 	case bytes.ContainsAny(bytes.TrimSpace(b.UnlockKey), "\n\r\x00"):

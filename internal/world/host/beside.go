@@ -24,7 +24,7 @@ func (h *Host) BesideEach(ctx context.Context, machineID string, places, dirs []
 	all := slices.Concat(places, dirs)
 	for _, p := range all {
 		if machineID == "" || !path.IsAbs(p) || strings.ContainsAny(p, "\x00\n\r") {
-			return nil, fmt.Errorf("host: %q is no absolute path without line breaks, or no machine ID was given", p)
+			return nil, fmt.Errorf("host: %q is not an absolute path without line breaks, or no machine ID was given", p)
 		}
 	}
 	out, err := h.Output(ctx, ssh.Command{Script: scripts.PrintAncestorInodes, Args: []string{machineID}, Stdin: strings.NewReader(strings.Join(all, "\n") + "\n"), Root: true})
@@ -37,7 +37,7 @@ func (h *Host) BesideEach(ctx context.Context, machineID string, places, dirs []
 	}
 	for _, p := range all {
 		if len(chains[p]) == 0 {
-			return nil, fmt.Errorf("%s: nothing is told of where %s leads", h.Target().Name, p)
+			return nil, fmt.Errorf("%s: the host did not report what %s resolves to", h.Target().Name, p)
 		}
 	}
 	names := map[string]map[string]string{}

@@ -40,7 +40,7 @@ func (h *Host) runContainerDefinitionsScript(
 	}
 	for _, name := range names {
 		if !isPlainFileName(name) {
-			return "", fmt.Errorf("%q is no name of a container", name)
+			return "", fmt.Errorf("%q is not a valid container name", name)
 		}
 	}
 	args := append([]string{h.pool.stateDir(), action}, names...)

@@ -75,7 +75,7 @@ type DataSource struct {
 // args returns the arguments of data.sh.
 func (s DataSource) args(machineID string) ([]string, error) {
 	if machineID == "" || !path.IsAbs(s.Path) || strings.ContainsAny(machineID+s.Path, "\x00\n\r") {
-		return nil, fmt.Errorf("host: %q is no absolute path without line breaks, or no machine ID was given", s.Path)
+		return nil, fmt.Errorf("host: %q is not an absolute path without line breaks, or no machine ID was given", s.Path)
 	}
 	return append([]string{machineID, s.Path, s.Witness, tarRenameOption(s.Path)}, tarExcludeOptions(s.Exclude)...), nil
 }
@@ -117,7 +117,7 @@ func (h *Host) RunCommand(ctx context.Context, g Guard, args []string, seconds i
 		return err
 	}
 	if len(args) == 0 || seconds <= 0 {
-		return errors.New("host: no command, or no time for it, was given")
+		return errors.New("host: the command or its timeout is missing")
 	}
 	inside, leave := context.WithCancel(ctx)
 	defer leave()
@@ -149,7 +149,7 @@ func (h *Host) RunCommand(ctx context.Context, g Guard, args []string, seconds i
 		return nil
 	case <-failed.heard:
 		text := strings.Join(strings.Fields(s.Stderr()), " ")
-		return fmt.Errorf("it failed on %s: %s", h.Target().Name, cmp.Or(text, "it said nothing"))
+		return fmt.Errorf("it failed on %s: %s", h.Target().Name, cmp.Or(text, "no output"))
 	default:
 		return h.refused(err)
 	}

@@ -38,9 +38,9 @@ func (h *Host) DialSocket(ctx context.Context, path string) (net.Conn, error) {
 	h.needsSocketRelay.Store(true)
 	conn, err = h.dialSocketThroughHelper(ctx, path)
 	if err != nil {
-		return nil, fmt.Errorf("sshd on %s forwards no connection to %s (AllowTcpForwarding, "+
+		return nil, fmt.Errorf("sshd on %s does not forward connections to %s (AllowTcpForwarding, "+
 			"AllowStreamLocalForwarding or DisableForwarding in sshd_config, or restrict in authorized_keys), "+
-			"and without: %w",
+			"and the fallback failed: %w",
 			h.Target().Name, path, err)
 	}
 	return conn, nil

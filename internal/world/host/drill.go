@@ -68,8 +68,11 @@ func (h *Host) drillRefused(err error) error {
 	if !errors.As(err, &exit) || !noBus.MatchString(exit.Stderr) {
 		return h.refused(err)
 	}
-	return h.Fail(ErrIncomplete, diag.HostIncomplete, "a drill needs the system bus, and either it does not run or SELinux lets no pipe through it ("+words.LastLine(exit.Stderr)+")",
-		"Install and start dbus there, or name another node. To see whether SELinux refused: ausearch -m avc -ts recent")
+	return h.Fail(ErrIncomplete, diag.HostIncomplete,
+		"a drill needs the system bus, but the bus is not running, "+
+			"or SELinux blocks pipes through it ("+words.LastLine(exit.Stderr)+")",
+		"Install and start dbus on that host, or choose another node. To see whether SELinux refused: "+
+			"ausearch -m avc -ts recent")
 }
 
 // attendEvery is how often a drill's host hears that somebody waits for it. Replaced in tests.

@@ -90,7 +90,7 @@ func (s startedBy) dataRoot(read func(path string) (text string, found bool)) (r
 	case s.ofAUser():
 		return "", s.ofAUserWords()
 	case s.masked:
-		return "", "its engine's unit is masked, which hides how it is started"
+		return "", "its engine's unit is masked, which hides how the engine is started"
 	case s.unit == "":
 		return "", "no unit that starts an engine was found"
 	}
@@ -118,7 +118,7 @@ func (s startedBy) dataRoot(read func(path string) (text string, found bool)) (r
 	}
 	root = cmp.Or(root, inConfig, defaultRoot)
 	if !path.IsAbs(root) {
-		return "", fmt.Sprintf("%s gives its engine the data root %q, which is no absolute path", s.unit, root)
+		return "", fmt.Sprintf("%s gives its engine the data root %q, which is not an absolute path", s.unit, root)
 	}
 	return path.Clean(root), ""
 }
@@ -177,7 +177,7 @@ func (s startedBy) snapRoot() (root, why string) {
 	case strings.Contains(s.snapSetting, "has no") && strings.Contains(s.snapSetting, "configuration"):
 		return snapRoot, ""
 	}
-	return "", "snap get docker data-root, run there, gives no answer that tells it"
+	return "", "snap get docker data-root does not report it on that host"
 }
 
 // command is how systemd would call the engine.
@@ -201,14 +201,14 @@ func (s startedBy) command() (words []string, why string) {
 		}
 	}
 	if commands != 1 || line == "" {
-		return nil, "systemctl does not tell the one command with which " + s.unit + " starts its engine"
+		return nil, "systemctl does not report a single command with which " + s.unit + " starts its engine"
 	}
 	words = strings.Fields(line)
 	if !isEngine(program, words[1:]) || s.script && !passesOn(program) {
-		return nil, fmt.Sprintf("%s starts %s, which calls the engine with words of its own", s.unit, program)
+		return nil, fmt.Sprintf("%s starts %s, which calls the engine with its own arguments", s.unit, program)
 	}
 	if torn(words) {
-		return nil, s.unit + " names a path with a blank in it, which systemctl does not tell from two words"
+		return nil, s.unit + " has a path with a space, which looks like two arguments in the output of systemctl"
 	}
 	if !strings.Contains(line, "$") {
 		return words, ""
@@ -216,9 +216,9 @@ func (s startedBy) command() (words []string, why string) {
 	for _, f := range s.files {
 		switch {
 		case f.problem:
-			return nil, fmt.Sprintf("%s takes words from %s, which can't be read", s.unit, f.path)
+			return nil, fmt.Sprintf("%s takes arguments from %s, which can't be read", s.unit, f.path)
 		case !f.found && f.needed:
-			return nil, fmt.Sprintf("%s takes words from %s, which is not there", s.unit, f.path)
+			return nil, fmt.Sprintf("%s takes arguments from %s, which does not exist", s.unit, f.path)
 		}
 		systemd.ReadEnvironmentFile(f.text, s.systemd, env)
 	}
@@ -230,7 +230,7 @@ func (s startedBy) command() (words []string, why string) {
 	}
 	words, open := systemd.Expand(words, env)
 	if open != "" {
-		return nil, fmt.Sprintf("%s calls its engine with $%s, which systemd sets when it starts it", s.unit, open)
+		return nil, fmt.Sprintf("%s calls its engine with $%s, which systemd only sets at startup", s.unit, open)
 	}
 	return words, ""
 }

@@ -88,8 +88,9 @@ func (s startedBy) socket(read readConfig) (at string, problem *state.Problem) {
 	}
 	if len(paths) == 0 {
 		return "", &state.Problem{Code: diag.EngineUnanswered,
-			Text:   fmt.Sprintf("it listens on %s alone, and requeen asks an engine by a unix socket", words.List(all)),
-			Remedy: "Have it listen on unix:///run/docker.sock as well: by one more -H in its unit, or in \"hosts\" of its daemon.json. Then restart it there."}
+			Text: fmt.Sprintf("it listens only on %s, but requeen needs a Unix socket", words.List(all)),
+			Remedy: "Make the engine listen on unix:///run/docker.sock too, " +
+				"with another -H in its unit or an entry in \"hosts\" of its daemon.json. Then restart the engine."}
 	}
 	return paths[0], nil
 }
@@ -132,7 +133,9 @@ func (s startedBy) hosts(read readConfig) []string {
 func (s startedBy) ofAUser() bool { return s.rootless != "" && (s.unit == "" || s.off) }
 
 func (s startedBy) ofAUserWords() string {
-	return fmt.Sprintf("a user runs an engine there without root (%s), and %s does not run", s.rootless, cmp.Or(s.unit, "docker.service"))
+	return fmt.Sprintf("the host runs a rootless engine (%s), and %s is not running", s.rootless,
+		cmp.Or(s.unit, "docker.service"))
 }
 
-const ofAUserRemedy = "requeen works with an engine that systemd runs as root. Run this node's engine so, with engine { service } if its unit is not docker.service; or take the node out of the configuration."
+const ofAUserRemedy = "requeen needs an engine that systemd runs as root. Run this node's engine that way, " +
+	"and set engine { service } if its unit is not docker.service. Or remove the node from the configuration."

@@ -48,11 +48,11 @@ func TestSocketOfAUnit(t *testing.T) {
 		"by a script":                  {unit("/usr/local/bin/start-docker"), usualSocket, ""},
 		"snap":                         {startedBy{unit: snapUnit, shown: shown(snap)}, usualSocket, ""},
 		"no unit":                      {startedBy{}, usualSocket, ""},
-		"by TCP alone":                 {unit(bare + " -H tcp://0.0.0.0:2376"), "", "listens on tcp://0.0.0.0:2376 alone"},
-		"by TCP alone, in daemon.json": {with(unit(bare), configured(`{"hosts": ["tcp://0.0.0.0:2376"]}`)), "", "listens on tcp://0.0.0.0:2376 alone"},
-		"by TCP alone, by its socket":  {with(unit(dockerCom), activated("[::]:2375")), "", "listens on [::]:2375 alone"},
-		"a user's own":                 {startedBy{rootless: "/run/user/1000/docker.sock"}, "", "a user runs an engine there without root (/run/user/1000/docker.sock)"},
-		"a user's own, and a leftover": {with(unit(dockerCom), func(s *startedBy) { s.rootless, s.off = "/run/user/1000/docker.sock", true }), "", "docker.service does not run"},
+		"by TCP alone":                 {unit(bare + " -H tcp://0.0.0.0:2376"), "", "listens only on tcp://0.0.0.0:2376"},
+		"by TCP alone, in daemon.json": {with(unit(bare), configured(`{"hosts": ["tcp://0.0.0.0:2376"]}`)), "", "listens only on tcp://0.0.0.0:2376"},
+		"by TCP alone, by its socket":  {with(unit(dockerCom), activated("[::]:2375")), "", "listens only on [::]:2375"},
+		"a user's own":                 {startedBy{rootless: "/run/user/1000/docker.sock"}, "", "the host runs a rootless engine (/run/user/1000/docker.sock)"},
+		"a user's own, and a leftover": {with(unit(dockerCom), func(s *startedBy) { s.rootless, s.off = "/run/user/1000/docker.sock", true }), "", "docker.service is not running"},
 		"a user's own beside it":       {with(unit(dockerCom), func(s *startedBy) { s.rootless = "/run/user/1000/docker.sock" }), usualSocket, ""},
 	} {
 		at, problem := c.of.socket(func(path string) (string, bool) {
@@ -128,7 +128,7 @@ func TestProbeOfAUsersOwnEngine(t *testing.T) {
 	}
 	write(t, f.path("empty/x"), "", 0o644)
 	facts, err := f.host.Probe(t.Context(), ProbeOptions{Cluster: "prod"})
-	if d := facts.Host.SwarmDir; err != nil || d.Presence != state.Unknown || d.Problem == nil || !strings.Contains(d.Problem.Text, "a user runs an engine there without root") ||
+	if d := facts.Host.SwarmDir; err != nil || d.Presence != state.Unknown || d.Problem == nil || !strings.Contains(d.Problem.Text, "the host runs a rootless engine") ||
 		facts.SocketProblem == nil {
 		t.Errorf("%+v, %+v, %v", d, d.Problem, err)
 	}

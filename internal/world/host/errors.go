@@ -23,9 +23,9 @@ var (
 	// ErrToken: the host has seen a higher run token.
 	ErrToken = errors.New("run token refused")
 	// ErrRunInFlight: another run of the cluster is under way on the host.
-	ErrRunInFlight = errors.New("another run is in flight")
+	ErrRunInFlight = errors.New("another run is in progress")
 	// ErrNoRoom: too little space or too few inodes for the copy.
-	ErrNoRoom = errors.New("no room")
+	ErrNoRoom = errors.New("not enough free space")
 	// ErrIncomplete: the host lacks a tool.
 	ErrIncomplete = errors.New("host incomplete")
 	// ErrChanged: the swarm directory changed while it was read.
@@ -33,7 +33,7 @@ var (
 	// ErrHeld: a recovery, another one than the command's, holds the engine.
 	ErrHeld = errors.New("held by a recovery")
 	// ErrUnitBusy: the run's unit still works; its run can't be removed.
-	ErrUnitBusy = errors.New("the backup unit is still at work")
+	ErrUnitBusy = errors.New("the backup unit is still running")
 )
 
 // HelperError says that the helper binary can't serve a host.
@@ -61,7 +61,7 @@ func (e *HelperError) Unwrap() []error {
 // Reason returns what is wrong with the binary, as a clause.
 func (e *HelperError) Reason() string {
 	if e.Err == nil {
-		return e.Helper + " is not there"
+		return e.Helper + " does not exist"
 	}
 	return fmt.Sprintf("%s can't be used: %v", e.Helper, e.Err)
 }
@@ -70,11 +70,14 @@ func (e *HelperError) Reason() string {
 func (e *HelperError) Remedy() string {
 	switch {
 	case e.Linked:
-		return "Install a released requeen here. Or build one that needs no library of the host: CGO_ENABLED=0 go install github.com/requeen/requeen/cmd/requeen@latest"
+		return "Install a released requeen here. Or build a statically linked one: " +
+			"CGO_ENABLED=0 go install github.com/requeen/requeen/cmd/requeen@latest"
 	case e.Named:
 		return "Correct RQ_HELPER, or: unset RQ_HELPER"
 	case e.Want != "":
-		return fmt.Sprintf("Install requeen from a package or a whole archive, which have it for amd64 and arm64. Or put the same version of requeen for %s at %s", e.Want, e.Helper)
+		return fmt.Sprintf("Install requeen from a package or a complete release archive, "+
+			"which include the binaries for amd64 and arm64. Or put the same version of requeen for %s at %s", e.Want,
+			e.Helper)
 	}
 	return diag.Remedy(diag.HelperMissing)
 }
@@ -102,18 +105,19 @@ var refusals = map[int]struct {
 	121: {ErrNeeded, "", ""},
 	122: {ErrGuard, diag.DataUnfit, "Move the repository out of that directory. Or get the files with: requeen backup files"},
 	102: {ErrToken, diag.RunTokenRefused, ""},
-	103: {ErrRunInFlight, diag.UnfinishedRun, "Wait until it is done; requeen plan shows how far it is."},
+	103: {ErrRunInFlight, diag.UnfinishedRun, "Wait until that run has finished; requeen plan shows its progress."},
 	104: {ErrNoRoom, diag.NoRoom, ""},
 	105: {ErrIncomplete, diag.HostIncomplete, ""},
-	106: {ErrUnitBusy, diag.UnfinishedRun, "Wait until it is done; requeen plan shows how far it is."},
+	106: {ErrUnitBusy, diag.UnfinishedRun, "Wait until that run has finished; requeen plan shows its progress."},
 	107: {ErrGuard, diag.UnfinishedRun, "Run requeen apply again."},
 	108: {ErrGuard, diag.UnfinishedRun, "Run requeen apply: it starts the engine."},
 	109: {ErrChanged, diag.PlanStale, "Try again: an engine renews its certificates by itself."},
-	112: {ErrGuard, "", "Use that requeen, or a newer one."},
+	112: {ErrGuard, "", "Use that version of requeen, or a newer one."},
 	111: {ErrHeld, diag.UnfinishedRun, "Plan again: the recovery that holds the engine has to be finished first."},
-	117: {ErrIncomplete, diag.HostIncomplete, "Try again later, or name another node."},
+	117: {ErrIncomplete, diag.HostIncomplete, "Try again later, or choose another node."},
 	118: {ErrUnpack, diag.DataUnfit, "Fix what the message names, then run it again. To check the backup: requeen backup verify -read-all ID"},
-	115: {ErrIncomplete, diag.HostIncomplete, "Name another manager in the backup's from, or give that host a system with systemd 236 or newer."},
+	115: {ErrIncomplete, diag.HostIncomplete, "Set from in the backup block to another manager, " +
+		"or upgrade that host to systemd 236 or newer."},
 }
 
 // refused turns a guard's exit status into its Error; other errors stay.

@@ -79,7 +79,7 @@ func TestBeginNamesASystemdThatIsTooOld(t *testing.T) {
 			f.run.Live = live
 			write(t, f.path("systemd-run-lacks"), "--collect\n", 0o644)
 			err := f.host.BeginBackup(context.Background(), f.run)
-			if !errors.Is(err, ErrIncomplete) || !strings.Contains(err.Error(), "older than 236") || !strings.Contains(err.Error(), "Name another manager") {
+			if !errors.Is(err, ErrIncomplete) || !strings.Contains(err.Error(), "older than 236") || !strings.Contains(err.Error(), "to another manager") {
 				t.Errorf("error %v", err)
 			}
 			if f.up(); exists(f.runDir()) {
@@ -156,7 +156,7 @@ func TestRecordsFormat(t *testing.T) {
 	write(t, f.path("state/format"), "2\n", 0o600)
 	f.run.ID = "20250311T020000Z-bbbbbb"
 	err := f.host.BeginBackup(context.Background(), f.run)
-	if !errors.Is(err, ErrGuard) || !strings.Contains(err.Error(), "a newer requeen keeps its records") || !strings.Contains(err.Error(), "Use that requeen") {
+	if !errors.Is(err, ErrGuard) || !strings.Contains(err.Error(), "a newer requeen keeps its records") || !strings.Contains(err.Error(), "Use that version of requeen") {
 		t.Errorf("a host with records of format 2: %v", err)
 	}
 }

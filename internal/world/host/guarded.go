@@ -77,7 +77,7 @@ func (h *Host) Guarded(ctx context.Context, g Guard, f func(context.Context) err
 	case <-said.heard:
 	case err := <-ended:
 		if err == nil {
-			err = fmt.Errorf("%s: the guard ended without a word", h.Target().Name)
+			err = fmt.Errorf("%s: the guard script exited without any output", h.Target().Name)
 		}
 		return err
 	}

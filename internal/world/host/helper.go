@@ -69,7 +69,7 @@ func (f *helperFile) read() error {
 	f.sum = hex.EncodeToString(sum.Sum(nil))
 	binary, err := elf.NewFile(file)
 	if err != nil {
-		f.have = "another system than Linux"
+		f.have = "a system other than Linux"
 		return nil
 	}
 	f.have = elfSystem(binary)
@@ -196,7 +196,8 @@ func (h *Host) putProgram(ctx context.Context, dir string, f *helperFile, kind p
 	err = h.Run(ctx, ssh.Command{Script: scripts.SyncPrelude + helperPut, Args: []string{dir, f.sum, kind.name, kind.check, p.decompressCommand}, Stdin: taken{content, h}, Root: true, IsBulk: true})
 	var exit *ssh.ExitError
 	if errors.As(err, &exit) && exit.Status == statusHelperBroken {
-		return &HelperError{Node: h.Target().Name, Helper: f.path, Linked: f.linked, Err: fmt.Errorf("it does not run there: %s", words.LastLine(exit.Stderr))}
+		return &HelperError{Node: h.Target().Name, Helper: f.path, Linked: f.linked,
+			Err: fmt.Errorf("it does not run on the host: %s", words.LastLine(exit.Stderr))}
 	}
 	return err
 }

@@ -146,7 +146,7 @@ func binaryPlatform(path string) (string, error) {
 	defer file.Close()
 	binary, err := elf.NewFile(file)
 	if err != nil {
-		return "", errors.New("it is no program for Linux")
+		return "", errors.New("it is not a Linux program")
 	}
 	return elfSystem(binary), nil
 }
@@ -163,7 +163,7 @@ func (hs *Helpers) checkBinaryMatches(path, system string) error {
 	}
 	build, err := buildinfo.ReadFile(path)
 	if err != nil || build.Main.Path != hs.buildInfo.Main.Path {
-		return errors.New("it is no requeen")
+		return errors.New("it is not a requeen binary")
 	}
 	if theirs, ours := buildVersion(build), buildVersion(hs.buildInfo); theirs != ours {
 		return fmt.Errorf("it is requeen %s, and this one is %s", theirs, ours)
@@ -175,7 +175,7 @@ func (hs *Helpers) checkBinaryMatches(path, system string) error {
 	// followed by a zero byte.
 	content, err := os.ReadFile(path)
 	if err == nil && !bytes.Contains(content, []byte(hs.linkedVersion+"\x00")) {
-		return errors.New("it is another version of requeen than " + hs.linkedVersion)
+		return errors.New("its requeen version differs from " + hs.linkedVersion)
 	}
 	return err
 }

@@ -50,7 +50,7 @@ func (h *Host) WhileListening(ctx context.Context, port string, f func()) error 
 	if err == nil {
 		err = errNoListener
 	}
-	return fmt.Errorf("nothing could listen at port %s of %s: %w", port, h.Target().Name, err)
+	return fmt.Errorf("no listener could be started on port %s of %s: %w", port, h.Target().Name, err)
 }
 
 var errNoListener = errors.New("systemd-socket-activate did not start")

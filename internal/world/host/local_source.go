@@ -45,7 +45,7 @@ func FindOwnPlace(ctx context.Context, s DataSource, mountTable string) (OwnPlac
 	p := OwnPlace{Path: realPath, Exclude: slices.Clone(s.Exclude)}
 	switch {
 	case err != nil:
-		return p, fmt.Errorf("%s is no directory and no regular file", s.Path)
+		return p, fmt.Errorf("%s is neither a directory nor a regular file", s.Path)
 	case realPath == "/":
 		return p, errors.New("restic can't store / as a whole")
 	case !info.IsDir():

@@ -24,7 +24,7 @@ func (h *Host) MakeLinks(ctx context.Context, g Guard, links []state.Link) error
 // an existing directory unchanged.
 func (h *Host) MakeDirectory(ctx context.Context, g Guard, e state.ExcludedPath) error {
 	if !path.IsAbs(e.Path) {
-		return fmt.Errorf("host: %q is no absolute path", e.Path)
+		return fmt.Errorf("host: %q is not an absolute path", e.Path)
 	}
 	return h.createLinksAndDirectory(ctx, g, e)
 }

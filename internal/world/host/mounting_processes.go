@@ -32,7 +32,8 @@ func (h *Host) Mounters(ctx context.Context, machineID string, paths []string) (
 	}
 	mounters := parseMountingProcesses(out)
 	if len(mounters) != len(paths) {
-		return nil, fmt.Errorf("%s does not report who has mounted %s", h.Target().Name, strings.Join(paths, ", "))
+		return nil, fmt.Errorf("%s did not report which processes have mounted %s", h.Target().Name,
+			strings.Join(paths, ", "))
 	}
 	return mounters, nil
 }

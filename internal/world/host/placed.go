@@ -80,11 +80,12 @@ func OtherRoot(other, looked string, told bool) string {
 	case ofRemappedUsers(other, looked):
 		use = "Set userns-remap again in that engine's configuration, and restart it."
 	case ofRemappedUsers(looked, other):
-		use = "Take userns-remap out of that engine's configuration, and restart it."
+		use = "Remove userns-remap from that engine's configuration, and restart it."
 	default:
 		use = fmt.Sprintf("Set data-root back to %s in that engine's configuration, and restart it.", other)
 	}
-	return use + fmt.Sprintf(" If what is there is not needed any more, run on that host, as root: mv %s %s", words.Argument(other+"/swarm"), words.Argument(other+"/swarm.old"))
+	return use + fmt.Sprintf(" If the old swarm state is no longer needed, run on that host, as root: mv %s %s",
+		words.Argument(other+"/swarm"), words.Argument(other+"/swarm.old"))
 }
 
 // AnyRoot stands in a remedy for the data root that the host could not tell.
@@ -93,17 +94,18 @@ const AnyRoot = `"/…"`
 func unplacedRemedy(s startedBy, why string) string {
 	switch {
 	case strings.HasSuffix(why, notJSON):
-		return "Repair that file, and start the engine. It does not start with it."
+		return "Repair that file, and start the engine. The engine can't start while the file is invalid."
 	case s.ofAUser():
 		return ofAUserRemedy
 	case s.rival != "":
-		return fmt.Sprintf("Write engine { service = %q } in this node's block, or the other one.", s.unit)
+		return fmt.Sprintf("Write engine { service = %q } in this node's block, or name the other unit there.", s.unit)
 	case s.masked:
 		return "Write engine { data_root = " + AnyRoot + " } in this node's block. If the unit is not masked on purpose, run systemctl unmask on that host instead."
 	case s.unit == "":
 		return `Write engine { service = "…" } in this node's block: the name of the unit that starts its engine.`
 	}
-	return "Write engine { data_root = " + AnyRoot + " } in this node's block. If nothing was lost on that host, start its engine instead: it tells the path itself."
+	return "Write engine { data_root = " + AnyRoot + " } in this node's block. If nothing was lost on that host, " +
+		"start its engine instead: a running engine reports its data root."
 }
 
 // unplaced takes out all that was read in a place that may be the wrong one.

@@ -124,11 +124,11 @@ func (h *Host) look(ctx context.Context, o ProbeOptions, root string) (Facts, er
 	}
 	if len(missing) > 0 {
 		return f, h.Fail(ErrIncomplete, diag.HostIncomplete,
-			fmt.Sprintf("%s has no %s", h.Target(), strings.Join(missing, ", ")), "")
+			fmt.Sprintf("%s is missing %s", h.Target(), strings.Join(missing, ", ")), "")
 	}
 	if v := f.started.systemd; v > 0 && v < neededSystemd {
 		return f, h.Fail(ErrIncomplete, diag.HostIncomplete, fmt.Sprintf("%s has systemd %d, which lacks options that requeen uses", h.Target(), v),
-			"Give that host a system with systemd 236 or newer.")
+			"Upgrade that host to systemd 236 or newer.")
 	}
 	return f, nil
 }
@@ -284,7 +284,7 @@ func swarmDir(v map[string]string) state.SwarmDir {
 		row, _ := diag.Lookup(diag.DiskUnread)
 		d.Problem = &state.Problem{
 			Code: diag.DiskUnread, Remedy: row.Remedy,
-			Text: fmt.Sprintf("whether %s holds the swarm's state is unknown: %s", v["swarm_dir"], v["swarm_why"]),
+			Text: fmt.Sprintf("it is unknown whether %s holds the swarm's state: %s", v["swarm_dir"], v["swarm_why"]),
 		}
 		if note := v["disk_note"]; note != "" {
 			d.Problem.Remedy = "Mount that disk on that host, and restart its engine. If the disk is gone for good, run there, as root: rm " + words.Argument(note)

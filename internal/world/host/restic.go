@@ -37,7 +37,7 @@ func (l ResticLink) attachToCommand(c ssh.Command) ssh.Command {
 // returns fresh. With an empty fresh, nothing is stored.
 func (h *Host) ResticPassword(ctx context.Context, machineID, name, fresh string) (string, error) {
 	if name == "" || strings.ContainsAny(name, "/\x00\n") {
-		return "", errors.New("host: " + name + " is no name of a password")
+		return "", errors.New("host: " + name + " is not a valid password name")
 	}
 	out, err := h.Output(ctx, ssh.Command{
 		Script: scripts.EnsureResticPassword, Args: []string{machineID, h.pool.stateDir(), name},

@@ -78,7 +78,7 @@ func TestAKilledDirectRunLeavesNothingInTheWay(t *testing.T) {
 
 func TestADirectRunNeedsItsStorage(t *testing.T) {
 	r := newResticHost(t)
-	if _, err := r.directStream(t.Context(), "cat"); err == nil || !strings.Contains(err.Error(), "can't write to it themselves") {
+	if _, err := r.directStream(t.Context(), "cat"); err == nil || !strings.Contains(err.Error(), "can't write to the repository directly") {
 		t.Errorf("a directory of requeen's machine: %v", err)
 	}
 	r.repo.Store = sharedDirectory{r.repo.Store, r.path("elsewhere")}

@@ -85,7 +85,7 @@ func (h *Host) findOrUploadRestic(ctx context.Context) (string, error) {
 	if errors.As(err, &helperErr) {
 		return "", ResticError(state.ResticLack{
 			Node: seen.Name, Remedy: state.InstallRestic(seen.Name),
-			Reason: fmt.Sprintf("%s has no usable restic, and this machine's can't take its place: %s",
+			Reason: fmt.Sprintf("%s has no usable restic, and this machine's restic can't be used instead: %s",
 				seen.Name, helperErr.diagnostic().Detail),
 		})
 	}

@@ -63,7 +63,7 @@ func TestAHostThatCanHaveNoRestic(t *testing.T) {
 		}, "linux/mips"},
 		"one that fails there": {func(*fakeHost) localRestic {
 			return localRestic{Restic: findLocalRestic("").Restic, binary: &helperFile{path: "/bin/false"}}
-		}, "does not run there"},
+		}, "does not run on the host"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFakeHost(t)

@@ -166,7 +166,7 @@ func TestResticStoresAFileAndAnEmptyDirectory(t *testing.T) {
 	if err := r.restoreSnapshot(added.Snapshots[0]); err != nil || read(t, r.r.Place) != "certificates" {
 		t.Error(err)
 	}
-	if _, _, _, err := r.backUp(DataSource{Path: r.path("missing")}, ""); err == nil || !strings.Contains(err.Error(), "no directory") {
+	if _, _, _, err := r.backUp(DataSource{Path: r.path("missing")}, ""); err == nil || !strings.Contains(err.Error(), "neither a directory") {
 		t.Errorf("a missing directory: %v", err)
 	}
 }

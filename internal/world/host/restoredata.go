@@ -97,13 +97,13 @@ func (r DataRestore) validate() error {
 	case err != nil:
 		return err
 	case likeUnpacked(r.ID):
-		return fmt.Errorf("host: restore ID %q is like the name of an unpacked directory", r.ID)
+		return fmt.Errorf("host: restore ID %q looks like the name of an unpacked directory", r.ID)
 	case r.MachineID == "" || strings.ContainsAny(r.MachineID+r.SHA256, "\n\r\x00"):
 		return errors.New("host: a restore without a machine ID can't be guarded")
 	case r.Unused == nil:
-		return errors.New("host: nobody says whether the place is in use")
+		return errors.New("host: the check whether the target is in use is missing")
 	case !path.IsAbs(r.Place) || path.Clean(r.Place) != r.Place || path.Dir(r.Place) == r.Place || strings.ContainsAny(r.Place, "\n\r\x00"):
-		return fmt.Errorf("host: %q is no place for data", r.Place)
+		return fmt.Errorf("host: %q is not a valid data location", r.Place)
 	}
 	return nil
 }

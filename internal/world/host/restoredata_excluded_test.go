@@ -70,7 +70,7 @@ func TestWhichExcludedFilesStay(t *testing.T) {
 
 func TestAnExcludedFileWithoutADirectoryIsRefused(t *testing.T) {
 	err := runExcludedSubcommand([]string{"prepare", backupExclusions{Exclude: []string{"*.log"}}.helperArgument(), treeWith(t, "a/b/c.log", ""), treeWith(t, "a", "")}, io.Discard)
-	if err == nil || !strings.Contains(err.Error(), "a/b/c.log lies in a,") {
+	if err == nil || !strings.Contains(err.Error(), "a/b/c.log is in a,") {
 		t.Error(err)
 	}
 }

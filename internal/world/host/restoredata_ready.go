@@ -28,7 +28,7 @@ func (h *Host) ReadyData(ctx context.Context, r DataRestore) error {
 func (r DataRestore) names() error {
 	err := errors.Join(checkName("restore ID", r.ID), checkName("cluster", r.Cluster))
 	if err == nil && (r.MachineID == "" || !path.IsAbs(r.Place)) {
-		err = fmt.Errorf("host: %q is no place for data, or no machine ID was given", r.Place)
+		err = fmt.Errorf("host: %q is not a valid data location, or no machine ID was given", r.Place)
 	}
 	return err
 }

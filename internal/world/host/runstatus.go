@@ -16,7 +16,7 @@ import (
 )
 
 // errCutShort says that a script's answer does not end as it should.
-var errCutShort = errors.New("host: the answer was cut short")
+var errCutShort = errors.New("host: the answer was truncated")
 
 // BackupStatus tells how far a run is; found is false when the host has none of
 // this ID. While its unit has the engine down, the host takes up to five seconds

@@ -193,7 +193,7 @@ func (h *Host) PutSchedule(ctx context.Context, s Schedule) error {
 // brings back first what it has stopped. It may be called again.
 func (h *Host) TakeSchedule(ctx context.Context, cluster, backup, machineID string, token uint64) error {
 	if !scheduleLabel.MatchString(cluster) || !scheduleLabel.MatchString(backup) {
-		return errors.New("host: a schedule without the labels of its blocks")
+		return errors.New("host: the schedule has no block labels")
 	}
 	args := []string{h.pool.stateDir(), systemd.ScheduleName(cluster, backup), cluster, strconv.FormatUint(token, 10), machineID}
 	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.RemoveSchedule, Args: args, Root: true}))

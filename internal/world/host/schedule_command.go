@@ -35,10 +35,10 @@ type CommandResult struct {
 // the result, not as an error.
 func (h *Host) RunAsSchedule(ctx context.Context, c ScheduleCommand) (CommandResult, error) {
 	if !scheduleLabel.MatchString(c.Cluster) || !scheduleLabel.MatchString(c.Backup) {
-		return CommandResult{}, errors.New("host: a schedule without the labels of its blocks")
+		return CommandResult{}, errors.New("host: the schedule has no block labels")
 	}
 	if slices.ContainsFunc(c.Args, func(word string) bool { return strings.Contains(word, "\n") }) {
-		return CommandResult{}, errors.New("host: a schedule's command with a line break")
+		return CommandResult{}, errors.New("host: the schedule's command has a line break")
 	}
 	seconds := max(int(c.Timeout/time.Second), 1)
 	args := []string{h.pool.stateDir(), systemd.ScheduleName(c.Cluster, c.Backup), strconv.Itoa(seconds)}

@@ -100,7 +100,7 @@ func (h *Host) Rehearse(ctx context.Context, s Schedule) (r RehearsalResult, err
 	})
 	if err == nil && json.Unmarshal([]byte(out.Stdout), &r) != nil {
 		stderr := strings.Join(strings.Fields(out.Stderr), " ")
-		err = fmt.Errorf("requeen ended there with status %d: %s", out.Status, stderr)
+		err = fmt.Errorf("requeen exited on the host with status %d: %s", out.Status, stderr)
 	}
 	return r, err
 }

@@ -103,7 +103,7 @@ func checkMember(header *tar.Header) error {
 	clean := path.Clean(header.Name)
 	if clean != "swarm" && !strings.HasPrefix(clean, "swarm/") || clean == completeName ||
 		strings.Contains("/"+header.Name+"/", "/../") {
-		return fmt.Errorf("%q does not belong into a swarm directory", header.Name)
+		return fmt.Errorf("%q does not belong in a swarm directory", header.Name)
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func (s Surgery) validate() error {
 	case err != nil:
 		return err
 	case strings.HasSuffix(s.ID, ".new") || strings.Contains(s.ID, ".part."):
-		return fmt.Errorf("host: recovery ID %q is like the name of a staged directory", s.ID)
+		return fmt.Errorf("host: recovery ID %q looks like the name of a staged directory", s.ID)
 	case s.MachineID == "":
 		return errors.New("host: a recovery without a machine ID can't be guarded")
 	case strings.ContainsAny(s.MachineID+s.CertificateSHA256, "\n\r\x00"):
@@ -135,7 +135,7 @@ func (h *Host) asideOf(value string, err error) (string, error) {
 	}
 	b, err := base64.StdEncoding.DecodeString(value)
 	if err != nil {
-		return "", fmt.Errorf("%s: the set-aside's path is unreadable: %w", h.Target().Name, err)
+		return "", fmt.Errorf("%s: the path of the set-aside directory is unreadable: %w", h.Target().Name, err)
 	}
 	return string(b), nil
 }

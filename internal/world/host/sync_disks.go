@@ -60,7 +60,7 @@ func (d Disks) Sync(ctx context.Context, began time.Time) error {
 func (d Disks) Load(ctx context.Context, ids []string, load func() error) error {
 	for _, id := range ids {
 		if !state.IsImageID(id) {
-			return fmt.Errorf("host: %q is no ID of an image", id)
+			return fmt.Errorf("host: %q is not an image ID", id)
 		}
 	}
 	_, err := d.runSyncScript(ctx, append([]string{"begin"}, ids...)...)

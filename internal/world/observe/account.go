@@ -74,8 +74,9 @@ func heldBeside(rows []row, best *row, id string) bool {
 // down. It answers, and tells nothing of that one, whose logs are to be read.
 func begunBeside(best *row, id string) *state.Problem {
 	return &state.Problem{Code: codeSwarm,
-		Text:   fmt.Sprintf("%s answers for the swarm %s, and other managers hold the state of %s, which cluster.id names", best.host.Name, best.account.ID, id),
-		Remedy: "Bring the managers of the declared swarm back, then look again."}
+		Text: fmt.Sprintf("%s is a manager of swarm %s, but other managers hold the state of swarm %s, "+
+			"which cluster.id names", best.host.Name, best.account.ID, id),
+		Remedy: "Bring the managers of the declared swarm back, then try again."}
 }
 
 // lockOf is the cluster's lock with its time by the operator's clock: it was written by
@@ -98,8 +99,9 @@ func lockOf(rows []row, best *row) *state.Lock {
 // for up to 20 s: what it tells is no account of the swarm.
 func deposed(name string, up, managers int) *state.Problem {
 	return &state.Problem{Code: codeSwarm,
-		Text:   fmt.Sprintf("%s still calls itself leader, but sees %d of %d managers, which is no quorum: it can't change anything any more", name, up, managers),
-		Remedy: "Bring the missing managers back, then look again. An election can take two minutes."}
+		Text: fmt.Sprintf("%s still reports itself as the leader, but sees %d of %d managers, "+
+			"which is not a quorum: it can no longer change anything", name, up, managers),
+		Remedy: "Bring the missing managers back, then try again. An election can take two minutes."}
 }
 
 // best is the account that is taken: of the declared cluster before another, of a declared
@@ -199,19 +201,21 @@ func (l *look) told(parent context.Context, r *row) bool {
 }
 
 func cutShort() *state.Problem {
-	return &state.Problem{Code: codeSwarm, Text: "the look was cut short before a manager had told the swarm", Remedy: "Look again."}
+	return &state.Problem{Code: codeSwarm, Text: "the observation was interrupted before a manager reported the " +
+		"swarm's state", Remedy: "Try again."}
 }
 
 // noAccount is why there is no account. Of a manager it names only what its engine said when it was
 // asked for one: what else is wrong with a host stands with that host.
 func noAccount(rows []row) *state.Problem {
-	p := &state.Problem{Code: codeSwarm, Text: "no manager answers for the swarm", Remedy: "Declare the swarm's managers as nodes with role = \"manager\"."}
+	p := &state.Problem{Code: codeSwarm, Text: "no manager reports the swarm's state",
+		Remedy: "Declare the swarm's managers as nodes with role = \"manager\"."}
 	var parts []string
 	leaderless := false
 	for _, r := range rows {
 		worker := r.host.Engine.Active() && !r.host.Engine.ControlAvailable
 		if r.role == state.RoleManager && !worker || r.asked {
-			p.Remedy = "Bring one of the managers back, then look again."
+			p.Remedy = "Bring one of the managers back, then try again."
 		}
 		switch {
 		case isLeaderless(r.err):

@@ -103,7 +103,7 @@ func TestASwarmBegunBesideTheDeclaredOne(t *testing.T) {
 	}
 	w.machines["m3"].engine.swarm.ID = begun
 	s := observe(t, cfg, w)
-	if s.Swarm != nil || s.SwarmProblem == nil || !strings.Contains(s.SwarmProblem.Text, "m3 answers for the swarm "+begun) {
+	if s.Swarm != nil || s.SwarmProblem == nil || !strings.Contains(s.SwarmProblem.Text, "m3 is a manager of swarm "+begun) {
 		t.Errorf("swarm %+v, problem %+v", s.Swarm, s.SwarmProblem)
 	}
 	if id := s.Host("m3").Engine.ClusterID; id != begun {
@@ -239,7 +239,7 @@ func TestNoAccountRepeatsNoHost(t *testing.T) {
 	w.machines["m6"].engine.info = state.Engine{LocalNodeState: "pending", SwarmError: "no peers"}
 	cfg.Nodes[6].Connection.None = true
 	s := observe(t, cfg, w)
-	want := "no manager answers for the swarm"
+	want := "no manager reports the swarm's state"
 	if s.Swarm != nil || s.SwarmProblem == nil || s.SwarmProblem.Text != want || s.SwarmProblem.Code != diag.NotHealthy {
 		t.Errorf("problem %+v", s.SwarmProblem)
 	}

@@ -42,7 +42,8 @@ func (l *look) volume(parent context.Context, r *row, name string) state.Volume 
 	defer cancel()
 	v, err := within(ctx, func(ctx context.Context) (state.Volume, error) { return r.engine.Volume(ctx, name) })
 	if err != nil {
-		return state.Volume{Name: name, Problem: &state.Problem{Text: plain(err), Remedy: "Look again once the engine answers."}}
+		return state.Volume{Name: name, Problem: &state.Problem{Text: plain(err),
+			Remedy: "Try again once the engine answers."}}
 	}
 	return v
 }

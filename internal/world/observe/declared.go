@@ -19,8 +19,9 @@ const observeAgain = "Observe again with this configuration, where the hosts can
 func Declared(cfg *schema.Config, recorded *state.State) (*state.State, error) {
 	if recorded.Cluster != cfg.Cluster.Name {
 		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "The observation is of another cluster",
-			Detail: fmt.Sprintf("It is of the cluster %q, and the configuration is that of %q. Nothing was planned.", recorded.Cluster, cfg.Cluster.Name),
-			Remedy: "name the observation of this cluster, or go to the other's configuration with -chdir"}
+			Detail: fmt.Sprintf("It was made for cluster %q, but the configuration declares cluster %q. "+
+				"Nothing was planned.", recorded.Cluster, cfg.Cluster.Name),
+			Remedy: "use an observation of this cluster, or select the other cluster's configuration with -chdir"}
 	}
 	st := *recorded
 	st.Hosts = make([]state.Host, 0, len(cfg.Nodes))
@@ -43,11 +44,12 @@ func declaredHost(n schema.Node, seen *state.Host) state.Host {
 	case n.Connection.None:
 		return none
 	case seen == nil:
-		none.Problem = problem(codeUnreachable, n.Name, "it is not in the observation, which was made before it was declared", observeAgain)
+		none.Problem = problem(codeUnreachable, n.Name, "it was declared after the observation was made", observeAgain)
 		return none
 	case seen.Target != none.Target:
 		none.Problem = problem(codeUnreachable, n.Name,
-			fmt.Sprintf("it is declared to be reached as %s, and was observed as %s, which may be another machine", none.Target, seen.Target), observeAgain)
+			fmt.Sprintf("its declared connection is %s, but it was observed at %s, which may be another machine",
+				none.Target, seen.Target), observeAgain)
 		return none
 	}
 	h := *seen
@@ -59,7 +61,7 @@ func declaredRepository(r schema.Repository, seen *state.Repository) state.Repos
 	none := state.Repository{Name: r.Name, URL: bare(r.URL), Backups: []state.Backup{}}
 	switch {
 	case seen == nil:
-		none.Problem = problem(codeRepository, "", "it is not in the observation, which was made before it was declared", observeAgain)
+		none.Problem = problem(codeRepository, "", "it was declared after the observation was made", observeAgain)
 		return none
 	case bare(seen.URL) != none.URL:
 		none.Problem = problem(codeRepository, "", fmt.Sprintf("it is declared at %s, but was observed at %s", none.URL, seen.URL), observeAgain)

@@ -41,9 +41,9 @@ func TestDeclaredOtherwise(t *testing.T) {
 		wants state.Presence
 	}{
 		"another way":    {func(c *schema.Config) { c.Nodes[0].Connection.SSH.Host = "else" }, "m1", "may be another machine", state.Unknown},
-		"another user":   {func(c *schema.Config) { c.Nodes[0].Connection.SSH.User = "ops" }, "m1", "as ops@m1, and was observed as root@m1", state.Unknown},
+		"another user":   {func(c *schema.Config) { c.Nodes[0].Connection.SSH.User = "ops" }, "m1", "is ops@m1, but it was observed at root@m1", state.Unknown},
 		"no connection":  {func(c *schema.Config) { c.Nodes[0].Connection = schema.Connection{None: true} }, "m1", "", state.Unknown},
-		"a new node":     {func(c *schema.Config) { c.Nodes = append(c.Nodes, node("m4", schema.RoleManager)) }, "m4", "not in the observation", state.Unknown},
+		"a new node":     {func(c *schema.Config) { c.Nodes = append(c.Nodes, node("m4", schema.RoleManager)) }, "m4", "declared after the observation", state.Unknown},
 		"become":         {func(c *schema.Config) { c.Nodes[0].Connection.Become = "sudo" }, "m1", "", state.Present},
 		"an address":     {func(c *schema.Config) { c.Nodes[0].Address = "10.9.9.9" }, "m1", "", state.Present},
 		"another label":  {func(c *schema.Config) { c.Nodes[0].Labels = map[string]string{"zone": "b"} }, "m1", "", state.Present},
@@ -88,7 +88,7 @@ func TestDeclaredRepositories(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, says := range map[string]string{"nas": "was observed at file:///srv/backups", "new": "not in the observation", "s3": ""} {
+	for name, says := range map[string]string{"nas": "was observed at file:///srv/backups", "new": "declared after the observation", "s3": ""} {
 		r := got.Repository(name)
 		if r == nil || (r.Problem == nil) != (says == "") || (r.Looked == state.Present) != (says == "") {
 			t.Errorf("%s: %+v", name, r)

@@ -26,7 +26,8 @@ func (l *look) certificate(h *state.Host, pem []byte) {
 	cluster, role, node, expiry, err := l.ports.inspect(pem)
 	if err != nil {
 		h.SwarmDir.Problem = problem(codeDisk, h.Name, "its node certificate can't be read: "+plain(err),
-			"Look at certificates/swarm-node.crt in the swarm directory on that host; don't start its engine meanwhile.")
+			"Check certificates/swarm-node.crt in the swarm directory on that host. "+
+				"Don't start its engine until the file is readable.")
 		return
 	}
 	h.SwarmDir.ClusterID, h.SwarmDir.Role, h.SwarmDir.NodeID = cluster, role, node
@@ -62,9 +63,9 @@ func (l *look) elsewhere(ctx context.Context, n schema.Node, m machine, r *row, 
 		r.root = second.dataRoot
 		return
 	}
-	text := "the engine keeps its data in " + root + ", which is not where the swarm directory was looked for"
+	text := "the engine keeps its data in " + root + ", but requeen looked for the swarm directory elsewhere"
 	if err != nil && ctx.Err() == nil {
-		text += "; a second look failed: " + plain(err)
+		text += "; a second attempt failed: " + plain(err)
 	}
 	r.host.SwarmDir = state.SwarmDir{Problem: problem(codeDisk, n.Name, text,
 		"Set engine { data_root } of this node to "+root+", or leave it out.")}

@@ -26,8 +26,10 @@ func elsewhere(s *state.State) {
 				dir := r.FirstUse.Directory
 				r.Looked, r.FirstUse, r.Backups, r.Room = state.Absent, nil, nil, nil
 				r.Problem = &state.Problem{Code: diag.RepositoryElsewhere,
-					Text: fmt.Sprintf("the schedule of backup %s on %s keeps backups in %s, and there are none in that directory as the machine sees it that runs requeen", made.Backup, h.Name, dir),
-					Remedy: fmt.Sprintf("Mount the disk or share that belongs there; where it is on %s alone, run requeen there. If this machine is to have a repository of its own: %s",
+					Text: fmt.Sprintf("the schedule of backup %q on %s stores backups in %s, "+
+						"but that directory has no backups on the machine that runs requeen", made.Backup, h.Name, dir),
+					Remedy: fmt.Sprintf("Mount the repository's disk or share. If it is only available on %s, "+
+						"run requeen there. To give this machine its own repository: %s",
 						h.Name, layout.TouchCommand(dir))}
 			}
 		}

@@ -41,7 +41,7 @@ func problem(code, node, text, remedy string) *state.Problem {
 }
 
 // errUnfinished is a host that let us in and did not get done with the look.
-var errUnfinished = errors.New("it let us in, but the look at it did not get done")
+var errUnfinished = errors.New("the login succeeded, but inspecting the host did not finish")
 
 func unfinished(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
@@ -94,7 +94,7 @@ func hostProblem(h *state.Host, err error) *state.Problem {
 		text = strings.TrimPrefix(text, row.Title+": ")
 	}
 	if errors.Is(err, errUnfinished) {
-		remedy = "The host is overloaded, or a disk or mount there hangs: look at that, then look again."
+		remedy = "The host is overloaded, or one of its disks or mounts hangs. Check the host, then try again."
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		text = h.Target + ": " + text

@@ -80,7 +80,7 @@ func TestADeadHostDelaysNothing(t *testing.T) {
 			state.Absent, codeUnreachable, "root@m2: no answer within 15s"},
 		"hangs in the look": {func(_ *testing.T, m *fakeMachine) {
 			m.probe = func(ctx context.Context, _ probe) (facts, error) { return facts{}, hangs(ctx) }
-		}, state.Present, codeDisk, "root@m2: it let us in, but the look at it did not get done: no answer within 15s"},
+		}, state.Present, codeDisk, "root@m2: the login succeeded, but inspecting the host did not finish: no answer within 15s"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -32,7 +32,8 @@ func (l *look) remembered(ctx context.Context, rows []row, repositories []state.
 		case !runs && len(r.otherRoots) > 0:
 			other := r.otherRoots[0]
 			r.host.SwarmDir = state.SwarmDir{Problem: problem(codeDisk, r.host.Name,
-				fmt.Sprintf("%s holds no swarm's state, and %s does", r.root, other), host.OtherRoot(other, r.root, r.rootTold))}
+				fmt.Sprintf("%s holds no swarm state, but %s does", r.root, other),
+				host.OtherRoot(other, r.root, r.rootTold))}
 		}
 	}
 }
@@ -67,7 +68,8 @@ func (l *look) lookWhereItWas(ctx context.Context, r *row, root, backup string) 
 	if (err == nil || errors.Is(err, host.ErrIncomplete)) && (holdsNone(d) || there.rootGone) {
 		return false
 	}
-	text := fmt.Sprintf("%s holds no swarm's state, and %s, where its engine kept its data when backup %s was made, may hold it", r.root, root, backup)
+	text := fmt.Sprintf("%s holds no swarm state, but %s, where its engine kept its data when backup %s was made, "+
+		"may hold it", r.root, root, backup)
 	remedy := host.OtherRoot(root, r.root, r.rootTold || r.host.Engine.DataRoot != "")
 	if d.Presence == state.Unknown && d.Problem != nil { // such as a disk that is not mounted: nothing there can be renamed
 		text, remedy = text+": "+d.Problem.Text, d.Problem.Remedy

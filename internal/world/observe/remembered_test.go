@@ -46,7 +46,7 @@ func TestWhereAnEngineKeptItsData(t *testing.T) {
 		"it is not needed any more":   {told, at("/data", state.Present), state.Unknown, "may hold it", ": mv /data/swarm /data/swarm.old", 2},
 		"all was moved":               {told, at("/data", state.Absent), state.Absent, "", "", 2},
 		"its disk is not mounted":     {told, unmounted, state.Unknown, "may hold it: /data is not mounted", "Mount it.", 2},
-		"a usual root holds it":       {beside("/srv"), at("/data", state.Absent), state.Unknown, "/srv holds no swarm's state, and /usual does", "Set data-root back to /usual in", 2},
+		"a usual root holds it":       {beside("/srv"), at("/data", state.Absent), state.Unknown, "/srv holds no swarm state, but /usual does", "Set data-root back to /usual in", 2},
 		"a new disk, a leftover":      {beside("/data"), facts{}, state.Absent, "", "", 1},
 		"the host can't tell a place": {unplaced, facts{}, state.Unknown, "not known; it was /data when backup new was made", `Write "/data".`, 1},
 	} {

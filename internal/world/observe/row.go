@@ -151,7 +151,7 @@ func (l *look) take(h *state.Host, f facts) {
 	l.certificate(h, f.certificate)
 	addresses(h, f.stateFile)
 	if h.SwarmDir.Presence == state.Unknown && h.SwarmDir.Problem == nil {
-		h.SwarmDir.Problem = problem(codeDisk, h.Name, "whether there is a swarm directory could not be found out", "")
+		h.SwarmDir.Problem = problem(codeDisk, h.Name, "it is unknown whether the host has a swarm directory", "")
 	}
 }
 

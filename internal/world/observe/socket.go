@@ -66,8 +66,10 @@ func (l *look) ready(parent context.Context, m machine, r *row) bool {
 func unready(node, socket string, err error) state.Engine {
 	e := unanswered(node, socket, err)
 	if e.Answered == state.Absent {
-		e = state.Engine{Problem: problem(codeUnreachable, node, "the helper that reaches "+socket+" could not be put there: "+plain(err),
-			"Look at the line to that host and at the room under /var/lib/requeen there. connection { timeout } says how long requeen waits.")}
+		e = state.Engine{Problem: problem(codeUnreachable, node,
+			"the helper that reaches "+socket+" could not be copied to the host: "+plain(err),
+			"Check the connection to that host and its free space in /var/lib/requeen. "+
+				"connection { timeout } sets how long requeen waits.")}
 	}
 	return e
 }
@@ -179,16 +181,16 @@ func notDialled(node string, s state.Service) (e state.Engine, may bool) {
 	case "active", "activating", "reloading", "refreshing":
 		return e, true
 	case "":
-		text, remedy := "whether "+s.Unit+" runs is unknown, and dialling its socket could start it", ""
+		text, remedy := "it is unknown whether "+s.Unit+" is running, and connecting to its socket could start it", ""
 		if s.Unit == "" {
-			text = "no unit of an engine was found, and dialling the socket could start one"
+			text = "no systemd unit for Docker was found, and connecting to the socket could start an engine"
 			remedy = "Set engine { service } of this node to the systemd unit that runs its engine."
 		}
 		if s.Unit == "" && s.NoClient {
 			text, remedy = "Docker is not installed", "Install Docker on that host, and don't run docker swarm init. Then plan again."
 		}
 		if s.FileState == "masked" {
-			text = "the unit of its engine is masked, and is not dialled or started"
+			text = "the unit of its engine is masked, so requeen neither connects to the engine nor starts it"
 			remedy = "Run systemctl unmask on that host, unless it is masked on purpose."
 		}
 		return state.Engine{Problem: problem(codeEngine, node, text, remedy)}, false
@@ -204,7 +206,7 @@ func notDialled(node string, s state.Service) (e state.Engine, may bool) {
 // refuses or hangs says something about the engine; a connection to the host
 // that broke, or a socket that may not be opened, does not.
 func unanswered(node, socket string, err error) state.Engine {
-	text := socket + " gives no answer: " + plain(err)
+	text := socket + " does not answer: " + plain(err)
 	var helper *host.HelperError
 	switch {
 	case errors.As(err, &helper):

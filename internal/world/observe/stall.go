@@ -65,7 +65,7 @@ func (l *look) detectStalledSwarm(ctx context.Context, rows []row, s *state.Stat
 	s.Swarm = nil
 	s.SwarmProblem = &state.Problem{
 		Code: diag.Stalled, Remedy: diag.Remedy(diag.Stalled),
-		Text: fmt.Sprintf("%s leads, but the swarm commits no writes: its log does not get to %s, "+
+		Text: fmt.Sprintf("%s is the leader, but the swarm commits no writes: its Raft log does not reach %s, "+
 			"and the quorum depends on that", leader.Name, strings.Join(s.Stall.Behind, " and ")),
 	}
 }

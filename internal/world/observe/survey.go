@@ -72,7 +72,7 @@ func (l *look) surveyOne(parent context.Context, m machine, h *state.Host) {
 	}
 	if err != nil {
 		h.SwarmDir.RaftProblem = problem(codeDisk, h.Name, "its raft log could not be read: "+plain(err),
-			"Look at the raft directory on that host; what it holds may be the furthest that there is.")
+			"Check the raft directory on that host. It may hold the newest state of the swarm.")
 		return
 	}
 	h.SwarmDir.Raft, h.SwarmDir.Store = &read.report, read.store

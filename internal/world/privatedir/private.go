@@ -32,7 +32,7 @@ const privatePrefix = "requeen-private-"
 
 func noPrivate(why string, cause error) error {
 	return &repoerr.Error{
-		Kind: repoerr.ErrNoPrivate, What: "no private directory in memory can be made", Cause: cause, Why: why,
+		Kind: repoerr.ErrNoPrivate, What: "a private memory-backed directory can't be created", Cause: cause, Why: why,
 		Remedy: "mount a tmpfs on /dev/shm (in a container: --tmpfs /dev/shm or --shm-size), or set XDG_RUNTIME_DIR to a directory on one; requeen never falls back to a disk",
 	}
 }
@@ -40,10 +40,10 @@ func noPrivate(why string, cause error) error {
 func noRoom(dir string, want, have int64, where string) error {
 	return &repoerr.Error{
 		Kind: repoerr.ErrNoRoom,
-		What: fmt.Sprintf("%s has room for %s in %s, and %s are needed", dir, size(have), where, size(want)),
+		What: fmt.Sprintf("%s has %s free in %s, but needs %s", dir, size(have), where, size(want)),
 		Why:  "Opening and verifying a backup needs its plaintext in memory, never on a disk",
 		Remedy: "mount -o remount,size=" + strings.ReplaceAll(size(2*want), " ", "") + " on that tmpfs (in a container: --shm-size), free memory, " +
-			"or run it on a machine with more",
+			"or use a machine with more memory",
 	}
 }
 

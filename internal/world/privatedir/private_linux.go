@@ -48,7 +48,7 @@ func New(ctx context.Context, prefix string) (*Directory, error) {
 	}
 	dir, owner, err := makeOwned(place, prefix)
 	if err != nil {
-		return nil, noPrivate("The directory can't be made", err)
+		return nil, noPrivate("The directory can't be created", err)
 	}
 	p := &Directory{dir: dir, owner: owner}
 	if p.janitor, err = startJanitor(ctx, dir); err == nil {
@@ -56,7 +56,7 @@ func New(ctx context.Context, prefix string) (*Directory, error) {
 	}
 	if err != nil {
 		_ = p.Close()
-		return nil, noPrivate("Without the process that removes it, it could outlive this one", err)
+		return nil, noPrivate("Without its cleanup process, the directory could be left behind", err)
 	}
 	return p, nil
 }
@@ -85,7 +85,7 @@ func (p *Directory) Close() error {
 func (p *Directory) EnsureRoom(bytes int64) error {
 	free, err := freeBytes(p.dir)
 	if err != nil {
-		return noPrivate("Its room can't be told", err)
+		return noPrivate("Its free space can't be determined", err)
 	}
 	if free < bytes {
 		return noRoom(p.dir, bytes, free, "its file system")
@@ -131,7 +131,7 @@ func choosePlace() (string, error) {
 // which nobody else can rename it away.
 func usable(dir string) error {
 	if !inMemory(dir) {
-		return fmt.Errorf("%s is no tmpfs or ramfs", dir)
+		return fmt.Errorf("%s is not a tmpfs or ramfs", dir)
 	}
 	info, err := os.Stat(dir)
 	if err != nil {
@@ -189,7 +189,7 @@ func makeOwned(place, prefix string) (string, *os.File, error) {
 			return "", nil, err
 		}
 	}
-	return "", nil, errors.New("it was removed ten times while it was made")
+	return "", nil, errors.New("it was removed ten times while it was being created")
 }
 
 var errOwned = errors.New("another process owns it")
@@ -295,7 +295,7 @@ func CheckSystem() error { return nil }
 func newIn(place, prefix string) (*Directory, error) {
 	dir, owner, err := makeOwned(place, prefix)
 	if err != nil {
-		return nil, noPrivate("The directory can't be made", err)
+		return nil, noPrivate("The directory can't be created", err)
 	}
 	p := &Directory{dir: dir, owner: owner}
 	if err := os.Mkdir(p.Dir(), 0o700); err != nil {

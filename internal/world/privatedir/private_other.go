@@ -26,7 +26,7 @@ func New(context.Context, string) (*Directory, error) { return nil, CheckSystem(
 // CheckSystem returns why this system has no such directories.
 func CheckSystem() error {
 	return &repoerr.Error{
-		Kind: repoerr.ErrNoPrivate, What: "no private directory in memory can be made", Cause: errNotLinux,
+		Kind: repoerr.ErrNoPrivate, What: "a private memory-backed directory can't be created", Cause: errNotLinux,
 		Why:    "Decrypted state must not reach a disk",
 		Remedy: "run requeen on Linux, or in its container image",
 	}

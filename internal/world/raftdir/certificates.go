@@ -22,8 +22,8 @@ const (
 )
 
 const (
-	whyNodeCert = "the engine erases the whole swarm directory when it starts without a good one"
-	whyRootCA   = "the engine makes a new CA when it starts without it, and no node trusts that one"
+	whyNodeCert = "the engine erases the whole swarm directory when it starts without a valid node certificate"
+	whyRootCA   = "without this file, the engine creates a new CA that no node trusts"
 )
 
 // InspectCertificate reads the identity in a swarm-node.crt: the cluster's ID
@@ -32,7 +32,7 @@ const (
 func InspectCertificate(certPEM []byte) (clusterID, role, nodeID string, expiry time.Time, err error) {
 	block, _ := pem.Decode(certPEM)
 	if block == nil || block.Type != "CERTIFICATE" {
-		return "", "", "", time.Time{}, certError("it is no PEM certificate", nil)
+		return "", "", "", time.Time{}, certError("it is not a PEM certificate", nil)
 	}
 	cert, err := x509.ParseCertificate(block.Bytes)
 	if err != nil {
@@ -40,7 +40,8 @@ func InspectCertificate(certPEM []byte) (clusterID, role, nodeID string, expiry 
 	}
 	s := cert.Subject
 	if len(s.Organization) != 1 || len(s.OrganizationalUnit) != 1 || s.Organization[0] == "" || s.CommonName == "" {
-		return "", "", "", time.Time{}, certError("its subject does not tell one cluster, one role and one node", nil)
+		return "", "", "", time.Time{}, certError("its subject does not name exactly one cluster, "+
+			"one role and one node", nil)
 	}
 	apiRole, err := ca.FormatRole(s.OrganizationalUnit[0])
 	if err != nil {
@@ -154,7 +155,8 @@ func checkChain(id *identity, now time.Time) error {
 	id.rootSHA256 = hex.EncodeToString(sum[:])
 	root, err := ca.NewRootCA(id.rootPEM, nil, nil, ca.DefaultNodeCertExpiration, nil)
 	if err != nil {
-		return &Error{Kind: ErrRootCA, File: fileRootCA, What: "swarmkit does not take it as a root CA", Why: whyRootCA, Err: err}
+		return &Error{Kind: ErrRootCA, File: fileRootCA, What: "swarmkit does not accept it as a root CA",
+			Why: whyRootCA, Err: err}
 	}
 	if _, _, err := ca.ValidateCertChain(root.Pool, id.certPEM, true); err != nil && !chainsLater(id.certPEM, id.rootPEM, root.Pool) {
 		what := "it does not chain to " + fileRootCA

@@ -72,7 +72,7 @@ var brokenFiles = map[string]struct {
 			other := raftdirtest.Build(t, filepath.Join(t.TempDir(), "swarm"), raftdirtest.Options{})
 			write(root, string(b.Root)+string(other.Root))(t, b)
 		},
-		kind: raftdir.ErrRootCA, says: "own record",
+		kind: raftdir.ErrRootCA, says: "differs from the root CA",
 	},
 	"key is no PEM":            {hurt: write(key, "x"), kind: raftdir.ErrKeyDamaged},
 	"key of another":           {hurt: fromOther(key), kind: raftdir.ErrKeyMismatch},
@@ -98,7 +98,7 @@ var brokenFiles = map[string]struct {
 	"snapshot above the log": {
 		build: joined,
 		hurt:  func(t *testing.T, b raftdirtest.Built) { fromOther(logs)(t, b) },
-		kind:  raftdir.ErrSnapshotDamaged, says: "not the log's",
+		kind:  raftdir.ErrSnapshotDamaged, says: "does not belong to the log",
 	},
 	"snapshot gone, the log begins with it": {
 		build: joined, hurt: func(t *testing.T, b raftdirtest.Built) { must(t, os.Remove(b.Snap)) }, kind: raftdir.ErrLogDamaged, says: "gap",

@@ -93,7 +93,7 @@ func (e *Error) Unwrap() []error {
 func guarded(failure Error, f func() error) (err error) {
 	defer func() {
 		if recover() != nil {
-			failure.What += " (the decoder gave up on it)"
+			failure.What += " (the decoder crashed on it)"
 			err = &failure
 		}
 	}()

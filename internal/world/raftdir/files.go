@@ -38,7 +38,7 @@ func needDir(dir, file, why string) error {
 		return fileError(file, why, err)
 	}
 	if !info.IsDir() {
-		return &Error{Kind: ErrMissing, File: file, What: "it is no directory", Why: why}
+		return &Error{Kind: ErrMissing, File: file, What: "it is not a directory", Why: why}
 	}
 	return nil
 }
@@ -46,7 +46,7 @@ func needDir(dir, file, why string) error {
 // fileError tells what is not there from what can't be read (safety rule 4).
 func fileError(file, why string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
-		return &Error{Kind: ErrMissing, File: file, What: "it is not there", Why: why}
+		return &Error{Kind: ErrMissing, File: file, What: "it is missing", Why: why}
 	}
 	return &Error{Kind: ErrUnreadable, File: file, What: "it can't be read", Why: why, Err: err}
 }

@@ -85,7 +85,7 @@ func openKey(nodeKeyPEM, unlockKey []byte) (*nodeKey, error) {
 // keyBlock reads a key file, and the unlock key where the file is sealed.
 func keyBlock(nodeKeyPEM, unlockKey []byte) (block *pem.Block, kek []byte, err error) {
 	if block, _ = pem.Decode(nodeKeyPEM); block == nil {
-		return nil, nil, keyError(ErrKeyDamaged, "it is no PEM file")
+		return nil, nil, keyError(ErrKeyDamaged, "it is not a PEM file")
 	}
 	if keyutils.IsEncryptedPEMBlock(block) {
 		kek, err = parseUnlockKey(unlockKey)
@@ -96,11 +96,11 @@ func keyBlock(nodeKeyPEM, unlockKey []byte) (block *pem.Block, kek []byte, err e
 func parseUnlockKey(unlockKey []byte) ([]byte, error) {
 	text := string(bytes.TrimSpace(unlockKey))
 	if text == "" {
-		return nil, keyError(ErrLocked, "it is sealed with an unlock key and none was given")
+		return nil, keyError(ErrLocked, "it is encrypted with an unlock key, but none was given")
 	}
 	kek, err := encryption.ParseHumanReadableKey(text)
 	if err != nil || len(kek) == 0 {
-		return nil, keyError(ErrWrongUnlockKey, "what was given is no unlock key: those begin with SWMKEY-1-")
+		return nil, keyError(ErrWrongUnlockKey, "the given value is not an unlock key, which begins with SWMKEY-1-")
 	}
 	return kek, nil
 }
@@ -149,7 +149,7 @@ func logKey(headers map[string]string, name string, kek []byte) ([]byte, error) 
 	case err != nil && kek != nil:
 		return nil, keyError(ErrWrongUnlockKey, "the unlock key does not open its header "+name)
 	case err != nil:
-		return nil, keyError(ErrKeyDamaged, "its header "+name+" is sealed although the key is not")
+		return nil, keyError(ErrKeyDamaged, "its header "+name+" is encrypted although the key is not")
 	case len(key) == 0:
 		return nil, keyError(ErrKeyDamaged, "its header "+name+" is empty")
 	}

@@ -27,11 +27,11 @@ func proveLoads(ctx context.Context, dir, scratch string, key *nodeKey, h *histo
 	}
 	tmp, err := os.MkdirTemp(scratch, ".verify-")
 	if err != nil {
-		return fmt.Errorf("no scratch directory for the last proof: %w", err)
+		return fmt.Errorf("the scratch directory for the final verification can't be created: %w", err)
 	}
 	defer func() {
 		if rerr := os.RemoveAll(tmp); rerr != nil && err == nil {
-			err = fmt.Errorf("the scratch directory of the last proof is left: %w", rerr)
+			err = fmt.Errorf("the scratch directory of the final verification can't be removed: %w", rerr)
 		}
 	}()
 	for _, sub := range []string{fileWAL, fileSnap} {
@@ -43,7 +43,7 @@ func proveLoads(ctx context.Context, dir, scratch string, key *nodeKey, h *histo
 	return guarded(failure, func() error {
 		snapshot, index, state, err := load(ctx, filepath.Join(tmp, fileRaft), key)
 		if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-			return fmt.Errorf("no room for the last proof: %w", err)
+			return fmt.Errorf("the copy for the final verification can't be written: %w", err)
 		}
 		if err != nil {
 			failure.Err = err

@@ -149,13 +149,14 @@ func Prepare(ctx context.Context, dir, out string, p Preparation) (done Prepared
 		return Prepared{}, err
 	}
 	if err := os.Mkdir(out, 0o700); err != nil {
-		return Prepared{}, fmt.Errorf("no directory for the prepared swarm: %w", err)
+		return Prepared{}, fmt.Errorf("the directory for the prepared swarm can't be created: %w", err)
 	}
 	defer func() {
 		if err != nil {
 			done = Prepared{}
 			if rerr := os.RemoveAll(out); rerr != nil {
-				err = errors.Join(err, fmt.Errorf("what was prepared is left, with secrets in clear: remove it: %w", rerr))
+				err = errors.Join(err, fmt.Errorf("the prepared directory was left behind and contains unencrypted "+
+					"secrets, so remove it: %w", rerr))
 			}
 		}
 	}()
@@ -187,7 +188,7 @@ func (p Preparation) check(out string) ([]uint64, error) {
 		if err == nil {
 			err = fs.ErrExist
 		}
-		return nil, fmt.Errorf("no directory for the prepared swarm: %s: %w", filepath.Base(out), err)
+		return nil, fmt.Errorf("the directory for the prepared swarm can't be created: %s: %w", filepath.Base(out), err)
 	}
 	return parseIDs(p.Removed)
 }
@@ -196,7 +197,8 @@ func (p Preparation) check(out string) ([]uint64, error) {
 func liftedTerm(terms ...uint64) (uint64, error) {
 	highest := slices.Max(terms)
 	if highest > math.MaxUint64-2*termLift {
-		return 0, fmt.Errorf("the raft term %d leaves no room above it: it is not one that elections come to", highest)
+		return 0, fmt.Errorf("the raft term %d is too high to increase, and can't be the result of normal elections",
+			highest)
 	}
 	return highest + termLift, nil
 }

@@ -11,22 +11,22 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-const whyPrepared = "an engine must not be forced on it; this is an error of requeen, and nothing was changed"
+const whyPrepared = "an engine must not be started on it; this is a bug in requeen, and nothing was changed"
 
 // prove reads the prepared directory as any other: Verify passes, this node is
 // its only member, and every object of the source is there.
 func (n *successor) prove(ctx context.Context, out string, p Preparation) (state.RaftReport, error) {
 	r, err := Verify(ctx, out, Options{MinIndex: n.entry.Index, Now: p.Now, Scratch: p.Scratch})
 	if err != nil {
-		return r, fmt.Errorf("what was prepared does not verify: %w", err)
+		return r, fmt.Errorf("the prepared directory fails verification: %w", err)
 	}
 	switch {
 	case !slices.Equal(r.Members, []state.Member{n.member}):
 		return r, preparedError(fileSnap, "its membership is not this node at "+n.member.Addr+" alone")
 	case r.RaftID != n.member.RaftID:
-		return r, preparedError(fileWAL, "it is of raft member "+r.RaftID+" instead of "+n.member.RaftID)
+		return r, preparedError(fileWAL, "it belongs to raft member "+r.RaftID+" instead of "+n.member.RaftID)
 	case r.Epoch != p.Epoch:
-		return r, preparedError(fileSnap, "it is of the epoch "+r.Epoch+" instead of "+p.Epoch)
+		return r, preparedError(fileSnap, "it belongs to epoch "+r.Epoch+" instead of "+p.Epoch)
 	case r.Term != n.entry.Term || r.Term <= p.TermAbove || r.Commit != n.entry.Index || r.SnapshotIndex != n.snapshot.Metadata.Index:
 		return r, preparedError(fileWAL, fmt.Sprintf("it ends at term %d with commit %d, not at %d with %d", r.Term, r.Commit, n.entry.Term, n.entry.Index))
 	}
@@ -41,14 +41,14 @@ func (n *successor) proveContent(ctx context.Context, out string) error {
 		return err
 	}
 	if id.key.pending != nil || !bytes.Equal(id.key.current, n.dek) {
-		return preparedError(fileNodeKey, "it does not have the one key of the log")
+		return preparedError(fileNodeKey, "it does not hold exactly the log's key")
 	}
 	h, err := readHistory(ctx, out, id.key.decrypter())
 	if err != nil {
 		return err
 	}
 	if h.state != n.state || !bytes.Equal(h.metadata, n.metadata) || len(h.entries) != 1 || len(h.entries[0].Data) != 0 {
-		return preparedError(fileWAL, "it does not hold one empty entry behind its snapshot")
+		return preparedError(fileWAL, "it does not hold one empty entry after its snapshot")
 	}
 	var decoded api.Snapshot
 	if h.snapshot == nil || !bytes.Equal(h.snapshot.Data, n.snapshot.Data) || decoded.Unmarshal(h.snapshot.Data) != nil {

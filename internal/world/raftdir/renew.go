@@ -29,7 +29,8 @@ func isCAElsewhere(err error) bool {
 // the root CA that the node has (safety rule 13). The key is in clear.
 func renew(c *api.Cluster, id *identity) (certPEM, keyPEM []byte, err error) {
 	if len(c.Spec.CAConfig.ExternalCAs) > 0 || len(c.RootCA.CAKey) == 0 {
-		return nil, nil, &Error{Kind: ErrExternalCA, File: fileNodeCert, What: "a new one is needed, and the swarm's CA is outside of the swarm", Why: "only that CA can issue a new one"}
+		return nil, nil, &Error{Kind: ErrExternalCA, File: fileNodeCert,
+			What: "a new one is needed, and the swarm's CA is external", Why: "only that CA can issue a new one"}
 	}
 	if c.RootCA.RootRotation != nil {
 		return nil, nil, &Error{Kind: ErrRootRotating, File: fileNodeCert, What: "a new one is needed, and a rotation of the swarm's CA is under way", Why: "the other nodes may not trust what either root issues"}
@@ -62,7 +63,8 @@ func (id *identity) trusts(c *api.Cluster) error {
 	if sameCertificates(c.RootCA.CACert, id.rootPEM) {
 		return nil
 	}
-	return &Error{Kind: ErrRootCA, File: fileRootCA, What: "it is not the root CA that the swarm's own record has", Why: "a certificate of the swarm's CA would not chain to it"}
+	return &Error{Kind: ErrRootCA, File: fileRootCA, What: "it differs from the root CA in the swarm's state",
+		Why: "a certificate of the swarm's CA would not chain to it"}
 }
 
 // proveIssued checks what was issued against the node's own root CA, as the
@@ -73,7 +75,7 @@ func proveIssued(chain, keyPEM []byte, id *identity) error {
 		return err
 	}
 	if clusterID != id.clusterID || role != roleManager || nodeID != id.nodeID {
-		return certError("the new one is not of the same cluster, role and node", nil)
+		return certError("the new one has a different cluster, role or node", nil)
 	}
 	roots, err := ca.NewRootCA(id.rootPEM, nil, nil, ca.DefaultNodeCertExpiration, nil)
 	if err != nil {
@@ -83,7 +85,7 @@ func proveIssued(chain, keyPEM []byte, id *identity) error {
 		return certError("the new one does not chain to "+fileRootCA, err)
 	}
 	if _, err := tls.X509KeyPair(chain, keyPEM); err != nil {
-		return certError("the new one does not fit its key", err)
+		return certError("the new one does not match its key", err)
 	}
 	return nil
 }

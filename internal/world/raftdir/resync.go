@@ -31,7 +31,8 @@ func checkTear(t *tear, h *history) error {
 	}
 	_, last := h.last()
 	commit := uint64(0)
-	failure := Error{Kind: ErrLogDamaged, File: t.name, What: "what follows its torn end can't be decoded", Why: whyLog}
+	failure := Error{Kind: ErrLogDamaged, File: t.name, What: "the data after its incomplete record can't be decoded",
+		Why: whyLog}
 	err = guarded(failure, func() error {
 		commit = commitAfter(content, t.at)
 		return nil
@@ -44,8 +45,9 @@ func checkTear(t *tear, h *history) error {
 	}
 	return &Error{
 		Kind: ErrLogDamaged, File: t.name,
-		What: fmt.Sprintf("it can be read to entry %d, at byte %d, and behind that it says that entry %d was committed", last, t.at, commit),
-		Why:  "an engine would repair it by forgetting what was committed: take another survivor or a backup",
+		What: fmt.Sprintf("it is readable up to entry %d, at byte %d, "+
+			"but a later record says that entry %d was committed", last, t.at, commit),
+		Why: "an engine would repair it by discarding committed entries: use another surviving manager or a backup",
 	}
 }
 

@@ -42,7 +42,7 @@ func parseIDs(texts []string) ([]uint64, error) {
 	for _, t := range texts {
 		id, err := strconv.ParseUint(t, 16, 64)
 		if err != nil || id == 0 {
-			return nil, fmt.Errorf("%q is no raft ID: those are hexadecimal and not zero", t)
+			return nil, fmt.Errorf("%q is not a raft ID, which is a nonzero hexadecimal number", t)
 		}
 		ids = append(ids, id)
 	}

@@ -78,7 +78,7 @@ func openWALFiles(dir string, canStart func(name string) bool) (log walFiles, er
 		return nil, fileError(fileWAL, whyLog, err)
 	}
 	if len(names) == 0 {
-		return nil, &Error{Kind: ErrMissing, File: fileWAL, What: "no log file is in it", Why: missingLogDirConsequence}
+		return nil, &Error{Kind: ErrMissing, File: fileWAL, What: "it contains no log file", Why: missingLogDirConsequence}
 	}
 	for len(names) > 1 && canStart(names[1]) {
 		names = names[1:]

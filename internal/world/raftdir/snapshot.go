@@ -35,7 +35,8 @@ func readSnapshot(dir string, d encryption.Decrypter) (*raftpb.Snapshot, error) 
 			return &failure
 		}
 		if s.Data, err = encryption.Decrypt(s.Data, d); err != nil {
-			return &Error{Kind: ErrLogKey, File: file, What: "it does not open with the log key in " + fileNodeKey, Why: whyNodeKey}
+			return &Error{Kind: ErrLogKey, File: file,
+				What: "it can't be decrypted with the log key in " + fileNodeKey, Why: whyNodeKey}
 		}
 		return nil
 	})

@@ -122,7 +122,7 @@ func (n *successor) changeObjects(src *source, p Preparation, nodeID string) err
 		// differs from the last rotation's begins another.
 		c.Spec.CAConfig.ForceRotate, c.RootCA.LastForcedRotation = 0, 0
 		if err := store.UpdateCluster(tx, c); err != nil {
-			return storeError(fileRaft, "its cluster object can't take the new epoch", err)
+			return storeError(fileRaft, "the new epoch can't be written to its cluster object", err)
 		}
 		node := store.GetNode(tx, src.id.nodeID)
 		if node == nil {

@@ -52,7 +52,8 @@ func (h *survivor) unseal(ctx context.Context, d encryption.Decrypter) error {
 	if h.snapshot != nil {
 		data, err := encryption.Decrypt(h.snapshot.Data, d)
 		if err != nil {
-			return &Error{Kind: ErrLogKey, File: fileSnap, What: "the newest snapshot does not open with the log key in " + fileNodeKey, Why: whyNodeKey}
+			return &Error{Kind: ErrLogKey, File: fileSnap,
+				What: "the newest snapshot can't be decrypted with the log key in " + fileNodeKey, Why: whyNodeKey}
 		}
 		h.snapshot.Data = data
 	}

@@ -49,7 +49,7 @@ func UnsealKey(nodeKeyPEM, unlockKey []byte) ([]byte, error) {
 func clearKey(keyPEM []byte, logKeys map[string][]byte) ([]byte, error) {
 	block, _ := pem.Decode(keyPEM)
 	if block == nil {
-		return nil, keyError(ErrKeyDamaged, "it is no PEM file")
+		return nil, keyError(ErrKeyDamaged, "it is not a PEM file")
 	}
 	block.Headers = map[string]string{headerKEKVersion: "0"}
 	for name, key := range logKeys {

@@ -69,7 +69,7 @@ func Verify(ctx context.Context, dir string, opts Options) (state.RaftReport, er
 	if r.Index < opts.MinIndex {
 		return r, &Error{
 			Kind: ErrBehind, File: fileWAL, What: fmt.Sprintf("it ends at index %d, and the swarm was already at %d", r.Index, opts.MinIndex),
-			Why: "what the swarm wrote in between is not in it",
+			Why: "the swarm's later writes are missing from it",
 		}
 	}
 	return r, proveLoads(ctx, dir, opts.Scratch, id.key, h)
@@ -90,14 +90,17 @@ func verifySwarm(ctx context.Context, id *identity, h *history, r *state.RaftRep
 	}
 	if c.ID != id.clusterID {
 		return &Error{
-			Kind: ErrWrongCluster, File: fileRaft, What: fmt.Sprintf("it holds the cluster %s, and %s is of the cluster %s", c.ID, fileNodeCert, id.clusterID),
+			Kind: ErrWrongCluster, File: fileRaft,
+			What: fmt.Sprintf("it holds the cluster %s, but %s belongs to the cluster %s", c.ID, fileNodeCert,
+				id.clusterID),
 			Why: "certificates and log come from two swarms",
 		}
 	}
 	if !sameCertificates(c.RootCA.CACert, id.rootPEM) {
 		return &Error{
-			Kind: ErrRootCA, File: fileRootCA, What: "it is not the root CA that the swarm's own record has",
-			Why: "the copy fell into the end of a CA rotation, or certificates and log were not copied at one time",
+			Kind: ErrRootCA, File: fileRootCA, What: "it differs from the root CA in the swarm's state",
+			Why: "the copy was made at the end of a CA rotation, or the certificates and the log were " +
+				"copied at different times",
 		}
 	}
 	if err := checkNode(s, id); err != nil {
@@ -146,7 +149,7 @@ func checkNode(s *swarm, id *identity) error {
 	}
 	return &Error{
 		Kind: ErrNotManager, File: fileRaft, What: "the swarm in it " + what + ", whose certificates these are",
-		Why: "a manager that the swarm does not want as one removes its own state when it starts",
+		Why: "a manager that the swarm no longer lists as a manager removes its own state when it starts",
 	}
 }
 
@@ -161,7 +164,7 @@ func checkMember(s *swarm, id *identity) error {
 	case m == nil:
 		what = "does not have this node, raft member %x, in the membership"
 	case m.NodeID != id.nodeID:
-		what = "has raft member %x as another node than the certificate's"
+		what = "has raft member %x under a node ID that differs from the certificate's"
 	case s.removedInTail:
 		what = "ends with the not yet committed removal of this node, raft member %x"
 	default:

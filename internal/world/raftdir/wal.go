@@ -16,7 +16,7 @@ import (
 	"go.uber.org/zap"
 )
 
-const whyLog = "what the swarm wrote last may be lost, and the engine may not start on it"
+const whyLog = "the swarm's latest writes may be lost, and the engine may not start on it"
 
 // history is a raft log and its newest snapshot, decrypted.
 type history struct {
@@ -102,7 +102,8 @@ func decodeToEnd(ctx context.Context, decoder wal.Decoder) (int64, error) {
 		case errors.Is(err, io.ErrUnexpectedEOF):
 			return decoder.LastOffset(), &Error{Kind: ErrLogDamaged, File: fileWAL, What: "a file ends in the middle of a record", Why: whyLog, Err: err}
 		case err != nil:
-			return 0, &Error{Kind: ErrLogDamaged, File: fileWAL, What: "a record does not have its checksum", Why: whyLog, Err: err}
+			return 0, &Error{Kind: ErrLogDamaged, File: fileWAL, What: "a record has a wrong checksum", Why: whyLog,
+				Err: err}
 		case rec.Type == wal.CrcType && !continuesChecksumChain(decoder, rec):
 			return 0, &Error{Kind: ErrLogDamaged, File: fileWAL, What: "a file does not continue the one before it", Why: whyLog}
 		}
@@ -165,7 +166,7 @@ func logError(failure Error, err error) error {
 		failure.What = "an entry is missing: the indexes have a gap"
 	case errors.Is(err, wal.ErrSnapshotNotFound), errors.Is(err, wal.ErrSnapshotMismatch):
 		failure.Kind, failure.File = ErrSnapshotDamaged, fileSnap
-		failure.What = "the newest snapshot is not the log's"
+		failure.What = "the newest snapshot does not belong to the log"
 	}
 	return &failure
 }
@@ -182,7 +183,8 @@ func checkBounds(h *history) error {
 			return &Error{Kind: ErrLogDamaged, File: fileWAL, What: fmt.Sprintf("entry %d follows entry %d", e.Index, index), Why: whyLog}
 		}
 		if e.Term < term {
-			return &Error{Kind: ErrLogDamaged, File: fileWAL, What: fmt.Sprintf("the term falls at entry %d", e.Index), Why: whyLog}
+			return &Error{Kind: ErrLogDamaged, File: fileWAL,
+				What: fmt.Sprintf("the term decreases at entry %d", e.Index), Why: whyLog}
 		}
 		index, term = e.Index, e.Term
 	}
@@ -191,7 +193,7 @@ func checkBounds(h *history) error {
 		return &Error{
 			Kind: ErrCommit, File: fileWAL,
 			What: fmt.Sprintf("its commit index %d is out of range [%d, %d]", commit, snapshot, index),
-			Why:  "the engine panics on such a log; the log and the snapshot were not copied at one time",
+			Why:  "the engine panics on such a log; the log and the snapshot were copied at different times",
 		}
 	}
 	return nil
@@ -205,7 +207,9 @@ func decryptEntries(ctx context.Context, h *history, d encryption.Decrypter) err
 		e := &h.entries[i]
 		data, err := encryption.Decrypt(e.Data, d)
 		if err != nil {
-			return &Error{Kind: ErrLogKey, File: fileWAL, What: fmt.Sprintf("entry %d does not open with the log key in %s", e.Index, fileNodeKey), Why: whyNodeKey}
+			return &Error{Kind: ErrLogKey, File: fileWAL,
+				What: fmt.Sprintf("entry %d can't be decrypted with the log key in %s", e.Index, fileNodeKey),
+				Why:  whyNodeKey}
 		}
 		e.Data = data
 	}

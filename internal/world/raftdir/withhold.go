@@ -199,7 +199,7 @@ func recordRestore(tx store.Tx, cluster string, r state.RestoreRecord) error {
 	name, value := r.Label()
 	labels[name] = value
 	if err := store.UpdateCluster(tx, c); err != nil {
-		return storeError(fileRaft, "its cluster object can't take the record of the restore", err)
+		return storeError(fileRaft, "the restore can't be recorded in its cluster object", err)
 	}
 	return nil
 }

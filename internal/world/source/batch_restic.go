@@ -104,7 +104,7 @@ func (b *batch) runRestic(ctx context.Context, parent string) (snapshot string, 
 		case report.Failure != "":
 			return errors.New(report.Failure)
 		case isIncomplete && len(report.Unread) == 0:
-			return errors.New("restic has not read all files, and does not say why")
+			return errors.New("restic has not read all files, and gave no reason")
 		}
 		return err
 	})

@@ -41,7 +41,7 @@ func checkDump(r io.Reader) error {
 	}
 	for _, kind := range database.Kinds() {
 		if hasLineWithPrefix(head, kind.DumpMarks.Begin) && !bytes.Contains(tail.Kept, []byte(kind.DumpMarks.End)) {
-			return fmt.Errorf("the dump is truncated: it lacks the end of a dump of %s", kind.Title)
+			return fmt.Errorf("the dump is truncated: the end marker of a %s dump is missing", kind.Title)
 		}
 	}
 	return nil

@@ -134,7 +134,7 @@ func (r *Reader) markIfFileStoreChanged(
 	if len(torn) > 0 {
 		d.Disturbed = true
 		out.Fallbacks = append(out.Fallbacks,
-			fmt.Sprintf("%s is not of one moment: %s, in %s", d.ID(), errFileStoreChanged, words.Few(torn, 3)))
+			fmt.Sprintf("%s is not a point-in-time copy: %s, in %s", d.ID(), errFileStoreChanged, words.Few(torn, 3)))
 	}
 	return len(torn) > 0
 }

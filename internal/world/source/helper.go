@@ -194,7 +194,7 @@ func startHelper(ctx context.Context, h host.Machine, machineID, program string)
 	}
 	go func() {
 		err := h.RunReadHelper(session, machineID, program, stdin, stdout)
-		c.err = cmp.Or(err, fmt.Errorf("%s: requeen's helper has ended there: "+
+		c.err = cmp.Or(err, fmt.Errorf("%s: requeen's helper exited on the host: "+
 			"it was killed, or RQ_HELPER names another version", h.Target().Name))
 		_, _ = stdin.CloseWithError(c.err), stdout.Close()
 		close(c.ended)
@@ -249,7 +249,7 @@ func (c *helperClient) call(ctx context.Context, q helperRequest) (helperRespons
 		return a, err
 	}
 	if len(a.Trees) != expectedTreeCount(q, a) || len(a.Located) != len(q.Locate) {
-		return helperResponse{}, errors.New("requeen's helper has answered another question: " +
+		return helperResponse{}, errors.New("requeen's helper sent an unexpected response: " +
 			"RQ_HELPER may name another version")
 	}
 	return a, nil

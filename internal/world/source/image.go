@@ -139,7 +139,7 @@ func (r *Reader) MovesImage(
 	err := r.access.OnEngine(call, node, imageTransferTimeout, f)
 	hasStalled := call.Err() != nil && ctx.Err() == nil
 	if err != nil && hasStalled {
-		return fmt.Errorf("%s: the transfer of the image was given up: %w", node, context.Cause(call))
+		return fmt.Errorf("%s: the transfer of the image was aborted: %w", node, context.Cause(call))
 	}
 	return err
 }

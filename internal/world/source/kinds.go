@@ -42,7 +42,8 @@ func (r *Reader) StoreTogether(
 			return results
 		}
 		node := list[0].Source.Node
-		notes = []string{fmt.Sprintf("the data of %s are stored as full archives, since requeen can't run there: %s",
+		notes = []string{fmt.Sprintf("the data of %s is stored as full archives, "+
+			"because requeen can't run on that host: %s",
 			node, helperErr.Reason())}
 	}
 	for i, req := range list {
@@ -67,7 +68,7 @@ func kindOf(d state.BackupData) (sourceKind, error) {
 	if k, isKnown := sourceKinds[d.Kind]; isKnown {
 		return k, nil
 	}
-	return nil, fmt.Errorf("%s is of a kind that this requeen can't store", d.ID())
+	return nil, fmt.Errorf("%s is of a kind that this version of requeen can't store", d.ID())
 }
 
 type dumpKind struct{}

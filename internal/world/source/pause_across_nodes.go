@@ -76,7 +76,8 @@ func (b *batch) makeReplicatedStoresConsistent(
 			it.result.Data.Member.Moment = pauseID
 			if pauseID == "" {
 				it.result.Fallbacks = append(it.result.Fallbacks, it.result.Data.ID()+
-					" is not of one moment with the other members of its store: they could not be paused together")
+					" was not copied at the same point in time as the other members of its store: "+
+					"they could not be paused together")
 			}
 		}
 		if pauseID != "" {

@@ -274,5 +274,5 @@ func (it *batchItem) markInconsistent(cause error) {
 		db := state.Database{Kind: state.SQLite, Name: it.mountedSQLite.Name, Method: state.ByReading}
 		d.Databases = append(d.Databases, db)
 	}
-	it.result.Fallbacks = append(it.result.Fallbacks, d.ID()+" is not of one moment: "+why)
+	it.result.Fallbacks = append(it.result.Fallbacks, d.ID()+" is not a point-in-time copy: "+why)
 }

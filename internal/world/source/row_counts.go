@@ -118,7 +118,7 @@ func (r *Reader) countRowsOfDatabase(
 	})
 	switch {
 	case db.Kind == state.SQLite && (len(files) == 0 || len(files) > maxSQLiteFiles):
-		return nil, fmt.Errorf("that needs 1 to %d files with a usual ending, such as .db", maxSQLiteFiles)
+		return nil, fmt.Errorf("counting needs 1 to %d files with a common extension, such as .db", maxSQLiteFiles)
 	case db.Kind == state.SQLite:
 		h, err := r.access.Host(d.Node)
 		if err != nil {

@@ -223,7 +223,7 @@ func (r *streamReport) result(s stream, failed error) (streamed, error) {
 	case failed != nil:
 		return streamed{}, failed
 	case o == nil:
-		return streamed{}, fmt.Errorf("%s: requeen's helper has ended there before the end of %s: "+
+		return streamed{}, fmt.Errorf("%s: requeen's helper exited on the host before it finished reading %s: "+
 			"it was killed, or RQ_HELPER names another version", d.Node, d.ID())
 	case o.Read.Size != r.restic.Content:
 		return streamed{}, fmt.Errorf("%s: restic has stored %d of the %d bytes of %s",

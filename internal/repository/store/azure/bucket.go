@@ -54,7 +54,8 @@ func (b *azureBucket) ListPaged(ctx context.Context, o *driver.ListOptions) (*dr
 
 // errNoAzureListing keeps a portal's page from being taken for a container without objects
 // (safety rule 4).
-var errNoAzureListing = repoerr.Plain("the server's answer is no listing", "look whether this machine reaches Azure Blob Storage, and no proxy or portal in between", nil)
+var errNoAzureListing = repoerr.Plain("the server's response is not an object listing",
+	"check that this machine reaches Azure Blob Storage, and that no proxy or captive portal answers instead", nil)
 
 // given is what a pointer leads to; nothing where the service left it out.
 func given[T any](p *T) (value T) {
@@ -84,7 +85,7 @@ func (b *azureBucket) NewRangeReader(ctx context.Context, key string, offset, le
 		}
 	} else if offset > 0 {
 		_ = r.Body.Close()
-		return nil, errors.New("the server does not send the part of an object that it was asked for")
+		return nil, errors.New("the server did not return the requested range of an object")
 	}
 	return &object.Reader{ReadCloser: r.Body, ObjectAttributes: about}, nil
 }

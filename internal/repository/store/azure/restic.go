@@ -16,7 +16,7 @@ func resticSettings(p object.Place, dir string) (map[string]string, error) {
 		key, signature = inConnection("AccountKey"), inConnection("SharedAccessSignature")
 	}
 	if key+signature == "" {
-		return nil, store.NotShared("requeen can hand over an account's key or a SAS token, but no login")
+		return nil, store.NotShared("requeen can pass on an account key or a SAS token, but not a login")
 	}
 	client, err := azureClient(p)
 	if err != nil {
@@ -28,7 +28,7 @@ func resticSettings(p object.Place, dir string) (map[string]string, error) {
 		account, isUsual = strings.CutSuffix(address.Host, ".blob.core.windows.net")
 	}
 	if !isUsual {
-		return nil, store.NotShared("restic 0.14 knows only blob.core.windows.net")
+		return nil, store.NotShared("restic 0.14 supports only blob.core.windows.net")
 	}
 	settings := map[string]string{
 		store.ResticRepository: "azure:" + p.Name + ":/" + dir,

@@ -237,7 +237,8 @@ func (d disks) ofTable() []expected {
 			continue // a directory that is shown at a second place is on no other device
 		}
 		if at := filepath.Clean(unescaped(f[1])); filepath.IsAbs(at) {
-			e := expected{at: at, by: d.table, mount: "mount " + words.Argument(at), forget: "take its line out of " + d.table}
+			e := expected{at: at, by: d.table, mount: "mount " + words.Argument(at),
+				forget: "remove its line from " + d.table}
 			if strings.Contains(f[3], "bind") {
 				e.since = written
 			}

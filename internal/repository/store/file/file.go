@@ -109,7 +109,8 @@ func (w *fileWriter) Write(p []byte) (int, error) {
 	if w.unseen += len(p); w.unseen >= lookEvery {
 		w.unseen = 0
 		if free, err := w.free(); err == nil && free < roomLeft {
-			return 0, fmt.Errorf("%w: %s are left there for whatever else writes", syscall.ENOSPC, words.RoundSize(roomLeft))
+			return 0, fmt.Errorf("%w: the last %s is left free for other programs", syscall.ENOSPC,
+				words.RoundSize(roomLeft))
 		}
 	}
 	return w.file.Write(p)

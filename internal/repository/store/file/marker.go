@@ -50,8 +50,8 @@ func (s *fileStore) look() (used bool, err error) {
 // to a disk is still there below it, as it was on that day.
 func (s *fileStore) uncovered(marker fs.FileInfo) error {
 	if e := s.disks.missing(s.root, marker); e != nil {
-		return s.elsewhere(fmt.Sprintf("nothing is mounted at %s, where %s has a disk or a share", e.at, e.by),
-			e.mount, "; if nothing belongs there any more, "+e.forget)
+		return s.elsewhere(fmt.Sprintf("nothing is mounted at %s, where %s expects a disk or a share", e.at, e.by),
+			e.mount, "; if that mount is no longer needed, "+e.forget)
 	}
 	before, noted, known := s.remembered()
 	if !known || before == "" || mountPoint(before) || !within(before, cmp.Or(mountOf(s.root), "/")) {
@@ -60,8 +60,8 @@ func (s *fileStore) uncovered(marker fs.FileInfo) error {
 	if marker != nil && marker.ModTime().After(noted) {
 		return nil // somebody has said since that the repository lies here
 	}
-	return s.elsewhere("nothing is mounted at "+before+", where the disk or share with it was",
-		"Mount what belongs there", ". If the repository lies in this directory now: "+layout.TouchCommand(s.root))
+	return s.elsewhere("nothing is mounted at "+before+", where the repository's disk or share used to be",
+		"Mount that disk or share", ". If the repository is in this directory now: "+layout.TouchCommand(s.root))
 }
 
 func (s *fileStore) withoutMarker() (used bool, err error) {
@@ -84,11 +84,12 @@ func (s *fileStore) withoutMarker() (used bool, err error) {
 	case remembered && s.isSamePlace(): // somebody has emptied or removed it, and new backups are needed all the more
 		return true, nil
 	case remembered:
-		return false, s.elsewhere("its directory is empty, and there were backups in it before",
-			"Mount the disk or share that belongs there", ". To begin the repository anew instead: "+layout.TouchCommand(s.root))
+		return false, s.elsewhere("its directory is empty, but held backups before",
+			"Mount the repository's disk or share", ". To start a new repository instead: "+layout.TouchCommand(s.root))
 	case errors.Is(err, fs.ErrNotExist) && s.disks.wanted(s.root) != "" && s.disks.onRoot(s.root):
 		return false, s.elsewhere("its directory is missing, and nothing is mounted at "+s.disks.wanted(s.root),
-			"Mount the disk or share that belongs there", ". To keep the backups on this machine's own disk instead: mkdir -p "+words.Argument(s.root))
+			"Mount the repository's disk or share",
+			". To keep the backups on this machine's own disk instead: mkdir -p "+words.Argument(s.root))
 	}
 	return false, nil
 }

@@ -94,9 +94,9 @@ func TestAnUnmountedRepositoryIsNotEmpty(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.note(d.open().inodeMemory(), "0 2") // a real disk is another device
-	d.refuses("no mount point", "Mount the disk", "touch "+d.dir+"/"+layout.MarkerName)
+	d.refuses("no mount point", "Mount the repository's disk", "touch "+d.dir+"/"+layout.MarkerName)
 	d.mkdir(d.dir)
-	d.refuses("an empty directory", "there were backups in it before")
+	d.refuses("an empty directory", "held backups before")
 	if err := os.RemoveAll(filepath.Dir(d.dir)); err != nil {
 		t.Fatal(err)
 	}
@@ -278,7 +278,7 @@ func TestWhoOnlyReadsIsToldToMount(t *testing.T) {
 		}
 		return told.Remedy
 	}
-	const mount = "Mount the disk or share that belongs there"
+	const mount = "Mount the repository's disk or share"
 	if have := remedy(); have != mount {
 		t.Errorf("its directory is missing: %s", have)
 	}
@@ -300,7 +300,7 @@ func TestWhoOnlyReadsIsToldToMount(t *testing.T) {
 		t.Errorf("nothing is mounted over an empty directory: %s", have)
 	}
 	d.mkdir(filepath.Join(d.dir, "prod", testID))
-	if have := remedy(); !strings.Contains(have, "if nothing belongs there any more") {
+	if have := remedy(); !strings.Contains(have, "if that mount is no longer needed") {
 		t.Errorf("nothing is mounted over backups: %s", have)
 	}
 }

@@ -168,7 +168,8 @@ func (b *googleBucket) ListPaged(ctx context.Context, o *driver.ListOptions) (*d
 
 // errNoGoogleListing keeps a portal's page from being taken for a bucket without objects
 // (safety rule 4).
-var errNoGoogleListing = repoerr.Plain("the server's answer is no listing", "look whether this machine reaches Google Cloud Storage, and no proxy or portal in between", nil)
+var errNoGoogleListing = repoerr.Plain("the server's response is not an object listing",
+	"check that this machine reaches Google Cloud Storage, and that no proxy or captive portal answers instead", nil)
 
 // noGoogleBucket makes plain what is not there where no object was asked for.
 func noGoogleBucket(err error) error {
@@ -205,7 +206,7 @@ func (b *googleBucket) NewRangeReader(ctx context.Context, key string, offset, l
 		from, size, ok := strings.Cut(r.Header.Get("Content-Range"), "/")
 		if about.Size, err = strconv.ParseInt(size, 10, 64); !ok || err != nil || !strings.HasPrefix(from, fmt.Sprintf("bytes %d-", offset)) {
 			r.Body.Close()
-			return nil, errors.New("the server does not give the part of an object that it was asked for")
+			return nil, errors.New("the server did not return the requested range of an object")
 		}
 	}
 	// Each object has a generation of its own, also where two are made within a second.
@@ -290,7 +291,7 @@ func (u *googleUpload) begin() (string, error) {
 	defer r.Body.Close()
 	session, err := r.Location()
 	if err != nil {
-		return "", fmt.Errorf("the server does not tell where to send the parts of an upload: %w", err)
+		return "", fmt.Errorf("the server did not return an upload URL: %w", err)
 	}
 	return session.String(), nil
 }
@@ -323,7 +324,7 @@ func (u *googleUpload) send(session string, part []byte, at int64, last bool) er
 			from, unsure = held, false
 			continue
 		case err == nil:
-			err = errors.New("the server takes nothing of an upload")
+			err = errors.New("the server accepts no data for the upload")
 		case !passing(err):
 			return err
 		}

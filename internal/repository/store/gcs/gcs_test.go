@@ -85,9 +85,9 @@ func TestMisleadingGoogle(t *testing.T) {
 		answer http.HandlerFunc
 		words  string
 	}{
-		"nothing":      {func(http.ResponseWriter, *http.Request) {}, "no listing"},
-		"a page":       {func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html>Log in</html>") }, "no listing"},
-		"another JSON": {func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") }, "no listing"},
+		"nothing":      {func(http.ResponseWriter, *http.Request) {}, "not an object listing"},
+		"a page":       {func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html>Log in</html>") }, "not an object listing"},
+		"another JSON": {func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") }, "not an object listing"},
 		"no bucket":    {func(w http.ResponseWriter, _ *http.Request) { googleSays(w, 404, "notFound") }, "there is no bucket bucket"},
 		"no right":     {func(w http.ResponseWriter, _ *http.Request) { googleSays(w, 403, "forbidden") }, "access was denied"},
 		"elsewhere": {func(w http.ResponseWriter, q *http.Request) {
@@ -100,7 +100,7 @@ func TestMisleadingGoogle(t *testing.T) {
 		if found, err := s.List(ctx, "prod/"); err == nil || !strings.Contains(err.Error(), c.words) {
 			t.Errorf("%s: %v, %v", name, found, err)
 		}
-		if _, err := s.Open(ctx, "prod/x"); c.words != "no listing" && (err == nil || errors.Is(err, fs.ErrNotExist)) {
+		if _, err := s.Open(ctx, "prod/x"); c.words != "not an object listing" && (err == nil || errors.Is(err, fs.ErrNotExist)) {
 			t.Errorf("%s: opened: %v", name, err)
 		}
 		server.Close()

@@ -55,8 +55,9 @@ func (s Service) Explain(err error) error {
 		return ours
 	}
 	if s.IsOutOfParts != nil && s.IsOutOfParts(err) {
-		return repoerr.Plain("the archive has more parts than the storage takes, since it is larger than expected",
-			"write a larger size of parts, in MiB, into the repository's url: ?part_size=64 is enough for 62 GiB in 1,000 parts", err)
+		return repoerr.Plain("the archive has more parts than the storage allows, since it is larger than expected",
+			"set a larger part size, in MiB, in the repository's url: "+
+				"?part_size=64 is enough for 62 GiB in 1,000 parts", err)
 	}
 	// The service of Amazon's machines for credentials may answer as well, and it is not the bucket's.
 	if a, ok := s.Answered(err); ok && !strings.Contains(err.Error(), "no EC2 IMDS role found") {
@@ -74,30 +75,40 @@ func (s Service) explainAnswer(a Answer, err error) error {
 	has := func(codes ...string) bool { return slices.Contains(codes, a.Code) }
 	switch {
 	case has("NoSuchBucket", "ContainerNotFound"):
-		return repoerr.Plain("there is no "+s.Bucket, "make it, or correct the repository's url; requeen makes none, since where it lies is yours to decide", err)
+		return repoerr.Plain("there is no "+s.Bucket,
+			"create it, or correct the repository's url; requeen never creates one, "+
+				"because you must choose its location", err)
 	case has("NotFound", "notFound") || (a.Status == http.StatusNotFound && a.Code == ""):
-		return repoerr.Plain(fmt.Sprintf("the server says that it is not there (%s): the object, or the %s", said, s.Bucket), "look whether the repository's url names the right place", err)
+		return repoerr.Plain(fmt.Sprintf("the server can't find the object or the %s (%s)", s.Bucket, said),
+			"check the repository's url", err)
 	case has("RequestTimeTooSkewed"):
 		return repoerr.Plain("the server's clock and this machine's differ too much "+quoted, "set this machine's clock", err)
 	case a.wantsChecksum():
-		return repoerr.Plain("the bucket takes no object without a checksum "+quoted, "write ?request_checksum_calculation=when_supported into the repository's url", err)
+		return repoerr.Plain("the bucket requires a checksum for each object "+quoted,
+			"write ?request_checksum_calculation=when_supported into the repository's url", err)
 	case a.keeps():
-		return repoerr.Plain("a retention policy keeps what is there as it is "+quoted, "wait until it lets go; requeen adds to such a bucket, and changes nothing in it", err)
+		return repoerr.Plain("a retention policy protects the object "+quoted,
+			"wait until the retention period ends; requeen only adds objects to such a bucket", err)
 	case has("InvalidObjectState", "BlobArchived"):
-		return repoerr.Plain("the object was moved to cold storage "+quoted, "have the storage bring it back (restore-object at S3, another access tier at Azure), then try again; let the rule that moved it leave manifest.json where it is", err)
+		return repoerr.Plain("the object was moved to cold storage "+quoted,
+			"retrieve it (restore-object on S3, another access tier on Azure), then try again; "+
+				"exclude manifest.json from the lifecycle rule that moved it", err)
 	case has("InvalidAccessKeyId", "SignatureDoesNotMatch", "AuthenticationFailed", "InvalidAuthenticationInfo", "ExpiredToken", "InvalidToken", "UnrecognizedClientException", "InvalidClientTokenId", "TokenRefreshRequired", "NoAuthenticationInformation", "XAdminUserNotFound") || a.Status == http.StatusUnauthorized || wrongKey.MatchString(a.Message):
 		return repoerr.Plain("the credentials were refused "+quoted, "set valid ones: "+s.Login, err)
 	case has("PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException", "TemporaryRedirect") || a.Status == http.StatusMovedPermanently:
 		return repoerr.Plain("the "+s.Bucket+" is in another region "+quoted, "write its region into the repository's url: ?region=…", err)
 	case a.isFull():
-		return repoerr.Plain("there is no room left "+quoted, "raise the quota there, then run it again; requeen never removes a good backup to make room", errors.Join(err, syscall.ENOSPC))
+		return repoerr.Plain("there is no space left "+quoted,
+			"raise the quota, then run the command again; requeen never removes a good backup to free space",
+			errors.Join(err, syscall.ENOSPC))
 	case a.IsLimit():
-		return repoerr.Plain("the account has reached a cap "+quoted, "raise the account's cap at the provider, then run it again", err)
+		return repoerr.Plain("the account has reached a cap "+quoted,
+			"raise the account's cap at the provider, then run the command again", err)
 	case has("AccessDenied", "AllAccessDisabled", "AuthorizationFailure", "AuthorizationPermissionMismatch", "Forbidden", "forbidden") || a.Status == http.StatusForbidden:
 		remedy := cmp.Or(a.Remedy, "give these credentials the right to list, read, write and remove objects there, or set others: "+s.Login)
 		return repoerr.Plain("access was denied "+quoted, remedy, errors.Join(err, fs.ErrPermission))
 	case has("SlowDown", "ServiceUnavailable", "ServerBusy", "Throttling", "ThrottlingException", "RequestLimitExceeded") || a.Status == http.StatusServiceUnavailable || a.Status == http.StatusTooManyRequests:
-		return repoerr.Plain("the server is too busy "+quoted, "run it again later", err)
+		return repoerr.Plain("the server is too busy "+quoted, "run the command again later", err)
 	}
 	return repoerr.Plain("the server answered "+said+a.quotation(), "", err)
 }
@@ -141,7 +152,7 @@ func (a Answer) IsLimit() bool { return a.isFull() || strings.Contains(a.Message
 
 // explainSilence is for what is no server's answer.
 func (s Service) explainSilence(err error) error {
-	const reach = "look whether this machine reaches the server, and whether the repository's url names the right one"
+	const reach = "check that this machine reaches the server, and that the repository's url names the right one"
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
@@ -156,14 +167,15 @@ func (s Service) explainSilence(err error) error {
 	case strings.Contains(text, "Missing Region"):
 		return repoerr.Plain("its region is not known", "write it into the repository's url, ?region=eu-west-1, or set AWS_REGION", err)
 	case isStalled && fetchesToken.MatchString(err.Error()):
-		return repoerr.Plain("the credentials could not be fetched: "+errStalled{StallAfter}.Error(), "check the token server and the network, then run it again", err)
+		return repoerr.Plain("the credentials could not be fetched: "+errStalled{StallAfter}.Error(),
+			"check the token server and the network, then run the command again", err)
 	case strings.Contains(text, "get credentials"), strings.Contains(text, "could not find default credentials"),
 		strings.Contains(text, "DefaultAzureCredential"), strings.Contains(text, "failed to get shared config profile"):
 		return repoerr.Plain("no credentials were found", "set them: "+s.Login, err)
 	case errors.As(err, &silent):
-		return repoerr.Plain(silent.Error(), "run it again when the server or the line is well", away)
+		return repoerr.Plain(silent.Error(), "check the server and the network, then run the command again", away)
 	case errors.As(err, &lookup):
-		return repoerr.Plain("the server's name is not known: "+lookup.Error(), reach, away)
+		return repoerr.Plain("the server's name can't be resolved: "+lookup.Error(), reach, away)
 	case IsCertificateError(err):
 		return repoerr.Plain("the server's certificate is not accepted: "+deepest(err), "have it signed by an authority that this machine trusts, or name that authority's file in AWS_CA_BUNDLE (s3://) or SSL_CERT_FILE", err)
 	case errors.As(err, &op):

@@ -23,7 +23,7 @@ const connectTime = 15 * time.Second
 type errStalled struct{ after time.Duration }
 
 func (e errStalled) Error() string {
-	return fmt.Sprintf("the server was silent for %s", e.after)
+	return fmt.Sprintf("the server did not respond for %s", e.after)
 }
 
 // Timeout makes it one that the libraries try again.

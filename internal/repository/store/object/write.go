@@ -42,7 +42,7 @@ const ContentType = "application/octet-stream"
 // UploadAbortTimeout is how long a cancelled upload may take to delete the parts that it has sent.
 const UploadAbortTimeout = 20 * time.Second
 
-var errCancelled = errors.New("the upload was given up")
+var errCancelled = errors.New("the upload was aborted")
 
 // blobWriter is a store.Writer that feeds an upload through a pipe. The upload's context outlives the caller's, so that
 // a cancelled upload can still delete its parts. A cancelled upload never becomes visible, because only its last
@@ -217,7 +217,7 @@ func (s *Store) checkExistingIsOwn(ctx context.Context, key string, data []byte)
 func (s *Store) noConditionalWritesError(cause error) error {
 	return &repoerr.Error{
 		Kind: repoerr.ErrNoConditionalWrites, Code: diag.RepositoryUnusable, URL: s.redactedURL,
-		What:   "it does not know conditional writes (If-None-Match: *)",
+		What:   "it does not support conditional writes (If-None-Match: *)",
 		Why:    "Two runs would both believe that they hold the lock",
 		Remedy: store.LockRemedy, Cause: s.Service.Explain(cause),
 	}

@@ -26,7 +26,7 @@ func resticSettings(ctx context.Context, o s3.Options, bucket, dir string) (map[
 	}
 	server, err := url.Parse(endpoint)
 	if err != nil || server.Path != "" {
-		return nil, store.NotShared("restic takes no endpoint with a path")
+		return nil, store.NotShared("restic does not support an endpoint with a path")
 	}
 	credentials, err := o.Credentials.Retrieve(ctx)
 	if err != nil {

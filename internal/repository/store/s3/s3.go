@@ -122,7 +122,7 @@ func Open(o store.Options) store.Store {
 		},
 		ResticEnvironment: func(ctx context.Context, dir string) (map[string]string, error) {
 			if options.EncryptionType != "" || options.KMSEncryptionID != "" {
-				return nil, store.NotShared("restic can't ask for ssetype or kmskeyid")
+				return nil, store.NotShared("restic does not support ssetype or kmskeyid")
 			}
 			client, err := connect(ctx)
 			if err != nil {
@@ -258,8 +258,8 @@ func isTooManyPartsError(err error) bool {
 	return number > 1 && strings.Contains(strings.ToLower(a.Message), "part number")
 }
 
-var errNotAListing = repoerr.Plain("the server's answer is no listing",
-	"look whether an S3 server answers at the repository's url, and no proxy or portal in between", nil)
+var errNotAListing = repoerr.Plain("the server's response is not an object listing",
+	"check that an S3 server answers at the repository's url, and not a proxy or captive portal", nil)
 
 // validateListingResponse is a BeforeList hook that makes a listing fail unless the response really is an S3 listing.
 // The SDK would take an empty response for an empty bucket (safety rule 4).

@@ -70,7 +70,8 @@ func (a address) explainConnectFailure(c *connection, cause error) error {
 	case errors.Is(failure, ssh.ErrJump):
 		return repoerr.Plain(failure.Diagnostic.Detail, failure.Diagnostic.Remedy, errUnreachable)
 	case errors.Is(failure, ssh.ErrHostKeyUnknown):
-		return repoerr.Plain("ssh has no key on record for "+a.target.Host+", and requeen never accepts one unseen",
+		return repoerr.Plain("ssh does not know the host key of "+a.target.Host+", "+
+			"and requeen never accepts an unverified key",
 			"compare "+key+" with the fingerprint that the server's owner publishes, then connect once: "+
 				failure.Accept, nil)
 	case errors.Is(failure, ssh.ErrHostKeyChanged):
@@ -79,19 +80,19 @@ func (a address) explainConnectFailure(c *connection, cause error) error {
 				cmp.Or(failure.Accept, a.sftpCommandLine()), nil)
 	case errors.Is(failure, ssh.ErrAuth):
 		return repoerr.Plain("the server refused the login: "+strings.TrimSuffix(message, "."),
-			"requeen types no password. Put your public key on the server, "+
+			"requeen does not log in with passwords. Put your public key on the server, "+
 				"and load the key with ssh-add or name it as IdentityFile in the ssh configuration; "+try, nil)
 	case strings.Contains(message, "subsystem request failed"):
 		return repoerr.Plain("the server offers no SFTP",
-			"turn SFTP on there for this user, or name its port in the URL; "+try, nil)
+			"enable SFTP for this user on the server, or name its port in the URL; "+try, nil)
 	case c.hasTimedOut.Load():
 		return a.explainLostConnection(c)
 	case !errors.Is(cause, io.ErrUnexpectedEOF) && !isConnectionLost(cause):
-		return repoerr.Plain("the server answers with something else than SFTP",
-			"see to it that the user's login shell prints nothing there; "+try, nil)
+		return repoerr.Plain("the server answers with something other than SFTP",
+			"make sure that the user's login shell on the server prints nothing; "+try, nil)
 	}
 	return repoerr.Plain(
-		"there is no connection: "+strings.TrimSuffix(cmp.Or(message, "the server ended the session"), "."),
+		"the connection failed: "+strings.TrimSuffix(cmp.Or(message, "the server ended the session"), "."),
 		"check the host, the port and the network; "+try, errUnreachable)
 }
 
@@ -99,7 +100,7 @@ func (a address) explainConnectFailure(c *connection, cause error) error {
 func (a address) explainLostConnection(c *connection) error {
 	_, message := c.process.Failure()
 	if c.hasTimedOut.Load() {
-		message = "the server was silent for " + c.idleTimeout.String()
+		message = "the server did not respond for " + c.idleTimeout.String()
 	}
 	return repoerr.Plain(
 		"the connection was lost: "+strings.TrimSuffix(cmp.Or(message, "the server ended the session"), "."),
@@ -111,7 +112,7 @@ func (a address) explainLostConnection(c *connection) error {
 var synologyVolumePattern = regexp.MustCompile(`^/volume[0-9]+/`)
 
 func (s *sftpStore) missingRootError() error {
-	remedy := "mount its disk there. For a new repository make it: echo " +
+	remedy := "mount its disk on the server. For a new repository, create the directory: echo " +
 		words.Argument("mkdir "+words.Argument(s.root)) + " | " + s.server.sftpCommandLine()
 	if volume := synologyVolumePattern.FindString(s.root); volume != "" {
 		remedy = "a Synology shows its shares without the volume: write /" + strings.TrimPrefix(s.root, volume) +
@@ -136,7 +137,7 @@ func (s *sftpStore) explainFileError(name string, err error) error {
 		return repoerr.Plain("the server denies access to "+name,
 			"give this user the right to read and write below "+s.root+" there", fs.ErrPermission)
 	case errors.Is(err, fs.ErrNotExist):
-		return repoerr.Plain(name+" is missing on the server, or is no directory",
+		return repoerr.Plain(name+" is missing on the server, or is not a directory",
 			"check what is there: "+s.server.sftpCommandLine(), nil)
 	}
 	return fmt.Errorf("%s: %w", name, err)
@@ -173,7 +174,7 @@ func isFull(disk *sftp.StatVFS) bool {
 func (s *sftpStore) explainWriteError(c *connection, err error) error {
 	if err = s.detectDiskFull(c, err); hasStatus(err, statusFailure) {
 		return repoerr.Plain(
-			"the server takes no more data ("+err.Error()+"): its quota is probably used up, or its disk fails",
+			"the server accepts no more data ("+err.Error()+"): its quota is probably used up, or its disk is failing",
 			"", syscall.EDQUOT)
 	}
 	return err

@@ -30,7 +30,8 @@ const ed25519KeyPattern = `ssh-ed25519 [A-Za-z0-9+/]{68}`
 
 var isEd25519Key = regexp.MustCompile(`^` + ed25519KeyPattern + `$`).MatchString
 
-var errNoAuthorizedKeys = errors.New("the login sees no .ssh/authorized_keys, so the server keeps its keys in another place")
+var errNoAuthorizedKeys = errors.New("the login sees no .ssh/authorized_keys, " +
+	"so the server keeps authorized keys in another location")
 
 func (s *sftpStore) Login(ctx context.Context) (store.Login, error) {
 	return callWithReconnect(ctx, s.server, func(c *connection) (store.Login, error) {
@@ -60,7 +61,7 @@ func (s *sftpStore) HasKey(ctx context.Context, public string) (bool, error) {
 // owner and the mode that sshd requires.
 func (s *sftpStore) AddKey(ctx context.Context, owner, public string) error {
 	if !isEd25519Key(public) {
-		return fmt.Errorf("%q is no ed25519 key", public)
+		return fmt.Errorf("%q is not an ed25519 key", public)
 	}
 	// Two clusters with the same name may share a login, but not a directory.
 	comment := url.PathEscape(owner) + ":" + (&url.URL{Path: s.root}).EscapedPath()

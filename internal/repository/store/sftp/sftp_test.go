@@ -218,10 +218,10 @@ func TestAFailureIsNeverAnEmptyRepository(t *testing.T) {
 		emptied         string // a file of the server's set-up
 		cause, remedy   string
 	}{
-		"unknown host key": {internalSFTP, "/~", "known_hosts", "no key on record", "compare SHA256:"},
+		"unknown host key": {internalSFTP, "/~", "known_hosts", "does not know the host key", "compare SHA256:"},
 		"no login":         {internalSFTP, "/~", "user.pub", "refused the login", "try: sftp -F "},
-		"no SFTP":          {"", "/~", "", "offers no SFTP", "turn SFTP on"},
-		"a shell prints":   {"echo Welcome; exec PROGRAM", "/~", "", "something else than SFTP", "login shell"},
+		"no SFTP":          {"", "/~", "", "offers no SFTP", "enable SFTP"},
+		"a shell prints":   {"echo Welcome; exec PROGRAM", "/~", "", "something other than SFTP", "login shell"},
 		"no directory":     {internalSFTP, "/~/a/b", "", "no directory a/b", "echo 'mkdir a/b' | sftp "},
 		"not in the home":  {internalSFTP, "/requeen-none", "", "no directory /requeen-none", "write /~/requeen-none"},
 		"a NAS's volume":   {internalSFTP, "/volume97/requeen-none", "", "no directory /volume97/requeen-none", "write /requeen-none in"},

@@ -70,7 +70,7 @@ func (s *sftpStore) create(ctx context.Context, key string) (*writer, error) {
 	return w, nil
 }
 
-var errUploadDataLost = errors.New("the server has lost a part of the upload while it was away")
+var errUploadDataLost = errors.New("the server has lost a part of the upload while it was unreachable")
 
 func (w *writer) open(c *connection) (*sftp.File, error) {
 	if !w.isTempCreated {

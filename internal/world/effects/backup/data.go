@@ -35,11 +35,13 @@ func (room *Effects) RunDataCommand(ctx context.Context, c ports.DataCommand) er
 		status, err := e.RunInService(ctx, c.Service, c.Args, &out)
 		switch {
 		case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
-			return fmt.Errorf("it did not end within %s in a container of %s, where it may run on", limit, c.Service)
+			return fmt.Errorf("it did not finish within %s in a container of %s, and may still be running", limit,
+				c.Service)
 		case err != nil:
 			return err
 		case status != 0:
-			return fmt.Errorf("it ended with %d in a container of %s: %s", status, c.Service, strings.Join(strings.Fields(out.String()), " "))
+			return fmt.Errorf("it exited with status %d in a container of %s: %s", status, c.Service,
+				strings.Join(strings.Fields(out.String()), " "))
 		}
 		return nil
 	})

@@ -110,8 +110,9 @@ func (room *Effects) Unlock(ctx context.Context, run ports.Run) error {
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.ManagerLeftLocked, Node: run.Node,
 		Summary: "The unlock key does not open the manager",
-		Detail:  fmt.Sprintf("The key was rotated while the manager was down, or cluster.unlock_key is another swarm's: %v.", last),
-		Remedy:  "docker swarm unlock on that manager with the key that was valid when it was stopped"}
+		Detail: fmt.Sprintf("The key was rotated while the manager was down, "+
+			"or cluster.unlock_key belongs to another swarm: %v.", last),
+		Remedy: "docker swarm unlock on that manager with the key that was valid when it was stopped"}
 }
 
 // Reachable asks the managers, the node itself last, whether it is a reachable
@@ -163,9 +164,9 @@ func ReachableIn(nodes []state.SwarmNode, from, node, nodeID string) (bool, stri
 		if n.Manages() {
 			return true, fmt.Sprintf("%s sees %s as a reachable manager", from, node), nil
 		}
-		return false, fmt.Sprintf("%s sees %s as %s, its manager as %s", from, node, n.Status, n.Reachability), nil
+		return false, fmt.Sprintf("%s sees %s as %s, with manager status %s", from, node, n.Status, n.Reachability), nil
 	}
-	return false, fmt.Sprintf("%s has no node %s", from, nodeID), nil
+	return false, fmt.Sprintf("%s does not list node %s", from, nodeID), nil
 }
 
 // RemoveRun removes what a run left on a host.

@@ -75,9 +75,9 @@ func TestAManagerOfAnotherSwarmSaysNothing(t *testing.T) {
 	}{
 		{"another sees it", ready("x"), own, nil, true, "m2 sees m3"},
 		{"only itself is left", ready("x"), nil, own, true, "m3 sees m3"},
-		{"it is not up yet", ready("x"), nil, nil, false, "m1 has no node c"},
-		{"its swarm has removed it", ready("a", "b"), nil, own, false, "m1 has no node c"},
-		{"nobody lists it", ready("x"), ready("a", "b"), ready("a", "b"), false, "m1 has no node c"},
+		{"it is not up yet", ready("x"), nil, nil, false, "m1 does not list node c"},
+		{"its swarm has removed it", ready("a", "b"), nil, own, false, "m1 does not list node c"},
+		{"nobody lists it", ready("x"), ready("a", "b"), ready("a", "b"), false, "m1 does not list node c"},
 	} {
 		lists := map[string][]state.SwarmNode{"m1": c.m1, "m2": c.m2, "m3": c.own}
 		have, seen, err := reachableFor([]string{"m1", "m2", "m3"}, "m3", "c", func(name string) ([]state.SwarmNode, error) {

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -41,7 +42,8 @@ func (room *Effects) Remove(ctx context.Context, q ports.Removal) (bool, error) 
 		return false, err
 	case q.ID == q.Keeps || b.SwarmID != q.SwarmID || b.Backup != q.Backup || b.Kind != state.KindRegular && b.Kind != state.KindQuick:
 		return false, diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + q.ID + " is not the one that was to be removed",
-			Detail: "It is of swarm " + b.SwarmID + ", block " + b.Backup + "; to be removed was one of swarm " + q.SwarmID + ", block " + q.Backup + ". It stays.",
+			Detail: fmt.Sprintf("It belongs to swarm %s and backup %q, but the plan expected swarm %s and backup %q. "+
+				"It was not removed.", b.SwarmID, b.Backup, q.SwarmID, q.Backup),
 			Remedy: "find out what changed the repository, then plan again"}
 	}
 	if b.Pinned != nil { // since it was judged
@@ -62,7 +64,7 @@ func stays(ctx context.Context, repo *repository.Repository, q ports.Removal, id
 	reason := ""
 	switch {
 	case errors.Is(err, repoerr.ErrNotFound):
-		reason = "it is not there"
+		reason = "it is missing"
 	case errors.Is(err, repoerr.ErrManifest):
 		reason = err.Error()
 	case err != nil:
@@ -70,9 +72,9 @@ func stays(ctx context.Context, repo *repository.Repository, q ports.Removal, id
 	case b.Problem != nil:
 		reason = "it is damaged: " + b.Problem.Text
 	case b.Verified == "" || len(b.Suspect) > 0:
-		reason = strings.TrimSuffix("it does not count: "+strings.Join(b.Suspect, "; "), ": ")
+		reason = strings.TrimSuffix("it is unverified or suspect: "+strings.Join(b.Suspect, "; "), ": ")
 	case b.SwarmID != q.SwarmID || b.Backup != q.Backup || b.Kind != state.KindRegular:
-		reason = "it is another's: of swarm " + b.SwarmID + ", block " + b.Backup
+		reason = fmt.Sprintf("it belongs to swarm %s and backup %q", b.SwarmID, b.Backup)
 	}
 	if reason == "" {
 		return nil
@@ -120,7 +122,8 @@ func (room *Effects) Copy(ctx context.Context, q ports.CopyRequest, progress fun
 	}
 	if b.SwarmID != q.SwarmID || b.Backup != q.Backup {
 		return b, diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + q.ID + " is not the one that was to be copied",
-			Detail: "It is of swarm " + b.SwarmID + ", block " + b.Backup + "; to be copied was one of swarm " + q.SwarmID + ", block " + q.Backup + ".",
+			Detail: fmt.Sprintf("It belongs to swarm %s and backup %q, but the plan expected swarm %s and backup %q.",
+				b.SwarmID, b.Backup, q.SwarmID, q.Backup),
 			Remedy: "find out what changed the repository, then plan again"}
 	}
 	// This run has the lock of the repository that is written to, and leftovers keep nothing from

@@ -228,7 +228,7 @@ func (room *Effects) prove(ctx context.Context, c swarmcopy.Copy, req ports.Stor
 	case errors.As(err, &damaged):
 		return state.RaftReport{}, nil, &ports.UnreadableError{Node: req.Run.Node, Err: err}
 	case err != nil:
-		return state.RaftReport{}, nil, fmt.Errorf("%s: proving the copy: %w", req.Run.Node, err)
+		return state.RaftReport{}, nil, fmt.Errorf("%s: verifying the copy: %w", req.Run.Node, err)
 	}
 	if err := fits(report, req); err != nil {
 		return state.RaftReport{}, nil, &ports.UnreadableError{Node: req.Run.Node, Err: err}
@@ -257,24 +257,26 @@ func (room *Effects) keyFor(ctx context.Context, req ports.StoreRequest, nodeKey
 		}
 	}
 	if asked == nil {
-		return nil, &ports.UnreadableError{Node: req.Run.Node, Err: errors.New("the unlock key was rotated after the copy was made, and the one of that time is not at hand")}
+		return nil, &ports.UnreadableError{Node: req.Run.Node,
+			Err: errors.New("the unlock key was rotated after the copy was made, and the earlier key is not available")}
 	}
 	if len(candidates) == 0 {
 		return nil, keyring.NoUnlockKey(req.Run.Node, asked)
 	}
 	return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NoUnlockKey, Node: req.Run.Node,
 		Summary: "The unlock key does not open the copy",
-		Detail:  fmt.Sprintf("It is not the key of the time of the copy, and no manager tells its own now (%v).", asked),
-		Remedy:  "set cluster.unlock_key to the key of that time, or make the managers answer, then run requeen apply again"}
+		Detail:  fmt.Sprintf("The copy was made with another key, and no manager returned the current one (%v).", asked),
+		Remedy: "set cluster.unlock_key to the key that was valid when the copy was made, " +
+			"or make the managers reachable, then run requeen apply again"}
 }
 
 // fits tells whether what was read is what was to be copied.
 func fits(r state.RaftReport, req ports.StoreRequest) error {
 	if r.ClusterID != req.Run.SwarmID {
-		return fmt.Errorf("it is of swarm %s, not of %s", r.ClusterID, req.Run.SwarmID)
+		return fmt.Errorf("it belongs to swarm %s, not to %s", r.ClusterID, req.Run.SwarmID)
 	}
 	if req.Run.NodeID != "" && r.NodeID != req.Run.NodeID {
-		return fmt.Errorf("it is of node %s, not of %s", r.NodeID, req.Run.NodeID)
+		return fmt.Errorf("it belongs to node %s, not to %s", r.NodeID, req.Run.NodeID)
 	}
 	return nil
 }

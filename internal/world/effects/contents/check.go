@@ -50,10 +50,11 @@ func Opens(ctx context.Context, repo *repository.Repository, b state.Backup, ide
 	done := Checked{Level: LevelObjects}
 	switch {
 	case !identity && !b.PlainStored:
-		done.Short = "the repository block names no identity, so nothing was opened"
+		done.Short = "the repository block sets no identity, so nothing was decrypted"
 		return done, nil
 	case b.Autolocked && len(unlockKey) == 0 && !b.KeyEscrowed():
-		done.Short = fmt.Sprintf("the swarm was auto-locked: cluster.unlock_key must give the unlock key of that time (fingerprint %s)", b.KeySHA256)
+		done.Short = fmt.Sprintf("the swarm was auto-locked: cluster.unlock_key must be the key that was valid when "+
+			"the backup was made (fingerprint %s)", b.KeySHA256)
 		return done, nil
 	}
 	unlockKey, err := keyring.KeyOf(ctx, repo, b, unlockKey)
@@ -112,7 +113,8 @@ func openObjects(ctx context.Context, repo *repository.Repository, b state.Backu
 	}
 	if swarm == "" {
 		return report, diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " has no swarm archive",
-			Detail: "Its manifest names no swarm.tar, so there is nothing to restore from.", Remedy: "use another backup"}
+			Detail: "Its manifest does not list swarm.tar, so there is nothing to restore from.",
+			Remedy: "use another backup"}
 	}
 	if len(unlockKey) == 0 {
 		unlockKey = nil
@@ -179,7 +181,8 @@ func listData(ctx context.Context, repo *repository.Repository, b state.Backup, 
 	for _, d := range b.Data {
 		if d.Object == object && !d.HasEntries(entries) {
 			return diag.Diagnostic{Severity: diag.Error, Summary: "The archive is not the one that the manifest describes",
-				Detail: fmt.Sprintf("The manifest says %d entries of %s; %s of backup %s holds %d.", d.Files, d.ID(), object, b.ID, entries),
+				Detail: fmt.Sprintf("The manifest lists %d entries for %s, but %s of backup %s holds %d.", d.Files,
+					d.ID(), object, b.ID, entries),
 				Remedy: "somebody changed the repository: don't restore from this backup"}
 		}
 	}

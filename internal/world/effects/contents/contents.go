@@ -107,12 +107,14 @@ func specsOf(ctx context.Context, names []string, meant string, ask func(name st
 	if node != "" {
 		return list, node, nil
 	}
-	text := "no manager is declared that can be reached"
+	text := "no declared manager can be reached"
 	if err := errors.Join(refusals...); err != nil {
 		text = strings.ReplaceAll(err.Error(), "\n", "; ")
 	}
-	return nil, "", diag.Diagnostic{Severity: diag.Error, Code: diag.NotHealthy, Summary: "No manager tells what the swarm holds now",
-		Detail: fmt.Sprintf("Each was asked, and none answered with a leader: %s.", text), Remedy: "requeen status says how the swarm stands; two backups can be compared without it"}
+	return nil, "", diag.Diagnostic{Severity: diag.Error, Code: diag.NotHealthy,
+		Summary: "The current state of the swarm can't be read",
+		Detail:  fmt.Sprintf("No manager answered with a leader: %s.", text),
+		Remedy:  "requeen status shows the swarm's health; two backups can be compared without the swarm"}
 }
 
 // OpenContents fetches a backup and opens it on a private copy, as the restore of it will,

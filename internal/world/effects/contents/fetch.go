@@ -108,8 +108,8 @@ func swarmArchiveSize(b state.Backup) int64 {
 func DamagedBackupError(backup, why string) error {
 	return diag.Diagnostic{
 		Severity: diag.Error, Code: diag.BackupDamaged, Summary: "Backup " + backup + " can't be restored", Detail: why,
-		Remedy: "Use another backup: requeen backup list shows what there is, " +
-			"and requeen plan -restore=ID takes the one that you name.",
+		Remedy: "Use another backup: requeen backup list shows all backups, " +
+			"and requeen plan -restore=ID selects one.",
 	}
 }
 

@@ -81,7 +81,10 @@ func (f Foreign) verify(ctx context.Context, p *Proved) (state.RaftReport, error
 		seen, surveyed := raftdir.Survey(ctx, p.dir, raftdir.SurveyOptions{UnlockKey: p.key})
 		if surveyed != nil || !seen.Torn || seen.Damage != nil {
 			if report.Role == state.RoleWorker {
-				return report, diag.Diagnostic{Severity: diag.Error, Code: diag.BackupUnfit, Summary: "The backup is a worker's", Detail: "Its certificate says so. Only managers hold the swarm's services, secrets and configs. Nothing was stored.",
+				return report, diag.Diagnostic{Severity: diag.Error, Code: diag.BackupUnfit,
+					Summary: "The backup was taken from a worker",
+					Detail: "Its node certificate has the worker role. Only managers hold the swarm's services, " +
+						"secrets and configs. Nothing was stored.",
 					Remedy: "import the backup of a manager"}
 			}
 			return report, notWhole(err, seen)
@@ -109,14 +112,14 @@ func opening(nodeKey []byte, keys [][]byte) ([]byte, error) {
 		refused = err
 	}
 	d := diag.Diagnostic{Severity: diag.Error, Code: diag.NoUnlockKey, Summary: "The swarm was auto-locked, and its unlock key is needed",
-		Detail: "Without the key of that time nobody can open the backup, with requeen or without. Nothing was stored.",
+		Detail: "The backup can only be decrypted with the key that was valid when it was made. Nothing was stored.",
 		Remedy: "write the key into a file (it begins with SWMKEY-1-), and add -unlock-key FILE"}
 	switch {
 	case len(keys) == 0:
 	case errors.Is(refused, raftdir.ErrWrongUnlockKey):
 		d.Summary = "The unlock key does not open the backup"
 		d.Detail = "It needs the key that was valid when the backup was made: " + refused.Error() + ". Nothing was stored."
-		d.Remedy = "look for an older key, where your passwords are kept, and name its file in -unlock-key"
+		d.Remedy = "look for an older key in your password store, and pass its file to -unlock-key"
 	default:
 		return nil, notWhole(refused, state.RaftReport{})
 	}
@@ -130,10 +133,12 @@ func notWhole(err error, seen state.RaftReport) error {
 		return err
 	}
 	d := diag.Diagnostic{Severity: diag.Error, Code: diag.BackupDamaged, Summary: "The backup can't be restored", Detail: wrong.Error() + ". Nothing was stored.",
-		Remedy: "import another backup, or one of another manager"}
+		Remedy: "import another backup, or one from another manager"}
 	if len(seen.Members) > 0 {
-		d.Detail = fmt.Sprintf("%s. What can be read of its log reaches to index %d, and holds %s. Nothing was stored.", wrong.Error(), seen.Index, seen.Objects.Held())
-		d.Remedy += ". If there is none: put this directory in the place of /var/lib/docker/swarm on a manager whose engine is stopped, and requeen plan says what can be saved of it"
+		d.Detail = fmt.Sprintf("%s. Its Raft log is readable up to index %d, and holds %s. Nothing was stored.",
+			wrong.Error(), seen.Index, seen.Objects.Held())
+		d.Remedy += ". If there is none, replace /var/lib/docker/swarm with this directory on a manager whose engine " +
+			"is stopped, and requeen plan shows what can be recovered"
 	}
 	return d
 }
@@ -160,9 +165,10 @@ func takenAt(newest, written, now time.Time) (time.Time, error) {
 		at = written
 	}
 	if at.IsZero() || at.After(now.Add(clocksApart)) {
-		return at, diag.Diagnostic{Severity: diag.Error, Summary: "When the backup was made can't be told",
-			Detail: fmt.Sprintf("What it holds was last changed at %s, by its manager's clock. Nothing was stored.", at.UTC().Format(time.RFC3339)),
-			Remedy: "say it: -taken-at=2026-03-01T03:10:00Z"}
+		return at, diag.Diagnostic{Severity: diag.Error, Summary: "The time of the backup can't be determined",
+			Detail: fmt.Sprintf("Its contents were last changed at %s, by its manager's clock. Nothing was stored.",
+				at.UTC().Format(time.RFC3339)),
+			Remedy: "specify the time: -taken-at=2026-03-01T03:10:00Z"}
 	}
 	return at.UTC().Truncate(time.Second), nil
 }

@@ -57,7 +57,7 @@ func TestImportOfDamaged(t *testing.T) {
 	}
 	_, err = provedForeign(t, b)
 	var told diag.Diagnostic
-	if !errors.As(err, &told) || told.Code != diag.BackupDamaged || !strings.Contains(told.Detail, "can be read of its log reaches to index") {
+	if !errors.As(err, &told) || told.Code != diag.BackupDamaged || !strings.Contains(told.Detail, "log is readable up to index") {
 		t.Errorf("it says %v", err)
 	}
 }

@@ -104,7 +104,7 @@ func TestADrillThatHangsEnds(t *testing.T) {
 	call, end := wait.WhileItMoves(t.Context(), 10*time.Millisecond, func() int64 { return 7 })
 	defer end()
 	<-call.Done()
-	if err := context.Cause(call); !strings.Contains(err.Error(), "nothing of it moved") {
+	if err := context.Cause(call); !strings.Contains(err.Error(), "no data was transferred") {
 		t.Error(err)
 	}
 }

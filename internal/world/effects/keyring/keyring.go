@@ -82,8 +82,9 @@ func (ring *Ring) keyThatUnlocks(ctx context.Context, run ports.Run, nodeKey []b
 	code, _ := diag.Lookup(diag.NoUnlockKey)
 	return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NoUnlockKey, Node: run.Node,
 		Summary: "The unlock key does not open " + run.Node,
-		Detail:  "The key that is at hand is not the one that this manager's key is sealed with: the manager would stay locked after its start. Nothing was stopped.",
-		Remedy:  "If the key was rotated just now, wait a minute and run requeen apply again. " + code.Remedy}
+		Detail: "This manager's node key is encrypted with another unlock key, " +
+			"so the manager would stay locked after a restart. Nothing was stopped.",
+		Remedy: "If the key was rotated just now, wait a minute and run requeen apply again. " + code.Remedy}
 }
 
 // LaterKeys are the keys that may open what a run stopped or copied, the
@@ -176,18 +177,19 @@ func KeyOfItsTime(b state.Backup, unlockKey []byte) error {
 
 // otherKey says that a key is not the one that a backup is sealed with.
 func otherKey(b state.Backup, key []byte) diag.Diagnostic {
-	have := "the configured one has " + raftdir.Fingerprint(key)
+	have := "the configured key has fingerprint " + raftdir.Fingerprint(key)
 	if len(key) == 0 {
-		have = "none is configured here"
+		have = "no key is configured"
 	}
 	return diag.Diagnostic{Severity: diag.Error, Summary: "cluster.unlock_key is not this backup's unlock key",
 		Detail: fmt.Sprintf("The backup needs the key with fingerprint %s, valid when it was taken; %s.", b.KeySHA256, have),
-		Remedy: "set cluster.unlock_key to the key of that time"}
+		Remedy: "set cluster.unlock_key to the key that was valid when the backup was taken"}
 }
 
 func NoUnlockKey(node string, asked error) error {
 	code, _ := diag.Lookup(diag.NoUnlockKey)
-	detail := "The swarm is auto-locked: without the key a manager that is stopped stays locked, and its copy closed. No live manager told it"
+	detail := "The swarm is auto-locked. Without the unlock key, a stopped manager stays locked and a copy of its " +
+		"state can't be decrypted. No running manager returned the key"
 	if asked != nil {
 		detail += fmt.Sprintf(" (%v)", asked)
 	}
@@ -276,8 +278,9 @@ func (ring *Ring) KeyThatOpens(nodeKey []byte, op ports.Operation) ([]byte, erro
 		return nil, NoUnlockKey(op.Node, nil)
 	}
 	return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NoUnlockKey, Node: op.Node, Summary: "The unlock key does not open " + op.Node,
-		Detail: "This manager's key is sealed with another unlock key than those at hand.",
-		Remedy: "Set cluster.unlock_key to the key that was valid when this manager ran last, then run requeen apply again: it goes on from here."}
+		Detail: "None of the available unlock keys decrypts this manager's node key.",
+		Remedy: "Set cluster.unlock_key to the key that was valid when this manager last ran, " +
+			"then run requeen apply again: it continues from here."}
 }
 
 // escrowName is the key's file in its archive.
@@ -296,7 +299,7 @@ func KeyOf(ctx context.Context, repo *repository.Repository, b state.Backup, con
 	}
 	key, err := escrowedKey(ctx, repo, b)
 	if err != nil {
-		return nil, fmt.Errorf("the unlock key beside backup %s: %w", b.ID, err)
+		return nil, fmt.Errorf("the unlock key stored with backup %s: %w", b.ID, err)
 	}
 	return key, nil
 }
@@ -315,7 +318,7 @@ func escrowedKey(ctx context.Context, repo *repository.Repository, b state.Backu
 			return key, nil
 		}
 	}
-	return nil, errors.New("it is not the one that the manifest names")
+	return nil, errors.New("it does not match the manifest")
 }
 
 // Escrowed is the key that lay beside the backup which a recovery restores.

@@ -51,11 +51,11 @@ func OfSwarm(ctx context.Context, c *engine.Client, s ports.Shape, f func(contex
 	case err != nil:
 		return err
 	case info.ClusterID == "":
-		return fmt.Errorf("%w: it says %s of the swarm %s", engine.ErrNotManager, info.LocalNodeState, info.SwarmError)
+		return fmt.Errorf("%w: its swarm state is %s %s", engine.ErrNotManager, info.LocalNodeState, info.SwarmError)
 	case info.ClusterID != s.SwarmID:
 		return diag.Diagnostic{Severity: diag.Error, Code: diag.WrongCluster, Summary: "The engine is in another swarm",
-			Detail: fmt.Sprintf("It is a manager of the swarm %s, and %s is meant.", info.ClusterID, s.SwarmID),
-			Remedy: "Look at the address and the connection of this node, then plan again."}
+			Detail: fmt.Sprintf("It is a manager of the swarm %s, but swarm %s was expected.", info.ClusterID, s.SwarmID),
+			Remedy: "Check the address and the connection of this node, then plan again."}
 	}
 	return f(ctx, c)
 }
@@ -161,5 +161,6 @@ func SwarmDir(h state.Host) string {
 
 // NoManager returns the error of a call that no manager has taken.
 func NoManager(refusals []words.OfNode) error {
-	return fmt.Errorf("%w: %s", ports.ErrNoManager, cmp.Or(strings.Join(words.Once(refusals), "; "), "none was seen"))
+	return fmt.Errorf("%w: %s", ports.ErrNoManager,
+		cmp.Or(strings.Join(words.Once(refusals), "; "), "no manager was found"))
 }

@@ -81,7 +81,7 @@ const CallTimeout = 8 * time.Second
 func (r *Reach) Host(node string) (host.Machine, error) {
 	h, ok := r.Pool.Machine(node)
 	if !ok {
-		return nil, fmt.Errorf("%s: the configuration gives no connection to this node", node)
+		return nil, fmt.Errorf("%s: this node has no connection in the configuration", node)
 	}
 	return h, nil
 }

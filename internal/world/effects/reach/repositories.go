@@ -45,7 +45,7 @@ func (r *Reach) OpenRepositoryWith(
 ) (*repository.Repository, error) {
 	o, ok := r.Repositories[name]
 	if !ok {
-		return nil, fmt.Errorf("repository %s is not declared", name)
+		return nil, fmt.Errorf("repository %q is not declared", name)
 	}
 	o.Patient = true
 	o.HostPasswords = r.HostPasswords

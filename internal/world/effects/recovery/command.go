@@ -53,9 +53,9 @@ func (room *Effects) shell(ctx context.Context, op ports.Operation, command stri
 	case err == nil, errors.Is(err, exec.ErrWaitDelay): // what it left running in the background holds its output
 		return out.kept, nil
 	case ctx.Err() != nil:
-		err = fmt.Errorf("was still running after %s and was ended", time.Since(began).Round(time.Second))
+		err = fmt.Errorf("was still running after %s and was killed", time.Since(began).Round(time.Second))
 	case errors.As(err, &exit):
-		err = fmt.Errorf("ended with %s", strings.TrimPrefix(exit.Error(), "exit "))
+		err = fmt.Errorf("exited with %s", strings.TrimPrefix(exit.Error(), "exit "))
 	default:
 		err = fmt.Errorf("could not be run: %w", err)
 	}
@@ -109,8 +109,8 @@ func ended(said []byte) string {
 	}
 	lines := lists.Filter(lists.Map(bytes.Split(said, []byte("\n")), shown), func(text string) bool { return text != "" })
 	if len(lines) == 0 {
-		return "; it wrote nothing"
+		return "; it printed nothing"
 	}
 	const last = 10
-	return "; it wrote last: " + strings.Join(lines[max(0, len(lines)-last):], " / ")
+	return "; its last output was: " + strings.Join(lines[max(0, len(lines)-last):], " / ")
 }

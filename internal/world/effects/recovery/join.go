@@ -32,7 +32,8 @@ func (room *Effects) JoinSwarm(ctx context.Context, op ports.Operation) error {
 	}
 	switch e := room.joinState(ctx, op); {
 	case e.ClusterID != "" && op.SwarmID != "" && e.ClusterID != op.SwarmID:
-		return fmt.Errorf("%[1]s is in another swarm. If nobody needs that one, type on %[1]s: docker swarm leave --force", op.Node)
+		return fmt.Errorf("%[1]s is in another swarm. If that swarm is no longer needed, "+
+			"run on %[1]s: docker swarm leave --force", op.Node)
 	case e.InSwarm():
 		return h.Lift(ctx, reach.Surgery(op)) // where it was joined by hand it is still held
 	case e.Failed():
@@ -42,7 +43,8 @@ func (room *Effects) JoinSwarm(ctx context.Context, op ports.Operation) error {
 	}
 	answer, err := h.DialTCP(ctx, op.Address)
 	if err != nil || answer != ssh.TCPOpen {
-		return errors.Join(fmt.Errorf("%s can't connect to the manager at %s (%s), and a join that fails would erase what the host holds", op.Node, op.Address, answer), err)
+		return errors.Join(fmt.Errorf("%s can't connect to the manager at %s (%s), "+
+			"and a failed join would erase the host's swarm state", op.Node, op.Address, answer), err)
 	}
 	if err := room.readmit(ctx, op); err != nil {
 		return err
@@ -150,7 +152,7 @@ func readmitted(ctx context.Context, c roles, op ports.Operation) error {
 			}
 		}
 		if wait.Sleep(ctx, membershipPause) != nil {
-			return fmt.Errorf("%s is still a member of the raft that it left: %w", op.Node, ctx.Err())
+			return fmt.Errorf("%s is still a member of the Raft group that it left: %w", op.Node, ctx.Err())
 		}
 	}
 }
@@ -211,8 +213,11 @@ func (room *Effects) unsealOnHost(ctx context.Context, h host.Machine, op ports.
 	}
 	open, err := raftdir.UnsealKey([]byte(nodeKey), key)
 	if err != nil {
-		return diag.Diagnostic{Severity: diag.Error, Code: diag.NoUnlockKey, Node: op.Node, Summary: "The node key of " + op.Node + " can't be unsealed",
-			Detail: err.Error() + ". It was not joined: with a sealed key the join fails and erases what the host holds.", Remedy: "Set cluster.unlock_key to the key that was valid when this manager ran last."}
+		return diag.Diagnostic{Severity: diag.Error, Code: diag.NoUnlockKey, Node: op.Node,
+			Summary: "The node key of " + op.Node + " can't be decrypted",
+			Detail: err.Error() + ". The node was not joined, because a join with an encrypted key fails and erases " +
+				"the host's swarm state.", Remedy: "Set cluster.unlock_key to the key that was valid " +
+				"when this manager last ran."}
 	}
 	return h.ReplaceNodeKey(ctx, reach.Surgery(op), open)
 }
@@ -225,7 +230,7 @@ func (room *Effects) Joined(ctx context.Context, op ports.Operation) (joined boo
 	case id == "" && info.Failed():
 		return false, "", &ports.NotJoinedError{Node: op.Node, Text: info.SwarmError}
 	case id == "" || op.Source == "":
-		return false, op.Node + " is in no swarm yet", nil
+		return false, op.Node + " is not in a swarm yet", nil
 	}
 	err = room.Reach.OnEngine(ctx, op.Source, func(ctx context.Context, c *engine.Client) error {
 		nodes, err := c.Nodes(ctx)
@@ -284,7 +289,7 @@ func (room *Effects) takeOver(ctx context.Context, op ports.Operation) error {
 	case err != nil:
 		return err
 	case info.NodeID == "":
-		return fmt.Errorf("%s is in no swarm", op.Node)
+		return fmt.Errorf("%s is not in a swarm", op.Node)
 	}
 	return room.Reach.ChangeOnSource(ctx, op, func(ctx context.Context, c *engine.Client) error {
 		nodes, err := c.Nodes(ctx)

@@ -75,8 +75,9 @@ func unfit(op ports.Operation, err error) error {
 func (room *Effects) rewrite(ctx context.Context, source, out string, op ports.Operation) (raftdir.Prepared, error) {
 	nodeKey, err := swarmcopy.ReadNodeKey(source)
 	if errors.Is(err, fs.ErrNotExist) {
-		return raftdir.Prepared{}, &raftdir.Error{Kind: raftdir.ErrMissing, File: "certificates/swarm-node.key", What: "it is not there",
-			Why: "without this key nothing in the raft log can be read"}
+		return raftdir.Prepared{}, &raftdir.Error{Kind: raftdir.ErrMissing, File: "certificates/swarm-node.key",
+			What: "it is missing",
+			Why:  "without this key nothing in the raft log can be read"}
 	}
 	if err != nil {
 		return raftdir.Prepared{}, fmt.Errorf("the node key can't be read: %w", err)
@@ -98,7 +99,7 @@ func (room *Effects) rewrite(ctx context.Context, source, out string, op ports.O
 		return done, err
 	}
 	if done.Report.ClusterID != op.SwarmID && op.SwarmID != "" {
-		return done, fmt.Errorf("what was read is of swarm %s, not of %s", done.Report.ClusterID, op.SwarmID)
+		return done, fmt.Errorf("the state that was read belongs to swarm %s, not to %s", done.Report.ClusterID, op.SwarmID)
 	}
 	inventory, err := raftdir.Inventory(ctx, out, nil)
 	if err != nil {
@@ -120,28 +121,30 @@ func membersEver(ids []string) []string {
 func preparedText(op ports.Operation, done raftdir.Prepared) string {
 	words := []string{op.Routine.Mark(fmt.Sprintf("%s is the sole member, at %s, in term %d", op.Node, op.Address, done.Report.Term))}
 	if done.TailKept > 0 {
-		words = append(words, op.Routine.Mark(fmt.Sprintf("what the disk had not marked committed is kept, entries: %d", done.TailKept)))
+		words = append(words, op.Routine.Mark(fmt.Sprintf("log entries kept although not yet marked as committed: %d",
+			done.TailKept)))
 	}
 	if done.Torn {
-		words = append(words, "a record that was never wholly written is left out")
+		words = append(words, "an incompletely written record is left out")
 	}
 	if done.Renewed {
 		words = append(words, "the node certificate is renewed")
 	}
 	if done.NotRenewed != nil {
-		words = append(words, "the node certificate has expired and could not be renewed here ("+done.NotRenewed.Error()+"): the engine does that itself")
+		words = append(words, "the node certificate has expired and could not be renewed here ("+
+			done.NotRenewed.Error()+"): the engine renews it itself")
 	}
 	if done.RoleRepaired {
-		words = append(words, "a demotion of it that was under way is undone")
+		words = append(words, "its unfinished demotion is undone")
 	}
 	if done.OldAddress != op.Address {
 		words = append(words, op.Routine.Mark("its address was "+done.OldAddress))
 	}
 	if len(done.Withheld) > 0 {
-		words = append(words, "without tasks until their data are back: "+strings.Join(done.Withheld, ", "))
+		words = append(words, "services that stay stopped until their data is restored: "+strings.Join(done.Withheld, ", "))
 	}
 	if len(done.Jobs) > 0 {
-		words = append(words, "jobs that use the data, and run again before they are back: "+strings.Join(done.Jobs, ", "))
+		words = append(words, "jobs that use the data and run again before it is restored: "+strings.Join(done.Jobs, ", "))
 	}
 	others := fmt.Sprintf("%d others are", len(done.Removed))
 	if len(done.Removed) == 1 {
@@ -195,7 +198,7 @@ func (room *Effects) Save(ctx context.Context, op ports.Operation, progress func
 	progress(ports.StoreProgress{Stage: "prove", Bytes: copied.Size, Total: copied.Size})
 	report, verified, err := room.readSurvivor(ctx, dir, key)
 	if err != nil {
-		return b, fmt.Errorf("%s: reading what it holds: %w", op.Node, err)
+		return b, fmt.Errorf("%s: reading its swarm state: %w", op.Node, err)
 	}
 	b, err = room.Backups.Put(ctx, repo, copied, room.safetyManifest(op, report, key, verified), key, nil, progress)
 	kept = err == nil && op.Backup == "" && room.keepSurvivor(op, private, copied)

@@ -189,7 +189,7 @@ func (room *Effects) Leads(ctx context.Context, op ports.Operation) (leads bool,
 		}
 		if n := state.Leader(nodes); n != nil {
 			leads = n.ID == info.NodeID
-			seen = op.Routine.Mark(fmt.Sprintf("%s says that %s leads at %s", op.Node, n.Hostname, n.ManagerAddr))
+			seen = op.Routine.Mark(fmt.Sprintf("%s reports %s as the leader, at %s", op.Node, n.Hostname, n.ManagerAddr))
 		}
 		return nil
 	})
@@ -222,7 +222,7 @@ func (room *Effects) Missing(ctx context.Context, op ports.Operation) (missing s
 			missing = fmt.Sprintf("the swarm is in epoch %q, not in %q", swarm.Epoch, op.ID)
 		}
 		if at := reach.LeaderAddress(swarm.Nodes); missing == "" && !sameEndpoint(at, op.Address) {
-			missing = fmt.Sprintf("the manager is known at %s, not at %s", at, op.Address)
+			missing = fmt.Sprintf("the manager's address is %s, not %s", at, op.Address)
 		}
 		return nil
 	})
@@ -264,7 +264,7 @@ func (room *Effects) Answering(ctx context.Context, ops []ports.Operation) []por
 // hear asks all at once. It waits for the first whatever that takes, and for the others
 // until limit has passed.
 func hear(ctx context.Context, ops []ports.Operation, limit time.Duration, ask func(context.Context, ports.Operation) ([]string, error)) []ports.Hearing {
-	others, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it did not tell within %s", limit))
+	others, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it did not answer within %s", limit))
 	defer cancel()
 	told := make([]chan ports.Hearing, len(ops))
 	for i, op := range ops {

@@ -46,8 +46,10 @@ func holdsNoNode(ctx context.Context, h host.Machine, op ports.Operation) error 
 	}
 	for _, name := range []string{"certificates/swarm-node.crt", "certificates/swarm-node.key", "raft"} {
 		if slices.Contains(names, name) {
-			return diag.Diagnostic{Severity: diag.Error, Node: op.Node, Summary: "The engine of " + op.Node + " has given up its join",
-				Detail: fmt.Sprintf("It does not try again by itself, and leaving would erase its %s. It was left as it is.", name),
+			return diag.Diagnostic{Severity: diag.Error, Node: op.Node,
+				Summary: "The engine of " + op.Node + " has stopped trying to join",
+				Detail: fmt.Sprintf("It does not try again by itself, and leaving the swarm would erase its %s. "+
+					"It was left as it is.", name),
 				Remedy: "Run systemctl restart " + op.Host.Service.Typed() + " on " + op.Node + ", then requeen apply again."}
 		}
 	}

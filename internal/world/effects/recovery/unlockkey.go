@@ -28,7 +28,7 @@ func (room *Effects) RotateUnlockKey(ctx context.Context, op ports.Operation) er
 	room.Keys.ForgetKeys()
 	if errors.Is(err, engine.ErrNotAutolocked) {
 		return diag.Diagnostic{Severity: diag.Error, Node: op.Source, Summary: "The swarm is not auto-locked",
-			Detail: "It was before, and has no unlock key now that could be made anew.",
+			Detail: "It was auto-locked before, but now has no unlock key to rotate.",
 			Remedy: "On a manager: docker swarm update --autolock=true, and keep the key that it prints. Then run requeen apply again."}
 	}
 	return err
@@ -42,11 +42,12 @@ func (room *Effects) DeliverUnlockKey(ctx context.Context, op ports.Operation) (
 	if err != nil {
 		return "", err
 	}
-	seen := "The new unlock key was taken by the command of recovery.unlock_key_to"
+	seen := "The new unlock key was passed to the command in recovery.unlock_key_to"
 	if op.KeyTo.Command != "" {
 		err = room.pipeKey(ctx, op, key)
 	} else {
-		seen = "The new unlock key is in " + op.KeyTo.File + ", encrypted to the recipients of repository " + op.KeyTo.Repository
+		seen = "The new unlock key is in " + op.KeyTo.File + fmt.Sprintf(", "+
+			"encrypted to the recipients of repository %q", op.KeyTo.Repository)
 		err = room.fileKey(op, key)
 	}
 	if err != nil {
@@ -61,7 +62,7 @@ func (room *Effects) DeliverUnlockKey(ctx context.Context, op ports.Operation) (
 func (room *Effects) fileKey(op ports.Operation, key []byte) error {
 	sealed, err := room.Keys.SealKey(op.KeyTo.Repository, key)
 	if err == nil && sealed == nil {
-		err = fmt.Errorf("repository %q has no recipients, and the key is written nowhere in clear", op.KeyTo.Repository)
+		err = fmt.Errorf("repository %q has no recipients, and the key is never written unencrypted", op.KeyTo.Repository)
 	}
 	if err != nil {
 		return err
@@ -76,7 +77,7 @@ func (room *Effects) fileKey(op ports.Operation, key []byte) error {
 func (room *Effects) LiveKey(ctx context.Context, manager string) (key []byte, err error) {
 	key, err = reach.QueryEngine(ctx, room.Reach, manager, reach.CallTimeout, (*engine.Client).UnlockKey)
 	if err == nil && len(key) == 0 {
-		err = fmt.Errorf("%s: the swarm tells no unlock key", manager)
+		err = fmt.Errorf("%s: the swarm returned no unlock key", manager)
 	}
 	return key, err
 }
@@ -98,8 +99,9 @@ func (room *Effects) ReadyForKey(to ports.KeyTo) error {
 	}
 	if err != nil {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "The new unlock key could not be written",
-			Detail: fmt.Sprintf("recovery.unlock_key_to names %s, and beside it nothing can be written: %v.", to.File, err),
-			Remedy: "Make its directory, writable for whoever runs requeen; or name another file."}
+			Detail: fmt.Sprintf("recovery.unlock_key_to names %s, but no file can be written in its directory: %v.",
+				to.File, err),
+			Remedy: "Create the directory and make it writable for the user who runs requeen, or choose another file."}
 	}
 	return nil
 }
@@ -146,7 +148,7 @@ func writeWhole(path string, data []byte) error {
 func (room *Effects) pipeKey(ctx context.Context, op ports.Operation, key []byte) error {
 	said, err := room.shell(ctx, op, op.KeyTo.Command, append(bytes.Clone(key), '\n'), nil)
 	if err != nil {
-		return fmt.Errorf("the command of recovery.unlock_key_to %w%s", err, ended(withoutKey(said, key)))
+		return fmt.Errorf("the command in recovery.unlock_key_to %w%s", err, ended(withoutKey(said, key)))
 	}
 	return nil
 }
@@ -163,7 +165,7 @@ func withoutKey(said, key []byte) []byte {
 // Resealed reads the node keys of the managers whose engine is an active manager.
 func (room *Effects) Resealed(ctx context.Context, ops []ports.Operation) (all bool, seen string, err error) {
 	if len(ops) == 0 {
-		return false, "", errors.New("no host can be looked at")
+		return false, "", errors.New("no host can be checked")
 	}
 	key, err := room.LiveKey(ctx, ops[0].Source)
 	if err != nil {
@@ -174,9 +176,9 @@ func (room *Effects) Resealed(ctx context.Context, ops []ports.Operation) (all b
 	case err != nil:
 		return false, "", err
 	case unsealed != "":
-		return false, unsealed + "'s node key is still sealed with the old key", nil
+		return false, unsealed + "'s node key is still encrypted with the old key", nil
 	}
-	return true, ops[0].Routine.Mark(fmt.Sprintf("node keys sealed with the new key: %d", sealed)), nil
+	return true, ops[0].Routine.Mark(fmt.Sprintf("node keys encrypted with the new key: %d", sealed)), nil
 }
 
 // CountSealed counts the active managers whose node key is sealed with an unlock key, up to the first whose key is not.

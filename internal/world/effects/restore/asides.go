@@ -143,7 +143,7 @@ func whyNotOwnCopy(d ports.DataRestore, place reach.DataLocation) string {
 	isHostPath := d.Kind == state.DataDirectory || place.IsBindVolume
 	switch {
 	case v.Shared || p.Server != "":
-		return "it lies on a server, where other hosts use it too"
+		return "it is on a file server that other hosts also use"
 	case isHostPath && (!applications.IsData(dir, root) || state.Within(root, dir)):
 		return "it belongs to the host or its engine"
 	}

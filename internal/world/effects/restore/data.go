@@ -178,7 +178,7 @@ func volumeOf(ctx context.Context, c *engine.Client, d ports.DataRestore, held s
 		return v, notMakeable(d, err.Error())
 	}
 	if v, err = c.Volume(ctx, d.Volume); err == nil && v.Looked != state.Present {
-		err = fmt.Errorf("the volume %s was removed as soon as it was made", d.Volume)
+		err = fmt.Errorf("the volume %s was removed right after it was created", d.Volume)
 	}
 	return v, err
 }
@@ -187,8 +187,9 @@ const optionsUnknown = "the backup does not hold the options of its driver"
 
 func notMakeable(d ports.DataRestore, why string) error {
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.DataUnfit, Node: d.Node, Summary: "The volume " + d.Volume + " can't be restored",
-		Detail: fmt.Sprintf("%s has no such volume, and it can't be made as it was: %s.", d.Node, why),
-		Remedy: "Make it there with the driver and the options that it is to have, then apply again: docker volume create " + d.Volume}
+		Detail: fmt.Sprintf("%s has no such volume, and it can't be recreated: %s.", d.Node, why),
+		Remedy: "Create the volume on that node with the right driver and options, " +
+			"then apply again: docker volume create " + d.Volume}
 }
 
 // sourceOpener is a repository's OpenSource or OpenStream.

@@ -117,7 +117,7 @@ func setAsideFailedError(d ports.DataRestore, err error) error {
 		Severity: diag.Error, Code: diag.DataUnfit, Node: d.Node,
 		Summary: "The current data of " + d.Dump.Service + " can't be set aside",
 		Detail:  words.Sentence(err.Error()),
-		Remedy: "Fix that, and apply again. If there is nothing to keep, write set_aside = false into database \"" +
+		Remedy: "Fix that, and apply again. If there is nothing to keep, set set_aside = false in database \"" +
 			d.Name + "\", and plan the restore again.",
 	}
 }

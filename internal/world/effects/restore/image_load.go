@@ -92,7 +92,7 @@ func (e *Effects) findBackedUpImage(
 	held, _, err := e.Contents.FindBackedUpSource(ctx, repo,
 		ports.DataRestore{Backup: l.Backup, Kind: state.DataImage, Name: l.Name, ObjectSHA256: l.ObjectSHA256})
 	if err == nil && held.Image == nil {
-		err = contents.DamagedBackupError(l.Backup, "it does not say which image "+held.ID()+" is")
+		err = contents.DamagedBackupError(l.Backup, "it does not record which image "+held.ID()+" is")
 	}
 	return held, err
 }

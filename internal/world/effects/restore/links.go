@@ -29,7 +29,7 @@ func (e *Effects) checkSymlinksUnchanged(
 	defer cancel()
 	report := h.Paths(call, []string{place.Path})
 	if report.Paths[0].Kind == "" {
-		return fmt.Errorf("%s does not say where the path %s leads", d.Node, place.Path)
+		return fmt.Errorf("%s did not report what the path %s resolves to", d.Node, place.Path)
 	}
 	if len(report.Linked) == 0 {
 		return nil
@@ -44,9 +44,9 @@ func (e *Effects) checkSymlinksUnchanged(
 	changes := strings.Join(lists.Map(unplanned, held.LinkChange), "; ")
 	return diag.Diagnostic{
 		Severity: diag.Error, Code: diag.LinkMoved, Node: d.Node,
-		Summary: fmt.Sprintf("%s now leads to %s, which the plan does not show", place.Path, now.Real),
+		Summary: fmt.Sprintf("%s now resolves to %s, which the plan does not show", place.Path, now.Real),
 		Detail:  words.Sentence(words.Capital(changes)) + " Nothing was written there.",
 		Remedy: "Point the link back, and continue with requeen apply. " +
-			"Or give this run up, and plan the restore again: requeen abandon",
+			"Or abandon this run, and plan the restore again: requeen abandon",
 	}
 }

@@ -207,7 +207,7 @@ func (s NodeContainers) recreateFromSavedDefinitions(
 	for _, i := range DependencyOrder(list) {
 		delete(failures, list[i].Name)
 		if err := s.engine.RecreatePruned(ctx, list[i]); err != nil {
-			failures[list[i].Name] = fmt.Errorf("it was removed, and can't be made again: %w", err)
+			failures[list[i].Name] = fmt.Errorf("it was removed, and can't be recreated: %w", err)
 		}
 	}
 	return nil

@@ -111,7 +111,7 @@ func (scaler *Scaler) Released(ctx context.Context, d ports.DataRestore) (all bo
 		case len(names) > 0:
 			seen = fmt.Sprintf("services that still wait for their data: %d", len(names))
 		case recorded:
-			seen = "the swarm's spec still has the restore as one that is not over"
+			seen = "the swarm's spec still records the restore as unfinished"
 		default:
 			all = true
 			seen = d.Routine.Mark("no service waits for its data any more")

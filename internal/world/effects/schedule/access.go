@@ -82,7 +82,7 @@ func (room *Effects) authorizeAtSFTPServers(
 		err := room.onProbes(ctx, label, func(ctx context.Context, r *repository.Repository) error {
 			server, ok := r.Server()
 			if !ok {
-				return fmt.Errorf("repository %s is on no SFTP server", label)
+				return fmt.Errorf("repository %q is not on an SFTP server", label)
 			}
 			owner := "requeen-schedule-" + systemd.ScheduleName(identity.Cluster, identity.Backup) + "@" +
 				state.MachineMark(identity.MachineID)
@@ -94,7 +94,7 @@ func (room *Effects) authorizeAtSFTPServers(
 		if err != nil {
 			failures = append(failures, sftpLoginFailure{
 				repository: label,
-				detail:     "requeen can't pass its own login on: " + words.Sentence(err.Error()),
+				detail:     "The schedule can't reuse this machine's login: " + words.Sentence(err.Error()),
 			})
 			continue
 		}
@@ -122,7 +122,7 @@ func describeLoginFailure(label, node, publicKey string, l host.ServerLogin, add
 	return sftpLoginFailure{label,
 		"The schedule's key is in the login's .ssh/authorized_keys, but " + words.Sentence(loginErr.Error()),
 		fmt.Sprintf("Check that %s reaches port %d of %s. "+
-			"If it does, the server reads its keys from another place. %s", node, l.Port, l.Host, byHand)}
+			"If it does, the server reads authorized keys from another location. %s", node, l.Port, l.Host, byHand)}
 }
 
 // addLoginFailuresToFindings adds the explanation of each login failure to the preflight check's finding about the same

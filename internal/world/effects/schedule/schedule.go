@@ -55,7 +55,7 @@ func (room *Effects) putSchedule(ctx context.Context, s ports.ScheduleAt, rehear
 		return err
 	}
 	if s.Host.MachineID == "" {
-		return errors.New(s.Node + " did not tell which machine it is, and keys go to no other")
+		return errors.New(s.Node + " did not report its machine ID, so requeen sends it no keys")
 	}
 	with, err := room.Reach.Schedule(s.Backup)
 	if err != nil {
@@ -147,7 +147,7 @@ func (room *Effects) PutRehearsed(ctx context.Context, s ports.ScheduleAt) (untr
 	schedule := room.scheduled(s, with)
 	result, err := h.Rehearse(ctx, schedule)
 	if err != nil {
-		return nil, fmt.Errorf("its rehearsal did not finish: %w", err)
+		return nil, fmt.Errorf("its preflight check did not finish: %w", err)
 	}
 	addLoginFailuresToFindings(&result, refused)
 	result.Findings = append(result.Findings, unprobed...)
@@ -174,8 +174,8 @@ func (room *Effects) putProbes(ctx context.Context, s ports.ScheduleAt, labels [
 			continue
 		}
 		findings = append(findings, diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleUnrehearsed,
-			Summary: fmt.Sprintf("requeen can't check that %s has the same repository %s", s.Node, label),
-			Detail:  "This machine can't write there: " + words.Sentence(err.Error()),
+			Summary: fmt.Sprintf("requeen can't check that %s uses the same repository %q", s.Node, label),
+			Detail:  "This machine can't write to the repository: " + words.Sentence(err.Error()),
 			Remedy:  "Make the repository usable from this machine. Then run: requeen apply"})
 	}
 	return findings

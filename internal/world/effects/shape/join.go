@@ -78,13 +78,14 @@ func (room *Effects) takesPart(ctx context.Context, s ports.Shape) (bool, error)
 			return true, nil
 		}
 	}
-	text := fmt.Sprintf("Its engine says %s of the swarm", info.LocalNodeState)
+	text := fmt.Sprintf("Its engine's swarm state is %s", info.LocalNodeState)
 	if other {
 		text = "Its engine is in another swarm"
 	}
 	return false, diag.Diagnostic{Severity: diag.Error, Code: diag.WrongCluster, Node: s.Node, Summary: s.Node + " can't join the swarm",
-		Detail: text + ", and a host that joins has to be in none. Nothing was changed.",
-		Remedy: "Look at it (docker info on " + s.Node + "); if what it has of a swarm is not needed: docker swarm leave --force there, then plan again."}
+		Detail: text + ", but only a host that is not in a swarm can join. Nothing was changed.",
+		Remedy: "Check the engine (docker info on " + s.Node + "); " +
+			"if its swarm state is not needed: docker swarm leave --force there, then plan again."}
 }
 
 // reachedFrom gives the first manager that answers at its port from the host.
@@ -109,9 +110,11 @@ func reachedFrom(ctx context.Context, h host.Machine, s ports.Shape) (ports.Mana
 	if len(tried) == 0 {
 		return ports.Manager{}, fmt.Errorf("%w: no manager's address is known", ports.ErrNoManager)
 	}
-	return ports.Manager{}, diag.Diagnostic{Severity: diag.Error, Node: s.Node, Summary: "From " + s.Node + " no manager can be connected to",
-		Detail: strings.Join(tried, "; ") + ". It was not joined.",
-		Remedy: "Let it through to the managers' port (TCP 2377, and TCP and UDP 7946 and UDP 4789 for the networks), then run requeen apply again."}
+	return ports.Manager{}, diag.Diagnostic{Severity: diag.Error, Node: s.Node,
+		Summary: s.Node + " can't connect to any manager",
+		Detail:  strings.Join(tried, "; ") + ". The node was not joined.",
+		Remedy: "Allow its traffic to the managers' ports (TCP 2377, " +
+			"and TCP and UDP 7946 and UDP 4789 for the networks), then run requeen apply again."}
 }
 
 func holdsNothing(ctx context.Context, h host.Machine, s ports.Shape) error {
@@ -119,8 +122,9 @@ func holdsNothing(ctx context.Context, h host.Machine, s ports.Shape) error {
 	if err != nil || len(names) == 0 {
 		return err
 	}
-	return diag.Diagnostic{Severity: diag.Error, Node: s.Node, Summary: s.Node + " holds state of a swarm",
-		Detail: fmt.Sprintf("%s has %s, and a join that fails erases it. It was not joined.", reach.SwarmDir(s.Host), strings.Join(names, ", ")),
+	return diag.Diagnostic{Severity: diag.Error, Node: s.Node, Summary: s.Node + " already has swarm state",
+		Detail: fmt.Sprintf("%s contains %s, which a failed join would erase. The node was not joined.",
+			reach.SwarmDir(s.Host), strings.Join(names, ", ")),
 		Remedy: "If that state is not needed, move the directory aside while the engine is stopped; then run requeen apply again."}
 }
 

@@ -69,7 +69,7 @@ func (s Side) Lock(ctx context.Context, owner string) (ports.ClusterLock, error)
 	options := clusterlock.Options{Owner: owner, Run: "cut-over", Nonce: s.effects.Locks.Nonce}
 	held, err := clusterlock.Take(ctx, moveLock{s}, options)
 	if other := (*clusterlock.HeldError)(nil); errors.As(err, &other) {
-		return nil, fmt.Errorf("another cut-over is at work: %s", other.Lock.Owner)
+		return nil, fmt.Errorf("another cut-over is in progress: %s", other.Lock.Owner)
 	} else if err != nil {
 		return nil, err
 	}
@@ -128,7 +128,8 @@ func (s Side) Stop(
 			s.effects.Scaling.StartHolders(ctx, node, containers),
 		)
 		if err != nil {
-			onUnprotected(fmt.Errorf("a prune could delete the volumes of what is stopped, so run none until the end: %w", err))
+			onUnprotected(fmt.Errorf("a prune could delete the volumes of the stopped applications, "+
+				"so don't prune until the move has finished: %w", err))
 		}
 	}
 	halt := func(ctx context.Context, some ports.Workloads) error {

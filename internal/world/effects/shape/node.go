@@ -33,7 +33,7 @@ func (room *Effects) IsRemoved(ctx context.Context, s ports.Shape) (removed bool
 	if err != nil || n != nil {
 		return false, "", err
 	}
-	return true, "that entry of " + called(s) + " is removed", nil
+	return true, "the swarm's entry for " + called(s) + " is removed", nil
 }
 
 // ownID is the node ID under which the host is in the swarm now.
@@ -92,8 +92,9 @@ func (room *Effects) SetRole(ctx context.Context, s ports.Shape) error {
 		return c.UpdateNode(ctx, s.Entry, engine.NodeChange{Role: &s.Role})
 	})
 	if errors.Is(err, engine.ErrQuorumAtRisk) {
-		return diag.Diagnostic{Severity: diag.Error, Code: diag.QuorumWouldBeLost, Node: s.Node, Summary: "The swarm does not demote " + called(s),
-			Detail: err.Error() + ".", Remedy: "Bring the other managers back, then plan again."}
+		return diag.Diagnostic{Severity: diag.Error, Code: diag.QuorumWouldBeLost, Node: s.Node,
+			Summary: "The swarm refuses to demote " + called(s),
+			Detail:  err.Error() + ".", Remedy: "Bring the other managers back, then plan again."}
 	}
 	return goneEntry(s, err)
 }
@@ -103,7 +104,7 @@ func goneEntry(s ports.Shape, err error) error {
 	if !errors.Is(err, engine.ErrNoSuchNode) {
 		return err
 	}
-	return diag.Diagnostic{Severity: diag.Error, Node: s.Node, Summary: "The swarm has no entry of " + called(s),
+	return diag.Diagnostic{Severity: diag.Error, Node: s.Node, Summary: "The swarm has no entry for " + called(s),
 		Detail: err.Error() + ".", Remedy: "Plan again."}
 }
 
@@ -147,7 +148,7 @@ func hasRole(s ports.Shape, account func() (state.Engine, error), list func() ([
 	case has && unheard != nil:
 		return false, seen, unheard
 	case has && s.Role == state.RoleWorker && state.Leader(nodes) == nil:
-		return false, "none of the other managers leads yet", nil
+		return false, "none of the other managers is the leader yet", nil
 	}
 	return has, seen, nil
 }
@@ -159,11 +160,11 @@ func inRole(n *state.SwarmNode, s ports.Shape, role string) (bool, string) {
 	case role == state.RoleManager && n.Role == role && n.Manages():
 		return true, s.Routine.Mark("the swarm sees " + called(s) + " as a reachable manager")
 	case role == state.RoleManager && n.Votes():
-		return false, fmt.Sprintf("the swarm sees %s as %s, its manager as %s", called(s), n.Status, n.Reachability)
+		return false, fmt.Sprintf("the swarm sees %s as %s, with manager status %s", called(s), n.Status, n.Reachability)
 	case role == state.RoleWorker && n.Role == role && !n.Votes():
 		return true, called(s) + " is a worker"
 	}
-	return false, fmt.Sprintf("%s is to be a %s, and is not yet", called(s), role)
+	return false, fmt.Sprintf("%s is not a %s yet", called(s), role)
 }
 
 // LeaveSwarm takes a worker out of the swarm.
@@ -175,7 +176,7 @@ func (room *Effects) LeaveSwarm(ctx context.Context, s ports.Shape) error {
 	case info.Swarmless():
 		return nil
 	case info.ControlAvailable:
-		return stillManager(s, "Its own engine says so.")
+		return stillManager(s, "Its own engine reports that role.")
 	}
 	// Its certificate is no evidence: a node that was demoted has just got another.
 	guard := host.Guard{Cluster: s.Cluster, Token: s.Token, MachineID: s.Host.MachineID}
@@ -202,13 +203,16 @@ func (room *Effects) LeaveSwarm(ctx context.Context, s ports.Shape) error {
 }
 
 func otherNode(s ports.Shape, id string) error {
-	return diag.Diagnostic{Severity: diag.Error, Code: diag.WrongCluster, Node: s.Node, Summary: s.Node + " is another node now",
-		Detail: fmt.Sprintf("Its engine is the node %q, and %s was to leave. Nothing was changed.", id, s.Entry), Remedy: "Plan again."}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.WrongCluster, Node: s.Node,
+		Summary: s.Node + " has a different node ID now",
+		Detail: fmt.Sprintf("Its engine has node ID %q, but the plan removes node %s. Nothing was changed.", id,
+			s.Entry), Remedy: "Plan again."}
 }
 
 func stillManager(s ports.Shape, detail string) error {
 	return diag.Diagnostic{Severity: diag.Error, Node: s.Node, Summary: called(s) + " is a manager",
-		Detail: strings.TrimSuffix(detail, ".") + ". A manager does not go before it is demoted, for its vote would stay. Nothing was changed.", Remedy: "Plan again."}
+		Detail: strings.TrimSuffix(detail, ".") + ". A manager must be demoted before it is removed, " +
+			"or it would still count toward the quorum. Nothing was changed.", Remedy: "Plan again."}
 }
 
 // HasLeft also looks at the disk: an engine that leaves is in no swarm a while before
@@ -219,7 +223,7 @@ func (room *Effects) HasLeft(ctx context.Context, s ports.Shape) (left bool, see
 		return false, "", err
 	}
 	if !info.Swarmless() {
-		return false, fmt.Sprintf("%s's engine says %s of the swarm", s.Node, info.LocalNodeState), nil
+		return false, fmt.Sprintf("the swarm state of %s's engine is %s", s.Node, info.LocalNodeState), nil
 	}
 	h, err := room.Reach.Host(s.Node)
 	if err != nil {
@@ -231,7 +235,7 @@ func (room *Effects) HasLeft(ctx context.Context, s ports.Shape) (left bool, see
 	}
 	n, err := room.entry(ctx, s, s.Entry)
 	if err != nil || n == nil {
-		return err == nil, s.Node + " is in no swarm", err
+		return err == nil, s.Node + " is not in a swarm", err
 	}
-	return n.Down(), fmt.Sprintf("%s is in no swarm, and its entry is %s", s.Node, n.Status), nil
+	return n.Down(), fmt.Sprintf("%s is not in a swarm, and its entry is %s", s.Node, n.Status), nil
 }

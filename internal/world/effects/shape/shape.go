@@ -116,9 +116,10 @@ func (room *Effects) Sealed(ctx context.Context, s ports.Shape, hosts []state.Ho
 	case err != nil:
 		return false, "", err
 	case unsealed != "":
-		return false, unsealed + "'s node key is not sealed with the unlock key yet", nil
+		return false, unsealed + "'s node key is not encrypted with the unlock key yet", nil
 	}
-	return true, s.Routine.Mark("the swarm is as declared") + fmt.Sprintf("; node keys sealed with its unlock key: %d", sealed), nil
+	return true, s.Routine.Mark("the swarm is as declared") + fmt.Sprintf("; node keys encrypted with its unlock key: "+
+		"%d", sealed), nil
 }
 
 // ForceService updates a service with force, once for a mark.
@@ -141,9 +142,10 @@ func (room *Effects) Converged(ctx context.Context, s ports.Shape) (bool, string
 }
 
 func converged(service engine.Service, mark string) (bool, string, error) {
-	running := fmt.Sprintf("%s runs %d of %d tasks, %d of them started anew", service.Name, service.Running, service.Replicas, service.Current)
+	running := fmt.Sprintf("%s runs %d of %d tasks, %d of them restarted", service.Name, service.Running,
+		service.Replicas, service.Current)
 	if service.Mark != mark {
-		return false, service.Name + " was not updated with force yet", nil
+		return false, service.Name + " has not been force-updated yet", nil
 	}
 	switch service.Update {
 	case "completed":

@@ -219,7 +219,7 @@ func (t *Tree) copyFile(ctx context.Context, e *changedEntry, options Step) (nam
 	to, err := os.CreateTemp(options.Into, "")
 	if err != nil {
 		//nolint:errorlint // a wrapped ErrNotExist would be mistaken for a source file that has vanished
-		return "", fmt.Errorf("no file can be made in %s: %v", options.Into, err)
+		return "", fmt.Errorf("no file can be created in %s: %v", options.Into, err)
 	}
 	defer func() {
 		if err == nil {
@@ -234,7 +234,7 @@ func (t *Tree) copyFile(ctx context.Context, e *changedEntry, options Step) (nam
 	}
 	needed := min(e.stat.Size, e.stat.Blocks*512)
 	if free := Free(options.Into); needed > 0 && free < needed+FreeSpaceReserve {
-		return "", fmt.Errorf("%s has %d MB free, and %s needs %d MB there. Make room, or exclude that file",
+		return "", fmt.Errorf("%s has %d MB free, and %s needs %d MB there. Free some space, or exclude that file",
 			options.Into, free/1e6, e.Path, (needed+FreeSpaceReserve)/1e6)
 	}
 	return path.Base(to.Name()), copySparseData(ctx, to, from, e.stat.Size)

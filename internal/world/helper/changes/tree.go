@@ -137,7 +137,7 @@ func Observe(s Source) (*Tree, error) {
 	if isRegular(&rootStat) {
 		dir, t.singleFileName = path.Split(s.Path)
 	} else if !isDirectory(&rootStat) {
-		return nil, fmt.Errorf("%s is no directory and no regular file", s.Path)
+		return nil, fmt.Errorf("%s is neither a directory nor a regular file", s.Path)
 	}
 	var err error
 	if t.root, err = os.OpenRoot(dir); err != nil {

@@ -176,7 +176,7 @@ func (s AdvanceCopies) Prepare(attempt string, requests []Copy, isLast bool) (pr
 	}
 	for disk, size := range needed {
 		if free := changes.Free(disk); free < size {
-			return nil, fmt.Errorf("%s has %s free, and the data need %s. Free space there",
+			return nil, fmt.Errorf("%s has %s free, and the data needs %s. Free space there",
 				disk, words.DecimalSize(free), words.DecimalSize(size))
 		}
 	}
@@ -318,7 +318,7 @@ func (s AdvanceCopies) Finish(built []Copy) error {
 		return err
 	}
 	if slices.ContainsFunc(built, func(c Copy) bool { return c.Failure != changes.LastSyncFailure() }) {
-		return fmt.Errorf("%w: a write has failed meanwhile", changes.ErrSyncFailed)
+		return fmt.Errorf("%w: a write has failed in the meantime", changes.ErrSyncFailed)
 	}
 	recordAsBuilt := func(c Copy) error { return s.writeRecord(Copy{Key: c.Key, Dir: c.Dir, Holds: c.Wanted}) }
 	return errors.Join(lists.Map(built, recordAsBuilt)...)

@@ -169,7 +169,7 @@ func unpackedRootPath(data string, p Place) (string, error) {
 		return "", err
 	}
 	if len(entries) != 1 || !matchesTargetType(entries[0], p) {
-		return "", fmt.Errorf("%s holds something else than %s", folder, p.Path)
+		return "", fmt.Errorf("%s holds something other than %s", folder, p.Path)
 	}
 	return filepath.Join(folder, entries[0].Name()), nil
 }

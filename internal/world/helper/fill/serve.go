@@ -68,7 +68,7 @@ func Serve(in io.Reader, out io.Writer) (err error) {
 	case AdoptCopies:
 		result, err = copies.MoveIntoRestores(q.Copies)
 	default:
-		err = fmt.Errorf("%q is no stage of a restore", q.Act)
+		err = fmt.Errorf("%q is not a stage of a restore", q.Act)
 	}
 	if err != nil {
 		return err

@@ -27,7 +27,7 @@ func parseWALRange(label, end string, s settings) (walRange, error) {
 	hasPositions := startErr == nil && endErr == nil && r.end > r.start
 	hasSizes := r.pageSize >= pageAddressEnd && r.segmentSize >= r.pageSize
 	if !hasPositions || !hasSizes {
-		return r, fmt.Errorf("the server's backup label %q and stop position %q name no range of WAL", label, end)
+		return r, fmt.Errorf("the server's backup label %q and stop position %q are not a valid WAL range", label, end)
 	}
 	return r, nil
 }

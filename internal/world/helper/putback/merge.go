@@ -207,7 +207,7 @@ func (m *merge) moveAll() (err error) {
 			err = renameBetweenRoots(m.stagingRoot, m.targetRoot, mv.name, renameNoReplace)
 		}
 		if err != nil {
-			return fmt.Errorf("%s can't be put back: %w", path.Join(m.path, mv.name), err)
+			return fmt.Errorf("%s can't be restored: %w", path.Join(m.path, mv.name), err)
 		}
 		*count += mv.fileCount
 	}

@@ -94,7 +94,7 @@ func resolveTrustedSymlinks(name string, links int) (string, error) {
 		}
 		target, err := os.Readlink(path.Join(at, part))
 		if err != nil || !isOwnedByRootOrSelf(info) || links == 0 {
-			return "", fmt.Errorf("%s is a symbolic link of another user than root, or leads nowhere",
+			return "", fmt.Errorf("%s is a symbolic link that is dangling or not owned by root",
 				path.Join(at, part))
 		}
 		if !path.IsAbs(target) {
@@ -173,7 +173,7 @@ func (p *restoreTarget) openVerifiedDir(name string) (*os.Root, error) {
 	opened, err := dir.Stat(".")
 	named, _ := p.workRoot.Lstat(name)
 	if err != nil || !isOwnedByRootOrSelf(opened) || !os.SameFile(opened, named) {
-		return nil, errors.Join(fmt.Errorf("%s is not the directory that requeen has made", dir.Name()), dir.Close())
+		return nil, errors.Join(fmt.Errorf("%s is not the directory that requeen created", dir.Name()), dir.Close())
 	}
 	return dir, nil
 }

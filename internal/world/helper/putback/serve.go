@@ -81,7 +81,7 @@ func (q Request) Do(mounts fill.Mounts) (a Answer, err error) {
 		a, err = p.mergeStagedFiles()
 	case Drop:
 	default:
-		return a, fmt.Errorf("%q is no stage of a restore", q.Act)
+		return a, fmt.Errorf("%q is not a stage of a restore", q.Act)
 	}
 	asides, endErr := p.cleanUp()
 	a.Asides = asides

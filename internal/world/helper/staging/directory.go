@@ -28,7 +28,7 @@ func openDirectory(root *os.Root, name string) (directory, error) {
 		return directory{}, fs.ErrNotExist
 	}
 	if info, err := root.Lstat(name); err != nil || !info.IsDir() { // Opening a named pipe would block.
-		return directory{}, errors.Join(fmt.Errorf("%s is no directory", path.Join(root.Name(), name)), err)
+		return directory{}, errors.Join(fmt.Errorf("%s is not a directory", path.Join(root.Name(), name)), err)
 	}
 	opened, err := root.OpenRoot(name)
 	if err != nil {
@@ -65,7 +65,7 @@ func openWithoutSymlinks(name string) (*os.Root, error) {
 	resolved, _ := filepath.EvalSymlinks(name)
 	named, _ := os.Lstat(name)
 	if opened, _ := root.Stat("."); resolved != name || !os.SameFile(opened, named) {
-		return nil, errors.Join(fmt.Errorf("%s leads through a link", name), root.Close())
+		return nil, errors.Join(fmt.Errorf("the path %s contains a symbolic link", name), root.Close())
 	}
 	return root, nil
 }
@@ -79,7 +79,7 @@ func openStagingDir(name string) (*os.Root, error) {
 		return root, err
 	}
 	if info, err := root.Stat("."); err != nil || int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid() {
-		return nil, errors.Join(fmt.Errorf("%s is not the directory that requeen has made", name), root.Close())
+		return nil, errors.Join(fmt.Errorf("%s is not the directory that requeen created", name), root.Close())
 	}
 	return root, nil
 }
@@ -98,7 +98,7 @@ func (d directory) openRegular(name string, flag int) (*os.File, error) {
 	st, err := d.stat(name)
 	writesToShared := flag != os.O_RDONLY && st.Nlink > 1
 	if err == nil && (!isRegular(&st) || writesToShared) {
-		return nil, fmt.Errorf("%s was replaced meanwhile", path.Join(d.Name(), name))
+		return nil, fmt.Errorf("%s was replaced in the meantime", path.Join(d.Name(), name))
 	}
 	if err == nil {
 		// fs.protected_regular forbids O_CREAT on another user's file in a sticky directory, even for root.

@@ -161,15 +161,15 @@ func (s *Swap) replacedWorkingFiles(dir string) []*regexp.Regexp {
 func (s *Swap) Prepare() error {
 	top := lstatOrNil(s.restored, ".")
 	if top == nil {
-		return errors.New("the unpacked data are gone")
+		return errors.New("the unpacked data is gone")
 	}
 	return s.walkExcluded(".", func(name string, isDir bool) error {
 		if parent := lstatOrNil(s.old, path.Dir(name)); parent != nil && sysStat(parent).Dev != sysStat(top).Dev {
-			return fmt.Errorf("%s lies in a subvolume that the restore replaces", name)
+			return fmt.Errorf("%s is in a subvolume that the restore replaces", name)
 		}
 		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
 			if info := lstatOrNil(s.restored, dir); info != nil && !info.IsDir() {
-				return fmt.Errorf("%s lies in %s, which is no directory in the backup", name, dir)
+				return fmt.Errorf("%s is in %s, which is not a directory in the backup", name, dir)
 			}
 		}
 		if isDir {
@@ -191,7 +191,7 @@ func sysStat(info fs.FileInfo) *syscall.Stat_t { return info.Sys().(*syscall.Sta
 // be interrupted and repeated.
 func (s *Swap) Keep() error {
 	if s.restored == nil {
-		return errors.New("the restored data are gone")
+		return errors.New("the restored data is gone")
 	}
 	return s.walkExcluded(".", s.moveToRestored)
 }

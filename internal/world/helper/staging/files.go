@@ -247,7 +247,7 @@ func (b *build) fetchMissingChunks() error {
 		}
 		id := IDOf(content)
 		if b.missingChunks[id] == nil {
-			return errors.New("a chunk has arrived with other bytes than were asked for")
+			return errors.New("a received chunk does not match the requested one")
 		}
 		for _, g := range b.missingChunks[id] {
 			if err := errors.Join(b.reportProgress(int64(len(content))), b.writeFetchedChunk(g, content)); err != nil {

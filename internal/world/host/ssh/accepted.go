@@ -44,7 +44,7 @@ func (s *Subsystem) Accepted() (Accepted, error) {
 func parseAcceptedLogin(log string) (Accepted, error) {
 	logins, keys := loginLogPattern.FindAllStringSubmatch(log, -1), hostKeyLogPattern.FindAllStringSubmatch(log, -1)
 	if len(logins) == 0 || len(keys) == 0 {
-		return Accepted{}, errors.New("ssh does not report by which line of known_hosts it has recognized the server")
+		return Accepted{}, errors.New("ssh did not report which line of known_hosts matched the server")
 	}
 	login, key := logins[len(logins)-1], keys[len(keys)-1]
 	a := Accepted{Host: login[1], User: login[3], IsCA: key[1] != ""}

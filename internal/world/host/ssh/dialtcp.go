@@ -122,7 +122,7 @@ func (h *Host) dialThrough(ctx context.Context, addr string) (_ TCPAnswer, err e
 	if answer := failureAnswer(m.openFailed(seen)); answer != TCPUnknown {
 		return answer, nil
 	}
-	return TCPUnknown, fmt.Errorf("%s: it can't be seen whether %s answers from there: ssh said: %s",
+	return TCPUnknown, fmt.Errorf("%s: it is unknown whether this host can reach %s: ssh said: %s",
 		h.target.Name, addr, cmp.Or(words.LastLine(sshMessages(said.String())), err.Error()))
 }
 

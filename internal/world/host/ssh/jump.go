@@ -52,7 +52,7 @@ func (h *Host) diagnoseProxyFailure(ctx context.Context, log string) *Error {
 		return h.unreachableFromProxyError("its proxy", why[1])
 	}
 	messages := sshMessages(log)
-	e := h.proxyFailedError("its ProxyCommand", "it gave no connection: "+failureCauseLine(messages),
+	e := h.proxyFailedError("its ProxyCommand", "it failed to connect: "+failureCauseLine(messages),
 		"With ProxyJump, requeen could find out which host fails. Try: "+h.manualLoginCommand())
 	if h.proxyWorksForOtherHosts(ctx) {
 		e = h.unreachableFromProxyError("its proxy", failureCauseLine(messages))
@@ -115,7 +115,7 @@ func (h *Host) diagnoseJumpHost(ctx context.Context, jump *Host, address string)
 	case strings.Contains(log, sessionStartedLogLine) && why != nil:
 		return h.unreachableFromProxyError(name, why[1])
 	case strings.Contains(log, sessionStartedLogLine):
-		return h.proxyFailedError(name, "it does not forward: "+failureCauseLine(sshMessages(log)),
+		return h.proxyFailedError(name, "it does not forward the connection: "+failureCauseLine(sshMessages(log)),
 			"Check its load, and allow "+address+" there: AllowTcpForwarding and PermitOpen in sshd_config, "+
 				"and the key's options in authorized_keys.")
 	}
@@ -169,7 +169,7 @@ func (h *Host) tryForwarding(ctx context.Context, address string) (log string, i
 }
 
 func (h *Host) unreachableFromProxyError(proxy, why string) *Error {
-	detail := fmt.Sprintf("%s: %s works, and can't connect to it: %s", h.target, proxy, why)
+	detail := fmt.Sprintf("%s: %s is working, but can't connect to this host: %s", h.target, proxy, why)
 	return h.Fail(ErrUnreachable, diag.HostUnreachable, detail, "")
 }
 

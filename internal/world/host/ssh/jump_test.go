@@ -108,7 +108,7 @@ func TestAJumpHostsTroubleIsNotTheHosts(t *testing.T) {
 		says         string
 	}{
 		"all is well":            {"", jump, func(*testing.T, site) {}, nil, ""},
-		"the host is off":        {"", jump, stopHost, ErrUnreachable, "gate works, and can't connect to it: Connection refused"},
+		"the host is off":        {"", jump, stopHost, ErrUnreachable, "gate is working, but can't connect to this host: Connection refused"},
 		"it is off, two hops":    {"", "ProxyJump gate,gate", stopHost, ErrUnreachable, "gate works"},
 		"a gate by its address":  {"", "ProxyJump 127.0.0.1:GATE_PORT", stopHost, ErrUnreachable, "the jump host 127.0.0.1:"},
 		"the gate is off":        {"", jump, stopGate, ErrJump, "jump host gate: gate: ssh: connect to host"},

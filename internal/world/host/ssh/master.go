@@ -281,15 +281,18 @@ func (h *Host) noSession(limit time.Duration, said string) *Error {
 	if h.Answers() {
 		return h.slowLogin(said)
 	}
-	return h.Fail(ErrUnreachable, diag.HostUnreachable, fmt.Sprintf("%s: no session within %v; ssh said last: %s", h.target, limit, cmp.Or(said, "nothing")), "")
+	return h.Fail(ErrUnreachable, diag.HostUnreachable,
+		fmt.Sprintf("%s: no session within %v; last message from ssh: %s", h.target, limit, cmp.Or(said, "none")), "")
 }
 
 // slowLogin is the Error of a host that answers and lets nobody in.
 func (h *Host) slowLogin(said string) *Error {
 	e := h.Fail(ErrSlow, diag.HostUnreachable,
-		fmt.Sprintf("%s answers, and its login does not end; ssh said last: %s", h.target, cmp.Or(words.LastLine(said), "nothing")),
-		"The host is alive. Look at its load and at the DNS server that it asks, then look again. To wait longer: -timeout=10m, or connection { timeout }.")
-	e.Diagnostic.Summary = "A host answers, and nobody gets in"
+		fmt.Sprintf("%s answers, but the login does not complete; last message from ssh: %s", h.target,
+			cmp.Or(words.LastLine(said), "none")),
+		"The host is up. Check its load and its DNS server, then try again. To wait longer: -timeout=10m, "+
+			"or connection { timeout }.")
+	e.Diagnostic.Summary = "A host answers, but the login times out"
 	return e
 }
 

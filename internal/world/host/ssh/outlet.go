@@ -59,7 +59,7 @@ func (o *outlet) pass(to io.Writer) {
 		}
 		switch {
 		case errors.Is(err, os.ErrDeadlineExceeded):
-			o.err = errors.New("something that the command left running holds its output")
+			o.err = errors.New("a process that the command left running keeps its output open")
 			return
 		case errors.Is(err, io.EOF):
 			return

@@ -301,7 +301,8 @@ func (s *Session) Wait() error {
 	}
 	if !s.h.target.Local && (status == 255 || status < 0) && (s.m == nil || s.h.lost(s.m)) {
 		return s.h.Fail(ErrUnreachable, diag.HostUnreachable,
-			fmt.Sprintf("%s: the connection was lost while a command ran; whether it ended is unknown", s.h.target), "")
+			fmt.Sprintf("%s: the connection was lost while a command ran; it is unknown whether the command finished",
+				s.h.target), "")
 	}
 	if !s.begins() && status != 255 {
 		return s.noCommand(status)
@@ -315,7 +316,8 @@ func (s *Session) noCommand(status int) error {
 	sudo := s.root && s.h.target.Become == "sudo"
 	switch said := s.Stderr(); {
 	case sudo:
-		return s.h.nothingRan("Sudo or the login shell", said, "Find out what is in the way: log in there as the same user, and run sudo -n true")
+		return s.h.nothingRan("Sudo or the login shell", said,
+			"To find the cause, log in to the host as the same user, and run sudo -n true")
 	case s.h.target.Local:
 		return &ExitError{Host: s.h.target.Name, Status: status, Stderr: said}
 	default:
@@ -323,12 +325,15 @@ func (s *Session) noCommand(status int) error {
 	}
 }
 
-const shellRemedy = "Log in there as the same user, and do what it says. If its login shell runs nothing: chsh -s /bin/sh"
+const shellRemedy = "Log in to the host as the same user, and follow the instructions shown. " +
+	"If the user's login shell runs no commands: chsh -s /bin/sh"
 
 // nothingRan is the Error of a host that lets its user in and runs no command.
 func (h *Host) nothingRan(who, said, remedy string) *Error {
-	e := h.Fail(ErrNothingRan, diag.HostIncomplete, fmt.Sprintf("%s at %s ended before a command ran: %s", who, h.target, cmp.Or(strings.TrimSuffix(words.LastLine(said), "."), "it said nothing")), remedy)
-	e.Diagnostic.Summary = "A host runs no commands"
+	e := h.Fail(ErrNothingRan, diag.HostIncomplete,
+		fmt.Sprintf("%s at %s ended before a command ran: %s", who, h.target,
+			cmp.Or(strings.TrimSuffix(words.LastLine(said), "."), "no output")), remedy)
+	e.Diagnostic.Summary = "A host does not run commands"
 	return e
 }
 

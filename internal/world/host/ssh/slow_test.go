@@ -67,7 +67,7 @@ func TestALoginIsGivenUp(t *testing.T) {
 		kind    error
 		says    string
 	}{
-		"the host has answered": {true, ErrSlow, "answers, and its login does not end"},
+		"the host has answered": {true, ErrSlow, "answers, but the login does not complete"},
 		"it has said nothing":   {false, ErrUnreachable, "no session within"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -37,7 +37,7 @@ var ErrNotForwarded = errors.New("socket not forwarded")
 func (h *Host) DialUnix(ctx context.Context, path string) (net.Conn, error) {
 	if box := h.target.Sandbox; box != nil {
 		if path != box.Socket() {
-			return nil, fmt.Errorf("%s is no socket of the sandbox", path)
+			return nil, fmt.Errorf("%s is not a socket of the sandbox", path)
 		}
 		path = fmt.Sprintf("/proc/%d/root%s", box.PID, path)
 	}

@@ -77,11 +77,15 @@ func (h *Host) classify(ctx context.Context, log string) *Error {
 		has("All configured authentication methods failed"):
 		e = h.Fail(ErrAuth, diag.HostUnreachable,
 			fmt.Sprintf("%s answered and refused the login: %s", h.target, strings.Join(append(keyNotLoaded.FindAllString(messages, -1), words.LastLine(messages)), "; ")),
-			"requeen answers no prompt. Load the key into the agent (ssh-add), or set User and IdentityFile for this host in the ssh configuration; try: "+h.manualLoginCommand())
+			"requeen can't answer prompts. Load the key into the agent (ssh-add), "+
+				"or set User and IdentityFile for this host in the ssh configuration; try: "+h.manualLoginCommand())
 		e.Diagnostic.Summary = "A host refused the login"
 	case closedUnsaid(messages):
-		e = h.Fail(ErrUnreachable, diag.HostUnreachable, fmt.Sprintf("%s: an sshd there, or on the way, closes connections before it says anything: %s", h.target, words.LastLine(messages)),
-			"It may have too many logins at once: raise MaxStartups in its sshd_config. For a host that leads to the others, ControlMaster auto and ControlPersist 60 in the ssh configuration let all share one login.")
+		e = h.Fail(ErrUnreachable, diag.HostUnreachable,
+			fmt.Sprintf("%s: sshd on this host or on a jump host closes connections before the handshake: %s",
+				h.target, words.LastLine(messages)),
+			"It may have too many logins at once: raise MaxStartups in its sshd_config. For a jump host, "+
+				"ControlMaster auto and ControlPersist 60 in the ssh configuration let all connections share one login.")
 		if h.Answers() { // whoever takes a connection is alive
 			e.Kind = ErrSlow
 		}
@@ -94,7 +98,7 @@ func (h *Host) classify(ctx context.Context, log string) *Error {
 	default:
 		detail := words.LastLine(messages)
 		if detail == "" {
-			detail = "ssh gave no connection and no reason"
+			detail = "ssh failed to connect, and gave no reason"
 		}
 		e = h.Fail(ErrUnreachable, diag.HostUnreachable, fmt.Sprintf("%s: %s", h.target, detail), "")
 	}
@@ -128,9 +132,10 @@ func wasTurnedAway(err error) bool {
 const showKeys = "cat /etc/ssh/ssh_host_*_key.pub | ssh-keygen -lf -"
 
 func (h *Host) keyChanged(ctx context.Context, messages, key string) *Error {
-	detail := fmt.Sprintf("%s is alive and shows another key than the one on record, so it was reinstalled or it is another machine", h.target)
+	detail := fmt.Sprintf("%s is up, but its host key differs from the known one, "+
+		"so it was reinstalled or it is another machine", h.target)
 	if key != "" {
-		detail += "; it shows " + key
+		detail += "; its key is " + key
 	}
 	file, name := offending.FindStringSubmatch(messages), changedName.FindStringSubmatch(messages)
 	if file == nil || name == nil { // as when the key is revoked
@@ -142,9 +147,10 @@ func (h *Host) keyChanged(ctx context.Context, messages, key string) *Error {
 }
 
 func (h *Host) keyUnknown(ctx context.Context, messages, key string) *Error {
-	detail := fmt.Sprintf("ssh has no key on record for %s, and requeen never accepts one unseen: %s", h.target, words.LastLine(messages))
+	detail := fmt.Sprintf("ssh does not know the host key of %s, and requeen never accepts an unverified key: %s",
+		h.target, words.LastLine(messages))
 	if key != "" {
-		detail += "; the host shows " + key
+		detail += "; the host's key is " + key
 	}
 	return h.keyError(ErrHostKeyUnknown, diag.HostKeyUnknown, detail, "", h.acceptHostKeyCommand(ctx))
 }
@@ -160,7 +166,7 @@ func (h *Host) notRoot(user, said string) *Error {
 	if user == "" {
 		user = cmp.Or(h.target.User, "USER")
 	}
-	detail := fmt.Sprintf("%s is logged in to as %s", h.target, user)
+	detail := fmt.Sprintf("the SSH user on %s is %s", h.target, user)
 	if said != "" {
 		detail += ", and sudo said: " + said
 	}

@@ -53,7 +53,7 @@ func (t Target) validate() error {
 		return nil
 	}
 	if t.Port < 0 || t.Port > 65535 {
-		return fmt.Errorf("host: %s: %d is no port", t.Name, t.Port)
+		return fmt.Errorf("host: %s: %d is not a valid port", t.Name, t.Port)
 	}
 	if err := plainWord(t.Host); err != nil {
 		return fmt.Errorf("host: %s: ssh host %q: %w", t.Name, t.Host, err)
