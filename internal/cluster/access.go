@@ -27,11 +27,11 @@ func LoginLack(cluster, backup string, on, node *state.Host) string {
 	route := key.Route(node.Name)
 	switch {
 	case grant == nil:
-		return "the key is not there yet"
+		return "the schedule's key is not in authorized_keys yet"
 	case grant.Line == "":
 		return "the key was deleted from authorized_keys"
 	case key == nil || grant.Line != state.AuthorizedLine(cluster, backup, on.Address, key.Public):
-		return "authorized_keys has another key or address"
+		return "the entry in authorized_keys has a different key or address"
 	case route == nil || route.User != grant.User:
 		return "no login with the key has worked yet"
 	case route.Address != node.Address:

@@ -23,8 +23,9 @@ type AnonymousDatabase struct {
 // Reason returns why the service must not be scaled to 0, as a clause.
 func (d *AnonymousDatabase) Reason() string {
 	if d.IsUnconfirmed {
-		return fmt.Sprintf("%s might lose a database if it were scaled to 0: it has the anonymous volume %s on %s, "+
-			"where the search for databases has failed", d.Service, d.Volume, d.Node)
+		return fmt.Sprintf("%s might lose a database if it were scaled to 0: "+
+			"it has the anonymous volume %s on %s, and requeen could not search that node for databases", d.Service, d.Volume,
+			d.Node)
 	}
 	return fmt.Sprintf("%s would lose its database if it were scaled to 0: the files are in the anonymous volume %s on %s",
 		d.Service, d.Volume, d.Node)
@@ -33,10 +34,10 @@ func (d *AnonymousDatabase) Reason() string {
 // Remedy returns what the operator has to do before the service can be scaled to 0.
 func (d *AnonymousDatabase) Remedy() string {
 	if d.IsUnconfirmed {
-		return "Make sure that " + d.Node + " answers, then plan again"
+		return "Check that " + d.Node + " is reachable, then plan again"
 	}
 	return fmt.Sprintf("Dump the database, mount a named volume at %s, and load the dump. "+
-		"If none of its data need a backup, give the service the label %s=false",
+		"If none of its data needs a backup, give the service the label %s=false",
 		d.Server.Directory, state.BackupLabel)
 }
 

@@ -72,7 +72,7 @@ func (q *Quorum) describeLeaderGroups() string {
 		}
 	}
 	if len(silent) > 0 {
-		parts = append(parts, words.List(silent)+" gave no answer about it")
+		parts = append(parts, words.List(silent)+" reported no epoch")
 	}
 	return strings.Join(parts, "; ")
 }
@@ -89,10 +89,13 @@ func (q *Quorum) ManualRemedy() string {
 	}
 	hidden := lists.Filter(q.membership.Managers(), (*Node).jumpHostFails)
 	if q.Condition.Name == Unknown && len(hidden) > 0 {
-		return fmt.Sprintf("%s may be running. Fix the jump host, then plan again. If it is gone for good: requeen explain %s", Names(hidden), diag.JumpHostFails)
+		return fmt.Sprintf("%s may be running. Fix the jump host, then plan again. "+
+			"If the jump host is gone for good: requeen explain %s", Names(hidden), diag.JumpHostFails)
 	}
 	if alive := q.membership.assumedDeadThatAnswer(); q.Condition.Name == Unknown && len(alive) > 0 {
-		return fmt.Sprintf("recovery { assume_dead } names %s, but an ssh server answers there, so a manager may still be running. Switch the machine off, or make the login work. Then plan again.", words.List(alive))
+		return fmt.Sprintf("recovery { assume_dead } names %s, but an SSH server answers at that address, "+
+			"so a manager may still be running. Switch the machine off, or make the login work. Then plan again.",
+			words.List(alive))
 	}
 	if q.Condition.Name == Foreign && q.Observed.Swarm == nil && q.membership.Identity.Problem == nil {
 		return byHand[Foreign] + q.foreignManagerRemedy()
@@ -107,7 +110,9 @@ func (q *Quorum) ManualRemedy() string {
 	if len(older) == 0 {
 		return byHand[Split]
 	}
-	return fmt.Sprintf("Two swarms run with the same ID. Stop the engines of the older one: %s. What was changed there since the split stays only on their disks. Leave the newer one running: %s (%s). Then plan again, and the stopped managers join it.",
+	return fmt.Sprintf("Two swarms run with the same ID. Stop Docker on the managers of the older one: %s. "+
+		"Changes made in that swarm since the split will remain only on their disks. "+
+		"Leave the newer one running: %s (%s). Then plan again, and the stopped managers join it.",
 		strings.Join(older, "; "), words.List(newer.managers), EpochName(newer.epoch))
 }
 
@@ -131,7 +136,8 @@ func (q *Quorum) foreignManagerRemedy() string {
 	if elsewhere == nil || !holds {
 		return ""
 	}
-	return " If somebody typed docker swarm init there by mistake: " + strings.ToLower(MoveAsideRemedy(elsewhere)[:1]) +
+	return " If somebody ran docker swarm init on that node by mistake: " +
+		strings.ToLower(MoveAsideRemedy(elsewhere)[:1]) +
 		MoveAsideRemedy(elsewhere)[1:]
 }
 
@@ -147,7 +153,10 @@ func (q *Quorum) forkRemedy() string {
 	if q.recoveries.wasSwarmCreatedAfter(lines) {
 		return fmt.Sprintf("To keep the new swarm: move the old one's backups out of the repository (%s), then plan again. To restore the old swarm and keep the current application data: requeen plan -only=swarm -restore=latest", words.Some(where))
 	}
-	return fmt.Sprintf("If that recovery was only a trial on other machines, stop nothing: move its backups out of the repository (%s), then plan again. If the recovered swarm is the real one, stop the engines of the old one. Then plan again, and they join the recovered one.", words.Some(where))
+	return fmt.Sprintf("If that recovery was only a trial on other machines, stop nothing: "+
+		"move its backups out of the repository (%s), then plan again. "+
+		"If the recovered swarm is the real one, stop Docker on the hosts of the old one. "+
+		"Then plan again, and those hosts join the recovered swarm.", words.Some(where))
 }
 
 // leaderGroupsByEpoch returns descriptions of the groups in older epochs, and the group in the newest one. older is
@@ -181,15 +190,20 @@ func ByHand(cfg *schema.Config, st *state.State) string { return Join(cfg, st).Q
 // the ladder is for it; and by hand what comes before, where none is.
 var byHand = map[ConditionName]string{
 	Foreign: "Correct the address or connection of that node, or cluster.id. Then plan again.",
-	Split:   "Two swarms run with the same ID. Stop the engines of the one with the older epoch (requeen status shows the epochs). If both have the same epoch, stop the one with fewer managers. Then plan again.",
-	Unknown: "Don't start a new swarm before you know. Make those hosts reachable and their engines answer, or name managers that are gone for good in recovery { assume_dead }. Then plan again.",
+	Split: "Two swarms run with the same ID. Stop Docker on the managers of the one with the older epoch (requeen " +
+		"status shows the epochs). If both have the same epoch, stop the one with fewer managers. Then plan again.",
+	Unknown: "Don't start a new swarm while the old one may still be running. " +
+		"Check that SSH reaches those hosts and that Docker answers on them, " +
+		"or list the managers that are gone for good in recovery { assume_dead }. Then plan again.",
 	Locked: "Set cluster.unlock_key and run requeen plan: it unlocks a majority at once. Don't run docker swarm unlock on fewer managers: " +
-		"without a quorum it hangs the engine.",
+		"without a quorum, that command makes Docker hang.",
 	Leaderless: "Run requeen plan. It waits until the loss is certain, then uses the least drastic recovery that works and that " +
 		"recovery { allow } permits. Don't run docker swarm init by hand.",
-	Stalled: "Fix the link between the managers, and the swarm continues by itself. Or run requeen plan: it waits two minutes, then offers the way back to one manager.",
-	Stopped: "Run requeen plan: it starts the engines.",
-	Orphaned: "Run requeen plan. It restarts the engines if that is enough, and otherwise makes a new cluster from the newest state. " +
+	Stalled: "Fix the network connection between the managers, and the swarm continues by itself. " +
+		"Or run requeen plan: it waits two minutes, then offers to recover the swarm from one manager.",
+	Stopped: "Run requeen plan: it starts Docker on the managers.",
+	Orphaned: "Run requeen plan. It restarts Docker on the managers if that is enough, " +
+		"and otherwise creates a new cluster from the newest state. " +
 		"Don't run docker swarm init by hand: it starts an empty swarm over the old state.",
 	AbsentAll: "Run requeen plan: it restores the newest verified backup, if recovery { allow } permits \"restore\".",
 }

@@ -87,7 +87,7 @@ func (q *Quorum) checkForked() (ConditionName, string) {
 		return Forked, fmt.Sprintf("The swarm has the same ID as in backup %s, but it is a new one%s. That happens when a manager starts without its raft log",
 			list[0].Backup.ID, BegunWords(q.Observed))
 	}
-	return Forked, fmt.Sprintf("The swarm that answers is in %s, but a later recovery began %s (see backup %s)",
+	return Forked, fmt.Sprintf("The running swarm is in %s, but a later recovery began %s (see backup %s)",
 		EpochName(q.Observed.Swarm.Epoch), EpochName(list[0].Backup.Epoch), list[0].Backup.ID)
 }
 
@@ -101,7 +101,7 @@ func (q *Quorum) checkSplit() (ConditionName, string) {
 			list = append(list, v)
 		}
 	}
-	text := "More than one manager leads: " + words.List(Labels(list))
+	text := "More than one manager is a leader: " + words.List(Labels(list))
 	if sides := q.describeLeaderGroups(); sides != "" {
 		text += ". " + sides
 	}
@@ -156,7 +156,7 @@ func describeDownVoter(v *Voter) string {
 	}
 	switch s := v.Node.State; s.State {
 	case NodeActive:
-		return " can't be reached by the leader, though its engine runs"
+		return " can't be reached by the leader, although Docker is running on it"
 	case NodeUnknown:
 		return " is unreachable"
 	default:
@@ -215,7 +215,7 @@ func leaderless(n *Node) bool {
 // checkWithoutQuorum distinguishes the conditions in which there can be no quorum.
 func (q *Quorum) checkWithoutQuorum() (ConditionName, string) {
 	if q.Observed.Swarm != nil {
-		return Unknown, "A manager answers, but it knows no leader"
+		return Unknown, "A manager answers, but it reports no leader"
 	}
 	rest := q.describeManagerStates()
 	if len(q.membership.ManagersInState(NodeLocked)) > 0 {
@@ -245,7 +245,7 @@ func (q *Quorum) checkWithoutQuorum() (ConditionName, string) {
 	case empty > 0 && empty+dead == len(q.membership.Managers()):
 		return AbsentAll, "No readable disk has a swarm state, and assume_dead names every other manager: " + rest
 	case q.logs.AreAllLost() && !slices.ContainsFunc(q.membership.Managers(), HoldsUnread):
-		return AbsentAll, "No manager has a state from which a swarm can be made: " + rest
+		return AbsentAll, "No manager has a swarm state that can be recovered: " + rest
 	}
 	return "", ""
 }

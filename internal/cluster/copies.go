@@ -132,7 +132,8 @@ func (n *Need) awaitsManifest(m Measure) {
 				continue
 			}
 			n.Due, n.Unsure = false, b
-			n.Reason = fmt.Sprintf("it is not known whether a new backup is due: backup %s in repository %q may be young enough, but %s", b.ID, r.Name, words.Clause(b.Problem.Text))
+			n.Reason = fmt.Sprintf("it is not known whether a new backup is due: "+
+				"backup %s in repository %q may be recent enough, but %s", b.ID, r.Name, words.Clause(b.Problem.Text))
 			return
 		}
 	}

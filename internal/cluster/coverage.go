@@ -111,7 +111,7 @@ func (ss *Sources) describeMisplacedService(d *Source) string {
 		case slices.Contains(s.RunsOn, n.NodeID()):
 			return ""
 		}
-		text = fmt.Sprintf("Service %s runs on %s, with its own volume %s there, and not on %s", name,
+		text = fmt.Sprintf("Service %s runs on %s and uses that node's volume %s, not the one on %s", name,
 			ss.membership.DescribeEntries(s.RunsOn), d.Volume, d.Node)
 	}
 	return text

@@ -79,16 +79,18 @@ var knownCauses = []knownCause{
 	{errorPhrases: []string{"local-kv.db", "network controller"}, stackFrames: []string{"/libnetwork"},
 		isConfirmed: isBoltCorruption,
 		repair:      SetAsideFile, file: "network/files/local-kv.db", fileContent: "the host's own networks",
-		lostWithFile: "Networks that were made on this host with docker network create or Compose are lost, " +
-			"and their containers don't start until both are made again. The swarm's networks come back"},
+		lostWithFile: "Networks that were created on this host with docker network create or Compose are lost, " +
+			"and their containers don't start until you recreate the networks and the containers. " +
+			"The swarm's networks come back"},
 	{errorPhrases: []string{"volume store metadata"}, stackFrames: []string{"/volume/service."},
 		isConfirmed: isBoltCorruption,
 		repair:      SetAsideFile, file: "volumes/metadata.db", fileContent: "the labels and options of volumes",
-		lostWithFile: "Volumes lose their labels, and docker volume inspect shows no options any more. Their data stays"},
+		lostWithFile: "Volumes lose their labels, and docker volume inspect no longer shows their options. " +
+			"Their data is kept"},
 	{errorPhrases: []string{"buildkit"}, stackFrames: []string{"/builder-next", "moby/buildkit/"},
 		isConfirmed: isBoltCorruption,
 		repair:      SetAsideFile, file: "buildkit", fileContent: "the build cache",
-		lostWithFile: "The build cache and the history of builds are lost. Images stay"},
+		lostWithFile: "The build cache and the history of builds are lost. Images are kept"},
 	{stackFrames: []string{"swarmkit/node.", "swarmkit/v2/node.", "swarmkit/agent.", "swarmkit/v2/agent."},
 		isConfirmed: isBoltCorruption, repair: SetAsideFile, origin: OfDirectory, file: tasksFile,
 		fileContent: tasksFileContent},
@@ -225,11 +227,12 @@ func (d Diagnosis) Remedy(s state.Service) string {
 	case d.Repair == SetAsideFile:
 		file := words.Argument(d.File)
 		return strings.TrimSpace(words.Sentence(d.Loss) +
-			fmt.Sprintf(" To set it aside, type there: systemctl stop %s; mv -T --backup=numbered %s %s; %s",
+			fmt.Sprintf(" To set the file aside, run on that host: systemctl stop %s; mv -T --backup=numbered %s %s; %s",
 				strings.TrimSpace(unit+" "+s.Socket), file, words.Argument(d.File+".damaged"), start))
 	case s.Runs():
 		start = "systemctl restart " + unit
 	}
-	return fmt.Sprintf("Fix the cause (journalctl -u %s shows more). Then, or if it is fixed already, type there: %s",
+	return fmt.Sprintf("Fix the cause (journalctl -u %s shows more), if you have not already. "+
+		"Then run on that host: %s",
 		s.Typed(), start)
 }

@@ -85,7 +85,7 @@ func (dr *Drift) nodeDifferences(n *Node) []Unmet {
 	}
 	if want, have := dr.WantedAndActualLabels(n); want != nil {
 		if text, flags := labelDifferences(want, have); text != "" {
-			add(GoalLabels(n), fmt.Sprintf("%s: %s.", n.Declared.Name, text),
+			add(GoalLabels(n), fmt.Sprintf("The labels of %s differ from the configuration: %s.", n.Declared.Name, text),
 				"docker node update "+flags+" "+dr.membership.NodeArgument(m))
 			if dr.HasOnlyAddedLabels(n) {
 				added := &list[len(list)-1]
@@ -156,7 +156,7 @@ func RoleDifference(n *Node) string {
 	case m.Role == schema.RoleWorker && m.Votes():
 		return name + " is declared as a worker, but still counts for the quorum: its demotion was not finished."
 	case m.Role == schema.RoleManager && !m.Votes() && m.Ready():
-		return name + " is declared as a manager, but is none yet: its promotion was not finished."
+		return name + " is declared as a manager, but is not one yet: its promotion was not finished."
 	}
 	return ""
 }
@@ -216,7 +216,9 @@ func (dr *Drift) addressDifferences(n *Node) []Unmet {
 	if have := n.OtherAddress(); have != "" {
 		list = append(list, Unmet{Code: diag.NodeDiffers, About: GoalAddress(n), Node: n.Declared.Name,
 			Reason: fmt.Sprintf("%s has the address %s in the swarm, but is declared with %s. It can change that only by leaving and joining again.", n.Declared.Name, have, n.Declared.Address),
-			Remedy: "If the configuration is wrong, correct the address there. Otherwise let the node leave and join again with --advertise-addr. Demote a manager first and promote it afterwards, one at a time."})
+			Remedy: "If the configuration is wrong, correct the address in the node block. " +
+				"Otherwise let the node leave and join again with --advertise-addr. " +
+				"Demote a manager first and promote it afterwards, one at a time."})
 	}
 	if want := dr.Declared.Cluster.ListenAddr; want != "" && (d.ListenAddr != "" || d.AdvertiseAddr != "") {
 		if have := cmp.Or(d.ListenAddr, DefaultListen); !sameEndpoint(want, have) {
@@ -234,7 +236,7 @@ func (dr *Drift) addressDifferences(n *Node) []Unmet {
 func joinSettingDifference(n *Node, attribute, have, want string) Unmet {
 	return Unmet{Code: diag.NodeDiffers, About: GoalFixed(n, attribute, want), Node: n.Declared.Name,
 		Reason: fmt.Sprintf("cluster.%s is declared as %s, but %s joined with %s. It can change that only by leaving and joining again.", attribute, want, n.Declared.Name, have),
-		Remedy: "Correct cluster." + attribute + ", or let the node leave and join again with it."}
+		Remedy: "Correct cluster." + attribute + ", or let the node leave and join again with the declared value."}
 }
 
 // GoalFixed is the goal that a node has what it can get by a join alone.

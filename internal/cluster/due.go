@@ -152,7 +152,8 @@ func (due *DueBackups) decideIfDue(n *Need, now time.Time) {
 		n.Due = true
 		n.Reason = fmt.Sprintf("repository %q has no usable backup; the newest one, %s, can't be used, because %s", at, out.ID, why)
 		if why == otherEpoch {
-			n.Reason = fmt.Sprintf("repository %q has no backup of the swarm as it is since a recovery; the newest one, %s, can still be restored", at, out.ID)
+			n.Reason = fmt.Sprintf("repository %q has no backup from after the swarm's last recovery; "+
+				"the newest one, %s, can still be restored", at, out.ID)
 		}
 	case best == nil:
 		n.Due = true
@@ -169,7 +170,8 @@ func (due *DueBackups) decideIfDue(n *Need, now time.Time) {
 			n.Reason += fmt.Sprintf("; %s is newer, but can't be used, because %s", out.ID, why)
 		}
 		if n.Missing = n.lacking(m); len(n.Missing) > 0 && !n.Due {
-			n.Reason += fmt.Sprintf("; it is in %s, but not in %s", n.Holder.Name, words.List(PlaceNames(n.Missing)))
+			n.Reason += fmt.Sprintf("; it is in repository %q, but not in %s", n.Holder.Name,
+				words.List(words.Quoted(PlaceNames(n.Missing))))
 		}
 	}
 	n.awaitsManifest(m)
@@ -202,7 +204,7 @@ func (n *Need) placesWords() string {
 	if len(n.Places) == 1 {
 		return fmt.Sprintf("repository %q", n.Places[0].Name)
 	}
-	return "the repositories " + words.List(PlaceNames(n.Places))
+	return "the repositories " + words.List(words.Quoted(PlaceNames(n.Places)))
 }
 
 // SortedBackups are the declared backup blocks by name.

@@ -15,13 +15,14 @@ func (ss *Sources) dumpObstacle(d *Source) Obstacle {
 	unusable := func(text string) Obstacle { return Obstacle{Code: diag.DataUnusable, Text: text} }
 	switch a, n := ss.workloads.Application(name), ss.workloads.nodeOfOnlyTask(name); {
 	case !ss.quorum.IsSwarmUsable():
-		return unusable("no manager says where " + name + " runs")
+		return unusable("no manager reports where " + name + " runs")
 	case a == nil:
-		return Obstacle{Code: diag.NoSuchService, Text: fmt.Sprintf("the swarm has no service %q, which %s names", name, d.ID())}
+		return Obstacle{Code: diag.NoSuchService, Text: fmt.Sprintf("service %q does not exist, but %s refers to it", name,
+			d.ID())}
 	case IsRestorePending(ss.Observed, d.ID()):
 		return unusable(pendingRestoreText)
 	case len(a.Tasks) > 1:
-		return unusable(fmt.Sprintf("%s has %d tasks, and a dump needs a service with one", name, len(a.Tasks)))
+		return unusable(fmt.Sprintf("%s has %d tasks, and a dump needs a service with exactly one", name, len(a.Tasks)))
 	case a.OnlyNode() == "":
 		return unusable(name + " has no running task")
 	case n == nil || n.Declared.Connection.None:

@@ -75,13 +75,13 @@ func (mr *MoveResolver) ReasonToKeepOldCopy(m *state.Move, old state.MovedCopy) 
 	homes, _ := mr.homes.homeAndMisplacedHosts(old.Source)
 	switch {
 	case !slices.Contains(m.OldCopies, old):
-		return "it has not moved"
+		return "its data was not part of the move"
 	case from == nil || from.Host.Storage == nil:
 		return "its host can't be checked"
 	case from.HasNoCopy(old.Source):
 		return "it is empty, missing, or an anonymous volume" // an observation omits anonymous volumes that nothing mounts
 	case to == nil || !mr.membership.isOneOfHosts(to, homes) || !to.hasLocalFiles(old.Source):
-		return "the data were not seen on the new node"
+		return "the data was not found on the new node"
 	case !slices.ContainsFunc(mr.locator.OldCopies(), func(o OldCopy) bool {
 		return o.ID == old.Source && o.Node == from
 	}):
@@ -163,7 +163,7 @@ func (dh *DataHomes) describeMovedHome(d *Source) string {
 			continue
 		}
 		if home := dh.membership.NodeOfHost(homes[0]); home != nil && home != n {
-			return fmt.Sprintf("The data of %s are on %s now, but the block of %s still says node = %q",
+			return fmt.Sprintf("The data of %s is on %s now, but the block of %s still has node = %q",
 				h.Service, homes[0].Name, d.ID(), d.Node)
 		}
 	}

@@ -77,7 +77,7 @@ func (dh *DataHomes) HasNewDirectory(d *Source, newest *state.Backup) bool {
 func FaultText(fault state.DirectoryFault, data, nodes string) string {
 	switch fault {
 	case state.DirectoryNotMounted:
-		return "lacks " + data + " on " + nodes + ": the share is not mounted there"
+		return "lacks " + data + " on " + nodes + ": the network share is not mounted"
 	case state.DirectoryMountedLate:
 		return "runs on " + nodes + " without " + data + ": the file system was not mounted when the task started"
 	case state.DirectoryMountsUnknown:
@@ -85,11 +85,12 @@ func FaultText(fault state.DirectoryFault, data, nodes string) string {
 	case state.DirectoryUnlisted:
 		return "may lack the files of " + data + ": the directory on " + nodes + " could not be checked"
 	case state.DirectoryRecreated:
-		return "may have lost files of " + data + ": the volume on " + nodes + " was created again before a backup had any"
+		return "may have lost files of " + data + ": the volume on " + nodes +
+			" was recreated before any of them were backed up"
 	case state.DirectoryRemoved:
 		return "would start without its data: " + nodes + " no longer has " + data
 	}
-	return "lacks most of the backed-up files of " + data + ": the directory on " + nodes + " was replaced or created again"
+	return "lacks most of the backed-up files of " + data + ": the directory on " + nodes + " was replaced or recreated"
 }
 
 // MirrorText describes unexplained changes to copies on nodes that are not the data home. The result completes a

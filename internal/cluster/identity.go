@@ -60,7 +60,8 @@ func Identify(cfg *schema.Config, st *state.State) Identity {
 	}
 	if !unanimous(seen) {
 		return Identity{Problem: &Unmet{Code: diag.TwoClusters, About: GoalCluster(cfg),
-			Reason: fmt.Sprintf("There is more than one swarm ID: %s. Nothing is planned until you say which one is right.", places(seen)),
+			Reason: fmt.Sprintf("There is more than one swarm ID: %s. Nothing is planned until you choose the right one.",
+				places(seen)),
 			Remedy: diag.Remedy(diag.TwoClusters)}}
 	}
 	return Identity{ID: seen[0].id}
@@ -127,7 +128,7 @@ func storedSightings(cfg *schema.Config, st *state.State) []sighting {
 	var seen, others []sighting
 	for _, r := range st.Repositories {
 		for _, b := range r.Backups {
-			at := sighting{b.SwarmID, "backups in repository " + r.Name}
+			at := sighting{b.SwarmID, fmt.Sprintf("backups in repository %q", r.Name)}
 			switch {
 			case b.Problem != nil || b.SwarmID == "" || b.Cluster != cfg.Cluster.Name:
 			case b.Kind != state.KindRegular:
@@ -187,7 +188,9 @@ func begunOver(cfg *schema.Config, live, stored []sighting) (old, begun string) 
 func overUnmet(cfg *schema.Config, st *state.State, code, old, begun string) *Unmet {
 	keep := "To keep the new swarm, set cluster.id to " + begun + ", and give the cluster block another name, so that its backups are kept apart from the old ones"
 	return &Unmet{Code: code, About: GoalCluster(cfg),
-		Reason: fmt.Sprintf("The backups are from swarm %s, but the hosts are in another one, %s%s. Either someone typed docker swarm init over the old one, or these are the hosts of another cluster. Nothing is planned until you choose.",
+		Reason: fmt.Sprintf("The backups are from swarm %s, but the hosts are in another one, %s%s. "+
+			"Either someone ran docker swarm init over the old one, or these are the hosts of another cluster. "+
+			"Nothing is planned until you choose.",
 			old, begun, BegunWords(st)),
 		Remedy: "If these are the hosts of another cluster, correct their addresses. " + keep + ". To bring the old swarm back and move the new one aside: requeen plan -restore=latest"}
 }

@@ -97,7 +97,8 @@ func (dr *Drift) KeptLabelDifferences() (list []Unmet) {
 		users := dr.servicesNeedingLabels(n, n.Entry.Labels, dr.Observed.Swarm.Applications)
 		var reasons []string
 		for _, key := range slices.Sorted(maps.Keys(users)) {
-			reasons = append(reasons, fmt.Sprintf("The label %q of %s is not in the configuration. It stays, because %s %s it.",
+			reasons = append(reasons, fmt.Sprintf("The label %q of %s is not in the configuration. "+
+				"It is kept, because %s %s it.",
 				key, n.Declared.Name, words.Some(users[key]), words.Plural(len(users[key]), "needs", "need")))
 		}
 		if len(reasons) > 0 {
@@ -161,6 +162,6 @@ func labelsBlockAdvice(n *Node, labels map[string]string) string {
 		return fmt.Sprintf("%s = %q", key, value)
 	})
 	line := strings.NewReplacer("${", "$${", "%{", "%%{").Replace(strings.Join(items, ", "))
-	return fmt.Sprintf("To declare the labels, write into the block of %s: labels = { %s }",
+	return fmt.Sprintf("To declare the labels, add this to node %q: labels = { %s }",
 		n.Declared.Name, diag.Hide(line))
 }

@@ -118,13 +118,14 @@ func (ms *Membership) markUnplannableNodes() {
 				Remedy: diag.Remedy(diag.WrongCluster)}
 			// It was away when the others were brought back, or somebody typed docker swarm init on it.
 			if ms.Observed.Swarm != nil && (ms.Observed.Swarm.Epoch != "" || ms.Identity.declared) {
-				n.Doubt.Remedy += " If it belongs here, let it join again. " + MoveAsideRemedy(n)
+				n.Doubt.Remedy += " If it belongs to this cluster, let it join again. " + MoveAsideRemedy(n)
 			}
 		case n.Elsewhere != nil:
 			n.Doubt = elsewhereDoubt(n)
 		case hasAmbiguousEntry(n):
 			n.Doubt = &Unmet{Code: diag.AmbiguousNode, About: Goal{Value: "find out which entry of the swarm " + n.Declared.Name + " is"}, Node: n.Declared.Name,
-				Reason: fmt.Sprintf("The host of %s can't be checked, and several entries of the swarm fit it: %s.", n.Declared.Name, candidates(n.Rivals)),
+				Reason: fmt.Sprintf("The host of %s can't be checked, "+
+					"and several entries in the swarm's node list match it: %s.", n.Declared.Name, candidates(n.Rivals)),
 				Remedy: diag.Remedy(diag.AmbiguousNode)}
 		}
 	}
@@ -227,7 +228,9 @@ func (n *Node) ownRecoveries(cluster string) {
 func elsewhereDoubt(n *Node) *Unmet {
 	r := n.Elsewhere
 	return &Unmet{Code: diag.LeftoverStuck, About: Goal{Value: fmt.Sprintf("use the host of %s", n.Declared.Name)}, Node: n.Declared.Name, Because: n.Cause(HeldElsewhere),
-		Reason: fmt.Sprintf("Recovery %s of cluster %q was interrupted in phase %s, and keeps the engine of %s (%s) from starting. Only a plan for that cluster can release it, so nothing is planned on it.",
+		Reason: fmt.Sprintf("Recovery %s of cluster %q was interrupted in phase %s, "+
+			"and keeps Docker on %s (%s) from starting. "+
+			"Only a plan for that cluster can release the host, so nothing is planned on it.",
 			r.ID, r.Cluster, r.Phase, n.Declared.Name, n.Declared.Address),
 		Remedy: fmt.Sprintf("If %s belongs to cluster %q, remove its node block from this configuration. Otherwise finish that recovery with the configuration of %q (requeen apply), then plan again.", n.Declared.Name, r.Cluster, r.Cluster)}
 }

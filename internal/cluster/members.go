@@ -28,8 +28,8 @@ func (dr *Drift) notJoinedDifferences(n *Node) []Unmet {
 	case n.NodeID() != "":
 		return nil
 	case h.SwarmDir.Presence == state.Present && !h.SwarmDir.Bare() && !n.UsesLog():
-		return []Unmet{rejoinDifference(n, fmt.Sprintf("%s's engine is in no swarm, "+
-			"and %s has the remains of one (%s missing).", n.Declared.Name, h.SwarmDir.Path, Missing(n)))}
+		return []Unmet{rejoinDifference(n, fmt.Sprintf("Docker on %s is in no swarm, "+
+			"but %s contains an incomplete swarm state (%s missing).", n.Declared.Name, h.SwarmDir.Path, Missing(n)))}
 	case h.Engine.Answered == state.Present && !h.Engine.Swarmless():
 		return nil
 	case h.SwarmDir.Presence == state.Absent || h.SwarmDir.Bare():
@@ -50,21 +50,21 @@ func (n *Node) Fresh() bool {
 func (dr *Drift) firstJoinDifference(n *Node) Unmet {
 	reason := n.Declared.Name + " is not in the swarm yet."
 	if len(dr.membership.EntriesBeforeRecovery(n)) > 0 {
-		reason = "The host of " + n.Declared.Name + " is there, but is in no swarm: its old swarm state is gone."
+		reason = "The host of " + n.Declared.Name + " is reachable, but is in no swarm: its old swarm state is gone."
 	}
 	if n.Host.Engine.Answered != state.Present {
-		return notInSwarmDifference(n, reason, fmt.Sprintf("Start the engine of %s. The next plan then joins it.",
+		return notInSwarmDifference(n, reason, fmt.Sprintf("Start Docker on %s. The next plan then joins it.",
 			n.Declared.Name))
 	}
-	return notInSwarmDifference(n, reason, fmt.Sprintf("docker swarm join-token %s, typed on a manager, "+
-		"prints the command for %s. Add to that: --advertise-addr %s",
+	return notInSwarmDifference(n, reason, fmt.Sprintf("docker swarm join-token %s, run on a manager, "+
+		"prints the join command for %s. Add this flag to it: --advertise-addr %s",
 		n.Declared.Role, n.Declared.Name, n.Declared.Address))
 }
 
 // rejoinDifference returns the difference of a node that has swarm state on its disk. The remedy moves that state
 // aside, because docker swarm leave would delete it.
 func rejoinDifference(n *Node, reason string) Unmet {
-	return notInSwarmDifference(n, reason+" It can't join over that.", MoveAsideRemedy(n))
+	return notInSwarmDifference(n, reason+" It can't join while that state is on its disk.", MoveAsideRemedy(n))
 }
 
 // MoveAsideRemedy returns the commands that move a host's swarm state aside, so that the host can join.
@@ -158,8 +158,11 @@ func (dr *Drift) blockedPruneDifferences() []Unmet {
 	}
 	entries := lists.Map(list, func(m *state.SwarmNode) string { return cmp.Or(m.Hostname, m.ID) })
 	return []Unmet{{Code: diag.NodeUndeclared, About: Goal{Value: "remove undeclared nodes from the swarm"},
-		Reason: fmt.Sprintf("cluster.prune_nodes is set, and %[1]s seems to be undeclared. But %[2]s can't be checked, and that entry may be its own. So nothing is removed.", words.Some(entries), words.Some(names)),
-		Remedy: fmt.Sprintf("Make the host of %s reachable, or remove its node block if it is gone for good. Then plan again.", words.Some(names))}}
+		Reason: fmt.Sprintf("cluster.prune_nodes is set, and %[1]s seems to be undeclared. "+
+			"But %[2]s can't be checked, and the entry may belong to that node, so nothing is removed.", words.Some(entries),
+			words.Some(names)),
+		Remedy: fmt.Sprintf("Check that SSH reaches %s, or remove its node block if it is gone for good. Then plan again.",
+			words.Some(names))}}
 }
 
 // removalDifference returns the difference of an entry to prune. Its remedy demotes a manager while it is up, because

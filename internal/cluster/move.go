@@ -59,14 +59,15 @@ func UnmetForBlockingMove(st *state.State) *Unmet {
 	switch {
 	case m.IsOpen():
 		return &Unmet{Code: diag.MoveUnfinished, About: goal, Remedy: diag.Remedy(diag.MoveUnfinished),
-			Reason: fmt.Sprintf("The cut-over from %s to %s is at work, or was interrupted (%s). "+
-				"The applications may be stopped, and no backup is made.",
+			Reason: fmt.Sprintf("The cut-over from %s to %s is in progress, or was interrupted (%s). "+
+				"The applications may be stopped, and no backups are made.",
 				words.Some(m.Origins()), words.Some(m.Targets()), m.Phase)}
 	case m.HasLeft():
 		return &Unmet{Code: diag.MoveUnfinished, About: goal,
-			Reason: fmt.Sprintf("This swarm has moved to %s. Its applications stay stopped here.", words.Some(m.Targets())),
+			Reason: fmt.Sprintf("This swarm has moved to %s. Its applications stay stopped on the old nodes.",
+				words.Some(m.Targets())),
 			Remedy: "Use the configuration that declares the new nodes. " +
-				"To return here, with the old and the new nodes declared: requeen abandon -move"}
+				"To return to the old nodes, declare both the old and the new nodes, and run: requeen abandon -move"}
 	}
 	return nil
 }

@@ -112,7 +112,8 @@ func (ms *Membership) classifyNode(n *Node) (NodeStateName, string) {
 			return NodeUnknown, "the engine runs, but requeen can't query it: " + n.repeats(EngineProblem, h.Engine.Problem)
 		}
 		if h.SwarmDir.Raft != nil && Missing(n) == "" {
-			return NodeActive, "the engine runs but does not answer, as happens right after the quorum is lost; its log was read"
+			return NodeActive, "Docker runs but does not answer, as happens right after the quorum is lost; " +
+				"its raft log was read"
 		}
 		return NodeUnknown, "Docker runs but does not answer"
 	}
@@ -176,7 +177,7 @@ func classifyAnsweringEngine(st *state.State, n *Node) (NodeStateName, string) {
 		}
 		// An engine can be stuck at this word while its manager works.
 		if m := n.Entry; m != nil && (m.Reachable() || !m.Votes() && m.Ready()) {
-			return NodeActive, "it works for the swarm, although Docker reports an error"
+			return NodeActive, "it is working in the swarm, although Docker reports an error"
 		}
 		reason := "Docker reports an error: " + cmp.Or(inPlain(e.SwarmError), "no reason given")
 		if part := Missing(n); part != "" && n.Host.SwarmDir.Presence == state.Present && !n.Host.SwarmDir.Bare() {
@@ -185,7 +186,7 @@ func classifyAnsweringEngine(st *state.State, n *Node) (NodeStateName, string) {
 		switch d := n.Diagnosis(); {
 		case d.Repair == StartAgain && !IsCertificateInvalid(st, n, 0):
 			name, disk := byDisk(n, NodeOrphaned, NodeUnknown)
-			return name, strings.TrimSuffix(reason, ".") + ". The cause is gone, but an engine does not try again by itself; " + disk
+			return name, strings.TrimSuffix(reason, ".") + ". The cause is gone, but Docker does not retry by itself; " + disk
 		case d.Repair == SetAsideFile:
 			name, disk := byDisk(n, NodeOrphaned, NodeUnknown)
 			return name, strings.TrimSuffix(reason, ".") + ". " + d.File + " is damaged; " + disk
@@ -196,7 +197,8 @@ func classifyAnsweringEngine(st *state.State, n *Node) (NodeStateName, string) {
 		case skew < -MaxSkew:
 			reason += "; its clock is " + words.Span(skew) + " behind, so a valid certificate can seem not to be valid yet: set the clock first"
 		default:
-			reason = strings.TrimSuffix(reason, ".") + ". Fix that, then restart the engine there (systemctl restart " + n.Unit() + "): it may not try again by itself"
+			reason = strings.TrimSuffix(reason, ".") + ". Fix that, then restart Docker on that host (systemctl restart " +
+				n.Unit() + "), because it may not retry by itself"
 		}
 		return NodeUnknown, reason
 	}
@@ -304,7 +306,8 @@ func (n *Node) LacksRoom() Obstacle {
 func (n *Node) LacksRootRoom() Obstacle {
 	d := n.Host.SwarmDir
 	if free, _ := d.RootRoom(); free >= 0 && free < d.Bytes+ExtraRoom {
-		return Obstacle{Code: diag.NoRoom, Text: fmt.Sprintf("has only %s free on the engine's disk, but the new state needs %s", words.DecimalSize(free), words.DecimalSize(d.Bytes+ExtraRoom))}
+		return Obstacle{Code: diag.NoRoom, Text: fmt.Sprintf("has only %s free on Docker's disk, "+
+			"but the new state needs %s", words.DecimalSize(free), words.DecimalSize(d.Bytes+ExtraRoom))}
 	}
 	return Obstacle{}
 }
@@ -336,7 +339,8 @@ func damage(n *Node) (string, CauseOf) {
 		return "", NoCause
 	}
 	if r := h.SwarmDir.Raft; r != nil && r.Damage != nil && !n.UsesLog() {
-		return fmt.Sprintf("its raft log is damaged, and can be read to entry %d: %s", r.Index, r.Damage.Problem), OwnState
+		return fmt.Sprintf("its raft log is damaged, and is readable only up to entry %d: %s", r.Index, r.Damage.Problem),
+			OwnState
 	}
 	switch d := n.Diagnosis(); {
 	case d.Repair != ReplaceLog:

@@ -29,10 +29,11 @@ func (ss *Sources) ReadObstacle(d *Source) Obstacle {
 	case n.Host.Looked != state.Present:
 		return Obstacle{Code: diag.DataUnusable, Text: d.Node + " was not checked"}
 	case n.Doubt != nil:
-		return Obstacle{Code: n.Doubt.Code, Text: fmt.Sprintf("%s can't be identified for sure (%s)", d.Node, n.Doubt.Code)}
+		return Obstacle{Code: n.Doubt.Code, Text: fmt.Sprintf("%s can't be identified with certainty (%s)", d.Node,
+			n.Doubt.Code)}
 	}
 	if ss.homes.DirectoryFault(d) == state.DirectoryNotMounted {
-		return Obstacle{Code: diag.DataUnusable, Text: "its share is not mounted on " + d.Node}
+		return Obstacle{Code: diag.DataUnusable, Text: "its network share is not mounted on " + d.Node}
 	}
 	if lack := ss.ResticLack(d); lack.Exists() {
 		return Obstacle{Code: diag.ResticMissing, Text: lack.Words()}
@@ -43,8 +44,9 @@ func (ss *Sources) ReadObstacle(d *Source) Obstacle {
 	isNotReady := func() bool { return (n.Entry == nil || !n.Entry.Ready()) && !ss.quorum.isBroughtBackByPlan(n) }
 	if ss.Observed.Swarm != nil && d.usesServices() && isNotReady() {
 		// A task on a node that is gone never reports that it has ended, so the wait for its service would never end.
-		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("the swarm does not see %s as ready, so it is not known "+
-			"whether its services have stopped; the next plan makes the backup once it is ready", d.Node)}
+		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("the swarm does not see %s as ready, "+
+			"so requeen can't confirm that its services have stopped; "+
+			"the next plan makes the backup once the node is ready", d.Node)}
 	}
 	if o := ss.serviceObstacle(d); o.Code != "" {
 		return o
@@ -72,32 +74,33 @@ func (ss *Sources) serviceObstacle(d *Source) Obstacle {
 		for _, h := range lists.Filter(ss.Observed.Hosts, func(h state.Host) bool { return h.Storage != nil }) {
 			hasLoneLog := func(o state.LocalContainer) bool { return o.Service == name && o.SQLiteLog != "" }
 			if o := lists.Find(h.Storage.Containers, hasLoneLog); o.SQLiteLog != "" {
-				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s has a SQLite file mounted alone, "+
+				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s mounts a SQLite file without its directory, "+
 					"so quiesce would lose the writes in %s of the container %s on %s. %s",
 					name, o.SQLiteLog, o.Name, h.Name, state.LoneSQLiteRemedy)}
 			}
 			mayHaveLoneLog := func(o state.LocalContainer) bool { return o.Service == name && o.IsSQLiteLogUnknown }
 			if slices.ContainsFunc(h.Storage.Containers, mayHaveLoneLog) {
-				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s has a file mounted alone, "+
-					"and the search for its SQLite log on %s has failed, "+
+				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s mounts a single file, "+
+					"and requeen could not check for a SQLite log next to it on %s, "+
 					"so quiesce might lose writes. The next plan searches again", name, h.Name)}
 			}
 		}
 		switch s := sw.Service(name); {
 		case s == nil:
 			return Obstacle{Code: diag.NoSuchService,
-				Text: fmt.Sprintf("the swarm has no service %q, which quiesce lists", name)}
+				Text: fmt.Sprintf("service %q does not exist, but quiesce lists it", name)}
 		case s.Waits != "":
-			return Obstacle{Code: diag.DataUnusable, Text: name + " still waits for data that an interrupted restore is " +
-				"to bring back; a backup now would hold the wrong data"}
+			return Obstacle{Code: diag.DataUnusable, Text: name +
+				" is still waiting for data from an interrupted restore; a backup now would hold the wrong data"}
 		case s.Job():
 			return Obstacle{Code: diag.NoSuchService,
 				Text: fmt.Sprintf("%s is a job, which can't be stopped and started again", name)}
 		case ss.membership.EntryByID(LoneNode(s)) != nil:
 			if n := ss.membership.EntryByID(s.RunsOn[0]); !n.TakesTasks() && !n.Down() {
-				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s could not start again on %s, "+
-					"which has its volume and takes no new tasks. The next plan backs it up once %[2]s takes tasks again. "+
-					"To see to that now, type on a manager: docker node update --availability active %s",
+				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s could not restart after the backup, "+
+					"because its volume is on %s, which accepts no new tasks. "+
+					"The next plan backs it up once %[2]s accepts tasks again. "+
+					"To allow that now, run on a manager: docker node update --availability active %s",
 					name, n.Hostname, ss.membership.NodeArgument(n))}
 			}
 		}
@@ -105,7 +108,8 @@ func (ss *Sources) serviceObstacle(d *Source) Obstacle {
 	for _, command := range []*schema.Command{d.Before, d.After} {
 		if command != nil && command.Service != "" && sw.Service(command.Service) == nil {
 			return Obstacle{Code: diag.NoSuchService,
-				Text: fmt.Sprintf("the swarm has no service %q, in which a command should run", command.Service)}
+				Text: fmt.Sprintf("service %q does not exist, but a before or after command is configured to run in it",
+					command.Service)}
 		}
 	}
 	return Obstacle{}
@@ -120,13 +124,13 @@ func volumeObstacle(n *Node, d *Source) Obstacle {
 	case v.Looked == state.Absent:
 		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s has no volume %q", d.Node, d.Volume)}
 	case v.Problem != nil:
-		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("the engine of %s does not show the volume %s: %s",
+		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("Docker on %s can't inspect the volume %s: %s",
 			d.Node, d.Volume, words.Clause(v.Problem.Text))}
 	}
 	return Obstacle{}
 }
 
-const pendingRestoreText = "an interrupted restore is still to bring it back; a backup now would hold the wrong data"
+const pendingRestoreText = "an interrupted restore has not restored it yet; a backup now would hold the wrong data"
 
 // discoveredSourceObstacle returns why a discovered source on an observed host can't be read, or the zero value.
 func discoveredSourceObstacle(st *state.State, s *Source) Obstacle {

@@ -23,7 +23,7 @@ func (n *Need) Only() []string {
 // neither drilled nor copied, and deletes nothing.
 func (n *Need) MakeQuick(only []string) {
 	n.Quick = only
-	n.Reason = "you asked for a quick one of " + words.List(only)
+	n.Reason = "you asked for a quick backup of " + words.List(only)
 	n.Sources = lists.Filter(n.Sources, func(s *Source) bool { return s.hasFilesOfApplications(only) })
 	n.Coverage = lists.Filter(n.Coverage, func(s Coverage) bool { return slices.Contains(n.Sources, s.Source) })
 	n.Block.Consistency = schema.ConsistencyLive

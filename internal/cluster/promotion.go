@@ -34,15 +34,15 @@ func describeUnfinishedPromotion(n *Node) string {
 	if isUnreachableFromLeader(n.Host.Engine) {
 		return "it was promoted, but " + cause
 	}
-	return "it was promoted, and has no vote yet. If that lasts, " + cause
+	return "it was promoted, but does not count for the quorum yet. If that persists, " + cause
 }
 
 // closedPortDifference returns the unmet goal of a promoted node that the leader can't connect to.
 func (dr *Drift) closedPortDifference(n *Node) Unmet {
 	name := n.Declared.Name
 	return Unmet{Code: diag.PortClosed, About: Goal{Aspect: Back, Subject: name}, Node: name, Because: n.Cause(OwnState),
-		Reason: fmt.Sprintf("%s takes no part in the swarm: %s.", name, describeUnfinishedPromotion(n)),
-		Remedy: fmt.Sprintf("Open TCP port %s on %s for the other managers, and it becomes one by itself. "+
-			"Or let the next plan join it anew. For that, on %[2]s: docker swarm leave --force. %s",
+		Reason: fmt.Sprintf("%s is not taking part in the swarm: %s.", name, describeUnfinishedPromotion(n)),
+		Remedy: fmt.Sprintf("Open TCP port %s on %s to the other managers, and it will become a manager by itself. "+
+			"Or let the next plan join it again. To prepare that, run on %[2]s: docker swarm leave --force. %s",
 			n.Host.SwarmDir.Port(), name, OnManager("docker node rm --force "+dr.membership.NodeArgument(n.Entry)))}
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -53,8 +54,9 @@ func (dh *DataHomes) UnconfirmedProblem() *Unmet {
 		return nil
 	}
 	return &Unmet{Code: diag.RecordUnusable, About: Goal{Value: "record the homes of the services' data"},
-		Reason: "The repository " + dh.history.unlistedRepository() + " can't be listed, and no home is recorded for " +
-			words.Few(lists.Set(ids), 4) + ". The backups may show that the data belong on another node.",
+		Reason: "Repository " + strconv.Quote(dh.history.unlistedRepository()) +
+			" can't be listed, and no data home is recorded for " +
+			words.Few(lists.Set(ids), 4) + ". The backups may show that the data belongs on another node.",
 		Remedy: "Make the repository available, and then: requeen apply"}
 }
 
@@ -71,7 +73,7 @@ func UnusableRecord(info state.RecordInfo) *Unmet {
 		remedy = "To replace the record with the copy on " + info.CopyFrom
 	}
 	if info.Status == state.RecordNewer {
-		remedy = "Upgrade requeen. To stay on this release, and discard what only the newer one can read"
+		remedy = "Upgrade requeen. To stay on this release, and discard what only the newer release can read"
 	}
 	return &Unmet{Code: diag.RecordUnusable, About: Goal{Value: goalReadRecord},
 		Reason: info.Reason + " Until that is resolved, only backups and recoveries may change applications.",

@@ -91,17 +91,19 @@ func reasonAgainstAbandoning(ms *Membership, q *Quorum, l LeftRecovery) string {
 			switch {
 			case r.Idle():
 			case r.ID == l.ID && r.Phase == state.RecoveryLifted:
-				return fmt.Sprintf("It has already started the engine of %s again", n.Declared.Name)
+				return fmt.Sprintf("It has already restarted Docker on %s", n.Declared.Name)
 			case r.ID == l.ID && !r.Untouched():
 				return fmt.Sprintf("It has already moved the swarm state of %s aside", n.Declared.Name)
 			case r.ID != l.ID && mayBeSuperseded(ms, q, l, r.ID) &&
 				(r.Aside != "" || r.Phase == state.RecoverySwapped || r.Phase == state.RecoveryLifted):
-				return fmt.Sprintf("Recovery %s may have come after it, and %s may have the state from before", r.ID, words.List(l.Held))
+				return fmt.Sprintf("Recovery %s may have run after it, and %s may still have the older swarm state", r.ID,
+					words.List(l.Held))
 			}
 		}
 	}
 	if s := ms.Observed.Swarm; s != nil && s.Epoch != "" && mayBeSuperseded(ms, q, l, s.Epoch) {
-		return fmt.Sprintf("The swarm may have been recovered since (epoch %s), and %s may have the state from before", s.Epoch, words.List(l.Held))
+		return fmt.Sprintf("The swarm may have been recovered since (epoch %s), "+
+			"and %s may still have the older swarm state", s.Epoch, words.List(l.Held))
 	}
 	return ""
 }
@@ -131,7 +133,7 @@ func describeUnobservedCandidate(ms *Membership, l LeftRecovery) string {
 	}
 	for _, n := range ms.Managers() {
 		if n.Host.Looked != state.Present && !IsAssumedDead(ms.Declared, n) {
-			return fmt.Sprintf("%s can't be checked, and may be running as a new cluster because of it", n.Declared.Name)
+			return fmt.Sprintf("%s can't be checked, and the recovery may have started a new cluster on it", n.Declared.Name)
 		}
 	}
 	return ""

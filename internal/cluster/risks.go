@@ -24,7 +24,7 @@ func (q *Quorum) managerRisks() (list []string) {
 			list = append(list, "Docker's disk on "+n.Declared.Name+" is nearly full")
 		}
 		if n.Host.HasLiveRestore() {
-			list = append(list, "Docker on "+n.Declared.Name+" would not start again (live-restore)")
+			list = append(list, "Docker on "+n.Declared.Name+" would fail to restart, because live-restore is enabled")
 		}
 	}
 	return list

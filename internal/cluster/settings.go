@@ -48,7 +48,7 @@ var GoalSettings = Goal{Aspect: HasSettings}
 
 func autolockNote(on bool) string {
 	if on {
-		return " (it prints the unlock key: keep it with the key of the backups)"
+		return " (it prints the unlock key: store that key together with the backups' key)"
 	}
 	return ""
 }

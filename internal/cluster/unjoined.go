@@ -22,9 +22,9 @@ func (dr *Drift) unobservedNodeDifferences(n *Node) []Unmet {
 		return nil
 	case n.Declared.Connection.None && len(candidates) == 0:
 		return []Unmet{notInSwarmDifference(n,
-			name+" is not in the swarm, and has no connection through which requeen could join it.",
+			name+" is not in the swarm, and requeen can't join it, because it has no connection.",
 			"Give it a connection, or remove its node block. "+
-				"To join it yourself, see on a manager: docker swarm join-token "+n.Declared.Role)}
+				"To join it yourself, get the join command on a manager: docker swarm join-token "+n.Declared.Role)}
 	case n.Host.Problem == nil: // no connection to the host was attempted
 		return nil
 	}
@@ -67,6 +67,6 @@ func (n *Node) ReachRemedy() string {
 		return remedy
 	}
 	return "Its host key is not in known_hosts. " + strings.TrimSpace(remedy) +
-		"\nCI trusts only the known_hosts beside the configuration. " +
-		"Accept the key on your own machine, and commit what this writes: requeen init -ci=FORGE"
+		"\nCI trusts only the known_hosts file next to the configuration. " +
+		"Accept the key on your own machine, and commit the files that this command writes: requeen init -ci=FORGE"
 }

@@ -17,9 +17,9 @@ func (ss *Sources) StartFirstWarnings() (list []state.Problem) {
 			sharesFiles := db.Kind != state.SQLite && s.Owner == "" // a new task gets a new anonymous volume
 			if a := ss.workloads.Application(db.Name); a != nil && a.StartsFirst && sharesFiles {
 				list = lists.AppendNew(list, state.Problem{Code: diag.DatabaseStartsFirst,
-					Text: "A deployment can ruin " + db.Words() +
+					Text: "A deployment can corrupt " + db.Words() +
 						". Its update order is start-first, so two servers write to the same files.",
-					Remedy: "Set stop-first in the panel or stack file, and now: " +
+					Remedy: "Set stop-first in the panel or stack file. To change the running service now: " +
 						"docker service update --update-order stop-first " + a.Name})
 			}
 		}

@@ -146,11 +146,12 @@ func (c Choice) Ambiguity() string {
 	for _, o := range c.Others {
 		list = append(list, o.Backup.ID+" (made on "+cmp.Or(o.Backup.Address, o.Backup.Node)+")")
 	}
-	which := "the branches end in "
+	which := "the newest backups of those branches are "
 	if len(list) == 1 {
-		which = "only one branch has a backup that serves: "
+		which = "only one branch has a usable backup: "
 	}
-	return "the backups are from more than one branch of the swarm, as after a trial on other machines, and " +
+	return "the backups come from more than one branch of the swarm's history (for example after a trial restore on " +
+		"other machines), and " +
 		which + words.List(list)
 }
 

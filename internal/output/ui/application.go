@@ -57,7 +57,7 @@ func (p *page) applicationPage(name, id string) string {
 	}
 	p.warnOfUnassignedSources()
 	if len(backups) == 0 {
-		p.writeMarkup(`<p class="note">No backup that can be read holds it.</p>`)
+		p.writeMarkup(`<p class="note">No readable backup contains this application.</p>`)
 		return p.end()
 	}
 	b := cmp.Or(lists.Find(backups, func(b *state.Backup) bool { return b.ID == id }),
@@ -90,7 +90,7 @@ func backupCaveat(a verdict.Application, b *state.Backup) string {
 	case b.IsUndo():
 		return " (before a rollback)"
 	case statusOfBackup(b) == dayFailed || slices.ContainsFunc(sourcesOfApplication(a, b), isFlawed):
-		return " (in doubt)"
+		return " (suspect)"
 	}
 	return ""
 }
@@ -111,7 +111,7 @@ func (p *page) writeSourceCard(b *state.Backup, d state.BackupData) {
 	p.writeMarkup(`<section class="card source"><h2>{} <span class="soft">{} on {}</span></h2>`,
 		state.SourceSubject(d.Name), kind, d.Node)
 	if d.Missing {
-		p.writeMarkup(`<p class="note bad">This backup was made without it.</p></section>`)
+		p.writeMarkup(`<p class="note bad">This backup does not contain this source.</p></section>`)
 		return
 	}
 	p.warnIfSuspect(&d)
@@ -151,15 +151,15 @@ func (p *page) writeSourceRestoreCommand(purpose string, b *state.Backup, id str
 func (p *page) warnOfUnassignedSources() {
 	isDeclared := func(b schema.Backup) bool { return len(b.Data) > 0 }
 	if p.Report == nil && slices.ContainsFunc(p.Config.Backups, isDeclared) {
-		p.writeMarkup(`<p class="note warn">The hosts are not checked, so data that the configuration declares by name ` +
-			`are missing here. <a href=".">The overview</a> lists them.</p>`)
+		p.writeMarkup(`<p class="note warn">The hosts have not been checked, so this page omits the ` +
+			`sources that the configuration declares by name. <a href=".">The overview</a> lists them.</p>`)
 	}
 }
 
 // warnIfSuspect writes a warning if a backed-up copy is suspect, and one for each flawed database in it.
 func (p *page) warnIfSuspect(d *state.BackupData) {
 	if d.IsDoubtful() {
-		p.writeMarkup(`<p class="note warn">This copy is in doubt: {}</p>`, words.Sentence(d.Doubt()))
+		p.writeMarkup(`<p class="note warn">This copy is suspect: {}</p>`, words.Sentence(d.Doubt()))
 	}
 	for _, db := range lists.Filter(d.Databases, state.Database.IsFlawed) {
 		has, _ := db.Flaw(d.ID())

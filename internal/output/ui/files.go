@@ -46,7 +46,7 @@ func (p *page) writePathRestoreCommand(at Place, d *state.BackupData) {
 		p.writeSourceRestoreCommand("Restore all of "+d.ID(), p.backup(at.Backup), at.Source)
 		return
 	}
-	p.writeRequeenCommand("Put it back", "apply", "-restore="+at.Backup, "-only="+at.Source, "-files="+at.Path)
+	p.writeRequeenCommand("Restore this path", "apply", "-restore="+at.Backup, "-only="+at.Source, "-files="+at.Path)
 }
 
 // filesPage returns one page of a directory's listing, with directories first. number counts from 1.
@@ -107,7 +107,7 @@ func (p *page) filePage(at Place, d *state.BackupData, f File, neighbours []File
 	p.writeBreadcrumbs(at, d)
 	isLog := func(o File) bool { return o.Size > 0 && (o.Name == f.Name+"-wal" || o.Name == f.Name+"-journal") }
 	if slices.ContainsFunc(neighbours, isLog) {
-		p.writeMarkup(`<p class="note warn">This database is not complete without the log beside it. `+
+		p.writeMarkup(`<p class="note warn">This database is not complete without the log file next to it. `+
 			`<a href="{}">Download the whole folder</a>.</p>`, Place{at.Backup, at.Source, path.Dir(at.Path)}.pageURL("folder"))
 	}
 	p.writeMarkup(`<div class="actions"><span>{}, changed {}</span><a class="button main" href="{}">Download</a>`+
@@ -121,7 +121,7 @@ func (p *page) filePage(at Place, d *state.BackupData, f File, neighbours []File
 func (p *page) missingPathPage(at Place, d *state.BackupData) string {
 	p.begin(at.Path, false)
 	p.writeBreadcrumbs(at, d)
-	p.writeMarkup(`<p class="note">This backup does not have it. <a href="{}">Search the other backups</a>.</p>`,
+	p.writeMarkup(`<p class="note">This backup does not contain this path. <a href="{}">Search the other backups</a>.</p>`,
 		at.pageURL("versions"))
 	return p.end()
 }
@@ -137,7 +137,7 @@ func (p *page) writeSearchResults(found Found, err error) {
 	}
 	list := found.Versions
 	if len(list) == 0 {
-		p.writeMarkup(`<p class="note">No name fits in the backups that were searched.</p>`)
+		p.writeMarkup(`<p class="note">No file name matches in the backups that were searched.</p>`)
 		return
 	}
 	slices.SortStableFunc(list, func(a, b Version) int {

@@ -14,15 +14,15 @@ import (
 
 // writeBackupHistory writes the calendar and the plots of a backup block.
 func (p *page) writeBackupHistory(block schema.Backup) {
-	p.writeMarkup("<h2>Nights of “{}”</h2>", block.Name)
+	p.writeMarkup("<h2>History of backup “{}”</h2>", block.Name)
 	isUnread := func(name string) bool {
 		return slices.ContainsFunc(p.Repositories, func(r state.Repository) bool {
 			return r.Name == name && r.Looked != state.Present
 		})
 	}
 	if unread := lists.Filter(block.Places(), isUnread); len(unread) > 0 {
-		p.writeMarkup(`<p class="note warn">The repository {} can't be read, so its backups are not shown.</p>`,
-			words.List(unread))
+		p.writeMarkup(`<p class="note warn">Repository {} can't be read, so its backups are not shown.</p>`,
+			words.List(words.Quoted(unread)))
 	}
 	backups := lists.Filter(p.backups(), func(b *state.Backup) bool {
 		return b.Backup == block.Name && b.Kind == state.KindRegular

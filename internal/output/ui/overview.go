@@ -38,7 +38,8 @@ func (p *page) writeHeadline() {
 		if p.Failure != nil {
 			p.writeError(p.Failure)
 		} else {
-			p.writeMarkup(`<p class="note" role="status">requeen checks the hosts. You can open the backups meanwhile.</p>`)
+			p.writeMarkup(`<p class="note" role="status">requeen is checking the hosts. ` +
+				`You can browse the backups in the meantime.</p>`)
 		}
 		return
 	}

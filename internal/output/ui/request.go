@@ -66,7 +66,8 @@ func (r *request) servePlace(name string) {
 	b := cmp.Or(r.page.backup(at.Backup), &state.Backup{})
 	d := b.Source(at.Source)
 	if d == nil || !hasFiles(*d) {
-		r.respondError(http.StatusNotFound, fmt.Errorf("no backup %q has files of %q", at.Backup, at.Source))
+		r.respondError(http.StatusNotFound, fmt.Errorf("backup %q does not exist, or has no files of %q", at.Backup,
+			at.Source))
 		return
 	}
 	base := path.Base(cmp.Or(at.Path, state.SourceSubject(d.Name)))
@@ -138,7 +139,8 @@ func (r *request) serveSearch() {
 // starts a database server.
 func (r *request) serveDump() {
 	if r.Method != http.MethodPost {
-		r.respondError(http.StatusMethodNotAllowed, fmt.Errorf("a dump is not made for %s. Use its button", r.Method))
+		r.respondError(http.StatusMethodNotAllowed, fmt.Errorf("a %s request can't start a dump. Use the download button",
+			r.Method))
 		return
 	}
 	backup, database := r.queryValue("backup"), r.queryValue("database")

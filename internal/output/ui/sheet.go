@@ -23,8 +23,9 @@ var credentialsByScheme = map[string]string{
 func (p *page) recoverySheetPage() string {
 	cfg := p.Config
 	p.begin("If everything is lost", false)
-	p.writeMarkup(`<h1>If everything of {} is lost</h1><p class="soft">As of {}. It holds no secret. `+
-		`Keep a copy where it outlasts the servers. <button type="button" class="print">Print</button></p>`,
+	p.writeMarkup(`<h1>If all of {} is lost</h1><p class="soft">As of {}. This page contains no secrets. `+
+		`Keep a copy somewhere that survives the loss of the servers. `+
+		`<button type="button" class="print">Print</button></p>`,
 		cfg.Cluster.Name, p.formatTime(p.Now))
 	p.writeMarkup("<h2>What you need</h2>")
 	p.beginTable("What", "Which", "Where it is kept?")
@@ -39,7 +40,7 @@ func (p *page) recoverySheetPage() string {
 		need("Access to it", cmp.Or(credentialsByScheme[scheme], "its credentials"))
 		get := "requeen backup get -config -out " + words.Argument(cfg.Cluster.Name) + " -url " + words.Argument(url)
 		if !r.Plaintext {
-			need("The identity file. Without it no backup opens",
+			need("The identity file. Without it, no backup can be decrypted",
 				cmp.Or(r.Identity, "a file")+", the private key of "+strings.Join(r.Recipients, " or "))
 			get += " -identity IDENTITY_FILE"
 		}
@@ -85,5 +86,5 @@ func (p *page) writeRecoverySteps(gets []string) {
 	p.writeCommandLine("Read the plan, and approve it", "cd "+words.Argument(p.Config.Cluster.Name)+" && requeen apply")
 	p.writeMarkup("</li><li>")
 	p.writeCommandLine("Point DNS to the new addresses, and check", "requeen status")
-	p.writeMarkup(`</li></ol><p class="soft">The whole guide is in the program: <code>requeen explain recovery</code></p>`)
+	p.writeMarkup(`</li></ol><p class="soft">For the full guide, run: <code>requeen explain recovery</code></p>`)
 }

@@ -120,8 +120,8 @@ func TestPlacesThatAreNoFolders(t *testing.T) {
 	s, id := NewServer(fakeStore{}), backupOf(0).ID
 	for target, want := range map[string]string{
 		Place{id, "directory./etc/app.conf", ""}.pageURL("files"): `path=app.conf&amp;source=directory.%2Fetc%2Fapp.conf">Download<`,
-		Place{id, "volume.uploads", "gone"}.pageURL("files"):      "This backup does not have it.",
-		Place{id, "volume.uploads", "gone/a"}.pageURL("file"):     "This backup does not have it.",
+		Place{id, "volume.uploads", "gone"}.pageURL("files"):      "This backup does not contain this path.",
+		Place{id, "volume.uploads", "gone/a"}.pageURL("file"):     "This backup does not contain this path.",
 		Place{id, "volume.uploads", ""}.pageURL("files"):          "link to releases/7",
 	} {
 		if !strings.Contains(get(t, s, "localhost", s.Path()+target).Body.String(), want) {

@@ -152,11 +152,11 @@ func TestBackupsOfApplications(t *testing.T) {
 	if all := shown(view.Screen{All: true}, func(s view.Screen) { s.Backup(whole, "nas", at) }); strings.Count(all, "\n    shop         volume.app") != 180 {
 		t.Errorf("-all does not list every volume:\n%s", all)
 	}
-	if lines := view.DrilledSources(alone, nil, false); len(lines) != 1 || !strings.Contains(lines[0], "the swarm alone") {
+	if lines := view.DrilledSources(alone, nil, false); len(lines) != 1 || !strings.Contains(lines[0], "only the swarm state") {
 		t.Errorf("a drill without data says %q", lines)
 	}
 	drilled := []state.DrillData{{Source: "volume.app000", Files: 2}, {Source: "volume.app001", Problem: "it is damaged"}, {Source: "volume.app002", Files: 3}}
-	if lines := view.DrilledSources(whole, drilled, false); len(lines) != 2 || !strings.Contains(lines[0], "damaged") || !strings.HasPrefix(lines[1], "2 found sources: 5 files") {
+	if lines := view.DrilledSources(whole, drilled, false); len(lines) != 2 || !strings.Contains(lines[0], "damaged") || !strings.HasPrefix(lines[1], "2 discovered sources: 5 files") {
 		t.Errorf("a drill says %q", lines)
 	}
 }

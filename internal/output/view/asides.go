@@ -33,7 +33,7 @@ func (s Screen) Asides(list []status.Aside, now time.Time) {
 			size := words.Size(a.Bytes)
 			if a.DataOf != "" {
 				if what = "an application's data"; a.Bytes == 0 {
-					size = "not counted"
+					size = "size unknown"
 				}
 			}
 			changed := ""

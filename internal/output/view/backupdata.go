@@ -31,8 +31,9 @@ func dataWords(d state.BackupData) string {
 	if d.Missing {
 		return fmt.Sprintf("%s on %s is NOT in this backup: it could not be read (on_error = \"continue\")", d.ID(), d.Node)
 	}
-	how := map[string]string{state.DataQuiesced: "while its services were stopped", state.DataCommands: "after a command", state.DataPaused: "at one moment, with a pause if it was changing",
-		state.DataLive: "while applications may have changed it"}[d.Consistency]
+	how := map[string]string{state.DataQuiesced: "while its services were stopped", state.DataCommands: "after a command",
+		state.DataPaused: "at a single point in time, with a pause if it was changing",
+		state.DataLive:   "while applications may have changed it"}[d.Consistency]
 	words := fmt.Sprintf("%s on %s, %d files, %s, read %s %s", d.ID(), d.Node, d.Files, words.Size(d.Bytes), stamp(d.TakenAt), how)
 	if d.Dump != nil {
 		words = dumpWords(d)
@@ -152,7 +153,7 @@ func foundNote(d state.BackupData) string {
 		notes = append(notes, db.Words()+", copied "+db.MethodWords())
 	}
 	if d.Disturbed {
-		notes = append(notes, "not of one moment")
+		notes = append(notes, "not from a single point in time")
 	}
 	if d.Changed {
 		notes = append(notes, "files changed while it was read")
@@ -164,7 +165,7 @@ func foundNote(d state.BackupData) string {
 		notes = append(notes, "on the share at "+l.Mount)
 	}
 	if len(d.Links()) > 0 {
-		notes = append(notes, "by a link to "+d.RealPath())
+		notes = append(notes, "through a link to "+d.RealPath())
 	}
 	if len(d.Containers) > 0 {
 		notes = append(notes, "outside the swarm: "+someOf(d.Containers))
@@ -175,10 +176,10 @@ func foundNote(d state.BackupData) string {
 // notHeld says what a backup lacks of the applications, beside the declared data that are missing.
 func notHeld(b state.Backup) (list []string) {
 	if len(b.Data) == 0 && len(b.Stored) > 0 {
-		list = append(list, "any volume, file or image: this is a backup of the swarm alone")
+		list = append(list, "any volume, file or image: this backup has only the swarm state")
 	}
 	for _, db := range b.Homeless {
-		list = append(list, db.Words()+", whose files were in no volume")
+		list = append(list, db.Words()+", whose files were not in a volume")
 	}
 	lacking := slices.DeleteFunc(slices.Clone(b.Data), func(d state.BackupData) bool { return !d.Found || !d.Missing })
 	for _, group := range words.Alike(lacking, func(d state.BackupData) string { return d.Node }) {
@@ -201,7 +202,8 @@ func notHeld(b state.Backup) (list []string) {
 		list = append(list, words.List(kinds)+size+" that applications used. To see what no backup holds now: requeen status")
 	}
 	if len(o.NotChecked) > 0 {
-		list = append(list, fmt.Sprintf("what else applications kept on %s: that was not checked", words.Few(o.NotChecked, mostRows)))
+		list = append(list, fmt.Sprintf("any other application data on %s, which was not checked",
+			words.Few(o.NotChecked, mostRows)))
 	}
 	return list
 }
@@ -210,7 +212,7 @@ func notHeld(b state.Backup) (list []string) {
 // sources that passed are counted.
 func DrilledSources(b state.Backup, data []state.DrillData, all bool) (lines []string) {
 	if len(b.Data) == 0 {
-		return []string{"the swarm alone was tested: this backup holds no volume, file or image"}
+		return []string{"only the swarm state was tested: this backup holds no volume, file or image"}
 	}
 	var passed []state.DrillData
 	for _, d := range data {
@@ -223,7 +225,8 @@ func DrilledSources(b state.Backup, data []state.DrillData, all bool) (lines []s
 		}
 	}
 	for _, group := range words.Alike(passed, func(d state.DrillData) string { return fmt.Sprint(d.Unpacked) }) {
-		sum := state.DrillData{Source: words.Count(len(group), "found source", "found sources"), Unpacked: group[0].Unpacked}
+		sum := state.DrillData{Source: words.Count(len(group), "discovered source", "discovered sources"),
+			Unpacked: group[0].Unpacked}
 		for _, d := range group {
 			sum.Files, sum.Bytes = sum.Files+d.Files, sum.Bytes+d.Bytes
 		}

@@ -87,7 +87,7 @@ func backupState(b state.Backup, verbose bool) string {
 		words += ", suspect: " + someOf(list)
 	}
 	if list := disturbed(b); len(list) > 0 {
-		words += ", not of one moment: " + someOf(list)
+		words += ", not from a single point in time: " + someOf(list)
 	}
 	if b.IsPartial() {
 		words = "only " + someOf(b.Only) + ", " + words

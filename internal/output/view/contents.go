@@ -45,7 +45,8 @@ func (s Screen) RestoreDiff(d RestoreDiff) {
 		counts[o.Change]++
 	}
 	s.printf("%s\n", s.paint(bold, "What the restore changes in the current swarm"))
-	s.paragraph("  ", fmt.Sprintf("%d come back, %d are lost, %d go back to an earlier version. Secrets are compared by ID, not by value.",
+	s.paragraph("  ", fmt.Sprintf("Objects: %d restored, %d lost, %d reverted to an earlier version. "+
+		"Secrets are compared by ID, not by value.",
 		counts[specdiff.Added], counts[specdiff.Removed], counts[specdiff.Changed]+counts[specdiff.Remade]))
 	s.SpecDiff("the current swarm", "backup "+d.Backup, d.Objects)
 	s.printf("\n")

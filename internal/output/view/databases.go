@@ -32,11 +32,11 @@ func DrilledDatabase(db state.DrillDatabase) string {
 	case db.Untried != "":
 		return db.Words() + " was not " + drillVerb(db.Kind) + ": " + words.Clause(db.Untried)
 	case db.Kind == state.SQLite && db.Started:
-		return db.Words() + " has passed the check of its files"
+		return db.Words() + " passed the check of its files"
 	case db.Kind == state.SQLite:
-		return db.Words() + " fails the check of its files"
+		return db.Words() + " failed the check of its files"
 	case db.Started:
-		return db.Words() + " has started from the backup, and answers"
+		return db.Words() + " started from the backup, and answers"
 	}
-	return db.Words() + " does not start from the backup"
+	return db.Words() + " did not start from the backup"
 }

@@ -56,7 +56,7 @@ func overviewDiagrams(p *plan.Plan) []layout.Figure {
 	for _, f := range frames(p, func(place int, _ bool) bool { return place == thin || place == len(p.Steps) }) {
 		caption := f.moment(p)
 		if f.after == thin && thin > 0 {
-			caption += " (least reserve)"
+			caption += " (fewest managers to spare)"
 		}
 		list = append(list, layout.Figure{Caption: caption, SVG: draw(f).svg(marks{})})
 	}

@@ -61,9 +61,10 @@ func fileRestoreAdvice(f FoundFile, apply string) string {
 	command := apply + " -restore=" + f.Last + " -only=" + words.Argument(plain(f.Source))
 	switch {
 	case f.IsSource:
-		return "To put the last one back, which restarts what uses it:\n" + command
+		return "To restore the last version listed, which restarts the applications that use it:\n" + command
 	case plain(f.Path) != f.Path:
-		return "The last one's path can't be typed. Name a folder above it:\n" + command + " -files=FOLDER"
+		return "The path of the last version listed can't be typed. Restore a folder above it instead:\n" + command +
+			" -files=FOLDER"
 	}
-	return "To put the last one back:\n" + command + " -files=" + words.Argument(f.Path)
+	return "To restore the last version listed:\n" + command + " -files=" + words.Argument(f.Path)
 }

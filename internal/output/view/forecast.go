@@ -117,10 +117,10 @@ func (v planView) forecastDiff() (diff layout.Diff) {
 			text = "each one " + text
 		}
 		if len(f.Unjudged) > 0 {
-			text += " requeen can't judge " + words.List(f.Unjudged) + "."
+			text += " requeen can't evaluate " + words.List(f.Unjudged) + "."
 		}
 		if f.Refused {
-			text += " So the change is refused."
+			text += " The change is therefore refused."
 		}
 		if !slices.ContainsFunc(v.Unmet, func(u plan.Unmet) bool { return u.Remedy == f.Remedy }) {
 			text += "\n" + f.Remedy

@@ -30,7 +30,9 @@ func (s Screen) Holders(list []status.Holder, now time.Time) {
 	part("Containers that protect volumes and can be deleted:", green, true)
 	part("Containers that protect volumes and are kept:", yellow, false)
 	if may {
-		s.paragraph("", "requeen deletes only the containers; the volumes stay on their hosts. To find a volume's directory there: docker volume inspect VOLUME. Note that docker volume prune deletes all volumes without a container.")
+		s.paragraph("", "requeen deletes only the containers; the volumes stay on their hosts. "+
+			"To find a volume's directory on its host: docker volume inspect VOLUME. "+
+			"Note that docker volume prune deletes all volumes without a container.")
 	}
 }
 

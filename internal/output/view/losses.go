@@ -100,7 +100,7 @@ func describeAffectedApplications(group []document.Loss) string {
 		}
 		parts = append(parts, text)
 	}
-	return cmp.Or(strings.Join(parts, "; "), "run on")
+	return cmp.Or(strings.Join(parts, "; "), "keep running")
 }
 
 // lossVerbs returns the phrase for what the loss of a host does to a service, in the singular and the plural.

@@ -56,7 +56,8 @@ func (m *metrics) backups(list []status.Backup) {
 	at := func(t time.Time) (float64, bool) { return seconds(t), !t.IsZero() }
 	each("requeen_backup_timestamp_seconds", "When the newest verified backup was taken.", func(b status.Backup) (float64, bool) { return at(b.TakenAt) })
 	each("requeen_backup_size_bytes", "Size of the newest verified backup as it is stored.", func(b status.Backup) (float64, bool) { return float64(b.Bytes), b.NewestID != "" })
-	each("requeen_backup_duration_seconds", "From the stop of the engine to the end of the upload, of the newest verified backup.", func(b status.Backup) (float64, bool) {
+	each("requeen_backup_duration_seconds", "How long the newest verified backup took, "+
+		"from stopping Docker to the end of the upload.", func(b status.Backup) (float64, bool) {
 		return b.UploadedAt.Sub(b.TakenAt).Seconds(), !b.TakenAt.IsZero() && !b.UploadedAt.IsZero()
 	})
 	each("requeen_backup_verified_timestamp_seconds", "When the newest verified backup was last verified.", func(b status.Backup) (float64, bool) { return at(b.VerifiedAt) })
@@ -108,12 +109,15 @@ func (m *metrics) applications(a *status.Applications) {
 	if a == nil {
 		return
 	}
-	m.one("requeen_unprotected_sources", "Volumes, files and images that applications use and no backup block takes.", float64(len(a.Unprotected)))
+	m.one("requeen_unprotected_sources", "Volumes, files and images that applications use and no backup block includes.",
+		float64(len(a.Unprotected)))
 	m.one("requeen_unprotected_bytes", "Their size, as far as it could be measured in a second.", float64(status.SizeOf(a.Unprotected)))
-	m.one("requeen_pending_sources", "Sources that a backup block takes and no backup holds yet.", float64(len(a.Pending)))
+	m.one("requeen_pending_sources", "Sources that a backup block includes and no backup holds yet.",
+		float64(len(a.Pending)))
 	m.one("requeen_unused_sources", "Sources of the newest backups that no application uses any more.", float64(len(a.Unused)))
 	m.one("requeen_nodes_not_checked", "Nodes whose volumes, files and images could not be checked.", float64(len(a.NotChecked)))
-	m.one("requeen_services_blocked", "Services that can't run for lack of their image, a mounted path or a node.", float64(len(a.Blocked)))
+	m.one("requeen_services_blocked", "Services that can't run because their image, "+
+		"a mounted path or a suitable node is missing.", float64(len(a.Blocked)))
 }
 
 func (m *metrics) verdicts(list []verdict.Application) {
@@ -123,7 +127,8 @@ func (m *metrics) verdicts(list []verdict.Application) {
 			m.sample(truth(state == a.State), "application", a.Name, "verdict", string(state))
 		}
 	}
-	m.family("requeen_application_protected_timestamp_seconds", "As of when all parts of the application have good copies.")
+	m.family("requeen_application_protected_timestamp_seconds",
+		"The time up to which all parts of the application have good backups.")
 	for _, a := range list {
 		if !a.AsOf.IsZero() {
 			m.sample(seconds(a.AsOf), "application", a.Name)

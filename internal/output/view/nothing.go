@@ -59,9 +59,9 @@ func nothingToDoText(p *plan.Plan) string {
 func dataGap(p *plan.Plan) string {
 	switch {
 	case len(p.Unprotected) > 0:
-		return fmt.Sprintf("some application data are in no backup (%s)", describeSourceCount(p.Unprotected))
+		return fmt.Sprintf("some application data is not in any backup (%s)", describeSourceCount(p.Unprotected))
 	case len(p.NotChecked) > 0:
-		return fmt.Sprintf("the application data of %s were not checked", plain(words.Some(p.NotChecked)))
+		return fmt.Sprintf("the application data on %s was not checked", plain(words.Some(p.NotChecked)))
 	}
 	return ""
 }

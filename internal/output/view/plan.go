@@ -110,7 +110,7 @@ func (v planView) conditions() layout.Block {
 		result = v.expectedResult()
 	}
 	if len(v.approvals) > 0 {
-		how := "Confirm it at the prompt of apply, or pass its digest or -approve=" + strings.Join(v.approvals, ",")
+		how := "Confirm it when apply asks, or pass its digest or -approve=" + strings.Join(v.approvals, ",")
 		if v.isApprovedByReview {
 			how = "Approving " + words.List(v.approvals) + " is part of this review."
 		}

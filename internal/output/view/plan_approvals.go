@@ -39,7 +39,7 @@ func Stake(p *plan.Plan, approvals []string) string {
 		return "This plan restores a backup onto hosts that are in no swarm"
 	}
 	if slices.Equal(approvals, []string{diag.OlderCopyUsed}) {
-		return "This plan restores an older copy, which lacks later work"
+		return "This plan restores an older copy, which does not contain later changes"
 	}
 	return "This plan destroys something"
 }

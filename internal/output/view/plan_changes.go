@@ -47,7 +47,7 @@ func (v planView) swarmChanges() (diff layout.Diff) {
 		note := fmt.Sprintf("rebuilt from the state of %s (%s)", r.Node, r.Address)
 		diff = append(diff, changeOf(layout.Update, swarm, note))
 	case r.Rung == plan.RungRestore:
-		note := fmt.Sprintf("restored on %s (%s) from backup %s in %q", r.Node, r.Address, r.Backup, r.Repository)
+		note := fmt.Sprintf("restored on %s (%s) from backup %s in repository %q", r.Node, r.Address, r.Backup, r.Repository)
 		diff = append(diff, changeOf(layout.Update, swarm, note))
 	}
 	for _, name := range v.RemovedServices {
@@ -133,7 +133,7 @@ func (v planView) accessChanges() (diff layout.Diff) {
 		return fmt.Sprintln(s.Kind, s.Schedule.Backup, s.Schedule.Access.On, s.Schedule.Access.User)
 	}) {
 		s, action := group[0].Schedule, layout.Remove
-		note := fmt.Sprintf("of schedule %q to %s", s.Backup, words.List(lists.Map(group, onNode)))
+		note := fmt.Sprintf("for schedule %q on %s", s.Backup, words.List(lists.Map(group, onNode)))
 		if group[0].Kind == plan.Authorize {
 			action = layout.Add
 			note = fmt.Sprintf("%s, as %s, only from %s (%s)", note, s.Access.User, s.Access.On, s.Access.From)

@@ -115,7 +115,7 @@ func (v planView) hazardDiagnostics(isSelected func(plan.Hazard) bool) (diagnost
 		code, needsApproval := group[0].Code, hazardNeedsApproval(v.Plan, group[0])
 		texts, remedy := messageBody(lists.Map(group, v.hazardMessage), needsApproval || v.isReview)
 		if len(texts) == 1 && len(group) > 1 && v.coversAllReplaced(group) {
-			texts[0] = words.AlsoTrue(group[0].Text, []string{"all data that are listed as replaced above"})
+			texts[0] = words.AlsoTrue(group[0].Text, []string{"all data that is listed as replaced above"})
 		}
 		d := layout.Diagnostic{Label: "Warning", Tone: layout.Warning, Summary: cmp.Or(codeTitle(code), "see below"),
 			Code: code}

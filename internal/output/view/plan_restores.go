@@ -49,7 +49,7 @@ func restoreCondition(step plan.Step) string {
 	r := step.DataRestore
 	isHarmlessRestore := step.Kind == plan.RestoreVolume && step.Risk != plan.Destructive
 	if isHarmlessRestore && !r.Replace && !r.Gone {
-		return ", unless data are already there"
+		return ", unless the target already has data"
 	}
 	return ""
 }
@@ -68,7 +68,7 @@ func restoredSourcesSummary(steps []plan.Step) layout.Change {
 	}
 	note := "of " + words.Few(applications, mostNames) + " (" + words.Size(size) + ")" + restoreCondition(steps[0])
 	if len(moves) > 0 {
-		note += "; data move " + words.List(moves)
+		note += "; the data moves " + words.List(moves)
 	}
 	return changeOf(layout.Add, kindCounts(sources), note)
 }

@@ -45,7 +45,7 @@ func TestMuchLessProtectionFitsAComment(t *testing.T) {
 	r := reviewed(t, "due")
 	r.Plan.Protection = slices.Repeat(protectionChanges, 500)
 	text := r.Markdown()
-	if len(text) > view.MaxMarkdown || !strings.Contains(text, ", less protection.") || !strings.Contains(text, "This page is cut") {
+	if len(text) > view.MaxMarkdown || !strings.Contains(text, ", less protection.") || !strings.Contains(text, "This plan was shortened") {
 		t.Errorf("%d bytes:\n%.2000s", len(text), text)
 	}
 }

@@ -28,7 +28,7 @@ func deletedBackups(step plan.Step) (diff layout.Diff) {
 		if last > first {
 			subject = fmt.Sprintf("backups %s to %s (%d)", list[first].ID, list[last].ID, last-first+1)
 		}
-		note := fmt.Sprintf("deleted from %q: %s", step.Repository, list[first].Short())
+		note := fmt.Sprintf("deleted from repository %q: %s", step.Repository, list[first].Short())
 		diff = append(diff, changeOf(layout.Remove, subject, strings.TrimSuffix(note, ": ")))
 	}
 	return diff

@@ -18,21 +18,22 @@ func recoveryText(r *plan.Recovery) string {
 	switch r.Rung {
 	case plan.RungStart:
 		if r.LosesFile {
-			return "starts or unlocks what is there. A damaged file is set aside. ID " + r.ID + "."
+			return "starts or unlocks the existing managers. A damaged file is set aside. ID " + r.ID + "."
 		}
-		return "starts or unlocks what is there. Nothing is replaced, nothing is lost. ID " + r.ID + "."
+		return "starts or unlocks the existing managers. Nothing is replaced or lost. ID " + r.ID + "."
 	case plan.RungGrow:
 		return "lets managers join the running swarm again. ID " + r.ID + "."
 	case plan.RungForce:
 		parts = append(parts, fmt.Sprintf("builds a new cluster from %s (%s)", r.Node, r.Address))
 	case plan.RungRestore:
-		parts = append(parts, fmt.Sprintf("restores backup %s from %q on %s (%s)", r.Backup, r.Repository, r.Node, r.Address))
+		parts = append(parts, fmt.Sprintf("restores backup %s from repository %q on %s (%s)", r.Backup, r.Repository,
+			r.Node, r.Address))
 	}
 	if r.Autolock {
 		parts = append(parts, "turns auto-lock on again at the end")
 	}
 	if r.FreshIdentity {
-		parts = append(parts, "gives it a new node ID, because the backup is from another host")
+		parts = append(parts, "gives the manager a new node ID, because the backup is from another host")
 	}
 	return strings.Join(parts, ", ") + epochText(r) + "."
 }

@@ -38,7 +38,7 @@ func resultSentence(result outcome.Result) string {
 		return "apply will succeed only if " + workloadNames(open) +
 			words.Plural(len(open), " starts with its data.", " start with their data.")
 	case result.HasFollowUps:
-		return "apply will succeed if all goes as planned, and leaves the goals that are not reached for later."
+		return "apply will succeed if all goes as planned, and will leave the remaining goals for a later run."
 	}
 	return "apply will succeed if all goes as planned."
 }
@@ -57,7 +57,7 @@ func failureClauses(result outcome.Result) (clauses []string) {
 		clauses = append(clauses, "the backup will lack "+words.Few(sources, mostRows))
 	}
 	if has(outcome.UnrestoredPart) {
-		clauses = append(clauses, "not everything can come back")
+		clauses = append(clauses, "not everything can be restored")
 	}
 	if names := result.Subjects(outcome.FailingWorkload); len(names) > 0 {
 		clauses = append(clauses, "no step fixes "+workloadNames(names))

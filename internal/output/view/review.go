@@ -122,7 +122,7 @@ func (r Review) Markdown() string {
 	}
 	rest := body + howToApply + render(left, details...)
 	if isCut {
-		result += "> **This page is cut to fit a comment.** Read the whole plan before you approve it: " +
+		result += "> **This plan was shortened to fit in a comment.** Read the whole plan before you approve it: " +
 			"`requeen show -verbose FILE`\n\n"
 	}
 	return strings.TrimSuffix(title+result+rest, "\n")

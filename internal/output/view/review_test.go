@@ -195,7 +195,7 @@ func TestMarkdownIsBounded(t *testing.T) {
 			if !strings.Contains(text, "\nrequeen apply -digest "+r.Digest+" large.plan\n") {
 				t.Errorf("%d steps of %.10q: the command is missing", steps, word)
 			}
-			if cut := strings.Contains(text, "This page is cut"); cut != (steps > 60 || len(word) > 20) && steps != 60 {
+			if cut := strings.Contains(text, "This plan was shortened"); cut != (steps > 60 || len(word) > 20) && steps != 60 {
 				t.Errorf("%d steps of %.10q: cut is %v", steps, word, cut)
 			}
 			if steps == 500 && word == "x" {
@@ -253,7 +253,7 @@ func TestACommentSaysThatAParagraphIsCut(t *testing.T) {
 	for text, isCut := range map[string]bool{"Short.": false, strings.Repeat("word ", 1300): true, strings.Repeat("x", 300): true} {
 		r := reviewed(t, "force", "RQ120")
 		r.Plan.Hazards[0].Text = text
-		if strings.Contains(r.Markdown(), "This page is cut") != isCut {
+		if strings.Contains(r.Markdown(), "This plan was shortened") != isCut {
 			t.Errorf("a text of %d bytes: want a notice: %v", len(text), isCut)
 		}
 	}

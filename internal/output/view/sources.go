@@ -88,12 +88,13 @@ func describeSourceCount(list []plan.UnprotectedSource) string {
 // known.
 func (s Screen) FirstSources(a *status.Applications) {
 	if a == nil {
-		s.paragraph("", "What the applications use could not be checked. requeen plan tries again.\n")
+		s.paragraph("", "The applications' volumes, files and images could not be checked. requeen plan tries again.\n")
 		return
 	}
 	switch {
 	case len(a.Pending) > 0:
-		s.paragraph("", fmt.Sprintf("In no backup yet (%s). The first backup takes them:", describeSourceCount(a.Pending)))
+		s.paragraph("", fmt.Sprintf("Not backed up yet (%s). The first backup will include them:",
+			describeSourceCount(a.Pending)))
 		isImage := func(p plan.UnprotectedSource) bool { return strings.HasPrefix(p.Source, "image.") }
 		images := lists.Filter(a.Pending, isImage)
 		data, _ := largestSources(slices.DeleteFunc(slices.Clone(a.Pending), isImage), mostRows)
@@ -103,14 +104,16 @@ func (s Screen) FirstSources(a *status.Applications) {
 			s.paragraph("  ", fmt.Sprintf("and %d more. To see all: requeen status -all", rest))
 		}
 		if bytes := status.SizeOf(images); bytes > 0 {
-			s.paragraph("", fmt.Sprintf("The images take up to %s, once. A recovery needs no registry for them.",
+			s.paragraph("", fmt.Sprintf("The images need up to %s, and are stored only once. "+
+				"A recovery needs no registry for them.",
 				words.Size(bytes)))
 		}
 	case len(a.NotChecked) == 0:
-		s.paragraph("", "The applications use no volume, bind mount or local image. Backups take those that come later.")
+		s.paragraph("", "The applications use no volume, bind mount or local image. "+
+			"Backups will include any that are added later.")
 	}
 	if len(a.NotChecked) > 0 {
-		s.paragraph("", fmt.Sprintf("Not checked: %s. Data there are in no backup until requeen can reach the host.",
+		s.paragraph("", fmt.Sprintf("Not checked: %s. The data on a host is not backed up until requeen can reach it.",
 			words.Few(a.NotChecked, 8)))
 	}
 	s.printf("\n")

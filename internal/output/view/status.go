@@ -24,7 +24,7 @@ func (s Screen) Status(r *status.Report, all bool) {
 	}
 	blocks = append(blocks, layout.Lines(lists.Map(notes, statusNote)...), statusNodes(r, all))
 	if a := r.Applications; all && a != nil {
-		blocks = append(blocks, sourceSection("In no backup", a.Unprotected), sourceSection("In no backup yet", a.Pending))
+		blocks = append(blocks, sourceSection("Not backed up", a.Unprotected), sourceSection("Not backed up yet", a.Pending))
 	}
 	s.writeDocument(append(blocks, layout.Lines(statusStorage(r, all), statusFooter(r, all)))...)
 }
@@ -47,7 +47,7 @@ func statusQuorum(r *status.Report) string {
 	if r.Leader == "" {
 		up, leader = "seen up", "no leader found"
 		if r.Condition.Name == plan.Stalled {
-			leader = "no write is committed"
+			leader = "no writes are being committed"
 		}
 	}
 	text := fmt.Sprintf("%d of %s %s", q.Up, words.Count(q.Managers, "manager", "managers"), up)

@@ -72,7 +72,7 @@ func describeKeptBackups(r *status.Report, b status.Backup) string {
 // and databases that no drill could test.
 func backupDetails(r *status.Report, b status.Backup, all bool) (details []string) {
 	if all && b.NewestID != "" {
-		details = append(details, fmt.Sprintf("newest: %s, %s, uploaded to %q %s",
+		details = append(details, fmt.Sprintf("newest: %s, %s, uploaded to repository %q %s",
 			b.NewestID, words.Size(b.Bytes), b.Repository, since(r, b.UploadedAt)))
 		if !b.InClear {
 			details = append(details, "test-decrypted: "+since(r, b.OpenedAt))
@@ -81,18 +81,19 @@ func backupDetails(r *status.Report, b status.Backup, all bool) (details []strin
 	for _, c := range b.Copies {
 		switch {
 		case !c.Looked:
-			details = append(details, fmt.Sprintf("%q could not be checked", c.Repository))
+			details = append(details, fmt.Sprintf("repository %q could not be checked", c.Repository))
 		case !c.Holds:
-			details = append(details, fmt.Sprintf("%q lacks the newest backup (%d kept)", c.Repository, c.Stored))
+			details = append(details, fmt.Sprintf("repository %q does not have the newest backup (%d kept)", c.Repository,
+				c.Stored))
 		case all:
-			details = append(details, fmt.Sprintf("%q has the newest backup (%d kept)", c.Repository, c.Stored))
+			details = append(details, fmt.Sprintf("repository %q has the newest backup (%d kept)", c.Repository, c.Stored))
 		}
 	}
 	for _, source := range b.Sources {
 		switch {
 		case !all || source.Name == plan.PartSwarm:
 		case source.BackupID == "":
-			details = append(details, source.Name+": in no backup")
+			details = append(details, source.Name+": not backed up")
 		default:
 			details = append(details, source.Name+": "+since(r, source.TakenAt)+", in "+source.BackupID)
 		}

@@ -105,7 +105,7 @@ func (s Screen) TableHistory(h *TableHistory) {
 	s.printf("  It lost rows between %s and %s.",
 		words.Time(state.Backup{ID: before.Last}.Taken()), words.Time(state.Backup{ID: after.First}.Taken()))
 	if isBack {
-		s.printf(" It has about as many again.")
+		s.printf(" It has about as many rows again now.")
 	} else if h.HasAlarm {
 		s.printf(" That raised the alarm.")
 	}
@@ -115,6 +115,6 @@ func (s Screen) TableHistory(h *TableHistory) {
 // RestoreBeforeLoss writes the command that restores a table's source from a backup. dir is the value of -chdir.
 func (s Screen) RestoreBeforeLoss(h *TableHistory, b state.Backup, dir, asOfFlag string) {
 	s.paragraph("", plain("To restore all of "+h.Source+" as it was before "+h.Spans[0].Name+
-		" lost its rows, without the writes since:"))
+		" lost its rows, which discards all later writes:"))
 	s.Offer(plain(Typed(dir, strings.Join(lists.Map(b.RestoreArguments(h.Source), words.Argument), " ")+asOfFlag)))
 }
