@@ -38,10 +38,11 @@ func (s *service) findDirectoryFault() (stray health.Stray, isWrong bool) {
 		restart := health.RestartCommand(c.Observed.Swarm, s.Name)
 		switch fault {
 		case state.DirectoryNotMounted:
-			stray.Remedy = fmt.Sprintf("Copy away what the task has written there, and mount the share on %s. "+
+			stray.Remedy = fmt.Sprintf("Save the files that the task has written to the mount point, "+
+				"and mount the share on %s. "+
 				"Then restart the task, on a manager: %s", words.Some(nodes), restart)
 		case state.DirectoryMountedLate:
-			stray.Remedy = "What the task has written is in no backup, so save it with docker cp. " +
+			stray.Remedy = "No backup has the files that the task has written, so save them with docker cp. " +
 				"Then restart the task, on a manager: " + restart
 		case state.DirectoryMountsUnknown:
 			stray.Remedy = fmt.Sprintf("If df hangs on %s, repair that disk or share. Otherwise reduce the host's load. "+
@@ -49,7 +50,7 @@ func (s *service) findDirectoryFault() (stray health.Stray, isWrong bool) {
 		case state.DirectoryUnlisted:
 			stray.Remedy = "Check the host's disk and load, and try again: requeen apply"
 		case state.DirectoryRecreated:
-			stray.Remedy = "No restore can bring them back. If you have a copy of your own, put it into the volume first."
+			stray.Remedy = "No restore can bring the files back. If you have your own copy, put it into the volume first."
 		default:
 			stray.Remedy = restoreRemedy(baselines)
 		}
@@ -98,7 +99,7 @@ func restoreRemedy(baselines []lostSourceBackup) string {
 	remedy := "To restore the data, which sets any newer files aside: requeen "
 	isDirectory := func(b lostSourceBackup) bool { return locationFromSourceID(b.sourceID).kind == state.DataDirectory }
 	if slices.ContainsFunc(baselines, isDirectory) {
-		remedy = "If a disk is not mounted there, mount it and restart the task. " + remedy
+		remedy = "If the directory's disk is not mounted, mount it and restart the task. " + remedy
 	}
 	return remedy + strings.Join(lists.Map(backup.RestoreArguments(strings.Join(parts, ",")), words.Argument), " ")
 }

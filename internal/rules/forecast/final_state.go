@@ -71,12 +71,12 @@ func (w *World) addFinalProblem(f document.Forecast, e *finalServiceState, sure,
 		f.Outcome, f.After = document.NoNode, nil
 		f.Text = "is down afterwards, because it can only run on " + nodes + ", which the swarm has lost."
 	case areUnseen:
-		f.Outcome, f.Text = document.MayNotRun, "may not run: it needs "+nodes+", which requeen can't reach or bring back."
+		f.Outcome, f.Text = document.MayNotRun, "may not run: it needs "+nodes+", which requeen can't reach or recover."
 	case len(sure.sourceIDs) > 0:
 		f.Outcome, f.Data, f.Text = document.WithoutData, sure.sourceIDs, f.Text+" Afterwards it "+sure.description
 	case len(possible.sourceIDs) > 0:
 		f.Outcome, f.Data, f.MayKeepData = document.WithoutData, possible.sourceIDs, true
-		f.Text += " The check after the start may find that it " + possible.description
+		f.Text += " The health check after the start may find that it " + possible.description
 	}
 	return f
 }
@@ -173,9 +173,9 @@ func (w *World) waitsForNodeDrainedInBackup(name string) bool {
 // explainNoNode returns a clause that explains why no node can run the service.
 func (e *finalServiceState) explainNoNode() string {
 	if len(e.service.Constraints) == 0 {
-		return "the node with its data takes no tasks"
+		return "the node with its data is not active"
 	}
-	return "no node that takes tasks has its data and fulfils " + words.List(e.service.Constraints)
+	return "no active node has its data and satisfies " + words.List(e.service.Constraints)
 }
 
 // missingData describes the data, or the writes to it, that a service lacks on the node where it runs.
@@ -224,7 +224,8 @@ func (w *World) missingDataAfterPlan(
 		}
 		for _, h := range after.Homes.All().OfService(name) {
 			if hosts := w.hostsWithUnmeasuredCopies(s, h.ID, homes); len(hosts) > 0 && !h.IsShare() {
-				text := fmt.Sprintf("lacks some of %s, since the copy on %s may differ from the backup.", h.ID, words.Some(hosts))
+				text := fmt.Sprintf("is missing part of %s, because the copy on %s may differ from the backup.", h.ID,
+					words.Some(hosts))
 				strays[name] = missingData{text, append(strays[name].sourceIDs, h.ID)}
 			}
 		}

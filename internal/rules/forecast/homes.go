@@ -178,8 +178,8 @@ func (r *Result) detectWritesOnOtherNodes() bool {
 		r.Strays[0].Name, words.Some(r.Data), others)
 	if lists.Count(homes, cluster.Home.MayBeMirrored) == len(homes) {
 		r.Text = cluster.MirrorText(words.Some(r.Data), others) + "."
-		r.setRemedies("If another program, such as rsync, puts them there, run the approval below once. " +
-			"Later copies then raise no alarm. Otherwise take what you need from " + others + " first.")
+		r.setRemedies("If another program, such as rsync, copies these files, run the approval command below once. " +
+			"Later copies then raise no alarm. Otherwise save what you need from " + others + " first.")
 		return true
 	}
 	if slices.ContainsFunc(homes, cluster.Home.NeedsApproval) {
@@ -235,11 +235,13 @@ func (r *Result) misplacementRemedies() (remedies []string) {
 	case slices.ContainsFunc(r.Homes, (*Node).IsLost), len(r.Homes) == 1 && !slices.ContainsFunc(r.Data, mayBeThere):
 		mayBootLate := home.isLost && home.Declared != nil && s.world.Successor(home) == nil && !home.Declared.Fresh()
 		if mayBootLate {
-			remedies = append(remedies, fmt.Sprintf("Wait for %s if it is only late: its data are newer than any backup. "+
-				"Then see how to send the service back: requeen status", home.Name))
+			remedies = append(remedies, fmt.Sprintf("If %s is only slow to start, wait for it, "+
+				"because its data is newer than any backup. Then see how to move the service back: requeen status",
+				home.Name))
 		}
 		if r.Backup != "" {
-			remedies = append(remedies, fmt.Sprintf("To restore the data where it runs now: requeen plan -restore=%s -only=%s",
+			remedies = append(remedies, fmt.Sprintf(
+				"To restore the data on the node where the service runs now: requeen plan -restore=%s -only=%s",
 				r.Backup, words.Argument(strings.Join(r.Copies, ","))))
 		}
 		return remedies
@@ -252,7 +254,7 @@ func (r *Result) misplacementRemedies() (remedies []string) {
 	}
 	remedies = []string{health.WayBack(c.Observed, s.Application, &home.SwarmNode, "on "+here)}
 	if home.Declared != nil && home.Declared.Declared.Availability == schema.AvailabilityDrain {
-		remedies[0] = fmt.Sprintf(`%s is drained: first write availability = "active" into its block, and apply. `,
+		remedies[0] = fmt.Sprintf(`%s is drained: first write availability = "active" into its node block, and apply. `,
 			home.Name) + remedies[0]
 	}
 	if canBeBrought {
@@ -272,7 +274,7 @@ func (r *Result) moveDataRemedy() string {
 	}
 	bring := "To bring its data to " + words.Some(nodeNames(r.Strays))
 	if lists.Count(r.Data, isBackedUp) < len(r.Data) {
-		return bring + ", back them up first. That run prints the restore: requeen apply -backup"
+		return bring + ", back the data up first. That run prints the restore command: requeen apply -backup"
 	}
 	return bring + fmt.Sprintf(", which sets its newer writes aside: requeen apply -restore=%s -only=%s",
 		r.Backup, words.Argument(strings.Join(r.Data, ",")))
@@ -301,7 +303,7 @@ func (r *Result) setIdleOutcome() {
 	}
 	if len(r.Homes) > 0 {
 		r.Outcome, r.IsChanged, r.IsLeftBehind, r.Keeper = document.NoNode, true, true, nil
-		r.Text = fmt.Sprintf("does not run now, and would start without %s.", r.describeDataLocation())
+		r.Text = fmt.Sprintf("is not running now, and would start without %s.", r.describeDataLocation())
 	}
 }
 

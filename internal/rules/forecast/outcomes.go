@@ -160,16 +160,16 @@ func (s *service) forecastResult() Result {
 		r.Text += " It loses what it has written to " + words.Some(mountedLate) + ", which was mounted after its start."
 	}
 	if r.IsChanged && s.isUpdating() {
-		r.Unjudged = append(r.Unjudged, "its update that is under way")
+		r.Unjudged = append(r.Unjudged, "its update in progress")
 	}
 	if r.IsChanged && s.IsBetweenRuns() && r.Outcome != "" && r.Outcome != document.Stops && !r.Outcome.IsTrouble() {
-		r.Text += " Its task may run again before its restart delay is over."
+		r.Text += " Its task may run again before its restart delay has passed."
 	}
 	r.IsForced = s.mayGetForcedUpdate && r.Outcome != ""
 	if r.IsForced {
-		cause := "If its restart policy starts no next task"
+		cause := "If its restart policy does not replace the task"
 		if slices.ContainsFunc(s.Tasks, state.PlannedTask.IsSlowToReplace) {
-			cause = "If its restart policy starts no next task at once"
+			cause = "If its restart policy does not replace the task immediately"
 		}
 		r.Text += " " + cause + ", requeen replaces all its tasks."
 		if s.StartsFirst && applications.HasWritableMounts(s.Application) {
@@ -252,7 +252,7 @@ func (r *Result) describeDataLocation() string {
 	isAway := func(n *Node) bool { return n.isLost && r.service.world.cluster.Membership.RejoinedAs(n.ID) == nil }
 	switch {
 	case r.IsVolatile:
-		return words.Some(r.Data) + ", which " + words.Plural(len(r.Data), "ends", "end") + " with its container"
+		return words.Some(r.Data) + ", which " + verb + " deleted with its container"
 	case len(r.Homes) == 1 && strings.HasPrefix(r.Homes[0].ID, emptiedHomeIDPrefix):
 		return fmt.Sprintf("%s, which %s removed from %s",
 			words.Some(r.Data), words.Plural(len(r.Data), "was", "were"), r.Homes[0].Name)
@@ -356,7 +356,7 @@ func (r *Result) setRestoredOutcome(list []restoreStep) {
 	r.Text = fmt.Sprintf("runs on %s with %s%s. Later writes are lost.",
 		r.service.formatNodeNames(r.After), words.Some(r.Data), when)
 	if occupied := lists.Filter(list, restoreStep.mayKeepExistingData); len(occupied) > 0 {
-		r.Text += fmt.Sprintf(" If %s holds data already, it runs with those instead.",
+		r.Text += fmt.Sprintf(" If %s already holds data, the service keeps that data instead.",
 			strings.Join(restoredSourceIDs(occupied), " or "))
 	}
 	if step.Kind == document.RestoreFiles {
@@ -383,7 +383,7 @@ func (r *Result) setRescheduledOutcome(before, after []*Node, replicas []*task) 
 		}))
 		r.Outcome, r.Text = document.Stops, fmt.Sprintf("stops on %s, and runs on %s.", words.Some(left), words.Some(r.After))
 		if len(r.Data) > 0 {
-			r.Text += fmt.Sprintf(" It leaves %s there.", words.Some(r.Data))
+			r.Text += fmt.Sprintf(" It leaves %s behind.", words.Some(r.Data))
 		}
 	case len(left) > 0:
 		r.Outcome, r.Text = document.Restarts,

@@ -142,7 +142,7 @@ func (s *service) explainMissingReplicas(tasks []*task) string {
 	endsExpectedTask := func(t *task) bool { return isLast(t) && (t.originalNode != nil || t.isOnNewlyEligibleNode) }
 	switch {
 	case isBroken && s.IsUpdatePaused():
-		return "its next task gets the release at which its update has paused"
+		return "its update is paused, and its next task would run the new version"
 	case isBroken:
 		return "its last starts have failed"
 	case slices.ContainsFunc(loose, endsExpectedTask), len(loose) > 0 && lists.Count(loose, isLast) == len(loose):
@@ -153,7 +153,7 @@ func (s *service) explainMissingReplicas(tasks []*task) string {
 		return s.describeMissingPrerequisite(unable)
 	case len(s.competingTasks(nodes)) > 0 && s.minRunningTasks(loose) < s.maxRunningTasks(loose):
 		rivals := lists.Set(lists.Map(s.competingTasks(nodes), func(h capacityUser) string { return h.service.Name }))
-		return fmt.Sprintf("%s may take the room on %s first", words.Few(rivals, 3), words.Some(nodeNames(nodes)))
+		return fmt.Sprintf("%s may use up the capacity of %s first", words.Few(rivals, 3), words.Some(nodeNames(nodes)))
 	}
 	return s.explainNoNode(loose)
 }
@@ -161,10 +161,10 @@ func (s *service) explainMissingReplicas(tasks []*task) string {
 // explainNoRestart returns a clause that explains why Swarm starts no replacement for the task.
 func explainNoRestart(t *task) string {
 	if t.limit.Condition == "" && t.limit.MaxAttempts == 0 {
-		return "the swarm may have forgotten its pending task"
+		return "the swarm may no longer schedule its pending task"
 	}
 	if t.limit.Condition == "none" || t.limit.MaxAttempts == 0 || t.limit.Attempts < t.limit.MaxAttempts {
-		return "its restart condition starts no other task"
+		return "its restart condition does not allow a new task"
 	}
 	return "its " + words.Count(t.limit.MaxAttempts, "restart attempt is", "restart attempts are") + " used up"
 }
@@ -203,9 +203,9 @@ func (s *service) explainNoNode(loose []*task) string {
 		reasons := lists.Map(refusals, func(f placement.Refusal) string { return f.Explain(counts[f]) })
 		return "the swarm finds no suitable node (" + strings.Join(reasons, "; ") + ")"
 	case len(s.userConstraints) > 0:
-		return "no node that takes tasks fulfils " + words.List(s.userConstraints)
+		return "no active node satisfies " + words.List(s.userConstraints)
 	}
-	return "no node takes tasks"
+	return "no node is active"
 }
 
 // restartRemedy returns the remedy for tasks that do not run because of the restart policy or a paused update. It
@@ -215,10 +215,10 @@ func (s *service) restartRemedy(tasks []*task) string {
 	hasEnded := !s.mayGetForcedUpdate && s.Update == "" && slices.ContainsFunc(tasks, mayBeLast)
 	switch {
 	case hasEnded && len(s.dataHomes()) > 0: // New tasks could start on any node that fits.
-		return "To start it again afterwards, tie it to the nodes with its data, " +
+		return "To start it again afterwards, constrain it to the nodes with its data, " +
 			"and then on a manager: docker service update --force " + s.Name
 	case s.hasFailingSpec() && s.Update == "paused":
-		return "To return to the former release first, on a manager: docker service rollback " + s.Name
+		return "To roll back to the previous version first, on a manager: docker service rollback " + s.Name
 	case hasEnded:
 		return "To start it again afterwards, on a manager: docker service update --force " + s.Name
 	}
@@ -237,11 +237,11 @@ func (r *Result) setJobOutcome() {
 	case len(moved) == 0:
 		return
 	case count.Most == 0 || len(nodes) == 0:
-		r.Outcome, r.Text = document.Stops, "is a job. Its task ends, and the swarm starts no other."
+		r.Outcome, r.Text = document.Stops, "is a job. Its task ends, and the swarm does not replace it."
 	case count.Least < count.Wanted:
-		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("is a job, and may run anew on %s.", formatAlternatives(nodes))
+		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("is a job, and may run again on %s.", formatAlternatives(nodes))
 	default:
-		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("is a job, and runs anew on %s.", formatAlternatives(nodes))
+		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("is a job, and runs again on %s.", formatAlternatives(nodes))
 	}
 	r.IsChanged = true
 }

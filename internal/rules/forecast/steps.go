@@ -130,9 +130,9 @@ func (w *World) simulateLeave(s document.Step, n *Node) {
 				Before:      []string{n.Name},
 				After:       []string{n.Name},
 				Text: fmt.Sprintf("stays on %s, which leaves the swarm. "+
-					"It loses the swarm's networks, and later backups lack it.", n.Name),
-				Remedy: fmt.Sprintf("To take it along, keep the block of %s, "+
-					"and write takes = [%q] into another node's.", n.Name, c.Application),
+					"It loses the swarm's networks, and later backups do not include it.", n.Name),
+				Remedy: fmt.Sprintf("To move it, keep the node block of %s, "+
+					"and write takes = [%q] into another node's block.", n.Name, c.Application),
 			})
 		}
 	}

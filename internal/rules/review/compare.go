@@ -44,7 +44,7 @@ func Compare(reviewed, now Effects) (differences []string) {
 		differences = append(differences, "No longer planned: "+words.Some(texts)+".")
 	}
 	if len(dropped) > 0 && len(obstacles) > 0 {
-		differences = append(differences, "No longer reached: "+words.List(obstacles)+".")
+		differences = append(differences, "The plan can no longer reach these goals: "+words.List(obstacles)+".")
 	}
 	return differences
 }
@@ -87,7 +87,7 @@ var outcomeTexts = map[document.Outcome]string{
 	document.MayNotRun:   "might not run",
 	document.Unmanaged:   "would stay on a host that leaves the swarm",
 	document.Restored:    "would be restored",
-	document.Affected:    "would get an older member",
+	document.Affected:    "would have a database member with older data rejoin it",
 	document.Moves:       "would move",
 	document.Stops:       "would lose tasks",
 	document.Restarts:    "would restart",

@@ -33,7 +33,7 @@ func CompareRemainder(interrupted *document.Plan, done []int, current *document.
 	for _, h := range current.Fingerprint.Hosts {
 		was := lists.Find(interrupted.Fingerprint.Hosts, func(o document.HostPrint) bool { return o.Name == h.Name })
 		if was.Name != "" && was.MachineID != h.MachineID {
-			differences = append(differences, h.Name+" is another machine now.")
+			differences = append(differences, h.Name+" is now a different machine.")
 		}
 	}
 	return differences

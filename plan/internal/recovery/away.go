@@ -35,7 +35,7 @@ func cantStart(n *cluster.Node, code string, goal cluster.Goal, removes ...clust
 		u.Reason += " It has not been started since, so nothing is replaced yet."
 		return u
 	}
-	u.Reason += " The recovery would not remove that cause, so nothing is replaced."
+	u.Reason += " The recovery would not fix that problem, so nothing is replaced."
 	if d.Repair == cluster.FixByHand && d.Origin == cluster.OfObjects {
 		u.Remedy = "To go back to a backup: requeen plan -restore=latest"
 	}
@@ -114,11 +114,12 @@ func (p *Planner) startAgain(n *cluster.Node) {
 		name, name, n.Unit())
 	if n.State.State == cluster.NodeOrphaned {
 		risk = document.Interrupts
-		lost := "has lost touch with its swarm"
+		lost := "has lost its connection to the swarm"
 		if n.Host.Engine.Failed() {
-			lost = "gave up its swarm when it started"
+			lost = "failed to rejoin its swarm when it started"
 		}
-		why = fmt.Sprintf("Restarts %s's engine, which ends its containers. It %s, but still has its complete state and takes part again after the restart", name, lost)
+		why = fmt.Sprintf("Restarts %s's engine, which ends its containers. The engine %s, "+
+			"but still has its complete state, and rejoins after the restart", name, lost)
 	}
 	if hasDamagedFile(n) {
 		why = fmt.Sprintf("Starts %s's engine again, which has failed with the message %q", name, n.Diagnosis().Words)
@@ -136,35 +137,43 @@ func (p *Planner) staysAway(n *cluster.Node) *cluster.Unmet {
 	}
 	switch {
 	case n.State.State == cluster.NodeUnknown:
-		return &cluster.Unmet{Code: diag.NodeDiffers, Because: n.State.Because, Reason: words.Sentence(name + " takes no part in the swarm: " + n.State.Reason), Remedy: "Fix what the engine names, then plan again."}
+		return &cluster.Unmet{Code: diag.NodeDiffers, Because: n.State.Because,
+			Reason: words.Sentence(name + " takes no part in the swarm: " + n.State.Reason),
+			Remedy: "Check the Docker daemon's log on that host, then plan again."}
 	case len(n.Host.Service.Holds) > 0:
-		return &cluster.Unmet{Code: diag.LeftoverStuck, Reason: fmt.Sprintf("%s keeps the engine of %s from starting, and no recovery is known that put it there.", words.List(n.Host.Service.Holds), name),
+		return &cluster.Unmet{Code: diag.LeftoverStuck, Reason: fmt.Sprintf("%s keeps the engine of %s from "+
+			"starting, but no known recovery created that file.", words.List(n.Host.Service.Holds), name),
 			Remedy: "Find out where that file comes from. If nothing needs it, remove it, then plan again."}
 	case needsHand(n) && n.Diagnosis().Origin == cluster.OfHost:
 		return crashes(n)
 	case !n.Fenceable():
-		return &cluster.Unmet{Code: diag.NodeDiffers, Reason: fmt.Sprintf("%s's engine takes no part in the swarm, and no systemd unit is known that runs it.", name),
-			Remedy: "Restart it there by hand, or set engine { service } for this node. Then plan again."}
+		return &cluster.Unmet{Code: diag.NodeDiffers, Reason: fmt.Sprintf("%s's engine takes no part in the swarm, "+
+			"and requeen does not know which systemd unit runs it.", name),
+			Remedy: "Restart Docker on that host manually, or set engine { service } for this node. Then plan again."}
 	case cluster.IsCertificateInvalid(p.Cluster.Observed, n, 0):
-		return aside("%s is %s, and its node certificate %s. Its engine can't take part in the swarm with that", name, n.State.State, cluster.DescribeCertificateFault(p.Cluster.Observed, n))
+		return aside("%s is %s, and its node certificate %s. Its engine can't rejoin the swarm with that certificate",
+			name, n.State.State, cluster.DescribeCertificateFault(p.Cluster.Observed, n))
 	case useless(n) != "" && v != nil && p.full(v):
 		return &cluster.Unmet{Code: diag.NoRoom, Reason: fmt.Sprintf("%s takes no part in the swarm: %s. Its disk has only %s free, which is too little.", name, strings.TrimSuffix(useless(n), "."), words.DecimalSize(d.FreeBytes)),
-			Remedy: fmt.Sprintf("Free space there, restart the engine (systemctl restart %s), then plan again.", n.Unit())}
+			Remedy: fmt.Sprintf("Free up disk space on that host, restart the engine (systemctl restart %s), "+
+				"then plan again.", n.Unit())}
 	case cluster.Damage(n) != "":
 		return aside("%s takes no part in the swarm: %s", name, strings.TrimSuffix(cluster.Damage(n), "."))
 	case cluster.Missing(n) != "":
-		return aside("%s's swarm directory lacks %s. Its engine can't take part in the swarm without that", name, cluster.Missing(n))
+		return aside("%s's swarm directory is missing %s, so its engine can't rejoin the swarm", name, cluster.Missing(n))
 	case !d.Remembers():
 		return aside("%s is %s and has no readable docker-state.json, without which an engine forgets its swarm", name, n.State.State)
 	case d.HasRaft && v == nil:
-		return aside("%s is %s and has the state of a manager that the swarm does not know. It is not started with that", name, n.State.State)
+		return aside("%s is %s and has the state of a manager that the swarm does not "+
+			"know. requeen does not start it with that state", name, n.State.State)
 	case needsHand(n):
 		u := crashes(n)
 		u.Remedy += ". If the cause is in its swarm directory: " + cluster.MoveAsideRemedy(n)
 		return u
 	case !d.HasRaft && (v != nil || n.Entry != nil && n.Entry.Role == schema.RoleManager):
 		return &cluster.Unmet{Code: diag.NodeDiffers, Reason: fmt.Sprintf("%s is %s. The swarm counts it as a manager, but it has no manager's state yet: its promotion was not finished.", name, n.State.State),
-			Remedy: fmt.Sprintf("Start it there by hand (systemctl start %s) and check that it becomes a manager. Then plan again.", n.Unit())}
+			Remedy: fmt.Sprintf("Start Docker on that host manually "+
+				"(systemctl start %s) and check that it becomes a manager. Then plan again.", n.Unit())}
 	}
 	return nil
 }

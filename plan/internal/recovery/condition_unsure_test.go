@@ -43,7 +43,7 @@ func TestADiskThatIsNotMountedMayHoldTheQuorum(t *testing.T) {
 		plantest.Wiped(st, "m3")
 		is(st, "m2")
 		st.Host("m2").SwarmDir = state.SwarmDir{Path: "/var/lib/docker/swarm", Problem: &state.Problem{Code: diag.DiskUnread, Text: "/var/lib/docker is not mounted"}}
-		if p := plantest.Build(t, cfg, st); len(p.Steps) > 0 || !plantest.Says(p, diag.DataRootUnknown, "m2 may still have the complete state") {
+		if p := plantest.Build(t, cfg, st); len(p.Steps) > 0 || !plantest.Says(p, diag.DataRootUnknown, "m2 may still have the complete swarm state") {
 			t.Errorf("planned: %s; %+v", p.Summary, p.Unmet)
 		}
 	}

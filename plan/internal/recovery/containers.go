@@ -104,7 +104,7 @@ func (p *containerImpact) endingHazards(step int, list []document.Ending) {
 		}
 	}
 	if len(hosts) > 0 {
-		p.Hazard(diag.ContainersEnd, step, "", "The new cluster ends these containers. %s", strings.Join(hosts, ". "))
+		p.Hazard(diag.ContainersEnd, step, "", "The new cluster stops these containers. %s", strings.Join(hosts, ". "))
 	}
 	if volumes > 0 {
 		p.Hazard(diag.VolumesKept, step, "", "%s of removed containers %s kept: %s", words.Count(volumes, "anonymous volume", "anonymous volumes"), words.Plural(volumes, "is", "are"), words.Some(of))
@@ -207,7 +207,8 @@ func (p *containerImpact) serviceHazards(step int, store *state.Store) {
 		p.Hazard(diag.WorkRepeats, step, "", "%s had ended, but a global service may run again on every node", restore.Services(global))
 	}
 	if len(periodic) > 0 {
-		p.Hazard(diag.WorkRepeats, step, "", "%s may run again before the restart delay is over", restore.Services(periodic))
+		p.Hazard(diag.WorkRepeats, step, "", "%s may run again before the restart delay has passed",
+			restore.Services(periodic))
 	}
 	if len(retried) > 0 {
 		p.Hazard(diag.WorkRepeats, step, "", "%s had stopped, and may start again", restore.Services(retried))
@@ -294,8 +295,10 @@ func (p *containerImpact) unknownContainers(step int, store *state.Store) {
 	}
 	switch {
 	case store == nil:
-		p.Hazard(diag.ContainersUnknown, step, "", "The tasks of the recovered swarm could not be read from here, so it is not known yet which containers end")
+		p.Hazard(diag.ContainersUnknown, step, "", "The tasks of the recovered swarm could not be read from this "+
+			"machine, so it is not known yet which containers will stop")
 	case len(hosts) > 0:
-		p.Hazard(diag.ContainersUnknown, step, "", "%s could not be checked: the new cluster may kill containers there", words.List(hosts))
+		p.Hazard(diag.ContainersUnknown, step, "", "%s could not be checked, "+
+			"so the new cluster may stop containers that this plan does not list", words.List(hosts))
 	}
 }

@@ -81,7 +81,7 @@ func TestAFullDiskIsNoDamage(t *testing.T) {
 	h.Engine.SwarmError = "manager stopped: can't initialize raft node: WAL error cannot be repaired: unexpected EOF"
 	h.SwarmDir.FreeBytes, h.SwarmDir.TotalBytes = 0, 20_000_000_000
 	p := plantest.Build(t, cfg, st)
-	if len(p.Steps) > 0 || !plantest.Says(p, diag.NoRoom, "Free space there, restart the engine (systemctl restart docker.service)") {
+	if len(p.Steps) > 0 || !plantest.Says(p, diag.NoRoom, "Free up disk space on that host, restart the engine (systemctl restart docker.service)") {
 		t.Errorf("planned: %s; %s", p.Summary, plantest.UnmetText(p))
 	}
 }

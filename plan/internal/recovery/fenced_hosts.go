@@ -65,9 +65,10 @@ func (p *strategyBase) remedyToRuleOutNewerCluster(held *cluster.Node) string {
 		switch {
 		case known, n.FencedBy() == held.FencedBy(), cluster.IsAssumedDead(p.Cluster.Declared, n):
 		case n.Doubt != nil || n.Host.Looked != state.Present || d.Presence == state.Unknown:
-			return fmt.Sprintf("make %s readable, or name it in recovery { assume_dead } if it is gone for good", n.Declared.Name)
+			return fmt.Sprintf("check that requeen can reach and inspect %s, "+
+				"or name it in recovery { assume_dead } if it is gone for good", n.Declared.Name)
 		case d.HasRaft:
-			return fmt.Sprintf("fix what keeps the raft log of %s from being read", n.Declared.Name)
+			return fmt.Sprintf("make the raft log of %s readable", n.Declared.Name)
 		}
 	}
 	return ""
@@ -166,11 +167,12 @@ func (p *strategyBase) reportForkedHistory() bool {
 		return false
 	}
 	reason := "There are two versions of the swarm, and nothing shows that one came from the other: "
-	remedy := "Decide which one to keep. Keep the engines of the other stopped, move its swarm directories aside, " +
+	remedy := "Decide which one to keep. Keep the other version's engines stopped, move its swarm directories aside, " +
 		"and move its backups out of the repository. Then plan again."
 	if len(seen) > 2 {
 		reason = fmt.Sprintf("There are %d versions of the swarm, and nothing shows that one came from another: ", len(seen))
-		remedy = "Decide which one to keep. Keep the engines of all others stopped, move their swarm directories aside, " +
+		remedy = "Decide which one to keep. Keep the engines of all other versions stopped, " +
+			"move their swarm directories aside, " +
 			"and move their backups out of the repository. Then plan again."
 	}
 	if !p.isNewestEpochOnAnyHost() {

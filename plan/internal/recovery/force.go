@@ -115,7 +115,8 @@ func (p *forceStrategy) endSwap() bool {
 		p.takeover.setClusterAddresses(r, n)
 		r.Expires = p.Plan.PlannedAt.Add(document.Expiry)
 		s := p.addRecoveryStep(n, document.Restore, document.Destructive, restoreTimeout, "Recovery %s was interrupted while it put the new swarm state in place on %s. Finishes that now. The old state is moved aside, not deleted", r.ID, name)
-		p.Hazard(diag.StateReplaced, s.ID, name, "Recovery %s was interrupted on %s. This plan puts its new swarm state in place there now", r.ID, name)
+		p.Hazard(diag.StateReplaced, s.ID, name, "Recovery %s was interrupted on %s. "+
+			"This plan now puts its new swarm state in place", r.ID, name)
 		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(), Node: name,
 			Reason: fmt.Sprintf("The state of %s can be read only after this plan has put it in place.", name),
 			Remedy: "Apply this plan, then plan again. The next plan makes the new cluster."})
@@ -142,7 +143,8 @@ func (p *forceStrategy) safetyRepository() string {
 func (p *forceStrategy) prepareWords(n *cluster.Node) string {
 	log, parts := n.Host.SwarmDir.Raft, []string{}
 	if log.Index > log.Commit {
-		parts = append(parts, "keeps the last "+words.Count(int(log.Index-log.Commit), "change", "changes")+", though not marked as committed")
+		parts = append(parts, "keeps the last "+words.Count(int(log.Index-log.Commit), "change", "changes")+
+			", even if not marked as committed")
 	}
 	if log.Damage != nil {
 		parts = append(parts, "leaves out what comes after the damage in its log")
@@ -155,7 +157,7 @@ func (p *forceStrategy) prepareWords(n *cluster.Node) string {
 	}
 	switch d := n.Host.SwarmDir; {
 	case d.NodeID == "":
-		parts = append(parts, "issues a new node certificate for the one that is lost")
+		parts = append(parts, "replaces the lost node certificate")
 	case !d.HasRootCA:
 		parts = append(parts, "takes the lost root CA certificate from the log")
 	}
@@ -263,7 +265,7 @@ func (p *forceStrategy) withoutCertificate(n *cluster.Node) *cluster.Unmet {
 	case n.Host.SwarmDir.NodeID != "":
 		return nil
 	case log.ExternalCA:
-		why = "the swarm uses an external CA, and only that can issue a new one"
+		why = "the swarm uses an external CA, and only that CA can issue a new one"
 	case log.RootRotating:
 		why = "the swarm's CA was being replaced, so a new certificate may not be trusted"
 	default:
@@ -271,5 +273,5 @@ func (p *forceStrategy) withoutCertificate(n *cluster.Node) *cluster.Unmet {
 	}
 	return &cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(), Node: n.Declared.Name,
 		Reason: fmt.Sprintf("%s has the swarm's state, but has lost its node certificate: %s.", n.Declared.Name, why),
-		Remedy: "If you have a copy of certificates/swarm-node.crt, put it back in " + n.Host.SwarmDir.Path + " there, then plan again. Otherwise restore a backup, which moves that state aside: " + p.restoreNewestCommand()}
+		Remedy: "If you have a copy of certificates/swarm-node.crt, put it back in " + n.Host.SwarmDir.Path + " on that host, then plan again. Otherwise restore a backup, which moves that state aside: " + p.restoreNewestCommand()}
 }

@@ -108,13 +108,14 @@ func (p *rejoinStrategy) withoutJoins(list []*cluster.Node) []*cluster.Node {
 func (p *rejoinStrategy) growManager(n *cluster.Node) {
 	anew := p.joinsAnew(n)
 	if v := p.Cluster.Quorum.VoterOf(n); v != nil && !anew {
-		why := "Starts %s's engine again: an interrupted recovery had stopped it, and changed nothing of its state"
+		why := "Starts %s's engine again: an interrupted recovery had stopped it, without changing its state"
 		switch {
 		case !p.openAtWork(n):
 		case n.FencedBy() == "":
-			why = "Ends an interrupted recovery on %s, which takes part in the swarm again. Its engine runs on"
+			why = "Ends an interrupted recovery on %s, which is active in the swarm again. Its engine keeps running"
 		default:
-			why = "Allows %[1]s's engine to start again after a reboot. Someone joined %[1]s to the swarm while an interrupted recovery held it"
+			why = "Allows %[1]s's engine to start again after a reboot. " +
+				"Someone joined %[1]s to the swarm while an interrupted recovery was blocking its engine"
 		}
 		p.addRecoveryStep(n, document.Start, document.Safe, hosts.StartTimeout, why, n.Declared.Name)
 		return
@@ -123,7 +124,8 @@ func (p *rejoinStrategy) growManager(n *cluster.Node) {
 		why, risk := "%s still has the state from before the recovery. Moves that aside, without deleting it, before it joins", document.Safe
 		switch {
 		case again:
-			why, risk = "Someone put %s into a swarm while an interrupted recovery held it. Stops its engine and moves that state aside, without deleting it, before it joins", document.Interrupts
+			why, risk = "Someone put %s into a swarm while an interrupted recovery was blocking its engine. "+
+				"Stops its engine and moves that state aside, without deleting it, before it joins", document.Interrupts
 		case anew:
 			why, risk = damagedWords(n)
 		case n.State.State == cluster.NodeEmpty:
@@ -163,7 +165,8 @@ func (p *rejoinStrategy) fencedMembers() {
 			continue
 		}
 		p.Unmet(cluster.Unmet{Code: diag.LeftoverStuck, About: goalManager(n), Node: n.Declared.Name,
-			Reason: fmt.Sprintf("%s is a member of the swarm, but the interrupted recovery %s has moved its state aside. It can't continue as the same member.", n.Declared.Name, id),
+			Reason: fmt.Sprintf("%s is a member of the swarm, but the interrupted recovery %s has moved its state "+
+				"aside. It can't continue as the same raft member.", n.Declared.Name, id),
 			Remedy: "Remove its entry, and the next plan lets it join again. Type on a manager: docker node demote " + p.Cluster.Membership.NodeArgument(v.Entry) + " && docker node rm --force " + p.Cluster.Membership.NodeArgument(v.Entry)})
 	}
 }
@@ -398,7 +401,7 @@ func damagedWords(n *cluster.Node) (why string, risk document.Risk) {
 	if n.Host.Engine.Answered != state.Present {
 		return why, document.Safe
 	}
-	return why + ". Stops its engine for that, which ends its containers", document.Interrupts
+	return why + ". This stops its engine, which ends its containers", document.Interrupts
 }
 
 // deliverKey plans the delivery of a key that a recovery made anew before it was cut:

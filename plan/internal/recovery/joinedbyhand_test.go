@@ -139,7 +139,7 @@ func TestWhatALaterRecoveryGaveUpStaysDown(t *testing.T) {
 			want = ""
 		}
 		p := plantest.Build(t, cfg, st)
-		if strings.Join(plantest.Started(p), " ") != want || plantest.Says(p, diag.NotHealthy, "enough to start the swarm") {
+		if strings.Join(plantest.Started(p), " ") != want || plantest.Says(p, diag.NotHealthy, "and could form a quorum") {
 			t.Errorf("m1 %s: started are %v: %s; %s", m1, plantest.Started(p), p.Summary, plantest.UnmetText(p))
 		}
 	}

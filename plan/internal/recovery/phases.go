@@ -126,7 +126,8 @@ func (p *Planner) FinishStart() {
 		switch {
 		case !n.Declared.Connection.None && (n.State.State == cluster.NodeUnknown || n.State.State == cluster.NodeDamaged):
 			p.Hazard(diag.ServiceWontRun, 0, n.Declared.Name,
-				"%s is not started, so services that need it or its data may not run: %s", n.Declared.Name, n.State.Reason)
+				"%s is not started, so services that need that node or its data may not run: %s", n.Declared.Name,
+				n.State.Reason)
 		case isStoppedWorker(n) && isNodeListedOrUnknown(store, n.NodeID()):
 			p.bringIn(n)
 		}

@@ -104,7 +104,7 @@ func TestTheForecastOfAPlaceThatMayHoldData(t *testing.T) {
 		}
 		in.State.Host("w1").Storage = storage
 		list := plantest.PlanOf(t, in).Applications
-		if len(list) != 1 || strings.Contains(list[0].Text, "If volume.pg holds data already") != isThere {
+		if len(list) != 1 || strings.Contains(list[0].Text, "If volume.pg already holds data") != isThere {
 			t.Errorf("the volume is there: %t; the forecast is %+v", isThere, list)
 		}
 	}

@@ -38,7 +38,7 @@ func TestRolledBackManagersElectNobodyAlone(t *testing.T) {
 		p := plantest.Build(t, cfg, st)
 		var later []string
 		for _, u := range p.Unmet {
-			if strings.Contains(u.Reason, "went back in time") {
+			if strings.Contains(u.Reason, "rolled back") {
 				later = append(later, u.Node)
 			}
 		}
@@ -62,7 +62,7 @@ func TestRolledBackManagersElectNobodyAlone(t *testing.T) {
 	// They have elected a leader since, without m1: nobody but a person can choose.
 	choose, st := rolledBack(3, 2)
 	st.Host("m2").SwarmDir.Raft.Term, st.Host("m3").SwarmDir.Raft.Term = 8, 8
-	if p := plantest.Build(t, choose, st); len(p.Steps) > 0 || !plantest.Says(p, diag.NotHealthy, "went on there without m1") {
+	if p := plantest.Build(t, choose, st); len(p.Steps) > 0 || !plantest.Says(p, diag.NotHealthy, "continued on them without m1") {
 		t.Errorf("planned: %s; %+v", p.Summary, p.Unmet)
 	}
 
@@ -89,7 +89,7 @@ func TestWhatOthersWentOnWithoutIsNotGivenUp(t *testing.T) {
 		}
 		plantest.Wiped(st, "m3")
 		st.Host("m1").SwarmDir.HasStateFile = false
-		if p := plantest.Build(t, cfg, st); len(p.Steps) > 0 || !plantest.Says(p, diag.NotHealthy, "went on there without m1") {
+		if p := plantest.Build(t, cfg, st); len(p.Steps) > 0 || !plantest.Says(p, diag.NotHealthy, "continued on them without m1") {
 			t.Errorf("m2's log is %s, and planned is: %s; %s", name, p.Summary, plantest.UnmetText(p))
 		}
 	}

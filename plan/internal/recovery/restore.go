@@ -81,7 +81,9 @@ func (p *restoring) begunHazard(step int, target *cluster.Node) {
 	if p.Cluster.Membership.Identity.Replaces == "" {
 		return
 	}
-	p.Hazard(diag.SwarmEnds, step, target.Declared.Name, "The hosts are now in another swarm, %s%s. That swarm ends, and its state is moved aside. Approve this only if it was started by mistake (docker swarm init) over the one in the backup, and never if these are the hosts of another cluster",
+	p.Hazard(diag.SwarmEnds, step, target.Declared.Name, "The hosts are now in another swarm, %s%s. "+
+		"That swarm is shut down, and its state is moved aside. Approve this only if it was started by mistake "+
+		"(docker swarm init) over the one in the backup, and never if these are the hosts of another cluster",
 		p.Cluster.Membership.Identity.Replaces, cluster.BegunWords(p.Cluster.Observed))
 }
 
@@ -160,7 +162,7 @@ func (p *restoring) prepareFromBackup() {
 	c, b, target := p.candidate, p.candidate.Backup, p.takeover.newLeader
 	why := "No declared manager has the swarm's state (" + p.gone() + ")"
 	if p.Cluster.RaftLogs.FurthestManager() != nil {
-		why = "No declared manager has a state as new as a backup (" + p.gone() + ")"
+		why = "No declared manager has a state that is as new as the latest backup (" + p.gone() + ")"
 	}
 	if p.In.Restore != "" {
 		why = "You asked for this restore"
@@ -172,7 +174,8 @@ func (p *restoring) prepareFromBackup() {
 	switch o := b.Opening; {
 	case o != nil && o.Store != nil:
 	case o != nil && o.Problem != nil:
-		p.Hazard(diag.NotOpenedYet, s.ID, target.Declared.Name, "Backup %s could not be opened from here: %s", b.ID, words.Clause(o.Problem.Text))
+		p.Hazard(diag.NotOpenedYet, s.ID, target.Declared.Name, "Backup %s could not be opened on this machine: %s",
+			b.ID, words.Clause(o.Problem.Text))
 	case b.OpenedAt.IsZero():
 		p.Hazard(diag.NotOpenedYet, s.ID, target.Declared.Name, "Backup %s has never been test-decrypted", b.ID)
 	}
@@ -243,7 +246,9 @@ func (p *restoring) movedByHand(since time.Time) (text string) {
 			own := a.DataOf != "" || strings.Contains(a.Path, ".requeen-") // a restore's, or a recovery's
 			at := a.ChangedAt.Add(-n.Host.ClockSkew)
 			if !own && a.HasRaft && at.After(since) {
-				text += fmt.Sprintf(". %s also has a swarm state from %s, which someone has moved out of its place. To use that instead, type on %s: %s; then plan again",
+				text += fmt.Sprintf(". %s also has a swarm state from %s, "+
+					"which someone has moved to another directory. To use that state instead, "+
+					"type on %s: %s; then plan again",
 					n.Declared.Name, words.Time(at), n.Declared.Name, n.PutBack(a.Path))
 			}
 		}

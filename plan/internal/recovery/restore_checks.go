@@ -63,20 +63,22 @@ func (p *restoring) checkCredentials(c *lineage.Candidate) (lacks []cluster.Unme
 	if why := p.finder.IdentityLack(c); why != "" {
 		lacks = append(lacks, cluster.Unmet{Code: diag.BackupUnfit, About: cluster.Goal{Value: "decrypt backup " + b.ID},
 			Reason: why,
-			Remedy: fmt.Sprintf("Put a readable copy of the identity there, or correct identity in repository %q. "+
+			Remedy: fmt.Sprintf("Put a readable copy of the identity at that path, or correct identity in repository %q. "+
 				"Then plan again.", c.Repository)})
 	}
 	if why := p.In.Here.CannotStore[c.Repository]; why != "" && !p.In.NoLock {
 		lacks = append(lacks, cluster.Unmet{Code: diag.RepositoryUnusable,
 			About:  cluster.Goal{Value: fmt.Sprintf("lock repository %q", c.Repository)},
 			Reason: words.Sentence(fmt.Sprintf("This machine can read repository %q, but %s", c.Repository, why)),
-			Remedy: "Use a login that may write there, then plan again. " +
+			Remedy: "Use credentials that can write to the repository, then plan again. " +
 				"To restore without a lock, and without a new backup: requeen apply -lock=false"})
 	}
 	if p.In.Here.Known && b.Autolocked && !b.KeyEscrowed() && draft.IsMissing(key) {
 		lacks = append(lacks, cluster.Unmet{Code: diag.NoUnlockKey, About: cluster.Goal{Value: "unlock backup " + b.ID},
-			Reason: fmt.Sprintf("Backup %s is from an auto-locked swarm, and cluster.unlock_key has no value here.", b.ID),
-			Remedy: "Set its variable to the key from the backup's time, then plan again."})
+			Reason: fmt.Sprintf("Backup %s is from an auto-locked swarm, "+
+				"but cluster.unlock_key has no value on this machine.", b.ID),
+			Remedy: "Set the variable for cluster.unlock_key to the key that was valid when the backup was made, " +
+				"then plan again."})
 	}
 	return lacks
 }
@@ -106,8 +108,8 @@ func (p *restoring) checkHelperAndImagePlatforms(c *lineage.Candidate) (lacks []
 		About: cluster.Goal{Value: "run the images of backup " + c.Backup.ID},
 		Reason: fmt.Sprintf("%s %s for %s, but the hosts are %s.",
 			words.Few(ids, 8), words.Plural(len(ids), "is", "are"), words.List(platforms), words.List(systems)),
-		Remedy: "Use hosts of the old architecture. Or leave the stored images out, " +
-			"and build those that no registry has on the new hosts: requeen apply" + selection.Flags("exclude", ids),
+		Remedy: "Use hosts of the old architecture. Or exclude the stored images, " +
+			"and rebuild the ones that are in no registry on the new hosts: requeen apply" + selection.Flags("exclude", ids),
 	})
 }
 
@@ -137,9 +139,9 @@ func (p *restoring) restoreTarget(c *lineage.Candidate) (*cluster.Node, *cluster
 			return n, nil
 		}
 		return nil, &cluster.Unmet{Code: diag.BackupUnfit, About: goal, Node: name,
-			Reason: fmt.Sprintf("It can't be restored onto %s, "+
-				"because that is not a declared manager that can be reached.", name),
-			Remedy: "Bring its host back, then plan again." + p.otherManagerRemedy(c)}
+			Reason: fmt.Sprintf("The backup can't be restored onto %s, because that node is not a declared, "+
+				"reachable manager.", name),
+			Remedy: "Bring that host back, then plan again." + p.otherManagerRemedy(c)}
 	}
 	// The name is tried last, because it may have been given to another machine since the backup.
 	for _, is := range []func(*cluster.Node) bool{
@@ -156,13 +158,14 @@ func (p *restoring) restoreTarget(c *lineage.Candidate) (*cluster.Node, *cluster
 	}
 	if names := p.nodesWithoutSuccessor(c.Backup); slices.Contains(names, c.Backup.Node) {
 		return nil, &cluster.Unmet{Code: diag.BackupUnfit, About: goal,
-			Reason: fmt.Sprintf("Backup %s holds data of %s, which the configuration does not have any more.",
+			Reason: fmt.Sprintf("Backup %s holds data of %s, which the configuration no longer declares.",
 				c.Backup.ID, words.Few(names, selection.MostParts)),
-			Remedy: fmt.Sprintf("Say which node takes the place of %s, with a line such as this in its node block, "+
-				"then plan again: replaces = [%q]", words.Plural(len(names), "that one", "each"), c.Backup.Node)}
+			Remedy: fmt.Sprintf("Choose a replacement for %s, add a line such as this to the replacement's node "+
+				"block, then plan again: replaces = [%q]", words.Plural(len(names), "that node", "each node"),
+				c.Backup.Node)}
 	}
 	return nil, &cluster.Unmet{Code: diag.BackupUnfit, About: goal,
-		Reason: fmt.Sprintf("Backup %s was made on %s, which is not a manager that can be reached.", c.Backup.ID, c.Backup.Node),
+		Reason: fmt.Sprintf("Backup %s was made on %s, which is not a reachable manager.", c.Backup.ID, c.Backup.Node),
 		Remedy: cmp.Or(strings.TrimSpace(p.otherManagerRemedy(c)),
 			"Make the host of a manager reachable, then plan again. "+
 				"If it was replaced, correct its address and connection in the configuration first.")}
@@ -196,7 +199,7 @@ func (p *restoring) otherManagerRemedy(c *lineage.Candidate) string {
 	}
 	or := "Or"
 	if p.In.Restore == "" && len(c.Backup.Data) > 0 { // An explicit -restore also overwrites existing data.
-		or = "Or, if the backup may replace current data, too"
+		or = "Or, if the backup may also overwrite the current data"
 	}
 	return fmt.Sprintf(" To restore it on another manager (%s), set restore_onto = %q in the recovery block, "+
 		"then plan again. %s: %s",
@@ -233,11 +236,11 @@ func (p *restoring) checkHostForRestore(c *lineage.Candidate, n *cluster.Node) *
 	case b.Opening != nil && b.Opening.Problem != nil && b.Opening.Problem.Code != "":
 		return refuse(b.Opening.Problem.Code, "Backup %s can't be opened: %s", b.ID, words.Clause(b.Opening.Problem.Text))
 	case p.hasWrongUnlockKey(b):
-		return refuse(diag.NoUnlockKey, "Backup %s needs the unlock key from its time (fingerprint %s), "+
-			"but cluster.unlock_key is another one (%s)", b.ID, b.KeySHA256, p.In.Here.UnlockKey)
+		return refuse(diag.NoUnlockKey, "Backup %s needs the unlock key that was valid when it was made "+
+			"(fingerprint %s), but cluster.unlock_key is a different key (%s)", b.ID, b.KeySHA256, p.In.Here.UnlockKey)
 	case b.Autolocked && !b.KeyEscrowed() && !p.Cluster.Declared.Cluster.UnlockKey.Set():
 		return refuse(diag.NoUnlockKey, "Backup %s is from an auto-locked swarm, and cluster.unlock_key is not set. "+
-			"It must give the key from the backup's time (fingerprint %s)", b.ID, b.KeySHA256)
+			"Set it to the key that was valid when the backup was made (fingerprint %s)", b.ID, b.KeySHA256)
 	case state.NewerEngine(b.EngineVersion, h.Engine.Version):
 		u := refuse(diag.BackupUnfit,
 			"Backup %s was made with engine %s, but %s has the older engine %s, which may not be able to read it",
@@ -250,11 +253,11 @@ func (p *restoring) checkHostForRestore(c *lineage.Candidate, n *cluster.Node) *
 		return refuse(diag.NoRoom, "%s has %s free, but the restored state needs %s",
 			n.Declared.Name, words.DecimalSize(free), words.DecimalSize(estimateRestoredBytes(b)+cluster.ExtraRoom))
 	case h.SwarmDir.TotalBytes > 0 && h.SwarmDir.FreeBytes < recoveryRecordBytes:
-		return refuse(diag.NoRoom, "%s has %s free where requeen keeps its notes of a recovery, and needs %s",
+		return refuse(diag.NoRoom, "%s has %s free on the disk where requeen records a recovery's progress, but needs %s",
 			n.Declared.Name, words.DecimalSize(h.SwarmDir.FreeBytes), words.DecimalSize(recoveryRecordBytes))
 	case h.HasLiveRestore():
 		return refuse(diag.LiveRestore,
-			"%s's engine has live-restore turned on, and then it does not start in swarm mode", n.Declared.Name)
+			"%s's engine has live-restore turned on, which prevents it from starting in swarm mode", n.Declared.Name)
 	case h.ClockSkew > cluster.MaxSkew || h.ClockSkew < -cluster.MaxSkew:
 		return refuse(diag.ClockSkew, "%s's clock is wrong by %s", n.Declared.Name, words.Span(h.ClockSkew))
 	}

@@ -40,7 +40,7 @@ func TestTheRemedyNamesAManagerThatIsThere(t *testing.T) {
 		{"m3", "latest", "m1", "", ": requeen plan -restore=" + id + " -onto=m3"},
 		{"m3", "", "", "m1", ": requeen plan -restore=" + id + " -onto=m3"},
 		{"", "latest", "", "", "Make the host of a manager reachable"},
-		{"", "latest", "m1", "", "Bring its host back, then plan again."},
+		{"", "latest", "m1", "", "Bring that host back, then plan again."},
 	} {
 		cfg, st := plantest.Literal(3, "state"), plantest.Observed(3)
 		cfg.Recovery = &schema.Recovery{Allow: []string{schema.AllowRestore}, RestoreOnto: c.set, AssumeDead: []string{"m1", "m2"}}
@@ -73,7 +73,7 @@ func TestAReplacingCommandSaysSo(t *testing.T) {
 		plantest.Wiped(st, "m2")
 		plantest.Wiped(st, "m3")
 		plantest.Lose(st, "m1")
-		if p := plantest.Restoring(t, cfg, st, restore, ""); plantest.Says(p, diag.BackupUnfit, "if the backup may replace current data, too: requeen plan -restore=") != warned {
+		if p := plantest.Restoring(t, cfg, st, restore, ""); plantest.Says(p, diag.BackupUnfit, "if the backup may also overwrite the current data: requeen plan -restore=") != warned {
 			t.Errorf("-restore=%s: %+v", restore, p.Unmet)
 		}
 	}

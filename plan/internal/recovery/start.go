@@ -49,7 +49,10 @@ func (p *startStrategy) mayHaveJoined(lack int) {
 			continue
 		}
 		p.reportManagerStaysBlocked(n, fmt.Sprintf("The interrupted recovery %s keeps the engine of %s from starting, but the swarm state there is complete. If someone joined %s to the new cluster by hand, it only has to start.", id, name, name),
-			fmt.Sprintf("On %s: find %s/docker-state.json -newer %s. If that prints the file, and nobody copied it there, someone joined %s after that recovery. If not, the state is from before it, and may start only if the new cluster is gone for good. To let it start, type this on %[1]s, and then plan again: rm %[5]s",
+			fmt.Sprintf("On %s: find %s/docker-state.json -newer %s. If that prints the file, "+
+				"and nobody copied it to the host, someone joined %s after that recovery. If not, "+
+				"the state is older than the recovery, and the engine may start only if the new cluster is gone "+
+				"for good. To let it start, type this on %[1]s, and then plan again: rm %[5]s",
 				name, words.Argument(n.Host.SwarmDir.Path), n.Host.Service.Holds[0], name, strings.Join(n.Host.Service.Holds, " ")))
 	}
 }
@@ -105,7 +108,8 @@ func (p *startStrategy) rungStart() bool {
 			case p.letGoBefore(n):
 				u = restartFirst(n)
 			case have > 0 && n.Diagnosis().Origin != cluster.OfObjects:
-				u.Remedy += fmt.Sprintf(". To go on without %s, and without the writes that only it has, type there: %s", n.Declared.Name, n.Aside())
+				u.Remedy += fmt.Sprintf(". To continue without %s, and lose the writes that only it has, "+
+					"type on that host: %s", n.Declared.Name, n.Aside())
 			case n.Diagnosis().Origin != cluster.OfHost:
 				u.Remedy += ". The cause seems to be in the swarm's state. To go back to a backup: requeen plan -restore=latest"
 			}
@@ -116,7 +120,8 @@ func (p *startStrategy) rungStart() bool {
 	}
 	if have < need && have+len(coming) >= need {
 		p.undecided(fmt.Sprintf("%s still starting. Once that is done, %d of %d managers can be up, which is enough", cluster.Names(coming)+" "+words.Plural(len(coming), "is", "are"), need, p.Cluster.RaftLogs.MemberCount()),
-			fmt.Sprintf("Wait for that, then plan again. If an engine does not start, stop it there first: systemctl stop %s", coming[0].Unit()))
+			fmt.Sprintf("Wait for that, then plan again. If an engine does not finish starting, "+
+				"stop it on its host first: systemctl stop %s", coming[0].Unit()))
 		return true
 	}
 	if have < need {
@@ -177,17 +182,24 @@ func (p *strategyBase) chooseState(out, by *cluster.Node) cluster.Unmet {
 		}
 	}
 	return cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(), Node: name,
-		Reason: fmt.Sprintf("The disks of some managers went back in time, and the swarm went on there without %s. %s has committed entries up to %d. %s has newer ones, but only up to %d. If the swarm continues from there, what only %s has is lost.",
+		Reason: fmt.Sprintf("The disks of some managers were rolled back, "+
+			"and the swarm continued on them without %s. %s has committed entries up to %d. %s has newer ones, "+
+			"but only up to %d. If the swarm continues from that state, the entries that only %s has are lost.",
 			name, name, out.Host.SwarmDir.Raft.Commit, other, by.Host.SwarmDir.Raft.Index, name),
-		Remedy: fmt.Sprintf("Choose whose state to keep, move the other aside, then plan again. To keep that of %s, type on %s: %s. To keep that of %s, type %s", other, name, out.Aside(), name, strings.Join(rest, "; "))}
+		Remedy: fmt.Sprintf("Choose whose state to keep, move the other state aside, then plan again. "+
+			"To keep the state of %s, type on %s: %s. To keep the state of %s, type %s", other, name, out.Aside(), name,
+			strings.Join(rest, "; "))}
 }
 
 // startsLater says so of managers that wait until there is a leader.
 func (p *startStrategy) startsLater(list []*cluster.Node) {
 	for _, n := range list {
 		p.Unmet(cluster.Unmet{Code: diag.NodeDiffers, About: goalBack(n), Node: n.Declared.Name,
-			Reason: fmt.Sprintf("%s's disk went back in time: its log ends at entry %d, and the swarm has written more since. It is started last, so that it can't help to elect a leader without the newer entries.", n.Declared.Name, n.Host.SwarmDir.Raft.Index),
-			Remedy: "Leave its engine alone until the swarm has a leader. Then plan again, and it is brought back."})
+			Reason: fmt.Sprintf("%s's disk was rolled back: its log ends at entry %d, "+
+				"and the swarm has written more since. It is started last, "+
+				"so that it can't help to elect a leader without the newer entries.", n.Declared.Name,
+				n.Host.SwarmDir.Raft.Index),
+			Remedy: "Leave its engine alone until the swarm has a leader. Then plan again to bring the node back."})
 	}
 }
 
@@ -220,7 +232,9 @@ func (p *startStrategy) leftQuorum(old []*cluster.Node) {
 		remedy = "Bring " + cluster.Names(away) + " back first, if you can: the newer state may be there. " + remedy
 	}
 	p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(),
-		Reason: words.Sentence(fmt.Sprintf("%s down with %s, and enough to start the swarm. But a recovery has begun a newer state since: %s", cluster.Names(old)+" "+words.Plural(len(old), "is", "are"), holds, words.List(newer))),
+		Reason: words.Sentence(fmt.Sprintf("%s down with %s, and could form a quorum. "+
+			"But a later recovery has created a newer state: %s",
+			cluster.Names(old)+" "+words.Plural(len(old), "is", "are"), holds, words.List(newer))),
 		Remedy: remedy})
 }
 
@@ -257,7 +271,7 @@ func (p *startStrategy) stillHeld(started []*cluster.Node) {
 		case id == "" && useless(n) != "":
 			p.Unmet(cluster.Unmet{Code: diag.NodeDiffers, About: goalBack(n), Node: n.Declared.Name,
 				Reason: fmt.Sprintf("%s can't be started with the others: %s. It joins again once they are up.", n.Declared.Name, words.Clause(useless(n))),
-				Remedy: "requeen apply brings the swarm back first; then plan again."})
+				Remedy: "Run requeen apply to bring the swarm back, then plan again."})
 		case id != "":
 			lacks := ""
 			if cluster.Missing(n) != "" {
@@ -265,7 +279,7 @@ func (p *startStrategy) stillHeld(started []*cluster.Node) {
 			}
 			p.Unmet(cluster.Unmet{Code: diag.LeftoverStuck, About: goalManager(n), Node: n.Declared.Name,
 				Reason: fmt.Sprintf("The interrupted recovery %s keeps the engine of %s from starting%s. It can't be started with the others.", id, n.Declared.Name, lacks),
-				Remedy: "requeen apply brings the swarm back first; then plan again."})
+				Remedy: "Run requeen apply to bring the swarm back, then plan again."})
 		}
 	}
 }
@@ -316,7 +330,7 @@ func (p *startStrategy) together(kind document.Kind, list []*cluster.Node, reaso
 // gone says of the declared managers that rung 1 can't bring back why, alike ones together.
 func (p *strategyBase) gone() string {
 	if stall := p.Cluster.Observed.Stall; stall != nil {
-		return fmt.Sprintf("the log of %s does not get to %s", stall.Leader, words.List(stall.Behind))
+		return fmt.Sprintf("the raft log of %s is not replicating to %s", stall.Leader, words.List(stall.Behind))
 	}
 	var all []fault
 	add := func(n *cluster.Node, one, many string) {
@@ -331,7 +345,7 @@ func (p *strategyBase) gone() string {
 		is, are := "is "+string(n.State.State), "are "+string(n.State.State)
 		switch {
 		case slices.Contains(back, n) && p.startable(n):
-			text := fmt.Sprintf("went back in time, to entry %d", n.Host.SwarmDir.Raft.Index)
+			text := fmt.Sprintf("went back to an earlier state, at log entry %d", n.Host.SwarmDir.Raft.Index)
 			add(n, text, text)
 		case p.startable(n) || n.State.State == cluster.NodeLocked && !cluster.IsCertificateInvalid(p.Cluster.Observed, n, 0):
 		case n.State.State == cluster.NodeActive:

@@ -122,7 +122,7 @@ func (p *Planner) reportUnknownDataRoots(goal cluster.Goal) bool {
 			About:   goal,
 			Node:    n.Declared.Name,
 			Because: n.Cause(cluster.DiskProblem),
-			Reason: words.Sentence(n.Declared.Name + " may still have the complete state, so nothing is replaced: " +
+			Reason: words.Sentence(n.Declared.Name + " may still have the complete swarm state, so nothing is replaced: " +
 				d.Problem.Text),
 			Remedy: cmp.Or(d.Problem.Remedy, diag.Remedy(diag.DataRootUnknown)),
 		})
@@ -158,14 +158,15 @@ const quorumLossGracePeriod = 120 * time.Second
 func (p *Planner) confirmQuorumIsLost() bool {
 	if stall := p.Cluster.Observed.Stall; stall != nil && len(stall.Behind) >= p.Cluster.RaftLogs.QuorumSize() {
 		p.Unmet(cluster.Unmet{Code: diag.Stalled, About: p.GoalLeader(), Node: stall.Leader,
-			Reason: fmt.Sprintf("The log of %s does not get to %s. They are a quorum without it, so no new cluster is needed.",
+			Reason: fmt.Sprintf("The raft log of %s is not replicating to %s. "+
+				"Those managers form a quorum without it, so no new cluster is needed.",
 				stall.Leader, words.List(stall.Behind)),
 			Remedy: fmt.Sprintf("Check the network of %s, such as its MTU. "+
-				"Or stop Docker there, so that the others elect a leader.", stall.Leader)})
+				"Or stop Docker on that node, so that the other managers elect a leader.", stall.Leader)})
 		return false
 	}
 	if p.Cluster.Quorum.Condition.Name == cluster.Stalled {
-		return !p.reportIfTooEarlyToDecide(fmt.Sprintf("So far %s, but it may still be on its way", p.gone()))
+		return !p.reportIfTooEarlyToDecide(fmt.Sprintf("So far %s, but replication may still catch up", p.gone()))
 	}
 	if p.Cluster.Quorum.IsCertainlyLost() {
 		return true
@@ -186,8 +187,9 @@ func (p *Planner) reportIfTooEarlyToDecide(why string) bool {
 		return false
 	}
 	p.Plan.UndecidedUntil = until.UTC()
-	p.undecided(fmt.Sprintf("%s. It is too early to call the swarm lost before %s", why, until.UTC().Format("15:04:05 UTC")),
-		"Wait until then; requeen plan does so by itself. Or bring those managers back.")
+	p.undecided(fmt.Sprintf("%s. requeen waits until %s before it treats the quorum as lost", why,
+		until.UTC().Format("15:04:05 UTC")),
+		"Wait until then, which requeen plan does automatically. Or bring those managers back.")
 	return true
 }
 
@@ -217,8 +219,8 @@ func (p *Planner) reportUnreadableRaftLogs() bool {
 			Reason: words.Sentence(fmt.Sprintf("%s has a swarm state that can't be read, "+
 				"and that may be newer than every backup. So no backup is restored over it: %s", n.Declared.Name,
 				words.Clause(n.Host.SwarmDir.RaftProblem.Text))),
-			Remedy: "Fix what the message names, then plan again. " +
-				"If that is impossible, restore a backup, which moves that state aside: requeen plan -restore=latest"})
+			Remedy: "Make that state readable, then plan again. If that is impossible, restore a backup, " +
+				"which moves that state aside: requeen plan -restore=latest"})
 	}
 	return found
 }
@@ -260,7 +262,8 @@ func (p *Planner) reportInterruptedRestore() bool {
 		if away := p.Cluster.Membership.UnobservedManagers(); len(away) > 0 {
 			u.Reason = words.Sentence(fmt.Sprintf("Recovery %s has moved the swarm state of %s aside. "+
 				"Its new cluster may be running on %s, which can't be checked", id, n.Declared.Name, cluster.Names(away)))
-			u.Remedy = fmt.Sprintf("Don't restore anything until you know. Make %s reachable, "+
+			u.Remedy = fmt.Sprintf("Don't restore anything until you know whether that cluster is running. "+
+				"Make %s reachable, "+
 				"or name managers that are gone for good in recovery { assume_dead }. Then plan again.", cluster.Names(away))
 		} else {
 			u.Reason = fmt.Sprintf("Recovery %s was interrupted after it had moved the swarm state of %s aside, "+
@@ -298,7 +301,7 @@ func (p *Planner) LeftHazards() {
 		}
 		if r := p.Plan.Recovery; len(l.Held) > 0 && l.Ends() && (r == nil || r.MakesCluster()) {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.RecoveryLeft, Node: l.Held[0],
-				Remedy: "To give it up and let the engine start again: requeen abandon",
+				Remedy: "To abandon the recovery and let the engine start again: requeen abandon",
 				Text: fmt.Sprintf("Recovery %s was interrupted before it replaced anything. "+
 					"It still keeps the engine of %s from starting.", l.ID, words.List(l.Held))})
 		}
@@ -330,8 +333,9 @@ func (p *Planner) managerForChecks() *cluster.Node {
 // swarm's own last backup.
 func (p *Planner) OtherSwarmHazard() {
 	if b := p.Cluster.NewestBackupBySwarmCopy(); b != nil && p.In.Restore == "" {
-		p.Hazard(diag.OtherSwarmStores, 0, "", "Another copy of this swarm has made backup %s on %s, as after a trial. "+
-			"It does not count for this one", b.ID, cmp.Or(b.Address, b.Node))
+		p.Hazard(diag.OtherSwarmStores, 0, "", "Another copy of this swarm has made backup %s on %s, "+
+			"which can happen after a trial recovery. That backup does not count for this swarm", b.ID,
+			cmp.Or(b.Address, b.Node))
 	}
 }
 

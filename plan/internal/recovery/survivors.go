@@ -23,7 +23,8 @@ func (p *takeover) recoveryHazards(step int, target *cluster.Node, survivors []*
 		unread, read, enough := p.unreadLogs(survivors)
 		whole := ""
 		if log := target.Host.SwarmDir.Raft; enough && cluster.Missing(target) != "" && log.Damage == nil && p.backupBeyond(log) == nil {
-			whole = fmt.Sprintf(". Its swarm directory lacks %s, but the log makes up for that: nothing is lost", cluster.Missing(target))
+			whole = fmt.Sprintf(". Its swarm directory lacks %s, but the raft log has the same information, "+
+				"so nothing is lost", cluster.Missing(target))
 		}
 		p.Hazard(diag.StateReplaced, step, target.Declared.Name, "The new cluster is made from the state of %s alone. %s%s", target.Declared.Name, p.comparison(), whole)
 		if !enough {
@@ -137,7 +138,7 @@ func (p *takeover) unfencedHazards(step int) {
 		}
 		why := "can't be reached"
 		if n := p.Cluster.Membership.Node(u.Node); n != nil && n.Host.Answers {
-			why = "runs, but requeen can't log in there"
+			why = "is running, but requeen can't log in to it"
 		}
 		if n := p.Cluster.Membership.Node(u.Node); n != nil && n.Elsewhere != nil {
 			why = "is blocked by a recovery of cluster " + n.Elsewhere.Cluster
@@ -238,7 +239,7 @@ func (p *takeover) unfenced(target *cluster.Node, members []state.Member) []docu
 // disk has a way out for backups alone.
 func remedyThere(code string) string {
 	if code == diag.NoRoom {
-		return "Free space there, then plan again."
+		return "Free up disk space on that host, then plan again."
 	}
 	return diag.Remedy(code)
 }

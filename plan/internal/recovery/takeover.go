@@ -44,7 +44,7 @@ type takeover struct {
 func (p *takeover) warnOfUnsignedSafetyCopy(n *cluster.Node, why string) {
 	p.Hazard(diag.NoSignKey, 0, n.Declared.Name,
 		"No safety copy of %s's state is stored in repository %q, because it can't be signed: %s. "+
-			"The only copy stays on %s, moved aside",
+			"The only copy is set aside on %s",
 		n.Declared.Name, p.Plan.Recovery.Repository, words.Clause(why), n.Declared.Name)
 }
 
@@ -89,7 +89,7 @@ func (p *takeover) rotateJoinTokens() {
 		return
 	}
 	p.addRecoveryStep(p.newLeader, document.RotateJoinTokens, document.Safe, hosts.NodeTimeout,
-		"Replaces both join tokens, because others may know those from the backup's time. "+
+		"Replaces both join tokens, because the tokens in the backup may be known to others. "+
 			"To print the new ones: docker swarm join-token")
 }
 
@@ -100,23 +100,23 @@ func (p *takeover) addSafetyCopyStep(n *cluster.Node) {
 	r := p.Plan.Recovery
 	if p.In.AsOf != "" {
 		p.Hazard(diag.NoSharedLock, 0, n.Declared.Name,
-			"The repositories are only read (-as-of), so no safety copy is stored. "+
-				"The only copy of %s's old state stays on it, moved aside", n.Declared.Name)
+			"The repositories are read-only (-as-of), so no safety copy is stored. "+
+				"The only copy of %s's old state is set aside on that host", n.Declared.Name)
 		return
 	}
 	if p.In.NoLock {
 		p.Hazard(diag.NoSharedLock, 0, n.Declared.Name,
 			"No repository is locked (-lock=false), so no safety copy is stored. "+
-				"The only copy of %s's old state stays on it, moved aside, "+
-				"and only the locks on the hosts keep a second run out", n.Declared.Name)
+				"The only copy of %s's old state is set aside on that host, "+
+				"and only the locks on the hosts prevent a concurrent run", n.Declared.Name)
 		return
 	}
 	if r.Repository == "" {
 		if len(p.Cluster.Declared.Repositories) > 0 {
 			p.Hazard(diag.NoSharedLock, 0, n.Declared.Name,
 				"No repository can be used now, so no safety copy is stored. "+
-					"The only copy of %s's old state stays on it, moved aside, "+
-					"and only the locks on the hosts keep a second run out", n.Declared.Name)
+					"The only copy of %s's old state is set aside on that host, "+
+					"and only the locks on the hosts prevent a concurrent run", n.Declared.Name)
 		}
 		return
 	}
@@ -125,7 +125,7 @@ func (p *takeover) addSafetyCopyStep(n *cluster.Node) {
 		return
 	}
 	s := p.addRecoveryStep(n, document.Save, document.Safe, saveTimeout,
-		"Stores a safety copy of %s's state in %q before anything is changed", n.Declared.Name, r.Repository)
+		"Stores a safety copy of %s's state in repository %q before anything is changed", n.Declared.Name, r.Repository)
 	s.Repository = r.Repository
 }
 
@@ -271,7 +271,8 @@ func (p *takeover) leaveManagerOutOfSwarm(n, target *cluster.Node) {
 	p.addRecoveryStep(n, document.Start, document.Safe, hosts.StartTimeout, "Starts %s's engine, in no swarm", n.Declared.Name)
 	p.Unmet(cluster.Unmet{Code: diag.ManagerGone, About: goalManager(n), Node: n.Declared.Name,
 		Reason: fmt.Sprintf("%s stays out of the swarm, so that the new cluster does not stall, too.", n.Declared.Name),
-		Remedy: fmt.Sprintf("Fix the link between %s and %s. The next plan joins it.", target.Declared.Name, n.Declared.Name)})
+		Remedy: fmt.Sprintf("Fix the network connection between %s and %s. The next plan joins it.",
+			target.Declared.Name, n.Declared.Name)})
 }
 
 // hasValidCertificate reports whether a host has a complete, valid node certificate that is not known to come from
@@ -324,9 +325,9 @@ func (p *strategyBase) joinManager(n *cluster.Node, keep bool, root string) {
 // includes how many further manager failures the swarm can tolerate.
 func (p *takeover) reportMissingManager(n *cluster.Node) {
 	m := p.Sim.Margin()
-	stands := "can't lose any"
+	stands := "can't tolerate the loss of any"
 	if m.Spare > 0 {
-		stands = fmt.Sprintf("can lose %d", m.Spare)
+		stands = fmt.Sprintf("can tolerate the loss of %d", m.Spare)
 	}
 	p.Unmet(cluster.Unmet{Code: diag.ManagerGone, About: goalManager(n), Node: n.Declared.Name, Because: n.BrieflyBecause(),
 		Reason: words.Sentence(fmt.Sprintf("%s. After this plan the swarm has %s, and %s", n.Briefly(),
@@ -424,7 +425,8 @@ func (p *takeover) rotateUnlockKey() {
 	}
 	old, why := "the old key", "as recovery { rotate_unlock_key } says"
 	if r.Rung == document.RungRestore {
-		old, why = "the key from the backup's time", "because others may know the one from the backup's time"
+		old = "the key from the time of the backup"
+		why = "because the key from the time of the backup may be known to others"
 	}
 	to, lacking := p.hosts.KeyTo()
 	if to == nil {
@@ -434,7 +436,7 @@ func (p *takeover) rotateUnlockKey() {
 	}
 	s := p.addRecoveryStep(target, document.RotateUnlockKey, document.Safe, hosts.KeyTimeout,
 		"Replaces the unlock key, %s. The new key is not printed; it %s. "+
-			"After that, cluster.unlock_key must give the new key", why, hosts.KeyGoes(to))
+			"After that, cluster.unlock_key must be set to the new key", why, hosts.KeyGoes(to))
 	s.KeyTo = to
 }
 

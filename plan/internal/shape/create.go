@@ -26,14 +26,15 @@ func (p *Planner) ReportUnfitForCreation() {
 	}
 	if swarm := p.Cluster.Observed.Swarm; swarm != nil {
 		report("", creationRefusal(
-			"The hosts are in a swarm that -create has not made for this cluster"+cluster.BegunWords(p.Cluster.Observed)+".",
+			"The hosts are already in a swarm that -create did not create for this cluster"+
+				cluster.BegunWords(p.Cluster.Observed)+".",
 			"Correct the addresses. Or, to continue with that swarm, leave out -create."))
 		return
 	}
 	for _, r := range p.Cluster.Observed.Repositories {
 		if why := r.WhyNotEmpty(); r.Looked != state.Present {
 			report("", creationRefusal(why+" "+words.Sentence(cluster.ProblemText(r.Problem)),
-				"Make it readable, then plan again."))
+				"Check that this machine can read the repository, then plan again."))
 		} else if why != "" {
 			report("", creationRefusal(why,
 				"To start from nothing, give the cluster block another name. To recover the swarm, leave out -create."))
@@ -51,7 +52,8 @@ func (p *Planner) ReportUnfitForCreation() {
 			"Remove id from the cluster block, then plan again."))
 	}
 	if to, lacking := p.hosts.KeyTo(); declared.Autolock != nil && *declared.Autolock && to == nil {
-		report("", creationRefusal("Auto-lock is declared, but the new unlock key would be saved nowhere, because "+lacking+".",
+		report("", creationRefusal(
+			"Auto-lock is declared, but the new unlock key would not be saved anywhere, because "+lacking+".",
 			"Add recovery { unlock_key_to } with a command, or with a file if a repository has recipients. Then plan again."))
 	}
 	report("", tooFewTicks(p.Cluster.Declared, stateAfterInit()))
@@ -70,7 +72,7 @@ func checkHostIsEmpty(n *cluster.Node) *cluster.Unmet {
 	for _, aside := range h.SetAsides {
 		if aside.HasRaft {
 			return creationRefusal(fmt.Sprintf("%s has the state of a swarm in %s.", name, aside.Path),
-				"To create a new swarm anyway, move it elsewhere. Then plan again.")
+				"To create a new swarm anyway, move that directory elsewhere. Then plan again.")
 		}
 	}
 	switch d := h.SwarmDir; {
@@ -80,10 +82,10 @@ func checkHostIsEmpty(n *cluster.Node) *cluster.Unmet {
 		return nil
 	case h.Engine.InSwarm() || d.Presence == state.Present && !d.Bare():
 		return creationRefusal(name+" has the state of a swarm.",
-			fmt.Sprintf("%s If it is not needed, type on %s: docker swarm leave --force", otherwise, name))
+			fmt.Sprintf("%s If that swarm is not needed, type on %s: docker swarm leave --force", otherwise, name))
 	}
-	return creationRefusal(words.Sentence(n.Briefly())+" So it is not known to be empty.",
-		"Every declared host must answer, with Docker running. Fix that, then plan again.")
+	return creationRefusal(words.Sentence(n.Briefly())+" requeen therefore can't confirm that the host is empty.",
+		"Make sure that every declared host is reachable and runs Docker, then plan again.")
 }
 
 // stateAfterInit returns an observation with the settings that a swarm has right after docker swarm init.

@@ -76,7 +76,7 @@ func (p *Planner) raiseStepRisk(r forecast.Result) {
 		step.Risk = document.Destructive
 		p.Plan.GivenUp = append(p.Plan.GivenUp, r.Data...)
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataLeftBehind, Step: r.Step,
-			Text: r.Name + " " + r.Text, Remedy: "If it is to start empty, approve this code."})
+			Text: r.Name + " " + r.Text, Remedy: "To let the service start without its data, approve this code."})
 	case step.Risk == document.Safe:
 		step.Risk = document.Interrupts
 	}
@@ -94,7 +94,8 @@ func (p *Planner) downServiceRemedy(r forecast.Result) string {
 		text := fmt.Sprintf("To move it with its data instead, write takes = [%s] into another node's block.",
 			strings.Join(words.Quoted(r.Takes()), ", "))
 		if r.Tie != "" {
-			text += " A deployment takes requeen's constraint away, and the service then starts empty."
+			text += " Redeploying the service removes requeen's placement constraint, " +
+				"and the service then starts without its data."
 		}
 		return text
 	}
@@ -112,7 +113,7 @@ func (p *Planner) lostDataRemedy(r forecast.Result) string {
 		return fmt.Sprintf("Bring %s back. If it is gone for good, remove its block, "+
 			"and write replaces = [%[1]q] into the block of the node that takes its place.", home.Name)
 	case startsElsewhere && len(pins) > 0: // A restore on the successor would not reach the service.
-		return "To tie it to the node of its data, on a manager: " +
+		return "To constrain it to the node with its data, on a manager: " +
 			health.TieCommand(p.Cluster.Observed, r.Service, &home.SwarmNode)
 	case r.Outcome == document.NoNode && heir.Entry != nil && len(placement.Unfulfilled(heir.Entry, pins)) > 0:
 		return health.Repin(p.Cluster.Observed, r.Name, placement.Unfulfilled(heir.Entry, pins), heir.Entry)
@@ -160,7 +161,7 @@ func (p *Planner) reportServiceStaysDown(r forecast.Result) {
 		Fails:  fails,
 	}
 	if r.Keeper != nil && !r.Keeper.Down() {
-		u.Remedy = fmt.Sprintf("Let %s take tasks again. On a manager: docker node update --availability active %s",
+		u.Remedy = fmt.Sprintf("Make %s active again. On a manager: docker node update --availability active %s",
 			r.Keeper.Name, p.Cluster.Membership.NodeArgument(&r.Keeper.SwarmNode))
 		if r.Keeper.Declared != nil {
 			u.Remedy = health.Activation(r.Keeper.Name)
@@ -254,7 +255,8 @@ func (p *Planner) Restrain() (next Restraints, isNew bool) {
 			next.postponedNodes = lists.AppendNew(next.postponedNodes, r.Homes[0].Name)
 		case canBeTied && (isParted || mayStrayLater || r.Tie != "" && !r.Tie.Is(&r.Keeper.SwarmNode)):
 			next.tiesByService[r.Name] = constraintChange{r.Keeper.Home(), fmt.Sprintf(
-				"Ties %s to %s, so that it starts on no node without %s. The constraint goes once it runs there again.",
+				"Constrains %s to %s, so that it can't start on a node without %s. "+
+					"The constraint is removed once the service runs there again.",
 				r.Name, r.Keeper.Name, words.Some(r.Data))}
 		case isParted && !r.IsGivenUp(), r.IsLeftBehind, awaitsReplaces(r):
 			refused = append(refused, r)
@@ -356,13 +358,14 @@ func (p *Planner) AnnouncePostponed() {
 	if len(p.restraints.postponedNodes) == 0 {
 		return
 	}
-	text := fmt.Sprintf("The changes of %s wait until the data there have moved.", words.Some(p.restraints.postponedNodes))
+	text := fmt.Sprintf("The changes to %s are postponed until the data on %[1]s has moved.",
+		words.Some(p.restraints.postponedNodes))
 	if m := p.Plan.Move; m != nil {
 		m.Ahead = text + " " + m.Ahead
 		return
 	}
 	p.Unmet(dataSeparationRefusal("change "+words.Some(p.restraints.postponedNodes), text,
-		"To move them: requeen apply -cut-over"))
+		"To move the data: requeen apply -cut-over"))
 }
 
 // addConstraintSteps adds the steps that constrain services to the nodes with their data, or remove such constraints.
@@ -408,6 +411,7 @@ func (s *changePlanner) addServiceWaitStep() {
 			Risk:           document.Safe,
 			TimeoutSeconds: draft.Seconds(limit),
 			Await:          &document.ServiceWait{Services: names},
-		}, "Waits up to %s for %s. The run fails if one does not run, and says why", words.Span(limit), words.Some(names))
+		}, "Waits up to %s for %s. If a service does not start, the run fails and reports the cause", words.Span(limit),
+			words.Some(names))
 	}
 }

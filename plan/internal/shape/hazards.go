@@ -28,7 +28,8 @@ func (p *Planner) LeaveHazard(s document.Step) {
 func (p *Planner) SettingsHazards(s document.Step) {
 	p.autolockHazard(s)
 	if s.Settings.HeartbeatTick != nil || s.Settings.ElectionTick != nil {
-		p.Hazard(diag.TicksAreEngines, s.ID, s.Node, "This changes the ticks in the swarm's settings only. Each manager keeps the pace from its own engine configuration")
+		p.Hazard(diag.TicksAreEngines, s.ID, s.Node, "This changes the ticks in the swarm's settings only. "+
+			"Each manager keeps using the values from its own Docker configuration")
 	}
 }
 
@@ -73,7 +74,8 @@ func (p *Planner) VersionHazard() {
 		}
 	}
 	if len(others) > 0 {
-		p.Hazard(diag.EngineDiffers, 0, "", "The swarm is managed with Docker %s, and is joined by %s", words.List(managers), words.Some(others))
+		p.Hazard(diag.EngineDiffers, 0, "", "The managers run Docker %s, but the plan joins %s", words.List(managers),
+			words.Some(others))
 	}
 }
 
@@ -82,7 +84,7 @@ func (p *Planner) RemovalHazard(s document.Step) {
 	if !s.Shapes() || entry == nil || s.Risk == document.Safe {
 		return
 	}
-	text := fmt.Sprintf("%s (node %s) is removed by force, and can't come back with its certificate", s.Where(), s.Entry)
+	text := fmt.Sprintf("%s (node %s) is removed by force, and can't rejoin with its old certificate", s.Where(), s.Entry)
 	p.Hazard(diag.EntryRemoved, s.ID, s.Node, "%s", text)
 }
 
@@ -95,7 +97,7 @@ func (p *Planner) autolockHazard(s document.Step) {
 		_, lacking := p.hosts.KeyTo()
 		text := "Auto-lock is turned on, but the new unlock key is not saved anywhere, because " + lacking
 		if p.Cluster.Declared.Cluster.UnlockKey.Set() {
-			text += ", and cluster.unlock_key is another one"
+			text += ", and cluster.unlock_key holds a different key"
 		}
 		p.Hazard(diag.UnlockKeyToFetch, s.ID, s.Node, "%s. Save it while a manager is up. On a manager: docker swarm unlock-key", text)
 	}
@@ -183,7 +185,7 @@ func better(managers, zones int) string {
 		way = "Seven managers as 3-2-2 survive the loss of any zone"
 	}
 	if zones < 3 {
-		return "With two zones, the loss of the wrong one always stops the swarm. With a third zone, " + strings.ToLower(way[:1]) + way[1:]
+		return "With two zones, losing the zone with the most managers always stops the swarm. With a third zone, " + strings.ToLower(way[:1]) + way[1:]
 	}
 	return way
 }
@@ -228,6 +230,8 @@ func (p *Planner) SnapshotHazard(s document.Step) {
 	if size <= slowLink*int64(draft.Seconds(limit)) {
 		return
 	}
-	p.Hazard(diag.LargeSnapshot, s.ID, s.Node, "The quorum depends on %s from this step on, and it must first get the swarm's snapshot of %s within %d s. That takes a link of %d Mbit/s. On a slower one the swarm stops taking writes",
+	p.Hazard(diag.LargeSnapshot, s.ID, s.Node, "The quorum depends on %s from this step on, "+
+		"and it must first get the swarm's snapshot of %s within %d s. That needs a network link of %d Mbit/s. "+
+		"On a slower link, the swarm stops accepting changes",
 		s.Where(), words.DecimalSize(size), draft.Seconds(limit), size*8/int64(draft.Seconds(limit))/1_000_000)
 }

@@ -80,11 +80,11 @@ func (p *Mover) AnnounceMove() {
 		return
 	}
 	to := words.Some(m.Targets())
-	text := fmt.Sprintf("Then the same apply copies the data and images of %s ahead to %s, and starts nothing there.",
+	text := fmt.Sprintf("The same apply then copies the data and images of %s to %s in advance, without starting anything.",
 		describeMoveSubject(&m.Move), to)
 	if !p.Cluster.Declared.Backup(m.Block).Incremental {
 		text = fmt.Sprintf("Then the same apply loads the images of %s on %s. "+
-			"Data are copied ahead only from a backup with incremental = true.", describeMoveSubject(&m.Move), to)
+			"Data is copied in advance only from a backup with incremental = true.", describeMoveSubject(&m.Move), to)
 	}
 	p.Plan.Move = &document.Move{From: m.Origins(), To: m.Targets(), Ahead: text + " To move: requeen apply -cut-over"}
 }
@@ -123,7 +123,7 @@ func (p *Mover) refuseWithoutIdentity(m *cluster.Move) bool {
 		p.Unmet(cluster.Unmet{
 			Code:   diag.BackupUnfit,
 			About:  moveGoal(m),
-			Reason: why + " The data move through a backup, which has to be decrypted.",
+			Reason: why + " A move transfers the data through a backup, which has to be decrypted.",
 			Remedy: latest.ProvideIdentity,
 			Fails:  true,
 		})
@@ -148,12 +148,13 @@ func (p *Mover) CutOver() {
 		p.Unmet(*inTheWay)
 	case !p.Cluster.Quorum.IsSwarmUsable() && p.Cluster.Declared.DeclaresMove():
 		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal,
-			Reason: "A move needs the old swarm. " + p.Cluster.Quorum.Condition.Reason,
-			Remedy: "Bring it back first. If the old hosts are lost, remove their blocks and recover: requeen apply"})
+			Reason: "A move needs the old swarm to be working. " + p.Cluster.Quorum.Condition.Reason,
+			Remedy: "Bring the old swarm back first. If the old hosts are lost, " +
+				"remove their blocks and recover: requeen apply"})
 	case m == nil:
 		p.Unmet(cluster.Unmet{Code: diag.MoveUnfit, About: goal,
-			Reason: "Nothing is to move: no node replaces one that still runs, " +
-				"and every application is on the node that takes it." + p.describeUnknownTakes(),
+			Reason: "There is nothing to move: no node replaces a running node, " +
+				"and every application in takes is already on its node." + p.describeUnknownTakes(),
 			Remedy: `Write replaces = ["OLD"] into the block of the new node, or takes = ["APPLICATION"]. ` +
 				`If the move is done, remove the block of the old node.`})
 	default:
@@ -188,18 +189,20 @@ func (p *Mover) continueCutOver(m *state.Move) {
 	if from == state.MoveStopping || from == state.MoveReturning {
 		from = state.MoveStopping
 		p.addCutOverStep(document.GoBack, m.Origins(), document.Interrupts,
-			"A cut-over was interrupted. Starts the applications on %s again, so that it can begin anew",
+			"A cut-over was interrupted. Starts the applications on %s again, so that the cut-over can start again",
 			words.Some(m.Origins()))
 	}
 	switch next := words.Some(m.Targets()); {
 	case from == state.MoveStopping && m.HasStarted:
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.MoveLoses,
-			Text:   "What was written on " + next + " since the cut-over does not come back, and is moved aside there.",
-			Remedy: "Copy what you need from the volumes there, then approve this code."})
+			Text: "Data that was written on " + next + " since the cut-over is not copied back. " +
+				"It is set aside on " + next + ".",
+			Remedy: "Copy what you need from those volumes, then approve this code."})
 	case from == state.MoveStarting && m.LacksData:
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.MoveLoses,
-			Text:   "The last run has reported data that " + next + " did not get. This plan does not bring them.",
-			Remedy: "If you can do without them, approve this code. To return to the old side: requeen abandon"})
+			Text: "The last run reported that some data did not reach " + next + ". " +
+				"This plan does not transfer that data.",
+			Remedy: "If you don't need that data, approve this code. To return to the old nodes: requeen abandon"})
 	}
 	p.addCutOverSteps(m, from)
 	p.Plan.Move.Continues = m.ID
@@ -219,7 +222,7 @@ func (p *Mover) addCutOverSteps(m *state.Move, from state.MovePhase) {
 	case m.Whole:
 		starts = fmt.Sprintf("Recovers the swarm on %s, and transfers only what has changed since the copy", next)
 		retires = fmt.Sprintf("Removes the schedule from %s. Makes the first backup of %s, "+
-			"and installs the schedule there. The data on %[1]s stay as they are", old, next)
+			"and installs the schedule there. The data on %[1]s is not changed", old, next)
 		notices[document.StartNew] = "Recovers the swarm on " + next + ". "
 		notices[document.RetireOld] = retires + "."
 	case m.ReplacesNodes():
@@ -231,15 +234,15 @@ func (p *Mover) addCutOverSteps(m *state.Move, from state.MovePhase) {
 	if from == state.MoveStopping {
 		p.addCutOverStep(document.CatchUp, m.Targets(), document.Safe,
 			"Makes a backup, copies what has changed to %s, and checks that it can be restored there. "+
-				"The applications run on", next)
+				"The applications keep running", next)
 		p.addCutOverStep(document.StopOld, m.Origins(), document.Interrupts,
 			"%sStops %s, so that none starts again by itself. Then backs up their last writes", joins,
 			describeStoppedWorkloads(m))
 	}
 	if from != state.MoveRetiring {
-		failure := "If one does not run, the old side starts again"
+		failure := "If one does not start, the applications start on the old nodes again"
 		if from != state.MoveStopping {
-			failure = "If one does not run, the cut-over stays open"
+			failure = "If one does not start, the cut-over remains unfinished"
 		}
 		isData := func(id string) bool { return !strings.HasPrefix(id, state.DataImage+".") }
 		if sources := lists.Filter(m.Sources, isData); len(sources) > 0 {
@@ -247,7 +250,8 @@ func (p *Mover) addCutOverSteps(m *state.Move, from state.MovePhase) {
 			starts += ". " + setsAside
 			notices[document.StartNew] += setsAside + "."
 		}
-		p.addCutOverStep(document.StartNew, m.Targets(), document.Interrupts, "%s. Waits for all that ran before. %s",
+		p.addCutOverStep(document.StartNew, m.Targets(), document.Interrupts,
+			"%s. Waits for every service and container that was running before. %s",
 			starts, failure)
 	}
 	p.addSetAsideStep(m.OldCopies)
@@ -308,7 +312,7 @@ func (p *Mover) CutOverSummary() string {
 }
 
 const (
-	noBackupBlockReason  = "A move goes through a backup of all applications, and no block makes one."
+	noBackupBlockReason  = "A move needs a backup of all applications, but no backup block makes one."
 	addBackupBlockRemedy = "Add these lines to a backup block: incremental = true, applications {}"
 )
 
@@ -321,7 +325,8 @@ func (p *Mover) checkMove(m *cluster.Move) {
 	}
 	resting := cluster.ServicesLeftStopped(p.Cluster.Observed)
 	if len(resting)+len(cluster.PendingRestores(p.Cluster.Observed)) > 0 {
-		p.refuseMove(m, "A backup or a restore is at work, or was interrupted.", "Wait for it, or finish it: requeen apply")
+		p.refuseMove(m, "A backup or a restore is in progress, or was interrupted.",
+			"Wait for it, or finish it: requeen apply")
 	}
 	p.refuseWithoutIdentity(m)
 	p.checkSourceNodes(m)
@@ -338,14 +343,15 @@ func (p *Mover) checkMove(m *cluster.Move) {
 	for _, db := range p.Cluster.Sources.DatabasesInNoSource() {
 		if slices.Contains(m.Users, p.Cluster.Workloads.ApplicationOf(db.Name)) {
 			p.refuseMove(m,
-				fmt.Sprintf("The database of %s lies in no volume, and would be lost with its container", db.Name),
+				fmt.Sprintf("The database of %s is not in a volume, and would be lost with its container", db.Name),
 				"Dump the database, mount a named volume for its files, and load the dump.")
 		}
 	}
 	for _, id := range m.StoredSources() {
 		if p.Cluster.History.HadSQLiteLogInContainer(m.Block, id) {
 			p.refuseMove(m,
-				"The SQLite file "+id+" is mounted alone, so its latest writes are in a container that does not move",
+				"The SQLite file "+id+" is mounted without its directory, "+
+					"so its latest writes are in a container that does not move",
 				state.LoneSQLiteRemedy+".")
 		}
 	}
@@ -354,7 +360,8 @@ func (p *Mover) checkMove(m *cluster.Move) {
 			continue
 		}
 		if m.Stops(r.Name) || slices.Contains(m.Origins(), r.Homes[0].Name) && len(m.Applications) == 0 {
-			p.refuseMove(m, r.Name+" "+r.Text+" Decide first which copy is to count.", "To see the choices: requeen status")
+			p.refuseMove(m, r.Name+" "+r.Text+" Decide first which copy of the data to keep.",
+				"To see the choices: requeen status")
 		}
 	}
 	if len(m.Applications) > 0 {
@@ -368,8 +375,9 @@ func (p *Mover) checkSourceNodes(m *cluster.Move) {
 	for _, name := range m.Origins() {
 		n := p.Cluster.Membership.Node(name)
 		if n.Doubt != nil || n.Entry == nil || n.Host.Storage == nil {
-			p.refuseMove(m, name+" can't be checked, or is not in the swarm", fmt.Sprintf(
-				"Bring it back. If it is lost, remove its block. To see what is wrong with %s: requeen status", name))
+			p.refuseMove(m, name+" can't be inspected, or is not in the swarm", fmt.Sprintf(
+				"Bring the node back. If it is lost, remove its node block. "+
+					"To see what is wrong with %s: requeen status", name))
 			continue
 		}
 		for _, o := range n.Host.Storage.Containers {
@@ -377,9 +385,9 @@ func (p *Mover) checkSourceNodes(m *cluster.Move) {
 			isStopped := m.Stops(o.Service) || slices.ContainsFunc(m.Containers, isSameContainer)
 			if o.Running && !isStopped && p.Cluster.Moves.WritesToMovedData(m, name, o) {
 				p.refuseMove(m,
-					fmt.Sprintf("%s on %s writes to data that move, and the move would not stop it",
+					fmt.Sprintf("%s on %s writes to data that is to be moved, but the move would not stop it",
 						cmp.Or(o.Service, o.Name), name),
-					"Wait until it ends, or stop it. If it belongs to another application, move that one too.")
+					"Wait until it ends, or stop it. If it belongs to another application, move that application too.")
 			}
 		}
 	}
@@ -390,7 +398,7 @@ func (p *Mover) checkSourceNodes(m *cluster.Move) {
 		if !e.Down() {
 			p.refuseMove(m,
 				fmt.Sprintf("The node %s is not in the configuration, so its data would stay behind", e.Hostname),
-				"Declare it, and name it in replaces of a new node.")
+				"Declare the node, and add its name to replaces in a new node's block.")
 		}
 	}
 }
@@ -401,20 +409,20 @@ func (p *Mover) checkTargetNodes(m *cluster.Move) {
 	for _, name := range m.Targets() {
 		if n := p.Cluster.Membership.Node(name); n != nil {
 			if n.Doubt != nil || n.Entry == nil || !n.Entry.TakesTasks() || n.Host.Storage == nil {
-				p.refuseMove(m, name+" is not in the swarm, takes no tasks, or can't be checked",
+				p.refuseMove(m, name+" is not in the swarm, is not active, or can't be inspected",
 					"Let it join first: requeen apply")
 			}
 			continue
 		}
 		switch h := lists.Pointer(p.In.Move.Arriving, func(h *state.Host) bool { return h.Name == name }); {
 		case h == nil:
-			p.refuseMove(m, name+" was not observed", "Plan where the hosts can be reached: requeen plan -cut-over")
+			p.refuseMove(m, name+" was not observed", "Plan from a machine that can reach the hosts: requeen plan -cut-over")
 		case h.Problem != nil:
 			p.refuseMove(m, name+": "+h.Problem.Text, cmp.Or(h.Problem.Remedy, "Make the host reachable."))
 		case !h.Fresh():
 			p.refuseMove(m, name+" is in a swarm, or its Docker does not answer",
 				fmt.Sprintf("A new host needs Docker and nothing else. "+
-					"If the swarm on %s is not needed, type there: docker swarm leave --force", name))
+					"If the swarm on %s is not needed, type on that host: docker swarm leave --force", name))
 		}
 	}
 }
@@ -452,7 +460,8 @@ func (p *Mover) compareTargetHosts(m *cluster.Move) {
 			s.HasData = true
 			isEmpty := cmp.Or(h.Storage.Copy(state.DataVolume+"."+state.SourceName(d.Volume, "")), &state.LocalCopy{}).IsEmpty
 			if h.Storage != nil && h.Storage.Volume(d.Volume) != nil && !d.Shared && !isEmpty {
-				p.Hazard(diag.VolumeInTheWay, 0, "", "%s has a volume %s already. Its files are moved aside", h.Name, d.Volume)
+				p.Hazard(diag.VolumeInTheWay, 0, "", "%s already has a volume %s. Its files are moved aside", h.Name,
+					d.Volume)
 			}
 		}
 		for _, u := range p.data.Places.CompareHost(s) {
@@ -473,13 +482,14 @@ func (p *Mover) checkTakenApplications(m *cluster.Move) {
 		entries := map[string]state.SwarmNode{name: *target.Entry}
 		placed := placement.AfterMove(&m.Move, p.Cluster.Observed, s.Constraints, entries)
 		if unfulfilled := placement.Unfulfilled(target.Entry, placed); len(unfulfilled) > 0 {
-			p.refuseMove(m, fmt.Sprintf("%s does not fulfil %s of the service %s", name, words.List(unfulfilled), s.Name),
+			p.refuseMove(m, fmt.Sprintf("%s does not satisfy %s, which the service %s requires", name,
+				words.List(unfulfilled), s.Name),
 				"Give the node that label or role, or remove the constraint.")
 		}
 	}
 	for _, c := range m.Containers {
 		if target.Host.Storage.Container(c.Name) != nil {
-			p.refuseMove(m, fmt.Sprintf("%s has a container %s already", name, c.Name), "Remove or rename it.")
+			p.refuseMove(m, fmt.Sprintf("%s already has a container named %s", name, c.Name), "Remove or rename it.")
 		}
 	}
 	for _, d := range p.Cluster.Moves.MovableSources(m) {
@@ -494,14 +504,16 @@ func (p *Mover) checkTakenApplications(m *cluster.Move) {
 		switch {
 		case !slices.Contains(m.Sources, d.ID()):
 		case len(others) > 0:
-			p.refuseMove(m, fmt.Sprintf("%s also belongs to %s", d.ID(), words.List(others)), "Name them in takes too.")
+			p.refuseMove(m, fmt.Sprintf("%s also belongs to %s", d.ID(), words.List(others)),
+				"Add those applications to takes too.")
 		case !d.Found:
 			p.refuseMove(m,
 				fmt.Sprintf("The block of %s names the node %s, where later backups would read old data", d.ID(), d.Node),
 				"Remove that block for the move, and declare it again with the new node.")
 		case len(cluster.WritersOf(p.Cluster.Observed, name, d.Volume, d.Path)) > 0:
-			p.refuseMove(m, fmt.Sprintf("%s has other data in the place of %s, which are in use", name, d.ID()),
-				"Stop the containers that use them, or choose another node.")
+			p.refuseMove(m, fmt.Sprintf("%s already has other data at the location of %s, and that data is in use",
+				name, d.ID()),
+				"Stop the containers that use that data, or choose another node.")
 		}
 	}
 }
@@ -511,13 +523,13 @@ func (p *Mover) checkTakenApplications(m *cluster.Move) {
 func (p *Mover) addUnmovedDataHazards(m *cluster.Move) {
 	p.Plan.Move.Losses = slices.Concat(m.Behind, m.Vanishing)
 	if len(m.Behind) > 0 {
-		p.Hazard(diag.NotMoved, 0, "", "Backup %q does not hold %s. That stays on %s",
+		p.Hazard(diag.NotMoved, 0, "", "Backup %q does not include %s. That data stays on %s",
 			m.Block, words.Few(m.Behind, 20), words.Some(m.Origins()))
 	}
 	if len(m.Vanishing) > 0 {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NotMoved,
 			Text: fmt.Sprintf("A service with several tasks gets new anonymous volumes, as in a deployment. "+
-				"These start empty, on either side: %s.", words.Few(m.Vanishing, 20)),
+				"These volumes start empty, on both the old and the new nodes: %s.", words.Few(m.Vanishing, 20)),
 			Remedy: "If the files matter, mount a named volume at that path first. Otherwise approve this code."})
 	}
 }
@@ -547,10 +559,10 @@ func (p *Mover) warnOfServiceChanges(m *cluster.Move) {
 		}
 		if len(pinned) > 0 {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ServiceAdapted,
-				Text: fmt.Sprintf("%s %s the node ID of %s. requeen changes the constraints that name it, in %s.",
+				Text: fmt.Sprintf("%s %s the node ID of %s. requeen updates the constraints that name that ID in %s.",
 					n.To, verb, n.Name, words.Few(pinned, 8)),
-				Remedy: "A panel or a stack file keeps the old ID, so its next deployment would go wrong. " +
-					"Enter the new ID there. The cut-over prints it at its end."})
+				Remedy: "Your panel or stack file still has the old ID, and the next deployment would use it. " +
+					"Replace it with the new ID, which the cut-over prints at the end."})
 		}
 	}
 }

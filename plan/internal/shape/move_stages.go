@@ -183,7 +183,7 @@ func (s stagePlanner) buildRestoreOnTargets() data.Restore {
 	c, unread := s.restores.Inner.WithInner(c, s.move.Inner)
 	lacking := slices.DeleteFunc(slices.Clone(s.move.Inner), c.Backup.Holds)
 	if unread == nil && len(lacking) > 0 && s.move.Backup != "" {
-		s.refuse(diag.MoveUnfit, words.Some(lacking)+" can't be restored apart from "+words.Some(s.move.Divided),
+		s.refuse(diag.MoveUnfit, words.Some(lacking)+" can't be restored separately from "+words.Some(s.move.Divided),
 			"Move all applications that use that directory.")
 		return data.Restore{}
 	}
@@ -235,7 +235,7 @@ func (s stagePlanner) refuseTarget(n *cluster.Node) {
 	switch {
 	case n == nil:
 		s.refuse(diag.MoveUnfit, "The configuration does not declare the new nodes any more",
-			"Declare them again, or give the move up: requeen abandon")
+			"Declare them again, or abandon the move: requeen abandon")
 	case n.Doubt != nil:
 		s.Unmet(*n.Doubt)
 	case n.Host.Problem != nil:
@@ -243,7 +243,7 @@ func (s stagePlanner) refuseTarget(n *cluster.Node) {
 			n.Host.Problem.Remedy)
 	default:
 		s.refuse(diag.EngineUnanswered, "Docker does not answer on "+n.Declared.Name,
-			"Install and start it there. If that host is in another swarm, let it leave.")
+			"Install and start Docker on that host. If the host is in another swarm, make it leave that swarm.")
 	}
 }
 
@@ -323,7 +323,7 @@ func (s stagePlanner) planCopyAhead() {
 		}
 		id := s.data.Step(n, document.CopyAhead, document.Safe, moveTimeout,
 			document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
-			"Brings the copies on %s to the state of backup %s", n.Declared.Name, r.From.Backup.ID)
+			"Updates the copies on %s to match backup %s", n.Declared.Name, r.From.Backup.ID)
 		s.Plan.Steps[id-1].Repository = r.From.Repository
 		s.Plan.Steps[id-1].Ahead = &work
 	}
@@ -367,7 +367,7 @@ func (s stagePlanner) planTargetJoins() {
 			s.refuse(u.Code, u.Reason, u.Remedy)
 		} else {
 			n.Declared.Availability = schema.AvailabilityPause
-			shape.join(n, "It takes no task before it has its data", s.replacedEntries(n))
+			shape.join(n, "The node gets no tasks until it has its data", s.replacedEntries(n))
 		}
 	}
 }

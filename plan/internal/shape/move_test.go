@@ -90,7 +90,7 @@ func TestCutOver(t *testing.T) {
 		"an application": {config: taken, steps: "catch-up m2, stop-old w1, start-new m2, set-aside w1, retire-old w1", says: "Stops 1 service (shop_web)"},
 		"the old copy":   {config: replaced, steps: all, says: "Sets aside volume.shop_files on w1, so"},
 		"an excluded volume": {config: strings.Replace(replaced, "applications {}", "applications {\n    exclude = [\"volume.notes\"]\n  }", 1),
-			steps: all, code: "RQ151", says: "does not hold volume.notes"},
+			steps: all, code: "RQ151", says: "does not include volume.notes"},
 		"no block for the applications": {config: plantest.Ruled(3, plantest.AllRungs, "") + newWorker, code: "RQ290", says: "applications {}"},
 		"no identity": {config: replaced, code: "RQ225", says: "has no identity here",
 			edit: func(in *plan.Input) { in.Here.Known, in.Config.Repositories[0].Identity = true, "" }},
@@ -101,8 +101,8 @@ func TestCutOver(t *testing.T) {
 		"an unknown application": {config: strings.Replace(taken, `["shop"]`, `["shpo"]`, 1), code: "RQ290", says: "There is no application shpo"},
 		"a new host in a swarm": {config: replaced, code: "RQ290", says: "docker swarm leave",
 			edit: func(in *plan.Input) { in.Move.Arriving[0].Engine.LocalNodeState = "active" }},
-		"an old host that is off": {config: replaced, code: "RQ290", says: "w1 can't be checked", edit: func(in *plan.Input) { plantest.Lose(in.State, "w1") }},
-		"a constraint that the target does not fulfil": {config: taken, code: "RQ290", says: "m2 does not fulfil node.role==worker",
+		"an old host that is off": {config: replaced, code: "RQ290", says: "w1 can't be inspected", edit: func(in *plan.Input) { plantest.Lose(in.State, "w1") }},
+		"a constraint that the target does not fulfil": {config: taken, code: "RQ290", says: "m2 does not satisfy node.role==worker",
 			edit: func(in *plan.Input) { in.State.Swarm.Applications[0].Constraints = []string{"node.role==worker"} }},
 		"a service that names the node's ID": {config: replaced, steps: all, code: "RQ194", says: "w2 does not get the node ID of w1",
 			edit: func(in *plan.Input) {
@@ -113,11 +113,11 @@ func TestCutOver(t *testing.T) {
 		"a folder in a panel's directory":  {config: taken, steps: "catch-up m2, stop-old w1, start-new m2, set-aside w1, retire-old w1", says: "Stops 1 service (shop_web)", edit: inPanel("/etc/panel")},
 		"a folder that another mounts too": {config: taken, code: "RQ290", says: "directory./etc/panel/shop also belongs to other", edit: inPanel("/etc/panel/shop")},
 		"interrupted in the stop":          {config: replaced, edit: interrupted(state.Move{Phase: state.MoveStopping}), steps: "go-back w1, " + all},
-		"interrupted in the start":         {config: replaced, edit: interrupted(state.Move{Phase: state.MoveStarting, HasStarted: true}), steps: "start-new w2, set-aside w1, retire-old w1", says: "stays open"},
+		"interrupted in the start":         {config: replaced, edit: interrupted(state.Move{Phase: state.MoveStarting, HasStarted: true}), steps: "start-new w2, set-aside w1, retire-old w1", says: "remains unfinished"},
 		"interrupted in a return": {config: replaced, edit: interrupted(state.Move{Phase: state.MoveReturning, HasStarted: true}),
-			steps: "go-back w1, " + all, code: "RQ152", says: "What was written on w2"},
+			steps: "go-back w1, " + all, code: "RQ152", says: "Data that was written on w2"},
 		"a recovery without some data": {config: replaced, edit: interrupted(state.Move{Phase: state.MoveStarting, HasStarted: true, LacksData: true}),
-			steps: "start-new w2, set-aside w1, retire-old w1", code: "RQ152", says: "data that w2 did not get"},
+			steps: "start-new w2, set-aside w1, retire-old w1", code: "RQ152", says: "some data did not reach w2"},
 		"another plan in an open move": {config: replaced, code: "RQ291", edit: func(in *plan.Input) {
 			interrupted(state.Move{Phase: state.MoveRestoring})(in)
 			in.Move = plan.MoveRequest{}

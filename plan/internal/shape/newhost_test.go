@@ -167,7 +167,7 @@ func TestAnOlderBackupShowsUsernsRemapByItsDataRoot(t *testing.T) {
 
 func TestAMoveNamesAVolumeInTheWay(t *testing.T) {
 	p := successions["move"](t, func(s *succession) { s.next.Storage.Volumes = []state.LocalVolume{{Name: "shop_files"}} })
-	if !strings.Contains(plantest.AllWords(p), "w2 has a volume shop_files already") || len(p.Steps) == 0 {
+	if !strings.Contains(plantest.AllWords(p), "w2 already has a volume shop_files") || len(p.Steps) == 0 {
 		t.Error(plantest.AllWords(p))
 	}
 }

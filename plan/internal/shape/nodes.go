@@ -175,7 +175,7 @@ func (s *changePlanner) update(n *cluster.Node, change document.NodeChange, goal
 	}
 	why := "as declared"
 	if len(goals) == 0 {
-		why = "as its old entry was, which an interrupted run had not finished"
+		why = "to match its old node entry, because an earlier run was interrupted"
 	}
 	timeout := hosts.NodeTimeout
 	if change.Availability == schema.AvailabilityDrain {
@@ -251,14 +251,18 @@ func (s *changePlanner) immovable(n *cluster.Node) *cluster.Unmet {
 	case v == nil || !v.Up:
 		return &cluster.Unmet{Code: diag.NodeDiffers,
 			Reason: reason + " To change that, it must leave and join again, but the other managers can't reach it.",
-			Remedy: fmt.Sprintf("If the configuration is wrong, correct the address there. Otherwise type on another manager: docker node demote %s; then on %s: docker swarm leave --force. The next plan joins it at %s.", s.Cluster.Membership.NodeArgument(n.Entry), n.Declared.Name, n.Declared.Address)}
+			Remedy: fmt.Sprintf("If the configuration is wrong, correct the node's address. "+
+				"Otherwise type on another manager: docker node demote %s; then on %s: docker swarm leave --force. "+
+				"The next plan joins it at %s.", s.Cluster.Membership.NodeArgument(n.Entry), n.Declared.Name,
+				n.Declared.Address)}
 	}
 	switch {
 	case n.Back: // and its engine answers then
 	case n.Host.Looked != state.Present || n.Host.Engine.Answered != state.Present || !n.Host.Engine.Active():
 		return &cluster.Unmet{Code: diag.NodeDiffers,
 			Reason: reason + " To change that, it must leave and join again, but its host can't be reached or its engine takes no part in the swarm.",
-			Remedy: fmt.Sprintf("If the configuration is wrong, correct the address there. Otherwise make the host of %s reachable, then plan again.", n.Declared.Name)}
+			Remedy: fmt.Sprintf("If the configuration is wrong, correct the node's address. "+
+				"Otherwise make the host of %s reachable, then plan again.", n.Declared.Name)}
 	}
 	if u := hosts.Unjoinable(s.Cluster.Membership, n); u != nil {
 		u.Reason = reason + " " + u.Reason

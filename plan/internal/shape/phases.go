@@ -161,7 +161,7 @@ func (p *Planner) nodeChangeBlocker() cluster.Unmet {
 		return cluster.Unmet{Reason: "This is changed after the recovery.", Remedy: "Run requeen apply, then plan again."}
 	case p.IsBusy():
 		return cluster.Unmet{
-			Reason: "Nothing is changed while another run is at work on " + words.List(p.Busy) + ".",
+			Reason: "Nothing is changed while another run is in progress on " + words.List(p.Busy) + ".",
 			Remedy: diag.Remedy(diag.RunInProgress),
 		}
 	case p.Sim.Margin().Spare < 0:

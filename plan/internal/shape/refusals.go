@@ -22,7 +22,7 @@ import (
 
 // These are parts of the remedies for a refused node change.
 const (
-	writeBlocksRemedy = "write the node blocks below in place of those with the same names"
+	writeBlocksRemedy = "replace the node blocks of the same names with the blocks below"
 	moveProcedureText = "To copy the data while the services run: requeen apply. " +
 		"To switch over, once for each node that gets data: requeen apply -cut-over. " +
 		"To finish the change: requeen apply."
@@ -48,7 +48,7 @@ func (p *Planner) nodeChangeRefusals(separated []forecast.Result) (list []cluste
 			if data := p.World.Holdings(old); !p.excludesAll(data, old.Name) {
 				living.suggestReplacement(old, n)
 				living.reasons = append(living.reasons, fmt.Sprintf(
-					"%s is a new host, but the node whose place it takes is still running at %s, with %s.",
+					"%s is a new host, but the node that it replaces is still running at %s, and holds %s.",
 					n.Declared.Name, addressOf(old), words.Some(data)))
 				living.affectedServices = append(living.affectedServices,
 					forecast.Result{Forecast: document.Forecast{Data: data}})
@@ -84,7 +84,7 @@ func (p *Planner) nodeChangeRefusals(separated []forecast.Result) (list []cluste
 // proceedWithoutDataRemedy returns the remedies that let a change proceed although services lose their data: to mark
 // the data as disposable for all runs, or to exclude it from this run.
 func proceedWithoutDataRemedy(results ...forecast.Result) string {
-	once := "To go on without the data: " + excludeDataCommand(results...)
+	once := "To continue without the data: " + excludeDataCommand(results...)
 	ids := slices.Concat(lists.Map(results, func(r forecast.Result) []string { return r.Data })...)
 	if always := state.DisposableAdvice(ids...); always != "" {
 		return always + ". " + once
@@ -124,22 +124,22 @@ func (p *Planner) manualRemedy(r forecast.Result, home *forecast.Node) string {
 	case home.IsLost():
 		return words.Sentence(p.lostDataRemedy(r))
 	case r.Service.IsHalfUpdated():
-		return "The swarm has paused its update, and a constraint by requeen would resume that. " +
-			"Deploy a release that works, or return to the former one: docker service rollback " + r.Name + "."
+		return "The service's update is paused, and adding a placement constraint would resume it. " +
+			"Deploy a version that works, or roll back to the previous one: docker service rollback " + r.Name + "."
 	case r.Keeper != nil && r.Service.NoPlacement:
-		return fmt.Sprintf("Its spec has no placement, so requeen can't keep it for that node. "+
-			"Give it the constraint %s where it is deployed from.", p.Cluster.Observed.Tie(&r.Keeper.SwarmNode))
+		return fmt.Sprintf("The service's spec has no placement section, so requeen can't constrain it to that node. "+
+			"Add the constraint %s to the service's definition.", p.Cluster.Observed.Tie(&r.Keeper.SwarmNode))
 	case slices.Contains(p.Cluster.Declared.Cluster.Rebalance, r.Name):
-		return "Take it out of cluster.rebalance."
+		return "Remove the service from cluster.rebalance."
 	case home.Declared != nil && !home.Declared.Entry.TakesTasks() && !r.IsLeftBehind:
-		return fmt.Sprintf(`Let %s take tasks first: give it availability = "active", `+
+		return fmt.Sprintf(`Activate %s first: give it availability = "active", `+
 			`and run requeen apply -target=%[1]s. Then apply the rest.`, home.Name)
 	case home.Drained() && !home.IsGone() && len(r.Strays) > 0:
 		return fmt.Sprintf(`To let it wait for %s, give %s availability = "pause" meanwhile.`,
 			home.Name, words.List(lists.Map(r.Strays, func(n *forecast.Node) string { return n.Name })))
 	}
 	return fmt.Sprintf("To move all of %s to a new host, keep its block as it was, "+
-		"and write replaces = [%[1]q] into the new host's.", home.Name)
+		"and write replaces = [%[1]q] into the new host's block.", home.Name)
 }
 
 // suggestedEdits collects the edits to node blocks that requeen suggests so that data moves together with its services.
@@ -227,7 +227,7 @@ func (e *suggestedEdits) suggestMove(r forecast.Result, home *forecast.Node) boo
 	if home.Declared == nil {
 		e.editableBlock(e.blockForUndeclaredNode(home, target))
 		e.furtherInstructions = lists.AppendNew(e.furtherInstructions,
-			fmt.Sprintf("Remove the block of %s again once its data have moved.", home.Name))
+			fmt.Sprintf("Remove the block of %s again once its data has moved.", home.Name))
 	}
 	for _, n := range e.Cluster.Declared.Nodes {
 		isIt := func(name string) bool { return name == r.Name || name == r.Application }

@@ -40,11 +40,14 @@ func (s *changePlanner) promote() {
 func unpromotable(n *cluster.Node) *cluster.Unmet {
 	name, difference := n.Declared.Name, cluster.RoleDifference(n)
 	if !n.IsReady() {
-		return &cluster.Unmet{Code: diag.NodeDiffers, Remedy: "Bring its engine back, then plan again.",
+		return &cluster.Unmet{Code: diag.NodeDiffers, Remedy: "Bring that node back, then plan again.",
 			Reason: fmt.Sprintf("%s It is not promoted, because the swarm sees it as %s, and a manager that is not up only weakens the quorum.", difference, cmp.Or(n.Entry.Status, "unknown"))}
 	}
 	if have := n.OtherAddress(); have != "" {
-		return &cluster.Unmet{Code: diag.NodeDiffers, Remedy: fmt.Sprintf("If the configuration is wrong, correct the address there. Otherwise let %s leave, and the next plan joins it as a manager at %s. Type there: docker swarm leave", name, n.Declared.Address),
+		return &cluster.Unmet{Code: diag.NodeDiffers, Remedy: fmt.Sprintf("If the configuration is wrong, "+
+			"correct the node's address. Otherwise make %s leave the swarm, "+
+			"and the next plan joins it as a manager at %s. Type on %[1]s: docker swarm leave", name,
+			n.Declared.Address),
 			Reason: fmt.Sprintf("%s It is not promoted, because it has the address %s in the swarm, but is declared with %s.", difference, have, n.Declared.Address)}
 	}
 	if skew := n.Host.ClockSkew.Abs(); n.Host.Looked == state.Present && skew > cluster.MaxSkew {
@@ -104,7 +107,7 @@ func (s *changePlanner) findDrops() {
 		d.done = !cluster.IsVoter(d.entry)
 		if d.done && !d.remove {
 			s.refuseGoal(d.goal, d.node.Declared.Name, cluster.Unmet{Code: diag.NodeDiffers,
-				Reason: d.why + " It has no vote, and the swarm demotes only a manager that has one.",
+				Reason: d.why + " It is not a voting member of the quorum, so the swarm can't demote it.",
 				Remedy: cluster.OnManager("docker node rm --force "+s.Cluster.Membership.NodeArgument(d.entry)) + " (then plan again)"})
 		}
 	}

@@ -120,7 +120,7 @@ func (s *changePlanner) updateSwarm(cfg *schema.Config, st *state.State, via *cl
 	if via == nil {
 		for _, goal := range goals {
 			s.refuseGoal(goal, "", cluster.Unmet{Code: diag.SwarmDiffers,
-				Reason: "The swarm's settings differ: " + words.Sentence(words.List(parts)) + " No manager can be reached to change them.",
+				Reason: "The swarm's settings differ: " + words.Sentence(words.List(parts)) + " requeen can't reach any manager to change them.",
 				Remedy: "Make the host of a manager reachable, then plan again."})
 		}
 		return
@@ -195,6 +195,9 @@ func tooFewTicks(cfg *schema.Config, st *state.State) *cluster.Unmet {
 	if election > heartbeat {
 		return nil
 	}
-	return &cluster.Unmet{Code: diag.SwarmDiffers, Remedy: "Declare both. election_tick must be larger than heartbeat_tick, usually ten times.",
-		Reason: fmt.Sprintf("The declared settings don't work together: with election_tick %d and heartbeat_tick %d, managers would elect a new leader before the old one could answer. No setting is changed.", election, heartbeat)}
+	return &cluster.Unmet{Code: diag.SwarmDiffers, Remedy: "Declare both settings. " +
+		"election_tick must be larger than heartbeat_tick, and is usually ten times as large.",
+		Reason: fmt.Sprintf("The declared settings don't work together: with election_tick %d and heartbeat_tick %d, "+
+			"managers would elect a new leader before the old one could send a heartbeat. No setting is changed.",
+			election, heartbeat)}
 }
