@@ -33,7 +33,7 @@ func (dh *DataHomes) LiveNodeNames(b *state.Backup, held state.BackupData, place
 
 // hostsOfPendingCheck returns the hosts on which a pending check expects a service to find a volume.
 func (f *homeFinder) hostsOfPendingCheck(service, id string) (hosts []state.HomeHost) {
-	debts := cmp.Or(f.Observed.Swarm.Owed, &state.Owed{}).Debts
+	debts := state.PendingIn(f.Observed.Swarm).Debts
 	for _, v := range lists.Find(debts, func(d state.Debt) bool { return d.Name == service && d.Node == "" }).Volumes {
 		if n := f.membership.Node(v.Node); n != nil && v.Volume == PlaceNamed(id).Volume {
 			hosts = lists.AppendNew(hosts, homeHostOf(n))

@@ -61,9 +61,11 @@ func recordedHosts(st *state.State) (hosts []state.HomeHost) {
 			hosts = append(hosts, h)
 		}
 	}
-	for _, home := range cmp.Or(st.Swarm, &state.Swarm{}).Homes {
-		for _, h := range slices.Concat(home.Hosts, home.Others) {
-			add(h)
+	if st.Swarm != nil {
+		for _, home := range st.Swarm.Homes {
+			for _, h := range slices.Concat(home.Hosts, home.Others) {
+				add(h)
+			}
 		}
 	}
 	for _, r := range st.Repositories {

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -168,7 +167,7 @@ func (f *homeFinder) haveNeverHadFiles(d serviceData, hosts []state.HomeHost) bo
 	return !slices.ContainsFunc(all, func(o serviceData) bool {
 		mayHaveFiles := func(host state.HomeHost) bool {
 			n := f.membership.NodeOfHost(host)
-			return n == nil || !cmp.Or(n.Host.Storage.Copy(o.id), &state.LocalCopy{}).IsEmpty
+			return n == nil || !state.IsCopyKnownEmpty(n.Host.Storage, o.id)
 		}
 		if !slices.Equal(o.assignedHosts, own.assignedHosts) {
 			return false

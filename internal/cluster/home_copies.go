@@ -58,7 +58,7 @@ func (dh *DataHomes) currentCopiesIn(d *Source) (list []state.MovedCopy) {
 	for _, h := range dh.All() {
 		place := PlaceNamed(h.ID)
 		isInSource := place.isWithin(d.Volume) || place.isWithin(d.Path)
-		isFile := cmp.Or(n.Host.Storage.Path(place.Path), &state.LocalPath{}).Kind == state.PathFile
+		isFile := state.ObservedPathKind(n.Host.Storage, place.Path) == state.PathFile
 		if !isInSource || isFile {
 			continue
 		}

@@ -98,7 +98,10 @@ func (f *homeFinder) volumesOrPathsOf(a *state.Application, m state.DataMount) (
 		subjects = append(subjects, state.SourceSubject(PlaceNamed(h.ID).Name))
 	}
 	for _, n := range f.membership.Nodes {
-		volumes := cmp.Or(n.Host.Storage, &state.Storage{}).Volumes
+		if n.Host.Storage == nil {
+			continue
+		}
+		volumes := n.Host.Storage.Volumes
 		subjects = append(subjects, lists.Map(volumes, func(v state.LocalVolume) string { return v.Name })...)
 	}
 	return lists.Set(lists.Filter(subjects, func(subject string) bool { return state.SourceMatches(m.Source, subject) }))
@@ -128,7 +131,11 @@ func (f *homeFinder) isOnSharedStorage(d serviceData, n *Node) bool {
 func (f *homeFinder) isExcluded(d serviceData, host state.HomeHost) bool {
 	place := PlaceNamed(d.id)
 	place.Node = host.Name
-	return IsExcludedFromBackups(f.Declared, d.service, place, cmp.Or(f.membership.NodeOfHost(host), &Node{}).Host.Storage)
+	var storage *state.Storage
+	if n := f.membership.NodeOfHost(host); n != nil {
+		storage = n.Host.Storage
+	}
+	return IsExcludedFromBackups(f.Declared, d.service, place, storage)
 }
 
 // backsUpFilesOf reports whether an applications block backs up the files of a service, and no block dumps its database

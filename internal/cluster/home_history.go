@@ -104,7 +104,10 @@ func (f *homeFinder) lastBackupBeforeRecovery(d serviceData) time.Time {
 		return time.Time{}
 	}
 	before := f.history.NewestBackup(func(b *state.Backup) bool { return b.Epoch != swarm.Epoch && b.Holds(d.id) })
-	return cmp.Or(before, &state.Backup{}).TakenAt.UTC()
+	if before == nil {
+		return time.Time{}
+	}
+	return before.TakenAt.UTC()
 }
 
 // backedUpCopyOfHome returns the backed-up copy that shows where the data home of a service with a single copy is, or

@@ -134,7 +134,7 @@ func (ms *Membership) isHostGone(host state.HomeHost) bool {
 
 // HasNoCopy reports whether the node is seen to have no files in a volume or directory.
 func (n *Node) HasNoCopy(id string) bool {
-	return n.Content(PlaceNamed(id)).IsVacant() || cmp.Or(n.Host.Storage.Copy(id), &state.LocalCopy{}).IsEmpty
+	return n.Content(PlaceNamed(id)).IsVacant() || state.IsCopyKnownEmpty(n.Host.Storage, id)
 }
 
 // networkShareOf returns the network share on which the node keeps a volume or directory, or "". n may be nil.
@@ -142,7 +142,10 @@ func (n *Node) networkShareOf(id string) string {
 	if n == nil {
 		return ""
 	}
-	return cmp.Or(n.Host.Storage.Directory(id), &state.LocalDirectory{}).Identity.Share
+	if d := n.Host.Storage.Directory(id); d != nil {
+		return d.Identity.Share
+	}
+	return ""
 }
 
 func (ms *Membership) isOneOfHosts(n *Node, hosts []state.HomeHost) bool {

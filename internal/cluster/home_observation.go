@@ -18,7 +18,10 @@ func (f *homeFinder) bindingAndObservation(d serviceData) (binding.Binding, bind
 	swarm := f.Observed.Swarm
 	place := PlaceNamed(d.id)
 	hosts := &hostList{homeFinder: f, id: d.id}
-	record := cmp.Or(f.recordedHomeOf(d), &Home{}).DataHome
+	var record state.DataHome // Its ID stays empty if no home is recorded yet.
+	if home := f.recordedHomeOf(d); home != nil {
+		record = home.DataHome
+	}
 	b := binding.FromRecord(record).WithCurrentHosts(hosts.add)
 	b.Service, b.ID = d.service.Name, d.id
 	d.assignedHosts, d.runningHosts = lists.Map(d.assignedHosts, hosts.add), lists.Map(d.runningHosts, hosts.add)
@@ -28,7 +31,7 @@ func (f *homeFinder) bindingAndObservation(d serviceData) (binding.Binding, bind
 		IsVolume:        place.Volume != "",
 		Service:         f.serviceFacts(d.service),
 		Restores:        f.restoresOf(d, hosts),
-		IsApproved:      state.NamedBy(cmp.Or(swarm.Owed, &state.Owed{}).GivenUp, d.id),
+		IsApproved:      state.NamedBy(state.PendingIn(swarm).GivenUp, d.id),
 		IsMoving:        swarm.Move.IsOpen(),
 		IsMoveReturning: swarm.Move != nil && swarm.Move.Phase == state.MoveReturning,
 	}
@@ -80,8 +83,11 @@ func (f *homeFinder) bindingAndObservation(d serviceData) (binding.Binding, bind
 }
 
 func (f *homeFinder) serviceFacts(a *state.Application) binding.Service {
-	manager := cmp.Or(f.Observed.Host(f.Observed.Swarm.SeenFrom), &state.Host{})
-	s := binding.Service{CreatedAt: a.CreatedAt.UTC(), DeployedAt: a.CreatedAt.Add(-manager.ClockSkew),
+	deployedAt := a.CreatedAt
+	if manager := f.Observed.Host(f.Observed.Swarm.SeenFrom); manager != nil {
+		deployedAt = deployedAt.Add(-manager.ClockSkew)
+	}
+	s := binding.Service{CreatedAt: a.CreatedAt.UTC(), DeployedAt: deployedAt,
 		DefinedAt:      slices.MaxFunc([]time.Time{a.CreatedAt.UTC(), f.lastRecoveryAt()}, time.Time.Compare),
 		IsGlobal:       a.Mode == state.ModeGlobal,
 		ExpectsNoTask:  a.Mode == state.ModeReplicated && a.Replicas == 0,
@@ -104,7 +110,7 @@ func (dh *DataHomes) lastRecoveryAt() time.Time {
 // awaitsUncheckedData reports whether a restore has created a service while its data could not be checked, and the
 // service has not run as planned since. The service is then still expected to find that data.
 func awaitsUncheckedData(st *state.State, a *state.Application) bool {
-	return slices.ContainsFunc(cmp.Or(st.Swarm.Owed, &state.Owed{}).Debts, func(d state.Debt) bool {
+	return slices.ContainsFunc(state.PendingIn(st.Swarm).Debts, func(d state.Debt) bool {
 		return d.Name == a.Name && d.HasUncheckedData
 	})
 }
@@ -135,9 +141,9 @@ func (f *homeFinder) nodeFacts(d serviceData, h listedHost, sentBackFrom []strin
 	facts.HasLocalFiles = n.hasLocalFiles(d.id)
 	facts.IsOnOwnDisk = IsOnOwnDisk(storage, place)
 	facts.IsDirectoryUnanswered = storage.Path(place.Path) != nil && storage.Path(place.Path).Kind == ""
-	if changedAt := cmp.Or(storage.Copy(d.id), &state.LocalCopy{}).ChangedAt; !changedAt.IsZero() {
+	if c := storage.Copy(d.id); c != nil && !c.ChangedAt.IsZero() {
 		// A file that is dated in the future is no evidence of a recent write.
-		if at := changedAt.Add(-n.Host.ClockSkew); at.Before(f.Observed.ObservedAt.Add(MaxSkew)) {
+		if at := c.ChangedAt.Add(-n.Host.ClockSkew); at.Before(f.Observed.ObservedAt.Add(MaxSkew)) {
 			facts.ChangedAt = at
 		}
 	}

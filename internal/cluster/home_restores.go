@@ -30,8 +30,7 @@ func (f *homeFinder) restoresOf(d serviceData, hosts *hostList) (list []binding.
 				ReplacedNodes:    append([]string{n.Declared.Name}, n.Declared.Replaces...),
 				IsUnfinished:     f.isStillToRestore(place, id),
 				IsBeforeRecovery: !r.IsDoneSince(f.lastRecoveryAt())}
-			storage := cmp.Or(n.Host.Storage, &state.Storage{})
-			isFile := cmp.Or(storage.Path(place.Path), &state.LocalPath{}).Kind == state.PathFile
+			isFile := state.ObservedPathKind(n.Host.Storage, place.Path) == state.PathFile
 			if isInPlace && !isFile {
 				restore.Directory = r.Directory
 			}
@@ -52,7 +51,8 @@ func (f *homeFinder) restoresOf(d serviceData, hosts *hostList) (list []binding.
 func (f *homeFinder) isStillToRestore(place *Source, restoreID string) bool {
 	return slices.ContainsFunc(f.Observed.Swarm.Restores, func(r state.RestoreRecord) bool {
 		return r.ID <= restoreID && slices.ContainsFunc(r.Sources, func(source string) bool {
-			isDone := cmp.Or(HostRestoreOf(f.membership.Nodes, r.ID, source), &state.HostRestore{}).Phase == state.RestoreDone
+			onHost := HostRestoreOf(f.membership.Nodes, r.ID, source)
+			isDone := onHost != nil && onHost.Phase == state.RestoreDone
 			return !isDone && place.isWithin(cmp.Or(PlaceNamed(source).Volume, PlaceNamed(source).Path))
 		})
 	})
@@ -67,9 +67,11 @@ func (f *homeFinder) isDumpOf(d serviceData, n *Node, key string) bool {
 	if !strings.HasPrefix(key, state.DataDatabase) || !slices.ContainsFunc(declaredData(f.Declared), isDump) {
 		return false
 	}
-	place, storage := PlaceNamed(d.id), cmp.Or(n.Host.Storage, &state.Storage{})
-	v := cmp.Or(storage.Volume(place.Volume), &state.LocalVolume{})
-	directory := cmp.Or(v.Device, v.Mountpoint, cmp.Or(storage.Path(place.Path), &state.LocalPath{}).Real, place.Path)
+	place, storage := PlaceNamed(d.id), n.Host.Storage
+	if storage == nil { // No database server was observed.
+		return len(f.dataOf(d.service)) == 1
+	}
+	directory := hostDirectoryOf(storage, place.Volume, place.Path)
 	servers := lists.Filter(storage.Databases, func(db state.LocalDatabase) bool {
 		return slices.ContainsFunc(storage.Containers, func(c state.LocalContainer) bool {
 			return c.ID == db.Container && c.Service == d.service.Name
@@ -84,12 +86,16 @@ func (f *homeFinder) isDumpOf(d serviceData, n *Node, key string) bool {
 // restoreCoversPlace reports whether the directory that a restore has filled is the given volume or directory, and
 // whether it contains that directory.
 func restoreCoversPlace(n *Node, r state.HostRestore, place *Source) (isPlace, isAround bool) {
-	storage := cmp.Or(n.Host.Storage, &state.Storage{})
+	storage := n.Host.Storage
 	if place.Volume != "" {
-		v := cmp.Or(storage.Volume(place.Volume), &state.LocalVolume{})
-		return strings.HasSuffix(r.Place, "/"+place.Volume+"/_data") || v.Device != "" && v.Device == r.Place, false
+		isDevice := false
+		if storage != nil {
+			v := storage.Volume(place.Volume)
+			isDevice = v != nil && v.Device != "" && v.Device == r.Place
+		}
+		return strings.HasSuffix(r.Place, "/"+place.Volume+"/_data") || isDevice, false
 	}
-	paths := []string{place.Path, cmp.Or(storage.Path(place.Path), &state.LocalPath{}).Real}
+	paths := []string{place.Path, state.ResolveObservedLinks(storage, place.Path)}
 	isRestored := func(path string) bool { return state.Within(path, r.Place) }
 	return slices.Contains(paths, r.Place), slices.ContainsFunc(paths, isRestored)
 }

@@ -242,6 +242,7 @@ func (dh *DataHomes) IsOldCopy(b *state.Backup, held state.BackupData) bool {
 		}
 		return PlaceNamed(id).isMountedBy(&a) && dh.All().Of(a.Name, id) == nil
 	}
-	return len(homes) == 1 && cmp.Or(b.Source(id), &state.BackupData{}).Found &&
+	current := b.Source(id)
+	return len(homes) == 1 && current != nil && current.Found &&
 		!slices.ContainsFunc(dh.Observed.Swarm.Applications, hasNoHome)
 }

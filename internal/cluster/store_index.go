@@ -81,8 +81,7 @@ func (x *dataStoreIndex) addDatabaseServer(storage *state.Storage, container sta
 		return
 	}
 	for _, m := range container.Mounts {
-		volume := cmp.Or(storage.Volume(m.Source), &state.LocalVolume{})
-		dir := cmp.Or(volume.Device, volume.Mountpoint, cmp.Or(storage.Path(m.Source), &state.LocalPath{}).Real, m.Source)
+		dir := hostDirectoryOf(storage, m.Source, m.Source)
 		// a server with files in several mounts may have its write-ahead log in any of them
 		if !server.Spread && server.In(dir) == "" {
 			continue
@@ -123,4 +122,14 @@ func (x *dataStoreIndex) addBackedUpSource(d *state.BackupData) {
 	case d.Kind == state.DataVolume && d.Durability == state.LogOrCache:
 		x.cacheVolumes[subject] = true
 	}
+}
+
+// hostDirectoryOf returns the directory behind a volume. If the host has no such volume, it returns path with its
+// observed links resolved.
+func hostDirectoryOf(storage *state.Storage, volume, path string) string {
+	resolved := state.ResolveObservedLinks(storage, path)
+	if v := storage.Volume(volume); v != nil {
+		return cmp.Or(v.Device, v.Mountpoint, resolved)
+	}
+	return resolved
 }

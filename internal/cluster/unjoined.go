@@ -61,7 +61,10 @@ func (dr *Drift) wasRemovedAsDead(n *Node) bool {
 
 // ReachRemedy returns the remedy for a node whose host can't be checked.
 func (n *Node) ReachRemedy() string {
-	problem := cmp.Or(n.Host.Problem, &state.Problem{})
+	problem := n.Host.Problem
+	if problem == nil {
+		return diag.Remedy(diag.HostUnreachable)
+	}
 	remedy := cmp.Or(problem.Remedy, diag.Remedy(cmp.Or(problem.Code, diag.HostUnreachable)))
 	if problem.Code != diag.HostKeyUnknown {
 		return remedy

@@ -118,6 +118,12 @@ func (s *Storage) Copy(id string) *LocalCopy {
 	return lists.Pointer(s.Copies, func(c *LocalCopy) bool { return c.ID == id })
 }
 
+// IsCopyKnownEmpty reports whether a host's copy of a volume or directory was measured and found empty. s may be nil.
+func IsCopyKnownEmpty(s *Storage, id string) bool {
+	c := s.Copy(id)
+	return c != nil && c.IsEmpty
+}
+
 // LeftBehindNode is the pseudo node name in the ID that LeftBehindSource returns. It marks a host's record of having
 // renamed an outdated copy of a source out of the way.
 const LeftBehindNode = "left.behind"

@@ -69,14 +69,17 @@ func (d *BackupData) memberships() (list []*Membership) {
 	if d.Missing || d.IsLeftBehind {
 		return nil
 	}
-	recorded := cmp.Or(d.Member, &Membership{})
+	label := ""
+	if d.Member != nil {
+		label = d.Member.Label
+	}
 	for _, db := range lists.Filter(d.Databases, func(db Database) bool { return db.Kind == PostgreSQL }) {
 		// A standby has the same instance mark as its primary.
 		instance := lists.Find(d.Instances, func(i Instance) bool {
 			return i.Kind == db.Kind && i.Directory == db.Directory
 		})
 		list = append(list,
-			&Membership{Kind: db.Kind, Service: db.Name, Label: recorded.Label, Role: db.Role, Group: instance.Mark})
+			&Membership{Kind: db.Kind, Service: db.Name, Label: label, Role: db.Role, Group: instance.Mark})
 	}
 	switch db := lists.Find(d.Databases, Database.IsAskedAtBackup); {
 	case d.Member != nil && (d.Member.Kind != "" || len(list) == 0):

@@ -20,6 +20,15 @@ type Owed struct {
 	Reverted []RevertedPart `json:"reverted,omitempty"`
 }
 
+// PendingIn returns what earlier runs have left pending in an observed swarm. A swarm has no Owed if nothing is
+// pending. s must not be nil, because what is pending in an unobserved swarm is unknown.
+func PendingIn(s *Swarm) Owed {
+	if s.Owed == nil {
+		return Owed{}
+	}
+	return *s.Owed
+}
+
 // RevertedPart is a source or an application that was restored from a backup other than the one that a later recovery
 // would choose.
 type RevertedPart struct {

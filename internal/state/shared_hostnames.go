@@ -1,7 +1,6 @@
 package state
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -13,15 +12,18 @@ import (
 // that have not joined yet. That happens with hosts cloned from one template. Like Swarm, it ignores case. A node that
 // is down counts only if its host may still exist.
 func (st *State) IsHostnameShared(hostname string) bool {
-	swarm := cmp.Or(st.Swarm, &Swarm{})
+	var nodes []SwarmNode // Without a manager that answers, only the hosts can be counted.
+	if st.Swarm != nil {
+		nodes = st.Swarm.Nodes
+	}
 	mayExist := func(n *SwarmNode) bool { return !n.Lost() || st.isOnUnobservedHost(n) }
-	count := lists.Count(swarm.Nodes, func(n SwarmNode) bool {
+	count := lists.Count(nodes, func(n SwarmNode) bool {
 		return strings.EqualFold(n.Hostname, hostname) && mayExist(&n)
 	})
 	for i := range st.Hosts {
 		h := &st.Hosts[i]
 		isNodeOfHost := func(n SwarmNode) bool { return h.IsNode(n.ID) && mayExist(&n) }
-		if strings.EqualFold(h.Hostname, hostname) && !slices.ContainsFunc(swarm.Nodes, isNodeOfHost) {
+		if strings.EqualFold(h.Hostname, hostname) && !slices.ContainsFunc(nodes, isNodeOfHost) {
 			count++
 		}
 	}

@@ -168,13 +168,51 @@ func (s *Storage) Volume(name string) *LocalVolume {
 	return nil
 }
 
-// Path returns the observation of a host path, or nil if that path was not checked.
+// Path returns the observation of a host path, or nil if that path was not checked. s may be nil.
 func (s *Storage) Path(path string) *LocalPath {
+	if s == nil {
+		return nil
+	}
 	comparePath := func(p LocalPath, path string) int { return strings.Compare(p.Path, path) }
 	if at, found := slices.BinarySearchFunc(s.Paths, path, comparePath); found {
 		return &s.Paths[at]
 	}
 	return nil
+}
+
+// ObservedPathKind returns the LocalPath.Kind of a host path, or "" if it is unknown. s may be nil.
+func ObservedPathKind(s *Storage, path string) string {
+	if p := s.Path(path); p != nil {
+		return p.Kind
+	}
+	return ""
+}
+
+// ObservedShareServer returns the server of the network share that holds a host path. It returns "" both for a local
+// disk and for a path that was not observed. s may be nil.
+func ObservedShareServer(s *Storage, path string) string {
+	if p := s.Path(path); p != nil {
+		return p.Server
+	}
+	return ""
+}
+
+// ResolveObservedLinks returns a host path with its symbolic links resolved, or unchanged if they were not observed.
+// s may be nil.
+func ResolveObservedLinks(s *Storage, path string) string {
+	if p := s.Path(path); p != nil && p.Real != "" {
+		return p.Real
+	}
+	return path
+}
+
+// ObservedContainers returns the containers that were seen on a host. If s is nil, the host was not observed, and may
+// have containers although the result is empty.
+func ObservedContainers(s *Storage) []LocalContainer {
+	if s == nil {
+		return nil
+	}
+	return s.Containers
 }
 
 // Resolve returns the local image that a task with the given image reference would start from, or nil if the host has

@@ -1,7 +1,6 @@
 package applications
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -47,8 +46,8 @@ func DataDirectories(swarm *state.Swarm, h *state.Host) []DataDirectory {
 func (n *Node) directoriesForMount(m state.DataMount) map[string]state.LocalPath {
 	found := map[string]state.LocalPath{}
 	addPath := func(subject, name string) {
-		p := cmp.Or(n.storage().Path(name), &state.LocalPath{})
-		isDirectory := p.Kind == state.PathDirectory || p.Kind == state.PathEmpty
+		p := n.storage().Path(name)
+		isDirectory := p != nil && (p.Kind == state.PathDirectory || p.Kind == state.PathEmpty)
 		if isDirectory && IsData(name, n.dataRoot()) {
 			found[subject] = *p
 		}

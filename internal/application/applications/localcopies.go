@@ -75,7 +75,11 @@ func (n *Node) localVolumeLocations(source string) (list []CopyLocation) {
 		if isPlain := v.Driver == "local" && v.Type == "" && v.Device == ""; isPlain {
 			p.Directory = v.Mountpoint
 		}
-		if v.Device == "" || n.isLocalDataPath(*cmp.Or(n.storage().Path(v.Device), &state.LocalPath{Path: v.Device})) {
+		device := state.LocalPath{Path: v.Device} // A device that was not observed is judged by its path alone.
+		if observed := n.storage().Path(v.Device); observed != nil {
+			device = *observed
+		}
+		if v.Device == "" || n.isLocalDataPath(device) {
 			list = append(list, p)
 		}
 	}

@@ -105,14 +105,14 @@ func (d *eventDeriver) isFirstDirectory(c Copy, n Node) bool {
 // filesInRecreatedVolume returns Absent if a recreated volume may have lost files that no backup contains. New files in
 // the volume show that the service writes to it. A later backup has only those files, so it does not end the alarm.
 func (d *eventDeriver) filesInRecreatedVolume(c Copy, n Node) state.Presence {
-	files := cmp.Or(n.Directory.Files, &state.DirectoryFiles{})
+	files := n.Directory.Files
 	switch {
 	case c.Fault == state.DirectoryRecreated:
 		return state.Absent
 	case !d.IsVolume, !n.HadNoBackedUpFiles, c.Directory.IsZero(), n.DirectoryCreatedAt.IsZero():
 	case n.Directory.IsUnlisted:
 		return state.Unknown
-	case files.Count > 0 && !files.IsCopied:
+	case files != nil && files.Count > 0 && !files.IsCopied:
 		return state.Absent
 	}
 	return state.Present
