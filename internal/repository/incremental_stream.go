@@ -1,7 +1,6 @@
 package repository
 
 import (
-	"cmp"
 	"context"
 	"io"
 
@@ -26,7 +25,11 @@ func (r *Repository) OpenStream(ctx context.Context, id string, d state.BackupDa
 	}
 	repo := r.resticRepository(o.Snapshot.Repository, password)
 	key := cacheKey{r.opts.URL, r.cluster, id, o.SHA256}
-	streams, err := cmp.Or(r.opts.Cache, new(Cache)).images.getOrLoad(ctx, key, func() (*restic.StreamIndex, bool, error) {
+	cache := r.opts.Cache
+	if cache == nil { // Caching is off, so the index lasts only for this call.
+		cache = new(Cache)
+	}
+	streams, err := cache.images.getOrLoad(ctx, key, func() (*restic.StreamIndex, bool, error) {
 		var folders []string
 		for _, held := range b.Data {
 			if held.Object == o.Name && isStoredAsTarStream(o, held) {

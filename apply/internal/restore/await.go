@@ -100,13 +100,19 @@ func (t *awaitTask) addPendingChecks(ctx context.Context) {
 	if t.Seen.Swarm == nil {
 		return
 	}
-	earlier := cmp.Or(t.PendingChecks, &state.Owed{}).Debts
+	var earlier []state.Debt
+	if t.PendingChecks != nil {
+		earlier = t.PendingChecks.Debts
+	}
 	debts := lists.Filter(t.ServiceChecks(t.Step, nil), func(d state.Debt) bool {
 		return !t.runner.Failures().HasService(d.Name)
 	})
 	for i, d := range debts {
 		debts[i] = lists.Find(append(slices.Clone(earlier), d), func(o state.Debt) bool { return o.ID() == d.ID() })
-		a := cmp.Or(t.Seen.Swarm.Application(d.Name), &state.Application{})
+		a := t.Seen.Swarm.Application(d.Name)
+		if a == nil {
+			continue
+		}
 		for _, v := range lists.Filter(t.Step.Await.Volumes, func(v plan.VolumeAt) bool {
 			return a.MountsVolume(v.Volume)
 		}) {

@@ -189,6 +189,9 @@ func (r *Runner) FailedApplicationsError() error {
 
 // partsAffectedBy returns the parts that would be removed from the run if the step failed.
 func (r *Runner) partsAffectedBy(s plan.Step) Failures {
-	st := state.State{Swarm: cmp.Or(r.LastKnownSwarm, &state.Swarm{}), Repositories: r.Seen.Repositories}
+	st := state.State{Swarm: r.LastKnownSwarm, Repositories: r.Seen.Repositories}
+	if st.Swarm == nil { // No manager has answered yet, so no live service is known.
+		st.Swarm = &state.Swarm{}
+	}
 	return Failures{{Parts: DependentsOf(r.Plan, &st, nil).Affected(PartIDs(s)...)}}
 }

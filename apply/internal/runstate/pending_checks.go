@@ -141,7 +141,8 @@ func (r *Run) plannedChecks() []state.Debt {
 // restart delay.
 func (r *Run) stopsSlowRestartingTask(t state.PlannedTask) bool {
 	return t.IsSlowToReplace() && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.Stop && cmp.Or(r.Seen.Host(s.Node), &state.Host{}).IsNode(t.NodeID)
+		h := r.Seen.Host(s.Node)
+		return s.Kind == plan.Stop && h != nil && h.IsNode(t.NodeID)
 	})
 }
 
@@ -187,10 +188,13 @@ func (r *Run) ServiceChecks(s plan.Step, before []health.Finding) (debts []state
 		slices.ContainsFunc(r.Plan.Hazards, leavesDataUnchecked)
 	names := s.Await.Services
 	if s.Await.All {
+		if r.Seen.Swarm == nil {
+			return nil // The services are unknown. The step adds their checks once a manager answers.
+		}
 		isToRun := func(a state.Application) bool {
 			return a.IsToRun() || health.Service(r.Seen, a.Name).State == health.Stopped
 		}
-		names = lists.Map(lists.Filter(cmp.Or(r.Seen.Swarm, &state.Swarm{}).Applications, isToRun),
+		names = lists.Map(lists.Filter(r.Seen.Swarm.Applications, isToRun),
 			func(a state.Application) string { return a.Name })
 	} else {
 		debt.Since = r.Plan.PlannedAt.Add(-maxClockSkew)
@@ -209,13 +213,16 @@ func (r *Run) ServiceChecks(s plan.Step, before []health.Finding) (debts []state
 // withRestartPolicy adjusts a pending check for a service whose tasks the plan ends, and which the swarm does not
 // replace at once.
 func (r *Run) withRestartPolicy(s plan.Step, debt state.Debt) state.Debt {
-	swarm := cmp.Or(r.Seen.Swarm, &state.Swarm{})
+	var a *state.Application
+	epoch := ""
+	if swarm := r.Seen.Swarm; swarm != nil {
+		a, epoch = swarm.Application(debt.Name), swarm.Epoch
+	}
 	isSlow := slices.Contains(s.Await.SlowToRestart, debt.Name)
-	a := swarm.Application(debt.Name)
 	neverFinishes := a != nil && a.RestartCondition == "" // the condition any restarts a task that exits with 0, too
 	debt.MustStay = isSlow || neverFinishes && r.Plan.MayForce(debt.Name)
 	if isSlow && debt.Since.IsZero() {
-		debt.Since = lineage.BegunAt(cmp.Or(s.Recovery, swarm.Epoch))
+		debt.Since = lineage.BegunAt(cmp.Or(s.Recovery, epoch))
 	}
 	return debt
 }

@@ -336,8 +336,10 @@ const constrainedTasksTimeout = time.Minute
 // recovery. It leaves a constraint to the next plan if the node has yet to join, or if the run has released the cluster
 // lock.
 func (r *Services) RemoveRemainingConstraints(ctx context.Context) error {
-	for _, tie := range cmp.Or(r.Plan.Recovery, &plan.Recovery{}).Ties {
-		r.Constrained = lists.AppendNew(r.Constrained, tie.Service)
+	if r.Plan.Recovery != nil {
+		for _, tie := range r.Plan.Recovery.Ties {
+			r.Constrained = lists.AppendNew(r.Constrained, tie.Service)
+		}
 	}
 	if len(r.Constrained) == 0 || r.Seen.Swarm == nil || !r.Locks.OwnsCluster() {
 		return nil

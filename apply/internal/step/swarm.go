@@ -1,7 +1,6 @@
 package step
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,7 +36,10 @@ func (t *Task) PortRequest() ports.Shape {
 	case document.NodeJoins:
 		s.Availability = t.Step.Join.Availability
 	case document.EngineStarts:
-		s.Role = cmp.Or(t.SwarmNode(t.Step.NodeID), &state.SwarmNode{Role: state.RoleWorker}).Role
+		s.Role = state.RoleWorker // assumed if no manager lists the node
+		if n := t.SwarmNode(t.Step.NodeID); n != nil {
+			s.Role = n.Role
+		}
 	}
 	if change := t.Step.Change; change != nil {
 		s.Availability, s.Labels = change.Availability, change.Labels

@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"cmp"
 	"crypto/sha256"
 	_ "embed" // the style and the script
 	"encoding/base64"
@@ -138,7 +137,10 @@ func (p *page) formatTime(t time.Time) string {
 }
 
 func (p *page) formatBackupTime(id string) string {
-	return p.formatTime(cmp.Or(p.backup(id), &state.Backup{ID: id}).Taken())
+	if b := p.backup(id); b != nil {
+		return p.formatTime(b.Taken())
+	}
+	return p.formatTime(state.Backup{ID: id}.Taken()) // The ID of an unlisted backup still contains its time.
 }
 
 // pageURL returns the relative URL of a page. parameters alternates the names and values of the query.

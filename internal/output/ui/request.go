@@ -63,8 +63,10 @@ func (r *request) respondError(code int, err error) {
 func (r *request) servePlace(name string) {
 	at := Place{r.queryValue("backup"), r.queryValue("source"),
 		strings.TrimPrefix(path.Clean("/"+r.queryValue("path")), "/")}
-	b := cmp.Or(r.page.backup(at.Backup), &state.Backup{})
-	d := b.Source(at.Source)
+	var d *state.BackupData
+	if b := r.page.backup(at.Backup); b != nil {
+		d = b.Source(at.Source)
+	}
 	if d == nil || !hasFiles(*d) {
 		r.respondError(http.StatusNotFound, fmt.Errorf("backup %q does not exist, or has no files of %q", at.Backup,
 			at.Source))

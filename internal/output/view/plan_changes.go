@@ -40,9 +40,10 @@ func (v planView) changes() layout.Document {
 // swarmChanges returns the diff entries for the swarm as a whole: its creation, its recovery or a move.
 func (v planView) swarmChanges() (diff layout.Diff) {
 	swarm := blockName("swarm", v.Cluster)
-	switch r := cmp.Or(v.Recovery, &plan.Recovery{}); {
+	switch r := v.Recovery; {
 	case v.Creates():
 		diff = append(diff, changeOf(layout.Add, swarm, "created on "+v.Steps[0].Node))
+	case r == nil:
 	case r.Rung == plan.RungForce:
 		note := fmt.Sprintf("rebuilt from the state of %s (%s)", r.Node, r.Address)
 		diff = append(diff, changeOf(layout.Update, swarm, note))
@@ -83,7 +84,10 @@ func stepChanges(step plan.Step) (diff layout.Diff) {
 	case step.Prune != nil:
 		return deletedBackups(step)
 	case step.Settings != nil:
-		old := cmp.Or(step.OldSettings, &document.SwarmChange{})
+		old := step.OldSettings
+		if old == nil { // The plan of an earlier release has no old values, so only the new ones are shown.
+			old = &document.SwarmChange{}
+		}
 		add(layout.Update, "swarm settings", "", settingAttributes(old, step.Settings)...)
 	case step.Kind == plan.PutSchedule && step.Schedule != nil:
 		add(layout.Add, blockName("schedule", step.Schedule.Backup), "installed or updated on "+step.Node,

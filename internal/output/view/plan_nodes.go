@@ -1,7 +1,6 @@
 package view
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -103,7 +102,10 @@ func nodeChange(steps []plan.Step) layout.Change {
 // nodeAttributes returns the diff attributes for a node's availability and labels. old is nil for a new node, and in
 // the plan of an earlier release.
 func nodeAttributes(old, next *document.NodeChange) (list []layout.Attribute) {
-	before := cmp.Or(old, &document.NodeChange{})
+	var oldLabels map[string]string
+	if old != nil {
+		oldLabels = old.Labels
+	}
 	if next.Availability != "" {
 		list = append(list, attribute("availability", strconv.Quote(next.Availability)))
 		if old != nil {
@@ -120,9 +122,9 @@ func nodeAttributes(old, next *document.NodeChange) (list []layout.Attribute) {
 		return "null"
 	}
 	var all []string
-	for _, key := range lists.Set(slices.AppendSeq(slices.Collect(maps.Keys(before.Labels)), maps.Keys(next.Labels))) {
-		was, is := value(before.Labels, key), value(next.Labels, key)
-		isSame := was == is && before.Labels[key] == next.Labels[key] // two masked values may differ
+	for _, key := range lists.Set(slices.AppendSeq(slices.Collect(maps.Keys(oldLabels)), maps.Keys(next.Labels))) {
+		was, is := value(oldLabels, key), value(next.Labels, key)
+		isSame := was == is && oldLabels[key] == next.Labels[key] // two masked values may differ
 		switch isTemporary := key == state.MovesLabel || key == state.RebalanceLabel; {
 		case isTemporary || isSame:
 		case old == nil:

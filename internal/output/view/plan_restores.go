@@ -19,7 +19,10 @@ func (v planView) restoreSections() (sections layout.Document) {
 		if s.Objects != nil {
 			return s.Objects.Backup
 		}
-		return cmp.Or(s.DataRestore, &document.DataRestore{}).Backup
+		if s.DataRestore != nil {
+			return s.DataRestore.Backup
+		}
+		return ""
 	}
 	for _, steps := range words.Alike(v.Steps, backupOf) {
 		heading := "Restored from backup " + backupOf(steps[0])

@@ -101,8 +101,11 @@ func (v planView) stepDetails(step plan.Step) []layout.Block {
 	runs := func(label, command string) {
 		details = append(details, layout.Paragraph{Text: commandText(label, command)})
 	}
-	data := cmp.Or(step.Data, &plan.DataWork{})
-	for _, c := range slices.Concat(data.Commands, step.DrillCommands) {
+	commands := step.DrillCommands
+	if step.Data != nil {
+		commands = slices.Concat(step.Data.Commands, commands)
+	}
+	for _, c := range commands {
 		place := c.Node
 		if c.Service != "" {
 			place += " in " + c.Service
@@ -244,7 +247,15 @@ func (v planView) shortAction(step plan.Step) string {
 
 // dataAction is shortAction for the steps on applications and their data.
 func dataAction(step plan.Step) string {
-	data, restore := cmp.Or(step.Data, &plan.DataWork{}), cmp.Or(step.DataRestore, &document.DataRestore{})
+	// A step has only the fields that apply to its kind.
+	var data plan.DataWork
+	if step.Data != nil {
+		data = *step.Data
+	}
+	var restore document.DataRestore
+	if step.DataRestore != nil {
+		restore = *step.DataRestore
+	}
 	services := slices.Concat(data.Services, restore.Services)
 	containers := lists.Map(step.Containers, func(c document.ContainerWork) string { return c.Name })
 	switch {

@@ -67,7 +67,10 @@ func newLossPredictor(in plan.Input, here string) *lossPredictor {
 	s.sources = s.cluster.Sources.Protections(s.needs)
 	for _, h := range in.State.Hosts {
 		for _, installed := range h.Schedules {
-			setting := cmp.Or(installed.Protection, &state.Protection{}).Setting(protection.Schedule)
+			if installed.Protection == nil { // The interval is unknown.
+				continue
+			}
+			setting := installed.Protection.Setting(protection.Schedule)
 			isActive := installed.Cluster == in.State.Cluster && installed.Timer == "active"
 			if isActive && setting != nil && len(setting.Amounts) > 0 {
 				s.backupIntervals[installed.Backup] = -setting.Amounts[0]
@@ -150,7 +153,10 @@ func (s *lossPredictor) simulateLoss(kind document.LossKind, name string, nodes 
 // the IDs of the lost sources whose data survives on other members.
 func (s *lossPredictor) recordReplicatedStores(l *document.Loss) (replicated []string) {
 	b := s.cluster.History.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() && len(b.Data) > 0 })
-	for _, store := range lists.Filter(cmp.Or(b, &state.Backup{}).ReplicatedStores(), state.ReplicatedStore.IsShown) {
+	if b == nil {
+		return nil
+	}
+	for _, store := range lists.Filter(b.ReplicatedStores(), state.ReplicatedStore.IsShown) {
 		staying := state.ReplicatedStore(lists.Filter(store, func(d *state.BackupData) bool {
 			n := s.cluster.Membership.Successor(d.Node, d.NodeID)
 			return n != nil && n.Entry != nil && !n.Entry.Down() && !slices.Contains(l.Nodes, n.Declared.Name)
@@ -226,12 +232,12 @@ func (s *lossPredictor) withoutRepositoriesOn(nodes []string) *state.State {
 	st.Repositories = lists.Map(st.Repositories, func(r state.Repository) state.Repository {
 		at, err := url.Parse(r.URL)
 		isOn := func(name string) bool {
-			h, server := cmp.Or(st.Host(name), &state.Host{}), s.repositoryServer(at)
+			h, server := st.Host(name), s.repositoryServer(at)
 			declared := lists.Find(s.in.Config.Nodes, func(n schema.Node) bool { return n.Name == name })
 			if slices.Contains([]string{"", "localhost", "127.0.0.1", "::1"}, server) {
 				return name == s.localNode
 			}
-			return slices.Contains([]string{h.Address, h.Hostname, declared.Connection.SSH.Host}, server)
+			return server == declared.Connection.SSH.Host || h != nil && (server == h.Address || server == h.Hostname)
 		}
 		if r.Lock = nil; err == nil && slices.ContainsFunc(nodes, isOn) {
 			return state.Repository{Name: r.Name, URL: r.URL, Looked: state.Absent, Problem: repositoryLostWithHost}
@@ -248,9 +254,12 @@ func (s *lossPredictor) repositoryServer(repository *url.URL) string {
 	case "sftp":
 		return repository.Hostname()
 	case "file":
-		storage := cmp.Or(cmp.Or(s.in.State.Host(s.localNode), &state.Host{}).Storage, &state.Storage{})
+		local := s.in.State.Host(s.localNode)
+		if local == nil { // requeen runs on a machine that is not a node.
+			return ""
+		}
 		// Server has the form "KIND SERVER:PATH" or "KIND //SERVER/PATH".
-		_, share, _ := strings.Cut(cmp.Or(storage.Path(repository.Path), &state.LocalPath{}).Server, " ")
+		_, share, _ := strings.Cut(state.ObservedShareServer(local.Storage, repository.Path), " ")
 		if end := strings.IndexAny(strings.TrimPrefix(share, "//"), ":/"); end > 0 {
 			return strings.TrimPrefix(share, "//")[:end]
 		}

@@ -133,7 +133,11 @@ func (s *lossPredictor) planInputAfterLoss(l scenario) plan.Input {
 		block.Connection.None = false
 		cfg.Nodes = append(slices.DeleteFunc(cfg.Nodes, func(n schema.Node) bool { return n.Name == block.Name }), block)
 		st.Hosts = slices.DeleteFunc(st.Hosts, func(h state.Host) bool { return h.Name == block.Name })
-		st.Hosts = append(st.Hosts, simulatedEmptyHost(block, cmp.Or(like, &cluster.Node{}).Host))
+		var model state.Host // If no host answers, the properties of the new one stay unknown.
+		if like != nil {
+			model = like.Host
+		}
+		st.Hosts = append(st.Hosts, simulatedEmptyHost(block, model))
 	}
 	if st.Swarm = l.world.Swarm(); l.Swarm != document.SwarmWorks {
 		s.simulateLostQuorum(st)

@@ -107,8 +107,12 @@ func (j *judge) lastProbedSafety(b schema.Backup, url string) *state.Safety {
 	if h == nil || h.Looked != state.Present {
 		return unknownSafety("the schedule's host could not be checked")
 	}
-	installed := cmp.Or(h.Schedule(j.in.Config.Cluster.Name, b.Name), &state.HostSchedule{})
-	s, found := installed.Safety[SafetyKey(url)]
+	var s state.Safety
+	found := false
+	installed := h.Schedule(j.in.Config.Cluster.Name, b.Name)
+	if installed != nil {
+		s, found = installed.Safety[SafetyKey(url)]
+	}
 	if !found || installed.Damage != "" {
 		return unknownSafety("the schedule has not tested its key yet")
 	}

@@ -192,7 +192,10 @@ type missingData struct {
 func (w *World) missingDataAfterPlan(
 	p *document.Plan, ends map[string]*finalServiceState, homes []state.DataHome, assumeBestCase bool,
 ) map[string]missingData {
-	swarm := *cmp.Or(w.cluster.Observed.Swarm, &state.Swarm{ID: cmp.Or(p.SwarmID, w.cluster.Membership.Identity.ID, "expected")})
+	swarm := state.Swarm{ID: cmp.Or(p.SwarmID, w.cluster.Membership.Identity.ID, "expected")}
+	if observed := w.cluster.Observed.Swarm; observed != nil {
+		swarm = *observed
+	}
 	swarm.Homes, swarm.Nodes, swarm.Owed = homes, nil, &state.Owed{GivenUp: p.GivenUp}
 	newIDs := map[string]string{}
 	for _, n := range lists.Filter(w.nodes, func(n *Node) bool { return !n.isGone }) {

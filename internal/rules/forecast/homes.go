@@ -205,8 +205,8 @@ func (r *Result) describeDataCopies() string {
 			subject += " of " + id
 		}
 		for _, n := range slices.Concat(r.Homes, r.Strays) {
-			c := cmp.Or(n.observedStorage().Copy(id), &state.LocalCopy{})
-			if isMeasured := c.IsEmpty || !c.ChangedAt.IsZero(); isMeasured && !n.isLost {
+			c := n.observedStorage().Copy(id)
+			if isMeasured := c != nil && (c.IsEmpty || !c.ChangedAt.IsZero()); isMeasured && !n.isLost {
 				each = append(each, subject+" on "+n.Name+" "+c.Words()+".")
 			}
 		}
@@ -269,8 +269,12 @@ func (r *Result) moveDataRemedy() string {
 	w, home := r.service.world, r.Homes[0]
 	isBackedUp := func(id string) bool {
 		c := w.newestBackupOf(locationFromSourceID(id), home.ID)
-		changedAt := cmp.Or(home.observedStorage().Copy(id), &state.LocalCopy{}).ChangedAt
-		return c != nil && c.Backup.ID == r.Backup && c.Held.AwayOn != "" && !changedAt.After(c.Backup.TakenAt)
+		if c == nil || c.Backup.ID != r.Backup || c.Held.AwayOn == "" {
+			return false
+		}
+		// The service had already left when the backup was made, so only a measured later write counts against it.
+		measured := home.observedStorage().Copy(id)
+		return measured == nil || !measured.ChangedAt.After(c.Backup.TakenAt)
 	}
 	bring := "To bring its data to " + words.Some(nodeNames(r.Strays))
 	if lists.Count(r.Data, isBackedUp) < len(r.Data) {

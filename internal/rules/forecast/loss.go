@@ -1,7 +1,6 @@
 package forecast
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/requeen/requeen/internal/base/lists"
@@ -137,7 +136,10 @@ func (s *service) simulatedTasks() (list []state.PlannedTask) {
 		if len(withData) > 0 {
 			able = withData
 		}
-		planned := state.PlannedTask{Slot: t.slot, FormerNodeID: cmp.Or(t.lastNode, &Node{}).ID}
+		planned := state.PlannedTask{Slot: t.slot}
+		if t.lastNode != nil {
+			planned.FormerNodeID = t.lastNode.ID
+		}
 		if len(able) > 0 {
 			planned = state.PlannedTask{Slot: t.slot, NodeID: able[i%len(able)].idInSimulatedSwarm(), Running: true,
 				Restart: t.limit}

@@ -219,7 +219,11 @@ func (r *Result) addAffectedData(tasks []*task) {
 	for _, t := range tasks {
 		d := s.dataOf(t)
 		if !r.HasData {
-			r.HasData = len(d.locations) > 0 || d.homeNode == nil && len(s.dataLocations(t.slot, cmp.Or(t.lastNode, &Node{}))) > 0
+			node := t.lastNode
+			if node == nil { // The mounts are then judged for a node about which nothing is known.
+				node = &Node{}
+			}
+			r.HasData = len(d.locations) > 0 || d.homeNode == nil && len(s.dataLocations(t.slot, node)) > 0
 		}
 		for _, p := range d.locations {
 			isLackingOn := func(n *Node) bool { return slices.Contains(s.dataMissingOn(t, n), p) }
@@ -444,7 +448,10 @@ func restoredSourceIDs(list []restoreStep) []string {
 // LostContainers returns a result for each standalone container that, according to the newest full backup, ran on a
 // node that is now lost. It ignores nodes that the swarm no longer lists.
 func (w *World) LostContainers() (list []Result) {
-	b := cmp.Or(w.cluster.History.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() }), &state.Backup{})
+	b := w.cluster.History.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() })
+	if b == nil {
+		return nil
+	}
 	for _, c := range b.Containers {
 		home := w.nodesByID[c.NodeID]
 		if home == nil || !home.isLost || !c.Running {

@@ -120,7 +120,10 @@ func (s *service) newTask(p state.PlannedTask, n *Node) *task {
 		t.runningTaskID = p.ID
 	}
 	if p.Outdated {
-		t.reserved = *cmp.Or(p.Reserved, &state.Resources{})
+		t.reserved = state.Resources{}
+		if p.Reserved != nil { // It is nil if the earlier spec reserves nothing.
+			t.reserved = *p.Reserved
+		}
 	}
 	if n != nil {
 		t.candidateNodes[n] = true

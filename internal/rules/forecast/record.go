@@ -65,7 +65,10 @@ func recordLabelsInBackup(st *state.State, r *document.Recovery) map[string]stri
 		return nil
 	}
 	b := lists.Find(st.Repository(r.Repository).Backups, func(b state.Backup) bool { return b.ID == r.Backup })
-	return cmp.Or(b.Opening.Content(), &state.Store{}).RecordLabels
+	if store := b.Opening.Content(); store != nil {
+		return store.RecordLabels
+	}
+	return nil
 }
 
 // hostsWithUnmeasuredCopies returns the names of the hosts whose copies of a source affect the health check after a

@@ -98,12 +98,15 @@ func (w *World) addJoinedNode(name, hostname, role string, described *state.Node
 // simulateNodeUpdate sets a node's labels and availability as a step does. In a recovery, the values that are not
 // declared come from the host's old node entry.
 func (w *World) simulateNodeUpdate(s document.Step, n *Node) {
-	change := cmp.Or(s.Change, &document.NodeChange{})
+	change := s.Change
 	if old := w.nodesByID[s.Entry]; s.Join != nil {
 		change = &document.NodeChange{Labels: s.Join.Labels, Availability: s.Join.Availability}
 		if old != nil {
 			n.Labels, n.Availability = old.Labels, old.Availability
 		}
+	}
+	if change == nil {
+		return
 	}
 	n.Availability = cmp.Or(change.Availability, n.Availability)
 	if change.Labels != nil {
@@ -121,7 +124,10 @@ func (w *World) simulateLeave(s document.Step, n *Node) {
 	}
 	w.adoptNameFromBackup(n)
 	b := w.cluster.History.NewestBackup(func(b *state.Backup) bool { return !b.IsPartial() && len(b.Containers) > 0 })
-	for _, c := range cmp.Or(b, &state.Backup{}).Containers {
+	if b == nil {
+		return
+	}
+	for _, c := range b.Containers {
 		if c.NodeID == n.ID && c.Running {
 			w.recordContainerForecast(document.Forecast{
 				Name:        c.Name,
@@ -153,7 +159,7 @@ func (w *World) simulateEngineRestart(n *Node) {
 		s.restartTasksOn(n)
 	}
 	w.scheduleOnFreedCapacity()
-	for _, c := range cmp.Or(n.observedStorage(), &state.Storage{}).Containers {
+	for _, c := range state.ObservedContainers(n.observedStorage()) {
 		if c.IsStandalone() && c.Running {
 			w.recordContainerForecast(document.Forecast{
 				Name:        c.Name,
@@ -328,7 +334,7 @@ func (w *World) simulateContainerStep(s document.Step) {
 	for _, c := range s.Containers {
 		f := document.Forecast{Name: c.Name, Application: c.Name, Outcome: document.Restored, After: []string{s.Node}}
 		var mounts []state.DataMount
-		if now := cmp.Or(d.Host.Storage, &state.Storage{}).Container(c.Name); now != nil {
+		if now := d.Host.Storage.Container(c.Name); now != nil {
 			f.Application, mounts = now.Application(), now.Mounts
 			if now.Running {
 				f.Before = []string{s.Node}

@@ -12,7 +12,7 @@ import (
 // containerFindings returns a finding for each standalone container that a host lists or that has a pending check.
 func (j *judge) containerFindings() (list []Finding) {
 	for _, h := range j.st.Hosts {
-		for _, c := range cmp.Or(h.Storage, &state.Storage{}).Containers {
+		for _, c := range state.ObservedContainers(h.Storage) {
 			if c.IsStandalone() && j.pendingChecks[state.ContainerID(c.Name, h.Name)] == nil {
 				list = append(list, Container(h.Name, c))
 			}

@@ -13,9 +13,11 @@ import (
 // relaxes a check that an earlier run left pending, except that a restore redefines the number of replicas and the
 // location of the data.
 func Merge(record *state.Owed, more state.Owed) state.Owed {
-	record = cmp.Or(record, &state.Owed{})
-	all := state.Owed{Debts: slices.Clone(record.Debts), GivenUp: lists.Set(slices.Concat(record.GivenUp, more.GivenUp))}
-	all.Reverted = slices.Clone(record.Reverted)
+	var all state.Owed
+	if record != nil {
+		all = state.Owed{Debts: slices.Clone(record.Debts), GivenUp: record.GivenUp, Reverted: slices.Clone(record.Reverted)}
+	}
+	all.GivenUp = lists.Set(slices.Concat(all.GivenUp, more.GivenUp))
 	for _, next := range more.Reverted {
 		isEarlier := func(old state.RevertedPart) bool { return old.ID == next.ID }
 		if old := lists.Find(all.Reverted, isEarlier); old.From == next.From && old.OutdatedAt.Equal(next.OutdatedAt) {

@@ -95,7 +95,8 @@ func passesPendingCheck(f Finding, a *state.Application, debt *state.Debt) bool 
 // describeStopByRun returns why a requeen run keeps a service stopped, and how to continue that run. Both results are
 // "" if no run does.
 func (j *judge) describeStopByRun(a *state.Application) (cause, remedy string) {
-	s := cmp.Or(j.swarm.Service(a.Name), &state.ServiceScale{})
+	s := j.swarm.Service(a.Name)
+	hasSavedScale := s != nil && (s.Scale != "" && s.Scale != "0" || s.FormerScale != "")
 	isKeptAway := a.Mode == state.ModeReplicated && a.Replicas == 0 || slices.Contains(a.Constraints, state.ScaleConstraint)
 	isMoveUndecided := j.swarm.Move.IsOpen() && !j.swarm.Move.IsDecided()
 	isMoving := isMoveUndecided && slices.ContainsFunc(j.swarm.Move.Stopped(), func(m state.MovedService) bool {
@@ -109,7 +110,7 @@ func (j *judge) describeStopByRun(a *state.Application) (cause, remedy string) {
 		return "", ""
 	case j.waitsForRestore(a):
 		return "it is waiting for an unfinished restore", "To continue: requeen apply"
-	case s.Scale != "" && s.Scale != "0" || s.FormerScale != "":
+	case hasSavedScale:
 		return "an interrupted run has left it at 0 replicas", "To start it again: requeen apply"
 	}
 	return "", ""

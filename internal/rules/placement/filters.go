@@ -1,7 +1,6 @@
 package placement
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -36,7 +35,9 @@ func NodeOf(d *state.NodeDescription) *Node {
 	}
 	var engine *api.EngineDescription // if this stays nil, the plugin filter accepts the node
 	for kind, names := range d.Plugins {
-		engine = cmp.Or(engine, &api.EngineDescription{})
+		if engine == nil {
+			engine = &api.EngineDescription{}
+		}
 		for _, name := range names {
 			engine.Plugins = append(engine.Plugins, api.PluginDescription{Type: kind, Name: name})
 		}

@@ -59,7 +59,10 @@ func Of(p *document.Plan) Effects {
 		Losses: lossesOf(p)}
 	e.Interruptions, e.Deletions = interruptionsOf(p), prunedBackups(p.Steps...)
 	if e.Backup != "" {
-		e.BackupsAsOf = cmp.Or(cmp.Or(p.Request, &document.Request{}).BackupsAsOf, p.PlannedAt)
+		e.BackupsAsOf = p.PlannedAt
+		if p.Request != nil {
+			e.BackupsAsOf = cmp.Or(p.Request.BackupsAsOf, p.PlannedAt)
+		}
 	}
 	for _, f := range p.Applications {
 		if repeatsExistingProblem(p, f) || len(e.Changes) == 0 {
@@ -93,10 +96,20 @@ func repeatsExistingProblem(p *document.Plan, f document.Forecast) bool {
 // firstRestoredBackupID returns the ID of the first backup from which the plan restores anything, or "" if it restores
 // nothing.
 func firstRestoredBackupID(p *document.Plan) string {
-	ids := []string{cmp.Or(p.Recovery, &document.Recovery{}).Backup, cmp.Or(p.Rollback, &document.Rollback{}).Backup}
+	var ids []string
+	if p.Recovery != nil {
+		ids = append(ids, p.Recovery.Backup)
+	}
+	if p.Rollback != nil {
+		ids = append(ids, p.Rollback.Backup)
+	}
 	for _, s := range p.Steps {
-		ids = append(ids, cmp.Or(s.DataRestore, &document.DataRestore{}).Backup,
-			cmp.Or(s.Objects, &document.ObjectsBack{}).Backup)
+		if s.DataRestore != nil {
+			ids = append(ids, s.DataRestore.Backup)
+		}
+		if s.Objects != nil {
+			ids = append(ids, s.Objects.Backup)
+		}
 		ids = append(ids, lists.Map(s.Containers, func(c document.ContainerWork) string { return c.Backup })...)
 	}
 	return cmp.Or(ids...)
@@ -117,7 +130,11 @@ func requiredApprovalCodes(p *document.Plan) (codes []string) {
 // lossesOf returns a clause for each source that the plan gives up, and for each service that it removes or may not
 // bring back.
 func lossesOf(p *document.Plan) (losses []string) {
-	for _, id := range slices.Concat(p.GivenUp, cmp.Or(p.Move, &document.Move{}).Losses) {
+	givenUp := p.GivenUp
+	if p.Move != nil {
+		givenUp = slices.Concat(givenUp, p.Move.Losses)
+	}
+	for _, id := range givenUp {
 		losses = append(losses, "gives up "+id)
 	}
 	for _, name := range p.RemovedServices {

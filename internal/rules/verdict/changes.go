@@ -141,7 +141,10 @@ type backupsByID map[string]*state.Backup
 // copyIn returns the copy of a source in the backup with the given ID. The result's BackupData is nil if the backup is
 // unknown or lacks the source.
 func (all backupsByID) copyIn(id, source string) pastCopy {
-	b := cmp.Or(all[id], &state.Backup{ID: id})
+	b := all[id]
+	if b == nil {
+		return pastCopy{backup: &state.Backup{ID: id}}
+	}
 	return pastCopy{b.Source(source), b}
 }
 

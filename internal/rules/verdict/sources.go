@@ -128,10 +128,16 @@ func (j *judge) hasNewData(s source) bool {
 	return s.live != nil && (j.Cluster.Homes.IsNewlyAccepted(s.live) || j.Cluster.Homes.WasRedeployedWithNewData(s.live))
 }
 
+// hadNoSpaceFor reports whether backup b records that its repository had no space for a source.
+func hadNoSpaceFor(b *state.Backup, source string) bool {
+	d := b.Source(source)
+	return d != nil && d.NoRoomIn != ""
+}
+
 // isDisposable reports whether a source's flaws can be ignored because its data is disposable. The result is false if
 // the repository has damaged the copy or had no space for it, since that always matters.
 func (j *judge) isDisposable(n *cluster.Need, s source) bool {
-	if n.Newest != nil && (n.Newest.IsDamaged(s.id) || cmp.Or(n.Newest.Source(s.id), &state.BackupData{}).NoRoomIn != "") {
+	if n.Newest != nil && (n.Newest.IsDamaged(s.id) || hadNoSpaceFor(n.Newest, s.id)) {
 		return false
 	}
 	return j.Cluster.Durability.IsDisposable(s.id)
@@ -179,7 +185,7 @@ func (j *judge) addMissingSourceFlaw(n *cluster.Need, s source) {
 		}
 	case s.elsewhere != "":
 		f.cause, f.remedy = sourcesPlaceholder+" is not in use any more. "+s.elsewhere, diag.Remedy(diag.DataNotFresh)
-	case cmp.Or(n.Newest.Source(s.id), &state.BackupData{}).NoRoomIn != "":
+	case hadNoSpaceFor(n.Newest, s.id):
 		full := n.Newest.Source(s.id).NoRoomIn
 		f.cause = fmt.Sprintf("repository %q had no space for %s", full, sourcesPlaceholder)
 		f.remedy = "Free space in that repository. Then: requeen apply -backup"
@@ -205,8 +211,10 @@ func (j *judge) addMissingSourceFlaw(n *cluster.Need, s source) {
 
 // isSourceGone reports whether a source is known to be missing or empty at the place from which it was backed up.
 func (j *judge) isSourceGone(s source) bool {
-	if held := cmp.Or(s.good, &state.Backup{}).Source(s.id); held != nil && held.Image != nil {
-		return j.Cluster.Locator.Presence(s.good, *held) == state.Absent
+	if s.good != nil {
+		if held := s.good.Source(s.id); held != nil && held.Image != nil {
+			return j.Cluster.Locator.Presence(s.good, *held) == state.Absent
+		}
 	}
 	if s.live == nil || s.live.Kind != state.DataVolume && s.live.Kind != state.DataDirectory {
 		return false
@@ -309,7 +317,15 @@ func (j *judge) lastGoodBackupID(s source) string {
 		isComparable := b.Backup == s.newest.Backup || cannotStart
 		return isComparable && b.TakenAt.Before(s.newest.TakenAt) && b.Grade(s.id).IsGood()
 	})
-	return cmp.Or(found, s.good, &state.Backup{ID: "latest"}).ID
+	return backupIDOrLatest(cmp.Or(found, s.good))
+}
+
+// backupIDOrLatest returns the value of -restore that selects b, or "latest" if b is nil.
+func backupIDOrLatest(b *state.Backup) string {
+	if b == nil {
+		return "latest"
+	}
+	return b.ID
 }
 
 // shrunkPathIDs returns the paths in a shared directory that have lost their files, as a value for the -only flag.
@@ -322,7 +338,10 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 	part := cmp.Or(shrunkPathIDs(d), d.ID())
 	if before := j.copyIn(from, d.ID()); before.BackupData != nil && d.Application != "" {
 		was, _ := before.backup.ImageChange(*before.BackupData, func(name string) string {
-			return cmp.Or(j.Cluster.Workloads.Application(name), &state.Application{Image: n.Newest.ImageOf(name)}).Image
+			if live := j.Cluster.Workloads.Application(name); live != nil {
+				return live.Image
+			}
+			return n.Newest.ImageOf(name)
 		})
 		if was != "" { // the old files need the old image
 			part = "application." + d.Application
@@ -337,7 +356,7 @@ func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string)
 	if d.Replaces != "" && d.Replaces != d.ID() {
 		good := j.Cluster.DueBackups.NewestSoundBackup(n, j.Now, func(b *state.Backup) bool { return b.HoldsWhole(d.Replaces) })
 		restore = "If that is a mistake, mount " + d.Replaces + " again. If it is gone: " +
-			j.restoreCommand(cmp.Or(good, &state.Backup{ID: "latest"}).ID, d.Replaces)
+			j.restoreCommand(backupIDOrLatest(good), d.Replaces)
 	}
 	if advice := state.DisposableAdvice(d.ID()); advice != "" && len(d.OtherApplications)+len(d.Instances) == 0 {
 		restore += ". " + advice

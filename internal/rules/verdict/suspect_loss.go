@@ -177,8 +177,11 @@ func (h copyHistory) detectRowLoss(
 // LostTableNames returns the names of the tables whose lost rows make copy d suspect. The names come from the earlier
 // copy, which may be nil or lack them.
 func LostTableNames(d *state.BackupData, earlier *state.BackupData) []string {
+	if earlier == nil {
+		return nil
+	}
 	marks := d.LostTables
-	for _, was := range cmp.Or(earlier, &state.BackupData{}).Contents {
+	for _, was := range earlier.Contents {
 		if now := d.ContentsLike(was); now != nil && len(d.LostTables) == 0 {
 			marks = slices.Concat(marks, lists.Map(Drops(was, *now), func(o Drop) string { return o.Was.Mark }))
 		}
@@ -187,7 +190,10 @@ func LostTableNames(d *state.BackupData, earlier *state.BackupData) []string {
 }
 
 func tableNames(d *state.BackupData, marks []string) (names []string) {
-	for _, c := range cmp.Or(d, &state.BackupData{}).Contents {
+	if d == nil {
+		return nil
+	}
+	for _, c := range d.Contents {
 		for _, t := range lists.Filter(c.Tables, func(t state.Table) bool { return slices.Contains(marks, t.Mark) }) {
 			names = append(names, t.Name)
 		}

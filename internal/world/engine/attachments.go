@@ -39,7 +39,10 @@ func Attachments(objects *swarmobjects.Objects, containers map[string]Definition
 		asked, _ := containers[id].toCreateRequest(nil) // An unreadable definition yields no endpoints.
 		for _, key := range slices.Sorted(maps.Keys(asked.endpoints)) {
 			if e := asked.endpoints[key]; container.NetworkMode(key).IsUserDefined() {
-				fixed := cmp.Or(e.IPAMConfig, &network.EndpointIPAMConfig{})
+				var ipv4, ipv6 string // the fixed addresses, if any
+				if e.IPAMConfig != nil {
+					ipv4, ipv6 = e.IPAMConfig.IPv4Address, e.IPAMConfig.IPv6Address
+				}
 				hasName := func(n network.Summary) bool { return n.Name == key }
 				all = append(all, state.Attachment{
 					Name:        name,
@@ -47,8 +50,8 @@ func Attachments(objects *swarmobjects.Objects, containers map[string]Definition
 					Application: cmp.Or(asked.config.Labels[state.ProjectLabel], name),
 					Network:     cmp.Or(objects.NetworkName(key), key),
 					Aliases:     e.Aliases,
-					IPv4:        fixed.IPv4Address,
-					IPv6:        fixed.IPv6Address,
+					IPv4:        ipv4,
+					IPv6:        ipv6,
 					Local:       slices.ContainsFunc(containers[id].Networks, hasName),
 				})
 			}

@@ -109,11 +109,11 @@ func writableMounts(all []mount.Mount) (list []WritableMount) {
 		isNamedVolume := m.Type == mount.TypeVolume && m.Source != ""
 		isDataBind := m.Type == mount.TypeBind && applications.IsData(path.Clean(m.Source), "")
 		if isData := isNamedVolume || isDataBind; isData && !m.ReadOnly {
-			list = append(list, WritableMount{
-				Source:  m.Source,
-				Subpath: cmp.Or(m.VolumeOptions, &mount.VolumeOptions{}).Subpath,
-				Target:  m.Target,
-			})
+			writable := WritableMount{Source: m.Source, Target: m.Target}
+			if m.VolumeOptions != nil {
+				writable.Subpath = m.VolumeOptions.Subpath
+			}
+			list = append(list, writable)
 		}
 	}
 	return list

@@ -40,7 +40,10 @@ func (c *Client) addVolumeSubpaths(ctx context.Context, list []state.LocalContai
 		if err != nil {
 			return err
 		}
-		for _, m := range cmp.Or(found, &container.HostConfig{}).Mounts {
+		if found == nil { // The container was removed after it was listed.
+			continue
+		}
+		for _, m := range found.Mounts {
 			isOpen := func(own state.DataMount) bool {
 				return own.Source == m.Source && own.ReadOnly == m.ReadOnly && own.Subpath == ""
 			}

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -144,10 +143,14 @@ func (p *Planner) applicationsOwningPart(n *cluster.Need, part string) []string 
 	if live != nil && live.Layout != nil && held != nil && !slices.Equal(live.Layout.Nested, held.NestedPaths()) {
 		return nil // A recovery can't combine copies that divide the directory differently.
 	}
-	source := cmp.Or(live, &cluster.Source{Users: cluster.Users{Applications: []string{held.Application}}})
-	owners := slices.Clone(source.Applications)
-	for _, path := range source.Owned {
-		owners = append(owners, path.Applications...)
+	var owners []string
+	if live == nil { // The source does not exist yet, so only the backup names its owner.
+		owners = []string{held.Application}
+	} else {
+		owners = slices.Clone(live.Applications)
+		for _, path := range live.Owned {
+			owners = append(owners, path.Applications...)
+		}
 	}
 	return lists.Filter(owners, func(name string) bool { return name != "" && state.Includes(n.Block.Included(), name) })
 }

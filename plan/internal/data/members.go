@@ -136,7 +136,10 @@ func (p *Planner) replicatedStoresOf(r revertedSource) []state.ReplicatedStore {
 	newer := p.Cluster.History.NewestBackup(func(b *state.Backup) bool {
 		return b.ID > r.backup.ID && b.ReplicatedStoreOf(r.id) != nil
 	})
-	for _, later := range cmp.Or(newer, &state.Backup{}).ReplicatedStoresOf(r.id) {
+	if newer == nil {
+		return stores
+	}
+	for _, later := range newer.ReplicatedStoresOf(r.id) {
 		at := slices.IndexFunc(stores, func(s state.ReplicatedStore) bool { return s.Kind() == later.Kind() })
 		if at < 0 && own.AsMember().Kind != later.Kind() {
 			continue

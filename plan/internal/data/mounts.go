@@ -256,10 +256,10 @@ func sharedCopiesAtSamePath(b *state.Backup, held state.BackupData) []state.Back
 // shareServerAt returns the server of the network share that holds path on node n now, or "" if none is known. n may be
 // nil.
 func shareServerAt(n *cluster.Node, path string) string {
-	if n == nil || n.Host.Storage == nil {
+	if n == nil {
 		return ""
 	}
-	return cmp.Or(n.Host.Storage.Path(path), &state.LocalPath{}).Server
+	return state.ObservedShareServer(n.Host.Storage, path)
 }
 
 // wouldReplaceShare reports whether held, a copy from a host's local disk, would be restored onto a network share of

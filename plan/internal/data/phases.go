@@ -95,7 +95,7 @@ func (p *Planner) Stop(r Restore) {
 // and containers that are left for Define, because a recovery restores those of small applications here, before large
 // data.
 func (p *Planner) Swap(r Restore) Restore {
-	objects := cmp.Or(r.Objects, &Objects{})
+	objects := r.RequestedObjects()
 	p.addDefinitionSteps(r, objects.First)
 	for _, load := range r.Images {
 		p.LoadImageStep(r, load)
@@ -154,7 +154,7 @@ func (p *Planner) restoreOntoJoiningHosts(r Restore) {
 // Define adds the steps that define database services and load their dumps, that restore networks and standalone
 // containers, and that define the remaining services.
 func (p *Planner) Define(r Restore) {
-	objects := cmp.Or(r.Objects, &Objects{})
+	objects := r.RequestedObjects()
 	p.addDefinitionSteps(r, objects.Servers)
 	for _, d := range r.dumpSources() {
 		p.addRestoreDumpStep(r, d)
@@ -273,7 +273,10 @@ func (p *Planner) Await(r Restore) {
 func (p *Planner) warnOfEarlyRuns(r Restore, services []string) {
 	periodic := lists.Filter(services, func(name string) bool {
 		live := p.Cluster.Workloads.Application(name)
-		restored := state.FindApplication(cmp.Or(r.To, &Target{}).Services, name)
+		var restored *state.Application
+		if r.To != nil {
+			restored = state.FindApplication(r.To.Services, name)
+		}
 		return live != nil && live.IsBetweenRuns() || restored != nil && restored.IsBetweenRuns()
 	})
 	if len(periodic) > 0 {

@@ -173,6 +173,15 @@ type Restore struct {
 	Wait document.ServiceWait
 }
 
+// RequestedObjects returns the steps for the services, secrets, configs and networks that r restores. There are none if
+// no such object is requested.
+func (r Restore) RequestedObjects() Objects {
+	if r.Objects == nil {
+		return Objects{}
+	}
+	return *r.Objects
+}
+
 // Objects holds the steps that restore service specs and the secrets, configs and networks that they refer to, grouped
 // by when they run.
 type Objects struct {

@@ -343,7 +343,7 @@ func (r Restore) excludingConstraints(s *state.ServiceScale, n *state.SwarmNode)
 
 // replacesServiceSpec reports whether r replaces the spec of an existing service with the spec from the backup.
 func (r Restore) replacesServiceSpec(service string) bool {
-	objects := cmp.Or(r.Objects, &Objects{})
+	objects := r.RequestedObjects()
 	return slices.ContainsFunc(slices.Concat(objects.First.Steps, objects.Servers.Steps, objects.Rest.Steps),
 		func(d Definition) bool {
 			return d.Step.Kind == document.UpdateService && d.Changes != "" && d.Step.Objects.Objects[0].Name == service

@@ -240,17 +240,20 @@ func (p *Places) servicesUsingDestination(d Restored) (names []string) {
 		return nil
 	}
 	device := ""
-	storage := cmp.Or(d.Node.Host.Storage, &state.Storage{})
-	if v := storage.Volume(d.Place.Volume); v != nil {
-		device = v.Device
+	// Without the host's storage, only the specs are checked. The restore step refuses a target that is still in use.
+	storage := d.Node.Host.Storage
+	if storage != nil {
+		if v := storage.Volume(d.Place.Volume); v != nil {
+			device = v.Device
+		}
 	}
-	isShared := d.Held.Shared || cmp.Or(storage.Path(d.Place.Path), &state.LocalPath{}).Server != ""
+	isShared := d.Held.Shared || state.ObservedShareServer(storage, d.Place.Path) != ""
 	for i := range p.Cluster.Observed.Swarm.Applications {
 		a := &p.Cluster.Observed.Swarm.Applications[i]
 		isHere := func(t state.PlannedTask) bool { return t.NodeID == "" || d.Node.Host.IsNode(t.NodeID) }
 		mayBeHere := isShared || len(a.Tasks) == 0 || slices.ContainsFunc(a.Tasks, isHere) || p.IsAdrift(a)
 		// The spec may only name a volume that binds a directory, so the containers' mounts are checked too.
-		hasBoundVolume := slices.ContainsFunc(storage.Containers, func(c state.LocalContainer) bool {
+		hasBoundVolume := slices.ContainsFunc(state.ObservedContainers(storage), func(c state.LocalContainer) bool {
 			if c.Service != a.Name || !c.Running {
 				return false
 			}

@@ -174,7 +174,7 @@ func (p *Finder) wasDiscardedByEarlierRestore(c restoredCopy, b *state.Backup) b
 	if isRecovering {
 		return b.Epoch != swarm.Epoch
 	}
-	return slices.ContainsFunc(cmp.Or(swarm.Owed, &state.Owed{}).Reverted, func(part state.RevertedPart) bool {
+	return slices.ContainsFunc(state.PendingIn(swarm).Reverted, func(part state.RevertedPart) bool {
 		return part.ID == c.source.ID() && part.From == c.backup.ID && !b.TakenAt.After(part.OutdatedAt)
 	})
 }

@@ -37,7 +37,10 @@ func (n newerPartialBackup) includesService(a state.Application) bool {
 // WithNewer returns base, a backup of the whole swarm, with each application replaced by its version in the newest good
 // partial backup. No newer backup is used if the user has named base by its ID.
 func (p *Planner) WithNewer(base *lineage.Candidate) *lineage.Candidate {
-	services := cmp.Or(base.Backup.Opening.Content(), &state.Store{}).Applications
+	var services []state.Application // They are unknown until the backup is decrypted.
+	if store := base.Backup.Opening.Content(); store != nil {
+		services = store.Applications
+	}
 	p.chooseNewerPartialBackups(base, services, func(n newerPartialBackup) string {
 		c := p.mergeNewerBackups(base, []newerPartialBackup{n}, services)
 		isFromNewer := func(id string) bool {
@@ -357,7 +360,9 @@ func (p *Planner) addNewerSpecSteps(r *data.Restore) string {
 			return why
 		}
 		b.through = r.Through
-		r.Objects = cmp.Or(r.Objects, &data.Objects{})
+		if r.Objects == nil {
+			r.Objects = &data.Objects{}
+		}
 		removed := b.removedServices(r.To)
 		if hasBegun { // A service that runs again has already been updated, and adapted since.
 			b.updated = lists.Filter(b.updated, func(o objectMade) bool { return slices.Contains(r.Withheld, o.Name) })
@@ -411,7 +416,7 @@ func (p *Planner) specBackupOf(r data.Restore, a state.Application) *lineage.Can
 // chooseRecoveredImages decides how the named services and the newly created ones get the images that they ran in the
 // backups that their specs come from.
 func (p *Planner) chooseRecoveredImages(r data.Restore, names []string) {
-	objects := cmp.Or(r.Objects, &data.Objects{})
+	objects := r.RequestedObjects()
 	names = slices.Concat(names, objects.Servers.Adapted, objects.Rest.Adapted)
 	services := lists.Filter(r.To.Services, func(a state.Application) bool { return slices.Contains(names, a.Name) })
 	for _, group := range words.Alike(services,

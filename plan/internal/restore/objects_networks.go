@@ -293,8 +293,8 @@ func (b objectChoice) firstFreeSubnet(reserved []string) string {
 		used = append(used, o.subnets...)
 	}
 	pools, bits := []string{"10.0.0.0/8"}, 24
-	if s := cmp.Or(b.Cluster.Observed.Swarm, &state.Swarm{}).Settings; s != nil && len(s.DefaultAddrPool) > 0 {
-		pools, bits = s.DefaultAddrPool, int(s.DefaultAddrPoolMaskLength)
+	if swarm := b.Cluster.Observed.Swarm; swarm != nil && swarm.Settings != nil && len(swarm.Settings.DefaultAddrPool) > 0 {
+		pools, bits = swarm.Settings.DefaultAddrPool, int(swarm.Settings.DefaultAddrPoolMaskLength)
 	}
 	for _, text := range pools {
 		pool, err := netip.ParsePrefix(text)

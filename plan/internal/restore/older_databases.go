@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -116,7 +115,10 @@ func (p *Planner) addOlderDatabaseSpecSteps(r *data.Restore) {
 		if !b.anyUpdateChangesField(func(path string) bool { return path != "replicas" }) {
 			continue
 		}
-		b.through, r.Objects = r.Through, cmp.Or(r.Objects, &data.Objects{})
+		b.through = r.Through
+		if r.Objects == nil {
+			r.Objects = &data.Objects{}
+		}
 		b.updateTargetServices(r.To, nil)
 		b.addSpecStepsBeforeData(r, "the spec that it had when its files were backed up")
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{

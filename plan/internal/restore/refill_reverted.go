@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -20,7 +19,7 @@ func (p *Refill) restoreSinceBackup(b *state.Backup, id string) *state.RevertedP
 	if p.planner.pendingRecoveryRestore() != nil { // An unfinished recovery is later than any recorded restore.
 		return nil
 	}
-	return lists.Pointer(cmp.Or(p.Cluster.Observed.Swarm.Owed, &state.Owed{}).Reverted,
+	return lists.Pointer(state.PendingIn(p.Cluster.Observed.Swarm).Reverted,
 		func(part *state.RevertedPart) bool {
 			return part.ID == id && !b.TakenAt.After(part.OutdatedAt)
 		})

@@ -325,10 +325,10 @@ func (p *InnerSources) invalidDestinationReason(held state.BackupData, from, to 
 	if n == nil {
 		return "The configuration has no node " + to.Node, "Name a declared node: OLD=NEW@NODE"
 	}
-	storage := cmp.Or(n.Host.Storage, &state.Storage{})
+	storage := n.Host.Storage
 	oldPath, newPath := realPathOf(from, storage), realPathOf(to, storage)
 	isNested := oldPath != "" && newPath != "" && (state.Within(oldPath, newPath) || state.Within(newPath, oldPath))
-	switch kind := cmp.Or(storage.Path(to.Path), &state.LocalPath{}).Kind; {
+	switch kind := state.ObservedPathKind(storage, to.Path); {
 	case (from.Node == to.Node || to.Shared) && (old == into || isNested):
 		return into + " and " + old + " are the same location, or one is inside the other", another
 	case to.Path != "" && (!applications.IsData(newPath, n.Host.Engine.DataRoot) ||
@@ -340,7 +340,7 @@ func (p *InnerSources) invalidDestinationReason(held state.BackupData, from, to 
 	users := lists.Filter(p.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
 		return !a.IsJob() && !a.Finished && len(a.Tasks) > 0
 	})
-	for _, c := range storage.Containers {
+	for _, c := range state.ObservedContainers(storage) {
 		if c.IsStandalone() && (c.Running || c.Restarting) {
 			users = append(users, state.Application{Name: c.Name, Mounts: c.Mounts})
 		}
@@ -357,11 +357,14 @@ func (p *InnerSources) invalidDestinationReason(held state.BackupData, from, to 
 }
 
 // realPathOf returns the path of a volume or directory on a host, with symbolic links resolved as far as they were
-// observed. It returns "" for an unknown volume.
+// observed. It returns "" for an unknown volume. storage is nil if the host was not observed.
 func realPathOf(s *cluster.Source, storage *state.Storage) string {
+	if storage == nil {
+		return s.Path
+	}
 	name := s.Path
 	if v := storage.Volume(s.Volume); v != nil {
 		name = cmp.Or(v.Device, v.Mountpoint)
 	}
-	return cmp.Or(cmp.Or(storage.Path(name), &state.LocalPath{}).Real, name)
+	return state.ResolveObservedLinks(storage, name)
 }

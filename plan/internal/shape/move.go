@@ -458,7 +458,7 @@ func (p *Mover) compareTargetHosts(m *cluster.Move) {
 				continue
 			}
 			s.HasData = true
-			isEmpty := cmp.Or(h.Storage.Copy(state.DataVolume+"."+state.SourceName(d.Volume, "")), &state.LocalCopy{}).IsEmpty
+			isEmpty := state.IsCopyKnownEmpty(h.Storage, state.DataVolume+"."+state.SourceName(d.Volume, ""))
 			if h.Storage != nil && h.Storage.Volume(d.Volume) != nil && !d.Shared && !isEmpty {
 				p.Hazard(diag.VolumeInTheWay, 0, "", "%s already has a volume %s. Its files are moved aside", h.Name,
 					d.Volume)

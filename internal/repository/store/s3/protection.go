@@ -202,6 +202,19 @@ func useContentMD5(stack *middleware.Stack) error {
 	return cmp.Or(err, smithyhttp.AddContentChecksumMiddleware(stack))
 }
 
+// lifecycleRuleScope returns the key prefix to which a rule applies, and whether the rule also filters by tag. A rule
+// with neither a filter nor a prefix applies to the whole bucket.
+func lifecycleRuleScope(rule types.LifecycleRule) (prefix string, filtersByTag bool) {
+	found := rule.Prefix //nolint:staticcheck // servers still return the deprecated rule.Prefix
+	if filter := rule.Filter; filter != nil {
+		found, filtersByTag = cmp.Or(filter.Prefix, found), filter.Tag != nil
+		if and := filter.And; and != nil {
+			found, filtersByTag = cmp.Or(and.Prefix, found), filtersByTag || len(and.Tags) > 0
+		}
+	}
+	return aws.ToString(found), filtersByTag
+}
+
 // assessLifecycleRules rates a bucket's lifecycle rules for the objects in dirs. A Safe result includes the fewest days
 // for which any rule keeps old versions. A rule that filters by size counts as applying to all objects. So does a rule
 // for old versions that filters by tag, because the credentials may be able to set tags.
@@ -209,15 +222,11 @@ func assessLifecycleRules(rules []types.LifecycleRule, dirs []string) state.Safe
 	s := state.Safety{Result: state.Safe}
 	expiresCurrent := false
 	for _, rule := range rules {
-		filter := cmp.Or(rule.Filter, &types.LifecycleRuleFilter{})
-		and := cmp.Or(filter.And, &types.LifecycleRuleAndOperator{})
-		//nolint:staticcheck // servers still return the deprecated rule.Prefix
-		prefix := aws.ToString(cmp.Or(and.Prefix, filter.Prefix, rule.Prefix))
+		prefix, filtersByTag := lifecycleRuleScope(rule)
 		overlaps := func(dir string) bool { return strings.HasPrefix(dir, prefix) || strings.HasPrefix(prefix, dir) }
 		if rule.Status == types.ExpirationStatusDisabled || !slices.ContainsFunc(dirs, overlaps) {
 			continue
 		}
-		filtersByTag := filter.Tag != nil || len(and.Tags) > 0
 		if e := rule.Expiration; e != nil && !filtersByTag {
 			if e.Date != nil || aws.ToInt32(e.Days) > 0 {
 				expiresCurrent = true

@@ -42,10 +42,12 @@ func (reader *Reader) OwnedPaths(
 	}
 	owned := ApplicationPathsIn(&b, q.Outer, objects, definitions)
 	onHost := func(o state.OwnedPath) string { return path.Join(q.Outer.Path, o.Path) }
-	storage = cmp.Or(storage, &state.Storage{})
+	if storage == nil { // The paths are still observed, but only for this query.
+		storage = &state.Storage{}
+	}
 	reader.observeUnknownPaths(ctx, q.Node, storage, lists.Map(owned, onHost))
 	owned = lists.Filter(owned, func(o state.OwnedPath) bool {
-		kind := cmp.Or(storage.Path(onHost(o)), &state.LocalPath{}).Kind
+		kind := state.ObservedPathKind(storage, onHost(o))
 		isThere := kind == state.PathDirectory || kind == state.PathFile
 		if !isThere {
 			return true
