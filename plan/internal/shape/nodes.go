@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/base/sensitive"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/placement"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/draft"
@@ -166,7 +167,7 @@ func (s *changePlanner) update(n *cluster.Node, change document.NodeChange, goal
 	case change.Availability == schema.AvailabilityDrain:
 		risk = document.Interrupts
 		what += ". Its tasks end"
-	case len(lost) > 0:
+	case len(lost) > 0 && s.displacesService(n.Entry, change.Labels):
 		risk = document.Interrupts
 		what += ". Tasks that need " + words.Plural(len(lost), "that label", "one of them") + " have to leave the node"
 	}
@@ -182,6 +183,18 @@ func (s *changePlanner) update(n *cluster.Node, change document.NodeChange, goal
 		timeout = drainTimeout
 	}
 	s.addStepOnEntry(n.Entry, n, document.Step{Kind: document.UpdateNode, Risk: risk, TimeoutSeconds: draft.Seconds(timeout), Change: &change}, "Changes %s %s: it %s", n.Declared.Name, why, what)
+}
+
+// displacesService reports whether new labels make a node violate a service's constraint that it satisfies now.
+func (s *changePlanner) displacesService(entry *state.SwarmNode, labels map[string]string) bool {
+	relabelled := *entry
+	relabelled.Labels = labels
+	return slices.ContainsFunc(s.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
+		violated := placement.Unfulfilled(entry, a.Constraints)
+		return slices.ContainsFunc(placement.Unfulfilled(&relabelled, a.Constraints), func(constraint string) bool {
+			return !slices.Contains(violated, constraint)
+		})
+	})
 }
 
 // nodeChange is what a node's entry is to have otherwise, with the goals that this
