@@ -6,6 +6,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -38,10 +39,24 @@ func Stake(p *plan.Plan, approvals []string) string {
 	if isOntoEmptyHosts(p, approvals) {
 		return "This plan restores a backup onto hosts that are in no swarm"
 	}
-	if slices.Equal(approvals, []string{diag.OlderCopyUsed}) {
-		return "This plan restores an older copy, which does not contain later changes"
+	effects := lists.Map(approvals, func(code string) string { return approvalEffects[code] })
+	if len(effects) == 0 || slices.Contains(effects, "") {
+		return "This plan destroys something"
 	}
-	return "This plan destroys something"
+	return "This plan " + words.List(effects)
+}
+
+// approvalEffects says what a plan does that needs one of these approvals. "Destroys" would overstate them.
+var approvalEffects = map[string]string{
+	diag.FilesReplaced:     "puts files back, in place of any that have the same names",
+	diag.DataReplaced:      "replaces current data with older data",
+	diag.WrittenSince:      "sets newer data aside",
+	diag.OlderCopyUsed:     "restores an older copy, which does not contain later changes",
+	diag.ServiceReplaced:   "returns a service to an earlier version",
+	diag.ImageReplaced:     "returns a tag to an earlier image",
+	diag.ConstraintDropped: "removes a placement constraint",
+	diag.HostDiffers:       "changes a node's addresses",
+	diag.ScheduleForeign:   "stops the schedule of another configuration",
 }
 
 // isOntoEmptyHosts reports whether a plan needs approvals only because it restores a backup, onto hosts on which it

@@ -37,3 +37,12 @@ func TestACutOverThatLosesDataSaysSo(t *testing.T) {
 		t.Error(text)
 	}
 }
+
+func TestARestoreSaysWhatItReplaces(t *testing.T) {
+	if text := Stake(&plan.Plan{}, []string{diag.FilesReplaced}); !strings.Contains(text, "puts files back") {
+		t.Error(text)
+	}
+	if text := Stake(&plan.Plan{}, []string{diag.FilesReplaced, "step:2"}); !strings.Contains(text, "destroys") {
+		t.Error(text)
+	}
+}
