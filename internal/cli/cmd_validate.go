@@ -87,7 +87,7 @@ func (a *app) sayRepositories(found []backup.RepositoryCheck) error {
 			a.Sayf("%s", safetyFromHere(r.Name, *r.Safety))
 		}
 		if r.Safety != nil && !r.Safety.CheckedAt.IsZero() {
-			a.Sayf("Not tried: changing the bucket's settings, and other keys on the server. For the schedule's own key: requeen status")
+			a.Sayf("Not tried: changing the bucket's settings, and other keys on the server. For the schedule's own key: requeen status -all")
 		}
 		terminal.ScreenOf(a.Err).Diagnostics(ds)
 	}

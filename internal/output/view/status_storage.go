@@ -2,8 +2,10 @@ package view
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
@@ -19,13 +21,14 @@ func statusStorage(r *status.Report, all bool) layout.Block {
 		text := strings.Join(append([]string{describeKeptBackups(r, b)}, backupDetails(r, b, all)...), "\n")
 		blocks = append(blocks, layout.Paragraph{Label: fmt.Sprintf("Backup %q", b.Name), Text: text})
 	}
-	showsAdvice := all || r.Verdict != status.Attention // advice waits until the problems are solved
+	suspectsBreakIn := slices.ContainsFunc(r.Findings, func(f status.Finding) bool { return f.Code == diag.BackupsVanished })
 	for _, repository := range r.Repositories {
 		text := describeRepositoryUsage(repository)
-		if showsAdvice && repository.Downloads.Runs > 0 {
+		needsAdvice := repository.Downloads.IsNotable() && r.Verdict != status.Attention // problems come first
+		if needsAdvice || all && repository.Downloads.Runs > 0 {
 			text += "\n" + repository.Downloads.String()
 		}
-		if showsAdvice && repository.Safety != nil {
+		if (all || suspectsBreakIn) && repository.Safety != nil {
 			text += "\n" + status.SafetyLine(repository.Name, *repository.Safety, "")
 		}
 		blocks = append(blocks, layout.Paragraph{Label: fmt.Sprintf("Repository %q", repository.Name), Text: text})

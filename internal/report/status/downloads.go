@@ -22,6 +22,12 @@ type Downloads struct {
 // downloadBytesPerRun is roughly how much one backup run downloads for listings, manifests, indexes and directories.
 const downloadBytesPerRun = 1e6
 
+// notableDownloadBytes is the monthly volume from which downloads may cost money, or reach a provider's limit.
+const notableDownloadBytes = 10e9
+
+// IsNotable reports whether the downloads are large enough for advice on reducing them.
+func (d Downloads) IsNotable() bool { return d.Runs+d.Checks+d.Drills >= notableDownloadBytes }
+
 // String returns a sentence with the total downloads, and names the setting that would reduce them most.
 func (d Downloads) String() string {
 	setting := "schedule { every }"
