@@ -147,9 +147,8 @@ func (n Night) News(before History) News {
 		out.Ended = append(out.Ended, Trouble{Text: "the problem from the last run", Applications: out.After.Applications})
 	}
 	hasNoEntries := len(before.Applications)+len(before.Troubles)+len(before.Warned) == 0
-	if isFirstRunHere := before.LastGood.IsZero() && hasNoEntries; isFirstRunHere {
-		before.Warned = n.alreadyReportedChanges()
-	}
+	isFirstRunHere := before.LastGood.IsZero() && hasNoEntries
+	before.Warned = lists.AppendNew(slices.Clone(before.Warned), n.changesReportedElsewhere(isFirstRunHere)...)
 	out.Warnings = lists.Filter(n.Warnings, func(w state.Problem) bool { return !slices.Contains(before.Warned, w.Text) })
 	out.After.Warned = slices.Concat(before.Warned, lists.Map(out.Warnings, func(w state.Problem) string { return w.Text }))
 	if out.IsDue = out.IsDue || len(out.Ended)+len(out.Warnings) > 0; out.IsDue {
@@ -158,15 +157,34 @@ func (n Night) News(before History) News {
 	return out
 }
 
-// alreadyReportedChanges returns the texts of the data changes that were detected on earlier days, and that the runs of
-// those days have therefore already reported.
-func (n Night) alreadyReportedChanges() (texts []string) {
+// changesReportedElsewhere returns the texts of the data changes that a run on another machine has detected, and
+// therefore reported. A manual run may have had no way to notify. So what it has detected is sent again, except for the
+// removal of an application.
+func (n Night) changesReportedElsewhere(isFirstRunHere bool) (texts []string) {
+	newestAt := n.Report.newestBackupTimes[n.Block]
 	for _, c := range n.Report.DatedChanges(n.Block) {
-		if n.Report.newestBackupTimes[n.Block].Sub(c.At) > minReminderInterval {
+		if c.At.Equal(newestAt) && !n.IsSkipped { // this run has detected the change
+			continue
+		}
+		detectedOn := n.scheduleOfBackupAt(c.At)
+		isOld := newestAt.Sub(c.At) > minReminderInterval
+		isFromOtherMachine := isFirstRunHere || detectedOn != n.scheduleOfBackupAt(newestAt) || n.IsSkipped && detectedOn == ""
+		if isFirstRunHere && isOld || isFromOtherMachine && (detectedOn != "" || c.Removed != "") {
 			texts = append(texts, c.Text)
 		}
 	}
 	return texts
+}
+
+// scheduleOfBackupAt returns the node whose schedule made the block's backup that was taken at a time. The result is ""
+// if that backup was made manually, or has been deleted.
+func (n Night) scheduleOfBackupAt(takenAt time.Time) string {
+	for _, b := range n.Report.backupsByID {
+		if b.Backup == n.Block && b.TakenAt.Equal(takenAt) {
+			return b.ScheduledOn
+		}
+	}
+	return ""
 }
 
 func (n News) markReported() {
