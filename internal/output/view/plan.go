@@ -139,7 +139,7 @@ func (v planView) total() layout.Block {
 	if n := count(plan.Destructive); n > 0 || losesNothing {
 		parts = append(parts, fmt.Sprint(n, " destructive"))
 	}
-	parts = append(parts, countIfAny(len(v.Unmet), "goal not reached", "goals not reached")...)
+	parts = append(parts, countIfAny(len(v.unmetDiagnostics()), "unsolved problem", "unsolved problems")...)
 	if v.LessensProtection() {
 		parts = append(parts, "less protection")
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -58,13 +59,15 @@ func messageBody(group []message, namesAll bool) (texts []string, remedy layout.
 func (v planView) unmetDiagnostics() layout.Document {
 	return unmetGoalDiagnostics(lists.Map(v.Unmet, func(u plan.Unmet) plan.Unmet {
 		if !v.isVerbose && v.isCurrentProblem(u.Reason, u.Remedy) {
-			u.Reason, u.Remedy = "See the current problems above.", ""
+			u.Reason, _ = cluster.SplitReason(u.Reason)
+			u.Remedy = "See the current problems above."
 		}
 		return u
 	}), v.isVerbose)
 }
 
-// unmetGoalDiagnostics returns a diagnostic for each problem that keeps the plan from reaching a goal.
+// unmetGoalDiagnostics returns a diagnostic for each problem that keeps the plan from reaching a goal. Goals with the
+// same reason share one.
 func unmetGoalDiagnostics(list []plan.Unmet, isVerbose bool) (diagnostics layout.Document) {
 	messages := lists.Map(list, func(u plan.Unmet) message {
 		m := message{code: u.Code, goal: goalOf(u), text: u.Reason, remedy: u.Remedy, hcl: u.HCL}
@@ -73,17 +76,41 @@ func unmetGoalDiagnostics(list []plan.Unmet, isVerbose bool) (diagnostics layout
 		}
 		return m
 	})
-	key := func(m message) string { return m.code + m.withoutSubject(m.goal) + "\n" + m.withoutSubject(m.remedy) }
+	keyByCause := map[string]string{}
+	key := func(m message) string {
+		cause := m.code + m.text + "\n" + m.remedy
+		keyByCause[cause] = cmp.Or(keyByCause[cause], m.code+m.withoutSubject(m.goal)+"\n"+m.withoutSubject(m.remedy))
+		return keyByCause[cause]
+	}
 	for _, group := range words.Alike(messages, key) {
-		texts, remedy := messageBody(group, true)
-		summary := cmp.Or(group[0].goal, codeTitle(group[0].code), "a goal")
-		if others := words.Others(group, func(m message) string { return m.subject }); len(others) > 0 && len(texts) > 1 {
-			summary += " (also " + words.List(others) + ")"
-		}
-		diagnostics = append(diagnostics, layout.Diagnostic{Label: "Goal not reached", Tone: layout.Danger, Summary: summary,
-			Code: group[0].code, Body: []layout.Block{layout.Paragraph{Text: strings.Join(texts, "\n")}, remedy}})
+		causes := lists.Map(words.Alike(group, func(m message) string { return m.text }), func(same []message) message {
+			return same[0]
+		})
+		texts, _ := messageBody(causes, true)
+		_, remedy := messageBody(group, true)
+		var headline string
+		headline, texts[0] = cluster.SplitReason(texts[0])
+		texts = lists.Filter(append(texts, unplannedWork(group)...), func(text string) bool { return text != "" })
+		diagnostics = append(diagnostics, layout.Diagnostic{
+			Label: "Problem", Tone: layout.Danger, Code: group[0].code,
+			Summary: cmp.Or(headline, codeTitle(group[0].code), "see below"),
+			Body:    []layout.Block{layout.Paragraph{Text: strings.Join(texts, "\n")}, remedy},
+		})
 	}
 	return diagnostics
+}
+
+// unplannedWork returns a sentence for each kind of work that a group of unmet goals leaves out.
+func unplannedWork(group []message) (sentences []string) {
+	work := lists.Filter(group, func(m message) bool { return cluster.NamesWork(m.goal) })
+	for _, alike := range words.Alike(work, func(m message) string { return m.withoutSubject(m.goal) }) {
+		goal := alike[0].goal
+		if others := words.Others(alike, func(m message) string { return m.subject }); len(others) > 0 {
+			goal += " (also " + words.List(others) + ")"
+		}
+		sentences = append(sentences, cluster.NotPlanned(goal))
+	}
+	return sentences
 }
 
 // isDecision reports whether a hazard asks the operator to decide: it needs an approval, or it offers a choice that
@@ -92,7 +119,31 @@ func (v planView) isDecision(h plan.Hazard) bool {
 	return hazardNeedsApproval(v.Plan, h) || h.Code == diag.DataShrunk
 }
 
+// withConsequencesMerged returns the hazards with those that only follow from an unreachable host moved into the text
+// of that host's hazard.
+func withConsequencesMerged(hazards []plan.Hazard) []plan.Hazard {
+	hazards = slices.Clone(hazards)
+	var independent []*plan.Hazard
+	for i, h := range hazards {
+		cause := lists.Pointer(hazards, func(o *plan.Hazard) bool {
+			mayFollow := h.Code == diag.NodeNotChecked || h.Code == diag.DataLeftOut
+			return mayFollow && h.Node != "" && o.Node == h.Node && o.Code == diag.HostUnreachable
+		})
+		if cause == nil {
+			independent = append(independent, &hazards[i])
+			continue
+		}
+		cause.Text += " " + words.Clause(h.Text) + " [" + h.Code + "]."
+	}
+	return lists.Map(independent, func(h *plan.Hazard) plan.Hazard { return *h })
+}
+
 func (v planView) warnings() layout.Document {
+	if !v.isVerbose && !v.isCompact {
+		merged := *v.Plan
+		merged.Hazards = withConsequencesMerged(v.Hazards)
+		v.Plan = &merged
+	}
 	list := v.hazardDiagnostics(func(h plan.Hazard) bool {
 		isStandingAdvice := h.Code == diag.ContainersPaused || h.Code == diag.IdentityOnNode // init and status show it
 		return !v.isDecision(h) && (!isStandingAdvice || v.isVerbose || v.isReview)

@@ -38,7 +38,7 @@ func resultSentence(result outcome.Result) string {
 		return "apply will succeed only if " + workloadNames(open) +
 			words.Plural(len(open), " starts with its data.", " start with their data.")
 	case result.HasFollowUps:
-		return "apply will succeed if all goes as planned, and will leave the remaining goals for a later run."
+		return "apply will succeed if all goes as planned, and will leave the remaining work for a later run."
 	}
 	return "apply will succeed if all goes as planned."
 }
@@ -48,7 +48,7 @@ func failureClauses(result outcome.Result) (clauses []string) {
 		return slices.ContainsFunc(result.Causes, func(c outcome.Cause) bool { return c.Kind == kind })
 	}
 	if n := lists.Count(result.Causes, func(c outcome.Cause) bool { return c.Kind == outcome.OpenGoal }); n > 0 {
-		clauses = append(clauses, words.Count(n, "goal is", "goals are")+" not reached")
+		clauses = append(clauses, words.Plural(n, "a problem remains", "problems remain")+" unsolved")
 	}
 	if has(outcome.Unverified) {
 		clauses = append(clauses, "the state record can't be used")

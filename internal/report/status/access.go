@@ -22,7 +22,8 @@ func (j *judge) checkScheduleLogins() {
 			}
 			if why := cluster.LoginLack(cfg.Cluster.Name, b.Name, on, node); why != "" {
 				text := fmt.Sprintf("The schedule of backup %q can't log in to %s: %s.", b.Name, n.Name, why)
-				j.find(NeedsHand, "", n.Name, text, "To authorize it: requeen apply")
+				j.add(Finding{Severity: NeedsHand, Node: n.Name, Text: text, Remedy: "To authorize it: requeen apply",
+					follows: rootCause{host: n.Name}})
 			}
 		}
 	}

@@ -91,10 +91,11 @@ func (j *judge) noteUncheckedNodes(nodes []string) {
 	nodes = lists.Filter(nodes, func(node string) bool {
 		return !slices.ContainsFunc(j.flaws, func(f verdict.Flaw) bool { return f.Node == node })
 	})
-	if len(nodes) > 0 {
+	for _, group := range j.cluster.Membership.GroupUnchecked(nodes) {
 		text := fmt.Sprintf("The volumes, files and images of %s were not checked, "+
-			"so it is not known whether a backup holds them.", words.Few(nodes, maxListedNames))
-		j.find(Note, diag.NodeNotChecked, "", text, diag.Remedy(diag.NodeNotChecked))
+			"so it is not known whether a backup holds them.", words.Few(group.Names, maxListedNames))
+		j.add(Finding{Severity: Note, Code: diag.NodeNotChecked, Text: text, Remedy: group.Remedy,
+			follows: rootCause{host: group.UnreachableHost}})
 	}
 }
 

@@ -41,8 +41,12 @@ func (j *judge) backups() {
 func (j *judge) reverted() {
 	ids := lists.Map(j.cluster.Sources.RevertedParts(j.in.Now), func(part state.RevertedPart) string { return part.ID })
 	if len(ids) > 0 {
-		j.find(NeedsHand, "", "", "No backup was made after the restore of "+words.Some(ids)+", so a recovery would undo that restore.",
-			"To make one now: requeen apply -backup")
+		f := Finding{Severity: NeedsHand, Remedy: "To make one now: requeen apply -backup",
+			Text: "No backup was made after the restore of " + words.Some(ids) + ", so a recovery would undo that restore."}
+		if blocks := j.in.Config.Backups; len(blocks) == 1 {
+			f.follows.dueBackup = blocks[0].Name
+		}
+		j.add(f)
 	}
 }
 
@@ -142,8 +146,10 @@ func (j *judge) backup(f plan.Freshness, b Backup) {
 		j.find(CannotTell, diag.FreshnessUnknown, "", fmt.Sprintf("Backup %q: %s", b.Name, f.Reason), f.Remedy)
 	case f.Due:
 		due := Finding{Severity: NeedsHand, Text: fmt.Sprintf("Backup %q is overdue: %s.", b.Name, f.Reason), Remedy: "To make one now: requeen apply"}
+		due.explains.dueBackup = b.Name
 		for _, u := range j.plan.Unmet {
 			if u.About == f.About {
+				due.explains = rootCause{}
 				due.Code, due.Text, due.Remedy, due.because = u.Code, fmt.Sprintf("Backup %q is overdue, but can't be made now. %s", b.Name, u.Reason), u.Remedy, u.Because
 			}
 		}

@@ -15,14 +15,19 @@ import (
 )
 
 // Items returns the report's findings for display, split into problems and notes, with related findings merged into
-// one. If all is set, findings are merged only if they differ in nothing but their node.
+// one, and consequences listed under their cause. If all is set, findings are merged only if they differ in nothing but
+// their node.
 func (r *Report) Items(all bool) (problems, notes []Finding) {
 	run := r.activeRun()
 	shown := lists.Filter(r.Findings, func(f Finding) bool {
 		isMinor := f.Code == diag.SingleManager || f.Code == diag.IdentityOnNode && r.Verdict == Attention
-		isDetail := f.Severity == Note && isMinor
+		isDetail := f.isDetail || f.Severity == Note && isMinor
 		return !f.IsRedundant && (all || !isDetail)
 	})
+	var consequences map[rootCause][]Finding
+	if !all {
+		shown, consequences = splitConsequences(shown)
+	}
 	for _, group := range words.Alike(shown, func(f Finding) string {
 		switch {
 		case !all && f.isCausedByActiveRun(run):
@@ -48,7 +53,11 @@ func (r *Report) Items(all bool) (problems, notes []Finding) {
 		default:
 			f.Text = words.AlsoTrue(f.Text, words.Others(group, func(f Finding) string { return f.Node }))
 		}
-		if f.Severity == Note {
+		var results []Finding
+		for _, cause := range group {
+			results = append(results, consequences[cause.explains]...)
+		}
+		if f = f.withConsequences(results); f.Severity == Note {
 			notes = append(notes, f)
 		} else {
 			problems = append(problems, f)

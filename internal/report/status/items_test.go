@@ -3,6 +3,7 @@ package status_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
@@ -57,5 +58,35 @@ func TestSourcesThatShrinkTogetherGoBackTogether(t *testing.T) {
 	notes := lists.Filter(r.Findings, func(f status.Finding) bool { return f.Code == diag.DataChanged })
 	if len(notes) != 1 || !strings.Contains(notes[0].Remedy, "-only=volume.etcd-1,volume.etcd-2,volume.etcd-3") {
 		t.Errorf("%+v", notes)
+	}
+}
+
+func TestTheNoteOnARemovedApplicationEnds(t *testing.T) {
+	r := judged(t, "fresh", func(in *status.Input) {
+		b := &in.State.Repositories[0].Backups[0]
+		for name, days := range map[string]int{"new": 1, "old": 4} {
+			b.Changes = append(b.Changes, state.DataChange{Kind: state.SourceAbandoned, Source: "application." + name,
+				Application: name, Before: b.ID, At: in.Now.AddDate(0, 0, -days)})
+		}
+	})
+	for all, want := range map[bool]int{false: 1, true: 2} {
+		_, notes := r.Items(all)
+		if lists.Count(notes, func(f status.Finding) bool { return strings.Contains(f.Text, " is gone") }) != want {
+			t.Errorf("want %d: %+v", want, notes)
+		}
+	}
+}
+
+func TestALaterBackupEndsTheAlarmOfAFailedScheduledRun(t *testing.T) {
+	for endedAfterBackup, want := range map[time.Duration]status.Severity{time.Minute: status.NeedsHand, -time.Hour: status.Note} {
+		r := judged(t, "fresh", func(in *status.Input) {
+			b := in.State.Repositories[0].Backups[0]
+			host(in, "m1").Schedules = []state.HostSchedule{{Cluster: in.Config.Cluster.Name, Backup: b.Backup,
+				Last: &state.ScheduledRun{EndedAt: b.TakenAt.Add(endedAfterBackup)}}}
+		})
+		f := lists.Find(r.Findings, func(f status.Finding) bool { return strings.Contains(f.Text, "last scheduled run") })
+		if f.Severity != want {
+			t.Errorf("want %s: %+v", want, f)
+		}
 	}
 }

@@ -76,6 +76,8 @@ type judge struct {
 	flaws   []verdict.Flaw
 	// unseen says of the nodes that can't be judged why.
 	unseen map[string]cluster.Cause
+	// awaitedHosts maps the name of each service to its health.Finding.AwaitedHost.
+	awaitedHosts map[string]string
 }
 
 func (j *judge) find(s Severity, code, node, text, remedy string) {
@@ -99,6 +101,7 @@ func (j *judge) add(f Finding) {
 // saysTheSame tells whether a reader sees no difference between two findings.
 func (f Finding) saysTheSame(o Finding) bool {
 	o.because, o.alone, o.topic = f.because, f.alone, f.topic
+	o.explains, o.follows, o.service = f.explains, f.follows, f.service
 	return f == o
 }
 
@@ -187,7 +190,11 @@ func (j *judge) goals() {
 		if u.Code == diag.RunInProgress {
 			severity = Note // which is over by itself
 		}
-		j.add(Finding{Severity: severity, Code: u.Code, Node: u.Node, Text: u.Reason, Remedy: u.Remedy, because: u.Because})
+		f := Finding{Severity: severity, Code: u.Code, Node: u.Node, Text: u.Reason, Remedy: u.Remedy, because: u.Because}
+		if u.Code == diag.ServiceWaits && !u.Fails {
+			f.follows.host = j.awaitedHosts[u.About.Subject]
+		}
+		j.add(f)
 	}
 	for _, u := range plan.Differences(j.in.Config, j.in.State) {
 		switch n := j.cluster.Membership.Node(u.Node); {
@@ -195,7 +202,12 @@ func (j *judge) goals() {
 		case u.About.Aspect == cluster.HasLabels && j.cluster.Drift.HasOnlyAddedLabels(n):
 			j.find(Note, u.Code, u.Node, u.Reason+" An apply removes such labels.", cluster.LabelAdvice(n))
 		default:
-			j.add(Finding{Severity: NeedsHand, Code: u.Code, Node: u.Node, Text: u.Reason, Remedy: "To see the steps: requeen plan. To run them: requeen apply", because: u.Because})
+			f := Finding{Severity: NeedsHand, Code: u.Code, Node: u.Node, Text: u.Reason, because: u.Because,
+				Remedy: "To see the steps: requeen plan. To run them: requeen apply"}
+			if u.About.Aspect == cluster.InSwarm {
+				f.explains.host = u.Node
+			}
+			j.add(f)
 		}
 	}
 	for _, u := range j.cluster.Drift.KeptLabelDifferences() {

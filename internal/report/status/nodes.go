@@ -128,12 +128,16 @@ func (j *judge) unjudged(n Node, h *state.Host, down bool) {
 	if h.Looked == state.Absent && code == diag.HostUnreachable && !h.Answers {
 		is = " can't be reached: "
 		if down {
-			remedy += "\nIf " + n.Name + " is gone for good, put a new host's address in its node block and apply. " +
-				"See: requeen explain new-hosts"
+			remedy += "\n" + state.LostHostAdvice(n.Name) + ". See: requeen explain new-hosts"
 		}
 	}
 	j.unseen[n.Name] = n.Because
-	j.cause(n.Because, severity, code, n.Name, n.Name+is+n.Reason+"."+lastWords(n, h), remedy)
+	f := Finding{Severity: severity, Code: code, Node: n.Name, Text: n.Name + is + n.Reason + "." + lastWords(n, h),
+		Remedy: remedy, because: n.Because, alone: true}
+	if h.Looked != state.Present {
+		f.explains = rootCause{host: n.Name}
+	}
+	j.add(f)
 }
 
 // lastWords is a sentence with those of an engine that ended by itself, "" where they are said.

@@ -2,6 +2,7 @@ package status
 
 import (
 	"slices"
+	"time"
 
 	"github.com/requeen/requeen/internal/rules/verdict"
 )
@@ -12,13 +13,7 @@ func (j *judge) checkProtection() {
 	v := verdict.Judge(verdict.Input{Cluster: j.cluster, Needs: j.needs, Now: j.in.Now})
 	for _, n := range j.needs {
 		for _, c := range v.DatedChanges(n.Block.Name) {
-			var about *noteTopic
-			if c.Removed != "" {
-				about = removedApplications.about(c.Removed)
-			} else if isRecent := c.At.After(j.in.Now.AddDate(0, 0, -3)); !isRecent {
-				about = earlierChanges.about()
-			}
-			j.note(about, c.Code, "", c.Text, c.Remedy)
+			j.noteDataChange(c)
 		}
 	}
 	j.r.Protection, j.flaws = v.Applications, v.Flaws
@@ -32,7 +27,28 @@ func (j *judge) checkProtection() {
 		if !slices.Contains([]verdict.Kind{verdict.Overdue, verdict.NewApplication, verdict.NotIncluded, verdict.Away}, f.Kind) {
 			j.add(Finding{
 				Severity: severity, Code: f.Code, Node: f.Node, Text: f.Text() + ".", Remedy: f.Remedy(), because: f.Because,
+				follows: j.rootCauseOfFlaw(f),
 			})
 		}
 	}
+}
+
+// recentChangeDays is how long a data change keeps its own note.
+const recentChangeDays = 3
+
+// noteDataChange adds the note on a possibly intended loss of data. Older notes are merged. The note on a removed
+// application ends by itself, because that is nearly always intended, and only "status -all" still shows it.
+func (j *judge) noteDataChange(c verdict.Change) {
+	f := Finding{Severity: Note, Code: c.Code, Text: c.Text, Remedy: c.Remedy}
+	recentUntil := c.At.AddDate(0, 0, recentChangeDays)
+	switch isRecent := j.in.Now.Before(recentUntil); {
+	case c.Removed != "":
+		f.topic, f.isDetail = removedApplications.about(c.Removed), !isRecent
+		if isRecent {
+			f.Text += " If you removed it on purpose, do nothing: this note ends on " + recentUntil.Format(time.DateOnly) + "."
+		}
+	case !isRecent:
+		f.topic = earlierChanges.about()
+	}
+	j.add(f)
 }

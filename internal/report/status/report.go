@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -210,4 +211,8 @@ type Finding struct {
 	data  *Aside
 	lock  *state.Lock
 	topic *noteTopic
+	// explains is the root cause that the finding describes, and follows is the one that it is a consequence of.
+	explains, follows rootCause
+	service           *health.Finding // set if the finding is about the health of a service
+	isDetail          bool            // only "status -all" shows it
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -46,7 +48,8 @@ func (j *judge) schedules() {
 			continue
 		}
 		if h := j.in.State.Host(b.Schedule.On); h == nil || h.Looked != state.Present {
-			j.find(CannotTell, "", b.Schedule.On, fmt.Sprintf("requeen could not check the schedule of backup %q on %s.", b.Name, b.Schedule.On), "")
+			j.add(Finding{Severity: CannotTell, Node: b.Schedule.On, follows: rootCause{host: b.Schedule.On},
+				Text: fmt.Sprintf("requeen could not check the schedule of backup %q on %s.", b.Name, b.Schedule.On)})
 			continue
 		}
 		j.find(NeedsHand, "", b.Schedule.On, fmt.Sprintf("The schedule of backup %q is missing on %s.", b.Name, b.Schedule.On), "To install it: requeen apply")
@@ -69,10 +72,34 @@ func (j *judge) schedule(node string, s state.HostSchedule) {
 	if l := s.Last; l != nil {
 		r.LastEndedAt, r.LastOK, r.LastSeconds = l.EndedAt, l.OK, l.Took.Seconds()
 		if !l.OK {
-			j.find(NeedsHand, "", node, fmt.Sprintf("The last scheduled run of backup %q failed %s.", s.Backup, ago(j.in.Now, l.EndedAt)), fmt.Sprintf("To see why, on %s: journalctl -u %s.service", node, unit))
+			j.reportFailedRun(node, unit, s)
 		}
 	}
 	j.r.Schedules = append(j.r.Schedules, r)
+}
+
+// reportFailedRun adds the finding on a schedule whose last run failed. It is only a note once a complete backup has
+// been made since. If the schedule itself is at fault, its other checks or its next run report that.
+func (j *judge) reportFailedRun(node, unit string, s state.HostSchedule) {
+	f := Finding{
+		Severity: NeedsHand, Node: node,
+		Text:   fmt.Sprintf("The last scheduled run of backup %q failed %s.", s.Backup, ago(j.in.Now, s.Last.EndedAt)),
+		Remedy: fmt.Sprintf("To see why, on %s: journalctl -u %s.service", node, unit),
+	}
+	var newest *state.Backup
+	if need := lists.Find(j.needs, func(n *cluster.Need) bool { return n.Block.Name == s.Backup }); need != nil {
+		newest = need.Newest
+	}
+	isComplete := !slices.ContainsFunc(j.flaws, func(f verdict.Flaw) bool {
+		return f.Block == s.Backup && f.Kind == verdict.Missing
+	})
+	if newest != nil && isComplete && newest.TakenAt.After(s.Last.EndedAt.Add(-j.in.State.Host(node).ClockSkew)) {
+		f.Severity = Note
+		f.Text += " Backup " + newest.ID + " has succeeded since."
+	} else {
+		f.follows = j.rootCauseOfFailedRun(node, s.Backup, newest, s.Last)
+	}
+	j.add(f)
 }
 
 // nextRun says when the next run of a schedule starts, "" where none is expected.

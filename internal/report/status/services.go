@@ -32,7 +32,9 @@ func (j *judge) checkServiceHealth() {
 		return
 	}
 	findings := health.Judge(j.in.State, forecast.Expected(j.cluster))
+	j.awaitedHosts = map[string]string{}
 	for _, f := range health.Worst(lists.Filter(findings, document.IsTrouble)) {
+		j.awaitedHosts[f.Name] = f.AwaitedHost
 		t, severity := document.TroubleOf(f), Note
 		if f.IsProblem(j.in.Config.Cluster.StrictStatus) {
 			severity, t.GiveUp = NeedsHand, f.GiveUp
@@ -42,7 +44,14 @@ func (j *judge) checkServiceHealth() {
 		}
 		remedies := lists.Filter([]string{t.Remedy, t.IfDisposable, health.GivingUp(f.State, t.GiveUp)},
 			func(way string) bool { return way != "" })
-		j.find(severity, t.Code, "", strings.TrimSpace(f.Subject()+" "+t.Text+" "+f.Copies), strings.Join(remedies, "\n"))
+		finding := Finding{
+			Severity: severity, Code: t.Code, service: &f,
+			Text: strings.TrimSpace(f.Subject() + " " + t.Text + " " + f.Copies), Remedy: strings.Join(remedies, "\n"),
+		}
+		if !f.Fails() && f.State != health.WithoutData { // those need a decision of their own
+			finding.follows.host = f.AwaitedHost
+		}
+		j.add(finding)
 	}
 	if idle := lists.Filter(findings, func(f health.Finding) bool { return f.State == health.Idle }); len(idle) > 0 {
 		names := words.Few(lists.Map(idle, health.Finding.Subject), maxListedNames)

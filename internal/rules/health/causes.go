@@ -175,10 +175,13 @@ func (j *judge) explainUnplacedReplicas(f *Finding, a *state.Application, unplac
 	if n := cmp.Or(unplanned, lists.Find(inactive, j.isInactiveAsDeclared)); n != nil {
 		cause, remedy = j.describeUnavailableNode(n)
 		f.awaitsDrainedOrPausedNode = isDrainedOrPaused(n.Availability)
+		if n.Down() && !j.isInactiveAsDeclared(n) {
+			f.AwaitedHost = cmp.Or(j.Joining[n.ID], j.nodeName(n))
+		}
 	}
 	if pins, now := j.constraintsOnLostNodes(a); len(pins) > 0 {
 		cause, remedy = "no active node satisfies "+words.List(pins), Repin(j.st, a.Name, pins, now)
-		inactive, f.awaitsDrainedOrPausedNode = nil, false
+		inactive, f.awaitsDrainedOrPausedNode, f.AwaitedHost = nil, false, ""
 	}
 	f.markAsLacking(LacksNode, lacking, cause, remedy)
 	hasData := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool { return !m.ReadOnly && !m.Shared })
@@ -202,9 +205,12 @@ func (j *judge) describeUnavailableNode(n *state.SwarmNode) (cause, remedy strin
 			"The host " + host + " is not in a swarm. To join it: requeen apply"
 	}
 	if n.Down() && !j.isInactiveAsDeclared(n) {
-		return "it is waiting for " + name + ", which is down",
-			fmt.Sprintf("Bring %s back. If it is gone for good, remove its block, "+
-				"add replaces = [%[1]q] to the block of its replacement, and then: requeen apply", name)
+		remedy = state.LostHostAdvice(name)
+		if j.Nodes != nil && block.Name == "" { // the node is not declared
+			remedy = fmt.Sprintf("If it is gone for good, "+
+				"add replaces = [%q] to the block of its replacement, and then: requeen apply", name)
+		}
+		return "it is waiting for " + name + ", which is down", "Bring " + name + " back. " + remedy
 	}
 	cause = "it is waiting for " + name + ", which is drained"
 	if !n.Drained() {

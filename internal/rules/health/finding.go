@@ -74,6 +74,9 @@ type Finding struct {
 	// IsFinal is true if waiting longer would not change the finding. For a workload that is not running, only a Watch
 	// can determine that.
 	IsFinal bool
+	// AwaitedHost names the node that is down and that the missing replicas wait for, or the empty host that will
+	// replace that node. It is "" if they wait for no such node.
+	AwaitedHost string
 
 	// awaitsDrainedOrPausedNode is true if the missing replicas wait for a drained or paused node, whether or not the
 	// configuration declares that availability.

@@ -44,7 +44,7 @@ func Compare(reviewed, now Effects) (differences []string) {
 		differences = append(differences, "No longer planned: "+words.Some(texts)+".")
 	}
 	if len(dropped) > 0 && len(obstacles) > 0 {
-		differences = append(differences, "The plan can no longer reach these goals: "+words.List(obstacles)+".")
+		differences = append(differences, "The plan has "+words.Count(len(obstacles), "new problem", "new problems")+".")
 	}
 	return differences
 }

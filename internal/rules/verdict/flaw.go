@@ -50,6 +50,8 @@ type Flaw struct {
 	// Because identifies the observed problem that the flaw's reason repeats, so that a report can avoid showing it
 	// twice.
 	Because cluster.Cause
+	// IsOfUnreachableHost is true if the flaw ends once the host of Node is reachable again, or has been replaced.
+	IsOfUnreachableHost bool
 
 	lastGood  time.Time // for a loss of data, when the last copy from before the loss was read
 	keySuffix string    // distinguishes a further loss in the same source in Keys
@@ -70,6 +72,9 @@ const sourcesPlaceholder = "\x00"
 
 // Remedy returns advice on fixing the flaw, which usually ends with a command.
 func (f Flaw) Remedy() string { return f.remedy }
+
+// NeedsOnlyBackup reports whether the next backup ends the flaw.
+func (f Flaw) NeedsOnlyBackup() bool { return f.remedy == backUpNowRemedy }
 
 // Subject returns a clause with the affected applications and their state, such as "shop is not backed up".
 func (f Flaw) Subject() string {

@@ -26,7 +26,7 @@ func (j *judge) checkUnobservedNodes(n *cluster.Need, protections []cluster.Prot
 			f.remedy = "Add a connection to the node block, or list its data in exclude. Then: requeen apply"
 		default:
 			f.Kind, f.cause, f.remedy = UncheckedNode, describeUnreachableNode(node), unreachableNodeRemedy(node)
-			if node.Host.Looked == state.Present {
+			if f.IsOfUnreachableHost = node.Host.Looked != state.Present; !f.IsOfUnreachableHost {
 				f.cause = "the volumes and files of " + name + " can't be listed"
 				f.remedy = "Check that Docker is running on that node and responds. Then: requeen apply -backup"
 			}

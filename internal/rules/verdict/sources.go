@@ -179,7 +179,7 @@ func (j *judge) addMissingSourceFlaw(n *cluster.Need, s source) {
 	switch {
 	case node != nil && node.Host.Looked != state.Present:
 		f.cause, f.remedy, f.Because = describeUnreachableNode(node), unreachableNodeRemedy(node), cluster.Cause{}
-		if s.live != nil && !s.live.Found {
+		if f.IsOfUnreachableHost = s.live == nil || s.live.Found; !f.IsOfUnreachableHost {
 			f.remedy += ". If the node is gone for good, declare the data on another node, " +
 				"then: requeen plan -restore=latest -only=" + s.id
 		}

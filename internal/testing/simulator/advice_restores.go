@@ -108,7 +108,7 @@ func (r *Run) checkIsAccepted(printed printedRestore) {
 }
 
 // refusalPattern matches the output of a plan that can't restore what was asked for.
-var refusalPattern = regexp.MustCompile(`(?m)^Error: |Goal not reached: (restore|bring back|put files back)`)
+var refusalPattern = regexp.MustCompile(`(?m)^Error: |Not planned: (restore|bring back|put files back)`)
 
 // checkLossIsOpen reports the advice to restore a backup if the services have all that it holds, and so has a newer one.
 func (r *Run) checkLossIsOpen(printed printedRestore) {

@@ -115,7 +115,7 @@ var refusals = map[int]struct {
 	112: {ErrGuard, "", "Use that version of requeen, or a newer one."},
 	111: {ErrHeld, diag.UnfinishedRun, "Plan again: the recovery that holds the engine has to be finished first."},
 	117: {ErrIncomplete, diag.HostIncomplete, "Try again later, or choose another node."},
-	118: {ErrUnpack, diag.DataUnfit, "Fix what the message names, then run it again. To check the backup: requeen backup verify -read-all ID"},
+	118: {ErrUnpack, diag.DataUnfit, "The backup may be damaged. To check it: requeen backup verify -read-all ID"},
 	115: {ErrIncomplete, diag.HostIncomplete, "Set from in the backup block to another manager, " +
 		"or upgrade that host to systemd 236 or newer."},
 }

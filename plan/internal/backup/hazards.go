@@ -170,7 +170,12 @@ func (p *Data) WarnOfUnprotectedData() {
 	}
 	if nodes := p.Cluster.Sources.Inventory().Unchecked; len(nodes) > 0 {
 		p.Plan.NotChecked = slices.Clone(nodes)
-		p.Hazard(diag.NodeNotChecked, 0, "", "The volumes, files and images of %s were not checked", words.Few(nodes, 8))
+		for _, group := range p.Cluster.Membership.GroupUnchecked(nodes) {
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
+				Code: diag.NodeNotChecked, Node: group.UnreachableHost, Remedy: group.Remedy,
+				Text: "The volumes, files and images of " + words.Few(group.Names, 8) + " were not checked.",
+			})
+		}
 	}
 }
 

@@ -154,8 +154,10 @@ func constraintsAfterForcedCluster(r Restore, results []forecast.Result) (list [
 // lostManagerRemedy returns the remedy that gives a service the data of a lost manager back, or "" if there is none.
 func lostManagerRemedy(world *forecast.World, r forecast.Result) string {
 	switch home := r.Homes[0]; {
+	case world.Successor(home) == nil && home.Declared != nil:
+		return state.LostHostAdvice(home.Declared.Declared.Name)
 	case world.Successor(home) == nil:
-		return fmt.Sprintf("If %s is gone for good, remove its node block, "+
+		return fmt.Sprintf("If %s is gone for good, "+
 			"add replaces = [%[1]q] to the block of its replacement, and then: requeen apply", home.Name)
 	case r.Backup != "":
 		return fmt.Sprintf("To restore the data: requeen plan -restore=%s%s", r.Backup, selection.Flags("only", r.Copies))

@@ -128,7 +128,8 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	holdsUpNothing := len(r.Waiting)+len(r.Again)+len(r.Stopped)+len(next.List)+len(next.Containers) == 0
 	if away := p.Data.Containers.AwayNodes(c.Backup, wanted); len(away) > 0 && holdsUpNothing {
 		stuck(diag.LeftoverStuck, "A restore of containers was interrupted, and can't continue: "+words.List(away)+" can't be reached",
-			"Make the nodes reachable, then plan again. To continue without the containers: "+KeepPlaces(wanted))
+			"Check that SSH reaches "+words.List(away)+", then plan again. "+
+				"To continue without the containers: "+KeepPlaces(wanted))
 		return
 	}
 	if len(r.Again) == 0 {

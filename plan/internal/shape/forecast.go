@@ -109,9 +109,11 @@ func (p *Planner) lostDataRemedy(r forecast.Result) string {
 	startsElsewhere := len(r.Strays) > 0 &&
 		!slices.ContainsFunc(r.Strays, func(n *forecast.Node) bool { return n.Declared == heir })
 	switch pins := placement.Pins(r.Service.Constraints); {
+	case heir == nil && home.Declared != nil:
+		return "Bring " + home.Name + " back. " + state.LostHostAdvice(home.Declared.Declared.Name)
 	case heir == nil:
-		return fmt.Sprintf("Bring %s back. If it is gone for good, remove its block, "+
-			"and write replaces = [%[1]q] into the block of the node that takes its place.", home.Name)
+		return fmt.Sprintf("Bring %s back. If it is gone for good, "+
+			"write replaces = [%[1]q] into the block of the node that takes its place.", home.Name)
 	case startsElsewhere && len(pins) > 0: // A restore on the successor would not reach the service.
 		return "To constrain it to the node with its data, on a manager: " +
 			health.TieCommand(p.Cluster.Observed, r.Service, &home.SwarmNode)

@@ -418,7 +418,7 @@ func (p *Mover) checkTargetNodes(m *cluster.Move) {
 		case h == nil:
 			p.refuseMove(m, name+" was not observed", "Plan from a machine that can reach the hosts: requeen plan -cut-over")
 		case h.Problem != nil:
-			p.refuseMove(m, name+": "+h.Problem.Text, cmp.Or(h.Problem.Remedy, "Make the host reachable."))
+			p.refuseMove(m, name+": "+h.Problem.Text, cmp.Or(h.Problem.Remedy, "Check that SSH reaches "+name+"."))
 		case !h.Fresh():
 			p.refuseMove(m, name+" is in a swarm, or its Docker does not answer",
 				fmt.Sprintf("A new host needs Docker and nothing else. "+

@@ -1,0 +1,43 @@
+package cluster
+
+import (
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// UncheckedNodes are nodes whose application data was not observed for the same reason.
+type UncheckedNodes struct {
+	Names  []string
+	Remedy string
+	// UnreachableHost is the only one of Names if that node's host can't be reached, and otherwise "".
+	UnreachableHost string
+}
+
+// GroupUnchecked groups nodes whose application data was not observed by the remedy that applies to them.
+func (ms *Membership) GroupUnchecked(names []string) (groups []UncheckedNodes) {
+	for _, alike := range words.Alike(names, func(name string) string { return uncheckedRemedy(ms.Node(name), "") }) {
+		n := ms.Node(alike[0])
+		group := UncheckedNodes{Names: alike, Remedy: uncheckedRemedy(n, words.Some(alike))}
+		if len(alike) == 1 && n != nil && n.Host.Looked != state.Present && !n.Declared.Connection.None {
+			group.UnreachableHost = alike[0]
+		}
+		groups = append(groups, group)
+	}
+	return groups
+}
+
+// uncheckedRemedy returns the remedy for the named nodes, which are all like n. n is nil if they are not declared.
+func uncheckedRemedy(n *Node, names string) string {
+	switch {
+	case n == nil:
+		return "To declare " + names + " in the configuration: requeen node add"
+	case n.Declared.Connection.None:
+		return "Declare a connection for " + names + "."
+	case n.Host.Looked == state.Present:
+		return "Check that Docker is running on " + names + ", and that it responds."
+	case n.Host.Problem != nil && n.ReachRemedy() != diag.Remedy(diag.HostUnreachable):
+		return n.ReachRemedy()
+	}
+	return "Check that SSH reaches " + names + "."
+}
