@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -188,7 +187,7 @@ func (l dataLoss) isSameOrReplacementSource(d *state.BackupData) bool {
 // beforeAndAfter is a number of rows, files or bytes, measured before a loss and again in a later copy.
 type beforeAndAfter struct{ before, now int64 }
 
-// notCounted is the value of amount.now if the later copy has no row count.
+// notCounted is the value of beforeAndAfter.now if the quantity was not measured in the later copy.
 const notCounted = -1
 
 // measureAgainst returns each quantity that the loss affected, as measured before the loss and in copy d. The order is
@@ -235,7 +234,10 @@ func (l dataLoss) shrunkPathSizes(d *state.BackupData) (list []beforeAndAfter) {
 	outer := state.BackupData{Name: d.Name, Path: d.Subject()}
 	for _, was := range l.before.Owned {
 		if was.Lasting != nil && slices.Contains(strings.Split(l.Part, ","), outer.InnerID(was.Path)) {
-			now := cmp.Or(measuredOwnedPath(d, was.Path), &state.OwnedPath{Lasting: &state.Lasting{}}).Lasting
+			now := state.Lasting{Bytes: notCounted, Files: notCounted}
+			if measured := measuredOwnedPath(d, was.Path); measured != nil {
+				now = *measured.Lasting
+			}
 			list = append(list, beforeAndAfter{was.Lasting.Bytes, now.Bytes}, beforeAndAfter{was.Lasting.Files, now.Files})
 		}
 	}

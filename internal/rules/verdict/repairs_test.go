@@ -43,3 +43,28 @@ func TestWhenACopyHasItsLostDataAgain(t *testing.T) {
 		t.Error("a copy with most bytes but few files counts as whole")
 	}
 }
+
+func TestUnmeasuredPathIsNoBaselineForRegrowth(t *testing.T) {
+	copyWith := func(owned ...state.OwnedPath) *state.BackupData {
+		return &state.BackupData{Kind: state.DataDirectory, Name: state.SourceName("/srv", ""), Path: "/srv", Owned: owned}
+	}
+	measured := func(files int64) *state.BackupData {
+		return copyWith(state.OwnedPath{Path: "shop", Lasting: &state.Lasting{Files: files, Bytes: files << 20}})
+	}
+	before := measured(1000)
+	loss := dataLoss{state.DataChange{Kind: state.SourceShrunk, Part: before.InnerID("shop")}, pastCopy{BackupData: before}}
+	for name, unmeasured := range map[string]*state.BackupData{
+		"the application was not deployed": copyWith(),
+		"the files were not counted":       copyWith(state.OwnedPath{Path: "shop"}),
+	} {
+		if loss.hasRegrownAtOnce([]pastCopy{{BackupData: unmeasured}, {BackupData: measured(790)}}, measured(810)) {
+			t.Errorf("%s: gradual growth counts as a repair", name)
+		}
+		if !loss.hasRegrownAtOnce([]pastCopy{{BackupData: unmeasured}, {BackupData: measured(10)}}, measured(1000)) {
+			t.Errorf("%s: the return of all files does not count as a repair", name)
+		}
+		if loss.isMostlyPresentIn(unmeasured) {
+			t.Errorf("%s: the lost files count as present", name)
+		}
+	}
+}
