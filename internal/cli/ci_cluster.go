@@ -18,6 +18,8 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/ci"
 	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/observation"
+	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/rules/review"
 	"github.com/requeen/requeen/schema"
 )
@@ -25,7 +27,7 @@ import (
 // ciLockTimeout is how long a job waits for another run, such as a scheduled backup.
 const ciLockTimeout = 30 * time.Minute
 
-// ciCluster implements ci.Cluster. Each command runs in this process, in a session of its own.
+// ciCluster implements ci.Cluster. Each command runs in this process, in a workspace of its own.
 type ciCluster struct {
 	parent        *app
 	mergeApproves bool
@@ -56,8 +58,8 @@ func (t *transcript) Write(data []byte) (int, error) {
 
 func (c *ciCluster) run(log io.Writer, command func(*app) error) ci.Result {
 	output := &transcript{log: log}
-	a := newApp(strings.NewReader(""), output, output)
-	a.Dependencies, a.Journal, a.NoInput, a.LockTimeout = c.parent.Dependencies, c.journal, true, ciLockTimeout
+	a := newAppWith(c.parent.Dependencies, strings.NewReader(""), output, output)
+	a.Journal, a.NoInput, a.LockTimeout = c.journal, true, ciLockTimeout
 	status := a.finish(command(a))
 	a.Close()
 	return ci.Result{Output: output.text.String(), Failed: status != diag.ExitOK}
@@ -89,7 +91,7 @@ func (c *ciCluster) CheckFormat(ctx context.Context) ci.Result {
 // Check leaves the backups to status, since any new volume makes one due.
 func (c *ciCluster) Check(ctx context.Context) ci.Result {
 	drift := c.run(c.parent.Out, func(a *app) error {
-		return a.Plan(ctx, operation.PlanOptions{RefreshOnly: true, DetailedExitCode: true, IgnoreDueBackups: true})
+		return a.operations.Plan(ctx, operation.PlanOptions{RefreshOnly: true, DetailedExitCode: true, IgnoreDueBackups: true})
 	})
 	status := c.execute(ctx, c.parent.Out, "status", "-journal", c.journal)
 	return ci.Result{Failed: drift.Failed || status.Failed}
@@ -103,13 +105,14 @@ func (c *ciCluster) Plan(ctx context.Context, request ci.Request, reviewed revie
 			return err
 		}
 		opts.Request = opts.WithBackupOf(reviewed)
-		p, digest, err := a.PlanInTurn(ctx, opts, c.planFile)
-		if p == nil {
+		saved, err := a.operations.PlanForReview(ctx, opts, c.planFile)
+		if saved == nil {
 			return err
 		}
+		p, digest := saved.Plan, saved.Digest
 		c.approval = operation.ApplyOptions{Digest: digest, Approve: opts.Approve}
-		effects, page := review.Of(p), a.Review(p, digest, "FILE")
-		for _, accepted := range a.Acceptances() { // so a further loss during the review is not approved
+		effects, page := review.Of(p), planning.NewReview(p, digest, "FILE", a.Chdir)
+		for _, accepted := range saved.Acceptances { // so a further loss during the review is not approved
 			effects.Losses = append(effects.Losses, "accepts that "+accepted.Clause)
 		}
 		expected := p.ExpectedResult()
@@ -139,14 +142,16 @@ func inputFiles(cfg *schema.Config) []string {
 	return append(names, targets...)
 }
 
-// Apply leaves a cancellation to the session, which ends the run after its current step.
+// Apply leaves a cancellation to ApplyFile, which ends the run after its current step.
 func (c *ciCluster) Apply(ctx context.Context, reviewed review.Effects) ci.Result {
 	c.approval.Reviewed = &reviewed
-	return c.run(c.parent.Out, func(a *app) error { return a.ApplyFile(context.WithoutCancel(ctx), c.approval, c.planFile) })
+	return c.run(c.parent.Out, func(a *app) error {
+		return a.keepSummary(a.operations.ApplyFile(context.WithoutCancel(ctx), c.approval, observation.Knowledge{}, c.planFile))
+	})
 }
 
 func (c *ciCluster) Judge(ctx context.Context) ci.Result {
-	return c.run(c.parent.Out, func(a *app) error { return a.JudgeFile(ctx, c.planFile) })
+	return c.run(c.parent.Out, func(a *app) error { return a.keepSummary(a.operations.CheckFile(ctx, c.planFile)) })
 }
 
 // parseCIRequest accepts only the flags that say what to plan. Others could name files on the runner.

@@ -21,7 +21,9 @@ Exit status: 0 if everything was given up, or there was nothing to give up; 1 af
 error, or if something can't be given up.`,
 		Example: "  requeen abandon\n  requeen abandon -auto-approve",
 		Args:    cobra.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.Abandon(cmd.Context(), undoesMove) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return a.keepSummary(a.operations.Abandon(cmd.Context(), undoesMove))
+		},
 	}
 	a.varFlags(cmd)
 	a.lockTimeoutFlag(cmd)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/observation"
 )
 
 // applyMore is for the man page.
@@ -69,9 +70,10 @@ A recovery or a restore does not fail for a backup or a node that it leaves for 
 			if opts.Approve = approvedOf(opts.Approve); opts.Digest != "" {
 				opts.Digest = digestOf(opts.Digest)
 			}
+			var known observation.Knowledge
 			err := opts.Check(a.NoLock)
 			if err == nil {
-				err = a.CheckApprovals(cmd.Context(), opts.Approve)
+				known, err = a.operations.ValidateApprovals(cmd.Context(), opts.Approve)
 			}
 			switch {
 			case err != nil:
@@ -79,9 +81,9 @@ A recovery or a restore does not fail for a backup or a node that it leaves for 
 				err = diag.Diagnostic{Severity: diag.Error, Summary: "-digest has a file's name in place of a digest", Detail: "Nothing was changed.",
 					Remedy: "copy the line from the end of the plan: requeen apply -digest sha256:… FILE"}
 			case len(args) == 1:
-				err = a.ApplyFile(cmd.Context(), opts, args[0])
+				err = a.keepSummary(a.operations.ApplyFile(cmd.Context(), opts, known, args[0]))
 			default:
-				err = a.Apply(cmd.Context(), opts)
+				err = a.keepSummary(a.operations.Apply(cmd.Context(), opts, known))
 			}
 			return a.told(err)
 		},

@@ -17,7 +17,9 @@ restore stays, too. Nothing is deleted while the swarm has problems or is being 
 Exit status: 0; or 1 after an error, or if no backups may be deleted now.`,
 		Example: "  requeen backup prune -dry-run\n  requeen backup prune",
 		Args:    cobra.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.told(a.Prune(cmd.Context(), dryRun)) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return a.told(a.keepSummary(a.operations.Prune(cmd.Context(), dryRun)))
+		},
 	}
 	a.varFlags(cmd)
 	a.journalFlag(cmd)

@@ -1,8 +1,9 @@
 package cli
 
 import (
-	"github.com/requeen/requeen/internal/command/schedule"
 	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/command/schedule"
 )
 
 func newBackupRunCommand(a *app) *cobra.Command {
@@ -36,7 +37,7 @@ is suspect, if copying it or deleting old ones failed, or if a service runs with
 			if !cmd.Flags().Changed("wait") {
 				opts.Wait = -1
 			}
-			return a.schedule.RunBackup(cmd.Context(), opts)
+			return a.keepSummary(a.schedule.RunBackup(cmd.Context(), opts))
 		},
 	}
 	a.varFlags(cmd)

@@ -38,7 +38,7 @@ no host. On a terminal, it asks first.`,
 			}
 			ctx, stop := terminal.Interruptible(cmd.Context()) // an interrupt ends the question, and the program
 			defer stop()
-			return a.ForceUnlock(ctx, number)
+			return a.operations.ForceUnlock(ctx, number)
 		},
 	}
 	a.repositoryFlags(cmd)

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/plan"
 )
@@ -19,7 +19,7 @@ const (
 )
 
 func newGraphCommand(a *app) *cobra.Command {
-	var w operation.Request
+	var w planning.Request
 	var format string
 	cmd := &cobra.Command{
 		Use:   "graph [FILE]",
@@ -48,7 +48,7 @@ dot is for Graphviz; mermaid is for markdown on GitHub and GitLab.`,
 	return cmd
 }
 
-func (a *app) graph(ctx context.Context, w operation.Request, format string, args []string) error {
+func (a *app) graph(ctx context.Context, w planning.Request, format string, args []string) error {
 	if err := oneOf("format", format, formatDot, formatMermaid); err != nil {
 		return err
 	}
@@ -65,14 +65,14 @@ func (a *app) graph(ctx context.Context, w operation.Request, format string, arg
 }
 
 // graphed is the plan in the file, or one that is made now.
-func (a *app) graphed(ctx context.Context, w operation.Request, args []string) (*plan.Plan, error) {
+func (a *app) graphed(ctx context.Context, w planning.Request, args []string) (*plan.Plan, error) {
 	if len(args) == 0 {
-		return a.BuildPlan(ctx, w)
+		return a.operations.BuildPlan(ctx, w)
 	}
 	if w.IsSet() || a.State != "" {
 		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-backup, -restore, -target and -state can't be used with a plan file",
 			Detail: "graph draws a plan file as it is.", Remedy: "remove those flags, or the file"}
 	}
-	p, _, err := operation.ReadPlan(args[0])
+	p, _, err := planning.ReadPlan(args[0])
 	return p, err
 }

@@ -62,7 +62,7 @@ func (a *app) addNodes(ctx context.Context, names []string, address string) erro
 		_, _ = fmt.Fprintln(a.Out, "There is no node to add.")
 		return nil
 	}
-	return a.schedule.AddNodes(ctx, files)
+	return a.keepSummary(a.schedule.AddNodes(ctx, files))
 }
 
 // nodeFiles observes the nodes that are to be added, and returns their blocks. target may be empty.

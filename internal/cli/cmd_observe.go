@@ -33,7 +33,7 @@ was saved.`,
 				return diag.Diagnostic{Severity: diag.Error, Summary: "-out is missing",
 					Detail: "The state is saved in a file that only you can read.", Remedy: "add -out FILE"}
 			}
-			return a.SaveObservation(cmd.Context(), out)
+			return a.operations.SaveObservation(cmd.Context(), out)
 		},
 	}
 	a.varFlags(cmd)

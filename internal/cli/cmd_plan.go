@@ -85,7 +85,7 @@ func newPlanCommand(a *app) *cobra.Command {
   requeen plan -refresh-only -detailed-exitcode
   requeen -chdir=clusters/prod plan -detailed-exitcode`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.told(a.Plan(cmd.Context(), opts)) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.told(a.operations.Plan(cmd.Context(), opts)) },
 	}
 	a.varFlags(cmd)
 	a.journalFlag(cmd)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/planning"
 )
 
 // The formats of show.
@@ -65,7 +65,7 @@ func (a *app) show(format, file, howToApply string) error {
 	if err := oneOf("format", format, formatHuman, formatJSON, formatMarkdown, formatHTML); err != nil {
 		return err
 	}
-	p, digest, err := operation.ReadPlan(file)
+	p, digest, err := planning.ReadPlan(file)
 	if err != nil {
 		return err
 	}
@@ -78,14 +78,14 @@ func (a *app) show(format, file, howToApply string) error {
 		_, err = a.Out.Write(raw)
 		return err
 	case formatMarkdown:
-		review := a.Review(p, digest, file)
+		review := planning.NewReview(p, digest, file, a.Chdir)
 		review.HowToApply = howToApply
 		_, err := io.WriteString(a.Out, review.Markdown())
 		return err
 	case formatHTML:
-		return a.Review(p, digest, file).HTML(a.Out)
+		return planning.NewReview(p, digest, file, a.Chdir).HTML(a.Out)
 	}
-	a.Reasons = a.Review(p, digest, file).Reasons()
+	a.Reasons = planning.NewReview(p, digest, file, a.Chdir).Reasons()
 	a.Screen(a.Out).Plan(p, digest)
 	return nil
 }

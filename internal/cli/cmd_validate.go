@@ -10,7 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/backup"
 	"github.com/requeen/requeen/internal/command/notify"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
@@ -60,7 +60,7 @@ Exit status: 0 if everything is valid (warnings are allowed); 1 otherwise.`,
 				return ds
 			}
 			terminal.ScreenOf(a.Err).Diagnostics(ds)
-			managers := len(operation.Managers(cfg))
+			managers := len(planning.Managers(cfg))
 			a.Sayf("The configuration is valid: cluster %s with %s and %s, %s, in %s.\n", cfg.Cluster.Name,
 				words.Count(managers, "manager", "managers"), words.Count(len(cfg.Nodes)-managers, "worker", "workers"), words.Count(len(cfg.Backups), "backup", "backups"), words.Count(len(cfg.Files), "file", "files"))
 			return a.sayRepositories(found)

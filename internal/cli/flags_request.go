@@ -6,13 +6,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
 
 // requestFlags is for the commands that plan; when says in front of each flag when it holds.
-func requestFlags(cmd *cobra.Command, w *operation.Request, when string) {
+func requestFlags(cmd *cobra.Command, w *planning.Request, when string) {
 	cmd.Flags().BoolVar(&w.Backup, "backup", false, when+"make all backups now, even if they are not due")
 	cmd.Flags().BoolVar(&w.Create, "create", false, when+"make the declared swarm from empty hosts, if the cluster has no backups")
 	cmd.Flags().StringVar(&w.Restore, "restore", "", when+"restore the backup `ID`, or latest, or the newest before a time such as yesterday or 3d; recovery.allow must permit restore")
@@ -46,7 +46,7 @@ func completeParts(_ *cobra.Command, _ []string, typed string) ([]string, cobra.
 		return cobra.AppendActiveHelp(nil, "Type the new name or path, without its kind"), cobra.ShellCompDirectiveNoFileComp
 	}
 	list := []string{before + plan.PartSwarm, before + plan.PartMissing}
-	for _, kind := range slices.Concat(operation.DataKinds, []string{"application", "stack", "service", "secret", "config", "network"}) {
+	for _, kind := range slices.Concat(planning.DataKinds, []string{"application", "stack", "service", "secret", "config", "network"}) {
 		list = append(list, before+kind+".")
 	}
 	return list, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
@@ -65,9 +65,9 @@ func (a *app) completionOf(kind valueKind) cobra.CompletionFunc {
 		case cfg == nil:
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		case kind == managerValues:
-			return operation.Managers(cfg), cobra.ShellCompDirectiveNoFileComp
+			return planning.Managers(cfg), cobra.ShellCompDirectiveNoFileComp
 		default:
-			return operation.Targets(cfg), cobra.ShellCompDirectiveNoFileComp
+			return planning.Targets(cfg), cobra.ShellCompDirectiveNoFileComp
 		}
 	}
 }

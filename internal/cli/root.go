@@ -19,9 +19,11 @@ import (
 	"github.com/requeen/requeen/internal/command/backup"
 	"github.com/requeen/requeen/internal/command/cleanup"
 	"github.com/requeen/requeen/internal/command/drill"
-	"github.com/requeen/requeen/internal/command/move"
 	"github.com/requeen/requeen/internal/command/notify"
 	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/summary"
+	"github.com/requeen/requeen/internal/command/operation/workflow"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/command/schedule"
 	statuscommand "github.com/requeen/requeen/internal/command/status"
 	"github.com/requeen/requeen/internal/output/terminal"
@@ -49,46 +51,50 @@ func Main(linkedVersion string) {
 	os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 
-// app is the command line of one process. Flags that several commands share set the options of its session.
+// app is the command line of one process. Flags that several commands share set the options of its workspace.
 type app struct {
-	operation.Session
+	*workspace.Workspace
 
-	backups  *backup.Commands
-	cleanup  *cleanup.Cleaner
-	drill    *drill.Driller
-	monitor  *statuscommand.Monitor
-	notifier *notify.Notifier
-	schedule *schedule.Runner
+	operations *operation.Commands
+	backups    *backup.Commands
+	cleanup    *cleanup.Cleaner
+	drill      *drill.Driller
+	monitor    *statuscommand.Monitor
+	notifier   *notify.Notifier
+	schedule   *schedule.Runner
+
+	// summary holds the command's last lines, which follow its error.
+	summary summary.Summary
 }
 
 func newApp(in io.Reader, out, errOut io.Writer) *app {
-	a := new(app)
-	a.Options = operation.Options{Terminal: terminal.Terminal{In: in, Out: out, Err: errOut}, Dependencies: operation.SystemDependencies(),
-		Version: version, Extend: a.extend}
-	s := &a.Session
-	a.backups, a.cleanup, a.drill, a.monitor, a.notifier = backup.New(s), cleanup.New(s), drill.New(s), statuscommand.New(s), notify.New(s)
-	a.schedule = schedule.New(s, a.notifier)
-	return a
+	return newAppWith(workspace.SystemDependencies(), in, out, errOut)
 }
 
-// extend joins a session with the packages above it. The side of a move reports its own runs.
-func (a *app) extend(s *operation.Session) operation.Extensions {
-	notifier := a.notifier
-	if s != &a.Session {
-		notifier = notify.New(s)
+func newAppWith(dependencies workspace.Dependencies, in io.Reader, out, errOut io.Writer) *app {
+	ws := workspace.New(workspace.Options{Terminal: terminal.Terminal{In: in, Out: out, Err: errOut},
+		Dependencies: dependencies, Version: version, LintConfig: notify.ConfigWarnings})
+	runner := workflow.NewRunner(ws)
+	return &app{
+		Workspace:  ws,
+		operations: operation.New(runner),
+		backups:    backup.New(ws),
+		cleanup:    cleanup.New(ws),
+		drill:      drill.New(ws),
+		monitor:    statuscommand.New(runner.Planner),
+		notifier:   runner.Notifier,
+		schedule:   schedule.New(runner),
 	}
-	return operation.Extensions{Moves: move.New(s), Schedules: schedule.New(s, notifier), Listener: notifier}
 }
 
 // run executes one command line and gives its exit status.
 func run(args []string, in io.Reader, out, errOut io.Writer) int {
-	return Run(context.Background(), operation.SystemDependencies(), args, in, out, errOut)
+	return Run(context.Background(), workspace.SystemDependencies(), args, in, out, errOut)
 }
 
 // Run executes one command line with the given dependencies, and returns its exit status.
-func Run(ctx context.Context, dependencies operation.Dependencies, args []string, in io.Reader, out, errOut io.Writer) int {
-	a := newApp(in, out, errOut)
-	a.Dependencies = dependencies
+func Run(ctx context.Context, dependencies workspace.Dependencies, args []string, in io.Reader, out, errOut io.Writer) int {
+	a := newAppWith(dependencies, in, out, errOut)
 	defer a.Close()
 	root := newRootCommand(a)
 	root.SetIn(in)
@@ -97,21 +103,23 @@ func Run(ctx context.Context, dependencies operation.Dependencies, args []string
 	return a.finish(a.execute(ctx, root, args))
 }
 
-// finish shows how a command has ended, and returns its exit status.
+// keepSummary stores the summary that a command has returned for finish, and returns the command's error.
+func (a *app) keepSummary(s summary.Summary, err error) error {
+	a.summary = s
+	return err
+}
+
+// finish prints a command's error and its summary, and returns its exit status.
 func (a *app) finish(err error) int {
-	defer a.ShowEnding()
-	var status terminal.ExitStatus
 	switch {
-	case err == nil:
-		return diag.ExitOK
-	case errors.As(err, &status):
-		return int(status)
+	case err == nil, errors.As(err, new(terminal.ExitStatus)): // the command has said everything
 	case errors.Is(err, apply.ErrInterrupted):
 		a.Noticef("%v", err)
-		return diag.ExitInterrupted
+	default:
+		terminal.ScreenOf(a.Err).Diagnostics(terminal.Explain(err))
 	}
-	terminal.ScreenOf(a.Err).Diagnostics(terminal.Explain(err))
-	return diag.ExitError
+	a.summary.Print(a.Workspace)
+	return operation.ExitStatus(err)
 }
 
 func (a *app) execute(ctx context.Context, root *cobra.Command, args []string) error {

@@ -102,7 +102,7 @@ var fieldWords = map[string]string{
 	"document.Unfenced.Acknowledged":        "Whether the configuration says that it is dead",
 	"cluster.Unmet.Goal":                    "What is not reached",
 
-	"operation.EventLine.FormatVersion":             "The version of the lines",
+	"execution.EventLine.FormatVersion":             "The version of the lines",
 	"statefile.Observation.FormatVersion":           "The version of this document",
 	"state.State.FirstLookedAt":                     "When the first of several looks at the same trouble was made: from then on no leader has been seen. Absent for a single look",
 	"state.State.Hosts":                             "One for each declared node, sorted by name",

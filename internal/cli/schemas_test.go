@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/output/view/schemas"
 	"github.com/requeen/requeen/internal/report/loss"
@@ -77,7 +77,7 @@ func schemaText(t *testing.T, name string) string {
 		body = object{{"title", "A line of requeen plan -json"}, {"description", planStreamAbout}, {"oneOf", g.lines(planLines)}}
 	case schemas.ApplyStream:
 		body = object{{"title", "A line of requeen apply -json"}, {"description", applyStreamAbout},
-			{"oneOf", g.lines(append([]planLine{{"", operation.EventLine{}}}, planLines...))}}
+			{"oneOf", g.lines(append([]planLine{{"", execution.EventLine{}}}, planLines...))}}
 	}
 	switch name {
 	case schemas.BackupDiff:

@@ -18,7 +18,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/output/view/schemas"
@@ -172,7 +172,7 @@ func TestSchemaHoldsForRuns(t *testing.T) {
 			_, _ = apply.Start(context.Background(), p.Ports(), q)
 			for _, e := range p.Events {
 				seen[e.Type] = true
-				validLines(t, s, name, operation.EventLine{FormatVersion: view.LinesVersion, Event: e})
+				validLines(t, s, name, execution.EventLine{FormatVersion: view.LinesVersion, Event: e})
 			}
 			q.Interrupt, w.Faults = nil, applytest.Faults{}
 		}
@@ -275,7 +275,7 @@ func TestSchemasHaveEveryField(t *testing.T) {
 	}
 	valid(t, compiled(t, schemas.BackupDiff), "backup diff", line.Bytes())
 	stream := compiled(t, schemas.ApplyStream)
-	for _, l := range append([]planLine{{"run_done", operation.EventLine{}}}, planLines...) {
+	for _, l := range append([]planLine{{"run_done", execution.EventLine{}}}, planLines...) {
 		v := reflect.New(reflect.TypeOf(l.of)).Elem()
 		fill(words, v)
 		v.FieldByName("Type").SetString(l.kind)

@@ -1,8 +1,8 @@
 // Package command has the course and the words of each command. Their flags and help are in cli. A rule or an edit lies
 // lower, with its subject: schema reads and rewrites configuration files, and repository reads backups.
 //
-//   - operation is plan and apply, and the session of every command: flags that don't go together, questions, -as-of,
-//     continuing a run, the undo backup, and the exit status of an apply.
+//   - operation is plan and apply. Its subpackages are the stages that the other commands also use: the workspace,
+//     observing, planning, approval, execution and the check of the applications.
 //   - backup is backup list, show, find, diff, rows, files, dump, get, import, copy, pin, remove and verify.
 //   - catalog resolves the ID argument of those.
 //   - ci decides what a CI job does: the comment on a pull request, approvals, requests and manual runs.

@@ -13,7 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/fixture"
-	"github.com/requeen/requeen/internal/testing/sessiontest"
+	"github.com/requeen/requeen/internal/testing/workspacetest"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -35,7 +35,7 @@ func TestLookAtRepositories(t *testing.T) {
 		t.Fatal(ds)
 	}
 	found := map[string]RepositoryCheck{}
-	s := New(sessiontest.New(t, io.Discard, io.Discard))
+	s := New(workspacetest.New(t, io.Discard, io.Discard))
 	s.Journal = journal
 	for _, r := range s.CheckRepositories(t.Context(), cfg) {
 		found[r.Name] = r
@@ -86,7 +86,7 @@ func TestACopyTellsWhereItBegins(t *testing.T) {
 	t.Chdir(dir)
 	t.Setenv("XDG_STATE_HOME", filepath.Join(dir, "journals"))
 	var out, said bytes.Buffer
-	s := New(sessiontest.New(t, &out, &said))
+	s := New(workspacetest.New(t, &out, &said))
 	for _, begins := range []bool{true, false} {
 		said.Reset()
 		if err := s.CopyBackup(t.Context(), CopyOptions{ToURL: "file://" + stick}, "latest"); err != nil {

@@ -11,7 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/catalog"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/planning"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/rules/specdiff"
@@ -40,13 +41,14 @@ func (s *Commands) DiffBackups(ctx context.Context, args []string) error {
 	var backup state.Backup
 	var backups []state.Backup
 	var unchecked []string
+	var inventory *state.State
 	ids, specs, err := compared(args, func(id string) (_ state.Backup, list []state.Spec, err error) {
 		backup, list, err = heldSpecs(ctx, open, id)
 		backups = append(backups, backup)
 		return backup, list, err
 	},
 		func(swarmID string) (list []state.Spec, err error) {
-			list, unchecked, err = s.liveSpecs(ctx, cmp.Or(open.Config.Cluster.ID, swarmID), &backup)
+			list, unchecked, inventory, err = s.liveSpecs(ctx, cmp.Or(open.Config.Cluster.ID, swarmID), &backup)
 			return list, err
 		})
 	if err != nil {
@@ -62,11 +64,11 @@ func (s *Commands) DiffBackups(ctx context.Context, args []string) error {
 	terminal.ScreenOf(s.Out).SpecDiff(ids[0], ids[1], list)
 	terminal.ScreenOf(s.Out).DiffNotChecked(unchecked)
 	if ids[1] == live && slices.ContainsFunc(list, func(o specdiff.Object) bool {
-		return o.Change == specdiff.Removed && (slices.Contains(plan.ObjectKinds, o.Kind) || slices.Contains(operation.DataKinds, o.Kind))
+		return o.Change == specdiff.Removed && (slices.Contains(plan.ObjectKinds, o.Kind) || slices.Contains(planning.DataKinds, o.Kind))
 	}) {
 		screen := terminal.ScreenOf(s.Out)
-		screen.CheckAdvice = s.RestoreChecker(ctx)
-		screen.Offer("To restore what is missing: requeen plan -restore=" + ids[0] + " -only=missing" + operation.AsOfFlag(s.AsOf))
+		screen.CheckAdvice = s.restoreChecker(ctx, inventory)
+		screen.Offer("To restore what is missing: requeen plan -restore=" + ids[0] + " -only=missing" + workspace.AsOfFlag(s.AsOf))
 	}
 	if slices.ContainsFunc(backup.Data, func(d state.BackupData) bool { return d.Kind == state.DataVolume || d.Kind == state.DataDirectory }) {
 		_, _ = fmt.Fprintln(s.Err, "Files are not compared. To compare them between two backups, add: -in VOLUME")
@@ -100,7 +102,7 @@ func compared(args []string, open func(id string) (state.Backup, []state.Spec, e
 
 // heldSpecs opens a backup and tells what it holds, with its data.
 func heldSpecs(ctx context.Context, o catalog.Catalog, id string) (state.Backup, []state.Spec, error) {
-	key := operation.UnlockKey(o.Config)
+	key := workspace.UnlockKey(o.Config)
 	repo, b, err := o.FindWhole(ctx, id, catalog.AnyBackup)
 	if err != nil {
 		return b, nil, err
@@ -174,20 +176,20 @@ func containerSpecs(containers []state.BackupContainer) []state.Spec {
 }
 
 // liveSpecs asks a manager what a swarm holds now, and the hosts for their data. unchecked are the backup's
-// sources of which that is not known.
-func (s *Commands) liveSpecs(ctx context.Context, swarmID string, b *state.Backup) (list []state.Spec, unchecked []string, err error) {
+// sources of which that is not known, and st is the observation.
+func (s *Commands) liveSpecs(ctx context.Context, swarmID string, b *state.Backup) (list []state.Spec, unchecked []string, st *state.State, err error) {
 	if err := s.Open(); err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
 	if list, _, err = effects.New(s.Effects()).Contents.LiveSpecs(ctx, swarmID); err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
-	st, err := s.ObserveWith(ctx, observe.Options{Storage: true})
+	st, err = s.planner.Observer.Observe(ctx, observe.Options{Storage: true})
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
 	data, unchecked := liveData(cluster.Join(s.Config(), st), b)
-	return append(list, data...), unchecked, nil
+	return append(list, data...), unchecked, st, nil
 }
 
 // liveData returns the sources of a backup that are not known to be gone, and those that it lacks and the

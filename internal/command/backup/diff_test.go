@@ -11,7 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/rules/specdiff"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/fixture"
-	"github.com/requeen/requeen/internal/testing/sessiontest"
+	"github.com/requeen/requeen/internal/testing/workspacetest"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -43,7 +43,7 @@ func TestDiffSeesAnotherImageAndNoDataOfOtherApplications(t *testing.T) {
 	}
 	whole := state.Backup{Data: []state.BackupData{image("aaaa"), volume("pages", "blog"), volume("cache", "shop")}}
 	quick := state.Backup{Only: []string{"application.shop"}, Data: []state.BackupData{image("bbbb")}}
-	list := New(sessiontest.New(t, io.Discard, io.Discard)).withinPartial(specdiff.Compare(dataSpecs(whole), dataSpecs(quick)), []state.Backup{whole, quick})
+	list := New(workspacetest.New(t, io.Discard, io.Discard)).withinPartial(specdiff.Compare(dataSpecs(whole), dataSpecs(quick)), []state.Backup{whole, quick})
 	if len(list) != 2 || !slices.Equal(list[0].Fields, []specdiff.Field{{Path: "id", Was: "aaaa", Is: "bbbb"}}) || list[1].Name != "cache" {
 		t.Errorf("%+v", list)
 	}
@@ -56,8 +56,8 @@ func TestDiffOfFiles(t *testing.T) {
 	putUploads(t, nas.Repo, first, file("same", "x"), file("gone", "x"), file("a/grown", "x"))
 	putUploads(t, nas.Repo, second, file("same", "x"), file("new", "x"), file("a/grown", "xyz"))
 	out := new(bytes.Buffer)
-	s := New(sessiontest.New(t, out, out))
-	s = New(s.Side(&schema.Config{Cluster: schema.Cluster{Name: "prod"}, Repositories: []schema.Repository{{Name: "nas", URL: "file://" + dir, Plaintext: true}}}))
+	s := New(workspacetest.New(t, out, out))
+	s = New(s.WithConfig(&schema.Config{Cluster: schema.Cluster{Name: "prod"}, Repositories: []schema.Repository{{Name: "nas", URL: "file://" + dir, Plaintext: true}}}))
 	err := s.DiffFiles(t.Context(), []string{first, "latest"}, "uploads")
 	for _, want := range []string{"a/grown changed", "bytes: 1 -> 3", "gone removed", "new added"} {
 		if err != nil || !strings.Contains(out.String(), want) || strings.Contains(out.String(), "same") {

@@ -14,7 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/catalog"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/repository"
@@ -69,8 +69,8 @@ func (s *Commands) FindFiles(ctx context.Context, opts FindOptions) error {
 		_, _ = fmt.Fprintf(s.Err, "Not searched, since they are stored as streams: %s. To search one, add: -in %s\n", words.Few(f.skipped, 5), words.Argument(f.skipped[0]))
 	}
 	screen := s.Screen(s.Out)
-	screen.CheckAdvice = s.RestoreChecker(ctx)
-	screen.FoundFiles(f.sorted(), opts.All, view.Typed(s.Chdir, "apply"+operation.AsOfFlag(s.AsOf)))
+	screen.CheckAdvice = s.restoreChecker(ctx, nil)
+	screen.FoundFiles(f.sorted(), opts.All, view.Typed(s.Chdir, "apply"+workspace.AsOfFlag(s.AsOf)))
 	return f.result(len(backups))
 }
 

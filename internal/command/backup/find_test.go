@@ -14,7 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/fixture"
-	"github.com/requeen/requeen/internal/testing/sessiontest"
+	"github.com/requeen/requeen/internal/testing/workspacetest"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -51,8 +51,8 @@ func TestFindListsEachVersionOnce(t *testing.T) {
 	putUploads(t, nas.Repo, id(3), invoice("the last word"))
 	last := putUploads(t, nas.Repo, id(4), archive.File{Name: "other", Mode: 0o600})
 	out := new(bytes.Buffer)
-	s := New(sessiontest.New(t, out, out))
-	s = New(s.Side(&schema.Config{Cluster: schema.Cluster{Name: "prod"}, Repositories: []schema.Repository{{Name: "nas", URL: "file://" + dir, Plaintext: true}}}))
+	s := New(workspacetest.New(t, out, out))
+	s = New(s.WithConfig(&schema.Config{Cluster: schema.Cluster{Name: "prod"}, Repositories: []schema.Repository{{Name: "nas", URL: "file://" + dir, Plaintext: true}}}))
 
 	err := s.FindFiles(t.Context(), FindOptions{Text: "mueller"})
 	for _, want := range []string{"in 2 backups, " + id(1) + " to " + id(2) + "\n", "13 B", "\nrequeen apply -restore=" + id(3) + " -only=volume.uploads -files=2026/Invoice-Mueller.pdf\n"} {

@@ -16,7 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/command/catalog"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
@@ -110,7 +110,7 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 }
 
 func (s *Commands) showNextAfterGet(opts GetOptions, files []string) {
-	flags := operation.AsOfFlag(s.AsOf)
+	flags := workspace.AsOfFlag(s.AsOf)
 	varFiles := lists.Filter(files, schema.NeedsVarFileFlag)
 	if len(varFiles) > 1 {
 		s.Printf("The last -var-file wins, and the backup does not know their order. Correct it in this command.\n")

@@ -14,7 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/encryption"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/testing/sessiontest"
+	"github.com/requeen/requeen/internal/testing/workspacetest"
 )
 
 // putInto stores a backup of nothing in the repository of a URL, signed where there is a
@@ -55,7 +55,7 @@ func TestASignatureThatIsLeftOut(t *testing.T) {
 	url := "file://" + t.TempDir()
 	slipped, b := putInto(t, url, "20260302T031000Z-0a1b2c", "")
 	said := new(bytes.Buffer)
-	s := New(sessiontest.New(t, io.Discard, said))
+	s := New(workspacetest.New(t, io.Discard, said))
 	if err := s.unverified(t.Context(), slipped, b, "latest"); err != nil || said.Len() > 0 {
 		t.Errorf("nothing there is signed: %v, %s", err, said)
 	}
@@ -75,7 +75,7 @@ func TestASignatureThatIsLeftOut(t *testing.T) {
 
 func TestGetEndsWithTheCommandForThePast(t *testing.T) {
 	for typed, want := range map[string]string{"-out prod/": "-out prod-before-loss", "--out=prod/": "-out=prod-before-loss"} {
-		s, out := New(sessiontest.New(t, io.Discard, io.Discard)), &strings.Builder{}
+		s, out := New(workspacetest.New(t, io.Discard, io.Discard)), &strings.Builder{}
 		s.Out, s.Err, s.Arguments = out, io.Discard, withOtherOut(strings.Fields("backup get -cluster prod "+typed), "prod/")
 		s.SuggestAsOf("far", "2026-03-10T03:00:41Z")
 		s.showNextAfterGet(GetOptions{Out: "prod/"}, nil)

@@ -19,7 +19,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/catalog"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/encryption"
@@ -251,7 +251,7 @@ func (s *Commands) showImported(done imported, p contents.Proved) {
 
 // onto is the flag that a restore of an import needs, "" where the configuration says onto which manager.
 func onto(cfg *schema.Config, b state.Backup) string {
-	managers := operation.Managers(cfg)
+	managers := planning.Managers(cfg)
 	switch {
 	case cfg.Recovery != nil && cfg.Recovery.RestoreOnto != "", slices.Contains(managers, b.Node):
 		return ""
@@ -328,7 +328,7 @@ repository "imported" {
 // recoveryFor lets a plan restore what is imported: onto the manager that is declared, where one alone is.
 func recoveryFor(cfg *schema.Config) string {
 	onto := ""
-	if managers := operation.Managers(cfg); len(managers) == 1 {
+	if managers := planning.Managers(cfg); len(managers) == 1 {
 		onto = "  restore_onto = " + quoted(managers[0]) + "\n"
 	}
 	return "\nrecovery {\n  allow = [\"restore\", \"start\", \"unlock\"]\n" + onto + "}\n"

@@ -8,15 +8,17 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/locking"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/observe"
 )
 
 // copyLock takes the lock of the repository that is written to; where its storage can't
 // hold one, the cluster's, which keeps every other run of this cluster away.
-func copyLock(ctx context.Context, to *repository.Repository, run, undone string, cluster operation.ClusterLocker) (apply.Lock, error) {
+func copyLock(ctx context.Context, to *repository.Repository, run, undone string, cluster clusterLocker) (apply.Lock, error) {
 	own, refused := to.Lock().Acquire(ctx, lock.Options{Run: run, FindDead: true})
 	if !errors.Is(refused, repoerr.ErrNoConditionalWrites) {
 		return own, refused
@@ -26,14 +28,14 @@ func copyLock(ctx context.Context, to *repository.Repository, run, undone string
 
 // lockInstead takes the cluster's lock for a repository that can't hold one, for the reason why.
 // undone is the clause that says what a failure means.
-func lockInstead(why, undone string, cluster operation.ClusterLocker) (lock apply.Lock, err error) {
+func lockInstead(why, undone string, cluster clusterLocker) (lock apply.Lock, err error) {
 	held, err := cluster()
 	var other *apply.HeldError
 	switch {
 	case held != nil:
 		return held, nil
 	case errors.As(err, &other):
-		return nil, operation.KeptOut(err, why+", so "+undone, "wait until it ends")
+		return nil, locking.ExplainHeld(err, why+", so "+undone, "wait until it ends")
 	case err != nil && !errors.Is(err, apply.ErrNoManager):
 		return nil, err
 	}
@@ -46,14 +48,14 @@ func lockInstead(why, undone string, cluster operation.ClusterLocker) (lock appl
 // is lost.
 func (s *Commands) underLock(ctx context.Context, to *repository.Repository, run string, store func(context.Context) error) error {
 	return s.under(ctx, func() (apply.Lock, error) {
-		return copyLock(ctx, to, run, "nothing was copied", s.ClusterLocker(ctx, run))
+		return copyLock(ctx, to, run, "nothing was copied", s.clusterLocker(ctx, run))
 	}, store)
 }
 
 // under does something while the lock is held that take gives.
 func (s *Commands) under(ctx context.Context, take func() (apply.Lock, error), do func(context.Context) error) (err error) {
 	var lock apply.Lock
-	err = s.InTurn(ctx, func() (err error) {
+	err = locking.NewWaiter(s.Workspace, s.planner.Interrupts).Retry(ctx, func() (err error) {
 		lock, err = take()
 		return err
 	})
@@ -61,10 +63,26 @@ func (s *Commands) under(ctx context.Context, take func() (apply.Lock, error), d
 		return err
 	}
 	defer func() { err = errors.Join(err, lock.Release(context.WithoutCancel(ctx))) }()
-	call, cancel := operation.WhileHeld(ctx, lock)
+	call, cancel := locking.WhileHeld(ctx, lock)
 	defer cancel()
 	if err := do(call); err != nil {
 		return errors.Join(err, lock.Check(ctx))
 	}
 	return nil
+}
+
+// clusterLocker takes the cluster's lock. It returns nil if no manager answers.
+type clusterLocker func() (apply.ClusterLock, error)
+
+func (s *Commands) clusterLocker(ctx context.Context, run string) clusterLocker {
+	return func() (apply.ClusterLock, error) {
+		if err := s.Open(); err != nil {
+			return nil, err
+		}
+		st, err := s.planner.Observer.Observe(ctx, observe.Options{})
+		if err != nil {
+			return nil, err
+		}
+		return locking.LockCluster(ctx, s.Workspace, effects.New(s.Effects()).Locks, st, run)
+	}
 }

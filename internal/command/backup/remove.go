@@ -10,7 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/catalog"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/lock"
@@ -38,7 +38,7 @@ func (s *Commands) RemoveBackup(parent context.Context, id string, force bool) e
 	if s.Repository != "" && open.Repositories[s.Repository] == nil {
 		return noRepository(open, s.Repository, "-repository")
 	}
-	r := removal{open: open, force: force, restores: s.Restores(s.Now())}
+	r := removal{open: open, force: force, restores: planning.BackupsBeingRestored(s.Workspace, s.Now())}
 	unreached, err := r.find(ctx, s.Repository, id)
 	if err == nil {
 		err = r.check(ctx)
@@ -69,7 +69,7 @@ func (s *Commands) RemoveBackup(parent context.Context, id string, force bool) e
 
 // removeLock takes the lock of the repository that a backup is removed from. One that is full has no
 // room for a lock, and is where people remove backups: the cluster's stands in.
-func removeLock(ctx context.Context, from *repository.Repository, run string, cluster operation.ClusterLocker) (lock apply.Lock, full bool, err error) {
+func removeLock(ctx context.Context, from *repository.Repository, run string, cluster clusterLocker) (lock apply.Lock, full bool, err error) {
 	const undone = "nothing was removed from it"
 	lock, err = copyLock(ctx, from, run, undone, cluster)
 	if full = errors.Is(err, repoerr.ErrNoSpace); full {
@@ -83,7 +83,7 @@ func (s *Commands) removeFrom(ctx context.Context, r *removal, repo *repository.
 	id, full := r.backup.ID, false
 	run := "backup remove " + id
 	return s.under(ctx, func() (lock apply.Lock, err error) {
-		lock, full, err = removeLock(ctx, repo, run, s.ClusterLocker(ctx, run))
+		lock, full, err = removeLock(ctx, repo, run, s.clusterLocker(ctx, run))
 		return lock, err
 	}, func(ctx context.Context) error {
 		if err := r.check(ctx); err != nil { // another run may have removed the one that was to stay

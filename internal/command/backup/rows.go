@@ -12,7 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/catalog"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/rules/specdiff"
@@ -58,7 +58,7 @@ func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 			Remedy: words.DidYouMean(opts.Text, lists.Set(search.others), "to see the tables: requeen backup show latest -all")})
 	}
 	screen, shown := s.Screen(s.Out), search.sorted()
-	screen.All, screen.CheckAdvice = opts.All, s.RestoreChecker(ctx)
+	screen.All, screen.CheckAdvice = opts.All, s.restoreChecker(ctx, nil)
 	if len(shown) == 0 {
 		_, _ = fmt.Fprintln(s.Out, "No count shows that a table lacks most of its rows. To see the counts of one: requeen backup rows TABLE")
 	}
@@ -72,7 +72,7 @@ func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 			return o.Source == h.Source && other != nil && !isOtherBack && other.Last == before.Last
 		}
 		if before != nil && !isBack && !slices.ContainsFunc(shown[i+1:], hasSameCommand) {
-			screen.RestoreBeforeLoss(h, lists.Find(backups, func(b searchedBackup) bool { return b.ID == before.Last }).Backup, s.Chdir, operation.AsOfFlag(s.AsOf))
+			screen.RestoreBeforeLoss(h, lists.Find(backups, func(b searchedBackup) bool { return b.ID == before.Last }).Backup, s.Chdir, workspace.AsOfFlag(s.AsOf))
 		}
 	}
 	return err

@@ -12,7 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/catalog"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
@@ -149,13 +149,13 @@ type shownBackup struct {
 // contents opens a backup where identity and key are at hand; why says why not.
 func (s *Commands) contents(ctx context.Context, repo *repository.Repository, b state.Backup, reveal []string) (list []state.Spec, secrets map[string][]byte, why string, err error) {
 	remedy := "set identity in the repository block, and cluster.unlock_key if the swarm was auto-locked"
-	if cfg := s.Config().Repository(repo.Name()); cfg == nil || !s.CanOpen(*cfg, &b) {
+	if cfg := s.Config().Repository(repo.Name()); cfg == nil || !workspace.CanDecrypt(s.Config(), *cfg, &b) {
 		why = "the key (identity) or the unlock key is missing, so requeen can't list its content"
 	} else if b.Problem != nil {
 		why, remedy = b.Problem.Text, "use another backup: requeen backup list"
 	}
 	if why == "" {
-		if list, secrets, err = contents.Contents(ctx, repo, b, operation.UnlockKey(s.Config()), reveal); err == nil || len(reveal) > 0 {
+		if list, secrets, err = contents.Contents(ctx, repo, b, workspace.UnlockKey(s.Config()), reveal); err == nil || len(reveal) > 0 {
 			return list, secrets, "", err
 		}
 		why = err.Error()

@@ -13,7 +13,9 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/command/catalog"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/observation"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
+	statuscommand "github.com/requeen/requeen/internal/command/status"
 	"github.com/requeen/requeen/internal/output/ui"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/report/status"
@@ -50,10 +52,10 @@ func (s *Commands) newUIStore(ctx context.Context) (*uiStore, error) {
 	if err := s.Open(); err != nil {
 		return nil, err
 	}
-	open, err := s.Side(s.Config()).OpenToRead(ctx, "")
+	open, err := s.WithConfig(s.Config()).OpenToRead(ctx, "")
 	u := &uiStore{session: s, open: open}
 	u.check = func() {
-		r, err := s.Judge(ctx, status.Defaults())
+		r, _, err := statuscommand.New(s.planner).Judge(ctx, observation.Knowledge{}, status.Defaults())
 		u.mu.Lock()
 		defer u.mu.Unlock()
 		u.overview.Config, u.overview.Report, u.overview.Failure, u.renewAt = s.Config(), r, err, s.Now().Add(overviewLife)
@@ -67,12 +69,12 @@ func (u *uiStore) Overview(ctx context.Context, mayRenew bool) ui.Overview {
 	s, patience := u.session, time.After(hostPatience)
 	u.mu.Lock()
 	if isOld := !u.renewAt.IsZero() && s.Now().After(u.renewAt); u.checked == nil || isOld && mayRenew {
-		found := s.ObserveRepositories(context.WithoutCancel(ctx))
+		found := s.planner.Observer.ObserveRepositories(context.WithoutCancel(ctx))
 		u.overview = ui.Overview{Config: s.Config(), Repositories: found, Program: "requeen"}
 		if s.Chdir != "" { // the command may be pasted in any directory
 			u.overview.Program = strings.TrimSpace(view.Typed(s.Config().Dir, ""))
 		}
-		u.overview.Program += operation.AsOfFlag(s.AsOf)
+		u.overview.Program += workspace.AsOfFlag(s.AsOf)
 		u.checked, u.renewAt, u.browsing = make(chan struct{}), time.Time{}, map[*repository.Repository]*repository.Search{}
 		go u.check()
 	}
@@ -208,7 +210,7 @@ func (u *uiStore) WriteFile(ctx context.Context, file ui.Place, to io.Writer) er
 
 func (u *uiStore) WriteDump(ctx context.Context, backup, database string, to io.Writer) error {
 	u.mu.Lock()
-	s := New(u.session.Side(u.overview.Config))
+	s := New(u.session.WithConfig(u.overview.Config))
 	u.mu.Unlock()
 	s.Out = to
 	return s.DumpDatabase(ctx, DumpOptions{Out: "-"}, backup, database)

@@ -16,7 +16,7 @@ import (
 
 	"github.com/requeen/requeen/internal/lab/bench/year"
 	"github.com/requeen/requeen/internal/output/terminal"
-	"github.com/requeen/requeen/internal/testing/sessiontest"
+	"github.com/requeen/requeen/internal/testing/workspacetest"
 )
 
 // needleBytes is the content of year.Needle in the first nights.
@@ -36,7 +36,7 @@ func servedPage(t *testing.T) string {
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 	t.Chdir(y.Dir)
 	printed, out := io.Pipe()
-	s := sessiontest.New(t, out, io.Discard)
+	s := workspacetest.New(t, out, io.Discard)
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan struct{})
 	go func() {

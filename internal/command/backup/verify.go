@@ -12,7 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/drill"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/repoerr"
@@ -108,7 +108,7 @@ func (s *Commands) verify(ctx context.Context, repo *repository.Repository, b st
 		err := repo.VerifyObjects(ctx, b.ID)
 		return verified{Checked: contents.Checked{Level: state.LevelObjects}}, err
 	}
-	checked, err := contents.Check(ctx, repo, b, s.Config().Repository(repo.Name()).Identity != "", operation.UnlockKey(s.Config()))
+	checked, err := contents.Check(ctx, repo, b, s.Config().Repository(repo.Name()).Identity != "", workspace.UnlockKey(s.Config()))
 	done := verified{Checked: checked}
 	if err != nil || checked.Level != state.LevelRaft {
 		return done, err
@@ -124,7 +124,7 @@ func (s *Commands) verify(ctx context.Context, repo *repository.Repository, b st
 	default:
 		return done, nil
 	}
-	done.Onto, done.Short, err = s.PlanRestoreOf(ctx, repo.Name(), b.ID)
+	done.Onto, done.Short, err = s.planner.TryRestore(ctx, workspace.BackupRef{Repository: repo.Name(), ID: b.ID})
 	if done.Onto != "" {
 		done.Level = state.LevelPlan
 	}

@@ -10,7 +10,11 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/execution"
+	"github.com/requeen/requeen/internal/command/operation/interrupt"
+	"github.com/requeen/requeen/internal/command/operation/locking"
+	"github.com/requeen/requeen/internal/command/operation/observation"
+	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
@@ -30,13 +34,13 @@ func (s *Cleaner) CleanHosts(ctx context.Context, nodes []string, withoutCopy bo
 	for _, name := range nodes {
 		if s.Config().Node(name) == nil {
 			return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no node %q", name),
-				Detail: "requeen only checks hosts from the configuration.", Remedy: words.DidYouMean(name, operation.NodeNames(s.Config()), "use a node from the configuration, or none for all")}
+				Detail: "requeen only checks hosts from the configuration.", Remedy: words.DidYouMean(name, planning.NodeNames(s.Config()), "use a node from the configuration, or none for all")}
 		}
 	}
-	if err := s.NoUnfinished(); err != nil {
+	if err := s.checkNoInterruptedRun(); err != nil {
 		return err
 	}
-	st, err := s.ObserveHolders(ctx)
+	st, err := s.observeHolders(ctx)
 	if err != nil {
 		return err
 	}
@@ -47,7 +51,7 @@ func (s *Cleaner) CleanHosts(ctx context.Context, nodes []string, withoutCopy bo
 			return err
 		}
 	} else {
-		s.ReportUnseen(st, nodes)
+		observation.ReportUncheckedHosts(s.Workspace, st, nodes)
 		terminal.ScreenOf(s.Out).Asides(list.asides, s.Now())
 		terminal.ScreenOf(s.Out).Holders(list.holders, s.Now())
 	}
@@ -60,7 +64,8 @@ func (s *Cleaner) CleanHosts(ctx context.Context, nodes []string, withoutCopy bo
 			return err
 		}
 	}
-	return s.InTurn(ctx, func() error { return s.removeLeftovers(ctx, st, may, nodes, withoutCopy) })
+	waiter := locking.NewWaiter(s.Workspace, interrupt.NewHandler(s.Cancelled))
+	return waiter.Retry(ctx, func() error { return s.removeLeftovers(ctx, st, may, nodes, withoutCopy) })
 }
 
 // leftovers are what recoveries have left on hosts.
@@ -143,12 +148,13 @@ func (s *Cleaner) removeLeftovers(ctx context.Context, st *state.State, may left
 			repositories = append(repositories, r.Name)
 		}
 	}
-	token, release, err := s.LockAll(ctx, world.Locks, st, "host cleanup", repositories, func(string, error) bool { return false })
+	token, release, err := locking.LockAll(ctx, s.Workspace, world.Locks, st,
+		locking.Request{Run: "host cleanup", Repositories: repositories})
 	defer release()
 	if err != nil {
-		return operation.KeptOut(err, "It may need these files, so nothing was deleted", "wait until it ends")
+		return locking.ExplainHeld(err, "It may need these files, so nothing was deleted", "wait until it ends")
 	}
-	again, err := s.ObserveHolders(ctx)
+	again, err := s.observeHolders(ctx)
 	if err != nil {
 		return err
 	}
@@ -182,7 +188,7 @@ func (r remover) aside(ctx context.Context, a status.Aside) error {
 	}
 	aside := restore.Aside{Cluster: r.s.Config().Cluster.Name, Token: r.token, Node: a.Node, Host: *r.seen.Host(a.Node), Path: a.Path, Restore: a.Restore, Place: a.DataOf}
 	if a.DataOf != "" && a.Superseded {
-		file, err := r.world.Restores.ExcludedFileIn(ctx, aside, operation.ExcludedFrom(cluster.Join(r.s.Config(), r.seen), aside))
+		file, err := r.world.Restores.ExcludedFileIn(ctx, aside, execution.ExcludedPatterns(cluster.Join(r.s.Config(), r.seen), aside))
 		if file != "" {
 			_, err = fmt.Fprintf(r.s.Err, "%s: %s stays: it has files that backups leave out, such as %q. Move them back to %s, or delete them by hand.\n", a.Node, a.Path, file, a.DataOf)
 		}

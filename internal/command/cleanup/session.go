@@ -5,29 +5,37 @@ package cleanup
 import (
 	"context"
 
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/command/operation/observation"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/effects/reach"
-	"github.com/requeen/requeen/schema"
+	"github.com/requeen/requeen/internal/world/observe"
 )
-
-// session is the part of an operation.Session that this package uses.
-type session interface {
-	Config() *schema.Config
-	Effects() reach.Options
-	InTurn(ctx context.Context, try func() error) error
-	LockAll(ctx context.Context, world operation.Locker, st *state.State, run string, repositories []string, goesOn func(repository string, err error) bool) (token uint64, release func(), err error)
-	NoUnfinished() error
-	ObserveHolders(ctx context.Context) (*state.State, error)
-	Open() (err error)
-	ReportUnseen(st *state.State, nodes []string) bool
-}
 
 // Cleaner deletes leftovers on hosts.
 type Cleaner struct {
-	*operation.Options
-	session
+	*workspace.Workspace
+	observer *observation.Observer
 }
 
-// New returns the Cleaner of a session.
-func New(s *operation.Session) *Cleaner { return &Cleaner{Options: &s.Options, session: s} }
+// New returns the Cleaner of a workspace.
+func New(ws *workspace.Workspace) *Cleaner {
+	return &Cleaner{Workspace: ws, observer: observation.NewObserver(ws)}
+}
+
+// observeHolders observes the cluster, including the containers with which recoveries protect volumes.
+func (s *Cleaner) observeHolders(ctx context.Context) (*state.State, error) {
+	return s.observer.Observe(ctx, observe.Options{VolumeHolders: true})
+}
+
+// checkNoInterruptedRun returns an error while a run on this machine is unfinished, since it may need what it set aside.
+func (s *Cleaner) checkNoInterruptedRun() error {
+	runs, err := s.InterruptedRuns()
+	if err != nil || len(runs) == 0 {
+		return err
+	}
+	row, _ := diag.Lookup(diag.UnfinishedRun)
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.UnfinishedRun, Summary: row.Title,
+		Detail: "What it set aside may still be needed, so nothing was deleted. Its journal is in " + runs[0].Dir + ".",
+		Remedy: workspace.InterruptedRunRemedy}
+}

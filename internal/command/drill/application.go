@@ -12,7 +12,11 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/assessment"
+	"github.com/requeen/requeen/internal/command/operation/execution"
+	"github.com/requeen/requeen/internal/command/operation/healthcheck"
+	"github.com/requeen/requeen/internal/command/operation/planning"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
 	"github.com/requeen/requeen/internal/world/effects/drill"
@@ -46,7 +50,7 @@ type drillRun struct {
 	compared map[databaseKey]drill.Comparison
 	subject  *drill.DrillSubject
 	sandbox  *host.Sandbox
-	inside   *operation.Session
+	inside   *healthcheck.Checker
 	world    *effects.World // like inside, it reaches only the sandbox
 	proof    state.Proof
 }
@@ -76,7 +80,7 @@ func (d *drillRun) try(ctx context.Context, upstreams []string) []string {
 		return nil
 	}
 	if err := d.begin(ctx); err != nil {
-		d.conclude(cmp.Or(d.earlier, notJudged("%s", operation.Describe(err))))
+		d.conclude(cmp.Or(d.earlier, notJudged("%s", workspace.DescribeError(err))))
 		return nil
 	}
 	defer func() { _ = d.sandbox.Close() }() // Shortage has reported why it ended early
@@ -116,7 +120,7 @@ func (s *Driller) drillContents(ctx context.Context, repository string, b state.
 	if err := s.Open(); err != nil {
 		return nil, err
 	}
-	return s.Reader().Drills.DrillContents(ctx, repository, b)
+	return s.reader().Drills.DrillContents(ctx, repository, b)
 }
 
 func (d *drillRun) progress(format string, args ...any) {
@@ -210,41 +214,48 @@ func sandboxConfig(cfg *schema.Config, b state.Backup, repository, node string) 
 		Recovery: &schema.Recovery{ServiceTimeout: cmp.Or(cfg.Recovery, &schema.Recovery{}).ServiceTimeout}}
 }
 
-// session returns a session that reaches only the sandbox, and sees only the application's part of one backup.
-func (d *drillRun) session() *operation.Session {
+// newPlanner returns a planner whose workspace reaches only the sandbox, and sees only the application's part of one backup.
+func (d *drillRun) newPlanner() *planning.Planner {
 	b := d.subject.Backup
 	b.Data = d.withoutPartialStores()
 	b.Only, b.Epoch, b.ParentEpoch, b.Suspect, b.Checked, b.Kind = nil, "", "", nil, nil, state.KindRegular
 	images := lists.Map(d.subject.Workloads, func(w drill.DrillWorkload) string { return w.Image })
-	return d.outer.Isolated(sandboxConfig(d.outer.Config(), b, d.Repository, d.proof.Node), d.sandbox.Pool(), &b, images)
+	cfg := sandboxConfig(d.outer.Config(), b, d.Repository, d.proof.Node)
+	planner := planning.NewPlanner(d.outer.InSandbox(cfg, d.sandbox.Pool(), &b))
+	planner.AssumeImagesAbsent(images) // a sandbox reaches no registry
+	return planner
 }
 
 // restore plans and applies -restore=ID -only=application.NAME in the sandbox.
 func (d *drillRun) restore(ctx context.Context) *objection {
-	s := d.session()
-	d.inside, d.world = s, effects.New(s.Effects())
-	p, err := s.Decide(ctx, operation.Request{Restore: d.Backup.ID, Only: d.subject.Parts, SkipBackup: true}, true)
+	planner := d.newPlanner()
+	ws := planner.Workspace
+	d.inside, d.world = healthcheck.NewChecker(ws, planner.Observer, planner.Interrupts), effects.New(ws.Effects())
+	request := planning.Request{Restore: d.Backup.ID, Only: d.subject.Parts, SkipBackup: true, IsQuiet: true}
+	planned, err := planner.Plan(ctx, planning.Basis{}, request)
+	p := planned.Plan
 	if err == nil && len(p.Unmet) > 0 {
 		err = errors.New(strings.Join(lists.Map(p.Unmet, func(u plan.Unmet) string { return u.Reason }), " "))
 	}
 	if err != nil {
-		return notJudged("its restore can't be planned: %s", operation.Describe(err))
+		return notJudged("its restore can't be planned: %s", workspace.DescribeError(err))
 	}
 	for _, held := range d.contents.Subject(d.Application).Backup.Data {
 		if held.Image != nil && d.proved == d.proof.Fingerprint {
-			_ = d.outer.Reader().Restores.LendImage(ctx, d.proof.Node, held.Image.ID, d.world.Restores) // else the restore downloads the image
+			_ = d.outer.reader().Restores.LendImage(ctx, d.proof.Node, held.Image.ID, d.world.Restores) // else the restore downloads the image
 		}
 	}
 	journal, err := privatedir.New(ctx, "drill")
 	if err != nil {
-		return notJudged("%s", operation.Describe(err))
+		return notJudged("%s", workspace.DescribeError(err))
 	}
 	defer func() { _ = journal.Close() }()
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
 	p, rows := d.planRowCheck(p, abort)
-	if err := s.RunIsolated(ctx, p, journal.Dir(), d.sink(p), rows); ctx.Err() != nil {
-		return notJudged("the sandbox does not answer: %s", operation.Describe(context.Cause(ctx)))
+	executor := execution.NewExecutor(planner, assessment.NewAssessor(ws))
+	if err := executor.ExecuteInSandbox(ctx, p, journal.Dir(), d.sink(p), rows); ctx.Err() != nil {
+		return notJudged("the sandbox does not answer: %s", workspace.DescribeError(context.Cause(ctx)))
 	} else if err != nil {
 		return d.unrestored(ctx, err)
 	}
@@ -254,7 +265,7 @@ func (d *drillRun) restore(ctx context.Context) *objection {
 // sink shows the steps that take time, and their progress every ten seconds.
 func (d *drillRun) sink(p *plan.Plan) apply.Sink {
 	var shown time.Time
-	return operation.SinkFunc(func(e apply.Event) {
+	return execution.SinkFunc(func(e apply.Event) {
 		switch kind := plan.Kind(e.Kind); {
 		case e.Type == apply.RunStarted:
 		case e.Type == apply.StepStarted && (kind == plan.AwaitServices || kind == document.CheckRows) && d.budget != nil:

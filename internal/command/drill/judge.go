@@ -20,7 +20,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/repoerr"
@@ -59,9 +59,9 @@ func isDamage(err error) bool {
 
 func unopened(err error) *objection {
 	if isDamage(err) {
-		return certainFailure("the backup is damaged", operation.Describe(err))
+		return certainFailure("the backup is damaged", workspace.DescribeError(err))
 	}
-	return notJudged("the backup can't be read: %s", operation.Describe(err))
+	return notJudged("the backup can't be read: %s", workspace.DescribeError(err))
 }
 
 // obstacle returns an objection for which nothing has to be started, or nil.
@@ -140,7 +140,7 @@ func (d *drillRun) patience() time.Duration {
 // await repeats a check until it passes, or no more waiting helps.
 func (d *drillRun) await(ctx context.Context, patience time.Duration, check func() *objection) (found *objection) {
 	deadline, shown := time.Now().Add(patience), ""
-	_ = health.Poll(ctx, operation.Clock, deadline, time.Second, func() (bool, error) { // the caller asks the context
+	_ = health.Poll(ctx, workspace.SystemClock{}, deadline, time.Second, func() (bool, error) { // the caller asks the context
 		found = check()
 		select {
 		case <-d.sandbox.Ended():
@@ -166,10 +166,10 @@ func (d *drillRun) debtOf(w drill.DrillWorkload) state.Debt {
 }
 
 func (d *drillRun) check(ctx context.Context) *objection {
-	findings, unlisted := d.inside.Findings(ctx, lists.Map(d.subject.Workloads, d.debtOf))
+	findings, unlisted := d.inside.JudgeOnce(ctx, lists.Map(d.subject.Workloads, d.debtOf))
 	listening, err := d.world.Drills.Listening(ctx, d.proof.Node)
 	if err := errors.Join(unlisted, err); err != nil {
-		return notJudged("the sandbox does not answer: %s", operation.Describe(err))
+		return notJudged("the sandbox does not answer: %s", workspace.DescribeError(err))
 	}
 	for _, w := range d.subject.Workloads {
 		if lists.Find(findings, func(f health.Finding) bool { return f.ID() == d.debtOf(w).ID() }).Running == 0 {

@@ -15,7 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/testing/sessiontest"
+	"github.com/requeen/requeen/internal/testing/workspacetest"
 	"github.com/requeen/requeen/internal/world/effects/drill"
 	"github.com/requeen/requeen/schema"
 )
@@ -66,7 +66,7 @@ func TestARedirectStaysInTheSandbox(t *testing.T) {
 
 func TestABackupWithUnreadDataHasNotPassed(t *testing.T) {
 	var out strings.Builder
-	s := New(sessiontest.With(t, &schema.Config{}).Session)
+	s := New(workspacetest.With(t, &schema.Config{}))
 	s.Out = &out
 	s.showDrill(state.Backup{ID: "b"}, state.Drill{Data: []state.DrillData{{Source: "volume.a", Untried: "the storage is away"}}}, "")
 	if !strings.HasPrefix(out.String(), "Backup b did not pass") {

@@ -7,7 +7,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -65,7 +65,7 @@ func (d *drillRun) checkRows(ctx context.Context, skippedKind string) *objection
 			if _, isCounted := d.compared[key]; !isCounted {
 				c, err := d.world.Drills.CheckContents(ctx, d.proof.Node, held, db)
 				if err != nil {
-					return &objection{result: state.NotJudged, reason: "the tables of " + held.ID() + " can't be counted", log: []string{operation.Describe(err)}}
+					return &objection{result: state.NotJudged, reason: "the tables of " + held.ID() + " can't be counted", log: []string{workspace.DescribeError(err)}}
 				}
 				d.compared[key] = c
 			}

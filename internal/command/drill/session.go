@@ -9,36 +9,20 @@
 package drill
 
 import (
-	"context"
-
-	"github.com/requeen/requeen/internal/command/catalog"
-	"github.com/requeen/requeen/internal/command/operation"
-	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/world/effects"
-	"github.com/requeen/requeen/internal/world/effects/reach"
-	"github.com/requeen/requeen/internal/world/host"
-	"github.com/requeen/requeen/schema"
 )
-
-// session is the part of an operation.Session that this package uses.
-type session interface {
-	Config() *schema.Config
-	Effects() reach.Options
-	Host(node string) (host.Machine, bool)
-	Isolated(cfg *schema.Config, pool host.Machines, b *state.Backup, images []string) *operation.Session
-	JournalRoot() string
-	Open() (err error)
-	OpenRepositories(ctx context.Context, only, into string) (catalog.Catalog, error)
-	Outcome() operation.Outcome
-	Reader() *effects.World
-	Side(cfg *schema.Config) *operation.Session
-}
 
 // Driller runs the drills of one command.
 type Driller struct {
-	*operation.Options
-	session
+	*workspace.Workspace
 }
 
-// New returns the Driller of a session.
-func New(s *operation.Session) *Driller { return &Driller{Options: &s.Options, session: s} }
+// New returns the Driller of a workspace.
+func New(ws *workspace.Workspace) *Driller { return &Driller{Workspace: ws} }
+
+// reader returns effects that share the backups which the command has decrypted.
+func (s *Driller) reader() *effects.World {
+	s.SharedWorld() // creates the cache
+	return s.NewWorld(s.Effects())
+}

@@ -13,7 +13,8 @@ import (
 	"github.com/requeen/requeen/internal/base/atomicfile"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/process"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/assessment"
+	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/encryption"
 	"github.com/requeen/requeen/internal/repository/repoerr"
@@ -27,16 +28,20 @@ func (s *Driller) DrillingFile(block string) string {
 	return filepath.Join(s.JournalRoot(), "drilling:"+block)
 }
 
-// DrillInTurn drills applications from b until the budget is spent. It adds the results to the session's observation.
-func (s *Driller) DrillInTurn(ctx context.Context, block *schema.Backup, b state.Backup, end time.Time) (hasDrilled bool, _ error) {
+// DrillInTurn drills applications from b until the budget is spent. It adds the results to the inventory in
+// outcome.
+func (s *Driller) DrillInTurn(
+	ctx context.Context, outcome assessment.Outcome, block *schema.Backup, b state.Backup, end time.Time,
+) (hasDrilled bool, _ error) {
 	// Fingerprints cost downloads, so only the day's first run opens its backup for them alone.
-	sizes, fingerprints, isFirst := map[string]int64{}, map[string]string{}, s.isFirstOfDay(b)
+	sizes, fingerprints, isFirst := map[string]int64{}, map[string]string{}, isFirstOfDay(outcome.Inventoried, b)
 	hasChanged := func(last state.Proof) bool {
 		mayCompare := isFirst || len(fingerprints) > 0
 		return mayCompare && (last.Fingerprint == "" || last.Fingerprint != fingerprints[last.Application])
 	}
 	next := func() (verdict.Turn, bool) {
-		v := s.Outcome().Verdict()
+		outcome.At = s.Now()
+		v := outcome.Verdict()
 		for i, a := range v.Applications {
 			v.Applications[i].Bytes = sizes[a.Name]
 		}
@@ -58,7 +63,7 @@ func (s *Driller) DrillInTurn(ctx context.Context, block *schema.Backup, b state
 		return false, err
 	}
 	defer func() { _ = repo.Close() }()
-	seen := s.Outcome().Inventoried.Repository(repo.Name())
+	seen := outcome.Inventoried.Repository(repo.Name())
 	if seen.Proofs, err = repo.Proofs(ctx); err != nil {
 		return false, err
 	}
@@ -96,9 +101,9 @@ func (s *Driller) DrillInTurn(ctx context.Context, block *schema.Backup, b state
 	return true, nil
 }
 
-func (s *Driller) isFirstOfDay(b state.Backup) bool {
+func isFirstOfDay(st *state.State, b state.Backup) bool {
 	day := func(b state.Backup) string { return b.Backup + b.ScheduledOn + b.TakenAt.Local().Format(time.DateOnly) }
-	return !slices.ContainsFunc(s.Outcome().Inventoried.Repositories, func(r state.Repository) bool {
+	return !slices.ContainsFunc(st.Repositories, func(r state.Repository) bool {
 		return slices.ContainsFunc(r.Backups, func(o state.Backup) bool { return o.ID != b.ID && day(o) == day(b) })
 	})
 }
@@ -124,17 +129,17 @@ func (s *Driller) drillTurn(ctx context.Context, repo *repository.Repository, b 
 	return p, ctx.Err()
 }
 
-// withRunKey returns a session that opens backups with the run's key where this machine has no identity.
+// withRunKey returns a Driller that opens backups with the run's key where this machine has no identity.
 // It shares the connections, and needs no Close.
 func (s *Driller) withRunKey() *Driller {
 	cfg := *s.Config()
 	cfg.Repositories = lists.Map(cfg.Repositories, func(r schema.Repository) schema.Repository {
-		if r.Identity == "" || operation.CannotDecrypt(r) != "" {
+		if r.Identity == "" || planning.IdentityProblem(r) != "" {
 			r.Identity = encryption.RunIdentity
 		}
 		return r
 	})
-	return New(s.Side(&cfg))
+	return New(s.WithConfig(&cfg))
 }
 
 // openHolder opens the first of a block's repositories that has a backup.

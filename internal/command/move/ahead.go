@@ -14,18 +14,17 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// CopyAhead follows the steps of a plan that announces it.
-func (s *Mover) CopyAhead(ctx context.Context, p *plan.Plan) error {
-	if err := s.MayBegin(); err != nil {
+func (s *mover) copyAhead(ctx context.Context, p *plan.Plan) error {
+	if err := s.runner.Interrupts.Err(); err != nil {
 		return err
 	}
-	interrupt, stop := s.Interrupts(p)
+	interrupted, stop := s.runner.Interrupts.Watch(p)
 	defer stop()
-	g := s.stages(interrupt)
-	if _, err := g.before.ObserveWith(ctx, observe.Options{Storage: true}); err != nil {
+	g := s.stages(interrupted)
+	if _, err := g.before.observeWith(ctx, observe.Options{Storage: true}); err != nil {
 		return err
 	}
-	m := cluster.Join(g.before.Config(), g.before.Seen()).Moves.DeclaredMove()
+	m := cluster.Join(g.before.Config(), g.before.latest()).Moves.DeclaredMove()
 	if m == nil || g.before.moveRecord().IsOpen() {
 		return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveUnfit, Summary: "Nothing was copied ahead", Detail: "The swarm has changed since the plan was made.", Remedy: "requeen apply"}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/locking"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
@@ -23,7 +23,7 @@ func (c *cutOver) setOldCopiesAside(ctx context.Context, m *state.Move, moved *c
 		return nil
 	}
 	c.begin(plan.SetAside)
-	restores, token := effects.New(c.during.Effects()).Restores, max(operation.HighestToken(moved.Observed), 1)
+	restores, token := effects.New(c.during.Effects()).Restores, max(locking.HighestToken(moved.Observed), 1)
 	for _, planned := range c.reviewed.Move.SetAside {
 		old := state.MovedCopy(planned)
 		if why := moved.Moves.ReasonToKeepOldCopy(m, old); why != "" {

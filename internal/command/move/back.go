@@ -10,9 +10,10 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/execution"
+	"github.com/requeen/requeen/internal/command/operation/locking"
+	"github.com/requeen/requeen/internal/command/operation/workflow"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/effects"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
@@ -23,7 +24,7 @@ func (c *cutOver) StopNew(ctx context.Context, m *state.Move) error {
 	c.beginReturn(ctx, m)
 	c.hadStarted = true
 	side := c.sideOf(document.StageStart, m.Whole)
-	st, err := side.Observe(ctx)
+	st, err := side.observe(ctx)
 	if err != nil {
 		return err
 	}
@@ -40,8 +41,8 @@ func (c *cutOver) StopNew(ctx context.Context, m *state.Move) error {
 		err = errors.Join(c.old.Stop(ctx, m, reached, c.noteUnsaved, c.noteError), c.drainTargets(ctx, m))
 	}
 	for _, name := range reached {
-		at := ports.Shape{Cluster: side.Config().Cluster.Name, Node: name, Token: max(operation.HighestToken(st), 1), Host: *st.Host(name)}
-		err = errors.Join(err, effects.New(side.Effects()).Shapes.Side(c.swarmID).Vacate(ctx, m, at))
+		at := ports.Shape{Cluster: side.Config().Cluster.Name, Node: name, Token: max(locking.HighestToken(st), 1), Host: *st.Host(name)}
+		err = errors.Join(err, c.command.swarmIn(side, c.swarmID).Vacate(ctx, m, at))
 	}
 	if m.Whole && err == nil {
 		c.releaseHolders(ctx, side, reached)
@@ -58,8 +59,8 @@ func answers(st *state.State, node string) bool {
 
 // confirmOff returns the new nodes that don't answer, once the user has said that they are off. After a finished move
 // only a person can say that, because -move is needed there in any case.
-func (s *Mover) confirmOff(ctx context.Context, m *state.Move) ([]string, error) {
-	st, err := s.side(s.Declared().DuringMove()).Observe(ctx)
+func (s *mover) confirmOff(ctx context.Context, m *state.Move) ([]string, error) {
+	st, err := s.openView(s.Declared().DuringMove()).observe(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +79,7 @@ func (c *cutOver) drainTargets(ctx context.Context, m *state.Move) error {
 	if !m.ReplacesNodes() {
 		return nil
 	}
-	st, err := c.during.Observe(ctx)
+	st, err := c.during.observe(ctx)
 	if err != nil {
 		return err
 	}
@@ -119,7 +120,7 @@ func (c *cutOver) StartOld(ctx context.Context, m *state.Move) (err error) {
 	if m.Whole {
 		return nil
 	}
-	_, err = c.during.RecordHomes(ctx) // so that the restores on the new side never count
+	_, err = c.command.recordHomesIn(ctx, c.during) // so that the restores on the new side never count
 	return err
 }
 
@@ -130,7 +131,9 @@ func (c *cutOver) beginReturn(ctx context.Context, m *state.Move) {
 	}
 	if c.mayGoOn() != nil {
 		c.interrupt, c.wasInterrupted = nil, true
-		c.before.Cancelled, c.during.Cancelled, c.after.Cancelled = nil, nil, nil // of a CI job
+		for _, v := range []*clusterView{c.before, c.during, c.after} {
+			v.runner.Interrupts.IgnoreCancellation() // of a CI job
+		}
 	}
 	c.hasStepFailed = true
 	c.begin(plan.GoBack)
@@ -144,11 +147,9 @@ func (c *cutOver) warnIfNotClosed(ctx context.Context, m *state.Move) {
 	}
 }
 
-// AbandonMove gives up the cut-over, and reports whether there was one. Without isForced it is one that has not
-// ended, and whose new nodes answer.
-func (s *Mover) AbandonMove(ctx context.Context, isForced bool) (bool, error) {
-	record := s.recordSide()
-	if _, err := record.Observe(ctx); err != nil {
+func (s *mover) abandon(ctx context.Context, isForced bool) (bool, error) {
+	record := s.openRecordView()
+	if _, err := record.observe(ctx); err != nil {
 		return false, err
 	}
 	m := record.moveRecord()
@@ -157,7 +158,7 @@ func (s *Mover) AbandonMove(ctx context.Context, isForced bool) (bool, error) {
 	case m.IsOpen() && m.IsDecided():
 		return true, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp, Summary: "The applications run on " + words.Some(m.Targets()) + " already", Remedy: "to finish the move: requeen apply -cut-over"}
 	case m.IsOpen():
-	case isForced && record.Seen().Swarm == nil:
+	case isForced && record.latest().Swarm == nil:
 		return true, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp, Summary: "The old swarm does not answer",
 			Detail: "It keeps the record of the move. If a new manager had joined it and is lost, it has no quorum.", Remedy: "Bring the swarm back first: requeen apply. Then: requeen abandon -move"}
 	case isForced:
@@ -191,8 +192,10 @@ func (s *Mover) AbandonMove(ctx context.Context, isForced bool) (bool, error) {
 		if err := GoBack(ctx, c, now); err != nil {
 			return err
 		}
-		if due := operation.SchedulesOf(c.before.Config()); m.IsDecided() && len(due) > 0 {
-			_, failure := c.before.PutSchedules(ctx, due)
+		if due := workflow.DeclaredSchedules(c.before.Config()); m.IsDecided() && len(due) > 0 {
+			failure := s.in(c.before, func(progress execution.Progress) (execution.Progress, error) {
+				return c.before.runner.InstallSchedules(ctx, progress, due)
+			})
 			c.trouble = errors.Join(c.trouble, failure)
 		}
 		if c.trouble != nil {

@@ -15,7 +15,10 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/execution"
+	"github.com/requeen/requeen/internal/command/operation/interrupt"
+	"github.com/requeen/requeen/internal/command/operation/locking"
+	"github.com/requeen/requeen/internal/command/operation/workflow"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
@@ -29,27 +32,31 @@ func (c *cutOver) finish(ctx context.Context, m *state.Move, digest string) erro
 	if len(m.Applications) > 0 {
 		s = c.before
 	}
-	defer s.SendMessages()
+	defer func() { s.runner.SendMessages(s.progress) }()
 	c.dropCopies(ctx, s, m)
-	c.command.AddTasks(s.Differences(ctx, c.comparisons(m))...)
+	c.command.addTasks(s.runner.Executor.CompareWithBackups(ctx, s.progress.Known, c.comparisons(m))...)
 	following := &plan.Plan{FirstBackups: []string{m.Block}, Steps: []plan.Step{{Kind: plan.AwaitServices}}}
 	err := c.mayGoOn()
 	if err == nil {
-		err = s.FirstBackups(ctx, operation.ApplyOptions{}, following)
+		err = c.command.in(s, func(progress execution.Progress) (execution.Progress, error) {
+			return s.runner.MakeFollowingBackups(ctx, progress, following, execution.Options{})
+		})
 	}
-	if due := operation.SchedulesOf(s.Config()); len(due) > 0 && !operation.IsInterruption(err) {
-		err = s.LaterSchedules(ctx, following, due, err)
+	if due := workflow.DeclaredSchedules(s.Config()); len(due) > 0 && !interrupt.Is(err) {
+		err = c.command.in(s, func(progress execution.Progress) (execution.Progress, error) {
+			return s.runner.FinishWithSchedules(ctx, progress, following, due, err)
+		})
 	}
 	text, left := c.outcome(m, s)
 	isInOutcome := func(h plan.Hazard) bool {
 		return h.Step > 0 && (h.Code == diag.ServiceAdapted || h.Code == diag.ConstraintDropped)
 	}
-	c.command.AddTasks(slices.DeleteFunc(c.hazards, isInOutcome)...)
+	c.command.addTasks(slices.DeleteFunc(c.hazards, isInOutcome)...)
 	c.emitStep(apply.StepDone)
 	c.emit(apply.Event{Type: apply.RunDone, Digest: digest, Text: text, Remedy: strings.Join(lists.Map(left, func(h plan.Hazard) string { return h.Remedy }), " ")})
 	if !s.JSON {
 		s.Screen(s.Out).Outcome(text)
-		c.command.AddTasks(left...)
+		c.command.addTasks(left...)
 	}
 	if err != nil {
 		return withCause("The move is done, but the first backup or the schedule is not", err, "fix that, then: requeen apply")
@@ -63,7 +70,7 @@ func (c *cutOver) comparisons(m *state.Move) []document.Comparison {
 	if block == nil || m.Backup == "" {
 		return nil
 	}
-	needsUnlockKey := c.record.Seen().Swarm != nil && c.record.Seen().Swarm.Autolock // this machine may not have that of the backup
+	needsUnlockKey := c.record.latest().Swarm != nil && c.record.latest().Swarm.Autolock // this machine may not have that of the backup
 	moved := document.Comparison{Repository: block.Repository, Backup: m.Backup}
 	for _, s := range lists.Filter(m.Services, func(s state.MovedService) bool { return s.Ran && !needsUnlockKey }) {
 		moved.Services = append(moved.Services, s.Name)
@@ -75,13 +82,13 @@ func (c *cutOver) comparisons(m *state.Move) []document.Comparison {
 }
 
 // dropCopies removes the copies that no restore has taken.
-func (c *cutOver) dropCopies(ctx context.Context, s *Mover, m *state.Move) {
-	st, err := s.Observe(ctx)
+func (c *cutOver) dropCopies(ctx context.Context, s *clusterView, m *state.Move) {
+	st, err := s.observe(ctx)
 	if err != nil {
 		return
 	}
-	for _, h := range operation.HostsNamed(st, m.Targets()) {
-		at := ports.DataRestore{Shape: ports.Shape{Cluster: s.Config().Cluster.Name, Node: h.Name, Token: operation.HighestToken(st), Host: h}}
+	for _, h := range hostsNamed(st, m.Targets()) {
+		at := ports.DataRestore{Shape: ports.Shape{Cluster: s.Config().Cluster.Name, Node: h.Name, Token: locking.HighestToken(st), Host: h}}
 		if err := effects.New(s.Effects()).Restores.DropAhead(ctx, at); err != nil {
 			s.Warn("Copies that are not needed stay on "+h.Name, err)
 		}
@@ -89,7 +96,7 @@ func (c *cutOver) dropCopies(ctx context.Context, s *Mover, m *state.Move) {
 }
 
 // outcome returns what the move has done, and the things that are left to the user.
-func (c *cutOver) outcome(m *state.Move, newSide *Mover) (text string, left []plan.Hazard) {
+func (c *cutOver) outcome(m *state.Move, newSide *clusterView) (text string, left []plan.Hazard) {
 	add := func(kind document.TaskKind, instruction string, commands ...string) {
 		left = append(left, plan.Hazard{Remedy: instruction}.AsTask(kind, commands...))
 	}
@@ -101,7 +108,7 @@ func (c *cutOver) outcome(m *state.Move, newSide *Mover) (text string, left []pl
 	for _, n := range m.Nodes {
 		switch from, to := c.during.Config().Node(n.Name), c.during.Config().Node(n.To); {
 		case from == nil || to == nil:
-		case movesNoFixedPort(m, newSide.Seen()): // an observation shows neither networks nor random ports
+		case movesNoFixedPort(m, newSide.latest()): // an observation shows neither networks nor random ports
 			add(document.TaskOptional, fmt.Sprintf(
 				"If a moved service uses the host network or a random host port, point its clients to %s (%s).",
 				to.Name, to.Address))
@@ -109,8 +116,8 @@ func (c *cutOver) outcome(m *state.Move, newSide *Mover) (text string, left []pl
 			add(document.TaskRequired, fmt.Sprintf("Where DNS or a proxy points to %s (%s), point it to %s (%s).", from.Name, from.Address, to.Name, to.Address))
 		}
 	}
-	if newSide.Seen() != nil && newSide.Seen().Swarm != nil {
-		for _, change := range deploymentChanges(m, newSide.Seen()) {
+	if newSide.latest() != nil && newSide.latest().Swarm != nil {
+		for _, change := range deploymentChanges(m, newSide.latest()) {
 			add(document.TaskRequired, change)
 		}
 	}
@@ -119,7 +126,7 @@ func (c *cutOver) outcome(m *state.Move, newSide *Mover) (text string, left []pl
 			add(document.TaskOptional, fmt.Sprintf("Delete the data that were set aside on %s once you trust the move", old),
 				"requeen host cleanup -without-copy "+strings.Join(m.Origins(), " "))
 		}
-		if seen := newSide.Seen(); seen != nil && len(cluster.Differences(newSide.Config(), seen)) > 0 {
+		if seen := newSide.latest(); seen != nil && len(cluster.Differences(newSide.Config(), seen)) > 0 {
 			add(document.TaskRequired, "Make the changes of nodes that have waited for the move", "requeen apply")
 		}
 		return text, left
@@ -178,7 +185,7 @@ func deploymentChanges(m *state.Move, now *state.State) (lines []string) {
 func (c *cutOver) failure(m *state.Move, err error) error {
 	var failed *Error
 	if !errors.As(err, &failed) {
-		if operation.IsInterruption(err) {
+		if interrupt.Is(err) {
 			return &apply.InterruptedError{Done: "nothing was stopped", Next: "to move: requeen apply -cut-over"}
 		}
 		return err
@@ -206,7 +213,7 @@ func (c *cutOver) failure(m *state.Move, err error) error {
 func withCause(summary string, cause error, remedy string) diag.Diagnostic {
 	var details []string
 	causes := terminal.Explain(cause)
-	if operation.IsInterruption(cause) {
+	if interrupt.Is(cause) {
 		causes = diag.Diagnostics{{Summary: "The run was interrupted"}}
 	}
 	for _, d := range causes {

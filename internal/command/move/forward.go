@@ -13,7 +13,9 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/execution"
+	"github.com/requeen/requeen/internal/command/operation/locking"
+	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/rules/placement"
 	"github.com/requeen/requeen/internal/state"
@@ -30,7 +32,11 @@ func (c *cutOver) CatchUp(ctx context.Context) (*state.Move, error) {
 		return nil, expiredMove("The applications run on " + words.Some(c.reviewed.Move.From) + ".")
 	}
 	c.begin(plan.CatchUp)
-	if err := errors.Join(c.closeInterrupted(ctx, c.before.Config().MovesWholeSwarm()), c.before.ResumeUnattended(ctx)); err != nil {
+	closeErr := c.closeInterrupted(ctx, c.before.Config().MovesWholeSwarm())
+	resumeErr := c.command.in(c.before, func(progress execution.Progress) (execution.Progress, error) {
+		return c.before.runner.ResumeUnattended(ctx, progress)
+	})
+	if err := errors.Join(closeErr, resumeErr); err != nil {
 		return nil, err
 	}
 	m, err := c.approvedMove(ctx)
@@ -83,7 +89,7 @@ func incompleteDatabases(b *state.Backup, m *state.Move) (list []state.Database)
 
 // approvedMove returns what is to move now, unless that is refused or loses more than the plan has said.
 func (c *cutOver) approvedMove(ctx context.Context) (*state.Move, error) {
-	now, err := c.before.PlanToRun(ctx, operation.Request{CutOver: true}, true)
+	now, err := c.command.planIn(ctx, c.before, planning.Request{CutOver: true})
 	if err == nil {
 		err = unreached(now)
 	}
@@ -96,13 +102,13 @@ func (c *cutOver) approvedMove(ctx context.Context) (*state.Move, error) {
 		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.PlanStale, Summary: "The move is not the one that was approved",
 			Detail: "Other nodes take part, or more would stay behind. Nothing was stopped.", Remedy: "requeen apply -cut-over"}
 	}
-	m := cluster.Join(c.before.Config(), c.before.Seen()).Moves.DeclaredMove()
+	m := cluster.Join(c.before.Config(), c.before.latest()).Moves.DeclaredMove()
 	m.ID, m.PlanDigest = layout.NewID(c.before.Now().UTC(), rand.Reader), c.digest
 	return &m.Move, nil
 }
 
 // backUp returns the backup of a stage, also where it lacks something.
-func (c *cutOver) backUp(ctx context.Context, stage plan.MoveStage, m *state.Move, stop func(context.Context) error) (*state.Backup, error) {
+func (c *cutOver) backUp(ctx context.Context, stage plan.MoveStage, m *state.Move, stop stopFunc) (*state.Backup, error) {
 	p, err := c.plan(ctx, stage, m, "")
 	if err != nil {
 		return nil, err
@@ -122,10 +128,10 @@ func (c *cutOver) StopOld(ctx context.Context, m *state.Move) (string, error) {
 			return "", err
 		}
 	}
-	b, err := c.backUp(ctx, document.StageLast, m, func(ctx context.Context) error {
+	b, err := c.backUp(ctx, document.StageLast, m, func(ctx context.Context, seen *state.State) error {
 		c.note("stops the applications on " + words.Some(m.Origins()))
 		c.stoppedAt = c.before.Now()
-		return c.old.Stop(ctx, m, m.Origins(), func(name string, cause error) error { return c.refuseUnsaved(m, name, cause) }, c.noteError)
+		return c.old.Stop(ctx, m, m.Origins(), func(name string, cause error) error { return c.refuseUnsaved(seen, m, name, cause) }, c.noteError)
 	})
 	if err != nil {
 		return "", err
@@ -148,11 +154,11 @@ func (c *cutOver) StopOld(ctx context.Context, m *state.Move) (string, error) {
 }
 
 // refuseUnsaved fails the cut-over for a server that could not save, unless none of its data move.
-func (c *cutOver) refuseUnsaved(m *state.Move, name string, cause error) error {
+func (c *cutOver) refuseUnsaved(seen *state.State, m *state.Move, name string, cause error) error {
 	if name == "" {
 		return cause
 	}
-	for _, d := range cluster.Join(c.before.Config(), c.before.Seen()).Sources.OfBlock(m.Block) {
+	for _, d := range cluster.Join(c.before.Config(), seen).Sources.OfBlock(m.Block) {
 		isMoved := d.Shared || slices.Contains(m.StoredSources(), d.ID())
 		if isMoved && slices.Contains(slices.Concat(d.Services, d.Containers), name) {
 			return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveFailed, Summary: cause.Error(),
@@ -240,13 +246,13 @@ func (c *cutOver) StartNew(ctx context.Context, m *state.Move) (err error) {
 // recoverSwarm makes the new swarm of the last backup, or continues that. Only empty hosts get the backup: a swarm that
 // is there may have taken writes.
 func (c *cutOver) recoverSwarm(ctx context.Context, m *state.Move) (shape.Side, error) {
-	side := effects.New(c.after.Effects()).Shapes.Side(c.swarmID)
+	side := c.command.swarmIn(c.after, c.swarmID)
 	isFinished, err := c.finishInterrupted(ctx, document.StageRestore, m)
 	if isFinished || err != nil {
 		return side, err
 	}
 	backup := m.Backup
-	if c.stoppedAt.IsZero() && slices.ContainsFunc(c.before.ObserveArriving(ctx).Hosts, func(h state.Host) bool { return !h.Fresh() }) {
+	if c.stoppedAt.IsZero() && slices.ContainsFunc(c.before.runner.Observer.ObserveIncoming(ctx).Hosts, func(h state.Host) bool { return !h.Fresh() }) {
 		backup = ""
 	}
 	p, err := c.plan(ctx, document.StageRestore, m, backup)
@@ -262,7 +268,7 @@ func (c *cutOver) switchNodes(ctx context.Context, m *state.Move) (homes map[str
 	if err := c.closeInterrupted(ctx, false); err != nil {
 		return nil, err
 	}
-	st, err := c.during.Observe(ctx)
+	st, err := c.during.observe(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -306,7 +312,7 @@ func (c *cutOver) RetireOld(ctx context.Context, m *state.Move) error {
 		c.releaseHolders(ctx, c.after, m.Targets())
 	} else {
 		c.releaseHolders(ctx, c.during, slices.Concat(m.Origins(), m.Targets()))
-		moved, err := c.during.RecordHomes(ctx)
+		moved, err := c.command.recordHomesIn(ctx, c.during)
 		if err != nil {
 			return err
 		}
@@ -324,25 +330,25 @@ func (c *cutOver) RetireOld(ctx context.Context, m *state.Move) error {
 	if !m.Whole {
 		return c.run(ctx, document.StageRetire, m)
 	}
-	st, err := c.after.Observe(ctx)
+	st, err := c.after.observe(ctx)
 	if err != nil || st.Swarm == nil {
 		return cmp.Or(err, apply.ErrNoManager)
 	}
 	arrival := state.Move{ID: m.ID, Phase: state.MoveDone, Epoch: st.Swarm.Epoch, Whole: true, IsArrival: true, Block: m.Block, Nodes: m.Nodes}
-	return effects.New(c.after.Effects()).Shapes.Side(c.swarmID).Record(ctx, &arrival)
+	return c.command.swarmIn(c.after, c.swarmID).Record(ctx, &arrival)
 }
 
 // unschedule removes the cluster's schedules from those of some nodes that can be reached.
-func (c *cutOver) unschedule(ctx context.Context, s *Mover, nodes []string) error {
-	st, err := s.Observe(ctx)
+func (c *cutOver) unschedule(ctx context.Context, s *clusterView, nodes []string) error {
+	st, err := s.observe(ctx)
 	if err != nil {
 		return err
 	}
 	world := effects.New(s.Effects())
-	for _, h := range operation.HostsNamed(st, nodes) {
+	for _, h := range hostsNamed(st, nodes) {
 		for _, have := range h.Schedules {
 			if have.Cluster == s.Config().Cluster.Name {
-				err = errors.Join(err, world.Schedules.TakeSchedule(ctx, ports.ScheduleAt{Cluster: have.Cluster, Backup: have.Backup, Node: h.Name, Token: operation.HighestToken(st), Host: h}))
+				err = errors.Join(err, world.Schedules.TakeSchedule(ctx, ports.ScheduleAt{Cluster: have.Cluster, Backup: have.Backup, Node: h.Name, Token: locking.HighestToken(st), Host: h}))
 			}
 		}
 	}

@@ -4,15 +4,14 @@ import (
 	"context"
 
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/internal/command/operation"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
 )
 
 // releaseHolders removes the holders from some nodes once one side has the applications for good. The stages of a move
 // leave them, because a return needs the volumes of the old side.
-func (c *cutOver) releaseHolders(ctx context.Context, side *Mover, nodes []string) {
-	st, err := side.Observe(ctx)
+func (c *cutOver) releaseHolders(ctx context.Context, side *clusterView, nodes []string) {
+	st, err := side.observe(ctx)
 	if err != nil {
 		side.Warn("Containers requeen-holder-* stay until the next run", err)
 		return
@@ -22,7 +21,7 @@ func (c *cutOver) releaseHolders(ctx context.Context, side *Mover, nodes []strin
 		swarm.Services, swarm.Applications, swarm.Restores = st.Swarm.Services, st.Swarm.Applications, st.Swarm.Restores
 	}
 	scaler := effects.New(side.Effects()).Scaling
-	for _, h := range operation.HostsNamed(st, nodes) {
+	for _, h := range hostsNamed(st, nodes) {
 		if !answers(st, h.Name) {
 			continue
 		}

@@ -9,9 +9,10 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/execution"
+	"github.com/requeen/requeen/internal/command/operation/interrupt"
+	"github.com/requeen/requeen/internal/command/operation/locking"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/effects"
 	"github.com/requeen/requeen/internal/world/effects/shape"
 	"github.com/requeen/requeen/plan"
 )
@@ -19,9 +20,9 @@ import (
 // cutOver is the two sides of a move, for one command.
 type cutOver struct {
 	*stages
-	record   *Mover     // sees the swarm that keeps the record
-	old      shape.Side // that swarm
-	swarmID  string     // of both sides
+	record   *clusterView // sees the swarm that keeps the record
+	old      shape.Side   // that swarm
+	swarmID  string       // of both sides
 	reviewed *plan.Plan
 	digest   string   // of that plan
 	approved []string // codes
@@ -40,53 +41,38 @@ type cutOver struct {
 
 var _ Sides = (*cutOver)(nil)
 
-// PlanCutOver plans the cut-over on the view of the configuration that shows its record.
-func (s *Mover) PlanCutOver(ctx context.Context, quiet bool) (*plan.Plan, error) {
-	side := s.recordSide()
-	st, err := side.Observe(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if !side.moveRecord().IsOpen() {
-		if side = s.side(s.Declared()); s.FollowMove(ctx, st) {
-			side = s.side(s.Config())
-		}
-	}
-	return side.Decide(ctx, operation.Request{CutOver: true}, quiet)
-}
-
 // inMove calls work under the move's lock, with the record as it is then.
-func (s *Mover) inMove(ctx context.Context, p *plan.Plan, work func(context.Context, *cutOver, *state.Move) error) error {
-	record := s.recordSide()
-	st, err := record.Observe(ctx)
+func (s *mover) inMove(ctx context.Context, p *plan.Plan, work func(context.Context, *cutOver, *state.Move) error) error {
+	record := s.openRecordView()
+	st, err := record.observe(ctx)
 	if err != nil {
 		return err
 	}
 	if st.Swarm == nil {
 		return diag.Diagnostic{Severity: diag.Error, Code: diag.NotHealthy, Summary: "The old swarm does not answer", Detail: "Nothing was changed.", Remedy: "requeen status"}
 	}
-	c := &cutOver{record: record, swarmID: st.Swarm.ID, old: effects.New(record.Effects()).Shapes.Side(st.Swarm.ID), reviewed: p}
-	lock, err := c.old.Lock(ctx, operation.Owner())
+	c := &cutOver{record: record, swarmID: st.Swarm.ID, old: s.swarmIn(record, st.Swarm.ID), reviewed: p}
+	lock, err := c.old.Lock(ctx, locking.Owner())
 	if err != nil {
 		return withCause("The move's lock can't be had", err, "wait until the other run has ended")
 	}
 	defer func() { _ = lock.Release(context.WithoutCancel(ctx)) }() // it becomes stale by itself
-	ctx, cancel := operation.WhileHeld(ctx, lock)
+	ctx, cancel := locking.WhileHeld(ctx, lock)
 	defer cancel()
-	if _, err := record.Observe(ctx); err != nil || record.Seen().Swarm == nil {
+	if _, err := record.observe(ctx); err != nil || record.latest().Swarm == nil {
 		return cmp.Or(err, apply.ErrNoManager)
 	}
-	interrupt, stop := operation.Interrupts(&plan.Plan{Move: &plan.Move{}})
+	interrupted, stop := interrupt.Catch(&plan.Plan{Move: &plan.Move{}})
 	defer stop()
-	if c.stages = s.stages(interrupt); s.JSON {
-		c.sink = s.Sink(p)
+	if c.stages = s.stages(interrupted); s.JSON {
+		c.sink = execution.NewSink(s.Workspace, p)
 	}
 	return work(ctx, c, record.moveRecord())
 }
 
-// RunCutOver runs the plan of a cut-over.
-func (s *Mover) RunCutOver(ctx context.Context, opts operation.ApplyOptions, p *plan.Plan, digest string, typed bool) error {
-	if err := apply.Check(p, digest, apply.Approval{Digest: opts.Digest, Codes: opts.Approve, Typed: typed}); err != nil {
+func (s *mover) runCutOver(ctx context.Context, job execution.Job) error {
+	p, digest := job.Plan, job.Digest
+	if err := job.CheckApproval(); err != nil {
 		return err
 	}
 	return s.inMove(ctx, p, func(ctx context.Context, c *cutOver, record *state.Move) error {
@@ -97,7 +83,7 @@ func (s *Mover) RunCutOver(ctx context.Context, opts operation.ApplyOptions, p *
 		if err != nil {
 			return err
 		}
-		c.approved, c.digest = opts.Approve, digest
+		c.approved, c.digest = job.Approval.Codes, digest
 		c.emit(apply.Event{Type: apply.RunStarted, Digest: digest, Text: p.Summary})
 		m, err := CutOver(ctx, c, open)
 		if err != nil {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/assessment"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -15,19 +15,19 @@ func TestNotifyDamage(t *testing.T) {
 	n := newNotified(t)
 	earlier := n.backup()
 	earlier.ID = "20260228T031012Z-abcdef"
-	n.script.Result.Seen = &state.State{Repositories: []state.Repository{{Name: "offsite", Looked: state.Present, Backups: []state.Backup{earlier}}}}
-	n.script.Result.Damage = append(n.script.Result.Damage, repository.Finding{Repository: "offsite", Node: "w1", Cause: "a pack is missing",
+	n.result.Seen = &state.State{Repositories: []state.Repository{{Name: "offsite", Looked: state.Present, Backups: []state.Backup{earlier}}}}
+	n.result.Damage = append(n.result.Damage, repository.Finding{Repository: "offsite", Node: "w1", Cause: "a pack is missing",
 		Backups: map[string]state.Damage{earlier.ID: {Sources: []string{"volume.shop_db"}}}})
 	n.run(nil, n.backup())
 	n.expect("Stored data of w1 are damaged in repository \"offsite\"\nA pack is missing. That affects volume.shop_db in 1 backup.\nThe new backup is whole.", true)
-	n.script.Result.Made = nil
+	n.result.Made = nil
 	n.run(diag.Diagnostic{Severity: diag.Error, Summary: "The disk is full"})
 	n.expect("shop is not backed up: The disk is full\nLast good backup: none", false)
 }
 
 func TestAPartialTraceDoesNotRuleOutLoss(t *testing.T) {
 	for _, isPartial := range []bool{true, false} {
-		text := operation.DamageDetail(repository.Finding{Cause: "a pack has changed", IsPartial: isPartial})
+		text := assessment.DamageDetail(repository.Finding{Cause: "a pack has changed", IsPartial: isPartial})
 		if strings.Contains(text, "No backup has lost data") == isPartial || strings.Contains(text, "-read-all") != isPartial {
 			t.Errorf("partial %v: %s", isPartial, text)
 		}
@@ -39,20 +39,20 @@ func TestTheAllClearNamesDamageThatStays(t *testing.T) {
 	earlier := n.backup()
 	earlier.ID, earlier.TakenAt = "20260228T031012Z-abcdef", earlier.TakenAt.AddDate(0, 0, -1)
 	earlier.AddDamage(state.Damage{Sources: []string{"volume.shop_db"}})
-	n.script.Result.Seen = &state.State{Repositories: []state.Repository{{Name: "offsite", Looked: state.Present, Backups: []state.Backup{earlier}}}}
-	n.script.Result.Damage = append(n.script.Result.Damage, repository.Finding{Repository: "offsite", Node: "w1", Cause: "a pack is missing"})
+	n.result.Seen = &state.State{Repositories: []state.Repository{{Name: "offsite", Looked: state.Present, Backups: []state.Backup{earlier}}}}
+	n.result.Damage = append(n.result.Damage, repository.Finding{Repository: "offsite", Node: "w1", Cause: "a pack is missing"})
 	for _, message := range []string{"Stored data of w1", "prod: backup state is good again, but earlier backups stay damaged\n" +
 		"1 earlier backup has damaged data in repository \"offsite\".\nCheck the storage's disk. After a break-in, -as-of", ""} {
 		n.run(nil, n.backup())
 		n.expect(message, true)
-		n.script.Result.Damage = nil
+		n.result.Damage = nil
 	}
 }
 
 func TestALossSuggestsNoOldSightingAsItsTime(t *testing.T) {
 	n := newNotified(t)
 	lost := []state.Absence{{ID: "a", SeenAt: n.Now().AddDate(0, -3, 0)}, {ID: "b", SeenAt: n.Now()}}
-	n.script.Result.Seen = &state.State{Repositories: []state.Repository{{Name: "offsite", URL: "s3://b", Looked: state.Present, Lost: lost}}}
+	n.result.Seen = &state.State{Repositories: []state.Repository{{Name: "offsite", URL: "s3://b", Looked: state.Present, Lost: lost}}}
 	n.run(nil, n.backup())
 	n.expect("At least 2 backups have vanished from repository \"offsite\"\nThe newest known is b, last seen "+words.Time(lost[1].SeenAt)+
 		".\nA bucket with versions still has them. To find the time for -as-of:\nrequeen backup list\n", false)

@@ -16,7 +16,10 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/process"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/assessment"
+	"github.com/requeen/requeen/internal/command/operation/execution"
+	"github.com/requeen/requeen/internal/command/operation/locking"
+	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -62,20 +65,21 @@ const (
 
 // AfterRun tells the hooks of a plan's backups how its run ended. An interrupt is nobody's
 // failure, and a run that met another made none.
-func (s *Notifier) AfterRun(p *plan.Plan, result apply.Result, began time.Time, err error) {
+func (s *Notifier) AfterRun(run execution.Run) {
+	p, result, began, err := run.Plan, run.Result, run.Began, run.Err
 	s.plannedHealthy = p.Condition.Name == plan.Healthy
 	told, lacks := map[string]bool{}, uncopied(p, result, err)
 	for i := range result.Backups {
 		if b := &result.Backups[i]; b.Kind == state.KindRegular && !told[b.Backup] && !lacks[b.Backup] && b.TakenAt.After(began.Add(-time.Hour)) {
 			told[b.Backup] = true
-			if doubt := cmp.Or(operation.SuspectError(b), afterFailed(err), operation.NotMade(p, b.Backup, false)); doubt != nil {
+			if doubt := cmp.Or(assessment.SuspectError(b), afterFailed(err), planning.CheckBackupPlanned(p, b.Backup, false)); doubt != nil {
 				s.FailureHook(b.Backup, began, doubt, result.LeftOut[b.ID]...)
 				continue
 			}
-			s.successHook(b, result.LeftOut[b.ID], began)
+			s.successHook(b, result.LeftOut[b.ID], began, run.Known.Latest)
 		}
 	}
-	if err == nil || errors.Is(err, apply.ErrInterrupted) || operation.IsWait(err) {
+	if err == nil || errors.Is(err, apply.ErrInterrupted) || locking.IsRetryable(err) {
 		return
 	}
 	for _, step := range p.Steps {
@@ -89,11 +93,11 @@ func (s *Notifier) AfterRun(p *plan.Plan, result apply.Result, began time.Time, 
 // AfterPlan tells the hooks of the backups that are due and that an applied plan does not make.
 // One that another run keeps back has not failed, nor has one that comes after a recovery.
 func (s *Notifier) AfterPlan(p *plan.Plan, began time.Time, err error) {
-	if errors.Is(err, apply.ErrInterrupted) || operation.IsWait(err) || err == nil && p.Recovery != nil {
+	if errors.Is(err, apply.ErrInterrupted) || locking.IsRetryable(err) || err == nil && p.Recovery != nil {
 		return
 	}
 	for _, b := range s.Config().Backups {
-		if why := operation.NotMade(p, b.Name, false); why != nil && !operation.IsWait(why) && !s.hooked[b.Name] {
+		if why := planning.CheckBackupPlanned(p, b.Name, false); why != nil && !locking.IsRetryable(why) && !s.hooked[b.Name] {
 			s.FailureHook(b.Name, began, why)
 		}
 	}
@@ -122,13 +126,13 @@ func uncopied(p *plan.Plan, result apply.Result, err error) map[string]bool {
 	return lacks
 }
 
-func (s *Notifier) successHook(b *state.Backup, left []apply.LeftOut, began time.Time) {
+func (s *Notifier) successHook(b *state.Backup, left []apply.LeftOut, began time.Time, seen *state.State) {
 	block := s.Config().Backup(b.Backup)
 	if block == nil {
 		return
 	}
 	e := s.hookEvent(eventSucceeded, b.Backup, began)
-	e.ID, e.Node, e.TakenAt, e.Verified, e.Missing = b.ID, b.Node, b.TakenAt, b.Verified, s.lacks(block, b, left)
+	e.ID, e.Node, e.TakenAt, e.Verified, e.Missing = b.ID, b.Node, b.TakenAt, b.Verified, s.lacks(block, b, left, seen)
 	e.Bytes = b.Added()
 	if b.Checked != nil && b.Checked.Drill != nil {
 		d := b.Checked.Drill.Public()
@@ -198,14 +202,14 @@ func (s *Notifier) runHook(name string, command []string, e hookEvent) {
 
 // lacks is the declared data that a backup was made without: what could not be read, and
 // all of it in the backup that a recovery ends with.
-func (s *Notifier) lacks(block *schema.Backup, b *state.Backup, left []apply.LeftOut) []apply.LeftOut {
+func (s *Notifier) lacks(block *schema.Backup, b *state.Backup, left []apply.LeftOut, seen *state.State) []apply.LeftOut {
 	for _, d := range block.Data {
 		if b.Source(d.ID()) != nil {
 			continue
 		}
 		out := apply.LeftOut{Source: d.ID(), Node: d.Node, Reason: "the backup at the end of a recovery contains only the swarm; the next backup reads the data"}
-		if s.Seen() != nil {
-			if last := plan.NewestWith(s.Seen(), *b, d.ID()); last != nil {
+		if seen != nil {
+			if last := plan.NewestWith(seen, *b, d.ID()); last != nil {
 				out.LastBackup, out.LastAt = last.ID, last.TakenAt
 			}
 		}
@@ -227,11 +231,11 @@ func afterFailed(err error) error {
 // IsUnreported tells whether the hook is still to hear that a backup was not made. Whoever
 // interrupts a run knows that himself. Nobody does of a schedule's run, which systemd ends
 // when its time is over, or its host goes down.
-func (s *Notifier) IsUnreported(name string, err error) bool {
-	return !s.isOwnInterrupt(err) && !s.hooked[name] && !s.Outcome().HasMade(name)
+func (s *Notifier) IsUnreported(name string, err error, made assessment.NewBackups) bool {
+	return !s.isOwnInterrupt(err) && !s.hooked[name] && !made.HasMade(name)
 }
 
 // isOwnInterrupt reports whether a run by hand ended because it was interrupted.
 func (s *Notifier) isOwnInterrupt(err error) bool {
-	return (errors.Is(err, apply.ErrInterrupted) || errors.Is(err, context.Canceled)) && s.ScheduledOn() == ""
+	return (errors.Is(err, apply.ErrInterrupted) || errors.Is(err, context.Canceled)) && s.ScheduledOn == ""
 }

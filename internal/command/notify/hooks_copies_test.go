@@ -10,7 +10,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/assessment"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -85,7 +85,7 @@ func TestHookOfASuspectBackup(t *testing.T) {
 // What fails once the backup is made, as a prune may, is not told as its failure beside
 // its success.
 func TestWhatWasMadeHasNotFailed(t *testing.T) {
-	s := operation.Outcome{Made: []state.Backup{{Backup: "state", Kind: state.KindRegular}, {Backup: "weekly", Kind: state.KindSafety}}}
+	s := assessment.NewBackups{Made: []state.Backup{{Backup: "state", Kind: state.KindRegular}, {Backup: "weekly", Kind: state.KindSafety}}}
 	for name, made := range map[string]bool{"state": true, "weekly": false, "other": false} {
 		if s.HasMade(name) != made {
 			t.Errorf("%s was made: %v", name, !made)

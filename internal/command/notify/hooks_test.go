@@ -14,14 +14,17 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/assessment"
+	"github.com/requeen/requeen/internal/command/operation/execution"
+	"github.com/requeen/requeen/internal/command/operation/locking"
+	"github.com/requeen/requeen/internal/command/operation/observation"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/testing/sessiontest"
+	"github.com/requeen/requeen/internal/testing/workspacetest"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
 
-// hooked is a session whose hooks write what they get into files of a directory.
+// hooked is a Notifier whose hooks write what they get into files of a directory.
 func hooked(t *testing.T, failure ...string) (s scripted, dir string, said *bytes.Buffer) {
 	t.Helper()
 	dir, said = t.TempDir(), new(bytes.Buffer)
@@ -77,7 +80,7 @@ func TestHookOfABackupWithoutItsData(t *testing.T) {
 	began := s.Now()
 	before := state.Backup{ID: "20260221T031000Z-abcdef", Kind: state.KindRegular, Cluster: "prod", Backup: "state", Verified: "raft", TakenAt: began.AddDate(0, 0, -8),
 		Data: []state.BackupData{{Kind: "directory", Name: "etc"}}}
-	s.script.Result.Seen = &state.State{ObservedAt: began, Repositories: []state.Repository{{Name: "offsite", Backups: []state.Backup{before}}}}
+	s.result.Seen = &state.State{ObservedAt: began, Repositories: []state.Repository{{Name: "offsite", Backups: []state.Backup{before}}}}
 	made := state.Backup{ID: "20260301T031012Z-abcdef", Kind: state.KindRegular, Cluster: "prod", Backup: "state", TakenAt: began,
 		Data: []state.BackupData{{Kind: "volume", Name: "pgdata", Missing: true}}}
 	left := apply.LeftOut{Source: "volume.pgdata", Node: "w1", Reason: "w1 can't be reached"}
@@ -184,9 +187,9 @@ func TestFailureHookNamesAFoundSourceThatIsMissing(t *testing.T) {
 func TestARunWaitsForAnotherOfTheSameMachine(t *testing.T) {
 	s, dir, _ := hooked(t)
 	busy := fmt.Errorf("finishing what was cut: %w", &apply.BusyError{Journal: "/root/.local/state/requeen/prod/0a1b"})
-	var again *operation.WaitError
-	if !errors.As(operation.AsWait(busy), &again) {
-		t.Errorf("it fails: %v", operation.AsWait(busy))
+	var again *locking.RetryableError
+	if !errors.As(locking.AsRetryable(busy), &again) {
+		t.Errorf("it fails: %v", locking.AsRetryable(busy))
 	}
 	s.AfterRun(backupPlan(), apply.Result{}, s.Now(), busy)
 	if _, err := os.Stat(filepath.Join(dir, "failure")); err == nil {
@@ -198,26 +201,40 @@ func TestARunWaitsForAnotherOfTheSameMachine(t *testing.T) {
 func TestWhoHearsOfAnInterrupt(t *testing.T) {
 	for node, told := range map[string]bool{"": false, "m1": true} {
 		s, _, _ := hooked(t)
-		s.script.RunAs("state", node)
+		s.ScheduledOn = node
 		if s.IsUnreported("state", &apply.InterruptedError{}) != told || s.IsUnreported("state", context.Canceled) != told || !s.IsUnreported("state", errors.New("the disk is full")) {
 			t.Errorf("by the schedule of %q: told is %v", node, !told)
 		}
 	}
 }
 
-// scripted is a Notifier with a session that the test sets.
+// scripted is a Notifier whose outcome the test sets.
 type scripted struct {
 	*Notifier
-	script *sessiontest.Scripted
+	result *assessment.Outcome
 }
 
 func newScripted(t *testing.T, cfg *schema.Config) scripted {
-	s := sessiontest.With(t, cfg)
-	return scripted{&Notifier{Options: &s.Options, session: s}, s}
+	return scripted{New(workspacetest.With(t, cfg)), &assessment.Outcome{}}
 }
 
-// AfterRun first notes the result, as a session does.
+func (s scripted) outcome() assessment.Outcome {
+	s.result.Config, s.result.At = s.Config(), s.Now()
+	return *s.result
+}
+
+// AfterRun also keeps the run's backups for the outcome, as a command does.
 func (s scripted) AfterRun(p *plan.Plan, result apply.Result, began time.Time, err error) {
-	s.script.Result.Made, s.script.Result.LeftOut = result.Backups, result.LeftOut
-	s.Notifier.AfterRun(p, result, began, err)
+	s.result.Made, s.result.LeftOut = result.Backups, result.LeftOut
+	s.Notifier.AfterRun(execution.Run{Plan: p, Result: result, Began: began, Err: err, Known: observation.Knowledge{Latest: s.result.Seen}})
+}
+
+func (s scripted) ReportRun(backup string, began time.Time, err error) {
+	s.Notifier.ReportRun(backup, began, err, s.outcome())
+}
+
+func (s scripted) Flush() { s.Notifier.Flush(s.outcome()) }
+
+func (s scripted) IsUnreported(name string, err error) bool {
+	return s.Notifier.IsUnreported(name, err, s.result.NewBackups)
 }

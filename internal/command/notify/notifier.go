@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/drill"
+	"github.com/requeen/requeen/internal/command/operation/assessment"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/rules/verdict"
@@ -34,7 +35,7 @@ func (s *Notifier) remember(e hookEvent) {
 }
 
 // ReportRun notifies of how backup run ended. Its error decides, whatever the plans on the way reported.
-func (s *Notifier) ReportRun(backup string, began time.Time, err error) {
+func (s *Notifier) ReportRun(backup string, began time.Time, err error, outcome assessment.Outcome) {
 	if s.Config() == nil || s.Config().Backup(backup) == nil {
 		return
 	}
@@ -45,15 +46,16 @@ func (s *Notifier) ReportRun(backup string, began time.Time, err error) {
 	case err != nil && last.Event != eventFailed && !s.isOwnInterrupt(err):
 		s.remember(s.failureEvent(backup, began, err))
 	}
-	s.Flush()
+	s.Flush(outcome)
 }
 
-// Flush sends the messages and heartbeats for the events so far. What goes wrong is a warning.
-func (s *Notifier) Flush() {
+// Flush sends the messages and heartbeats for the events so far, with the verdict on outcome.
+// What goes wrong is a warning.
+func (s *Notifier) Flush(outcome assessment.Outcome) {
 	var list []notice
 	for name, e := range s.events {
 		if n := s.Config().Backup(name).Notify; n != nil {
-			list = append(list, notice{n, s.runReport(e), e.Event == eventSucceeded})
+			list = append(list, notice{n, s.runReport(e, outcome), e.Event == eventSucceeded})
 		}
 	}
 	s.events = nil
@@ -256,5 +258,5 @@ func (s *Notifier) ReportDrill(ctx context.Context, repo *repository.Repository,
 	others, _ := repo.List(ctx) // without them the message knows no good backup
 	e.others = slices.DeleteFunc(others, func(o state.Backup) bool { return o.ID == b.ID })
 	s.remember(e)
-	s.Flush()
+	s.Flush(assessment.Outcome{Config: s.Config(), At: s.Now()})
 }

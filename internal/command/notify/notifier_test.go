@@ -19,7 +19,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// notified is a session whose backup "state" notifies a receiver on loopback.
+// notified is a Notifier whose backup "state" notifies a receiver on loopback.
 type notified struct {
 	scripted
 	t        *testing.T
@@ -63,7 +63,7 @@ func TestNotifyFailureAndItsEnd(t *testing.T) {
 	n.expect("", true)
 	n.run(diag.Diagnostic{Severity: diag.Error, Node: "w1", Summary: "The disk is full", Remedy: "make room, then: requeen apply"})
 	n.expect("shop is not backed up: on w1: The disk is full\nLast good backup: 20 s ago.\nMake room, then:\nrequeen apply\nCluster prod, backup state.", false)
-	n.script.Result.Seen = &state.State{Repositories: []state.Repository{{Name: "offsite", Looked: state.Present, Backups: []state.Backup{n.backup()}}}}
+	n.result.Seen = &state.State{Repositories: []state.Repository{{Name: "offsite", Looked: state.Present, Backups: []state.Backup{n.backup()}}}}
 	n.ReportRun("state", n.Now(), nil) // it finds a fresh one
 	n.expect("shop is protected again\nSolved: on w1: The disk is full.", true)
 	n.run(nil, n.backup())
@@ -88,7 +88,7 @@ func TestNotifyInterrupt(t *testing.T) {
 	n := newNotified(t)
 	n.run(apply.ErrInterrupted)
 	n.expect("", false)
-	n.script.RunAs("state", "m1")
+	n.ScheduledOn = "m1"
 	n.run(apply.ErrInterrupted)
 	n.expect("The swarm is not backed up: ", false)
 }
@@ -116,13 +116,13 @@ func TestNotifyMargin(t *testing.T) {
 		want           string
 	}{{1, 0, ""}, {2, 0, ""}, {3, 0, ""}, {5, 1, ""}, {3, 1, "Manager a is down"}, {4, 1, "Manager a is down"}, {5, 2, "Managers a and b are down"}} {
 		n := newNotified(t)
-		n.script.Result.Seen = &state.State{Swarm: &state.Swarm{Nodes: []state.SwarmNode{{Hostname: "worker", Status: "down"}}}}
+		n.result.Seen = &state.State{Swarm: &state.Swarm{Nodes: []state.SwarmNode{{Hostname: "worker", Status: "down"}}}}
 		for i := range c.managers {
 			node := state.SwarmNode{Hostname: string(rune('a' + i)), Reachability: "reachable"}
 			if i < c.down {
 				node.Reachability = "unreachable"
 			}
-			n.Seen().Swarm.Nodes = append(n.Seen().Swarm.Nodes, node)
+			n.result.Seen.Swarm.Nodes = append(n.result.Seen.Swarm.Nodes, node)
 		}
 		n.run(nil, n.backup())
 		n.expect(c.want, true)

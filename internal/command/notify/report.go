@@ -10,20 +10,21 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/drill"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/assessment"
+	"github.com/requeen/requeen/internal/command/operation/planning"
+	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
 )
 
 // runReport returns the troubles of a backup block at the end of a run.
-func (s *Notifier) runReport(e hookEvent) (r verdict.Night) {
-	outcome := s.Outcome()
+func (s *Notifier) runReport(e hookEvent, outcome assessment.Outcome) (r verdict.Night) {
 	if e.drilled != "" {
 		outcome.Made = e.others
 	}
 	v := outcome.Verdict()
 	r = verdict.Night{Cluster: e.Cluster, Block: e.Backup, Report: v.Report, Now: s.Now()}
-	newest := lists.Pointer(s.Outcome().Made, func(b *state.Backup) bool {
+	newest := lists.Pointer(outcome.Made, func(b *state.Backup) bool {
 		return b.Backup == e.Backup && b.Kind == state.KindRegular && len(b.Suspect) == 0
 	})
 	switch {
@@ -37,7 +38,7 @@ func (s *Notifier) runReport(e hookEvent) (r verdict.Night) {
 			failure = v.Failed(e.Backup, failureCause(e), nextStep(e.Remedy))
 			failure.Code, failure.Node = e.Code, e.where
 		}
-		r.Flaws, r.Unjudged = append([]verdict.Flaw{failure}, s.damageFlaws(e.Backup, false)...), true
+		r.Flaws, r.Unjudged = append([]verdict.Flaw{failure}, damageFlaws(outcome.Damage, e.Backup, false)...), true
 		r.Flaws = append(r.Flaws, lists.Filter(v.Alarms(e.Backup), func(f verdict.Flaw) bool { return f.Kind == verdict.Vanished })...)
 		return r
 	}
@@ -48,13 +49,13 @@ func (s *Notifier) runReport(e hookEvent) (r verdict.Night) {
 	if e.Event == eventFailed && !isExplained {
 		r.Flaws = append(r.Flaws, verdict.Other("run "+e.Code, e.Backup, "the backup was made, but its run failed: "+failureCause(e), nextStep(e.Remedy)))
 	}
-	r.Flaws = append(r.Flaws, s.damageFlaws(e.Backup, e.Event == eventSucceeded && r.IsWhole())...)
+	r.Flaws = append(r.Flaws, damageFlaws(outcome.Damage, e.Backup, e.Event == eventSucceeded && r.IsWhole())...)
 	if newest == nil {
 		newest, r.IsSkipped = &s.Fresh, true
 	}
 	r.Flaws = append(r.Flaws, s.untriedDrill(newest)...)
-	if s.Seen() != nil && s.Seen().Swarm != nil && !s.plannedHealthy {
-		r.Flaws = append(r.Flaws, marginFlaw(e.Backup, s.Seen().Swarm.Nodes)...)
+	if outcome.Seen != nil && outcome.Seen.Swarm != nil && !s.plannedHealthy {
+		r.Flaws = append(r.Flaws, marginFlaw(e.Backup, outcome.Seen.Swarm.Nodes)...)
 	}
 	return r
 }
@@ -101,7 +102,7 @@ func marginFlaw(block string, nodes []state.SwarmNode) []verdict.Flaw {
 // failureCause returns why a run has failed, without a full stop.
 func failureCause(e hookEvent) string {
 	cause := e.Error
-	if _, reason, found := strings.Cut(cause, ". "); found && strings.HasPrefix(cause, operation.NotReached) { // the subject says as much
+	if _, reason, found := strings.Cut(cause, ". "); found && strings.HasPrefix(cause, planning.NotReached) { // the subject says as much
 		cause = reason
 	}
 	if _, reason, found := strings.Cut(cause, ". "); found && strings.HasPrefix(cause, "You asked for a new one") {
@@ -130,14 +131,14 @@ func nextStep(remedy string) string {
 }
 
 // damageFlaws returns the findings for a night's message.
-func (s *Notifier) damageFlaws(block string, isNewBackupWhole bool) (list []verdict.Flaw) {
+func damageFlaws(damage []repository.Finding, block string, isNewBackupWhole bool) (list []verdict.Flaw) {
 	remedy := diag.Remedy(diag.SourcesDamaged)
 	if isNewBackupWhole {
 		remedy = "The new backup is whole. " + remedy
 	}
-	for _, alike := range words.Alike(s.Outcome().Damage, operation.DamageSummary) {
+	for _, alike := range words.Alike(damage, assessment.DamageSummary) {
 		f := alike[len(alike)-1]
-		list = append(list, verdict.Other(string(verdict.NewDamage)+" "+f.Repository+" "+f.Node, block, operation.DamageSummary(f)+". "+operation.DamageDetail(f), remedy))
+		list = append(list, verdict.Other(string(verdict.NewDamage)+" "+f.Repository+" "+f.Node, block, assessment.DamageSummary(f)+". "+assessment.DamageDetail(f), remedy))
 	}
 	return list
 }

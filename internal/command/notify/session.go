@@ -9,26 +9,14 @@ package notify
 
 import (
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/schema"
 )
 
-// session is the part of an operation.Session that this package uses.
-type session interface {
-	Config() *schema.Config
-	Host(node string) (host.Machine, bool)
-	JournalRoot() string
-	Outcome() operation.Outcome
-	ScheduledOn() string
-	Seen() *state.State
-}
-
-// Notifier reports the runs of one session to hooks and URLs.
+// Notifier reports the runs of one workspace to hooks and URLs.
 type Notifier struct {
-	*operation.Options
-	session
+	*workspace.Workspace
 
 	Fresh    state.Backup    // the backup for which a run made no other
 	Warnings []state.Problem // for the next message
@@ -39,13 +27,11 @@ type Notifier struct {
 	plannedHealthy bool
 }
 
-// New returns the Notifier of a session.
-func New(s *operation.Session) *Notifier { return &Notifier{Options: &s.Options, session: s} }
+// New returns the Notifier of a workspace.
+func New(ws *workspace.Workspace) *Notifier { return &Notifier{Workspace: ws} }
 
 // ForgetFailures lets on_failure run again for each block.
 func (s *Notifier) ForgetFailures() { s.hooked = nil }
 
-// ConfigWarnings returns the wrong URLs of a configuration.
-func (*Notifier) ConfigWarnings(cfg *schema.Config) diag.Diagnostics {
-	return CheckNotify(cfg, diag.Warning)
-}
+// ConfigWarnings returns a warning for each wrong URL in a configuration.
+func ConfigWarnings(cfg *schema.Config) diag.Diagnostics { return CheckNotify(cfg, diag.Warning) }

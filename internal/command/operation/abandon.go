@@ -12,136 +12,156 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/command/move"
+	"github.com/requeen/requeen/internal/command/operation/execution"
+	"github.com/requeen/requeen/internal/command/operation/locking"
+	"github.com/requeen/requeen/internal/command/operation/observation"
+	"github.com/requeen/requeen/internal/command/operation/summary"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
 
-// unwanted is what can be given up, and why the rest can't.
-type unwanted struct {
-	runs  []InterruptedRun
-	left  []cluster.LeftRecovery // that have no journal here
-	stays []string
+// Abandon gives up an open cut-over, or else the interrupted runs that have replaced nothing, after a question. With
+// undoesMove it also gives up a move that is finished, or whose new nodes don't answer.
+func (c *Commands) Abandon(ctx context.Context, undoesMove bool) (summary.Summary, error) {
+	if err := c.ws.Open(); err != nil {
+		return summary.Summary{}, err
+	}
+	isMove, progress, err := move.Abandon(ctx, c.runner, undoesMove)
+	if !isMove && err == nil {
+		progress, err = c.abandonRuns(ctx)
+	}
+	return summary.Of(progress), err
 }
 
-// Abandon gives up the interrupted runs that have replaced nothing, after a question. With undoesMove it also
-// gives up a move that has ended, or whose new nodes don't answer.
-func (s *Session) Abandon(ctx context.Context, undoesMove bool) error {
-	if err := s.Open(); err != nil {
-		return err
-	}
-	if isMove, err := s.extensions().Moves.AbandonMove(ctx, undoesMove); isMove || err != nil {
-		return err
-	}
-	runs, err := s.InterruptedRuns()
+func (c *Commands) abandonRuns(ctx context.Context) (progress execution.Progress, err error) {
+	ws := c.ws
+	runs, err := ws.InterruptedRuns()
 	if err != nil {
-		return err
+		return progress, err
 	}
-	observing, stop := terminal.Interruptible(ctx)
-	st, err := s.ObserveHolders(observing)
-	stop()
+	st, err := c.observeInterruptibly(ctx, observe.Options{VolumeHolders: true})
 	if err != nil {
-		return err
+		return progress, err
 	}
-	for i, c := range runs {
-		runs[i].stands = c.replaced() && c.Plan.Stands(st)
-	}
-	u, err := unwantedOf(runs, cluster.LeftRecoveries(s.cfg, st))
+	found, err := findAbandonable(lists.Map(runs, func(run workspace.InterruptedRun) abandonedRun {
+		return abandonedRun{run, run.HasReplaced() && run.Plan.Stands(st)}
+	}), cluster.LeftRecoveries(ws.Config(), st))
 	if err != nil {
-		return err
+		return progress, err
 	}
-	unseen := s.ReportUnseen(st, nil)
-	waiting := plan.Waiting(s.cfg, st)
-	u.show(s.Out, len(waiting) > 0, unseen)
-	if len(u.runs)+len(u.left) > 0 {
-		if !s.AutoApprove {
-			if err := s.Confirm("\nGive this up? Type \"yes\" to do it: ", "yes", "Nothing was changed.", "-auto-approve"); err != nil {
-				return err
-			}
+	hasUncheckedHosts := observation.ReportUncheckedHosts(ws, st, nil)
+	waiting := plan.Waiting(ws.Config(), st)
+	found.print(ws.Out, len(waiting) > 0, hasUncheckedHosts)
+
+	if len(found.runs)+len(found.recoveries) > 0 {
+		if progress, err = c.askAndGiveUp(ctx, found); err != nil {
+			return progress, err
 		}
-		if err := s.InTurn(ctx, func() error { return s.giveUpAll(ctx, u) }); err != nil {
-			return err
+		fmt.Fprintln(ws.Out, "Done. To see what to do next: requeen plan")
+		if st, err = c.observeInterruptibly(ctx, observe.Options{}); err != nil {
+			return progress, err
 		}
-		fmt.Fprintln(s.Out, "Done. To see what to do next: requeen plan")
-		observing, stop := terminal.Interruptible(ctx)
-		st, err = s.Observe(observing)
-		stop()
-		if err != nil {
-			return err
-		}
-		waiting = plan.Waiting(s.cfg, st)
+		waiting = plan.Waiting(ws.Config(), st)
 	}
-	u.stays = append(u.stays, waiting...)
-	if len(u.stays) > 0 {
+	if obstacles := slices.Concat(found.obstacles, waiting); len(obstacles) > 0 {
 		row, _ := diag.Lookup(diag.NotGivenUp)
-		return diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp, Summary: row.Title, Detail: strings.Join(u.stays, " "), Remedy: row.Remedy}
+		return progress, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp, Summary: row.Title,
+			Detail: strings.Join(obstacles, " "), Remedy: row.Remedy}
 	}
-	return nil
+	return progress, nil
 }
 
-// unwantedOf judges the runs of this machine, and the recoveries that hosts show.
-func unwantedOf(runs []InterruptedRun, left []cluster.LeftRecovery) (unwanted, error) {
-	var u unwanted
-	known := map[string]bool{}
-	for _, c := range runs {
-		if c.Running {
-			return u, &apply.BusyError{Journal: c.Dir}
+func (c *Commands) observeInterruptibly(ctx context.Context, options observe.Options) (*state.State, error) {
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	return c.runner.Observer.Observe(ctx, options)
+}
+
+// abandonedRun is an interrupted run that abandon considers.
+type abandonedRun struct {
+	workspace.InterruptedRun
+	// oldSwarmRuns reports that the run has begun to replace a swarm which still answers. Closing the run keeps that swarm,
+	// and the next plan gives it its managers back.
+	oldSwarmRuns bool
+}
+
+// abandonable is what abandon can give up, and why it can't give up the rest.
+type abandonable struct {
+	runs []abandonedRun
+	// recoveries are those that the hosts show, and that have no journal on this machine.
+	recoveries []cluster.LeftRecovery
+	// obstacles holds a sentence for each run or recovery that can't be given up.
+	obstacles []string
+}
+
+// findAbandonable judges this machine's interrupted runs, and the unfinished recoveries that the hosts show.
+func findAbandonable(runs []abandonedRun, onHosts []cluster.LeftRecovery) (abandonable, error) {
+	var found abandonable
+	hasJournal := map[string]bool{} // by the recovery's ID
+	for _, run := range runs {
+		if run.Running {
+			return found, &apply.BusyError{Journal: run.Dir}
 		}
-		if c.Broken != nil {
-			return u, c.Broken
+		if run.Broken != nil {
+			return found, run.Broken
 		}
-		stuck := ""
-		if c.Plan.Recovery != nil {
-			known[c.Plan.Recovery.ID] = true
-			for _, l := range left {
-				if l.ID == c.Plan.Recovery.ID {
-					stuck = l.Stuck
-				}
-			}
+		obstacle := ""
+		if recovery := run.Plan.Recovery; recovery != nil {
+			hasJournal[recovery.ID] = true
+			obstacle = lists.Find(onHosts, func(l cluster.LeftRecovery) bool { return l.ID == recovery.ID }).Stuck
 		}
-		if c.replaced() && stuck == "" {
-			stuck = "It has already started to replace something"
+		if run.HasReplaced() && obstacle == "" {
+			obstacle = "It has already started to replace something"
 		}
-		if stuck != "" && !c.stands {
-			u.stays = append(u.stays, fmt.Sprintf("The run that started at %s (%s): %s.", words.Time(c.BeganAt), c.Plan.Summary, stuck))
+		if obstacle == "" || run.oldSwarmRuns {
+			found.runs = append(found.runs, run)
 			continue
 		}
-		u.runs = append(u.runs, c)
+		found.obstacles = append(found.obstacles,
+			fmt.Sprintf("The run that started at %s (%s): %s.", words.Time(run.BeganAt), run.Plan.Summary, obstacle))
 	}
-	for _, l := range left {
+	for _, l := range onHosts {
 		switch {
-		case known[l.ID]:
+		case hasJournal[l.ID]:
 		case l.Ends():
-			u.left = append(u.left, l)
+			found.recoveries = append(found.recoveries, l)
 		case l.Stuck != "":
-			u.stays = append(u.stays, fmt.Sprintf("Recovery %s: %s.", l.ID, l.Stuck))
+			found.obstacles = append(found.obstacles, fmt.Sprintf("Recovery %s: %s.", l.ID, l.Stuck))
 		default:
-			u.stays = append(u.stays, fmt.Sprintf("Recovery %s: %s. The journal on the machine where it was started has more information.", l.ID, l.Unseen))
+			found.obstacles = append(found.obstacles, fmt.Sprintf(
+				"Recovery %s: %s. The journal on the machine where it was started has more information.", l.ID, l.Unseen))
 		}
 	}
-	return u, nil
+	return found, nil
 }
 
-// show says what is given up, and what that does. waits tells that services are down for a
-// run that has no journal here, and unseen that a host could not be checked.
-func (u unwanted) show(out io.Writer, waits, unseen bool) {
+// print describes what will be given up, and the consequences. hasWaitingServices reports that services are down for a run
+// that has no journal on this machine.
+func (a abandonable) print(out io.Writer, hasWaitingServices, hasUncheckedHosts bool) {
 	switch {
-	case len(u.runs)+len(u.left)+len(u.stays) > 0 || waits:
-	case unseen:
-		fmt.Fprintln(out, "Where requeen could look, no run was interrupted. Try again once every host can be checked: requeen abandon")
+	case len(a.runs)+len(a.recoveries)+len(a.obstacles) > 0 || hasWaitingServices:
+	case hasUncheckedHosts:
+		fmt.Fprintln(out, "Where requeen could look, no run was interrupted. "+
+			"Try again once every host can be checked: requeen abandon")
 	default:
 		fmt.Fprintln(out, "requeen found no interrupted run, so there is nothing to give up.")
 	}
-	for _, c := range u.runs {
-		fmt.Fprintf(out, "The run that started at %s: %s\n", words.Time(c.BeganAt), c.Plan.Summary)
-		if c.stands {
-			fmt.Fprintln(out, "  The swarm that it should replace is running, and stays. The next plan starts the managers again that the run has stopped.")
+	for _, run := range a.runs {
+		fmt.Fprintf(out, "The run that started at %s: %s\n", words.Time(run.BeganAt), run.Plan.Summary)
+		if run.oldSwarmRuns {
+			fmt.Fprintln(out, "  The swarm that it should replace is running, and stays. "+
+				"The next plan starts the managers again that the run has stopped.")
 		}
 	}
-	for _, l := range u.left {
-		fmt.Fprintf(out, "Recovery %s on %s, started from another machine or with another journal\n", l.ID, strings.Join(l.Nodes, ", "))
+	for _, l := range a.recoveries {
+		fmt.Fprintf(out, "Recovery %s on %s, started from another machine or with another journal\n",
+			l.ID, strings.Join(l.Nodes, ", "))
 		if len(l.Held) > 0 {
 			fmt.Fprintf(out, "  requeen starts Docker on %s again.\n", strings.Join(l.Held, ", "))
 		}
@@ -151,94 +171,72 @@ func (u unwanted) show(out io.Writer, waits, unseen bool) {
 	}
 }
 
-func (s *Session) giveUpAll(ctx context.Context, u unwanted) error {
-	for _, c := range u.runs {
-		give := s.giveUp
-		if c.stands {
-			give = s.GiveUpOrClose
-		}
-		if err := give(ctx, ApplyOptions{}, c); err != nil {
-			return err
+func (c *Commands) askAndGiveUp(ctx context.Context, found abandonable) (progress execution.Progress, err error) {
+	if !c.ws.AutoApprove {
+		err := c.ws.Confirm("\nGive this up? Type \"yes\" to do it: ", "yes", "Nothing was changed.", "-auto-approve")
+		if err != nil {
+			return progress, err
 		}
 	}
-	if len(u.left) == 0 {
-		return nil
-	}
-	return s.giveUpOnHosts(ctx, u.left)
+	err = c.runner.NewLockWaiter().Retry(ctx, func() (err error) {
+		for _, run := range found.runs {
+			if progress, err = c.giveUpRun(ctx, progress, run); err != nil {
+				return err
+			}
+		}
+		if len(found.recoveries) > 0 {
+			progress, err = c.giveUpOnHosts(ctx, progress, found.recoveries)
+		}
+		return err
+	})
+	return progress, err
 }
 
-// giveUpOnHosts takes the lock of the cluster and of every repository, since the run that
-// began this may be at work yet; looks again, and gives up what still may be. A repository that can't be
-// used keeps no engine down.
-func (s *Session) giveUpOnHosts(ctx context.Context, left []cluster.LeftRecovery) error {
-	st, err := s.Observe(ctx)
-	if err != nil {
-		return err
+func (c *Commands) giveUpRun(ctx context.Context, progress execution.Progress, run abandonedRun) (execution.Progress, error) {
+	job := execution.ResumeJob(run.InterruptedRun, execution.Options{})
+	if run.oldSwarmRuns {
+		return c.runner.GiveUpOrClose(ctx, progress, job)
 	}
-	world := effects.New(s.Effects())
-	repositories := lists.Map(s.cfg.Repositories, func(r schema.Repository) string { return r.Name })
-	token, release, err := s.LockAll(ctx, world.Locks, st, "abandon", repositories, func(name string, err error) bool {
-		s.Noticef("Continuing without the lock of repository %q: %v\n", name, err)
-		return true
+	result := c.runner.Executor.GiveUp(ctx, progress.Prior(), job)
+	return progress.With(result), result.Err
+}
+
+// giveUpOnHosts gives up recoveries that have no journal on this machine. Their runs may still be active, so it takes all
+// locks and observes again first. It does without the lock of an unusable repository, which must not keep Docker down.
+func (c *Commands) giveUpOnHosts(
+	ctx context.Context, progress execution.Progress, recoveries []cluster.LeftRecovery,
+) (execution.Progress, error) {
+	ws := c.ws
+	st, err := c.runner.Observer.Observe(ctx, observe.Options{})
+	if err != nil {
+		return progress, err
+	}
+	token, release, err := locking.LockAll(ctx, ws, effects.New(ws.Effects()).Locks, st, locking.Request{
+		Run:          "abandon",
+		Repositories: lists.Map(ws.Config().Repositories, func(r schema.Repository) string { return r.Name }),
+		MaySkip: func(name string, err error) bool {
+			ws.Noticef("Continuing without the lock of repository %q: %v\n", name, err)
+			return true
+		},
 	})
 	defer release()
 	if err != nil {
-		return KeptOut(err, "It may be the run that you want to give up, so nothing was changed", "press Ctrl-C where it runs, or wait until it ends")
+		return progress, locking.ExplainHeld(err, "It may be the run that you want to give up, so nothing was changed",
+			"press Ctrl-C where it runs, or wait until it ends")
 	}
-	if st, err = s.Observe(ctx); err != nil {
-		return err
+	if st, err = c.runner.Observer.Observe(ctx, observe.Options{}); err != nil {
+		return progress, err
 	}
-	now := cluster.LeftRecoveries(s.cfg, st)
-	for _, l := range left {
-		if !slices.ContainsFunc(now, func(o cluster.LeftRecovery) bool { return o.ID == l.ID && o.Ends() }) {
-			return &apply.NotGivenUpError{Reason: "The recovery " + l.ID + " has changed in the meantime"}
+	current := cluster.LeftRecoveries(ws.Config(), st)
+	for _, l := range recoveries {
+		if !slices.ContainsFunc(current, func(o cluster.LeftRecovery) bool { return o.ID == l.ID && o.Ends() }) {
+			return progress, &apply.NotGivenUpError{Reason: "The recovery " + l.ID + " has changed in the meantime"}
 		}
-		on := apply.LeftOnHosts{Cluster: s.cfg.Cluster.Name, Recovery: l.ID, Hosts: st.Hosts, Token: token}
-		if err := on.GiveUp(ctx, s.ports(&plan.Plan{})); err != nil {
-			return err
+		left := apply.LeftOnHosts{Cluster: ws.Config().Cluster.Name, Recovery: l.ID, Hosts: st.Hosts, Token: token}
+		run := c.runner.Executor.GiveUpOnHosts(ctx, progress.Prior(), left)
+		if progress = progress.With(run); run.Err != nil {
+			return progress, run.Err
 		}
 	}
-	return nil
-}
-
-// HostsNamed are the hosts with these names.
-func HostsNamed(st *state.State, names []string) []state.Host {
-	return slices.DeleteFunc(slices.Clone(st.Hosts), func(h state.Host) bool { return !slices.Contains(names, h.Name) })
-}
-
-// NoUnfinished refuses while a run on this machine is unfinished: what it set
-// aside is its own yet.
-func (s *Session) NoUnfinished() error {
-	unfinished, err := s.InterruptedRuns()
-	if err != nil || len(unfinished) == 0 {
-		return err
-	}
-	code, _ := diag.Lookup(diag.UnfinishedRun)
-	return diag.Diagnostic{Severity: diag.Error, Code: diag.UnfinishedRun, Summary: code.Title,
-		Detail: "What it set aside may still be needed, so nothing was deleted. Its journal is in " + unfinished[0].Dir + ".", Remedy: finishOrGiveUp}
-}
-
-// ReportUnseen names the hosts of which it is not known what lies there, and tells whether there are any.
-func (s *Session) ReportUnseen(st *state.State, nodes []string) bool {
-	var unseen []words.OfNode
-	for _, h := range st.Hosts {
-		if h.Target == "none" || len(nodes) > 0 && !slices.Contains(nodes, h.Name) {
-			continue
-		}
-		if h.Looked == state.Present {
-			if h.VolumeHoldersLooked != state.Present {
-				s.Noticef("%s: Docker does not list its containers, so requeen can't tell if one protects volumes there.\n", h.Name)
-			}
-			continue
-		}
-		text := "nobody has looked"
-		if h.Problem != nil {
-			text = h.Problem.Text
-		}
-		unseen = append(unseen, words.OfNode{Node: h.Name, Text: h.Name + " could not be checked: " + text})
-	}
-	for _, text := range words.Once(unseen) {
-		fmt.Fprintln(s.Err, words.Sentence(text))
-	}
-	return len(unseen) > 0
+	return progress, nil
 }

@@ -8,14 +8,15 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/plan"
 )
 
 // aRestore is a cut run of a plan that replaces a directory in its third step.
-func aRestore(id string, intended ...int) InterruptedRun {
-	return InterruptedRun{Journal: apply.Journal{BeganAt: time.Date(2025, 3, 10, 3, 0, 0, 0, time.UTC), Intended: intended},
+func aRestore(id string, intended ...int) abandonedRun {
+	return abandonedRun{InterruptedRun: workspace.InterruptedRun{Journal: apply.Journal{BeganAt: time.Date(2025, 3, 10, 3, 0, 0, 0, time.UTC), Intended: intended},
 		Plan: &plan.Plan{Summary: "1 recovery", Recovery: &plan.Recovery{ID: id, Rung: plan.RungRestore}, Hazards: []plan.Hazard{{Code: "RQ125", Step: 3}},
-			Steps: []plan.Step{{ID: 1, Kind: plan.Prepare, Recovery: id}, {ID: 2, Kind: plan.Hold, Recovery: id}, {ID: 3, Kind: plan.Restore, Recovery: id, Risk: plan.Destructive}}}}
+			Steps: []plan.Step{{ID: 1, Kind: plan.Prepare, Recovery: id}, {ID: 2, Kind: plan.Hold, Recovery: id}, {ID: 3, Kind: plan.Restore, Recovery: id, Risk: plan.Destructive}}}}}
 }
 
 // TestUnwanted: journals and hosts tell of one recovery once, and what has gone too far is
@@ -23,41 +24,28 @@ func aRestore(id string, intended ...int) InterruptedRun {
 func TestUnwanted(t *testing.T) {
 	left := []cluster.LeftRecovery{{ID: "a", Nodes: []string{"m1"}}, {ID: "b", Nodes: []string{"m2"}, Stuck: "It has set aside what m2 held"},
 		{ID: "c", Nodes: []string{"m3"}, Held: []string{"m3"}, Unseen: "m1 can't be looked at"}, {ID: "d", Nodes: []string{"m3"}}}
-	u, err := unwantedOf([]InterruptedRun{aRestore("a", 1, 2), aRestore("e", 1, 2, 3)}, left)
-	if err != nil || len(u.runs) != 1 || u.runs[0].Plan.Recovery.ID != "a" || len(u.left) != 1 || u.left[0].ID != "d" {
+	u, err := findAbandonable([]abandonedRun{aRestore("a", 1, 2), aRestore("e", 1, 2, 3)}, left)
+	if err != nil || len(u.runs) != 1 || u.runs[0].Plan.Recovery.ID != "a" || len(u.recoveries) != 1 || u.recoveries[0].ID != "d" {
 		t.Fatalf("%+v, %v", u, err)
 	}
 	for i, want := range []string{"started to replace", "set aside what m2 held", "on the machine where it was started"} {
-		if len(u.stays) != 3 || !strings.Contains(u.stays[i], want) {
-			t.Errorf("%q does not say %q", u.stays, want)
+		if len(u.obstacles) != 3 || !strings.Contains(u.obstacles[i], want) {
+			t.Errorf("%q does not say %q", u.obstacles, want)
 		}
 	}
 	stands := aRestore("b", 1, 2, 3)
-	stands.stands = true
-	if u, _ := unwantedOf([]InterruptedRun{stands}, left[1:2]); len(u.runs) != 1 || len(u.stays) > 0 {
+	stands.oldSwarmRuns = true
+	if u, _ := findAbandonable([]abandonedRun{stands}, left[1:2]); len(u.runs) != 1 || len(u.obstacles) > 0 {
 		t.Errorf("the swarm that it was to replace answers, and it can't be given up: %+v", u)
 	}
 	running := aRestore("a", 1)
 	running.Running = true
 	var busy *apply.BusyError
-	if _, err := unwantedOf([]InterruptedRun{running}, nil); !errors.As(err, &busy) {
+	if _, err := findAbandonable([]abandonedRun{running}, nil); !errors.As(err, &busy) {
 		t.Errorf("a run that is at work: %v", err)
 	}
 	unseen := []cluster.LeftRecovery{{ID: "a", Held: []string{"m1"}, Unseen: "m2 can't be looked at"}}
-	if u, _ := unwantedOf([]InterruptedRun{aRestore("a", 1, 2)}, unseen); len(u.runs) != 1 {
+	if u, _ := findAbandonable([]abandonedRun{aRestore("a", 1, 2)}, unseen); len(u.runs) != 1 {
 		t.Error("the journal tells that nothing was replaced, and is not believed")
-	}
-}
-
-// TestLapsedNamesTheWaysOn: to approve it again, and to give it up.
-func TestLapsedNamesTheWaysOn(t *testing.T) {
-	c := aRestore("a", 1)
-	c.Digest = "sha256:ab"
-	s := &Session{}
-	text := s.lapsed(c, apply.Check(c.Plan, c.Digest, apply.Approval{Digest: "sha256:other"})).Error()
-	for _, want := range []string{"2025-03-10 03:00 UTC", "Nothing was changed", "requeen abandon", "-approve=RQ125", "sha256:ab"} {
-		if !strings.Contains(text, want) {
-			t.Errorf("%q is not in:\n%s", want, text)
-		}
 	}
 }

@@ -2,295 +2,207 @@ package operation
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"os"
 	"slices"
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/internal/base/lists"
-	"github.com/requeen/requeen/internal/output/view"
+	"github.com/requeen/requeen/internal/command/operation/approval"
+	"github.com/requeen/requeen/internal/command/operation/assessment"
+	"github.com/requeen/requeen/internal/command/operation/execution"
+	"github.com/requeen/requeen/internal/command/operation/locking"
+	"github.com/requeen/requeen/internal/command/operation/observation"
+	"github.com/requeen/requeen/internal/command/operation/planning"
+	"github.com/requeen/requeen/internal/command/operation/summary"
+	"github.com/requeen/requeen/internal/command/operation/workflow"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/rules/review"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/planfile"
-	"github.com/requeen/requeen/schema"
 )
 
-// ApplyOptions are the options of Apply and ApplyFile.
+// ApplyOptions are the flags of apply.
 type ApplyOptions struct {
-	Request
-	Digest  string   // approves all steps of the plan that has it, and no other plan
-	Approve []string // the codes of the destructive steps that are approved
+	planning.Request
+	// Digest approves all steps of the plan that has this digest, and no other plan.
+	Digest string
+	// Approve holds the codes of the destructive steps and of the problems that are approved.
+	Approve []string
 	// Reviewed is set if the reviewer has seen an earlier plan than the file. Only the backups that it lists are deleted.
 	Reviewed *review.Effects
-	// unattended leaves a cut run as it is that waits for an approval.
-	unattended bool
-	// atWork: somebody is at work on the run, which says so when this one wants it.
-	atWork bool
 }
 
-// ApplyFile runs the steps of a plan file, if its approval still covers their effects.
-func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string) (err error) {
-	defer func() { err = s.endApply(ctx, opts, err) }()
-	defer s.SendMessages()
-	s.promised().approve(opts.Approve)
-	if opts.Create {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "-create can't be used with a plan file",
-			Detail: "A plan that was made with -create creates the swarm without the flag.", Remedy: "remove -create"}
+// Apply makes a plan, asks for its approval and runs it. known is the result of ValidateApprovals. The caller prints the
+// returned summary after the error.
+func (c *Commands) Apply(ctx context.Context, opts ApplyOptions, known observation.Knowledge) (summary.Summary, error) {
+	progress := opts.newProgress(known)
+	if err := c.open(opts); err != nil {
+		return c.checkAndReport(ctx, opts, progress, err)
 	}
-	if opts.IsSet() || s.AutoApprove {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "-backup, -restore, -target and -auto-approve can't be used with a plan file",
-			Detail: "apply runs a plan file exactly as it was reviewed, without asking.", Remedy: "remove those flags, or the file"}
-	}
-	p, digest, err := ReadPlan(file)
-	if err != nil {
-		return err
-	}
-	raw, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	if err := s.Open(); err != nil {
-		return err
-	}
-	if err := s.fits(p); err != nil {
-		return err
-	}
-	s.Arguments = nil // -as-of can't be added to a plan file
-	if s.AsOf != "" && s.AsOf != p.AsOf {
-		return asOfError("The plan was not made with this -as-of", "leave the flag out, since a plan file has its own. Or plan again with it")
-	}
-	if p.Move != nil && p.Move.Stage != "" {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "This plan is a part of a move, and does not run by itself", Remedy: "requeen apply -cut-over"}
-	}
-	if err := apply.Check(p, digest, apply.Approval{Digest: opts.Digest, Codes: opts.Approve}); err != nil {
-		return err
-	}
-	s.savedDigest, s.promised().reviewed = digest, opts.Reviewed
-	isApplied, err := s.admitSaved(ctx, p, digest)
-	if err != nil {
-		s.extensions().Listener.AfterPlan(p, s.Now(), err)
-		return err
-	}
-	if isApplied {
-		s.applying, p.GivenUp = p, nil // its approval gives up nothing that has happened since
-		sink, now := s.Sink(p), s.Now().UTC()
-		sink.Event(apply.Event{Type: apply.RunStarted, At: now, Digest: digest, Text: p.Summary})
-		sink.Event(apply.Event{Type: apply.RunDone, At: now, Digest: digest, Text: "the plan was already applied, so there was nothing to do"})
-		return nil
-	}
-	if len(p.Steps) == 0 {
-		s.applyNothing(p, digest)
-		s.takeWithoutSteps(ctx, p)
-		return nil
-	}
-	runs, err := s.InterruptedRuns()
-	if err != nil {
-		return err
-	}
-	err = s.InTurn(ctx, func() error { return s.applied(ctx, opts, p, digest, raw, false) })
-	run := lists.Find(runs, func(run InterruptedRun) bool { return run.Digest == digest })
-	if refusal, isStale := errors.AsType[*apply.StaleError](err); isStale && run.Plan != nil {
-		return s.replaceSaved(ctx, opts, run, refusal)
-	}
-	return err
-}
-
-// JudgeFile runs none of the steps of a plan file, and judges the applications as the end of its apply would.
-func (s *Session) JudgeFile(ctx context.Context, file string) error {
-	p, _, err := ReadPlan(file)
-	if err != nil {
-		return err
-	}
-	if err := s.Open(); err != nil {
-		return err
-	}
-	s.applying, p.Steps = p, nil
-	return s.conclude(ctx, ApplyOptions{}, nil)
-}
-
-// takeWithoutSteps applies a plan that has nothing to run.
-func (s *Session) takeWithoutSteps(ctx context.Context, p *plan.Plan) {
-	if s.applying = p; len(p.OpenGoals()) == 0 {
-		s.recordProtection(ctx, p)
-		s.endWithoutSteps(ctx, p)
-	}
-}
-
-// applied runs a plan, and tells the hooks also of what it does not reach.
-func (s *Session) applied(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) (err error) {
-	s.applying = p
-	defer func() {
-		if err == nil && !slices.ContainsFunc(p.OpenGoals(), func(u plan.Unmet) bool { return u.Fails }) {
-			s.recordProtection(ctx, p)
+	for waiter := c.runner.NewLockWaiter(); ; {
+		resumed, err := c.finishInterruptedRuns(ctx, opts, progress, waiter)
+		opts.Request = resumed.request
+		if err != nil {
+			return c.checkAndReport(ctx, opts, resumed.progress, err)
 		}
-	}()
-	if p.Move.IsCutOver() {
-		if err := s.requireUsableRecord(ctx); err != nil {
-			return err
+		planned, err := c.observeAndPlan(ctx, opts, resumed.progress, waiter)
+		if err != nil {
+			return c.checkAndReport(ctx, opts, planned.progress, err)
 		}
-		return s.extensions().Moves.RunCutOver(ctx, opts, p, digest, typed)
+		approved, err := c.approve(opts, planned, resumed.closed)
+		if err != nil {
+			return c.checkAndReport(ctx, opts, planned.progress, err)
+		}
+		progress, err = c.execute(ctx, approved, planned.progress, waiter)
+		if !waiter.HasOutdatedPlan(err) { // otherwise a run that was waited for has changed the cluster
+			return c.checkAndReport(ctx, opts, progress, err)
+		}
 	}
-	if err := s.protectLivingMembers(ctx, opts, p, digest, typed); err != nil {
-		return err
-	}
-	if err := s.backUpBeforeRollback(ctx, opts, p, digest, typed); err != nil {
-		return err
-	}
-	began := s.Now()
-	err = s.runPlan(ctx, opts, p, digest, raw, typed)
-	s.extensions().Listener.AfterPlan(p, began, err)
-	if p.Move != nil && (err == nil || len(s.made) > 0 && !IsInterruption(err)) { // a source that is lacking keeps no other from being copied
-		err = errors.Join(err, s.extensions().Moves.CopyAhead(ctx, p))
-	}
-	return err
 }
 
-// fits refuses a plan that was made from another configuration.
-func (s *Session) fits(p *plan.Plan) error {
-	if p.Cluster == s.cfg.Cluster.Name && p.ConfigSHA256 == s.cfg.SHA256 {
-		return nil
-	}
-	code, _ := diag.Lookup(diag.ConfigurationDiffer)
-	detail := fmt.Sprintf("The plan was made with another configuration (%.12s…, now %.12s…).", p.ConfigSHA256, s.cfg.SHA256)
-	if p.Cluster != s.cfg.Cluster.Name {
-		detail = fmt.Sprintf("The plan is for the cluster %q, but this configuration is for %q.", p.Cluster, s.cfg.Cluster.Name)
-	}
-	return diag.Diagnostic{Severity: diag.Error, Code: diag.ConfigurationDiffer, Summary: code.Title,
-		Detail: detail + " Nothing was changed.", Remedy: code.Remedy}
+// ValidateApprovals returns an error for a value of -approve that is unknown. Apply and ApplyFile take its result, so that
+// they need not repeat its observation.
+func (c *Commands) ValidateApprovals(ctx context.Context, codes []string) (observation.Knowledge, error) {
+	return approval.Validate(ctx, c.ws, c.runner.Observer, codes)
 }
 
-// Apply finishes what was cut, plans, asks and runs.
-func (s *Session) Apply(ctx context.Context, opts ApplyOptions) (err error) {
-	defer func() { err = s.endApply(ctx, opts, err) }()
-	defer s.SendMessages()
-	s.promised().approve(opts.Approve)
+// newProgress returns the progress of an apply that has done nothing yet.
+func (opts ApplyOptions) newProgress(known observation.Knowledge) execution.Progress {
+	return execution.Progress{Basis: planning.Basis{Known: known, Approvals: approval.FromCodes(opts.Approve)}}
+}
+
+// runOptions returns the flags that concern the run of a plan.
+func (opts ApplyOptions) runOptions() execution.Options {
+	return execution.Options{Request: opts.Request, Approval: apply.Approval{Digest: opts.Digest, Codes: opts.Approve}}
+}
+
+// open opens the workspace, and validates the flags against its configuration.
+func (c *Commands) open(opts ApplyOptions) error {
 	if opts.Backup {
-		s.ExpectBackup()
+		c.ws.ExpectBackup()
 	}
-	if s.JSON && !s.AutoApprove {
+	if c.ws.JSON && !c.ws.AutoApprove {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-json needs -auto-approve or a plan file",
-			Detail: "apply would have to ask a question in the middle of the JSON lines.", Remedy: "add -auto-approve, or use a plan file: requeen plan -out FILE, then requeen apply FILE"}
+			Detail: "apply would have to ask a question in the middle of the JSON lines.",
+			Remedy: "add -auto-approve, or use a plan file: requeen plan -out FILE, then requeen apply FILE"}
 	}
-	if err := s.Open(); err != nil {
+	if err := c.ws.Open(); err != nil {
 		return err
 	}
-	if err := opts.fits(s.cfg); err != nil {
-		return err
-	}
-	t := s.turn()
-	for {
-		if err := t.wait(ctx, func() error { return s.resume(ctx, opts) }); err != nil {
-			return err
-		}
-		if s.restored { // what is asked for is done, and would be done once more
-			opts.Restore, opts.Onto, opts.Only, opts.Files = "", "", nil, nil
-		}
-		if err := s.repeatClosedRequest(ctx, opts, t); err != nil {
-			return err
-		}
-		opts.made = s.finished
-		if err := s.planAndRun(ctx, opts, t); !t.outdated(err) {
-			return err
-		}
-	}
+	return opts.ResolveNames(c.ws.Config())
 }
 
-// planAndRun makes a plan once no other run is at work, shows it, asks and runs it.
-func (s *Session) planAndRun(ctx context.Context, opts ApplyOptions, t *turn) error {
-	p, err := s.PlanToRun(ctx, opts.Request, s.JSON)
-	for err == nil && atWork(p) != "" {
-		again, stopped := t.again(ctx, atWork(p))
-		if stopped != nil {
-			return stopped
-		}
-		if !again {
-			break
-		}
-		p, err = s.PlanToRun(ctx, opts.Request, s.JSON)
-	}
-	if err != nil {
-		return err
-	}
-	raw, digest, err := planfile.Encode(p)
-	if err != nil {
-		return err
-	}
-	if err := s.PrintPlan(p, digest); err != nil {
-		return err
-	}
-	if len(p.Steps) == 0 {
-		s.extensions().Listener.AfterPlan(p, s.Now(), nil)
-		s.takeWithoutSteps(ctx, p)
-		return nil
-	}
-	s.showAccepted(opts)
-	typed := s.takeApproval(&opts, p)
-	if !typed {
-		if typed, err = s.ask(opts, p); err != nil {
-			return err
-		}
-	}
-	return t.wait(ctx, func() error { return s.applied(ctx, opts, p, digest, raw, typed) })
+// resumeResult is the result of finishInterruptedRuns. It is valid even together with an error.
+type resumeResult struct {
+	progress execution.Progress
+	// request is what is left of the command's request.
+	request planning.Request
+	// closed is an interrupted run that was closed as stale, and whose approval may cover the next plan. It may be nil.
+	closed *workspace.InterruptedRun
 }
 
-// applyNothing shows a plan file without steps, and names what it does not reach, also to the hooks.
-func (s *Session) applyNothing(p *plan.Plan, digest string) {
-	defer s.extensions().Listener.AfterPlan(p, s.Now(), nil)
-	if !s.JSON {
-		s.Screen(s.Out).Nothing(p)
-		return
+// finishInterruptedRuns finishes or closes this machine's interrupted runs. If it closes one as stale, and the command has
+// no request of its own, it also applies what is left of that run's request.
+func (c *Commands) finishInterruptedRuns(
+	ctx context.Context, opts ApplyOptions, progress execution.Progress, waiter *locking.Waiter,
+) (resumeResult, error) {
+	resumed := workflow.Resumed{Progress: progress}
+	err := waiter.Retry(ctx, func() (err error) {
+		resumed, err = c.runner.Resume(ctx, resumed, opts.runOptions())
+		return err
+	})
+	if err != nil {
+		return resumeResult{progress: resumed.Progress, request: opts.Request}, err
 	}
-	sink, now := s.Sink(p), s.Now().UTC()
-	sink.Event(apply.Event{Type: apply.RunStarted, At: now, Digest: digest, Text: p.Summary})
-	for _, u := range p.Unmet {
-		sink.Event(apply.Event{Type: apply.Note, At: now, Node: u.Node, Text: "not reached by this plan: " + u.Code + " " + u.Goal + ". " + u.Reason, Remedy: u.Remedy})
+	result := resumeResult{progress: resumed.Progress, request: resumed.Remaining(opts.Request), closed: resumed.Closed}
+	if result.closed == nil || result.request.IsSet() {
+		return result, nil
 	}
-	end := apply.Event{Type: apply.RunDone, At: now, Digest: digest, Text: "the plan has no steps, so there was nothing to do"}
-	if len(p.Unmet) > 0 {
-		end.Type, end.Text, end.Error, end.Remedy = apply.RunFailed, "", "something is due, but the plan has no step for it", "Fix that, then run requeen plan again."
+	if review.HasOnlyRoutineSteps(result.closed.Plan) { // the command's own plan makes the backups that are due
+		return result, nil
 	}
-	sink.Event(end)
+	return c.applyRestOfClosedRun(ctx, opts, result, waiter)
 }
 
-// Prune plans which backups no keep rule covers, asks and deletes them.
-func (s *Session) Prune(ctx context.Context, dryRun bool) error {
-	opts := ApplyOptions{Request: Request{prune: true}}
-	if s.JSON && !s.AutoApprove && !dryRun {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "-json needs -dry-run or -auto-approve",
-			Detail: "prune would have to ask a question in the middle of the JSON lines.", Remedy: "add one of them"}
+// applyRestOfClosedRun plans, approves and runs what is left of the request of resumed.closed.
+func (c *Commands) applyRestOfClosedRun(
+	ctx context.Context, opts ApplyOptions, resumed resumeResult, waiter *locking.Waiter,
+) (resumeResult, error) {
+	opts.Request = planning.RemainingRequest(*resumed.closed)
+	if !opts.IsSet() {
+		return resumed, nil
 	}
-	if err := s.Open(); err != nil {
-		return err
+	if opts.Restore != "" {
+		defer c.ws.ReadAsPlanned(resumed.closed.Plan)()
 	}
-	if err := s.warnUnfinished(); err != nil {
-		return err
-	}
-	p, err := s.PlanToRun(ctx, opts.Request, s.JSON)
+	planned, err := c.observeAndPlan(ctx, opts, resumed.progress, waiter)
+	resumed.progress = planned.progress
 	if err != nil {
-		return err
+		return resumed, err
 	}
-	raw, digest, err := planfile.Encode(p)
+	approved, err := c.approve(opts, planned, resumed.closed)
 	if err != nil {
-		return err
+		return resumed, err
 	}
-	if len(s.Inputs) == 0 { // else it would judge by other values
-		s.Reasons = view.Typed(s.Chdir, "backup prune -dry-run -json")
+	if len(approved.Plan.Steps) > 0 {
+		resumed.closed = nil // its approval serves for one plan only
 	}
-	if err := s.PrintPlan(p, digest); err != nil {
-		return err
+	if resumed.progress, err = c.execute(ctx, approved, planned.progress, waiter); err != nil {
+		return resumed, err
 	}
-	hasRules := slices.ContainsFunc(s.cfg.Backups, func(b schema.Backup) bool { return b.Keep != nil })
-	if hasRules && len(p.Steps) == 0 && !s.JSON {
-		s.Noticef("Whatever keep says, a backup stays for an hour after a newer one was made: a saved plan may restore it.")
+	if slices.ContainsFunc(approved.Plan.OpenGoals(), func(u plan.Unmet) bool { return u.Fails || opts.Restore != "" }) {
+		return resumed, openGoalsError(approved.Plan) // the command's own plan would hide those goals
 	}
-	if dryRun || len(p.Steps) == 0 {
-		return planStatus(p, false)
-	}
-	typed, err := s.ask(opts, p)
+	return resumed, nil
+}
+
+// planResult is the result of observeAndPlan. Its progress is valid even together with an error.
+type planResult struct {
+	planning.Encoded
+	progress execution.Progress
+}
+
+// observeAndPlan makes a plan once no other run is active, and prints it.
+func (c *Commands) observeAndPlan(
+	ctx context.Context, opts ApplyOptions, progress execution.Progress, waiter *locking.Waiter,
+) (planResult, error) {
+	opts.IsQuiet = c.ws.JSON
+	p, progress, err := c.runner.PlanWhenIdle(ctx, progress, opts.Request, waiter)
 	if err != nil {
-		return err
+		return planResult{progress: progress}, err
 	}
-	return s.InTurn(ctx, func() error { return s.runPlan(ctx, opts, p, digest, raw, typed) })
+	encoded, err := c.encodeAndPrint(p, progress)
+	return planResult{encoded, progress}, err
+}
+
+func (c *Commands) encodeAndPrint(p *plan.Plan, progress execution.Progress) (planning.Encoded, error) {
+	encoded, err := planning.Encode(p)
+	if err != nil {
+		return encoded, err
+	}
+	return encoded, c.runner.Planner.Print(encoded, progress.Known.Latest)
+}
+
+// approve returns a plan with its approval. It asks the user, unless the plan has no steps, or is covered by the flags or by
+// the approval of closed, an interrupted run that may be nil.
+func (c *Commands) approve(opts ApplyOptions, planned planResult, closed *workspace.InterruptedRun) (execution.Job, error) {
+	job := execution.Job{Encoded: planned.Encoded, Options: opts.runOptions()}
+	if len(job.Plan.Steps) == 0 {
+		return job, nil
+	}
+	if !c.ws.JSON {
+		for _, f := range planned.progress.Approvals.AcceptedSuspectCopies(c.observedOutcome(planned.progress)) {
+			c.ws.Sayf("Accepted (%s): %s.\n", diag.DataShrunk, f.Reason())
+		}
+	}
+	if closed != nil && approval.ClosedRunCovers(c.ws, *closed, job.Plan, opts.Digest) {
+		job.Approval.Digest, job.Approval.Typed = "", true
+		return job, nil
+	}
+	var err error
+	job.Approval, err = approval.Ask(c.ws, job.Plan, job.Approval)
+	return job, err
+}
+
+// observedOutcome returns the input of a verdict on the latest observation alone.
+func (c *Commands) observedOutcome(progress execution.Progress) assessment.Outcome {
+	return c.runner.Assessor.Outcome(progress.Known, progress.GivenUp(), assessment.NewBackups{})
 }

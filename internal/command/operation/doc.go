@@ -1,11 +1,24 @@
-// Package operation is the course of plan and apply. A Session does this for one command:
+// Package operation implements plan, apply, and the commands around them, as stages that pass values:
 //
-//  1. It loads the configuration and connects to the hosts (session.go), and checks the flags (request.go).
-//  2. It finishes or closes interrupted runs (resume.go, abandon.go).
-//  3. It observes (observe.go) and plans (plan.go), again after each backup or registry that a plan asks about.
-//  4. It asks for approval, and makes the backup that undoes a rollback (approval.go, rollback.go).
-//  5. It runs the steps (run.go), compares the result with the backup, and writes what is left to do (ending.go).
+//	open the workspace → finish an interrupted run → observe → plan → approve → execute → check → report
 //
-// It knows no command line, decides no step (package plan), and does not act on a host itself (package apply). The
-// packages above it each name the methods that they use, and it reaches them only as Extensions.
+// Commands.Apply in apply.go shows that sequence, and exit_status.go decides how it ends. Package interrupt describes what
+// Ctrl-C does.
+//
+// Each stage is a subpackage, which imports only those listed above it:
+//
+//   - workspace holds what lasts for a command: the options, the configuration, connections and caches.
+//   - interrupt handles Ctrl-C, and locking takes locks and waits for them.
+//   - schedulespec computes what a schedule needs on its host.
+//   - observation observes the cluster, and returns a Knowledge.
+//   - assessment judges how well the applications are protected after a backup.
+//   - approval asks the user, and validates the values of -approve.
+//   - planning turns a Request into a plan.
+//   - recording writes the state record.
+//   - execution runs one plan, and returns a Run. A Progress collects the runs of a command.
+//   - healthcheck waits for the applications, and returns the findings on them.
+//   - summary prints a command's last lines.
+//   - workflow composes those stages into the sequences that apply, backup runs and moves share.
+//
+// No stage knows the command line, decides which steps are needed (package plan), or runs a step (package apply).
 package operation

@@ -8,7 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/command/operation/workflow"
 	"github.com/requeen/requeen/internal/state/statefile"
+	"github.com/requeen/requeen/internal/testing/workspacetest"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -16,32 +18,33 @@ import (
 // list than backup prune has shown.
 func TestTheReasonsAreThoseOfTheListThatIsShown(t *testing.T) {
 	const asks = "To see the reason for each backup:\n        "
-	for _, c := range goldenCases(t) {
-		if c.name != "prune" {
+	for _, c := range workspacetest.GoldenCases(t, "../../..") {
+		if c.Name != "prune" {
 			continue
 		}
-		c.state.Repositories[0].URL = "file:///srv/backups" // which a real look always notes
+		c.State.Repositories[0].URL = "file:///srv/backups" // which a real look always notes
 		file, saved := filepath.Join(t.TempDir(), "observed.json"), filepath.Join(t.TempDir(), "tonight.plan")
 		given := filepath.Join(t.TempDir(), "tonight.rqvars")
-		if err := errors.Join(statefile.Write(file, c.state, "0.1.0"), os.WriteFile(given, nil, 0o600)); err != nil {
+		if err := errors.Join(statefile.Write(file, c.State, "0.1.0"), os.WriteFile(given, nil, 0o600)); err != nil {
 			t.Fatal(err)
 		}
-		t.Chdir(c.dir)
+		t.Chdir(c.Dir)
 		for name, want := range map[string]string{"prune": "requeen backup prune -dry-run -json\n", "plan -out": "requeen show -json " + saved + "\n", "plan -state": "", "prune -var-file": ""} {
 			var said strings.Builder
-			s := newSession(&said, io.Discard)
-			s.Journal, s.State = t.TempDir(), file
+			s := workspacetest.New(t, &said, io.Discard)
+			s.State = file
+			commands := New(workflow.NewRunner(s))
 			if name == "prune -var-file" {
 				s.Inputs = []schema.Input{{File: given}}
 			}
 			var err error
 			switch name {
 			case "prune", "prune -var-file":
-				err = s.Prune(t.Context(), true)
+				_, err = commands.Prune(t.Context(), true)
 			case "plan -out":
-				err = s.Plan(t.Context(), PlanOptions{Out: saved})
+				err = commands.Plan(t.Context(), PlanOptions{Out: saved})
 			default:
-				err = s.Plan(t.Context(), PlanOptions{})
+				err = commands.Plan(t.Context(), PlanOptions{})
 			}
 			_, have, _ := strings.Cut(said.String(), asks)
 			if err != nil || !strings.Contains(said.String(), "  - backups ") || !strings.HasPrefix(have, want) || want == "" && have != "" {

@@ -1,223 +1,17 @@
 package schedule
 
 import (
-	"bytes"
 	"context"
-	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
-	"github.com/requeen/requeen/internal/base/savedtext"
-	"github.com/requeen/requeen/internal/command/operation"
-	"github.com/requeen/requeen/internal/rules/protection"
-	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/world/effects/reach"
-	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/internal/command/operation/schedulespec"
 	"github.com/requeen/requeen/schema"
 )
 
-// varValue stands before the name of a variable that was given by -var, among the
-// values of a schedule. No environment variable has a dot.
-const varValue = "var."
-
-// Content is what the schedule of a backup takes along from here.
-func (s *Runner) Content(backup string) (reach.Schedule, error) {
-	b := s.Config().Backup(backup)
-	if b == nil || b.Schedule == nil {
-		return reach.Schedule{}, fmt.Errorf("the configuration has no schedule of a backup %q", backup)
-	}
-	if list := s.Config().Outside.VarFiles; len(list) > 0 {
-		return reach.Schedule{}, diag.Diagnostic{Severity: diag.Error, Summary: "Scheduled runs can't read " + strings.Join(list, ", "),
-			Detail: "You gave it with -var-file, but scheduled runs only read requeen.rqvars and *.auto.rqvars in the configuration's directory.",
-			Remedy: "rename it to something.auto.rqvars and remove -var-file, or set the values with -var or RQ_VAR_…"}
-	}
-	out := reach.Schedule{Config: map[string][]byte{}, Values: map[string][]byte{}}
-	for _, f := range s.Config().Files {
-		out.Config[f.Name] = s.withoutUnlockKey(f.Bytes)
-	}
-	for _, name := range s.Config().Outside.Files {
-		text, err := os.ReadFile(filepath.Join(s.Config().Dir, filepath.FromSlash(name)))
-		if err != nil {
-			return reach.Schedule{}, err
-		}
-		out.Config[name] = s.withoutUnlockKey(savedtext.Lines(text))
-	}
-	for _, name := range s.Config().Outside.Unneeded {
-		out.Config[name] = nil // it is read, and may be empty
-	}
-	if err := s.scheduleValues(b, &out); err != nil {
-		return reach.Schedule{}, err
-	}
-	out.Repositories, out.DataTime, out.Incremental = b.Places(), dataTime(*b), b.Incremental
-	out.StoresIn, out.Overview = storesIn(s.Config(), backup), b.Schedule.HTML
-	out.Protection = protection.Of(s.Config(), b)
-	out.Logins, out.Unreached = s.scheduleLogins(b)
-	out.Drills = b.DrillBudget != nil
-	out.Servers = operation.AuthorizedPlaces(s.Config(), b)
-	if b.Applications != nil { // a run may find a directory anywhere, and must not see an empty one of its own there
-		out.Directories = []string{"/tmp", "/var/tmp"}
-	}
-	if len(b.Copies) > 0 {
-		out.DataTime += copyTime
-	}
-	for _, d := range b.Data {
-		if d.Node != b.Schedule.On {
-			continue
-		}
-		if d.Path != "" {
-			out.Directories = append(out.Directories, d.Path)
-		}
-		out.Commands = out.Commands || onHost(d.Before) || onHost(d.After)
-	}
-	keys, err := s.scheduleSignKeys(b)
-	out.SignKeys = keys
-	return out, err
-}
-
-// dataParts are those of a data source that may each take as long as its timeout says:
-// the command before, the stop of the services, the reading, the command after.
-const dataParts = 4
-
-// copyTime is how much longer the run of a schedule may take that copies its backup: beside the time
-// of any run a day, after which the next one is due.
-const copyTime = 12 * time.Hour
-
-// foundParts is how many times the timeout of an applications block its sources get together. How many
-// a run will find is not known when its schedule is installed.
-const foundParts = 24
-
-// dataTime is how long the data of a backup may take.
-func dataTime(b schema.Backup) (sum time.Duration) {
-	if b.Applications != nil {
-		sum = foundParts * b.Applications.Timeout
-	}
-	for _, d := range b.Data {
-		sum += dataParts * d.Timeout
-	}
-	return sum
-}
-
-// onHost tells whether there is a command, and it runs on the host itself.
-func onHost(c *schema.Command) bool { return c != nil && c.Service == "" }
-
-// scheduleSignKeys are the private keys of the repositories that hold a backup, by their
-// labels. One that gets copies as they were signed elsewhere needs none.
-func (s *Runner) scheduleSignKeys(b *schema.Backup) (map[string][]byte, error) {
-	keys := map[string][]byte{}
-	for i, name := range b.Places() {
-		r := s.Config().Repository(name)
-		if i > 0 && r != nil && !r.SignKeySet() {
-			continue
-		}
-		key, err := scheduleSignKey(r)
-		if err != nil {
-			return nil, err
-		}
-		if key != nil {
-			keys[name] = key
-		}
-	}
-	return keys, nil
-}
-
-// scheduleValues are the values of environment variables, and those given by -var. What
-// env() names and is not set here stays as it is on the host: another machine, which had
-// it, may have put it there.
-func (s *Runner) scheduleValues(b *schema.Backup, out *reach.Schedule) error {
-	for _, name := range s.Config().Outside.Environment {
-		if value, set := os.LookupEnv(name); set {
-			out.Values[name] = s.withoutUnlockKey([]byte(value))
-		} else if !slices.Contains(b.Schedule.Environment, name) {
-			out.Keep = append(out.Keep, name)
-		}
-	}
-	for _, name := range b.Schedule.Environment {
-		value, set := os.LookupEnv(name)
-		if !set {
-			return diag.Diagnostic{Severity: diag.Error, Summary: name + " is not set, but the schedule of backup " + b.Name + " needs it (environment)",
-				Detail: "Scheduled runs would not have it.", Remedy: "set it where requeen apply runs, or remove it from environment"}
-		}
-		out.Values[name] = []byte(value)
-	}
-	for _, in := range s.Inputs {
-		if in.File == "" {
-			out.Values[varValue+in.Name] = s.withoutUnlockKey([]byte(in.Value))
-		}
-	}
-	return nil
-}
-
-// withoutUnlockKey takes the unlock key out of a value or a file: one that comes by way of a variable
-// or a local would lie on the host in clear, beside what it locks.
-func (s *Runner) withoutUnlockKey(value []byte) []byte {
-	key := s.Config().Cluster.UnlockKey
-	if !key.Known() {
-		return value
-	}
-	return bytes.ReplaceAll(value, []byte(key.Reveal()), []byte(schema.WithheldUnlockKey))
-}
-
-// scheduleSignKey is the private key of a repository whose backups are signed; nil of
-// any other.
-func scheduleSignKey(r *schema.Repository) ([]byte, error) {
-	switch {
-	case r == nil || !r.Signs():
-		return nil, nil
-	case r.SignKey.Known():
-		return []byte(r.SignKey.Reveal()), nil
-	case r.SignKeyFile == "":
-		return nil, errors.New("the sign_key of repository " + r.Name + " is not known here")
-	}
-	return os.ReadFile(r.SignKeyFile)
-}
-
-// compareValues finds which values on the hosts are not those that are at hand here, and
-// forgets the prints by which that is told. What is not at hand is not compared.
-func (s *Runner) compareValues(st *state.State) {
-	for i := range st.Hosts {
-		for k := range st.Hosts[i].Schedules {
-			have := &st.Hosts[i].Schedules[k]
-			prints := have.Prints
-			have.Prints, have.Stale = nil, nil
-			if b := s.Config().Backup(have.Backup); have.Cluster != s.Config().Cluster.Name || b == nil || b.Schedule == nil {
-				continue
-			}
-			if now, err := s.Content(have.Backup); err == nil {
-				have.Stale = staleValues(prints, now)
-			}
-		}
-	}
-}
-
-func staleValues(prints map[string]string, now reach.Schedule) []string {
-	var list []string
-	values := map[string][]byte{}
-	for name, value := range now.Values {
-		values[name] = value
-	}
-	for repository, key := range now.SignKeys {
-		values[host.SignKeyValue(repository)] = key
-	}
-	for name, value := range values {
-		if !host.Printed(prints[name], value) {
-			list = append(list, name)
-		}
-	}
-	for name := range prints {
-		if _, given := values[name]; !given && strings.HasPrefix(name, varValue) {
-			list = append(list, name)
-		}
-	}
-	slices.Sort(list)
-	return list
-}
-
-// openGiven opens the session with what was put beside the program on a schedule's host.
+// openGiven opens the workspace with what was put beside the program on a schedule's host.
 func (s *Runner) openGiven(opts BackupRunOptions) error {
 	inputs, environ, err := opts.values()
 	if err != nil {
@@ -255,7 +49,7 @@ func (opts BackupRunOptions) values() (inputs []schema.Input, environ []string, 
 		if err != nil {
 			return nil, nil, err
 		}
-		if name, is := strings.CutPrefix(e.Name(), varValue); is {
+		if name, is := strings.CutPrefix(e.Name(), schedulespec.VariablePrefix); is {
 			inputs = append(inputs, schema.Input{Name: name, Value: string(text)})
 			continue
 		}
@@ -297,13 +91,6 @@ func (opts BackupRunOptions) adapt(cfg *schema.Config) error {
 		}
 	}
 	return opts.useOwnKey(cfg)
-}
-
-// Inspect adds to an observation how its installed schedules differ from the declared ones.
-func (s *Runner) Inspect(ctx context.Context, st *state.State) {
-	s.compareValues(st)
-	s.readOldSchedules(ctx, st)
-	renewRehearsals(st)
 }
 
 // TestNotify sends test messages. With opts.Given it is the part that runs on a schedule's host.

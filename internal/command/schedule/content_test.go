@@ -5,10 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/requeen/requeen/internal/testing/fixture"
-	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/host"
 	"github.com/requeen/requeen/schema"
 )
@@ -63,104 +61,5 @@ func TestAScheduleUsesItsKeyOnTheTargetOfAMove(t *testing.T) {
 	err := BackupRunOptions{Given: filepath.Join(dir, "files")}.useOwnKey(cfg)
 	if have := cfg.Incoming[0].Connection.SSH.Host; err != nil || have != host.OwnRoute(filepath.Join(dir, "ssh", "config"), "w2") {
 		t.Errorf("w2 is reached as %q (%v)", have, err)
-	}
-}
-
-// TestStaleValues: what is at hand and is another there is told; what is not at hand is
-// not judged.
-func TestStaleValues(t *testing.T) {
-	prints := map[string]string{}
-	for name, value := range map[string]string{"SAME": "a", "OTHER": "a", "AWAY": "a", "var.gone": "a", host.SignKeyValue("offsite"): "k"} {
-		p, err := host.Print([]byte(value))
-		if err != nil {
-			t.Fatal(err)
-		}
-		prints[name] = p
-	}
-	now := reach.Schedule{Values: map[string][]byte{"SAME": []byte("a"), "OTHER": []byte("b"), "NEW": []byte("n")}, SignKeys: map[string][]byte{"offsite": []byte("k")}}
-	if have, want := staleValues(prints, now), []string{"NEW", "OTHER", "var.gone"}; !slices.Equal(have, want) {
-		t.Errorf("stale are %v, want %v", have, want)
-	}
-}
-
-// TestScheduleTakesWhatEveryRepositoryNeeds: a backup with copies is signed in each of
-// them, but where it lies as it was signed elsewhere; what its runs write and run is told.
-func TestScheduleTakesWhatEveryRepositoryNeeds(t *testing.T) {
-	signs := func(name, key string) schema.Repository {
-		r := schema.Repository{Name: name, VerifyKeys: []string{"pub"}}
-		if key != "" {
-			r.SignKey = schema.NewSecret(key)
-		}
-		return r
-	}
-	s := newRunner(t, &schema.Config{
-		Repositories: []schema.Repository{signs("nas", "k2"), signs("offsite", "k1"), signs("third", "")},
-		Backups: []schema.Backup{{Name: "state", Repository: "offsite", Copies: []string{"offsite", "nas", "third"}, Schedule: &schema.Schedule{On: "m1"}, Data: []schema.Data{
-			{Kind: schema.DataDirectory, Node: "m1", Path: "/tmp/dumps"},
-			{Kind: schema.DataDirectory, Node: "w1", Path: "/etc/traefik", Before: &schema.Command{Args: []string{"dump"}}},
-			{Kind: schema.DataVolume, Node: "m1", Volume: "pg", Timeout: time.Hour, After: &schema.Command{Service: "db", Args: []string{"thaw"}}},
-		}}},
-	})
-	out, err := s.Content("state")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(out.SignKeys) != 2 || string(out.SignKeys["offsite"]) != "k1" || string(out.SignKeys["nas"]) != "k2" {
-		t.Errorf("the keys are of %d repositories", len(out.SignKeys))
-	}
-	if !slices.Equal(out.Repositories, []string{"offsite", "nas", "third"}) || !slices.Equal(out.Directories, []string{"/tmp/dumps"}) || out.Commands || out.DataTime != 4*time.Hour+copyTime {
-		t.Errorf("it stores in %v, reads %v, and runs commands: %v", out.Repositories, out.Directories, out.Commands)
-	}
-	s.Config().Backups[0].Data[2].After.Service = ""
-	if out, err = s.Content("state"); err != nil || !out.Commands {
-		t.Errorf("a command on its own host is not told: %v", err)
-	}
-	s.Config().Repositories[1].SignKey = schema.Secret{}
-	if _, err := s.Content("state"); err == nil {
-		t.Error("the repository that it is made in has no key, and it is put there all the same")
-	}
-}
-
-// TestTheUnlockKeyStaysHere: it is not put on the host of a schedule, whose disk it locks, by
-// whatever way it came into the configuration.
-func TestTheUnlockKeyStaysHere(t *testing.T) {
-	const key = "SWMKEY-1-AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8"
-	dir := t.TempDir()
-	fixture.Put(t, filepath.Join(dir, "keys.json"), `{"unlock":"`+key+`"}`)
-	t.Setenv("RQ_VAR_unlock_key", key)
-	t.Setenv("RQ_TEST_DC", "ams")
-	s := newRunner(t, &schema.Config{Dir: dir,
-		Cluster: schema.Cluster{Name: "prod", UnlockKey: schema.NewSecret(key)},
-		Files:   []schema.File{{Name: "secret.auto.rqvars", Bytes: []byte(`unlock_key = "` + key + `"`)}},
-		Outside: schema.Outside{Environment: []string{"RQ_VAR_unlock_key", "RQ_TEST_DC"}, Files: []string{"keys.json"}},
-		Backups: []schema.Backup{{Name: "state", Repository: "offsite", Schedule: &schema.Schedule{On: "m1"}}}})
-	s.Inputs = []schema.Input{{Name: "unlock_key", Value: key + "\n"}}
-	out, err := s.Content("state")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, want := range map[string]string{"RQ_VAR_unlock_key": schema.WithheldUnlockKey, "var.unlock_key": schema.WithheldUnlockKey + "\n", "RQ_TEST_DC": "ams"} {
-		if have := string(out.Values[name]); have != want {
-			t.Errorf("%s is %q, want %q", name, have, want)
-		}
-	}
-	if have := string(out.Config["keys.json"]); have != `{"unlock":"`+schema.WithheldUnlockKey+`"}` {
-		t.Errorf("the file that a local reads is %s", have)
-	}
-	if have := string(out.Config["secret.auto.rqvars"]); have != `unlock_key = "`+schema.WithheldUnlockKey+`"` {
-		t.Errorf("the variables' file is %s", have)
-	}
-}
-
-// A service's own /tmp would make a directory that is found there later look missing.
-func TestScheduleOfApplications(t *testing.T) {
-	b := schema.Backup{Name: "state", Schedule: &schema.Schedule{On: "m1"}, Applications: &schema.Applications{Timeout: 2 * time.Hour}}
-	s := newRunner(t, &schema.Config{Backups: []schema.Backup{b, {Name: "other"}}})
-	with, err := s.Content("state")
-	if err != nil || !slices.Contains(with.Directories, "/var/tmp") || with.DataTime != 48*time.Hour {
-		t.Errorf("it reads %v within %s: %v", with.Directories, with.DataTime, err)
-	}
-	if wait := longestWait(s.Config(), "other"); wait <= time.Hour {
-		t.Errorf("another backup waits only %s for it", wait)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/requeen/requeen/internal/command/operation/observation"
+	statuscommand "github.com/requeen/requeen/internal/command/status"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/schema"
 )
@@ -39,31 +41,38 @@ func seriesOf(cfg *schema.Config, name string) func(backup string) bool {
 }
 
 // leaveOverview writes the file that a schedule's html names, on the schedule's host.
-func (s *Runner) leaveOverview(ctx context.Context, opts BackupRunOptions) {
+func (s *Runner) leaveOverview(ctx context.Context, opts BackupRunOptions, known observation.Knowledge) observation.Knowledge {
 	b := s.Config().Backup(opts.Name)
 	declaresOverview := b != nil && b.Schedule != nil && b.Schedule.HTML != ""
 	if isScheduledRun := opts.On != ""; !isScheduledRun || !declaresOverview {
-		return
+		return known
 	}
-	r, err := s.Judge(ctx, status.Defaults())
+	r, known, err := s.monitor.Judge(ctx, known, status.Defaults())
 	if err == nil {
-		err = s.monitor.WriteOverview(b.Schedule.HTML, r)
+		err = s.monitor.WriteOverview(b.Schedule.HTML, r, known.Latest)
 	}
 	if err != nil {
 		s.Warn("The overview could not be written to "+b.Schedule.HTML, err)
 	}
+	return known
 }
 
-// leaveMetrics writes the textfile and the overview, where there are to be any.
-func (s *Runner) leaveMetrics(ctx context.Context, opts BackupRunOptions) {
-	s.leaveOverview(ctx, opts)
-	if opts.Textfile != "" {
-		series := func(string) bool { return true }
-		if opts.On != "" {
-			series = seriesOf(s.Config(), opts.Name)
-		}
-		if written := s.monitor.WriteMetrics(ctx, opts.Textfile, series); written != nil {
-			s.Warn("The metrics could not be written to "+opts.Textfile, written)
-		}
+// leaveMetrics writes the textfile and the overview, where there are to be any. It returns known with its observations.
+func (s *Runner) leaveMetrics(ctx context.Context, opts BackupRunOptions, known observation.Knowledge) observation.Knowledge {
+	known = s.leaveOverview(ctx, opts, known)
+	if opts.Textfile == "" {
+		return known
 	}
+	series := func(string) bool { return true }
+	if opts.On != "" {
+		series = seriesOf(s.Config(), opts.Name)
+	}
+	r, known, err := s.monitor.Judge(ctx, known, status.Defaults())
+	if err == nil {
+		err = statuscommand.WriteMetrics(opts.Textfile, r, series)
+	}
+	if err != nil {
+		s.Warn("The metrics could not be written to "+opts.Textfile, err)
+	}
+	return known
 }

@@ -11,9 +11,14 @@ import (
 	"github.com/requeen/requeen/internal/base/atomicfile"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/execution"
+	"github.com/requeen/requeen/internal/command/operation/planning"
+	"github.com/requeen/requeen/internal/command/operation/schedulespec"
+	"github.com/requeen/requeen/internal/command/operation/summary"
+	"github.com/requeen/requeen/internal/command/operation/workflow"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
@@ -23,7 +28,7 @@ func (s *Runner) UndeclaredNodes(ctx context.Context) (*schema.Config, []*state.
 	if err := s.Open(); err != nil {
 		return nil, nil, err
 	}
-	st, err := s.Observe(ctx)
+	st, err := s.stages.Observer.Observe(ctx, observe.Options{})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -47,7 +52,7 @@ type NodeFile struct {
 
 // AddNodes writes the files, and renews the schedules so that their runs reach these nodes. If no host can be
 // changed, it removes the files again.
-func (s *Runner) AddNodes(ctx context.Context, files []NodeFile) error {
+func (s *Runner) AddNodes(ctx context.Context, files []NodeFile) (summary.Summary, error) {
 	var written []string
 	undo := func(cause error) error {
 		for _, name := range written {
@@ -57,26 +62,26 @@ func (s *Runner) AddNodes(ctx context.Context, files []NodeFile) error {
 	}
 	for _, f := range files {
 		if err := createFile(f); err != nil {
-			return undo(err)
+			return summary.Summary{}, undo(err)
 		}
 		written = append(written, f.Name)
 	}
-	p, err := s.planForNewNodes(ctx)
+	p, progress, err := s.planForNewNodes(ctx)
 	if err != nil {
 		_, _ = fmt.Fprintln(s.Err, "No node was added, and nothing was changed.")
-		return undo(err)
+		return summary.Summary{}, undo(err)
 	}
 	_, _ = fmt.Fprintf(s.Out, "Wrote %s.\n", strings.Join(written, ", "))
 	if p == nil || len(p.Steps) == 0 {
-		return nil
+		return summary.Summary{}, nil
 	}
 	s.Screen(s.Out).Changes(p)
-	if err := s.RunSchedules(ctx, p); err != nil {
+	if progress, err = s.stages.ExecuteSchedules(ctx, progress, p); err != nil {
 		unfinished := diag.Diagnostic{Severity: diag.Error, Summary: "The node is declared, but scheduled runs may not reach it yet",
 			Detail: "Its file stays.", Remedy: "fix what is named above, then: requeen apply"}
-		return errors.Join(append(terminal.Explain(err), unfinished), err)
+		err = errors.Join(append(terminal.Explain(err), unfinished), err)
 	}
-	return nil
+	return summary.Of(progress), err
 }
 
 // createFile writes a file, and never over another.
@@ -90,27 +95,27 @@ func createFile(f NodeFile) error {
 
 // planForNewNodes loads the configuration again, and plans its schedules and nothing else. The plan is nil if there
 // are none. It is an error if one can't be renewed, or only with an approval.
-func (s *Runner) planForNewNodes(ctx context.Context) (*plan.Plan, error) {
+func (s *Runner) planForNewNodes(ctx context.Context) (_ *plan.Plan, progress execution.Progress, _ error) {
 	s.Unload()
 	if err := s.Open(); err != nil {
-		return nil, err
+		return nil, progress, err
 	}
-	schedules := operation.SchedulesOf(s.Config())
+	schedules := workflow.DeclaredSchedules(s.Config())
 	for _, due := range schedules {
-		if _, err := s.Content(due.Backup); err != nil {
-			return nil, err
+		if _, err := schedulespec.Content(s.Workspace, nil, due.Backup); err != nil {
+			return nil, progress, err
 		}
 	}
 	if len(schedules) == 0 {
-		return nil, nil
+		return nil, progress, nil
 	}
-	p, err := s.PlanToRun(ctx, operation.Request{Schedules: schedules}, false)
+	p, progress, err := s.stages.Plan(ctx, progress, planning.Request{Schedules: schedules})
 	if err != nil {
-		return nil, err
+		return nil, progress, err
 	}
 	if need := apply.NeedsApproval(p); len(need) > 0 {
-		return nil, diag.Diagnostic{Severity: diag.Error, Code: need[0], Summary: "The schedule can't be renewed without an approval",
+		return nil, progress, diag.Diagnostic{Severity: diag.Error, Code: need[0], Summary: "The schedule can't be renewed without an approval",
 			Detail: "The installed one may belong to another configuration.", Remedy: "review that first: requeen plan"}
 	}
-	return p, s.ScheduleObstacles(p, schedules)
+	return p, progress, workflow.CheckSchedulesPlanned(s.Workspace, p, schedules)
 }

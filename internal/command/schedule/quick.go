@@ -9,7 +9,9 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/execution"
+	"github.com/requeen/requeen/internal/command/operation/locking"
+	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -31,8 +33,8 @@ func (opts BackupRunOptions) checkOnly() error {
 }
 
 // runQuick is backup run with -only.
-func (s *Runner) runQuick(ctx context.Context, opts BackupRunOptions) error {
-	b, err := s.quickBackup(ctx, opts.Name, opts.Only)
+func (s *Runner) runQuick(ctx context.Context, opts BackupRunOptions, progress execution.Progress) (execution.Progress, error) {
+	b, progress, err := s.quickBackup(ctx, progress, opts.Name, opts.Only)
 	if torn := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Grade() == state.GradeTorn }); err == nil && len(torn) > 0 {
 		err = diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed, Summary: "Backup " + b.ID + " has no consistent copy of " + words.Some(lists.Map(torn, state.BackupData.ID)),
 			Detail: "The data have changed while they were read, so the application may not start from them.", Remedy: "fix what the note above names, then make the backup again"}
@@ -40,36 +42,39 @@ func (s *Runner) runQuick(ctx context.Context, opts BackupRunOptions) error {
 	if err == nil {
 		s.Printf("To go back to this state: requeen apply -restore=%s -only=%s\n", b.ID, words.Argument(strings.Join(opts.Only, ",")))
 	}
-	return operation.AsWait(err)
+	return progress, locking.AsRetryable(err)
 }
 
 // quickBackup backs up some applications, named as application.NAME, in the way of a block. It fails unless all
 // their data are in the backup.
-func (s *Runner) quickBackup(ctx context.Context, block string, only []string) (state.Backup, error) {
+func (s *Runner) quickBackup(
+	ctx context.Context, progress execution.Progress, block string, only []string,
+) (state.Backup, execution.Progress, error) {
 	if s.Config().Backup(block).Applications == nil {
-		return state.Backup{}, diag.Diagnostic{Severity: diag.Error, Code: diag.BackupPartial, Summary: fmt.Sprintf("Backup %q does not know the applications", block),
+		return state.Backup{}, progress, diag.Diagnostic{Severity: diag.Error, Code: diag.BackupPartial, Summary: fmt.Sprintf("Backup %q does not know the applications", block),
 			Detail: "It has no applications block. No backup was made.", Remedy: "remove -only, or add this line to the block: applications {}"}
 	}
-	p, err := s.PlanToRun(ctx, operation.Request{Targets: []string{plan.TargetBackup + block}, Backup: true, Quick: lists.Set(only)}, s.JSON)
+	request := planning.Request{Targets: []string{plan.TargetBackup + block}, Backup: true, Quick: lists.Set(only), IsQuiet: s.JSON}
+	p, progress, err := s.stages.Plan(ctx, progress, request)
 	if err != nil {
-		return state.Backup{}, err
+		return state.Backup{}, progress, err
 	}
-	if !operation.Makes(p, block) {
-		return state.Backup{}, operation.NotMade(p, block, true)
+	if !planning.MakesBackup(p, block) {
+		return state.Backup{}, progress, planning.CheckBackupPlanned(p, block, true)
 	}
-	if err = operation.BackupOnly(p); err == nil {
-		err = s.RunUnattended(ctx, p)
+	if err = planning.CheckOnlyBacksUp(p); err == nil {
+		progress, err = s.stages.ExecuteUnattended(ctx, progress, p)
 	}
 	if err != nil {
-		return state.Backup{}, err
+		return state.Backup{}, progress, err
 	}
-	b := lists.Pointer(s.Outcome().Made, func(b *state.Backup) bool { return b.Backup == block })
+	b := lists.Pointer(progress.NewBackups().Made, func(b *state.Backup) bool { return b.Backup == block })
 	if b == nil {
-		return state.Backup{}, diag.Diagnostic{Severity: diag.Error, Summary: "The quick backup was not made", Detail: "Another run has made a backup of all applications meanwhile.", Remedy: "to see it: requeen backup list"}
+		return state.Backup{}, progress, diag.Diagnostic{Severity: diag.Error, Summary: "The quick backup was not made", Detail: "Another run has made a backup of all applications meanwhile.", Remedy: "to see it: requeen backup list"}
 	}
 	if missing := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Missing && !d.Durability.IsDisposable() }); len(missing) > 0 {
-		return *b, diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed, Summary: "Backup " + b.ID + " lacks " + words.Some(lists.Map(missing, state.BackupData.ID)),
+		return *b, progress, diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed, Summary: "Backup " + b.ID + " lacks " + words.Some(lists.Map(missing, state.BackupData.ID)),
 			Detail: "The data could not be read.", Remedy: "to see why: requeen status"}
 	}
-	return *b, nil
+	return *b, progress, nil
 }

@@ -15,8 +15,9 @@ import (
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/parallel"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/locking"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/host"
@@ -26,33 +27,6 @@ import (
 
 // errElsewhere is a repository without the probe that the applying machine has written.
 var errElsewhere = errors.New("another repository")
-
-// scheduleLogins returns the nodes that the runs of a schedule log in to: those that this machine has
-// reached in its last observation, and the others.
-func (s *Runner) scheduleLogins(b *schema.Backup) (reached, unreached []string) {
-	for _, name := range neededNodes(s.Config(), b) {
-		if s.Seen() != nil && s.Seen().Host(name) != nil && s.Seen().Host(name).Looked == state.Present {
-			reached = append(reached, name)
-		} else {
-			unreached = append(unreached, name)
-		}
-	}
-	return reached, unreached
-}
-
-// neededNodes are the nodes besides its own that the runs of a schedule work on.
-func neededNodes(cfg *schema.Config, b *schema.Backup) (names []string) {
-	holdsData := func(node string) bool { // a dump is made wherever its service runs
-		return b.Applications != nil || slices.ContainsFunc(b.Data, func(d schema.Data) bool { return d.Node == node || d.Node == "" })
-	}
-	for _, n := range cfg.Nodes {
-		isNeeded := holdsData(n.Name) || n.Role == schema.RoleManager && b.From != b.Schedule.On
-		if isNeeded && n.Name != b.Schedule.On && !n.Connection.None {
-			names = append(names, n.Name)
-		}
-	}
-	return names
-}
 
 // rehearse tries on a schedule's host what its runs need, and writes a host.RehearsalResult. It takes no lock,
 // runs no hook, and records only the probe of its buckets and which backups exist.
@@ -77,7 +51,7 @@ func (s *Runner) rehearse(ctx context.Context, opts BackupRunOptions) error {
 	var logins diag.Diagnostics
 	var wg sync.WaitGroup
 	wg.Go(func() { logins = s.tryLogins(ctx, b, asked.Nodes) })
-	failures := operation.TryEach(asked.Repositories, func(label string) error { return s.tryRepository(ctx, b, label, asked.Probe) })
+	failures := tryEach(asked.Repositories, func(label string) error { return s.tryRepository(ctx, b, label, asked.Probe) })
 	if errors.Join(failures...) == nil {
 		s.probeDaily(ctx, b.Name)
 	}
@@ -132,7 +106,7 @@ func (s *Runner) tryRepository(ctx context.Context, b *schema.Backup, label, pro
 	if err := r.TryStore(ctx); err != nil {
 		return err
 	}
-	s.BeginCensus(ctx, r)
+	s.stages.Observer.Census.Begin(ctx, r)
 	return nil
 }
 
@@ -199,7 +173,7 @@ func (s *Runner) tryLogins(ctx context.Context, b *schema.Backup, nodes []string
 		err  error
 	}
 	var failed []failure
-	for i, err := range operation.TryEach(nodes, func(node string) error { return s.tryLogin(ctx, node) }) {
+	for i, err := range tryEach(nodes, func(node string) error { return s.tryLogin(ctx, node) }) {
 		if err != nil {
 			failed = append(failed, failure{nodes[i], err})
 		}
@@ -280,20 +254,16 @@ func (s *Runner) checkPlace(ctx context.Context, opts BackupRunOptions) error {
 	if verdict == state.RehearsalElsewhere {
 		return refusal
 	}
-	if isElsewhere(operation.TryEach(asked.Repositories, func(label string) error { return s.findProbe(ctx, opts.Name, label, asked.Probe) })) {
-		return &operation.WaitError{Cause: refusal}
+	if isElsewhere(tryEach(asked.Repositories, func(label string) error { return s.findProbe(ctx, opts.Name, label, asked.Probe) })) {
+		return &locking.RetryableError{Cause: refusal}
 	}
 	return err
 }
 
-// renewRehearsals makes a rehearsal due again once a node answers that it had to leave out.
-func renewRehearsals(st *state.State) {
-	isBack := func(node string) bool { return st.Host(node) != nil && st.Host(node).Looked == state.Present }
-	for _, h := range st.Hosts {
-		for i := range h.Schedules {
-			if slices.ContainsFunc(h.Schedules[i].Untried, isBack) {
-				h.Schedules[i].Rehearsal = state.RehearsalPartial
-			}
-		}
-	}
+// maxParallelTries limits how many nodes or repositories are tried at the same time.
+const maxParallelTries = 32
+
+// tryEach calls try for all names in parallel, and returns the errors in their order.
+func tryEach(names []string, try func(name string) error) []error {
+	return parallel.Map(names, maxParallelTries, try)
 }

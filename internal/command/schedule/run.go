@@ -15,10 +15,15 @@ import (
 	"github.com/requeen/requeen/internal/base/process"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/assessment"
+	"github.com/requeen/requeen/internal/command/operation/execution"
+	"github.com/requeen/requeen/internal/command/operation/locking"
+	"github.com/requeen/requeen/internal/command/operation/observation"
+	"github.com/requeen/requeen/internal/command/operation/planning"
+	"github.com/requeen/requeen/internal/command/operation/schedulespec"
+	"github.com/requeen/requeen/internal/command/operation/summary"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/planfile"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -48,14 +53,20 @@ const (
 )
 
 // RunBackup makes a backup without a question, and reports the result to hooks, metrics and the schedule's host.
-func (s *Runner) RunBackup(ctx context.Context, opts BackupRunOptions) error {
+// The caller prints the returned summary after the error.
+func (s *Runner) RunBackup(ctx context.Context, opts BackupRunOptions) (summary.Summary, error) {
+	progress, err := s.runBackup(ctx, opts)
+	return summary.Of(progress), err
+}
+
+func (s *Runner) runBackup(ctx context.Context, opts BackupRunOptions) (progress execution.Progress, _ error) {
 	s.ExpectBackup()
 	if opts.Rehearse {
-		return s.rehearse(ctx, opts)
+		return progress, s.rehearse(ctx, opts)
 	}
 	began := s.Now()
 	if err := opts.checkOnly(); err != nil {
-		return err
+		return progress, err
 	}
 	if err := s.openGiven(opts); err != nil {
 		switch {
@@ -65,11 +76,11 @@ func (s *Runner) RunBackup(ctx context.Context, opts BackupRunOptions) error {
 			inputs, environ, _ := opts.values()
 			s.notifier.ReportUnloaded(opts.Name, opts.On, opts.Given != "", schema.Options{Inputs: slices.Concat(s.Inputs, inputs), Environ: append(s.Environ(), environ...)}, err)
 		default:
-			s.notifier.ReportRun(opts.Name, began, err)
+			s.notifier.ReportRun(opts.Name, began, err, s.stages.Outcome(progress))
 		}
-		return errors.Join(err, opts.leave(began, s.Now(), false))
+		return progress, errors.Join(err, opts.leave(began, s.Now(), false))
 	}
-	s.RunAs(opts.Name, opts.On)
+	s.AutoApprove, s.BackupBlock, s.ScheduledOn = true, opts.Name, opts.On
 	if opts.Wait < 0 {
 		opts.Wait = longestWait(s.Config(), opts.Name)
 	}
@@ -82,32 +93,38 @@ func (s *Runner) RunBackup(ctx context.Context, opts BackupRunOptions) error {
 		if len(names) > 0 {
 			remedy = words.OneOf(opts.Name, names)
 		}
-		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup block %q", opts.Name),
+		return progress, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup block %q", opts.Name),
 			Detail: "requeen contacted nothing.", Remedy: remedy}
 	}
 	if opts.After != "" {
 		return s.afterRun(ctx, opts)
 	}
-	drill := s.prepareDrills(opts, began)
+	drillsMayFollow, forgetKey := s.prepareDrills(opts)
 	finishUpkeep := s.limitUpkeep(opts, began)
-	err := s.backupRun(ctx, opts, began)
-	finishUpkeep()
-	s.RecordCensus(ctx, false) // of a run that has made no backup
-	if len(opts.Only) > 0 {    // it is not the block's run, of which messages, heartbeats and metrics report
-		return err
+	progress, err := s.backupRun(ctx, opts, began)
+	made := progress.NewBackups()
+	finishUpkeep(made.HasMade(opts.Name))
+	// A run that has made no backup has not saved the census yet.
+	progress.Known = s.stages.Observer.Census.Save(ctx, progress.Known,
+		observation.SaveOptions{IsLocalOnly: s.stages.Interrupts.WasRunInterrupted()})
+	if len(opts.Only) > 0 { // it is not the block's run, of which messages, heartbeats and metrics report
+		return progress, err
 	}
 	run := endedRun(began, s.Now(), err == nil)
 	if err == nil {
-		run.BackupID, run.BackupAt = s.backupOfRun(opts.Name)
+		run.BackupID, run.BackupAt = s.backupOfRun(opts.Name, made.Made)
 	}
 	err = errors.Join(err, opts.record(run))
-	if opts.Last != "" && (err == nil || s.Outcome().HasMade(opts.Name)) {
+	if opts.Last != "" && (err == nil || made.HasMade(opts.Name)) {
 		s.probeDaily(ctx, opts.Name)
 	}
-	s.notifier.ReportRun(opts.Name, began, err)
-	s.leaveMetrics(ctx, opts)
-	drill(ctx, err)
-	return err
+	s.notifier.ReportRun(opts.Name, began, err, s.stages.Outcome(progress))
+	progress.Known = s.leaveMetrics(ctx, opts, progress.Known)
+	if drillsMayFollow {
+		defer forgetKey()
+		progress.Known = s.drill(ctx, opts, began, progress, err)
+	}
+	return progress, err
 }
 
 // longestWait is how long a run may have to wait for that of another backup block: while
@@ -117,7 +134,7 @@ func longestWait(cfg *schema.Config, name string) time.Duration {
 	longest := time.Duration(0)
 	for _, b := range cfg.Backups {
 		if b.Name != name {
-			longest = max(longest, dataTime(b))
+			longest = max(longest, schedulespec.DataTime(b))
 		}
 	}
 	return min(time.Hour+longest, 10*time.Hour)
@@ -133,8 +150,8 @@ func endedRun(began, ended time.Time, ok bool) state.ScheduledRun {
 }
 
 // backupOfRun returns the backup of a block that the run has made, or else the one that it found fresh.
-func (s *Runner) backupOfRun(name string) (id string, at time.Time) {
-	for _, b := range s.Outcome().Made {
+func (s *Runner) backupOfRun(name string, made []state.Backup) (id string, at time.Time) {
+	for _, b := range made {
 		if b.Backup == name && b.Kind == state.KindRegular {
 			return b.ID, b.TakenAt
 		}
@@ -155,24 +172,24 @@ func (opts BackupRunOptions) record(run state.ScheduledRun) error {
 
 // backupRun finishes what was cut, and tries until the backup is made, there, or can't
 // be.
-func (s *Runner) backupRun(ctx context.Context, opts BackupRunOptions, began time.Time) error {
+func (s *Runner) backupRun(ctx context.Context, opts BackupRunOptions, began time.Time) (progress execution.Progress, err error) {
 	told := ""
 	for pause := runAgain; ; pause = min(2*pause, longestRunAgain) {
-		err := s.tryBackup(ctx, opts)
-		var again *operation.WaitError
+		progress, err = s.tryBackup(ctx, opts, progress)
+		var again *locking.RetryableError
 		if errors.As(err, &again) && s.Now().Sub(began) < opts.Wait {
 			if text := again.Error(); text != told {
 				told = text
 				fmt.Fprintf(s.Err, "Waiting, and trying again: %s\n", text)
 			}
-			if err = s.Pause(ctx, pause); err == nil {
+			if err = s.stages.Interrupts.Sleep(ctx, pause); err == nil {
 				continue
 			}
 		}
-		if err != nil && len(opts.Only) == 0 && s.notifier.IsUnreported(opts.Name, err) {
+		if err != nil && len(opts.Only) == 0 && s.notifier.IsUnreported(opts.Name, err, progress.NewBackups()) {
 			s.notifier.FailureHook(opts.Name, began, err)
 		}
-		return err
+		return progress, err
 	}
 }
 
@@ -182,86 +199,86 @@ func (s *Runner) isExpendable(opts BackupRunOptions) bool {
 }
 
 // tryBackup makes the backup unless it need not be made.
-func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions) (err error) {
+func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions, progress execution.Progress) (_ execution.Progress, err error) {
 	if s.isExpendable(opts) {
 		defer process.SetOOMScore(os.Getpid(), process.OOMRun)()
 	}
 	if err := s.checkPlace(ctx, opts); err != nil {
-		return err
+		return progress, err
 	}
-	if err := s.ResumeUnattended(ctx); err != nil {
-		return operation.AsWait(err)
+	if progress, err = s.stages.ResumeUnattended(ctx, progress); err != nil {
+		return progress, locking.AsRetryable(err)
 	}
 	s.notifier.ForgetFailures() // what was told is the cut run's
 	if len(opts.Only) > 0 {
-		return s.runQuick(ctx, opts)
+		return s.runQuick(ctx, opts, progress)
 	}
-	w := operation.Request{Targets: []string{plan.TargetBackup + opts.Name}, Backup: true}
-	p, err := s.PlanToRun(ctx, w, false)
+	w := planning.Request{Targets: []string{plan.TargetBackup + opts.Name}, Backup: true}
+	p, progress, err := s.stages.Plan(ctx, progress, w)
 	if err == nil {
-		err = s.leftBehind(opts.Name)
+		err = s.leftBehind(opts.Name, progress.Known.Latest)
 	}
 	if err != nil {
-		return err
+		return progress, err
 	}
 	newest := newestCounting(p, opts.Name)
-	if age := s.Now().Sub(newest.TakenAt); newest.ID != "" && age < opts.Fresh && !hasFailedSources(s.Seen(), newest.ID) {
+	if age := s.Now().Sub(newest.TakenAt); newest.ID != "" && age < opts.Fresh && !hasFailedSources(progress.Known.Latest, newest.ID) {
 		w.Backup, s.notifier.Fresh = false, newest
-		if p, err = s.PlanToRun(ctx, w, false); err != nil {
-			return err
+		if p, progress, err = s.stages.Plan(ctx, progress, w); err != nil {
+			return progress, err
 		}
-		if !operation.Makes(p, opts.Name) { // else it is due for data that the newest one does not hold
+		if !planning.MakesBackup(p, opts.Name) { // else it is due for data that the newest one does not hold
 			fmt.Fprintf(s.Out, "No backup made: the newest verified %q backup is only %s old (limit %s).\nTo make one anyway, type where the configuration is:\n  requeen backup run %[1]s\n",
 				opts.Name, age.Round(time.Second), opts.Fresh)
 		}
 	}
 	p.Summary = strings.TrimPrefix(p.Summary, "partial, ") // it would read as if the backup lacked data
-	_, digest, err := planfile.Encode(p)
+	encoded, err := planning.Encode(p)
 	if err != nil {
-		return err
+		return progress, err
 	}
 	if opts.On != "" && !s.Verbose { // a schedule's log has the plan only where it explains a failure
 		defer func() {
-			if isWait := errors.As(err, new(*operation.WaitError)); err != nil && !isWait {
+			if isWait := errors.As(err, new(*locking.RetryableError)); err != nil && !isWait {
 				s.Printf("The run has failed. This was its plan:\n")
-				_ = s.PrintPlan(p, digest) // only JSON can fail
+				_ = s.stages.Planner.Print(encoded, progress.Known.Latest) // only JSON can fail
 			}
 		}()
-	} else if err := s.PrintPlan(p, digest); err != nil {
-		return err
+	} else if err := s.stages.Planner.Print(encoded, progress.Known.Latest); err != nil {
+		return progress, err
 	}
-	if err := operation.BackupOnly(p); err != nil {
-		return err
+	if err := planning.CheckOnlyBacksUp(p); err != nil {
+		return progress, err
 	}
-	ctx = operation.WithProbesFor(ctx, p)
+	ctx = execution.WithProbesFor(ctx, p)
 	if len(p.Steps) > 0 {
-		if err := s.RunUnattended(ctx, p); err != nil {
-			return s.ConcludeUnattended(ctx, operation.AsWait(err))
+		if progress, err = s.stages.ExecuteUnattended(ctx, progress, p); err != nil {
+			return s.conclude(ctx, progress, locking.AsRetryable(err))
 		}
-		for i := range s.Outcome().Made {
-			if err := operation.SuspectError(&s.Outcome().Made[i]); err != nil && s.Outcome().Made[i].Backup == opts.Name {
-				return s.ConcludeUnattended(ctx, err)
+		for _, b := range progress.NewBackups().Made {
+			if err := assessment.SuspectError(&b); err != nil && b.Backup == opts.Name {
+				return s.conclude(ctx, progress, err)
 			}
 		}
 	}
-	return s.ConcludeUnattended(ctx, s.othersStart(operation.NotMade(p, opts.Name, w.Backup), upFor()))
+	return s.conclude(ctx, progress, s.othersStart(planning.CheckBackupPlanned(p, opts.Name, w.Backup), upFor(), progress.Known.Latest))
 }
 
 // leftBehind refuses the run of a schedule whose machine is no node of the swarm any more, since another
 // one has taken its place. The backup would be made by the configuration of its time, out of the data that
 // were left on it, and keep would remove others by the old rules.
-func (s *Runner) leftBehind(backup string) error {
-	if s.ScheduledOn() == "" || s.Seen() == nil {
+func (s *Runner) leftBehind(backup string, seen *state.State) error {
+	if s.ScheduledOn == "" || seen == nil {
 		return nil
 	}
-	c := cluster.Join(s.Config(), s.Seen())
-	n := c.Membership.Node(s.ScheduledOn())
+	c := cluster.Join(s.Config(), seen)
+	n := c.Membership.Node(s.ScheduledOn)
 	if n == nil || n.Entry != nil || len(n.Rivals) > 0 || !c.Quorum.IsSwarmUsable() || n.Host.SwarmDir.Presence == state.Unknown || n.Nameless() ||
 		len(c.Membership.UnmatchedEntriesAt(n.Declared.Address)) > 0 { // it has lost its state, and is listed still
 		return nil
 	}
-	return diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleStray, Node: s.ScheduledOn(), Summary: "This machine is no longer in the swarm, but still has a schedule",
-		Detail: fmt.Sprintf("The schedule was installed when this machine was %s (%s). It only knows the configuration of that time, so it makes no backup.", s.ScheduledOn(), n.Declared.Address),
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleStray, Node: s.ScheduledOn, Summary: "This machine is no longer in the swarm, but still has a schedule",
+		Detail: fmt.Sprintf("The schedule was installed when this machine was %s (%s). It only knows the configuration of that time, so it makes no backup.", s.ScheduledOn, n.Declared.Address),
 		Remedy: "If this machine should be a node, run requeen apply where the configuration is. If not, remove the schedule. Here, as root: " + state.RemoveSchedule(s.Config().Cluster.Name, backup)}
 }
 
@@ -271,11 +288,11 @@ const startsUp = 30 * time.Minute
 // othersStart lets a schedule's run wait for a leader where its host has just been started. A power
 // cut ends all managers, each takes its own time to be back, and services that the cut run had
 // brought to rest wait for a quorum.
-func (s *Runner) othersStart(err error, up time.Duration) error {
-	if err == nil || s.ScheduledOn() == "" || up >= startsUp || s.Seen() == nil || s.Seen().Swarm != nil {
+func (s *Runner) othersStart(err error, up time.Duration, seen *state.State) error {
+	if err == nil || s.ScheduledOn == "" || up >= startsUp || seen == nil || seen.Swarm != nil {
 		return err
 	}
-	return &operation.WaitError{Cause: err}
+	return &locking.RetryableError{Cause: err}
 }
 
 // upFor is for how long this machine has been up; one that does not tell was not started just now.

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/internal/command/notify"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/locking"
+	"github.com/requeen/requeen/internal/command/operation/workflow"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/testing/sessiontest"
+	"github.com/requeen/requeen/internal/testing/workspacetest"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -19,7 +19,7 @@ import (
 func TestARunThatCannotBeginIsLeftAsFailed(t *testing.T) {
 	dir := t.TempDir()
 	opts := BackupRunOptions{Given: filepath.Join(dir, "gone"), Name: "state", Last: filepath.Join(dir, "last")}
-	if err := newRunner(t, nil).RunBackup(t.Context(), opts); err == nil {
+	if _, err := newRunner(t, nil).RunBackup(t.Context(), opts); err == nil {
 		t.Fatal("there is nothing to run with, and it ran")
 	}
 	text, err := os.ReadFile(opts.Last)
@@ -43,6 +43,10 @@ func TestARunWaitsForTheDataOfOthers(t *testing.T) {
 	if wait := longestWait(cfg, "hourly"); wait != 10*time.Hour {
 		t.Errorf("longer than its service runs: %s", wait)
 	}
+	cfg.Backups[1] = schema.Backup{Name: "nightly", Applications: &schema.Applications{Timeout: 2 * time.Hour}}
+	if wait := longestWait(cfg, "hourly"); wait <= time.Hour {
+		t.Errorf("it waits only %s for an applications block", wait)
+	}
 }
 
 // After a power cut the managers are back one after another. The schedule's run that the first of
@@ -63,10 +67,10 @@ func TestAScheduleWaitsForManagersThatStart(t *testing.T) {
 		"nothing is wrong":          {"m1", time.Minute, nil, nil, false},
 	} {
 		s := newRunner(t, nil)
-		s.RunAs("state", test.on)
-		s.script.Result.Seen = &state.State{Swarm: test.swarm}
-		err := s.othersStart(test.err, test.up)
-		var again *operation.WaitError
+		s.ScheduledOn = test.on
+		seen := &state.State{Swarm: test.swarm}
+		err := s.othersStart(test.err, test.up, seen)
+		var again *locking.RetryableError
 		if errors.As(err, &again) != test.waits || !errors.Is(err, test.err) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -98,25 +102,16 @@ func TestTheScheduleOfAReplacedMachineEnds(t *testing.T) {
 		}
 		s := newRunner(t, &schema.Config{Cluster: schema.Cluster{Name: "prod", ID: "swarm"},
 			Nodes: []schema.Node{{Name: "m1", Address: "10.0.0.11", Role: schema.RoleManager}, {Name: "m2", Address: "10.0.0.12", Role: schema.RoleManager}}})
-		s.RunAs("state", test.on)
-		s.script.Result.Seen = &state.State{Cluster: "prod", Hosts: []state.Host{m1}, Swarm: &state.Swarm{ID: "swarm", Nodes: []state.SwarmNode{leader, test.listed}}}
-		if err := s.leftBehind("state"); (err != nil) != test.ends {
+		s.ScheduledOn = test.on
+		seen := &state.State{Cluster: "prod", Hosts: []state.Host{m1}, Swarm: &state.Swarm{ID: "swarm", Nodes: []state.SwarmNode{leader, test.listed}}}
+		if err := s.leftBehind("state", seen); (err != nil) != test.ends {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
 
-// scripted is a Runner with a session that the test sets.
-type scripted struct {
-	*Runner
-	script *sessiontest.Scripted
-}
-
-func newRunner(t *testing.T, cfg *schema.Config) scripted {
-	s := sessiontest.With(t, cfg)
-	r := New(s.Session, notify.New(s.Session))
-	r.session = s
-	return scripted{r, s}
+func newRunner(t *testing.T, cfg *schema.Config) *Runner {
+	return New(workflow.NewRunner(workspacetest.With(t, cfg)))
 }
 
 // A backup that a full bucket has left without data must not keep the schedule from making one.

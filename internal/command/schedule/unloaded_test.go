@@ -72,7 +72,7 @@ backup "state" {
 			if c.varFile != "" {
 				s.Inputs = []schema.Input{{File: c.varFile}}
 			}
-			if s.RunBackup(t.Context(), opts) == nil {
+			if _, err := s.RunBackup(t.Context(), opts); err == nil {
 				t.Fatal("the run has succeeded")
 			}
 			got := receiver.Take()

@@ -6,11 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
 
-func scheduledSession(t *testing.T, journal string, schedule schema.Schedule) scripted {
+func scheduledRunner(t *testing.T, journal string, schedule schema.Schedule) *Runner {
 	s := newRunner(t, &schema.Config{Repositories: []schema.Repository{{Name: "nas"}}, Backups: []schema.Backup{{Name: "state", Schedule: &schedule}}})
 	s.Journal = journal
 	return s
@@ -18,9 +17,9 @@ func scheduledSession(t *testing.T, journal string, schedule schema.Schedule) sc
 
 func TestRunsByHandAndNightlyRunsDoAllUpkeep(t *testing.T) {
 	for last, schedule := range map[string]schema.Schedule{"": {Every: time.Hour}, "last": {At: "03:10"}} {
-		s := scheduledSession(t, t.TempDir(), schedule)
-		s.limitUpkeep(BackupRunOptions{Name: "state", Last: last}, time.Now())()
-		if upkeep := s.script.Effects().Repositories["nas"].Upkeep; upkeep != "" {
+		s := scheduledRunner(t, t.TempDir(), schedule)
+		s.limitUpkeep(BackupRunOptions{Name: "state", Last: last}, time.Now())(false)
+		if upkeep := s.Effects().Repositories["nas"].Upkeep; upkeep != "" {
 			t.Errorf("%+v: %s", schedule, upkeep)
 		}
 	}
@@ -29,18 +28,18 @@ func TestRunsByHandAndNightlyRunsDoAllUpkeep(t *testing.T) {
 func TestUpkeepBeginsAnewEachDay(t *testing.T) {
 	journal := t.TempDir()
 	for run := range 49 {
-		s, began := scheduledSession(t, journal, schema.Schedule{Every: time.Hour}), time.Date(2026, 3, 1, run, 59, 59, 0, time.UTC).In(time.FixedZone("", 5*3600))
+		s, began := scheduledRunner(t, journal, schema.Schedule{Every: time.Hour}), time.Date(2026, 3, 1, run, 59, 59, 0, time.UTC).In(time.FixedZone("", 5*3600))
 		finish := s.limitUpkeep(BackupRunOptions{Name: "state", Last: "last"}, began)
 		if copies, _ := filepath.Glob(filepath.Join(journal, ".upkeep", "state", "*", "copies", "*")); len(copies) != min(run%24, 1) {
 			t.Fatalf("run %d begins with %q", run, copies)
 		}
-		if hasFailed := run == 5; !hasFailed {
-			file := filepath.Join(s.script.Effects().Repositories["nas"].Upkeep.Copies(), began.Format("15"))
+		hasFailed := run == 5
+		if !hasFailed {
+			file := filepath.Join(s.Effects().Repositories["nas"].Upkeep.Copies(), began.Format("15"))
 			if os.WriteFile(file, nil, 0o600) != nil || os.Chtimes(file, began, began) != nil {
 				t.Fatal("can't write", file)
 			}
-			s.script.Result.Made = []state.Backup{{Backup: "state", Kind: state.KindRegular}}
 		}
-		finish()
+		finish(!hasFailed)
 	}
 }

@@ -5,11 +5,12 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/output/ui"
 	"github.com/requeen/requeen/internal/report/status"
+	"github.com/requeen/requeen/internal/state"
 )
 
-// WriteOverview writes the overview of the last observation as a whole: a web server reads it at any time, as another user.
-func (s *Monitor) WriteOverview(file string, r *status.Report) error {
-	text := ui.Public(ui.Overview{Config: s.Config(), Repositories: s.Seen().Repositories, Report: r, Now: s.Now().Local()})
+// WriteOverview writes the overview of an observation as a whole: a web server reads it at any time, as another user.
+func (s *Monitor) WriteOverview(file string, r *status.Report, seen *state.State) error {
+	text := ui.Public(ui.Overview{Config: s.Config(), Repositories: seen.Repositories, Report: r, Now: s.Now().Local()})
 	if err := atomicfile.WriteMode(file, []byte(text), 0o644); err != nil {
 		return diag.Diagnostic{Severity: diag.Error, Summary: file + " can't be written", Detail: err.Error() + ".", Remedy: "name a file in a directory that exists, and that you may write to"}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/base/atomicfile"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/sensitive"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/observation"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/report/status"
@@ -44,9 +44,9 @@ func (s *Monitor) Status(ctx context.Context, opts StatusOptions) error {
 	if opts.IfLost {
 		return s.showLosses(ctx, opts.All)
 	}
-	last, sizes := status.Unsure, &operation.RepositorySizes{}
+	last, sizes := status.Unsure, &repositorySizes{}
 	for {
-		r, err := s.JudgeWith(ctx, opts.Thresholds, sizes)
+		r, known, err := s.judge(ctx, observation.Knowledge{}, opts.Thresholds, sizes)
 		switch {
 		case ctx.Err() != nil && opts.Watch:
 			return verdictStatus(last)
@@ -60,7 +60,7 @@ func (s *Monitor) Status(ctx context.Context, opts StatusOptions) error {
 			}
 		}
 		if opts.HTML != "" {
-			if err := s.WriteOverview(opts.HTML, r); err != nil {
+			if err := s.WriteOverview(opts.HTML, r, known.Latest); err != nil {
 				return err
 			}
 		}
@@ -79,7 +79,7 @@ func (s *Monitor) Status(ctx context.Context, opts StatusOptions) error {
 }
 
 func (s *Monitor) showLosses(ctx context.Context, isAll bool) error {
-	table, err := s.Losses(ctx)
+	table, err := s.forecastLosses(ctx)
 	if err != nil {
 		return err
 	}
@@ -128,13 +128,8 @@ func (s *Monitor) showStatus(r *status.Report, opts StatusOptions) error {
 	return nil
 }
 
-// WriteMetrics looks, and writes what was seen for node_exporter's textfile collector: the
-// series that series tells.
-func (s *Monitor) WriteMetrics(ctx context.Context, file string, series func(backup string) bool) error {
-	r, err := s.Judge(ctx, status.Defaults())
-	if err != nil {
-		return err
-	}
+// WriteMetrics writes a report for node_exporter's textfile collector. series selects the backup blocks.
+func WriteMetrics(file string, r *status.Report, series func(backup string) bool) error {
 	return metricsFile(file, view.MetricsOf(r, series))
 }
 

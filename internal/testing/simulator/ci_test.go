@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/cli"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/testing/simulator"
 	"github.com/requeen/requeen/internal/testing/simulator/simcluster"
 	"github.com/requeen/requeen/internal/world/forge"
@@ -77,7 +77,7 @@ func (p *pipeline) job(event forge.Event, pull *apitest.Pull, status int, text s
 	defer cancel()
 	p.cancel = cancel
 	process := p.cluster.NewProcess(p.fault, nil)
-	dependencies := operation.Dependencies{Now: time.Now, Connect: process.Connect, OpenStore: process.OpenStore,
+	dependencies := workspace.Dependencies{Now: time.Now, Connect: process.Connect, OpenStore: process.OpenStore,
 		Environ: func() []string { return env }}
 	var log lockedBuffer
 	got := cli.Run(ctx, dependencies, []string{"ci"}, strings.NewReader(""), &log, &log)

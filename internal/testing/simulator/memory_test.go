@@ -16,7 +16,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/requeen/requeen/internal/cli"
-	"github.com/requeen/requeen/internal/command/operation"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/testing/simulator"
 	"github.com/requeen/requeen/internal/testing/simulator/simcluster"
 	"github.com/requeen/requeen/internal/world/privatedir"
@@ -72,7 +72,7 @@ func (b inMemory) Requeen(call simulator.Invocation) simulator.Result {
 		_ = os.CopyFS(stateAtKill, os.DirFS(call.StateDir)) // a temporary file may vanish meanwhile
 		cancel()
 	})
-	dependencies := operation.Dependencies{Now: time.Now, Connect: process.Connect, OpenStore: process.OpenStore,
+	dependencies := workspace.Dependencies{Now: time.Now, Connect: process.Connect, OpenStore: process.OpenStore,
 		Environ: func() []string { return []string{"XDG_STATE_HOME=" + call.StateDir} }}
 	var stdout, stderr lockedBuffer
 	b.BeforeStop = call.BeforeStop

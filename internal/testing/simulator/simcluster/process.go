@@ -71,7 +71,7 @@ func (p *Process) countCall(name string) bool {
 	return true
 }
 
-// Connect implements operation.Dependencies.Connect.
+// Connect implements workspace.Dependencies.Connect.
 func (p *Process) Connect(targets []ssh.Target) (host.Machines, error) {
 	all := logins{}
 	for _, target := range targets {

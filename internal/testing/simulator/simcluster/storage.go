@@ -25,7 +25,7 @@ type object struct {
 	modified time.Time
 }
 
-// OpenStore implements operation.Dependencies.OpenStore, for URLs of any scheme.
+// OpenStore implements workspace.Dependencies.OpenStore, for URLs of any scheme.
 func (p *Process) OpenStore(o store.Options) store.Store {
 	return &bucket{process: p, root: o.URL.Host + o.URL.Path + "/"}
 }

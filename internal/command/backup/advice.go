@@ -1,0 +1,42 @@
+package backup
+
+import (
+	"context"
+
+	"github.com/requeen/requeen/internal/report/advice"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/observe"
+	"github.com/requeen/requeen/plan"
+)
+
+// restoreChecker returns a function that replaces the restore commands in a message which the planner would refuse.
+// inventory is an observation with the hosts' data, or nil. Without it, the hosts are contacted only to confirm a refusal,
+// since they show whether a node was renamed, or its data have moved.
+func (s *Commands) restoreChecker(ctx context.Context, inventory *state.State) func(message string) string {
+	newChecker := func(st *state.State) *advice.Checker {
+		return advice.ForLater(plan.Input{Config: s.Config(), State: st, Now: s.Now().UTC()})
+	}
+	var offline *advice.Checker
+	return func(message string) string {
+		if hasNoNodes := s.Config() == nil || len(s.Config().Nodes) == 0; hasNoNodes || s.AsOf != "" {
+			return message
+		}
+		if inventory != nil {
+			return newChecker(inventory).Text(message)
+		}
+		if offline == nil {
+			repositories := s.planner.Observer.ObserveRepositories(ctx)
+			offline = newChecker(&state.State{Cluster: s.Config().Cluster.Name, Repositories: repositories})
+		}
+		if offline.Text(message) == message {
+			return message
+		}
+		if s.Open() == nil {
+			inventory, _ = s.planner.Observer.Observe(ctx, observe.Options{Storage: true})
+		}
+		if inventory == nil { // without the hosts the refusal stands
+			return offline.Text(message)
+		}
+		return newChecker(inventory).Text(message)
+	}
+}

@@ -1,0 +1,168 @@
+// Package assessment judges how well the applications are protected after a run. It combines the command's latest
+// observation with the backups that were made since and the damage that was found, and contacts nothing.
+package assessment
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/command/operation/observation"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/report/advice"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/rules/verdict"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+// Assessor builds the Outcome of a command's runs.
+type Assessor struct {
+	// Damage collects the damaged data that the runs find in repositories.
+	Damage *DamageLog
+
+	ws       *workspace.Workspace
+	checkers checkerCache
+}
+
+// NewAssessor returns an Assessor that knows of no damage yet.
+func NewAssessor(ws *workspace.Workspace) *Assessor {
+	return &Assessor{Damage: &DamageLog{ws: ws}, ws: ws}
+}
+
+// NewBackups are the backups that a run has made.
+type NewBackups struct {
+	Made []state.Backup
+	// LeftOut lists the sources that each backup lacks, by its ID.
+	LeftOut map[string][]apply.LeftOut
+}
+
+// HasMade reports whether there is a new regular backup of a block.
+func (n NewBackups) HasMade(block string) bool {
+	return slices.ContainsFunc(n.Made, func(b state.Backup) bool { return b.Backup == block && b.Kind == state.KindRegular })
+}
+
+// Outcome is all that a verdict on the applications' protection is based on.
+type Outcome struct {
+	NewBackups
+	Config *schema.Config
+	At     time.Time
+	// Seen is the newest observation, or nil.
+	Seen *state.State
+	// Inventoried is the newest observation with the applications' data, or nil if none is up to date.
+	Inventoried *state.State
+	Damage      []repository.Finding
+
+	checkers   *checkerCache // may be nil
+	checkerKey checkerKey
+}
+
+// Outcome returns the input of a verdict. givenUp lists the data whose former copies the command gives up.
+func (a *Assessor) Outcome(known observation.Knowledge, givenUp []string, backups NewBackups) Outcome {
+	damage := a.Damage.Findings()
+	ids := lists.Map(backups.Made, func(b state.Backup) string { return b.ID })
+	return Outcome{
+		NewBackups:  backups,
+		Config:      a.ws.Config(),
+		At:          a.ws.Now(),
+		Seen:        known.Latest,
+		Inventoried: observation.WithGivenUp(known.Inventory(), givenUp),
+		Damage:      damage,
+		checkers:    &a.checkers,
+		checkerKey:  checkerKey{a.ws.Config(), known.Latest, known.Inventory(), fmt.Sprint(ids, givenUp, damage)},
+	}
+}
+
+// Verdict is a report on the applications' protection, with the cluster that it is about.
+type Verdict struct {
+	verdict.Report
+	Cluster *cluster.Cluster
+}
+
+// Verdict judges the newest observation, as if it already listed the new backups and the damage.
+func (o Outcome) Verdict() Verdict {
+	var st state.State
+	if seen := cmp.Or(o.Inventoried, o.Seen); seen != nil {
+		st = *seen
+	}
+	newChecker := advice.ForNow
+	if o.Inventoried == nil { // then only the backups say which applications there are
+		st.Swarm, newChecker = nil, advice.ForLater
+	}
+	st.Repositories = slices.Clone(st.Repositories)
+	unread := map[string]string{}
+	for _, b := range o.Made {
+		if block := o.Config.Backup(b.Backup); block != nil {
+			addBackup(&st, block.Places(), b)
+		}
+		for _, left := range o.LeftOut[b.ID] {
+			unread[left.Source] = left.Reason
+		}
+	}
+	addDamage(&st, o.Damage)
+	c, now := cluster.Join(o.Config, &st), o.At.UTC()
+	report := verdict.Judge(verdict.Input{Cluster: c, Needs: c.DueBackups.Needs(now, nil), Now: now, Unread: unread})
+	checker := o.checkers.getOrStore(o.checkerKey, newChecker(plan.Input{Config: o.Config, State: &st, Now: now}))
+	return Verdict{report.WithRemedies(checker.Text), c}
+}
+
+// addBackup lists a backup in the first of its block's repositories that could be read.
+func addBackup(st *state.State, repositories []string, b state.Backup) {
+	at := slices.IndexFunc(st.Repositories, func(r state.Repository) bool {
+		return slices.Contains(repositories, r.Name) && r.Looked == state.Present
+	})
+	if at < 0 {
+		others := lists.Filter(st.Repositories, func(r state.Repository) bool { return r.Name != repositories[0] })
+		st.Repositories = slices.Insert(others, 0, state.Repository{Name: repositories[0], Looked: state.Present})
+		at = 0
+	}
+	r := &st.Repositories[at]
+	r.Backups = append([]state.Backup{b}, lists.Filter(r.Backups, func(o state.Backup) bool { return o.ID != b.ID })...)
+}
+
+// SuspectError returns the error for a new backup that is suspect, and so does not count (safety rule 16). It returns
+// nil for any other backup.
+func SuspectError(b *state.Backup) error {
+	if len(b.Suspect) == 0 {
+		return nil
+	}
+	row, _ := diag.Lookup(diag.SuspectBackup)
+	return diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: "Backup " + b.ID + " was made, but is suspect",
+		Detail: strings.Join(b.Suspect, "; ") + ". It does not count as a recent backup.", Remedy: row.Remedy}
+}
+
+// checkerCache holds the advice.Checker of the last verdict, so that the next one does not plan the same restores again.
+type checkerCache struct {
+	mu   sync.Mutex
+	key  checkerKey
+	last *advice.Checker
+}
+
+// checkerKey identifies the input of a verdict.
+type checkerKey struct {
+	config            *schema.Config
+	seen, inventoried *state.State
+	// additions describes what the command has learned since those observations.
+	additions string
+}
+
+// getOrStore returns the cached checker for a key, and otherwise stores and returns fresh. The cache may be nil.
+func (c *checkerCache) getOrStore(key checkerKey, fresh *advice.Checker) *advice.Checker {
+	if c == nil {
+		return fresh
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.last == nil || c.key != key {
+		c.key, c.last = key, fresh
+	}
+	return c.last
+}

@@ -1,0 +1,99 @@
+package assessment
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// DamageLog collects and prints what runs find out about the storage of repositories. It is safe for concurrent use.
+type DamageLog struct {
+	ws *workspace.Workspace
+
+	mu       sync.Mutex
+	findings []repository.Finding
+}
+
+// Watch changes the options of repositories, so that they report damage to the log, and wait for a storage that is
+// unavailable until interrupted is closed.
+func (l *DamageLog) Watch(repositories map[string]repository.Options, interrupted <-chan struct{}) {
+	for name, options := range repositories {
+		options.OnDamage = l.add
+		options.Outage = &repository.Outage{Interrupt: interrupted, Report: func(news string) {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			l.ws.Noticef("The storage of repository %q %s.\n", name, diag.Hide(news))
+		}}
+		repositories[name] = options
+	}
+}
+
+// add records a finding, and warns once for each node and repository.
+func (l *DamageLog) add(f repository.Finding) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	isReported := slices.ContainsFunc(l.findings, func(o repository.Finding) bool {
+		return DamageSummary(o) == DamageSummary(f)
+	})
+	l.findings = append(l.findings, f)
+	if !isReported {
+		terminal.ScreenOf(l.ws.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: diag.SourcesDamaged,
+			Summary: DamageSummary(f), Detail: DamageDetail(f) + ".", Remedy: diag.Remedy(diag.SourcesDamaged)}})
+	}
+}
+
+// Findings returns a copy of the findings so far.
+func (l *DamageLog) Findings() []repository.Finding {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.findings)
+}
+
+// DamageSummary returns a line that names the node and the repository of a finding.
+func DamageSummary(f repository.Finding) string {
+	return fmt.Sprintf("Stored data of %s are damaged in repository %q", f.Node, f.Repository)
+}
+
+// DamageDetail returns the cause of a finding and what it has destroyed, without the last full stop.
+func DamageDetail(f repository.Finding) string {
+	var sources []string
+	for _, d := range f.Backups {
+		sources = lists.AppendNew(sources, d.Sources...)
+	}
+	slices.Sort(sources)
+	cost := "No backup has lost data"
+	if len(sources) > 0 {
+		cost = fmt.Sprintf("That affects %s in %s", words.Few(sources, 3), words.Count(len(f.Backups), "backup", "backups"))
+	} else if f.IsPartial {
+		cost = "No loss was found so far"
+	}
+	if f.Unrecorded != nil {
+		cost += ". The repository did not take the marks"
+	}
+	if f.IsPartial {
+		cost += ". Only a part of the data was read. To check all of a backup: requeen backup verify ID -read-all"
+	}
+	return words.Sentence(words.Capital(f.Cause)) + " " + cost
+}
+
+// addDamage marks the damaged backups in an observation that is older than the findings.
+func addDamage(st *state.State, findings []repository.Finding) {
+	for _, f := range findings {
+		r := st.Repository(f.Repository)
+		if r == nil {
+			continue
+		}
+		r.Backups = slices.Clone(r.Backups)
+		for i := range r.Backups {
+			r.Backups[i].AddDamage(f.Backups[r.Backups[i].ID])
+		}
+	}
+}

@@ -1,0 +1,126 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/operation/execution"
+	"github.com/requeen/requeen/internal/command/operation/healthcheck"
+	"github.com/requeen/requeen/internal/command/operation/interrupt"
+	"github.com/requeen/requeen/internal/command/operation/locking"
+	"github.com/requeen/requeen/internal/command/operation/recording"
+	"github.com/requeen/requeen/internal/command/operation/summary"
+	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// checkAndReport ends an apply, given its progress and the error of the last stage that ran. It sends the notifications,
+// checks the applications, and returns the summary and the error that decides the exit status.
+func (c *Commands) checkAndReport(
+	ctx context.Context, opts ApplyOptions, progress execution.Progress, err error,
+) (summary.Summary, error) {
+	c.runner.SendMessages(progress)
+	var checked healthcheck.Result
+	if needsCheck(progress, err) {
+		checked, progress = c.check(ctx, opts, progress, err)
+		err = applyError(progress, err, checked)
+	}
+	report := summary.OfApply(progress, checked.Findings, err)
+	if c.ws.JSON { // there the line of an error must stay the last one
+		report.Print(c.ws)
+		return summary.Summary{}, err
+	}
+	return report, err
+}
+
+// check judges the applications after progress.Plan has ended with runErr. It prints what the approvals have accepted, and
+// the findings that fail the apply.
+func (c *Commands) check(
+	ctx context.Context, opts ApplyOptions, progress execution.Progress, runErr error,
+) (healthcheck.Result, execution.Progress) {
+	p := progress.Plan
+	if runErr == nil {
+		progress = progress.WithTasks(execution.TasksIn(c.ws, followUpTasks(p)...)...)
+	}
+	if len(opts.Approve) > 0 && len(progress.NewBackups().Made) > 0 {
+		progress.Known = progress.Known.WithoutInventory() // a backup that accepts a loss also accepts the directory
+	}
+	splitData := progress.Approvals.DescribeSplitData(c.ws.Config(), progress.Known.MostComplete())
+
+	hasOpenGoals := len(p.OpenGoals()) > 0
+	options := healthcheck.Options{Request: opts.Request, HasFailed: runErr != nil, NeedsSwarm: !hasOpenGoals,
+		GivenUp: progress.Approvals.AcceptedData}
+	if hasBegun(progress, runErr) { // only then does the plan give anything up, or count as applied
+		options.GivenUp, options.RecordApplied = progress.GivenUp(), c.appliedChange(progress, runErr)
+	}
+	checked := c.runner.Checker.Check(ctx, progress, options)
+	progress.Known = checked.Known
+	if interrupt.Is(checked.Err) && runErr == nil {
+		return healthcheck.Result{Err: checked.Err}, progress
+	}
+
+	if checked.Err == nil {
+		c.printAccepted(opts.Approve, checked.AcceptedData, splitData)
+	}
+	hasOtherError := runErr != nil || hasOpenGoals
+	if hasOtherError && recording.IsRecordError(checked.Err) && !recording.IsRecordError(runErr) {
+		recording.Warn(c.ws, "The state record is not up to date", checked.Err)
+	}
+	summary.PrintFailing(c.ws, health.Failing(checked.Findings))
+	return checked, progress
+}
+
+// hasBegun reports whether progress.Plan, which has ended with runErr, may have changed the cluster.
+func hasBegun(progress execution.Progress, runErr error) bool {
+	refusal, isStale := errors.AsType[*apply.StaleError](runErr)
+	if progress.IsUnconfirmed() || locking.IsBlocked(runErr) || isStale && !refusal.Begun {
+		return false
+	}
+	return runErr == nil || progress.HasRunSteps()
+}
+
+// appliedChange returns the change that records progress.Plan as applied. It keeps the entry of a later apply that has made
+// the plan stale.
+func (c *Commands) appliedChange(progress execution.Progress, runErr error) func(*state.Applied) {
+	isStale := errors.As(runErr, new(*apply.StaleError))
+	return func(applied *state.Applied) {
+		if !isStale || !recording.IsSuperseded(progress.Plan, *applied) {
+			c.runner.Recorder(progress.Approvals).MarkApplied(applied, progress.Plan, runErr == nil)
+		}
+	}
+}
+
+// printAccepted confirms the approvals that the check has recorded. splitData is appended to the line on the data.
+func (c *Commands) printAccepted(codes, dataIDs []string, splitData string) {
+	if len(dataIDs) > 0 {
+		c.ws.Sayf("Accepted (%s): the home of %s is where %s services run.%s\n",
+			diag.DataLeftBehind, words.List(dataIDs), words.Plural(len(dataIDs), "its", "their"), splitData)
+	}
+	for _, code := range codes {
+		if id, isOfWorkload := strings.CutPrefix(code, diag.ServicesDown+":"); isOfWorkload {
+			c.ws.Sayf("Accepted (%s): %s no longer fails a run.\n", diag.ServicesDown, id)
+		}
+	}
+}
+
+// followUpTasks returns a task for each goal that a recovery or a restore leaves to the next apply.
+func followUpTasks(p *plan.Plan) (tasks []plan.Hazard) {
+	for _, u := range lists.Filter(p.Unmet, func(u plan.Unmet) bool { return u.IsFollowUp }) {
+		task := plan.Hazard{Code: u.Code, Node: u.Node, Text: "Not reached yet: " + u.Goal + ".", Remedy: "To continue"}
+		switch u.Code {
+		case diag.NotHealthy, diag.NodeDiffers, diag.SwarmDiffers: // these have only waited for the recovery
+			tasks = append(tasks, task.AsTask(document.TaskRequired, "requeen apply"))
+		default:
+			task.Remedy = u.Remedy
+			tasks = append(tasks, task.AsTask(document.TaskRequired))
+		}
+	}
+	return tasks
+}

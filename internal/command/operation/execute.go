@@ -1,0 +1,104 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/command/move"
+	"github.com/requeen/requeen/internal/command/operation/execution"
+	"github.com/requeen/requeen/internal/command/operation/interrupt"
+	"github.com/requeen/requeen/internal/command/operation/locking"
+	"github.com/requeen/requeen/internal/command/operation/observation"
+	"github.com/requeen/requeen/internal/command/operation/recording"
+	"github.com/requeen/requeen/plan"
+)
+
+// execute runs an approved plan, and tries again while another run holds a lock. The plan becomes the one by which the
+// command's result is judged.
+func (c *Commands) execute(
+	ctx context.Context, job execution.Job, progress execution.Progress, waiter *locking.Waiter,
+) (execution.Progress, error) {
+	p := job.Plan
+	if len(p.Steps) == 0 {
+		c.runner.Notifier.AfterPlan(p, c.ws.Now(), nil)
+		return c.executeWithoutSteps(ctx, p, progress), nil
+	}
+	progress.Plan = p
+	err := waiter.Retry(ctx, func() (err error) {
+		if p.Move.IsCutOver() {
+			progress, err = c.executeCutOver(ctx, job, progress)
+		} else {
+			progress, err = c.executeSteps(ctx, job, progress)
+		}
+		return err
+	})
+	if err == nil && !slices.ContainsFunc(p.OpenGoals(), func(u plan.Unmet) bool { return u.Fails }) {
+		progress = c.recordProtection(ctx, p, progress)
+	}
+	return progress, err
+}
+
+// executeSteps runs a plan with the backups around it, and tells the hooks of the due backups that it does not make. If the
+// plan prepares a move, it then copies the new backup to the target cluster.
+func (c *Commands) executeSteps(ctx context.Context, job execution.Job, progress execution.Progress) (execution.Progress, error) {
+	progress, err := c.runner.MakeSafetyBackups(ctx, progress, job)
+	if err != nil {
+		return progress, err
+	}
+	began := c.ws.Now()
+	progress, err = c.runner.Execute(ctx, progress, job)
+	c.runner.Notifier.AfterPlan(job.Plan, began, err)
+
+	// A source that the backup lacks does not keep the others from being copied.
+	hasPartialBackup := len(progress.NewBackups().Made) > 0 && !interrupt.Is(err)
+	if job.Plan.Move == nil || err != nil && !hasPartialBackup {
+		return progress, err
+	}
+	progress, copyErr := move.CopyAhead(ctx, c.runner, progress, job.Plan)
+	return progress, errors.Join(err, copyErr)
+}
+
+// executeCutOver runs the plan of a cut-over. That stops the applications before any step writes the state record, so an
+// unusable record is refused first.
+func (c *Commands) executeCutOver(
+	ctx context.Context, job execution.Job, progress execution.Progress,
+) (_ execution.Progress, err error) {
+	st := progress.Known.Latest
+	if st == nil {
+		if st, err = execution.ObserveRecord(ctx, c.ws); err != nil {
+			return progress, err
+		}
+	}
+	if st.Swarm != nil && st.Swarm.Record.IsUnusable() && !progress.Approvals.MayReplaceRecord() {
+		return progress, recording.UnusableError(cluster.UnusableRecord(st.Swarm.Record))
+	}
+	return move.RunCutOver(ctx, c.runner, progress, job)
+}
+
+// executeWithoutSteps takes up a plan that has nothing to run.
+func (c *Commands) executeWithoutSteps(ctx context.Context, p *plan.Plan, progress execution.Progress) execution.Progress {
+	progress.Plan = p
+	if len(p.OpenGoals()) > 0 {
+		return progress
+	}
+	progress = c.recordProtection(ctx, p, progress)
+	return progress.WithTasks(c.tasksWithoutSteps(ctx, p, progress.Known)...)
+}
+
+// tasksWithoutSteps returns the tasks of a plan that has nothing to run, including its differences from the backup.
+func (c *Commands) tasksWithoutSteps(ctx context.Context, p *plan.Plan, known observation.Knowledge) []plan.Hazard {
+	defer c.ws.ReadAsPlanned(p)()
+	var differences []plan.Hazard
+	if len(p.Comparisons) > 0 {
+		differences = c.runner.Executor.CompareWithBackups(ctx, known, p.Comparisons)
+	}
+	return lists.AppendNew(nil, execution.TasksIn(c.ws, append(differences, p.Hazards...)...)...)
+}
+
+func (c *Commands) recordProtection(ctx context.Context, p *plan.Plan, progress execution.Progress) execution.Progress {
+	progress.Known = c.runner.Recorder(progress.Approvals).RecordProtection(ctx, c.runner.Observer, progress.Known, p)
+	return progress
+}

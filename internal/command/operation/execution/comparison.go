@@ -1,0 +1,227 @@
+package execution
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/application/panels"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/operation/observation"
+	"github.com/requeen/requeen/internal/command/operation/planning"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/report/advice"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/rules/specdiff"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// CompareWithBackups returns a task for each part that differs from its backup, outside a run.
+func (e *Executor) CompareWithBackups(
+	ctx context.Context, known observation.Knowledge, list []document.Comparison,
+) []plan.Hazard {
+	a := e.begin(Prior{Basis: planning.Basis{Known: known}}, Job{})
+	tasks, _ := a.compare(ctx, a.newWorld(), list)
+	return tasks
+}
+
+// compare returns a task for each part that differs from its backup, and the pending checks for the services and
+// containers among them. A comparison that fails counts as a difference.
+func (a *activeRun) compare(
+	ctx context.Context, world *effects.World, list []document.Comparison,
+) (tasks []plan.Hazard, faults []state.Debt) {
+	for _, one := range list {
+		c := comparison{Comparison: one, ws: a.ws, world: world, excluded: slices.Concat(a.job.Request.Exclude, one.Excluded)}
+		if err := errors.Join(c.compareMounts(ctx), c.compareServices(ctx), c.compareContainers(ctx)); err != nil {
+			c.addTask("The result could not be compared with the backup: "+diag.Hide(err.Error()), "Compare it yourself",
+				"requeen backup diff "+c.Backup+" live")
+		}
+		tasks, faults = append(tasks, c.tasks...), append(faults, c.faults...)
+	}
+	if a.tracker.Latest != nil && a.ws.AsOf == "" { // replace the restore commands that the planner would refuse
+		checker := advice.ForLater(plan.Input{Config: a.ws.Config(), State: a.tracker.Latest, Now: a.ws.Now().UTC()})
+		tasks = lists.Map(tasks, checker.Hazard)
+	}
+	return tasks, faults
+}
+
+// comparison finds the parts that differ from one backup.
+type comparison struct {
+	document.Comparison
+	ws    *workspace.Workspace
+	world *effects.World
+	// excluded lists the parts that the plan leaves out, or the command that continues it.
+	excluded []string
+
+	tasks []plan.Hazard
+	// faults holds the tasks that concern a service or a container, as pending checks.
+	faults []state.Debt
+}
+
+func (c *comparison) isExcluded(part string) bool { return state.NamedBy(c.excluded, part) }
+
+func (c *comparison) addTask(cause, instruction string, commands ...string) {
+	task := plan.Hazard{Code: diag.NotAsItWas, Text: words.Sentence(cause), Remedy: instruction}
+	c.tasks = append(c.tasks, task.AsTask(document.TaskMissing, commands...))
+}
+
+// recordingFaults calls compare, and records the tasks that it adds as the fault of a service, or of a node's container.
+func (c *comparison) recordingFaults(name, node string, compare func()) {
+	before := len(c.tasks)
+	compare()
+	texts := lists.Map(c.tasks[before:], func(h plan.Hazard) string { return h.Text + " " + h.Remedy })
+	if len(texts) == 0 {
+		return
+	}
+	pending := state.Debt{Name: name, Node: node, Action: state.DebtRestored, MayBeUnhealthy: true}
+	fault := state.Fault{Kind: state.FaultDefinition, Sources: []string{pending.ID()}, Node: node,
+		Text: strings.Join(texts, "\n")}
+	c.faults = append(c.faults, pending.WithFaults(fault))
+}
+
+func (c *comparison) restoreCommand(part string) string {
+	return "requeen apply -restore=" + c.Backup + " -only=" + words.Argument(part)
+}
+
+func (c *comparison) compareServices(ctx context.Context) error {
+	if len(c.Services) == 0 {
+		return nil
+	}
+	noSecrets := func(_, _ []state.Spec) map[string]string { return nil } // the plan has compared their values
+	held, live, err := c.world.Contents.Compared(ctx, c.Repository, c.Backup, "", noSecrets)
+	for _, was := range held {
+		isWanted := was.Kind == "service" && slices.Contains(c.Services, was.Name)
+		if !isWanted || c.isExcluded(was.Part()) || panels.IsSelfManaged(was.Name) {
+			continue
+		}
+		now := lists.Find(live, func(s state.Spec) bool { return s.Kind == was.Kind && s.Name == was.Name })
+		c.recordingFaults(was.Name, "", func() { c.compareService(was, now) })
+	}
+	return err
+}
+
+func (c *comparison) compareService(held, live state.Spec) {
+	if live.Name == "" {
+		c.addTask("Service "+held.Name+" is gone", "Restore it", c.restoreCommand(held.Part()))
+	} else if paths := specdiff.Unrestored(held, live); len(paths) > 0 {
+		c.addTask("Service "+held.Name+" differs from the backup in "+words.Few(paths, 8), "Restore it",
+			c.restoreCommand(held.Part()))
+	}
+}
+
+func (c *comparison) compareContainers(ctx context.Context) error {
+	wanted := lists.Filter(c.Containers, func(o document.ComparedContainer) bool { return !c.isExcluded(o.Source) })
+	for _, onNode := range words.Alike(wanted, func(o document.ComparedContainer) string { return o.Node }) {
+		node := onNode[0].Node
+		ids := lists.Map(onNode, func(o document.ComparedContainer) string { return o.Source })
+		held, live, err := c.world.Contents.ComparedContainers(ctx, c.Repository, c.Backup, node, ids)
+		if err != nil {
+			return err
+		}
+		for i, container := range onNode {
+			c.recordingFaults(held[i].Name, node, func() { c.compareContainer(container, held[i], live[i]) })
+		}
+		detached, err := c.world.Contents.DetachedNeighbours(ctx, c.Repository, c.Backup, node, ids)
+		if err != nil {
+			return err
+		}
+		for _, attachment := range detached {
+			c.reportDetached(attachment)
+		}
+	}
+	return nil
+}
+
+func (c *comparison) compareContainer(container document.ComparedContainer, held, live state.Spec) {
+	if live.Name == "" {
+		c.addTask("Container "+held.Name+" is gone", "Restore it", c.restoreCommand(container.Source))
+		return
+	}
+	var settings, updateFlags []string
+	for _, field := range specdiff.Unrestored(held, live) {
+		network, isNetwork := strings.CutPrefix(field, engine.NetworkField)
+		_, isInLive := live.Fields[field]
+		switch {
+		case strings.HasPrefix(field, engine.UpdateField): // a restore keeps a container that was changed in place
+			updateFlags = append(updateFlags, held.Fields[field].Value)
+		case !isNetwork:
+			settings = append(settings, field)
+		case !isInLive:
+			aliases := strings.Fields(held.Fields[field].Value)[1:]
+			c.reportDetached(state.Attachment{Name: held.Name, Node: container.Node, Network: network, Aliases: aliases})
+		}
+	}
+	if len(settings) > 0 {
+		c.addTask("Container "+held.Name+" differs from the backup in "+words.Few(settings, 8), "Restore it",
+			c.restoreCommand(container.Source))
+	}
+	if len(updateFlags) > 0 {
+		c.addTask("Container "+held.Name+" has another restart policy or other limits than in the backup",
+			"Unless you want those, on "+container.Node, "docker update "+strings.Join(updateFlags, " ")+" "+held.Name)
+	}
+}
+
+// reportDetached adds the task of connecting a container to a network again, unless either is excluded.
+func (c *comparison) reportDetached(a state.Attachment) {
+	if !slices.ContainsFunc([]string{a.Part(), "application." + a.Application, "network." + a.Network}, c.isExcluded) {
+		c.addTask("Container "+a.Name+" is not on the network "+a.Network, "Connect it on "+a.Node,
+			document.Connection{Attachment: a}.Command())
+	}
+}
+
+func (c *comparison) compareMounts(ctx context.Context) (err error) {
+	wanted := lists.Filter(c.Mounts, func(m document.KeptMount) bool { return !c.isExcluded(m.Source) })
+	for _, onNode := range words.Alike(wanted, func(m document.KeptMount) string { return m.Node }) {
+		h, isConnected := c.ws.Host(onNode[0].Node)
+		if !isConnected {
+			continue
+		}
+		found := h.Paths(ctx, lists.Set(lists.Map(onNode, func(m document.KeptMount) string { return m.Path }))).Paths
+		for _, m := range onNode {
+			pathKind := lists.Find(found, func(p state.LocalPath) bool { return p.Path == m.Path }).Kind
+			err = errors.Join(err, c.compareMount(ctx, m, pathKind))
+		}
+	}
+	return err
+}
+
+// compareMount adds a task for a mount that the restore has kept, if it does not continue the backup's data. pathKind is
+// what the host has at the mount's path.
+func (c *comparison) compareMount(ctx context.Context, m document.KeptMount, pathKind string) error {
+	addTask := func(cause, part string) {
+		c.addTask(cause, "Unless you want the current state, restore it", c.restoreCommand(part))
+		if m.Optional {
+			c.tasks[len(c.tasks)-1].Task.Kind = document.TaskOptional
+		}
+	}
+	switch isVacant := pathKind == state.PathMissing || pathKind == state.PathEmpty; {
+	case pathKind == "":
+		return fmt.Errorf("%s did not answer for %s", m.Node, m.Path)
+	case isVacant && m.Inner != "":
+		choice := archive.NewChoice([]string{m.Inner})
+		err := planning.CountFiles(ctx, c.ws, workspace.BackupRef{Repository: c.Repository, ID: c.Backup}, m.Source, choice)
+		if choice.Files > 0 {
+			addTask(m.Path+" on "+m.Node+" is missing or an empty directory, unlike in the backup",
+				state.DataDirectory+"."+m.Path)
+		} else if !errors.As(err, new(*archive.MissingError)) {
+			return err
+		}
+	case isVacant:
+		addTask(m.Source+" is empty, unlike in the backup", m.Source)
+	case m.Volume != "":
+		created, err := c.world.Contents.VolumeCreated(ctx, m.Node, m.Volume)
+		if created.After(m.ReadAt) {
+			addTask(m.Source+" was created again after the backup, so it has other data", m.Source)
+		}
+		return err
+	}
+	return nil
+}

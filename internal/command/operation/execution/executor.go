@@ -1,0 +1,155 @@
+// Package execution implements the execute stage for a single plan. An Executor connects package apply to the real hosts
+// and repositories, prints the run, and returns all that has happened as a Run. Package workflow composes such runs.
+package execution
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/command/operation/assessment"
+	"github.com/requeen/requeen/internal/command/operation/observation"
+	"github.com/requeen/requeen/internal/command/operation/planning"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/host"
+	"github.com/requeen/requeen/plan"
+)
+
+// Executor runs plans in one workspace. It keeps nothing from one run to the next.
+type Executor struct {
+	ws       *workspace.Workspace
+	planner  *planning.Planner // confirms saved plans, and provides the observer and the interrupt handler
+	assessor *assessment.Assessor
+}
+
+// NewExecutor returns an Executor for the workspace of a planner.
+func NewExecutor(planner *planning.Planner, assessor *assessment.Assessor) *Executor {
+	return &Executor{ws: planner.Workspace, planner: planner, assessor: assessor}
+}
+
+// Prepare precedes Execute. It updates what an older plan says about its sources, and marks the repositories that have lost
+// backups before the job writes to them. It returns the updated Knowledge.
+func (e *Executor) Prepare(ctx context.Context, prior Prior, job Job) observation.Knowledge {
+	a := e.begin(prior, job)
+	if job.Origin != JustPlanned {
+		a.refreshSources(ctx)
+	}
+	if slices.ContainsFunc(job.Plan.Steps, plan.Step.Writes) {
+		e.planner.Observer.Census.MarkNewLosses(ctx)
+	}
+	return a.tracker.Knowledge
+}
+
+// Execute runs the steps of a job, and starts none after interrupted is closed. It then prints the verdict on the job's
+// backups, and compares what it has restored with the backup.
+func (e *Executor) Execute(ctx context.Context, prior Prior, job Job, interrupted <-chan struct{}) Run {
+	a, p := e.begin(prior, job), job.Plan
+	began := e.ws.Now()
+	request := a.newRequest(interrupted)
+	request.Unprotected = func(result apply.Result) []string { return a.describeBackupGaps(ctx, result) }
+	request.RecordRestored = a.recordRestored
+	confirmation := a.addConfirmation(&request)
+	if changesMoreThanBackups := planning.CheckOnlyBacksUp(p) != nil; changesMoreThanBackups {
+		a.tracker.DiscardInventory()
+	}
+	world := a.newWorld()
+	result, err := apply.Start(WithProbesFor(ctx, p), a.newPorts(world), request)
+
+	run := Run{Result: result, Purpose: ForPlan, Began: began, Err: err, Plan: p}
+	run.IsUnconfirmed = confirmation.isPending && err != nil && !result.Resumed
+	if len(result.Backups) > 0 {
+		a.saveCensus(ctx)
+	}
+	if !errors.Is(err, apply.ErrInterrupted) {
+		run.AtRisk, run.HasVerdict = a.printVerdict(ctx, result)
+	}
+	run.Tasks = a.findTasks(ctx, world, run)
+	return a.complete(run)
+}
+
+// findTasks returns what a run leaves to the user.
+func (a *activeRun) findTasks(ctx context.Context, world *effects.World, run Run) []plan.Hazard {
+	var hazards []plan.Hazard
+	if run.HasRestored() && !run.LacksData { // otherwise the error names the parts, and how to continue
+		differences, faults := a.compare(ctx, world, run.Plan.Comparisons)
+		hazards = differences
+		a.unrecorded = append(a.unrecorded, state.Owed{Debts: faults})
+	}
+	if run.HasRestored() || run.IsRolledBack || run.LacksData { // the plan that continues the run lacks these tasks
+		hazards = append(hazards, run.Plan.Hazards...)
+	}
+	return TasksIn(a.ws, append(hazards, a.findExcludedAsides(ctx, world)...)...)
+}
+
+// ExecuteSafetyBackup runs a plan of backups without a verdict, for applications that are known to be broken.
+func (e *Executor) ExecuteSafetyBackup(ctx context.Context, prior Prior, encoded planning.Encoded) Run {
+	a := e.begin(prior, Job{Encoded: encoded})
+	interrupted, stop := e.planner.Interrupts.Watch(encoded.Plan)
+	defer stop()
+	result, err := apply.Start(ctx, a.newPorts(a.newWorld()), a.newRequest(interrupted))
+	return a.complete(Run{Result: result, Purpose: ForSupport, Err: err})
+}
+
+// MoveStage is a plan that the approval of a move covers.
+type MoveStage struct {
+	planning.Encoded
+	// Interrupted is the move's own channel for an interrupt.
+	Interrupted <-chan struct{}
+	// StopApplications stops the applications during the last backup, given the run's newest observation. It is nil for
+	// other stages.
+	StopApplications func(ctx context.Context, seen *state.State) error
+}
+
+// ExecuteMoveStage starts or continues one stage of a move.
+func (e *Executor) ExecuteMoveStage(ctx context.Context, prior Prior, stage MoveStage) Run {
+	a := e.begin(prior, Job{Encoded: stage.Encoded, Options: Options{Approval: apply.Approval{Typed: true}}})
+	request := a.newRequest(stage.Interrupted)
+	if stage.StopApplications != nil {
+		request.StopForMove = func(ctx context.Context) error { return stage.StopApplications(ctx, a.tracker.Latest) }
+	}
+	result, err := apply.Start(ctx, a.newPorts(a.newWorld()), request)
+	return a.complete(Run{Result: result, Purpose: ForMove, Err: err})
+}
+
+// ExecuteInSandbox runs a plan in the workspace of a drill. It takes no locks, and records nothing in the swarm.
+func (e *Executor) ExecuteInSandbox(
+	ctx context.Context, p *plan.Plan, journalRoot string, sink apply.Sink, drill ports.Drill,
+) error {
+	encoded, err := planning.Encode(p)
+	if err != nil {
+		return err
+	}
+	approved := apply.Approval{Digest: encoded.Digest, Typed: true}
+	a := e.begin(Prior{}, Job{Encoded: encoded, Options: Options{Approval: approved}})
+	request := a.newRequest(nil)
+	request.JournalRoot, request.NoLock = journalRoot, true
+	request.Drill, request.RecordOwed = drill, nil
+	all := a.newPorts(a.newWorld())
+	all.Locker, all.Sink = nil, sink
+	_, err = apply.Start(ctx, all, request)
+	return err
+}
+
+// CheckStillRunning checks again that the services which a run has waited for are up. known is the latest Knowledge.
+func (e *Executor) CheckStillRunning(ctx context.Context, known observation.Knowledge, run Run) Run {
+	a := run.active // the check belongs to package apply, and uses the ports of the run
+	a.tracker.Knowledge, a.unrecorded, a.hostnames = known, nil, &HostnameTasks{}
+	err := run.CheckStillRunning(ctx)
+	return a.complete(Run{Purpose: ForSupport, Err: err})
+}
+
+// WithProbesFor returns a context that lets a plan reuse the hosts' recent probes, if its steps change no host.
+func WithProbesFor(ctx context.Context, p *plan.Plan) context.Context {
+	changesHost := func(s plan.Step) bool {
+		onlyReads := s.Kind == plan.ArchiveData || s.Kind == plan.Verify || s.Live
+		return !onlyReads && !s.OnRepository()
+	}
+	if slices.ContainsFunc(p.Steps, changesHost) {
+		return ctx
+	}
+	return host.WithWorkerProbes(ctx)
+}

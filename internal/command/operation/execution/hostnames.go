@@ -1,0 +1,55 @@
+package execution
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/world/engine"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// HostnameTasks collects the tasks for the hostnames that restored data depend on. It is safe for concurrent use.
+type HostnameTasks struct {
+	mu    sync.Mutex
+	tasks []plan.Hazard
+}
+
+// Add adds the task for one hostname. It implements reach.Options.OnHostname.
+func (h *HostnameTasks) Add(kept engine.KeptHostname) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.tasks = append(h.tasks, HostnameTask(kept))
+}
+
+// Tasks returns the tasks so far.
+func (h *HostnameTasks) Tasks() []plan.Hazard {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Clone(h.tasks)
+}
+
+// HostnameTask returns the task of making a restored hostname permanent. If the hostname could not be set, the task is of
+// the kind that fails the command.
+func HostnameTask(kept engine.KeptHostname) plan.Hazard {
+	switch {
+	case kept.Fixed != "":
+		return plan.Hazard{Code: diag.NotAsItWas,
+			Text: fmt.Sprintf("%s has the hostname %s, and does not find its data, which lie under %s.",
+				kept.Name, kept.Fixed, kept.Hostname),
+			Remedy: fmt.Sprintf("Write hostname: '%s' into its stack or Compose file, or its panel, and deploy it.",
+				kept.Hostname),
+		}.AsTask(document.TaskMissing)
+	case kept.Hostname == "":
+		return plan.Hazard{Code: diag.NotAsItWas,
+			Text:   "The tasks of " + kept.Name + " don't find their data, which lie under their former hostnames.",
+			Remedy: "Deploy one service for each folder NAME@HOSTNAME in those data, with that hostname.",
+		}.AsTask(document.TaskMissing)
+	}
+	return plan.Hazard{Code: diag.ServiceAdapted,
+		Text:   kept.Name + " has its former hostname, under which its data lie. Its next deployment would start empty.",
+		Remedy: fmt.Sprintf("Write hostname: '%s' into its stack or Compose file, or its panel.", kept.Hostname),
+	}.AsTask(document.TaskRequired)
+}

@@ -1,0 +1,67 @@
+package execution
+
+import (
+	"context"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/command/operation/planning"
+	"github.com/requeen/requeen/plan"
+)
+
+// Close closes the journal of an interrupted run that can't be finished. It restarts a manager that the run has stopped,
+// and removes the run's temporary files.
+func (e *Executor) Close(ctx context.Context, prior Prior, job Job) Run {
+	defer e.ws.ReadAsPlanned(job.Plan)()
+	a := e.begin(prior, job)
+	interrupted, stop := e.planner.Interrupts.Watch(job.Plan)
+	defer stop()
+	err := apply.Abandon(ctx, a.newPorts(a.newWorld()), a.newRequest(interrupted))
+	return a.complete(Run{Purpose: ForSupport, Err: err})
+}
+
+// GiveUp undoes an interrupted run that has replaced nothing, and closes its journal. For a run that has gone further,
+// the result's Err is an *apply.NotGivenUpError.
+func (e *Executor) GiveUp(ctx context.Context, prior Prior, job Job) Run {
+	defer e.ws.ReadAsPlanned(job.Plan)()
+	a := e.begin(prior, job)
+	if err := a.checkRecoveryIsReversible(ctx); err != nil {
+		return a.complete(Run{Purpose: ForSupport, Err: err})
+	}
+	interrupted, stop := e.planner.Interrupts.Watch(job.Plan)
+	defer stop()
+	err := apply.GiveUp(ctx, a.newPorts(a.newWorld()), a.newRequest(interrupted))
+	return a.complete(Run{Purpose: ForSupport, Err: err})
+}
+
+// checkRecoveryIsReversible returns an error if the hosts show that the job's recovery has gone too far to be undone.
+func (a *activeRun) checkRecoveryIsReversible(ctx context.Context) error {
+	recovery := a.job.Plan.Recovery
+	if recovery == nil {
+		return nil
+	}
+	st, err := a.tracker.Observe(ctx)
+	if err != nil {
+		return err
+	}
+	for _, left := range cluster.LeftRecoveries(a.ws.Config(), st) {
+		if left.ID == recovery.ID && left.Stuck != "" {
+			return &apply.NotGivenUpError{Reason: left.Stuck}
+		}
+	}
+	return nil
+}
+
+// GiveUpOnHosts undoes a recovery for which this machine has no journal. The caller must hold the locks.
+func (e *Executor) GiveUpOnHosts(ctx context.Context, prior Prior, left apply.LeftOnHosts) Run {
+	a := e.begin(prior, Job{Encoded: planning.Encoded{Plan: &plan.Plan{}}})
+	err := left.GiveUp(ctx, a.newPorts(a.newWorld()))
+	return a.complete(Run{Purpose: ForSupport, Err: err})
+}
+
+// FindChanges returns the changes in the cluster that make the plan of an interrupted run stale. It runs no step.
+func (e *Executor) FindChanges(ctx context.Context, prior Prior, job Job) ([]plan.Change, Run) {
+	a := e.begin(prior, job)
+	changes, err := apply.Outdated(ctx, a.newPorts(a.newWorld()), a.newRequest(nil))
+	return changes, a.complete(Run{Purpose: ForSupport, Err: err})
+}

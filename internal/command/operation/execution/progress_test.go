@@ -1,0 +1,32 @@
+package execution
+
+import (
+	"testing"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/state"
+)
+
+func TestProgressIsAValue(t *testing.T) {
+	base := Progress{}.With(Run{}).With(Run{}).With(Run{})
+	made := base.With(Run{Result: apply.Result{Backups: []state.Backup{{ID: "a"}}}})
+	base.With(Run{})
+	if made.WithoutBackups(); len(made.NewBackups().Made) != 1 || len(base.Runs) != 3 {
+		t.Errorf("another copy has changed the runs: %+v", made.Runs)
+	}
+}
+
+// The backups of a move's stages, and those before a rollback, must not be reported as the command's own.
+func TestOnlyTheRunsOfPlansMakeTheCommandsBackups(t *testing.T) {
+	run := func(purpose Purpose, id string) Run {
+		return Run{Purpose: purpose, Result: apply.Result{Backups: []state.Backup{{ID: id}}}}
+	}
+	progress := Progress{}.With(run(ForSupport, "undo"))
+	if progress.HasRunSteps() || len(progress.NewBackups().Made) > 0 {
+		t.Error("the backup before a rollback counts as a run")
+	}
+	progress = progress.With(run(ForPlan, "own")).With(Run{Purpose: ForSchedules}).WithMoveRun(run(ForPlan, "moved"))
+	if made := progress.NewBackups().Made; len(made) != 1 || made[0].ID != "own" {
+		t.Errorf("the command's backups are %+v", made)
+	}
+}

@@ -1,0 +1,61 @@
+package execution
+
+import (
+	"context"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// recordRestored records the sources that some steps have restored. It implements apply.Request.RecordRestored. The
+// recovery of a lost host repeats those restores that were complete.
+func (a *activeRun) recordRestored(ctx context.Context, seen *state.State, steps []plan.Step) {
+	done := *a.job.Plan
+	done.Steps = steps
+	parts := document.RevertedBy(&done, cluster.Join(a.ws.Config(), seen), a.ws.Now())
+	for i, part := range parts {
+		parts[i].IsComplete = slices.ContainsFunc(steps, func(step plan.Step) bool {
+			d := step.DataRestore
+			replacesAllFiles := d.Inside == nil && (d.Replace || d.Gone)
+			return d.Kind+"."+d.Name == part.ID && replacesAllFiles
+		})
+	}
+	if len(parts) > 0 {
+		_ = a.recordPending(ctx, seen, state.Owed{Reverted: parts}) // the check stage tries again
+	}
+}
+
+// RecordReverted records in the swarm which of a run's restores a recovery would undo, until a backup follows them. It
+// judges by the backups in run.Known, since a schedule may have added one after planning. It returns the amended run.
+func (e *Executor) RecordReverted(ctx context.Context, run Run) Run {
+	p, a := run.Plan, run.active
+	restores := p.Rollback != nil || slices.ContainsFunc(p.Steps, plan.Step.RestoresData)
+	if !restores || run.Known.Swarm() == nil {
+		return run
+	}
+	isNotBackedUp := func(part state.RevertedPart) bool {
+		return !slices.ContainsFunc(run.Backups, func(b state.Backup) bool {
+			return b.Holds(part.ID) && b.TakenAt.After(p.PlannedAt)
+		})
+	}
+	parts := lists.Filter(document.RevertedBy(p, cluster.Join(e.ws.Config(), run.Known.Latest), e.ws.Now()), isNotBackedUp)
+	run.Reverted = lists.Map(parts, func(part state.RevertedPart) string { return part.ID })
+	if !run.LacksData {
+		run.UpToDate = p.CompletelyRestored()
+	}
+	if len(parts) == 0 {
+		return run
+	}
+	_ = a.recordPending(ctx, run.Known.Latest, state.Owed{Reverted: parts}) // the check stage tries again
+	run.Unrecorded = a.unrecorded
+	isUnforeseen := func(part state.RevertedPart) bool { return part.OutdatedAt.After(p.PlannedAt) }
+	if len(p.FollowingBackups()) == 0 && slices.ContainsFunc(parts, isUnforeseen) {
+		run.Tasks = append(run.Tasks,
+			BackupTask("There is a newer backup than the plan has seen, so a recovery would undo this restore."))
+	}
+	return run
+}

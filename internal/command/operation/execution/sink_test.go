@@ -1,0 +1,30 @@
+package execution
+
+import (
+	"bytes"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/command/operation/planning"
+	"github.com/requeen/requeen/internal/testing/workspacetest"
+	"github.com/requeen/requeen/plan"
+)
+
+// TestNoKeyInLines: pipelines keep the lines of plan -json and apply -json, and a released configuration may hold
+// a key in a command or a label.
+func TestNoKeyInLines(t *testing.T) {
+	const key = "SWMTKN-1-3pu6hszjas19xyp7ghgosyx9k8atbfcr8p2is99znpy26u2lkl"
+	var out bytes.Buffer
+	s := workspacetest.New(t, &out, io.Discard)
+	s.JSON = true
+	p := &plan.Plan{Steps: []plan.Step{{ID: 1, Command: "check " + key, Change: &plan.NodeChange{Labels: map[string]string{"join": key}}}}}
+	if err := planning.NewPlanner(s).Print(planning.Encoded{Plan: p, Digest: "sha256:00"}, nil); err != nil {
+		t.Fatal(err)
+	}
+	NewSink(s, p).Event(apply.Event{Type: apply.Note, Text: "the command said " + key})
+	if text := out.String(); strings.Contains(text, "SWMTKN") || strings.Count(text, "(sensitive)") != 3 {
+		t.Error(text)
+	}
+}

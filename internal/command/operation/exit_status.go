@@ -1,0 +1,144 @@
+package operation
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/command/operation/execution"
+	"github.com/requeen/requeen/internal/command/operation/healthcheck"
+	"github.com/requeen/requeen/internal/command/operation/interrupt"
+	"github.com/requeen/requeen/internal/command/operation/summary"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/rules/outcome"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// This file decides how plan and apply end. An apply gets its exit status in three steps:
+//
+//  1. needsCheck decides whether the applications are checked. If not, the error of the last stage stands.
+//  2. applyError turns the results of the run and of the check into one error, or nil.
+//  3. ExitStatus maps that error to a number.
+
+// ExitStatus returns the exit status for the error of any command.
+func ExitStatus(err error) int {
+	var explicit terminal.ExitStatus
+	switch {
+	case err == nil:
+		return diag.ExitOK
+	case errors.As(err, &explicit):
+		return int(explicit)
+	case errors.Is(err, apply.ErrInterrupted):
+		return diag.ExitInterrupted
+	}
+	return diag.ExitError
+}
+
+// needsCheck reports whether an apply checks the applications after a stage has ended with err. It does so even after a
+// failure, but not if it has taken up no plan, was interrupted, or lacks an approval.
+func needsCheck(progress execution.Progress, err error) bool {
+	return progress.Plan != nil && !interrupt.Is(err) && !errors.As(err, new(*apply.NotApprovedError))
+}
+
+// applyError returns the error that an apply ends with, or nil for success. runErr is the error of its last stage, which
+// includes the sources that its backups lack. outcome.Decide ranks the causes, for a plan's forecast as well.
+func applyError(progress execution.Progress, runErr error, checked healthcheck.Result) error {
+	if runErr == nil && interrupt.Is(checked.Err) {
+		return &apply.InterruptedError{Done: "all steps are done, but the applications were not checked",
+			Next: "to check them: requeen apply"}
+	}
+	facts := outcome.Facts{
+		HasFailedRun: runErr != nil,
+		Unmet:        progress.Plan.Unmet,
+		IsUnverified: checked.Err != nil,
+		Unrestored:   lists.Map(missingParts(progress.Tasks), func(h plan.Hazard) string { return h.Text }),
+		Workloads: lists.Map(checked.Findings, func(f health.Finding) outcome.Workload {
+			return outcome.Workload{Name: f.Subject(), Blame: f.Blame()}
+		}),
+	}
+	switch outcome.Decide(facts).Main() {
+	case outcome.None:
+		return nil
+	case outcome.OpenGoal:
+		return openGoalsError(progress.Plan)
+	case outcome.Unverified:
+		return checked.Err
+	case outcome.UnrestoredPart:
+		return diag.Diagnostic{Severity: diag.Error, Code: diag.NotAsItWas, Summary: "Not everything is as in the backup",
+			Remedy: "see the list at the end of the output"}
+	case outcome.FailingWorkload:
+		return failingWorkloadsError(health.Failing(checked.Findings))
+	}
+	return runErr
+}
+
+// missingParts returns the tasks for the parts that differ from their backup.
+func missingParts(tasks []plan.Hazard) []plan.Hazard {
+	return document.Tasks(tasks, document.TaskMissing)
+}
+
+// StepsDoneBut begins the error for a goal that a plan with steps does not reach.
+const StepsDoneBut = "The steps are done, but this goal is not reached: "
+
+// openGoalsError returns the error for the goals that an applied plan does not reach.
+func openGoalsError(p *plan.Plan) error {
+	if len(p.Steps) == 0 { // the printed plan has just named the goals
+		return terminal.ExitStatus(diag.ExitError)
+	}
+	var all diag.Diagnostics
+	for _, u := range p.OpenGoals() {
+		if u.HCL != "" {
+			u.Remedy = "To see the node blocks that take the data along: requeen plan"
+		}
+		if waitedForSwarm := p.Recovery != nil && u.Code == diag.NotHealthy; waitedForSwarm {
+			u.Reason, u.Remedy = "It has waited for the recovery.", "To reach it now: requeen apply"
+		}
+		all = append(all, diag.Diagnostic{Severity: diag.Error, Code: u.Code, Summary: StepsDoneBut + u.Goal,
+			Detail: u.Reason, Remedy: u.Remedy})
+	}
+	return all
+}
+
+// failingWorkloadsError returns the error for the findings that fail an apply.
+func failingWorkloadsError(failing []health.Finding) error {
+	d := diag.Diagnostic{Severity: diag.Error, Code: document.TroubleOf(health.Worst(failing)[0]).Code,
+		Summary: fmt.Sprintf("%s %s not as planned", healthcheck.Subjects(failing), words.Plural(len(failing), "is", "are")),
+		Remedy:  "follow the lines above, and then: requeen apply"}
+	if !slices.ContainsFunc(failing, func(f health.Finding) bool { return f.Blame() != health.Data }) {
+		d.Summary = summary.DescribeMisplaced(failing)
+	}
+	return d
+}
+
+// planError returns the exit status of a command that only shows a plan. isDetailed is set for -detailed-exitcode.
+func planError(p *plan.Plan, isDetailed bool) error {
+	hasSteps := len(p.Steps) > 0
+	switch {
+	case slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return isRefusal(p, u) }):
+		return terminal.ExitStatus(diag.ExitError)
+	case hasSteps && isDetailed:
+		return terminal.ExitStatus(diag.ExitChanges)
+	case !hasSteps && (len(p.Unmet) > 0 || p.WillFail()):
+		return terminal.ExitStatus(diag.ExitError)
+	}
+	return nil
+}
+
+// isRefusal reports whether an unmet goal fails even a plan that has steps: a declared change is left out, or apply could
+// not lock the repository of a schedule. A service that is already unwell is no refusal.
+func isRefusal(p *plan.Plan, u plan.Unmet) bool {
+	installsScheduleThere := func(s plan.Step) bool {
+		return s.Kind == plan.PutSchedule && u.Because == cluster.Cause{Of: cluster.StorageProblem, Name: s.Repository}
+	}
+	if u.Code == diag.RepositoryUnusable && slices.ContainsFunc(p.Steps, installsScheduleThere) {
+		return true
+	}
+	return u.Fails && u.Code != diag.ServiceWaits && u.Code != diag.DataLeftBehind
+}

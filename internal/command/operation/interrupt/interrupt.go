@@ -1,0 +1,167 @@
+// Package interrupt decides what Ctrl-C and SIGTERM do to a command that runs a plan.
+//
+// While steps run, Handler.Watch catches the signals:
+//
+//  1. The first signal closes a channel that package apply watches. It finishes the current step, restarts a manager
+//     that it has stopped, leaves the journal open, and returns apply.ErrInterrupted. The next apply finishes that run.
+//  2. If the signal arrives during the last step, the run ends normally. Handler.Err then returns apply.ErrInterrupted
+//     to every later stage, so that no further plan is made, and no lock is waited for.
+//  3. A second signal ends the process at once, with a message about what may stay down.
+//
+// A cut-over calls Catch instead, once for all its runs, and returns to the source cluster after the first signal.
+//
+// While a command observes, plans, waits for a lock or checks the applications, it changes nothing that has to be
+// finished. There a signal simply cancels the context (terminal.Interruptible), and the stage returns context.Canceled.
+//
+// Is recognises both errors. After either, apply skips its check of the applications, and operation.ExitStatus turns the
+// error into the exit status.
+package interrupt
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/signal"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/repository/wait"
+	"github.com/requeen/requeen/plan"
+)
+
+// Is reports whether an error was caused by a signal or a cancelled context.
+func Is(err error) bool {
+	return errors.Is(err, apply.ErrInterrupted) || errors.Is(err, context.Canceled)
+}
+
+// Handler carries an interrupt from the run that receives it to the stages that follow, as a context carries a
+// cancellation. Unlike a context, it lets the current step finish.
+type Handler struct {
+	cancelled   <-chan struct{}
+	lastWatched <-chan struct{}
+	hasSignal   bool
+}
+
+// NewHandler returns a Handler. A caller that catches signals itself, as a CI job does, closes cancelled in their place.
+// Other callers pass nil.
+func NewHandler(cancelled <-chan struct{}) *Handler { return &Handler{cancelled: cancelled} }
+
+// Watch catches signals while a plan runs. It returns a channel that the first interrupt closes, and a function that
+// must be called when the run has ended.
+func (h *Handler) Watch(p *plan.Plan) (interrupted <-chan struct{}, stop func()) {
+	interrupted, stopCatching := Catch(p)
+	if h.cancelled != nil {
+		interrupted = h.cancelled
+	}
+	h.lastWatched = interrupted
+	return interrupted, func() {
+		stopCatching()
+		h.hasSignal = h.hasSignal || isClosed(interrupted)
+	}
+}
+
+// Channel returns the channel of the latest Watch, or nil before the first.
+func (h *Handler) Channel() <-chan struct{} { return h.lastWatched }
+
+// WasRunInterrupted reports whether an interrupt arrived during a Watch that has ended.
+func (h *Handler) WasRunInterrupted() bool { return h.hasSignal }
+
+// Err returns an *apply.InterruptedError if no new work may start, because an earlier run was interrupted or the caller
+// has cancelled the command. Otherwise it returns nil.
+func (h *Handler) Err() error {
+	if !h.hasSignal && !isClosed(h.cancelled) {
+		return nil
+	}
+	return &apply.InterruptedError{Done: "the current step has finished, and no other step was started",
+		Next: "to continue with the rest: requeen apply"}
+}
+
+// IgnoreCancellation disconnects the handler from its caller's cancellation, for work that undoes a cancelled operation.
+func (h *Handler) IgnoreCancellation() { h.cancelled = nil }
+
+// Sleep waits for a duration. It returns an error at once after an interrupt.
+func (h *Handler) Sleep(ctx context.Context, duration time.Duration) error {
+	if err := h.Err(); err != nil {
+		return err
+	}
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	return wait.Sleep(ctx, duration)
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// Catch handles signals until stop is called. The first interrupt closes the returned channel. The second one ends the
+// process, and the hosts finish their current work by themselves.
+//
+// SIGHUP and SIGPIPE are ignored. The terminal or a pager may go away, and the first Ctrl-C also ends a tee. None of
+// that may abort a step.
+func Catch(p *plan.Plan) (interrupted <-chan struct{}, stop func()) {
+	signals, ignored := make(chan os.Signal, 2), make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	signal.Notify(ignored, syscall.SIGHUP, syscall.SIGPIPE)
+	first, done := make(chan struct{}), make(chan struct{})
+	go func() {
+		select {
+		case <-signals:
+			close(first)
+		case <-done:
+			return
+		}
+		select {
+		case <-signals:
+			terminal.ScreenOf(os.Stderr).Prose(forcedExitMessage(p))
+			os.Exit(diag.ExitInterrupted)
+		case <-done:
+		}
+	}()
+	return first, func() {
+		signal.Stop(signals)
+		signal.Stop(ignored)
+		close(done)
+	}
+}
+
+// forcedExitMessage describes what a plan may leave behind if the process exits in the middle of a step.
+func forcedExitMessage(p *plan.Plan) string {
+	allSteps := func(match func(plan.Step) bool) bool { return lists.Count(p.Steps, match) == len(p.Steps) }
+	restoresSingleFiles := func(s plan.Step) bool { return s.Kind == plan.RestoreFiles && len(s.DataRestore.Routes) == 0 }
+	switch {
+	case p.Move.IsCutOver():
+		return "\nStopped at once. The applications may be down. To continue: requeen apply -cut-over. " +
+			"To return to the old side: requeen abandon"
+	case p.Recovery != nil && p.Recovery.Rung != plan.RungStart:
+		return "\nStopped at once. Until this recovery is complete, Docker may not start on its hosts, " +
+			"even after a reboot. To see where: requeen status. To continue: requeen apply"
+	case slices.ContainsFunc(p.Steps, restoresSingleFiles):
+		return "\nStopped at once. Some of the files may be back. To continue: requeen apply"
+	case p.Rollback != nil || allSteps(plan.Step.RestoresData):
+		return "\nStopped at once. Services that wait for their data stay down. To continue: requeen apply"
+	case slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Quiesce }):
+		return "\nStopped at once. Some services may be scaled to 0 and stay down. " +
+			"A stopped manager is restarted by its own host. To continue: requeen apply. " +
+			"To give the run up and start the services again: requeen abandon"
+	case allSteps(plan.Step.BringsObjects):
+		return "\nStopped at once. Finished steps stay. To continue: requeen apply"
+	case allSteps(plan.Step.OnRepository):
+		return "\nStopped at once. Deleted backups are gone, and an unfinished copy does not count. " +
+			"To continue: requeen apply"
+	case allSteps(plan.Step.Schedules):
+		return "\nStopped at once. To continue: requeen apply"
+	case allSteps(plan.Step.Shapes):
+		return "\nStopped at once. The swarm still finishes the current step. To continue: requeen apply"
+	}
+	return "\nStopped at once. A stopped manager is restarted by its own host. To continue: requeen apply"
+}

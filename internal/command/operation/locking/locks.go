@@ -1,0 +1,140 @@
+// Package locking takes the locks for commands that run no plan, and waits for the locks that other runs hold.
+package locking
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/user"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects"
+)
+
+// Owner returns how this process is named in the locks that it holds.
+func Owner() string {
+	name := "unknown"
+	if u, err := user.Current(); err == nil {
+		name = u.Username
+	}
+	machine, _ := os.Hostname()
+	return fmt.Sprintf("%s@%s pid %d", name, machine, os.Getpid())
+}
+
+// HighestToken returns the highest run token that any host has seen.
+func HighestToken(st *state.State) uint64 {
+	token := uint64(0)
+	for _, h := range st.Hosts {
+		token = max(token, h.RunToken)
+	}
+	return token
+}
+
+// LockCluster takes the cluster's lock for the named run. It returns nil if no manager answers, because the swarm
+// stores the lock.
+func LockCluster(
+	ctx context.Context, ws *workspace.Workspace, locker apply.Locker, st *state.State, run string,
+) (apply.ClusterLock, error) {
+	if st.Swarm == nil {
+		return nil, nil
+	}
+	return locker.LockCluster(ctx, apply.LockRequest{Cluster: ws.Config().Cluster.Name, SwarmID: st.Swarm.ID, Run: run,
+		Owner: Owner(), Above: HighestToken(st), Through: apply.Through(st),
+		AreSchedulesCurrent: st.SchedulesRunOnly(ws.Version)})
+}
+
+// Locker takes the cluster's lock and the locks of repositories.
+type Locker interface {
+	apply.Locker
+	Lock(ctx context.Context, repository, run string, above uint64) (apply.Lock, error)
+}
+
+// Request names the locks that LockAll takes besides the cluster's.
+type Request struct {
+	// Run is how the locks describe their holder's work to other runs.
+	Run          string
+	Repositories []string
+	// MaySkip reports whether the command continues without the lock of a repository that has failed. If it is nil, the
+	// command does not. A lock that another run holds is never skipped.
+	MaySkip func(repository string, err error) bool
+}
+
+// LockAll takes the cluster's lock, if the swarm answers, and the locks of some repositories. It returns the run token
+// for the hosts. The caller must call release even after an error.
+func LockAll(
+	ctx context.Context, ws *workspace.Workspace, locker Locker, st *state.State, request Request,
+) (token uint64, release func(), err error) {
+	var locks []apply.Lock
+	release = func() {
+		for _, l := range locks {
+			_ = l.Release(context.WithoutCancel(ctx)) // it becomes stale by itself
+		}
+	}
+	token = HighestToken(st)
+	clusterLock, err := LockCluster(ctx, ws, locker, st, request.Run)
+	if err != nil {
+		return 0, release, err
+	}
+	if clusterLock != nil {
+		locks, token = append(locks, clusterLock), clusterLock.Number()
+	}
+	for _, name := range request.Repositories {
+		held, err := locker.Lock(ctx, name, request.Run, token)
+		switch {
+		case err == nil:
+			locks, token = append(locks, held), max(token, held.Number())
+		case clusterLock != nil && errors.Is(err, apply.ErrNoRepositoryLock): // the cluster's lock excludes other runs
+		case errors.As(err, new(*apply.HeldError)), request.MaySkip == nil, !request.MaySkip(name, err):
+			return 0, release, err
+		}
+	}
+	if clusterLock != nil {
+		err = clusterLock.Raise(ctx, token)
+	}
+	return token, release, err
+}
+
+// ExplainHeld turns an *apply.HeldError into a diagnostic with the consequence for this command, and advice on how to
+// wait. It returns any other error unchanged.
+func ExplainHeld(err error, consequence, howToWait string) error {
+	held, isHeld := errors.AsType[*apply.HeldError](err)
+	if !isHeld {
+		return err
+	}
+	summary := "Another run is active on this cluster"
+	if held.Repository != "" {
+		summary = "Another run holds the lock of repository " + held.Repository
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.LockHeld, Summary: summary,
+		Detail: held.Error() + ". " + consequence + ".",
+		Remedy: fmt.Sprintf("%s. If its machine is gone for good: requeen force-unlock %d", howToWait, held.Lock.Number)}
+}
+
+// WhileHeld returns a context that is cancelled when a lock is lost.
+func WhileHeld(ctx context.Context, held apply.Lock) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		select {
+		case <-held.Lost():
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
+}
+
+// RequestHeartbeat asks the holder of a quiet lock for a sign of life, so that a later plan can tell whether it is dead.
+// A recent heartbeat is enough, or a waiting command would cause two writes with each of its plans. st may be nil.
+func RequestHeartbeat(ctx context.Context, ws *workspace.Workspace, st *state.State) {
+	if st == nil || st.Swarm == nil || st.Swarm.Lock == nil {
+		return
+	}
+	if held := st.Swarm.Lock; held.IsQuiet && st.ObservedAt.Sub(held.AliveAt) >= state.LockStale/2 {
+		// If this fails, a dead holder is only noticed later.
+		_ = effects.New(ws.Effects()).Locks.RequestHeartbeat(ctx, st.Swarm.ID, apply.Through(st))
+	}
+}

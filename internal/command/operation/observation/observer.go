@@ -1,0 +1,133 @@
+// Package observation implements the observe stage. It reads the hosts, the swarm and the repositories, and returns the
+// result as a Knowledge value that later stages pass on.
+package observation
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/catalog"
+	"github.com/requeen/requeen/internal/command/operation/schedulespec"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/observe"
+	"github.com/requeen/requeen/schema"
+)
+
+// Observer observes the cluster of a workspace. It remembers only what a single observation can't show.
+type Observer struct {
+	// Census detects backups that have vanished from the repositories.
+	Census *Census
+
+	ws         *workspace.Workspace
+	leaderless leaderlessTimer
+	tasks      taskHistory
+	// dataRoots holds each node's last known Docker data root, because a daemon that a step has stopped can't be asked.
+	dataRoots map[string]string
+	// slowHosts holds the names of the hosts that were already reported as slow.
+	slowHosts sync.Map
+	// unresponsiveEngines holds the names of the hosts whose Docker daemons have already timed out.
+	unresponsiveEngines sync.Map
+}
+
+// NewObserver returns an Observer for a workspace, which must be open before the first observation.
+func NewObserver(ws *workspace.Workspace) *Observer {
+	return &Observer{Census: newCensus(ws), ws: ws, tasks: taskHistory{}}
+}
+
+// Observe reads the hosts, the swarm and the repositories. The options select what else is read.
+func (o *Observer) Observe(ctx context.Context, options observe.Options) (*state.State, error) {
+	ws := o.ws
+	options.Now, options.OpenStore = ws.Now, ws.OpenStore
+	options.Manifests, options.Upkeep, options.Drilled = &ws.Manifests, ws.Upkeep, ws.Drilled()
+	options.SeenRepositories = catalog.SeenRepositories(ws.JournalRoot())
+	options.DataRoots, options.Slow, options.Deaf = maps.Clone(o.dataRoots), o.reportSlowHost, &o.unresponsiveEngines
+	earlierCensus := o.Census.read()
+	st, err := observe.Read(ctx, ws.Config(), ws.Pool(), options)
+	if err == nil && o.FollowMove(ctx, st) {
+		st, err = observe.Read(ctx, ws.Config(), ws.Pool(), options)
+	}
+	if st == nil {
+		o.leaderless.since = time.Time{}
+		return nil, err
+	}
+	st.FirstLookedAt = o.leaderless.update(st, ws.Now)
+	o.tasks.addTo(st)
+	o.rememberDataRoots(st)
+	isSwarmLost := st.Swarm == nil && slices.ContainsFunc(st.Hosts, IsNewHost)
+	if isSwarmLost || slices.ContainsFunc(st.Repositories, catalog.LooksEmptied) {
+		ws.SuggestAsOfOnce(ctx)
+	}
+	o.Census.addLosses(earlierCensus, st.Repositories)
+	schedulespec.Inspect(ctx, ws, st)
+	return st, err
+}
+
+// Refresh observes, and returns known with that observation added. The result is valid even with an error.
+func (o *Observer) Refresh(ctx context.Context, known Knowledge, options observe.Options) (Knowledge, error) {
+	tracker := o.Track(known)
+	_, err := tracker.ObserveWith(ctx, options)
+	return tracker.Knowledge, err
+}
+
+// ObserveRepositories reads only the repositories, and contacts no host.
+func (o *Observer) ObserveRepositories(ctx context.Context) []state.Repository {
+	return observe.Repositories(ctx, o.ws.Config(), observe.Options{Now: o.ws.Now, OpenStore: o.ws.OpenStore,
+		SeenRepositories: catalog.SeenRepositories(o.ws.JournalRoot()), Manifests: &o.ws.Manifests})
+}
+
+// IsNewHost reports whether a host was reached, is in no swarm, and has no state of one on its disk.
+func IsNewHost(h state.Host) bool { return h.Looked == state.Present && h.Fresh() }
+
+// reportSlowHost prints, once for each host, that the command is waiting for it.
+func (o *Observer) reportSlowHost(node string, timeout time.Duration) {
+	if _, isReported := o.slowHosts.LoadOrStore(node, true); !isReported {
+		o.ws.Noticef("%s answers slowly. requeen waits up to %s without progress (connection { timeout }).\n",
+			node, schema.FormatDuration(timeout))
+	}
+}
+
+func (o *Observer) rememberDataRoots(st *state.State) {
+	for _, h := range st.Hosts {
+		if h.Engine.DataRoot == "" {
+			continue
+		}
+		if o.dataRoots == nil {
+			o.dataRoots = map[string]string{}
+		}
+		o.dataRoots[h.Name] = h.Engine.DataRoot
+	}
+}
+
+// ReportUncheckedHosts prints the hosts on which leftovers could not be looked for, and reports whether there are any.
+// If nodes is not empty, only those count.
+func ReportUncheckedHosts(ws *workspace.Workspace, st *state.State, nodes []string) bool {
+	var unchecked []words.OfNode
+	for _, h := range st.Hosts {
+		isSelected := len(nodes) == 0 || slices.Contains(nodes, h.Name)
+		if h.Target == "none" || !isSelected {
+			continue
+		}
+		if h.Looked == state.Present {
+			if h.VolumeHoldersLooked != state.Present {
+				ws.Noticef("%s: Docker does not list its containers, so requeen can't tell if one protects volumes there.\n",
+					h.Name)
+			}
+			continue
+		}
+		text := "nobody has looked"
+		if h.Problem != nil {
+			text = h.Problem.Text
+		}
+		unchecked = append(unchecked, words.OfNode{Node: h.Name, Text: h.Name + " could not be checked: " + text})
+	}
+	for _, text := range words.Once(unchecked) {
+		fmt.Fprintln(ws.Err, words.Sentence(text))
+	}
+	return len(unchecked) > 0
+}

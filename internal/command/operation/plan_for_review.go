@@ -1,0 +1,126 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/operation/approval"
+	"github.com/requeen/requeen/internal/command/operation/planning"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/planfile"
+)
+
+// ReviewPlan is a saved plan for a review in a pipeline.
+type ReviewPlan struct {
+	planning.Encoded
+	// Acceptances lists the observed problems that the request's -approve accepts.
+	Acceptances []approval.Acceptance
+}
+
+// PlanForReview prints and saves the plan that Apply would make: with the approvals, and once no other run is active. If the
+// plan reports a problem, it is returned together with the exit status of Plan. After any other error it is nil.
+func (c *Commands) PlanForReview(ctx context.Context, opts ApplyOptions, file string) (*ReviewPlan, error) {
+	if err := c.openForRequest(opts.Request); err != nil {
+		return nil, err
+	}
+	known, err := c.ValidateApprovals(ctx, opts.Approve)
+	if err != nil {
+		return nil, err
+	}
+	p, progress, err := c.runner.PlanWhenIdle(ctx, opts.newProgress(known), opts.Request, c.runner.NewLockWaiter())
+	if err != nil {
+		return nil, err
+	}
+	if err := checkSchedules(c.ws, p, progress.Known.Latest); err != nil {
+		return nil, err
+	}
+	acceptances := progress.Approvals.Acceptances(progress.Known, c.observedOutcome(progress))
+	for _, a := range acceptances {
+		p.Hazards = append(p.Hazards, plan.Hazard{Code: a.Code, Text: "The request accepts that " + a.Clause + ".",
+			Remedy: "If that is not on purpose, see the other remedies: requeen status"})
+	}
+	if err := pinRestoredBackups(ctx, c.ws, p, progress.Known.MostComplete()); err != nil {
+		return nil, err
+	}
+	if err := planfile.Write(file, p); err != nil {
+		return nil, err
+	}
+	encoded, err := c.encodeAndPrint(p, progress)
+	if err != nil {
+		return nil, err
+	}
+	return &ReviewPlan{encoded, acceptances}, planError(p, false)
+}
+
+// pinRestoredBackups keeps every machine's prunes from removing the backups that a plan restores until it expires, and adds
+// a note to the plan. That can't be a step, since the review comes before all steps. seen may be nil.
+func pinRestoredBackups(ctx context.Context, ws *workspace.Workspace, p *plan.Plan, seen *state.State) error {
+	if p.BegunUntil().IsZero() || p.AsOf != "" || seen == nil { // no removal changes the past
+		return nil
+	}
+	for _, id := range workspace.RestoredBackups(p) {
+		isPinned, err := pinCopies(ctx, ws, p, seen, id)
+		switch {
+		case isPinned:
+			p.Hazards = append(p.Hazards, plan.Hazard{Code: diag.OlderHoldsData,
+				Text:   fmt.Sprintf("Backup %s is pinned, so that no prune deletes it before this plan expires.", id),
+				Remedy: "To see the pin: requeen backup show " + id})
+		case err != nil:
+			return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + id + " can't be pinned",
+				Detail: words.Sentence(diag.Hide(err.Error())) + " A prune could delete it during the review.",
+				Remedy: "make the repository writable, and run the job again. Or restore without the pipeline"}
+		default:
+			p.Hazards = append(p.Hazards, plan.Hazard{Code: diag.OlderHoldsData,
+				Text:   fmt.Sprintf("Backup %s could not be pinned. A prune may delete it once a newer backup exists.", id),
+				Remedy: "To keep it: requeen backup pin " + id})
+		}
+	}
+	return nil
+}
+
+// pinCopies pins each copy of a backup until a plan expires, and reports whether any is pinned. It returns no error for the
+// newest backup of a repository: no prune deletes that while the repository can't be written, so a full disk blocks no
+// recovery.
+func pinCopies(
+	ctx context.Context, ws *workspace.Workspace, p *plan.Plan, seen *state.State, id string,
+) (isPinned bool, err error) {
+	for _, r := range ws.Config().Repositories {
+		b := workspace.BackupRef{Repository: r.Name, ID: id}.In(seen)
+		if b == nil {
+			continue
+		}
+		if lastsUntil(b.Pinned, p.BegunUntil()) {
+			isPinned = true
+			continue
+		}
+		pin := state.Pin{At: p.PlannedAt, Reason: "a plan in review restores it"}
+		if b.Pinned != nil { // an existing pin is only extended
+			pin = *b.Pinned
+		}
+		pin.Until = p.BegunUntil()
+		repo, failure := ws.OpenRepository(ctx, r)
+		if failure == nil {
+			failure = errors.Join(repo.Pin(ctx, id, pin), repo.Close())
+		}
+		isPinned = isPinned || failure == nil
+		isNewer := func(o state.Backup) bool {
+			return o.Backup == b.Backup && o.Kind == state.KindRegular && o.TakenAt.After(b.TakenAt)
+		}
+		if slices.ContainsFunc(seen.Repository(r.Name).Backups, isNewer) {
+			err = errors.Join(err, failure)
+		}
+	}
+	return isPinned, err
+}
+
+// lastsUntil reports whether a pin exists, and does not expire before a time.
+func lastsUntil(pin *state.Pin, until time.Time) bool {
+	return pin != nil && (pin.Until.IsZero() || !pin.Until.Before(until))
+}

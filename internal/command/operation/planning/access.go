@@ -1,0 +1,164 @@
+package planning
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"slices"
+	"strconv"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/parallel"
+	"github.com/requeen/requeen/internal/command/operation/observation"
+	"github.com/requeen/requeen/internal/command/operation/schedulespec"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/host/ssh"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+// repositoryAccess is the access to repositories that a recovery onto new hosts would lack.
+type repositoryAccess struct {
+	missingLogins []plan.LoginLack
+	// unwritable holds the reason why this machine can't write to a repository, by the repository's name.
+	unwritable map[string]string
+}
+
+// maxParallelLogins limits how many nodes try their login at a server at the same time.
+const maxParallelLogins = 32
+
+// testNewHostAccess finds the access to repositories that a recovery onto new hosts would lack. It does so once, and only
+// if the swarm is lost.
+func (b *builder) testNewHostAccess(ctx context.Context, st *state.State) {
+	if b.newHostAccess != nil || b.ws.Pool() == nil || b.ws.ScheduledOn != "" {
+		return
+	}
+	if st.Swarm != nil || !slices.ContainsFunc(st.Hosts, observation.IsNewHost) {
+		return
+	}
+	access := &repositoryAccess{unwritable: b.findUnwritable(ctx, st)}
+	for _, block := range b.ws.Config().Backups {
+		access.missingLogins = append(access.missingLogins, b.findMissingLogins(ctx, st, &block)...)
+	}
+	b.newHostAccess = access
+}
+
+// findUnwritable returns why this machine can't write to the repositories that have backups, by their names.
+func (b *builder) findUnwritable(ctx context.Context, st *state.State) map[string]string {
+	causes := map[string]string{}
+	if onlyReads := b.noLock || b.ws.AsOf != ""; onlyReads {
+		return causes
+	}
+	for _, declared := range b.ws.Config().Repositories {
+		if seen := st.Repository(declared.Name); seen == nil || len(seen.Backups) == 0 {
+			continue
+		}
+		r, err := repository.Open(ctx, b.ws.RepositoryOptions(b.ws.Config(), declared, ""))
+		if err == nil {
+			err = errors.Join(r.TryStore(ctx), r.Close())
+		}
+		if err != nil {
+			causes[declared.Name] = describeRepositoryError(err)
+		}
+	}
+	return causes
+}
+
+// findMissingLogins returns the repositories of a backup block that a new host needs and can't reach.
+func (b *builder) findMissingLogins(ctx context.Context, st *state.State, block *schema.Backup) (missing []plan.LoginLack) {
+	nodes := lists.Filter(NodeNames(b.ws.Config()), func(node string) bool {
+		h := st.Host(node)
+		return h != nil && observation.IsNewHost(*h) && (runsSchedule(block, node) || writesDirectly(block, node))
+	})
+	if block.Schedule != nil && slices.Contains(nodes, block.Schedule.On) {
+		missing = b.findMissingShares(ctx, block)
+	}
+	for _, name := range schedulespec.SFTPRepositories(b.ws.Config(), block) {
+		schedulespec.WithSFTPServer(ctx, b.ws, st, name, func(ctx context.Context, server repository.Server) {
+			results := parallel.Map(nodes, maxParallelLogins, func(node string) plan.LoginLack {
+				return b.tryLogin(ctx, block, name, server, node)
+			})
+			missing = append(missing, lists.Filter(results, func(l plan.LoginLack) bool { return l.Reason != "" })...)
+		})
+	}
+	return missing
+}
+
+// findMissingShares returns the file:// repositories of a backup block whose directories its schedule's host lacks.
+func (b *builder) findMissingShares(ctx context.Context, block *schema.Backup) (missing []plan.LoginLack) {
+	h, isConnected := b.ws.Host(block.Schedule.On)
+	if !isConnected {
+		return nil
+	}
+	for _, name := range block.Places() {
+		u, err := url.Parse(b.ws.Config().Repository(name).URL)
+		if err != nil || u.Scheme != "file" {
+			continue
+		}
+		out, err := h.Output(ctx, ssh.Command{Script: `[ -d "$1" ] || echo missing`, Args: []string{u.Path}, Root: true})
+		if err == nil && out != "" {
+			missing = append(missing, plan.LoginLack{Backup: block.Name, Repository: name, Node: block.Schedule.On,
+				Reason: "it has no directory " + u.Path, Remedy: "Mount the same share there, writable for root."})
+		}
+	}
+	return missing
+}
+
+func runsSchedule(block *schema.Backup, node string) bool {
+	return block.Schedule != nil && block.Schedule.On == node
+}
+
+// writesDirectly reports whether restic on a node may write the data of a backup block straight to the storage.
+func writesDirectly(block *schema.Backup, node string) bool {
+	isOnNode := func(d schema.Data) bool { return d.Node == node }
+	return block.Direct && (block.Applications != nil || slices.ContainsFunc(block.Data, isOnNode))
+}
+
+// tryLogin tries a node's login at the SFTP server of the named repository. The result has no Reason if the node has a
+// login, or will get one.
+func (b *builder) tryLogin(
+	ctx context.Context, block *schema.Backup, name string, server repository.Server, node string,
+) plan.LoginLack {
+	lack := plan.LoginLack{Backup: block.Name, Repository: name, Node: node,
+		IsDirect: name == block.Repository && writesDirectly(block, node)}
+	h, isConnected := b.ws.Host(node)
+	if needsLogin := lack.IsDirect || runsSchedule(block, node); !isConnected || !needsLogin {
+		return lack
+	}
+	target, _ := schedulespec.SFTPTarget(b.ws.Config().Repository(name))
+	asRoot, err := h.TrySFTP(ctx, target)
+	switch {
+	case err != nil || asRoot.Failure == "": // a host that fails has a finding of its own
+		return lack
+	case lack.IsDirect:
+		lack.Reason = "root's login fails: " + asRoot.Failure
+		lack.Remedy = "Give root there an ssh key that the server accepts, and connect once by hand. " +
+			"Or remove direct = true from the backup block."
+		return lack
+	case !block.Schedule.Authorize:
+		lack.Reason = "root's login fails: " + asRoot.Failure
+		lack.Remedy = "Add authorize = true to the schedule block. " +
+			"Or give root there an ssh key that the server accepts, and connect once by hand."
+		return lack
+	}
+	login, err := server.Login(ctx)
+	if err == nil {
+		_, err = server.HasKey(ctx, "")
+	}
+	if err != nil {
+		lack.Reason = "requeen can't add a key on its server, because " + err.Error()
+		lack.Remedy = "Let your login write to its .ssh/authorized_keys there. " +
+			"Otherwise the run ends with the key to add by hand."
+		return lack
+	}
+	if asRoot.Answered {
+		return lack
+	}
+	resolved, err := h.TrySFTP(ctx, ssh.Target{Host: login.Host, User: login.User, Port: login.Port})
+	if err == nil && !resolved.Answered {
+		lack.Reason = resolved.Failure
+		lack.Remedy = "Let that host reach port " + strconv.Itoa(login.Port) + " of " + login.Host + "."
+	}
+	return lack
+}

@@ -1,0 +1,61 @@
+package planning
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/command/operation/locking"
+	"github.com/requeen/requeen/plan"
+)
+
+// NotReached begins the error for a goal that a plan has no step for.
+const NotReached = "Not reached: "
+
+// UnmetError returns a goal that a plan has no step for as an error.
+func UnmetError(u plan.Unmet) diag.Diagnostic {
+	return diag.Diagnostic{Severity: diag.Error, Code: u.Code, Node: u.Node, Summary: NotReached + u.Goal,
+		Detail: u.Reason, Remedy: u.Remedy}
+}
+
+// MakesBackup reports whether a plan makes a backup of a block.
+func MakesBackup(p *plan.Plan, block string) bool {
+	return slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Verify && s.Backup == block })
+}
+
+// CheckBackupPlanned returns why a plan makes no backup of a block. It returns nil if the plan makes one, or if none is
+// due or requested. Other unmet goals don't count. The error is a *locking.RetryableError if another run is the cause.
+func CheckBackupPlanned(p *plan.Plan, block string, isRequested bool) error {
+	for _, u := range p.Unmet {
+		if !u.OfBackup(block) && u.Code != diag.MoveUnfinished {
+			continue
+		}
+		err := UnmetError(u)
+		hasLeader := p.Condition.Name == plan.Healthy || p.Condition.Name == plan.Degraded
+		if u.Code == diag.NotHealthy && !hasLeader && p.Condition.Reason != "" { // the condition names the hosts
+			err.Detail = p.Condition.Reason + " A new backup needs a leader that answers."
+		}
+		if u.Code == diag.RunInProgress {
+			return &locking.RetryableError{Cause: err}
+		}
+		return err
+	}
+	if !isRequested || MakesBackup(p, block) {
+		return nil
+	}
+	return diag.Diagnostic{Severity: diag.Error, Summary: "The backup " + block + " was not made",
+		Detail: p.Condition.Reason + " " + p.Summary + ".", Remedy: "to see what to do: requeen plan"}
+}
+
+// CheckOnlyBacksUp returns an error for a plan with a step that needs a review. It guards the backups that run without
+// one, whose plans are expected to have no such step.
+func CheckOnlyBacksUp(p *plan.Plan) error {
+	for _, s := range p.Steps {
+		if p.Recovery != nil || !s.MayRunUnreviewed() {
+			return diag.Diagnostic{Severity: diag.Error,
+				Summary: fmt.Sprintf("A schedule must not run the step %s %s", s.Kind, s.Where()),
+				Detail:  "It needs a review. Nothing was changed.", Remedy: "review it: requeen plan"}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,194 @@
+package planning
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/state/statefile"
+	"github.com/requeen/requeen/internal/testing/workspacetest"
+	"github.com/requeen/requeen/internal/world/observe"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/planfile"
+)
+
+// TestPlanOfFileIsThatOfTheLook: of every golden observation, the plan made from its
+// file has the bytes of the one that is made from the look at the same moment. The
+// file is found by its path, though the commands run in the configuration's
+// directory.
+func TestPlanOfFileIsThatOfTheLook(t *testing.T) {
+	for _, c := range workspacetest.GoldenCases(t, "../../../..") {
+		if c.State.Cluster != "prod" {
+			continue // that is refused: see observe.txtar
+		}
+		for i := range c.State.Repositories {
+			if r := &c.State.Repositories[i]; r.URL == "" {
+				r.URL = "file:///srv/backups" // which a real look always notes
+			}
+		}
+		t.Run(c.Name, func(t *testing.T) {
+			file := filepath.Join(t.TempDir(), "observed.json")
+			if err := statefile.Write(file, observe.Recorded(c.State), "0.1.0"); err != nil {
+				t.Fatal(err)
+			}
+			t.Chdir(c.Dir)
+			s := workspacetest.New(t, io.Discard, io.Discard)
+			s.State = file
+			if err := s.Open(); err != nil {
+				t.Fatal(err)
+			}
+			if s.Pool() != nil {
+				t.Error("there is a pool of hosts")
+			}
+			live := workspace.New(s.Options)
+			if err := live.Load(); err != nil {
+				t.Fatal(err)
+			}
+			for _, w := range []Request{{}, {Backup: true}, {Restore: "latest"}} {
+				looked, err := NewPlanner(live).newBuilder(Basis{}, w).build(c.State, c.State.ObservedAt)
+				if err != nil {
+					t.Fatal(err)
+				}
+				recorded, err := NewPlanner(s).Plan(t.Context(), Basis{}, w)
+				if err != nil {
+					t.Fatal(err)
+				}
+				want, _, err := planfile.Encode(looked)
+				have, _, err2 := planfile.Encode(recorded.Plan)
+				if err != nil || err2 != nil || !bytes.Equal(want, have) {
+					t.Errorf("%+v: the plans differ (%v, %v)\n%s\n%s", w, err, err2, want, have)
+				}
+			}
+		})
+	}
+}
+
+// TestAHiddenLabelIsPlannedRight: a file does not tell a password in a label of w1. The plan of it changes that label
+// where the plan of the look does, and there is none where the value itself is needed.
+func TestAHiddenLabelIsPlannedRight(t *testing.T) {
+	const name = "smtp_password"
+	held := map[string]string{name: "hunter2"}
+	cases := workspacetest.GoldenCases(t, "../../../..")
+	golden := cases[slices.IndexFunc(cases, func(c workspacetest.GoldenCase) bool { return c.Name == "reshape-joined-and-cut" })]
+	t.Chdir(golden.Dir)
+	for what, c := range map[string]struct {
+		declared, now, before map[string]string // of w1, and of the entry that it had
+		refused               string
+	}{
+		"declared as it is": {declared: held, now: held},
+		"changed":           {declared: map[string]string{name: "better"}, now: held},
+		"taken away":        {declared: map[string]string{}, now: held},
+		"missing":           {declared: held},
+		"left as it is":     {now: held},
+		"kept from before":  {before: held, refused: `The plan needs the label "smtp_password" of w1, which the observation hides`},
+	} {
+		s := workspacetest.New(t, io.Discard, io.Discard)
+		if err := s.Load(); err != nil {
+			t.Fatal(err)
+		}
+		s.Config().Node("w1").Labels = c.declared
+		st := *golden.State
+		swarm := *st.Swarm
+		swarm.Nodes, st.Swarm = slices.Clone(swarm.Nodes), &swarm
+		for i, n := range swarm.Nodes {
+			if n.Hostname == "w1" {
+				swarm.Nodes[i].Labels = map[bool]map[string]string{true: c.now, false: c.before}[n.Ready()]
+			}
+		}
+		read, err := observe.Declared(s.Config(), observe.Recorded(&st))
+		if err != nil {
+			t.Fatal(err)
+		}
+		b := NewPlanner(s).newBuilder(Basis{}, Request{})
+		live, err := b.build(&st, st.ObservedAt)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p, err := b.planRecorded(read)
+		if c.refused != "" {
+			if err == nil || !strings.Contains(err.Error(), c.refused) {
+				t.Errorf("%s: %v", what, err)
+			}
+			continue
+		}
+		if err != nil {
+			t.Fatalf("%s: %v", what, err)
+		}
+		changes := func(p *plan.Plan) (list []plan.Step) {
+			for _, step := range p.Steps {
+				step.Reason = "" // which repeats a value that is lost
+				list = append(list, step)
+			}
+			return list
+		}
+		if d := cmp.Diff(changes(live), changes(p)); d != "" {
+			t.Errorf("%s: %s", what, d)
+		}
+	}
+}
+
+// An interrupt in the last step of a run that was cut does not end that run. It ends the command:
+// no plan follows, and no other run is waited for.
+func TestAnInterruptInTheLastStepCounts(t *testing.T) {
+	s := NewPlanner(workspacetest.New(t, io.Discard, io.Discard))
+	first, stop := s.Interrupts.Watch(&plan.Plan{})
+	if err := syscall.Kill(os.Getpid(), syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	select {
+	case <-first:
+	case <-time.After(time.Minute):
+		t.Fatal("nobody hears of the interrupt")
+	}
+	stop()
+	if p, err := s.PlanToRun(t.Context(), Basis{}, Request{}); p.Plan != nil || !errors.Is(err, apply.ErrInterrupted) {
+		t.Errorf("the plan %v is run (%v)", p, err)
+	}
+	if err := s.Interrupts.Sleep(t.Context(), time.Minute); !errors.Is(err, apply.ErrInterrupted) {
+		t.Errorf("another run is waited for (%v)", err)
+	}
+}
+
+// Whoever interrupts apply while it looks, waits for an election or opens a backup sees no plan
+// run after that, whatever is approved.
+func TestNothingIsRunAfterAnInterrupt(t *testing.T) {
+	for _, c := range workspacetest.GoldenCases(t, "../../../..") {
+		if c.Name != "restore" {
+			continue
+		}
+		t.Chdir(c.Dir)
+		ws := workspacetest.New(t, io.Discard, io.Discard)
+		ws.State = filepath.Join(t.TempDir(), "observed.json")
+		for i := range c.State.Repositories {
+			if r := &c.State.Repositories[i]; r.URL == "" {
+				r.URL = "file:///srv/backups" // which a real observation always has
+			}
+		}
+		if err := errors.Join(statefile.Write(ws.State, c.State, "0.1.0"), ws.Open()); err != nil {
+			t.Fatal(err)
+		}
+		s := NewPlanner(ws)
+		if p, err := s.PlanToRun(t.Context(), Basis{}, Request{}); err != nil || len(p.Plan.Steps) == 0 {
+			t.Fatalf("there is nothing to run: %v", err)
+		}
+		ctx, interrupt := context.WithCancel(t.Context())
+		interrupt()
+		if p, err := s.PlanToRun(ctx, Basis{}, Request{}); p.Plan != nil || !errors.Is(err, context.Canceled) {
+			t.Errorf("the plan %v is run (%v)", p, err)
+		}
+		return
+	}
+	t.Fatal("there is no such case")
+}

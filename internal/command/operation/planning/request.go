@@ -1,0 +1,206 @@
+package planning
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/apply/asked"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/catalog"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/observe"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+// Request is what a plan is asked to do, beyond reaching the declared configuration.
+type Request struct {
+	Backup  bool
+	Create  bool   // create the declared swarm from empty hosts
+	Restore string // a backup's ID, or "latest"
+	Onto    string // the node to restore onto, or "" to let the configuration decide
+	// Targets limits the plan to some nodes, and to backup blocks written as backup.NAME. Nil means no limit.
+	Targets []string
+	// Only and Exclude name parts of a backup: swarm, volume.NAME, directory.NAME, image.NAME.
+	Only, Exclude []string
+	// SkipBackup rolls applications back without a backup of what is replaced.
+	SkipBackup bool
+	// Files are the paths to restore into the one volume or directory of Only, as they were typed.
+	Files []string
+	// CutOver asks for the cut-over of the declared move, and nothing else.
+	CutOver bool
+
+	// Commands set the following fields, for which there are no flags.
+
+	// Move asks for one stage of a move.
+	Move plan.MoveRequest
+	// Quick limits a backup to some applications.
+	Quick []string
+	// JustBackedUp lists the backup blocks that an interrupted run of the same request has just backed up.
+	JustBackedUp []string
+	// IsAuxiliary marks a backup that precedes or follows the steps of another plan.
+	IsAuxiliary bool
+	// AfterRestore is set for the backup that follows a restore.
+	AfterRestore *state.AfterRestore
+	// Schedules asks for the installation of these schedules, and nothing else.
+	Schedules []plan.LaterSchedule
+	// Prune asks for the removal of the backups that no rule keeps, and nothing else.
+	Prune bool
+	// IsQuiet suppresses the notices on the progress of planning.
+	IsQuiet bool
+
+	// backupsAsOf hides the backups that were stored later, except reviewedBackup. WithBackupOf sets both.
+	backupsAsOf    time.Time
+	reviewedBackup string
+	// holdsLock reports that the cluster's lock belongs to this command.
+	holdsLock bool
+}
+
+// IsSet reports whether any flag of a request is set.
+func (r Request) IsSet() bool {
+	choosesRestore := r.Restore != "" || r.Onto != "" || r.SkipBackup || len(r.Only)+len(r.Exclude)+len(r.Files) > 0
+	return choosesRestore || r.excludesRestore()
+}
+
+// excludesRestore reports whether the request has a flag that can't be combined with a restore.
+func (r Request) excludesRestore() bool {
+	return r.Backup || r.Create || r.CutOver || len(r.Targets) > 0
+}
+
+// WithoutRestore returns the request without the flags that ask for a restore. It keeps Exclude, which also applies to
+// restores that nobody has asked for.
+func (r Request) WithoutRestore() Request {
+	r.Restore, r.Onto, r.Only, r.Files = "", "", nil, nil
+	return r
+}
+
+// ForComparison returns the request in the form that package asked compares with an interrupted run. digest is the value
+// of -digest, or "".
+func (r Request) ForComparison(digest string) asked.Wish {
+	return asked.Wish{Backup: r.Backup, Restore: r.Restore, Onto: r.Onto, Only: r.Only, Exclude: r.Exclude,
+		Files: r.filePaths(), Digest: digest}
+}
+
+// observeOptions returns what has to be observed for the request's plan.
+func (r Request) observeOptions(cfg *schema.Config) observe.Options {
+	isRestore := r.Restore != ""
+	return observe.Options{
+		Containers: isRestore,
+		Links:      isRestore || r.Move.Stage != "",
+		Storage:    isRestore || len(cfg.Backups) > 0,
+		SizeTime:   sizeTimeout,
+		Paths:      r.renamedPaths(),
+	}
+}
+
+// Check returns an error for flags that are malformed, or can't be combined. noLock is set for -lock=false.
+func (r Request) Check(noLock bool) error {
+	if err := catalog.CheckLatest(r.Restore, "-restore="); err != nil {
+		return err
+	}
+	if err := cmp.Or(r.checkFiles(), r.checkRenames(), r.checkPartNames(), r.checkPartCombination()); err != nil {
+		return err
+	}
+	isRestore, hasTargets := r.Restore != "", len(r.Targets) > 0
+	withoutCutOver := r
+	withoutCutOver.CutOver = false
+	switch {
+	case r.Create && (r.CutOver || isRestore || hasTargets || noLock):
+		return flagError("-create can't be used with -restore, -cut-over, -target or -lock=false",
+			"It makes the whole swarm from empty hosts, with its first backup.", "remove those flags, or remove -create")
+	case r.CutOver && (withoutCutOver.IsSet() || noLock):
+		return flagError("-cut-over can't be used with -backup, -restore, -only, -exclude, -target or -lock=false",
+			"A cut-over moves all that is declared to move, through a backup of its own.", "remove those flags")
+	case r.Onto != "" && !isRestore:
+		return flagError("-onto needs -restore", "It names the manager for a restore, but there is no -restore.",
+			"add -restore=latest, or name the manager in recovery { restore_onto }")
+	case r.Backup && isRestore:
+		return flagError("-backup and -restore can't be used together",
+			"A restore already ends with a backup of the new cluster.",
+			"remove one of them. To save the current swarm first: requeen apply -backup")
+	case isRestore && hasTargets:
+		row, _ := diag.Lookup(diag.RecoveryTargeted)
+		return diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: "-restore and -target can't be used together",
+			Detail: row.Meaning, Remedy: "remove one of them"}
+	case r.Backup && hasTargets && !r.targetsBackup():
+		return flagError("-backup needs a backup in -target",
+			"With -target, requeen makes only the backups that it names, and it names none.",
+			"add -target=backup.NAME, or remove -target")
+	case r.Backup && noLock:
+		row, _ := diag.Lookup(diag.LockNeeded)
+		return diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: "-backup and -lock=false can't be used together",
+			Detail: row.Meaning, Remedy: "remove one of them"}
+	}
+	return nil
+}
+
+func flagError(summary, detail, remedy string) error {
+	return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy}
+}
+
+func (r Request) targetsBackup() bool {
+	return slices.ContainsFunc(r.Targets, func(t string) bool { return strings.HasPrefix(t, plan.TargetBackup) })
+}
+
+// ResolveNames returns an error for a node or backup that the configuration does not declare. It rewrites the elements
+// of Targets that are written as Terraform addresses.
+func (r Request) ResolveNames(cfg *schema.Config) error {
+	if managers := Managers(cfg); r.Onto != "" && !slices.Contains(managers, r.Onto) {
+		return flagError(fmt.Sprintf("There is no manager %q", r.Onto),
+			"-onto needs a manager from the configuration. requeen contacted nothing.", words.OneOf(r.Onto, managers))
+	}
+	known := Targets(cfg)
+	for i, target := range r.Targets {
+		if slices.Contains(known, target) {
+			continue
+		}
+		name := nodeInAddress(target)
+		if !slices.Contains(known, name) {
+			return flagError(fmt.Sprintf("There is no target %q", target),
+				"-target needs a node from the configuration, or a backup as backup.NAME. requeen contacted nothing.",
+				words.OneOf(target, known))
+		}
+		r.Targets[i] = name
+	}
+	return nil
+}
+
+// nodeInAddress returns the node's name in an address as Terraform writes it: m1 for node.m1 and for
+// node.managers["m1"]. It returns "" for any other text.
+func nodeInAddress(target string) string {
+	name, ok := strings.CutPrefix(target, "node.")
+	if !ok {
+		return ""
+	}
+	if _, key, isIndexed := strings.Cut(name, "["); isIndexed {
+		return strings.Trim(strings.TrimSuffix(key, "]"), `"`)
+	}
+	return name
+}
+
+// Targets returns the valid values of -target.
+func Targets(cfg *schema.Config) []string {
+	backups := lists.Map(cfg.Backups, func(b schema.Backup) string { return plan.TargetBackup + b.Name })
+	return append(backups, NodeNames(cfg)...)
+}
+
+// NodeNames returns the names of the declared nodes.
+func NodeNames(cfg *schema.Config) []string {
+	return lists.Map(cfg.Nodes, func(n schema.Node) string { return n.Name })
+}
+
+// Managers returns the names of the declared managers.
+func Managers(cfg *schema.Config) []string {
+	var names []string
+	for _, n := range cfg.Nodes {
+		if n.Role == schema.RoleManager {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,129 @@
+// Package recording writes what a command leaves in the cluster for later commands: the state record, with the pending
+// checks, the data homes and the last applied plan, and the managers' record of the backups' protection.
+package recording
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/command/operation/approval"
+	"github.com/requeen/requeen/internal/command/operation/interrupt"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/state/statemgr"
+)
+
+// ElectionTimeout is how long the end of a command waits for a swarm that has no leader.
+const ElectionTimeout = time.Minute
+
+// Recorder writes the records of one cluster.
+type Recorder struct {
+	Workspace  *workspace.Workspace
+	Interrupts *interrupt.Handler
+	Approvals  approval.Given
+}
+
+func (r Recorder) manager() statemgr.Manager {
+	return statemgr.Manager{
+		Backend: r.Workspace.NewWorld(r.Workspace.Effects()).Shapes,
+		Force:   r.Approvals.MayReplaceRecord(),
+		OnCopyError: func(node string, err error) {
+			Warn(r.Workspace, "The state record was not copied to "+node, err)
+		},
+	}
+}
+
+// Update changes the state record with a single attempt, as a run does between its steps.
+func (r Recorder) Update(ctx context.Context, st *state.State, change func(*statemgr.Record)) error {
+	return explain(r.manager().Update(ctx, st, change))
+}
+
+// Persist changes the state record at the end of a command. It retries for as long as an election takes, unless the
+// command was interrupted.
+func (r Recorder) Persist(ctx context.Context, st *state.State, change func(*statemgr.Record)) error {
+	manager := r.manager()
+	if manager.IsCurrent(st, change) {
+		return nil
+	}
+	var err error
+	deadline := time.Now().Add(ElectionTimeout)
+	interruption := health.Poll(ctx, workspace.SystemClock{}, deadline, time.Second, func() (bool, error) {
+		err = manager.Update(ctx, st, change)
+		return err == nil || r.Interrupts.WasRunInterrupted() || errors.As(err, new(*statemgr.UnusableError)), nil
+	})
+	if interruption != nil {
+		return interruption
+	}
+	return explain(err)
+}
+
+// AddPending returns the change that adds pending checks to the state record.
+func AddPending(pending state.Owed) func(*statemgr.Record) {
+	return func(record *statemgr.Record) { record.Pending = health.Merge(&record.Pending, pending) }
+}
+
+// ReplaceHomes puts the data homes of an observation into the record. It reports false, and changes nothing, if another
+// run has recorded other homes since that observation.
+func ReplaceHomes(record *statemgr.Record, c *cluster.Cluster) bool {
+	current, next := statemgr.Record{Homes: record.Homes}, statemgr.Record{Homes: c.Homes.ToRecord()}
+	if !current.Equal(statemgr.Record{Homes: c.Observed.Swarm.Homes}) {
+		return current.Equal(next)
+	}
+	record.Homes = next.Homes
+	return true
+}
+
+// RecordHomes records the data homes of a cluster that was observed with its inventory. It does nothing if the swarm
+// can't be used.
+func (r Recorder) RecordHomes(ctx context.Context, c *cluster.Cluster) error {
+	if !c.Quorum.IsSwarmUsable() {
+		return nil
+	}
+	var isReplaced bool
+	err := r.Persist(ctx, c.Observed, func(record *statemgr.Record) { isReplaced = ReplaceHomes(record, c) })
+	if err == nil && !isReplaced {
+		return errors.New("another run has changed the state record meanwhile")
+	}
+	return err
+}
+
+// Warn prints an error of the state record as a warning with another summary.
+func Warn(ws *workspace.Workspace, summary string, err error) {
+	warnings := terminal.Explain(err)
+	for i, w := range warnings {
+		warnings[i].Severity, warnings[i].Summary, warnings[i].Detail = diag.Warning, summary, cmp.Or(w.Detail, w.Summary)
+	}
+	ws.Screen(ws.Err).Diagnostics(warnings)
+}
+
+// explain turns the error of a write into a diagnostic that IsRecordError recognises. It keeps nil and an interruption.
+func explain(err error) error {
+	if err == nil || interrupt.Is(err) {
+		return err
+	}
+	if unusable, is := errors.AsType[*statemgr.UnusableError](err); is {
+		return UnusableError(cluster.UnusableRecord(unusable.Info))
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.RecordUnusable, Summary: "The state record can't be written",
+		Detail: words.Sentence(diag.Hide(err.Error())),
+		Remedy: "repeat the command once the swarm accepts updates. To check the swarm: requeen status"}
+}
+
+// UnusableError returns a problem of the state record as an error.
+func UnusableError(problem *cluster.Unmet) error {
+	return diag.Diagnostic{Severity: diag.Error, Code: problem.Code, Summary: "The state record can't be used",
+		Detail: problem.Reason, Remedy: problem.Remedy}
+}
+
+// IsRecordError reports whether an error says that the state record can't be read or written.
+func IsRecordError(err error) bool {
+	d, isDiagnostic := errors.AsType[diag.Diagnostic](err)
+	return isDiagnostic && d.Code == diag.RecordUnusable
+}

@@ -1,0 +1,53 @@
+package summary
+
+import (
+	"errors"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/operation/approval"
+	"github.com/requeen/requeen/internal/command/operation/interrupt"
+	"github.com/requeen/requeen/internal/output/layout"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// resultLine returns the last line of an apply.
+func (s Summary) resultLine() (string, layout.Tone) {
+	switch err := s.Result.Err; {
+	case errors.Is(err, apply.ErrInterrupted):
+		return "Apply interrupted. The lines above say how to continue.", layout.Warning
+	case interrupt.Is(err): // outside a run, so the exit status is 1
+		return "Apply cancelled by a signal.", layout.Warning
+	case errors.As(err, new(approval.DeclinedError)):
+		return "Apply cancelled: the plan was not approved.", layout.Warning
+	case err != nil:
+		return failureLine(err), layout.Danger
+	}
+	text, tone := "Apply complete.", layout.Good
+	if !s.Result.HasRunSteps {
+		text = "Apply complete: no steps were needed."
+	}
+	if len(document.Tasks(s.Tasks, document.TaskRequired)) > 0 {
+		text, tone = text+" The tasks above are left to you.", layout.Warning
+	}
+	if names := lists.AppendNew(lists.Map(s.Unrelated, health.Finding.Subject), s.Result.AtRisk...); len(names) > 0 {
+		text += " " + words.Few(names, 2) + words.Plural(len(names), " needs", " need") + " attention."
+		tone = layout.Warning
+	}
+	return text, tone
+}
+
+func failureLine(err error) string {
+	if errors.As(err, new(terminal.ExitStatus)) {
+		return "Apply failed. The lines above say why."
+	}
+	first := lists.Find(terminal.Explain(err), func(d diag.Diagnostic) bool { return d.Severity != diag.Warning }).Hidden()
+	if first.Code == "" {
+		return "Apply failed: " + first.Summary
+	}
+	return "Apply failed [" + first.Code + "]: " + first.Summary
+}

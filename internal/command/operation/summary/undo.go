@@ -1,0 +1,56 @@
+package summary
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/output/view"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// printUndo prints the command that undoes a rollback, if the command has run one or a part of it.
+func (s Summary) printUndo(ws *workspace.Workspace) {
+	b := s.undoBackup
+	if b == nil || len(s.rollback.UndoParts) == 0 {
+		return
+	}
+	flags := lists.Map(undoFlags(s.rollback, b), words.Argument)
+	command := view.Typed(ws.Chdir, "apply -restore="+b.ID+" "+strings.Join(flags, " "))
+	limit := "holds the state of " + words.Time(b.FirstRead()) + ". Later writes are only in the data that were moved aside"
+	if ws.JSON {
+		writeNote(ws, apply.Event{Backup: b.ID, Text: "this backup undoes the rollback. It " + limit, Remedy: command})
+		return
+	}
+	ws.Sayf("\nBackup %s %s.\nTo undo the rollback:\n$ %s\n", b.ID, limit, command)
+}
+
+// undoFlags returns the flags that select what a rollback has replaced, in the backup that was made before it. For a
+// service that ran outside its data home, that is the copy on the node where it ran.
+func undoFlags(r *plan.Rollback, b *state.Backup) []string {
+	flags := slices.Clone(r.UndoParts)
+	var excluded []string
+	for _, flag := range flags {
+		if pattern, isExclusion := strings.CutPrefix(flag, "-exclude="); isExclusion {
+			excluded = append(excluded, pattern)
+		}
+	}
+	isOther := func(application string) bool { return !slices.Contains(r.Applications, application) }
+	for _, d := range b.Data {
+		copyInUse := d.ID() + "@" + d.AwayOn
+		isOwn := !isOther(d.Application) && !slices.ContainsFunc(d.OtherApplications, isOther)
+		isSelected := isOwn || slices.Contains(flags, "-only="+d.ID())
+		switch {
+		case isSelected && b.Holds(copyInUse) && !state.NamedBy(excluded, copyInUse):
+			flags = slices.DeleteFunc(flags, func(flag string) bool { return flag == "-only="+d.ID() })
+			flags = lists.AppendNew(flags, "-only="+copyInUse)
+		case d.Missing && !isOther(d.Application):
+			flags = append(flags, "-exclude="+d.ID())
+		}
+	}
+	return flags
+}

@@ -1,0 +1,100 @@
+package workflow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/command/operation/execution"
+	"github.com/requeen/requeen/internal/command/operation/interrupt"
+	"github.com/requeen/requeen/internal/command/operation/planning"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// backUpAfter makes the backups that follow a job. After a recovery or a restore their failure is only a warning, since
+// the restored state stands. With -create or -backup, in contrast, the backup itself was asked for.
+func (r *Runner) backUpAfter(ctx context.Context, progress execution.Progress, job execution.Job) (execution.Progress, error) {
+	progress, err := r.MakeFollowingBackups(ctx, progress, job.Plan, job.Options)
+	if err == nil || interrupt.Is(err) {
+		return progress, err
+	}
+	if wasRequested := job.Plan.Creates() || job.Plan.BackupRequested; wasRequested {
+		return progress, err
+	}
+	causes := terminal.Explain(err)
+	for i := range causes {
+		causes[i].Severity = diag.Warning
+	}
+	r.Workspace.Screen(r.Workspace.Err).Diagnostics(causes)
+	task := execution.BackupTask("The backup after this run has failed, so a recovery may use an older state.")
+	return progress.WithTasks(task), nil
+}
+
+// MakeFollowingBackups makes the backups that a finished plan has announced. They are planned only now, because their
+// data are found in the running swarm. Like a schedule's backups, they need no review. It returns the first failure.
+func (r *Runner) MakeFollowingBackups(
+	ctx context.Context, progress execution.Progress, finished *plan.Plan, options execution.Options,
+) (_ execution.Progress, err error) {
+	options.Approval = apply.Approval{} // it was for the finished plan
+	byApplications := func(b document.FollowingBackup) string { return strings.Join(b.Only, ",") }
+	for _, group := range words.Alike(finished.FollowingBackups(), byApplications) {
+		var failure error
+		progress, failure = r.makeBackupGroup(ctx, progress, finished, options, group)
+		if interrupt.Is(failure) {
+			return progress, failure
+		}
+		err = cmp.Or(err, failure)
+	}
+	return progress, err
+}
+
+// makeBackupGroup makes the following backups of the same applications in one run.
+func (r *Runner) makeBackupGroup(
+	ctx context.Context, progress execution.Progress, finished *plan.Plan, options execution.Options,
+	group []document.FollowingBackup,
+) (execution.Progress, error) {
+	request := planning.Request{Backup: true, IsAuxiliary: true, Quick: group[0].Only, IsQuiet: r.Workspace.JSON,
+		Targets: lists.Map(group, func(b document.FollowingBackup) string { return plan.TargetBackup + b.Block })}
+	if !slices.Contains(finished.FirstBackups, group[0].Block) {
+		request.AfterRestore = &state.AfterRestore{Parts: finished.CompletelyRestored()}
+	}
+	p, progress, err := r.Plan(ctx, progress, request)
+	if err != nil {
+		return progress, err
+	}
+	encoded, err := planning.Encode(p)
+	if err = errors.Join(err, planning.CheckOnlyBacksUp(p)); err != nil {
+		return progress, err
+	}
+	if len(p.Steps) > 0 {
+		r.Workspace.Sayf("\n%s\n", followingBackupHeading(finished))
+		if progress, err = r.Execute(ctx, progress, execution.Job{Encoded: encoded, Options: options}); err != nil {
+			return progress, err
+		}
+	}
+	for _, b := range group {
+		if err := planning.CheckBackupPlanned(p, b.Block, true); err != nil {
+			return progress, err
+		}
+	}
+	return progress, nil
+}
+
+func followingBackupHeading(finished *plan.Plan) string {
+	switch {
+	case finished.Creates():
+		return "The swarm is created. Its first backup follows."
+	case finished.Recovery != nil && !slices.ContainsFunc(finished.Steps, plan.Step.RestoresData):
+		return "The swarm is back. Its backup follows."
+	}
+	return "The applications are back. Their backup follows."
+}

@@ -1,0 +1,158 @@
+package workspace
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+// AsOfError returns the error for a value of -as-of that can't be used.
+func AsOfError(summary, remedy string) error {
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.PastUnreadable, Summary: summary,
+		Detail: "Nothing was done.", Remedy: remedy}
+}
+
+// AsOfFlag returns the flag for a suggested command, with a space before it. It returns "" for an empty value.
+func AsOfFlag(value string) string {
+	if value == "" {
+		return ""
+	}
+	return " -as-of=" + words.Argument(value)
+}
+
+// splitAsOf splits [NAME=]TIME or [NAME=]PATH. The prefix includes its "=".
+func splitAsOf(value string) (prefix, past string) {
+	if name, rest, found := strings.Cut(value, "="); found && schema.IsName(name) {
+		return name + "=", rest
+	}
+	return "", value
+}
+
+// repositoryAsOf returns repository.Options.AsOf for one repository, given the value of -as-of.
+func repositoryAsOf(r schema.Repository, value string) string {
+	if value == "" {
+		return ""
+	}
+	prefix, past := splitAsOf(value)
+	scheme, _, _ := strings.Cut(strings.ToLower(r.URL), ":")
+	isSupported := scheme == "s3"
+	if path.IsAbs(past) {
+		isSupported = scheme == "file" || scheme == "sftp"
+	}
+	if isSelected := prefix == "" || prefix == r.Name+"="; isSupported && isSelected {
+		return past
+	}
+	return repository.LeftOut
+}
+
+// ResolveAsOf validates the option AsOf, makes its time absolute, and applies it to repositories.
+func (o *Options) ResolveAsOf(repositories []schema.Repository) error {
+	if o.AsOf == "" {
+		return nil
+	}
+	prefix, past := splitAsOf(o.AsOf)
+	switch at, isTime := state.TimeNamed(past, o.Now().Local()); {
+	case isTime && at.After(o.Now()):
+		return AsOfError("-as-of is in the future: "+words.LocalTime(at),
+			"name an earlier time. A day without a time of day stands for its end")
+	case isTime:
+		past = at.UTC().Format(time.RFC3339)
+	case !path.IsAbs(past):
+		return AsOfError(fmt.Sprintf("-as-of %q is neither a time nor an absolute path", past),
+			`write yesterday, 12h, 3d, 2026-03-10, "2026-03-10 14:00", or a snapshot's path`)
+	}
+	o.AsOf = prefix + past
+	var names, readable []string
+	leftOut := ""
+	for i, r := range repositories {
+		names = append(names, r.Name)
+		repositories[i].AsOf = repositoryAsOf(r, o.AsOf)
+		if repositories[i].AsOf == past {
+			readable = append(readable, r.Name)
+		} else {
+			leftOut += " Repository " + r.Name + " is left out."
+		}
+	}
+	switch name := strings.TrimSuffix(prefix, "="); {
+	case name != "" && !slices.Contains(names, name):
+		return AsOfError(fmt.Sprintf("-as-of names the unknown repository %q", name),
+			words.DidYouMean(name, names, "use the name of a repository block, or leave out "+prefix))
+	case len(readable) == 0:
+		return AsOfError("No repository can be read as of "+o.AsOf,
+			"give a time for an s3:// repository, or a snapshot's path for a file:// or sftp:// one. "+
+				"For other storages, bring the old versions back with the provider's tools")
+	case len(readable) > 1 && path.IsAbs(past):
+		return AsOfError("The snapshot may belong to "+strings.Join(readable, " or "),
+			"name its repository: -as-of "+words.Argument(readable[0]+"="+past))
+	}
+	o.Noticef("Reading the backups as of %s.%s Other commands that read them need%s too.\n",
+		past, leftOut, AsOfFlag(o.AsOf))
+	return nil
+}
+
+// ReadAsOf switches the repositories to a resolved value of -as-of, or to the present for "". A change replaces the
+// RepositoryView. The returned function switches back.
+func (w *Workspace) ReadAsOf(value string) (switchBack func()) {
+	before := w.AsOf
+	if value != before {
+		w.AsOf, w.Arguments = value, nil
+		w.view.isOutdated = true
+		w.view = newRepositoryView()
+		for i, r := range w.config.Repositories {
+			w.config.Repositories[i].AsOf = repositoryAsOf(r, value)
+		}
+	}
+	return func() { w.ReadAsOf(before) }
+}
+
+// ReadAsPlanned calls ReadAsOf with the value that a plan's steps need. A restore that began without -as-of may be
+// continued with it.
+func (w *Workspace) ReadAsPlanned(p *plan.Plan) (switchBack func()) {
+	onlyRestores := len(RestoredBackups(p)) > 0 && !slices.ContainsFunc(p.Steps, plan.Step.Writes)
+	if p.AsOf == "" && onlyRestores {
+		return w.ReadAsOf(w.AsOf)
+	}
+	return w.ReadAsOf(p.AsOf)
+}
+
+// SuggestAsOf warns that a repository has lost backups, and prints the command that reads it as it was at a time. It
+// does nothing if at is "".
+func (w *Workspace) SuggestAsOf(name, at string) {
+	if at == "" {
+		return
+	}
+	w.asOfCommand = "requeen " + strings.Join(lists.Map(w.Arguments, words.Argument), " ") + AsOfFlag(at)
+	w.Screen(w.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: diag.OldVersions,
+		Summary: "Repository " + name + " has lost backups, but its bucket has their old versions",
+		Detail: "The last backup before the loss was stored at " + at +
+			". After a break-in, see: requeen explain break-in",
+		Remedy: "to read the bucket as it was then:\n  " + w.asOfCommand}})
+}
+
+// SuggestAsOfOnce calls SuggestAsOf for each declared repository that has lost backups. It does so once, and only if
+// the command accepts -as-of.
+func (w *Workspace) SuggestAsOfOnce(ctx context.Context) {
+	if len(w.Arguments) == 0 {
+		return
+	}
+	open, _ := w.OpenRepositories(ctx, w.Repository, "") // the command reports that failure
+	for name, repo := range open.Repositories {
+		w.SuggestAsOf(name, repo.TimeBeforeLoss(ctx))
+		_ = repo.Close()
+	}
+	w.Arguments = nil
+}
+
+// AsOfCommand returns the command that SuggestAsOf has printed, or "".
+func (w *Workspace) AsOfCommand() string { return w.asOfCommand }

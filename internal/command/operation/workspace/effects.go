@@ -1,0 +1,90 @@
+package workspace
+
+import (
+	"time"
+
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/world/effects"
+	"github.com/requeen/requeen/internal/world/effects/reach"
+	"github.com/requeen/requeen/schema"
+)
+
+// Effects returns the options with which package effects reaches this configuration's hosts and repositories. They have
+// none of the callbacks that a run of steps adds.
+func (w *Workspace) Effects() reach.Options {
+	cfg := w.config
+	o := reach.Options{
+		Pool:         w.pool,
+		Nodes:        map[string]reach.Node{},
+		Repositories: map[string]repository.Options{},
+		Manifests:    &w.Manifests,
+		Salvage:      w.NewSalvage(cfg.Repositories),
+		Direct:       map[string]bool{},
+		Escrow:       escrowByBlock(cfg),
+		ListenAddr:   cfg.Cluster.ListenAddr,
+		DataPathAddr: cfg.Cluster.DataPathAddr,
+		NewSwarm: reach.NewSwarm{DataPathPort: cfg.Cluster.DataPathPort, DefaultAddrPool: cfg.Cluster.DefaultAddrPool,
+			SubnetSize: cfg.Cluster.DefaultAddrPoolMaskLength},
+		WithheldKey: schema.WithheldUnlockKey,
+		QuietLock:   cfg.Cluster.QuietLock,
+		ScheduledOn: w.ScheduledOn,
+		Now:         w.Now,
+		MaxAges:     map[string]time.Duration{},
+		Isolated:    w.drilled != nil,
+		ConfiguredKey: func() (string, bool) {
+			key := w.config.Cluster.UnlockKey
+			if !key.Known() {
+				return "", false
+			}
+			return key.Reveal(), true
+		},
+	}
+	for _, n := range cfg.Nodes {
+		if !n.Connection.None {
+			o.Nodes[n.Name] = reach.Node{Address: n.Address, Manager: n.Role == schema.RoleManager,
+				Service: n.Engine.Service, DownMax: n.Engine.DownMax, Replaces: n.Replaces}
+		}
+	}
+	for _, r := range cfg.Repositories {
+		options := w.RepositoryOptions(cfg, r, w.JournalRoot())
+		options.Upkeep = w.Upkeep
+		o.Repositories[r.Name] = options
+	}
+	for _, b := range cfg.Backups {
+		o.MaxAges[b.Name] = b.MaxAge
+		isDirect, isKnown := o.Direct[b.Repository]
+		if b.Incremental && w.AsOf == "" { // a host can read only the present state of a repository
+			o.Direct[b.Repository] = b.Direct && (isDirect || !isKnown)
+		}
+	}
+	for _, file := range cfg.StoredFiles() {
+		o.Files = append(o.Files, reach.File{Name: file.Name, Bytes: file.Bytes})
+	}
+	return o
+}
+
+// escrowByBlock returns whether each backup block stores the unlock key with its backups. The key "" stands for safety
+// copies, which store it if any block does.
+func escrowByBlock(cfg *schema.Config) map[string]bool {
+	escrow := map[string]bool{}
+	for _, b := range cfg.Backups {
+		escrow[b.Name] = b.KeyEscrow
+		escrow[""] = escrow[""] || b.KeyEscrow
+	}
+	return escrow
+}
+
+// SharedWorld returns the effects that cache the backups which they decrypt, until -as-of changes.
+func (w *Workspace) SharedWorld() *effects.World {
+	if w.view.world == nil {
+		w.view.world = effects.New(w.Effects())
+	}
+	return w.view.world
+}
+
+// NewWorld returns new effects, which reuse the backups that SharedWorld has decrypted.
+func (w *Workspace) NewWorld(options reach.Options) *effects.World {
+	world := effects.New(options)
+	world.Knows(w.view.world)
+	return world
+}

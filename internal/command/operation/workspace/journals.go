@@ -1,0 +1,89 @@
+package workspace
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/asked"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/planfile"
+)
+
+// InterruptedRun is a run that was started on this machine, and whose journal is still open.
+type InterruptedRun struct {
+	apply.Journal
+	Plan   *plan.Plan // nil if Broken is set
+	Digest string
+	Broken error // the reason why the journal's plan can't be read, or nil
+}
+
+// HasReplaced reports whether the run has begun to replace or destroy something.
+func (r InterruptedRun) HasReplaced() bool { return r.Broken == nil && r.Plan.Replaced(r.Intended) }
+
+// ForComparison returns the run in the form that package asked compares with a new request.
+func (r InterruptedRun) ForComparison() asked.Cut { return asked.Cut{Journal: r.Journal, Plan: r.Plan} }
+
+// MoveStage returns the stage of a move that the run carries out, or "".
+func (r InterruptedRun) MoveStage() plan.MoveStage {
+	if r.Plan == nil || r.Plan.Move == nil {
+		return ""
+	}
+	return r.Plan.Move.Stage
+}
+
+// InterruptedRuns returns the cluster's unfinished runs on this machine, the newest first.
+func (w *Workspace) InterruptedRuns() ([]InterruptedRun, error) {
+	journals, err := apply.Unfinished(w.JournalRoot(), w.config.Cluster.Name)
+	if err != nil {
+		return nil, err
+	}
+	var runs []InterruptedRun
+	for _, j := range journals {
+		if j.IsOfOtherSwarm(w.config.Cluster.ID) {
+			continue
+		}
+		run := InterruptedRun{Journal: j}
+		if run.Plan, run.Digest, err = planfile.Decode(j.PlanBytes); err != nil {
+			run.Broken = fmt.Errorf("the journal of an unfinished run in %s: %w", j.Dir, err)
+		}
+		runs = append(runs, run)
+	}
+	return runs, nil
+}
+
+// FindInterruptedRun returns the unfinished run of the plan with a digest, or nil if there is none.
+func (w *Workspace) FindInterruptedRun(digest string) (*InterruptedRun, error) {
+	runs, err := w.InterruptedRuns()
+	return lists.Pointer(runs, func(run *InterruptedRun) bool { return run.Digest == digest }), err
+}
+
+// InterruptedRunRemedy is the remedy for an interrupted run that has replaced nothing.
+const InterruptedRunRemedy = "Type requeen apply to finish it or clean it up, or requeen abandon to give it up."
+
+// RestoredBackups returns the IDs of the backups from which a plan restores a swarm, objects or data.
+func RestoredBackups(p *plan.Plan) (ids []string) {
+	if p.Recovery != nil && p.Recovery.Rung == plan.RungRestore && p.Recovery.Backup != "" {
+		ids = append(ids, p.Recovery.Backup)
+	}
+	for _, step := range p.Steps {
+		if step.DataRestore != nil {
+			ids = lists.AppendNew(ids, step.DataRestore.Backup)
+		}
+		if step.Objects != nil {
+			ids = lists.AppendNew(ids, step.Objects.Backup)
+		}
+	}
+	return ids
+}
+
+// ReadJSONFile decodes one of the records that lie beside the journals.
+func ReadJSONFile[T any](name string) (value T, err error) {
+	text, err := os.ReadFile(name)
+	if err == nil {
+		err = json.Unmarshal(text, &value)
+	}
+	return value, err
+}

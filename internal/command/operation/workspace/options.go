@@ -1,0 +1,82 @@
+package workspace
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/schema"
+)
+
+// Options are the streams, dependencies and flags that all commands share.
+type Options struct {
+	terminal.Terminal
+	Dependencies
+	// Version is the version of this program.
+	Version string
+	// Chdir is the value of -chdir, which suggested commands repeat.
+	Chdir string
+	// Arguments is the command line of a command that accepts -as-of and was typed without it. It is nil for other
+	// commands, and once -as-of has been suggested.
+	Arguments []string
+
+	Inputs      []schema.Input // -var and -var-file, in their order
+	State       string         // a file with an observation, which replaces the hosts and repositories
+	Repository  string         // the only repository to work on, or "" for all
+	AsOf        string         // the time or the snapshot at which repositories are read, or "" for the present
+	Journal     string         // the directory of the journals, or "" for the default
+	Timeout     time.Duration  // the timeout for every host, or 0 for the declared ones
+	LockTimeout time.Duration  // how long to wait for another run's lock
+	NoLock      bool           // -lock=false
+	AutoApprove bool           // skips the question, but approves no destructive step
+	JSON        bool
+
+	// LintConfig returns warnings that Load prints with those of the configuration. It may be nil.
+	LintConfig func(*schema.Config) diag.Diagnostics
+}
+
+// JournalRoot returns the directory of the journals, and of the other records that this machine keeps.
+func (o *Options) JournalRoot() string {
+	if o.Journal != "" {
+		return o.Journal
+	}
+	if dir := o.Getenv("XDG_STATE_HOME"); dir != "" {
+		return filepath.Join(dir, "requeen")
+	}
+	home, err := os.UserHomeDir()
+	if err != nil {
+		home = "/root"
+	}
+	return filepath.Join(home, ".local", "state", "requeen")
+}
+
+// Warn prints a warning about a failure that does not affect the backup.
+func (o *Options) Warn(summary string, err error) {
+	terminal.ScreenOf(o.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Summary: summary,
+		Detail: err.Error() + ". The backup itself is fine.", Remedy: "Fix what the message names."}})
+}
+
+// Printf writes to standard output, unless the output is JSON.
+func (o *Options) Printf(format string, args ...any) {
+	if !o.JSON {
+		fmt.Fprintf(o.Out, format, args...)
+	}
+}
+
+// Sayf is like Printf, but wraps the text to the terminal's width.
+func (o *Options) Sayf(format string, args ...any) {
+	if !o.JSON {
+		o.Screen(o.Out).Prose(fmt.Sprintf(format, args...))
+	}
+}
+
+// DescribeError returns the summary and the detail of an error as a clause, without its remedy.
+func DescribeError(err error) string {
+	d := terminal.Explain(err)[0]
+	return words.Clause(strings.TrimSpace(words.Sentence(d.Summary) + " " + d.Detail))
+}

@@ -1,0 +1,60 @@
+package schedule
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/command/operation/execution"
+	"github.com/requeen/requeen/internal/command/operation/healthcheck"
+	"github.com/requeen/requeen/internal/command/operation/interrupt"
+	"github.com/requeen/requeen/internal/command/operation/locking"
+	"github.com/requeen/requeen/internal/command/operation/recording"
+	"github.com/requeen/requeen/internal/command/operation/summary"
+	"github.com/requeen/requeen/internal/output/view"
+	"github.com/requeen/requeen/internal/rules/forecast"
+	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// conclude checks the applications at the end of a backup run, and returns the error that decides its exit status. runErr is
+// the error of its steps. Apart from that, a backup run fails only for a service that runs without its data, or for a state
+// record that can't be used. Even a failed run records the data homes.
+func (s *Runner) conclude(ctx context.Context, progress execution.Progress, runErr error) (execution.Progress, error) {
+	if interrupt.Is(runErr) || errors.As(runErr, new(*locking.RetryableError)) {
+		return progress, runErr
+	}
+	planned := progress.Known.MostComplete()
+	checked := s.stages.Checker.Check(ctx, progress, healthcheck.Options{IsUnattended: true, HasFailed: runErr != nil})
+	progress.Known = checked.Known
+	findings, err := checked.Findings, checked.Err
+	switch {
+	case runErr != nil:
+		if recording.IsRecordError(err) && !recording.IsRecordError(runErr) {
+			recording.Warn(s.Workspace, "The state record is not up to date", err)
+		}
+		return progress, runErr
+	case err == nil || recording.IsRecordError(err):
+	case planned == nil:
+		return progress, err
+	case planned.Swarm == nil: // a recent backup is enough, whether the swarm answers or not
+		return progress, nil
+	default: // the backup is made, and its plan's observation still shows where the services ran
+		findings, err = health.Judge(planned, forecast.Expected(cluster.Join(s.Config(), planned))), nil
+		if record := planned.Swarm.Record; record.IsUnusable() {
+			err = recording.UnusableError(cluster.UnusableRecord(record))
+		}
+	}
+	misplaced := lists.Filter(findings, func(f health.Finding) bool { return f.Blame() == health.Data })
+	if len(misplaced) == 0 {
+		return progress, err
+	}
+	texts := lists.Map(misplaced, func(f health.Finding) string {
+		return strings.TrimSpace(f.Name + " " + f.Text() + " " + f.Copies)
+	})
+	return progress, diag.Diagnostic{Severity: diag.Error, Code: diag.DataLeftBehind, Summary: summary.DescribeMisplaced(misplaced),
+		Detail: strings.Join(texts, " "), Remedy: view.Ways(document.TroubleOf(misplaced[0]))}
+}

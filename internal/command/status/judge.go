@@ -1,0 +1,74 @@
+package status
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/command/operation/observation"
+	"github.com/requeen/requeen/internal/command/operation/planning"
+	"github.com/requeen/requeen/internal/report/loss"
+	"github.com/requeen/requeen/internal/report/status"
+	"github.com/requeen/requeen/internal/world/observe"
+	"github.com/requeen/requeen/plan"
+)
+
+// sizeTimeout is how long hosts may take to measure the data that no backup holds.
+const sizeTimeout = time.Second
+
+// Judge observes the cluster, and returns its status without the sizes of the repositories. It also returns known with
+// that observation, even together with an error.
+func (s *Monitor) Judge(
+	ctx context.Context, known observation.Knowledge, t status.Thresholds,
+) (*status.Report, observation.Knowledge, error) {
+	return s.judge(ctx, known, t, &repositorySizes{measuredAt: s.Now()})
+}
+
+func (s *Monitor) judge(
+	ctx context.Context, known observation.Knowledge, t status.Thresholds, sizes *repositorySizes,
+) (*status.Report, observation.Knowledge, error) {
+	runs, err := s.InterruptedRuns()
+	if err != nil {
+		return nil, known, err
+	}
+	now := s.Now()
+	known, err = s.planner.Observer.Refresh(ctx, known, observe.Options{VolumeHolders: true, Storage: true,
+		SizeTime: sizeTimeout, Usage: s.BackupBlock == "" && sizes.isDue(now)})
+	if err != nil {
+		return nil, known, err
+	}
+	st := known.Latest
+	sizes.update(st, now)
+	observation.AddReportedTableNames(ctx, s.Workspace, st, nil)
+	in := status.Input{Config: s.Config(), State: st, Now: s.Now().UTC(), ToolVersion: s.Version, Thresholds: t,
+		Here: s.planner.LocalFacts(st)}
+	for _, run := range runs {
+		in.Unfinished = append(in.Unfinished, status.Run{Digest: run.Digest, Dir: run.Dir, BeganAt: run.BeganAt,
+			Running: run.Running, Replaced: run.HasReplaced() && !run.Plan.Stands(st)})
+	}
+	report, err := status.Judge(in)
+	return report, known, err
+}
+
+// forecastLosses observes the cluster, and returns what the loss of each host would cost.
+func (s *Monitor) forecastLosses(ctx context.Context) (*loss.Table, error) {
+	options := observe.Options{Storage: true}
+	for _, r := range s.Config().Repositories { // a repository on a share outlasts its host
+		if dir, isLocal := strings.CutPrefix(r.URL, "file://"); isLocal {
+			options.Paths = append(options.Paths, dir)
+		}
+	}
+	st, err := s.planner.Observer.Observe(ctx, options)
+	if err != nil {
+		return nil, err
+	}
+	in := plan.Input{Config: s.Config(), State: st, Now: s.Now().UTC()}
+	in.HelperSystems, in.HelperLacks = planning.FindHelpers(st)
+	table, err := loss.Of(in, planning.LocalNode(s.Config(), st))
+	if err != nil {
+		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-if-lost needs a working swarm",
+			Detail: "It does not work now.", Remedy: "to see why: requeen status"}
+	}
+	return table, nil
+}
