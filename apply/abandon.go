@@ -40,7 +40,7 @@ func (r *runner) abandon(ctx context.Context) error {
 		if half := r.restores.HalfGivenUp(ctx); half != "" {
 			return &NotGivenUpError{Reason: words.Capital(half)}
 		}
-		r.Emit(Event{Type: Note, Text: "no manager answers for the swarm: what the run has left a plan finds once it does"})
+		r.Emit(Event{Type: Note, Text: "No manager answers. Once one does, a new plan finds what this run left behind"})
 		return r.abandoned()
 	}
 	_, unlocked := r.Locks.Take(ctx)
@@ -50,7 +50,7 @@ func (r *runner) abandon(ctx context.Context) error {
 	if runerr.IsHeld(unlocked) && !r.Locks.CanShare(unlocked) {
 		return unlocked
 	} else if unlocked != nil {
-		r.Emit(Event{Type: Note, Text: "goes on without a lock that can't be had", Error: unlocked.Error()})
+		r.Emit(Event{Type: Note, Text: "Continuing without a lock that can't be taken", Error: unlocked.Error()})
 	}
 	r.Locks.CountOnlyCluster()
 	if half := r.restores.HalfGivenUp(ctx); half != "" {
@@ -153,7 +153,8 @@ func abandonOpen(ctx context.Context, ports Ports, req Request, givesUp bool) er
 		return nil
 	}
 	if s, begun := r.Progress.Replacing(); begun && givesUp {
-		return &NotGivenUpError{Reason: fmt.Sprintf("Step %d, %s %s, was begun, and it replaces what was there", s.ID, s.Kind, s.Where())}
+		return &NotGivenUpError{Reason: fmt.Sprintf("Step %d (%s %s) has started, and it replaces existing state or "+
+			"data", s.ID, s.Kind, s.Where())}
 	}
 	r.IsAbandoning, r.isClosing = givesUp, true
 	return r.abandon(ctx)
@@ -180,7 +181,7 @@ func (r *runner) tellUnseen() {
 		hasBegun := s.OfRecovery() && r.Journal.Intended(s.ID)
 		if hasBegun && r.IsUnreachable(s.Node) && !slices.Contains(names, s.Node) {
 			names = append(names, s.Node)
-			r.Note(s, "%s can't be reached: what the recovery left there stays until requeen abandon reaches it", s.Node)
+			r.Note(s, "%s can't be reached, so the recovery's files stay on it until requeen abandon can reach it", s.Node)
 		}
 	}
 }
@@ -226,7 +227,8 @@ func (l LeftOnHosts) GiveUp(ctx context.Context, ports Ports) error {
 			switch {
 			case r.ID != l.Recovery:
 			case !r.Untouched():
-				return &NotGivenUpError{Reason: fmt.Sprintf("The recovery %s has gone further on %s (%s)", r.ID, h.Name, r.Phase)}
+				return &NotGivenUpError{Reason: fmt.Sprintf("Recovery %s has progressed too far on %s (%s)", r.ID,
+					h.Name, r.Phase)}
 			default:
 				on = append(on, h)
 			}
@@ -239,9 +241,9 @@ func (l LeftOnHosts) GiveUp(ctx context.Context, ports Ports) error {
 		if err != nil {
 			return l.failed(h, err)
 		}
-		text := "what the recovery " + l.Recovery + " left is removed"
+		text := "removed the files of recovery " + l.Recovery
 		if slices.Contains(l.held(), h.Name) {
-			text = "its engine runs again, and " + text
+			text = "started Docker again, and " + text
 		}
 		ports.Sink.Event(Event{Type: Note, At: ports.Clock.Now().UTC(), Node: h.Name, Text: h.Name + ": " + text})
 	}
@@ -288,7 +290,8 @@ func (l LeftOnHosts) forgetFetched(ctx context.Context, ports Ports, h state.Hos
 		_, err := ports.Recoverer.ForgetData(call, d)
 		if cancel(); err != nil {
 			ports.Sink.Event(Event{Type: Note, At: ports.Clock.Now().UTC(), Node: h.Name,
-				Text: fmt.Sprintf("%s: the data that were fetched beside %s stay there until the next recovery: %s", h.Name, left.Place, runerr.OneText(err))})
+				Text: fmt.Sprintf("%s: the data that was downloaded next to %s stays there until the next recovery: %s",
+					h.Name, left.Place, runerr.OneText(err))})
 		}
 	}
 }
@@ -303,8 +306,8 @@ func (l LeftOnHosts) failed(h state.Host, err error) error {
 		detail = words.Sentence(err.Error())
 	}
 	return &RunError{Err: err, Diag: diag.Diagnostic{Severity: diag.Error, Code: d.Code, Node: h.Name,
-		Summary: "The recovery " + l.Recovery + " could not be given up on " + h.Name, Detail: detail,
-		Remedy: "Fix what the message names, then continue: requeen abandon"}}
+		Summary: "Recovery " + l.Recovery + " could not be abandoned on " + h.Name, Detail: detail,
+		Remedy: "Once this is fixed, continue: requeen abandon"}}
 }
 
 // held are the names of the hosts whose engines the recovery holds.

@@ -34,11 +34,12 @@ func sayLeftOut(backup string, list []LeftOut) (texts []string) {
 	for _, group := range words.Alike(list, func(l LeftOut) string { return l.Node + " " + l.LastBackup + " " + l.Reason }) {
 		names := lists.Map(group, func(l LeftOut) string { return l.Source })
 		l, it := group[0], words.Plural(len(group), "it", "them")
-		last := "no backup holds " + it
+		last := "no backup contains " + it
 		if l.LastBackup != "" {
-			last = fmt.Sprintf("the newest backup that holds %s is %s, taken %s", it, l.LastBackup, words.Time(l.LastAt))
+			last = fmt.Sprintf("the newest backup that contains %s is %s, taken %s", it, l.LastBackup, words.Time(l.LastAt))
 		}
-		texts = append(texts, fmt.Sprintf("Backup %s was made without %s of %s (%s); %s", backup, words.Few(names, 8), l.Node, strings.TrimSuffix(l.Reason, "."), last))
+		texts = append(texts, fmt.Sprintf("Backup %s was made without %s on %s (%s); %s", backup, words.Few(names, 8),
+			l.Node, strings.TrimSuffix(l.Reason, "."), last))
 	}
 	return texts
 }
@@ -56,7 +57,8 @@ func (r *runner) failedSources() error {
 			texts = append(texts, text+".")
 		}
 		if missing := lists.Filter(b.Containers, func(c state.BackupContainer) bool { return c.Missing }); len(missing) > 0 {
-			texts = append(texts, fmt.Sprintf("Backup %s lacks %s: an engine did not answer, or a restore is not at its end.", b.ID, words.Few(lists.Map(missing, state.BackupContainer.ID), 8)))
+			texts = append(texts, fmt.Sprintf("Backup %s does not contain %s, because Docker did not answer or a "+
+				"restore is unfinished.", b.ID, words.Few(lists.Map(missing, state.BackupContainer.ID), 8)))
 		}
 		for _, d := range b.Data {
 			texts = append(texts, lists.Map(d.MissedWrites, func(mount string) string { return missedWritesText(b.ID, d, mount) })...)
@@ -79,7 +81,8 @@ func (r *runner) failedSources() error {
 		return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.NoRoomIn != "" })
 	}
 	if slices.ContainsFunc(r.Result.Backups, lackedRoom) {
-		err.Diag.Remedy = "Make room in the repository. A block with copies uses its next one until then. Back up again: requeen apply -backup"
+		err.Diag.Remedy = "Free some space in the repository. Until you do, a backup block with copies uses its " +
+			"next repository. Back up again: requeen apply -backup"
 	}
 	return err
 }
@@ -129,7 +132,7 @@ func (r *runner) complaints(ctx context.Context) error {
 			continue
 		}
 		for _, c := range r.Journal.Complaints[s.ID] {
-			if c.Service == "" || !r.services.ForStep(r.NewTask(s)).AwaitTasks(ctx, c.Service, "everything else is done", late) {
+			if c.Service == "" || !r.services.ForStep(r.NewTask(s)).AwaitTasks(ctx, c.Service, "all steps are done", late) {
 				texts = append(texts, words.Sentence(words.Capital(c.Text)))
 			}
 		}
@@ -138,7 +141,7 @@ func (r *runner) complaints(ctx context.Context) error {
 		return cmp.Or(r.notBack(), r.failedSources(), r.recoveries.ServicesWithoutData())
 	}
 	for _, name := range r.Progress.Behind() {
-		texts = append(texts, r.Progress.WhyBehind(name)+": a later plan lets it back.")
+		texts = append(texts, r.Progress.WhyBehind(name)+". A later plan brings this node back.")
 	}
 	return r.failedAtEnd(diag.CommandAfterFailed, texts)
 }
@@ -168,12 +171,14 @@ func (r *runner) notBack() error {
 	}
 	who, why := strings.Join(names, ", "), make([]string, len(names))
 	for i, name := range names {
-		why[i] = words.Sentence(cmp.Or(r.Progress.WhyBehind(name), name+" is in no swarm, though this recovery was carried out"))
+		why[i] = words.Sentence(cmp.Or(r.Progress.WhyBehind(name),
+			name+" is not in a swarm, although this recovery has finished"))
 	}
 	return &RunError{Step: len(r.Plan.Steps) + 1, Err: errors.New(strings.Join(why, " ")), Diag: diag.Diagnostic{Severity: diag.Error, Code: diag.ManagerGone, Node: names[0],
-		Summary: "The swarm answers, without " + who,
-		Detail:  strings.Join(why, " ") + " Every step that does not need it is done.",
-		Remedy:  fmt.Sprintf("Once that is fixed, requeen apply lets %s back. Where a host is gone for good, declare another node in its place.", who)}}
+		Summary: "The swarm is back, but without " + who,
+		Detail:  strings.Join(why, " ") + " All other steps are done.",
+		Remedy: fmt.Sprintf("Once that is fixed, requeen apply brings %s back. If a host is permanently lost, "+
+			"declare another node in its place.", who)}}
 }
 
 // syncTimeout is how long a host may take to write out its cache.
@@ -207,6 +212,9 @@ func (r *runner) syncDisks(ctx context.Context) error {
 
 func missedWritesText(backup string, d state.BackupData, mount string) string {
 	name, target, _ := strings.Cut(mount, ":")
-	return fmt.Sprintf("Backup %s lacks what container %s on %s has written to %s: that path of %s was replaced since its start. "+
-		"Save those files there (cp -a /proc/$(docker inspect -f '{{.State.Pid}}' %[2]s)/root%[6]s saved), then stop and start all that use the path.", backup, name, d.Node, target, d.ID(), words.Argument(target))
+	return fmt.Sprintf("Backup %s is missing the files that container %s on %s wrote to %s, because that path of %s "+
+		"was replaced after the container started. "+
+		"Save those files on that node (cp -a /proc/$(docker inspect -f '{{.State.Pid}}' %[2]s)/root%[6]s saved), "+
+		"then stop and start every container that uses the path.", backup, name, d.Node, target, d.ID(),
+		words.Argument(target))
 }

@@ -33,7 +33,7 @@ func TestEveryKindIsRun(t *testing.T) {
 				t.Errorf("nothing runs %s for %s", kind, purpose)
 			}
 			if purpose == plan.ForShape && (k.Validate == nil || k.Validate(s) == nil) {
-				t.Errorf("a %s that does not say what it is to do is not refused", kind)
+				t.Errorf("a %s that does not say what to do is not refused", kind)
 			}
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"slices"
 	"strings"
@@ -75,8 +76,8 @@ func (f *failurePolicy) continueWithoutOldCopy(ctx context.Context, s plan.Step,
 	if !isFailedOldCopy || ctx.Err() != nil || f.Locks.MayAct() != nil {
 		return failure
 	}
-	return f.NewTask(s).Omit("the swarm comes first: what the run " + s.Run + " left stays on " + s.Node +
-		", for a later plan")
+	return f.NewTask(s).Omit("the recovery continues without this step. The copy from run " + s.Run + " stays on " + s.Node +
+		" for a later plan")
 }
 
 // continueWithoutApplication removes the application of a failed restore step from the run and returns nil. It returns
@@ -152,7 +153,7 @@ func (f *failurePolicy) continueWithoutHost(ctx context.Context, s plan.Step, fa
 	t := f.NewTask(s)
 	if !dead && !f.hasRetriedNodes {
 		f.postponedNodes = append(f.postponedNodes, s.Node)
-		t.Note(s, "the others come first; %s is tried again after them", s.Node)
+		t.Note(s, "Continuing with the other nodes first, and then retrying %s", s.Node)
 		return nil
 	}
 	why := s.Node + " can't be reached"
@@ -209,13 +210,14 @@ func (f *failurePolicy) omissionReason(s plan.Step) string {
 	case f.Progress.LeftBehind(s):
 		return f.skippedHostReason(s)
 	case s.Kind == plan.Save && f.Locks.Missed[s.Repository] != nil:
-		return "repository " + s.Repository + " can't be used: what " + s.Node + " holds stays on it alone, set aside"
+		return fmt.Sprintf("Repository %q can't be used, so the old swarm state is only set aside on %s", s.Repository,
+			s.Node)
 	}
 	return ""
 }
 
 func (f *failurePolicy) skippedHostReason(s plan.Step) string {
-	return f.Progress.WhyBehind(s.Node) + ": the run goes on without it, and a later plan lets it back"
+	return f.Progress.WhyBehind(s.Node) + ". The run continues without this node, and a later plan brings it back"
 }
 
 // isSkippedAfterFailure reports whether a step is skipped because an earlier backup or node has failed.
@@ -243,7 +245,7 @@ func (f *failurePolicy) continueWithOthers(ctx context.Context, s plan.Step, fai
 		return failure
 	}
 	f.recordFailure(s, q != nil, failure)
-	f.Note(s, "what can be done without that is done all the same")
+	f.Note(s, "Continuing with the steps that do not depend on this one")
 	return nil
 }
 

@@ -109,12 +109,12 @@ func (f *failurePolicy) closeIfBlockingNewPlans(err error) error {
 		return err
 	}
 	changes := []plan.Change{runerr.Change(plan.RunGone, run.Diag.Node,
-		"What was begun could not be finished, and is not waited for any longer: %s",
+		"The interrupted run failed again, so it is closed: %s",
 		strings.TrimSuffix(runerr.WhatHappened(err), "."))}
 	for _, s := range f.Plan.Steps {
 		if s.Kind == plan.Check && !f.Journal.Done(s.ID) {
 			changes = append(changes,
-				runerr.Change(plan.RunGone, "", "No later run tries the command %q again: run it by hand", s.Command))
+				runerr.Change(plan.RunGone, "", "No later run retries the command %q, so run it by hand", s.Command))
 		}
 	}
 	return &StaleError{Step: run.Step, Node: run.Diag.Node, Closed: true, Begun: true, Changes: changes}
@@ -219,7 +219,7 @@ func (f *failurePolicy) endInterrupted(report string) error {
 				"until it is complete"
 		}
 		if _, replaces := f.Progress.Replacing(); !replaces {
-			e.Next += ". Nothing was replaced yet; to give it up: requeen abandon"
+			e.Next += ". Nothing was replaced yet. To abandon the recovery: requeen abandon"
 		} else if f.Plan.KeepsSwarm(slices.Sorted(maps.Keys(f.Journal.Intents))) {
 			e.Next += ". To keep the old swarm instead, if it still has its quorum: requeen abandon"
 		}

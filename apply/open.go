@@ -129,24 +129,24 @@ func (r *runner) validatePlan() error {
 func checkRequiredPorts(p Ports, pl *plan.Plan) error {
 	switch {
 	case pl.Recovery != nil && p.Recoverer == nil:
-		return errors.New("nothing here can carry a recovery out")
+		return errors.New("this program does not support recoveries")
 	case runstate.RestoresData(pl) && p.Recoverer == nil:
-		return errors.New("nothing here can restore data")
+		return errors.New("this program does not support restoring data")
 	}
 	for _, s := range pl.Steps {
 		needsApplications := s.Kind == plan.LoadImage || s.Kind == plan.Adapt || s.Tie != nil
 		hasContainers := len(s.Containers) > 0 || s.Await != nil && len(s.Await.Containers) > 0
 		switch {
 		case s.Shapes() && p.Shaper == nil:
-			return errors.New("nothing here can change a cluster's shape")
+			return errors.New("this program does not support changing nodes or swarm settings")
 		case s.BringsObjects() && p.Objects == nil:
-			return errors.New("nothing here can bring objects back")
+			return errors.New("this program does not support restoring swarm objects")
 		case needsApplications && p.Applications == nil:
-			return errors.New("nothing here can load images or adapt services")
+			return errors.New("this program does not support loading images or adapting services")
 		case hasContainers && p.Containers == nil:
 			return restore.ErrNoContainers
 		case s.Schedules() && p.Scheduler == nil:
-			return errors.New("nothing here can put a schedule on a host")
+			return errors.New("this program does not support installing schedules")
 		}
 	}
 	return nil
@@ -166,14 +166,14 @@ func (r *runner) recordAttemptStart(context.Context) error {
 	}
 	event := Event{Type: RunStarted, Digest: r.Request.Digest, Text: r.Plan.Summary}
 	if r.Result.Resumed {
-		verb := "goes on"
+		verb := "Resuming"
 		if r.IsAbandoning {
-			verb = "is given up"
+			verb = "Abandoning"
 		} else if r.isClosing {
-			verb = "is closed"
+			verb = "Closing"
 		}
 		event.Type = RunResumed
-		event.Text = fmt.Sprintf("%s after %d of %d steps", verb, len(r.Journal.Outcomes), len(r.Plan.Steps))
+		event.Text = fmt.Sprintf("%s the run after %d of %d steps", verb, len(r.Journal.Outcomes), len(r.Plan.Steps))
 	}
 	r.Emit(event)
 	return nil
@@ -197,7 +197,7 @@ func (r *runner) awaitLeader(ctx context.Context) error {
 	}
 	r.Emit(Event{
 		Type: Note,
-		Text: "no manager answers for the swarm now; another may be about to lead it, so an election is waited for",
+		Text: "No manager answers. Waiting for the managers to elect a leader",
 	})
 	from := r.Clock.Now()
 	if first := r.Seen.FirstLookedAt; !first.IsZero() && first.Before(from) {
@@ -227,7 +227,7 @@ func (r *runner) checkSafeWithoutLocks() error {
 		changesNodes := s.Shapes() && !s.BringsBack()
 		if changesNodes && len(r.Seen.Repositories) > 0 && !r.Journal.Done(s.ID) {
 			return &LockNeededError{diag.Diagnostic{Severity: diag.Error, Code: diag.LockNeeded,
-				Summary: fmt.Sprintf("Step %d, %s %s, needs the repositories' lock", s.ID, s.Kind,
+				Summary: fmt.Sprintf("Step %d (%s %s) needs the repositories' lock", s.ID, s.Kind,
 					r.NewTask(s).TargetName()),
 				Detail: "It changes the nodes of the swarm. " +
 					"Without the lock (-lock=false), two runs at once could demote two managers. No step was started.",
@@ -238,7 +238,7 @@ func (r *runner) checkSafeWithoutLocks() error {
 			continue
 		}
 		return &LockNeededError{diag.Diagnostic{Severity: diag.Error, Code: diag.LockNeeded,
-			Summary: fmt.Sprintf("Step %d, %s %s, needs the lock of repository %s", s.ID, s.Kind, s.Where(), s.Repository),
+			Summary: fmt.Sprintf("Step %d (%s %s) needs the lock of repository %q", s.ID, s.Kind, s.Where(), s.Repository),
 			Detail:  "It stores or deletes backups there, which needs the lock (-lock=false was set). No step was started.",
 			Remedy: "Run it without -lock=false. " +
 				"If the repository can't be locked, " +

@@ -51,7 +51,7 @@ func (r *runner) compare() error {
 // changes returns the changes that matter to the remaining steps, and that the run has not made itself.
 func (r *runner) changes() []plan.Change {
 	if r.IsSwarmLost() {
-		return []plan.Change{runerr.Change(plan.SwarmGone, "", "No manager answers for the swarm any more")}
+		return []plan.Change{runerr.Change(plan.SwarmGone, "", "No manager of the swarm answers any more")}
 	}
 	return slices.Concat(r.configurationChanges(), r.recoveries.DetectAbandonedElsewhere(), r.recoveries.DetectNewerRecovery(),
 		r.recoveries.DetectContinuedElsewhere(), r.restores.FinishedElsewhere(), r.restores.MissingBackup(), r.detectNewlyMountedShares(),
@@ -216,7 +216,7 @@ func (r *runner) outOfSight(context.Context) error {
 		why = " " + words.Sentence(h.Name+": "+h.Problem.Text)
 	}
 	return &RunError{Err: errors.New("no host can be reached"), Diag: diag.Diagnostic{Severity: diag.Error, Code: diag.HostUnreachable,
-		Summary: "No host can be reached from here",
+		Summary: "No host can be reached from this machine",
 		Detail:  "An interrupted run has to be finished first." + why + " Nothing was changed.",
 		Remedy:  "Check the network and the ssh keys of this machine, then continue: requeen apply. If all hosts are gone for good: requeen abandon"}}
 }

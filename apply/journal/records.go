@@ -128,7 +128,7 @@ func parseRecords(data []byte) ([]Record, int, error) {
 			return nil, 0, fmt.Errorf("line %d is damaged: %w", len(records)+1, err)
 		}
 		if r.Type == Data && r.Data == nil {
-			return nil, 0, fmt.Errorf("line %d is damaged: it tells of data, and not which", len(records)+1)
+			return nil, 0, fmt.Errorf("line %d is damaged: it is a data record without data", len(records)+1)
 		}
 		if r.Format > Format {
 			return nil, 0, &newerError{r.Format, r.ToolVersion}

@@ -144,7 +144,7 @@ type UnreadableError struct {
 }
 
 func (e *UnreadableError) Error() string {
-	return fmt.Sprintf("%s: the copy of the swarm directory does not verify: %v", e.Node, e.Err)
+	return fmt.Sprintf("%s: the copy of the swarm directory failed verification: %v", e.Node, e.Err)
 }
 
 func (e *UnreadableError) Unwrap() error { return e.Err }
@@ -165,7 +165,7 @@ type NotKeptError struct {
 }
 
 func (e *NotKeptError) Error() string {
-	return fmt.Sprintf("the backup %s, which was to stay: %s", e.ID, e.Reason)
+	return fmt.Sprintf("backup %s, which should be kept: %s", e.ID, e.Reason)
 }
 
 // RetainedError says that a backup can't be removed yet, for a retention policy of its
@@ -177,9 +177,9 @@ type RetainedError struct {
 }
 
 func (e *RetainedError) Error() string {
-	until := "until its storage's retention policy lets go of it"
+	until := "until its storage's retention policy allows deleting it"
 	if !e.Until.IsZero() {
-		until = "until " + e.Until.UTC().Format("2006-01-02 15:04 MST") + ", by its storage's retention policy"
+		until = "until " + e.Until.UTC().Format("2006-01-02 15:04 MST") + ", because of its storage's retention policy"
 	}
 	return fmt.Sprintf("the backup %s stays %s", e.ID, until)
 }

@@ -113,7 +113,7 @@ type StoredData struct {
 type NotAtRestError struct{ Service string }
 
 func (e *NotAtRestError) Error() string {
-	return "somebody else has given the service " + e.Service + " tasks again (a deployment, or an autoscaler)"
+	return "a deployment or an autoscaler has scaled service " + e.Service + " up again"
 }
 
 // ResticKeeper may be implemented by a run's Data port. The run then finds out before its first effect whether

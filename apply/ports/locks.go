@@ -69,7 +69,7 @@ type HeldError struct {
 func (e *HeldError) Error() string {
 	what := "the cluster"
 	if e.Repository != "" {
-		what = "repository " + e.Repository
+		what = fmt.Sprintf("repository %q", e.Repository)
 	}
 	return fmt.Sprintf("%s is locked by another run: %s, since %s (lock %d)",
 		what, e.Lock.Owner, e.Lock.CreatedAt.UTC().Format(time.RFC3339), e.Lock.Number)
@@ -85,4 +85,4 @@ var ErrRepositoryFull = errors.New("the repository is full")
 
 // ErrRepositoryReadOnly is a port's word that this run may not write into a repository, not even a
 // lock: its file system is read-only, or the credentials are.
-var ErrRepositoryReadOnly = errors.New("the repository can only be read")
+var ErrRepositoryReadOnly = errors.New("the repository is read-only")

@@ -32,4 +32,4 @@ type MemberAsker interface {
 }
 
 // ErrNotAskable is returned if requeen has no client that can query this kind of store.
-var ErrNotAskable = errors.New("requeen can't ask this kind of store")
+var ErrNotAskable = errors.New("requeen can't query this kind of store")

@@ -146,9 +146,9 @@ type NotJoinedError struct {
 
 func (e *NotJoinedError) Error() string {
 	if e.Text == "" {
-		return e.Node + "'s engine is in no swarm, and joins none"
+		return e.Node + " is not in a swarm, and is not joining one"
 	}
-	return e.Node + "'s engine is in no swarm, and joins none: " + e.Text
+	return e.Node + " is not in a swarm, and is not joining one: " + e.Text
 }
 
 // UpdateStoppedError is a service's update that the swarm has paused or rolled back.
@@ -167,7 +167,7 @@ func (e *UpdateStoppedError) Error() string {
 type UpdatingError struct{ Service string }
 
 func (e *UpdatingError) Error() string {
-	return "the swarm is updating the service " + e.Service + ", and would not go back by itself after another change"
+	return "the swarm is updating the service " + e.Service + ", and another change would prevent its automatic rollback"
 }
 
 // NoServiceError says that the swarm has no service of a name.

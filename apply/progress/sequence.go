@@ -189,10 +189,10 @@ func (q *Sequence) ShareID() {
 func (q *Sequence) MetBy() string {
 	switch q.Purpose {
 	case plan.ForData:
-		return "these data were restored already"
+		return "the data is already restored"
 	case plan.ForRecovery:
-		return "this recovery was carried out already, and its swarm answers"
+		return "This recovery has already finished, and its swarm answers"
 	case plan.ForBackup, plan.ForShape, plan.ForKeeping, plan.ForSchedule, plan.ForObjects, plan.ForMove:
 	}
-	return "a backup that is young enough is in the repository"
+	return "the repository already has a recent enough backup"
 }

@@ -274,7 +274,8 @@ func (t *Tracker) CommandsLeft() (texts []string) {
 			if c.Service != "" {
 				where = "in a container of " + c.Service + " on " + c.Node
 			}
-			texts = append(texts, fmt.Sprintf("the command %q, which comes after %s, may not have run: run it by hand %s", strings.Join(c.Args, " "), c.Source, where))
+			texts = append(texts, fmt.Sprintf("the command %q, which follows the backup of %s, may not have run. "+
+				"Run it by hand %s", strings.Join(c.Args, " "), c.Source, where))
 		}
 	}
 	return texts

@@ -42,7 +42,7 @@ func guardData(ctx context.Context, t *dataTask) error {
 // readingPayload refuses a step on the data of a backup that does not say of which.
 func readingPayload(s plan.Step) error {
 	if s.Data == nil || s.Kind == plan.ArchiveData && (s.Backup == "" || len(s.Data.Sources) == 0) {
-		return fmt.Errorf("step %d (%s) does not say of what it is", s.ID, s.Kind)
+		return fmt.Errorf("step %d (%s) does not name its data", s.ID, s.Kind)
 	}
 	return nil
 }
@@ -74,7 +74,7 @@ func (t *dataTask) without(ctx context.Context, err error, concerns func(plan.Da
 	}
 	list := lists.Filter(t.toRead(), concerns)
 	if len(list) == 0 || slices.ContainsFunc(list, func(s plan.DataSource) bool { return !s.Continue }) {
-		return t.dataFailed("The applications of "+sourcesOf(t.Step)+" could not be brought to rest", err)
+		return t.dataFailed("The applications that use "+sourcesOf(t.Step)+" could not be stopped", err)
 	}
 	for _, s := range list {
 		if err := t.leaveOut(s, t.Sequence.Reading(), "its application could not be brought to rest: "+runerr.WhatHappened(err)); err != nil {
@@ -100,7 +100,7 @@ func (t *dataTask) leaveOut(s plan.DataSource, step int, why string) error {
 
 // missingData reports that the backup goes on without a source, and returns its entry for the manifest.
 func (t *dataTask) missingData(s plan.DataSource, why string) state.BackupData {
-	t.Note(t.Step, "the backup is made without %s: %s", s.ID(), why)
+	t.Note(t.Step, "the backup continues without %s: %s", s.ID(), why)
 	d := t.backupData(s)
 	d.Missing, d.Skipped, d.Failure, d.Consistency = true, s.LeftOut != "", why, ""
 	return d
@@ -140,7 +140,7 @@ func (t *dataTask) serviceUp(ctx context.Context, name string) error {
 	if _, _, err := t.services.IsQuiesced(ctx, name); err != nil { // it is not at rest, or nobody knows
 		return ctx.Err()
 	}
-	if err := t.services.ChangeService(ctx, "Giving the service "+name+" its scale back", name, t.services.Resume); err != nil {
+	if err := t.services.ChangeService(ctx, "Scaling service "+name+" back up", name, t.services.Resume); err != nil {
 		return err
 	}
 	return t.awaitTasks(ctx, name)
@@ -155,7 +155,7 @@ func (r *Runner) readAnew(q *progress.Sequence) error {
 		if why == "" {
 			continue
 		}
-		r.Note(d.First(), "reads %s anew: %s", sourcesOf(d.First()), why)
+		r.Note(d.First(), "Reading %s again, because %s", sourcesOf(d.First()), why)
 		if err := r.dataTask(d.First()).Record(journal.Record{Type: journal.Restart}); err != nil {
 			return err
 		}
@@ -166,11 +166,11 @@ func (r *Runner) readAnew(q *progress.Sequence) error {
 // outdated is why data that were read do not count any more, "" where they do.
 func (r *Runner) outdated(d *progress.Sequence) string {
 	if d.First().Kind == plan.Quiesce && r.Journal.Done(d.First().ID) && !r.Journal.Done(d.Reading()) {
-		return "the run was cut before all of it was read, which is to be of one moment"
+		return "the run was interrupted, and all of this data must be from the same point in time"
 	}
 	for _, stored := range r.Journal.Data[d.Reading()] {
 		if at := stored.Data.TakenAt; !at.IsZero() && r.Clock.Now().Sub(at) > runstate.MaxBackupDataAge {
-			return "it was read at " + step.TimeOfDay(at) + ", and the backup's manager is still to be stopped"
+			return "it was read at " + step.TimeOfDay(at) + ", too long before the swarm state is copied"
 		}
 	}
 	return ""
@@ -198,7 +198,7 @@ func (r *Runner) RestartStoppedServices(ctx context.Context, effects bool) strin
 			asleep, err = t.services.ResumeAll(ctx)
 		}
 		if len(asleep) > 0 {
-			t.Note(s, "%s may be at rest still: %v", strings.Join(asleep, ", "), err)
+			t.Note(s, "%s may still be scaled to 0: %v", strings.Join(asleep, ", "), err)
 		}
 		if effects {
 			if err == nil {
@@ -217,12 +217,13 @@ func (r *Runner) RestartStoppedServices(ctx context.Context, effects bool) strin
 	switch len(back) {
 	case 0:
 	case 1:
-		texts = append(texts, "The service "+back[0]+" has its scale back.")
+		texts = append(texts, "Service "+back[0]+" was scaled back up.")
 	default:
-		texts = append(texts, "The services "+strings.Join(back, ", ")+" have their scale back.")
+		texts = append(texts, "Services "+strings.Join(back, ", ")+" were scaled back up.")
 	}
 	if len(resting) > 0 {
-		texts = append(texts, "The services "+strings.Join(resting, ", ")+" may be at rest still; requeen apply gives them their scale back, and so does the next plan.")
+		texts = append(texts, "These services may still be scaled to 0: "+strings.Join(resting,
+			", ")+". The next requeen apply scales them back up.")
 	}
 	return strings.Join(texts, " ")
 }
@@ -272,7 +273,7 @@ func (t *dataTask) dataCommand(ctx context.Context, c plan.DataCommand) error {
 	call, cancel := context.WithTimeout(ctx, time.Duration(c.TimeoutSeconds)*time.Second+runstate.CallTimeout)
 	defer cancel()
 	cmd := ports.DataCommand{Cluster: t.Plan.Cluster, Token: t.Locks.HighestLock(), Node: c.Node, Service: c.Service, Args: c.Args, Seconds: c.TimeoutSeconds, Host: t.Host(c.Node)}
-	t.Note(t.Step, "runs %q for %s", strings.Join(c.Args, " "), c.Source)
+	t.Note(t.Step, "Running %q for %s", strings.Join(c.Args, " "), c.Source)
 	if err := t.runner.Data.RunDataCommand(call, cmd); err != nil {
 		return fmt.Errorf("the command %q of %s: %w", strings.Join(c.Args, " "), c.Source, err)
 	}

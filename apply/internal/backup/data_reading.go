@@ -161,7 +161,8 @@ func (r *reading) progress(subject string, p ports.StoreProgress) {
 	}
 	if now := r.t.Clock.Now(); now.Sub(r.told) >= runstate.ProgressInterval {
 		r.told = now
-		r.t.Emit(ports.Event{Type: ports.StepProgress, Stage: p.Stage, Bytes: p.Bytes, Text: "reads " + subject, Overall: r.meter.Overall()})
+		r.t.Emit(ports.Event{Type: ports.StepProgress, Stage: p.Stage, Bytes: p.Bytes,
+			Text: "reading " + subject, Overall: r.meter.Overall()})
 	}
 }
 
@@ -198,7 +199,8 @@ func (r *reading) ended(ctx context.Context, s plan.DataSource, stored ports.Sto
 	switch {
 	case err == nil:
 		if stored.Data.Changed {
-			r.t.Note(r.t.Step, "files of %s changed or vanished while they were read: %s", s.ID(), stored.Data.Failure)
+			r.t.Note(r.t.Step,
+				"Files of %s changed or disappeared while they were being read: %s", s.ID(), stored.Data.Failure)
 		}
 		for _, text := range stored.Fallbacks {
 			r.t.Note(r.t.Step, "%s", diag.Hide(text))
@@ -211,7 +213,8 @@ func (r *reading) ended(ctx context.Context, s plan.DataSource, stored ports.Sto
 		}
 		stored.Data.Apart = stored.Apart
 		if lacking := lists.Filter(stored.Apart, func(dir string) bool { return !r.t.readsDirectory(dir) }); len(lacking) > 0 {
-			r.t.Note(r.t.Step, "%s is stored without what lies in %s: other file systems, or snapshots", s.ID(), strings.Join(lacking, ", "))
+			r.t.Note(r.t.Step, "%s was stored without the contents of %s (other file systems or snapshots)", s.ID(),
+				strings.Join(lacking, ", "))
 		}
 		err = r.t.recordData(r.t.Step.ID, stored)
 	case ctx.Err() != nil:
@@ -224,7 +227,7 @@ func (r *reading) ended(ctx context.Context, s plan.DataSource, stored ports.Sto
 	case s.Continue:
 		err = r.t.leaveOut(s, r.t.Step.ID, runerr.OneText(err))
 	default:
-		err = r.t.dataFailed(words.Capital(s.ID())+" of "+s.Node+" could not be read and stored", err)
+		err = r.t.dataFailed(words.Capital(s.ID())+" on "+s.Node+" could not be backed up", err)
 	}
 	if err != nil {
 		r.fail(err)
@@ -254,7 +257,7 @@ func (t *dataTask) tellDisturbed(ctx context.Context, nodes map[string][]plan.Da
 				continue
 			}
 			why := up[s.Quiesce[at]]
-			t.Note(t.Step, "%s is not of one moment: %s", s.ID(), why)
+			t.Note(t.Step, "the copy of %s may be inconsistent: %s", s.ID(), why)
 			stored.Data.Consistency, stored.Data.Disturbed = state.DataLive, true
 			stored.Data.Failure = strings.TrimPrefix(stored.Data.Failure+"; "+why, "; ")
 			if err := t.recordData(t.Step.ID, stored); err != nil {
@@ -273,7 +276,7 @@ const disturbedPatience = 5 * time.Minute
 // service is at rest still. One that is gone meanwhile wrote nothing.
 func (t *dataTask) disturbed(ctx context.Context, name string) (why string, err error) {
 	defer t.OverrideTimeout(disturbedPatience)()
-	err = t.Poll(ctx, name+" is seen at rest still", func(ctx context.Context) (bool, error) {
+	err = t.Poll(ctx, name+" is confirmed to be still stopped", func(ctx context.Context) (bool, error) {
 		down, _, err := t.services.IsQuiesced(ctx, name)
 		switch {
 		case runerr.IsA[*ports.NoServiceError](err), err == nil && down:
@@ -299,7 +302,7 @@ func dataSeen(_ context.Context, t *dataTask) (string, error) {
 			stored, files, bytes = stored+1, files+d.Data.Files, bytes+d.Data.Bytes
 		}
 	}
-	return t.Routine.Mark(fmt.Sprintf("%d of %d read and stored: %d files, %d bytes", stored, len(have), files, bytes)), nil
+	return t.Routine.Mark(fmt.Sprintf("Stored %d of %d sources: %d files, %d bytes", stored, len(have), files, bytes)), nil
 }
 
 // A backup notes what the containers have behind their mounts. The end of a restore compares with that.

@@ -52,7 +52,7 @@ func (t *dataTask) stopNeededServices(ctx context.Context) error {
 		}
 		if awake, is := errors.AsType[*ports.NotAtRestError](err); is && !retried[awake.Service] {
 			retried[awake.Service] = true
-			t.Note(t.Step, "%v; its tasks are taken away once more", awake)
+			t.Note(t.Step, "%v. Scaling it to 0 again", awake)
 			continue
 		}
 		err = t.without(ctx, err, func(s plan.DataSource) bool {
@@ -91,7 +91,7 @@ func (t *dataTask) scaleDown(ctx context.Context, services []string) error {
 		if err := t.Locks.StillHolds(ctx); err != nil {
 			return err
 		}
-		err := t.services.ChangeService(ctx, "Scaling the service "+name+" to 0", name, t.scaleToZero)
+		err := t.services.ChangeService(ctx, "Scaling service "+name+" to 0", name, t.scaleToZero)
 		if runerr.IsA[*ports.UpdatingError](err) {
 			t.Deadline = t.Deadline.Add(t.Clock.Now().Sub(began)) // the remaining services may continue without this one
 		}
@@ -120,7 +120,7 @@ func (t *dataTask) awaitNoTasks(ctx context.Context, services []string) error {
 		return nil
 	}
 	pending, descriptions := services, map[string]string{}
-	err := t.Poll(ctx, words.List(services)+" "+words.Plural(len(services), "has", "have")+" no task any more",
+	err := t.Poll(ctx, words.List(services)+" "+words.Plural(len(services), "has", "have")+" no tasks left",
 		func(ctx context.Context) (bool, error) {
 			var left, seen []string
 			for _, name := range services {
@@ -164,7 +164,7 @@ func (t *dataTask) resumeUnneededServices(ctx context.Context) {
 		err := t.services.Resume(call, t.services.ServiceRequest(name))
 		cancel()
 		if err != nil && !runerr.IsA[*ports.NoServiceError](err) {
-			t.Note(t.Step, "%s does not get its scale back yet: %v", name, err)
+			t.Note(t.Step, "%s can't be scaled back up yet: %v", name, err)
 		}
 	}
 }
@@ -192,14 +192,14 @@ func (t *dataTask) awaitServices(ctx context.Context) error {
 		if ctx.Err() != nil || t.Locks.MayAct() != nil {
 			return nil
 		}
-		t.Note(t.Step, "every service has its scale back, but not yet its tasks: %s", t.LastSeen)
+		t.Note(t.Step, "All services are scaled back up, but some tasks do not run yet: %s", t.LastSeen)
 		if t.LastSeen == "" {
 			continue
 		}
 		if err := t.Record(journal.Record{
 			Type:    journal.Complain,
 			Service: name,
-			Text:    t.LastSeen + ", though it has its scale back",
+			Text:    t.LastSeen + ", although it was scaled back up",
 		}); err != nil {
 			return err
 		}
@@ -229,7 +229,7 @@ func (t *dataTask) alreadyResumedServices() []string {
 // awaitTasks waits until a service runs its tasks again, except those that fit on no node.
 func (t *dataTask) awaitTasks(ctx context.Context, name string) error {
 	shortfall := ""
-	err := t.Poll(ctx, name+" has its tasks again", func(ctx context.Context) (bool, error) {
+	err := t.Poll(ctx, name+" runs its tasks again", func(ctx context.Context) (bool, error) {
 		done, seen, err := t.SaveLastSeen(t.services.IsResumed(ctx, name))
 		if done {
 			shortfall = seen
@@ -263,7 +263,7 @@ func resumeAfterBackup(ctx context.Context, t *dataTask) error {
 	if err != nil {
 		row, _ := diag.Lookup(diag.ServicesNotResumed)
 		return runerr.OfStep(t.Step, diag.ServicesNotResumed,
-			"The scale could not be given back to "+strings.Join(stopped, ", "),
+			"requeen could not scale "+strings.Join(stopped, ", ")+" back up",
 			words.Sentence(words.Capital(runerr.OneText(err)))+" "+row.Meaning, row.Remedy, err)
 	}
 	return ctx.Err()

@@ -157,6 +157,6 @@ func (r *reading) notePauses(results []ports.DataResult) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(pauses) > 0 {
-		r.t.Note(r.t.Step, "paused %s", strings.Join(pauses, "; "))
+		r.t.Note(r.t.Step, "Paused %s", strings.Join(pauses, "; "))
 	}
 }

@@ -33,7 +33,7 @@ var faults = []fault{
 		says: []string{"can't be trusted", "m2 is back"}, stops: 2},
 	{name: "the unit fails after the copy", autolock: true, set: func(f *applytest.Faults) { f.FailStart = true }, stops: 1},
 	{name: "the unit ends before the stop", set: func(f *applytest.Faults) { f.DieAfter = state.PhasePrepared },
-		says: []string{"ended before it stopped the engine"}, stops: 1},
+		says: []string{"ended before it stopped Docker"}, stops: 1},
 	{name: "the unit ends with the engine down", set: func(f *applytest.Faults) { f.DieAfter = state.PhaseStopped },
 		says: []string{"ended before the copy was whole", "m2 is back"}, stops: 2},
 	{name: "the unit ends with the engine down, autolocked", autolock: true, set: func(f *applytest.Faults) { f.DieAfter = state.PhaseStopped },
@@ -133,7 +133,7 @@ func TestHostAway(t *testing.T) {
 		}
 		runtest.MustEnd(t, w, 1)
 		notes := runtest.Texts(p, apply.Note)
-		if !strings.Contains(notes, "m2 gives no answer now; its own unit goes on: the engine is started again by the host itself by ") ||
+		if !strings.Contains(notes, "m2 gives no answer now; the host restarts Docker by itself, no later than ") ||
 			!strings.Contains(notes, "m2 answers again") || strings.Count(notes, "gives no answer") != 1 {
 			t.Errorf("notes:\n%s", notes)
 		}

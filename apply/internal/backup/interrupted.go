@@ -30,16 +30,16 @@ func (r *Runner) AwaitManager(ctx context.Context, q *progress.Sequence, mayAct 
 		}
 		t := r.task(s)
 		t.IsObserveOnly = !mayAct
-		t.Note(s, "waits for %s to be back", s.Node)
+		t.Note(s, "Waiting for %s to come back", s.Node)
 		text, err := waits[k](ctx, t)
 		if err != nil {
-			parts := []string{fmt.Sprintf("%s was not seen to be back: %v", s.Node, err)}
+			parts := []string{fmt.Sprintf("%s is not confirmed to be back: %v", s.Node, err)}
 			var told *runerr.RunError
 			if by := t.DescribeAutoRestart(); by != "" && (!errors.As(err, &told) || !runerr.TraitsOf(told).SaysRescue) {
 				parts = append(parts, words.Capital(by)+".")
 			}
 			return false, strings.Join(append(parts,
-				"requeen plan shows how it is; if it stays away, "+r.manualStartCommand(q)+"."), " ")
+				"requeen plan shows its state. If it stays down, run "+r.manualStartCommand(q)+"."), " ")
 		}
 		seen = text
 	}
@@ -95,15 +95,15 @@ func (r *Runner) reconcileBackup(ctx context.Context, q *progress.Sequence) erro
 	case stored:
 		q.OnHost = true
 	case slices.ContainsFunc(q.Steps, func(s plan.Step) bool { return r.Journal.Again[s.ID] }):
-		return t.startOver(ctx, "its run could not be finished")
+		return t.startOver(ctx, "the earlier attempt could not be finished")
 	case !onHost && !r.Journal.Done(q.First().ID):
 		// The intent was journalled, but the backup never began. Its step begins it now.
 	case !onHost:
 		return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Closed: true, Begun: true, Changes: []plan.Change{
 			runerr.Change(plan.RunGone, t.Step.Node,
-				"%s does not know the run %s any more, and its backup is not in %s", t.Step.Node, q.ID, t.Step.Repository)}}
+				"%s no longer has run %s, and its backup is not in repository %q", t.Step.Node, q.ID, t.Step.Repository)}}
 	case !copied(st) && !st.UnitActive:
-		return t.startOver(ctx, "its run ended before the copy was whole")
+		return t.startOver(ctx, "the earlier attempt ended before its copy was complete")
 	default:
 		q.OnHost = true
 	}
@@ -129,11 +129,11 @@ func (t *task) interruptedRunStatus(ctx context.Context) (st state.HostRun, foun
 func (t *task) startOver(ctx context.Context, why string) error {
 	back, seen := t.runner.AwaitManager(ctx, t.Sequence, true)
 	if !back {
-		return runerr.OfStep(t.Step, "", "The backup on "+t.Step.Node+" can't be started over",
-			"Of an earlier try, "+why+". "+seen,
+		return runerr.OfStep(t.Step, "", "The backup on "+t.Step.Node+" can't be restarted",
+			words.Capital(why)+". "+seen,
 			"Bring the manager back, then run requeen apply again.", ctx.Err())
 	}
-	t.Note(t.Step, "starts over on %s: %s", t.Step.Node, why)
+	t.Note(t.Step, "Restarting the backup on %s, because %s", t.Step.Node, why)
 	if err := t.removeRun(ctx); err != nil {
 		return err
 	}
@@ -146,18 +146,18 @@ func (t *task) startOver(ctx context.Context, why string) error {
 
 // cleanUp removes the files that an earlier backup has left on a host.
 func cleanUp(ctx context.Context, t *task) (string, error) {
-	return "what the run left is removed from " + t.Step.Node, t.removeRun(ctx)
+	return "Removed the files of the earlier run from " + t.Step.Node, t.removeRun(ctx)
 }
 
 func probeCleanedUp(ctx context.Context, t *task) (bool, string, error) {
 	_, found, err := t.knownRun(ctx)
-	return err == nil && !found, "nothing of the run is on the host any more", err
+	return err == nil && !found, "the files of the earlier run are already removed", err
 }
 
 // guardCleanUp refuses the clean-up while the earlier backup is still running, or has yet to restart the engine.
 func guardCleanUp(ctx context.Context, t *task) error {
 	var why string
-	err := t.Poll(ctx, t.Step.Node+" can be looked at", func(ctx context.Context) (bool, error) {
+	err := t.Poll(ctx, t.Step.Node+" can be reached", func(ctx context.Context) (bool, error) {
 		st, found, err := t.lookRun(ctx)
 		if err != nil {
 			return false, err
@@ -168,9 +168,9 @@ func guardCleanUp(ctx context.Context, t *task) error {
 		why = ""
 		hasStoppedEngine := !st.StoppedAt.IsZero() && st.StartedAt.IsZero()
 		if found && st.UnitActive {
-			why = "the run " + t.Sequence.ID + " on " + t.Step.Node + " is still at work"
+			why = "the run " + t.Sequence.ID + " on " + t.Step.Node + " is still active"
 		} else if !t.Seen.Host(t.Step.Node).Service.Runs() && hasStoppedEngine {
-			why = t.Step.Node + "'s engine is down, and the run " + t.Sequence.ID + " is what starts it again"
+			why = "Docker is down on " + t.Step.Node + ", and run " + t.Sequence.ID + " has yet to start it again"
 		}
 		return true, nil
 	})
@@ -188,12 +188,12 @@ func (t *task) DescribeAutoRestart() string {
 	case !ok:
 		return ""
 	case by.Before(t.Clock.Now()):
-		return "its own unit was to start the engine again by " + step.TimeOfDay(by)
+		return "the host should have restarted Docker by itself by " + step.TimeOfDay(by)
 	case t.BackupRequest(t.Step).Autolocked:
-		return "its own unit goes on: the engine is started and unlocked by the host itself, " +
-			"started at the latest by " + step.TimeOfDay(by)
+		return "the host restarts and unlocks Docker by itself, " +
+			"starting no later than " + step.TimeOfDay(by)
 	}
-	return "its own unit goes on: the engine is started again by the host itself by " + step.TimeOfDay(by)
+	return "the host restarts Docker by itself, no later than " + step.TimeOfDay(by)
 }
 
 // The manager's host or the repository of an interrupted backup may be lost for good. The run does not wait for them.
@@ -220,7 +220,7 @@ func (t *task) unreachableReason(err error) string {
 func (t *task) markHostLost(err error) error {
 	t.Sequence.Lost = true
 	return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Closed: true, Begun: true, Changes: []plan.Change{
-		runerr.Change(plan.HostGone, t.Step.Node, "The run %s was cut on %s, which can't be looked at now: %s",
+		runerr.Change(plan.HostGone, t.Step.Node, "Run %s was interrupted on %s, which can't be reached now: %s",
 			t.Sequence.ID, t.Step.Node, t.unreachableReason(err))}}
 }
 
@@ -239,7 +239,8 @@ func (r *Runner) RestartStoppedManagers(ctx context.Context, err error, mayAct b
 		}
 		hasGivenUp := e != nil && (runerr.TraitsOf(e).TimedOut || runerr.TraitsOf(e).Crashed)
 		if hasGivenUp && r.Progress.ByStep[e.Step] == q && r.Progress.KindOf(e.Step).StartsEngine() {
-			texts = append(texts, q.First().Node+" was not seen to be back; if it stays away, "+r.manualStartCommand(q)+".")
+			texts = append(texts,
+				q.First().Node+" is not confirmed to be back. If it stays down, run "+r.manualStartCommand(q)+".")
 			continue
 		}
 		back, text := r.AwaitManager(ctx, q, mayAct)
@@ -264,7 +265,7 @@ func (r *Runner) MayHaveStoppedManager(q *progress.Sequence) bool {
 func (r *Runner) removeUnfinishedRun(ctx context.Context, q *progress.Sequence) {
 	t := r.task(q.First())
 	if err := t.removeRun(ctx); err != nil {
-		t.Note(t.Step, "what the run left on %s could not be removed now; the next apply does: %v", t.Step.Node, err)
+		t.Note(t.Step, "the run's files on %s could not be removed, so the next apply removes them: %v", t.Step.Node, err)
 	}
 }
 
@@ -293,7 +294,7 @@ func (r *Runner) Abandon(ctx context.Context, q *progress.Sequence) error {
 	case err != nil && t.isCancelledOrLockLost(ctx, err):
 		return err
 	case err != nil:
-		t.Note(t.Step, "%s can't be looked at: what the run %s left there a later plan finds (%s)", t.Step.Node, q.ID,
+		t.Note(t.Step, "%s can't be reached, so a later plan cleans up after run %s (%s)", t.Step.Node, q.ID,
 			t.unreachableReason(err))
 		return nil
 	case !found:
@@ -301,11 +302,11 @@ func (r *Runner) Abandon(ctx context.Context, q *progress.Sequence) error {
 	}
 	back, seen := r.AwaitManager(ctx, q, true)
 	if !back && ctx.Err() == nil && r.observesQuorum(ctx) {
-		t.Note(t.Step, "the other managers are a quorum, so the run ends without %s. %s", t.Step.Node, seen)
+		t.Note(t.Step, "the other managers have a quorum, so the run ends without %s. %s", t.Step.Node, seen)
 		return nil
 	}
 	if !back {
-		return runerr.OfStep(t.Step, "", "The run on "+t.Step.Node+" can't be given up while the manager is away", seen,
+		return runerr.OfStep(t.Step, "", "The run on "+t.Step.Node+" can't be abandoned while that manager is down", seen,
 			"Bring that manager back, then try again.", nil)
 	}
 	// A live copy may still run.
@@ -315,11 +316,11 @@ func (r *Runner) Abandon(ctx context.Context, q *progress.Sequence) error {
 	}
 	if copied(st) {
 		if _, stored, _ := t.find(ctx); !stored { // an error also keeps the copy
-			t.Note(t.Step, "the copy of the run %s stays on %s, for a new plan", q.ID, t.Step.Node)
+			t.Note(t.Step, "the copy from run %s stays on %s, where a new plan finds it", q.ID, t.Step.Node)
 			return nil
 		}
 	}
-	t.Note(t.Step, "what the run %s left on %s is removed", q.ID, t.Step.Node)
+	t.Note(t.Step, "Removing the files of run %s from %s", q.ID, t.Step.Node)
 	return t.removeRun(ctx)
 }
 

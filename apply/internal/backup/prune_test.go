@@ -208,7 +208,7 @@ func TestPruneWhatIsRetained(t *testing.T) {
 	}
 	expectLeft(t, w, append(ids[:2:2], ids[3:]...))
 	said := runtest.Texts(process, apply.Note) + runtest.Texts(process, apply.StepDone)
-	for _, want := range []string{ids[0] + " stays until its storage's retention policy lets go of it", ids[1] + " stays until 2026-04-01 00:00 UTC", "1 of 3 were there and are removed; 2 can't be removed yet"} {
+	for _, want := range []string{ids[0] + " stays until its storage's retention policy allows deleting it", ids[1] + " stays until 2026-04-01 00:00 UTC", "1 of 3 were there and are removed; 2 can't be removed yet"} {
 		if !strings.Contains(said, want) {
 			t.Errorf("%q is not said:\n%s", want, said)
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/requeen/requeen/apply/internal/runerr"
@@ -33,7 +34,8 @@ func (r *Runner) newRepositoryTask(t *step.Task) *repositoryTask {
 }
 
 func describeCopyOutcome(_ context.Context, t *repositoryTask) (string, error) {
-	return fmt.Sprintf("the backup %s is in %s as in %s", t.backupID, t.Step.Repository, t.Step.Copy.From), nil
+	return fmt.Sprintf("Copied backup %s from repository %q to repository %q", t.backupID, t.Step.Copy.From,
+		t.Step.Repository), nil
 }
 
 // guardCopy determines which backup the step copies. It fails if there is none, or if the run has lost a lock.
@@ -46,7 +48,7 @@ func guardCopy(ctx context.Context, t *repositoryTask) error {
 	}
 	if t.backupID == "" {
 		return t.StaleError([]plan.Change{runerr.Change(plan.RepositoryGone, "",
-			"Repository %s holds no verified backup of %s to be copied", t.Step.Copy.From, t.Step.Backup)})
+			"Repository %q has no verified backup from backup %q to copy", t.Step.Copy.From, t.Step.Backup)})
 	}
 	return t.Locks.StillHolds(ctx)
 }
@@ -77,12 +79,13 @@ func copyBackup(ctx context.Context, t *repositoryTask) error {
 // copyFailedError returns the error for a backup that is stored in its first repository but could not be copied to the
 // step's repository.
 func copyFailedError(s plan.Step, id string, err error) error {
-	id = cmp.Or(id, "that this plan makes")
+	id = cmp.Or(id, "from this plan")
 	return runerr.OfStep(s, runerr.CodeOf(err, diag.RepositoryUnusable),
-		fmt.Sprintf("The backup %s is not in %s", id, s.Repository),
-		fmt.Sprintf("%s It is kept in %s, and counts once each of its repositories holds it.", runerr.SentencesOf(err),
+		fmt.Sprintf("The backup %s could not be copied to repository %q", id, s.Repository),
+		fmt.Sprintf("%s The backup stays in repository %q, and counts as complete when all of its repositories have "+
+			"it.", runerr.SentencesOf(err),
 			s.Copy.From),
-		"Fix what the message names, then run requeen apply again. "+
+		"Once this is fixed, run requeen apply again. "+
 			"It copies what is missing, without stopping a manager if the backup is recent enough.", err)
 }
 
@@ -103,9 +106,9 @@ func (r *Runner) MissingLockError(s plan.Step) error {
 func describePruneOutcome(_ context.Context, t *repositoryTask) (string, error) {
 	kept := ""
 	if t.retainedCount > 0 {
-		kept = fmt.Sprintf("; %d can't be removed yet, since a retention policy keeps them", t.retainedCount)
+		kept = fmt.Sprintf(". A retention policy still protects %d", t.retainedCount)
 	}
-	return fmt.Sprintf("%d of %d were there and are removed%s; %s stays", t.removedCount, len(t.Step.Prune.Remove),
+	return fmt.Sprintf("Deleted %d of %d backups%s. Backup %s is kept", t.removedCount, len(t.Step.Prune.Remove),
 		kept, t.pruneDecision.Newest), nil
 }
 
@@ -115,20 +118,20 @@ func guardPrune(ctx context.Context, t *repositoryTask) error {
 	return t.CheckPreconditions(ctx, func() []plan.Change {
 		r := t.Seen.Repository(t.Step.Repository)
 		if r == nil || r.Looked != state.Present {
-			return []plan.Change{runerr.Change(plan.RepositoryGone, "", "Repository %s can't be looked at any more",
+			return []plan.Change{runerr.Change(plan.RepositoryGone, "", "Repository %q can't be read any more",
 				t.Step.Repository)}
 		}
 		now, err := plan.PruneNow(t.Plan, t.Step, t.Seen)
 		switch {
 		case err != nil:
-			return []plan.Change{runerr.Change(plan.BackupNeeded, "", "What is to be removed can't be judged again: %v",
+			return []plan.Change{runerr.Change(plan.BackupNeeded, "", "The retention rules can't be checked again: %v",
 				err)}
 		case now.Newest == "":
 			return []plan.Change{runerr.Change(plan.BackupNeeded, "",
-				"Repository %s holds no verified backup of %s any more", t.Step.Repository, t.Step.Backup)}
+				"Repository %q no longer has a verified backup from backup %q", t.Step.Repository, t.Step.Backup)}
 		case now.Last:
 			return []plan.Change{runerr.Change(plan.BackupNeeded, "",
-				"The backup %s is the newest verified one of %s now", now.Newest, t.Step.Backup)}
+				"Backup %s is now the newest verified one from backup %q", now.Newest, t.Step.Backup)}
 		}
 		t.pruneDecision = now
 		return nil
@@ -140,7 +143,7 @@ func prune(ctx context.Context, t *repositoryTask) error {
 	stays := map[string]bool{}
 	for _, j := range t.pruneDecision.Stay {
 		stays[j.ID] = true
-		t.Note(t.Step, "the backup %s stays after all (%s)", j.ID, j.Reason)
+		t.Note(t.Step, "Keeping backup %s after all (%s)", j.ID, j.Reason)
 	}
 	for i, j := range t.Step.Prune.Remove {
 		if stays[j.ID] {
@@ -152,7 +155,7 @@ func prune(ctx context.Context, t *repositoryTask) error {
 		}
 		t.Emit(ports.Event{
 			Type: ports.StepProgress,
-			Text: fmt.Sprintf("removes %s, %d of %d", j.ID, i+1, len(t.Step.Prune.Remove)),
+			Text: fmt.Sprintf("deleting %s, %d of %d", j.ID, i+1, len(t.Step.Prune.Remove)),
 		})
 		if err := t.removeBackup(ctx, j.ID); err != nil {
 			return err
@@ -164,7 +167,7 @@ func prune(ctx context.Context, t *repositoryTask) error {
 	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
 	if err := t.runner.Archive.Sweep(call, t.Step.Repository); err != nil && ctx.Err() == nil {
-		t.Note(t.Step, "what cut uploads left could not be swept, which the next backup does: %v", err)
+		t.Note(t.Step, "the leftovers of interrupted uploads could not be removed, so the next backup removes them: %v", err)
 	}
 	t.pruneSnapshots(ctx, true)
 	return ctx.Err()
@@ -187,24 +190,24 @@ func (t *repositoryTask) removeBackup(ctx context.Context, id string) error {
 	}
 	if stays, is := errors.AsType[*ports.RetainedError](err); is {
 		t.retainedCount++
-		t.Note(t.Step, "%v; a plan after that removes it", stays)
+		t.Note(t.Step, "%v. A later plan deletes it", stays)
 		return nil
 	}
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	done := fmt.Sprintf("This try has removed %d of %d; the others stay as they are.", t.removedCount,
+	done := fmt.Sprintf("This attempt deleted %d of %d backups, and left the others unchanged.", t.removedCount,
 		len(t.Step.Prune.Remove))
 	if gone, is := errors.AsType[*ports.NotKeptError](err); is {
 		return runerr.OfStep(t.Step, diag.RepositoryEmptied,
-			"Repository "+t.Step.Repository+" does not hold the backup "+gone.ID+" any more, which was to stay",
+			fmt.Sprintf("Backup %s should be kept, but is no longer in repository %q", gone.ID, t.Step.Repository),
 			words.Sentence(words.Capital(gone.Reason))+
-				" It was there when the step began, so something else removes or changes what is kept there. "+done,
+				" It existed when the step began, so something else is deleting or changing this repository's files. "+done,
 			diag.Remedy(diag.RepositoryEmptied), err)
 	}
 	return runerr.OfStep(t.Step, runerr.CodeOf(err, diag.RepositoryUnusable),
-		"The backup "+id+" could not be removed from "+t.Step.Repository,
-		runerr.SentencesOf(err)+" "+done, "Fix what the message names, then continue: requeen apply", err)
+		fmt.Sprintf("Backup %s could not be deleted from repository %q", id, t.Step.Repository),
+		runerr.SentencesOf(err)+" "+done, "Once this is fixed, continue: requeen apply", err)
 }
 
 // validateRepositoryStep returns an error if a copy or prune step lacks a required field.
@@ -214,7 +217,7 @@ func (r *Runner) validateRepositoryStep(s plan.Step) error {
 	case s.Kind == plan.PruneBackups && (!of || s.Prune == nil):
 		return fmt.Errorf("step %d (%s) does not say which backups of which swarm it removes", s.ID, s.Kind)
 	case s.Kind == plan.CopyBackup && (!of || s.Copy == nil || s.Copy.From == ""):
-		return fmt.Errorf("step %d (%s) does not say what of which swarm it copies", s.ID, s.Kind)
+		return fmt.Errorf("step %d (%s) does not say which backup of which swarm it copies", s.ID, s.Kind)
 	}
 	return nil
 }
@@ -261,14 +264,14 @@ func (r *Runner) TakeDeferredLock(ctx context.Context, s plan.Step) error {
 			return err
 		}
 		if s.Kind != plan.CopyBackup {
-			return r.NewTask(s).Omit("another run is at work in repository " + s.Repository +
-				": what is to be removed there, the next plan removes")
+			return r.NewTask(s).Omit("Another run is using repository " + strconv.Quote(s.Repository) +
+				", so the next plan deletes these backups")
 		}
 		if !r.Clock.Now().Before(late) {
 			break
 		}
 		if !told {
-			r.Note(s, "waits until %s has done what it does in repository %s, until %s at most", held.Lock.Owner,
+			r.Note(s, "Waiting for %s to finish in repository %q, until %s at the latest", held.Lock.Owner,
 				s.Repository, step.TimeOfDay(late))
 		}
 		if r.IsStopRequested() {
@@ -280,7 +283,7 @@ func (r *Runner) TakeDeferredLock(ctx context.Context, s plan.Step) error {
 	}
 	// The error must not wrap the HeldError: a caller that waits for held locks would make the backup again.
 	return copyFailedError(s, cmp.Or(s.Copy.ID, r.Progress.MadeFor(s)),
-		errors.New("another run is at work there: "+held.Lock.Owner))
+		errors.New("another run is using the repository: "+held.Lock.Owner))
 }
 
 // lockRetryInterval is the interval between attempts to take a lock that another run holds.

@@ -40,7 +40,7 @@ func probeBack(ctx context.Context, t *task) (done bool, seen string, err error)
 }
 
 func waitStarted(ctx context.Context, t *task) (string, error) {
-	seen := t.Routine.Mark(t.Step.Node + "'s engine was started by its own unit")
+	seen := t.Routine.Mark("the backup's systemd unit started Docker on " + t.Step.Node)
 	began := t.Clock.Now()
 	err := t.Poll(ctx, t.Step.Node+" is back", func(ctx context.Context) (bool, error) {
 		st, found, err := t.lookRun(ctx)
@@ -99,10 +99,11 @@ func (t *task) restartUnseen(ctx context.Context) error {
 	}
 	t.hasRestartedEngine, t.hasStartedEngine, t.hasUnlocked = true, false, false
 	t.Deadline = t.Clock.Now().Add(t.Step.Timeout())
-	return t.fromHere(ctx, "%s's engine runs, and the swarm does not see it back: the engine is restarted", func(ctx context.Context, run ports.Run) error {
-		run.Restart, run.Confirm = true, t.Locks.Confirmation()
-		return t.runner.Hosts.StartEngine(ctx, run)
-	})
+	return t.fromHere(ctx, "Docker runs on %s, but the swarm still lists the node as down. Restarting Docker",
+		func(ctx context.Context, run ports.Run) error {
+			run.Restart, run.Confirm = true, t.Locks.Confirmation()
+			return t.runner.Hosts.StartEngine(ctx, run)
+		})
 }
 
 func (t *task) Phase() state.Phase { return t.status.Phase }
@@ -137,7 +138,8 @@ func (t *task) startEngine(ctx context.Context) error {
 		t.hasStartedEngine = true
 		return nil
 	}
-	if err := t.fromHere(ctx, "%s's unit ended while the engine was down; the engine is started from here", t.runner.Hosts.StartEngine); err != nil {
+	if err := t.fromHere(ctx, "the backup's systemd unit on %s ended while Docker was down. Starting Docker",
+		t.runner.Hosts.StartEngine); err != nil {
 		return err
 	}
 	t.hasStartedEngine = true
@@ -207,7 +209,8 @@ func (t *task) unlockEngine(ctx context.Context) error {
 	case !t.WouldHaveQuorum():
 		return step.ErrNoQuorum
 	}
-	if err := t.fromHere(ctx, "%s's unit ended before the engine was unlocked; it is unlocked from here", t.runner.Hosts.Unlock); err != nil {
+	if err := t.fromHere(ctx, "the backup's systemd unit on %s ended before it unlocked the manager. Unlocking the "+
+		"manager", t.runner.Hosts.Unlock); err != nil {
 		return err
 	}
 	t.hasUnlocked = true

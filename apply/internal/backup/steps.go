@@ -117,7 +117,7 @@ func (r *Runner) PrepareHosts(ctx context.Context, continueWithOthers func(conte
 		if err := r.Hosts.Ready(ctx, run); err != nil {
 			if run.Later && r.Progress.Restores() && ctx.Err() == nil {
 				q.Unready = true
-				r.Note(q.First(), "%s can't be made ready for its backup now, and the swarm comes first: %v", run.Node, err)
+				r.Note(q.First(), "%s can't be prepared for its backup yet, so the recovery runs first: %v", run.Node, err)
 				continue
 			}
 			err = runerr.NotReady(q.First(), err)
@@ -187,7 +187,7 @@ func (r *Runner) removeFailedUploads(ctx context.Context) {
 		swept[s.Repository] = true
 		call, cancel := context.WithTimeout(ctx, sweepTimeout)
 		if err := r.Archive.Sweep(call, s.Repository); err != nil {
-			r.Note(s, "what failed backups left could not be swept, which the next backup does: %v", err)
+			r.Note(s, "the leftovers of failed backups could not be removed, so the next backup removes them: %v", err)
 		}
 		cancel()
 	}
@@ -210,8 +210,8 @@ func (r *Runner) DetectUnjournalledRuns() []plan.Change {
 		for _, run := range h.Runs {
 			if run.Cluster == r.Plan.Cluster && !known[run.ID] && run.ID >= planned {
 				list = append(list, runerr.Change(plan.RunBegun, h.Name,
-					"The run %s was begun on %s after the plan was made, "+
-						"and there is no journal of it here; a new plan finishes it", run.ID, h.Name))
+					"Run %s started on %s after the plan was made, "+
+						"and this machine has no journal of it. A new plan finishes it", run.ID, h.Name))
 			}
 		}
 	}

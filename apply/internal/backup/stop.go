@@ -22,7 +22,7 @@ import (
 )
 
 func probeStored(_ context.Context, t *task) (bool, string, error) {
-	return t.Sequence.Gone, "the backup is stored already", nil
+	return t.Sequence.Gone, "the backup is already stored", nil
 }
 
 // guardLaunch is guardStop, which may take long. After an interrupt no backup begins.
@@ -54,7 +54,7 @@ func guardStop(ctx context.Context, t *task) error {
 	}
 	h := t.Seen.Host(t.Step.Node)
 	if token := t.Locks.HighestLock(); h.RunToken > token {
-		return runerr.OfStep(t.Step, diag.RunTokenRefused, "A newer run has been on "+t.Step.Node,
+		return runerr.OfStep(t.Step, diag.RunTokenRefused, "A newer run has used "+t.Step.Node,
 			fmt.Sprintf("Another run has taken over the lock (run token %d, this run has %d). Nothing was stopped.", h.RunToken, token),
 			"Make a new plan: requeen plan", nil)
 	}
@@ -100,14 +100,14 @@ func beginBackup(ctx context.Context, t *task) error {
 			return lookErr
 		}
 		if found {
-			t.Note(t.Step, "%s took the run over although the launch ended with: %v", t.Step.Node, err)
+			t.Note(t.Step, "the backup started on %s despite this error: %v", t.Step.Node, err)
 			return nil
 		}
 	}
 	t.Sequence.Refused = true
 	return runerr.OfStep(t.Step, runerr.CodeOf(err, diag.HostUnreachable), "requeen could not start the backup on "+t.Step.Node,
 		words.Sentence(err.Error())+" Docker was not stopped there.",
-		"Fix what the message names, then run requeen apply again.", err)
+		"Once this is fixed, run requeen apply again.", err)
 }
 
 // pollRun waits until the host's run has come far enough. A run that the host does not know any more is an error.
@@ -127,23 +127,23 @@ func (t *task) pollRun(ctx context.Context, what string, hasReached func(state.H
 }
 
 func waitStopped(ctx context.Context, t *task) (string, error) {
-	err := t.pollRun(ctx, t.Step.Node+"'s engine is stopped", func(st state.HostRun) (bool, error) {
+	err := t.pollRun(ctx, "Docker has stopped on "+t.Step.Node, func(st state.HostRun) (bool, error) {
 		switch st.Phase {
 		case state.PhaseFailed:
 			return copied(st), t.runFailed(st)
 		case state.PhasePrepared:
 			if t.dead(st) {
-				return false, t.unitEnded("before it stopped the engine")
+				return false, t.unitEnded("before it stopped Docker")
 			}
 			return false, nil
 		}
 		return true, nil
 	})
-	return t.Routine.Mark(t.Step.Node + "'s engine was stopped by its own unit"), err
+	return t.Routine.Mark("the backup's systemd unit stopped Docker on " + t.Step.Node), err
 }
 
 func waitCopied(ctx context.Context, t *task) (string, error) {
-	err := t.pollRun(ctx, t.Step.Node+"'s swarm directory is copied", func(st state.HostRun) (bool, error) {
+	err := t.pollRun(ctx, "the swarm state of "+t.Step.Node+" is copied", func(st state.HostRun) (bool, error) {
 		switch {
 		case copied(st):
 			return true, nil
@@ -154,14 +154,14 @@ func waitCopied(ctx context.Context, t *task) (string, error) {
 		case t.dead(st) && st.Phase == state.PhaseCopied:
 			return false, t.notIntact()
 		case t.dead(st):
-			return false, t.unitEnded("before the copy was whole")
+			return false, t.unitEnded("before the copy was complete")
 		}
 		return false, nil
 	})
 	if t.Step.Live {
-		return t.Routine.Mark("the copy is whole, and the engine runs on"), err
+		return t.Routine.Mark("the copy is complete, and Docker kept running"), err
 	}
-	return t.Routine.Mark("the copy is whole and the engine was down all the while"), err
+	return t.Routine.Mark("the copy is complete, and Docker was stopped throughout"), err
 }
 
 // copied tells that the copy is whole and was made of a stopped engine's files.
@@ -184,13 +184,13 @@ func (t *task) runFailed(st state.HostRun) error {
 	if copied(st) {
 		return nil
 	}
-	engine := "The host's unit starts the engine again in every case"
+	engine := "The host restarts Docker by itself"
 	if st.Live {
-		engine = "The engine ran on"
+		engine = "Docker kept running"
 	}
-	return t.again("The backup's run on "+t.Step.Node+" failed",
-		strings.TrimSuffix(st.Failure, ".")+". "+engine+"; no backup was made.",
-		"Fix what the message names, then run requeen apply again: it makes a new copy.")
+	return t.again("The backup on "+t.Step.Node+" failed",
+		strings.TrimSuffix(st.Failure, ".")+". "+engine+". No backup was made.",
+		"Once this is fixed, run requeen apply again to make a new copy.")
 }
 
 func (t *task) notIntact() error {
@@ -204,7 +204,7 @@ func (t *task) notIntact() error {
 }
 
 func (t *task) unitEnded(when string) error {
-	return t.again("The backup's unit on "+t.Step.Node+" ended "+when,
+	return t.again("The backup's systemd unit on "+t.Step.Node+" ended "+when,
 		"The host may have been restarted, or the unit was killed. No backup was made.",
 		"To make a new copy: requeen apply")
 }
@@ -218,8 +218,8 @@ func (t *task) again(summary, detail, remedy string) error {
 
 // vanished is the error of a run that the host had and does not know any more.
 func vanished(t *task) error {
-	return runerr.OfStep(t.Step, diag.PlanStale, t.Step.Node+" does not know the run "+t.Sequence.ID+" any more",
-		"It was removed there, and the repository has no backup from it.",
+	return runerr.OfStep(t.Step, diag.PlanStale, t.Step.Node+" no longer has run "+t.Sequence.ID,
+		"The run's files were removed from the host, and the repository has no backup from it.",
 		"Make a new plan: requeen plan", nil)
 }
 
@@ -260,7 +260,7 @@ func (t *task) knownRun(ctx context.Context) (state.HostRun, bool, error) {
 
 // awaitRun polls until the host has said that it does not know the run, or that it is in a state to be believed.
 func (t *task) awaitRun(ctx context.Context, isSure func(state.HostRun) bool) (st state.HostRun, found bool, err error) {
-	err = t.Poll(ctx, t.Step.Node+" tells how far its run has come", func(ctx context.Context) (done bool, err error) {
+	err = t.Poll(ctx, t.Step.Node+" reports the state of its backup", func(ctx context.Context) (done bool, err error) {
 		st, found, err = t.lookRun(ctx)
 		return err == nil && (!found || isSure(st)), err
 	})

@@ -21,7 +21,7 @@ import (
 )
 
 func removeStoredCopy(ctx context.Context, t *task) (string, error) {
-	return "the backup " + t.Sequence.ID + " is in " + t.Step.Repository + ", and its copy is removed from " + t.Step.Node, t.removeRun(ctx)
+	return fmt.Sprintf("Stored backup %s in repository %q", t.Sequence.ID, t.Step.Repository), t.removeRun(ctx)
 }
 
 // storeCopy stores the backup unless its manifest is there.
@@ -43,11 +43,13 @@ func storeCopy(ctx context.Context, t *task) error {
 		t.Result.LeftOut[backup.ID] = list
 	}
 	if len(backup.Suspect) > 0 {
-		t.Note(t.Step, "the backup %s is suspect and satisfies no max_age: %s. %s", backup.ID, strings.Join(backup.Suspect, "; "), diag.Remedy(diag.SuspectBackup))
+		t.Note(t.Step, "Backup %s is suspect and does not satisfy max_age: %s. %s", backup.ID,
+			strings.Join(backup.Suspect, "; "), diag.Remedy(diag.SuspectBackup))
 	}
 	for _, d := range backup.Data {
 		if d.IsSuspect() {
-			t.Note(t.Step, "the copy of %s is suspect (%s): %s. The last good one stays", d.ID(), diag.DataShrunk, d.Doubt())
+			t.Note(t.Step, "the copy of %s is suspect (%s): %s. The last good copy is kept", d.ID(), diag.DataShrunk,
+				d.Doubt())
 		} else if was := t.acceptedCopy(backup, d); was != nil {
 			t.Note(t.Step, "%s is accepted, although %s", d.ID(), was.Doubt())
 		}
@@ -64,9 +66,9 @@ func storeCopy(ctx context.Context, t *task) error {
 func (t *task) find(ctx context.Context) (state.Backup, bool, error) {
 	backup, found, err := t.runner.Archive.Find(ctx, t.Step.Repository, t.Sequence.ID)
 	if err != nil && ctx.Err() == nil {
-		err = runerr.OfStep(t.Step, diag.RepositoryUnusable, "Repository "+t.Step.Repository+" can't be read",
-			err.Error()+". Whether the backup "+t.Sequence.ID+" is there can't be said, so nothing of it is removed from "+t.Step.Node+".",
-			"Fix what the message names, then run requeen apply again.", err)
+		err = runerr.OfStep(t.Step, diag.RepositoryUnusable, fmt.Sprintf("Repository %q can't be read", t.Step.Repository),
+			err.Error()+". It is not known whether backup "+t.Sequence.ID+" is stored, so its copy stays on "+t.Step.Node+".",
+			"Once this is fixed, run requeen apply again.", err)
 	}
 	return backup, found, err
 }
@@ -85,7 +87,7 @@ func (t *task) store(ctx context.Context) (state.Backup, error) {
 		if !t.Step.Live || try == liveTries || !errors.As(err, &bad) {
 			return backup, t.storeFailed(ctx, err)
 		}
-		t.Note(t.Step, "%s is copied again, for the copy does not hold all that it has to: %v", t.Step.Node, bad.Err)
+		t.Note(t.Step, "Copying the swarm state of %s again, because the copy is incomplete: %v", t.Step.Node, bad.Err)
 		if err := t.copyAgain(ctx); err != nil {
 			return state.Backup{}, err
 		}
@@ -219,7 +221,7 @@ func (t *task) storeFailed(ctx context.Context, err error) error {
 		return lost
 	}
 	if bad, is := errors.AsType[*ports.UnreadableError](err); is {
-		e := runerr.OfStep(t.Step, diag.BackupUnreadable, "The copy of "+t.Step.Node+"'s swarm directory does not verify",
+		e := runerr.OfStep(t.Step, diag.BackupUnreadable, "The copy of "+t.Step.Node+"'s swarm directory failed verification",
 			fmt.Sprintf("%v. requeen can't restore this copy, so nothing was stored, and the copy was removed from the host.", bad.Err),
 			"To make a new copy: requeen apply. If that one can't be read either, run requeen abandon; the next plan then copies another manager, unless there is none or swarm { from } names "+t.Step.Node+".", err)
 		runerr.TraitsOf(e).Again = true
@@ -227,14 +229,16 @@ func (t *task) storeFailed(ctx context.Context, err error) error {
 	}
 	if runerr.IsA[*ports.OccupiedError](err) {
 		e := runerr.OfStep(t.Step, diag.BackupsRetained, "The backup can't be stored under the ID "+t.Sequence.ID,
-			"A try that was cut left objects there, and the storage of "+t.Step.Repository+" keeps them. The copy is removed from the host.",
-			"Run requeen apply again: it takes a new copy, which gets an ID of its own.", err)
+			fmt.Sprintf("An interrupted attempt left objects under that ID, and the storage of repository %q does "+
+				"not allow deleting them. The copy is removed from the host.", t.Step.Repository),
+			"Run requeen apply again: it makes a new copy with a new ID.", err)
 		runerr.TraitsOf(e).Again = true
 		return e
 	}
-	return runerr.OfStep(t.Step, runerr.CodeOf(err, diag.RepositoryUnusable), "The backup could not be stored in "+t.Step.Repository,
+	return runerr.OfStep(t.Step, runerr.CodeOf(err, diag.RepositoryUnusable),
+		fmt.Sprintf("The backup could not be stored in repository %q", t.Step.Repository),
 		err.Error()+". "+t.copyStays(),
-		"Fix what the message names, then run requeen apply again. It does not stop a manager a second time.", err)
+		"Once this is fixed, run requeen apply again. It does not stop a manager a second time.", err)
 }
 
 func (t *task) copyStays() string {
@@ -246,7 +250,7 @@ func (t *task) copyStays() string {
 
 // removeRun removes what the run left on its host.
 func (t *task) removeRun(ctx context.Context) error {
-	return t.Poll(ctx, t.Step.Node+" is tidied up", func(ctx context.Context) (bool, error) {
+	return t.Poll(ctx, t.Step.Node+" is cleaned up", func(ctx context.Context) (bool, error) {
 		if err := t.Locks.MayAct(); err != nil {
 			return false, step.NonRetryable(err)
 		}
@@ -267,15 +271,16 @@ func (t *task) drillCommands() (list []ports.DrillCommand) {
 // noteDrill tells what a drill before the storing could not try, and what the commands wrote that ended badly.
 func (t *task) noteDrill(id string, d state.Drill) {
 	if d.Untried != "" {
-		t.Note(t.Step, "the backup %s was not booted on %s, and is stored all the same: %s", id, t.Step.Drill, d.Untried)
+		t.Note(t.Step, "Backup %s was stored without a drill on %s: %s", id, t.Step.Drill, d.Untried)
 	}
 	for _, one := range d.Data {
 		toJudge := slices.ContainsFunc(t.Step.DrillCommands, func(c plan.DataCommand) bool { return c.Source == one.Source })
 		if one.Untried != "" && toJudge {
-			t.Note(t.Step, "%s was not judged on %s, and the backup %s is stored all the same: %s", one.Source, t.Step.Drill, id, one.Untried)
+			t.Note(t.Step, "%s was not checked on %s, but backup %s was stored anyway: %s", one.Source, t.Step.Drill,
+				id, one.Untried)
 		}
 		if one.Said != "" {
-			t.Note(t.Step, "the drill of %s wrote at its end: %s", one.Source, one.Said)
+			t.Note(t.Step, "the drill of %s ended with this output: %s", one.Source, one.Said)
 		}
 	}
 }

@@ -195,7 +195,8 @@ func (r *Set) ReleaseAll(ctx context.Context) {
 	defer cancel()
 	r.takeNewSwarmLock(ctx)
 	if err := r.TakePendingClusterLock(ctx); err != nil { // of a swarm that was made locked
-		r.Emit(ports.Event{Type: ports.Note, Text: runerr.LockName("") + " could not be looked at; it becomes stale by itself in a minute", Error: err.Error()})
+		r.Emit(ports.Event{Type: ports.Note,
+			Text: runerr.LockName("") + " could not be checked. It expires in a minute", Error: err.Error()})
 	}
 	for _, h := range slices.Backward(r.held) { // the cluster's last: who waits for it wants the others too
 		r.release(ctx, h)
@@ -208,7 +209,8 @@ func (r *Set) release(ctx context.Context, h heldLock) {
 		return
 	}
 	if err := h.lock.Release(ctx); err != nil && h.lock.Release(ctx) != nil {
-		r.Emit(ports.Event{Type: ports.Note, Text: runerr.LockName(h.repository) + " could not be given back; it becomes stale by itself in a minute", Error: err.Error()})
+		r.Emit(ports.Event{Type: ports.Note,
+			Text: runerr.LockName(h.repository) + " could not be released. It expires in a minute", Error: err.Error()})
 	}
 }
 
@@ -280,7 +282,8 @@ func (r *Set) MayUndo(ctx context.Context, err error) bool {
 	has := func() bool { return r.Request.NoLock || r.Locker == nil || r.coversCluster() }
 	if !has() && r.Progress.MayBeDown() {
 		if _, err := r.Take(ctx); !has() {
-			r.Emit(ports.Event{Type: ports.Note, Text: "leaves what it has stopped to the next run, since it does not have its lock", Error: err.Error()})
+			r.Emit(ports.Event{Type: ports.Note,
+				Text: "This run has no lock, so the next run has to restart what this one stopped", Error: err.Error()})
 		} else if !r.mayEnd(err) {
 			return false
 		}

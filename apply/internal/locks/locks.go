@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -54,7 +55,7 @@ func lockPlace(repository string) string {
 	if repository == "" {
 		return "the swarm"
 	}
-	return "repository " + repository
+	return "repository " + strconv.Quote(repository)
 }
 
 // lockTable returns the locks that the run needs as it stands now.
@@ -78,7 +79,8 @@ func (r *Set) lockNeed(repository string) (need lockRequirement, found bool) {
 // repository that could not be used, if that is the cause.
 func (r *Set) Take(ctx context.Context) (repository string, err error) {
 	if r.Request.NoLock {
-		r.Emit(ports.Event{Type: ports.Note, Text: "RUNS WITHOUT THE SHARED LOCK (-lock=false): make sure that nobody else runs requeen for cluster " + r.Plan.Cluster})
+		r.Emit(ports.Event{Type: ports.Note, Text: "RUNNING WITHOUT THE SHARED LOCK (-lock=false). Make sure that " +
+			"nobody else runs requeen for cluster " + r.Plan.Cluster})
 		return "", nil
 	}
 	onlyReleases := r.Progress.AllDone()
@@ -87,7 +89,8 @@ func (r *Set) Take(ctx context.Context) (repository string, err error) {
 	}
 	names := r.repositories()
 	if r.cluster == nil && r.Progress.Shapes() && len(names) == 0 {
-		r.Emit(ports.Event{Type: ports.Note, Text: "runs without a shared lock, because there is no repository: make sure that nobody else runs requeen"})
+		r.Emit(ports.Event{Type: ports.Note, Text: "Running without a shared lock, because there is no repository. " +
+			"Make sure that nobody else runs requeen"})
 	}
 	number := r.highestToken()
 	if r.cluster != nil {
@@ -113,11 +116,11 @@ func (r *Set) Take(ctx context.Context) (repository string, err error) {
 func (r *Set) whyUnlockable(name string, err error) string {
 	switch {
 	case errors.Is(err, ports.ErrNoRepositoryLock):
-		return "its storage does not honour conditional writes"
+		return "its storage does not support conditional writes"
 	case errors.Is(err, ports.ErrRepositoryFull) && r.Progress.StoresNothing(name):
 		return "it is full"
 	case errors.Is(err, ports.ErrRepositoryReadOnly) && r.Progress.ReadsOnly(name):
-		return "it can only be read"
+		return "it is read-only"
 	}
 	return ""
 }
@@ -131,12 +134,14 @@ func (r *Set) continuesWithout(name string, err error) bool {
 	case !need.optional, runerr.IsInterrupt(err), runerr.IsHeld(err) && !isShared:
 		return false
 	case need.reason == toExcludeOlderReleases:
-		r.Emit(ports.Event{Type: ports.Note, Error: err.Error(), Text: "goes on without the lock of repository " + name + ", which no step uses"})
+		r.Emit(ports.Event{Type: ports.Note, Error: err.Error(),
+			Text: "Continuing without the lock of repository " + strconv.Quote(name) + ", which no step uses"})
 	case isShared && need.deadline == atStart:
 		return false
 	case isShared:
 		r.Deferred[name] = true
-		r.Emit(ports.Event{Type: ports.Note, Error: err.Error(), Text: "another run copies into repository " + name + " now; the backup is stored in the others first"})
+		r.Emit(ports.Event{Type: ports.Note, Error: err.Error(), Text: "Another run is copying to repository " +
+			strconv.Quote(name) + ", so the backup is stored in the other repositories first"})
 	default:
 		r.miss(name, need.reason, err)
 	}
@@ -145,9 +150,10 @@ func (r *Set) continuesWithout(name string, err error) bool {
 
 // miss records that the run continues without a repository, whose steps fail then.
 func (r *Set) miss(name string, why lockReason, err error) {
-	text := "repository " + name + " can't be locked now; the backup is stored in the others, and is to be copied there later"
+	text := "Repository " + strconv.Quote(name) +
+		" can't be locked now. The backup is stored in the other repositories, and a later run copies it"
 	if why == forStepsAfterRecovery {
-		text = "goes on without repository " + name + ", which can't be used: the swarm comes first"
+		text = "Repository " + strconv.Quote(name) + " can't be used, so the recovery continues without it"
 	}
 	r.Missed[name] = err
 	r.Emit(ports.Event{Type: ports.Note, Error: err.Error(), Text: text})
@@ -207,7 +213,8 @@ func (r *Set) lockInstead(ctx context.Context, name, why string, err error) erro
 		return err
 	}
 	if r.Plan.AsOf == "" { // nobody expects a lock in the past
-		r.Emit(ports.Event{Type: ports.Note, Text: "repository " + name + " can't hold a lock, for " + why + "; the cluster's lock keeps other runs away from it"})
+		r.Emit(ports.Event{Type: ports.Note, Text: "Repository " + strconv.Quote(name) +
+			" can't be locked, because " + why + ". The cluster's lock keeps other runs out instead"})
 	}
 	return nil
 }
@@ -226,8 +233,9 @@ func (r *Set) lockOnce(ctx context.Context, name string, ask func(context.Contex
 			return nil, r.lockError(name, err)
 		}
 		if !told {
-			r.Emit(ports.Event{Type: ports.Note, Text: runerr.LockName(name) + " is still that of an earlier try of this plan (" +
-				held.Lock.Owner + "); it is taken over once its heartbeat has been still for a minute"})
+			r.Emit(ports.Event{Type: ports.Note,
+				Text: runerr.LockName(name) + " is still held by an earlier attempt of this plan (" +
+					held.Lock.Owner + "). This run takes it over after a minute without a heartbeat"})
 		}
 		if r.IsStopRequested() {
 			return nil, runerr.ErrInterrupted
@@ -252,7 +260,7 @@ func (r *Set) askLock(ctx context.Context, name string, ask func(context.Context
 	}
 	cancel()
 	if late && ctx.Err() == nil {
-		return nil, fmt.Errorf("%s did not give its lock within %s", lockPlace(name), AskTimeout)
+		return nil, fmt.Errorf("%s could not be locked within %s", lockPlace(name), AskTimeout)
 	}
 	return nil, err
 }
@@ -295,7 +303,7 @@ func (r *Set) lockError(name string, err error) error {
 	_, replaces := r.Progress.Replacing()
 	canGiveUp := r.Result.Resumed && !r.IsAbandoning && !replaces
 	if isRestore := r.Plan.Recovery != nil || runstate.RestoresData(r.Plan); name != "" && isRestore && canGiveUp {
-		remedy += " Nothing was replaced yet: requeen abandon gives the run up, and needs no repository."
+		remedy += " Nothing was replaced yet: requeen abandon ends the run, and needs no repository."
 	}
 	if r.Plan.Recovery != nil && name != "" && !r.readsFrom(name) {
 		remedy += " To bring the swarm back without the repository's lock: requeen plan -lock=false -out FILE, review it, then requeen apply -lock=false FILE."

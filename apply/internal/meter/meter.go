@@ -159,5 +159,5 @@ func TransferName(parts []Part) string {
 	if len(parts) == 1 {
 		return parts[0].Source
 	}
-	return fmt.Sprintf("%d sources of %s", len(parts), parts[0].Node)
+	return fmt.Sprintf("%d sources on %s", len(parts), parts[0].Node)
 }

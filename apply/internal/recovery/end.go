@@ -51,7 +51,7 @@ func waitResealed(ctx context.Context, t *task) (string, error) {
 			ops = append(ops, op)
 		}
 	}
-	return t.sealed(ctx, "every manager has sealed its key with the new one", ops)
+	return t.sealed(ctx, "every manager uses the new unlock key", ops)
 }
 
 // sealed waits until the node keys of managers are sealed with the unlock key that is
@@ -103,9 +103,10 @@ func waitWorkers(ctx context.Context, t *task) (string, error) {
 		return "", err
 	}
 	for _, name := range absent {
-		t.Note(t.Step, "%s is not ready in the new cluster yet, so its tasks may be started elsewhere: look at its engine, and run requeen plan again once it answers", name)
+		t.Note(t.Step, "%s is not ready in the new cluster yet, so its tasks may start on other nodes. Check Docker "+
+			"on that node, and run requeen plan again once it answers", name)
 	}
-	return fmt.Sprintf("ready workers: %d of %d", len(ops)-len(absent), len(ops)), nil
+	return fmt.Sprintf("%d of %d workers are ready", len(ops)-len(absent), len(ops)), nil
 }
 
 // IsSwarmBack tells whether nothing is left of a recovery but commands that judge the swarm, and hosts that
@@ -127,7 +128,7 @@ func (r *Runner) ServicesWithoutData() error {
 	seen.Swarm = cmp.Or(seen.Swarm, r.LastKnownSwarm)
 	for _, p := range cluster.PendingRestores(&seen) {
 		if len(p.Waiting) > 0 {
-			texts = append(texts, fmt.Sprintf("%s %s no tasks yet, since data from backup %s are still to be restored.",
+			texts = append(texts, fmt.Sprintf("%s %s no tasks yet, because data from backup %s still has to be restored.",
 				words.List(p.Waiting), words.Plural(len(p.Waiting), "has", "have"), p.Backup))
 		}
 		isOwed := func(source string) bool {

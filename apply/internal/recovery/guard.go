@@ -43,12 +43,12 @@ func guardOldManagersDown(ctx context.Context, t *task) error {
 	if err := reports[0].Err; err != nil {
 		return runerr.OfStep(t.Step, diag.HostUnreachable, "requeen could not check if an old manager is still running",
 			words.Capital(err.Error())+". No new cluster was created.",
-			"Fix what the message names, then run requeen apply again.", err)
+			"Once this is fixed, run requeen apply again.", err)
 	}
 	unable := lists.Filter(reports[1:], isSilent)
 	unableNodes := lists.Map(unable, func(h ports.Hearing) string { return fmt.Sprintf("%s (%v)", h.Node, h.Err) })
 	if len(unableNodes) > 0 {
-		t.Note(t.Step, "no lost manager answers the nodes that could look; these could not: %s", words.Few(unableNodes, 3))
+		t.Note(t.Step, "no node found a lost manager running, but these nodes could not check: %s", words.Few(unableNodes, 3))
 	}
 	return t.Locks.StillHolds(ctx)
 }
@@ -61,7 +61,7 @@ func probeWorkerRejoined(_ context.Context, t *task) (bool, string, error) {
 	isRecovered := t.Plan.Recovery.MakesCluster() && t.Seen.Swarm != nil && t.Seen.Swarm.Epoch == t.Plan.Recovery.ID
 	isUntouched := t.Result.Resumed && !t.Journal.Intended(t.Step.ID)
 	hasJoined := isNewWorker && isRecovered && n.Ready()
-	return hasJoined && isUntouched, t.Step.Node + " has joined the swarm meanwhile", nil
+	return hasJoined && isUntouched, t.Step.Node + " has already joined the swarm", nil
 }
 
 // guardFence checks that a manager may be stopped and have its swarm state set aside. It calls guardOldManagersDown if
@@ -100,7 +100,7 @@ func guardManagerNotRejoined(ctx context.Context, t *task) error {
 	for _, n := range sw.Nodes {
 		if n.ID == h.Engine.NodeID && (n.Leader || n.Reachable()) {
 			return t.StaleError([]plan.Change{runerr.Change(plan.EntryBack, t.Step.Node,
-				"%s takes part in the swarm again, and the plan would stop it", t.Step.Node)})
+				"%s is active in the swarm again, and the plan would stop it", t.Step.Node)})
 		}
 	}
 	return nil
@@ -164,7 +164,7 @@ func (r *Runner) describeLiveManagers(heard []ports.Hearing) string {
 		}); i >= 0 {
 			name = r.Plan.Recovery.Unfenced[i].Node + " (" + a + ")"
 		}
-		parts = append(parts, fmt.Sprintf("%s answers %s at the managers' port", name, words.Few(by[a], 3)))
+		parts = append(parts, fmt.Sprintf("%s answers connections from %s on the swarm port", name, words.Few(by[a], 3)))
 	}
 	return strings.Join(parts, ". ")
 }
@@ -215,7 +215,7 @@ func (r *Runner) DetectAbandonedElsewhere() []plan.Change {
 		}
 		if !slices.ContainsFunc(h.Recoveries, func(l state.HostRecovery) bool { return l.ID == s.Recovery }) {
 			return []plan.Change{runerr.Change(plan.RunGone, s.Node,
-				"%s has nothing of the recovery %s any more: it was given up", s.Node, s.Recovery)}
+				"%s no longer has recovery %s, so the recovery was abandoned", s.Node, s.Recovery)}
 		}
 	}
 	return nil
@@ -240,8 +240,8 @@ func (r *Runner) DetectContinuedElsewhere() []plan.Change {
 		holds := func(l state.HostRecovery) bool { return l.ID == s.Recovery && l.Held }
 		if !slices.ContainsFunc(r.Plan.Steps, letsGo) && !slices.ContainsFunc(h.Recoveries, holds) {
 			return []plan.Change{runerr.Change(plan.RunGone, s.Node,
-				"The recovery %s does not hold %s any more: somebody has finished it from another machine, "+
-					"or given it up", s.Recovery, s.Node)}
+				"Recovery %s no longer keeps Docker stopped on %s: somebody has finished the recovery from another machine, "+
+					"or abandoned it", s.Recovery, s.Node)}
 		}
 	}
 	return nil
@@ -265,5 +265,5 @@ func (r *Runner) DetectNewerRecovery() []plan.Change {
 		return nil
 	}
 	return []plan.Change{runerr.Change(plan.SwarmChanged, "",
-		"The swarm is in epoch %q: it was recovered again since this recovery, %s, was begun", sw.Epoch, rec.ID)}
+		"The swarm is in epoch %q: it was recovered again after this recovery (%s) started", sw.Epoch, rec.ID)}
 }

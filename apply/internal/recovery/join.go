@@ -63,7 +63,7 @@ func joinSwarm(ctx context.Context, t *task) error {
 			"The leader's host can't be reached.", "Bring it back, then run requeen apply again.", nil)
 	}
 	if _, _, err := net.SplitHostPort(op.Address); err != nil {
-		return fmt.Errorf("%s: %q is no manager's address: %w", t.Step.Node, op.Address, err)
+		return fmt.Errorf("%s: %q is not a valid manager address: %w", t.Step.Node, op.Address, err)
 	}
 	return t.RunAction(ctx, "Joining the swarm", func(ctx context.Context) error { return t.runner.Recoverer.JoinSwarm(ctx, op) })
 }
@@ -83,7 +83,7 @@ func waitJoined(ctx context.Context, t *task) (string, error) {
 	if err != nil || !locked || op.Role != state.RoleManager {
 		return seen, err
 	}
-	_, err = t.sealed(ctx, t.Step.Node+" has sealed its node key again", []ports.Operation{op})
+	_, err = t.sealed(ctx, t.Step.Node+" has encrypted its node key again", []ports.Operation{op})
 	return seen, err
 }
 
@@ -91,7 +91,7 @@ func waitJoined(ctx context.Context, t *task) (string, error) {
 // while, and an engine does not try again by itself.
 func (t *task) joinsAnew(ctx context.Context, op ports.Operation, left *ports.NotJoinedError) error {
 	if t.LastErr == nil {
-		t.Note(t.Step, "%v; it joins anew", left)
+		t.Note(t.Step, "%v. Joining again", left)
 	}
 	call, cancel := t.WithStepDeadline(ctx)
 	defer cancel()
@@ -141,9 +141,10 @@ func (t *task) withoutEngines(ctx context.Context) (text string) {
 		if op.Host.Looked != state.Present || op.Host.Service.Runs() || dir == "" {
 			continue
 		}
-		when := fmt.Sprintf("If the engine of %s can't be made to start", op.Node)
+		when := fmt.Sprintf("If Docker can't be started on %s", op.Node)
 		if t.runner.mayBeAhead(op.Host) {
-			when = fmt.Sprintf("%s may hold writes that no manager has whose engine runs: make its engine start, with its former release if an upgrade broke it. Only if those writes may be lost", op.Node)
+			when = fmt.Sprintf("%s may have writes that no running manager has. Get Docker to start there, with its "+
+				"previous version if an upgrade broke it. Only if you can afford to lose those writes", op.Node)
 		}
 		text += fmt.Sprintf(" %s, plan without it: mv -T %s %s.left on %s, then requeen apply.", when, dir, dir, op.Node)
 	}
@@ -181,7 +182,7 @@ func lastUp(p *plan.Plan) (last int) {
 // brings engines up.
 func waitLeader(ctx context.Context, t *task) (string, error) {
 	if t.Plan.Recovery.Rung != plan.RungStart || t.Step.ID != lastUp(t.Plan) {
-		return t.Routine.Mark(t.Step.Node + "'s engine is up"), nil
+		return t.Routine.Mark("Docker is running on " + t.Step.Node), nil
 	}
 	return t.PollSeen(ctx, "a leader answers", func(ctx context.Context) (bool, string, error) {
 		for _, op := range t.operations() {

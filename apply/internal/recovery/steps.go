@@ -70,10 +70,10 @@ func (r *Runner) RegisterStepKinds(table step.Table) {
 		plan.Await:      {Wait: waitWorkers},
 
 		plan.RotateJoinTokens: {Act: rotateJoinTokens,
-			ManualRemedy: "the join tokens of the backup's time are valid. " +
+			ManualRemedy: "the join tokens from the backup are still valid. " +
 				"On a manager: docker swarm join-token --rotate worker && docker swarm join-token --rotate manager"},
 		plan.RotateUnlockKey: {Act: rotateUnlockKey, Wait: waitResealed,
-			ManualRemedy: "the unlock key is the old one. On a manager: docker swarm unlock-key --rotate"},
+			ManualRemedy: "the old unlock key is still valid. On a manager: docker swarm unlock-key --rotate"},
 		plan.Check:         {Act: runCheck},
 		plan.AwaitServices: {Validate: restore.ValidateApplicationStep, Wait: awaitServices},
 		plan.Join:          {Probe: probeJoined, Guard: guardClocks, Act: joinSwarm, Wait: waitJoined},
@@ -232,13 +232,13 @@ func storeSafetyCopy(ctx context.Context, t *task) error {
 		b, err := t.runner.Recoverer.Save(ctx, t.operation(t.Step.Node), t.StoreProgressReporter(cancel))
 		if err == nil {
 			t.Result.Backups = append(t.Result.Backups, b)
-			t.Note(t.Step, "the safety copy is backup %s in repository %s", b.ID, t.Step.Repository)
+			t.Note(t.Step, "Stored the safety copy as backup %s in repository %q", b.ID, t.Step.Repository)
 		}
 		return err
 	})
 	if run, is := errors.AsType[*runerr.RunError](err); is && !t.Plan.Recovery.Asked {
-		run.Diag.Remedy += " Where that takes too long: requeen apply -lock=false plans without the repository, " +
-			"and what " + t.Step.Node + " holds stays there alone, set aside."
+		run.Diag.Remedy += " If that takes too long: requeen apply -lock=false plans without the repository, " +
+			"and the old swarm state is then only set aside on " + t.Step.Node + "."
 	}
 	return err
 }
@@ -280,7 +280,7 @@ func swapSwarmDirectory(ctx context.Context, t *task) error {
 	return t.RunAction(ctx, "Replacing the swarm state", func(ctx context.Context) error {
 		aside, err := t.runner.Recoverer.Swap(ctx, t.operation(t.Step.Node))
 		if err == nil && aside != "" {
-			t.Note(t.Step, "what was in use on %s is in %s", t.Step.Node, aside)
+			t.Note(t.Step, "the previous swarm state of %s is set aside in %s", t.Step.Node, aside)
 		}
 		return err
 	})
@@ -304,7 +304,7 @@ func forceCluster(ctx context.Context, t *task) error {
 // that it was created from.
 func awaitForcedCluster(ctx context.Context, t *task) (string, error) {
 	op := t.operation(t.Step.Node)
-	seen, err := t.PollSeen(ctx, t.Step.Node+" leads", func(ctx context.Context) (bool, string, error) {
+	seen, err := t.PollSeen(ctx, t.Step.Node+" is the leader", func(ctx context.Context) (bool, string, error) {
 		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
 		defer cancel()
 		return t.runner.Recoverer.Leads(call, op)
@@ -316,23 +316,24 @@ func awaitForcedCluster(ctx context.Context, t *task) (string, error) {
 	switch {
 	case err != nil:
 		return "", runerr.OfStep(t.Step, "",
-			"What the swarm holds could not be compared with what "+t.Step.Node+" was made of",
-			words.Capital(err.Error())+". The new cluster is made, and its other managers are still held.",
-			"Fix what the message names, then continue: requeen apply", err)
+			"The new cluster could not be compared with the state that was installed on "+t.Step.Node,
+			words.Capital(err.Error())+". The new cluster exists, and Docker is still stopped on its other managers.",
+			"Once this is fixed, continue: requeen apply", err)
 	case missing != "":
 		row, _ := diag.Lookup(diag.NotRestored)
 		return "", runerr.OfStep(t.Step, diag.NotRestored, row.Title, words.Capital(missing)+".", row.Remedy, nil)
 	}
 	if op.Autolock {
-		if _, err := t.sealed(ctx, t.Step.Node+" has sealed its node key again", []ports.Operation{op}); err != nil {
+		if _, err := t.sealed(ctx, t.Step.Node+" has encrypted its node key again", []ports.Operation{op}); err != nil {
 			return "", err
 		}
-		seen += ", has sealed its node key again"
+		seen += ", has encrypted its node key again"
 	}
 	if !compared {
-		return t.Routine.Mark(seen) + "; what it holds was not compared, since the source is not at hand any more", nil
+		return t.Routine.Mark(seen) +
+			"; the swarm's objects were not compared with the original state, which is no longer available", nil
 	}
-	return t.Routine.Mark(seen + ", and holds all that it was made from"), nil
+	return t.Routine.Mark(seen + ", and the swarm has all objects of the original state"), nil
 }
 
 // retainVolumes protects the anonymous volumes of the containers that the recovery removes from the step's node.
@@ -348,9 +349,9 @@ func retainVolumes(ctx context.Context, t *task) error {
 			case err != nil:
 				return err
 			case held == "":
-				t.Note(t.Step, "%s is gone on %s already: there is nothing to retain", e.Name, t.Step.Node)
+				t.Note(t.Step, "%s no longer exists on %s, so it has no volumes to protect", e.Name, t.Step.Node)
 			default:
-				t.Note(t.Step, "the container %s on %s holds the volumes of %s", held, t.Step.Node, e.Name)
+				t.Note(t.Step, "Container %s on %s protects the volumes of %s", held, t.Step.Node, e.Name)
 			}
 		}
 		return nil
@@ -367,8 +368,8 @@ func LostHostRemedy(name string) string {
 // recoveryNotReadyError returns the error for a recovery whose preparation has failed. Its remedy includes planning
 // without a host that is permanently lost.
 func recoveryNotReadyError(s plan.Step, err error) error {
-	summary := fmt.Sprintf("Step %d, %s %s, can't be made ready", s.ID, s.Kind, s.Where())
-	return runerr.Unready(s, err, summary, runerr.FixAndApply+LostHostRemedy(s.Node), "Nothing was changed by this try.")
+	summary := fmt.Sprintf("Step %d (%s %s) can't be prepared", s.ID, s.Kind, s.Where())
+	return runerr.Unready(s, err, summary, runerr.FixAndApply+LostHostRemedy(s.Node), "This attempt changed nothing.")
 }
 
 // fenceResult is the result of stopping one old manager and setting its swarm state aside.
@@ -391,7 +392,7 @@ func fenceManager(ctx context.Context, t *task) error {
 	}
 	delete(t.runner.fenceResults, t.Step.ID) // a retry asks the host again
 	if f.err == nil && f.oldStatePath != "" {
-		t.Note(t.Step, "what %s held of the old swarm is in %s", t.Step.Node, f.oldStatePath)
+		t.Note(t.Step, "the old swarm state of %s is set aside in %s", t.Step.Node, f.oldStatePath)
 	}
 	return t.WrapActionError(ctx, "Stopping the old manager", f.err)
 }

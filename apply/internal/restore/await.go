@@ -187,7 +187,7 @@ func (t *awaitTask) evaluateHealth(ctx context.Context) []health.Finding {
 func (t *awaitTask) servicesUnknownError() error {
 	return runerr.OfStep(t.Step, diag.NotHealthy, "It is not known whether the services run",
 		words.Sentence(words.Capital(runerr.ProblemText(t.Seen.SwarmProblem, "no manager answers for the swarm"))),
-		"To see how the swarm stands: requeen status. To continue: requeen apply", nil)
+		"To see the state of the swarm: requeen status. To continue: requeen apply", nil)
 }
 
 // replaceDetachedTasks stops the tasks that run without their networks, so that the swarm replaces them, and reports
@@ -218,7 +218,7 @@ func (t *awaitTask) replaceDetachedTasks(ctx context.Context, list []health.Find
 			err = errors.Join(err, t.Optional.StopTasks(ctx, s, detached[f.Name]))
 		}
 		if err != nil {
-			t.Note(t.Step, "tasks on %s may run without their networks: %s", node, runerr.OneText(err))
+			t.Note(t.Step, "Tasks on %s may run without their networks: %s", node, runerr.OneText(err))
 		}
 	}
 	return found
@@ -274,8 +274,8 @@ func (t *awaitTask) reportBlockedRestores(ctx context.Context) (texts []string) 
 		wasRestoredSince := h != nil && h.LastRestoreOf(SourceID(s)) > s.DataRestore.Backup
 		isNeeded := held.Found && !held.Shared && !held.Durability.IsDisposable()
 		if isOnNewHost && !wasRestoredSince && isNeeded && !t.runner.wasRestoredWithParent(s, held) {
-			texts = append(texts, fmt.Sprintf("%s is not restored, because its place on %s holds other data. "+
-				"If those are not the ones that you want: requeen plan -restore=%s -only=%s",
+			texts = append(texts, fmt.Sprintf("%s is not restored, because its target on %s contains other data. "+
+				"To replace that data: requeen plan -restore=%s -only=%s",
 				SourceID(s), s.Node, s.DataRestore.Backup, words.Argument(SourceID(s))))
 			for _, a := range t.Seen.Swarm.Applications {
 				if a.MountsVolume(s.DataRestore.Volume) || s.DataRestore.Path != "" && a.UsesPath(s.DataRestore.Path) {
@@ -368,41 +368,40 @@ func (r *Runner) ServicesDownError() error {
 		return nil
 	}
 	for _, name := range r.Progress.Behind() {
-		texts = append(texts, r.Progress.WhyBehind(name)+": a later plan lets it back.")
+		texts = append(texts, r.Progress.WhyBehind(name)+". A later plan brings this node back.")
 	}
 	d := diag.Diagnostic{
 		Severity: diag.Error,
 		Code:     diag.ServicesDown,
-		Summary:  "All steps are done",
+		Summary:  "The run has finished",
 		Detail:   strings.Join(texts, "\n"),
 		Remedy:   diag.Remedy(diag.ServicesDown),
 	}
 	if r.Plan.Recovery != nil {
 		d.Summary = "The swarm is back"
 	}
-	tally := r.RunningServicesSummary()
-	if tally != "" {
-		d.Summary += ", and " + tally
-	}
 	subjects := lists.Map(complaints, func(c journal.Record) journal.Workload { return c.Down })
 	down := lists.Filter(subjects, func(w journal.Workload) bool { return w.Name != "" })
 	members := lists.Filter(lists.Map(complaints, func(c journal.Record) string { return c.Member }),
 		func(name string) bool { return name != "" })
 	if len(members) == len(complaints) {
-		d.Summary += ", but not all members of a store serve"
-		d.Remedy = "Fix what the message names. Later runs fail until you restore that member, or accept it as it is"
+		d.Summary += ", but not all members of a replicated store are working"
+		d.Remedy = "Later runs fail until you restore that member, or accept it as it is"
 	} else if len(down) == 0 {
-		d.Summary += ", but not all data are back"
-		d.Remedy = "Restore the data as the message says, unless you can do without them"
-	} else if tally == "" {
+		d.Summary += ", but some data is not restored"
+		d.Remedy = "Restore the data as described above, unless you can do without it"
+	} else {
 		d.Summary += ", but not everything runs"
+	}
+	if tally := r.RunningServicesSummary(); tally != "" {
+		d.Summary += " (" + tally + ")"
 	}
 	areAllContainers := !slices.ContainsFunc(subjects, func(w journal.Workload) bool { return w.Node == "" })
 	if areAllContainers && len(r.Progress.Behind()) == 0 {
-		d.Remedy = "Fix what the message names, then start each container"
+		d.Remedy = "Once this is fixed, start each container"
 	}
 	if len(r.Plan.FirstBackups) > 0 {
-		d.Remedy += ". When all is back, make the first backup: requeen apply"
+		d.Remedy += ". When everything is back, make the first backup: requeen apply"
 	}
 	return &runerr.RunError{
 		Step: len(r.Plan.Steps) + 1,
@@ -447,7 +446,7 @@ func (t *awaitTask) restartStuckServices(ctx context.Context, list []health.Find
 	}) {
 		if t.Plan.MayForce(f.Name) && t.watch.NeedsForce(t.Seen, f) {
 			t.Result.Forced = append(t.Result.Forced, f.Name)
-			t.Note(t.Step, "the swarm has given up %s, so its tasks are replaced", f.Name)
+			t.Note(t.Step, "Swarm has stopped restarting %s, so requeen replaces its tasks", f.Name)
 		} else if !t.watch.NeedsRestart(f.Name, t.Clock.Now()) {
 			continue
 		}

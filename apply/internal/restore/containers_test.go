@@ -108,7 +108,7 @@ func TestAContainerThatDoesNotRunFailsTheRunAtItsEnd(t *testing.T) {
 		_, err, _ := runtest.Start(w.Process(), runtest.Request(p, t.TempDir()))
 		var failed *apply.RunError
 		if !errors.As(err, &failed) || failed.Diag.Code != diag.ServicesDown || strings.Count(failed.Diag.Detail, "does not run") != 1 ||
-			!strings.Contains(failed.Diag.Detail, "the port is taken. Once that is fixed, type there: docker start "+name) {
+			!strings.Contains(failed.Diag.Detail, "the port is taken. Once that is fixed, run on that node: docker start "+name) {
 			t.Errorf("%s: the run ends with: %v", name, err)
 		}
 		for _, wrong := range runtest.RestoreEnds(w) {

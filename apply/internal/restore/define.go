@@ -37,7 +37,7 @@ func restoreContainers(ctx context.Context, t *task) error {
 	t.services.ProtectFromPrune(ctx, hold, t.Step.Node) // existing containers with these names are about to be stopped
 	made, err := t.runner.Containers.MakeContainers(ctx, t.containerRequest(list))
 	if err != nil {
-		return t.WrapActionError(ctx, "Making containers on "+t.Step.Node, err)
+		return t.WrapActionError(ctx, "Creating containers on "+t.Step.Node, err)
 	}
 	t.services.ProtectFromPrune(ctx, hold, t.Step.Node) // the new containers may have to wait for others before they start
 	starting := slices.DeleteFunc(ContainersStartedWith(t.Plan, t.Step), func(name string) bool {
@@ -45,7 +45,7 @@ func restoreContainers(ctx context.Context, t *task) error {
 	})
 	for i, c := range list {
 		if made[i].Aside != "" {
-			t.Note(t.Step, "the other container %s is stopped, and kept as %s", c.Name, made[i].Aside)
+			t.Note(t.Step, "the existing container %s was stopped and renamed to %s", c.Name, made[i].Aside)
 		}
 		why := words.Clause(made[i].Problem) +
 			t.runner.remedyUnlessMoving(fmt.Sprintf(". Once that is fixed: requeen apply -restore=%s -only=%s",
@@ -56,7 +56,7 @@ func restoreContainers(ctx context.Context, t *task) error {
 			starting = append(starting, c.Name)
 		case made[i].Problem == "":
 		case isLeftover: // a container that was stopped anyway does not fail a recovery
-			t.Note(t.Step, "the stopped container %s is not made again: %s", c.Name, why)
+			t.Note(t.Step, "the stopped container %s was not recreated: %s", c.Name, why)
 		default:
 			if err := t.Record(notRunningComplaint(c.Name, t.Step.Node, why)); err != nil {
 				return err
@@ -112,7 +112,7 @@ func adaptServices(ctx context.Context, t *task) error {
 			return err
 		}
 		if len(changes) > 0 {
-			t.Note(t.Step, "%s has %s now", a.Name, words.List(changes))
+			t.Note(t.Step, "%s now has %s", a.Name, words.List(changes))
 		}
 	}
 	return nil
@@ -144,15 +144,15 @@ func createEmptyMounts(ctx context.Context, t *task) error {
 	if source := t.Step.SharedVolume; source != "" {
 		d.Kind, d.Name, _ = strings.Cut(source, ".")
 		d.Volume = state.SourceSubject(d.Name)
-		return t.WrapActionError(ctx, "Making "+source+" on "+t.Step.Node, t.Optional.MakeVolume(ctx, d))
+		return t.WrapActionError(ctx, "Creating "+source+" on "+t.Step.Node, t.Optional.MakeVolume(ctx, d))
 	}
 	for _, e := range t.Step.Excluded {
 		err := t.Optional.MakeDirectory(ctx, d, e)
 		if err != nil && (t.MustEndRun(ctx, err) || errors.Is(err, runstate.ErrNoPort)) {
-			return t.WrapActionError(ctx, "Making "+e.Path+" on "+t.Step.Node, err)
+			return t.WrapActionError(ctx, "Creating "+e.Path+" on "+t.Step.Node, err)
 		}
 		if err != nil {
-			t.Note(t.Step, "%s is not made: %s", e.Path, runerr.OneText(err))
+			t.Note(t.Step, "%s could not be created: %s", e.Path, runerr.OneText(err))
 		}
 	}
 	return nil
@@ -185,9 +185,10 @@ func (t *task) attachToNetworks(ctx context.Context) error {
 		})
 		switch {
 		case err == nil:
-			t.Note(t.Step, "%s is on the network %s again", a.Name, a.Network)
+			t.Note(t.Step, "Reconnected %s to network %s", a.Name, a.Network)
 		case !t.MustEndRun(ctx, err):
-			err = t.RecordComplaint(fmt.Sprintf("The network %s lacks %s: %s. Once that is fixed: %s", a.Network,
+			err = t.RecordComplaint(fmt.Sprintf("Network %s could not be connected to %s: %s. Once that is fixed: %s",
+				a.Network,
 				a.Name, words.Clause(diag.Hide(runerr.WhatHappened(err))), c.Command()))
 		}
 		if err != nil {
@@ -206,14 +207,14 @@ func guardObjects(ctx context.Context, t *task) error {
 func restoreObjects(ctx context.Context, t *task) error {
 	back := ports.ObjectsBack{Repository: t.Step.Repository, ObjectsBack: *t.Step.Objects}
 	total := len(back.Objects)
-	return t.ChangeSwarm(ctx, "Bringing "+words.Count(total, back.Kind, back.Kind+"s")+" back",
+	return t.ChangeSwarm(ctx, "Restoring "+words.Count(total, back.Kind, back.Kind+"s"),
 		func(ctx context.Context) error {
 			back.Shape = t.PortRequest()
 			refused := t.runner.Objects.BringBack(ctx, back, func(done int) {
 				if total > 1 {
 					t.Emit(ports.Event{
 						Type: ports.StepProgress,
-						Text: fmt.Sprintf("%d of %d %ss are there", done, total, back.Kind),
+						Text: fmt.Sprintf("%d of %d %ss restored", done, total, back.Kind),
 					})
 				}
 			})
@@ -235,16 +236,16 @@ func finishObjectsStep(_ context.Context, t *task) (string, error) {
 		}
 	}
 	if t.Step.Kind == plan.UpdateService {
-		return fmt.Sprintf("%s is as in backup %s", o.Objects[0].Name, o.Backup), nil
+		return fmt.Sprintf("Restored the definition of %s from backup %s", o.Objects[0].Name, o.Backup), nil
 	}
-	return words.Count(len(o.Objects), o.Kind+" is there", o.Kind+"s are there"), nil
+	return "Restored " + words.Count(len(o.Objects), o.Kind, o.Kind+"s"), nil
 }
 
 // validateObjectsStep returns an error if a step that restores swarm objects lacks a required field.
 func validateObjectsStep(s plan.Step) error {
 	namesObjects := s.Objects != nil && s.Objects.Backup != "" && len(s.Objects.Objects) > 0
 	if !namesObjects || s.Repository == "" {
-		return fmt.Errorf("step %d (%s %s) does not say what it brings back", s.ID, s.Kind, s.Node)
+		return fmt.Errorf("step %d (%s %s) does not say what it restores", s.ID, s.Kind, s.Node)
 	}
 	return ValidateApplicationStep(s)
 }

@@ -48,13 +48,14 @@ func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool)
 		who := strings.Join(slices.Concat(r.withheldBy(s), StoppedContainers(r.Plan, s.DataRestore.ID)), ", ")
 		reasons := []string{runerr.ErrNoEffects.Error()}
 		if again := restartedServices(r.Seen, s.DataRestore.ID); len(again) > 0 {
-			texts = append(texts, "The restore is not at its end, and nothing of the data was changed since: requeen plan says what can be done.")
+			texts = append(texts, "The restore is unfinished, and no data was changed since the services restarted: "+
+				"requeen plan shows the options.")
 			continue
 		} else if r.IsHalfRolledBack() {
 			texts = append(texts, "The rollback is not finished, so these stay stopped: "+who+". To finish it: requeen apply")
 			continue
 		} else if owed := r.owedContainers(steps); len(owed) > 0 && who == "" {
-			texts = append(texts, "Still to come: "+words.Few(owed, 8)+". To continue: requeen apply")
+			texts = append(texts, "Not restored yet: "+words.Few(owed, 8)+". To continue: requeen apply")
 			continue
 		} else if len(r.Failures().Stopped(s.DataRestore.ID)) > 0 {
 			reasons = []string{"an application could not be restored"}
@@ -64,13 +65,15 @@ func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool)
 		if len(reasons) == 0 {
 			err := r.giveUpRestore(ctx, steps)
 			if err == nil {
-				texts = append(texts, "Nothing of the data was changed. Running again as before: "+who+".")
+				texts = append(texts, "No data was changed. Running again as before: "+who+".")
 				continue
 			}
 			reasons = []string{err.Error()}
 		}
 		sources := append(r.owedContainers(steps), lists.Map(volumeSteps(steps), SourceID)...)
-		texts = append(texts, fmt.Sprintf("Without tasks until the data are back: %s, for %s. requeen apply goes on with that. To let them run on what is there now: requeen plan -exclude=%s -out now.plan, then requeen apply now.plan.",
+		texts = append(texts, fmt.Sprintf("These stay stopped until their data is restored: %s. The reason is that "+
+			"%s. requeen apply continues the restore. To start them with the current data instead: requeen plan "+
+			"-exclude=%s -out now.plan, then requeen apply now.plan.",
 			who, strings.Join(reasons, "; "), strings.Join(sources, ",")))
 	}
 	return strings.Join(texts, " ")
@@ -105,31 +108,32 @@ func (r *Runner) observePlace(ctx context.Context, s plan.Step) (ports.DataPlace
 // and there: nil where it is of all of them.
 func (r *Runner) unlikeBefore(ctx context.Context, steps []plan.Step) (reasons []string) {
 	if r.LastKnownSwarm != nil && r.LastKnownSwarm.Epoch == steps[0].DataRestore.ID {
-		reasons = append(reasons, "the recovery has not brought all of them")
+		reasons = append(reasons, "the recovery has not restored all data")
 	}
 	if half := r.halfBefore(steps); half != "" {
 		reasons = append(reasons, half)
 	}
 	if owed := r.owedContainers(steps); len(owed) > 0 {
-		reasons = append(reasons, "the restore has still to bring "+words.Few(owed, 8))
+		reasons = append(reasons, "the restore has yet to bring back "+words.Few(owed, 8))
 	}
 	for _, s := range volumeSteps(steps) {
 		place, err := r.observePlace(ctx, s)
 		what := SourceID(s) + " on " + s.Node
 		switch {
 		case r.isDumpPartlyLoaded(s):
-			reasons = append(reasons, s.DataRestore.Dump.Service+" may hold a part of "+SourceID(s))
+			reasons = append(reasons, s.DataRestore.Dump.Service+" may contain only a part of "+SourceID(s))
 		case err != nil && !r.Journal.Intended(s.ID) && !s.DataRestore.Gone && r.Plan.Opened(s.DataRestore.ID): // nothing of this restore has been there
 		case err != nil:
-			reasons = append(reasons, "whether "+what+" is as it was can't be seen ("+strings.TrimSuffix(runerr.OneText(err), ".")+")")
+			reasons = append(reasons,
+				"it is not known whether "+what+" is unchanged ("+strings.TrimSuffix(runerr.OneText(err), ".")+")")
 		case place.Replaced && s.DataRestore.Dump != nil:
-			reasons = append(reasons, s.DataRestore.Dump.Service+" may hold a part of "+SourceID(s))
+			reasons = append(reasons, s.DataRestore.Dump.Service+" may contain only a part of "+SourceID(s))
 		case place.Replaced:
-			reasons = append(reasons, what+" is restored already")
+			reasons = append(reasons, what+" is already restored")
 		case !place.Filled:
-			reasons = append(reasons, "there is nothing in "+what)
+			reasons = append(reasons, what+" is empty")
 		case place.WasEmpty || s.DataRestore.Gone:
-			reasons = append(reasons, "there was nothing in "+what+" before")
+			reasons = append(reasons, what+" was empty before")
 		}
 	}
 	return reasons
@@ -140,21 +144,21 @@ func (r *Runner) unlikeBefore(ctx context.Context, steps []plan.Step) (reasons [
 // than unlikeBefore does: somebody gives the run up, and a host that is gone must not keep it open.
 func (r *Runner) lacksData(ctx context.Context, steps []plan.Step) string {
 	if r.IsHalfRolledBack() {
-		return "a part of the application is rolled back already"
+		return "a part of the application is already rolled back"
 	}
 	if owed := r.owedContainers(steps); len(owed) > 0 {
-		return "the restore has still to bring " + words.Few(owed, 8)
+		return "the restore has yet to bring back " + words.Few(owed, 8)
 	}
 	for _, s := range volumeSteps(steps) {
 		place, err := r.observePlace(ctx, s)
 		switch {
 		case err != nil && s.DataRestore.Gone:
-			return "nothing was in " + SourceID(s) + " on " + s.Node + ", and what is there now can't be seen"
+			return SourceID(s) + " on " + s.Node + " was empty, and its current contents can't be checked"
 		case r.isDumpPartlyLoaded(s):
-			return s.DataRestore.Dump.Service + " may hold a part of " + SourceID(s)
+			return s.DataRestore.Dump.Service + " may contain only a part of " + SourceID(s)
 		case err != nil: // the host is gone
 		case place.Replaced:
-			return SourceID(s) + " on " + s.Node + " is restored already"
+			return SourceID(s) + " on " + s.Node + " is already restored"
 		case !place.Filled:
 			return "there is nothing in " + SourceID(s) + " on " + s.Node + ", on which " + strings.Join(s.DataRestore.Services, ", ") + " would start"
 		}
@@ -186,7 +190,8 @@ func (r *Runner) halfBefore(steps []plan.Step) string {
 	if len(back) == 0 || len(late) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("an earlier restore was cut once it had restored %s, and not %s", strings.Join(back, ", "), strings.Join(late, ", "))
+	return fmt.Sprintf("an earlier restore was interrupted after it had restored %s, but not %s", strings.Join(back,
+		", "), strings.Join(late, ", "))
 }
 
 // forgetLeft removes what a restore that is given up has unpacked on its hosts.
@@ -207,7 +212,8 @@ func (t *task) forgetLeft(ctx context.Context) {
 			_, err := t.runner.Recoverer.ForgetData(call, d)
 			cancel()
 			if err != nil {
-				t.Note(t.Step, "what the restore has unpacked beside %s on %s can't be removed now: %v", left.Place, h.Name, err)
+				t.Note(t.Step, "the files that the restore unpacked next to %s on %s can't be removed now: %v",
+					left.Place, h.Name, err)
 			}
 		}
 	}
@@ -256,7 +262,7 @@ func (r *Runner) giveUpRestore(ctx context.Context, steps []plan.Step) error {
 	if err := first.startStoppedContainers(ctx); err != nil {
 		return err
 	}
-	if err := first.changeSwarmForRestore(ctx, "Scaling the services back", r.Recoverer.Release); err != nil {
+	if err := first.changeSwarmForRestore(ctx, "Scaling the services back up", r.Recoverer.Release); err != nil {
 		return err
 	}
 	for _, s := range r.Plan.Steps {
@@ -283,7 +289,7 @@ func (r *Runner) forgetUnpacked(ctx context.Context, steps []plan.Step) error {
 		case err != nil:
 			return err
 		case replaced:
-			return fmt.Errorf("%s on %s is restored already", SourceID(s), s.Node)
+			return fmt.Errorf("%s on %s is already restored", SourceID(s), s.Node)
 		}
 	}
 	return nil
@@ -306,7 +312,7 @@ func (r *Runner) HalfGivenUp(ctx context.Context) string {
 	for _, s := range r.Plan.Steps {
 		if r.IsAbandoning && r.Progress.LetsRun(s) {
 			if r.Seen.Swarm == nil {
-				return "no manager answers for the swarm, by which " + strings.Join(s.DataRestore.Services, ", ") + " could be let run again"
+				return "no manager answers, so " + strings.Join(s.DataRestore.Services, ", ") + " can't be started again"
 			}
 			steps := restoreSteps(r.Plan, s.ID)
 			if half := r.halfBefore(steps); half != "" {
@@ -331,7 +337,7 @@ func (r *Runner) UndoStops(ctx context.Context) error {
 			if _, err := awaitResumedServices(ctx, t); err != nil {
 				return err
 			}
-			t.Note(s, "the services that waited for their data run again, on what is there")
+			t.Note(s, "the services that were stopped for the restore run again, with the current data")
 		}
 	}
 	return nil
@@ -377,7 +383,7 @@ func (r *Runner) MissingBackup() []plan.Change {
 		return nil
 	}
 	return []plan.Change{runerr.Change(plan.RepositoryGone, s.Node,
-		"Backup %s, which has %s, is not in repository %s any more", s.DataRestore.Backup, SourceID(s), s.Repository)}
+		"Backup %s, which contains %s, is no longer in repository %q", s.DataRestore.Backup, SourceID(s), s.Repository)}
 }
 
 // DamagedData tells that the archive of data which were to be put back is damaged. No other try

@@ -94,7 +94,7 @@ func (r *Runner) GiveUpApplication(ctx context.Context, s plan.Step, failure err
 	if err := r.task(s).Record(journal.Record{Type: journal.Failed, Text: g.Cause, GivenUp: &g}); err != nil {
 		return err
 	}
-	r.Note(s, "continues without %s", cmp.Or(words.Some(NamesWithPrefix(g.Parts, ApplicationPrefix)), words.Some(failed)))
+	r.Note(s, "Continuing without %s", cmp.Or(words.Some(NamesWithPrefix(g.Parts, ApplicationPrefix)), words.Some(failed)))
 	return r.skipStepsOfFailedApplications()
 }
 
@@ -154,7 +154,7 @@ func (r *Runner) skipStepsOfFailedApplications() error {
 		if r.Journal.Done(s.ID) || (!r.isSkippedAfterFailure(s) && !isMountOfAbsentNode) {
 			continue
 		}
-		if err := r.task(s).recordLeftOut("left out, because an application is not back"); err != nil {
+		if err := r.task(s).recordLeftOut("Skipped, because an application could not be restored"); err != nil {
 			return err
 		}
 	}
@@ -165,7 +165,7 @@ func (r *Runner) skipStepsOfFailedApplications() error {
 func (r *Runner) FailedApplicationsError() error {
 	var remedies []string
 	for _, g := range r.Failures() {
-		if g.Remedy != "" && !strings.HasPrefix(g.Remedy, "Fix what the message names") {
+		if g.Remedy != "" && !isGenericRemedy(g.Remedy) {
 			remedies = lists.AppendNew(remedies, words.Sentence(g.Remedy))
 		}
 	}
@@ -194,4 +194,9 @@ func (r *Runner) partsAffectedBy(s plan.Step) Failures {
 		st.Swarm = &state.Swarm{}
 	}
 	return Failures{{Parts: DependentsOf(r.Plan, &st, nil).Affected(PartIDs(s)...)}}
+}
+
+// isGenericRemedy reports whether a remedy only says to try again. The journals of earlier releases use the second phrase.
+func isGenericRemedy(remedy string) bool {
+	return strings.HasPrefix(remedy, "Once this is fixed") || strings.HasPrefix(remedy, "Fix what the message names")
 }

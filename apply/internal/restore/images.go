@@ -57,7 +57,7 @@ func loadImage(ctx context.Context, t *task) error {
 	}
 	err = t.WrapActionError(ctx, "Loading "+SourceID(t.Step), err)
 	if run, is := errors.AsType[*runerr.RunError](err); is {
-		run.Diag.Remedy += ". To go on without the image: requeen apply -exclude=" + SourceID(t.Step)
+		run.Diag.Remedy += ". To continue without the image: requeen apply -exclude=" + SourceID(t.Step)
 	}
 	return err
 }
@@ -93,7 +93,7 @@ func (t *task) loadOnNodes(ctx context.Context, loader imageLoader, reference im
 	var loads []ports.ImageLoad
 	for _, name := range append([]string{t.Step.Node}, t.Step.With...) {
 		if t.IsUnreachable(name) {
-			t.Note(t.Step, "%s can't be reached, and does not get the image", name)
+			t.Note(t.Step, "%s can't be reached, so the image is not loaded there", name)
 			continue
 		}
 		loads = append(loads, t.imageLoadRequest(name))
@@ -122,7 +122,7 @@ func (t *task) loadOnNodes(ctx context.Context, loader imageLoader, reference im
 			t.runner.loadedImages = append(t.runner.loadedImages, loadedImage{loads[i].Node, image.Reference, l.ID})
 		}
 		if l.Aside != "" {
-			t.Note(t.Step, "the image that had the tag on %s is now %s", loads[i].Node, l.Aside)
+			t.Note(t.Step, "the image that had this tag on %s is now tagged %s", loads[i].Node, l.Aside)
 		}
 	}
 	return err
@@ -187,7 +187,7 @@ func (r *Runner) PrepareContainers(ctx context.Context) error {
 		for _, c := range list {
 			if why := problems[c.Name]; why != "" {
 				lacks = append(lacks,
-					fmt.Sprintf("Container %s on %s can't be made: %s", c.Name, s.Node, words.Sentence(why)))
+					fmt.Sprintf("Container %s on %s can't be created: %s", c.Name, s.Node, words.Sentence(why)))
 				sources = append(sources, c.Source)
 				failed = s
 			}
@@ -204,7 +204,7 @@ func (r *Runner) PrepareContainers(ctx context.Context) error {
 	return r.StageFailed(ctx, failed, err, sources...)
 }
 
-var errNoImage = errors.New("a container lacks its image")
+var errNoImage = errors.New("a container's image is missing")
 
 func containersNotReadyError(detail, alternative string, err error) error {
 	return &runerr.RunError{

@@ -95,13 +95,13 @@ func (t *awaitTask) verifyReplicatedStore(ctx context.Context, s document.StoreR
 		return err
 	}
 	if unchecked := lists.Filter(members, memberStatus.isUnchecked); len(unchecked) > 0 {
-		t.Note(t.Step, "it is not checked whether the members of %s serve: %s", s.Store,
+		t.Note(t.Step, "the members of %s could not be checked: %s", s.Store,
 			diag.Hide(runerr.OneText(unchecked[0].err)))
 	} else if serving := lists.Count(members, func(m memberStatus) bool {
 		return !m.current.IsAlone
 	}); len(faults) == 0 && serving > 0 {
 		t.Note(t.Step, "%s of %s %s", words.Count(serving, "member", "members"), s.Store,
-			words.Plural(serving, "serves", "serve"))
+			words.Plural(serving, "is working", "are working"))
 	}
 	for _, d := range append(faults, t.lostWriteFaults(s, members)...) {
 		t.recordFault(ctx, d)
@@ -140,7 +140,7 @@ func (t *awaitTask) reseedSecondaries(ctx context.Context, s document.StoreRetur
 		if err := t.Locks.MayAct(); err != nil {
 			return nil, err
 		}
-		t.Emit(ports.Event{Type: ports.StepProgress, Text: "filling the standbys of " + s.Store + " from their primary"})
+		t.Emit(ports.Event{Type: ports.StepProgress, Text: "reseeding the standbys of " + s.Store + " from their primary"})
 		unfilled[memberKey{m.Member.Service, m.Node}] = t.Optional.StandbyKeeper.RefillStandby(ctx,
 			t.runner.task(step).restoreRequest(), m.Member.Service)
 	}

@@ -171,7 +171,8 @@ func (t *awaitTask) findImageMismatches(ctx context.Context) map[string]string {
 	for _, node := range t.NodesWithRunningEngine() {
 		storage, err := t.Optional.ImageStager.Storage(ctx, node)
 		if err != nil {
-			t.Note(t.Step, "the images of the tasks on %s are not compared with the backup: %s", node, runerr.OneText(err))
+			t.Note(t.Step, "the images of the tasks on %s could not be compared with the backup: %s", node,
+				runerr.OneText(err))
 		}
 		for _, image := range known {
 			for _, id := range storage.RunningImages(image.Service) {

@@ -47,13 +47,13 @@ func (t *task) stageData(ctx context.Context) error {
 	source := SourceID(t.Step)
 	when := " of backup " + t.Step.DataRestore.Backup + " before anything is stopped"
 	if t.Optional.Stager == nil || t.Step.DataRestore.Dump != nil || t.runner.mayBeInsideOtherTarget(t.Step) {
-		t.Run.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("checks " + source + when), Routine: t.Routine})
+		t.Run.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("Checking " + source + when), Routine: t.Routine})
 		return t.runner.Recoverer.ReadyData(ctx, t.restoreRequest())
 	}
 	if err := t.Locks.MayAct(); err != nil {
 		return err
 	}
-	t.Run.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("prepares " + source + when), Routine: t.Routine})
+	t.Run.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("Preparing " + source + when), Routine: t.Routine})
 	_, err := step.WithIdleTimeout(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (struct{}, error) {
 		call, cancel := context.WithCancel(call)
 		defer cancel()
@@ -66,7 +66,7 @@ func (t *task) stageData(ctx context.Context) error {
 				reportedAt = now
 				t.Emit(ports.Event{
 					Type:    ports.StepProgress,
-					Text:    "prepares " + source + ", " + words.RoundSize(p.Bytes) + " compared or fetched",
+					Text:    "preparing " + source + ", " + words.RoundSize(p.Bytes) + " compared or fetched",
 					Overall: t.runner.progressMeter().Overall(),
 				})
 			}
@@ -105,7 +105,7 @@ func dataNotReadyError(s plan.Step, err error) error {
 		d = diag.Diagnostic{
 			Summary: fmt.Sprintf("%s can't be restored on %s", id, s.Node),
 			Detail:  words.Sentence(err.Error()),
-			Remedy: "Fix what the message names, then run requeen apply again. " +
+			Remedy: "Once this is fixed, run requeen apply again. " +
 				"To restore without it, plan with -exclude=" + id + ".",
 		}
 	}
@@ -133,10 +133,10 @@ func (r *Runner) suggestOtherBackup(damaged plan.Step, err error) error {
 	}
 	left := lists.Filter(lists.Map(volumeSteps(r.Plan.Steps), SourceID), own.Has)
 	run.Diag.Remedy = words.Sentence(words.Capital(run.Diag.Remedy)) +
-		fmt.Sprintf(" Out of an older backup, "+
-			"which requeen backup list names: requeen plan -restore=ID -only=%s -out older.plan, "+
+		fmt.Sprintf(" To restore from an older backup, "+
+			"which requeen backup list shows: requeen plan -restore=ID -only=%s -out older.plan, "+
 			"then requeen apply older.plan. "+
-			"Without %s: requeen plan -exclude=%s -out now.plan, then requeen apply now.plan.",
+			"To continue without %s: requeen plan -exclude=%s -out now.plan, then requeen apply now.plan.",
 			strings.Join(left, ","), SourceID(damaged), SourceID(damaged))
 	return err
 }
@@ -197,12 +197,12 @@ func (t *task) stageImageOrNetwork(ctx context.Context) error {
 	case s.Kind == plan.LoadImage && !state.NamedBy(t.Request.LeaveOut, SourceID(s)):
 		t.Emit(ports.Event{
 			Type:    ports.Note,
-			Text:    t.Routine.Mark("loads " + SourceID(s) + " before anything is stopped"),
+			Text:    t.Routine.Mark("Loading " + SourceID(s) + " before anything is stopped"),
 			Routine: t.Routine,
 		})
 		if err := t.loadOnNodes(ctx, t.Optional.ImageStager.StageImage, stagedImageID); err != nil {
 			return stagingError(SourceID(s)+" can't be loaded",
-				"Fix that, then run the same command again. To go on without the image, add: -exclude="+SourceID(s), err)
+				"Fix that, then run the same command again. To continue without the image, add: -exclude="+SourceID(s), err)
 		}
 	case s.Kind == plan.CreateObjects && s.Objects.Kind == "network":
 		if err := t.runner.Objects.BringBack(ctx, ports.ObjectsBack{
@@ -210,7 +210,7 @@ func (t *task) stageImageOrNetwork(ctx context.Context) error {
 			Repository:  s.Repository,
 			ObjectsBack: *s.Objects,
 		}, func(int) {}); err != nil {
-			return stagingError("A network can't be made", "Fix that, then run the same command again.", err)
+			return stagingError("A network can't be created", "Fix that, then run the same command again.", err)
 		}
 	}
 	return nil
@@ -235,7 +235,7 @@ func (r *Runner) pullImages(ctx context.Context) error {
 		if r.IsStopRequested() {
 			return runerr.ErrInterrupted
 		}
-		r.Emit(ports.Event{Type: ports.Note, Text: "pulls " + image.Pull + " before anything is stopped"})
+		r.Emit(ports.Event{Type: ports.Note, Text: "Pulling " + image.Pull + " before anything is stopped"})
 		failed := scaling.EachNode(image.Nodes, func(_ int, node string) error {
 			pull := ports.RegistryImage{
 				Node:       node,
@@ -254,7 +254,7 @@ func (r *Runner) pullImages(ctx context.Context) error {
 		if len(failed) == 0 {
 			continue
 		}
-		remedy := fmt.Sprintf("Pull it on %s, after docker login if need be, "+
+		remedy := fmt.Sprintf("Pull it on %s, after docker login if necessary, "+
 			"then run the same command again: docker pull %s", words.List(image.Nodes), image.Pull)
 		if r.Plan.Rollback != nil && image.Pin != "" {
 			remedy += ". To keep the current image, add: -exclude=" + state.DataImage + "." +

@@ -29,7 +29,7 @@ func resumeWorkloads(ctx context.Context, t *task) error {
 	if starter := t.Optional.EarlyStarter; starter != nil && len(t.failuresStayingStopped()) > 0 {
 		return t.resumeAllButFailed(ctx, starter)
 	}
-	return t.changeSwarmForRestore(ctx, "Scaling the services back", t.runner.Recoverer.Release)
+	return t.changeSwarmForRestore(ctx, "Scaling the services back up", t.runner.Recoverer.Release)
 }
 
 // failuresStayingStopped returns the failed applications that stay stopped when the step's restore ends.
@@ -53,7 +53,7 @@ func (t *task) resumeAllButFailed(ctx context.Context, starter ports.EarlyStarte
 	})
 	services := lists.AppendNew(t.servicesToResume(),
 		slices.DeleteFunc(slices.Sorted(maps.Keys(record.Services)), stopped.HasService)...)
-	return t.changeSwarmForRestore(ctx, "Scaling the services back", func(ctx context.Context, d ports.DataRestore) error {
+	return t.changeSwarmForRestore(ctx, "Scaling the services back up", func(ctx context.Context, d ports.DataRestore) error {
 		if d.Services = services; d.Record.Rollback != nil {
 			d.Record.Rollback.Parts = stopped.RetryFlags(t.Plan)
 		}
@@ -73,7 +73,7 @@ func (t *task) startContainers(ctx context.Context, node string, names []string)
 	for _, name := range lists.Set(names) {
 		_, wasThere := before[name]
 		wasRemoved := unseen == nil && !wasThere
-		remedy := ". Once that is fixed, type there: docker start " + name
+		remedy := ". Once that is fixed, run on that node: docker start " + name
 		if wasRemoved {
 			remedy = ". To bring it back: requeen apply -restore=" + t.Step.DataRestore.Backup + " -only=" +
 				state.ContainerID(name, node)
@@ -84,7 +84,7 @@ func (t *task) startContainers(ctx context.Context, node string, names []string)
 				return err
 			}
 		} else if wasRemoved {
-			t.Note(t.Step, "the container %s was removed while it was stopped, and is made again. "+
+			t.Note(t.Step, "the container %s was removed while it was stopped, and has been recreated. "+
 				"Files outside its volumes are lost", name)
 		}
 	}
@@ -137,7 +137,8 @@ func (t *task) startStoppedContainers(ctx context.Context) error {
 		if err != nil && !t.MustEndRun(ctx, err) {
 			names := strings.Join(byNode[node], " ")
 			err = t.Record(notRunningComplaint(names, node,
-				words.Clause(runerr.WhatHappened(err))+t.runner.remedyUnlessMoving(". Type there: docker start "+names)))
+				words.Clause(runerr.WhatHappened(err))+t.runner.remedyUnlessMoving(". Run on that node: docker start "+
+					names)))
 		}
 		if err != nil {
 			return err
@@ -147,7 +148,7 @@ func (t *task) startStoppedContainers(ctx context.Context) error {
 }
 
 // ErrNoContainers is returned if a plan acts on standalone containers, but the Containers port is nil.
-var ErrNoContainers = errors.New("nothing here can start or stop containers")
+var ErrNoContainers = errors.New("this program does not support starting or stopping containers")
 
 // isStoppedPermanently reports whether a rollback has stopped a container permanently.
 func (r *Runner) isStoppedPermanently(name, node string) bool {
@@ -161,7 +162,7 @@ func (r *Runner) isStoppedPermanently(name, node string) bool {
 func awaitResumedServices(ctx context.Context, t *task) (seen string, err error) {
 	t.runner.Services.ReleaseHoldersLater(t.Step.DataRestore.Services...)
 	if len(t.failuresStayingStopped()) == 0 {
-		seen, err = t.pollRestoreCondition(ctx, "the services have their scale back", t.runner.Recoverer.Released)
+		seen, err = t.pollRestoreCondition(ctx, "the services are scaled back up", t.runner.Recoverer.Released)
 	}
 	if err != nil || t.runner.Services.Data == nil || t.IsAbandoning {
 		return seen, err
@@ -193,7 +194,7 @@ func (t *task) startRestoredApplications(ctx context.Context) error {
 		defer cancel()
 		var err error
 		if standing.Aliases, err = starter.Aliases(call, directories, dirs); err != nil {
-			t.Note(t.Step, "no service starts early, since it is not known which directories are the same: %s",
+			t.Note(t.Step, "no service starts early, because it is not known which directories are the same: %s",
 				runerr.OneText(err))
 			return ctx.Err()
 		}
@@ -211,7 +212,7 @@ func (t *task) startRestoredApplications(ctx context.Context) error {
 	switch {
 	case err == nil:
 		t.runner.Services.Constrained = append(t.runner.Services.Constrained, services...)
-		t.Note(t.Step, "starts the services whose data are back: %s", words.Some(services))
+		t.Note(t.Step, "Started the services whose data is already restored: %s", words.Some(services))
 	case t.MustEndRun(ctx, err):
 		return err
 	default: // the remaining data need not wait, and the resume step tries again

@@ -196,7 +196,7 @@ func guardDataRestore(ctx context.Context, t *task) error {
 			return nil
 		case t.Step.Kind == plan.RestoreVolume && t.wasRestoreEndedElsewhere():
 			return []plan.Change{runerr.Change(plan.ServicesBack, t.Step.Node,
-				"The restore %s was ended or given up meanwhile: its services are to run on what is there",
+				"Restore %s has since been finished or abandoned, so its services keep their current data",
 				t.Step.DataRestore.ID)}
 		}
 		return t.detectRestartedServices()
@@ -238,7 +238,7 @@ func (t *task) detectRestartedServices() []plan.Change {
 		return nil
 	}
 	return []plan.Change{runerr.Change(plan.ServicesBack, t.Step.Node,
-		"Somebody has let %s run again, as docker stack deploy does, and the restore is not at its end",
+		"Somebody has started %s again, for example with docker stack deploy, while the restore is unfinished",
 		strings.Join(names, ", "))}
 }
 
@@ -295,7 +295,7 @@ func ValidateApplicationStep(s plan.Step) error {
 	adaptsNothing := s.Kind == plan.Adapt && s.Adapt == nil
 	awaitsNothing := s.Kind == plan.AwaitServices && s.Await == nil
 	if loadsNothing || adaptsNothing || awaitsNothing {
-		return fmt.Errorf("step %d (%s %s) does not say what it is to do", s.ID, s.Kind, s.Node)
+		return fmt.Errorf("step %d (%s %s) does not say what to do", s.ID, s.Kind, s.Node)
 	}
 	return nil
 }
@@ -317,7 +317,7 @@ func (r *Runner) SkipExcludedSources(context.Context) error {
 		if !slices.Contains(r.Request.LeaveOut, part) || isIrrevocable {
 			continue
 		}
-		if err := t.recordLeftOut("left out: what is there stays"); err != nil {
+		if err := t.recordLeftOut("Excluded, so the current data stays"); err != nil {
 			return err
 		}
 	}

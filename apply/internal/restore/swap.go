@@ -82,7 +82,7 @@ func (t *task) restoreOnceUnused(ctx context.Context, tell func(ports.StoreProgr
 			if again := t.detectRestartedServices(); len(again) > 0 {
 				return restored, t.StaleError(again)
 			}
-			t.Note(t.Step, "%s; they are waited for until %s", used.Error(), step.TimeOfDay(late))
+			t.Note(t.Step, "%s. Waiting until %s for them to stop", used.Error(), step.TimeOfDay(late))
 		}
 		if err := t.Sleep(ctx, t.Request.PollEvery); err != nil {
 			return restored, err
@@ -105,7 +105,7 @@ func dataInUseError(e *ports.DataUsedError) error {
 		Code:     diag.DataUsed,
 		Node:     e.Node,
 		Summary:  row.Title,
-		Detail: fmt.Sprintf("%s on %s is in use by %s. Nothing of it was changed", e.Source, e.Node,
+		Detail: fmt.Sprintf("%s on %s is in use by %s. The data was not changed", e.Source, e.Node,
 			strings.Join(names, ", ")),
 		Remedy: row.Remedy,
 	}
@@ -121,18 +121,19 @@ func describeVolumeOutcome(_ context.Context, t *task) (string, error) {
 	}
 	switch {
 	case r.Kept && t.runner.wasRestoredWithParent(t.Step, t.runner.sourceInBackup(d.Backup, SourceID(t.Step))):
-		return t.Routine.Mark("it came with the directory that it lies in"), nil
+		return t.Routine.Mark("it was restored with its parent directory"), nil
 	case r.Kept:
-		return fmt.Sprintf("kept as it is, for %s holds something; to replace it: requeen plan -restore=%s -only=%s.%s",
+		return fmt.Sprintf("Not restored, because %s is not empty. To replace its contents: requeen plan "+
+			"-restore=%s -only=%s.%s",
 			r.Place, d.Backup, d.Kind, d.Name), nil
 	case r.Before:
-		return t.Routine.Mark("it was restored before") + aside, nil
+		return t.Routine.Mark("it was already restored") + aside, nil
 	case len(t.Journal.Complaints[t.Step.ID]) > 0 && d.Dump == nil:
-		return "the readable files are in " + r.Place + aside, nil
+		return "the readable files were restored to " + r.Place + aside, nil
 	case d.Dump != nil:
-		return d.Dump.Service + " has taken the dump" + aside, nil
+		return "Loaded the dump into " + d.Dump.Service + aside, nil
 	}
-	return t.Routine.Mark(fmt.Sprintf("%d files are in %s", r.Files, r.Place)) + aside, nil
+	return t.Routine.Mark(fmt.Sprintf("Restored %d files to %s", r.Files, r.Place)) + aside, nil
 }
 
 // describeSetAsideData returns a clause that names where the previous data was moved, or "". Unless isWhole is set,
@@ -142,9 +143,9 @@ func describeSetAsideData(r ports.DataRestored, isWhole bool) string {
 	case len(r.Asides) == 0:
 		return ""
 	case !isWhole:
-		return "; the former files that differed are in " + strings.Join(r.Asides, ", ")
+		return "; the previous files that differed are set aside in " + strings.Join(r.Asides, ", ")
 	}
-	return "; what was there is in " + strings.Join(r.Asides, ", ")
+	return "; the previous data is set aside in " + strings.Join(r.Asides, ", ")
 }
 
 // serverStartTimeout is how long a database server that has just started may take to accept a dump.
@@ -173,7 +174,7 @@ func (t *task) loadDump(ctx context.Context, report func(ports.StoreProgress)) (
 		}
 		if late.IsZero() {
 			late = t.Clock.Now().Add(serverStartTimeout)
-			t.Note(t.Step, "%s may still be starting, and is tried until %s: %s", service, step.TimeOfDay(late),
+			t.Note(t.Step, "%s may still be starting. Retrying until %s: %s", service, step.TimeOfDay(late),
 				runerr.WhatHappened(starting.Err))
 		}
 		if !t.Clock.Now().Before(late) {
@@ -284,14 +285,14 @@ func restoreFiles(ctx context.Context, t *task) (err error) {
 			})
 		})
 	cause, _ := runerr.DiagnosticOf(err)
-	err = t.WrapActionError(ctx, "Putting files back into "+SourceID(t.Step), err)
+	err = t.WrapActionError(ctx, "Restoring files to "+SourceID(t.Step), err)
 	if failure := new(runerr.RunError); errors.As(err, &failure) {
 		runerr.TraitsOf(failure).PlansAnew = true
 		if cause.Remedy == "" {
-			failure.Diag.Remedy = "Fix what the message names, then repeat the command."
+			failure.Diag.Remedy = "Once this is fixed, repeat the command."
 		}
 		if t.filesResult.Added+t.filesResult.Replaced+len(t.filesResult.Asides) > 0 {
-			failure.Diag.Detail += " Until then: " + words.Sentence(describeRestoredFiles(t.filesResult))
+			failure.Diag.Detail += " Before the failure: " + words.Sentence(describeRestoredFiles(t.filesResult))
 		}
 	}
 	return err
@@ -307,12 +308,12 @@ func describeFilesOutcome(_ context.Context, t *task) (string, error) {
 // describeRestoredFiles returns a message with the number of restored files, and the location of the files that they
 // replaced.
 func describeRestoredFiles(f ports.FilesRestored) string {
-	text := words.Count(f.Added+f.Replaced, "file is", "files are") + " back"
+	text := words.Count(f.Added+f.Replaced, "file was", "files were") + " restored"
 	if f.Unchanged > 0 {
-		text += fmt.Sprintf(", and %d %s as in the backup already", f.Unchanged, words.Plural(f.Unchanged, "was", "were"))
+		text += fmt.Sprintf(", and %d already matched the backup", f.Unchanged)
 	}
 	if len(f.Asides) > 0 {
-		text += "; what was there is in " + strings.Join(f.Asides, ", ")
+		text += "; the previous data is set aside in " + strings.Join(f.Asides, ", ")
 	}
 	return text
 }

@@ -25,7 +25,7 @@ func (r *Runner) maxConcurrentNodes() int {
 	return max(minConcurrentNodes, r.Optional.NodesAtOnce(true))
 }
 
-var errOnlyUnpacked = errors.New("the data are unpacked, and their step puts them in place")
+var errOnlyUnpacked = errors.New("the data is unpacked, and its step moves it into place")
 
 // backgroundUnpack tracks the background transfers that stage a restore's data next to its targets, on all nodes at
 // once. The first step of each batch moves the batch's data into place. Errors are dropped, because each step repeats a

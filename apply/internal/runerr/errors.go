@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/requeen/requeen/apply/journal"
@@ -73,7 +74,7 @@ func (e *StaleError) Diagnostic() diag.Diagnostic {
 	changes := lists.Map(e.Changes, func(c plan.Change) words.OfNode { return words.OfNode{Node: c.Node, Text: c.Text} })
 	done := "Nothing was changed."
 	if e.Begun {
-		done = "Nothing further was begun."
+		done = "No further step was started."
 	}
 	if e.Back != "" {
 		done += " " + e.Back
@@ -115,7 +116,8 @@ func (e *LockLostError) Diagnostic() diag.Diagnostic {
 	code, summary := diag.LockHeld, words.Capital(LockName(e.Repository))+" was lost"
 	remedy := "To see who has it: requeen plan. When no other run is active, continue: requeen apply"
 	if e.IsAway {
-		code, summary, remedy = diag.StorageAway, "The storage of repository "+e.Repository+" is away", diag.Remedy(diag.StorageAway)
+		code, summary, remedy = diag.StorageAway,
+			fmt.Sprintf("The storage of repository %q is unreachable", e.Repository), diag.Remedy(diag.StorageAway)
 	}
 	if e.Recovery && e.Repository != "" {
 		remedy += ". If the repository itself is gone and nobody else runs requeen: requeen apply -lock=false"
@@ -209,7 +211,7 @@ func Permanent(err error) bool {
 	return false
 }
 
-const FixAndApply = "Fix what the message names, then run requeen apply again."
+const FixAndApply = "Once this is fixed, run requeen apply again."
 
 // Unready is the failure of a step whose needs can't be met. Summary and remedy are for an error that has none;
 // outcome says what the run has not done.
@@ -225,7 +227,7 @@ func Unready(s plan.Step, err error, summary, remedy, outcome string) error {
 
 // NotReady is unready for a backup.
 func NotReady(s plan.Step, err error) error {
-	return Unready(s, err, s.Node+" can't be made ready for its backup", FixAndApply, "No manager was stopped for it.")
+	return Unready(s, err, s.Node+" can't be prepared for its backup", FixAndApply, "No manager was stopped for it.")
 }
 
 // CodeOf is the RQ code that an error carries, or another.
@@ -270,7 +272,8 @@ func ProblemText(p *state.Problem, otherwise string) string {
 // repository is back.
 func NeedsRepository(name string, err error) *StaleError {
 	return &StaleError{Closed: true, Begun: true, Changes: []plan.Change{
-		Change(plan.RepositoryGone, "", "What is left to do needs repository %s, which can't be used now: %s", name, OneText(err))}}
+		Change(plan.RepositoryGone, "",
+			"The remaining steps need repository %q, which can't be used now: %s", name, OneText(err))}}
 }
 
 func NotDelivered(s plan.Step, err error) error {
@@ -283,7 +286,7 @@ func LockName(repository string) string {
 	if repository == "" {
 		return "the cluster's lock"
 	}
-	return "the lock of repository " + repository
+	return "the lock of repository " + strconv.Quote(repository)
 }
 
-var ErrNoEffects = errors.New("the run has lost its lock and changes nothing any more")
+var ErrNoEffects = errors.New("the run has lost its lock and makes no further changes")

@@ -19,7 +19,7 @@ type fallbackPorts struct{ released ports.Ports }
 type progressFunc = func(ports.StoreProgress)
 
 // ErrNoPort is returned by the fallback of an optional port that has no substitute.
-var ErrNoPort = errors.New("nothing here can do that")
+var ErrNoPort = errors.New("this program does not support this operation")
 
 func (s *fallbackPorts) ObserveEngines(ctx context.Context) (*state.State, error) {
 	return s.released.Observer.Observe(ctx)

@@ -87,9 +87,9 @@ func ValidateAndDefault(q Request) (Request, error) {
 	case !clusterNamePattern.MatchString(q.Plan.Cluster):
 		return q, fmt.Errorf("apply: %q can't name a journal", q.Plan.Cluster)
 	case q.JournalRoot == "":
-		return q, errors.New("apply: no place for the journal")
+		return q, errors.New("apply: no journal directory")
 	case q.NewID == nil:
-		return q, errors.New("apply: nothing makes a backup's ID")
+		return q, errors.New("apply: no generator for backup IDs")
 	}
 	if q.PollEvery <= 0 {
 		q.PollEvery = DefaultPollEvery

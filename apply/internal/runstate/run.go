@@ -181,7 +181,7 @@ func (r *Run) IsRerunOfFinishedPlan() bool { return r.wasFinishedBefore && !r.Jo
 
 // AlreadyAppliedChange returns the change that makes a plan stale because it was already applied.
 func (r *Run) AlreadyAppliedChange() plan.Change {
-	return runerr.Change(plan.RunGone, "", "This plan was carried out already, at %s",
+	return runerr.Change(plan.RunGone, "", "This plan was already applied at %s",
 		r.Journal.FinishedAt.UTC().Format(time.RFC3339))
 }
 

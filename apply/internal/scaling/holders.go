@@ -32,7 +32,8 @@ type pruneProtection struct {
 // NotePruneProtectionFailure emits a note that a holder container could not start. The run continues, because a refusal
 // would leave the host without backups and restores.
 func (t *Task) NotePruneProtectionFailure(err error) {
-	t.Note(t.Step, "a prune could delete the volumes and images of what is stopped, so run none until the end: %s",
+	t.Note(t.Step, "Do not prune until this run ends, because the volumes and images of stopped applications are "+
+		"not protected: %s",
 		runerr.OneText(err))
 }
 
@@ -155,15 +156,15 @@ func (r *Services) ReleaseHolders(ctx context.Context, wait bool) {
 	for _, err := range failed {
 		r.Emit(ports.Event{
 			Type: ports.Note,
-			Text: "a container requeen-holder-* may be left until the next run: " + runerr.OneText(err),
+			Text: "a requeen-holder-* container may remain until the next run: " + runerr.OneText(err),
 		})
 	}
 	if len(lacking) > 0 {
 		r.Emit(ports.Event{
 			Type: ports.Note,
-			Text: fmt.Sprintf("tasks of %s are missing, "+
-				"so containers requeen-holder-* keep the volumes and images from a prune; "+
-				"a later run removes them once the tasks are back", words.List(lacking)),
+			Text: fmt.Sprintf("Tasks of %s are missing, "+
+				"so requeen-holder-* containers protect the volumes and images from pruning. "+
+				"A later run removes them once the tasks are back", words.List(lacking)),
 		})
 	}
 }
@@ -228,7 +229,7 @@ func (r *Services) filterHoldersWithTasks(
 		case h.Service == "", !r.hasScaled(h) && t.isUp(ctx, h.Service):
 			rest = append(rest, h)
 		case !r.hasScaled(h):
-		case t.AwaitTasks(ctx, h.Service, "a container keeps its volumes from a prune", deadline):
+		case t.AwaitTasks(ctx, h.Service, "a container protects its volumes from pruning", deadline):
 			rest = append(rest, h)
 		default:
 			lacking = append(lacking, h.Service)

@@ -33,7 +33,7 @@ func (r *Services) ConstrainToJoinedNodes(ctx context.Context) {
 		if _, err := t.AdaptService(ctx, "Changing the constraints of", s.Name, ports.Adaptation{Tie: &home}); err != nil {
 			r.Emit(ports.Event{
 				Type: ports.Note,
-				Text: s.Name + " has no node until the next plan ties it to " + h.Name + ": " + err.Error(),
+				Text: s.Name + " can't be scheduled until the next plan ties it to " + h.Name + ": " + err.Error(),
 			})
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/internal/state"
@@ -104,7 +105,7 @@ func (t *Task) AdaptService(
 	doing, name string,
 	change ports.Adaptation,
 ) (changes []string, err error) {
-	err = t.ChangeService(ctx, doing+" the service "+name, name, func(ctx context.Context, s ports.Shape) (err error) {
+	err = t.ChangeService(ctx, doing+" service "+name, name, func(ctx context.Context, s ports.Shape) (err error) {
 		change.Shape = s
 		changes, err = t.services.Applications.AdaptService(ctx, change)
 		return err
@@ -144,14 +145,14 @@ func (t *Task) Resume(ctx context.Context, s ports.Shape) error {
 func (t *Task) ResumeAll(ctx context.Context) (stopped []string, err error) {
 	var failed []error
 	for i, name := range t.Step.Data.Services {
-		err := t.ChangeService(ctx, "Giving the service "+name+" its scale back", name, t.Resume)
+		err := t.ChangeService(ctx, "Scaling service "+name+" back up", name, t.Resume)
 		switch {
 		case ctx.Err() != nil || t.Locks.MayAct() != nil:
 			return append(stopped, t.Step.Data.Services[i:]...), errors.Join(append(failed, ctx.Err(), t.Locks.MayAct())...)
 		case runerr.IsA[*ports.NoServiceError](err):
-			t.Note(t.Step, "the service %s is gone: there is no scale to give back", name)
+			t.Note(t.Step, "Service %s no longer exists, so it is not scaled back up", name)
 		case err != nil && t.isScaledUp(ctx, name):
-			t.Note(t.Step, "%s has its scale back; the next plan removes a label that it still has: %v", name, err)
+			t.Note(t.Step, "%s is scaled back up, but keeps a temporary label until the next plan: %v", name, err)
 		case err != nil:
 			stopped, failed = append(stopped, name), append(failed, fmt.Errorf("%s: %w", name, err))
 		}
@@ -174,7 +175,7 @@ func (t *Task) AwaitTasks(ctx context.Context, name, why string, deadline time.T
 			return true, nil
 		}
 		if !isAnnounced && t.Clock.Now().Before(deadline) {
-			t.Note(t.Step, "%s; the tasks of %s are waited for until %s, or an interrupt", why, name,
+			t.Note(t.Step, "%s. Waiting for the tasks of %s until %s, or until you interrupt", words.Capital(why), name,
 				step.TimeOfDay(deadline))
 		}
 		isAnnounced = true
@@ -200,9 +201,9 @@ func (r *Services) RestartLeftByEarlierRun(ctx context.Context) {
 		}
 		t := r.task(s)
 		if resting, err := t.ResumeAll(ctx); len(resting) > 0 {
-			t.Note(s, "%s may be at rest still: %v", strings.Join(resting, ", "), err)
+			t.Note(s, "%s may still be scaled to 0: %v", strings.Join(resting, ", "), err)
 		} else {
-			t.Note(s, "%s: the scale that an earlier run took is given back, whatever else this run can do",
+			t.Note(s, "Scaled %s back up, which an earlier run had left at 0",
 				strings.Join(s.Data.Services, ", "))
 		}
 	}
@@ -253,9 +254,9 @@ func (r *Services) resumeOrphanedServices(ctx context.Context) {
 		return
 	}
 	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: names}, TimeoutSeconds: 60})
-	text := "a run has died that had brought services to rest; they have their scale back: " + strings.Join(names, ", ")
+	text := "Scaled these services back up, which an interrupted run had left at 0: " + strings.Join(names, ", ")
 	if resting, err := t.ResumeAll(ctx); len(resting) > 0 {
-		text = fmt.Sprintf("%s may be at rest since a run died, and the next plan gives them their scale back: %v",
+		text = fmt.Sprintf("an interrupted run may have left %s scaled to 0. The next plan scales them back up: %v",
 			strings.Join(resting, ", "), err)
 	}
 	r.Emit(ports.Event{Type: ports.Note, Text: text})
@@ -275,7 +276,7 @@ func (r *Services) AwaitBeforeCheck(ctx context.Context, next plan.Step) {
 	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: r.resumedAfterCrash}})
 	late := r.Clock.Now().Add(resumedTasksTimeout)
 	for _, name := range r.resumedAfterCrash {
-		t.AwaitTasks(ctx, name, "a command judges the swarm next", late)
+		t.AwaitTasks(ctx, name, "a check command runs next", late)
 	}
 	r.resumedAfterCrash = nil
 }
@@ -355,7 +356,7 @@ func (r *Services) RemoveRemainingConstraints(ctx context.Context) error {
 			continue
 		}
 		if n := t.services.HomeNode(s.Home); n != nil && n.Ready() && !r.HasAwaitedAll {
-			t.AwaitTasks(ctx, name, "it is tied to the node that has its data", late)
+			t.AwaitTasks(ctx, name, "the service is tied to the node that has its data", late)
 		}
 	}
 	if r.ReportMisplaced != nil {

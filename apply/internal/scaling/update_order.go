@@ -34,13 +34,13 @@ func (r *Services) RestoreUpdateConfigs(ctx context.Context) {
 			for _, a := range updating {
 				if !slices.Contains(awaited, a.Name) {
 					awaited = append(awaited, a.Name)
-					r.Emit(ports.Event{Type: ports.Note, Text: "waiting until Swarm has finished the update of " + a.Name})
+					r.Emit(ports.Event{Type: ports.Note, Text: "Waiting until Swarm has finished the update of " + a.Name})
 				}
 			}
 			return len(updating) == 0 || t.IsStopRequested(), r.Locks.MayAct()
 		})
 	for _, a := range r.servicesWithUpdateOverride() {
-		failure, cause := err, "its update is not over"
+		failure, cause := err, "its update has not finished"
 		if err == nil && a.HasSettled() {
 			t := r.task(t.Step) // with a deadline of its own
 			if failure = t.ChangeService(ctx, "Restoring the update settings of "+a.Name, a.Name,

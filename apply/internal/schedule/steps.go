@@ -75,8 +75,8 @@ func (r *Runner) Prepare(ctx context.Context) error {
 		}
 		if err := r.Scheduler.ReadySchedule(ctx, r.task(s).scheduleRequest()); err != nil {
 			return runerr.OfStep(s, runerr.CodeOf(err, diag.ScheduleUnplaced),
-				"What the schedule on "+s.Node+" needs is not at hand",
-				words.Sentence(err.Error())+" No step was begun.", runerr.FixAndApply, err)
+				"The schedule on "+s.Node+" can't be prepared",
+				words.Sentence(err.Error())+" No step was started.", runerr.FixAndApply, err)
 		}
 	}
 	return nil
@@ -106,7 +106,7 @@ func (t *task) installedSchedule(ctx context.Context) (*state.HostSchedule, erro
 	}
 	h := t.Seen.Host(t.Step.Node)
 	if h == nil || h.Looked != state.Present {
-		return nil, fmt.Errorf("%s can't be looked at", t.Step.Node)
+		return nil, fmt.Errorf("%s can't be reached", t.Step.Node)
 	}
 	return h.Schedule(t.Plan.Cluster, t.Step.Schedule.Backup), nil
 }
@@ -114,15 +114,16 @@ func (t *task) installedSchedule(ctx context.Context) (*state.HostSchedule, erro
 // installSchedule installs the step's schedule on its host, and runs a preflight check if the port supports that.
 func installSchedule(ctx context.Context, t *task) error {
 	var findings diag.Diagnostics
-	err := t.callScheduler(ctx, "The schedule of "+t.Step.Schedule.Backup+" could not be put on "+t.Step.Node,
+	err := t.callScheduler(ctx,
+		fmt.Sprintf("The schedule of backup %q could not be installed on %s", t.Step.Schedule.Backup, t.Step.Node),
 		func(s ports.Scheduler, ctx context.Context, at ports.ScheduleAt) (err error) {
 			if t.Optional.Rehearser == nil {
 				return s.PutSchedule(ctx, at)
 			}
-			t.preflightSummary = ", and its rehearsal passed"
+			t.preflightSummary = ". Its preflight check passed"
 			untried, err := t.Optional.Rehearser.PutRehearsed(ctx, at)
 			if len(untried) > 0 {
-				t.preflightSummary += "; not tried: " + words.List(untried) + ", which this machine can't reach now"
+				t.preflightSummary += ", but skipped " + words.List(untried) + ", which this machine can't reach now"
 			}
 			if errors.As(err, &findings) {
 				return nil
@@ -134,7 +135,7 @@ func installSchedule(ctx context.Context, t *task) error {
 	}
 	// The findings are the cause, so that each is shown with its own remedy.
 	failure := runerr.OfStep(t.Step, diag.ScheduleUnrehearsed,
-		"The schedule is installed on "+t.Step.Node+", but its rehearsal failed",
+		"The schedule is installed on "+t.Step.Node+", but its preflight check failed",
 		strings.Join(lists.Map(findings, func(d diag.Diagnostic) string {
 			return words.Sentence(d.Summary)
 		}), " "), "", findings)
@@ -147,7 +148,8 @@ func isScheduled(ctx context.Context, t *task) (bool, string, error) {
 	isCurrent := s != nil && s.Declared == t.Step.Schedule.Declared && len(s.Stale) == 0 &&
 		hasHelpersFor(s, t.Step.Schedule.Helpers)
 	done := isCurrent && s.Sound() && s.Rehearsal == ""
-	return done, "the timer of " + t.Step.Schedule.Backup + " runs on " + t.Step.Node + t.preflightSummary, err
+	return done, fmt.Sprintf("Installed the timer for backup %q on %s%s", t.Step.Schedule.Backup, t.Step.Node,
+		t.preflightSummary), err
 }
 
 // hasHelpersFor reports whether an installed schedule has helper programs for all of the given platforms.
@@ -158,24 +160,26 @@ func hasHelpersFor(s *state.HostSchedule, systems []string) bool {
 // waitScheduled waits until the schedule is completely installed, has passed its preflight check, and has a running
 // timer.
 func waitScheduled(ctx context.Context, t *task) (string, error) {
-	what := "the timer of " + t.Step.Schedule.Backup + " runs on " + t.Step.Node
+	what := fmt.Sprintf("the timer for backup %q is active on %s", t.Step.Schedule.Backup, t.Step.Node)
 	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) { return isScheduled(ctx, t) })
 }
 
 // removeSchedule removes a schedule from its host. A scheduled run that is under way can't hold the lock, since this
 // run does, and ends before its files are removed.
 func removeSchedule(ctx context.Context, t *task) error {
-	return t.callScheduler(ctx, "The schedule of "+t.Step.Schedule.Backup+" could not be taken from "+t.Step.Node,
+	return t.callScheduler(ctx,
+		fmt.Sprintf("The schedule of backup %q could not be removed from %s", t.Step.Schedule.Backup, t.Step.Node),
 		ports.Scheduler.TakeSchedule)
 }
 
 func isUnscheduled(ctx context.Context, t *task) (bool, string, error) {
 	s, err := t.installedSchedule(ctx)
-	return err == nil && s == nil, "no schedule of " + t.Step.Schedule.Backup + " is on " + t.Step.Node, err
+	return err == nil && s == nil,
+		fmt.Sprintf("Removed the schedule of backup %q from %s", t.Step.Schedule.Backup, t.Step.Node), err
 }
 
 func waitUnscheduled(ctx context.Context, t *task) (string, error) {
-	what := "the schedule of " + t.Step.Schedule.Backup + " is gone from " + t.Step.Node
+	what := fmt.Sprintf("the schedule of backup %q is removed from %s", t.Step.Schedule.Backup, t.Step.Node)
 	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) { return isUnscheduled(ctx, t) })
 }
 
@@ -193,7 +197,7 @@ func (t *task) callScheduler(
 		return err
 	}
 	return runerr.OfStep(t.Step, runerr.CodeOf(err, diag.HostUnreachable), what, words.Sentence(err.Error()),
-		"Fix what the message names, then continue: requeen apply", err)
+		"Once this is fixed, continue: requeen apply", err)
 }
 
 // scheduleRequest returns the request that the Scheduler port gets for the step.
@@ -233,7 +237,7 @@ func revoke(ctx context.Context, t *task) error {
 	return t.changeAccess(ctx, "revoked", fixAndContinueRemedy, ports.Authorizer.Revoke)
 }
 
-const fixAndContinueRemedy = "Fix what the message names, then continue: requeen apply"
+const fixAndContinueRemedy = "Once this is fixed, continue: requeen apply"
 
 // guardAccess refuses the step unless both ends of the SSH login are the planned machines.
 func guardAccess(ctx context.Context, t *task) error {
@@ -270,6 +274,6 @@ func (t *task) changeAccess(
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	what := fmt.Sprintf("The key of the schedule of %s could not be %s on %s", s.Backup, done, t.Step.Node)
+	what := fmt.Sprintf("The SSH key for the schedule of backup %q could not be %s on %s", s.Backup, done, t.Step.Node)
 	return runerr.OfStep(t.Step, runerr.CodeOf(err, diag.HostUnreachable), what, words.Sentence(err.Error()), remedy, err)
 }

@@ -13,7 +13,8 @@ import (
 
 // startAgain starts the engine of a node that the swarm lists.
 func startAgain(ctx context.Context, t *task) error {
-	return t.RunAction(ctx, "Starting the engine", func(ctx context.Context) error { return t.runner.Hosts.StartEngine(ctx, t.comingBack()) })
+	return t.RunAction(ctx,
+		"Starting Docker", func(ctx context.Context) error { return t.runner.Hosts.StartEngine(ctx, t.comingBack()) })
 }
 
 func probeComeBack(ctx context.Context, t *task) (bool, string, error) {
@@ -47,9 +48,9 @@ func (t *task) waitsForKey(ctx context.Context) (bool, string, error) {
 	}
 	switch e := t.Seen.Host(t.Step.Node).Engine; {
 	case e.Locked():
-		return true, t.Step.Node + "'s engine runs, and waits for the unlock key", nil
+		return true, "Docker is running on " + t.Step.Node + ", and waits for the unlock key", nil
 	case e.Active():
-		return true, t.Step.Node + "'s engine runs, and needs no key", nil
+		return true, "Docker is running on " + t.Step.Node + ", and needs no unlock key", nil
 	}
 	return false, "", nil
 }
@@ -64,11 +65,13 @@ func guardComeBack(ctx context.Context, t *task) error {
 		case n == nil:
 			return t.NodeChange(plan.EntryGone, "The swarm has no node %s any more", t.Step.NodeID)
 		case id != t.Step.NodeID || h.SwarmID() != "" && h.SwarmID() != t.Plan.SwarmID:
-			return t.NodeChange(plan.HostChanged, "%s is the node %q of the swarm %q; it was %s of %s", t.Step.Node, id, h.SwarmID(), t.Step.NodeID, t.Plan.SwarmID)
+			return t.NodeChange(plan.HostChanged, "%s is now node %q of swarm %q, but was node %s of swarm %s",
+				t.Step.Node, id, h.SwarmID(), t.Step.NodeID, t.Plan.SwarmID)
 		case holds:
-			return t.NodeChange(plan.HostChanged, "A recovery holds the engine of %s", t.Step.Node)
+			return t.NodeChange(plan.HostChanged, "A recovery keeps Docker stopped on %s", t.Step.Node)
 		case h.SwarmDir.HasRaft && !n.Votes():
-			return t.NodeChange(plan.VotersChanged, "%s holds a manager's state, and the swarm has it as no manager any more", t.Step.Node)
+			return t.NodeChange(plan.VotersChanged,
+				"%s has a manager's state, but the swarm no longer lists it as a manager", t.Step.Node)
 		}
 		return nil
 	})
@@ -85,7 +88,7 @@ func (t *task) comingBack() ports.Run {
 
 // waitComeBack waits until the node takes part, and unlocks it once it waits for the key.
 func waitComeBack(ctx context.Context, t *task) (string, error) {
-	return t.PollSeen(ctx, t.Step.Node+" takes part in the swarm", func(ctx context.Context) (bool, string, error) {
+	return t.PollSeen(ctx, t.Step.Node+" is active in the swarm", func(ctx context.Context) (bool, string, error) {
 		done, seen, err := probeComeBack(ctx, t)
 		if !done && t.Step.Kind == plan.Unlock && !t.hasUnlocked {
 			err = t.unlockAgain(ctx)

@@ -17,7 +17,7 @@ var createSwarmKind = kind{
 		})
 	},
 	Wait: func(ctx context.Context, t *task) (string, error) {
-		return t.PollSeen(ctx, t.Step.Node+" leads", func(ctx context.Context) (bool, string, error) {
+		return t.PollSeen(ctx, t.Step.Node+" is the leader", func(ctx context.Context) (bool, string, error) {
 			if err := t.Observe(ctx); err != nil {
 				return false, "", err
 			}

@@ -19,14 +19,16 @@ func guardJoin(ctx context.Context, t *task) error {
 		h := t.Seen.Host(t.Step.Node)
 		switch e := h.Engine; {
 		case e.Answered != state.Present:
-			return t.NodeChange(plan.HostGone, "The engine of %s does not answer", t.Step.Node)
+			return t.NodeChange(plan.HostGone, "Docker does not answer on %s", t.Step.Node)
 		case e.InSwarm():
 			return t.otherJoin(h)
 		case !e.Swarmless():
-			return t.NodeChange(plan.HostChanged, "The engine of %s says %q of the swarm; it has to be in none. If it holds nothing that is needed: docker swarm leave --force on %s",
+			return t.NodeChange(plan.HostChanged, "Docker on %s reports the swarm state %q, but must not be in a "+
+				"swarm. If you need nothing of that swarm: docker swarm leave --force on %s",
 				t.Step.Node, e.LocalNodeState, t.Step.Node)
 		case e.LiveRestore:
-			return t.NodeChange(plan.HostChanged, "The engine of %s has live-restore, which no swarm takes: take it out of its daemon.json", t.Step.Node)
+			return t.NodeChange(plan.HostChanged, "Docker on %s has live-restore enabled, which Swarm does not "+
+				"support. Remove it from daemon.json", t.Step.Node)
 		}
 		if list := t.holdsState(h); list != nil {
 			return list
@@ -53,24 +55,28 @@ func (t *task) holdsState(h *state.Host) []plan.Change {
 	case d.Presence == state.Absent, d.Bare():
 		return nil
 	case d.Presence != state.Present:
-		return t.NodeChange(plan.HostChanged, "What the swarm directory of %s holds could not be read (%s), and a join that fails erases it", t.Step.Node, runerr.ProblemText(d.Problem, "no reason was given"))
+		return t.NodeChange(plan.HostChanged, "The swarm directory of %s could not be read (%s), and a failed join "+
+			"would erase it", t.Step.Node, runerr.ProblemText(d.Problem, "no reason was given"))
 	}
 	whose := "of a swarm"
 	if d.ClusterID != "" {
 		whose = "of the swarm " + d.ClusterID
 	}
-	return t.NodeChange(plan.HostChanged, "%s on %s holds state %s, and a join that fails erases it: move the directory aside if that state is not needed", d.Path, t.Step.Node, whose)
+	return t.NodeChange(plan.HostChanged, "%s on %s contains the state %s, and a failed join would erase it. Move "+
+		"the directory aside if you do not need that state", d.Path, t.Step.Node, whose)
 }
 
 // skewed refuses a host whose clock is too far from this machine's or a manager's:
 // a new certificate is valid from an hour before its time.
 func (t *task) skewed(h *state.Host) []plan.Change {
 	if far(h.ClockSkew) {
-		return t.NodeChange(plan.HostChanged, "The clock of %s differs by %s from this machine's; set it right (NTP)", t.Step.Node, h.ClockSkew.Round(time.Second))
+		return t.NodeChange(plan.HostChanged, "The clock of %s differs by %s from this machine's. Synchronize it "+
+			"with NTP", t.Step.Node, h.ClockSkew.Round(time.Second))
 	}
 	for _, m := range t.ManagersToCall() {
 		if p := t.Seen.Host(m.Name); p != nil && far(h.ClockSkew-p.ClockSkew) {
-			return t.NodeChange(plan.HostChanged, "The clocks of %s and the manager %s differ by %s; set them right (NTP)", t.Step.Node, m.Name, (h.ClockSkew - p.ClockSkew).Round(time.Second))
+			return t.NodeChange(plan.HostChanged, "The clocks of %s and the manager %s differ by %s. Synchronize "+
+				"them with NTP", t.Step.Node, m.Name, (h.ClockSkew - p.ClockSkew).Round(time.Second))
 		}
 	}
 	return nil
@@ -85,7 +91,8 @@ func guardPromote(ctx context.Context, t *task) error {
 		case n == nil:
 			return t.NodeChange(plan.HostChanged, "The swarm has no node %s any more", t.TargetNodeID())
 		case !n.Ready():
-			return t.NodeChange(plan.HostGone, "%s is %s and not ready: as a manager it would count for the quorum and not help it", t.TargetName(), n.Status)
+			return t.NodeChange(plan.HostGone, "%s is %s instead of ready. As a manager it would raise the quorum "+
+				"without being able to vote", t.TargetName(), n.Status)
 		}
 		return nil
 	})
@@ -155,7 +162,8 @@ func guardRemove(ctx context.Context, t *task) error {
 			return t.NodeChange(plan.VotersChanged, "%s is a manager: it has to be demoted before its entry is removed", t.TargetName())
 		}
 		if h := t.Seen.Host(t.Step.Node); h != nil && h.Looked == state.Present && h.Engine.NodeID == n.ID && h.Engine.Active() {
-			return t.NodeChange(plan.HostChanged, "%s takes part in the swarm under the entry that was to be removed", h.Name)
+			return t.NodeChange(plan.HostChanged,
+				"%s is active in the swarm under the node entry that the plan removes", h.Name)
 		}
 		return t.seenAgain(n)
 	})
@@ -168,5 +176,6 @@ func (t *task) seenAgain(n *state.SwarmNode) []plan.Change {
 	if !dead || n.Lost() {
 		return nil
 	}
-	return t.NodeChange(plan.EntryBack, "%s was down, and is %s now; the plan removes it as one that is gone", t.TargetName(), n.Status)
+	return t.NodeChange(plan.EntryBack,
+		"%s was down and is now %s, but the plan would remove it as a lost node", t.TargetName(), n.Status)
 }

@@ -110,9 +110,9 @@ func (t *task) revertOnFailure(ctx context.Context, err error) error {
 	if t.Seen.Stall != nil {
 		e.Diag.Code = diag.Stalled
 		runerr.TraitsOf(e).PlansAnew = true
-		e.Diag.Detail = fmt.Sprintf("%s So %s can't be put back.",
+		e.Diag.Detail = fmt.Sprintf("%s So the change to %s can't be reverted.",
 			words.Sentence(runerr.ProblemText(t.Seen.SwarmProblem, "the swarm commits no writes")), t.TargetName())
-		e.Diag.Remedy = "To see the way back to one manager: requeen plan"
+		e.Diag.Remedy = "To see how to return to one manager: requeen plan"
 		return err
 	}
 	n := t.incompleteManager()
@@ -121,12 +121,13 @@ func (t *task) revertOnFailure(ctx context.Context, err error) error {
 	}
 	h := t.Seen.Host(t.Step.Node)
 	if h.Engine.SwarmError != "" && !strings.Contains(e.Diag.Detail, h.Engine.SwarmError) {
-		e.Diag.Detail += fmt.Sprintf(" Its engine says %q.", h.Engine.SwarmError)
+		e.Diag.Detail += fmt.Sprintf(" Docker reports %q.", h.Engine.SwarmError)
 	}
-	t.Note(t.Step, "%s did not become a manager, and is put back", t.TargetName())
+	t.Note(t.Step, "%s did not become a manager. Reverting the change", t.TargetName())
 	left, failed := t.revertNode(ctx, *n)
 	if failed != nil {
-		e.Diag.Detail += fmt.Sprintf(" %s could not be put back: %s.", t.TargetName(), words.Clause(runerr.OneText(failed)))
+		e.Diag.Detail += fmt.Sprintf(" The change to %s could not be reverted: %s.", t.TargetName(),
+			words.Clause(runerr.OneText(failed)))
 		e.Diag.Remedy = "To see what it needs: requeen plan"
 		runerr.TraitsOf(e).PlansAnew = true
 		return err
@@ -175,14 +176,14 @@ func (t *task) revertNode(ctx context.Context, n state.SwarmNode) (string, error
 	demote := plan.Step{Kind: plan.Demote, Entry: n.ID}
 	leave := plan.Step{Kind: plan.Leave, Entry: n.ID}
 	remove := plan.Step{Kind: plan.RemoveNode, Entry: n.ID}
-	steps, left := []plan.Step{leave, remove}, "%s was put back: it is in no swarm."
+	steps, left := []plan.Step{leave, remove}, "The change was reverted, so %s is not in a swarm."
 	switch promoted := t.Step.Kind == plan.Promote; {
 	case promoted && n.Votes():
-		steps, left = []plan.Step{demote}, "%s was put back: it is a worker again."
+		steps, left = []plan.Step{demote}, "The change was reverted, so %s is a worker again."
 	case promoted:
 		steps = []plan.Step{leave, {Kind: plan.Join, Join: &plan.JoinAs{Role: state.RoleWorker}},
 			{Kind: plan.UpdateNode, Change: &plan.NodeChange{Availability: n.Availability, Labels: n.Labels}}, remove}
-		left = "%s was put back: it is a worker again, with its labels. " +
+		left = "The change was reverted, so %s is a worker again, with its labels. " +
 			"It has a new node ID, because a swarm can't demote a node that never had a vote."
 	case n.Votes():
 		steps = []plan.Step{demote, leave, remove}

@@ -23,9 +23,9 @@ func copyAhead(ctx context.Context, t *task) error {
 		if t.IsStopRequested() {
 			return runerr.ErrInterrupted
 		}
-		t.Emit(ports.Event{Type: ports.StepProgress, Text: "pulls " + digest})
+		t.Emit(ports.Event{Type: ports.StepProgress, Text: "pulling " + digest})
 		if err := t.Optional.PullAhead(ctx, t.Step.Node, digest); err != nil {
-			t.Note(t.Step, "%s could not be pulled ahead (%s). The swarm pulls it when the service starts", digest,
+			t.Note(t.Step, "%s could not be pulled in advance (%s). The swarm pulls it when the service starts", digest,
 				runerr.OneText(err))
 		}
 	}
@@ -63,7 +63,7 @@ func copyAhead(ctx context.Context, t *task) error {
 		words.Count(copied.Sources, "source", "sources"),
 		words.DecimalSize(copied.Bytes), words.Count(int(copied.Files), "file", "files"))
 	if len(copied.LeftOut) > 0 {
-		t.Note(t.Step, "the cut-over transfers these whole: %s", words.Few(copied.LeftOut, 8))
+		t.Note(t.Step, "the cut-over transfers these in full: %s", words.Few(copied.LeftOut, 8))
 	}
 	return nil
 }

@@ -187,7 +187,7 @@ func TestShapeFailuresAreGoneOnWith(t *testing.T) {
 		says   []string
 	}{
 		"a join that the engine gives up": {join("w2", "worker"), func(w *applytest.World) { w.Faults.JoinFails = "remote CA does not match" }, func(w *applytest.World) { w.Faults.JoinFails = "" },
-			[]string{"w2 did not get into the swarm", "remote CA does not match", "requeen apply"}},
+			[]string{"w2 could not join the swarm", "remote CA does not match", "requeen apply"}},
 		"no way to a manager": {join("w2", "worker"), func(w *applytest.World) { w.Faults.Walled = map[string]bool{"w2": true} }, func(w *applytest.World) { w.Faults.Walled = nil },
 			[]string{"Joining the swarm failed on w2", "no manager can be connected to"}},
 		"an update that is paused": {plan.Step{Kind: plan.Rebalance, Node: "m1", Service: "web"}, func(w *applytest.World) { w.Faults.UpdateStops = "paused" }, func(w *applytest.World) { w.MendService("web") },

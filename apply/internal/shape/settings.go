@@ -20,7 +20,7 @@ var updateSwarmKind = kind{
 	Guard: func(ctx context.Context, t *task) error { return t.Locks.StillHolds(ctx) },
 	Act:   changeSwarm,
 	Wait: func(ctx context.Context, t *task) (string, error) {
-		return t.awaitChange(ctx, "the swarm is as declared", t.swarmHas)
+		return t.awaitChange(ctx, "the swarm's settings match the configuration", t.swarmHas)
 	},
 }
 
@@ -29,7 +29,8 @@ func changeSwarm(ctx context.Context, t *task) error {
 		return err
 	}
 	if t.Step.KeyTo == nil {
-		t.Note(t.Step, "auto-lock is on, and the unlock key is in no place yet but the managers' memory: docker swarm unlock-key on one of them tells it; keep it")
+		t.Note(t.Step, "Auto-lock is on, and only the running managers know the unlock key. Run docker swarm "+
+			"unlock-key on a manager, and keep the key in a safe place")
 		return nil
 	}
 	call, cancel := t.WithStepDeadline(ctx)
@@ -50,7 +51,7 @@ func (t *task) autolocks() bool { return t.Step.Settings.Autolock != nil && *t.S
 func (t *task) swarmHas(p ports.Shaper, ctx context.Context, s ports.Shape) (bool, string, error) {
 	has, err := p.SwarmHas(ctx, s)
 	if err != nil || !has || !t.autolocks() {
-		return has, s.Routine.Mark("the swarm is as declared"), err
+		return has, s.Routine.Mark("the swarm's settings match the configuration"), err
 	}
 	hosts := lists.Filter(t.Seen.Hosts, func(h state.Host) bool { return h.Looked == state.Present })
 	return p.Sealed(ctx, s, hosts)
@@ -87,16 +88,16 @@ func nodeHas(p ports.Shaper, ctx context.Context, s ports.Shape) (bool, string, 
 	case err != nil || !has:
 		return false, "", err
 	case tasks > 0:
-		return false, fmt.Sprintf("tasks that have not ended there: %d", tasks), nil
+		return false, fmt.Sprintf("Tasks still running on the node: %d", tasks), nil
 	}
-	return true, s.Routine.Mark("it is as declared"), nil
+	return true, s.Routine.Mark("the node matches the configuration"), nil
 }
 
 func waitNode(ctx context.Context, t *task) (string, error) {
-	return t.PollSeen(ctx, t.TargetName()+" is as declared", func(ctx context.Context) (bool, string, error) {
+	return t.PollSeen(ctx, t.TargetName()+" matches the configuration", func(ctx context.Context) (bool, string, error) {
 		done, seen, err := t.checkChange(ctx, nodeHas)
 		if over := !t.Clock.Now().Add(t.Request.PollEvery).Before(t.Deadline); over && err == nil && seen != "" && !done {
-			t.Note(t.Step, "%s is drained, and not empty yet: %s", t.TargetName(), seen)
+			t.Note(t.Step, "%s is drained, but not empty yet. %s", t.TargetName(), seen)
 			return true, seen, nil
 		}
 		return done, seen, err
@@ -109,10 +110,10 @@ var rebalanceKind = kind{
 	Probe: func(ctx context.Context, t *task) (bool, string, error) { return t.checkChange(ctx, converged) },
 	Guard: guardPlacement,
 	Act: func(ctx context.Context, t *task) error {
-		return t.requestChange(ctx, "Updating the service "+t.Step.Service+" with force", ports.Shaper.ForceService)
+		return t.requestChange(ctx, "Force-updating service "+t.Step.Service, ports.Shaper.ForceService)
 	},
 	Wait: func(ctx context.Context, t *task) (string, error) {
-		return t.awaitChange(ctx, "the update of "+t.Step.Service+" is over", converged)
+		return t.awaitChange(ctx, "the update of "+t.Step.Service+" has finished", converged)
 	},
 }
 
@@ -121,7 +122,8 @@ var rebalanceKind = kind{
 func converged(p ports.Shaper, ctx context.Context, s ports.Shape) (bool, string, error) {
 	done, seen, err := p.Converged(ctx, s)
 	if runerr.IsA[*ports.NoServiceError](err) {
-		return true, "the swarm has no service " + s.Service + ", which cluster.rebalance names: there is nothing to spread", nil
+		return true, "the swarm has no service " + s.Service +
+			", which cluster.rebalance lists, so there is nothing to rebalance", nil
 	}
 	return done, seen, err
 }

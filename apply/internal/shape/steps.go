@@ -100,7 +100,7 @@ func withCommonChecks(needs fieldRequirement, k kind) kind {
 		case !t.IsRerunOfFinishedPlan():
 			return false, "", nil
 		case t.isUndoneByLaterStep():
-			return true, "it was carried out, and a later step of this plan has undone it", nil
+			return true, "This step was already done, and a later step of this plan has undone it", nil
 		}
 		return false, "", t.StaleError([]plan.Change{t.AlreadyAppliedChange()})
 	}
@@ -114,7 +114,7 @@ var (
 		ports.Shaper.HasRole}.kind()
 	removeNodeKind = nodeChange{"Removing the entry", "the entry of %s is gone", guardRemove, ports.Shaper.RemoveNode,
 		ports.Shaper.IsRemoved}.kind()
-	demoteKind = nodeChange{"Demoting the manager", "%s is no manager any more", guardDemote, ports.Shaper.SetRole,
+	demoteKind = nodeChange{"Demoting the manager", "%s is no longer a manager", guardDemote, ports.Shaper.SetRole,
 		ports.Shaper.HasRole}.kind()
 	leaveKind = nodeChange{"Leaving the swarm", "%s has left the swarm", guardLeave, ports.Shaper.LeaveSwarm,
 		ports.Shaper.HasLeft}.kind()
@@ -198,10 +198,10 @@ func (t *task) requestChange(
 func (t *task) classifyWaitError(err error) error {
 	if stopped, is := errors.AsType[*ports.UpdateStoppedError](err); is {
 		return step.NonRetryable(runerr.OfStep(t.Step, "",
-			"The swarm does not finish the update of the service "+stopped.Service,
+			"Swarm has stopped the update of service "+stopped.Service,
 			words.Sentence(words.Capital(stopped.Error())),
-			"Look at its tasks (docker service ps "+stopped.Service+
-				"), fix what they say, then docker service update --force "+stopped.Service+
+			"Check its tasks (docker service ps "+stopped.Service+
+				"), fix their errors, then docker service update --force "+stopped.Service+
 				" and run requeen apply again.", err))
 	}
 	var left *ports.NotJoinedError
@@ -215,10 +215,10 @@ func (t *task) classifyWaitError(err error) error {
 	if t.Clock.Now().Sub(t.outsideSwarmSince) < runstate.InactiveGracePeriod {
 		return nil
 	}
-	return step.NonRetryable(runerr.OfStep(t.Step, "", t.Step.Node+" did not get into the swarm",
-		words.Sentence(words.Capital(left.Error()))+" A join that fails leaves nothing of a swarm on the host.",
-		"Fix what the engine says (journalctl -u "+t.Host(t.Step.Node).Service.Typed()+" on "+t.Step.Node+
-			" says more), then run requeen apply again: it joins it anew.", err))
+	return step.NonRetryable(runerr.OfStep(t.Step, "", t.Step.Node+" could not join the swarm",
+		words.Sentence(words.Capital(left.Error()))+" A failed join leaves no swarm state on the host.",
+		"Find the cause in Docker's log (journalctl -u "+t.Host(t.Step.Node).Service.Typed()+" on "+t.Step.Node+
+			") and fix it, then run requeen apply again to retry the join.", err))
 }
 
 // isUndoneByLaterStep reports whether a later step of the plan removes the step's node or replaces its labels. The
@@ -256,10 +256,10 @@ var (
 	requiresReturningNode = fieldRequirement{"which node comes back", func(s plan.Step) bool {
 		return s.Node != "" && s.NodeID != ""
 	}}
-	requiresNodeChange = fieldRequirement{"what is to change of which node", func(s plan.Step) bool {
+	requiresNodeChange = fieldRequirement{"what to change on which node", func(s plan.Step) bool {
 		return s.Change != nil && (s.Entry != "" || s.Node != "")
 	}}
-	requiresSettings   = fieldRequirement{"what is to change", func(s plan.Step) bool { return s.Settings != nil }}
+	requiresSettings   = fieldRequirement{"what to change", func(s plan.Step) bool { return s.Settings != nil }}
 	requiresService    = fieldRequirement{"which service it is for", func(s plan.Step) bool { return s.Service != "" }}
 	requiresConstraint = fieldRequirement{"which service it ties", func(s plan.Step) bool {
 		return s.Tie != nil && s.Tie.Service != ""
@@ -284,6 +284,6 @@ func (needs fieldRequirement) check(s plan.Step) error {
 
 // shapeNotReadyError returns the error for a node or settings step whose preparation has failed.
 func shapeNotReadyError(s plan.Step, err error) error {
-	return runerr.Unready(s, err, fmt.Sprintf("Step %d, %s, can't be made ready", s.ID, s.Kind), runerr.FixAndApply,
-		"Nothing was changed by this try.")
+	return runerr.Unready(s, err, fmt.Sprintf("Step %d (%s) can't be prepared", s.ID, s.Kind), runerr.FixAndApply,
+		"This attempt changed nothing.")
 }

@@ -92,7 +92,7 @@ func TestShapeIsToldAgain(t *testing.T) {
 		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) || c.times < 100 && n != c.times || n < min(c.times, 100) {
 			t.Errorf("told %d times, %v", n, err)
 		}
-		if notes := runtest.Texts(p, apply.Note); c.times > 1 && strings.Count(notes, "no manager takes it now") != 1 {
+		if notes := runtest.Texts(p, apply.Note); c.times > 1 && strings.Count(notes, "no manager accepts the change now") != 1 {
 			t.Errorf("the notes are %q", notes)
 		}
 	}

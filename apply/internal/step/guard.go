@@ -64,7 +64,7 @@ func (t *Task) detectSwarmChange() []plan.Change {
 		return []plan.Change{runerr.Change(plan.SwarmChanged, "", "The swarm is %s; it was %s", sw.ID, t.Plan.SwarmID)}
 	case sw.Epoch != t.Plan.Epoch && !t.StartsEpoch(sw.Epoch):
 		return []plan.Change{runerr.Change(plan.SwarmChanged, "",
-			"The swarm was recovered meanwhile: it is in %s, and was in %s", cluster.EpochName(sw.Epoch),
+			"The swarm has been recovered since: it is now in %s, and was in %s", cluster.EpochName(sw.Epoch),
 			cluster.EpochName(t.Plan.Epoch))}
 	}
 	return nil
@@ -120,8 +120,8 @@ func (t *Task) detectPlacementChange() []plan.Change {
 		return nil
 	}
 	return t.NodeChange(plan.ServicesMoved,
-		"The tasks of %s have changed their nodes since the plan was made, "+
-			"so its steps could part them from their data", words.Some(moved))
+		"The tasks of %s have moved to other nodes since the plan was made, "+
+			"so its steps could separate them from their data", words.Some(moved))
 }
 
 // hasRestoredAndStarted reports whether this run has restored the data of a service, and has started it.
@@ -170,7 +170,7 @@ func (t *Task) WouldHaveQuorum() bool {
 }
 
 // ErrNoQuorum is the reason why an unlock waits: without a quorum, the unlock would hang the engine.
-var ErrNoQuorum = errors.New("too few other managers are up for a quorum, and an unlock without one hangs the engine")
+var ErrNoQuorum = errors.New("too few other managers are up for a quorum, and unlocking without one would hang Docker")
 
 // canReuseHostProbes reports whether the step may reuse the host probes of the previous step, because it restores or
 // awaits a recovery's applications. Such a step changes no engine, and its scripts check the machine and the run token

@@ -141,11 +141,11 @@ func (t *Task) RunWithRetry(ctx context.Context, doing string, act func(context.
 				return err
 			}
 			if !told {
-				why := "no manager takes it now"
+				why := "no manager accepts the change now"
 				if updating != nil {
 					why = "an update is under way"
 				}
-				t.Note(t.Step, "%s; it is asked again until %s: %v", why, TimeOfDay(t.Deadline), err)
+				t.Note(t.Step, "%s. Retrying until %s: %v", why, TimeOfDay(t.Deadline), err)
 			}
 			if over := t.Sleep(ctx, t.Request.PollEvery); errors.Is(over, context.DeadlineExceeded) {
 				return err // more informative than the timeout
@@ -197,7 +197,7 @@ func (t *Task) WrapActionError(ctx context.Context, what string, err error) erro
 	}
 	remedy := d.Remedy
 	if remedy == "" {
-		remedy = "Fix what the message names, then continue: requeen apply"
+		remedy = "Once this is fixed, continue: requeen apply"
 	}
 	if t.Step.BringsBack() {
 		remedy += t.skipNodeRemedy()

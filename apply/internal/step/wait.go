@@ -55,8 +55,8 @@ func (t *Task) Poll(ctx context.Context, what string, check func(context.Context
 		}
 		if now.Sub(reportedAt) >= runstate.ProgressInterval {
 			reportedAt = now
-			t.Emit(ports.Event{Type: ports.StepProgress, Text: fmt.Sprintf("waits until %s: %s of at most %s",
-				what, now.Sub(began).Round(time.Second), t.currentTimeout())})
+			t.Emit(ports.Event{Type: ports.StepProgress, Text: fmt.Sprintf("waiting until %s (timeout %s)",
+				what, words.Span(t.currentTimeout()))})
 		}
 		pause := t.Request.PollEvery
 		if t.Step.RestoresData() && now.Sub(began) < runstate.FastPollingPeriod {
@@ -83,7 +83,7 @@ func (t *Task) PollSeen(
 
 // PollHost waits until observe succeeds for the step's host.
 func (t *Task) PollHost(ctx context.Context, observe func(context.Context) error) error {
-	return t.Poll(ctx, t.Step.Node+" can be looked at", func(ctx context.Context) (bool, error) {
+	return t.Poll(ctx, t.Step.Node+" can be reached", func(ctx context.Context) (bool, error) {
 		err := observe(ctx)
 		return err == nil, err
 	})
@@ -113,7 +113,7 @@ func (t *Task) pollOnce(ctx context.Context, check func(context.Context) (bool, 
 	if t.LastErr == nil {
 		what := t.describeAutoRestart()
 		if what == "" {
-			what = "it is asked again until " + TimeOfDay(t.Deadline)
+			what = "retrying until " + TimeOfDay(t.Deadline)
 		}
 		t.Run.Emit(ports.Event{
 			Type:  ports.Note,
@@ -121,7 +121,7 @@ func (t *Task) pollOnce(ctx context.Context, check func(context.Context) (bool, 
 			Kind:  string(t.Step.Kind),
 			Node:  t.Step.Node,
 			Error: err.Error(),
-			Text:  t.unresponsiveName(err) + " gives no answer now; " + what,
+			Text:  t.unresponsiveName(err) + " does not answer. " + words.Capital(what),
 		})
 	}
 	t.LastErr = err
@@ -144,20 +144,20 @@ func (t *Task) AcknowledgeInterrupt() {
 	if t.Sequence.OnData {
 		t.Emit(ports.Event{
 			Type: ports.Interrupted,
-			Text: "finishes this first and gives the services their scale back; a second interrupt leaves at once, " +
-				"and the next apply or plan gives it back",
+			Text: "Finishing this step and scaling the services back up first. A second interrupt exits at once, " +
+				"and leaves that to the next apply",
 		})
 		return
 	}
 	if p := t.Step.Purpose(); p != plan.ForBackup && p != plan.ForRecovery {
 		t.Emit(ports.Event{
 			Type: ports.Interrupted,
-			Text: "finishes this step first; a second interrupt leaves at once, and requeen apply goes on from there",
+			Text: "Finishing this step first. A second interrupt exits at once, and requeen apply continues from there",
 		})
 		return
 	}
-	t.Emit(ports.Event{Type: ports.Interrupted, Text: "finishes this first, so that no manager stays stopped; " +
-		"a second interrupt leaves at once, and the host goes on by itself"})
+	t.Emit(ports.Event{Type: ports.Interrupted, Text: "Finishing this step first, so that no manager stays stopped. " +
+		"A second interrupt exits at once, and the host continues by itself"})
 }
 
 // SaveLastSeen returns its arguments unchanged. Unless done is set, it saves seen in LastSeen for the timeout message.
@@ -184,28 +184,29 @@ func (t *Task) currentTimeout() time.Duration {
 
 // timeoutError returns the error for a step whose deadline passed while it waited for the condition what.
 func (t *Task) timeoutError(what string) error {
-	code, detail, saysRescue := "", "It was not so after "+t.currentTimeout().String()+".", false
-	remedy := "Run requeen apply again: it goes on from here."
+	code, detail, saysRescue := "", "The timeout of "+t.currentTimeout().String()+" has passed.", false
+	remedy := "Run requeen apply again to continue from this step."
 	if t.LastErr != nil {
 		code = diag.HostUnreachable
-		detail = fmt.Sprintf("It gave no answer in the last part of %s: %v.", t.currentTimeout(), t.LastErr)
+		detail = fmt.Sprintf("There was still no answer when the timeout of %s passed: %v.", t.currentTimeout(), t.LastErr)
 		if by := t.describeAutoRestart(); by != "" {
 			detail += " " + words.Capital(by) + "."
 			saysRescue = true
 		}
 	} else if t.Unit != nil && t.Unit.Phase() != "" {
-		detail += " The host's run says: " + string(t.Unit.Phase()) + "."
+		detail += " The backup on the host is in this phase: " + string(t.Unit.Phase()) + "."
 	}
 	if t.LastErr == nil && t.LastSeen != "" {
 		detail += " " + words.Capital(t.LastSeen) + "."
 	}
 	if t.Sequence.Purpose == plan.ForData && t.Step.Kind == plan.Quiesce && t.LastErr == nil {
 		remedy = "docker service ps " + strings.Join(t.Step.DataRestore.Services, " ") +
-			" shows the tasks that do not end. Once they have, run requeen apply again: it goes on from here."
+			" shows the tasks that are still running. Once they have ended, run requeen apply again to continue " +
+			"from this step."
 	}
 	waitsForEngine := t.Sequence.Purpose != plan.ForShape && !t.Sequence.OnData && t.Sequence.Purpose != plan.ForData
 	if t.LastErr == nil && t.LastSeen != "" && waitsForEngine {
-		remedy += " If that stays so while the engine runs, restart it: systemctl restart " +
+		remedy += " If this persists while Docker is running, restart Docker: systemctl restart " +
 			t.Host(t.Step.Node).Service.Typed() + " on " + t.Step.Node + "."
 	}
 	if t.Step.BringsBack() {
@@ -215,7 +216,7 @@ func (t *Task) timeoutError(what string) error {
 		code = diag.ManagerLeftLocked
 		remedy = "Run requeen apply again, or docker swarm unlock on " + t.Step.Node + "."
 	}
-	e := runerr.OfStep(t.Step, code, "Gave up waiting until "+what, detail, remedy, t.LastErr)
+	e := runerr.OfStep(t.Step, code, "Timed out waiting until "+what, detail, remedy, t.LastErr)
 	runerr.TraitsOf(e).TimedOut, runerr.TraitsOf(e).SaysRescue = true, saysRescue
 	return e
 }
@@ -278,7 +279,7 @@ func (t *Task) RestoreProgressReporter(what string, m *meter.Meter) func(ports.S
 			}
 			t.Emit(ports.Event{
 				Type:    ports.StepProgress,
-				Text:    fmt.Sprintf("restores %s, %s%s", what, words.RoundSize(p.Bytes), total),
+				Text:    fmt.Sprintf("restoring %s, %s%s", what, words.RoundSize(p.Bytes), total),
 				Overall: m.Overall(),
 			})
 		}
@@ -347,7 +348,7 @@ func (t *Task) DamagedFile(node string) string {
 // skipNodeRemedy returns a sentence, with a leading space, that explains how to continue without a node that does not
 // come back.
 func (t *Task) skipNodeRemedy() string {
-	return " To have the rest without it: systemctl mask " + t.Host(t.Step.Node).Service.Name() + " on " + t.Step.Node +
+	return " To continue without this node: systemctl mask " + t.Host(t.Step.Node).Service.Name() + " on " + t.Step.Node +
 		", then plan again."
 }
 
