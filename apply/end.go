@@ -22,7 +22,9 @@ import (
 func (r *runner) report(ctx context.Context, err error) Result {
 	if err == nil {
 		r.services.ReleaseHolders(ctx, true)
-		r.Emit(Event{Type: RunDone, Digest: r.Request.Digest, Text: r.doneText(), LeftOut: r.Result.LeftOut})
+		routine := new(ports.Routine)
+		text := r.doneText(routine)
+		r.Emit(Event{Type: RunDone, Digest: r.Request.Digest, Text: text, Routine: routine, LeftOut: r.Result.LeftOut})
 	}
 	r.Result.LacksData = r.restores.HasFoundMissingData() || len(r.restores.Failures()) > 0
 	r.Result.IsRolledBack = r.Plan.Rollback != nil && (err == nil || r.restores.IsHalfRolledBack())
@@ -94,12 +96,14 @@ func (r *runner) failedAtEnd(code string, texts []string) *RunError {
 	return &RunError{Step: len(r.Plan.Steps) + 1, Err: errors.New(strings.Join(texts, " ")), Diag: d}
 }
 
-// doneText is what a run that came to its end says: also what its backups lack.
-func (r *runner) doneText() string {
+// doneText returns the closing text of a successful run, which also names what its backups lack. It marks the first
+// sentence as routine.
+func (r *runner) doneText(routine *ports.Routine) string {
 	text := "all steps are done"
 	if tally := r.restores.RunningServicesSummary(); tally != "" {
 		text += ", and " + tally
 	}
+	routine.Mark(text)
 	for _, b := range r.Result.Backups {
 		if added := b.IncrementWords(); added != "" {
 			text += ". Backup " + b.ID + " " + added

@@ -173,6 +173,11 @@ func (r *runner) recordAttemptStart(context.Context) error {
 			verb = "Closing"
 		}
 		event.Type = RunResumed
+		for _, s := range r.Plan.Steps {
+			if r.Journal.Done(s.ID) && !r.HasFinalComplaint(s) {
+				event.DoneSteps = append(event.DoneSteps, s.ID)
+			}
+		}
 		event.Text = fmt.Sprintf("%s the run after %d of %d steps", verb, len(r.Journal.Outcomes), len(r.Plan.Steps))
 	}
 	r.Emit(event)

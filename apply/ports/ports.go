@@ -114,6 +114,10 @@ type Event struct {
 	// Overall is set in the progress of a step that backs up, restores or copies data.
 	Overall *Overall `json:"overall,omitempty"`
 	Routine *Routine `json:"-"` // of text
+	// FailsRun is set for a step that is done, but has found a problem for which the run fails after its last step.
+	FailsRun bool `json:"-"`
+	// DoneSteps lists the steps that earlier attempts have finished. It is set when a run is resumed.
+	DoneSteps []int `json:"-"`
 }
 
 // Overall is how far a run has come with all the data that it backs up, or with all that it restores, across steps
@@ -139,7 +143,7 @@ type LeftOut struct {
 	LastAt     time.Time `json:"last_taken_at,omitzero"` // when that was taken
 }
 
-// Routine holds the clauses of a step's outcome that only confirm its activity. The short view of a run shows all
+// Routine holds the clauses of a step's outcome that only confirm its action. The view of a run shows all
 // other clauses, so a new warning can't get lost. A nil Routine holds none.
 type Routine struct{ clauses sync.Map }
 

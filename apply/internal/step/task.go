@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/requeen/requeen/apply/internal/locks"
@@ -137,7 +138,14 @@ func (t *Task) Emit(e ports.Event) {
 			m.DropPendingParts(t.Step.ID)
 		}
 	}
+	e.FailsRun = e.Type == ports.StepDone && t.HasFinalComplaint(t.Step)
 	t.Run.Emit(e)
+}
+
+// HasFinalComplaint reports whether a step has journalled a problem that fails the run. A complaint about a service's
+// missing tasks is not final, because the end of the run waits for these tasks again.
+func (r *Shared) HasFinalComplaint(s plan.Step) bool {
+	return slices.ContainsFunc(r.Journal.Complaints[s.ID], func(c journal.Record) bool { return c.Service == "" })
 }
 
 // RecordFailure journals and reports a step's failure, and returns err. An interrupt is returned without being
