@@ -61,7 +61,7 @@ func TestDataErrorAnywhere(t *testing.T) {
 		}
 		process.Kill()
 		where := fmt.Sprintf("error %d (%s)", at, fault.Where)
-		if wrong := w.AtScale(); len(wrong) > 0 && (err == nil || !strings.Contains(err.Error(), "requeen apply gives them their scale back")) {
+		if wrong := w.AtScale(); len(wrong) > 0 && (err == nil || !strings.Contains(err.Error(), "requeen apply scales them back up")) {
 			t.Errorf("%s: %v, and is not told by: %v", where, wrong, err)
 		}
 		if err != nil {

@@ -278,7 +278,7 @@ func TestLeftOnHostsIsGivenUp(t *testing.T) {
 		if st := w.State(); len(st.Host("m1").Recoveries)+len(st.Host("m2").Recoveries)+len(st.Host("m3").Recoveries) > 0 || !runtest.AllUp(w) {
 			t.Errorf("after %s: something is left", after)
 		}
-		if !strings.Contains(runtest.Texts(p, apply.Note), "is removed") {
+		if !strings.Contains(runtest.Texts(p, apply.Note), "removed the files of recovery") {
 			t.Errorf("after %s: told %q", after, runtest.Texts(p, apply.Note))
 		}
 	}
@@ -303,7 +303,7 @@ func TestGivenUpElsewhereIsNotGoneOnWith(t *testing.T) {
 	w.Clock.Advance(time.Minute)
 	_, err, _ := runtest.Start(w.Process(), q)
 	var stale *apply.StaleError
-	if !errors.As(err, &stale) || !strings.Contains(err.Error(), "it was given up") || !runtest.AllUp(w) {
+	if !errors.As(err, &stale) || !strings.Contains(err.Error(), "the recovery was abandoned") || !runtest.AllUp(w) {
 		t.Errorf("gone on with: %v, all up: %v", err, runtest.AllUp(w))
 	}
 }

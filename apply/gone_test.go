@@ -284,7 +284,7 @@ func TestNoRecoveryWaitsForAnOldCopy(t *testing.T) {
 	if _, err, _ := runtest.Start(run, q); err != nil || w.State().Swarm == nil {
 		t.Errorf("the swarm is not back: %v", err)
 	}
-	if said := runtest.Texts(run, apply.StepSkipped); !strings.Contains(said, "the swarm comes first") {
+	if said := runtest.Texts(run, apply.StepSkipped); !strings.Contains(said, "the recovery continues without this step") {
 		t.Errorf("said is\n%s", said)
 	}
 }

@@ -187,7 +187,7 @@ func TestStorageWithoutALock(t *testing.T) {
 	}
 	refusedForLock(t, second)
 	runtest.MustEnd(t, w, 1)
-	if notes := runtest.Texts(process, apply.Note); strings.Count(notes, "repository offsite can't hold a lock") != 1 {
+	if notes := runtest.Texts(process, apply.Note); strings.Count(notes, `Repository "offsite" can't be locked`) != 1 {
 		t.Errorf("the notes are %q", notes)
 	}
 

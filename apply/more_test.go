@@ -62,7 +62,7 @@ func TestStaleAfterTheFirst(t *testing.T) {
 	}
 	_, err, _ := runtest.Start(w.Process(), q)
 	var stale *apply.StaleError
-	if !errors.As(err, &stale) || !stale.Closed || !strings.Contains(err.Error(), "Nothing further was begun") {
+	if !errors.As(err, &stale) || !stale.Closed || !strings.Contains(err.Error(), "No further step was started") {
 		t.Error(err)
 	}
 	runtest.MustEnd(t, w, 1)

@@ -48,7 +48,7 @@ func TestRecoveriesWithoutTheLock(t *testing.T) {
 			if _, err, _ := runtest.Start(proc, q); err != nil {
 				t.Fatalf("%v\n%s", err, runtest.Texts(proc, apply.StepFailed))
 			}
-			if note := runtest.Texts(proc, apply.Note); !strings.Contains(note, "RUNS WITHOUT THE SHARED LOCK") {
+			if note := runtest.Texts(proc, apply.Note); !strings.Contains(note, "RUNNING WITHOUT THE SHARED LOCK") {
 				t.Errorf("the notes are %q", note)
 			}
 			for _, wrong := range runtest.Recovered(w) {
@@ -110,7 +110,7 @@ func TestLockThatHangs(t *testing.T) {
 	ports.Archive = hangs{ports.Archive}
 	_, err := apply.Start(context.Background(), ports, q)
 	var run *apply.RunError
-	if !errors.As(err, &run) || run.Diag.Code != diag.RepositoryUnusable || !strings.Contains(err.Error(), "did not give its lock within 500ms") ||
+	if !errors.As(err, &run) || run.Diag.Code != diag.RepositoryUnusable || !strings.Contains(err.Error(), "could not be locked within 500ms") ||
 		!strings.Contains(run.Diag.Remedy, "requeen plan -lock=false") {
 		t.Fatalf("the error is %v", err)
 	}

@@ -58,7 +58,7 @@ func TestARunOutlivesABrokenNetwork(t *testing.T) {
 // TestWhoIsToldOfACommandThatDidNotRun: where the quorum is lost the recovery comes first, and
 // the journal of the backup is closed. No later plan knows that a command is still to run.
 func TestWhoIsToldOfACommandThatDidNotRun(t *testing.T) {
-	const told = `the command "tell", which comes after volume.pgdata, may not have run: run it by hand on m2`
+	const told = `the command "tell", which follows the backup of volume.pgdata, may not have run. Run it by hand on m2`
 	for _, abandoned := range []bool{false, true} {
 		w, p := runtest.WithData(nil)
 		q := runtest.Request(p, t.TempDir())

@@ -87,7 +87,7 @@ func TestMet(t *testing.T) {
 		if err != nil || len(res.Skipped) != len(p.Steps) || w.Stops() > 0 {
 			t.Errorf("%v, skipped %v, %d stops", err, res.Skipped, w.Stops())
 		}
-		if !strings.Contains(runtest.Texts(proc, apply.StepSkipped), "young enough") {
+		if !strings.Contains(runtest.Texts(proc, apply.StepSkipped), "recent enough") {
 			t.Error(runtest.Texts(proc, apply.StepSkipped))
 		}
 		runtest.MustEnd(t, w, 1)
@@ -108,7 +108,7 @@ func TestAgainAfterTheEnd(t *testing.T) {
 	w.Clock.Advance(48 * 3600 * 1e9)
 	_, err, _ := runtest.Start(w.Process(), q)
 	var stale *apply.StaleError
-	if !errors.As(err, &stale) || !strings.Contains(err.Error(), "carried out already") {
+	if !errors.As(err, &stale) || !strings.Contains(err.Error(), "was already applied") {
 		t.Error(err)
 	}
 	if w.Stops() != 1 {
@@ -131,7 +131,7 @@ func TestJournalLost(t *testing.T) {
 	w.Hook, q.JournalRoot = nil, t.TempDir()
 	_, err, _ := runtest.Start(w.Process(), q)
 	var stale *apply.StaleError
-	if !errors.As(err, &stale) || !strings.Contains(err.Error(), "no journal of it here") {
+	if !errors.As(err, &stale) || !strings.Contains(err.Error(), "has no journal of it") {
 		t.Error(err)
 	}
 }
@@ -148,7 +148,7 @@ func TestRunVanished(t *testing.T) {
 	w.Forget("m2")
 	_, _, err := runtest.Resume(t, w, q)
 	var stale *apply.StaleError
-	if !errors.As(err, &stale) || !stale.Closed || !strings.Contains(err.Error(), "does not know the run") {
+	if !errors.As(err, &stale) || !stale.Closed || !strings.Contains(err.Error(), "no longer has run") {
 		t.Error(err)
 	}
 	if open, _ := apply.Unfinished(q.JournalRoot, q.Plan.Cluster); len(open) > 0 {

@@ -92,7 +92,7 @@ func TestABackupGoesOnWhileACopysPlaceIsAway(t *testing.T) {
 			})
 			q := runtest.Request(planned(), t.TempDir())
 			_, err, _ := runtest.Start(w.Process(), q)
-			if (err == nil) != back || !back && !strings.Contains(err.Error(), "kept in offsite") || len(w.Backups("offsite")) != 1 {
+			if (err == nil) != back || !back && !strings.Contains(err.Error(), `stays in repository "offsite"`) || len(w.Backups("offsite")) != 1 {
 				t.Errorf("away at %s, back %v: %v; in the first are %v", port, back, err, w.Backups("offsite"))
 			}
 			if open, _ := apply.Unfinished(q.JournalRoot, q.Plan.Cluster); len(open) > 0 {
@@ -172,7 +172,7 @@ func TestABackupIsMadeWhileAnotherIsCopied(t *testing.T) {
 			continue
 		}
 		var held *apply.HeldError
-		if err == nil || errors.As(err, &held) || !strings.Contains(err.Error(), "is not in nas") || len(w.Backups("offsite")) != 1 {
+		if err == nil || errors.As(err, &held) || !strings.Contains(err.Error(), `could not be copied to repository "nas"`) || len(w.Backups("offsite")) != 1 {
 			t.Errorf("%v; in the first are %v", err, w.Backups("offsite"))
 		}
 		w.Hook = nil

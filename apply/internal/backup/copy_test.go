@@ -54,10 +54,10 @@ func TestCopyOneDown(t *testing.T) {
 	res, err, _ := runtest.Start(run, runtest.Request(p, t.TempDir()))
 	var told diag.Diagnostic
 	expectDiagnostic(t, err, &told)
-	if told.Code != diag.RepositoryUnusable || !strings.Contains(told.Detail, "kept in offsite") || len(res.Backups) != 1 {
+	if told.Code != diag.RepositoryUnusable || !strings.Contains(told.Detail, `stays in repository "offsite"`) || len(res.Backups) != 1 {
 		t.Errorf("%+v, backups %d", told, len(res.Backups))
 	}
-	if have := runtest.Texts(run, apply.Note); !strings.Contains(have, "repository nas can't be locked now") {
+	if have := runtest.Texts(run, apply.Note); !strings.Contains(have, `Repository "nas" can't be locked now`) {
 		t.Errorf("noted is %s", have)
 	}
 	w.AddRepository("nas")
@@ -90,7 +90,7 @@ func TestCopyWithoutPayload(t *testing.T) {
 	w, planned := runtest.TwoPlaces(t)
 	p := planned()
 	p.Steps[len(p.Steps)-1].Copy = nil
-	if _, err, _ := runtest.Start(w.Process(), runtest.Request(p, t.TempDir())); err == nil || !strings.Contains(err.Error(), "does not say what") {
+	if _, err, _ := runtest.Start(w.Process(), runtest.Request(p, t.TempDir())); err == nil || !strings.Contains(err.Error(), "does not say which") {
 		t.Errorf("%v", err)
 	}
 }

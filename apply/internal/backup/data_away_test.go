@@ -23,7 +23,7 @@ func TestNoServiceWaitsForARepository(t *testing.T) {
 		process := w.Process()
 		_, err, _ := runtest.Start(process, runtest.Request(p, t.TempDir()))
 		var lost *apply.LockLostError
-		if !errors.As(err, &lost) || lost.Repository != "offsite" || !strings.Contains(err.Error(), "The service db has its scale back.") {
+		if !errors.As(err, &lost) || lost.Repository != "offsite" || !strings.Contains(err.Error(), "Service db was scaled back up.") {
 			t.Errorf("%s: %v", port, err)
 		}
 		if wrong := append(w.AtScale(), w.Violations()...); len(wrong) > 0 || !runtest.AllUp(w) {

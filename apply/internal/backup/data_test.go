@@ -58,7 +58,7 @@ func TestDataThatCantBeRead(t *testing.T) {
 			if left := res.LeftOut[id]; len(left) != 1 || left[0].Source != "volume.pgdata" || left[0].Node != "m2" || left[0].Reason == "" {
 				t.Errorf("left out is %+v", res.LeftOut)
 			}
-			if end := runtest.Texts(process, apply.RunDone); !strings.Contains(end, "Backup "+id+" was made without volume.pgdata of m2") || !strings.Contains(end, "no backup holds it") {
+			if end := runtest.Texts(process, apply.RunDone); !strings.Contains(end, "Backup "+id+" was made without volume.pgdata on m2") || !strings.Contains(end, "no backup contains it") {
 				t.Errorf("the run ends with %s", end)
 			}
 		})

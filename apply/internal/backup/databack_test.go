@@ -77,7 +77,7 @@ func TestAServiceThatTakesLongToStart(t *testing.T) {
 	if _, err := apply.Start(context.Background(), ports, runtest.Request(p, t.TempDir())); err != nil {
 		t.Errorf("the run ends with: %v", err)
 	}
-	if told := runtest.Texts(process, apply.Note); !strings.Contains(told, "not yet its tasks: db runs 0 of 3 tasks") {
+	if told := runtest.Texts(process, apply.Note); !strings.Contains(told, "some tasks do not run yet: db runs 0 of 3 tasks") {
 		t.Errorf("told is\n%s", told)
 	}
 	runtest.TheBackup(t, w, "its service took long to start")
@@ -129,7 +129,7 @@ func TestNoRoomForTheJournal(t *testing.T) {
 		if n < from {
 			break
 		}
-		if wrong := w.AtScale(); err == nil || len(wrong) > 0 || strings.Contains(err.Error(), "may be at rest") {
+		if wrong := w.AtScale(); err == nil || len(wrong) > 0 || strings.Contains(err.Error(), "may still be scaled to 0") {
 			t.Errorf("no room from write %d on: %v: %v", from, wrong, err)
 		}
 		if _, _, err := runtest.Resume(t, w, q); err != nil {
@@ -163,7 +163,7 @@ func TestOneServiceDoesNotComeBack(t *testing.T) {
 		t.Errorf("at the end %v", wrong)
 	}
 	var failed *apply.RunError
-	if !errors.As(err, &failed) || failed.Diag.Code != "RQ431" || !strings.Contains(err.Error(), "The services web may be at rest still") ||
+	if !errors.As(err, &failed) || failed.Diag.Code != "RQ431" || !strings.Contains(err.Error(), "may still be scaled to 0: web") ||
 		!slices.Contains(strings.Fields(failed.Diag.Summary), "web") || w.Stops() > 0 {
 		t.Errorf("%v, %d stops", err, w.Stops())
 	}
@@ -255,7 +255,7 @@ func TestServicesOutliveALostQuorum(t *testing.T) {
 	}
 	_, err, _ := runtest.Start(w.Process(), runtest.Request(p, t.TempDir()))
 	var lost *apply.LockLostError
-	if !errors.As(err, &lost) || !crashed || strings.Contains(err.Error(), "Another run") || !strings.Contains(err.Error(), "db, web have their scale back") {
+	if !errors.As(err, &lost) || !crashed || strings.Contains(err.Error(), "Another run") || !strings.Contains(err.Error(), "db, web were scaled back up") {
 		t.Errorf("the run ends with: %v", err)
 	}
 	for _, wrong := range w.AtScale() {

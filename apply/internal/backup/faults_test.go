@@ -35,9 +35,9 @@ var faults = []fault{
 	{name: "the unit ends before the stop", set: func(f *applytest.Faults) { f.DieAfter = state.PhasePrepared },
 		says: []string{"ended before it stopped Docker"}, stops: 1},
 	{name: "the unit ends with the engine down", set: func(f *applytest.Faults) { f.DieAfter = state.PhaseStopped },
-		says: []string{"ended before the copy was whole", "m2 is back"}, stops: 2},
+		says: []string{"ended before the copy was complete", "m2 is back"}, stops: 2},
 	{name: "the unit ends with the engine down, autolocked", autolock: true, set: func(f *applytest.Faults) { f.DieAfter = state.PhaseStopped },
-		says: []string{"ended before the copy was whole", "m2 is back"}, stops: 2},
+		says: []string{"ended before the copy was complete", "m2 is back"}, stops: 2},
 	{name: "the unit ends after the copy", set: func(f *applytest.Faults) { f.DieAfter = state.PhaseCopied }, stops: 1},
 	{name: "the unit ends after the copy, autolocked", autolock: true, set: func(f *applytest.Faults) { f.DieAfter = state.PhaseCopied }, stops: 1},
 	{name: "the unit ends before the unlock", autolock: true, set: func(f *applytest.Faults) { f.DieAfter = state.PhaseStarted }, stops: 1},
@@ -48,7 +48,7 @@ var faults = []fault{
 	{name: "the copy does not verify", set: func(f *applytest.Faults) { f.Unreadable = true }, code: diag.BackupUnreadable,
 		says: []string{"m2", "the log has a gap", "nothing was stored", "removed from the host"}, stops: 2},
 	{name: "the storage keeps what a cut try left", set: func(f *applytest.Faults) { f.Occupied = true }, code: diag.BackupsRetained,
-		says: []string{"m2", "left objects there", "removed from the host", "an ID of its own"}, stops: 2},
+		says: []string{"m2", "left objects under that ID", "removed from the host", "with a new ID"}, stops: 2},
 	{name: "the repository is full", set: func(f *applytest.Faults) { f.Full = true }, code: diag.RepositoryUnusable,
 		says: []string{"no space left in the bucket", "The copy stays on m2", "It does not stop a manager a second time"}, runsLeft: 1, stops: 1},
 }
@@ -133,8 +133,8 @@ func TestHostAway(t *testing.T) {
 		}
 		runtest.MustEnd(t, w, 1)
 		notes := runtest.Texts(p, apply.Note)
-		if !strings.Contains(notes, "m2 gives no answer now; the host restarts Docker by itself, no later than ") ||
-			!strings.Contains(notes, "m2 answers again") || strings.Count(notes, "gives no answer") != 1 {
+		if !strings.Contains(notes, "m2 does not answer. The host restarts Docker by itself, no later than ") ||
+			!strings.Contains(notes, "m2 answers again") || strings.Count(notes, "does not answer") != 1 {
 			t.Errorf("notes:\n%s", notes)
 		}
 	})
@@ -144,7 +144,7 @@ func TestHostAway(t *testing.T) {
 		q := runtest.Request(runtest.ThePlan(w), t.TempDir())
 		_, err, _ := runtest.Start(w.Process(), q)
 		var d diag.Diagnostic
-		if !errors.As(err, &d) || d.Code != diag.HostUnreachable || !strings.Contains(d.Detail, "started again by the host itself by") ||
+		if !errors.As(err, &d) || d.Code != diag.HostUnreachable || !strings.Contains(d.Detail, "restarts Docker by itself, no later than") ||
 			!strings.Contains(d.Remedy, "requeen apply again") {
 			t.Errorf("%v", err)
 		}

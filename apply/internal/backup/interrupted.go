@@ -101,7 +101,7 @@ func (r *Runner) reconcileBackup(ctx context.Context, q *progress.Sequence) erro
 	case !onHost:
 		return &runerr.StaleError{Step: t.Step.ID, Node: t.Step.Node, Closed: true, Begun: true, Changes: []plan.Change{
 			runerr.Change(plan.RunGone, t.Step.Node,
-				"%s no longer has run %s, and its backup is not in repository %q", t.Step.Node, q.ID, t.Step.Repository)}}
+				"Node %s no longer has run %s, and its backup is not in repository %q", t.Step.Node, q.ID, t.Step.Repository)}}
 	case !copied(st) && !st.UnitActive:
 		return t.startOver(ctx, "the earlier attempt ended before its copy was complete")
 	default:

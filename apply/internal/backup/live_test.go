@@ -32,13 +32,13 @@ func TestLiveCopyIsMadeAgain(t *testing.T) {
 			_, err := apply.Start(t.Context(), p.Ports(), runtest.Request(runtest.LivePlan(w), t.TempDir()))
 			runtest.RanOn(t, w)
 			if failing == 2 {
-				if err != nil || copies != 3 || !strings.Contains(runtest.Texts(p, apply.Note), "m2 is copied again") {
+				if err != nil || copies != 3 || !strings.Contains(runtest.Texts(p, apply.Note), "Copying the swarm state of m2 again") {
 					t.Errorf("%d copies, %v\n%s", copies, err, runtest.Texts(p, apply.Note))
 				}
 				runtest.MustEnd(t, w, 1)
 				return
 			}
-			if err == nil || copies != 5 || !strings.Contains(err.Error(), "does not verify") {
+			if err == nil || copies != 5 || !strings.Contains(err.Error(), "failed verification") {
 				t.Errorf("%d copies, %v", copies, err)
 			}
 		})
@@ -79,7 +79,7 @@ func TestLiveFaults(t *testing.T) {
 	w.Faults.FailCopy = true
 	q := runtest.Request(runtest.LivePlan(w), t.TempDir())
 	_, err, _ := runtest.Start(w.Process(), q)
-	if err == nil || !strings.Contains(err.Error(), "no space left") || !strings.Contains(err.Error(), "The engine ran on") {
+	if err == nil || !strings.Contains(err.Error(), "no space left") || !strings.Contains(err.Error(), "Docker kept running") {
 		t.Error(err)
 	}
 	runtest.RanOn(t, w)
@@ -137,7 +137,7 @@ func TestACopyHoldsWhatTheSwarmHadWhenItBegan(t *testing.T) {
 			}
 			w.Index += 50
 			w.Faults.Behind = map[string]uint64{"m2": 40}
-			if _, _, err := runtest.Resume(t, w, q); err == nil || !strings.Contains(err.Error(), "does not verify") {
+			if _, _, err := runtest.Resume(t, w, q); err == nil || !strings.Contains(err.Error(), "failed verification") {
 				t.Errorf("a copy that lacks 40 entries is a backup: %v", err)
 			}
 		})

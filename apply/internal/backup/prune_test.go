@@ -99,7 +99,7 @@ func TestPruneMakesRoom(t *testing.T) {
 	w.Faults.NoRoomToLock = true
 	p := w.Process()
 	res, err, _ := runtest.Start(p, runtest.Request(pruning(t, w, 2, false), t.TempDir()))
-	if err != nil || !slices.Equal(res.Removed, ids[:3]) || !strings.Contains(runtest.Texts(p, apply.Note), "can't hold a lock, for it is full") {
+	if err != nil || !slices.Equal(res.Removed, ids[:3]) || !strings.Contains(runtest.Texts(p, apply.Note), "can't be locked, because it is full") {
 		t.Errorf("%v, removed %v\n%s", err, res.Removed, runtest.Texts(p, apply.Note))
 	}
 	runtest.MustEnd(t, w, 2)
@@ -116,7 +116,7 @@ func TestPruneLess(t *testing.T) {
 	w.DropBackup("offsite", ids[0])
 	p := w.Process()
 	res, err, _ := runtest.Start(p, q)
-	if err != nil || !slices.Equal(res.Removed, ids[1:2]) || !strings.Contains(runtest.Texts(p, apply.Note), ids[2]+" stays after all") {
+	if err != nil || !slices.Equal(res.Removed, ids[1:2]) || !strings.Contains(runtest.Texts(p, apply.Note), "Keeping backup "+ids[2]) {
 		t.Errorf("%v, removed %v\n%s", err, res.Removed, runtest.Texts(p, apply.Note))
 	}
 	expectLeft(t, w, ids[2:4])
@@ -152,7 +152,7 @@ func TestPruneEmptied(t *testing.T) {
 	}
 	_, err, _ := runtest.Start(w.Process(), q)
 	var d diag.Diagnostic
-	if !errors.As(err, &d) || d.Code != diag.RepositoryEmptied || !strings.Contains(d.Detail, "removed 1 of 3") {
+	if !errors.As(err, &d) || d.Code != diag.RepositoryEmptied || !strings.Contains(d.Detail, "deleted 1 of 3") {
 		t.Errorf("%v", err)
 	}
 	expectLeft(t, w, ids[1:4])
@@ -208,7 +208,7 @@ func TestPruneWhatIsRetained(t *testing.T) {
 	}
 	expectLeft(t, w, append(ids[:2:2], ids[3:]...))
 	said := runtest.Texts(process, apply.Note) + runtest.Texts(process, apply.StepDone)
-	for _, want := range []string{ids[0] + " stays until its storage's retention policy allows deleting it", ids[1] + " stays until 2026-04-01 00:00 UTC", "1 of 3 were there and are removed; 2 can't be removed yet"} {
+	for _, want := range []string{ids[0] + " stays until its storage's retention policy allows deleting it", ids[1] + " stays until 2026-04-01 00:00 UTC", "Deleted 1 of 3 backups. A retention policy still protects 2"} {
 		if !strings.Contains(said, want) {
 			t.Errorf("%q is not said:\n%s", want, said)
 		}
@@ -245,7 +245,7 @@ func TestPruneInterrupted(t *testing.T) {
 		return nil
 	}
 	p := w.Process()
-	if _, err, _ := runtest.Start(p, q); err != nil || !strings.Contains(runtest.Texts(p, apply.Interrupted), "finishes this step first") {
+	if _, err, _ := runtest.Start(p, q); err != nil || !strings.Contains(runtest.Texts(p, apply.Interrupted), "Finishing this step first") {
 		t.Errorf("%v\n%s", err, runtest.Texts(p, apply.Interrupted))
 	}
 	expectLeft(t, w, ids[3:])

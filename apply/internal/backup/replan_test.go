@@ -31,7 +31,7 @@ func TestApplyUnlocksWithoutItsUnit(t *testing.T) {
 		t.Errorf("%v", called)
 	}
 	runtest.MustEnd(t, w, 1)
-	if !strings.Contains(runtest.Texts(proc, apply.Note), "it is unlocked from here") {
+	if !strings.Contains(runtest.Texts(proc, apply.Note), "Unlocking the manager") {
 		t.Error(runtest.Texts(proc, apply.Note))
 	}
 }

@@ -45,7 +45,7 @@ func TestRecoveryAgainAfterItsEnd(t *testing.T) {
 				w.Clock.Advance(60e9)
 				_, err, _ = runtest.Start(w.Process(), q)
 				var stale *apply.StaleError
-				if !errors.As(err, &stale) || !strings.Contains(err.Error(), "carried out already, at "+ended) {
+				if !errors.As(err, &stale) || !strings.Contains(err.Error(), "already applied at "+ended) {
 					t.Error(err)
 				}
 			}

@@ -89,7 +89,7 @@ func TestAMajorityThatAWorkerHearsIsNotForced(t *testing.T) {
 			}
 			_, err, _ := runtest.Start(w.Process(), runtest.Approved(p, t.TempDir()))
 			var run *apply.RunError
-			if !errors.As(err, &run) || run.Diag.Code != diag.ManagerAnswers || !strings.Contains(run.Diag.Detail, "m2 (10.0.0.12:2377) answers w2") {
+			if !errors.As(err, &run) || run.Diag.Code != diag.ManagerAnswers || !strings.Contains(run.Diag.Detail, "m2 (10.0.0.12:2377) answers connections from w2") {
 				t.Fatal(err)
 			}
 			if calls["Force"] > 0 || port == "Observe" && calls["Hold"] > 0 {

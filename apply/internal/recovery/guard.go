@@ -100,7 +100,7 @@ func guardManagerNotRejoined(ctx context.Context, t *task) error {
 	for _, n := range sw.Nodes {
 		if n.ID == h.Engine.NodeID && (n.Leader || n.Reachable()) {
 			return t.StaleError([]plan.Change{runerr.Change(plan.EntryBack, t.Step.Node,
-				"%s is active in the swarm again, and the plan would stop it", t.Step.Node)})
+				"Node %s is active in the swarm again, and the plan would stop it", t.Step.Node)})
 		}
 	}
 	return nil
@@ -215,7 +215,7 @@ func (r *Runner) DetectAbandonedElsewhere() []plan.Change {
 		}
 		if !slices.ContainsFunc(h.Recoveries, func(l state.HostRecovery) bool { return l.ID == s.Recovery }) {
 			return []plan.Change{runerr.Change(plan.RunGone, s.Node,
-				"%s no longer has recovery %s, so the recovery was abandoned", s.Node, s.Recovery)}
+				"Node %s no longer has recovery %s, so the recovery was abandoned", s.Node, s.Recovery)}
 		}
 	}
 	return nil

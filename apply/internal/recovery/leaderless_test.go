@@ -34,7 +34,7 @@ func TestRecoveryWithoutALeaderForAWhile(t *testing.T) {
 				}
 			}
 			joins := slices.ContainsFunc(q.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Join })
-			if joins && !strings.Contains(text.String(), "it joins anew") {
+			if joins && !strings.Contains(text.String(), "Joining again") {
 				t.Errorf("nobody is told that a host joins anew:\n%s", text.String())
 			}
 		})

@@ -71,7 +71,7 @@ func TestNewerStateIsNotMovedAsideUnasked(t *testing.T) {
 		w.Faults.Broken = map[string]bool{"m1": true, "m2": true}
 		w.Faults.Behind = map[string]uint64{"m3": behind}
 		_, err, _ := runtest.Start(w.Process(), runtest.Approved(runtest.RecoveryPlan(t, w), t.TempDir()))
-		if err == nil || !strings.Contains(err.Error(), "mv -T") || strings.Contains(err.Error(), "Only if those writes may be lost") != told {
+		if err == nil || !strings.Contains(err.Error(), "mv -T") || strings.Contains(err.Error(), "Only if you can afford to lose those writes") != told {
 			t.Errorf("%d entries behind, told: %v", behind, err)
 		}
 	}

@@ -56,7 +56,7 @@ func TestARecoveryEndsWithTheNext(t *testing.T) {
 	}
 	_, err, _ := runtest.Start(w.Process(), q)
 	var stale *apply.StaleError
-	if !errors.As(err, &stale) || !stale.Closed || !strings.Contains(err.Error(), "recovered again since") {
+	if !errors.As(err, &stale) || !stale.Closed || !strings.Contains(err.Error(), "recovered again after") {
 		t.Errorf("gone on with: %v", err)
 	}
 }

@@ -163,7 +163,7 @@ func TestARollbackStopsNothingWithoutTheOldImages(t *testing.T) {
 
 func TestAPrunedContainerIsNamed(t *testing.T) {
 	for stage, says := range map[string]string{
-		applytest.After:  "adminer was removed while it was stopped, and is made again",
+		applytest.After:  "adminer was removed while it was stopped, and has been recreated",
 		applytest.Before: "requeen apply -restore=20260228T030000Z-bbbbbb -only=" + adminer,
 	} {
 		w, p := withContainers()

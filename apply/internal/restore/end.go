@@ -71,7 +71,7 @@ func (r *Runner) RestartUnchangedApplications(ctx context.Context, effects bool)
 			reasons = []string{err.Error()}
 		}
 		sources := append(r.owedContainers(steps), lists.Map(volumeSteps(steps), SourceID)...)
-		texts = append(texts, fmt.Sprintf("These stay stopped until their data is restored: %s. The reason is that "+
+		texts = append(texts, fmt.Sprintf("These stay stopped until their data is restored: %s. Cause: "+
 			"%s. requeen apply continues the restore. To start them with the current data instead: requeen plan "+
 			"-exclude=%s -out now.plan, then requeen apply now.plan.",
 			who, strings.Join(reasons, "; "), strings.Join(sources, ",")))

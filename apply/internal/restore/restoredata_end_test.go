@@ -73,8 +73,8 @@ func TestServicesWaitForWhatIsNotThere(t *testing.T) {
 		etc, node string // what the directory holds, and whose restore fails
 		says      string
 	}{
-		"an empty place":        {"", "m1", "there is nothing in directory.etc on m2"},
-		"the first is restored": {"older", "m2", "volume.pgdata on m1 is restored already"},
+		"an empty place":        {"", "m1", "directory.etc on m2 is empty"},
+		"the first is restored": {"older", "m2", "volume.pgdata on m1 is already restored"},
 	} {
 		w := runtest.WithPlaces()
 		w.Places["m2 directory.etc"].Holds = tt.etc
@@ -185,7 +185,7 @@ func TestNobodyRunsOnHalfOfTheirData(t *testing.T) {
 		return nil
 	}
 	q := runtest.SecondRequest(p, t.TempDir())
-	if _, err, _ := runtest.Start(w.Process(), q); err == nil || !strings.Contains(err.Error(), "had restored volume.pgdata, and not directory.etc") {
+	if _, err, _ := runtest.Start(w.Process(), q); err == nil || !strings.Contains(err.Error(), "had restored volume.pgdata, but not directory.etc") {
 		t.Errorf("the second fails: %v", err)
 	}
 	waits("the second fails")
@@ -218,7 +218,7 @@ func TestARestoreThatIsGoneOnWithElsewhere(t *testing.T) {
 		return nil
 	}
 	_, err, _ := runtest.Start(w.Process(), runtest.SecondRequest(runtest.RestorePlan(w, true), t.TempDir()))
-	if err == nil || strings.Contains(err.Error(), "Nothing of the data was changed") || !strings.Contains(err.Error(), "whether volume.pgdata on m1 is as it was can't be seen") {
+	if err == nil || strings.Contains(err.Error(), "No data was changed") || !strings.Contains(err.Error(), "whether volume.pgdata on m1 is unchanged") {
 		t.Errorf("it ends with: %v", err)
 	}
 	if proxy := w.Apps["proxy"]; proxy.Scale != 0 || proxy.Waits == "" {

@@ -23,7 +23,7 @@ func TestRestoreDataInTurn(t *testing.T) {
 	for _, wrong := range runtest.RestoreEnds(w) {
 		t.Error(wrong)
 	}
-	if told := runtest.Texts(p, apply.StepDone); !strings.Contains(told, "the former files that differed are in now") {
+	if told := runtest.Texts(p, apply.StepDone); !strings.Contains(told, "the previous files that differed are set aside in now") {
 		t.Errorf("told:\n%s", told)
 	}
 	calls := w.Restores()
@@ -179,7 +179,7 @@ func TestRestoreDataUsedMeanwhile(t *testing.T) {
 	q := runtest.Request(runtest.RestorePlan(w, true), t.TempDir())
 	_, err, _ := runtest.Start(w.Process(), q)
 	var told *apply.RunError
-	if !errors.As(err, &told) || told.Diag.Code != diag.DataUsed || !strings.Contains(told.Diag.Detail, "in use by psql. Nothing of it was changed") {
+	if !errors.As(err, &told) || told.Diag.Code != diag.DataUsed || !strings.Contains(told.Diag.Detail, "in use by psql. The data was not changed") {
 		t.Fatalf("got %v", err)
 	}
 	if place.Holds != "now" || len(place.Asides) > 0 || w.Apps["db"].Waits == "" {

@@ -139,7 +139,7 @@ func TestRollbackCutAnywhere(t *testing.T) {
 				_, _, err = runtest.Resume(t, w, q)
 			}
 			hadFinished = hadFinished || strings.HasPrefix(point.Where, "journal finished") // the holders are removed after that
-			if hadFinished && err != nil && strings.Contains(err.Error(), "carried out already") {
+			if hadFinished && err != nil && strings.Contains(err.Error(), "was already applied") {
 				err = nil // a rollback runs once
 			}
 			if err != nil || rolledBack(w) != 5 || runningNow(w) != "2 1 0 false" || len(w.Violations()) > 0 {

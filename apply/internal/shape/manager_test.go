@@ -51,8 +51,8 @@ func TestANodeThatDoesNotBecomeAManagerIsAsBefore(t *testing.T) {
 	}{
 		{on(plan.Promote, "w1", "id-w1"), closed, "can't connect to port 2377 of w1"},
 		{join("w2", "manager"), closed, "can't connect to port 2377 of w2"},
-		{on(plan.Promote, "w1", "id-w1"), failing, "w1 was put back: it is a worker again"},
-		{join("w2", "manager"), failing, "w2 was put back: it is in no swarm"},
+		{on(plan.Promote, "w1", "id-w1"), failing, "reverted, so w1 is a worker again"},
+		{join("w2", "manager"), failing, "reverted, so w2 is not in a swarm"},
 	} {
 		t.Run(c.says, func(t *testing.T) {
 			w := applytest.New(3)

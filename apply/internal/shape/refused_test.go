@@ -49,18 +49,18 @@ var shapeRefusals = map[string]struct {
 	"a manager by its engine": {on(plan.Leave, "w1", "id-w1"), nil, onHost("w1", func(h *state.Host) { h.Engine.ControlAvailable = true }), "w1 is a manager"},
 	"another node":            {on(plan.Leave, "w1", "id-w1"), nil, onHost("w1", func(h *state.Host) { h.Engine.NodeID = "other" }), "w1 is the node other now; it was id-w1"},
 	"a manager's entry":       {on(plan.RemoveNode, "", "node3"), nil, nil, "m3 (node3) is a manager"},
-	"a node that takes part":  {on(plan.RemoveNode, "w1", "id-w1"), nil, nil, "w1 takes part in the swarm"},
-	"a worker that is down":   {on(plan.Promote, "w1", "id-w1"), func(w *applytest.World) { w.Crash("w1") }, nil, "w1 is down and not ready"},
+	"a node that takes part":  {on(plan.RemoveNode, "w1", "id-w1"), nil, nil, "w1 is active in the swarm"},
+	"a worker that is down":   {on(plan.Promote, "w1", "id-w1"), func(w *applytest.World) { w.Crash("w1") }, nil, "w1 is down instead of ready"},
 	"no such node":            {on(plan.Promote, "w1", "elsewhere"), nil, nil, "no node elsewhere"},
 	"state on the disk": {join("w2", "worker"), nil, onHost("w2", func(h *state.Host) {
 		h.SwarmDir = state.SwarmDir{Presence: state.Present, Path: "/d/swarm", NodeID: "x", ClusterID: "other"}
-	}), "/d/swarm on w2 holds state of the swarm other"},
-	"a part of it":              {join("w2", "worker"), nil, onHost("w2", func(h *state.Host) { h.SwarmDir = state.SwarmDir{Presence: state.Present, HasKey: true} }), "holds state of a swarm"},
+	}), "/d/swarm on w2 contains the state of the swarm other"},
+	"a part of it":              {join("w2", "worker"), nil, onHost("w2", func(h *state.Host) { h.SwarmDir = state.SwarmDir{Presence: state.Present, HasKey: true} }), "contains the state of a swarm"},
 	"a disk that can't be read": {join("w2", "worker"), nil, onHost("w2", func(h *state.Host) { h.SwarmDir = state.SwarmDir{} }), "could not be read"},
 	"another swarm":             {join("w2", "worker"), nil, onHost("w2", func(h *state.Host) { h.Engine.LocalNodeState, h.SwarmDir.ClusterID = "active", "other" }), "w2 is in the swarm other"},
 	"another role":              {join("w1", "manager"), nil, nil, "w1 is in the swarm already, as a worker"},
-	"an engine that is down":    {join("w2", "worker"), nil, onHost("w2", func(h *state.Host) { h.Engine = state.Engine{Answered: state.Absent} }), "engine of w2 does not answer"},
-	"an engine in error":        {join("w2", "worker"), nil, onHost("w2", func(h *state.Host) { h.Engine.LocalNodeState = "error" }), `says "error"`},
+	"an engine that is down":    {join("w2", "worker"), nil, onHost("w2", func(h *state.Host) { h.Engine = state.Engine{Answered: state.Absent} }), "Docker does not answer on w2"},
+	"an engine in error":        {join("w2", "worker"), nil, onHost("w2", func(h *state.Host) { h.Engine.LocalNodeState = "error" }), `reports the swarm state "error"`},
 	"live-restore":              {join("w2", "worker"), nil, onHost("w2", func(h *state.Host) { h.Engine.LiveRestore = true }), "live-restore"},
 	"a clock":                   {join("w2", "worker"), nil, onHost("w2", func(h *state.Host) { h.ClockSkew = -6 * time.Minute }), "clock of w2 differs by -6m0s"},
 	"two clocks": {join("w2", "worker"), nil, func(st *state.State) {
@@ -68,16 +68,16 @@ var shapeRefusals = map[string]struct {
 		st.Host("m1").ClockSkew = -3 * time.Minute
 	}, "w2 and the manager m1 differ by 6m0s"},
 	"another machine":         {join("w2", "worker"), nil, afterwards(onHost("w2", func(h *state.Host) { h.MachineID = "swapped" })), "w2 is the machine swapped"},
-	"a start of another node": {back(plan.Start, "m3", "node3"), stops("m3"), onHost("m3", func(h *state.Host) { h.SwarmDir.NodeID = "other" }), `m3 is the node "other"`},
+	"a start of another node": {back(plan.Start, "m3", "node3"), stops("m3"), onHost("m3", func(h *state.Host) { h.SwarmDir.NodeID = "other" }), `m3 is now node "other"`},
 	"a start of a held engine": {back(plan.Start, "m3", "node3"), stops("m3"), onHost("m3", func(h *state.Host) {
 		h.Recoveries = []state.HostRecovery{{ID: "r", Cluster: applytest.ClusterName, Held: true}}
-	}), "A recovery holds the engine of m3"},
+	}), "A recovery keeps Docker stopped on m3"},
 	"a start of a demoted manager": {back(plan.Start, "m3", "node3"), stops("m3"), func(st *state.State) {
 		n := &st.Swarm.Nodes[3]
 		n.Reachability, n.ManagerAddr, n.Role = "", "", "worker"
-	}, "m3 holds a manager's state"},
+	}, "m3 has a manager's state"},
 	"a start of a node that is gone": {back(plan.Start, "m3", "node3"), stops("m3"), func(st *state.State) { st.Swarm.Nodes = st.Swarm.Nodes[:3] }, "The swarm has no node node3 any more"},
-	"another epoch":                  {on(plan.Promote, "w1", "id-w1"), nil, func(st *state.State) { st.Swarm.Epoch = "newer" }, "was recovered meanwhile: it is in the epoch newer, and was in the first epoch"},
+	"another epoch":                  {on(plan.Promote, "w1", "id-w1"), nil, func(st *state.State) { st.Swarm.Epoch = "newer" }, "has been recovered since: it is now in the epoch newer, and was in the first epoch"},
 }
 
 // stops stops an engine behind the run's back.
@@ -173,7 +173,7 @@ func TestShapeStepsSayWhatTheyDo(t *testing.T) {
 	}
 	ports := w.Process().Ports()
 	ports.Shaper = nil
-	if _, err := apply.Start(t.Context(), ports, runtest.Request(shapePlan(w, []plan.Step{on(plan.Demote, "m2", "node2")}), t.TempDir())); err == nil || !strings.Contains(err.Error(), "shape") {
+	if _, err := apply.Start(t.Context(), ports, runtest.Request(shapePlan(w, []plan.Step{on(plan.Demote, "m2", "node2")}), t.TempDir())); err == nil || !strings.Contains(err.Error(), "changing nodes") {
 		t.Errorf("without ports: %v", err)
 	}
 }

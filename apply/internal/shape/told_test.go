@@ -149,7 +149,7 @@ func TestDrainedNodeThatIsNotEmpty(t *testing.T) {
 	w.Faults.NeverEmpty = true
 	p := w.Process()
 	_, err, _ := runtest.Start(p, runtest.Request(shapePlan(w, []plan.Step{{Kind: plan.UpdateNode, Node: "w1", Entry: "id-w1", Change: &plan.NodeChange{Availability: "drain"}}}), t.TempDir()))
-	if notes := runtest.Texts(p, apply.Note); err != nil || !strings.Contains(notes, "w1 is drained, and not empty yet: tasks that have not ended there: 2") {
+	if notes := runtest.Texts(p, apply.Note); err != nil || !strings.Contains(notes, "w1 is drained, but not empty yet. Tasks still running on the node: 2") {
 		t.Errorf("%v, %s", err, notes)
 	}
 	if !slices.ContainsFunc(p.Events, func(e apply.Event) bool { return e.Type == apply.RunDone }) {
