@@ -101,7 +101,7 @@ func TestPlansOfApplications(t *testing.T) {
 	for file, text := range formats {
 		golden(t, filepath.Join("testdata", "applications", file), text)
 	}
-	if !strings.Contains(html, "first backup") || strings.Count(html, "</td><td>app") != 200 {
+	if !strings.Contains(html, "make backup") || strings.Count(html, "</td><td>app") != 200 {
 		t.Error("the page lacks the first backup, or some sources")
 	}
 	formats["html"] = html

@@ -3,6 +3,7 @@ package view_test
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -68,13 +69,19 @@ func fleetRecovery(t *testing.T, nodes int) *plan.Plan {
 
 // fleetRun returns the log of a run in which each step takes three seconds, and reports progress.
 func fleetRun(p *plan.Plan, more ...ports.Event) string {
-	events := []ports.Event{{Type: ports.RunStarted}}
+	r := newTestRun(logScreen, p)
+	r.Event(ports.Event{Type: ports.RunStarted})
 	for _, step := range p.Steps {
-		events = append(events, stepStarted(step.ID), ports.Event{Type: ports.StepProgress, Step: step.ID, Text: "waits"})
-		events = append(events, lists.Filter(more, func(e ports.Event) bool { return e.Step == step.ID })...)
-		events = append(events, stepDone(step.ID, "as planned", "as planned"))
+		r.start(step.ID)
+		r.Event(ports.Event{Type: ports.StepProgress, Step: step.ID, Text: "waiting"})
+		r.wait(3)
+		for _, e := range lists.Filter(more, func(e ports.Event) bool { return e.Step == step.ID }) {
+			r.Event(e)
+		}
+		r.Event(stepDone(step.ID, "as planned", "as planned"))
 	}
-	return runText(view.Screen{}, p, append(events, ports.Event{Type: ports.RunDone, Text: "all steps are done"})...)
+	r.Event(ports.Event{Type: ports.RunDone})
+	return r.visible()
 }
 
 func TestManyNodesAddNoLines(t *testing.T) {
@@ -86,7 +93,8 @@ func TestManyNodesAddNoLines(t *testing.T) {
 			most int
 		}{
 			{planText(view.Screen{}, some), 60}, {planText(view.Screen{}, many), strings.Count(planText(view.Screen{}, some), "\n")},
-			{fleetRun(some), 25}, {fleetRun(many), 30}, // it lasts 25 minutes, and a log must not stay silent
+			// A log also gets a line every 30 seconds, which is every ten steps.
+			{fleetRun(some), 20 + len(some.Steps)/10}, {fleetRun(many), 20 + len(many.Steps)/10},
 		} {
 			if n := strings.Count(c.text, "\n"); n > c.most {
 				t.Errorf("%s: %d lines, want at most %d:\n%s", name, n, c.most, c.text)
@@ -105,13 +113,16 @@ func TestManyNodesKeepWhatDecides(t *testing.T) {
 	lost := stepOn(plan.RemoveNode, "w8")
 	lost.Entry, lost.Node = "old8", "m2"
 	text := planText(view.Screen{}, p) + fleetRun(p,
-		ports.Event{Type: ports.Note, Step: stepOn(plan.Join, "w7").ID, Text: "it joins anew"},
+		ports.Event{Type: ports.Note, Step: stepOn(plan.Join, "w7").ID, Text: "Joining again"},
 		ports.Event{Type: ports.StepFailed, Step: stepOn(plan.UpdateNode, "w6").ID, Error: "no leader"})
 	for _, want := range []string{"[RQ121]", "10.0.0.11:2377", "10.0.0.12:2377", "10.0.0.13:2377", "m4 (10.0.0.14:2377), listed in assume_dead",
-		"  ip route add unreachable 10.0.0.11\n", "  ip route add unreachable 10.0.0.12\n", "  ip route add unreachable 10.0.0.13\n",
-		"join as a worker (21 steps)", "from old9 to w9", "replaces the old entry old8", "to the swarm\n", "    w7: it joins anew\n", "update-node w6     failed: no leader",
+		"\n ip route add unreachable 10.0.0.11\n", "\n ip route add unreachable 10.0.0.12\n",
+		"\n ip route add unreachable 10.0.0.13\n",
+		"join as a worker (21 steps)", "from old9 to w9", "replaces the old entry old8",
+		" w7 join as a worker done in 3 s\n Joining again.", " w6 set labels and availability failed after 3 s",
+		"No leader.",
 	} {
-		if strings.Count(text, want) != 1 {
+		if strings.Count(regexp.MustCompile(` +`).ReplaceAllString(text, " "), want) != 1 {
 			t.Errorf("%q does not stand once in:\n%s", want, text)
 		}
 	}

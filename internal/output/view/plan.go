@@ -133,7 +133,7 @@ func (v planView) total() layout.Block {
 			deleted += len(s.Prune.Remove)
 		}
 	}
-	parts := slices.Concat([]string{words.Count(len(v.Steps), "step", "steps")},
+	parts := slices.Concat([]string{words.Count(v.stepCount(), "step", "steps")},
 		countIfAny(count(plan.Interrupts), "interrupting", "interrupting"), countIfAny(deleted, "backup to delete", "backups to delete"))
 	losesNothing := len(v.Steps) > 0 && deleted+len(v.approvals) == 0 && !v.LessensProtection()
 	if n := count(plan.Destructive); n > 0 || losesNothing {

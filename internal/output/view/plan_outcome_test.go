@@ -24,7 +24,7 @@ func panelPlan(t *testing.T, name string) *plan.Plan {
 }
 
 func TestPlansUnderAPanel(t *testing.T) {
-	for name, most := range map[string]int{"rollback": 52, "recovery": 62} {
+	for name, most := range map[string]int{"rollback": 52, "recovery": 63} {
 		p := panelPlan(t, name)
 		p.Hazards = append(p.Hazards, plan.Hazard{Code: diag.IdentityOnNode, Text: "The identity is here."})
 		text := planText(view.Screen{Width: 80}, p)

@@ -35,12 +35,53 @@ func (v planView) risk(step plan.Step) plan.Risk {
 }
 
 func (v planView) steps() layout.Block {
-	return titled("Steps", v.stepTable(), layout.Paragraph{Text: afterSteps(v.Plan)})
+	return titled("Steps", v.stepTable(), layout.Paragraph{Text: v.stepRemarks()})
 }
 
-// stepTable has a row for each step. Many steps that differ only in their nodes or sources share one.
-func (v planView) stepTable() (table layout.Table) {
-	var groups [][]plan.Step
+// stepRemarks returns what applies to all steps, or "".
+func (v planView) stepRemarks() string {
+	text := ""
+	if v.AsOf != "" {
+		text = "The steps read the backups as of " + v.AsOf + "."
+	}
+	if v.Move != nil {
+		text += " " + v.Move.Ahead
+	}
+	return plain(strings.TrimSpace(text))
+}
+
+// stepTitle is how both the plan and its run name a step.
+type stepTitle struct{ nodes, action string }
+
+// stepTitles returns the titles of all numbered steps in their order, including the later ones.
+func (v planView) stepTitles() []stepTitle {
+	titles := lists.Map(v.Steps, func(s plan.Step) stepTitle { return v.groupTitle([]plan.Step{s}) })
+	return append(titles, lists.Map(laterSteps(v.Plan), func(s laterStep) stepTitle { return s.stepTitle })...)
+}
+
+// stepCount returns the number of the last step, including the later ones.
+func (v planView) stepCount() int { return len(v.Steps) + len(laterSteps(v.Plan)) }
+
+// stepName returns the first cell of a step's row.
+func (v planView) stepName(number int, kind string) string {
+	return fmt.Sprintf("%*d. %s", len(strconv.Itoa(v.stepCount())), number, kind)
+}
+
+// stepNodes returns the nodes or repositories that some steps act on.
+func stepNodes(steps ...plan.Step) (nodes []string) {
+	for _, s := range steps {
+		nodes = lists.AppendNew(lists.AppendNew(nodes, onNode(s)), s.With...)
+	}
+	return nodes
+}
+
+func (v planView) stepTable() layout.Table {
+	rows := lists.Map(v.stepGroups(), v.stepRow)
+	return layout.Table{Rows: append(rows, lists.Map(laterSteps(v.Plan), v.laterStepRow)...)}
+}
+
+// stepGroups returns the steps of each row. Many steps that differ only in their nodes or sources share one.
+func (v planView) stepGroups() (groups [][]plan.Step) {
 	for _, group := range words.Alike(v.Steps, func(step plan.Step) string {
 		action := v.action(step)
 		if isSourceStep(step) {
@@ -55,33 +96,41 @@ func (v planView) stepTable() (table layout.Table) {
 		}
 	}
 	slices.SortFunc(groups, func(a, b []plan.Step) int { return a[0].ID - b[0].ID })
-	return layout.Table{Rows: lists.Map(groups, v.stepRow)}
+	return groups
+}
+
+// groupTitle returns the title of the row for one step, or for several similar ones.
+func (v planView) groupTitle(group []plan.Step) stepTitle {
+	step, action := group[0], v.action(group[0])
+	if len(group) > 1 && isSourceStep(step) {
+		action = strings.Replace(action, sourceID(step), kindCounts(lists.Map(group, restoredSource)), 1)
+	}
+	return stepTitle{nodes: someOf(stepNodes(group...)), action: action}
+}
+
+func (v planView) laterStepRow(s laterStep) layout.Row {
+	details := lists.Map(s.details, func(text string) layout.Block { return layout.Paragraph{Text: plain(text)} })
+	return layout.Row{Cells: []string{v.stepName(s.number, string(s.kind)), s.nodes, s.action}, Details: details}
 }
 
 func (v planView) stepRow(group []plan.Step) layout.Row {
-	step, action, risk := group[0], v.action(group[0]), v.risk(group[0])
-	var nodes, remarks []string
-	for _, s := range group {
-		nodes = lists.AppendNew(lists.AppendNew(nodes, onNode(s)), s.With...)
-	}
+	step, title, risk := group[0], v.groupTitle(group), v.risk(group[0])
+	var remarks []string
 	if len(group) > 1 {
 		remarks = append(remarks, words.Count(len(group), "step", "steps"))
-		if isSourceStep(step) {
-			action = strings.Replace(action, sourceID(step), kindCounts(lists.Map(group, restoredSource)), 1)
-		}
 	}
 	if risk != plan.Safe {
 		remarks = append(remarks, string(risk))
 	}
 	if len(remarks) > 0 {
-		action += " (" + strings.Join(remarks, ", ") + ")"
+		title.action += " (" + strings.Join(remarks, ", ") + ")"
 	}
-	details := v.stepDetails(step)
+	details, nodes := v.stepDetails(step), stepNodes(group...)
 	if isShortened := len(nodes) > fewSteps; isShortened && (risk != plan.Safe || v.isVerbose) {
 		details = append(details, layout.Paragraph{Label: "Nodes", Text: strings.Join(nodes, ", ")})
 	}
-	name := fmt.Sprintf("%*d. %s", len(strconv.Itoa(len(v.Steps))), step.ID, step.Kind)
-	return layout.Row{Cells: []string{name, someOf(nodes), action}, Tone: riskTones[risk], Details: details}
+	name := v.stepName(step.ID, string(step.Kind))
+	return layout.Row{Cells: []string{name, title.nodes, title.action}, Tone: riskTones[risk], Details: details}
 }
 
 // stepDetails returns what must be reviewed with a step: its side effects, the commands that it runs, and its sources.
@@ -184,8 +233,8 @@ var stepActions = map[plan.Kind]string{
 	plan.RotateJoinTokens: "replace the join tokens",
 	plan.RotateUnlockKey:  "replace the unlock key",
 	plan.Check:            "run your check",
-	plan.Promote:          "make it a manager",
-	plan.Demote:           "make it a worker",
+	plan.Promote:          "promote to manager",
+	plan.Demote:           "demote to worker",
 	plan.Leave:            "leave the swarm",
 	plan.UpdateSwarm:      "change the swarm's settings",
 	plan.Adapt:            "adapt services to their nodes and images",
@@ -211,7 +260,7 @@ func (v planView) shortAction(step plan.Step) string {
 	}
 	switch {
 	case step.Kind.HoldsEngine() && host.NodeID+host.ClusterID == "" && v.risk(step) == plan.Safe:
-		return "make sure that it runs no old swarm"
+		return "make sure that no old swarm is running"
 	case endsRestore && !slices.ContainsFunc(v.Steps, beginsOrRestores):
 		return "" // it may end an interrupted restore without its data
 	case endsRestore && len(step.DataRestore.Services)+len(step.DataRestore.InPlaceOf) == 0:
@@ -219,7 +268,7 @@ func (v planView) shortAction(step plan.Step) string {
 	case step.Kind == plan.Start && step.Risk == plan.Interrupts:
 		return "restart Docker"
 	case step.Kind == plan.Verify && step.Drill != "":
-		return "boot the backup on " + step.Drill + ", and store it"
+		return "test the backup in a drill on " + step.Drill + ", and store it"
 	case step.Kind == plan.Verify:
 		return "check the backup, and store it"
 	case step.Kind == plan.RemoveNode && step.Risk == plan.Safe:
@@ -237,7 +286,7 @@ func (v planView) shortAction(step plan.Step) string {
 	case step.Tie != nil:
 		return "constrain " + step.Tie.Service + " to the node with its data"
 	case step.Prune != nil:
-		return fmt.Sprintf("delete %s of %q, keep %d", words.Count(len(step.Prune.Remove), "backup", "backups"), step.Backup, len(step.Prune.Keep))
+		return fmt.Sprintf("prune backup %q: delete %d, keep %d", step.Backup, len(step.Prune.Remove), len(step.Prune.Keep))
 	case step.Await != nil:
 		containers := lists.Map(step.Await.Containers, func(c document.ContainerAt) string { return c.Name })
 		return "wait for " + namesOrCount(slices.Concat(step.Await.Services, containers), "services and containers")

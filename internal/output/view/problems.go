@@ -71,3 +71,19 @@ func (v planView) isCurrentProblem(sentence, remedy string) bool {
 		return t.Fails && sentence == t.Name+" "+t.Text && strings.Contains(Ways(t), words.Clause(remedy))
 	})
 }
+
+// FurtherRemedies returns the remedies of some troubles, one on each line. It omits those whose commands a message
+// already contains.
+func FurtherRemedies(message string, troubles []document.Trouble) string {
+	var remedies []string
+	for _, t := range troubles {
+		for _, remedy := range remediesOf(t) {
+			commands := layout.Commands(remedy)
+			isNew := func(command string) bool { return !strings.Contains(message, command) }
+			if len(commands) == 0 || slices.ContainsFunc(commands, isNew) {
+				remedies = lists.AppendNew(remedies, remedy)
+			}
+		}
+	}
+	return strings.Join(remedies, "\n")
+}

@@ -2,197 +2,389 @@ package view
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/layout"
+	"github.com/requeen/requeen/plan"
 )
 
-// Run writes the progress of a run: on a live screen the current step's line
-// is written over, elsewhere each thing is a plain line.
-type Run struct {
-	Screen Screen
-	Steps  int // in the plan
-	// Kinds and Nodes are the widths of the steps' columns, as StepWidths tells;
-	// 0 is that of a plan of backups.
-	Kinds, Nodes int
+const (
+	// tickInterval is how often the lines of running steps are refreshed.
+	tickInterval = time.Second
+	// logInterval is the time between two progress lines of a step in a log.
+	logInterval = 30 * time.Second
+	// scheduledLogInterval replaces logInterval in a scheduled run.
+	scheduledLogInterval = 10 * time.Minute
+	// noteDelay is how long a note waits for its step to end, so that it can follow the step's final line.
+	noteDelay = 3 * time.Second
+)
 
-	isShort   bool      // progress stands below a line of ShortRun, and does not name its step
-	isJournal bool      // journald stores each line as an entry, so an event is not wrapped
-	started   time.Time // of the current step
-	stage     string
-	stageFrom time.Time
-	open      bool // a live line without its newline
-	lastPlain time.Time
-	pace      pace
+// Clock is the source of time for the view of a run.
+type Clock struct {
+	Now func() time.Time
+	// AfterFunc calls f once after the duration d, without blocking the caller.
+	AfterFunc func(d time.Duration, f func())
 }
 
-// Event writes what an event has to say.
+// Run prints the progress of a run, with the numbers and words of the plan's step table. Each step gets one line when
+// it ends. Until then a terminal shows a line that is overwritten, and a log gets a line every 30 seconds.
+// It is safe for concurrent use.
+type Run struct {
+	// IsScheduled selects the format for journald. It omits the steps that go as planned, wraps nothing, and holds
+	// nothing back that a killed run would lose.
+	IsScheduled bool
+
+	mu    sync.Mutex
+	clock Clock
+	plan  *plan.Plan
+	out   stepWriter
+	began time.Time
+
+	running    []*activity // in the order in which they started
+	idle       *activity   // tracks the progress of work between steps; it may be nil
+	results    map[int]stepResult
+	folds      []*fold
+	reportedAt time.Time // when the last step's line was written
+	isTicking  bool
+
+	hasAnnouncedPreparation bool
+	// heldError is the error of the run's first failed step. The command reports it if the run ends there.
+	heldError     string
+	hasFailedStep bool
+}
+
+// stepResult is how a step has ended.
+type stepResult string
+
+const (
+	resultDone        stepResult = "done"
+	resultAlreadyDone stepResult = "already done"
+	resultSkipped     stepResult = "skipped"
+	resultFailed      stepResult = "failed"
+	resultInterrupted stepResult = "interrupted"
+)
+
+func (r stepResult) isSuccess() bool { return r == resultDone || r == resultAlreadyDone }
+
+// NewRun returns the view of a run of p that begins now.
+func NewRun(s Screen, p *plan.Plan, clock Clock) *Run {
+	v, now := s.planView(p), clock.Now()
+	r := &Run{clock: clock, plan: p, began: now, reportedAt: now, results: map[int]stepResult{}, folds: v.folds()}
+	r.out = newStepWriter(s, v.stepTitles(), r.folds)
+	return r
+}
+
+// Summary returns how far the run has come, as in "24 of 25 steps done in 4 min 12 s".
+func (r *Run) Summary() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	done := 0
+	for _, result := range r.results {
+		if result.isSuccess() {
+			done++
+		}
+	}
+	total := words.Count(len(r.out.titles), "step", "steps")
+	return fmt.Sprintf("%d of %s done in %s", done, total, duration(r.clock.Now().Sub(r.began)))
+}
+
+// Event implements ports.Sink.
 func (r *Run) Event(e ports.Event) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	defer r.refresh()
+	if e.Type != ports.StepProgress {
+		r.idle = nil
+	}
 	switch e.Type {
+	case ports.RunStarted:
+		r.separate()
+	case ports.RunResumed:
+		for _, number := range e.DoneSteps {
+			r.results[number] = resultAlreadyDone
+		}
+		r.print(e.Text)
 	case ports.StepStarted:
-		r.started, r.stage = e.At, ""
-		r.line(e, "…")
+		r.releaseError()
+		r.start(e.Step, r.clock.Now())
 	case ports.StepProgress:
 		r.progress(e)
-	case ports.StepDone:
-		r.finish(e, "done", layout.Good, e.At.Sub(r.started))
-	case ports.StepSkipped:
-		if e.Omitted {
-			r.finish(e, "not done", layout.Warning, 0)
-		} else {
-			r.finish(e, "already done", layout.Good, 0)
-		}
-	case ports.StepFailed:
-		r.finish(e, "failed", layout.Danger, e.At.Sub(r.started))
+	case ports.StepDone, ports.StepSkipped, ports.StepFailed:
+		r.releaseError()
+		r.stepEnded(e)
+	case ports.Note:
+		r.note(e)
+	case ports.Interrupted:
+		r.interrupted(e)
+	case ports.RunDone:
+		r.releaseError()
+		r.stop(resultInterrupted)
+		r.print(r.closingText(e))
 	case ports.RunFailed:
-		r.close() // the error itself is written as a diagnostic by the command
-	default:
-		if e.Type == ports.Note {
-			r.erase()
-		}
-		r.close()
-		if e.Text != "" {
-			r.write(" ", e.Text)
+		r.stop(resultFailed)
+		if r.out.lastNumber > 0 {
+			r.separate()
 		}
 	}
 }
 
-func (r *Run) head(e ports.Event) string {
-	if r.isShort && (e.Type == ports.StepProgress || e.Type == ports.StepStarted) {
-		return "   "
-	}
-	return fmt.Sprintf("[%d/%d] %-*s %-*s", e.Step, r.Steps, max(leastKind, r.Kinds), e.Kind, max(leastNode, r.Nodes), e.Node)
-}
-
-func (r *Run) line(e ports.Event, text string) {
-	if r.Screen.Live {
-		r.overwrite(r.head(e) + " " + text)
-		return
-	}
-	r.write(r.head(e), text)
-}
-
-// write writes a text after its head, which may be only an indentation.
-func (r *Run) write(head, text string) {
-	if r.isJournal {
-		r.Screen.printf("%s %s\n", head, text)
-	} else if strings.TrimSpace(head) == "" {
-		r.Screen.paragraph(head+" ", text)
-	} else {
-		r.Screen.Prose(head + " " + text)
+// separate writes an empty line between the run and the plan or the error.
+func (r *Run) separate() {
+	if !r.IsScheduled {
+		r.out.screen.printf("\n")
 	}
 }
 
-func (r *Run) overwrite(line string) {
-	line = plain(line)
-	if w := r.Screen.Width; w > 1 && len([]rune(line)) > w-1 {
-		line = string([]rune(line)[:w-1])
+func (r *Run) start(number int, began time.Time) *activity {
+	r.running = slices.DeleteFunc(r.running, func(a *activity) bool { return a.number == number })
+	a := &activity{number: number, began: began, loggedAt: began}
+	if f := r.foldOf(number); f != nil { // many quick steps must not leave a log silent
+		a.loggedAt, a.transfer, a.samples = r.reportedAt, f.previous.transfer, f.previous.samples
 	}
-	fmt.Fprintf(r.Screen.Out, "\r\x1b[K%s", line)
-	r.open = true
+	r.running = append(r.running, a)
+	delete(r.results, number)
+	if r.out.screen.Verbose && !r.out.screen.Live {
+		r.out.line(number, "started", layout.Normal)
+	}
+	return a
 }
 
-// erase removes the live line, so that it does not stay above what follows.
-func (r *Run) erase() {
-	if r.open {
-		fmt.Fprint(r.Screen.Out, "\r\x1b[K")
-		r.open = false
+// activityOf returns the running step with a number, or else the one that started last. It is nil if no step is running.
+func (r *Run) activityOf(number int) *activity {
+	if len(r.running) == 0 {
+		return nil
 	}
+	if at := slices.IndexFunc(r.running, func(a *activity) bool { return a.number == number }); at >= 0 {
+		return r.running[at]
+	}
+	return r.running[len(r.running)-1]
 }
-
-// plainEvery is the least time between two progress lines where lines can't be
-// written over, so that a log of CI stays readable. Within one activity that time doubles, up to plainAtLeastEvery.
-const plainEvery, plainAtLeastEvery = 10 * time.Second, 5 * time.Minute
 
 func (r *Run) progress(e ports.Event) {
-	text := e.Text
-	if e.Overall != nil {
-		r.overall(e)
+	now, a := r.clock.Now(), r.activityOf(e.Step)
+	if a == nil {
+		if r.idle == nil {
+			r.idle = &activity{began: now, loggedAt: now}
+		}
+		a = r.idle
+	}
+	a.update(e, now)
+	if a == r.idle {
+		r.report(a, now)
+	}
+}
+
+func (r *Run) stepEnded(e ports.Event) {
+	step := lists.Find(r.plan.Steps, func(s plan.Step) bool { return s.ID == e.Step })
+	switch text := r.detailOf(e); {
+	case e.Type == ports.StepFailed:
+		r.end(e.Step, resultFailed)
+		r.holdError(e.Error)
+	case e.FailsRun && step.Kind == plan.AwaitServices: // the run's error has the count of running services
+		r.end(e.Step, resultFailed)
+	case e.FailsRun:
+		r.end(e.Step, resultFailed, text)
+	case e.Omitted:
+		r.end(e.Step, resultSkipped, text)
+	case r.IsScheduled && step.Kind != plan.Verify:
+		r.end(e.Step, resultDone)
+	case e.Type == ports.StepSkipped:
+		r.end(e.Step, resultAlreadyDone, text)
+	default:
+		r.end(e.Step, resultDone, text)
+	}
+}
+
+// end reports that a step has ended. Its remaining notes and the details follow its line.
+func (r *Run) end(number int, result stepResult, details ...string) {
+	now := r.clock.Now()
+	ended := activity{began: now}
+	if at := slices.IndexFunc(r.running, func(a *activity) bool { return a.number == number }); at >= 0 {
+		ended = *r.running[at]
+		r.running = slices.Delete(r.running, at, at+1)
+	}
+	r.results[number] = result
+	details = lists.Filter(append(ended.notes, details...), func(text string) bool { return text != "" })
+	f, took := r.foldOf(number), now.Sub(ended.began)
+	if f != nil {
+		f.previous = ended
+	}
+	switch {
+	case r.IsScheduled && result.isSuccess():
+	case f != nil && result.isSuccess() && len(details) == 0:
+		f.unreported, f.took = f.unreported+1, f.took+took
+	default:
+		r.writeResult(number, result, took)
+	}
+	r.print(details...)
+	r.reportFoldIfComplete(f)
+}
+
+func (r *Run) writeResult(number int, result stepResult, took time.Duration) {
+	switch result {
+	case resultDone:
+		r.out.line(number, "done in "+duration(took), layout.Good)
+	case resultAlreadyDone:
+		r.out.line(number, string(result), layout.Good)
+	case resultSkipped, resultInterrupted:
+		r.out.line(number, string(result), layout.Warning)
+	case resultFailed:
+		r.reportFolds() // the failure may be the run's last line
+		r.out.line(number, "failed after "+duration(took), layout.Danger)
+	}
+	r.reportedAt = r.clock.Now()
+}
+
+// stop ends the steps that are still running when the run ends.
+func (r *Run) stop(result stepResult) {
+	r.reportFolds()
+	for len(r.running) > 0 {
+		r.end(r.running[0].number, result)
+	}
+	r.heldError, r.hasFailedStep = "", false
+	r.out.erase()
+}
+
+// holdError keeps back the error of the first failed step. The error of a run describes only that failure, so the
+// errors of later steps are written at once.
+func (r *Run) holdError(text string) {
+	if r.hasFailedStep || r.IsScheduled {
+		r.print(text)
 		return
 	}
-	if e.Stage != "" {
-		if e.Stage != r.stage {
-			r.stage, r.stageFrom = e.Stage, e.At
-		}
-		text = r.transfer(e)
-	}
-	if r.Screen.Live || r.takePlainTurn(e.At) {
-		r.line(e, text)
-	}
+	r.heldError, r.hasFailedStep = text, true
 }
 
-// takePlainTurn reports whether a plain line of progress is due.
-func (r *Run) takePlainTurn(now time.Time) bool {
-	if pause := min(max(plainEvery, r.lastPlain.Sub(r.started)), plainAtLeastEvery); now.Sub(r.lastPlain) < pause {
-		return false
-	}
-	r.lastPlain = now
-	return true
+// releaseError writes the held error, because the run continues.
+func (r *Run) releaseError() {
+	r.print(r.heldError)
+	r.heldError = ""
 }
 
-// overall writes how far all data have come. On a live screen the bar takes the place of the step's kind and node.
-func (r *Run) overall(e ports.Event) {
-	o := e.Overall
-	r.pace.add(e.At, o.Moved)
-	head := r.head(e)
+func (r *Run) note(e ports.Event) {
+	a, text := r.activityOf(e.Step), r.detailOf(e)
+	isPreparation := text == "" && e.Text != "" && a == nil && r.out.lastNumber == 0
 	switch {
-	case o.Total > 0 && r.Screen.Live && r.isShort:
-		head += " " + bar(o, r.Screen.Width)
-	case o.Total > 0 && r.Screen.Live:
-		head = fmt.Sprintf("[%d/%d] %s", e.Step, r.Steps, bar(o, r.Screen.Width))
-	case o.Total > 0:
-		head += fmt.Sprintf(" %d %%,", share(o, 100))
-	}
-	line := withCurrent(head+" "+overallWords(o, &r.pace), o, r.Screen.columns())
-	if r.Screen.Live {
-		r.overwrite(line)
-	} else if isLong := e.At.Sub(r.started) >= plainEvery; isLong && r.takePlainTurn(e.At) {
-		r.Screen.printf("%s\n", line)
-	}
-}
-
-func (r *Run) transfer(e ports.Event) string {
-	if e.Bytes == 0 && e.Total == 0 {
-		return e.Stage // one that moves no bytes of its own
-	}
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s %s", e.Stage, words.Size(e.Bytes))
-	if e.Total >= e.Bytes {
-		fmt.Fprintf(&b, " of %s", words.Size(e.Total))
-	}
-	if d := e.At.Sub(r.stageFrom).Seconds(); d > 0.2 {
-		fmt.Fprintf(&b, " (%s/s)", words.Size(int64(float64(e.Bytes)/d)))
-	}
-	return b.String()
-}
-
-func (r *Run) finish(e ports.Event, word string, tone layout.Tone, took time.Duration) {
-	if r.Screen.Live {
-		fmt.Fprint(r.Screen.Out, "\r\x1b[K")
-	}
-	r.open = false
-	text := word
-	if took >= 100*time.Millisecond {
-		text += fmt.Sprintf(" after %.1f s", took.Seconds())
-	}
-	detail := strings.Join(lists.Filter([]string{e.Text, e.Error}, func(part string) bool { return part != "" }), ": ")
-	switch {
-	case detail == "":
-		r.Screen.writeDocument(layout.Paragraph{Text: r.head(e) + " " + text, Tone: tone})
-	case r.isJournal:
-		r.write(r.head(e), text+": "+detail)
+	case isPreparation && !r.hasAnnouncedPreparation && !r.IsScheduled:
+		r.hasAnnouncedPreparation = true
+		r.print("Preparing the data before anything is stopped")
+	case text == "":
+	case a == nil || r.IsScheduled:
+		r.print(text)
 	default:
-		r.Screen.writeDocument(layout.Paragraph{Label: r.head(e) + " " + text, Text: detail, Tone: tone})
+		a.addNote(text, r.clock.Now())
 	}
 }
 
-func (r *Run) close() {
-	if r.open {
-		fmt.Fprintln(r.Screen.Out)
-		r.open = false
+// interrupted handles both the acknowledgement of an interrupt by a step, and the end of an interrupted run.
+func (r *Run) interrupted(e ports.Event) {
+	if isEndOfRun := e.Digest != ""; isEndOfRun {
+		r.releaseError()
+		r.stop(resultInterrupted) // the run's error has the same text as the event
+		return
 	}
+	if a := r.activityOf(e.Step); a != nil {
+		a.addNote(e.Text, r.clock.Now())
+		r.writeNotes(a, r.clock.Now())
+		return
+	}
+	r.print(e.Text)
+}
+
+// detailOf returns the text of an event. Only -verbose shows the clauses that merely confirm the step's action.
+func (r *Run) detailOf(e ports.Event) string {
+	if r.out.screen.Verbose {
+		return e.Text
+	}
+	return strings.Join(slices.DeleteFunc(strings.Split(e.Text, "; "), e.Routine.Has), "; ")
+}
+
+// closingText returns what the end of a run adds to the lines of its steps.
+func (r *Run) closingText(e ports.Event) string {
+	first, rest, _ := strings.Cut(e.Text, ". ")
+	if e.Routine.Has(first) && !r.IsScheduled {
+		return rest
+	}
+	return words.Capital(e.Text)
+}
+
+// print writes texts as sentences, below the last step's line.
+func (r *Run) print(texts ...string) {
+	for _, text := range lists.Filter(texts, func(text string) bool { return text != "" }) {
+		if r.IsScheduled {
+			r.out.erase()
+			r.out.screen.printf("%s\n", asSentence(text))
+		} else {
+			r.out.detail(asSentence(text))
+		}
+	}
+}
+
+// refresh redraws the live line, and keeps a timer going while a step is running.
+func (r *Run) refresh() {
+	if len(r.running) == 0 {
+		return
+	}
+	if a := r.running[len(r.running)-1]; r.out.screen.Live {
+		r.report(a, r.clock.Now())
+	}
+	if !r.isTicking {
+		r.isTicking = true
+		r.clock.AfterFunc(tickInterval, r.tick)
+	}
+}
+
+// tick reports on the running steps, including those that send no events.
+func (r *Run) tick() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	defer r.refresh()
+	r.isTicking = false
+	now := r.clock.Now()
+	for _, a := range r.running {
+		a.noticeStall(now)
+		if len(a.notes) > 0 && now.Sub(a.notedAt) >= noteDelay {
+			r.writeNotes(a, now)
+		}
+		if !r.out.screen.Live {
+			r.report(a, now)
+		}
+	}
+}
+
+// report overwrites the live line of a terminal, or writes a progress line to a log if one is due.
+func (r *Run) report(a *activity, now time.Time) {
+	interval := logInterval
+	if r.IsScheduled {
+		interval = scheduledLogInterval
+	}
+	switch {
+	case r.out.screen.Live:
+		r.out.overwrite(a.number, a.status(now))
+	case now.Sub(a.loggedAt) >= interval:
+		r.logStatus(a, now)
+	}
+}
+
+// logStatus writes a permanent progress line. It omits the reason for a wait, which the run's error reports if the wait
+// fails.
+func (r *Run) logStatus(a *activity, now time.Time) {
+	status, _, _ := strings.Cut(a.status(now), "; ")
+	a.loggedAt, r.reportedAt = now, now
+	r.out.line(a.number, status, layout.Normal)
+}
+
+// writeNotes writes the notes of a step that is still running, below a line that names the step.
+func (r *Run) writeNotes(a *activity, now time.Time) {
+	if r.out.lastNumber != a.number {
+		r.logStatus(a, now)
+	}
+	r.print(a.notes...)
+	a.notes = nil
 }

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/report/status"
 	"github.com/requeen/requeen/internal/state"
@@ -85,35 +84,6 @@ func TestOnlyAYoungLockOfTheActiveRunIsRoutine(t *testing.T) {
 		r := drilledServer(t, func(st *state.State) { badDay(st); change(st) })
 		if text := shown(view.Screen{}, func(s view.Screen) { s.Status(r, false) }); strings.Count(text, "force-unlock") != 1 {
 			t.Errorf("%s:\n%s", name, text)
-		}
-	}
-}
-
-func TestRunLogShowsOnlyWhatIsNotRoutine(t *testing.T) {
-	routine, began := &ports.Routine{}, time.Now()
-	for _, c := range []struct {
-		event ports.Event
-		after time.Duration
-		lines int
-	}{
-		{ports.Event{Type: ports.StepStarted}, 0, 0},
-		{ports.Event{Type: ports.StepProgress, Stage: "open"}, time.Minute, 0},
-		{ports.Event{Type: ports.StepProgress, Stage: "open"}, time.Hour, 1},
-		{ports.Event{Type: ports.Note, Routine: routine, Text: routine.Mark("copied")}, 0, 0},
-		{ports.Event{Type: ports.Note, Text: "not of one moment"}, 0, 1},
-		{ports.Event{Type: ports.StepDone, Text: "read"}, 0, 0},
-		{ports.Event{Type: ports.StepDone, Kind: string(plan.Verify), Text: "stored"}, 0, 1},
-		{ports.Event{Type: ports.StepSkipped, Omitted: true}, 0, 1},
-		{ports.Event{Type: ports.StepFailed, Error: "no room"}, 0, 1},
-	} {
-		c.event.At = began.Add(c.after)
-		text := shown(view.Screen{}, func(s view.Screen) {
-			log := view.RunLog(s, &plan.Plan{})
-			log(ports.Event{Type: ports.RunStarted, At: began})
-			log(c.event)
-		})
-		if strings.Count(text, "\n") != c.lines {
-			t.Errorf("%+v: %q", c.event, text)
 		}
 	}
 }

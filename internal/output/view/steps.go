@@ -4,48 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/document"
 )
 
 // fewSteps is how many similar steps a short plan still lists one by one.
 const fewSteps = 3
-
-var phaseTitles = map[document.Purpose]string{
-	document.ForBackup:   "Back up",
-	document.ForRecovery: "Bring the swarm back",
-	document.ForShape:    "Change the cluster",
-	document.ForData:     "Bring the applications back",
-	document.ForObjects:  "Bring the applications back",
-	document.ForKeeping:  "Copy and delete backups",
-	document.ForSchedule: "Change schedules",
-	document.ForMove:     "Move",
-}
-
-// phase is a sequence of consecutive steps with the same purpose.
-type phase struct {
-	title string
-	steps []plan.Step
-}
-
-func phasesOf(steps []plan.Step) (list []phase) {
-	for _, step := range steps {
-		title, last := phaseTitles[step.Purpose()], len(list)-1
-		if step.Kind == plan.CopyAhead {
-			title = phaseTitles[document.ForMove]
-		}
-		continuesRecovery := last >= 0 && step.BringsBack() && list[last].title == phaseTitles[document.ForRecovery]
-		if last >= 0 && (title == list[last].title || step.Kind.Judges()) || continuesRecovery {
-			list[last].steps = append(list[last].steps, step)
-			continue
-		}
-		list = append(list, phase{title, []plan.Step{step}})
-	}
-	return list
-}
 
 // isSourceStep reports whether a step restores a source that a short plan may count under its application. A dump does
 // not count: it always has an entry of its own, because a command reads it.
@@ -66,18 +31,6 @@ func stepNodeNames(s plan.Step) string {
 
 // onNode returns the name of the node or repository that a step acts on, or "-".
 func onNode(s plan.Step) string { return cmp.Or(s.Where(), "-") }
-
-// leastKind and leastNode are the minimum widths of the columns for a step's kind and node.
-const leastKind, leastNode = 8, 6
-
-// StepWidths returns the widths of the columns for the kinds and the nodes of a plan's steps.
-func StepWidths(p *plan.Plan) (kinds, nodes int) {
-	kinds, nodes = leastKind, leastNode
-	for _, step := range p.Steps {
-		kinds, nodes = max(kinds, len(step.Kind)), max(nodes, utf8.RuneCountInString(plain(onNode(step))))
-	}
-	return kinds, nodes
-}
 
 // DescribeMargin describes the state of the quorum, as in "3 of 3 managers up, quorum 2, 1 to spare".
 func DescribeMargin(m plan.Margin) string {

@@ -159,8 +159,8 @@ func (p *Planner) announceSchedules() {
 			continue
 		}
 		later := document.LaterSchedule{Backup: b.Name, Node: b.Schedule.On, LacksData: p.leavesDataUnrestored(b)}
-		later.Text = fmt.Sprintf("Then the same apply schedules backup %q on %s, %s, "+
-			"unless that schedule is already installed. It installs requeen, the configuration%s, a service and a timer",
+		later.Text = fmt.Sprintf("Backup %q will run on %s, %s. Unless the schedule is already in place, "+
+			"this installs requeen, the configuration%s, a service and a timer",
 			b.Name, later.Node, b.Schedule.Words(), goesAlong(p.scheduleOf(b)))
 		if b.Schedule.Authorize {
 			later.Text += ", and authorizes the schedule's ssh key on the nodes that it needs"

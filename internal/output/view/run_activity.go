@@ -1,0 +1,137 @@
+package view
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/base/words"
+)
+
+const (
+	// rateWindow is the time over which a transfer's rate is averaged.
+	rateWindow = 30 * time.Second
+	// minForecastTime is how long bytes must have moved before the remaining time is shown.
+	minForecastTime = 3 * time.Second
+	// stallTime is how long a transfer may send no count before its rate begins to fall.
+	stallTime = 2 * time.Second
+	// minByteCount is the smallest count that stands for data. A smaller one only shows that a host is working.
+	minByteCount = 1 << 10
+)
+
+// stageWords describes the stages of storing a backup. Other stages are shown by their names.
+var stageWords = map[string]string{ports.StageStore: "storing", ports.StageCheck: "checking"}
+
+// activity tracks the progress of a running step, or of work between steps.
+type activity struct {
+	number          int // 0 between steps
+	began, loggedAt time.Time
+
+	text     string         // describes the current work; it may be empty
+	transfer *ports.Overall // nil unless bytes are being transferred
+	samples  []byteSample   // the transfer's counts within rateWindow
+
+	notes   []string  // not written yet
+	notedAt time.Time // of the first of the notes
+}
+
+type byteSample struct {
+	at    time.Time
+	moved int64
+}
+
+func (a *activity) addNote(text string, now time.Time) {
+	if len(a.notes) == 0 {
+		a.notedAt = now
+	}
+	a.notes = append(a.notes, text)
+}
+
+// update records a progress event.
+func (a *activity) update(e ports.Event, now time.Time) {
+	a.text, a.transfer = cmp.Or(e.Text, stageWords[e.Stage], e.Stage), e.Overall
+	switch {
+	case e.Overall != nil:
+		a.text = ""
+	case e.Bytes > 0 && e.Total >= e.Bytes:
+		a.transfer = &ports.Overall{Bytes: e.Bytes, Moved: e.Bytes, Total: e.Total}
+	case e.Bytes > 0:
+		a.transfer = &ports.Overall{Bytes: e.Bytes, Moved: e.Bytes}
+	default:
+		return
+	}
+	a.addSample(now)
+}
+
+// noticeStall repeats the last count of a transfer that sends none, so that the rate falls.
+func (a *activity) noticeStall(now time.Time) {
+	if n := len(a.samples); a.transfer != nil && n > 0 && now.Sub(a.samples[n-1].at) >= stallTime {
+		a.addSample(now)
+	}
+}
+
+// addSample records the transfer's count. It drops the counts that are too old, or belong to an earlier transfer.
+func (a *activity) addSample(now time.Time) {
+	moved := a.transfer.Moved
+	a.samples = slices.DeleteFunc(a.samples, func(s byteSample) bool { return now.Sub(s.at) > rateWindow || s.moved > moved })
+	if moved >= minByteCount {
+		a.samples = append(a.samples, byteSample{now, moved})
+	}
+}
+
+// rate returns the bytes per second, and the time over which they were measured.
+func (a *activity) rate() (perSecond float64, over time.Duration) {
+	if len(a.samples) == 0 {
+		return 0, 0
+	}
+	first, last := a.samples[0], a.samples[len(a.samples)-1]
+	if over = last.at.Sub(first.at); over <= 0 {
+		return 0, 0
+	}
+	return float64(last.moved-first.moved) / over.Seconds(), over
+}
+
+// status returns the progress of the transfer, or else the elapsed time and the current work.
+func (a *activity) status(now time.Time) string {
+	if a.transfer != nil {
+		return strings.TrimSpace(a.text + " " + a.transferStatus())
+	}
+	return strings.TrimSuffix(duration(now.Sub(a.began))+" elapsed, "+a.text, ", ")
+}
+
+// transferStatus returns "1.2 of 3.0 GiB, 85.0 MiB/s, 22 s left", or the parts of it that are known.
+func (a *activity) transferStatus() string {
+	o, text := a.transfer, words.Size(0)
+	if o.Bytes >= minByteCount {
+		text = words.Size(o.Bytes)
+	}
+	if o.Total > 0 {
+		total := words.Size(o.Total)
+		_, unit, _ := strings.Cut(total, " ")
+		if o.Estimated {
+			total = "about " + total
+		}
+		text = strings.TrimSuffix(text, " "+unit) + " of " + total
+	}
+	if rate, over := a.rate(); rate >= minByteCount {
+		text += ", " + words.Size(int64(rate)) + "/s"
+		if o.Total > o.Bytes && over >= minForecastTime {
+			text += ", " + timeLeft(float64(o.Total-o.Bytes)/rate, o.Compressed)
+		}
+	}
+	return text
+}
+
+func timeLeft(seconds float64, isUpperBound bool) string {
+	const year = 365 * 24 * time.Hour // beyond it a Duration may overflow
+	if seconds > year.Seconds() {
+		return "over a year left"
+	}
+	text := words.Span(max(time.Second, time.Duration(seconds*float64(time.Second)))) + " left"
+	if isUpperBound {
+		return "up to " + text
+	}
+	return text
+}

@@ -1,0 +1,64 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/output/layout"
+	"github.com/requeen/requeen/plan"
+)
+
+// fold tracks the similar steps that share one row of the plan's table. Those that end without anything to report also
+// share one line of the run.
+type fold struct {
+	stepTitle
+	numbers []int
+
+	unreported int           // counts the steps that are done, and that no line covers yet
+	took       time.Duration // by the unreported steps
+	previous   activity      // of the step that ended last, whose transfer the next step continues
+}
+
+func (v planView) folds() (folds []*fold) {
+	for _, group := range v.stepGroups() {
+		if len(group) > 1 {
+			numbers := lists.Map(group, func(s plan.Step) int { return s.ID })
+			folds = append(folds, &fold{stepTitle: v.groupTitle(group).printable(), numbers: numbers})
+		}
+	}
+	return folds
+}
+
+// foldOf returns the fold that contains a step, or nil.
+func (r *Run) foldOf(number int) *fold {
+	return lists.Find(r.folds, func(f *fold) bool { return slices.Contains(f.numbers, number) })
+}
+
+// reportFoldIfComplete writes the line of a fold once all of its steps have ended. f may be nil.
+func (r *Run) reportFoldIfComplete(f *fold) {
+	if f != nil && !slices.ContainsFunc(f.numbers, func(number int) bool { return r.results[number] == "" }) {
+		r.reportFold(f)
+	}
+}
+
+// reportFolds writes the lines of all folds, including those whose steps have not all ended.
+func (r *Run) reportFolds() {
+	for _, f := range r.folds {
+		r.reportFold(f)
+	}
+}
+
+func (r *Run) reportFold(f *fold) {
+	if f.unreported == 0 {
+		return
+	}
+	title, count := f.stepTitle, fmt.Sprint(len(f.numbers))
+	if f.unreported < len(f.numbers) {
+		count = fmt.Sprintf("%d of %d", f.unreported, len(f.numbers))
+	}
+	title.action += " (" + count + " steps)"
+	r.out.titledLine(f.numbers[0], title, "done in "+duration(f.took), layout.Good)
+	r.reportedAt, f.unreported, f.took = r.clock.Now(), 0, 0
+}

@@ -1,0 +1,99 @@
+package view
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/plan"
+)
+
+// LaterStep shows a backup or the schedules that follow the steps of a plan. Their own plan is made only then, and its
+// whole run appears as one step.
+type LaterStep struct {
+	run    *Run
+	number int
+	began  time.Time
+}
+
+// BeginBackup begins the step that makes a backup of a block. It returns nil if the plan lists no such step.
+func (r *Run) BeginBackup(block string) *LaterStep {
+	return r.beginLater(func(s laterStep) bool { return s.kind == laterBackup && slices.Contains(s.blocks, block) })
+}
+
+// BeginSchedules begins the step that installs the schedules. It returns nil if the plan lists no such step.
+func (r *Run) BeginSchedules() *LaterStep {
+	return r.beginLater(func(s laterStep) bool { return s.kind == laterSchedule })
+}
+
+// beginLater begins the first later step that matches, and reports those before it as skipped if they have not run.
+func (r *Run) beginLater(matches func(laterStep) bool) *LaterStep {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	steps := laterSteps(r.plan)
+	at := slices.IndexFunc(steps, matches)
+	if at < 0 {
+		return nil
+	}
+	for _, earlier := range steps[:at] {
+		if r.results[earlier.number] == "" {
+			r.end(earlier.number, resultSkipped)
+		}
+	}
+	return &LaterStep{run: r, number: steps[at].number, began: r.clock.Now()}
+}
+
+// Sink returns the function that shows the events of the step's own plan.
+func (s *LaterStep) Sink(p *plan.Plan) func(ports.Event) {
+	r := s.run
+	titles := r.out.screen.planView(p).stepTitles()
+	return func(e ports.Event) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		defer r.refresh()
+		a := r.activityOf(s.number)
+		if a == nil {
+			a = r.start(s.number, s.began)
+		}
+		switch now := r.clock.Now(); e.Type {
+		case ports.RunStarted, ports.RunResumed:
+		case ports.StepStarted:
+			r.releaseError()
+			a.text, a.transfer = titles[e.Step-1].nodes+": "+titles[e.Step-1].action, nil
+		case ports.StepProgress:
+			a.update(e, now)
+		case ports.StepDone, ports.StepSkipped, ports.Note:
+			r.note(e)
+		case ports.StepFailed:
+			r.holdError(e.Error)
+		case ports.Interrupted:
+			r.interrupted(e)
+		case ports.RunDone:
+			r.end(s.number, resultDone, r.closingText(e))
+		case ports.RunFailed:
+			r.stop(resultFailed)
+		}
+	}
+}
+
+// End reports the step's result, unless the run of its plan has already done so. A nil LaterStep reports nothing.
+func (s *LaterStep) End(err error) {
+	if s == nil {
+		return
+	}
+	r := s.run
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch shown := r.results[s.number]; {
+	case shown == resultFailed || shown == resultInterrupted:
+	case errors.Is(err, context.Canceled):
+		r.end(s.number, resultInterrupted)
+	case err != nil:
+		r.running = []*activity{{number: s.number, began: s.began}}
+		r.end(s.number, resultFailed)
+	case shown == "":
+		r.end(s.number, resultAlreadyDone)
+	}
+}

@@ -1,0 +1,160 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/output/layout"
+)
+
+const (
+	// maxNodeWidth and maxActionWidth limit the aligned columns. A longer cell only shifts the rest of its own line.
+	maxNodeWidth, maxActionWidth = 20, 50
+	// minActionWidth is how much of an action a terminal keeps when it shortens the action to fit the status.
+	minActionWidth = 16
+)
+
+var statusStyles = map[layout.Tone]style{layout.Good: green, layout.Warning: yellow, layout.Danger: red}
+
+// stepWriter writes the lines of a run in the form "[ 4/25] node1  start Docker  done in 3 s".
+type stepWriter struct {
+	screen                 Screen
+	titles                 []stepTitle
+	nodeWidth, actionWidth int
+
+	lastNumber  int  // the step of the last permanent line, or 0
+	hasLiveLine bool // the cursor is at the end of a line that will be overwritten
+}
+
+func newStepWriter(s Screen, titles []stepTitle, folds []*fold) stepWriter {
+	w := stepWriter{screen: s, titles: lists.Map(titles, stepTitle.printable)}
+	for _, title := range w.titles {
+		w.widen(title.nodes, title.action)
+	}
+	for _, f := range folds {
+		w.widen(f.nodes, fmt.Sprintf("%s (%d steps)", f.action, len(f.numbers)))
+	}
+	return w
+}
+
+func (w *stepWriter) widen(nodes, action string) {
+	if n := utf8.RuneCountInString(nodes); n <= maxNodeWidth {
+		w.nodeWidth = max(w.nodeWidth, n)
+	}
+	w.actionWidth = max(w.actionWidth, min(utf8.RuneCountInString(action), maxActionWidth))
+}
+
+// printable returns the title without secrets and control characters.
+func (t stepTitle) printable() stepTitle {
+	return stepTitle{plain(t.nodes), plain(diag.Hide(t.action))}
+}
+
+// title returns the title of a step. It is empty for work outside any step.
+func (w *stepWriter) title(number int) stepTitle {
+	if number < 1 || number > len(w.titles) {
+		return stepTitle{}
+	}
+	return w.titles[number-1]
+}
+
+func (w *stepWriter) counter(number int) string {
+	total := strconv.Itoa(len(w.titles))
+	return fmt.Sprintf("[%*d/%s] ", len(total), number, total)
+}
+
+func (w *stepWriter) indent() string { return strings.Repeat(" ", len(w.counter(0))) }
+
+// head returns the part of a line before its status. For work outside any step it is only an indentation.
+func (w *stepWriter) head(number int, title stepTitle, status string) string {
+	if number == 0 {
+		return w.indent()
+	}
+	head := fmt.Sprintf("%s%-*s  ", w.counter(number), w.nodeWidth, title.nodes)
+	room := layout.MaxWidth - utf8.RuneCountInString(head)
+	if w.screen.Width > 0 {
+		room = w.screen.Width - 1 - utf8.RuneCountInString(head+"  "+status)
+	}
+	room = max(room, minActionWidth)
+	return fmt.Sprintf("%s%-*s  ", head, min(w.actionWidth, room), clip(title.action, room))
+}
+
+// line writes a permanent line for a step.
+func (w *stepWriter) line(number int, status string, tone layout.Tone) {
+	w.titledLine(number, w.title(number), status, tone)
+}
+
+func (w *stepWriter) titledLine(number int, title stepTitle, status string, tone layout.Tone) {
+	w.erase()
+	status = plain(status)
+	head := w.head(number, title, status)
+	if style, hasStyle := statusStyles[tone]; hasStyle {
+		status = w.screen.paint(style, status)
+	}
+	w.screen.printf("%s%s\n", head, status)
+	w.lastNumber = number
+}
+
+// detail writes wrapped text, which is indented once a step has a line.
+func (w *stepWriter) detail(text string) {
+	w.erase()
+	indent := ""
+	if w.lastNumber > 0 {
+		indent = w.indent()
+	}
+	w.screen.paragraph(indent, text)
+}
+
+// overwrite replaces the live line. It leaves the last column free, because a wrapped line can't be overwritten.
+func (w *stepWriter) overwrite(number int, status string) {
+	status = plain(status)
+	line := w.head(number, w.title(number), status) + status
+	if w.screen.Width > 1 {
+		line = clip(line, w.screen.Width-1)
+	}
+	fmt.Fprintf(w.screen.Out, "\r\x1b[K%s", line)
+	w.hasLiveLine = true
+}
+
+// erase removes the live line.
+func (w *stepWriter) erase() {
+	if w.hasLiveLine {
+		fmt.Fprint(w.screen.Out, "\r\x1b[K")
+		w.hasLiveLine = false
+	}
+}
+
+// asSentence adds a full stop to a text that does not end with a command. It capitalizes only a few words, because
+// any other first word may be the name of a node or a service.
+func asSentence(text string) string {
+	first, _, _ := strings.Cut(text, " ")
+	if slices.Contains([]string{"a", "an", "it", "its", "no", "the"}, first) {
+		text = words.Capital(text)
+	}
+	if commands := layout.Commands(text); len(commands) > 0 && strings.HasSuffix(text, commands[len(commands)-1]) {
+		return text
+	}
+	return words.Sentence(text)
+}
+
+// duration returns the time that a step or a run has taken, as in "3 s" or "4 min 12 s".
+func duration(d time.Duration) string {
+	minutes, seconds := int(d/time.Minute), int(d%time.Minute/time.Second)
+	switch {
+	case d < time.Second:
+		return "<1 s"
+	case minutes == 0:
+		return fmt.Sprintf("%d s", seconds)
+	case minutes >= 60:
+		return fmt.Sprintf("%d h %d min", minutes/60, minutes%60)
+	case seconds == 0:
+		return fmt.Sprintf("%d min", minutes)
+	}
+	return fmt.Sprintf("%d min %d s", minutes, seconds)
+}
