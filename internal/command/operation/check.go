@@ -73,7 +73,7 @@ func (c *Commands) check(
 	if hasOtherError && recording.IsRecordError(checked.Err) && !recording.IsRecordError(runErr) {
 		recording.Warn(c.ws, "The state record is not up to date", checked.Err)
 	}
-	summary.PrintFailing(c.ws, health.Failing(checked.Findings))
+	summary.PrintFailing(c.ws, health.Failing(checked.Findings), runErr)
 	return checked, progress
 }
 

@@ -29,7 +29,11 @@ func (r *Run) BeginSchedules() *LaterStep {
 }
 
 // beginLater begins the first later step that matches, and reports those before it as skipped if they have not run.
+// A nil Run has no steps.
 func (r *Run) beginLater(matches func(laterStep) bool) *LaterStep {
+	if r == nil {
+		return nil
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	steps := laterSteps(r.plan)

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/recording"
 	"github.com/requeen/requeen/internal/command/operation/schedulespec"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects"
@@ -33,6 +34,7 @@ type activeRun struct {
 
 	unrecorded []state.Owed
 	hostnames  *HostnameTasks
+	view       *view.Run
 }
 
 func (e *Executor) begin(prior Prior, job Job) *activeRun {
@@ -49,6 +51,7 @@ func (e *Executor) begin(prior Prior, job Job) *activeRun {
 // complete adds what the callbacks have collected to the result of a run.
 func (a *activeRun) complete(run Run) Run {
 	run.Plan, run.Known, run.active = a.job.Plan, a.tracker.Knowledge, a
+	run.View = a.view
 	run.Unrecorded, run.HostnameTasks = a.unrecorded, a.hostnames.Tasks()
 	return run
 }
@@ -71,7 +74,7 @@ var wrapSink = func(_ *workspace.Workspace, _ *plan.Plan, sink apply.Sink) apply
 func (a *activeRun) newPorts(world *effects.World) apply.Ports {
 	all := world.Ports()
 	all.Observer, all.Clock = a.tracker, workspace.SystemClock{}
-	all.Sink = wrapSink(a.ws, a.job.Plan, NewSink(a.ws, a.job.Plan))
+	all.Sink = wrapSink(a.ws, a.job.Plan, a.newSink())
 	return all
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/assessment"
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -60,6 +61,16 @@ func (p Progress) WithoutBackups() Progress {
 // HasRunSteps reports whether a step may have changed an application.
 func (p Progress) HasRunSteps() bool {
 	return slices.ContainsFunc(p.Runs, func(run Run) bool { return run.Purpose != ForSupport })
+}
+
+// ViewOf returns the view of the last run of a plan, or nil if there is none.
+func (p Progress) ViewOf(shown *plan.Plan) *view.Run {
+	for _, run := range slices.Backward(p.Runs) {
+		if run.Plan == shown && run.View != nil {
+			return run.View
+		}
+	}
+	return nil
 }
 
 // IsUnconfirmed reports whether Plan comes from a file, and its last run has ended before the plan was confirmed.

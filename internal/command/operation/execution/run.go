@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/observation"
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -41,6 +42,8 @@ type Job struct {
 	planning.Encoded
 	Options
 	Origin Origin
+	// LaterStep is set if the whole run appears as one numbered step of an earlier plan.
+	LaterStep *view.LaterStep
 }
 
 // ResumeJob returns the job for an interrupted run, which was approved when it began.
@@ -92,6 +95,9 @@ type Run struct {
 	// at risk or unprotected.
 	HasVerdict bool
 	AtRisk     []string
+
+	// View has printed the run. It is nil for JSON output, and for a job with a LaterStep.
+	View *view.Run
 
 	active *activeRun
 }

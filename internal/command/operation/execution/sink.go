@@ -2,6 +2,7 @@ package execution
 
 import (
 	"io"
+	"time"
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
@@ -13,18 +14,33 @@ import (
 // NewSink returns the sink that prints the events of a plan's run, as text or as JSON lines. For JSON it first writes the
 // line with the version.
 func NewSink(ws *workspace.Workspace, p *plan.Plan) apply.Sink {
-	switch {
-	case ws.JSON:
+	if ws.JSON {
 		_ = terminal.WriteLines(ws.Out, view.NewVersionLine("apply", ws.Version, ws.Now()))
 		return SinkFunc(func(e apply.Event) { WriteEventLine(ws.Out, e) })
-	case ws.Verbose:
-		run := &view.Run{Screen: terminal.ScreenOf(ws.Out), Steps: len(p.Steps)}
-		run.Kinds, run.Nodes = view.StepWidths(p)
-		return SinkFunc(run.Event)
-	case ws.ScheduledOn != "":
-		return SinkFunc(view.RunLog(terminal.ScreenOf(ws.Out), p))
 	}
-	return SinkFunc(view.NewShortRun(terminal.ScreenOf(ws.Out), p).Event)
+	return newView(ws, p)
+}
+
+// newView returns the view that prints a plan's run as text.
+func newView(ws *workspace.Workspace, p *plan.Plan) *view.Run {
+	screen := terminal.ScreenOf(ws.Out)
+	screen.Verbose = ws.Verbose
+	clock := view.Clock{Now: ws.Now, AfterFunc: func(d time.Duration, f func()) { time.AfterFunc(d, f) }}
+	run := view.NewRun(screen, p, clock)
+	run.IsScheduled = ws.ScheduledOn != "" && !ws.Verbose
+	return run
+}
+
+// newSink returns the sink for the run's events, and keeps the run's view if it has one of its own.
+func (a *activeRun) newSink() apply.Sink {
+	switch {
+	case a.ws.JSON:
+		return NewSink(a.ws, a.job.Plan)
+	case a.job.LaterStep != nil:
+		return SinkFunc(a.job.LaterStep.Sink(a.job.Plan))
+	}
+	a.view = newView(a.ws, a.job.Plan)
+	return a.view
 }
 
 // SinkFunc adapts a function to apply.Sink.

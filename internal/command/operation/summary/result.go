@@ -4,13 +4,11 @@ import (
 	"errors"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/operation/approval"
 	"github.com/requeen/requeen/internal/command/operation/interrupt"
 	"github.com/requeen/requeen/internal/output/layout"
-	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/rules/health"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -25,7 +23,7 @@ func (s Summary) resultLine() (string, layout.Tone) {
 	case errors.As(err, new(approval.DeclinedError)):
 		return "Apply cancelled: the plan was not approved.", layout.Warning
 	case err != nil:
-		return failureLine(err), layout.Danger
+		return s.Result.failureLine(), layout.Danger
 	}
 	text, tone := "Apply complete.", layout.Good
 	if !s.Result.HasRunSteps {
@@ -41,13 +39,10 @@ func (s Summary) resultLine() (string, layout.Tone) {
 	return text, tone
 }
 
-func failureLine(err error) string {
-	if errors.As(err, new(terminal.ExitStatus)) {
+// failureLine says how far a failed apply has come. It does not repeat the error.
+func (r Result) failureLine() string {
+	if r.StepSummary == "" {
 		return "Apply failed. The lines above say why."
 	}
-	first := lists.Find(terminal.Explain(err), func(d diag.Diagnostic) bool { return d.Severity != diag.Warning }).Hidden()
-	if first.Code == "" {
-		return "Apply failed: " + first.Summary
-	}
-	return "Apply failed [" + first.Code + "]: " + first.Summary
+	return "Apply failed: " + r.StepSummary + "."
 }

@@ -3,9 +3,12 @@
 package summary
 
 import (
+	"errors"
+	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/operation/execution"
@@ -35,6 +38,8 @@ type Summary struct {
 type Result struct {
 	Err         error
 	HasRunSteps bool
+	// StepSummary says how many steps of the plan are done, and in what time. It is empty if the plan has not run.
+	StepSummary string
 	// AtRisk lists the applications that the last backup has left at risk or unprotected.
 	AtRisk []string
 }
@@ -60,6 +65,9 @@ func OfApply(progress execution.Progress, findings []health.Finding, err error) 
 		return f.Blame() == health.Itself && document.IsTrouble(f)
 	})
 	s.Result = &Result{Err: err, HasRunSteps: progress.HasRunSteps()}
+	if run := progress.ViewOf(progress.Plan); run != nil {
+		s.Result.StepSummary = run.Summary()
+	}
 	for _, run := range progress.Runs {
 		if run.Purpose == execution.ForPlan && run.HasVerdict {
 			s.Result.AtRisk = run.AtRisk
@@ -91,8 +99,12 @@ func writeNote(ws *workspace.Workspace, note apply.Event) {
 	execution.WriteEventLine(ws.Out, note)
 }
 
-// PrintFailing writes the findings that fail an apply, each with its remedies. They precede the command's error.
-func PrintFailing(ws *workspace.Workspace, failing []health.Finding) {
+// PrintFailing writes the findings that fail an apply, each with its remedies. They precede the command's error. In text
+// output it omits those that runErr already explains, and adds their remedies to that error.
+func PrintFailing(ws *workspace.Workspace, failing []health.Finding, runErr error) {
+	if !ws.JSON {
+		failing = moveIntoError(runErr, failing)
+	}
 	problems := lists.Map(health.Worst(failing), func(f health.Finding) document.Trouble {
 		t := document.TroubleOf(f)
 		t.Text = strings.TrimSpace(t.Text + " " + f.Copies)
@@ -105,6 +117,26 @@ func PrintFailing(ws *workspace.Workspace, failing []health.Finding) {
 	for _, t := range problems {
 		writeNote(ws, apply.Event{Node: t.Node, Text: t.Name + " " + t.Text, Remedy: view.Ways(t)})
 	}
+}
+
+// moveIntoError adds the remedies of the findings that the error of a run explains to that error, and returns the other
+// findings.
+func moveIntoError(runErr error, failing []health.Finding) []health.Finding {
+	failure, isOfRun := errors.AsType[*apply.RunError](runErr)
+	if !isOfRun {
+		return failing
+	}
+	notBack, namesWorkloads := errors.AsType[*apply.NotBackError](failure.Err)
+	if !namesWorkloads {
+		return failing
+	}
+	isExplained := func(f health.Finding) bool {
+		return f.Blame() != health.Data && slices.Contains(notBack.Down, journal.Workload{Name: f.Name, Node: f.Node})
+	}
+	problems := lists.Map(lists.Filter(failing, isExplained), document.TroubleOf)
+	further := view.FurtherRemedies(failure.Diag.Detail+"\n"+failure.Diag.Remedy, problems)
+	failure.Diag.Remedy = strings.TrimSpace(failure.Diag.Remedy + "\n" + further)
+	return slices.DeleteFunc(slices.Clone(failing), isExplained)
 }
 
 // DescribeMisplaced returns a line that names the services which run without their data.

@@ -19,13 +19,13 @@ import (
 
 func TestApplyEndsWithOneResultLine(t *testing.T) {
 	for want, result := range map[string]Result{
-		"Apply complete: no steps were needed.\n": {},
-		"shop needs attention.":                   {AtRisk: []string{"shop"}},
-		"how to continue.":                        {Err: &apply.InterruptedError{}},
-		"Apply cancelled by a signal.":            {Err: context.Canceled},
-		"Apply cancelled":                         {Err: approval.DeclinedError{ExitStatus: 1}},
-		"Apply failed.":                           {Err: terminal.ExitStatus(1)},
-		"Apply failed [RQ451]: long":              {Err: diag.Diagnostic{Severity: diag.Error, Code: "RQ451", Summary: strings.Repeat("long\n", 50)}},
+		"Apply complete: no steps were needed.\n":   {},
+		"shop needs attention.":                     {AtRisk: []string{"shop"}},
+		"how to continue.":                          {Err: &apply.InterruptedError{}},
+		"Apply cancelled by a signal.":              {Err: context.Canceled},
+		"Apply cancelled":                           {Err: approval.DeclinedError{ExitStatus: 1}},
+		"Apply failed.":                             {Err: terminal.ExitStatus(1)},
+		"Apply failed: 3 of 4 steps done in 9 s.\n": {Err: diag.Diagnostic{Severity: diag.Error}, StepSummary: "3 of 4 steps done in 9 s"},
 	} {
 		for _, isJSON := range []bool{false, true} {
 			var out strings.Builder

@@ -48,7 +48,9 @@ func (r *Runner) MakeFollowingBackups(
 	byApplications := func(b document.FollowingBackup) string { return strings.Join(b.Only, ",") }
 	for _, group := range words.Alike(finished.FollowingBackups(), byApplications) {
 		var failure error
-		progress, failure = r.makeBackupGroup(ctx, progress, finished, options, group)
+		job := execution.Job{Options: options, LaterStep: progress.ViewOf(finished).BeginBackup(group[0].Block)}
+		progress, failure = r.makeBackupGroup(ctx, progress, finished, job, group)
+		job.LaterStep.End(failure)
 		if interrupt.Is(failure) {
 			return progress, failure
 		}
@@ -57,9 +59,9 @@ func (r *Runner) MakeFollowingBackups(
 	return progress, err
 }
 
-// makeBackupGroup makes the following backups of the same applications in one run.
+// makeBackupGroup makes the following backups of the same applications in one run. It adds their plan to job.
 func (r *Runner) makeBackupGroup(
-	ctx context.Context, progress execution.Progress, finished *plan.Plan, options execution.Options,
+	ctx context.Context, progress execution.Progress, finished *plan.Plan, job execution.Job,
 	group []document.FollowingBackup,
 ) (execution.Progress, error) {
 	request := planning.Request{Backup: true, IsAuxiliary: true, Quick: group[0].Only, IsQuiet: r.Workspace.JSON,
@@ -71,13 +73,13 @@ func (r *Runner) makeBackupGroup(
 	if err != nil {
 		return progress, err
 	}
-	encoded, err := planning.Encode(p)
+	job.Encoded, err = planning.Encode(p)
 	if err = errors.Join(err, planning.CheckOnlyBacksUp(p)); err != nil {
 		return progress, err
 	}
 	if len(p.Steps) > 0 {
-		r.Workspace.Sayf("\n%s\n", followingBackupHeading(finished))
-		if progress, err = r.Execute(ctx, progress, execution.Job{Encoded: encoded, Options: options}); err != nil {
+		r.announce(job, "The applications are back. Their backup follows.")
+		if progress, err = r.Execute(ctx, progress, job); err != nil {
 			return progress, err
 		}
 	}
@@ -89,12 +91,9 @@ func (r *Runner) makeBackupGroup(
 	return progress, nil
 }
 
-func followingBackupHeading(finished *plan.Plan) string {
-	switch {
-	case finished.Creates():
-		return "The swarm is created. Its first backup follows."
-	case finished.Recovery != nil && !slices.ContainsFunc(finished.Steps, plan.Step.RestoresData):
-		return "The swarm is back. Its backup follows."
+// announce prints the heading of a job, unless the job appears as a numbered step of an earlier plan.
+func (r *Runner) announce(job execution.Job, heading string) {
+	if job.LaterStep == nil {
+		r.Workspace.Sayf("\n%s\n", heading)
 	}
-	return "The applications are back. Their backup follows."
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/output/view"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
@@ -52,7 +53,9 @@ func dueSchedules(cfg *schema.Config, run execution.Run, following []state.Backu
 func (r *Runner) FinishWithSchedules(
 	ctx context.Context, progress execution.Progress, finished *plan.Plan, due []plan.LaterSchedule, earlier error,
 ) (execution.Progress, error) {
-	progress, err := r.InstallSchedules(ctx, progress, due)
+	step := progress.ViewOf(finished).BeginSchedules()
+	progress, err := r.installSchedules(ctx, progress, due, step)
+	step.End(err)
 	switch {
 	case err == nil:
 		return progress, earlier
@@ -74,9 +77,16 @@ func (r *Runner) FinishWithSchedules(
 func (r *Runner) InstallSchedules(
 	ctx context.Context, progress execution.Progress, due []plan.LaterSchedule,
 ) (execution.Progress, error) {
+	return r.installSchedules(ctx, progress, due, nil)
+}
+
+// installSchedules is InstallSchedules with the numbered step that shows the run. step may be nil.
+func (r *Runner) installSchedules(
+	ctx context.Context, progress execution.Progress, due []plan.LaterSchedule, step *view.LaterStep,
+) (execution.Progress, error) {
 	p, progress, err := r.Plan(ctx, progress, planning.Request{Schedules: due, IsQuiet: r.Workspace.JSON})
 	if err == nil && len(p.Steps) > 0 {
-		progress, err = r.ExecuteSchedules(ctx, progress, p)
+		progress, err = r.executeSchedules(ctx, progress, p, step)
 		if !errors.Is(err, apply.ErrInterrupted) {
 			// Even a failed step may have started its timer. If this observation fails, the previous one serves.
 			progress, _ = r.Observe(ctx, progress, observe.Options{})
@@ -91,6 +101,12 @@ func (r *Runner) InstallSchedules(
 // ExecuteSchedules runs a plan that only installs schedules. It needs no review, because a recovery's plan has announced
 // it, or node add asks for it.
 func (r *Runner) ExecuteSchedules(ctx context.Context, progress execution.Progress, p *plan.Plan) (execution.Progress, error) {
+	return r.executeSchedules(ctx, progress, p, nil)
+}
+
+func (r *Runner) executeSchedules(
+	ctx context.Context, progress execution.Progress, p *plan.Plan, shownAs *view.LaterStep,
+) (execution.Progress, error) {
 	for _, step := range p.Steps {
 		if !step.Schedules() {
 			return progress, fmt.Errorf("the step %s %s needs a review", step.Kind, step.Where())
@@ -100,9 +116,10 @@ func (r *Runner) ExecuteSchedules(ctx context.Context, progress execution.Progre
 	if err != nil {
 		return progress, err
 	}
-	r.Workspace.Sayf("\nThe schedule follows.\n")
+	job := execution.Job{Encoded: encoded, LaterStep: shownAs}
+	r.announce(job, "The schedule follows.")
 	err = r.NewLockWaiter().Retry(ctx, func() error {
-		run := r.executeSteps(ctx, progress, execution.Job{Encoded: encoded})
+		run := r.executeSteps(ctx, progress, job)
 		run.Purpose = execution.ForSchedules
 		progress = progress.With(run)
 		return run.Err
