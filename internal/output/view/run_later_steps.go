@@ -46,6 +46,9 @@ func (r *Run) beginLater(matches func(laterStep) bool) *LaterStep {
 			r.end(earlier.number, resultSkipped)
 		}
 	}
+	if at > 0 && r.results[steps[at-1].number] == resultDone { // the verdict on that backup has followed its line
+		r.separate()
+	}
 	return &LaterStep{run: r, number: steps[at].number, began: r.clock.Now()}
 }
 

@@ -313,6 +313,7 @@ func TestFirstBackupAndScheduleAreNumberedSteps(t *testing.T) {
 [2/3] -   make backup "state"      30 s elapsed, m1: copy the swarm state
 [2/3] -   make backup "state"      done in 32 s
       Stored backup 1.
+
 [3/3] m1  schedule backup "state"  already done
 `)
 
